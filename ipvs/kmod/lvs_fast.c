@@ -176,7 +176,7 @@ static __always_inline void lvs_fast_touch(struct lvs_netns *ns, struct sk_buff 
 	lvs_conn_packet(&x, cp, reply ? LVS_DIR_OUT : LVS_DIR_IN);
 }
 
-static __always_inline void lvs_take_hop(struct sk_buff *skb, u8 af)
+static __always_inline void lvs_fast_decrement_ttl(struct sk_buff *skb, u8 af)
 {
 	if (af == AF_INET)
 		ip_decrease_ttl((struct iphdr *)skb->data);
@@ -200,7 +200,7 @@ static __always_inline unsigned int lvs_fast_forward(struct lvs_netns *ns, struc
 	lvs_ip_received(ns->net, skb, af);
 	lvs_ip_sent(ns->net, skb, af, dst, reply);
 	lvs_fast_touch(ns, skb, p, cp, reply);
-	lvs_take_hop(skb, af);
+	lvs_fast_decrement_ttl(skb, af);
 	if (reply) {
 		lvs_count_out(cp->dest, p->end);
 		if (af == AF_INET && READ_ONCE(ns->net->ipv4.sysctl_ip_fwd_update_priority))

@@ -18,7 +18,7 @@
  *  - It writes nothing to the connection but lastuse, and takes no lock and no
  *    reference.
  *  - Only devices that packets of IPVS come from have our ingress hook, and only
- *    while there is a service.
+ *    while flows get leases.
  *
  * Modes, of the namespace (net.ipv4.vs.fast_path) or of one service (its flags):
  *  - NEVER
@@ -42,6 +42,7 @@
 enum {
 	LVS_FAST_PATHS = 256,		/* number 0 means none */
 	LVS_FAST_REUSE = 2 * HZ,	/* no lease names a path that long after it is gone */
+	LVS_FAST_UNUSED = 4 * HZ,	/* without a new lease: the hooks go */
 	LVS_FAST_NAME = 64,
 	LVS_FLOW_BITS_MIN = 10,
 	LVS_FLOW_BITS_MAX = 20,
@@ -102,6 +103,8 @@ struct lvs_fast {
 	char blocker[LVS_FAMILIES][LVS_FAST_NAME];	/* under ns->lock: who is in the way */
 	struct list_head devices;	/* with our ingress hook; under RTNL */
 	bool stopped;			/* there is no service */
+	bool has_hooks;			/* @devices is not empty; for @watch alone */
+	unsigned long granted;		/* jiffies of the last lease, up to a second earlier */
 	struct nf_hook_ops post[LVS_FAMILIES];	/* at the end of the stack, for mode ALWAYS */
 	bool wants_post[LVS_FAMILIES];	/* set by packets */
 	bool has_post[LVS_FAMILIES];	/* under ns->lock */

@@ -8,6 +8,7 @@
  */
 #include <linux/kallsyms.h>
 #include <linux/rtnetlink.h>
+#include <net/netfilter/nf_tables.h>
 
 #include "lvs_fast.h"
 
@@ -33,7 +34,7 @@ static const char *const lvs_hook_names[] = {
 
 void lvs_fast_watch_soon(struct lvs_fast *f)
 {
-	queue_delayed_work(lvs_wq, &f->watch, 0);
+	mod_delayed_work(lvs_wq, &f->watch, 0);
 }
 
 /* ------------------------------------------------------- hooks of others -- */
@@ -49,6 +50,17 @@ static bool lvs_hook_is_idle(nf_hookfn *hook, char *name)
 		if (!strcmp(name, lvs_idle_hooks[i]))
 			return true;
 	return false;
+}
+
+/* Must be called under RCU, which keeps a chain of nftables and its name. */
+static void lvs_name_hook(const struct nf_hook_entry *e, const char *function, unsigned int hooknum,
+			  char *blocker)
+{
+	int len = scnprintf(blocker, LVS_FAST_NAME, "%s in %s", function, lvs_hook_names[hooknum]);
+	const struct nft_chain *chain = e->priv;
+
+	if (strstarts(function, "nft_do_chain"))
+		scnprintf(blocker + len, LVS_FAST_NAME - len, ": %s", READ_ONCE(chain->name));
 }
 
 /* Writes who is in the way to @blocker; nobody: "". */
@@ -72,24 +84,23 @@ static void lvs_fast_find_blocker(struct lvs_netns *ns, enum lvs_family family, 
 			hook = READ_ONCE(e->hooks[i].hook);
 			if (hook != ns->hooks[family][0].hook && hook != ns->fast_post &&
 			    !lvs_hook_is_idle(hook, name))
-				snprintf(blocker, LVS_FAST_NAME, "%.47s in %s", name, lvs_hook_names[h]);
+				lvs_name_hook(&e->hooks[i], name, h, blocker);
 		}
 	}
 	rcu_read_unlock();
 }
 
+/* Must be called with ns->lock held. */
 static void lvs_fast_look(struct lvs_fast *f)
 {
 	struct lvs_netns *ns = f->ns;
 	u32 seq = lvs_hook_seq(ns->net);
 	enum lvs_family family;
 
-	mutex_lock(&ns->lock);
 	for (family = LVS_V4; family < LVS_FAMILIES; family++) {
 		lvs_fast_find_blocker(ns, family, f->blocker[family]);
 		WRITE_ONCE(f->clear[family], f->blocker[family][0] ? 0 : seq);
 	}
-	mutex_unlock(&ns->lock);
 	WRITE_ONCE(f->looked, seq);
 }
 
@@ -144,13 +155,17 @@ static void lvs_fast_devices_clear(struct lvs_fast *f)
 		lvs_fast_device_del(f, d);
 }
 
-static void lvs_fast_devices_update(struct lvs_fast *f)
+/* @unused: no flow needs the hooks.  Returns whether any device has one afterwards. */
+static bool lvs_fast_devices_update(struct lvs_fast *f, bool unused)
 {
 	const struct lvs_fast_path *path;
+	bool any;
 	int iif;
 	u32 i;
 
 	rtnl_lock();
+	if (unused || f->stopped)
+		lvs_fast_devices_clear(f);
 	for (i = 1; i < LVS_FAST_PATHS && !f->stopped; i++) {
 		rcu_read_lock();
 		path = rcu_dereference(f->path[i]);
@@ -159,9 +174,9 @@ static void lvs_fast_devices_update(struct lvs_fast *f)
 		if (iif)
 			lvs_fast_device_add(f, iif);
 	}
-	if (f->stopped)
-		lvs_fast_devices_clear(f);
+	any = !list_empty(&f->devices);
 	rtnl_unlock();
+	return any;
 }
 
 /* In mode ALWAYS, a packet earns the lease when it has passed the hooks of others. */
@@ -216,24 +231,38 @@ static void lvs_flows_update(struct lvs_fast *f)
 static void lvs_fast_watch(struct work_struct *work)
 {
 	struct lvs_fast *f = container_of(to_delayed_work(work), struct lvs_fast, watch);
+	bool unused = f->has_hooks && time_after_eq(jiffies, READ_ONCE(f->granted) + LVS_FAST_UNUSED);
 
+	/* The next lease makes a new path, which asks for the hooks again. */
+	if (unused) {
+		WRITE_ONCE(f->wants_post[LVS_V4], false);
+		WRITE_ONCE(f->wants_post[LVS_V6], false);
+		lvs_fast_forget(f->ns, NULL);
+	}
 	lvs_flows_update(f);
 	lvs_fast_post_update(f);
-	lvs_fast_devices_update(f);
+	f->has_hooks = lvs_fast_devices_update(f, unused);
+	mutex_lock(&f->ns->lock);
 	lvs_fast_look(f);
+	mutex_unlock(&f->ns->lock);
 #ifndef LVS_HAVE_HOOK_SEQ
 	if (!READ_ONCE(f->stopped))
 		queue_delayed_work(lvs_wq, &f->watch, HZ / 2);
 #endif
+	if (f->has_hooks)
+		queue_delayed_work(lvs_wq, &f->watch, LVS_FAST_UNUSED);
 }
 
 void lvs_fast_report(struct lvs_service *svc, struct lvs_fast_report *out)
 {
-	const struct lvs_fast *f = svc->ns->fast;
+	struct lvs_fast *f = svc->ns->fast;
 	const char *blocker = f ? f->blocker[lvs_family(svc->key.af)] : "";
 	struct lvs_server *s;
 	int cpu;
 
+	/* Without packets nobody has looked since the rules changed. */
+	if (f && READ_ONCE(f->looked) != lvs_hook_seq(svc->ns->net))
+		lvs_fast_look(f);
 	out->mode = lvs_fast_mode(svc);
 	out->blocker = out->mode == LVSD_IPVS_FAST_AUTO && blocker[0] ? blocker : NULL;
 	out->packets = 0;

@@ -188,6 +188,8 @@ void lvs_fast_grant(struct lvs_netns *ns, struct lvs_conn *cp, const struct lvs_
 	struct lvs_fast *f = ns->fast;
 	union lvs_lease lease = { .begin = lvs_lease_now() };
 
+	if (jiffies - READ_ONCE(f->granted) > HZ)
+		WRITE_ONCE(f->granted, jiffies);
 	lease.kind = (dir == LVS_DIR_OUT ? LVS_LEASE_REPLY : 0) | (always ? LVS_LEASE_ALWAYS : 0);
 	lease.path = lvs_fast_path_get(f, iif, dir == LVS_DIR_OUT ? dst : NULL, (u8)pkt->af);
 	if (lease.path)

@@ -4,6 +4,7 @@
 
     pktgen --pg0--in0-- director --dummy0
     load -----tap0-----
+    load --eth0--eth1-- director --eth2      the whole machine, with virtio-net
 
 The machine counts instructions (one is one nanosecond of its clock), so a duration is a number of instructions and
 does not depend on what the host does meanwhile. Each result is a line of JSON: module, name, value. Every
@@ -130,10 +131,10 @@ END
         self.sh("modprobe bonding max_bonds=0; rmmod bonding")
         time.sleep(0.5)
 
-    def sent(self) -> int:
+    def sent(self, device: str = "dummy0") -> int:
         with self.inside():
             lines = Path("/proc/thread-self/net/dev").read_text().splitlines()
-        return next(int(line.split()[10]) for line in lines if line.split()[0] == "dummy0:")
+        return next(int(line.split()[10]) for line in lines if line.split()[0] == f"{device}:")
 
     # Packets
 
@@ -222,6 +223,53 @@ END
             self.result("drop/syn4", self.openings(1, 10_000 // self.scale))
             self.sh("tc qdisc del dev in0 clsact; tc qdisc del dev tap0 clsact", inside=True)
             self.plain("forward", True)
+            self.flowtable("tap0, dummy0")
+            self.result("forward by nftables' flowtable/udp4", self.steady(SERVER))
+
+    def flowtable(self, devices: str) -> None:
+        self.sh(f"nft 'table ip t {{ flowtable f {{ hook ingress priority 0; devices = {{ {devices} }}; }}; "
+                "chain c { type filter hook forward priority 0; meta l4proto udp flow add @f; }; }'", inside=True)
+
+    def through_cards(self, name: str, target: str, out: bool = True) -> None:
+        def run(count: int) -> float:
+            return self.tool("paced", "eth0", "02:00:00:00:00:01", CLIENT, target, FLOWS, count, inside=False) / count
+
+        run(4 * FLOWS)
+        time.sleep(0.1)
+        before, packets = self.sent("eth2"), 1600 // self.scale
+        self.result(f"{name}/virtio", self.slope(run, packets))
+        # The driver counts a packet when it takes the buffer back, which can be with the next one.
+        self.check(round((self.sent("eth2") - before) / 12), packets if out else 0)
+
+    def machine(self) -> None:
+        """Everything counts: the driver, GRO, the queue and the interrupts. Only a drop in the driver is subtracted."""
+        xdp = f"xdpdrv object {Path(self.load).with_name('xdp.o')} program"
+        with self.director(many=False):
+            self.sh(f"modprobe virtio_net; ip link set eth0 up; ip link set eth1 netns {DIRECTOR}; ip link set eth2 netns {DIRECTOR}")
+            self.sh(f"""
+                echo 1 > /proc/sys/net/ipv6/conf/all/disable_ipv6
+                echo 0 > /proc/sys/net/ipv4/conf/eth1/rp_filter
+                ip link set eth1 address 02:00:00:00:00:01 up
+                ip link set eth2 up
+                tc qdisc replace dev eth2 root fq_codel
+                ip addr add 10.4.0.2/24 dev eth1
+                ip addr add 10.2.0.2/24 dev eth2
+                ip neigh add {SERVER} lladdr 02:00:00:00:00:03 dev eth2 nud permanent
+                sleep 2
+                """, inside=True)
+            self.through_cards("forward", SERVER)
+            self.sh(f"ipvsadm -A -u {VIP}:80 -s rr; ipvsadm -a -u {VIP}:80 -r {SERVER}:80 -m", inside=True)
+            self.through_cards("other traffic, fast path off", SERVER)  # no flow has asked for it yet
+            self.through_cards("established NAT", VIP)
+            self.through_cards("other traffic, fast path on", SERVER)
+            self.sh("ipvsadm -C", inside=True)
+            self.flowtable("eth1, eth2")
+            self.through_cards("forward by nftables' flowtable", SERVER)
+            self.sh(f"ip link set eth2 {xdp} drop; ip link set eth1 {xdp} drop", inside=True)  # a card without a program takes no redirect
+            self.through_cards("drop", VIP, out=False)
+            self.sh(f"ip -force link set eth1 {xdp} nat", inside=True)
+            self.through_cards("established NAT by native XDP", VIP)
+            self.sh("rmmod virtio_net")
 
     def plain(self, name: str, out: bool) -> None:
         for family, target, source in (("4", SERVER, CLIENT), ("6", SERVER6, CLIENT6)):
@@ -251,7 +299,7 @@ END
                 self.result(f"new {method}/udp4", self.fresh(1000))
 
     def bystanders(self) -> None:
-        """What the fast path costs packets that cannot take it, at a device where others do."""
+        """What the fast path costs packets that cannot take it. Other traffic comes by a device where flows do take it."""
         switch = Path("/proc/sys/net/ipv4/vs/fast_path")
         for number, word in enumerate(("off", "on")):
             with self.director(many=False):
@@ -261,11 +309,11 @@ END
                     elif number:
                         continue
                 self.sh(f"ipvsadm -A -u {VIP}:80 -s rr; ipvsadm -a -u {VIP}:80 -r {SERVER}:80 -m", inside=True)
-                self.steady(VIP)
-                self.result(f"other traffic, fast path {word}/udp4", self.steady(SERVER))
                 flows = 400 // self.scale
                 self.result(f"a packet in two seconds, fast path {word}/udp4",
                             self.slope(lambda count: self.udp(count, VIP, CLIENT, flows, what="rare"), flows))
+                self.steady(VIP)
+                self.result(f"other traffic, fast path {word}/udp4", self.steady(SERVER))
 
     def flood(self) -> None:
         """What one more SYN costs when there have been many, from addresses that nobody has. Stock has no limit on 6.1."""
@@ -442,7 +490,7 @@ def main() -> int:
     Path("/sys/kernel/rcu_expedited").write_text("1\n")
     Path("/proc/sys/kernel/printk").write_text("1\n")
     parts = {"baseline": Bench.baseline, "established": Bench.established, "bystanders": Bench.bystanders,
-             "flood": Bench.flood, "schedulers": Bench.schedulers,
+             "machine": Bench.machine, "flood": Bench.flood, "schedulers": Bench.schedulers,
              "netlink": lambda bench: bench.netlink(10_000 // options.scale), "totals": Bench.totals,
              "services": lambda bench: bench.services(options.services),
              "connections": lambda bench: bench.connections(options.connections)}

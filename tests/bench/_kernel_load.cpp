@@ -435,6 +435,22 @@ std::uint64_t datagrams(const char* device, const char* mac, const char* source,
     return now() - begin - waited;
 }
 
+// paced DEVICE MAC SOURCE TARGET FLOWS PACKETS: datagrams through a network card, one at a time. After each one the program
+// runs a fixed number of instructions. The interrupts come meanwhile, and the machine never sleeps.
+std::uint64_t paced(const char* device, const char* mac, const char* source, const char* target, unsigned flows,
+                    unsigned packets) {
+    int descriptor = packet_socket(device);
+    std::uint64_t begin = now();
+    for (unsigned number = 0; number < packets; ++number) {
+        send_segment(descriptor,
+                     segment(mac, source, target, static_cast<std::uint16_t>(1024 + number % flows), datagram, 80));
+        for (unsigned turn = 0; turn < 15'000; ++turn) {
+            asm volatile("");
+        }
+    }
+    return now() - begin;
+}
+
 // syn DEVICE MAC SOURCE TARGET FIRST COUNT clients|ports|handshakes: so many SYNs, each from an address of its own (SOURCE
 // and the FIRST and following ones behind it), or all from one port of SOURCE to the ports from FIRST on. "handshakes" are
 // SYNs of clients with an ACK behind each.
@@ -492,6 +508,8 @@ int main(int count, char** words) {
         result = datagrams(words[2], words[3], words[4], words[5], number(words[6]), number(words[7]), words[8]);
     } else if (what == "syn" && count == 9) {
         result = openings(words[2], words[3], words[4], words[5], number(words[6]), number(words[7]), words[8]);
+    } else if (what == "paced" && count == 8) {
+        result = paced(words[2], words[3], words[4], words[5], number(words[6]), number(words[7]));
     } else if (what == "late" && count == 2) {
         result = lateness();
     } else if (Family family; what == "services" && count == 4) {

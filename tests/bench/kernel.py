@@ -12,6 +12,8 @@ import os
 import subprocess
 from pathlib import Path
 
+from labkit import packages
+
 HELP = "instructions per packet and per request, memory per connection: the kernel's IPVS beside ours"
 HERE = Path(__file__).resolve().parent
 COMPILE = ("g++", "-std=c++23", "-O2", "-static", "-Wall", "-Wextra", "-Wpedantic", "-Wshadow", "-Wconversion", "-Werror")
@@ -24,9 +26,12 @@ def run(ctx) -> list[dict]:
     with ctx.temporary() as folder:
         load = Path(folder, "kernel-load")
         subprocess.run([*COMPILE, "-o", load, HERE / "_kernel_load.cpp"], check=True)
+        packages.ensure("xdp")
+        subprocess.run(["clang", "-target", "bpf", "-O2", "-g", f"-I/usr/include/{os.uname().machine}-linux-gnu", "-c",
+                        HERE / "_kernel_xdp.c", "-o", load.with_name("xdp.o")], check=True)
         command = ["/usr/bin/python3", HERE / "_kernel_guest.py", load, "stock", *(["ours"] if ours else []),
                    "--scale", scale, *parts]
-        text = ctx.vm(command, "--icount", "--memory", "3072", "--timeout", "1800",
+        text = ctx.vm(command, "--icount", "--cards", "--memory", "3072", "--timeout", "1800",
                       "--ipvs", "bundled" if ours else "none")
     return rows([json.loads(line) for line in text.splitlines() if line.startswith("{")])
 
@@ -42,6 +47,8 @@ FLAT = {
     "new of 100000 services to 1": ("new of services/100000", "new of services/1", 1.05),
     "add a service to 100000 to the first": ("add service/100000", "add service/1", 1.05),
     "other traffic: fast path on to off": ("other traffic, fast path on/udp4", "other traffic, fast path off/udp4", 1.03),
+    "the same, whole machine": ("other traffic, fast path on/virtio", "other traffic, fast path off/virtio", 1.03),
+    "NAT to plain forwarding, whole machine": ("established NAT/virtio", "forward/virtio", 0.8),
     "a packet in two seconds: fast path on to off": ("a packet in two seconds, fast path on/udp4",
                                                      "a packet in two seconds, fast path off/udp4", 1.03),
 }
@@ -49,7 +56,7 @@ FLAT = {
 WANTED = {"memory/connection, slab": "128", "flooded/syn4": "ratio 0.5", "read ip_vs_stats/1000 x 5": "ratio 1",
           "read ip_vs_stats_percpu/1000 x 5": "ratio 1", "established NAT/udp4": "ratio 0.3", "established DR/udp4": "ratio 0.28",
           "established reply/udp4": "ratio 0.32", "established NAT/tcp4": "ratio 0.4", "established NAT/udp6": "ratio 0.4",
-          "established TUN/udp4": "ratio 0.4"}
+          "established TUN/udp4": "ratio 0.4", "established NAT/virtio": "ratio 0.55"}
 SCHEDULERS = "rr wrr lc wlc sed nq lblc lblcr dh sh mh fo ovf twos".split()
 
 
@@ -90,7 +97,7 @@ def _generator(values: dict, module: str, name: str) -> float:
     """What generating and dropping the packet has cost, if this is about packets."""
     if not name.startswith(("forward", "established", "new", "lookup", "flooded", "other traffic", "a packet in")):
         return 0.0
-    kind = _kind(name) if _kind(name)[:3] in ("udp", "tcp", "syn") else "udp4"
+    kind = _kind(name) if _kind(name)[:3] in ("udp", "tcp", "syn", "vir") else "udp4"
     return values.get(f"drop/{kind}", {}).get(module, 0.0)
 
 

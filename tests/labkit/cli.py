@@ -62,6 +62,7 @@ def _add_machine_options(parser, timeout: float | None) -> None:
     parser.add_argument("--cpus", type=_count, default=2, metavar="N", help="default 2")
     parser.add_argument("--memory", type=_count, default=1024, metavar="MIB", help="default 1024")
     parser.add_argument("--icount", action="store_true", help="deterministic counting of instructions; one CPU")
+    parser.add_argument("--cards", action="store_true", help="three virtio-net cards: eth0 is wired to eth1, eth2 to nothing")
     parser.add_argument("--systemd", action="store_true", help="boot systemd with the system bus first")
     parser.add_argument("--rw", action="append", default=[], type=_directory, metavar="DIR",
                         help="share this directory of the host read-write (may be repeated)")
@@ -132,7 +133,7 @@ def _add_bench(commands) -> None:
 def machine_options(options, terminal: bool = False) -> vm.Options:
     return vm.Options(kernel=options.kernel, ipvs=options.ipvs, cpus=options.cpus, memory=options.memory,
                       icount=options.icount, timeout=options.timeout or 10 * 365 * 86400, systemd=options.systemd,
-                      shared=options.rw, root=options.root, terminal=terminal, verbose=options.verbose)
+                      cards=options.cards, shared=options.rw, root=options.root, terminal=terminal, verbose=options.verbose)
 
 
 def _prepare_machine() -> None:

@@ -12,7 +12,13 @@ KERNEL_COMMAND_LINE = ("console=ttyS0 loglevel=5 panic=-1 oops=panic mitigations
                        "random.trust_cpu=on nowatchdog audit=0 lsm=yama fstab=no systemd.gpt_auto=no net.ifnames=0")
 
 # The debug kernel: what it complains about with a WARN or a sanitizer's report ends the machine.
-DEBUG_COMMAND_LINE = " panic_on_warn=1 loglevel=7"
+# slub_debug=A: tests can make allocations of connections fail; Linux 6.1 cannot mark the cache later.
+DEBUG_COMMAND_LINE = " panic_on_warn=1 loglevel=7 slub_debug=A,ip_vs_conn"
+
+# eth0 and eth1 share a hub, and eth2 sends into nothing. They send by the machine's clock, so counts are repeatable.
+CARD = "virtio-net-pci,romfile=,ioeventfd=off,tx=timer,x-txtimer=10000,guest_csum=off,guest_tso4=off,guest_tso6=off,guest_ecn=off,guest_ufo=off"
+CARDS = ["-netdev", "hubport,id=a,hubid=0", "-netdev", "hubport,id=b,hubid=0",
+         "-device", f"{CARD},netdev=a", "-device", f"{CARD},netdev=b", "-device", CARD]
 
 # Enough for what Debian's programs look for, without AVX and five-level paging, which only slow emulation down.
 CPU = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand,+aes,+pclmulqdq,+rdtscp"
@@ -38,7 +44,7 @@ def command_line(options, kernel, ram_disk: int, ends: dict[str, int]) -> list[s
         command += _share(f"rw{index}", directory, "readonly=off")
     if options.icount:
         command += ["-icount", "shift=0,sleep=off"]
-    return command
+    return command + (CARDS if options.cards else [])
 
 
 def _share(tag: str, directory: Path, mode: str) -> list[str]:

@@ -38,6 +38,7 @@ class Options:
     cpus: int = 2
     memory: int = 1024
     icount: bool = False
+    cards: bool = False
     timeout: float = 600.0
     systemd: bool = False
     shared: list[Path] = field(default_factory=list)

@@ -4,6 +4,7 @@ stack is compared by the cases `random_steady_*` of tests/kernel."""
 
 import json
 import re
+import socket
 import struct
 import subprocess
 import sys
@@ -131,7 +132,7 @@ def test_a_rule_sees_every_packet(director, hook):
     assert counted(flow, hook) == 30
     wait_for(lambda: flow.blocker().startswith("nft_do_chain"), 10, "the module says what is in the way")
     assert flow.blocker().endswith({"prerouting": "PRE_ROUTING", "input": "LOCAL_IN", "forward": "FORWARD",
-                                    "output": "LOCAL_OUT", "postrouting": "POST_ROUTING"}[hook])
+                                    "output": "LOCAL_OUT", "postrouting": "POST_ROUTING"}[hook] + ": c")
     flow.run("nft delete table inet t")
     flow.until_fast()
     assert flow.blocker() == ""
@@ -221,6 +222,58 @@ def test_never_means_never(director):
     assert flow.fast() == 0
 
 
+def test_off_leaves_no_hook_at_the_device(director):
+    def has_hook() -> bool:
+        with director.inside():
+            return "lvs_fast_hook" in output("nft", "list", "hooks", "netdev", "device", "cl")
+
+    flow = Flow(director)
+    assert not has_hook()
+    wait_for(lambda: flow.is_fast() and has_hook(), 30, "the device has the hook")
+    flow.run("sysctl -q -w net.ipv4.vs.fast_path=0")
+    wait_for(lambda: flow.requests() and not has_hook(), 30, "the hook is gone", 0.5)
+    flow.run("sysctl -q -w net.ipv4.vs.fast_path=1")
+    flow.until_fast()
+
+
+@pytest.mark.parametrize("change", ["sysctl -q -w net.ipv4.ip_forward=0", "ip rule add iif sa blackhole", "ip link set cl down"])
+def test_answers_stop_when_the_stack_would_stop_them(director, change):
+    flow = Flow(director)
+    flow.until_fast()
+    before = flow.fast()
+    wait_for(lambda: flow.answers(10) == 10 and flow.fast() > before, 10, "the answers take it, too")
+    flow.run(change)
+    lease_ends = time.monotonic() + LEASE
+    while time.monotonic() < lease_ends and flow.answers():
+        pass
+    assert flow.answers(20) == 0
+
+
+# Docker forwards only what its chains accept. kube-proxy marks clients from outside and hides them behind the node.
+DOCKER = ["-P FORWARD DROP", "-N DOCKER-USER", "-A FORWARD -j DOCKER-USER", "-A DOCKER-USER -p udp -j ACCEPT",
+          "-t nat -A POSTROUTING -s 172.17.0.0/16 -j MASQUERADE"]
+KUBE_PROXY = [f"-t nat -A PREROUTING -d {VIP} -j MARK --or-mark 0x4000", "-t nat -A POSTROUTING -m mark --mark 0x4000/0x4000 -j MASQUERADE"]
+
+
+def test_rules_like_dockers_see_every_answer(director):
+    flow = Flow(director)
+    flow.until_fast()
+    flow.run(*(f"iptables {rule}" for rule in DOCKER))
+    assert (flow.requests(REQUESTS), flow.answers(ANSWERS)) == (REQUESTS, ANSWERS)
+    with director.inside():
+        assert re.search(rf"^\[{ANSWERS}:\d+\] -A DOCKER-USER", output("iptables-save", "-c"), re.MULTILINE)
+
+
+@pytest.mark.parametrize("mode", [1, 2], ids=["auto", "always"])
+def test_rules_like_kube_proxys_hide_every_request(director, mode):
+    flow = Flow(director)
+    flow.run(f"sysctl -q -w net.ipv4.vs.conntrack=1 net.ipv4.vs.fast_path={mode}", *(f"iptables {rule}" for rule in KUBE_PROXY))
+    for _ in range(REQUESTS):
+        director.inject("cl", wire.ip(flow.client, flow.vip, wire.udp(4000, 80, b"hidden")))
+        (link, frame), = director.harvest()
+        assert link == "sa" and socket.inet_aton(flow.client) not in bytes.fromhex(frame)
+
+
 def test_a_route_that_changes_holds_for_the_next_packet(director):
     flow = Flow(director)
     flow.until_fast()
@@ -243,12 +296,13 @@ def test_a_path_that_gets_narrow_is_noticed(director):
 
 
 @pytest.mark.parametrize("link", ["cl", "sa"])
-def test_a_device_goes_under_traffic(director, link):
+@pytest.mark.parametrize("how", ["ip link del {}", "ip netns add away; ip link set {} netns away; ip netns del away"], ids=["gone", "moved"])
+def test_a_device_goes_under_traffic(director, link, how):
     """It would not go if a lease held it."""
     flow = Flow(director)
     flow.until_fast()
     assert flow.answers(10) == 10
-    flow.run(f"ip link del {link}")
+    flow.run(how.format(link))
 
 
 def test_a_neighbour_that_changes_gets_the_next_packet(director):

@@ -26,7 +26,8 @@ LEAKS = Path("/sys/kernel/debug/kmemleak")
 LEAST_AGE = 5.5  # seconds: kmemleak does not report what is younger
 
 # Some of everything: control, every method in both families, tunnels, states, errors, fragments, schedulers, thresholds.
-CASES = ["random_control_00?", "random_requests_00?", "random_packets_00?", "random_changes_00?", "random_mutations_00?"]
+CASES = ["random_control_00?", "random_requests_00?", "random_packets_00?", "random_changes_00?", "random_mutations_00?",
+         "random_steady_00[0-2]"]
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -63,6 +64,13 @@ def test_cases():
 @pytest.mark.limit(600)
 def test_every_allocation_fails_once():
     assert run(KERNEL / "nomem.py").endswith("0 failed\n")
+    assert not kernel_complaints()
+
+
+@pytest.mark.limit(600)
+def test_the_fast_path_while_its_surroundings_change():
+    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_fast_path.py"), "-k",
+        "test_a_device or test_a_route or test_a_neighbour or test_a_path or test_answers_stop or (test_a_rule and input)")
     assert not kernel_complaints()
 
 

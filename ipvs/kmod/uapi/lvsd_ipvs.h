@@ -77,7 +77,7 @@
  * service: SERVICE with its key, FAST_MODE, FAST_PACKETS (how many packets of both directions
  * have taken the fast path; the number begins again after 2^32) and, if netfilter hooks of
  * others prevent it in mode AUTO, FAST_BLOCKER with the first of them, such as
- * "nft_do_chain_ipv4 in FORWARD".
+ * "nft_do_chain_ipv4 in FORWARD: NAME".  Only a chain of nftables has the colon and a name.
  *
  * Synchronisation.  GET_SYNC tells what the synchronisation daemons have done since the namespace
  * began.  In records, one for each connection: SYNC_TOLD to other directors; SYNC_LOST, which did
