@@ -85,6 +85,8 @@ inline constexpr std::uint32_t kFamilyNews = 0x10;  // the group of nlctrl
 void encode_get_generation(const Header& header, Bytes& out);
 void encode_get_limits(const Header& header, Bytes& out);
 [[nodiscard]] std::optional<Limits> parse_limits(const Message& message);
+void encode_get_fast(const Header& header, Bytes& out);                     // answered by a dump
+[[nodiscard]] std::optional<FastPaths> parse_fast(const Message& message);  // one service
 // One step of a batch: the service with exactly these servers, or none of it.
 void append_service(const ServiceKey& key, const Service& service, Bytes& steps);
 void append_addition(std::span<const Command> commands, Bytes& steps);  // add_service, then its add_dests

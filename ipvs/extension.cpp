@@ -24,6 +24,12 @@ void put_replaced(Writer& writer, const ServiceKey& key, const ServiceSettings& 
     writer.end(nest);
 }
 
+std::optional<ServiceKey> service_of(const Extension& top) {
+    const ServiceNest nest(top.get(LVSD_IPVS_ATTR_SERVICE));
+    const auto family = family_from(nest.number<std::uint16_t>(IPVS_SVC_ATTR_AF));
+    return family ? parse_key(nest, *family) : std::nullopt;
+}
+
 }  // namespace
 
 void encode_get_generation(const Header& header, Bytes& out) {
@@ -44,6 +50,21 @@ std::optional<Limits> parse_limits(const Message& message) {
                   .refused = top.number<std::uint64_t>(LVSD_IPVS_ATTR_REFUSED).value_or(0),
                   .displaced = top.number<std::uint64_t>(LVSD_IPVS_ATTR_DISPLACED).value_or(0),
                   .delayed = top.number<std::uint64_t>(LVSD_IPVS_ATTR_DELAYED).value_or(0)};
+}
+
+void encode_get_fast(const Header& header, Bytes& out) {
+    put_request(header, LVSD_IPVS_CMD_GET_FAST, LVSD_IPVS_GENL_VERSION, NLM_F_DUMP, out, [](Bytes&) {});
+}
+
+std::optional<FastPaths> parse_fast(const Message& message) {
+    const Extension top(message.attributes);
+    const auto key = service_of(top);
+    if (!key) return std::nullopt;
+    return FastPaths{
+        {*key,
+         {.is_off = top.number<std::uint32_t>(LVSD_IPVS_ATTR_FAST_MODE) == std::uint32_t{LVSD_IPVS_FAST_NEVER},
+          .packets = top.number<std::uint32_t>(LVSD_IPVS_ATTR_FAST_PACKETS).value_or(0),
+          .blocker = top.text(LVSD_IPVS_ATTR_FAST_BLOCKER)}}};
 }
 
 void append_removal(const ServiceKey& key, Bytes& steps) {
@@ -89,23 +110,19 @@ std::optional<Change> parse_change(const Message& message) {
     if (!generation || !what) return std::nullopt;
     Change out{*generation, std::nullopt};
     if (*what >= LVSD_IPVS_EVENT_CONFIG_CHANGED) return out;  // nothing a table shows
-    const ServiceNest nest(top.get(LVSD_IPVS_ATTR_SERVICE));
-    if (const auto family = family_from(nest.number<std::uint16_t>(IPVS_SVC_ATTR_AF)))
-        out.key = parse_key(nest, *family);
+    out.key = service_of(top);
     return out;
 }
 
 std::optional<FailureReport> parse_failure(const Message& message) {
     if (message.kind != Message::Kind::data || message.command != LVSD_IPVS_CMD_HEALTH) return std::nullopt;
     const Extension top(message.attributes);
-    const ServiceNest service(top.get(LVSD_IPVS_ATTR_SERVICE));
     const Attributes<IPVS_DEST_ATTR_MAX> server(top.get(LVSD_IPVS_ATTR_SERVER));
-    const auto family = family_from(service.number<std::uint16_t>(IPVS_SVC_ATTR_AF));
     const auto server_family = family_from(server.number<std::uint16_t>(IPVS_DEST_ATTR_ADDR_FAMILY));
     const auto reason = top.number<std::uint32_t>(LVSD_IPVS_ATTR_REASON).value_or(0);
-    if (!family || !server_family || reason < LVSD_IPVS_REASON_REFUSED || reason > LVSD_IPVS_REASON_UNREACHABLE)
+    if (!server_family || reason < LVSD_IPVS_REASON_REFUSED || reason > LVSD_IPVS_REASON_UNREACHABLE)
         return std::nullopt;
-    const auto key = parse_key(service, *family);
+    const auto key = service_of(top);
     const auto address = server.address(IPVS_DEST_ATTR_ADDR, *server_family);
     const auto port = server.number<std::uint16_t>(IPVS_DEST_ATTR_PORT);
     if (!key || !address || !port) return std::nullopt;

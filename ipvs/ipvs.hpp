@@ -120,6 +120,14 @@ struct Limits {
     std::uint64_t delayed = 0;    // SYNs that clients must send again, in a flood
 };
 
+// The fast path of our module, for one service.
+struct FastPath {
+    bool is_off = false;        // by the service's flag or by net.ipv4.vs.fast_path
+    std::uint32_t packets = 0;  // that took it; begins again after 2^32
+    std::string blocker;        // the netfilter hook that prevents it: "nft_do_chain_inet in FORWARD: CHAIN"
+};
+using FastPaths = std::map<ServiceKey, FastPath>;
+
 // Our module also reports servers that fail connections: at most once a second for each of them.
 enum class Failure : std::uint8_t {
     refused = 1,  // the server, or a router in front of it, refused a connection

@@ -229,11 +229,18 @@ public:
     }
 
 private:
+    static constexpr bool kIsDump = std::ranges::range<T>;  // a map: each message has a part of it
+
     void ask() {
         session_.ask_extension(
             encode_,
-            [self = this->shared_from_this()](const codec::Message& message) { self->answer_ = self->parse_(message); },
-            [self = this->shared_from_this()](const Result<void>& result) { self->on_done(result); });
+            [self = this->shared_from_this()](const codec::Message& message) { self->take(self->parse_(message)); },
+            [self = this->shared_from_this()](const Result<void>& result) { self->on_done(result); }, kIsDump);
+    }
+    void take(std::optional<T> part) {
+        if constexpr (kIsDump)
+            if (answer_ && part) answer_->merge(*part);
+        if (!answer_) answer_ = std::move(part);
     }
     void on_done(const Result<void>& result) {
         if (result) return finish(answer_);
@@ -291,6 +298,11 @@ void Kernel::generation(GenerationHandler handler) {
 void Kernel::limits(std::function<void(Result<std::optional<Limits>>)> handler) {
     session_->enqueue(std::make_shared<ExtensionQuery<Limits>>(*session_, codec::encode_get_limits, codec::parse_limits,
                                                                std::move(handler)));
+}
+
+void Kernel::fast_paths(std::function<void(Result<std::optional<FastPaths>>)> handler) {
+    session_->enqueue(std::make_shared<ExtensionQuery<FastPaths>>(*session_, codec::encode_get_fast, codec::parse_fast,
+                                                                  std::move(handler)));
 }
 
 void Kernel::watch(ChangesHandler handler) {

@@ -62,6 +62,7 @@ public:
     void info(std::function<void(Result<codec::Info>)> handler);
     // Absent: a module that tells none, such as the kernel's own.
     void limits(std::function<void(Result<std::optional<Limits>>)> handler);
+    void fast_paths(std::function<void(Result<std::optional<FastPaths>>)> handler);
     void timeouts(std::function<void(Result<codec::Timeouts>)> handler);
 
     void sync_daemons(std::function<void(Result<SyncDaemons>)> handler);

@@ -71,8 +71,8 @@ void Session::ask(Encoder encode, MessageHandler on_message, DoneHandler on_done
     ask_family([this] { return family_; }, std::move(encode), std::move(on_message), std::move(on_done), is_dump);
 }
 
-void Session::ask_extension(Encoder encode, MessageHandler on_message, DoneHandler on_done) {
-    ask_family([this] { return extension_.id; }, std::move(encode), std::move(on_message), std::move(on_done), false);
+void Session::ask_extension(Encoder encode, MessageHandler on_message, DoneHandler on_done, bool is_dump) {
+    ask_family([this] { return extension_.id; }, std::move(encode), std::move(on_message), std::move(on_done), is_dump);
 }
 
 void Session::ask_family(std::function<std::uint16_t()> number, Encoder encode, MessageHandler on_message,

@@ -48,7 +48,7 @@ public:
     void stop_listening();  // for a long while of our own changes
 
     void ask(Encoder encode, MessageHandler on_message, DoneHandler on_done, bool is_dump = false);
-    void ask_extension(Encoder encode, MessageHandler on_message, DoneHandler on_done);
+    void ask_extension(Encoder encode, MessageHandler on_message, DoneHandler on_done, bool is_dump = false);
     [[nodiscard]] std::size_t window() const { return transport_->window(); }
 
 private:

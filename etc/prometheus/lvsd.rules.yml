@@ -184,6 +184,22 @@ groups:
           summary: "lvsd on {{ $labels.instance }} refused the new configuration"
           description: "It keeps using the old one. The reason: journalctl -u lvsd LVSD_EVENT=reload-refused. Correct the file before you restart lvsd."
 
+      - alert: LvsdAddressUnheld
+        expr: lvsd_concern{kind="address-unheld"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No client reaches a service of {{ $labels.instance }}"
+          description: "No virtual router and no interface has its address. lvsctl status names it. Add it to the addresses of a virtual router."
+
+      - alert: LvsdConfigNotLoaded
+        expr: lvsd_concern{kind="config-not-loaded"} == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The configuration on disk of {{ $labels.instance }} is not loaded"
+          description: "The next restart would load it. See lvsctl plan, then run systemctl reload lvsd or undo the change."
+
       - alert: LvsdWouldNotStart
         expr: lvsd_config_on_disk_valid == 0
         for: 10m

@@ -17,7 +17,8 @@
 //   daemon.cpp, control.cpp, commands.cpp    the wiring; daemon.hpp says which has what
 //   phase.cpp                                from start to stop
 //   loop_watch.cpp                           the watchdog, and how late the loop is
-//   snapshot.cpp, display.cpp                the state as one value, and when it is shown
+//   show.cpp, snapshot.cpp, display.cpp      the state as one value, and when it is shown
+//   traffic.cpp                              recent rates, and the share of the fast path
 //   event_of.cpp, change_backlog.cpp         what happened as events, in order
 //   notifier.cpp                             programs that are told of events
 //   answers.cpp                              what callers are answered

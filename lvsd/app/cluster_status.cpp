@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "lvsd/base/messages.hpp"
+#include "lvsd/state/concerns.hpp"
 
 namespace lvs::app {
 namespace {
@@ -45,7 +46,7 @@ std::string obstacle_of(const state::Snapshot& snapshot) {
     for (const auto& router : snapshot.routers)
         if (auto obstacle = obstacle_of(router); !obstacle.empty()) return obstacle;
     const auto& ipvs = snapshot.daemon.ipvs;
-    if (snapshot.services.empty() || ipvs.available) return {};
+    if (snapshot.services.empty() || ipvs.available) return snapshot.daemon.unable;
     return ipvs.last_error.empty() ? "IPVS is not available" : "IPVS: " + ipvs.last_error;
 }
 
@@ -114,6 +115,10 @@ Peer peer_of(const peers::Member& member, const ClusterView& view) {
     out.routers = said.routers;
     out.masters = said.masters;
     out.obstacle = said.obstacle;
+    out.concern = said.concern;
+    if (said.config_time != Duration{})
+        out.clock_ahead =
+            std::chrono::round<std::chrono::seconds>(said.config_time - wall(member.config_since).time_since_epoch());
     out.ready = out.state == PeerState::present && said.obstacle.empty();
     out.servers_up = said.servers_up;
     out.servers_total = said.servers_total;
@@ -169,6 +174,9 @@ void fill_report(peers::Report& report, const state::Snapshot& snapshot) {
             report.masters += role == peers::RouterRole::master ? 1 : 0;
         }
     report.obstacle = obstacle_of(snapshot);
+    const auto& concerns = snapshot.daemon.concerns;
+    const auto local = std::ranges::find_if(concerns, state::is_local);
+    report.concern = local == concerns.end() ? "" : local->what;
 }
 
 std::vector<IpAddress> heard_by_vrrp(const state::Snapshot& snapshot) {

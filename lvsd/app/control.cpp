@@ -6,6 +6,7 @@
 
 #include "lvsd/app/daemon.hpp"
 #include "lvsd/app/proxied.hpp"
+#include "lvsd/app/route.hpp"
 
 namespace lvs::app {
 namespace {
@@ -126,10 +127,12 @@ void Daemon::announce() {
 
 // ---- ability ----------------------------------------------------------------------------------------------
 
-// Nobody tells of a changed sysctl, so this looks every second.
+// Nobody tells of a changed sysctl, so this looks every second while there are services.
 void Daemon::watch_ability() {
     look_at_ability();
     if (proxy_.is_refused()) proxy_.configure(proxied_services(engine_, certificates_));
+    if (facts_.unheld.look(is_local_address)) touch();
+    if (engine_.config().services.empty()) return;
     ability_timer_.expires_after(kAbilityLook);
     ability_timer_.async_wait([this](error_code error) {
         if (!error && !life_.is_ending()) watch_ability();

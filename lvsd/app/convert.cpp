@@ -59,6 +59,8 @@ std::string describe_trouble(const vrrp::Event& event, const model::VirtualRoute
     return text;
 }
 
+}  // namespace
+
 std::string describe_waiting(vrrp::Waiting waiting, const model::VirtualRouter* router) {
     const auto interface = router == nullptr ? "the interface" : "interface " + router->interface;
     switch (waiting) {
@@ -76,7 +78,45 @@ std::string describe_waiting(vrrp::Waiting waiting, const model::VirtualRouter* 
     return "?";
 }
 
-}  // namespace
+std::string explain(vrrp::Reason reason, const std::optional<vrrp::LastHeard>& other) {
+    using enum vrrp::Reason;
+    // RFC 9568 6.4.2: a backup that preempts discards the master's adverts, until its timer says that the master is down.
+    if (reason == master_down && other && other->is_discarded) reason = lower_priority;
+    const auto who = other ? to_string(other->address) : "the other director";
+    const auto priority = other ? fmt::format(" ({})", other->priority) : "";
+    switch (reason) {
+        case started:
+            return "started as backup";
+        case stopped:
+            return "it was stopped";
+        case owner:
+            return "took over: this director owns the addresses";
+        case master_down:
+            if (!other) return "took over: no other master was heard";
+            return fmt::format("took over: {} was silent for {}", who, in_words(other->silence));
+        case priority_zero:
+            return fmt::format("took over: {} gave up the addresses", who);
+        case lower_priority:
+            return fmt::format("took over: {} has a lower priority{}", who, priority);
+        case higher_priority:
+            return fmt::format("gave way: {} has a higher priority{}", who, priority);
+        case higher_address:
+            return fmt::format("gave way: {} has the same priority and a higher address", who);
+        case interface:
+            return "its interface cannot be used";
+        case fault:
+            return "a tracker reports a fault";
+        case stalled:
+            return "gave way: lvsd did not run for too long";
+        case group:
+            return "moved with its sync group";
+        case held:
+            return "gave way: an operator held it";
+        case failover:
+            return "gave way: an operator handed it over";
+    }
+    return {};
+}
 
 checkers::CheckSpec check_spec(const engine::CheckWanted& wanted) {
     checkers::CheckSpec spec{wanted.check, wanted.id, wanted.target};

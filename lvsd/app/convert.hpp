@@ -20,4 +20,9 @@ namespace lvs::app {
 // `router`: the configuration of the event's router, if it is known.
 [[nodiscard]] std::string describe(const vrrp::Event& event, const model::VirtualRouter* router = nullptr);
 
+// "waiting: interface eth0 is down"
+[[nodiscard]] std::string describe_waiting(vrrp::Waiting waiting, const model::VirtualRouter* router);
+// Why a virtual router changed its state, for people: "took over: 192.0.2.3 was silent for 330 ms".
+[[nodiscard]] std::string explain(vrrp::Reason reason, const std::optional<vrrp::LastHeard>& other);
+
 }  // namespace lvs::app

@@ -161,7 +161,10 @@ Result<void> Daemon::open_bus() {
     if (auto made = make_folder(std::filesystem::path(options_.socket_path).parent_path(), 0755); !made) return made;
     if (auto made = make_folder(options_.state_dir, 0755); !made) return made;
     bus_.emplace(loop_);
-    bus_->on_call([this] { refresh(); });
+    bus_->on_call([this](bool is_screen) {
+        refresh();
+        if (is_screen) count_for_screen();
+    });
     bus_->show_events(stream_);
     bus_->on_command([this](const dbus::Command& command) { return on_command(command); });
     return bus_->listen(options_.socket_path);
@@ -285,6 +288,7 @@ void Daemon::put_in_force(model::Config config) {
         tell(daemon_event(ev::metrics_failed, Level::error, to_string(listening.error())));
     notifier_.configure(engine_.config());
     ability_.configure(engine_.config());
+    facts_.unheld.configure(engine_.config());
     conflicts_.configure(engine_.config());
     directors_.configure(engine_.config(), changed_ns(*sources_));
     disk_watch_.configure(sources_);
@@ -299,7 +303,7 @@ void Daemon::put_in_force(model::Config config) {
     if (life_.phase() != Phase::serving) return;
     if (routers_.service() == nullptr && !engine_.config().routers.empty())
         if (auto started = routers_.start(); !started) tell(router_trouble(started.error()));
-    look_at_ability();
+    watch_ability();
     apply_routers();
 }
 
@@ -399,8 +403,9 @@ void Daemon::on_ipvs(const ipvs::ReconcileEvent& event) {
     const auto way_of = [this](const ipvs::ServiceKey& key) { return engine_.way(key); };
     for (auto& told : kernel_status_.on_event(event, wall_now(), way_of, stats_))
         tell(std::move(told));
-    if (is_look(event)) return ask_ipvs_limits();
+    if (const auto* read = std::get_if<ipvs::WasRead>(&event); read != nullptr && read->whole) ask_fast_paths();
     if (kernel_status_.wants_version(event)) ask_ipvs_version();
+    if (is_look(event)) return ask_ipvs_limits();
     start_routers_if_ready();
     touch();
 }
@@ -479,46 +484,6 @@ void Daemon::tell(events::Event event, Time when) {
     log(told.level, *told.id, told.message, events::log_fields(told));
     bus_->on_event();
     notifier_.on_event(told);
-}
-
-// ---- what is shown ------------------------------------------------------------------------------------------
-
-void Daemon::touch() {
-    if (life_.is_running()) display_.on_change(waits_for_kernel());
-}
-
-// Counters move all the time and are worth no signal of their own.
-void Daemon::refresh() {
-    if (!life_.is_running() || display_.is_fresh()) return;
-    reconciler_->want_counters();
-    display_.show();
-}
-
-Display::Snapshot Daemon::show() {
-    facts_.wall_offset_ns = steady_offset(facts_.wall_offset_ns, wall_offset_ns());
-    facts_.ipvs = kernel_status_.status();
-    facts_.ipvs.refused = reconciler_->refused().size();
-    const auto& shared = sync_keeper_->running();
-    facts_.ipvs.sync = shared.size() == 2 ? shared.begin()->second.interface : "";
-    const auto& config = engine_.config();
-    facts_.ipvs.available =
-        config.needs_ipvs() ? !kernel_status_.has_failed() && reconciler_->is_settled() : !config.services.empty();
-    facts_.unable = ability_.why();
-    facts_.announced = announcer_.shown(engine_);
-    facts_.faults.clear();
-    for (const auto& [tracker, finding] : routers_.findings())
-        facts_.faults.emplace(tracker, finding.why);
-    facts_.cluster = directors_.status(facts_.wall_offset_ns);
-    facts_.worker = checker_status_.measure(checkers_->workers(), checkers_->ready(), checkers_->pids());
-    auto snapshot = std::make_shared<const state::Snapshot>(build_snapshot(
-        facts_, engine_, &*checkers_, &reconciler_->table(), life_.has_served() ? routers_.service() : nullptr));
-    if (auto line = status_line(*snapshot); life_.has_served() && line != last_status_) {
-        manager_.status(line);
-        last_status_ = std::move(line);
-    }
-    bus_->update(snapshot);
-    directors_.show(*snapshot);
-    return snapshot;
 }
 
 // ---- stop ---------------------------------------------------------------------------------------------------

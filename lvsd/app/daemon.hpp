@@ -3,7 +3,7 @@
 // The running daemon: it owns the parts and carries what one says to the others; see app.hpp. Private to lvs_app.
 //
 // Files: daemon.cpp (start, reload, stop, reports of the parts), control.cpp (carries out what the engine decides),
-// commands.cpp (commands of callers).
+// commands.cpp (commands of callers), show.cpp (the state).
 #pragma once
 
 #include <memory>
@@ -89,9 +89,11 @@ private:
     void tell(events::Event event) { tell(std::move(event), monotonic_now()); }
     void tell(events::Event event, Time when);
 
-    // The state, for all who show it.
+    // The state, for all who show it: show.cpp.
     void touch();    // something changed: show it soon
     void refresh();  // somebody asks: show it now
+    void count_for_screen();
+    void ask_fast_paths();
     [[nodiscard]] Display::Snapshot show();
 
     // Stop.
@@ -178,6 +180,7 @@ private:
     Notifier notifier_;
     metrics::Server metrics_;
     Display display_;
+    RecentRates recent_rates_;
     std::string last_status_;  // as systemd shows it; empty: something else may be there
 };
 

@@ -45,6 +45,7 @@ Directors::Directors(asio::io_context& loop, std::string place, std::string host
 
 void Directors::configure(const model::Config& config, std::int64_t changed_ns) {
     config_ = config.cluster;
+    report_.name = config_.name.empty() ? hostname_ : config_.name;
     trouble_.clear();
     if (config.routers.empty() || !config_.channel) return driver_.stop();
     auto key = read_key(config_);
@@ -61,7 +62,7 @@ void Directors::configure(const model::Config& config, std::int64_t changed_ns) 
     const auto outline = outline_of(config);
     if (!driver_.is_running()) started_ = now;
     config_since_ = now - Duration(std::max<std::int64_t>(wall_clock_ns() - changed_ns, 0));
-    report_.name = config_.name.empty() ? hostname_ : config_.name;
+    report_.config_time = {};
     report_.version = LVSD_VERSION;
     report_.id = peers::hash_of(read_file("/etc/machine-id").value_or("") + place_ + hostname_);
     report_.config = outline->hash();
@@ -72,10 +73,11 @@ void Directors::configure(const model::Config& config, std::int64_t changed_ns) 
     driver_.say(report_, {});
 }
 
-void Directors::show(const state::Snapshot& snapshot) {
+void Directors::show(const state::Snapshot& snapshot, std::int64_t wall_offset_ns) {
     if (!driver_.is_running()) return;
     routers_ = snapshot.routers;
     fill_report(report_, snapshot);
+    report_.config_time = config_since_.time_since_epoch() + Duration(wall_offset_ns);
     report_.config_age = monotonic_now() - config_since_;
     driver_.say(report_, heard_by_vrrp(snapshot));
 }
@@ -86,6 +88,7 @@ ClusterView Directors::view(std::int64_t wall_offset_ns) const {
 
 state::Cluster Directors::status(std::int64_t wall_offset_ns) const {
     state::Cluster out;
+    out.name = report_.name;
     if (!trouble_.empty()) out.warnings.push_back("the directors' channel is off: " + trouble_);
     out.channel = driver_.is_running();
     if (!out.channel) return out;

@@ -27,7 +27,7 @@ public:
 
     // `changed_ns`: when the files of the configuration were changed, by the wall clock.
     void configure(const model::Config& config, std::int64_t changed_ns);
-    void show(const state::Snapshot& snapshot);  // to the others
+    void show(const state::Snapshot& snapshot, std::int64_t wall_offset_ns);  // to the others
     [[nodiscard]] state::Cluster status(std::int64_t wall_offset_ns) const;
     void stop() { driver_.stop(); }
 

@@ -143,8 +143,10 @@ Event event_of(const vrrp::Event& event, const model::VirtualRouter* router) {
     if (router != nullptr) out.details.emplace_back("interface", router->interface);
     if (event.kind == vrrp::Event::Kind::trouble && event.trouble == vrrp::Trouble::discarded && event.address)
         out.details.emplace_back("sender", to_string(*event.address));
-    if (event.kind == vrrp::Event::Kind::state)
+    if (event.kind == vrrp::Event::Kind::state) {
         out.details.emplace_back("effective_priority", fmt::format("{}", event.priority));
+        out.details.emplace_back("explanation", explain(event.reason, event.other));
+    }
     return out;
 }
 
@@ -161,7 +163,8 @@ Event router_order(const std::string& router, const std::string& action) {
 
 Event event_of(const ipvs::Applied& applied) {
     auto out = table_event(ev::ipvs_applied, Level::info, "table written to the kernel");
-    out.details = {{"commands", fmt::format("{}", applied.commands)}, {"took", to_string(applied.took)}};
+    out.details = {{"commands", fmt::format("{}", applied.commands)},
+                   {"took", to_string(std::chrono::ceil<std::chrono::milliseconds>(applied.took))}};
     return out;
 }
 

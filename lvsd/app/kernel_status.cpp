@@ -33,6 +33,10 @@ bool is_look(const ipvs::ReconcileEvent& event) {
 std::vector<events::Event> KernelStatus::on_event(const ipvs::ReconcileEvent& event, state::WallTime now,
                                                   const WayOf& way_of, metrics::Stats& stats) {
     measure(event, stats);
+    if (const auto* read = std::get_if<ipvs::WasRead>(&event); read != nullptr && read->whole) {
+        status_.counted = now;
+        reading_takes_ = read->took;
+    }
     if (const auto* applied = std::get_if<ipvs::Applied>(&event)) {
         status_.last_applied = now;
         return {event_of(*applied)};
@@ -43,16 +47,33 @@ std::vector<events::Event> KernelStatus::on_event(const ipvs::ReconcileEvent& ev
     }
     if (const auto* troubled = std::get_if<ipvs::Troubled>(&event)) {
         status_.last_error = describe(*troubled);
-        return events_of(*troubled);
+        return not_told_yet(events_of(*troubled));
     }
     if (const auto* recovered = std::get_if<ipvs::Recovered>(&event)) {
         status_.last_error.clear();
+        told_troubles_.clear();
         status_.module.clear();  // it may be another one now
         return {event_of(*recovered)};
     }
     if (const auto* taken = std::get_if<ipvs::TookOver>(&event)) return events_of(*taken);
     if (const auto* unstored = std::get_if<ipvs::NotStored>(&event)) return {event_of(*unstored)};
     return {};
+}
+
+// The reconciler reports a trouble with every attempt. The log has it once, and then its end.
+std::vector<events::Event> KernelStatus::not_told_yet(std::vector<events::Event> troubles) {
+    const auto before = std::exchange(told_troubles_, {});
+    std::erase_if(troubles, [&](const events::Event& each) {
+        return before.contains(*told_troubles_.insert(sentence(each.message, events::log_fields(each))).first);
+    });
+    return troubles;
+}
+
+bool KernelStatus::begin_counting(Time now) {
+    constexpr int kShare = 20;  // screens may cost this part of the time
+    if (has_failed() || now - counting_at_ < std::max(state::kRateStep, kShare * reading_takes_)) return false;
+    counting_at_ = now;
+    return true;
 }
 
 bool KernelStatus::wants_version(const ipvs::ReconcileEvent& event) const {

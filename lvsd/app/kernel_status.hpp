@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "ipvs/reconciler.hpp"
@@ -29,10 +30,17 @@ public:
     void on_version(bool is_ours, std::uint32_t version);
     // An event if connections were refused since the last one, at most one in ten minutes.
     [[nodiscard]] std::optional<events::Event> on_limits(const ipvs::Limits& limits, Time now, state::WallTime wall);
+    // Somebody looks at a screen. True: it is time to read the counters again.
+    [[nodiscard]] bool begin_counting(Time now);
     [[nodiscard]] bool has_failed() const { return !status_.last_error.empty(); }
     [[nodiscard]] const state::IpvsStatus& status() const { return status_; }
 
 private:
+    [[nodiscard]] std::vector<events::Event> not_told_yet(std::vector<events::Event> troubles);
+
+    std::set<std::string> told_troubles_;
+    Time counting_at_{};
+    Duration reading_takes_{};
     state::IpvsStatus status_;
     std::optional<std::uint64_t> told_refused_;  // how many of limit.refused were told; absent: not asked yet
     std::optional<Time> told_at_;

@@ -4,6 +4,7 @@
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <netinet/in.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <array>
@@ -33,8 +34,13 @@ std::string read_ruleset() {
 }
 
 void read_interfaces(Surroundings& out) {
-    for (const auto& name : interface_names())
+    const Fd any(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    for (const auto& name : interface_names()) {
         out.interfaces[name] = is_strict(name);
+        ifreq request{};
+        name.copy(request.ifr_name, sizeof request.ifr_name - 1);
+        if (::ioctl(any.get(), SIOCGIFMTU, &request) == 0) out.mtus[name] = static_cast<std::uint64_t>(request.ifr_mtu);
+    }
     ifaddrs* list = nullptr;
     if (::getifaddrs(&list) != 0) return;
     for (const auto* each = list; each != nullptr; each = each->ifa_next) {
@@ -50,8 +56,7 @@ void read_interfaces(Surroundings& out) {
 
 // A route of type "local" makes a whole network addresses of this machine.
 void add_local(const IpAddress& address, std::set<IpAddress>& local) {
-    if (local.contains(address)) return;
-    if (const auto route = route_to(address); route && route->is_local) local.insert(address);
+    if (!local.contains(address) && is_local_address(address)) local.insert(address);
 }
 
 // /proc/net/route: "eth0 00000000 0102A8C0 0003 ...": interface, destination, gateway, flags.
@@ -96,6 +101,12 @@ Surroundings look_around(const model::Config& config) {
         if (const auto* address = std::get_if<Endpoint>(&service.match)) add_local(address->address, out.local);
         for (const auto& address : service.more)
             add_local(address.address, out.local);
+        for (const auto& server : service.servers) {
+            const auto& address = server.address.address;
+            if (server.forward != model::Forward::tun || out.tunnels.contains(address)) continue;
+            if (const auto route = route_to(address); route && !route->interfaces.empty())
+                out.tunnels[address] = route->interfaces.front();
+        }
     }
     out.default_routes = read_default_routes();
     out.filtered = read_filtered();

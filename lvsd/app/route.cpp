@@ -23,20 +23,21 @@ struct Question {
     nlmsghdr head{};
     rtmsg route{};
     rtattr about{};
-    std::uint8_t address[4]{};
+    std::uint8_t address[16]{};
 };
 
 Question question_about(const IpAddress& address) {
     Question out;
-    out.head.nlmsg_len = sizeof out;
+    const auto size = static_cast<std::uint8_t>(address.bytes().size());
+    out.head.nlmsg_len = static_cast<std::uint32_t>(offsetof(Question, address) + size);
     out.head.nlmsg_type = RTM_GETROUTE;
     out.head.nlmsg_flags = NLM_F_REQUEST;
-    out.route.rtm_family = AF_INET;
-    out.route.rtm_dst_len = 32;
+    out.route.rtm_family = address.is_v4() ? AF_INET : AF_INET6;
+    out.route.rtm_dst_len = static_cast<std::uint8_t>(8 * size);
     // The entry of the table: the route made from it names `lo` for every address of this host.
     out.route.rtm_flags = RTM_F_FIB_MATCH;
     out.about.rta_type = RTA_DST;
-    out.about.rta_len = RTA_LENGTH(sizeof out.address);
+    out.about.rta_len = static_cast<std::uint16_t>(RTA_LENGTH(size));
     std::ranges::copy(address.bytes(), out.address);
     return out;
 }
@@ -77,16 +78,24 @@ bool accepts(const std::string& interface) {
     return setting("all", "accept_local") != 0 || setting(interface, "accept_local") != 0;
 }
 
-}  // namespace
-
-std::optional<Route> route_to(const IpAddress& address) {
-    if (!address.is_v4()) return std::nullopt;
+std::optional<Route> ask_for_route(const IpAddress& address) {
     const Fd fd(socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE));
     const auto question = question_about(address);
-    if (!fd || send(fd.get(), &question, sizeof question, 0) != sizeof question) return std::nullopt;
+    if (!fd || send(fd.get(), &question, question.head.nlmsg_len, 0) < 0) return std::nullopt;
     alignas(nlmsghdr) std::uint8_t answer[4096];  // the kernel has answered before send() returned
     const auto size = recv(fd.get(), answer, sizeof answer, MSG_DONTWAIT);
     return size > 0 ? read_answer(reinterpret_cast<nlmsghdr*>(answer), static_cast<int>(size)) : std::nullopt;
+}
+
+}  // namespace
+
+std::optional<Route> route_to(const IpAddress& address) {
+    return address.is_v4() ? ask_for_route(address) : std::nullopt;
+}
+
+bool is_local_address(const IpAddress& address) {
+    const auto route = ask_for_route(address);
+    return route && route->is_local;
 }
 
 Accepting accept_local(const std::string& interface) {

@@ -20,6 +20,8 @@ struct Route {
 
 // Returns nothing if there is no route, or if the kernel does not answer.
 [[nodiscard]] std::optional<Route> route_to(const IpAddress& address);
+// Whether an interface has the address, or a route of type "local" covers it. IPv4 and IPv6.
+[[nodiscard]] bool is_local_address(const IpAddress& address);
 
 // Whether the interface accepts packets whose source is an address of this host (accept_local).
 enum class Accepting { already, now, no };

@@ -60,6 +60,17 @@ std::string reason(const vrrp::RouterStatus& status) {
     return out;
 }
 
+// The same for people.
+std::string explanation(const model::VirtualRouter& router, const vrrp::RouterStatus& status,
+                        const std::vector<state::RouterTracker>& trackers) {
+    for (const auto& [name, health, weight, why] : trackers)
+        if (status.waiting == vrrp::Waiting::fault && weight == 0 && health != "up")
+            return fmt::format("tracker {} is {}{}{}", name, health, why.empty() ? "" : ": ", why);
+    if (status.waiting != vrrp::Waiting::none) return describe_waiting(status.waiting, &router);
+    const auto why = status.since == Time{} ? "starting" : explain(status.reason, status.other);
+    return status.missing_device.empty() ? why : why + "; there is no interface " + status.missing_device;
+}
+
 using Faults = std::map<std::string, std::string>;
 
 void add_details(state::RouterInstance& out, const vrrp::RouterStatus& status, const Faults& faults, Wall wall) {
@@ -112,6 +123,7 @@ state::RouterInstance instance(const model::VirtualRouter& router, const vrrp::R
     out.adverts_sent = status.counters.adverts_sent;
     out.adverts_received = status.counters.adverts_received;
     add_details(out, status, faults, wall);
+    out.explanation = explanation(router, status, out.trackers);
     return out;
 }
 
@@ -275,6 +287,7 @@ public:
         for (const auto* entry : entries)
             add(counters, entry->second.counters);
         out.traffic = traffic(counters);
+        out.servers.reserve(status.servers.size());
         for (const auto& server : status.servers)
             add_server(out, server, entries);
         return out;
@@ -358,13 +371,17 @@ state::Snapshot build_snapshot(const Facts& facts, const engine::Engine& engine,
         out.routers = routers(engine.config(), {}, facts.faults, wall);
     }
     const ServiceBuilder build(engine, checkers, kernel, wall);
+    out.services.reserve(engine.config().services.size());
     for (const auto* status : engine.service_list()) {
         out.services.push_back(build(*status));
+        out.services.back().unheld = facts.unheld.of(*status->config);
+        out.services.back().fast_path = facts.fast_shares.of(status->keys);
         if (status->config->passive && facts.ipvs.module == "stock")
             out.services.back().reason += "; `passive` needs lvsd's IPVS module";
         const auto announced = facts.announced.find(status->config->name);
         if (announced != facts.announced.end()) out.services.back().reason += "; " + announced->second;
     }
+    state::sum_up(out);
     return out;
 }
 

@@ -7,6 +7,8 @@
 #include <string>
 
 #include "checkers/client.hpp"
+#include "lvsd/app/surroundings.hpp"
+#include "lvsd/app/traffic.hpp"
 #include "lvsd/engine/engine.hpp"
 #include "lvsd/state/state.hpp"
 #include "vrrp/io/io.hpp"
@@ -26,6 +28,8 @@ struct Facts {
     std::map<std::string, std::string> faults;     // by tracker: why it is bad, or what its last run said
     std::map<std::string, std::string> announced;  // by service: how
     state::Cluster cluster;
+    UnheldAddresses unheld;
+    FastShares fast_shares;
 };
 
 // The offset to show times by: the one used before, unless the wall clock was set. Measured anew for each snapshot it

@@ -43,6 +43,16 @@ bool drops_invalid(std::string_view ruleset) {
     return false;
 }
 
+// The virtual addresses, and their interfaces.
+std::map<IpAddress, std::string> holders_of(const model::Config& config) {
+    std::map<IpAddress, std::string> out;
+    for (const auto& router : config.routers)
+        for (const auto* list : {&router.addresses, &router.excluded})
+            for (const auto& each : *list)
+                out.emplace(each.address, each.device.empty() ? router.interface : each.device);
+    return out;
+}
+
 // "web" or "web and 3 others".
 std::string several(const std::string& first, std::size_t count) {
     return count < 2 ? first : fmt::format("{} and {} other{}", first, count - 1, count == 2 ? "" : "s");
@@ -51,18 +61,14 @@ std::string several(const std::string& first, std::size_t count) {
 class Doubter {
 public:
     Doubter(const model::Config& config, const Surroundings& around, const std::string& path)
-        : config_(config), around_(around), firewall_(around.ruleset), path_(path) {
-        for (const auto& router : config.routers)
-            for (const auto* list : {&router.addresses, &router.excluded})
-                for (const auto& each : *list)
-                    holders_.emplace(each.address, each.device.empty() ? router.interface : each.device);
-    }
+        : config_(config), around_(around), firewall_(around.ruleset), path_(path), holders_(holders_of(config)) {}
 
     std::vector<config::Diagnostic> run() {
         if (!around_.interfaces.empty()) {
             check_interfaces();
             check_addresses();
             check_filter();
+            check_tunnels();
         }
         check_adverts();
         check_channel();
@@ -126,6 +132,30 @@ private:
                                 service.name, found->first, *around_.default_routes.begin(), found->first,
                                 around_.filtered),
                     fmt::format("sysctl -w net.ipv4.conf.{}.rp_filter=2", found->first));
+            }
+    }
+
+    // With equal MTUs a server can make room for the tunnel's header by its MSS, as tun.md shows. A narrower way than
+    // that of the clients is a mistake.
+    void check_tunnels() {
+        constexpr std::uint64_t kHeader = 20;
+        std::set<std::string> told;
+        for (const auto& service : config_.services)
+            for (const auto& server : service.servers) {
+                const auto out = around_.tunnels.find(server.address.address);
+                if (server.forward != model::Forward::tun || out == around_.tunnels.end()) continue;
+                for (const auto& at : addresses_of(service)) {
+                    const auto in = holders_.find(at.address);
+                    if (in == holders_.end() || !around_.mtus.contains(in->second) ||
+                        !around_.mtus.contains(out->second))
+                        continue;
+                    const auto wide = around_.mtus.at(in->second), narrow = around_.mtus.at(out->second);
+                    if (narrow >= wide || !told.insert(out->second).second) continue;
+                    add(fmt::format("[virtual_service.{}]: clients send packets of {} bytes on {}, but the tunnel on "
+                                    "{} has an MTU of {}, so uploads hang for clients that get no ICMP errors",
+                                    service.name, wide, in->second, out->second, narrow - kHeader),
+                        fmt::format("ip link set {} mtu {}", out->second, wide + kHeader));
+                }
             }
     }
 
@@ -237,7 +267,7 @@ private:
     const Surroundings& around_;
     const Firewall firewall_;
     const std::string& path_;
-    std::map<IpAddress, std::string> holders_;  // virtual addresses, and their interfaces
+    std::map<IpAddress, std::string> holders_;
     std::vector<config::Diagnostic> out_;
 };
 
@@ -246,6 +276,33 @@ private:
 std::vector<config::Diagnostic> doubt_surroundings(const model::Config& config, const Surroundings& surroundings,
                                                    const std::string& path) {
     return Doubter(config, surroundings, path).run();
+}
+
+void UnheldAddresses::configure(const model::Config& config) {
+    const auto holders = holders_of(config);
+    std::set<IpAddress> doubtful;
+    for (const auto& service : config.services)
+        for (const auto& at : addresses_of(service))
+            if (!holders.contains(at.address) && !at.address.is_unspecified()) doubtful.insert(at.address);
+    std::erase_if(unheld_, [&doubtful](const IpAddress& address) { return !doubtful.contains(address); });
+    doubtful_.assign(doubtful.begin(), doubtful.end());
+}
+
+bool UnheldAddresses::look(bool (*is_local)(const IpAddress&)) {
+    constexpr std::size_t kAtOnce = 32;
+    bool has_changed = false;
+    for (std::size_t i = 0; i < std::min(kAtOnce, doubtful_.size()); ++i) {
+        const auto& address = doubtful_[next_++ % doubtful_.size()];
+        has_changed |= is_local(address) ? unheld_.erase(address) != 0 : unheld_.insert(address).second;
+    }
+    return has_changed && unheld_.size() <= kAtOnce;
+}
+
+std::optional<IpAddress> UnheldAddresses::of(const model::VirtualService& service) const {
+    if (unheld_.empty()) return std::nullopt;
+    for (const auto& at : addresses_of(service))
+        if (unheld_.contains(at.address)) return at.address;
+    return std::nullopt;
 }
 
 }  // namespace lvs::app

@@ -23,6 +23,8 @@ struct Surroundings {
     std::uint64_t filtered = 0;                // packets that rp_filter has dropped
     std::set<IpAddress> local{};               // addresses of this machine, and those of services that it takes as such
     bool forwards4 = true, forwards6 = true;
+    std::map<std::string, std::uint64_t> mtus{};  // by interface
+    std::map<IpAddress, std::string> tunnels{};   // by server behind a tunnel: the interface that leads there
 };
 
 [[nodiscard]] std::set<std::string> interface_names();  // of this machine
@@ -34,5 +36,20 @@ struct Surroundings {
 [[nodiscard]] std::vector<config::Diagnostic> doubt_surroundings(const model::Config& config,
                                                                  const Surroundings& surroundings,
                                                                  const std::string& path);
+
+// Finds, while lvsd runs, the services with an address that no virtual router and no interface has. Pure.
+class UnheldAddresses {
+public:
+    void configure(const model::Config& config);
+    // Asks about some addresses in turn, so that thousands cost no more than a few. True: show the result now. Beyond
+    // the first few addresses that is not worth a new snapshot every second.
+    bool look(bool (*is_local)(const IpAddress&));
+    [[nodiscard]] std::optional<IpAddress> of(const model::VirtualService& service) const;
+
+private:
+    std::vector<IpAddress> doubtful_;  // no virtual router has them; sorted
+    std::size_t next_ = 0;
+    std::set<IpAddress> unheld_;
+};
 
 }  // namespace lvs::app

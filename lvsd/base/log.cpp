@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cstdio>
 
@@ -67,6 +68,21 @@ void log(Level level, const EventId& id, std::string_view message, std::initiali
 void log(Level level, const EventId& id, std::string_view message, std::span<const Field> fields) {
     if (level > the_level.load(std::memory_order_relaxed)) return;
     the_sink.load()(level, id, message, fields);
+}
+
+std::string sentence(std::string_view message, std::span<const Field> fields) {
+    const auto value_of = [fields](std::string_view key) {
+        const auto found = std::ranges::find(fields, key, &Field::key);
+        return found == fields.end() ? std::string_view() : found->value;
+    };
+    std::string out(message);
+    for (const auto* key : {"service", "router"})
+        if (!message.contains(value_of(key))) out += fmt::format(" ({} {})", key, value_of(key));
+    if (value_of("family") == "ipv6") out += " (IPv6)";
+    const auto* why = value_of("explanation").empty() ? "reason" : "explanation";
+    for (const auto* key : {why, "changes", "command", "output"})
+        if (!out.contains(value_of(key))) out += fmt::format(": {}", value_of(key));
+    return out;
 }
 
 std::string format_line(Level level, const EventId& id, std::string_view message, std::span<const Field> fields) {

@@ -134,6 +134,16 @@ std::string overrides_text(const Server& server, WallTime now) {
     return text.empty() ? "-" : text;
 }
 
+std::string curve_text(const std::vector<std::uint64_t>& rates, bool is_utf8) {
+    constexpr std::array kBlocks{" ", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"},
+        kSigns{" ", "_", ".", "-", "-", "=", "=", "#", "#"};
+    std::string out;
+    const auto most = rates.empty() ? 0 : std::ranges::max(rates);
+    for (std::size_t i = 1; i < rates.size() && most != 0; i += 2)  // two steps for each bar
+        out += (is_utf8 ? kBlocks : kSigns).at((8 * std::max(rates[i - 1], rates[i]) + most - 1) / most);
+    return out;
+}
+
 std::string short_span(Duration span) {
     using std::chrono::duration_cast;
     auto seconds = std::max<std::int64_t>(duration_cast<std::chrono::seconds>(span).count(), 0);

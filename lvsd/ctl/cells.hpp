@@ -3,6 +3,7 @@
 // Formats values of the state as cells of a table, the same way in every table. Pure. Private to lvs_ctl.
 #pragma once
 
+#include <span>
 #include <string>
 #include <vector>
 
@@ -32,5 +33,18 @@ template <class E>
 // "maintenance", "weight 10, 55m left"
 [[nodiscard]] std::string override_text(const state::Override& what, state::WallTime now);
 [[nodiscard]] std::string overrides_text(const state::Server& server, state::WallTime now);
+
+// The rates of the last minute as bars, scaled to the greatest. `is_utf8`: the terminal has block characters.
+[[nodiscard]] std::string curve_text(const std::vector<std::uint64_t>& rates, bool is_utf8);
+
+// ---- parts of both lvsctl status and lvsctl top; status.cpp
+
+[[nodiscard]] std::string role_text(const state::Snapshot& snapshot);  // "lb-a is master"
+[[nodiscard]] Cell peer_cell(const state::Peer& peer, state::WallTime now);
+[[nodiscard]] Cell concern_cell(const state::Concern& concern, state::WallTime now);
+[[nodiscard]] std::string totals_text(const state::Totals& totals);
+[[nodiscard]] std::string traffic_text(const state::Daemon& daemon, state::WallTime now);  // with its age, if it is old
+[[nodiscard]] std::string service_text(const state::Service& service, state::WallTime now);
+[[nodiscard]] Table table_of_servers(std::span<const state::Server> servers, state::WallTime now);
 
 }  // namespace lvs::ctl

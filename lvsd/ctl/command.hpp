@@ -59,6 +59,7 @@ std::unique_ptr<Command> make_command() {
 [[nodiscard]] std::span<const CommandRow> config_commands();  // config_check.cpp
 [[nodiscard]] std::span<const CommandRow> doctor_commands();  // doctor_command.cpp
 [[nodiscard]] std::span<const CommandRow> trace_commands();   // trace_command.cpp
+[[nodiscard]] std::span<const CommandRow> top_commands();     // top_command.cpp
 
 // ---- shared by the commands
 

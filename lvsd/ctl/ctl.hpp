@@ -8,13 +8,16 @@
 //   terminal      colours, pager
 //   table         aligns rows of cells                                          pure
 //   cells         a value of the state as a cell                                pure
-//   status        the tables of `lvsctl status`                                 pure
+//   status        the screens of `lvsctl status`                                pure
+//   top           the screen and the keys of `lvsctl top`                       pure
+//   packets       where the packets of a client end                             pure
 //   doctor        facts about a director, and what is wrong with it             pure
 //   trace         which server a client gets, and why                           pure
 //   lists         one kind of object, filtered, as a table or JSON              pure
 //   watch_line    an event as a line                                            pure
 //   first_config                  questions, and the configuration that the answers make   pure
-//   show, watch, change, config_check, config_new, doctor_command, trace_command     the commands
+//   show, watch, change, config_check, config_new, doctor_command, trace_command, top_command     the commands
+//   capture                       copies of a client's packets
 //   lvsd_program                  runs lvsd, which checks and imports configurations
 //
 // Texts in the state can come from outside, for example from the answer of a real server. lvsctl passes them through
@@ -51,6 +54,8 @@ struct Question {  // a call of a Manager method that returns a string
 
 // Returns the JSON of Describe(). The error names the socket or bus that was tried.
 [[nodiscard]] Result<std::string> fetch_description(const Source& source);
+[[nodiscard]] Result<state::Overview> fetch_overview(const Source& source, const state::Selection& selection,
+                                                     std::uint64_t deadline_us = Question{}.deadline_us);
 
 // ---- table ------------------------------------------------------------------------------------------------
 
@@ -61,6 +66,11 @@ struct Cell {
     Tone tone = Tone::plain;
 };
 
+using Line = std::vector<Cell>;  // printable pieces, side by side
+using Lines = std::vector<Line>;
+
+inline constexpr std::size_t kAnyWidth = SIZE_MAX / 2;
+
 struct Column {
     std::string_view title;
     bool right = false;  // numbers
@@ -68,16 +78,30 @@ struct Column {
 
 class Table {
 public:
-    explicit Table(std::vector<Column> columns) : columns_(std::move(columns)) {}
-    void add(std::vector<Cell> row) { rows_.push_back(std::move(row)); }  // one cell per column
-    // Every column is as wide as its widest cell. The last one is not padded. `color` turns ANSI colours on.
-    [[nodiscard]] std::string render(bool color) const;
+    // A last column with the title REASON has sentences. `minor` names the columns that a narrow terminal does
+    // without, in the order in which they go.
+    explicit Table(std::vector<Column> columns, std::vector<std::string_view> minor = {})
+        : columns_(std::move(columns)), minor_(std::move(minor)) {}
+    void add(std::vector<Cell> row);  // one cell per column
+    // Every column is as wide as its widest cell. If that is wider than `width`, sentences go below their rows, then the
+    // minor columns go, and then the widest ones are cut. With `one_line_each`, sentences are cut instead.
+    [[nodiscard]] Lines lines(std::size_t width, bool one_line_each = false) const;
+    [[nodiscard]] std::string render(bool color, std::size_t width = kAnyWidth) const;
 
 private:
+    [[nodiscard]] std::vector<std::size_t> widths(std::size_t count, std::size_t width) const;
+
     std::vector<Column> columns_;
+    std::vector<std::string_view> minor_;
     std::vector<std::vector<Cell>> rows_;
 };
 
+// Appends the text, broken between words. The first line begins with `lead`, the others with `indent` spaces.
+void wrap(Lines& out, const Cell& text, std::size_t width, std::string_view lead = "", std::size_t indent = 2);
+// The text with at most `width` characters; "~" stands for the rest.
+[[nodiscard]] std::string shorten(std::string_view utf8, std::size_t width);
+// `color` turns ANSI colours on.
+[[nodiscard]] std::string to_text(const Lines& lines, bool color);
 [[nodiscard]] std::string paint(std::string_view text, Tone tone, bool color);
 // Replaces control characters, including C1, by '?'.
 [[nodiscard]] std::string printable(std::string_view utf8);
@@ -90,9 +114,15 @@ private:
 
 struct View {
     bool color = false;
-    state::WallTime now;  // the SINCE column shows the time from an event until now
+    state::WallTime now;            // the SINCE column shows the time from an event until now
+    std::size_t width = kAnyWidth;  // of the terminal
 };
 
+// This director, the others, the concerns, the totals, and the services of the overview.
+[[nodiscard]] std::string render_brief(const state::Overview& overview, const View& view);
+// One service with its servers.
+[[nodiscard]] std::string render_service(const state::Service& service, const View& view);
+// Everything: `lvsctl status --all`.
 [[nodiscard]] std::string render_status(const state::Snapshot& snapshot, const View& view);
 // A time span in its two largest units: "3d4h", "12m", "0s".
 [[nodiscard]] std::string short_span(Duration span);

@@ -8,13 +8,12 @@
 #include <map>
 
 #include "lvsd/ctl/cells.hpp"
+#include "lvsd/state/concerns.hpp"
 
 namespace lvs::ctl {
 namespace {
 
 using namespace state;
-
-constexpr std::size_t kMostServers = 8;
 
 class Doctor {
 public:
@@ -27,15 +26,15 @@ public:
                 "systemctl start lvsd; journalctl -u lvsd -n 20");
             return std::move(out_);
         }
-        check_config(facts_.now->daemon);
-        check_ability(facts_.now->daemon);
-        check_limit(facts_.now->daemon.ipvs.limit);
-        check_cluster(facts_.now->cluster);
+        for (auto& concern : concerns_of(*facts_.now))
+            if (!is_told(concern)) out_.push_back(std::move(concern));
         for (const auto& router : facts_.now->routers)
-            for (const auto& instance : router.instances)
-                check_router(router, instance);
+            for (const auto& instance : router.instances) {
+                const auto name = fmt::format("virtual router {} ({})", router.name, to_string(instance.family));
+                check_adverts(router, instance, name);
+                check_multicast(router, instance, name);
+            }
         check_conflicts();
-        check_servers();
         return std::move(out_);
     }
 
@@ -65,98 +64,17 @@ private:
                                         : warning.command);
     }
 
-    void check_config(const Daemon& daemon) {
-        const auto& config = daemon.config;
-        if (config.changed != WallTime{} && config.changed_error.empty())
-            add("the configuration on disk is not loaded",
-                fmt::format("changed {} ago{}", short_span(facts_.now->taken - config.changed),
-                            config.last_ok ? "" : "; last reload refused: " + config.last_error),
-                "lvsctl plan; systemctl reload lvsd");
-    }
-
-    void check_ability(const Daemon& daemon) {
-        const bool is_told = daemon.unable.contains("forward") && is_warned("this service uses NAT");
-        if (!daemon.unable.empty() && !is_told)
-            add("this director cannot balance traffic, so another one takes over if it can", daemon.unable,
-                daemon.unable.starts_with("IPVS") ? "modprobe ip_vs; journalctl -u lvsd -n 20"
-                                                  : "journalctl -u lvsd -n 20");
-        if (daemon.unable.empty() && !daemon.ipvs.last_error.empty())
-            add("the kernel does not take the IPVS table", daemon.ipvs.last_error,
-                "journalctl -u lvsd LVSD_EVENT=ipvs-failed");
-        if (daemon.worker.state == WorkerState::lost)
-            add("the health checks do not run, and servers keep their last known health", "lvsd-checker is not running",
-                "journalctl -u lvsd LVSD_EVENT=worker-lost");
-        if (!facts_.now->routers.empty() && !daemon.vrrp.realtime)
-            add("VRRP runs without real-time priority, so a busy machine can lose its addresses",
-                "the thread has the normal scheduling class", "systemctl restart lvsd  # its unit allows real time");
-    }
-
-    void check_limit(const LimitStatus& limit) {
-        const bool grows = facts_.earlier && limit.refused > facts_.earlier->daemon.ipvs.limit.refused;
-        const bool is_recent =
-            limit.last_refused != WallTime{} && facts_.now->taken - limit.last_refused < std::chrono::minutes(10);
-        if (grows || is_recent)
-            add("new clients are refused, because there are too many connections",
-                fmt::format("{} of {} connections are in use, {} were refused", limit.connections, limit.most,
-                            limit.refused),
-                fmt::format("sysctl -w net.ipv4.vs.conn_max={}", limit.most * 2));
-    }
-
-    // ---- the other directors -------------------------------------------------------------------------------
-
-    void check_cluster(const Cluster& cluster) {
-        for (const auto& warning : cluster.warnings) {
-            const bool is_double = warning.starts_with("TWO MASTERS");
-            if (is_double && is_warned("drops adverts of other directors")) continue;
-            add(warning, is_double ? "each director holds the virtual addresses" : "as the directors tell each other",
-                is_double ? "timeout 5 tcpdump -ni any vrrp  # on both; and lvsctl doctor on the other one"
-                          : "lvsctl status  # on both");
-        }
-        for (const auto& peer : cluster.peers)
-            check_peer(peer);
-        if (cluster.channel && cluster.peers.empty() && !facts_.now->routers.empty())
-            add("no other director is heard, so nobody would take over", "no message on UDP port 8849",
-                "systemctl start lvsd  # on the other director; its firewall and ours must accept UDP port 8849");
-    }
-
-    void check_peer(const Peer& peer) {
-        if (peer.state == PeerState::gone)
-            add(fmt::format("director {} is gone, so nobody would take over", peer.name),
-                fmt::format("silent for {}", short_span(facts_.now->taken - peer.heard)),
-                "systemctl status lvsd  # on " + peer.name);
-        else if (peer.state == PeerState::stopped)
-            add(fmt::format("lvsd on {} was stopped, so nobody would take over", peer.name),
-                fmt::format("it said so {} ago", short_span(facts_.now->taken - peer.since)),
-                "systemctl start lvsd  # on " + peer.name);
-        else if (!peer.ready)
-            add(fmt::format("director {} is not ready to take over", peer.name), peer.obstacle,
-                "lvsctl doctor  # on " + peer.name);
+    [[nodiscard]] bool is_told(const Concern& concern) const {
+        const auto& kind = concern.kind;
+        return (kind == "config-invalid" && !facts_.file.errors.empty()) ||
+               (kind == "address-unheld" && is_warned("no virtual router and no interface has")) ||
+               (kind == "two-masters" && is_warned("drops adverts of other directors")) ||
+               (kind == "unable" && concern.evidence.contains("forward") && is_warned("this service uses NAT")) ||
+               (kind == "router-waiting" && concern.evidence.ends_with("does not exist") &&
+                is_warned("has no interface"));
     }
 
     // ---- virtual routers -----------------------------------------------------------------------------------
-
-    void check_router(const Router& router, const RouterInstance& instance) {
-        const auto name = fmt::format("virtual router {} ({})", router.name, to_string(instance.family));
-        if (instance.held)
-            add(name + " is held, so this director does not take over", "an operator ran lvsctl hold",
-                "lvsctl release " + router.name);
-        else if (instance.yields)
-            add(name + " leaves its addresses to the other director", "an operator ran lvsctl failover",
-                "lvsctl release " + router.name);
-        if (instance.state == RouterState::waiting && !is_warned("no interface " + router.interface)) {
-            const auto tracker = std::ranges::find_if(
-                instance.trackers, [](const RouterTracker& each) { return each.weight == 0 && each.state == "down"; });
-            add(name + " cannot be master",
-                tracker == instance.trackers.end()
-                    ? fmt::format("it waits for its {} ({})", instance.reason, router.interface)
-                    : fmt::format("tracker {} is down{}{}", tracker->name, tracker->reason.empty() ? "" : ": ",
-                                  tracker->reason),
-                tracker == instance.trackers.end()
-                    ? fmt::format("ip link set {} up; ip address show {}", router.interface, router.interface)
-                    : "lvsctl routers " + router.name);
-        }
-        check_adverts(router, instance, name);
-    }
 
     [[nodiscard]] const RouterInstance* earlier(const Router& router, Family family) const {
         if (!facts_.earlier) return nullptr;
@@ -186,6 +104,26 @@ private:
         }
     }
 
+    // The other master answers by unicast on the router's link, but none of its adverts arrives.
+    void check_multicast(const Router& router, const RouterInstance& instance, const std::string& name) {
+        const auto* before = earlier(router, instance.family);
+        if (before == nullptr || before->adverts_received != instance.adverts_received ||
+            before->ignored != instance.ignored || is_warned("drops adverts of other directors"))
+            return;
+        for (const auto& peer : facts_.now->cluster.peers)
+            for (const auto& way : peer.ways)
+                if (std::ranges::count(peer.contested, router.name) != 0 && way.is_mutual &&
+                    way.interface == router.interface)
+                    return add(fmt::format("{} gets no multicast from {}; a cloud network, or a switch with IGMP "
+                                           "snooping and no querier, can drop it",
+                                           name, peer.name),
+                               fmt::format("unicast from {} arrives on {}, but no advert does", to_string(way.address),
+                                           way.interface),
+                               fmt::format("add peers = [\"{}\"] to [virtual_router.{}], the same with this address on "
+                                           "{}, then: systemctl reload lvsd",
+                                           to_string(way.address), router.name, peer.name));
+    }
+
     // Told every ten minutes as long as it lasts.
     void check_conflicts() {
         std::map<std::string, const events::Event*> last;  // by address
@@ -197,55 +135,6 @@ private:
                 "sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2  # on that host, if it is a "
                 "real "
                 "server");
-    }
-
-    // ---- servers -------------------------------------------------------------------------------------------
-
-    void check_servers() {
-        std::size_t down = 0;
-        for (const auto& service : facts_.now->services)
-            for (const auto& server : service.servers) {
-                check_certificate(service, server);
-                check_answers(service, server);
-                if (server.state != ServerState::down || ++down > kMostServers) continue;
-                add(fmt::format("server {} of {} is down{}", to_string(server.address), service.name,
-                                service.state == ServiceState::down ? ", and no server is left for its clients" : ""),
-                    server.reason, try_it(server));
-            }
-        if (down > kMostServers)
-            add(fmt::format("{} more servers are down", down - kMostServers), "their checks fail",
-                "lvsctl servers --down");
-    }
-
-    static std::string try_it(const Server& server) {
-        const auto failed = std::ranges::find(server.checks, CheckState::down, &Check::state);
-        if (failed == server.checks.end()) return "lvsctl checks --down";
-        if (failed->kind.starts_with("http"))
-            return fmt::format("curl -sv -m 2 {}://{}/", failed->kind, failed->target);
-        if (const auto at = parse_endpoint(failed->target); at && failed->kind != "udp" && failed->kind != "dns")
-            return fmt::format("nc -vz -w 2 {} {}", to_string(at->address), at->port);
-        return fmt::format("lvsctl checks --server '{}'", to_string(server.address));
-    }
-
-    void check_certificate(const Service& service, const Server& server) {
-        constexpr std::int32_t kSoon = 14;
-        for (const auto& check : server.checks)
-            if (check.certificate_days && *check.certificate_days < kSoon)
-                return add(fmt::format("the certificate of {} of {} {}", to_string(server.address), service.name,
-                                       *check.certificate_days < 0 ? "has expired" : "expires soon"),
-                           fmt::format("{} days are left", *check.certificate_days), "renew it on that server");
-    }
-
-    // With NAT the answers come back through the director. Not every protocol on UDP has answers.
-    void check_answers(const Service& service, const Server& server) {
-        constexpr std::uint64_t kEnough = 20;  // packets
-        const auto& traffic = server.traffic;
-        if (server.forward != "nat" || service.protocol == "udp" || traffic.in_packets < kEnough ||
-            traffic.out_packets != 0)
-            return;
-        add(fmt::format("clients get no answer from {} of {}", to_string(server.address), service.name),
-            fmt::format("{} packets went there and none came back through this director", traffic.in_packets),
-            "ip route replace default via VIRTUAL-ADDRESS-INSIDE  # on that server: see nat.md");
     }
 
     const Facts& facts_;
@@ -260,21 +149,24 @@ std::vector<Finding> diagnose(const Facts& facts) {
 
 std::string findings_text(const std::vector<Finding>& findings, const View& view) {
     if (findings.empty()) return "No finding: this director is well.\n";
-    std::string out;
+    Lines out;
     for (std::size_t i = 0; i < findings.size(); ++i) {
-        const auto& [what, evidence, command] = findings[i];
-        out += fmt::format("{}{}. {}\n", i == 0 ? "" : "\n", i + 1, paint(printable(what), Tone::bold, view.color));
-        if (!evidence.empty()) out += fmt::format("   evidence: {}\n", printable(evidence));
-        out += fmt::format("   command:  {}\n", printable(command));
+        const auto& finding = findings[i];
+        if (i != 0) out.emplace_back();
+        wrap(out, {finding.what, Tone::bold}, view.width, fmt::format("{}. ", i + 1), 3);
+        if (finding.since != WallTime{})
+            wrap(out, {short_span(view.now - finding.since) + " ago"}, view.width, "   when:     ", 13);
+        wrap(out, {finding.evidence}, view.width, "   evidence: ", 13);
+        wrap(out, {finding.command}, view.width, "   command:  ", 13);
     }
-    return out;
+    return to_text(out, view.color);
 }
 
 std::string findings_json(const std::vector<Finding>& findings) {
     std::string out;
-    for (const auto& [what, evidence, command] : findings)
-        out += fmt::format("{}{{\"what\":{},\"evidence\":{},\"command\":{}}}", out.empty() ? "" : ",", json_text(what),
-                           json_text(evidence), json_text(command));
+    for (const auto& each : findings)
+        out += fmt::format("{}{{\"what\":{},\"evidence\":{},\"command\":{}}}", out.empty() ? "" : ",",
+                           json_text(each.what), json_text(each.evidence), json_text(each.command));
     return "[" + out + "]\n";
 }
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // lvsctl doctor: what is wrong with this director, how that shows, and the command that mends it. The symptoms are those
-// of etc/doc/troubleshooting.md. Pure; doctor_command.cpp gathers the facts. Private to lvs_ctl.
+// of etc/doc/troubleshooting.md: the concerns of the state, and what only a look at the machine or a second look shows.
+// Pure; doctor_command.cpp gathers the facts. Private to lvs_ctl.
 #pragma once
 
 #include <optional>
@@ -13,12 +14,7 @@
 
 namespace lvs::ctl {
 
-struct Finding {
-    std::string what;
-    std::string evidence;
-    std::string command;  // mends it, or shows more where only a person can decide
-    friend bool operator==(const Finding&, const Finding&) = default;
-};
+using Finding = state::Concern;
 
 struct CheckedFile {  // as `lvsd --check --json` judges it
     struct Remark {

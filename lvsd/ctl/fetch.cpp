@@ -49,4 +49,13 @@ Result<std::string> fetch_description(const Source& source) {
     return ask(source, {.method = "Describe"});
 }
 
+Result<state::Overview> fetch_overview(const Source& source, const state::Selection& selection,
+                                       std::uint64_t deadline_us) {
+    const auto& [pattern, order, first, count, with_servers] = selection;
+    const auto json = ask(source, {"Overview",
+                                   {state::to_utf8(pattern), std::string(to_string(order)), first, count, with_servers},
+                                   deadline_us});
+    return json ? state::parse_overview(*json) : std::unexpected(json.error());
+}
+
 }  // namespace lvs::ctl

@@ -181,7 +181,8 @@ std::string services_table(const Snapshot& snapshot, const Filter& filter, const
                  {"CONN/S", true},
                  {"IN", true},
                  {"OUT", true},
-                 {"REASON"}});
+                 {"REASON"}},
+                {"INACTIVE", "SCHEDULER", "OUT", "IN", "ACTIVE"});
     const auto tail = for_services(snapshot, filter, [&](const Service& service) {
         table.add({{service.name, Tone::bold},
                    {match_text(service)},
@@ -196,7 +197,7 @@ std::string services_table(const Snapshot& snapshot, const Filter& filter, const
                    {rate_text(service.traffic.out_byte_rate), Tone::dim},
                    {service.reason, Tone::dim}});
     });
-    return table.render(view.color) + tail;
+    return table.render(view.color, view.width) + tail;
 }
 
 std::string servers_table(const Snapshot& snapshot, const Filter& filter, const View& view) {
@@ -212,7 +213,8 @@ std::string servers_table(const Snapshot& snapshot, const Filter& filter, const 
                  {"IN", true},
                  {"OUT", true},
                  {"OVERRIDE"},
-                 {"REASON"}});
+                 {"REASON"}},
+                {"INACTIVE", "METHOD", "OUT", "IN", "CONN/S", "SINCE"});
     const auto tail = for_servers(snapshot, filter, [&](const Service& service, const Server& server) {
         table.add({{service.name, Tone::bold},
                    {to_string(server.address) + (server.is_sorry ? " (sorry)" : "")},
@@ -228,7 +230,7 @@ std::string servers_table(const Snapshot& snapshot, const Filter& filter, const 
                    {overrides_text(server, view.now), server.overrides.empty() ? Tone::dim : Tone::warn},
                    {server.reason, Tone::dim}});
     });
-    return table.render(view.color) + tail;
+    return table.render(view.color, view.width) + tail;
 }
 
 namespace {
@@ -255,7 +257,7 @@ std::string trackers_table(const Snapshot& snapshot, const Filter& filter, const
             any = true;
         }
     }
-    return any ? '\n' + table.render(view.color) : "";
+    return any ? '\n' + table.render(view.color, view.width) : "";
 }
 
 }  // namespace
@@ -274,7 +276,8 @@ std::string routers_table(const Snapshot& snapshot, const Filter& filter, const 
                  {"SENT", true},
                  {"RECEIVED", true},
                  {"ADDRESSES"},
-                 {"REASON"}});
+                 {"REASON"}},
+                {"SENT", "RECEIVED", "TIMES MASTER", "INTERVAL", "VRID", "INTERFACE", "MASTER"});
     const auto tail = for_instances(snapshot, filter, [&](const Router& router, const RouterInstance& instance) {
         table.add({{router.name, Tone::bold},
                    {std::string(to_string(instance.family))},
@@ -289,9 +292,9 @@ std::string routers_table(const Snapshot& snapshot, const Filter& filter, const 
                    number_cell(instance.adverts_sent),
                    number_cell(instance.adverts_received),
                    {addresses_text(instance.addresses)},
-                   {instance.reason, Tone::dim}});
+                   {instance.explanation, Tone::dim}});
     });
-    return table.render(view.color) + tail + trackers_table(snapshot, filter, view);
+    return table.render(view.color, view.width) + tail + trackers_table(snapshot, filter, view);
 }
 
 namespace {
@@ -354,7 +357,8 @@ std::string checks_table(const Snapshot& snapshot, const Filter& filter, const V
                  {"LAST RUN", true},
                  {"RUNS", true},
                  {"FAILED", true},
-                 {"REASON"}});
+                 {"REASON"}},
+                {"LAG", "RUNS", "LAST RUN", "TARGET", "FAILED"});
     const auto tail =
         for_checks(snapshot, filter, [&](const Service& service, const Server& server, const Check& check) {
             table.add({{service.name, Tone::bold},
@@ -371,7 +375,7 @@ std::string checks_table(const Snapshot& snapshot, const Filter& filter, const V
                        {check.reason, Tone::dim}});
             if (filter.history) add_history(table, check, view);
         });
-    return table.render(view.color) + tail;
+    return table.render(view.color, view.width) + tail;
 }
 
 }  // namespace lvs::ctl

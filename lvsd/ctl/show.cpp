@@ -8,6 +8,8 @@
 
 #include "lvsd/ctl/command.hpp"
 #include "lvsd/ctl/lists.hpp"
+#include "lvsd/ctl/patterns.hpp"
+#include "lvsd/ctl/watch.hpp"
 
 namespace lvs::ctl {
 namespace {
@@ -15,16 +17,58 @@ namespace {
 class Status : public Command {
 public:
     void declare(CLI::App& app) override {
+        auto* name = app.add_option("SERVICE", name_,
+                                    "show this service or virtual router and its last events; can be a pattern");
+        app.add_flag("--all", all_, "show every virtual router, service and server")->excludes(name);
         app.footer("--json prints the whole state, as lvsd's D-Bus method Describe() returns it.");
     }
     int run(const Context& context) override {
+        if (!name_.empty()) return show_named(context);
         if (context.json) {
             const auto json = fetch_description(context.source);
             return json ? print(*json + '\n') : complain(json.error());
         }
-        const auto snapshot = fetch_snapshot(context);
-        return snapshot ? print_paged(render_status(*snapshot, view_of_terminal()), context.use_pager) : kFailed;
+        if (all_) {
+            const auto snapshot = fetch_snapshot(context);
+            return snapshot ? print_paged(render_status(*snapshot, view_of_terminal()), context.use_pager) : kFailed;
+        }
+        const auto overview = fetch_overview(context.source, {.pattern = {}, .count = kServices});
+        return overview ? print_paged(render_brief(*overview, view_of_terminal(kWidth)), context.use_pager)
+                        : complain(overview.error());
     }
+
+private:
+    static constexpr std::size_t kWidth = 80;  // in a file or pipe
+    static constexpr std::uint32_t kServices = 8;
+
+    int show_named(const Context& context) const {
+        constexpr std::uint64_t kEvents = 1000;  // of all objects
+        const auto overview = fetch_overview(context.source, {name_, state::Order::name, 0, UINT32_MAX, true});
+        if (!overview) return complain(overview.error());
+        const auto view = view_of_terminal(kWidth);
+        std::set<std::string> names;
+        for (const auto& router : overview->routers)
+            if (matches({name_}, router.name)) names.insert(router.name);
+        auto text = names.empty() ? "" : routers_table(*overview, {.routers = {name_}}, view);
+        for (const auto& service : overview->services) {
+            text += (text.empty() ? "" : "\n") + render_service(service, view);
+            names.insert(service.name);
+        }
+        if (names.empty()) {
+            fmt::print(
+                stderr,
+                "lvsctl: there is no virtual service or router {}; lvsctl services and lvsctl routers list them\n",
+                printable(name_));
+            return kFailed;
+        }
+        if (context.json) return print(to_json(*overview) + '\n');
+        const auto events = past_events(context.source, kEvents);
+        return events ? print_paged(text + last_events_text(*events, names, view), context.use_pager)
+                      : complain(events.error());
+    }
+
+    std::string name_;
+    bool all_ = false;
 };
 
 // A command that lists one kind of object, with filters, as a table or as JSON.
@@ -133,7 +177,7 @@ public:
 };
 
 constexpr std::array kShow{
-    CommandRow{"status", "show overrides, virtual routers, services and servers", make_command<Status>},
+    CommandRow{"status", "show the directors, what needs you, and the services", make_command<Status>},
     CommandRow{"services", "list the virtual services", make_command<Services>},
     CommandRow{"servers", "list the real servers", make_command<Servers>},
     CommandRow{"routers", "list the virtual routers", make_command<Routers>},

@@ -10,10 +10,6 @@ using namespace state;
 
 // ---- the parts --------------------------------------------------------------------------------------------
 
-void append_trouble(std::string& out, std::string_view what, std::string_view text, bool color) {
-    if (!text.empty()) out += paint(fmt::format("{}: {}", what, printable(text)), Tone::bad, color) + '\n';
-}
-
 std::string ipvs_text(const IpvsStatus& ipvs, bool has_services) {
     if (!has_services && ipvs.services == 0) return "IPVS: not used, there are no services";
     if (ipvs.available && ipvs.module.empty()) return "IPVS: not used, all services have routes";
@@ -26,83 +22,90 @@ std::string ipvs_text(const IpvsStatus& ipvs, bool has_services) {
     return out;
 }
 
-// New connections refused within the last hour.
-std::string refused_text(const LimitStatus& limit, WallTime now) {
-    if (limit.last_refused == WallTime{} || now - limit.last_refused > std::chrono::hours(1)) return {};
-    return fmt::format(
-        "{} new connections refused, the last {} ago: {} of {} connections are in use "
-        "(net.ipv4.vs.conn_max)",
-        limit.refused, short_span(now - limit.last_refused), limit.connections, limit.most);
-}
-
 std::string worker_text(const WorkerStatus& worker) {
     if (worker.configured < 2) return std::string(to_string(worker.state));
     return fmt::format("{}, {} of {} processes", to_string(worker.state), worker.running, worker.configured);
 }
 
-// The configuration that is not in force: a reload was refused, or nobody asked for one.
-void append_config_trouble(std::string& out, const ConfigStatus& config, const View& view) {
-    if (config.changed == WallTime{}) {
-        if (!config.last_ok) append_trouble(out, "last reload refused", config.last_error, view.color);
-        return;
-    }
-    const auto age = short_span(view.now - config.changed);
-    if (!config.changed_error.empty())
-        return append_trouble(
-            out,
-            fmt::format("the configuration on disk, changed {} ago, is not loaded, and a restart of lvsd "
-                        "would fail",
-                        age),
-            config.changed_error, view.color);
-    if (!config.last_ok) append_trouble(out, "last reload refused", config.last_error, view.color);
-    out +=
-        paint(fmt::format("the configuration on disk, changed {} ago, is not loaded: see lvsctl plan, then systemctl "
-                          "reload lvsd",
-                          age),
-              Tone::warn, view.color) +
-        '\n';
-}
-
-std::string daemon_text(const Snapshot& snapshot, const View& view) {
+// Who this director is, and who the others are.
+void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
     const auto& daemon = snapshot.daemon;
-    auto out = paint(fmt::format("lvsd {}", daemon.version), Tone::bold, view.color);
-    out += printable(fmt::format(" on {}, up {}, configuration {} from {}", daemon.hostname,
-                                 short_span(view.now - daemon.started), daemon.config.generation, daemon.config.path)) +
-           '\n';
-    out += printable(fmt::format("{}; checks: {}", ipvs_text(daemon.ipvs, !snapshot.services.empty()),
-                                 worker_text(daemon.worker))) +
-           '\n';
-    append_config_trouble(out, daemon.config, view);
-    append_trouble(out, "this director cannot balance traffic, another one takes over if it can", daemon.unable,
-                   view.color);
-    append_trouble(out, "IPVS", daemon.ipvs.last_error, view.color);
-    append_trouble(out, "IPVS", refused_text(daemon.ipvs.limit, view.now), view.color);
-    if (daemon.worker.state == WorkerState::lost)
-        append_trouble(out, "checks", "lvsd-checker is not running; servers keep their last known health", view.color);
-    return out;
+    const auto& cluster = snapshot.cluster;
+    wrap(out,
+         {fmt::format("{}; lvsd {}, up {}", role_text(snapshot), daemon.version, short_span(view.now - daemon.started)),
+          Tone::bold},
+         view.width);
+    for (const auto& peer : cluster.peers)
+        wrap(out, peer_cell(peer, view.now), view.width);
+    wrap(out,
+         {fmt::format("{}; checks: {}", ipvs_text(daemon.ipvs, daemon.totals.services != 0),
+                      worker_text(daemon.worker))},
+         view.width);
+    if (!cluster.peers.empty() && !cluster.authenticated)
+        wrap(out, {"the directors' channel is not authenticated: see key_file in lvsd.toml(5)", Tone::dim}, view.width);
 }
 
-// Who the other directors are, and what is wrong between them and this one.
-std::string cluster_text(const Snapshot& snapshot, const View& view) {
-    const auto& cluster = snapshot.cluster;
-    std::string out;
-    for (const auto& warning : cluster.warnings)
-        out += paint(printable(warning), Tone::bad, view.color) + '\n';
-    for (const auto& peer : cluster.peers) {
-        const bool is_present = peer.state == PeerState::present;
-        const bool is_fine = is_present && peer.ready && peer.same_config && peer.contested.empty();
-        auto text = printable(peer.summary);
-        if (peer.state == PeerState::gone) text += fmt::format(", silent for {}", short_span(view.now - peer.heard));
-        if (peer.state == PeerState::stopped) text += fmt::format(" {} ago", short_span(view.now - peer.since));
-        out += paint(text, is_fine ? Tone::good : Tone::warn, view.color) + '\n';
+void append_concerns(Lines& out, const std::vector<Concern>& concerns, std::size_t most, const View& view) {
+    out.emplace_back();
+    if (concerns.empty()) return wrap(out, {"Nothing needs you.", Tone::good}, view.width);
+    wrap(out, {"NEEDS YOU", Tone::bold}, view.width);
+    for (const auto& concern : std::span(concerns).first(std::min(most, concerns.size()))) {
+        wrap(out, concern_cell(concern, view.now), view.width);
+        wrap(out, {concern.command, Tone::dim}, view.width, "  -> ", 5);
     }
-    if (cluster.channel && cluster.peers.empty())
-        out += paint("no other director is heard", Tone::warn, view.color) + '\n';
-    if (!cluster.peers.empty() && !cluster.authenticated)
-        out +=
-            paint("the directors' channel is not authenticated: see key_file in lvsd.toml(5)", Tone::dim, view.color) +
-            '\n';
-    return out;
+    if (concerns.size() > most) wrap(out, {"... and more: lvsctl doctor"}, view.width);
+}
+
+std::string brief_routers(const std::vector<Router>& routers, const View& view) {
+    constexpr std::size_t kMost = 4;
+    if (routers.empty()) return {};
+    Table table({{"ROUTER"}, {"FAMILY"}, {"STATE"}, {"SINCE", true}, {"ADDRESSES"}, {"REASON"}});
+    for (const auto& router : std::span(routers).first(std::min(kMost, routers.size())))
+        for (const auto& instance : router.instances)
+            table.add({{router.name, Tone::bold},
+                       {std::string(to_string(instance.family))},
+                       state_cell(instance.state),
+                       since_cell(instance.since, view.now),
+                       {addresses_text(instance.addresses)},
+                       {instance.explanation, Tone::dim}});
+    auto lines = table.lines(view.width);
+    if (routers.size() > kMost)
+        wrap(lines, {fmt::format("... and {} more: lvsctl routers", routers.size() - kMost)}, view.width);
+    return '\n' + to_text(lines, view.color);
+}
+
+std::string brief_services(const Overview& overview, const View& view) {
+    const auto& totals = overview.daemon.totals;
+    if (totals.services == 0) return {};
+    Table table(
+        {{"SERVICE"}, {"ADDRESS"}, {"STATE"}, {"SINCE", true}, {"SERVERS", true}, {"ACTIVE", true}, {"CONN/S", true}},
+        {"ACTIVE", "SINCE"});
+    for (const auto& service : overview.services)
+        table.add({{service.name, Tone::bold},
+                   {match_text(service)},
+                   state_cell(service.state),
+                   since_cell(service.since, view.now),
+                   {fmt::format("{}/{} up", service.servers_up, service.servers_total)},
+                   number_cell(service.active_connections),
+                   number_cell(service.traffic.connection_rate)});
+    auto lines = table.lines(view.width);
+    if (const auto more = overview.matching - overview.services.size(); more != 0)
+        wrap(lines, {fmt::format("... and {} more: lvsctl status NAME, lvsctl status --all, lvsctl top", more)},
+             view.width);
+    wrap(lines, {totals_text(totals)}, view.width);
+    wrap(lines, {traffic_text(overview.daemon, view.now)}, view.width);
+    if (totals.overrides != 0)
+        wrap(lines,
+             {fmt::format("overrides by operators: {}; see lvsctl servers --overridden", totals.overrides), Tone::warn},
+             view.width);
+    return '\n' + to_text(lines, view.color);
+}
+
+std::string fast_path_text(const FastPath& path) {
+    if (!path.obstacle.empty()) return "fast path: not used, " + path.obstacle;
+    if (!path.percent) return "fast path: ready, there were no packets yet";
+    if (*path.percent == 0) return "fast path: ready, but the latest connections were too short, marked or tracked";
+    return fmt::format("fast path: {} % of the latest packets", *path.percent);
 }
 
 std::string routers_text(const std::vector<Router>& routers, const View& view) {
@@ -115,7 +118,8 @@ std::string routers_text(const std::vector<Router>& routers, const View& view) {
                  {"VRID", true},
                  {"MASTER"},
                  {"ADDRESSES"},
-                 {"REASON"}});
+                 {"REASON"}},
+                {"VRID", "INTERFACE", "MASTER"});
     for (const auto& router : routers)
         for (const auto& instance : router.instances)
             table.add({{router.name, Tone::bold},
@@ -127,8 +131,8 @@ std::string routers_text(const std::vector<Router>& routers, const View& view) {
                        {fmt::format("{}", router.vrid)},
                        {instance.master ? to_string(*instance.master) : "-"},
                        {addresses_text(instance.addresses)},
-                       {instance.reason, Tone::dim}});
-    return table.render(view.color);
+                       {instance.explanation, Tone::dim}});
+    return table.render(view.color, view.width);
 }
 
 void add_service(Table& table, const Service& service, const View& view) {
@@ -182,13 +186,14 @@ std::string services_text(const std::vector<Service>& services, const View& view
                  {"INACTIVE", true},
                  {"CONN/S", true},
                  {"IN", true},
-                 {"REASON"}});
+                 {"REASON"}},
+                {"INACTIVE", "METHOD", "IN", "ACTIVE"});
     for (const auto& service : services) {
         add_service(table, service, view);
         for (const auto& server : service.servers)
             add_server(table, server, view);
     }
-    return table.render(view.color);
+    return table.render(view.color, view.width);
 }
 
 // Overrides set by operators, in one table at the top, so that the next operator sees them at once.
@@ -210,13 +215,103 @@ std::string overrides_text(const Snapshot& snapshot, const View& view) {
             for (const auto& what : server.overrides)
                 add("server", fmt::format("{}/{}", service.name, to_string(server.address)),
                     override_text(what, view.now), what.reason);
-    return any ? table.render(view.color) : "";
+    return any ? table.render(view.color, view.width) : "";
 }
 
 }  // namespace
 
+std::string role_text(const Snapshot& snapshot) {
+    std::size_t all = 0, masters = 0, backups = 0;
+    for (const auto& router : snapshot.routers)
+        for (const auto& instance : router.instances) {
+            ++all;
+            masters += instance.state == RouterState::master ? 1 : 0;
+            backups += instance.state == RouterState::backup ? 1 : 0;
+        }
+    const auto& name = snapshot.cluster.name.empty() ? snapshot.daemon.hostname : snapshot.cluster.name;
+    if (all == 0) return name + (snapshot.routers.empty() ? " has no virtual router" : " is starting");
+    if (masters == all || backups == all) return name + (masters == all ? " is master" : " is standby");
+    return fmt::format("{} is master of {} of {} virtual routers", name, masters, all);
+}
+
+Cell peer_cell(const Peer& peer, WallTime now) {
+    auto text = peer.summary;
+    if (peer.state == PeerState::gone) text += fmt::format(", silent for {}", short_span(now - peer.heard));
+    if (peer.state == PeerState::stopped) text += fmt::format(" {} ago", short_span(now - peer.since));
+    const bool is_fine = peer.state == PeerState::present && peer.ready && peer.same_config && peer.contested.empty();
+    return {text, is_fine ? Tone::good : Tone::warn};
+}
+
+Cell concern_cell(const Concern& concern, WallTime now) {
+    auto text = concern.what;
+    if (!concern.evidence.empty()) text += ": " + concern.evidence;
+    if (concern.since != WallTime{}) text += fmt::format(" ({} ago)", short_span(now - concern.since));
+    return {text, concern.is_urgent ? Tone::bad : Tone::warn};
+}
+
+std::string totals_text(const Totals& totals) {
+    return fmt::format("{} of {} services and {} of {} servers are up", totals.services_up, totals.services,
+                       totals.servers_up, totals.servers);
+}
+
+std::string traffic_text(const Daemon& daemon, WallTime now) {
+    if (daemon.ipvs.counted == WallTime{}) return {};
+    const auto& totals = daemon.totals;
+    const auto age = now - daemon.ipvs.counted;
+    return fmt::format("{} connections, {} new/s, {} in, {} out{}", totals.active_connections, totals.connection_rate,
+                       rate_text(totals.in_byte_rate), rate_text(totals.out_byte_rate),
+                       age > std::chrono::seconds(5) ? fmt::format(" ({} ago)", short_span(age)) : "");
+}
+
+std::string service_text(const Service& service, WallTime now) {
+    return fmt::format("{} ({}, {}, {}) is {} for {}{}{}", service.name, match_text(service), service.scheduler,
+                       service.forward, to_string(service.state), since_cell(service.since, now).text,
+                       service.reason.empty() ? "" : ": ", service.reason);
+}
+
+Table table_of_servers(std::span<const Server> servers, WallTime now) {
+    Table table(
+        {{"SERVER"}, {"STATE"}, {"SINCE", true}, {"WEIGHT", true}, {"ACTIVE", true}, {"CONN/S", true}, {"REASON"}},
+        {"SINCE", "CONN/S"});
+    for (const auto& server : servers) {
+        auto reason = reason_text(server);
+        if (!server.overrides.empty()) reason += " [" + ctl::overrides_text(server, now) + "]";
+        table.add({{to_string(server.address)},
+                   state_cell(server.state),
+                   since_cell(server.since, now),
+                   {weight_text(server)},
+                   number_cell(server.active_connections),
+                   number_cell(server.traffic.connection_rate),
+                   {reason, Tone::dim}});
+    }
+    return table;
+}
+
+std::string render_brief(const Overview& overview, const View& view) {
+    constexpr std::size_t kMostConcerns = 6;
+    Lines head;
+    append_directors(head, overview, view);
+    append_concerns(head, overview.daemon.concerns, kMostConcerns, view);
+    return to_text(head, view.color) + brief_routers(overview.routers, view) + brief_services(overview, view);
+}
+
+std::string render_service(const Service& service, const View& view) {
+    Lines head;
+    wrap(head, {service_text(service, view.now), tone_of(service.state)}, view.width);
+    if (service.unheld)
+        wrap(head, {"no virtual router and no interface has " + to_string(*service.unheld), Tone::bad}, view.width);
+    if (service.fast_path) wrap(head, {fast_path_text(*service.fast_path)}, view.width);
+    return to_text(head, view.color) + '\n' +
+           table_of_servers(service.servers, view.now).render(view.color, view.width);
+}
+
 std::string render_status(const Snapshot& snapshot, const View& view) {
-    auto out = daemon_text(snapshot, view) + cluster_text(snapshot, view);
+    const auto& config = snapshot.daemon.config;
+    Lines head;
+    append_directors(head, snapshot, view);
+    wrap(head, {fmt::format("configuration {} from {}", config.generation, config.path)}, view.width);
+    append_concerns(head, snapshot.daemon.concerns, SIZE_MAX, view);
+    auto out = to_text(head, view.color);
     if (const auto overrides = overrides_text(snapshot, view); !overrides.empty()) out += '\n' + overrides;
     if (!snapshot.routers.empty()) out += '\n' + routers_text(snapshot.routers, view);
     if (!snapshot.services.empty()) out += '\n' + services_text(snapshot.services, view);

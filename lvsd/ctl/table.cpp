@@ -30,13 +30,19 @@ bool is_continuation(char c) {
     return (static_cast<unsigned char>(c) & 0xC0U) == 0x80;
 }
 
-void append_padded(std::string& out, const Cell& cell, const Column& column, std::size_t width, bool last, bool color) {
-    const auto text = printable(cell.text);
-    const std::size_t fill = width - display_width(text);
-    if (column.right) out.append(fill, ' ');
-    out += paint(text, cell.tone, color);
-    if (!column.right && !last) out.append(fill, ' ');
-    if (!last) out.append(kGap, ' ');
+// The bytes of the first `count` characters.
+std::size_t bytes_of(std::string_view utf8, std::size_t count) {
+    for (std::size_t i = 0; i < utf8.size(); ++i)
+        if (!is_continuation(utf8[i]) && count-- == 0) return i;
+    return utf8.size();
+}
+
+// With the gap behind each column that is shown.
+std::size_t total_of(const std::vector<std::size_t>& widths) {
+    std::size_t sum = 0;
+    for (const auto width : widths)
+        sum += width == 0 ? 0 : width + kGap;
+    return sum;
 }
 
 }  // namespace
@@ -75,25 +81,89 @@ std::size_t display_width(std::string_view utf8) {
     return static_cast<std::size_t>(std::ranges::count_if(utf8, [](char c) { return !is_continuation(c); }));
 }
 
-std::string Table::render(bool color) const {
-    std::vector<std::size_t> widths;
-    for (const auto& column : columns_)
-        widths.push_back(display_width(column.title));
-    for (const auto& row : rows_)
-        for (std::size_t i = 0; i < columns_.size(); ++i)
-            widths[i] = std::max(widths[i], display_width(printable(row[i].text)));
+std::string shorten(std::string_view utf8, std::size_t width) {
+    if (bytes_of(utf8, width) == utf8.size()) return std::string(utf8);
+    return width == 0 ? "" : std::string(utf8.substr(0, bytes_of(utf8, width - 1))) + '~';
+}
+
+void wrap(Lines& out, const Cell& text, std::size_t width, std::string_view lead, std::size_t indent) {
+    const auto whole = printable(text.text);
+    std::string begin(lead);
+    for (std::string_view rest = whole; !rest.empty(); begin.assign(indent, ' ')) {
+        if (begin.size() >= width) begin.clear();
+        auto end = bytes_of(rest, std::max<std::size_t>(width - begin.size(), 1));
+        if (const auto space = rest.rfind(' ', end); end < rest.size() && space != std::string_view::npos) end = space;
+        out.push_back({{begin + std::string(rest.substr(0, end)), text.tone}});
+        rest.remove_prefix(std::min(rest.find_first_not_of(' ', end), rest.size()));
+    }
+}
+
+std::string to_text(const Lines& lines, bool color) {
     std::string out;
-    const auto line = [&](const auto& cell_at) {
-        std::string text;
-        for (std::size_t i = 0; i < columns_.size(); ++i)
-            append_padded(text, cell_at(i), columns_[i], widths[i], i + 1 == columns_.size(), color);
-        text.erase(text.find_last_not_of(' ') + 1);
-        out += text + '\n';
-    };
-    line([this](std::size_t i) { return Cell{std::string(columns_[i].title), Tone::dim}; });
-    for (const auto& row : rows_)
-        line([&row](std::size_t i) -> const Cell& { return row[i]; });
+    for (const auto& line : lines) {
+        for (const auto& piece : line)
+            out += paint(piece.text, piece.tone, color);
+        out.erase(out.find_last_not_of(' ') + 1);
+        out += '\n';
+    }
     return out;
+}
+
+void Table::add(std::vector<Cell> row) {
+    for (auto& cell : row)
+        cell.text = printable(cell.text);
+    rows_.push_back(std::move(row));
+}
+
+// Of the first `count` columns. 0: the column is not shown.
+std::vector<std::size_t> Table::widths(std::size_t count, std::size_t width) const {
+    std::vector<std::size_t> out;
+    for (std::size_t i = 0; i < count; ++i) {
+        out.push_back(display_width(columns_[i].title));
+        for (const auto& row : rows_)
+            out[i] = std::max(out[i], display_width(row[i].text));
+    }
+    for (const auto title : minor_)
+        for (std::size_t i = 0; i < count; ++i)
+            if (columns_[i].title == title && total_of(out) > width + kGap) out[i] = 0;
+    while (total_of(out) > width + kGap)
+        --*std::max_element(out.rbegin(), out.rend());
+    return out;
+}
+
+Lines Table::lines(std::size_t width, bool one_line_each) const {
+    const bool has_sentences = columns_.back().title == "REASON";
+    const auto shown = widths(columns_.size() - (has_sentences ? 1 : 0), width);
+    const auto room = width - std::min(width, total_of(shown));
+    Lines out;
+    const auto append = [&](const std::vector<Cell>& row, bool may_wrap) {
+        auto& line = out.emplace_back();
+        std::size_t spaces = 0;  // owed before the next piece
+        for (std::size_t i = 0; i < shown.size(); ++i) {
+            if (shown[i] == 0) continue;
+            auto text = shorten(row[i].text, shown[i]);
+            const auto fill = shown[i] - display_width(text);
+            line.push_back({std::string(spaces + (columns_[i].right ? fill : 0), ' ')});
+            line.push_back({std::move(text), row[i].tone});
+            spaces = kGap + (columns_[i].right ? 0 : fill);
+        }
+        if (!has_sentences) return;
+        if (may_wrap && display_width(row.back().text) > room) return wrap(out, row.back(), width, "    ", 4);
+        if (!may_wrap && room < columns_.back().title.size()) return;
+        line.push_back({std::string(spaces, ' ')});
+        line.push_back({shorten(row.back().text, room), row.back().tone});
+    };
+    std::vector<Cell> titles;
+    for (const auto& column : columns_)
+        titles.push_back({std::string(column.title), Tone::dim});
+    append(titles, false);
+    for (const auto& row : rows_)
+        append(row, !one_line_each);
+    return out;
+}
+
+std::string Table::render(bool color, std::size_t width) const {
+    return to_text(lines(width), color);
 }
 
 }  // namespace lvs::ctl

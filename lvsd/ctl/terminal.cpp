@@ -30,6 +30,12 @@ bool fits_on_screen(const std::string& text) {
     return std::ranges::count(text, '\n') < size.ws_row;
 }
 
+std::optional<std::size_t> width_of_terminal() {
+    winsize size{};
+    if (::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_col == 0) return std::nullopt;
+    return size.ws_col;
+}
+
 // PAGER is a shell command. Empty or "cat" means that there is no pager.
 std::string pager() {
     const char* value = std::getenv("PAGER");
@@ -56,12 +62,13 @@ bool page(const std::string& command, const std::string& text) {
 
 }  // namespace
 
-View view_of_terminal() {
+View view_of_terminal(std::size_t other_width) {
     const char* terminal = std::getenv("TERM");
     const bool dumb = terminal != nullptr && std::string_view(terminal) == "dumb";
     const auto now =
         std::chrono::duration_cast<std::chrono::nanoseconds>(std::chrono::system_clock::now().time_since_epoch());
-    return {is_terminal() && !dumb && !is_set("NO_COLOR"), state::WallTime(now)};
+    return {is_terminal() && !dumb && !is_set("NO_COLOR"), state::WallTime(now),
+            width_of_terminal().value_or(other_width)};
 }
 
 int print(const std::string& text) {

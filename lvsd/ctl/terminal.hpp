@@ -9,8 +9,9 @@
 
 namespace lvs::ctl {
 
-// Colours on a terminal, unless NO_COLOR is set (https://no-color.org) or TERM is dumb.
-[[nodiscard]] View view_of_terminal();
+// Colours on a terminal, unless NO_COLOR is set (https://no-color.org) or TERM is dumb. A file or pipe gets
+// `other_width`.
+[[nodiscard]] View view_of_terminal(std::size_t other_width = kAnyWidth);
 
 // Prints the text. Returns the exit status: 1 if it could not be written, for example because a disk is full.
 int print(const std::string& text);

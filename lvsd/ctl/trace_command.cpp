@@ -11,6 +11,7 @@
 #include <iterator>
 
 #include "lvsd/ctl/command.hpp"
+#include "lvsd/ctl/packets.hpp"
 #include "lvsd/ctl/trace.hpp"
 
 namespace lvs::ctl {
@@ -21,6 +22,11 @@ public:
     void declare(CLI::App& app) override {
         app.add_option("CLIENT", client_, "the client's address, with or without port")->required();
         app.add_option("SERVICE", service_, "the virtual service; not needed if there is only one");
+        auto* watch = app.add_flag("--watch", watch_, "follow the client's packets, and say where they end");
+        app.add_option("--seconds", seconds_, "how long to follow them")
+            ->check(CLI::Range(1U, 3600U))
+            ->capture_default_str()
+            ->needs(watch);
         app.footer("Run this as root on the master, because only its kernel has the connections. It changes nothing.");
     }
 
@@ -37,6 +43,7 @@ public:
         const auto* service = find_service(*snapshot);
         if (service == nullptr) return kFailed;
         warn_if_backup(*snapshot, *service);
+        if (watch_) return follow(context, *client, *service);
         std::ifstream table("/proc/net/ip_vs");
         if (!table) {
             fmt::print(stderr, "lvsctl: cannot read /proc/net/ip_vs: {}; run this as root on a director with IPVS\n",
@@ -50,6 +57,17 @@ public:
     }
 
 private:
+    int follow(const Context& context, const Client& client, const state::Service& service) const {
+        Journey journey(client, service);
+        fmt::print(stderr, "Watching the packets of {} for {} s. Let it try {} now.\n", client_, seconds_,
+                   printable(service.name));
+        const auto done = capture(client.address, std::chrono::seconds(seconds_),
+                                  [&journey](const Sighting& each) { journey.add(each); });
+        if (done) return print(context.json ? journey.json() : journey.text(view_of_terminal()));
+        fmt::print(stderr, "lvsctl: cannot {}; run this as root\n", to_string(done.error()));
+        return kFailed;
+    }
+
     const state::Service* find_service(const state::Snapshot& snapshot) const {
         if (service_.empty() && snapshot.services.size() == 1) return &snapshot.services.front();
         const auto found = std::ranges::find(snapshot.services, service_, &state::Service::name);
@@ -87,6 +105,8 @@ private:
     }
 
     std::string client_, service_;
+    bool watch_ = false;
+    unsigned seconds_ = 10;
 };
 
 constexpr std::array kTrace{

@@ -3,6 +3,7 @@
 // An event that lvsctl watch has read from D-Bus, and its line. Private to lvs_ctl.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,9 @@ struct WatchFilter {  // shell patterns; an empty member filters nothing
 // "2026-11-22 15:04:05.123  42  warning  server-state  10.0.0.7:80 is down (up, connection refused)
 //                           service=web"
 [[nodiscard]] std::string watch_line(const WatchedEvent& watched, const View& view);
+// The last few events of the services and virtual routers with these names, as sentences.
+[[nodiscard]] std::string last_events_text(const std::vector<WatchedEvent>& events, const std::set<std::string>& names,
+                                           const View& view);
 [[nodiscard]] std::string watch_json(const WatchedEvent& watched);
 
 }  // namespace lvs::ctl

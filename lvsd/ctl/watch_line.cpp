@@ -56,6 +56,24 @@ std::string watch_line(const WatchedEvent& watched, const View& view) {
                        paint(extra, Tone::dim, view.color));
 }
 
+std::string last_events_text(const std::vector<WatchedEvent>& events, const std::set<std::string>& names,
+                             const View& view) {
+    constexpr std::size_t kMost = 10;
+    std::vector<const events::Event*> found;
+    for (const auto& [event, name] : events)
+        if (event.subject != events::Subject::check && names.contains(event.object.substr(0, event.object.find(' '))))
+            found.push_back(&event);
+    if (found.empty()) return {};
+    Lines out(1);
+    wrap(out, {"LAST EVENTS", Tone::dim}, view.width);
+    for (const auto* event : std::span(found).last(std::min(kMost, found.size()))) {
+        const auto age = fmt::format("{:>6} ago  ", short_span(view.now - event->time));
+        wrap(out, {sentence(event->message, events::log_fields(*event)), tone_of(event->level)}, view.width, age,
+             age.size());
+    }
+    return to_text(out, view.color);
+}
+
 std::string watch_json(const WatchedEvent& watched) {
     const EventId id{watched.name, ""};
     auto event = watched.event;

@@ -45,7 +45,7 @@ void BusServer::on_event() {
     impl_->listener.on_event();
 }
 
-void BusServer::on_call(std::function<void()> handler) {
+void BusServer::on_call(std::function<void(bool is_screen)> handler) {
     impl_->shown.before_answer = std::move(handler);
 }
 

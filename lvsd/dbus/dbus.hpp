@@ -66,8 +66,8 @@ public:
     void on_event();
 
     // Called before a client's call is answered, so that main can update the counters with update(). Clients decide how
-    // often this happens, so main must limit its cost.
-    void on_call(std::function<void()> handler);
+    // often this happens, so main must limit its cost. `is_screen`: the call is Overview().
+    void on_call(std::function<void(bool is_screen)> handler);
 
     // Answers calls that plan or change something. Called on the loop, from inside a call; it may call update().
     void on_command(CommandHandler handler);

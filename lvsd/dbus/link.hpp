@@ -37,7 +37,7 @@ struct Shown {
     const events::Stream* events = nullptr;  // null: there are none
     std::size_t subscribers = 0;
     CommandHandler on_command;
-    std::function<void()> before_answer;  // a call arrived: the last moment to bring `objects` up to date
+    std::function<void(bool)> before_answer;  // a call arrived: the last moment to bring `objects` up to date
 };
 
 class Link : public std::enable_shared_from_this<Link> {

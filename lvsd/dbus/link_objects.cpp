@@ -9,6 +9,7 @@
 #include "lvsd/dbus/link.hpp"
 #include "lvsd/dbus/link_commands.hpp"
 #include "lvsd/dbus/properties.hpp"
+#include "lvsd/state/names.hpp"
 
 namespace lvs::dbus {
 namespace {
@@ -42,10 +43,29 @@ int too_large(sd_bus_message* m) {
                                       "The answer is too large for the bus: use the private socket");
 }
 
-int describe(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
-    const auto json = state::to_json(*static_cast<View*>(userdata)->snapshot);
+int reply_json(sd_bus_message* m, const std::string& json) {
     if (link_of(m).role() == Link::Role::bus && json.size() > Link::kBusReplyMax) return too_large(m);
     return sd_bus_reply_method_return(m, "s", json.c_str());
+}
+
+int describe(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
+    return reply_json(m, state::to_json(*static_cast<View*>(userdata)->snapshot));
+}
+
+int overview(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
+    constexpr std::size_t kLongestPattern = 255;
+    const char *pattern = nullptr, *word = nullptr;
+    std::uint32_t first = 0, count = 0;
+    int with_servers = 0;
+    if (const int r = sd_bus_message_read(m, "ssuub", &pattern, &word, &first, &count, &with_servers); r < 0) return r;
+    const auto order = state::from_word<state::Order>(word);
+    if (!order || std::strlen(pattern) > kLongestPattern)
+        return sd_bus_reply_method_errorf(
+            m, SD_BUS_ERROR_INVALID_ARGS,
+            "Expected a pattern of at most %zu bytes, and the order trouble, connections, bytes or name",
+            kLongestPattern);
+    return reply_json(m, state::to_json(state::overview_of(*static_cast<View*>(userdata)->snapshot,
+                                                           {pattern, *order, first, count, with_servers != 0})));
 }
 
 int subscribe(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
@@ -67,6 +87,8 @@ const sd_bus_vtable* vtable_of(Kind kind, bool server_traffic = true) {
     static const auto methods = [] {
         auto rows = manager_commands();
         rows.push_back(method_row("Describe", "", "s", "json\0", describe));
+        rows.push_back(
+            method_row("Overview", "ssuub", "s", "pattern\0order\0first\0count\0with_servers\0json\0", overview));
         rows.push_back(method_row("Subscribe", "", "", "", subscribe));
         rows.push_back(method_row("ReadEvents", "tu", "ttta(ttssssssssa{ss})",
                                   "after\0max\0started\0oldest\0newest\0events\0", read_events));
@@ -106,7 +128,8 @@ std::size_t size_of_all(const Objects& objects) {
 int before_objects(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
     const auto& link = *static_cast<Link*>(userdata);
     const bool is_call = sd_bus_message_is_method_call(m, nullptr, nullptr) > 0;
-    if (is_call && link.shown().before_answer) link.shown().before_answer();
+    if (is_call && link.shown().before_answer)
+        link.shown().before_answer(sd_bus_message_is_method_call(m, nullptr, "Overview") > 0);
     if (!is_call || link.role() != Link::Role::bus) return 0;
     if (link.unsent() > Link::kQueueMax)
         return sd_bus_reply_method_errorf(m, kLimitsExceeded, "Too many answers are waiting to be read");

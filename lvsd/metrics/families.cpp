@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/metrics/families.hpp"
 
+#include <set>
+
 namespace lvs::metrics {
 namespace {
 
@@ -32,6 +34,14 @@ constexpr std::array kDaemon{
         [](Samples& out, const DaemonRow& row) { out.add(1, label("version", row.snapshot.daemon.version)); }},
     Family<DaemonRow>{"lvsd_start_time_seconds", kGauge, "When lvsd started, in seconds since 1970.",
                       [](Samples& out, const DaemonRow& row) { out.add(row.snapshot.daemon.started); }},
+    Family<DaemonRow>{
+        "lvsd_concern", kGauge, "1 for each kind of thing that needs an operator; lvsctl status says what to do.",
+        [](Samples& out, const DaemonRow& row) {
+            std::set<std::string_view> told;
+            for (const auto& concern : row.snapshot.daemon.concerns)
+                if (told.insert(concern.kind).second)
+                    out.add(1, label("kind", concern.kind) + "," + label("urgent", concern.is_urgent ? "yes" : "no"));
+        }},
     Family<DaemonRow>{"lvsd_config_generation", kGauge, "Number of configurations applied since lvsd started.",
                       [](Samples& out, const DaemonRow& row) { out.add(row.snapshot.daemon.config.generation); }},
     Family<DaemonRow>{"lvsd_config_last_reload_successful", kGauge, "1 if the last load or reload was accepted.",

@@ -6,6 +6,9 @@
 namespace lvs::peers {
 namespace {
 
+// A director that has never heard another one wakes less often. A newcomer sends hellos itself.
+constexpr std::uint64_t kEagerTicks = 5;
+constexpr Duration kLonelyInterval = std::chrono::seconds(2);
 constexpr std::uint8_t kHops = 255;                         // no router has forwarded it
 constexpr Duration kHaste = std::chrono::milliseconds(50);  // between two reports of changes, and two challenges
 constexpr Duration kPatience = std::chrono::seconds(5);     // for the answer to a challenge
@@ -87,7 +90,8 @@ void Channel::tick(Time now, Effects& out) {
     std::erase_if(candidates_, [now](const Candidate& one) { return now - one.since > kPatience; });
     send_hellos(now, out);
     send_reports(now, out);
-    next_ = now + kInterval;
+    if (!known_.empty() || !candidates_.empty() || !heard_.empty()) lonely_ticks_ = 0;
+    next_ = now + (++lonely_ticks_ > kEagerTicks ? kLonelyInterval : kInterval);
 }
 
 void Channel::leave(Time /*now*/, Effects& out) {
@@ -103,6 +107,7 @@ void Channel::leave(Time /*now*/, Effects& out) {
 // ---- messages of others -----------------------------------------------------------------------------------
 
 void Channel::receive(Time now, const Arrival& arrival, std::span<const std::uint8_t> bytes, Effects& out) {
+    next_ = std::min(next_, now + kInterval);
     if (settings_.key.empty() && !trusts(arrival)) return ignore(Ignored::stranger);
     const auto message = read(bytes, settings_.key);
     if (!message) {

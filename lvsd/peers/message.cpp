@@ -15,7 +15,7 @@ namespace {
 constexpr std::array<std::uint8_t, 4> kMagic{'L', 'V', 'S', 'p'};
 constexpr std::uint8_t kFormat = 1;
 constexpr std::size_t kTag = 40, kTagSize = 32;
-constexpr std::size_t kMaxName = 72, kMaxVersion = 32, kMaxObstacle = 200;
+constexpr std::size_t kMaxName = 72, kMaxVersion = 32, kMaxObstacle = 200, kMaxConcern = 128;
 
 enum class Field : std::uint8_t {
     name = 1,
@@ -31,6 +31,8 @@ enum class Field : std::uint8_t {
     first_key = 11,
     hears = 12,
     id = 13,
+    concern = 14,
+    config_time = 15,
 };
 
 using Tag = std::array<std::uint8_t, kTagSize>;
@@ -95,6 +97,9 @@ void write_report(FieldWriter& to, const Report& report) {
         out.number(report.masters);
     });
     to.text(Field::obstacle, report.obstacle, kMaxObstacle);
+    to.text(Field::concern, report.concern, kMaxConcern);
+    if (report.config_time != Duration{})
+        to.field(Field::config_time, [&](WireWriter& out) { out.signed_number(report.config_time.count()); });
     to.field(Field::roles, [&](WireWriter& out) {
         for (const auto& role : report.roles) {
             out.number(role.router);
@@ -165,6 +170,13 @@ bool read_field(std::uint8_t type, std::span<const std::uint8_t> value, Message&
         case Field::config:
             out.report.config = from.number<std::uint64_t>();
             out.report.config_age = from.duration();
+            return from.ok();
+        case Field::concern:
+            out.report.concern = text_of(value, kMaxConcern);
+            return true;
+        case Field::config_time:
+            // A wrong clock is no reason to refuse the report.
+            out.report.config_time = Duration(std::clamp<std::int64_t>(from.signed_number(), 0, INT64_MAX / 2));
             return from.ok();
         case Field::servers:
             out.report.servers_up = from.number<std::uint32_t>();

@@ -18,7 +18,7 @@
 //   - Without a key, lvsd trusts the same senders as VRRP does: those on the link of a virtual router, which the hop limit
 //     255 proves. The status says that the channel is not authenticated.
 //   - Recorded messages are useless. A session that is not known must return a new number (challenge) before it is
-//     believed. Within a session every counter is accepted once. No clock is compared with that of another machine: times
+//     believed. Within a session every counter is accepted once. Nothing depends on the clock of another machine: times
 //     travel as ages.
 //   - A director needs memory for at most kMaxMembers others, with kMaxWays addresses and kMaxRoles roles each.
 //
@@ -70,6 +70,8 @@ struct Report {            // what a director says of itself
     std::uint32_t servers_up = 0, servers_total = 0;
     std::uint32_t routers = 0, masters = 0;  // how many it has, and is master of
     std::string obstacle;                    // why it could not take over; empty: it is ready
+    std::string concern{};                   // something that needs an operator there
+    Duration config_time{};                  // when its files were changed, since 1970 by its own clock; 0: not known
     std::vector<Role> roles;
     friend bool operator==(const Report&, const Report&) = default;
 };
@@ -217,6 +219,7 @@ private:
     std::array<std::uint64_t, kIgnored> ignored_{};
     std::optional<std::pair<IpAddress, Time>> wrong_key_;
     Time next_{}, sent_{};
+    std::uint64_t lonely_ticks_ = 0;
 };
 
 }  // namespace lvs::peers

@@ -32,21 +32,13 @@ std::string journal_key(std::string_view key) {
     return name;
 }
 
-// The readable line keeps the fields: `journalctl -u lvsd` must tell the story without -o verbose.
-std::string readable(std::string_view message, std::span<const Field> fields) {
-    std::string text(message);
-    for (const auto& field : fields)
-        text += fmt::format(" {}={}", field.key, field.value);
-    return text;
-}
-
 LineQueue::Line journal_line(Level level, const EventId& id, std::string_view message, std::span<const Field> fields) {
     LineQueue::Line entries;
     entries.reserve(fields.size() + 4);
     entries.push_back(fmt::format("PRIORITY={}", static_cast<int>(level)));
     entries.push_back(fmt::format("MESSAGE_ID={}", id.uuid));
     entries.push_back(fmt::format("LVSD_EVENT={}", id.name));
-    entries.push_back("MESSAGE=" + readable(message, fields));
+    entries.push_back("MESSAGE=" + sentence(message, fields));
     for (const auto& field : fields)
         entries.push_back(fmt::format("{}={}", journal_key(field.key), field.value));
     return entries;

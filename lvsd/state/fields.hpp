@@ -57,6 +57,7 @@ void fields(V& visit, S& s) {
     visit("version", s.version);
     visit("last_error", s.last_error);
     visit("last_applied_us", s.last_applied);
+    visit("counted_us", s.counted);
     visit("services", s.services);
     visit("servers", s.servers);
     visit("check_ways", s.check_ways);
@@ -77,6 +78,29 @@ void fields(V& visit, S& s) {
     visit("ignored", s.ignored);
 }
 
+template <class V, Either<Concern> S>
+void fields(V& visit, S& s) {
+    visit("kind", s.kind);
+    visit("is_urgent", s.is_urgent);
+    visit("since_us", s.since);
+    visit("what", s.what);
+    visit("evidence", s.evidence);
+    visit("command", s.command);
+}
+
+template <class V, Either<Totals> S>
+void fields(V& visit, S& s) {
+    visit("services", s.services);
+    visit("services_up", s.services_up);
+    visit("servers", s.servers);
+    visit("servers_up", s.servers_up);
+    visit("overrides", s.overrides);
+    visit("active_connections", s.active_connections);
+    visit("connection_rate", s.connection_rate);
+    visit("in_byte_rate", s.in_byte_rate);
+    visit("out_byte_rate", s.out_byte_rate);
+}
+
 template <class V, Either<Daemon> S>
 void fields(V& visit, S& s) {
     visit("version", s.version);
@@ -88,6 +112,8 @@ void fields(V& visit, S& s) {
     visit("worker", s.worker);
     visit("ipvs", s.ipvs);
     visit("vrrp", s.vrrp);
+    visit("totals", s.totals);
+    visit("concerns", s.concerns);
 }
 
 template <class V, Either<RouterTracker> S>
@@ -110,6 +136,7 @@ void fields(V& visit, S& s) {
     visit("family", s.family);
     visit("state", s.state);
     visit("reason", s.reason);
+    visit("explanation", s.explanation);
     visit("since_us", s.since);
     visit("priority", s.priority);
     visit("effective_priority", s.effective_priority);
@@ -165,11 +192,14 @@ void fields(V& visit, S& s) {
     visit("config_newer_us", s.config_newer);
     visit("difference", s.difference);
     visit("contested", s.contested);
+    visit("concern", s.concern);
+    visit("clock_ahead_us", s.clock_ahead);
     visit("ways", s.ways);
 }
 
 template <class V, Either<Cluster> S>
 void fields(V& visit, S& s) {
+    visit("name", s.name);
     visit("channel", s.channel);
     visit("authenticated", s.authenticated);
     visit("warnings", s.warnings);
@@ -243,6 +273,12 @@ void fields(V& visit, S& s) {
     visit("checks", s.checks);
 }
 
+template <class V, Either<FastPath> S>
+void fields(V& visit, S& s) {
+    visit("percent", s.percent);
+    visit("obstacle", s.obstacle);
+}
+
 template <class V, Either<Service> S>
 void fields(V& visit, S& s) {
     visit("name", s.name);
@@ -260,6 +296,9 @@ void fields(V& visit, S& s) {
     visit("active_connections", s.active_connections);
     visit("inactive_connections", s.inactive_connections);
     visit("traffic", s.traffic);
+    visit("recent_rates", s.recent_rates);
+    visit("fast_path", s.fast_path);
+    visit("unheld", s.unheld);
     visit("servers", s.servers);
 }
 
@@ -270,6 +309,12 @@ void fields(V& visit, S& s) {
     visit("cluster", s.cluster);
     visit("routers", s.routers);
     visit("services", s.services);
+}
+
+template <class V, Either<Overview> S>
+void fields(V& visit, S& s) {
+    fields(visit, static_cast<std::conditional_t<std::is_const_v<S>, const Snapshot, Snapshot>&>(s));
+    visit("matching", s.matching);
 }
 
 }  // namespace lvs::state

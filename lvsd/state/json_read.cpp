@@ -110,18 +110,22 @@ private:
 
 }  // namespace
 
-Result<Snapshot> parse_json(std::string_view text) {
+Result<Overview> parse_overview(std::string_view text) {
     json::error_code bad;
     const auto value = json::parse(json::string_view(text.data(), text.size()), bad);
     if (bad) return fail(std::errc::bad_message, "state is not JSON: " + bad.message());
     const auto* object = value.if_object();
     if (object == nullptr) return fail(std::errc::bad_message, "state is not a JSON object");
-    Snapshot snapshot;
+    Overview out;
     std::string error;
     Reader reader(*object, error);
-    fields(reader, snapshot);
+    fields(reader, out);
     if (!error.empty()) return fail(std::errc::bad_message, "state: " + error);
-    return snapshot;
+    return out;
+}
+
+Result<Snapshot> parse_json(std::string_view text) {
+    return parse_overview(text);
 }
 
 }  // namespace lvs::state

@@ -121,6 +121,9 @@ std::string written(const T& value) {
 std::string to_json(const Snapshot& snapshot) {
     return written(snapshot);
 }
+std::string to_json(const Overview& overview) {
+    return written(overview);
+}
 std::string to_json(const Service& service) {
     return written(service);
 }

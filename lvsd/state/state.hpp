@@ -87,6 +87,7 @@ struct IpvsStatus {
     std::string version;         // of the kernel's IPVS, "1.2.1"
     std::string last_error;      // of the last exchange with the kernel; empty = it went well
     WallTime last_applied;       // the last time the kernel's table was written or found right
+    WallTime counted;            // the last time its counters were read
     std::uint64_t services = 0;  // entries of ours in the kernel
     std::uint64_t servers = 0;
     std::uint64_t check_ways = 0;  // further entries, each the way of checks through a service to one server
@@ -109,6 +110,25 @@ struct VrrpStatus {
     friend bool operator==(const VrrpStatus&, const VrrpStatus&) = default;
 };
 
+// Something that needs an operator. Every screen shows the same ones; concerns.hpp finds them.
+struct Concern {
+    std::string what;
+    std::string evidence;
+    std::string command;     // mends it, or shows more where only a person can decide
+    std::string kind{};      // a word for programs: "two-masters"
+    bool is_urgent = false;  // clients notice it, or would after a failover or restart
+    WallTime since{};        // zero: not known
+    friend bool operator==(const Concern&, const Concern&) = default;
+};
+
+struct Totals {  // of all services
+    std::uint64_t services = 0, services_up = 0, servers = 0, servers_up = 0;
+    std::uint64_t overrides = 0;
+    std::uint64_t active_connections = 0;
+    std::uint64_t connection_rate = 0, in_byte_rate = 0, out_byte_rate = 0;  // per second
+    friend bool operator==(const Totals&, const Totals&) = default;
+};
+
 struct Daemon {
     std::string version;
     std::string hostname;
@@ -119,6 +139,8 @@ struct Daemon {
     WorkerStatus worker;
     IpvsStatus ipvs;
     VrrpStatus vrrp;
+    Totals totals;
+    std::vector<Concern> concerns;  // the urgent ones first
     friend bool operator==(const Daemon&, const Daemon&) = default;
 };
 
@@ -151,7 +173,8 @@ struct RouterPeer {  // another director's router of the same number
 struct RouterInstance {
     Family family = Family::ipv4;
     RouterState state = RouterState::initialize;
-    std::string reason;  // why it is in this state, one short clause
+    std::string reason;       // why it is in this state, for programs: "master-down"
+    std::string explanation;  // and for people: "took over: 192.0.2.3 was silent for 330 ms"
     WallTime since;
     std::uint32_t priority = 0;            // configured
     std::uint32_t effective_priority = 0;  // what is advertised now
@@ -211,11 +234,14 @@ struct Peer {  // another director of this cluster, by what it says on the direc
     Duration config_newer{};             // how much later its files were changed than ours; negative: earlier
     std::string difference;              // "weight of www differs"; empty: none, or not found yet
     std::vector<std::string> contested;  // names of our routers of which both are master
+    std::string concern;                 // the first of its concerns that only it can see; empty: none
+    Duration clock_ahead{};              // of ours, in whole seconds; negative: behind
     std::vector<PeerWay> ways;
     friend bool operator==(const Peer&, const Peer&) = default;
 };
 
 struct Cluster {
+    std::string name;                   // of this director, as the others show it
     bool channel = false;               // it is on
     bool authenticated = false;         // with a key
     std::vector<std::string> warnings;  // sentences: two masters, another configuration, another key
@@ -306,6 +332,15 @@ enum class ServiceState : std::uint8_t {
     down,      // nothing serves
 };
 
+struct FastPath {                          // of our kernel module
+    std::optional<std::uint32_t> percent;  // of the latest packets took it; absent: there were none
+    std::string obstacle;                  // why it is not used; empty: it can be
+    friend bool operator==(const FastPath&, const FastPath&) = default;
+};
+
+inline constexpr std::size_t kRecentRates = 30;  // with kRateStep: the last minute
+inline constexpr Duration kRateStep = std::chrono::seconds(2);
+
 struct Service {
     std::string name;                 // unique
     std::optional<Endpoint> address;  // absent = matched by firewall mark
@@ -322,6 +357,9 @@ struct Service {
     std::uint64_t active_connections = 0;
     std::uint64_t inactive_connections = 0;
     Traffic traffic;
+    std::vector<std::uint64_t> recent_rates;  // new connections per second, the oldest first; empty: all are 0
+    std::optional<FastPath> fast_path;        // absent: not served by our kernel module
+    std::optional<IpAddress> unheld;          // an address of it that no virtual router and no interface has
     std::vector<Server> servers;
     friend bool operator==(const Service&, const Service&) = default;
 };
@@ -338,6 +376,23 @@ struct Snapshot {
     friend bool operator==(const Snapshot&, const Snapshot&) = default;
 };
 
+// One screen of the state. Its size does not depend on the number of services.
+enum class Order : std::uint8_t { trouble, connections, bytes, name };  // the worst or the busiest first
+struct Selection {
+    std::string pattern;  // a shell pattern for the name or the address of a service; empty: all
+    Order order = Order::trouble;
+    std::uint32_t first = 0, count = 0;
+    bool with_servers = false;
+    friend bool operator==(const Selection&, const Selection&) = default;
+};
+struct Overview : Snapshot {     // `services` has the selected ones
+    std::uint64_t matching = 0;  // services that match the pattern
+};
+[[nodiscard]] Overview overview_of(const Snapshot& snapshot, const Selection& selection);
+// Computes `totals` and `concerns` of the daemon from the rest.
+void sum_up(Snapshot& snapshot);
+
+[[nodiscard]] std::string_view to_string(Order value);
 [[nodiscard]] std::string_view to_string(WorkerState value);
 [[nodiscard]] std::string_view to_string(RouterState value);
 [[nodiscard]] std::string_view to_string(PeerState value);
@@ -349,6 +404,7 @@ struct Snapshot {
 // One JSON object on one line. Texts that are not UTF-8 get U+FFFD in place of what is wrong, so the result
 // always is. Integers never exceed 2^53 for times: they are whole microseconds.
 [[nodiscard]] std::string to_json(const Snapshot& snapshot);
+[[nodiscard]] std::string to_json(const Overview& overview);
 // The same for a part.
 [[nodiscard]] std::string to_json(const Service& service);
 [[nodiscard]] std::string to_json(const Server& server);
@@ -360,6 +416,7 @@ struct Snapshot {
 // For lvsctl. Unknown members are passed over and missing ones keep their defaults: a newer or older lvsd can
 // be asked too. A member of the wrong type is an error.
 [[nodiscard]] Result<Snapshot> parse_json(std::string_view text);
+[[nodiscard]] Result<Overview> parse_overview(std::string_view text);
 
 // `text` with every byte that is not part of well-formed UTF-8 replaced by U+FFFD, and NUL by U+FFFD (D-Bus
 // strings can hold neither).

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# The Debian packages: `cmake --build --preset release --target package` makes lvsd_*.deb and lvsd-ipvs-dkms_*.deb.
+# The Debian packages: `cmake --build --preset release --target package` makes lvsd_*.deb, lvsd-ipvs-dkms_*.deb
+# and cockpit-lvsd_*.deb.
 # What is installed where is said beside what is installed; here is what only a package has: its control files, its
 # documentation by Debian's rules, the first configuration file, and the sources of the kernel module.
 set(DOCS ${CMAKE_CURRENT_BINARY_DIR})
@@ -16,10 +17,13 @@ lvs_compressed(${DOCS}/changelog)
 
 set(lvsd_COMPONENT lvsd)
 set(lvsd-ipvs-dkms_COMPONENT dkms)
-foreach(package lvsd lvsd-ipvs-dkms)
+set(cockpit-lvsd_COMPONENT cockpit)
+foreach(package lvsd lvsd-ipvs-dkms cockpit-lvsd)
     set(options COMPONENT ${${package}_COMPONENT} EXCLUDE_FROM_ALL)
     install(FILES copyright ${DOCS}/changelog.Debian.gz ${DOCS}/changelog.gz
         DESTINATION /usr/share/doc/${package} ${options})
+endforeach()
+foreach(package lvsd lvsd-ipvs-dkms)
     foreach(script postinst prerm postrm)
         configure_file(${package}.${script} ${DOCS}/${package}/${script} @ONLY
             FILE_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
@@ -40,6 +44,8 @@ install(PROGRAMS ${PROJECT_SOURCE_DIR}/ipvs/lvsd-ipvs DESTINATION /usr/sbin COMP
 lvs_manual(${PROJECT_SOURCE_DIR}/etc/man/lvsd-ipvs.7 dkms)
 lvs_manual(${PROJECT_SOURCE_DIR}/etc/man/lvsd-ipvs.8 dkms)
 
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/etc/cockpit/ DESTINATION /usr/share/cockpit/lvsd COMPONENT cockpit EXCLUDE_FROM_ALL)
+
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_VENDOR "lvsd")
 set(CPACK_PACKAGE_CONTACT "lvsd maintainers <maintainers@lvsd.invalid>")
@@ -48,7 +54,7 @@ set(CPACK_PACKAGE_DIRECTORY ${PROJECT_BINARY_DIR}/packages)
 set(CPACK_STRIP_FILES ON)
 set(CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS
     OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
-set(CPACK_COMPONENTS_ALL lvsd dkms)
+set(CPACK_COMPONENTS_ALL lvsd dkms cockpit)
 set(CPACK_COMPONENTS_GROUPING IGNORE)
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_PACKAGE_RELEASE ${LVSD_RELEASE})
@@ -60,7 +66,7 @@ set(CPACK_DEBIAN_LVSD_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_LVSD_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_LVSD_PACKAGE_DEPENDS "systemd (>= 252), kmod")
 set(CPACK_DEBIAN_LVSD_PACKAGE_RECOMMENDS "dbus, ipvsadm, iproute2")
-set(CPACK_DEBIAN_LVSD_PACKAGE_SUGGESTS "lvsd-ipvs-dkms, polkitd")
+set(CPACK_DEBIAN_LVSD_PACKAGE_SUGGESTS "lvsd-ipvs-dkms, cockpit-lvsd, polkitd")
 set(CPACK_COMPONENT_LVSD_DESCRIPTION
     "Linux Virtual Server daemon: VRRP, health checks, IPVS
 lvsd runs on a pair of directors. It keeps a virtual IP address on one of
@@ -84,4 +90,16 @@ connections. lvsd-ipvs(8) switches between the two modules. Removing this
 package restores the kernel's own.")
 set(CPACK_DEBIAN_DKMS_PACKAGE_CONTROL_EXTRA
     "${DOCS}/lvsd-ipvs-dkms/postinst;${DOCS}/lvsd-ipvs-dkms/prerm;${DOCS}/lvsd-ipvs-dkms/postrm")
+
+set(CPACK_DEBIAN_COCKPIT_FILE_NAME DEB-DEFAULT)
+set(CPACK_DEBIAN_COCKPIT_PACKAGE_NAME cockpit-lvsd)
+set(CPACK_DEBIAN_COCKPIT_PACKAGE_ARCHITECTURE all)
+set(CPACK_DEBIAN_COCKPIT_PACKAGE_SECTION admin)
+set(CPACK_DEBIAN_COCKPIT_PACKAGE_DEPENDS "lvsd, dbus, cockpit-bridge (>= 287)")
+set(CPACK_DEBIAN_COCKPIT_PACKAGE_RECOMMENDS "cockpit")
+set(CPACK_COMPONENT_COCKPIT_DESCRIPTION
+    "Cockpit page for lvsd
+The page shows the directors, the virtual services and their servers in a
+browser. It drains servers, hands over to the other director, and applies a
+changed configuration.")
 include(CPack)

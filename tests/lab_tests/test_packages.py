@@ -40,13 +40,14 @@ def packages(release) -> list[Path]:
     for words in (("--preset", "release", "-S", ROOT, "-B", folder), ("--build", folder, "--target", "package")):
         run(*workshop.command(release, ("build", "package"), "cmake", *words, shared=(ROOT,)), timeout=3000, env=cache)
     made = sorted((folder / "packages").glob("*.deb"))
-    assert {path.name.split("_")[0] for path in made} == {"lvsd", "lvsd-ipvs-dkms"}
+    assert {path.name.split("_")[0] for path in made} == set(CONTENTS)
     return made
 
 
 @pytest.fixture(scope="module")
 def installed(release, packages, tmp_path_factory):
-    """A clean root with both packages in it, the module built for every kernel of the lab."""
+    """A clean root with lvsd and its module, which is built for every kernel of the lab."""
+    packages = [package for package in packages if package.name.startswith("lvsd")]
     root = cleanroot.ensure(kernels.of(release))
     with roots.overlay(root, tmp_path_factory.mktemp("installed")) as merged:
         for package in packages:
@@ -81,6 +82,7 @@ CONTENTS = {
         r"usr/src/lvsd-ipvs-[\d.]+/dkms.conf", r"usr/src/lvsd-ipvs-[\d.]+/Kbuild", r"usr/src/lvsd-ipvs-[\d.]+/lvs_main.c",
         r"usr/src/lvsd-ipvs-[\d.]+/stubs/ip_vs_rr.c", r"usr/src/lvsd-ipvs-[\d.]+/uapi/lvsd_ipvs.h",
         "usr/share/doc/lvsd-ipvs-dkms/copyright"),
+    "cockpit-lvsd": tuple(f"usr/share/cockpit/lvsd/{file.name}" for file in (ROOT / "etc/cockpit").iterdir()),
 }
 
 

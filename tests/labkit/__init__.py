@@ -24,6 +24,7 @@ Only Python's standard library is used.
         waiting.py            for a condition, never for a time
         sync_wire.py          what directors tell each other of their connections
         sessions.py           TCP connections that stay open
+        terminal.py           what a person sees of a program; it needs pyte
     Tests and measurements
         testing.py            `tests/lab test`
         suites.py, gtest.py, pytest_lab.py      the kinds of test programs

@@ -2,6 +2,7 @@
 """lvsd on a node of a cluster: its configuration, its process, its state."""
 
 import json
+import re
 import signal
 from pathlib import Path
 
@@ -59,6 +60,12 @@ class Director:
     def status(self) -> dict:
         done = self.node.run(["lvsctl", "--socket", self.socket, "status", "--json"], check=False)
         return json.loads(done.stdout) if done.returncode == 0 else {}
+
+    def screen(self, *words) -> str:
+        """`lvsctl status` for people. Lines that it broke are joined."""
+        shown = self.node.run(["lvsctl", "--socket", self.socket, "status", *words], check=False).stdout
+        assert max(map(len, shown.splitlines()), default=0) <= 80, shown
+        return re.sub(r"\n +", " ", shown)
 
     def log(self) -> str:
         return self.process.output()

@@ -22,7 +22,7 @@ GROUPS = {
         "g++", "cmake", "ninja-build", "ccache", "pkg-config", "libnl-3-dev", "libnl-route-3-dev",
         "libnl-genl-3-dev", "libboost1.81-dev", "libboost-json1.81-dev", "libtomlplusplus-dev", "libsystemd-dev",
         "libssl-dev", "libfmt-dev", "libcli11-dev", "libgtest-dev", "libgmock-dev", "libcap-dev", "libseccomp-dev",
-        "libnghttp2-dev", "libpcre2-dev",
+        "libnghttp2-dev", "libpcre2-dev", "libncurses-dev",
     ),
     "vm": ("qemu-system-x86", "g++", "kmod", "zstd"),
     "cluster": ("iproute2", "iputils-ping", "procps"),
@@ -34,12 +34,14 @@ GROUPS = {
     "package": ("dpkg-dev", "fakeroot"),
     "check-package": ("lintian", "mandoc"),
     "compare": ("keepalived",),
+    "browser": ("chromium", "cockpit-bridge", "cockpit-ws", "python3-websocket"),
+    "xdp": ("clang", "libbpf-dev"),
     "test": (
         "python3-pytest", "cpio", "ipvsadm", "keepalived", "nginx-light", "curl", "tcpdump", "dbus", "iputils-arping",
         "nftables", "iptables", "frr", "bird2", "unbound", "haproxy", "python3-aiosmtpd", "python3-grpcio",
         "clang-format-14", "openssl", "systemd", "prometheus", "mandoc", "zsh", "fish", "python3-jsonschema",
         "pre-commit", "git", "libglib2.0-bin", "python3-dbus", "polkitd", "vsftpd", "lftp", "tnftp", "sip-tester", "conntrack",
-        "libhiredis0.14", "libmemcachedutil2", "libpcre2-posix3",
+        "libhiredis0.14", "libmemcachedutil2", "libpcre2-posix3", "python3-pyte",
     ),
     "servers": (  # what net/test_check_servers.py checks
         "openssh-server", "mariadb-server", "postgresql", "redis-server", "memcached", "slapd", "mosquitto", "dovecot-imapd",
@@ -60,7 +62,7 @@ SERVICES = {"nginx-light": ("nginx",), "frr": ("frr",), "bird2": ("bird",), "kee
             "prometheus": ("prometheus",), "unbound": ("unbound",), "haproxy": ("haproxy",), "openssh-server": ("ssh",),
             "mariadb-server": ("mariadb",), "postgresql": ("postgresql",), "redis-server": ("redis-server",),
             "memcached": ("memcached",), "slapd": ("slapd",), "mosquitto": ("mosquitto",), "dovecot-imapd": ("dovecot",),
-            "vsftpd": ("vsftpd",), "postfix": ("postfix",)}
+            "vsftpd": ("vsftpd",), "postfix": ("postfix",), "cockpit-ws": ("cockpit.socket",)}
 
 # Two of ours that Debian cannot install beside another version of theirs.
 RIVALS = {"libboost1.81-dev": "libboost1.74-dev"}

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Waiting for a condition, never for a time."""
 
+import os
 import time
 
 
@@ -26,3 +27,8 @@ def wait_for(condition, timeout: float, what: str, interval: float = 0.02):
         if time.monotonic() >= deadline:
             raise NotInTime(f"not within {timeout:g} s: {what} ({last})")
         time.sleep(interval)
+
+
+def soon(seconds: float = 2.0) -> float:
+    """A deadline that we promise. A machine with more work than processors is slower by that factor."""
+    return seconds * max(1.0, os.getloadavg()[0] / os.cpu_count())

@@ -211,7 +211,7 @@ def test_ten_thousand_servers_through_the_bus(start_demo):
     print(f"GetManagedObjects of 10,000 servers and their checks through dbus-daemon: {1000 * min(took):.0f} ms with "
           f"busctl's start and end, {1000 * min(worked):.0f} ms of the server's processor time")
     assert min(worked) < 1, worked  # not the time on the wall: other tests run on this machine
-    table = demo.lvsctl("--system", "status")
+    table = demo.lvsctl("--system", "status", "--all")
     assert table.returncode == 0, table.stderr
     assert len([line for line in table.stdout.splitlines() if line.startswith("  server")]) == 10_000
 

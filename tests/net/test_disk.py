@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Files that were edited and not loaded, and reloads that would take the addresses off a master."""
 
+import re
+
 import pytest
 
 from labkit.director import Director
@@ -37,10 +39,10 @@ def test_an_edited_file_is_told_until_it_is_loaded(master):
     good = master.config.read_text()
     master.config.write_text(good.replace("150", "160"))
     wait_for(lambda: on_disk(master) == (False, True), SOON, "the edited file is noticed")
-    assert "is not loaded: see lvsctl plan" in ctl(master, "status").stdout
+    assert re.search(r"is not loaded .*-> lvsctl plan", master.screen())
     master.config.write_text(good.replace("priority", "prioritty"))
     wait_for(lambda: on_disk(master) == (False, False), SOON, "the mistake is noticed")
-    shown = ctl(master, "status").stdout
+    shown = master.screen()
     assert "a restart of lvsd would fail: " in shown and "`prioritty`, did you mean `priority`?" in shown
     other = master.node.run(["lvsd", "--config", master.config, "--socket", master.node.directory / "other.sock"], check=False)
     assert other.returncode == 1 and "prioritty" in other.stderr, "it would have failed indeed"

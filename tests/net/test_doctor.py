@@ -6,7 +6,7 @@ import json
 import pytest
 
 from labkit.director import Director
-from labkit.routers import DIRECTORS, VIP, config, holds, instance, wait_master
+from labkit.routers import DIRECTORS, VIP, config, holds, instance, side, wait_master
 from labkit.waiting import wait_for
 
 LAB = {"when": "whole"}
@@ -110,7 +110,7 @@ def test_the_other_director(pair):
     find(first, "lb-b has another configuration")
     second.accept(named("lb-b", 100))
     second.kill()
-    find(first, "director lb-b is gone", "silent for")
+    find(first, "director lb-b is gone", "it is silent")
     second.start()
     wait_for(lambda: not findings(first), 30, "it is back")
     second.stop()
@@ -137,7 +137,7 @@ def test_what_a_router_waits_for(pair):
     flag.touch()
     wait_for(lambda: instance(first)["state"] == "master", 20, "master again")
     first.node.run(["ip", "link", "set", "eth0", "down"])
-    down = find(first, "virtual router web (IPv4) cannot be master", "(eth0)")
+    down = find(first, "virtual router web (IPv4) cannot be master", "interface eth0 is down")
     first.node.run(["sh", "-c", down["command"]])
     wait_for(lambda: instance(first)["state"] == "master", 20, "the command has mended it")
 
@@ -153,7 +153,8 @@ def test_services(cluster, pair):
     first, _ = pair
     first.accept(named("lb-a", 150, more=SERVICE))
     assert "modprobe ip_vs" in find(first, "this director cannot balance traffic", "IPVS")["command"]
-    down = find(first, "server 10.77.0.99:80 of web is down, and no server is left")
+    find(first, "service web has no server for its clients")
+    down = find(first, "server 10.77.0.99:80 of web is down")
     assert down["command"] == "curl -sv -m 2 http://10.77.0.99:80/"
     first.node.sysctl({"net.ipv4.ip_forward": 0})
     off = find(first, "net.ipv4.ip_forward is 0, but this service uses NAT")
@@ -162,3 +163,24 @@ def test_services(cluster, pair):
     assert "tcp dport 80 accept" in find(first, "the firewall drops connections of clients")["command"]
     first.config.write_text(named("lb-a", 150, more=SERVICE.replace(f"{VIP}:80", "10.77.0.98:80")))
     find(first, "no virtual router and no interface has 10.77.0.98")
+
+
+def test_a_network_that_drops_multicast(cluster, pair):
+    first, second = pair
+    switch = cluster.namespaces[0]
+    for name in ("d1", "d2"):
+        first.node.run(["bridge", "-n", switch, "link", "set", "dev", f"{name}.0", "mcast_flood", "off"])
+    found = find(first, "gets no multicast from lb-b", f"unicast from {second.node.address()} arrives on eth0")
+    assert f'peers = ["{second.node.address()}"]' in found["command"]
+    first.accept(named("lb-a", 150, extra=f'peers = ["{second.node.address()}"]'))
+    second.accept(named("lb-b", 100, extra=f'peers = ["{first.node.address()}"]'))
+    wait_for(lambda: not findings(first), 30, "unicast has mended it")
+
+
+def test_a_tunnel_that_is_narrower_than_the_way_of_the_clients(pair):
+    first, _ = pair
+    side(first.node)
+    first.node.run(["sh", "-c", "ip link set side0 mtu 1400; ip address add 198.51.100.1/24 dev side0"])
+    first.config.write_text(named("lb-a", 150, more=SERVICE.replace("10.77.0.99", "198.51.100.9") + 'forward = "tun"'))
+    first.node.run(find(first, "the tunnel on side0 has an MTU of 1380")["command"].split())
+    assert not any("MTU" in each["what"] for each in findings(first))

@@ -9,14 +9,9 @@ import pytest
 from labkit import topology
 from labkit.director import Director
 from labkit.routers import DIRECTORS, VIP, config, holds, wait_master
-from labkit.waiting import wait_for
+from labkit.waiting import soon, wait_for
 
 LAB = {"when": "whole", "alone": True}
-
-
-def soon():
-    """Two seconds; a machine with more work than processors is slower by that factor."""
-    return 2.0 * max(1.0, os.getloadavg()[0] / os.cpu_count())
 
 
 @pytest.fixture
@@ -29,13 +24,9 @@ def named(name, priority, *, cluster_keys="", **more):
     return config(priority, **more) + f'[cluster]\nname = "{name}"\n{cluster_keys}\n'
 
 
-def text(director):
-    return director.node.run(["lvsctl", "--socket", director.socket, "status"], check=False).stdout
-
-
 def says(director, *expected, deadline=0.0):
     def status():
-        shown = text(director)
+        shown = director.screen()
         assert all(each in shown for each in expected), shown
         return shown
 
@@ -83,7 +74,7 @@ def test_two_masters_are_named_on_both(cluster):
     for node in (cluster["d1"], cluster["d2"]):
         node.run(["iptables", "-F", "INPUT"])
     wait_master(cluster["d1"], cluster["d2"])
-    wait_for(lambda: "TWO MASTERS" not in text(first) + text(second), soon(), "it is over")
+    wait_for(lambda: "TWO MASTERS" not in first.screen() + second.screen(), soon(), "it is over")
 
 
 def test_two_masters_on_a_network_that_is_broken(make_cluster):
@@ -129,7 +120,7 @@ def test_only_the_right_key_is_heard(cluster, tmp_path):
     keys["b"].write_text("a" * 32)
     second.accept(named("lb-b", 100, cluster_keys=with_key.format(keys["b"])))
     says(first, "lb-b standby, ready, same configuration")
-    assert "not authenticated" not in text(first)
+    assert "not authenticated" not in first.screen()
     keys["b"].write_text("short")
     second.reload(named("lb-b", 100, cluster_keys=with_key.format(keys["b"])))
     assert "has 5 characters, expected at least 16" in second.status()["daemon"]["config"]["last_error"]
@@ -150,5 +141,5 @@ def test_the_channel_can_be_off(cluster):
     second = Director(cluster["d2"], named("lb-b", 100)).start()
     wait_master(cluster["d1"], cluster["d2"])
     says(second, "no other director is heard")
-    assert not first.status()["cluster"]["channel"] and VIP in text(first)
+    assert not first.status()["cluster"]["channel"] and VIP in first.screen()
     assert "8849" not in cluster["d1"].run(["ss", "-lun"]).stdout

@@ -9,6 +9,7 @@ import pytest
 from _bus import BASE, NAME, Bus, directory  # noqa: F401
 from labkit import topology
 from labkit.director import Director
+from labkit.terminal import Terminal
 from labkit.waiting import wait_for
 
 LAB = {"when": "whole", "alone": True}
@@ -115,3 +116,25 @@ def test_the_beginning_of_every_service_is_told_once_and_in_order(director):
 
     wait_for(lambda: len(told()) >= SERVICES, 60, "all of it is told")
     assert told() == expected
+
+
+@pytest.mark.limit(240)
+def test_top_finds_a_server_among_ten_thousand_and_drains_it(director):
+    with Terminal(["lvsctl", "--socket", director.socket, "top"]) as top:
+        top.shows("is master", "10000 of 10000 servers are up", "\ns0 ", "q quit")
+        top.type("/s1234\r")
+        top.shows("1 match s1234", "q quit")
+        top.type("\r\x1b[Bd")
+        top.shows("drain s1234/10.4.234.2:80? y/n")
+        top.type("n")
+        top.shows("d drain")
+        assert set(director.servers("s1234").values()) == {"up"}
+        top.type("dy")
+        top.shows("draining")
+        assert [server for server, state in director.servers("s1234").items() if state != "up"] == ["10.4.234.2:80"]
+        top.resize(120, 40)
+        top.shows("by lvsctl top")
+        director.stop()
+        top.shows("lvsd does not answer", "10.4.234.2:80")
+        top.type("q")
+        assert top.process.wait(20) == 0

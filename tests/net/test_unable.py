@@ -36,7 +36,7 @@ def test_another_director_takes_over(cluster, preempt):
     told = next(each for each in instance(first)["trackers"] if each["name"] == "lvsd/balancing")
     assert told["state"] == "down" and why in told["reason"]
     assert "director-unable" in first.log()
-    shown = d1.run(["lvsctl", "--socket", first.socket, "status"]).stdout
+    shown = first.screen()
     assert "cannot balance traffic" in shown and why in shown, shown
     assert second.stop() == 0
     wait_for(lambda: holds(d1), 20, "nobody else is left: the address is somewhere")

@@ -41,7 +41,10 @@ private:
         fmt::print("{}\n", line);
         std::fflush(stdout);
     }
-    void show() { server.update(std::make_shared<const state::Snapshot>(snapshot_)); }
+    void show() {
+        state::sum_up(snapshot_);
+        server.update(std::make_shared<const state::Snapshot>(snapshot_));
+    }
 
     void read() {
         input_.async_wait(asio::posix::stream_descriptor::wait_read, [this](ErrorCode error) {

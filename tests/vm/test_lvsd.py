@@ -221,6 +221,28 @@ def test_trace_foretells_the_server_of_a_client(cluster):
     assert same["server"] == address(cluster, told) and same["why"].startswith("this connection exists")
 
 
+def test_trace_follows_packets_and_status_shows_their_traffic(cluster):
+    d1, c1 = cluster["d1"], cluster["c1"]
+    director = Director(d1, config(cluster)).start()
+    wait_table(d1, up(cluster, "s1", "s2"))
+    director.wait_routers("master")
+
+    def verdict(words):
+        watch = ["lvsctl", "--socket", director.socket, "trace", c1.address(), "--watch", "--seconds", "1"]
+        wait_for(lambda: words in d1.run(watch).stdout, 30, words)
+
+    verdict("No packet of this client came here")
+    c1.start("client", ["sh", "-c", f"while :; do curl -s -m 0.5 'http://{VIP}/[1-20]'; done"])
+    verdict("The packets go to the server, which answers the client directly")
+    wait_for(lambda: director.screen() and any(director.status()["services"][0]["recent_rates"]), 30, "the curve rises")
+    is_ours = director.status()["daemon"]["ipvs"]["module"] == "lvsd"
+    assert ("fast path: " in director.screen("web")) == is_ours
+    d1.run(["nft", f"table inet t {{ chain bans {{ type filter hook input priority 0; ip saddr {c1.address()} drop; }}; }}"])
+    verdict("The packets end in this director")
+    if is_ours:
+        wait_for(lambda: "fast path: not used, nftables has a chain in LOCAL_IN: bans" in director.screen("web"), 30, "the chain is named")
+
+
 def test_trace_knows_persistence_and_when_it_ends(cluster):
     d1, client = cluster["d1"], cluster["c1"].address()
     director = Director(d1, config(cluster, extra='persistence = "5m"')).start()

@@ -124,6 +124,7 @@ def test_the_journal_has_fields_ids_and_explanations(service):
         assert re.fullmatch("[0-9a-f]{32}", entry["MESSAGE_ID"])
     master = next(entry for entry in journal.values() if entry.get("LVSD_TO") == "master")
     assert master["LVSD_FROM"] == "backup" and master["LVSD_REASON"] and master["PRIORITY"] == "5"
+    assert master["MESSAGE"].endswith(" is master: took over: no other master was heard")
     run("journalctl", "--update-catalog")
     explained = run("journalctl", "-u", "lvsd", "-x", "--no-pager", "LVSD_EVENT=vrrp-state").stdout
     assert "Subject: vrrp-state" in explained and "holds the virtual addresses" in explained

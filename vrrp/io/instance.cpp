@@ -355,16 +355,6 @@ void Instance::advance(Time now) {
     update(now, host_.link(router_.interface));
 }
 
-// The oldest entry makes room.
-void Instance::note_peer(Time now, const IpAddress& source, std::uint8_t priority) {
-    const auto known = std::find_if(peers_.begin(), peers_.end(), [&](const HeardPeer& peer) {
-        return peer.heard != Time{} && peer.address == source;
-    });
-    const auto oldest =
-        std::min_element(peers_.begin(), peers_.end(), [](const auto& a, const auto& b) { return a.heard < b.heard; });
-    *(known != peers_.end() ? known : oldest) = {source, priority, now};
-}
-
 void Instance::set_priority(Time now, Priority priority) {
     machine_.handle(now, SetPriority{priority}, effects_);
     perform(now);
@@ -496,6 +486,7 @@ void Instance::on(Time, const Announce&) {
 void Instance::on(Time, const Ready&) {}
 
 void Instance::on(Time now, const StateChanged& effect) {
+    other_ = last_heard(now);
     since_ = now;
     reason_ = effect.reason;
     list_differs_ = false;
@@ -506,7 +497,8 @@ void Instance::on(Time now, const StateChanged& effect) {
                 .from = effect.from,
                 .to = effect.to,
                 .reason = effect.reason,
-                .priority = machine_.priority().value()});
+                .priority = machine_.priority().value(),
+                .other = other_});
 }
 
 // How many addresses from `first` on live on the same interface.
@@ -571,6 +563,7 @@ RouterStatus Instance::status() const {
     status.vrid = router_.vrid;
     status.state = machine_.state();
     status.reason = reason_;
+    status.other = other_;
     status.waiting = waiting_;
     status.priority = machine_.priority();
     status.interval = machine_.master_interval();

@@ -32,6 +32,7 @@ struct RawEvent {
     std::optional<IpAddress> address = std::nullopt;
     std::uint8_t heard_version = 0;
     Duration heard_interval{};
+    std::optional<LastHeard> other = std::nullopt;
     lvs::Time owners_time{};  // `time` by the owner's clock: emit() sets it
 };
 
@@ -143,6 +144,7 @@ private:
     void on(Time now, const StateChanged& effect);
 
     void note_peer(Time now, const IpAddress& source, std::uint8_t priority);
+    [[nodiscard]] std::optional<LastHeard> last_heard(Time now) const;
     [[nodiscard]] Waiting missing(const Link* link, IpAddress& source) const;
     [[nodiscard]] std::optional<IpAddress> pick_source(const Link& link) const;
     [[nodiscard]] bool owns(const Link& link) const;
@@ -224,6 +226,7 @@ private:
         Time heard{};
     };
     std::array<HeardPeer, kMaxPeers> peers_{};
+    std::optional<LastHeard> other_;
     Duration latest_advert_{};
     std::uint64_t late_adverts_ = 0;
     bool link_lost_ = false;

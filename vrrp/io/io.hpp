@@ -39,7 +39,8 @@
 // loop), timers.cpp (its timers), instance.cpp (one machine and its effects), restore.cpp (what others take from it),
 // link.cpp (interfaces and addresses by rtnetlink), socket.cpp (adverts and announcements), address.cpp (addresses,
 // routes and rules in the kernel), route.cpp (messages for routes and rules), route_watch.cpp (who removes them),
-// device.cpp (virtual MAC), track.cpp (trackers, the operator's hand), claims.cpp (other hosts with our addresses).
+// device.cpp (virtual MAC), track.cpp (trackers, the operator's hand), claims.cpp (other hosts with our addresses),
+// heard.cpp (the other routers).
 #pragma once
 
 #include <map>
@@ -84,6 +85,14 @@ enum class Trouble : std::uint8_t {
 };
 [[nodiscard]] std::string_view to_string(Trouble trouble);  // "address-add"
 
+// The other router that was heard last before a change of state, if one was heard in the old state.
+struct LastHeard {
+    IpAddress address;
+    std::uint8_t priority = 0;
+    Duration silence{};         // from its last advert to the change
+    bool is_discarded = false;  // its last advert did not restart the master-down timer
+};
+
 // Everything that happens, in one order.
 struct Event {
     enum class Kind : std::uint8_t { state, waiting, trouble };
@@ -100,8 +109,9 @@ struct Event {
     int error = 0;  // trouble: errno
     Discard discard = Discard::truncated;
     std::optional<IpAddress> address = std::nullopt;
-    std::uint8_t heard_version = 0;  // discarded: of the advert; 0: not known
-    Duration heard_interval{};       // the same
+    std::uint8_t heard_version = 0;                 // discarded: of the advert; 0: not known
+    Duration heard_interval{};                      // the same
+    std::optional<LastHeard> other = std::nullopt;  // state
 };
 inline constexpr std::size_t kEventCapacity = 4096;
 
@@ -124,6 +134,7 @@ struct RouterStatus {
     Vrid vrid = Vrid::of(1);
     State state = State::initialize;
     Reason reason = Reason::started;  // of the last state change
+    std::optional<LastHeard> other;   // the same
     Waiting waiting = Waiting::none;
     Priority priority = Priority::of(100);    // effective
     Duration interval{};                      // the master's, as learned

@@ -263,7 +263,8 @@ Event VrrpService::Impl::translate(const io::RawEvent& raw) const {
             .discard = raw.discard,
             .address = raw.address,
             .heard_version = raw.heard_version,
-            .heard_interval = raw.heard_interval};
+            .heard_interval = raw.heard_interval,
+            .other = raw.other};
 }
 
 std::vector<Event> VrrpService::drain() {

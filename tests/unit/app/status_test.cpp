@@ -85,12 +85,14 @@ TEST(KernelStatus, KnowsTroubleUntilItIsOver) {
     ipvs::Troubled trouble;
     trouble.error = Error{std::make_error_code(std::errc::no_such_device), "x"};
     EXPECT_GE(on(trouble), 1U);
+    EXPECT_EQ(on(trouble), 0U) << "an error that lasts is told once";
     EXPECT_TRUE(status.has_failed());
     EXPECT_EQ(on(ipvs::Recovered{}), 1U);
     EXPECT_FALSE(status.has_failed());
     EXPECT_TRUE(status.wants_version(ipvs::Recovered{})) << "it may be another module now";
     EXPECT_EQ(stats.commands, 3U);
-    EXPECT_EQ(stats.apply_failures, 1U);
+    EXPECT_EQ(stats.apply_failures, 2U);
+    EXPECT_EQ(on(trouble), 1U) << "it has come back";
 }
 
 TEST(KernelStatus, TellsOfRefusedConnectionsNowAndThen) {

@@ -13,5 +13,11 @@ TEST(Log, QuotesOnlyWhatNeedsIt) {
               "notice  vrrp-state: master router=web reason=\"no advert in 3.6s\" count=3 text=\"a\\\"b \"");
 }
 
+TEST(Log, ASentenceSaysEverythingOnce) {
+    const Field fields[] = {{"sequence", 7}, {"service", "www"}, {"to", "down"}, {"reason", "connection refused"}};
+    EXPECT_EQ(sentence("10.0.0.7:80 is down", fields), "10.0.0.7:80 is down (service www): connection refused");
+    EXPECT_EQ(sentence("www: connection refused", fields), "www: connection refused");
+}
+
 }  // namespace
 }  // namespace lvs

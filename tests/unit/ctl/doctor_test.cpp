@@ -62,11 +62,12 @@ TEST_F(Doctors, NoticeAnswersThatTakeAnotherWay) {
 
 TEST_F(Doctors, NoticeThatThereAreTooManyConnections) {
     facts_.now->daemon.ipvs.limit = {
-        .connections = 5, .most = 5, .refused = 12, .displaced = 0, .delayed = 0, .last_refused = {}};
-    EXPECT_THAT(diagnose(facts_), ElementsAre(Finding{"new clients are refused, because there are too many connections",
-                                                      "5 of 5 connections are in use, 12 were refused",
-                                                      "sysctl -w net.ipv4.vs.conn_max=10"}));
-    facts_.earlier = facts_.now;
+        .connections = 5, .most = 5, .refused = 12, .displaced = 0, .delayed = 0, .last_refused = state::at(990)};
+    EXPECT_THAT(diagnose(facts_),
+                ElementsAre(Finding{"new clients were refused, because there were too many connections",
+                                    "5 of 5 connections are in use, 12 were refused",
+                                    "sysctl -w net.ipv4.vs.conn_max=10", "full", true, state::at(990)}));
+    facts_.now->taken = state::at(9000);
     EXPECT_THAT(found(), IsEmpty()) << "long ago";
 }
 
@@ -76,6 +77,17 @@ TEST_F(Doctors, NoticeCertificatesAndLostCheckers) {
     EXPECT_THAT(found(),
                 ElementsAre(HasSubstr("the health checks do not run"), HasSubstr("certificate of 10.0.0.1:80 of web "
                                                                                  "expires soon")));
+}
+
+TEST_F(Doctors, NoticeClocksThatDiffer) {
+    auto& peer = facts_.now->cluster.peers.emplace_back();
+    peer.name = "lb-b";
+    peer.ready = true;
+    peer.clock_ahead = std::chrono::seconds(2);
+    EXPECT_THAT(found(), IsEmpty());
+    peer.clock_ahead = std::chrono::seconds(-90);
+    ASSERT_THAT(found(), ElementsAre(HasSubstr("the clock of lb-b differs")));
+    EXPECT_EQ(diagnose(facts_).front().evidence, "it is 90 s behind");
 }
 
 TEST_F(Doctors, SayAFaultOnce) {

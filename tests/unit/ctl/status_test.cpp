@@ -10,16 +10,29 @@
 namespace lvs::ctl {
 namespace {
 
+std::string summed_up(state::Snapshot snapshot, const View& view) {
+    state::sum_up(snapshot);
+    return render_status(snapshot, view);
+}
+
 TEST(CtlStatus, ReadsAtAGlance) {
     auto snapshot = state::sample();
     snapshot.services.pop_back();
+    state::sum_up(snapshot);
+    for (const auto* concern :
+         {"last reload refused: 3:1: unknown key \"prioritty\"", "add server 10.0.0.1:80: No such file or directory",
+          "\nlb-b has another configuration (12 minutes newer): weight of www differs\n"})
+        EXPECT_TRUE(render_status(snapshot, {}).contains(concern)) << concern;
+    snapshot.daemon.concerns.resize(1);
     const auto expected =
-        "lvsd 0.1.0 on director1, up 1m40s, configuration 2 from /etc/lvsd/lvsd.toml\n"
-        "IPVS: stock 1.2.1, 1 services, 2 servers, connections shared on eth1; checks: running\n"
-        "last reload refused: 3:1: unknown key \"prioritty\"\n"
-        "IPVS: add server 10.0.0.1:80: No such file or directory\n"
-        "lb-b has another configuration (12 minutes newer): weight of www differs\n"
+        "director1 is master; lvsd 0.1.0, up 1m40s\n"
         "lvsd on lb-b was stopped 1m ago\n"
+        "IPVS: stock 1.2.1, 1 services, 2 servers, connections shared on eth1; checks: running\n"
+        "configuration 2 from /etc/lvsd/lvsd.toml\n"
+        "\n"
+        "NEEDS YOU\n"
+        "lvsd on lb-b was stopped, so it would not take over (1m ago)\n"
+        "  -> systemctl start lvsd  # on lb-b\n"
         "\n"
         "OBJECT  NAME              OVERRIDE                REASON\n"
         "router  web IPv4          held\n"
@@ -29,10 +42,10 @@ TEST(CtlStatus, ReadsAtAGlance) {
         "server  http/10.0.0.9:80  weight 10, 58m20s left  half its memory is gone\n"
         "\n"
         "ROUTER  FAMILY  STATE   SINCE   PRIORITY  INTERFACE  VRID  MASTER     ADDRESSES        REASON\n"
-        "web     IPv4    master  1m37s  140 (150)  eth0         51  192.0.2.1  192.0.2.10/24    no advert "
-        "in 3.6s\n"
-        "web     IPv6    master  1m37s  140 (150)  eth0         51  fe80::1    2001:db8::10/64  no advert "
-        "in 3.6s\n";
+        "web     IPv4    master  1m37s  140 (150)  eth0         51  192.0.2.1  192.0.2.10/24    took over: "
+        "192.0.2.3 was silent for 330 ms\n"
+        "web     IPv6    master  1m37s  140 (150)  eth0         51  fe80::1    2001:db8::10/64  took over: "
+        "192.0.2.3 was silent for 330 ms\n";
     const auto text = render_status(snapshot, {false, state::at(100)});
     EXPECT_EQ(text.substr(0, text.find("\nSERVICE")), expected);
     EXPECT_NE(text.find("http      tcp 192.0.2.10:80  degraded"), std::string::npos) << text;
@@ -71,10 +84,11 @@ TEST(CtlStatus, ACertificateAboutToExpireIsMentioned) {
 TEST(CtlStatus, RefusedConnectionsAreShownForAnHour) {
     auto snapshot = state::sample();
     snapshot.daemon.ipvs.limit = {5, 5, 12, 3, 0, state::at(40)};
-    const auto wanted = "IPVS: 12 new connections refused, the last 1m ago: 5 of 5 connections are in use";
-    EXPECT_NE(render_status(snapshot, {false, state::at(100)}).find(wanted), std::string::npos)
-        << render_status(snapshot, {false, state::at(100)});
-    EXPECT_EQ(render_status(snapshot, {false, state::at(3700)}).find("refused, the last"), std::string::npos);
+    const auto wanted = "5 of 5 connections are in use, 12 were refused (1m ago)";
+    snapshot.taken = state::at(100);
+    EXPECT_TRUE(summed_up(snapshot, {false, snapshot.taken}).contains(wanted));
+    snapshot.taken = state::at(3700);
+    EXPECT_FALSE(summed_up(snapshot, {false, snapshot.taken}).contains("were refused"));
 }
 
 TEST(CtlStatus, ColoursOnlyWhenAsked) {
@@ -96,12 +110,12 @@ TEST(CtlStatus, NothingSteersTheTerminal) {
     snapshot.services[0].name = hostile;
     snapshot.daemon.hostname = hostile;
     snapshot.daemon.config.last_error = hostile;
-    const auto text = render_status(snapshot, {false, state::at(100)});
+    const auto text = summed_up(snapshot, {false, state::at(100)});
     for (const char c : text)
         ASSERT_TRUE(c == '\n' || static_cast<unsigned char>(c) >= 0x20) << text;
     EXPECT_EQ(text.find("\xc2\x9b"), std::string::npos);
     EXPECT_EQ(text.find('\x7f'), std::string::npos);
-    EXPECT_EQ(std::ranges::count(text, '\n'), std::ranges::count(render_status(state::sample(), {}), '\n'));
+    EXPECT_EQ(std::ranges::count(text, '\n'), std::ranges::count(summed_up(state::sample(), {}), '\n'));
 }
 
 TEST(CtlStatus, OneServiceThatIsRefusedDoesNotMakeIpvsAbsent) {
@@ -119,7 +133,8 @@ TEST(CtlStatus, OneServiceThatIsRefusedDoesNotMakeIpvsAbsent) {
 
 TEST(CtlStatus, EmptyStateIsShort) {
     EXPECT_EQ(render_status(state::Snapshot{}, {}),
-              "lvsd  on , up 0s, configuration 0 from \nIPVS: not used, there are no services; checks: off\n");
+              " has no virtual router; lvsd , up 0s\nIPVS: not used, there are no services; checks: off\n"
+              "configuration 0 from\n\nNothing needs you.\n");
 }
 
 TEST(CtlStatus, TenThousandServersInTime) {

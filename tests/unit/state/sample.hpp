@@ -78,6 +78,7 @@ inline RouterInstance sample_instance(Family family) {
     instance.family = family;
     instance.state = RouterState::master;
     instance.reason = "no advert in 3.6s";
+    instance.explanation = "took over: 192.0.2.3 was silent for 330 ms";
     instance.since = at(3);
     instance.priority = 150;
     instance.effective_priority = 140;
@@ -108,9 +109,19 @@ inline Daemon sample_daemon() {
     daemon.started = at(0);
     daemon.config = {"/etc/lvsd/lvsd.toml", 2, at(1), at(2), false, "3:1: unknown key \"prioritty\"", {}, {}};
     daemon.worker = {WorkerState::running, at(1), 43, 1};
-    daemon.ipvs = {true,  "stock", "1.2.1", "add server 10.0.0.1:80: No such file or directory",
-                   at(4), 1,       2,       0,
-                   0,     3,       "eth1",  {4, 5, 0, 3, 2, WallTime{}}};
+    daemon.ipvs = {true,
+                   "stock",
+                   "1.2.1",
+                   "add server 10.0.0.1:80: No such file or directory",
+                   at(4),
+                   at(9),
+                   1,
+                   2,
+                   0,
+                   0,
+                   3,
+                   "eth1",
+                   {4, 5, 0, 3, 2, WallTime{}}};
     daemon.vrrp = {true, true, 1000, 2, std::chrono::microseconds(7000), 3, {{"vrid", 5}}};
     return daemon;
 }

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The state of lvsd as elements. Texts from lvsd only ever become text nodes. A button carries its order in `data-`
+// attributes, and page.js carries it out. All times are lvsd's: microseconds since 1970.
+
+export const OLD = 5e6;  // anything older is grey
+
+function element(name, attributes, ...children) {
+    const isDrawing = name === "svg" || name === "polyline";
+    const out = isDrawing ? document.createElementNS("http://www.w3.org/2000/svg", name) : document.createElement(name);
+    for (const [key, value] of Object.entries(attributes)) out.setAttribute(key, value);
+    out.append(...children);
+    return out;
+}
+
+// Changes only what differs, so the focus, a selection and a click that has begun survive.
+export function update(parent, nodes) {
+    nodes.forEach((node, index) => {
+        const old = parent.childNodes[index];
+        if (!old) parent.append(node);
+        else if (old.cloneNode().isEqualNode(node.cloneNode())) update(old, [...node.childNodes]);
+        else old.replaceWith(node);
+    });
+    while (parent.childNodes.length > nodes.length) parent.lastChild.remove();
+}
+
+export function span(microseconds) {
+    const seconds = Math.max(0, microseconds / 1e6);
+    const [size, unit] = [[86400, "d"], [3600, "h"], [60, "min"]].find(([size]) => seconds >= 2 * size) ?? [1, "s"];
+    return `${Math.floor(seconds / size)} ${unit}`;
+}
+
+function rate(bytes) {
+    const [size, unit] = [[1e9, "GB"], [1e6, "MB"], [1e3, "kB"]].find(([size]) => bytes >= size) ?? [1, "B"];
+    return `${(bytes / size).toFixed(size === 1 ? 0 : 1)} ${unit}/s`;
+}
+
+const toned = (tone, text) => element("span", {class: tone}, text);
+const line = (...children) => element("p", {}, ...children);
+const cell = (...children) => element("td", {}, ...children);
+const since = (time, now) => time ? span(now - time) : "-";
+const button = (label, action, target, more = {}) => element("button", {"data-action": action, "data-target": target, ...more}, label);
+
+function routerLine(router, instance, now) {
+    const order = instance.held || instance.yields ? button("Release", "release", router.name)
+        : instance.state === "master" ? button("Hand over", "failover", router.name) : "";
+    const addresses = instance.addresses.slice(0, 3).join(" ") + (instance.addresses.length > 3 ? " …" : "");
+    return line(`${router.name} ${addresses} `, toned(instance.state, instance.state), ` for ${since(instance.since_us, now)} `, order,
+        element("br", {}), toned("dim", instance.explanation));
+}
+
+function peerCard(peer, now) {
+    const isFine = peer.ready && peer.same_config && !peer.contested.length;
+    return element("section", {class: now - peer.heard_us > OLD ? "old" : ""},
+        element("h2", {}, peer.name),
+        line(toned(isFine ? "good" : "bad", peer.summary)),
+        line(`${peer.servers_up} of ${peer.servers_total} servers are up`),
+        line(toned("dim", `lvsd ${peer.version}, heard ${since(peer.heard_us, now)} ago`)));
+}
+
+export function directors({daemon, cluster, routers}, now) {
+    return [element("section", {},
+        element("h2", {}, `${cluster.name} (this director)`),
+        ...routers.flatMap(router => router.instances.map(instance => routerLine(router, instance, now))),
+        line(toned("dim", `lvsd ${daemon.version}, up ${since(daemon.started_us, now)}`))),
+    ...cluster.peers.map(peer => peerCard(peer, now))];
+}
+
+export function concerns({daemon}, now) {
+    if (!daemon.concerns.length) return [line(toned("good", "Nothing needs you."))];
+    return daemon.concerns.map(each => line(
+        toned(each.is_urgent ? "bad" : "warning", each.what), each.evidence && `: ${each.evidence}`,
+        toned("dim", each.since_us ? ` (${since(each.since_us, now)} ago)` : ""), element("code", {}, each.command)));
+}
+
+export function totals({daemon: {totals, ipvs}}, now) {
+    return [toned("dim", `${totals.services_up} of ${totals.services} services and ${totals.servers_up} of ${totals.servers} servers are up` +
+        (ipvs.counted_us ? `; traffic counted ${since(ipvs.counted_us, now)} ago` : ""))];
+}
+
+function curve(rates) {
+    if (!rates.length) return "";
+    const most = Math.max(...rates);
+    const points = rates.map((value, index) => `${150 * index / (rates.length - 1)},${21 - 20 * value / most}`);
+    return element("svg", {role: "img", "aria-label": `up to ${most} connections a second`}, element("polyline", {points: points.join(" ")}));
+}
+
+function trafficCells({active_connections, traffic}, isOld) {
+    return [active_connections, traffic.connection_rate, rate(traffic.in_byte_rate), rate(traffic.out_byte_rate)]
+        .map(text => element("td", {class: isOld ? "number old" : "number"}, text));
+}
+
+function serverRow(service, server, now, isOld) {
+    const target = `${service.name}/${server.address}`;
+    const orders = server.overrides.some(each => each.kind !== "weight") ? [button("Enable", "enable", target)]
+        : [button("Drain", "drain", target), button("Maintenance", "maintenance", target)];
+    orders.push(server.overrides.some(each => each.kind === "weight") ? button("Reset weight", "reset-weight", target)
+        : button("Weight", "weight", target));
+    const overrides = server.overrides.map(each => line(toned("warning",
+        [each.kind, each.reason, each.expires_us && `ends in ${span(each.expires_us - now)}`].filter(Boolean).join(", "))));
+    return element("tr", {class: "server"}, cell(server.address), cell(toned("dim", server.reason), ...overrides),
+        cell(toned(server.state, server.state)), cell(since(server.since_us, now)), cell(`weight ${server.effective_weight}`),
+        ...trafficCells(server, isOld), cell(...orders));
+}
+
+// `opened`: one service with its servers, if any.
+export function services({services, daemon}, opened, now) {
+    const isOld = now - daemon.ipvs.counted_us > OLD;
+    return services.flatMap(service => {
+        const isOpen = service.name === opened?.name;
+        return [element("tr", {},
+            cell(button(service.name, "open", service.name, {"aria-expanded": isOpen})),
+            cell(service.address ? `${service.protocol} ${service.address}` : `fwmark ${service.fwmark}`),
+            cell(toned(service.state, service.state)), cell(since(service.since_us, now)),
+            cell(`${service.servers_up}/${service.servers_total} up`), ...trafficCells(service, isOld), cell(curve(service.recent_rates))),
+        ...(isOpen ? opened.servers.map(server => serverRow(service, server, now, isOld)) : [])];
+    });
+}
+
+export function pages({matching}, first, size) {
+    if (!first && matching <= size) return [];
+    const turn = (label, to) => button(label, "page", to, to < 0 || (to > first && to >= matching) ? {disabled: ""} : {});
+    return [line(turn("Previous", first - size), turn("Next", first + size), `${first + 1} to ${Math.min(first + size, matching)} of ${matching}`)];
+}
+
+// As ReadEvents() has them, the newest first.
+export function events(all, now) {
+    return all.map(([, time, , severity, subject, , message, , , reason, details]) => {
+        const why = details.explanation ?? reason;
+        return element("tr", {}, cell(toned("dim", `${since(time, now)} ago`)),
+            cell(subject === "server" ? `${details.service}: ` : "", toned(severity, message), message.includes(why) ? "" : `: ${why}`));
+    });
+}

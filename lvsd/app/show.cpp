@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Gathers the state from the parts, and hands it to all who show it.
+#include "lvsd/app/daemon.hpp"
+
+namespace lvs::app {
+
+void Daemon::touch() {
+    if (life_.is_running()) display_.on_change(waits_for_kernel());
+}
+
+// Counters move all the time and are worth no signal of their own.
+void Daemon::refresh() {
+    if (!life_.is_running() || display_.is_fresh()) return;
+    reconciler_->want_counters();
+    display_.show();
+}
+
+// A screen gets the counters as they are, with their age, and new ones when it asks again.
+void Daemon::count_for_screen() {
+    if (life_.is_running() && engine_.config().needs_ipvs() && kernel_status_.begin_counting(monotonic_now()))
+        reconciler_->look_now();
+}
+
+// The next snapshot shows it.
+void Daemon::ask_fast_paths() {
+    kernel_->fast_paths([this](const Result<std::optional<ipvs::FastPaths>>& paths) {
+        if (paths) facts_.fast_shares.on_read(paths->value_or(ipvs::FastPaths{}), reconciler_->table());
+    });
+}
+
+Display::Snapshot Daemon::show() {
+    facts_.wall_offset_ns = steady_offset(facts_.wall_offset_ns, wall_offset_ns());
+    facts_.ipvs = kernel_status_.status();
+    facts_.ipvs.refused = reconciler_->refused().size();
+    const auto& shared = sync_keeper_->running();
+    facts_.ipvs.sync = shared.size() == 2 ? shared.begin()->second.interface : "";
+    const auto& config = engine_.config();
+    facts_.ipvs.available =
+        config.needs_ipvs() ? !kernel_status_.has_failed() && reconciler_->is_settled() : !config.services.empty();
+    facts_.unable = ability_.why();
+    facts_.announced = announcer_.shown(engine_);
+    facts_.faults.clear();
+    for (const auto& [tracker, finding] : routers_.findings())
+        facts_.faults.emplace(tracker, finding.why);
+    facts_.cluster = directors_.status(facts_.wall_offset_ns);
+    facts_.worker = checker_status_.measure(checkers_->workers(), checkers_->ready(), checkers_->pids());
+    auto snapshot = std::make_shared<state::Snapshot>(build_snapshot(
+        facts_, engine_, &*checkers_, &reconciler_->table(), life_.has_served() ? routers_.service() : nullptr));
+    recent_rates_.fill(facts_.ipvs.counted, snapshot->services);
+    if (auto line = status_line(*snapshot); life_.has_served() && line != last_status_) {
+        manager_.status(line);
+        last_status_ = std::move(line);
+    }
+    bus_->update(snapshot);
+    directors_.show(*snapshot, facts_.wall_offset_ns);
+    return snapshot;
+}
+
+}  // namespace lvs::app

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The recent past of the kernel's counters: the rates of the last minute, and the share of packets on the fast path. Pure.
+// Private to lvs_app.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "ipvs/ipvs.hpp"
+#include "lvsd/state/state.hpp"
+
+namespace lvs::app {
+
+// lvsd reads the counters every state::kRateStep while somebody looks at a screen, and less often otherwise. The steps
+// between two readings get the mean rate.
+class RecentRates {
+public:
+    // Sets `recent_rates` of the services, whose counters were read at `counted`.
+    void fill(state::WallTime counted, std::vector<state::Service>& services);
+
+private:
+    struct Past {
+        std::uint64_t connections = 0;
+        std::vector<std::uint64_t> rates;
+    };
+    state::WallTime counted_{};
+    std::map<std::string, Past> past_;  // of services that ever had a connection
+};
+
+class FastShares {
+public:
+    // `paths` was read right after `table`.
+    void on_read(const ipvs::FastPaths& paths, const ipvs::Table& table);
+    // Of a service with these entries in the kernel. Absent: our module does not serve it.
+    [[nodiscard]] std::optional<state::FastPath> of(const std::vector<ipvs::ServiceKey>& keys) const;
+
+private:
+    struct Entry {
+        ipvs::FastPath path;
+        std::uint64_t packets = 0;
+        std::uint64_t latest = 0, latest_fast = 0;  // between the last two readings that differed
+    };
+    std::map<ipvs::ServiceKey, Entry> entries_;
+};
+
+}  // namespace lvs::app

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvsctl trace --watch: counts the packets of one client where they enter and leave the director, and says where they end.
+// Private to lvs_ctl.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <span>
+
+#include "lvsd/ctl/trace.hpp"
+
+namespace lvs::ctl {
+
+struct Sighting {
+    bool is_leaving = false;
+    std::string interface;
+    std::span<const std::uint8_t> bytes;  // from the IP header on; can be cut anywhere
+};
+
+// Pure.
+class Journey {
+public:
+    Journey(Client client, state::Service service) : client_(client), service_(std::move(service)) {}
+    void add(const Sighting& sighting);
+    [[nodiscard]] std::string verdict() const;
+    [[nodiscard]] std::string text(const View& view) const;
+    [[nodiscard]] std::string json() const;
+
+private:
+    enum class Leg : std::uint8_t { from_client, to_server, from_server, to_client };
+    [[nodiscard]] bool has(Leg leg) const;
+    [[nodiscard]] bool is_client(const Endpoint& end) const;
+    [[nodiscard]] bool is_service(const Endpoint& end) const;
+    [[nodiscard]] bool is_server(const Endpoint& end) const;
+
+    Client client_;
+    state::Service service_;
+    std::map<std::pair<Leg, std::string>, std::uint64_t> counts_;  // by leg and its words
+    bool has_opened_ = false, has_gone_on_ = false;                // TCP: the client sent a SYN, and something else
+    bool was_reset_ = false, is_nat_ = false;
+};
+
+// Hands over the headers of all packets that have this address, for this time. It needs CAP_NET_RAW to begin, and gives up
+// root for good before it reads a packet. In capture.cpp.
+[[nodiscard]] Result<void> capture(const IpAddress& address, Duration time,
+                                   const std::function<void(const Sighting&)>& each);
+
+}  // namespace lvs::ctl

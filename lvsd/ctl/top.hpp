@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvsctl top: keys and answers of lvsd in, the screen and orders out. Pure; top_command.cpp has the terminal. Private to
+// lvs_ctl.
+//
+// lvsd selects and sorts the services, and sends only those that fit on the screen. If it does not answer, the last
+// screen stays, dimmed and with its age.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "lvsd/ctl/ctl.hpp"
+
+namespace lvs::ctl {
+
+class Top {
+public:
+    // Every other key is its ASCII code.
+    enum Key : int { kEnter = '\n', kEscape = 27, kErase = 127, kUp = 256, kDown, kPageUp, kPageDown };
+
+    explicit Top(bool is_utf8) : is_utf8_(is_utf8) {}
+
+    void resize(std::size_t width, std::size_t height);
+    // Ask lvsd for this every second, and whenever it has changed.
+    [[nodiscard]] state::Selection selection() const;
+    void on_answer(Result<state::Overview> answer);
+    // Returns an order that the operator has confirmed. on_done() gets lvsd's answer to it.
+    [[nodiscard]] std::optional<Question> on_key(int key);
+    void on_done(const Result<std::string>& answer);
+    [[nodiscard]] bool has_ended() const { return has_ended_; }
+
+    struct Screen {
+        Lines lines;
+        std::optional<std::size_t> selected;  // the line of the cursor
+    };
+    [[nodiscard]] Screen screen(state::WallTime now) const;
+
+private:
+    struct Cursor {
+        std::size_t first = 0, at = 0;  // of all rows: the first on the screen, and the selected one
+    };
+    struct Pending {  // an order; it names its server, so rows may move while the operator reads the question
+        std::string action, server;
+    };
+
+    [[nodiscard]] std::size_t page() const;
+    [[nodiscard]] const state::Service* opened() const;
+    [[nodiscard]] std::size_t rows() const;
+    void move(std::ptrdiff_t by);
+    void on_filter_key(int key);
+    void on_list_key(int key);
+    void on_service_key(int key);
+    [[nodiscard]] std::vector<Cell> head(state::WallTime now) const;
+    [[nodiscard]] Table table(state::WallTime now) const;
+    [[nodiscard]] Cell foot() const;
+
+    bool is_utf8_;
+    std::size_t width_ = 80, height_ = 24;
+    state::Overview shown_;
+    std::string failure_;  // of the last call; empty: lvsd answered
+    state::Order order_ = state::Order::connections;
+    std::string filter_;
+    bool is_typing_ = false, has_ended_ = false;
+    std::string service_;  // that is open; empty: the list is shown
+    Cursor cursor_, list_cursor_;
+    std::optional<Pending> pending_;
+    Cell note_;  // the result of the last order, until the next key
+};
+
+}  // namespace lvs::ctl

@@ -1,0 +1,184 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Every screen tells the same truth: lvsctl status, the metrics, D-Bus, and the Cockpit page in a real browser."""
+
+import json
+import signal
+import time
+
+import pytest
+
+from _browser import Browser
+from _bus import BASE, NAME, Bus
+from labkit.cluster import Cluster
+from labkit.director import Director
+from labkit.routers import DIRECTORS, VIP, config, holds, wait_master
+from labkit.waiting import soon, wait_for
+
+LAB = {"when": "whole", "alone": True}
+pytestmark = pytest.mark.limit(400)  # the first test installs the browser
+
+SERVERS = 'servers = ["10.0.0.1:80", "10.0.0.2:80"]'
+
+
+def proxied(name: str, address: str) -> str:
+    """A service that needs no IPVS, which this kernel may lack."""
+    return f'[virtual_service.{name}]\naddress = "{address}"\nroutes = [{{ {SERVERS} }}]\n'
+
+
+class Watched(Director):
+    """With a system bus of its own, metrics, and a browser that shows it."""
+
+    def __init__(self, node, name: str, priority: int, browser: Browser, monkeypatch):
+        self.good = config(priority, interval="200ms", more=proxied("www", f"{VIP}:80")) + \
+            f'[cluster]\nname = "{name}"\n[metrics]\nlisten = "{node.directory}/metrics.sock"\n'
+        super().__init__(node, self.good)
+        self.page = browser
+        self.bus = Bus(node.directory)
+        self.bus.start()
+        monkeypatch.setenv("DBUS_SYSTEM_BUS_ADDRESS", self.bus.address)
+        self.start()
+
+    def tells(self, kind: str, words: str, command: str, deadline: float) -> None:
+        def everywhere():
+            for shown in (self.screen(), self.page.of("#concerns", "innerText")):
+                assert words in shown and command in shown, shown
+            metrics = self.node.run(["curl", "-sS", "--unix-socket", self.node.directory / "metrics.sock", "http://lvsd/metrics"]).stdout
+            assert f'\nlvsd_concern{{kind="{kind}",' in metrics
+            told = self.node.run(["busctl", f"--address={self.bus.address}", "--json=short", "get-property", NAME, BASE,
+                                  f"{NAME}.Manager", "Concerns"]).stdout
+            return any(each[0] == kind and words in each[3] and command in each[5] for each in json.loads(told)["data"])
+
+        wait_for(everywhere, deadline - time.monotonic(), f"every screen of {self.node.name} says: {words}")
+
+    def server(self) -> dict:
+        return self.status()["services"][0]["servers"][0]
+
+
+@pytest.fixture(scope="module")
+def browsers():
+    with Cluster(DIRECTORS) as desks:
+        yield Browser(desks["d1"]), Browser(desks["d2"])
+
+
+@pytest.fixture
+def pair(make_cluster, browsers, monkeypatch):
+    cluster = make_cluster(DIRECTORS)
+    both = Watched(cluster["d1"], "lb-a", 150, browsers[0], monkeypatch), Watched(cluster["d2"], "lb-b", 100, browsers[1], monkeypatch)
+    try:
+        wait_master(cluster["d1"], cluster["d2"])
+        for each in both:
+            each.page.visit(each.bus.address)
+            each.page.shows("#concerns", "Nothing needs you.")
+            assert "Nothing needs you." in each.screen()
+        yield both
+    finally:
+        for each in both:
+            each.bus.stop()
+
+
+def both_tell(pair, here: tuple, there: tuple, seconds: float = 2.0) -> None:
+    """The test allows twice the time that is promised, because it shares the processors with two browsers."""
+    begun = time.monotonic()
+    for director, told in zip(pair, (here, there)):
+        director.tells(*told, begun + soon(2 * seconds))
+    print(f"all screens after {time.monotonic() - begun:.2f} s")
+
+
+def test_two_masters(pair):
+    pair[1].node.run(["iptables", "-A", "INPUT", "-p", "112", "-j", "DROP"])
+    wait_for(lambda: holds(pair[1].node), 20, "both hold the address")
+    both_tell(pair, ("two-masters", "TWO MASTERS: lb-a and lb-b", "lvsctl doctor"), ("two-masters", "TWO MASTERS: lb-b and lb-a", "lvsctl doctor"))
+
+
+def test_a_service_on_an_address_that_nobody_holds(pair):
+    for director in pair:
+        director.accept(director.good + proxied("lost", "10.77.0.98:80"))
+    told = ("address-unheld", "no virtual router and no interface has 10.77.0.98", "add it to `addresses`")
+    both_tell(pair, told, told)
+    for director in pair:
+        director.node.run(["ip", "address", "add", "10.77.0.98/32", "dev", "lo"])
+    pair[0].page.shows("#concerns", "Nothing needs you.")
+
+
+def test_directors_whose_files_differ(pair):
+    pair[1].accept(pair[1].good.replace("200ms", "210ms"))
+    both_tell(pair, ("cluster", "lb-b has another configuration", "compare both"), ("cluster", "lb-a has another configuration", "compare both"))
+
+
+def test_a_file_that_was_never_loaded_and_then_is_applied(pair):
+    first, page = pair[0], pair[0].page
+    first.config.write_text(first.good.replace("10.0.0.2:80", "10.0.0.3:80"))
+    both_tell(pair, ("config-not-loaded", "the configuration on disk is not loaded", "systemctl reload lvsd"),
+              ("peer", "on lb-a: the configuration on disk is not loaded", "# on lb-a"))
+    page.click("#plan")
+    page.shows("dialog", "Apply the configuration on disk?", "10.0.0.3:80")
+    assert "10.0.0.3:80" not in first.servers("www")
+    page.click("#confirm")
+    wait_for(lambda: "10.0.0.3:80" in first.servers("www") and not page.of("dialog", "open"), 20, "it is applied")
+    first.config.write_text(first.good.replace("vrid", "vird"))
+    page.click("#plan")
+    page.shows("dialog", "cannot be applied", "did you mean `vrid`?")
+
+
+def test_a_director_that_cannot_balance(pair):
+    """Its kernel has no IPVS; and if it has, it does not forward. It bears with that for three seconds before it yields."""
+    pair[0].node.sysctl({"net.ipv4.ip_forward": 0})
+    pair[0].accept(pair[0].good + f'[virtual_service.plain]\naddress = "{VIP}:81"\n{SERVERS}\n')
+    wait_for(lambda: pair[0].status()["daemon"]["unable"], 20, "it gives up")
+    both_tell(pair, ("unable", "this director cannot balance traffic", "ctl "), ("no-standby", "lb-a is not ready to take over", "# on lb-a"))
+
+
+def test_the_page_shows_a_failover_and_goes_grey(pair):
+    first, second = pair
+    first.page.click('[data-action="failover"]')
+    first.page.shows("dialog", "Hand over: web?", "lb-b standby, ready")
+    first.page.click("#confirm")
+    second.page.shows("#directors", f"took over: {first.node.address()} gave up the addresses")
+    second.process.send(signal.SIGSTOP)
+    wait_for(lambda: holds(first.node), 20, "the first takes over")
+    begun = time.monotonic()
+    first.page.shows("#directors", f"took over: {second.node.address()} was silent for", timeout=soon(2))
+    print(f"the failover is shown after {time.monotonic() - begun:.2f} s")
+    assert f"took over: {second.node.address()} was silent for" in first.screen() and "master-down" not in first.screen("web")
+    second.page.shows("#age", "lvsd does not answer")
+    assert second.page.run('getComputedStyle(document.querySelector("main")).filter') == "grayscale(1)"
+    second.kill()
+    second.start()
+    wait_for(lambda: second.page.of("main", "className") == "", 20, "the page finds the new lvsd")
+
+
+def test_the_page_drains_a_server_and_changes_its_weight(pair):
+    first, page = pair[0], pair[0].page
+    page.click('[data-action="open"]')
+    page.click('[data-action="drain"][data-target="www/10.0.0.1:80"]')
+    page.type('[name="reason"]', "<b>new disk</b>")
+    page.of('[name="seconds"]', 'value = "900"')
+    assert not first.server()["overrides"]
+    page.click("#confirm")
+    page.shows("#services", "draining, <b>new disk</b>, ends in 14 min")
+    page.shows("#events", "www: 10.0.0.1:80: drain")
+    assert "10.0.0.1:80: drain (service www): <b>new disk</b>" in first.screen("www")
+    page.click('[data-action="enable"]')
+    page.click("#confirm")
+    wait_for(lambda: not first.server()["overrides"] and not page.of("dialog", "open"), 20, "it is enabled")
+    page.click('[data-action="weight"]')
+    page.type('[name="weight"]', "7")
+    page.click("#confirm")
+    wait_for(lambda: first.server()["effective_weight"] == 7, 20, "it has the weight")
+
+
+def test_a_thousand_services(pair):
+    first, page = pair[0], pair[0].page
+    first.accept(first.good + "".join(f'[virtual_service.s{n}]\naddress = "{VIP}:{1000 + n}"\n{SERVERS}\n' for n in range(999)))
+    took = []
+    for _ in range(3):
+        page.visit(first.bus.address)
+        page.shows("#pages", "1 to 50 of 1000")
+        took.append(page.run("performance.now()") / 1000)
+    print(f"1,000 services are shown after {took} s")
+    assert min(took) < soon(2)
+    page.click('[data-action="page"][data-target="50"]')
+    page.shows("#pages", "51 to 100 of 1000")
+    page.type("#filter", "s777")
+    wait_for(lambda: page.of("#services", "children.length") == 1, 20, "one service is left")
+    assert "... and 992 more" in first.screen()
