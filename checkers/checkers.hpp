@@ -61,7 +61,7 @@ struct CheckSpec : model::Check {
     Advice initial_advice = Advice::none;
     // The mark leads the probe to this real server, whatever the target is (a check through the service): the
     // default source is the one packets to this server have.
-    std::optional<IpAddress> through{};
+    std::optional<IpAddress> via_server{};
     friend bool operator==(const CheckSpec&, const CheckSpec&) = default;
 };
 

@@ -33,7 +33,7 @@ std::string take(std::string& pending, std::size_t count) {
     return out;
 }
 
-// What is no message of the protocol. The word before it keeps it apart from descriptions of messages.
+// Not a message of the protocol. The word before it keeps it apart from descriptions of messages.
 std::string take_all(std::string& pending) {
     return "bytes " + take(pending, pending.size());
 }

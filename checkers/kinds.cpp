@@ -59,7 +59,7 @@ Result<PlanPtr> make_plan(std::string_view kind, const Params& params) {
 
 bool needs_made_socket(const CheckSpec& spec, Transport transport) {
     if (transport == Transport::command || transport == Transport::file) return false;
-    return spec.fwmark || !spec.interface.empty() || spec.through || transport == Transport::icmp;
+    return spec.fwmark || !spec.interface.empty() || spec.via_server || transport == Transport::icmp;
 }
 
 Result<void> validate_settings(const CheckSpec& spec) {

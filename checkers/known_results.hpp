@@ -38,7 +38,7 @@ private:
     static CheckSpec without_question(const CheckSpec& spec) {
         CheckSpec out{{.kind = spec.kind, .fwmark = spec.fwmark}};
         out.target = spec.target;
-        out.through = spec.through;
+        out.via_server = spec.via_server;
         return out;
     }
     static wire::Bytes way_of(const CheckSpec& spec) { return wire::encode_spec(without_question(spec)); }

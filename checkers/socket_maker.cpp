@@ -90,8 +90,8 @@ Result<Fd> make_socket(const CheckSpec& spec, Transport transport) {
                                               static_cast<socklen_t>(spec.interface.size())) != 0)
         return fail_errno(errno, "SO_BINDTODEVICE");
     // If the target is an address of this host, as a virtual address may be, the kernel would also take it as source.
-    if (spec.through && !spec.source && spec.through->family() == family)
-        if (const auto source = source_towards(*spec.through);
+    if (spec.via_server && !spec.source && spec.via_server->family() == family)
+        if (const auto source = source_towards(*spec.via_server);
             source && !(transport == Transport::udp ? bind_in_turn : bind_source)(fd.get(), *source))
             return fail_errno(errno, "bind to the source");
     return fd;

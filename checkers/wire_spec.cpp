@@ -179,8 +179,8 @@ void put_settings(WireWriter& out, const CheckSpec& spec) {
     if (spec.source) out.address(*spec.source);
     out.text(spec.interface);
     out.number(spec.fwmark ? spec.fwmark->value() : std::uint32_t{0});
-    out.boolean(spec.through.has_value());
-    if (spec.through) out.address(*spec.through);
+    out.boolean(spec.via_server.has_value());
+    if (spec.via_server) out.address(*spec.via_server);
     put_params(out, spec.params);
 }
 
@@ -204,7 +204,7 @@ void get_entry(WireReader& in, CheckSpec& spec) {
     if (in.boolean()) spec.source = in.address();
     spec.interface = in.text(kMaxInterface);
     spec.fwmark = Fwmark::make(in.number<std::uint32_t>());
-    if (in.boolean()) spec.through = in.address();
+    if (in.boolean()) spec.via_server = in.address();
     spec.params = get_params(in);
     spec.initial_weight_percent = get_optional<std::uint16_t>(in);
     spec.initial_advice = in.choice<Advice>(2);
@@ -234,7 +234,7 @@ CheckSpec without_name(CheckSpec spec) {
 bool same_check(const CheckSpec& a, const CheckSpec& b) {
     const auto key = [](const CheckSpec& s) {
         return std::tie(s.kind, s.target, s.interval, s.timeout, s.fast_interval, s.jitter, s.rise, s.fall, s.source,
-                        s.interface, s.fwmark, s.through, s.params);
+                        s.interface, s.fwmark, s.via_server, s.params);
     };
     return key(a) == key(b);
 }

@@ -19,7 +19,7 @@
 
 namespace lvs::ipvs {
 
-// What is wrong with the helper for services on these ports, and what to do; empty: nothing. `listed` is the text of
+// The fault of the helper for services on these ports, and what to do; empty: nothing. `listed` is the text of
 // /proc/net/ip_vs_app.
 [[nodiscard]] std::string helper_trouble(std::string_view listed, const std::vector<std::uint16_t>& ports);
 

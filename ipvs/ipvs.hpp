@@ -54,7 +54,7 @@ inline constexpr std::uint32_t kOnePacket = 0x4;
 inline constexpr std::uint32_t kSched1 = 0x8;
 inline constexpr std::uint32_t kSched2 = 0x10;
 inline constexpr std::uint32_t kSched3 = 0x20;
-// Of our module: a connection stays with its first server, whatever that does. The kernel's own module ignores it.
+// A flag of our module: a connection stays with its first server, whatever that does. The kernel's own module ignores it.
 inline constexpr std::uint32_t kNoRetry = 0x01000000;
 // Also of our module: the fast path. With neither flag, the sysctl net.ipv4.vs.fast_path decides.
 inline constexpr std::uint32_t kFastNever = 0x02000000;
@@ -110,7 +110,7 @@ struct Change {
     std::optional<ServiceKey> key;  // absent: nothing a table shows (timeouts, counters)
 };
 
-// What our kernel module tells about the limit on connections, net.ipv4.vs.conn_max. The last three count since the
+// Our kernel module's numbers about the limit on connections, net.ipv4.vs.conn_max. The last three count since the
 // network namespace began.
 struct Limits {
     std::uint32_t connections = 0;  // now, persistence templates included

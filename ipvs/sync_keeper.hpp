@@ -27,7 +27,7 @@ public:
     void keep(SyncDaemons desired);
     // Stops the daemons that lvsd has started.
     void stop() { keep({}); }
-    // Those that run as desired.
+    // The daemons that run as desired.
     [[nodiscard]] const SyncDaemons& running() const { return running_; }
 
 private:

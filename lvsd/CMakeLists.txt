@@ -18,5 +18,5 @@ target_link_libraries(lvsd PRIVATE lvs_app lvs_import CLI11::CLI11)
 target_compile_definitions(lvsd PRIVATE LVSD_LIBEXECDIR="${LVSD_LIBEXECDIR}")
 install(TARGETS lvsd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 
-# What the lab and a package need; no tests.
+# The targets that the lab and a package need; no tests.
 add_custom_target(lvsd-all DEPENDS lvsd lvsctl lvsd-checker lvsd-runner lvsd-proxy)

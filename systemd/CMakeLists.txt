@@ -49,7 +49,7 @@ install(FILES ${PROJECT_SOURCE_DIR}/etc/prometheus/lvsd.rules.yml ${PROJECT_SOUR
     ${PROJECT_SOURCE_DIR}/etc/messages.md ${PROJECT_SOURCE_DIR}/lvsd/dbus/api.md DESTINATION ${LVSD_SHARE}/doc/lvsd)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/etc/doc/ DESTINATION ${LVSD_SHARE}/doc/lvsd/guides FILES_MATCHING PATTERN "*.md")
 
-# What lvsd itself knows best about its configuration.
+# lvsd itself prints the manual and the schema of its configuration.
 add_custom_command(OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/lvsd.toml.5
     COMMAND lvsd --print-manual > ${CMAKE_CURRENT_BINARY_DIR}/lvsd.toml.5 DEPENDS lvsd)
 add_custom_command(OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/lvsd.schema.json

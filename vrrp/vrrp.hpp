@@ -262,7 +262,7 @@ struct Verdict {
     friend bool operator==(const Verdict&, const Verdict&) = default;
 };
 [[nodiscard]] Verdict judge(std::span<const Weighed> trackers);
-// What to add to the priority of a director that can do only a part of its work. Priorities from 1 to 254 become 1 to 8,
+// The number to add to the priority of a director that can do only a part of its work. Priorities from 1 to 254 become 1 to 8,
 // in the same order: any director that can do all of it takes over, and if there is none, the right one stays.
 [[nodiscard]] constexpr std::int32_t handicap(Priority priority) {
     return 1 + priority.value() / 32 - priority.value();

@@ -4,7 +4,7 @@
 # make BUILD=<dir>         in <dir>, leaving this one clean (two kernels, one tree)
 # make W=1 C=1 ...         with more warnings, with sparse
 #
-# What the kernel at hand looks like is found out by compiling the files in
+# The build finds the features of the kernel by compiling the files in
 # probes/, each of which uses one thing; lvs_config.h says which did compile.
 # ANYTHING.c must compile: else the compiler does not fit the headers, and every
 # other answer would be a wrong no.

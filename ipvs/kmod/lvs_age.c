@@ -279,36 +279,36 @@ void lvs_age_end(struct lvs_netns *ns)
 	kvfree(ns->due);
 }
 
-/* ------------------------------------------------------------------ graves -- */
+/* ----------------------------------------------------------------- freeing -- */
 
 /*
- * The memory of the dead.  RCU's own callbacks would free thousands in one go with
+ * The memory of ended connections.  RCU's own callbacks would free thousands in one go with
  * bottom halves off; here work frees them when readers have left.
  */
-struct lvs_grave {
+struct lvs_conn_rcu_batch {
 	struct llist_head dead;
 	struct llist_node *waiting;	/* for the grace period @since */
 	unsigned long since;
 	struct delayed_work work;
 };
 
-static DEFINE_PER_CPU(struct lvs_grave, lvs_graves);
+static DEFINE_PER_CPU(struct lvs_conn_rcu_batch, lvs_conn_rcu_batches);
 
 /* It is in no wheel any more. */
-static struct llist_node *lvs_grave_node(struct lvs_conn *cp)
+static struct llist_node *lvs_conn_rcu_batch_node(struct lvs_conn *cp)
 {
 	return (struct llist_node *)&cp->due;
 }
 
-void lvs_conn_bury(struct lvs_conn *cp)
+void lvs_conn_free_rcu(struct lvs_conn *cp)
 {
-	struct lvs_grave *g = this_cpu_ptr(&lvs_graves);
+	struct lvs_conn_rcu_batch *g = this_cpu_ptr(&lvs_conn_rcu_batches);
 
-	if (llist_add(lvs_grave_node(cp), &g->dead))
+	if (llist_add(lvs_conn_rcu_batch_node(cp), &g->dead))
 		queue_delayed_work(lvs_wq, &g->work, HZ / 50 + 1);
 }
 
-static void lvs_grave_free(struct llist_node *n)
+static void lvs_conn_rcu_batch_free(struct llist_node *n)
 {
 	struct llist_node *next;
 
@@ -319,12 +319,12 @@ static void lvs_grave_free(struct llist_node *n)
 	}
 }
 
-static void lvs_grave_run(struct work_struct *work)
+static void lvs_conn_rcu_batch_run(struct work_struct *work)
 {
-	struct lvs_grave *g = container_of(to_delayed_work(work), struct lvs_grave, work);
+	struct lvs_conn_rcu_batch *g = container_of(to_delayed_work(work), struct lvs_conn_rcu_batch, work);
 
 	if (!g->waiting || poll_state_synchronize_rcu(g->since)) {
-		lvs_grave_free(g->waiting);
+		lvs_conn_rcu_batch_free(g->waiting);
 		g->waiting = llist_del_all(&g->dead);
 		if (!g->waiting)
 			return;
@@ -333,25 +333,25 @@ static void lvs_grave_run(struct work_struct *work)
 	queue_delayed_work(lvs_wq, &g->work, 1);
 }
 
-void lvs_graves_init(void)
+void lvs_conn_rcu_batches_init(void)
 {
 	int cpu;
 
 	for_each_possible_cpu(cpu)
-		INIT_DELAYED_WORK(&per_cpu_ptr(&lvs_graves, cpu)->work, lvs_grave_run);
+		INIT_DELAYED_WORK(&per_cpu_ptr(&lvs_conn_rcu_batches, cpu)->work, lvs_conn_rcu_batch_run);
 }
 
-void lvs_graves_exit(void)
+void lvs_conn_rcu_batches_exit(void)
 {
 	int cpu;
 
 	for_each_possible_cpu(cpu)
-		cancel_delayed_work_sync(&per_cpu_ptr(&lvs_graves, cpu)->work);
+		cancel_delayed_work_sync(&per_cpu_ptr(&lvs_conn_rcu_batches, cpu)->work);
 	synchronize_rcu();
 	for_each_possible_cpu(cpu) {
-		struct lvs_grave *g = per_cpu_ptr(&lvs_graves, cpu);
+		struct lvs_conn_rcu_batch *g = per_cpu_ptr(&lvs_conn_rcu_batches, cpu);
 
-		lvs_grave_free(g->waiting);
-		lvs_grave_free(llist_del_all(&g->dead));
+		lvs_conn_rcu_batch_free(g->waiting);
+		lvs_conn_rcu_batch_free(llist_del_all(&g->dead));
 	}
 }

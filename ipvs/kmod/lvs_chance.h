@@ -78,7 +78,7 @@ void lvs_chance_moved(struct lvs_chances *c, u32 hash, u32 seq, u32 now,
 
 /* -------- the decision */
 
-/* What is known when a packet from the client comes for a connection. */
+/* The facts when a packet from the client comes for a connection. */
 struct lvs_signs {
 	u8 proto;
 	bool opening;		/* TCP: it is a SYN, and nothing but SYNs came before */

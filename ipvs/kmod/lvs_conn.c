@@ -184,7 +184,7 @@ static void lvs_conn_destroy(struct lvs_conn *cp)
 	if (READ_ONCE(cp->is_fast))
 		lvs_fast_forget_conn(cp);
 	lvs_conn_release(cp);
-	lvs_conn_bury(cp);
+	lvs_conn_free_rcu(cp);
 }
 
 struct lvs_conn *lvs_conn_publish(struct lvs_conn *cp, u32 hash)
@@ -568,7 +568,7 @@ int lvs_conn_caches_init(void)
 		return -ENOMEM;
 	lvs_conn6_cache = lvs_cache("ip_vs_conn6", sizeof(struct lvs_conn6));
 	if (lvs_conn6_cache) {
-		lvs_graves_init();
+		lvs_conn_rcu_batches_init();
 		return 0;
 	}
 	kmem_cache_destroy(lvs_conn_cache);

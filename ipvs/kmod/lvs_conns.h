@@ -131,7 +131,7 @@ enum lvs_due_kind lvs_conn_kind(const struct lvs_conn *cp);
  * makes room before a new one is refused. */
 bool lvs_conn_is_idle(const struct lvs_conn *cp, u32 now);
 
-/* What a persistence engine has found in a packet. */
+/* The key that a persistence engine has found in a packet. */
 struct lvs_call {
 	const char *engine;
 	const char *text;	/* in the packet */

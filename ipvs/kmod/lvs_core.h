@@ -125,7 +125,7 @@ struct lvs_pressure {
 
 enum lvs_sync_role { LVS_SYNC_BACKUP, LVS_SYNC_MASTER, LVS_SYNC_ROLES };
 
-/* What the synchronisation daemons have done, since the namespace began. */
+/* Counters of the synchronisation daemons, since the namespace began. */
 struct lvs_synced {
 	atomic_long_t told, lost;	/* records of ours; for want of room, or of a way */
 	atomic_long_t heard;		/* records that a connection here has now */

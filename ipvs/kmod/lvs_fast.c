@@ -158,7 +158,7 @@ static __always_inline bool lvs_fast_fits(const struct sk_buff *skb, u32 len, u3
 {
 	if (likely(len <= mtu))
 		return true;
-	/* What GRO has joined is cut again by the device. */
+	/* The device cuts the packets that GRO has joined. */
 	return skb_is_gso(skb) && skb_shinfo(skb)->gso_type && skb_gso_validate_network_len(skb, mtu);
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Who gets a lease of the fast path.  lvs_fast.h explains them. */
+/* Decides which flows get a lease of the fast path.  lvs_fast.h explains them. */
 #include <net/l3mdev.h>
 
 #include "lvs_fast.h"

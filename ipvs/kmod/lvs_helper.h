@@ -39,7 +39,7 @@ struct lvs_helper {
 	enum lvs_offer_kind (*reply)(const char *line, u32 len, struct lvs_offer *o);
 	/* ...and of the client. */
 	enum lvs_offer_kind (*command)(const char *line, u32 len, struct lvs_offer *o);
-	/* What has to stand in the server's line instead (splice->at: in the line), if the
+	/* The text that has to stand in the server's line instead (splice->at: in the line), if the
 	 * client is to connect to @port of the virtual address.  False: nothing else. */
 	bool (*replace)(const char *line, const struct lvs_offer *o,
 			const struct lvs_offer_ends *e, u16 port, struct lvs_splice *splice);

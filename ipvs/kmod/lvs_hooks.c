@@ -63,7 +63,7 @@ static bool lvs_is_reusable(const struct lvs_conn *cp, int mode)
 
 enum lvs_keep { LVS_KEEP, LVS_RENEW, LVS_DROP, LVS_TAKEN };
 
-/* What becomes of a connection that may be over, or whose server was removed. */
+/* Decides about a connection that may be over, or whose server was removed. */
 static enum lvs_keep lvs_conn_outlived(struct lvs_ctx *x, const struct lvs_conn *cp)
 {
 	const struct lvs_sysctl *c = &x->ns->sysctl;

@@ -40,7 +40,7 @@ struct lvs_dest_cfg {
 	u16 tun_flags;
 };
 
-/* Of a synchronisation daemon; 0: the default. */
+/* Settings of a synchronisation daemon; 0: the default. */
 struct lvs_sync_cfg {
 	char ifname[IP_VS_IFNAME_MAXLEN];
 	u32 id;

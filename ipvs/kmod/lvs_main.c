@@ -50,7 +50,7 @@ free_route:
 free_netns:
 	lvs_netns_unregister();
 	rcu_barrier();
-	lvs_graves_exit();
+	lvs_conn_rcu_batches_exit();
 free_dests:
 	lvs_dest_cache_exit();
 free_caches:
@@ -68,7 +68,7 @@ static void __exit lvs_exit(void)
 	lvs_netns_unregister();
 	/* Services end in work queued by RCU, conns and dests in RCU itself. */
 	rcu_barrier();
-	lvs_graves_exit();
+	lvs_conn_rcu_batches_exit();
 	destroy_workqueue(lvs_wq);
 	rcu_barrier();
 	lvs_dest_cache_exit();

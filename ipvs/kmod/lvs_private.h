@@ -243,9 +243,9 @@ bool lvs_age_shed(struct lvs_netns *ns, u32 n);
 /* [packet] An opening that must come again, because there is a flood? */
 bool lvs_guard_stops(struct lvs_netns *ns, u32 hash);
 /* [packet] lvs_conn_free(), when no reader is left. */
-void lvs_conn_bury(struct lvs_conn *cp);
-void lvs_graves_init(void);
-void lvs_graves_exit(void);	/* when no namespace is left */
+void lvs_conn_free_rcu(struct lvs_conn *cp);
+void lvs_conn_rcu_batches_init(void);
+void lvs_conn_rcu_batches_exit(void);	/* when no namespace is left */
 
 /* -------- lvs_route.c; [packet] */
 void lvs_dest_forget_route(struct lvs_dest *dest);	/* any context */
@@ -293,7 +293,7 @@ int lvs_route_init(void);
 void lvs_route_exit(void);
 
 struct dst_entry;
-/* What dst_check() wants to know of a route. */
+/* The cookie that dst_check() needs for a route. */
 u32 lvs_dst_cookie(struct dst_entry *dst, u16 af);
 
 /* -------- the packet being worked on */

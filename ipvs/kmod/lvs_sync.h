@@ -32,14 +32,14 @@ struct lvs_sync_lane {
 	struct lvs_sync *sync;
 	struct socket *sock;
 	struct delayed_work work;
-	/* Of a master. */
+	/* Only a master has these. */
 	spinlock_t lock;
 	bool armed;			/* the work will look */
 	u32 n_full;
 	struct lvs_sync_buf *filling;	/* or NULL */
 	struct list_head full;
 	unsigned long sent;		/* jiffies */
-	/* Of a backup. */
+	/* Only a backup has these. */
 	u8 *data;
 };
 

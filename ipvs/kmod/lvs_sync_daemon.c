@@ -152,7 +152,7 @@ static struct lvs_sync *lvs_sync_open_all(struct lvs_netns *ns, enum lvs_sync_ro
 	return ERR_PTR(err);
 }
 
-/* What was not asked for. */
+/* Defaults for settings that the request left out. */
 static void lvs_sync_defaults(struct lvs_sync_cfg *cfg, enum lvs_sync_role role, u32 mtu)
 {
 	u32 headers = sizeof(struct udphdr);

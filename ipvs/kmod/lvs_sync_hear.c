@@ -67,7 +67,7 @@ static struct lvs_dest *lvs_heard_dest(struct lvs_netns *ns, const struct lvs_sy
 
 /* -------------------------------------------------------------- connections -- */
 
-/* Of a connection that others have replaced here: then the news of its end is late. */
+/* The record may be about a connection that others have replaced here: then the news of its end is late. */
 static bool lvs_heard_is_late(const struct lvs_sync_record *r)
 {
 	return r->flags & IP_VS_CONN_F_INACTIVE && !(r->flags & IP_VS_CONN_F_TEMPLATE) &&

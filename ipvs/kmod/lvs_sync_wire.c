@@ -215,7 +215,7 @@ static int lvs_read_options(struct lvs_sync_record *r, const u8 *p, u32 len)
 	return ours;
 }
 
-/* What a connection of ours could be. */
+/* Could this be a connection of ours? */
 static bool lvs_record_makes_sense(const struct lvs_sync_record *r, u32 state)
 {
 	bool known = r->proto == IPPROTO_TCP || r->proto == IPPROTO_UDP || r->proto == IPPROTO_SCTP;

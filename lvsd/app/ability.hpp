@@ -24,7 +24,7 @@ inline constexpr const char* kBalancing = "lvsd/balancing";
 
 class Ability {
 public:
-    // What the parts report now.
+    // The current reports of the parts.
     struct Means {
         std::string ipvs_error;  // empty: the kernel has the table
         bool checks_run = true;

@@ -50,14 +50,14 @@ std::string_view name_of(ipvs::Verb verb) {
     return "?";
 }
 
-json::array kernel(const std::vector<ipvs::Command>& commands, const std::map<ipvs::ServiceKey, std::string>& ways) {
+json::array kernel(const std::vector<ipvs::Command>& commands, const std::map<ipvs::ServiceKey, std::string>& vias) {
     json::array out;
     for (const auto& command : commands) {
         json::object row{{"change", name_of(command.verb)}, {"service", ipvs::to_string(command.service)}};
         if (ipvs::is_dest_verb(command.verb)) row.emplace("server", to_string(command.dest.address));
         if (command.verb == ipvs::Verb::add_dest || command.verb == ipvs::Verb::set_dest)
             row.emplace("weight", command.dest_settings.weight);
-        if (const auto way = ways.find(command.service); way != ways.end()) row.emplace("for", way->second);
+        if (const auto via = vias.find(command.service); via != vias.end()) row.emplace("for", via->second);
         row.emplace("text", ipvs::to_string(command));
         out.push_back(std::move(row));
     }
@@ -86,7 +86,7 @@ std::string json_text(const engine::Plan& plan) {
           {"removed", names(plan.services.removed)},
           {"changed", names(plan.services.changed)}}},
         {"servers", {{"added", json_of(plan.servers_added)}, {"removed", json_of(plan.servers_removed)}}},
-        {"kernel", kernel(plan.kernel, plan.ways)},
+        {"kernel", kernel(plan.kernel, plan.vias)},
         {"lines", names(engine::lines(plan))}};
     return json::serialize(out);
 }

@@ -9,7 +9,7 @@
 namespace lvs::app {
 namespace {
 
-// What to do about adverts that this router refuses, beside the name of the reason.
+// Advice about adverts that this router refuses, beside the name of the reason.
 std::string describe_refusal(const vrrp::Event& event, const model::VirtualRouter& router) {
     const auto here = fmt::format("[virtual_router.{}]", router.name);
     switch (event.discard) {
@@ -120,9 +120,9 @@ std::string explain(vrrp::Reason reason, const std::optional<vrrp::LastHeard>& o
 
 checkers::CheckSpec check_spec(const engine::CheckWanted& wanted) {
     checkers::CheckSpec spec{wanted.check, wanted.id, wanted.target};
-    if (wanted.through) {
-        spec.fwmark = Fwmark::make(wanted.through->mark);
-        spec.through = wanted.through->server;
+    if (wanted.via_mark) {
+        spec.fwmark = Fwmark::make(wanted.via_mark->mark);
+        spec.via_server = wanted.via_mark->server;
     }
     return spec;
 }

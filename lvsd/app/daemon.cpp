@@ -227,7 +227,7 @@ void Daemon::make_checkers(const model::Global& global) {
                 [this](const checkers::CheckSpec& spec) {
                     const auto* wanted = engine_.check(engine_id(spec.id));
                     const bool is_nat =
-                        wanted != nullptr && wanted->through && wanted->through->forward == model::Forward::nat;
+                        wanted != nullptr && wanted->via_mark && wanted->via_mark->forward == model::Forward::nat;
                     return via_sockets_.refuse(monotonic_now(), spec, reconciler_->table(), is_nat);
                 }});
     // Apart from those of notify programs and trackers: a script that hangs holds up nobody else. No process
@@ -344,8 +344,8 @@ void Daemon::on_verdict(const checkers::Transition& transition) {
     // A check through its service that fails may say that somebody removed its entry: look, and not only at the
     // next interval.
     const auto* wanted = engine_.check(id);
-    if (wanted != nullptr && wanted->through && transition.state == model::Health::down)
-        reconciler_->look_at({ipvs::FwmarkKey{wanted->target.address.family(), wanted->through->mark}});
+    if (wanted != nullptr && wanted->via_mark && transition.state == model::Health::down)
+        reconciler_->look_at({ipvs::FwmarkKey{wanted->target.address.family(), wanted->via_mark->mark}});
     engine::Changes changes;
     engine_.on_verdict(monotonic_now(), id,
                        {.up = transition.state == model::Health::up,
@@ -400,8 +400,8 @@ void Daemon::on_ipvs(const ipvs::ReconcileEvent& event) {
         keep_helper();
         keep_sync();
     }
-    const auto way_of = [this](const ipvs::ServiceKey& key) { return engine_.way(key); };
-    for (auto& told : kernel_status_.on_event(event, wall_now(), way_of, stats_))
+    const auto via_of = [this](const ipvs::ServiceKey& key) { return engine_.via(key); };
+    for (auto& told : kernel_status_.on_event(event, wall_now(), via_of, stats_))
         tell(std::move(told));
     if (const auto* read = std::get_if<ipvs::WasRead>(&event); read != nullptr && read->whole) ask_fast_paths();
     if (kernel_status_.wants_version(event)) ask_ipvs_version();

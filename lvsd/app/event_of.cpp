@@ -168,7 +168,7 @@ Event event_of(const ipvs::Applied& applied) {
     return out;
 }
 
-std::vector<Event> events_of(const ipvs::Drifted& drifted, const WayOf& way_of) {
+std::vector<Event> events_of(const ipvs::Drifted& drifted, const ViaLabel& via_of) {
     constexpr std::size_t kMost = 20;  // after a flush of a large table, the log need not list every entry
     std::vector<Event> out;
     const auto& repairs = drifted.repairs;
@@ -177,8 +177,8 @@ std::vector<Event> events_of(const ipvs::Drifted& drifted, const WayOf& way_of) 
         out.push_back(
             table_event(ev::ipvs_drift, Level::warning, "another program changed the IPVS table; repairing: " + text));
         out.back().details = {{"repair", text}};
-        if (const auto* way = way_of ? way_of(repairs[i].service) : nullptr)
-            out.back().details.emplace_back("for", *way);
+        if (const auto* via = via_of ? via_of(repairs[i].service) : nullptr)
+            out.back().details.emplace_back("for", *via);
     }
     if (repairs.size() <= kMost) return out;
     out.push_back(table_event(ev::ipvs_drift, Level::warning,

@@ -30,10 +30,10 @@ namespace lvs::app {
 
 [[nodiscard]] events::Event router_order(const std::string& router, const std::string& action);
 [[nodiscard]] events::Event event_of(const ipvs::Applied& applied);
-// Names the server whose checks use an IPVS entry, as Engine::way() does. Null: the entry is an ordinary service.
-using WayOf = std::function<const std::string*(const ipvs::ServiceKey&)>;
+// Names the server whose checks use an IPVS entry, as Engine::via() does. Null: the entry is an ordinary service.
+using ViaLabel = std::function<const std::string*(const ipvs::ServiceKey&)>;
 // One event for each entry, up to a limit.
-[[nodiscard]] std::vector<events::Event> events_of(const ipvs::Drifted& drifted, const WayOf& way_of = {});
+[[nodiscard]] std::vector<events::Event> events_of(const ipvs::Drifted& drifted, const ViaLabel& via_of = {});
 [[nodiscard]] events::Event event_of(const ipvs::Recovered& recovered);
 // One for each service, within reason.
 [[nodiscard]] std::vector<events::Event> events_of(const ipvs::TookOver& taken);

@@ -31,7 +31,7 @@ bool is_look(const ipvs::ReconcileEvent& event) {
 }
 
 std::vector<events::Event> KernelStatus::on_event(const ipvs::ReconcileEvent& event, state::WallTime now,
-                                                  const WayOf& way_of, metrics::Stats& stats) {
+                                                  const ViaLabel& via_of, metrics::Stats& stats) {
     measure(event, stats);
     if (const auto* read = std::get_if<ipvs::WasRead>(&event); read != nullptr && read->whole) {
         status_.counted = now;
@@ -43,7 +43,7 @@ std::vector<events::Event> KernelStatus::on_event(const ipvs::ReconcileEvent& ev
     }
     if (const auto* drifted = std::get_if<ipvs::Drifted>(&event)) {
         status_.repairs += drifted->repairs.size();
-        return events_of(*drifted, way_of);
+        return events_of(*drifted, via_of);
     }
     if (const auto* troubled = std::get_if<ipvs::Troubled>(&event)) {
         status_.last_error = describe(*troubled);

@@ -24,7 +24,7 @@ namespace lvs::app {
 class KernelStatus {
 public:
     [[nodiscard]] std::vector<events::Event> on_event(const ipvs::ReconcileEvent& event, state::WallTime now,
-                                                      const WayOf& way_of, metrics::Stats& stats);
+                                                      const ViaLabel& via_of, metrics::Stats& stats);
     // After this event somebody should ask which IPVS answers: nobody did yet, or it was away since.
     [[nodiscard]] bool wants_version(const ipvs::ReconcileEvent& event) const;
     void on_version(bool is_ours, std::uint32_t version);

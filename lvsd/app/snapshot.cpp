@@ -162,40 +162,6 @@ state::Traffic traffic(const ipvs::Counters& c) {
             c.connection_rate, c.in_packet_rate, c.out_packet_rate, c.in_byte_rate, c.out_byte_rate};
 }
 
-state::ServerState server_state(engine::ServerState value) {
-    switch (value) {
-        case engine::ServerState::starting:
-            return state::ServerState::starting;
-        case engine::ServerState::up:
-            return state::ServerState::up;
-        case engine::ServerState::down:
-            return state::ServerState::down;
-        case engine::ServerState::draining:
-            return state::ServerState::draining;
-        case engine::ServerState::maintenance:
-            return state::ServerState::maintenance;
-        case engine::ServerState::standby:
-            return state::ServerState::standby;
-        case engine::ServerState::sorry:
-            return state::ServerState::sorry;
-    }
-    return state::ServerState::starting;
-}
-
-state::ServiceState service_state(engine::ServiceState value) {
-    switch (value) {
-        case engine::ServiceState::up:
-            return state::ServiceState::up;
-        case engine::ServiceState::degraded:
-            return state::ServiceState::degraded;
-        case engine::ServiceState::sorry:
-            return state::ServiceState::sorry;
-        case engine::ServiceState::down:
-            return state::ServiceState::down;
-    }
-    return state::ServiceState::down;
-}
-
 state::CheckState check_state(model::Health value) {
     switch (value) {
         case model::Health::unknown:
@@ -212,8 +178,8 @@ state::Check check(const engine::CheckWanted& wanted, const checkers::CheckInfo*
     state::Check out;
     out.kind = wanted.check.kind;
     out.target = to_string(wanted.target);
-    if (wanted.through)
-        out.target += fmt::format(" to {}, mark {}", to_string(wanted.through->server), wanted.through->mark);
+    if (wanted.via_mark)
+        out.target += fmt::format(" to {}, mark {}", to_string(wanted.via_mark->server), wanted.via_mark->mark);
     if (info == nullptr) return out;
     out.state = check_state(info->last.state);
     out.since = wall(info->last.at);
@@ -277,7 +243,7 @@ public:
         out.family = config.family;
         out.scheduler = config.is_proxied() ? "routes" : config.scheduler;
         out.forward = config.is_proxied() ? "proxy" : model::to_string(config.forward);
-        out.state = service_state(status.state);
+        out.state = status.state;
         out.reason = status.reason;
         out.since = wall_(status.since);
         out.servers_up = status.servers_up;
@@ -308,7 +274,7 @@ private:
         auto& out = service.servers.emplace_back();
         out.address = status.address;
         out.is_sorry = status.is_sorry;
-        out.state = server_state(status.state);
+        out.state = status.state;
         out.reason = status.reason;
         out.since = wall_(status.since);
         out.weight = static_cast<std::uint32_t>(status.weight);
@@ -359,10 +325,10 @@ state::Snapshot build_snapshot(const Facts& facts, const engine::Engine& engine,
     out.daemon.worker = facts.worker;
     out.daemon.ipvs = facts.ipvs;
     out.cluster = facts.cluster;
-    out.daemon.ipvs.services = engine.desired().size() - engine.ways();
-    out.daemon.ipvs.check_ways = engine.ways();
+    out.daemon.ipvs.services = engine.desired().size() - engine.vias();
+    out.daemon.ipvs.check_ways = engine.vias();
     for (const auto& [key, service] : engine.desired())
-        if (engine.way(key) == nullptr) out.daemon.ipvs.servers += service.dests.size();
+        if (engine.via(key) == nullptr) out.daemon.ipvs.servers += service.dests.size();
     if (vrrp != nullptr) {
         const auto known = vrrp->snapshot();
         out.daemon.vrrp = vrrp_status(known);

@@ -33,7 +33,7 @@ class FastShares {
 public:
     // `paths` was read right after `table`.
     void on_read(const ipvs::FastPaths& paths, const ipvs::Table& table);
-    // Of a service with these entries in the kernel. Absent: our module does not serve it.
+    // The fast path of a service with these entries in the kernel. Absent: our module does not serve it.
     [[nodiscard]] std::optional<state::FastPath> of(const std::vector<ipvs::ServiceKey>& keys) const;
 
 private:

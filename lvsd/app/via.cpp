@@ -30,15 +30,15 @@ constexpr std::size_t kMostReady = 65'536;
 bool has_entry(const ipvs::Table& table, const checkers::CheckSpec& spec) {
     const auto entry = table.find(ipvs::FwmarkKey{spec.target.address.family(), spec.fwmark->value()});
     if (entry == table.end() || entry->second.dests.size() != 1) return false;
-    return entry->second.dests.begin()->first.address.address == *spec.through;
+    return entry->second.dests.begin()->first.address.address == *spec.via_server;
 }
 
 }  // namespace
 
 int ViaSockets::refuse(Time now, const checkers::CheckSpec& spec, const ipvs::Table& table, bool is_nat) {
-    if (!spec.through) return 0;
+    if (!spec.via_server) return 0;
     if (!has_entry(table, spec)) return EAGAIN;
-    const std::pair<IpAddress, IpAddress> which{spec.target.address, *spec.through};
+    const std::pair<IpAddress, IpAddress> which{spec.target.address, *spec.via_server};
     if (const auto known = ready_.find(which); known != ready_.end() && now < known->second) return 0;
     if (!checkers::source_towards(spec.target.address)) return ENETUNREACH;
     const auto lasts = is_nat || !spec.target.address.is_v4() ? std::optional(kReadyFor) : let_answers_in(spec);
@@ -51,7 +51,7 @@ int ViaSockets::refuse(Time now, const checkers::CheckSpec& spec, const ipvs::Ta
 // For how long it is certain that answers are let in; absent: they are not. They come from the service's
 // address, by an interface that leads to the server.
 std::optional<Duration> ViaSockets::let_answers_in(const checkers::CheckSpec& spec) {
-    const auto there = route_to(*spec.through);
+    const auto there = route_to(*spec.via_server);
     const auto back = route_to(spec.target.address);
     if (!there || there->is_local || !back) return kReadyFor;
     Duration lasts = kReadyFor;

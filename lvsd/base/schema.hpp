@@ -58,7 +58,7 @@ struct KeySpec {
     // Describes a default that is not a fixed value: "the setting of the service".
     std::string_view otherwise = {};
     std::string_view former = {};  // the name it had before: understood, with a warning
-    // Of a check: the default is the value of the service's key with the same name, if that is one of `choices`.
+    // For keys of checks: the default is the value of the service's key with the same name, if that is one of `choices`.
     bool follows_service = false;
 };
 

@@ -64,8 +64,8 @@ private:
                 report_.warn(fields.place_of(key),
                              fmt::format("`{}` has no effect on a service with `routes`; remove it", key));
         check_tls();
-        const auto through = [](const CheckDraft& each) { return each.check.via == Via::service; };
-        if (std::ranges::any_of(draft_.checks, through))
+        const auto by_via = [](const CheckDraft& each) { return each.check.via == Via::service; };
+        if (std::ranges::any_of(draft_.checks, by_via))
             report_.add(fields.place_of("check"),
                         "`via = \"service\"` goes through IPVS, but lvsd-proxy serves a service with "
                         "`routes`; remove `via`");

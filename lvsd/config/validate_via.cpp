@@ -25,30 +25,30 @@ public:
                 check_server(service, *service.sorry_server, *service.sorry_server->checks);
         }
         if (!first_) return;
-        if (servers_ > kMaxThrough)
+        if (servers_ > kMaxVia)
             report_.add(*first_, fmt::format("{} servers are checked through their services, expected at most {}",
-                                             servers_, kMaxThrough));
+                                             servers_, kMaxVia));
         check_marks();
     }
 
 private:
-    static bool is_through(const CheckDraft& draft) { return draft.check.via == Via::service; }
+    static bool is_via(const CheckDraft& draft) { return draft.check.via == Via::service; }
 
     void check_server(const ServiceDraft& service, const ServerDraft& server, const std::vector<CheckDraft>& checks) {
         if (server.checks) check_all(service, checks);
-        const auto through = std::ranges::find_if(checks, is_through);
-        if (through == checks.end()) return;
+        const auto by_via = std::ranges::find_if(checks, is_via);
+        if (by_via == checks.end()) return;
         ++servers_;
         const auto family = server.server.address.address.family();
         if (server.address_known && server.server.forward == Forward::tun && family != service.service.family)
-            report_.add(through->place,
+            report_.add(by_via->place,
                         fmt::format("`via = \"service\"` needs servers of the same family as the service, but {} is {}",
                                     to_string(server.server.address.address), to_string(family)));
     }
 
     void check_all(const ServiceDraft& service, const std::vector<CheckDraft>& checks) {
         for (const auto& draft : checks)
-            if (is_through(draft)) check_one(service, draft);
+            if (is_via(draft)) check_one(service, draft);
     }
 
     void check_one(const ServiceDraft& service, const CheckDraft& draft) {

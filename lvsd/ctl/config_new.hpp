@@ -21,7 +21,7 @@ struct Answers {
     std::string process;               // without servers; may be empty
 };
 
-// What is wrong with an answer; empty: nothing. `number` is that of the question, from 1.
+// The mistake in an answer; empty: nothing. `number` is that of the question, from 1.
 [[nodiscard]] std::string take_answer(Answers& answers, int number, std::string_view text);
 [[nodiscard]] std::string question(const Answers& answers, int number);
 // The answer to an empty line; empty: there is none.

@@ -27,7 +27,7 @@ std::string worker_text(const WorkerStatus& worker) {
     return fmt::format("{}, {} of {} processes", to_string(worker.state), worker.running, worker.configured);
 }
 
-// Who this director is, and who the others are.
+// This director and the others.
 void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
     const auto& daemon = snapshot.daemon;
     const auto& cluster = snapshot.cluster;

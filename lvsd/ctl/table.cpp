@@ -115,7 +115,7 @@ void Table::add(std::vector<Cell> row) {
     rows_.push_back(std::move(row));
 }
 
-// Of the first `count` columns. 0: the column is not shown.
+// The widths of the first `count` columns. 0: the column is not shown.
 std::vector<std::size_t> Table::widths(std::size_t count, std::size_t width) const {
     std::vector<std::size_t> out;
     for (std::size_t i = 0; i < count; ++i) {

@@ -9,40 +9,6 @@
 
 namespace lvs::engine {
 
-std::string_view to_string(ServerState state) {
-    switch (state) {
-        case ServerState::starting:
-            return "starting";
-        case ServerState::up:
-            return "up";
-        case ServerState::down:
-            return "down";
-        case ServerState::draining:
-            return "draining";
-        case ServerState::maintenance:
-            return "maintenance";
-        case ServerState::standby:
-            return "standby";
-        case ServerState::sorry:
-            return "sorry";
-    }
-    return "?";
-}
-
-std::string_view to_string(ServiceState state) {
-    switch (state) {
-        case ServiceState::up:
-            return "up";
-        case ServiceState::degraded:
-            return "degraded";
-        case ServiceState::sorry:
-            return "sorry";
-        case ServiceState::down:
-            return "down";
-    }
-    return "?";
-}
-
 void Engine::Impl::on_verdict(Time now, CheckId id, const Verdict& verdict, Changes& out) {
     const auto found = slots.find(id);
     if (found == slots.end()) return;
@@ -166,11 +132,11 @@ const CheckWanted* Engine::check(CheckId id) const {
     return found == impl_->slots.end() ? nullptr : &found->second.wanted;
 }
 
-const std::string* Engine::way(const ipvs::ServiceKey& key) const {
-    return impl_->ways.label(key);
+const std::string* Engine::via(const ipvs::ServiceKey& key) const {
+    return impl_->vias.label(key);
 }
-std::size_t Engine::ways() const {
-    return impl_->ways.size();
+std::size_t Engine::vias() const {
+    return impl_->vias.size();
 }
 
 bool Engine::is_waiting_for_verdicts() const {

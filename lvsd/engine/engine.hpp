@@ -33,8 +33,8 @@
 // A service with routes is served by lvsd-proxy. It has the same health, weights and states, but no entry in desired(): its
 // weights are those of service_list().
 //
-// A check through its service (`via = "service"`) has a way of its own: in desired(), an IPVS service for a
-// firewall mark, with the one server, forwarded as the service does; through.hpp. Ways are there whether the
+// A check through its service (`via = "service"`) has a via entry of its own: in desired(), an IPVS service for a
+// firewall mark, with the one server, forwarded as the service does; via.hpp. Via entries are there whether the
 // service is active or not, so a backup knows the health of the servers when it takes over.
 //
 // Suspects. Our kernel module reports servers that refuse connections or do not answer them (on_failure). The engine
@@ -52,7 +52,7 @@
 // copy, so a plan shows exactly what a reload does.
 //
 // Files: engine.cpp (verdicts, roles, what is known), reload.cpp (another configuration), preview.cpp and plan.cpp
-// (what one would change), through.cpp (ways), judge.cpp (one service: who serves), life.cpp (drains, ramps, time),
+// (what one would change), via.cpp (via entries), judge.cpp (one service: who serves), life.cpp (drains, ramps, time),
 // overrides.cpp (the operator), suspects.cpp (failed connections), convert.cpp (words of ipvs).
 //
 // Owner: main. Thread: the loop.
@@ -71,6 +71,7 @@
 #include "ipvs/ipvs.hpp"
 #include "lvsd/base/base.hpp"
 #include "lvsd/model/model.hpp"
+#include "lvsd/model/states.hpp"
 
 namespace lvs::engine {
 
@@ -79,23 +80,22 @@ using model::Health;
 
 // How a check with `via = "service"` comes to its server: `target` is the service's address, and packets with
 // this mark go to this server alone.
-struct Through {
+struct ViaMark {
     std::uint32_t mark = 0;
     IpAddress server;
     model::Forward forward = model::Forward::nat;
-    friend bool operator==(const Through&, const Through&) = default;
+    friend bool operator==(const ViaMark&, const ViaMark&) = default;
 };
 struct CheckWanted {
     CheckId id{};
     model::Check check;  // address and port are already in `target`
     Endpoint target;
-    std::optional<Through> through = std::nullopt;
+    std::optional<ViaMark> via_mark = std::nullopt;
 };
 
-enum class ServerState : std::uint8_t { starting, up, down, draining, maintenance, standby, sorry };
-enum class ServiceState : std::uint8_t { up, degraded, sorry, down };
-[[nodiscard]] std::string_view to_string(ServerState state);
-[[nodiscard]] std::string_view to_string(ServiceState state);
+using model::ServerState;
+using model::ServiceState;
+using model::to_string;
 
 // ---- overrides set by operators ---------------------------------------------------------------------------
 
@@ -217,10 +217,11 @@ struct Run {  // of a check
 using Patch = std::map<ipvs::ServiceKey, std::optional<ipvs::Service>>;
 struct Preview {
     Patch patch;
-    std::map<ipvs::ServiceKey, std::string> ways;  // those keys of it that are the ways of checks, as way() names them
-    std::vector<ServerId> added, removed;          // servers; not those of services that go or come as a whole
-    std::size_t servers_before = 0;                // of the configuration in force
-    std::size_t servers_removed = 0;               // with those of whole services
+    std::map<ipvs::ServiceKey, std::string>
+        vias;                              // those keys of it that are the via entries of checks, as via() names them
+    std::vector<ServerId> added, removed;  // servers; not those of services that go or come as a whole
+    std::size_t servers_before = 0;        // of the configuration in force
+    std::size_t servers_removed = 0;       // with those of whole services
 };
 
 class Engine {
@@ -267,8 +268,8 @@ public:
     [[nodiscard]] const CheckWanted* check(CheckId id) const;
     // The name of an entry of desired() that only a check through a service uses: "the check of 10.0.0.11:80 through
     // web". Null: the key is not such an entry.
-    [[nodiscard]] const std::string* way(const ipvs::ServiceKey& key) const;
-    [[nodiscard]] std::size_t ways() const;
+    [[nodiscard]] const std::string* via(const ipvs::ServiceKey& key) const;
+    [[nodiscard]] std::size_t vias() const;
     [[nodiscard]] bool is_waiting_for_verdicts() const;
     [[nodiscard]] const model::Config& config() const;
     [[nodiscard]] bool is_master(std::string_view router, Family family) const;

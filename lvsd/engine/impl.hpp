@@ -12,7 +12,7 @@
 #include <tuple>
 
 #include "lvsd/engine/engine.hpp"
-#include "lvsd/engine/through.hpp"
+#include "lvsd/engine/via.hpp"
 
 namespace lvs::engine {
 
@@ -107,7 +107,7 @@ struct BySerial {
 
 struct CheckSlot {
     CheckWanted wanted;
-    std::optional<WayKey> way;
+    std::optional<ViaKey> via;
     Health state = Health::unknown;
     bool is_assumed = false;  // the state: the check has not run yet
     std::string reason;
@@ -119,8 +119,8 @@ using Slots = std::map<CheckId, CheckSlot>;
 // Orders slots by what their checks do: slots of the same check are equal.
 struct ByCheck {
     bool operator()(const CheckSlot* a, const CheckSlot* b) const {
-        return std::tie(a->wanted.target, a->way, a->wanted.check) <
-               std::tie(b->wanted.target, b->way, b->wanted.check);
+        return std::tie(a->wanted.target, a->via, a->wanted.check) <
+               std::tie(b->wanted.target, b->via, b->wanted.check);
     }
 };
 
@@ -175,7 +175,7 @@ struct Knowledge {
     std::map<std::string, Service*, std::less<>> by_name;
     Slots slots;
     std::set<const CheckSlot*, ByCheck> by_check;  // of `slots`
-    Ways ways;
+    ViaEntries vias;
     std::uint32_t next_id = 1;
     std::uint64_t next_serial = 1;
     std::size_t unknown_checks = 0;
@@ -198,7 +198,7 @@ struct Engine::Impl : Knowledge {
 
     // For a check that may be new; without id.
     [[nodiscard]] static CheckSlot slot_for(const model::RealServer& server, const model::Check& check,
-                                            const std::optional<Way>& way);
+                                            const std::optional<ViaEntry>& via);
     using Services = std::vector<std::unique_ptr<Service>>;
     struct Former {  // what a reload finds; positions in `services`
         std::map<std::string_view, std::size_t> by_name;
@@ -231,8 +231,8 @@ struct Engine::Impl : Knowledge {
     [[nodiscard]] bool was_in_use(const ipvs::ServiceKey& key, const Endpoint& server) const;
     [[nodiscard]] CheckId intern(const model::VirtualService& service, const model::RealServer& server,
                                  const model::Check& check);
-    Through enter(const Way& way);
-    void leave_way(const WayKey& key);
+    ViaMark enter(const ViaEntry& via);
+    void leave_via(const ViaKey& key);
     void intern_checks(Service& service);
     void drop_checks(Service& service);
     void purge_checks();
@@ -246,7 +246,7 @@ struct Engine::Impl : Knowledge {
 
     Services services;
     Services leaving;  // no longer in the configuration, their connections run out
-    // Of `services`; made when the first report comes after a reload.
+    // An index of `services`; made when the first report comes after a reload.
     std::map<ipvs::ServiceKey, Service*> by_key;
 };
 

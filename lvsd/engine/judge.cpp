@@ -109,8 +109,8 @@ bool stays(const Service& service, std::size_t index) {
 }
 
 std::string reason_of(const CheckSlot& slot) {
-    const auto& through = slot.wanted.through;
-    const auto how = through ? fmt::format(" through the service ({})", model::to_string(through->forward)) : "";
+    const auto& via_mark = slot.wanted.via_mark;
+    const auto how = via_mark ? fmt::format(" through the service ({})", model::to_string(via_mark->forward)) : "";
     return fmt::format("{}{}: {}", slot.wanted.check.kind, how, slot.reason);
 }
 

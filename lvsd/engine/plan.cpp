@@ -186,7 +186,7 @@ Plan make_plan(Time now, const Engine& engine, const model::Config& next, const 
     auto preview = engine.preview(now, next);
     Plan out;
     out.kernel = plan_kernel(preview.patch, kernel, owned);
-    out.ways = std::move(preview.ways);
+    out.vias = std::move(preview.vias);
     out.routers = plan_routers(engine.config(), next, changes.routers);
     out.services = changes.services;
     out.global = changes.global;
@@ -219,9 +219,9 @@ std::vector<std::string> lines(const Plan& plan) {
     for (const auto& [service, server] : plan.servers_added)
         out.push_back(fmt::format("+ server {} of {}, once its checks pass", to_string(server), service));
     for (const auto& command : plan.kernel) {
-        const auto way = plan.ways.find(command.service);
+        const auto via = plan.vias.find(command.service);
         out.push_back(fmt::format("{} kernel: {}{}", sign_of(command.verb), ipvs::to_string(command),
-                                  way == plan.ways.end() ? "" : ", for " + way->second));
+                                  via == plan.vias.end() ? "" : ", for " + via->second));
     }
     if (plan.is_guarded) out.emplace_back("! the guard holds this back: `lvsctl apply` needs --force");
     return out;

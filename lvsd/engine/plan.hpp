@@ -28,7 +28,7 @@ struct AddressLoss {  // a virtual address that this director has as master, and
 
 struct Plan {
     std::vector<ipvs::Command> kernel;             // in the order in which they would be carried out
-    std::map<ipvs::ServiceKey, std::string> ways;  // what of it is for checks through their service
+    std::map<ipvs::ServiceKey, std::string> vias;  // what of it is for checks through their service
     std::vector<RouterPlan> routers;
     config::NameChanges services;  // also those that differ in ways the kernel does not see: checks, quorum
     bool global = false;

@@ -70,9 +70,9 @@ Preview Engine::Impl::preview(Time now, const model::Config& next) const {
     for (const auto& key : after.touched) {
         const auto entry = after.desired.find(key);
         out.patch[key] = entry == after.desired.end() ? std::nullopt : std::optional(entry->second);
-        const auto* label = after.ways.label(key);
-        if (label == nullptr) label = ways.label(key);
-        if (label != nullptr) out.ways[key] = *label;
+        const auto* label = after.vias.label(key);
+        if (label == nullptr) label = vias.label(key);
+        if (label != nullptr) out.vias[key] = *label;
     }
     return out;
 }

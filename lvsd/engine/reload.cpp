@@ -54,7 +54,7 @@ std::set<ipvs::ServiceKey> keys_of(const model::Config& config) {
 
 // Marks are no setting of a service, but its checks may have some.
 bool is_unchanged(const model::VirtualService& before, const model::VirtualService& after, bool same_marks) {
-    return before == after && (same_marks || !has_ways(after));
+    return before == after && (same_marks || !has_via(after));
 }
 
 }  // namespace
@@ -202,47 +202,47 @@ std::unique_ptr<Service> Engine::Impl::leave(Time now, const Service& before, co
 
 // Two checks of one target are the same, whichever of them has its address or port from the server.
 CheckSlot Engine::Impl::slot_for(const model::RealServer& server, const model::Check& check,
-                                 const std::optional<Way>& way) {
+                                 const std::optional<ViaEntry>& via) {
     CheckSlot out;
     out.wanted.check = check;
     out.wanted.check.address.reset();
     out.wanted.check.port.reset();
-    out.wanted.target = way ? way->target : check_target(check, server.address);
-    if (way) out.way = way->key;
+    out.wanted.target = via ? via->target : check_target(check, server.address);
+    if (via) out.via = via->key;
     return out;
 }
 
 CheckId Engine::Impl::intern(const model::VirtualService& of, const model::RealServer& server,
                              const model::Check& check) {
-    const auto way = way_of(config.global.check_mark, of, server, check);
-    const auto through = way ? std::optional(enter(*way)) : std::nullopt;
-    auto slot = slot_for(server, check, way);
+    const auto via = via_of(config.global.check_mark, of, server, check);
+    const auto via_mark = via ? std::optional(enter(*via)) : std::nullopt;
+    auto slot = slot_for(server, check, via);
     const auto known = by_check.find(&slot);
     const auto id = known != by_check.end() ? (*known)->wanted.id : CheckId{next_id};
     if (known == by_check.end()) {
         ++next_id;
         slot.wanted.id = id;
         ++unknown_checks;
-        if (way) ways.use(way->key);
+        if (via) vias.use(via->key);
         by_check.insert(&slots.emplace(id, std::move(slot)).first->second);
     }
-    slots.at(id).wanted.through = through;
+    slots.at(id).wanted.via_mark = via_mark;
     return id;
 }
 
 // The way is in the table, as the server is forwarded now.
-Through Engine::Impl::enter(const Way& way) {
-    const auto& known = ways.find_or_add(way, desired);
+ViaMark Engine::Impl::enter(const ViaEntry& via) {
+    const auto& known = vias.find_or_add(via, desired);
     auto& entry = desired[known.mark];
-    if (!is_entry_of(way, entry)) {
-        entry = way.entry;
+    if (!is_entry_of(via, entry)) {
+        entry = via.entry;
         touched.insert(known.mark);
     }
-    return {known.mark.mark, way.key.server.address, way.forward};
+    return {known.mark.mark, via.key.server.address, via.forward};
 }
 
-void Engine::Impl::leave_way(const WayKey& key) {
-    const auto mark = ways.leave(key);
+void Engine::Impl::leave_via(const ViaKey& key) {
+    const auto mark = vias.leave(key);
     if (!mark) return;
     desired.erase(*mark);
     touched.insert(*mark);
@@ -272,7 +272,7 @@ void Engine::Impl::purge_checks() {
     std::erase_if(slots, [this](const auto& entry) {
         const bool goes = entry.second.users.empty();
         if (goes && entry.second.state == Health::unknown) --unknown_checks;
-        if (goes && entry.second.way) leave_way(*entry.second.way);
+        if (goes && entry.second.via) leave_via(*entry.second.via);
         return goes;
     });
 }

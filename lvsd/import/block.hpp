@@ -26,7 +26,7 @@ struct Statement {
     [[nodiscard]] const std::string& value() const { return word(1); }
 };
 
-// What could not be read becomes a remark of the draft.
+// Text that could not be read becomes a remark of the draft.
 [[nodiscard]] std::vector<Statement> read_blocks(const SourceFile& file, const Options& options, Draft& draft);
 
 }  // namespace lvs::import_from

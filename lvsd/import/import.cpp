@@ -10,7 +10,7 @@
 namespace lvs::import_from {
 namespace {
 
-// What lvsd itself says about the text.
+// The errors and warnings of lvsd itself about the text.
 void add_complaints(const std::vector<config::Diagnostic>& diagnostics, Imported& out) {
     constexpr std::size_t kMost = 20;
     std::string head;

@@ -48,7 +48,7 @@ struct Check {
 // The number of firewall marks, from `check_mark` on, that are reserved for checks through services.
 inline constexpr std::uint32_t kCheckMarks = 1U << 20U;
 // The maximum number of servers with such checks: half, because a reload needs marks for old and new ones.
-inline constexpr std::uint32_t kMaxThrough = kCheckMarks / 2;
+inline constexpr std::uint32_t kMaxVia = kCheckMarks / 2;
 
 // ---- services ---------------------------------------------------------------------------------------------
 

@@ -134,7 +134,7 @@ struct Cluster {
     friend bool operator==(const Cluster&, const Cluster&) = default;
 };
 
-// What the directors do for connections to outlive them (ipvs/sync.hpp).
+// The synchronisation of connections between directors (ipvs/sync.hpp).
 struct Sync {
     bool connections = true;
     std::string interface;  // empty: that of the virtual router with the lowest vrid

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// What the channel keeps of one other director. Private to lvs_peers.
+// The channel's record of one other director. Private to lvs_peers.
 #pragma once
 
 #include <span>

@@ -37,7 +37,7 @@ enum class Field : std::uint8_t {
 
 using Tag = std::array<std::uint8_t, kTagSize>;
 
-// Of the message as if its tag were zero.
+// The tag of the message as if its tag were zero.
 Tag tag_of(std::span<const std::uint8_t> bytes, std::string_view key) {
     std::vector<std::uint8_t> copy(bytes.begin(), bytes.end());
     std::fill_n(copy.begin() + kTag, kTagSize, std::uint8_t{0});

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# What decides; the process; the daemon's end of it.
+# The pure part; the process; the daemon's end of it.
 lvs_library(lvs_proxy access_log.cpp hello.cpp http.cpp proxy_protocol.cpp router.cpp session.cpp wire.cpp)
 target_link_libraries(lvs_proxy PUBLIC lvs_base)
 find_package(OpenSSL 3 REQUIRED)

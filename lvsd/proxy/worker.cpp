@@ -26,7 +26,7 @@ constexpr std::size_t kMaxTlsWrite = std::size_t{1} << 20U;
 constexpr std::size_t kMaxLog = std::size_t{1} << 20U;  // of one turn
 constexpr int kAcceptsPerTurn = 64;
 constexpr int kRoundsPerTurn = 16;  // of one client, each with at most a buffer of bytes; then it is the others' turn
-// Of several processes that wait for the same socket, one is enough for each connection.
+// Several processes wait for the same socket, and only one must wake for each connection.
 constexpr std::uint32_t kAccept = EPOLLIN | EPOLLEXCLUSIVE;
 constexpr std::uint32_t kStream = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;
 

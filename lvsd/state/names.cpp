@@ -57,26 +57,6 @@ std::string_view to_string(CheckState value) {
     return {};
 }
 
-std::string_view to_string(ServerState value) {
-    switch (value) {
-        case ServerState::starting:
-            return "starting";
-        case ServerState::up:
-            return "up";
-        case ServerState::down:
-            return "down";
-        case ServerState::draining:
-            return "draining";
-        case ServerState::maintenance:
-            return "maintenance";
-        case ServerState::standby:
-            return "standby";
-        case ServerState::sorry:
-            return "sorry";
-    }
-    return {};
-}
-
 std::string_view to_string(OverrideKind value) {
     switch (value) {
         case OverrideKind::disabled:
@@ -87,20 +67,6 @@ std::string_view to_string(OverrideKind value) {
             return "maintenance";
         case OverrideKind::weight:
             return "weight";
-    }
-    return {};
-}
-
-std::string_view to_string(ServiceState value) {
-    switch (value) {
-        case ServiceState::up:
-            return "up";
-        case ServiceState::degraded:
-            return "degraded";
-        case ServiceState::sorry:
-            return "sorry";
-        case ServiceState::down:
-            return "down";
     }
     return {};
 }

@@ -5,7 +5,7 @@
 //   main (facts from VRRP, checks, IPVS) --> Snapshot --> D-Bus objects, private socket, lvsctl
 //
 // A Snapshot is a copy of the whole state at one moment. After a change, main makes a new one and hands it out as
-// shared_ptr<const Snapshot>. Nobody changes it afterwards, so readers need no lock. It has only types of lvs_base, so
+// shared_ptr<const Snapshot>. Nobody changes it afterwards, so readers need no lock. It has only types of base and model, so
 // D-Bus, lvsctl and the metrics, which show it, depend on no other part.
 //
 // fields.hpp lists the fields once; to_json() and parse_json() are made from that list, and
@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/model/states.hpp"
 
 namespace lvs::state {
 
@@ -281,15 +282,7 @@ struct Check {
     friend bool operator==(const Check&, const Check&) = default;
 };
 
-enum class ServerState : std::uint8_t {
-    starting,  // no verdict yet
-    up,
-    down,
-    draining,     // takes no new connections, old ones run out
-    maintenance,  // taken out by the operator
-    standby,      // the sorry server, not needed now
-    sorry,        // the sorry server, serving because no other server is up
-};
+using model::ServerState;
 
 struct Traffic {  // from the kernel: cumulative, and current rates per second
     std::uint64_t connections = 0, in_packets = 0, out_packets = 0, in_bytes = 0, out_bytes = 0;
@@ -325,12 +318,7 @@ struct Server {
     friend bool operator==(const Server&, const Server&) = default;
 };
 
-enum class ServiceState : std::uint8_t {
-    up,        // all its servers are up
-    degraded,  // some are
-    sorry,     // none is, the sorry server serves
-    down,      // nothing serves
-};
+using model::ServiceState;
 
 struct FastPath {                          // of our kernel module
     std::optional<std::uint32_t> percent;  // of the latest packets took it; absent: there were none
@@ -397,9 +385,8 @@ void sum_up(Snapshot& snapshot);
 [[nodiscard]] std::string_view to_string(RouterState value);
 [[nodiscard]] std::string_view to_string(PeerState value);
 [[nodiscard]] std::string_view to_string(CheckState value);
-[[nodiscard]] std::string_view to_string(ServerState value);
 [[nodiscard]] std::string_view to_string(OverrideKind value);
-[[nodiscard]] std::string_view to_string(ServiceState value);
+using model::to_string;
 
 // One JSON object on one line. Texts that are not UTF-8 get U+FFFD in place of what is wrong, so the result
 // always is. Integers never exceed 2^53 for times: they are whole microseconds.

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # The Debian packages: `cmake --build --preset release --target package` makes lvsd_*.deb, lvsd-ipvs-dkms_*.deb
 # and cockpit-lvsd_*.deb.
-# What is installed where is said beside what is installed; here is what only a package has: its control files, its
+# Each part installs its own files. This file adds those that only a package has: its control files, its
 # documentation by Debian's rules, the first configuration file, and the sources of the kernel module.
 set(DOCS ${CMAKE_CURRENT_BINARY_DIR})
 # The release that this is built on and for: who upgrades to the next Debian gets the package that was built there.

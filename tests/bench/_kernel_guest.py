@@ -179,7 +179,7 @@ END
         """Lets connections of a second's timeout run out; idle time costs nothing here."""
         time.sleep(4)
 
-    # What one packet more costs: a run has costs of its own, so two lengths are compared. The median of three,
+    # The cost of one more packet: a run has costs of its own, so two lengths are compared. The median of three,
     # for now and then the kernel does something else meanwhile.
 
     def slope(self, run, packets: int) -> float:
@@ -213,7 +213,7 @@ END
         """Established TCP flows; setting up is not part of what is counted."""
         return sorted(self.tcp(3200 // self.scale, target, out) for _ in range(3))[1]
 
-    # What is measured
+    # The measurements
 
     def baseline(self) -> None:
         with self.director(many=False):
@@ -299,7 +299,7 @@ END
                 self.result(f"new {method}/udp4", self.fresh(1000))
 
     def bystanders(self) -> None:
-        """What the fast path costs packets that cannot take it. Other traffic comes by a device where flows do take it."""
+        """The cost of the fast path for packets that cannot take it. Other traffic comes by a device where flows do take it."""
         switch = Path("/proc/sys/net/ipv4/vs/fast_path")
         for number, word in enumerate(("off", "on")):
             with self.director(many=False):
@@ -316,7 +316,7 @@ END
                 self.result(f"other traffic, fast path {word}/udp4", self.steady(SERVER))
 
     def flood(self) -> None:
-        """What one more SYN costs when there have been many, from addresses that nobody has. Stock has no limit on 6.1."""
+        """The cost of one more SYN when there have been many, from addresses that nobody has. Stock has no limit on 6.1."""
         packets = 50_000 // self.scale
         with self.director():
             self.sh(f"ipvsadm -A -t {VIP}:80 -s rr; ipvsadm -a -t {VIP}:80 -r {SERVER} -g", inside=True)
@@ -384,7 +384,7 @@ END
             raise SystemExit(f"{self.module}: {self.entries()} connections instead of {total}")
 
     def returned(self, name: str, before: int, count: int) -> None:
-        """What is still in use of what `count` things have needed, in bytes of each; the last frees come late."""
+        """The memory that `count` removed things still use, in bytes for each; the last frees come late."""
         time.sleep(3)
         self.result(name, (before - available()) / count)
 
@@ -426,7 +426,7 @@ END
             self.result(f"netlink dump {count} x 5", self.tool("dump", count))
 
     def totals(self) -> None:
-        """What any user may read, with a thousand services of five servers."""
+        """The files that any user may read, with a thousand services of five servers."""
         with self.director():
             self.tool("fill", 1000, 5)
             with self.inside():

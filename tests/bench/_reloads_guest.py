@@ -54,7 +54,7 @@ def resident(pid: int) -> int:
 
 
 def asked(load) -> dict:
-    """What the client's last line says: all requests of its life."""
+    """The client's last line: all requests of its life."""
     load.stop(2)
     return json.loads(load.output().splitlines()[-1])
 

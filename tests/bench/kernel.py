@@ -94,7 +94,7 @@ def _kind(name: str) -> str:
 
 
 def _generator(values: dict, module: str, name: str) -> float:
-    """What generating and dropping the packet has cost, if this is about packets."""
+    """The cost of generating and dropping the packet, if this is about packets."""
     if not name.startswith(("forward", "established", "new", "lookup", "flooded", "other traffic", "a packet in")):
         return 0.0
     kind = _kind(name) if _kind(name)[:3] in ("udp", "tcp", "syn", "vir") else "udp4"

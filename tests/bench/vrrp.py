@@ -141,7 +141,7 @@ def wait_peace() -> None:
 
 
 def worst_gap(log, since: float) -> float:
-    """What the probe told since then; less than it can tell is told as that."""
+    """The probe's result since then, but at least its resolution."""
     entries = [json.loads(line) for line in log.read_text().splitlines() if line.startswith("{") and line.endswith("}")]
     return max([PROBE_MS] + [e["gap_ms"] for e in entries if e.get("gap_ms") and e.get("to", 0) >= since])
 

@@ -38,7 +38,7 @@ def _sees_untracked(stock, ours) -> bool:
 
 
 def _hooks(lines) -> tuple[set, set]:
-    """Those of either module and the others, each as (family, hook, priority), the others with their names."""
+    """The hooks of either module and the others, each as (family, hook, priority), the others with their names."""
     module, others, family, hook = set(), set(), "", ""
     for line in lines:
         word, *rest = line.split()

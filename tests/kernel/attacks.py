@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What a stranger can do to a director, each with its bound.
+"""Attacks of a stranger on a director, each with its bound.
 
     tests/lab run --ipvs bundled --icount --memory 2048 -- tests/kernel/attacks.py [--only PATTERN]
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What a case can do, and the transcript it leaves.
+"""The steps of a case, and the transcript it leaves.
 
 A case is a function of one argument, registered by @case. Everything it does through that argument is recorded raw
 (hexadecimal frames, netlink replies, text of files); nothing is judged here. compare.py reads two transcripts on the
@@ -248,7 +248,7 @@ class Case:
         return server
 
     def heard(self, server: socket.socket):
-        """What a listening socket received, recorded; the sender's address is returned."""
+        """Records the data that a listening socket received, and returns the sender's address."""
         try:
             data, origin = server.recvfrom(65536)
         except BlockingIOError:

@@ -84,7 +84,7 @@ def generation(events: nl.Generic) -> int:
 
 
 def scene(ipvs: nl.Generic) -> None:
-    """What every request finds: two services, one of them with servers, one server in the trash."""
+    """The table that every request finds: two services, one of them with servers, one server in the trash."""
     must(ipvs, FLUSH, [])
     must(ipvs, NEW_SERVICE, [(SERVICE, service_nest(WEB, "wlc"))])
     for server in SERVERS[:4]:

@@ -65,7 +65,7 @@ def write(path: str, value) -> None:
 
 
 def prepare_machine() -> None:
-    """What is global in the kernel, or of the first namespace."""
+    """Settings of the whole kernel, or of the first namespace."""
     for path, value in (("net/ipv4/icmp_msgs_per_sec", 1000000), ("net/ipv4/icmp_msgs_burst", 1000000),
                         ("kernel/printk_ratelimit", 0)):
         with contextlib.suppress(OSError):

@@ -53,7 +53,7 @@ def crc32c(data: bytes) -> int:
 
 
 class Payload:
-    """What an IP header carries: a protocol number and a function of the addresses."""
+    """The payload of an IP packet: a protocol number and a function of the addresses."""
 
     def __init__(self, protocol: int, build):
         self.protocol = protocol

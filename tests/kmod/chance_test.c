@@ -143,7 +143,7 @@ static void fail(int i)
 	server[i].streak++;
 }
 
-/* What the packet of an opening looks like, so that a copy can be told from others. */
+/* The bytes of an opening packet, so that a copy can be told from others. */
 static void keep(int c, u32 seq)
 {
 	struct lvs_syn o = { .hash = (u32)c + 1, .seen = now, .seq = seq, .len = 60, .l4 = 20, .ifindex = c };

@@ -121,7 +121,7 @@ static void test_commands(void)
 
 enum { ROOM = 4096 };
 
-/* What both ends know, and the module between them. */
+/* The state of both ends, and of the module between them. */
 struct session {
 	__be32 client, server, virt;
 	u32 first;			/* sequence number of the server's first byte */

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
-# What an administrator does with the packages, from the first start to the purge. Runs in a machine that has them
+# An administrator's steps with the packages, from the first start to the purge. Runs in a machine that has them
 # installed and enabled, with an interface that is not there yet; prints "the end" when every line went as it should.
 set -eu
 

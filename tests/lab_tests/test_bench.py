@@ -16,7 +16,7 @@ LAB = {"when": "long"}
 # Most of the copy's objects come from the compiler's cache.
 pytestmark = pytest.mark.limit(3000)
 
-# What makes it short; a benchmark without an entry fails the last test here.
+# The variables that make each benchmark short; a benchmark without an entry fails the last test here.
 SHORT = {
     "checks": {"LVSD_BENCH_PARTS": "native", "LVSD_BENCH_SECONDS": "1"},
     "control": {"LVSD_BENCH_SERVICES": "100", "LVSD_BENCH_SKIP": "vm"},

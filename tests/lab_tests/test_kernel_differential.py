@@ -25,7 +25,7 @@ FEW = ("existence", "service_*", "nat_*", "sctp_states_oneway_10", "schedule_wrr
 
 @pytest.fixture(scope="module", params=[("6.1", SOME), ("new", FEW)], ids=lambda param: param[0])
 def transcripts(request, tmp_path_factory):
-    """Of both modules; what differed is asserted by the first test."""
+    """The transcripts of both modules; the first test asserts their differences."""
     folder = tmp_path_factory.mktemp("differential")
     kernel, some = request.param
     only = [word for pattern in some for word in ("--only", pattern)]

@@ -62,7 +62,7 @@ def test_lintian_finds_no_error(packages):
     run("lintian", "--fail-on", "error", "--allow-root", *packages)
 
 
-# What each package must bring, as patterns of paths.
+# The files that each package must bring, as patterns of paths.
 CONTENTS = {
     "lvsd": (
         "usr/sbin/lvsd", "usr/bin/lvsctl", "usr/libexec/lvsd/lvsd-checker", "usr/libexec/lvsd/lvsd-runner", "usr/libexec/lvsd/lvsd-proxy",

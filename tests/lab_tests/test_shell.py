@@ -47,7 +47,7 @@ class Terminal:
         self.seen = at + len(text)
 
     def wait_for_prompt(self) -> None:
-        """What is typed between an answer and the next prompt belongs to neither: the shell may be changing the mode of
+        """Text that is typed between an answer and the next prompt belongs to neither: the shell may be changing the mode of
         its terminal."""
         self.wait_for("# ")
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What tests need and takes long to make, made by a process of its own on whatever the tests before leave of the
+"""Things that tests need and that take long to make, made by a process of its own on whatever the tests before leave of the
 processors: our module for every kernel, a clean Debian, the debug kernel. Who needs one of them waits for it, or
 makes it: see cache_lock()."""
 

@@ -25,7 +25,7 @@ def has_sources() -> bool:
 
 
 def ensure_runnable() -> None:
-    """What `lab run` puts in PATH. Builds only when there is nothing: starting must stay fast."""
+    """The programs that `lab run` puts in PATH. Builds only when there is nothing: starting must stay fast."""
     if has_sources() and not (bin_dir() / "lvsd").exists():
         build("release", *WHAT_RUNS)
 

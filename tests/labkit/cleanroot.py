@@ -14,7 +14,7 @@ from pathlib import Path
 from . import kernels, roots
 from .paths import CACHE
 
-# What a director has anyway, what the guest's services need, and a compiler for DKMS.
+# The usual packages of a director, those of the guest's services, and a compiler for DKMS.
 INCLUDED = ("systemd", "systemd-sysv", "dbus", "iproute2", "kmod", "procps", "ipvsadm", "ca-certificates", "dkms",
             "gcc", "make", "libelf-dev", "man-db")
 

@@ -70,7 +70,7 @@ class Director:
     def log(self) -> str:
         return self.process.output()
 
-    # What is asked most, as wait_for() takes it: falsy while lvsd does not answer.
+    # The usual questions, for wait_for(): falsy while lvsd does not answer.
 
     def routers(self) -> dict:
         """State by (router, family)."""

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What tests in tests/net, tests/vm and tests/lab_tests have at hand."""
+"""Fixtures for tests/net, tests/vm and tests/lab_tests."""
 
 import sys
 

@@ -18,7 +18,7 @@ SKIPPED = "SKIPPED"
 
 
 def filter_of(test: dict) -> str:
-    """What ctest tells the program for this test; empty: it is no test of GoogleTest."""
+    """The filter that ctest gives the program for this test; empty: it is no test of GoogleTest."""
     return next((word.removeprefix(FILTER) for word in test.get("command", ()) if word.startswith(FILTER)), "")
 
 

@@ -7,7 +7,7 @@ from types import ModuleType
 
 
 def load(path: Path) -> ModuleType:
-    """What the file defines, as a module of its own each time."""
+    """Loads the file, as a module of its own each time."""
     specification = importlib.util.spec_from_file_location(f"loaded_{path.stem}", path)
     module = importlib.util.module_from_spec(specification)
     specification.loader.exec_module(module)

@@ -16,7 +16,7 @@ from .child import reading
 from .paths import CACHE
 from .say import LabError, say
 
-# What for: which packages.
+# The packages for each purpose.
 GROUPS = {
     "build": (  # lvsd, lvsctl and the lab's tools
         "g++", "cmake", "ninja-build", "ccache", "pkg-config", "libnl-3-dev", "libnl-route-3-dev",
@@ -52,7 +52,7 @@ GROUPS = {
 # Packages of "test" that Debian does not install beside others of them. They are unpacked in the cache.
 UNPACKED = ("proftpd-core",)
 
-# What GROUPS names for Debian 12 has another name in a later release, or is not there.
+# Packages of GROUPS that have another name after Debian 12, or are not there.
 OTHER_NAMES = {
     "trixie": {"libhiredis0.14": "libhiredis1.1.0", "libmemcachedutil2": "libmemcachedutil2t64", "libboost1.81-dev": "libboost-dev", "libboost-json1.81-dev": "libboost-json-dev", "clang-format-14": None},
 }
@@ -78,7 +78,7 @@ def names(groups, release: str) -> list[str]:
 
 
 def missing(names, root: Path = Path("/")) -> list[str]:
-    """Those that are not installed in `root`."""
+    """The packages that are not installed in `root`."""
     asked = sorted(set(names))
     shown = subprocess.run(["dpkg-query", "--admindir", root / "var/lib/dpkg", "-W", "-f",
                             "${Package} ${db:Status-Status}\n", *asked],

@@ -35,7 +35,7 @@ def chroot(root: Path, *command: str) -> str:
 
 
 def install(root: Path, names) -> None:
-    """What is missing of them."""
+    """Installs the missing ones."""
     wanted = packages.missing(names, root)
     if wanted:
         say(f"installing in {root}: {' '.join(wanted)}")

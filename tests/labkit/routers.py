@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What the tests of virtual routers have in common: two directors, their configuration, and what they hold."""
+"""Shared by the tests of virtual routers: two directors, their configuration, and what they hold."""
 
 import json
 from collections import defaultdict

@@ -214,7 +214,7 @@ def _in_machine(tally: Tally, wanted, machine: tuple, files: list[Path]) -> None
 
 
 def machines(files: list[Path], names: tuple) -> dict[tuple, list[Path]]:
-    """What each machine is, and the files that run in it. To boot one costs as much as a file of tests."""
+    """The options of each machine, and the files that run in it. To boot one costs as much as a file of tests."""
     out: dict[tuple, list[Path]] = {}
     for kernel in names:
         for file in files:
@@ -251,7 +251,7 @@ WHEN = ("quick", "whole", "long")  # each runs what those before it do
 
 
 def _files(directory: str, when: str, say: bool = True) -> list[Path]:
-    """Those of the run; the others are named."""
+    """The files of the run; the others are named."""
     out = []
     for file in sorted((TESTS / directory).glob("test_*.py")):
         wants = needs_of(file).get("when", "quick" if directory == "net" else "whole")

@@ -24,7 +24,7 @@ from . import initramfs, kernels, modules, qemu, stdin
 from .paths import bin_dir
 from .say import TIMED_OUT, LabError, say, tail
 
-# What belongs to the caller's session on this machine and means nothing, or something wrong, in the guest.
+# These variables belong to the caller's session. They mean nothing, or something wrong, in the guest.
 NOT_PASSED = ("DBUS_", "XDG_", "SSH_", "TMUX", "STY", "SUDO_", "DISPLAY", "WAYLAND_", "XAUTHORITY", "MAIL",
               "NOTIFY_SOCKET", "LISTEN_", "INVOCATION_ID", "JOURNAL_STREAM", "SHLVL", "PWD", "OLDPWD", "_=")
 

@@ -6,7 +6,7 @@ import time
 
 
 class NotInTime(AssertionError):
-    """What was waited for did not come."""
+    """The condition did not become true in time."""
 
 
 def wait_for(condition, timeout: float, what: str, interval: float = 0.02):

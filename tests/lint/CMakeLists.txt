@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# What a machine can check about the sources themselves. Every script also proves that it finds what it looks for.
+# Checks of the sources themselves. Every script also proves that it finds what it looks for.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 foreach(lint includes kmod messages style clauses maps covers)

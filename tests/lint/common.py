@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What the lint scripts share: the files of the repository, and the way problems are reported."""
+"""Shared by the lint scripts: the files of the repository, and the way problems are reported."""
 import subprocess
 import sys
 from pathlib import Path

@@ -88,7 +88,7 @@ MAY_INCLUDE = {
     "main": ALL,
 }
 
-# What pure code may not see: clocks, threads, entropy, sockets and the libraries that do I/O.
+# Headers that pure code may not include: clocks, threads, entropy, sockets and the libraries that do I/O.
 IMPURE = re.compile(
     r"boost/(asio|beast|process)\b|asio|netlink/|openssl/|systemd/|sys/(socket|epoll|timerfd|time)\.h$|poll\.h$|pthread\.h$"
     r"|(ctime|time\.h|thread|random|mutex|shared_mutex|condition_variable|future|semaphore|stop_token)$")

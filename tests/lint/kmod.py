@@ -60,7 +60,7 @@ class Functions:
                     self.home[function] = name
 
     def used(self, words: set[str]) -> set[str]:
-        """Those with a home that `words` stand for."""
+        """The entries with a home that `words` stand for."""
         seen, left = set(), set(words)
         while left:
             word = left.pop()

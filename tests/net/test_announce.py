@@ -61,7 +61,7 @@ class Frr:
                                "--vty_socket", d, "-P", "0"])
 
     def paths(self) -> dict:
-        """What BGP knows of the address: the local preference by director."""
+        """BGP's routes to the address: the local preference by director."""
         shown = self.node.run(["vtysh", "--vty_socket", self.directory, "-d", "bgpd", "-c",
                                f"show bgp ipv4 unicast {VIP}/32 json"], check=False)
         found = json.loads(shown.stdout) if shown.returncode == 0 else {}

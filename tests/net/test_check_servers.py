@@ -42,7 +42,7 @@ def checks(director):
 
 
 def log_of(folder, process, since=(0, 0)):
-    """What a server wrote, to its output and to a file, behind so many characters of each."""
+    """The text that a server wrote, to its output and to a file, behind so many characters of each."""
     file = folder / f"{process.name}.log"
     return process.output()[since[0]:] + (file.read_text(errors="replace")[since[1]:] if file.exists() else "")
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What every kind of check can be told, seen from outside: where packets come from, how often, by whom; and the checks
+"""The settings of every kind of check, seen from outside: where packets come from, how often, by whom; and the checks
 that are programs and files of the operator's."""
 
 import json
@@ -151,7 +151,7 @@ def test_identical_checks_run_once_and_a_reload_leaves_them_alone(cluster, liste
     assert gaps[len(gaps) // 2] > 0.4, gaps  # one run for an interval, not twenty
 
     def apart(phase):
-        """Of the runs after the reload from this phase: the median, since single runs are late on a busy machine."""
+        """The distance of the runs after the reload from this phase: the median, since single runs are late on a busy machine."""
         distances = sorted(min(abs(when % 0.5 - phase), 0.5 - abs(when % 0.5 - phase)) for when in times[before:])
         return distances[len(distances) // 2]
 
@@ -253,7 +253,7 @@ def test_scripts_judge(cluster, tmp_path):
     assert server_of(director, "bad")["state"] == "down" and "status 3" in server_of(director, "bad")["reason"]
     shown = cluster["d1"].run(["lvsctl", "--socket", director.socket, "checks", "--service", "bad", "--history"]).stdout
     assert "no such table" in shown and "wrote" in shown
-    # What the script left behind died with it, and is nobody's zombie.
+    # The children of the script died with it, and none is a zombie.
     runner, = director.children("lvsd-runner")
     child = int((tmp_path / "child").read_text())
     wait_for(lambda: not Path(f"/proc/{child}").exists() or (tmp_path / "child").read_text() != f"{child}\n", 20,

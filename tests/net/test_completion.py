@@ -33,7 +33,7 @@ COMP_POINT=${{#COMP_LINE}}
 _lvsctl
 printf '%s\n' "${{COMPREPLY[@]}}"
 """
-# What is handed to compadd, which leaves out what does not begin with the word typed so far.
+# The words for compadd, which leaves out those that do not begin with the word typed so far.
 ZSH = """
 compadd() {{ while (( $# )) && [[ $1 != -- ]]; do shift; done; shift; print -l -- "$@" }}
 _files() {{ print -l -- * }}

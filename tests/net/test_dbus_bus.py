@@ -147,7 +147,7 @@ def test_signals_tell_what_changed_and_nothing_else(start_demo):
         demo.tell("drop")
         wait_for(lambda: come(r"InterfacesRemoved \(objectpath '" + f"{BASE}/service/service_2d1'"), DEADLINE,
                  "the service goes")
-        # What belonged to it goes with it, and one more change ends what is counted.
+        # Its objects go with it, and one more change ends the counting.
         demo.tell("router master")
         wait_for(lambda: come(r"\{'State': <'master'>\}"), DEADLINE, "the last change is told")
         text = "".join(seen)
@@ -255,7 +255,7 @@ def test_lvsctl_version_needs_no_lvsd(start_demo, directory):
 
 
 def on_terminal(command, environment) -> str:
-    """What the command writes to a terminal."""
+    """The text that the command writes to a terminal."""
     pid, terminal = pty.fork()
     if pid == 0:
         os.execve(command[0], command, environment)

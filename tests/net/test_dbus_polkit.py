@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Who may change something over the bus: dbus-daemon and polkitd, both the real ones, with the files lvsd installs.
+"""Permission to change something over the bus: dbus-daemon and polkitd, both the real ones, with the files lvsd installs.
 
 They run with a /etc/passwd, /etc/group and polkit folders of their own, by bind mounts in namespaces of their own:
 `mona` is in the group lvsd, `ulf` is not.
@@ -95,7 +95,7 @@ def polkit(machine, bus, demo):
 
 
 def call(demo, who: int, path: str, interface: str, method: str, *arguments: str) -> str:
-    """What the caller is told."""
+    """The answer to the caller."""
     groups = [GROUP] if who == MONA else []
     done = demo.run("busctl", "--system", "--allow-interactive-authorization=no", "call", NAME, path, f"{NAME}.{interface}",
                     method, *arguments, user=who, group=who, extra_groups=groups)

@@ -63,7 +63,7 @@ class Keepalived:
 
 
 def imported(node, config):
-    """What `lvsctl import` makes of the file; exits with 0, so nothing is different."""
+    """The output of `lvsctl import`; exits with 0, so nothing is different."""
     source = node.directory / "imported.conf"
     source.write_text(config)
     text = node.run(["lvsctl", "import", source]).stdout

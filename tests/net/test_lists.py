@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What has to be said in several places is the same in all of them."""
+"""A list that stands in several places is the same in all of them."""
 
 import re
 

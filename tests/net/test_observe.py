@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What lvsd tells the world: the event stream and its readers, metrics, lvsctl's lists, manuals."""
+"""The output of lvsd: the event stream and its readers, metrics, lvsctl's lists, manuals."""
 
 import json
 import os

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What somebody else takes from a master comes back at once, at a bounded rate, and is told."""
+"""An address, route or rule that somebody else takes from a master comes back at once, at a bounded rate, and is told."""
 
 import time
 

@@ -143,7 +143,7 @@ def test_looking_for_a_process_by_signal_is_warned_of(cluster):
 
 
 def test_a_runner_that_is_killed_is_no_news(cluster, shared):
-    """What is tracked is well; only that could not be found out once."""
+    """The tracked thing is well, but one look at it failed."""
     d1 = cluster["d1"]
     say(shared, 0)
     body = "[ -e hold ] && touch held && exec sleep 1000; exit $(cat verdict)"

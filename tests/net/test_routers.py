@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What a virtual router does beside its addresses, told by the configuration of the whole daemon: trackers, groups,
+"""The features of a virtual router beside its addresses, told by the configuration of the whole daemon: trackers, groups,
 routes and rules, other interfaces. `ip` is the judge."""
 
 import os

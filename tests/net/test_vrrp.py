@@ -262,7 +262,7 @@ def isolate(cluster, yes):
 
 
 def test_after_two_masters_the_one_that_stays_announces_again(cluster):
-    """Those who learned the other's MAC meanwhile must unlearn it. When two masters meet again, chance decides who
+    """Hosts that learned the other's MAC meanwhile must unlearn it. When two masters meet again, chance decides who
     hears whom first; the higher one can know only what it hears, so here the lower one is deaf a little longer."""
     d1, d2, client = cluster["d1"], cluster["d2"], cluster["c1"]
     tap = sniff(client, "arp")

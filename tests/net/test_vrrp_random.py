@@ -45,7 +45,7 @@ def side_network(d1, d2):
 
 
 class Anything:
-    """What may happen to a director."""
+    """The things that may happen to a director."""
 
     def __init__(self, director, priority, chance):
         self.director, self.node, self.priority, self.chance = director, director.node, priority, chance

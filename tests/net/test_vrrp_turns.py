@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What several routers, or several causes, do in one turn of the speaker: it stays alive and in time."""
+"""Several routers, or several causes, in one turn of the VRRP thread: it stays alive and in time."""
 
 import signal
 

@@ -109,7 +109,7 @@ private:
         }
     }
 
-    // What this version does not know: a field, and more of a field that it knows.
+    // Unknown to this version: a field, and more of a field that it knows.
     void add_news(std::vector<std::uint8_t>& bytes) const {
         constexpr std::array<std::uint8_t, 5> kField{250, 2, 0, 1, 2};
         if (bytes.size() + kField.size() > peers::kMaxMessage) return;

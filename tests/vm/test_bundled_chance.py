@@ -70,7 +70,7 @@ class Field(Case):
         self.cluster(self.key, self.servers, scheduler, method=method, **options)
 
     def ask(self, payload):
-        """What the director sends when the client sends this: pairs of destination and packet."""
+        """The packets that the director sends when the client sends this: pairs of destination and packet."""
         return self.seen(self.send(self.ip(self.client, self.vip, payload)))
 
     def answer(self, server, payload):
@@ -380,7 +380,7 @@ def test_nat_a_killed_process_and_a_power_cut(make_cluster, scheduler, version):
     load.wait(160, "requests are answered without s1 and s2")
     total, lost = load.end()
     print(scheduler, version, total)
-    # What a server has accepted is lost with it: on a slow machine, many requests are under way.
+    # The requests that a server has accepted are lost with it: on a slow machine, many requests are under way.
     assert lost == []
 
 

@@ -64,7 +64,7 @@ TRACING = Path("/sys/kernel/tracing")
 
 @pytest.fixture
 def allocations():
-    """What is allocated and freed, as the kernel's own trace has it."""
+    """Allocations and frees, from the kernel's own trace."""
     if not (TRACING / "events").exists():
         subprocess.run(["mount", "-t", "tracefs", "tracefs", TRACING], check=True)
     events = {TRACING / "events/kmem/kmem_cache_free": 'name == "ip_vs_conn"',

@@ -340,7 +340,7 @@ def test_the_module_goes_and_comes_again(lvsd):
 
 
 def lost_messages(pid):
-    """What the kernel could not tell the process's netlink sockets for want of room (/proc/net/netlink, Drops)."""
+    """Messages that the kernel could not give to the process's netlink sockets for want of room (/proc/net/netlink, Drops)."""
     inodes = {re.sub(r"\D", "", os.readlink(fd)) for fd in Path(f"/proc/{pid}/fd").iterdir()
               if os.readlink(fd).startswith("socket:")}
     rows = [line.split() for line in Path("/proc/net/netlink").read_text().splitlines()[1:]]

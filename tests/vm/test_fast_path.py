@@ -139,7 +139,7 @@ def test_a_rule_sees_every_packet(director, hook):
 
 
 REQUESTS, ANSWERS = 40, 30
-# What each hook sees of both. IPVS takes the requests out of INPUT at priority 98: before the table "security" of iptables-nft,
+# The packets that each hook sees. IPVS takes the requests out of INPUT at priority 98: before the table "security" of iptables-nft,
 # whose priority is 150, and behind that of iptables-legacy.
 SEEN = {"prerouting": REQUESTS + ANSWERS, "input": REQUESTS, "forward": ANSWERS, "output": REQUESTS, "postrouting": REQUESTS + ANSWERS}
 EVERY = list(SEEN)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What every test in a machine relies on: IPVS and the modules of the booted kernel, in namespaces too."""
+"""Every test in a machine relies on this: IPVS and the modules of the booted kernel, in namespaces too."""
 
 import os
 import subprocess

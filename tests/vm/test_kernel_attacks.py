@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What a stranger can do to our own module stays within its bounds; tests/kernel/attacks.py says which."""
+"""Attacks on our own module stay within their bounds; tests/kernel/attacks.py says which."""
 
 import subprocess
 import sys

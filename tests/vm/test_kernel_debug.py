@@ -32,7 +32,7 @@ CASES = ["random_control_00?", "random_requests_00?", "random_packets_00?", "ran
 
 @pytest.fixture(scope="module", autouse=True)
 def watched():
-    """What the boot itself has lost is not ours."""
+    """Leaks of the boot itself are not ours."""
     assert Path("/proc/sys/kernel/panic_on_warn").read_text() == "1\n"
     LEAKS.write_text("clear\n")
 
@@ -52,7 +52,7 @@ def test_the_module_is_watched():
 
 @pytest.mark.limit(900)
 def test_cases():
-    """What they judge is compared with the kernel's own module elsewhere; here they only have to get through."""
+    """Their results are compared with the kernel's own module elsewhere; here they only have to get through."""
     only = [word for pattern in CASES for word in ("--only", pattern)]
     told = [json.loads(line) for line in run(KERNEL / "run.py", *only).splitlines()]
     failed = [(case["case"], record["text"]) for case in told[:-1] for record in case["records"] if record["op"] == "exception"]

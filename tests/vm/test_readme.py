@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What the README tells a newcomer to type, typed."""
+"""Runs the commands that the README gives a newcomer."""
 
 import re
 import subprocess

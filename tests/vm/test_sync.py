@@ -44,7 +44,7 @@ SERVICES = f"""
 -A -t {VIP}:81 -s rr -p 300
 -a -t {VIP}:81 -r {OTHER}:81 -g
 """
-# What the connections below are, but for flags and timeouts.
+# The records of the connections below, without flags and timeouts.
 CONNECTIONS = {
     Record(TCP, (CLIENT, 4000), (VIP, 80), (SERVER, 8080)),
     Record(TCP, (CLIENT6, 4000), (VIP6, 80), (SERVER6, 8080)),
@@ -167,7 +167,7 @@ def test_a_backup_takes_them_over(director, sender):
     assert {line[4] for line in listed if line[1] == "0000"} <= {"NONE", "ASSURED"}
     director.harvest()
     director.talk()
-    # Of TCP without a SYN, only a known connection gets anywhere.
+    # A TCP segment without a SYN passes only if its connection is known.
     reached = {frame[0:6] for link, frame in director.harvest() if link == "sa"}
     assert reached == {stage.mac_of(server) for server in (SERVER, SERVER6, OTHER)}
 

@@ -196,7 +196,7 @@ def test_a_hung_daemon_is_replaced_by_the_watchdog(service):
 
 PROGRAM = Path("/usr/local/bin/lvsd-tries")
 DROP_IN = Path("/etc/systemd/system/lvsd.service.d/override.conf")
-# What everybody may use, but for the sandbox.
+# Things that everybody may use, but for the sandbox.
 OPEN, HOME = Path("/var/lib/lvsd-open"), Path("/home/lvsd-somebody")
 # Says what it could do, in the folder that the drop-in opens.
 TRIES = """#!/bin/sh

@@ -8,6 +8,6 @@ from labkit.loading import load
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 
 stock = load(Path(__file__).with_name("test_via.py"))
-# What is the kernel's part. The rest is the daemon's, and tested with the kernel's own module.
+# The tests of the kernel's part. The rest is the daemon's, and tested with the kernel's own module.
 WANTED = ("test_dr_a_missing", "test_dr_over_ipv6", "test_tun_", "test_nat_")
 globals().update({name: value for name, value in vars(stock).items() if name.startswith(WANTED)})

@@ -187,7 +187,7 @@ def four_byte_addresses(t):
     t.genl(NEW_DEST, [(SERVICE, nest), (DEST, dest_nest(SERVERS[0], 80))])
     t.genl(GET_SERVICE, [(SERVICE, nest)])
     t.genl(GET_DEST, [(SERVICE, nest)], DUMP)
-    # What follows the address in sixteen octets is part of the key, or is it?
+    # Are the unused octets behind the address part of the key?
     dirty = replaced(service_nest(KEY), 3, bytes([192, 0, 2, 1]) + b"\xff" * 12)
     t.genl(GET_SERVICE, [(SERVICE, dirty)])
     t.genl(NEW_SERVICE, [(SERVICE, dirty)])
@@ -446,7 +446,7 @@ def information(t):
 
 @case
 def family_description(t):
-    """What the controller of generic netlink tells about the family: version, operations, groups."""
+    """The family as the controller of generic netlink describes it: version, operations, groups."""
     name = nl.attributes([(2, b"IPVS\0")])
     _, replies = t.director.ipvs.call(nl.NETLINK_GENERIC, 0, struct.pack("=BBH", 3, 1, 0) + name)
     for _, body in replies:

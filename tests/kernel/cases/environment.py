@@ -248,7 +248,7 @@ def replies_among_several_paths(t, clients, vip, servers):
 
 
 def _packet(data: str) -> bytes:
-    """What the Ethernet frame carries."""
+    """The payload of the Ethernet frame."""
     return bytes.fromhex(data)[VNET_HEADER + 14:]
 
 

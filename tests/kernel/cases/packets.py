@@ -163,7 +163,7 @@ def type_of_service(t, clients, vip, servers):
 
 @_both
 def too_big(t, clients, vip, servers):
-    """What exceeds the MTU on the way to the server, for each method, with and without permission to fragment."""
+    """Packets that exceed the MTU on the way to the server, for each method, with and without permission to fragment."""
     narrow = NARROW if "." in vip else NARROW6
     four = "." in vip
     for protocol, method in (("udp", MASQ), ("tcp", DROUTE), ("sctp", TUNNEL)):

@@ -341,7 +341,7 @@ def removal_with_service(t, clients, vip, servers):
 
 @case
 def server_returns_with_counters(t):
-    """What was removed and comes back has its counters and connections; with another port or protocol it is new."""
+    """A server that was removed and comes back has its counters and connections; with another port or protocol it is new."""
     key = ("udp", VIP, 80)
     t.cluster(key, SERVERS[:1])
     t.send(*(ip(CLIENTS[n], VIP, udp(4000, 80)) for n in range(4)))

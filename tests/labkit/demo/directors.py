@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What runs on the directors: lvsd, or keepalived to compare with. Each kind writes the configuration, starts the
+"""The daemon that runs on the directors: lvsd, or keepalived to compare with. Each kind writes the configuration, starts the
 daemon and reads its state; the story knows neither."""
 
 import json
@@ -23,7 +23,7 @@ DESCRIBE = ("/org/linuxvirtualserver/Lvsd1", "org.linuxvirtualserver.Lvsd1.Manag
 
 @dataclass(frozen=True)
 class View:
-    """What one director says of itself."""
+    """The state of one director."""
 
     role: str = "dead"  # master, backup, or what else it says; dead: it says nothing
     servers: dict = field(default_factory=dict)  # name of the server: "up", "down"...
@@ -84,7 +84,7 @@ timeout = "{CHECK_TIMEOUT_S * 1000:g}ms", rise = 1, fall = {FALL} }}
             return View()
 
     def parse(self, text: str) -> View:
-        """What `lvsctl status --json` shows too. The members used are those of lvsd/dbus/api.md, "The JSON of Describe()"."""
+        """The state, as `lvsctl status --json` shows it. The members used are those of lvsd/dbus/api.md, "The JSON of Describe()"."""
         state = json.loads(text)
         roles = [instance["state"] for router in state["routers"] for instance in router["instances"]]
         servers = {self.by_address.get(server["address"], server["address"]): server["state"]

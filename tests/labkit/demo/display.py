@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What is seen while the story goes on: at a terminal a table that is redrawn, elsewhere a line per second."""
+"""The output while the story goes on: at a terminal a table that is redrawn, elsewhere a line per second."""
 
 import sys
 import time

@@ -66,7 +66,7 @@ class Load:
         return sum(each.servers.get(server, 0) if server else each.ok for each in self.intervals if each.at >= start)
 
     def longest_gap_ms(self, start: float, end: float) -> float:
-        """Of the gaps that were open at some time between start and end."""
+        """The longest of the gaps that were open at some time between start and end."""
         return max((each.gap_ms for each in self.intervals
                     if each.gap_at < end and each.gap_at + each.gap_ms / 1000 > start), default=0.0)
 

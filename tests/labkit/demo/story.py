@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What happens in the demo, in order, and what must be seen for it to count as a success."""
+"""The steps of the demo, in order, and what must be seen for it to count as a success."""
 
 import os
 import time

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// What people read about the other directors.
+// The texts about the other directors.
 #include "lvsd/app/cluster_status.hpp"
 
 #include <gmock/gmock.h>

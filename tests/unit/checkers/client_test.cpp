@@ -338,7 +338,7 @@ TEST_F(ClientTest, ChecksOfOneTargetWithOtherMarksKeepTheirOwnHealthOverAChange)
         auto& spec = specs.emplace_back(tcp(id, server.endpoint()));
         spec.kind = "http";
         spec.fwmark = Fwmark::make(100 + id);
-        spec.through = IpAddress::parse("10.0.0." + std::to_string(id));
+        spec.via_server = IpAddress::parse("10.0.0." + std::to_string(id));
         spec.params["path"] = "/" + std::to_string(id);
     }
     client_->configure(specs);

@@ -150,7 +150,7 @@ TEST(MadeSocket, HasTheMarkTheDeviceAndTheFamily) {
 
 TEST(MadeSocket, TheDefaultSourceIsTheOneTowardsTheServer) {
     CheckSpec spec{{.kind = "tcp"}, CheckId{}, *parse_endpoint("127.0.0.5:80")};
-    spec.through = IpAddress::parse("127.0.0.1");
+    spec.via_server = IpAddress::parse("127.0.0.1");
     const auto fd = make_socket(spec, Transport::tcp);
     ASSERT_TRUE(fd);
     sockaddr_in own{};

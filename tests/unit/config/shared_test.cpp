@@ -26,7 +26,7 @@ Shared shared_of(const std::string& text) {
     return out;
 }
 
-// What only one of them has.
+// An object that only one of them has.
 Shared difference(const Shared& one, const Shared& other) {
     Shared out;
     std::ranges::set_symmetric_difference(one, other, std::inserter(out, out.end()));

@@ -9,7 +9,7 @@ namespace {
 
 using testing::HasSubstr;
 
-// Of the kernel's own module, in its order: the newest server first.
+// The table of the kernel's own module, in its order: the newest server first.
 constexpr const char* kTable =
     "IP Virtual Server version 1.2.1 (size=4096)\n"
     "Prot LocalAddress:Port Scheduler Flags\n"

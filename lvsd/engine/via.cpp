@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/engine/through.hpp"
+#include "lvsd/engine/via.hpp"
 
 #include <fmt/format.h>
 
@@ -26,11 +26,11 @@ std::uint32_t flags_of(const model::VirtualService& service, const model::RealSe
 
 }  // namespace
 
-std::optional<Way> way_of(std::uint32_t base, const model::VirtualService& service, const model::RealServer& server,
-                          const model::Check& check) {
+std::optional<ViaEntry> via_of(std::uint32_t base, const model::VirtualService& service,
+                               const model::RealServer& server, const model::Check& check) {
     const auto* address = std::get_if<Endpoint>(&service.match);
     if (check.via != model::Via::service || address == nullptr) return std::nullopt;
-    Way out;
+    ViaEntry out;
     out.target = target_of(*address, server, check);
     out.key.base = base;
     out.key.service = service_keys(service).front();
@@ -47,7 +47,7 @@ std::optional<Way> way_of(std::uint32_t base, const model::VirtualService& servi
     return out;
 }
 
-bool has_ways(const model::VirtualService& service) {
+bool has_via(const model::VirtualService& service) {
     const auto any = [](const model::RealServer& server) {
         return std::ranges::any_of(server.checks,
                                    [](const model::Check& check) { return check.via == model::Via::service; });
@@ -55,22 +55,22 @@ bool has_ways(const model::VirtualService& service) {
     return std::ranges::any_of(service.servers, any) || (service.sorry_server && any(*service.sorry_server));
 }
 
-bool is_entry_of(const Way& way, const ipvs::Service& entry) {
-    return entry.settings == way.entry.settings &&
-           std::ranges::equal(entry.dests, way.entry.dests, [](const auto& left, const auto& right) {
+bool is_entry_of(const ViaEntry& via, const ipvs::Service& entry) {
+    return entry.settings == via.entry.settings &&
+           std::ranges::equal(entry.dests, via.entry.dests, [](const auto& left, const auto& right) {
                return left.first == right.first && left.second.settings == right.second.settings;
            });
 }
 
 // ---- marks ------------------------------------------------------------------------------------------------
 
-const Ways::Known& Ways::find_or_add(const Way& way, const ipvs::Table& taken) {
-    const auto [at, is_new] = known_.try_emplace(way.key);
+const ViaEntries::Known& ViaEntries::find_or_add(const ViaEntry& via, const ipvs::Table& taken) {
+    const auto [at, is_new] = known_.try_emplace(via.key);
     auto& known = at->second;
-    known.label = way.label;
+    known.label = via.label;
     if (!is_new) return known;
-    if (base_ != way.key.base) base_ = lowest_ = way.key.base;
-    known.mark.family = std::get<ipvs::AddressKey>(way.key.service).address.address.family();
+    if (base_ != via.key.base) base_ = lowest_ = via.key.base;
+    known.mark.family = std::get<ipvs::AddressKey>(via.key.service).address.address.family();
     auto mark = lowest_;
     const auto is_taken = [&](std::uint32_t value) {
         return by_mark_.contains(value) || taken.contains(ipvs::FwmarkKey{known.mark.family, value});
@@ -78,17 +78,17 @@ const Ways::Known& Ways::find_or_add(const Way& way, const ipvs::Table& taken) {
     while (is_taken(mark))
         ++mark;
     known.mark.mark = mark;
-    by_mark_.emplace(mark, way.key);
+    by_mark_.emplace(mark, via.key);
     if (mark == lowest_) ++lowest_;
     return known;
 }
 
-const Ways::Known* Ways::find(const WayKey& key) const {
+const ViaEntries::Known* ViaEntries::find(const ViaKey& key) const {
     const auto found = known_.find(key);
     return found == known_.end() ? nullptr : &found->second;
 }
 
-std::optional<ipvs::FwmarkKey> Ways::leave(const WayKey& key) {
+std::optional<ipvs::FwmarkKey> ViaEntries::leave(const ViaKey& key) {
     const auto found = known_.find(key);
     if (found == known_.end() || --found->second.users != 0) return std::nullopt;
     const auto mark = found->second.mark;
@@ -98,7 +98,7 @@ std::optional<ipvs::FwmarkKey> Ways::leave(const WayKey& key) {
     return mark;
 }
 
-const std::string* Ways::label(const ipvs::ServiceKey& key) const {
+const std::string* ViaEntries::label(const ipvs::ServiceKey& key) const {
     const auto* mark = std::get_if<ipvs::FwmarkKey>(&key);
     const auto found = mark == nullptr ? by_mark_.end() : by_mark_.find(mark->mark);
     if (found == by_mark_.end()) return nullptr;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Checks through their service: which ways they have in the kernel, and with which marks.
+// Checks through their service: which via entries they have in the kernel, and with which marks.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -15,14 +15,14 @@ using testing::IsEmpty;
 
 constexpr std::uint32_t kBase = 0x1000000;
 
-model::Check through(std::uint16_t port = 0) {
+model::Check via_mark(std::uint16_t port = 0) {
     auto check = tcp_check(port);
     check.via = model::Via::service;
     return check;
 }
 
 model::RealServer far_server(const std::string& address, model::Forward forward = model::Forward::nat) {
-    auto out = server(address, 1, {through()});
+    auto out = server(address, 1, {via_mark()});
     out.forward = forward;
     return out;
 }
@@ -33,13 +33,13 @@ protected:
         auto config = config_of(std::move(services));
         config.global.check_mark = base;
         Changes changes;
-        planned = make_plan(now, engine, config, engine.desired(), {}).ways;
+        planned = make_plan(now, engine, config, engine.desired(), {}).vias;
         auto patch = engine.preview(now, config).patch;
         const auto before = engine.desired();
         engine.configure(now, std::move(config), changes);
         expect_as_previewed(before, patch);
     }
-    // configure() does to the ways what preview() said.
+    // configure() does to the via entries what preview() said.
     void expect_as_previewed(ipvs::Table table, const Patch& patch) const {
         for (const auto& [key, entry] : patch)
             if (entry)
@@ -49,25 +49,25 @@ protected:
         EXPECT_TRUE(ipvs::same_settings(table, engine.desired()));
     }
     // "16777216 10.0.0.1:80 nat" of every way.
-    std::vector<std::string> ways() const {
+    std::vector<std::string> vias() const {
         std::vector<std::string> out;
         for (const auto& [key, entry] : engine.desired()) {
-            if (engine.way(key) == nullptr) continue;
+            if (engine.via(key) == nullptr) continue;
             EXPECT_EQ(entry.dests.size(), 1U);
             const auto& [dest, value] = *entry.dests.begin();
             EXPECT_EQ(value.settings.weight, 1);
             out.push_back(ipvs::to_string(key) + " " + to_string(dest.address) + " " +
                           std::to_string(static_cast<int>(value.settings.forward)));
         }
-        EXPECT_EQ(out.size(), engine.ways());
+        EXPECT_EQ(out.size(), engine.vias());
         return out;
     }
     std::vector<std::string> checks() const {  // "192.0.2.10:80 16777216 10.0.0.1"
         std::vector<std::string> out;
         for (const auto& wanted : engine.checks())
-            out.push_back(to_string(wanted.target) + (wanted.through ? " " + std::to_string(wanted.through->mark) +
-                                                                           " " + to_string(wanted.through->server)
-                                                                     : ""));
+            out.push_back(to_string(wanted.target) + (wanted.via_mark ? " " + std::to_string(wanted.via_mark->mark) +
+                                                                            " " + to_string(wanted.via_mark->server)
+                                                                      : ""));
         return out;
     }
 
@@ -79,45 +79,45 @@ protected:
 TEST_F(ThroughTest, EveryServerOfAServiceHasAMarkOfItsOwn) {
     configure(
         {service("web", kVip, {far_server("10.0.0.1:8080"), far_server("10.0.0.2:8080"), server("10.0.0.3:8080")})});
-    EXPECT_THAT(ways(), ElementsAre("FWM 16777216 IPv4 10.0.0.1:8080 0", "FWM 16777217 IPv4 10.0.0.2:8080 0"));
+    EXPECT_THAT(vias(), ElementsAre("FWM 16777216 IPv4 10.0.0.1:8080 0", "FWM 16777217 IPv4 10.0.0.2:8080 0"));
     EXPECT_THAT(checks(),
                 ElementsAre("192.0.2.10:80 16777216 10.0.0.1", "192.0.2.10:80 16777217 10.0.0.2", "10.0.0.3:8080"));
-    EXPECT_EQ(*engine.way(ipvs::FwmarkKey{Family::ipv4, kBase}), "the check of 10.0.0.1:8080 through web");
-    EXPECT_EQ(engine.way(ipvs::FwmarkKey{Family::ipv6, kBase}), nullptr);
+    EXPECT_EQ(*engine.via(ipvs::FwmarkKey{Family::ipv4, kBase}), "the check of 10.0.0.1:8080 through web");
+    EXPECT_EQ(engine.via(ipvs::FwmarkKey{Family::ipv6, kBase}), nullptr);
     EXPECT_EQ(dests(engine, kVip), "10.0.0.1:8080=0 10.0.0.2:8080=0 10.0.0.3:8080=0");
 }
 
 TEST_F(ThroughTest, SeveralChecksShareTheWayAndAnotherPortHasItsOwn) {
     auto one = far_server("10.0.0.1:80");
-    auto http = through();
+    auto http = via_mark();
     http.kind = "http";
-    one.checks = {through(), http, through(8080)};
+    one.checks = {via_mark(), http, via_mark(8080)};
     configure({service("web", kVip, {one})});
-    EXPECT_THAT(ways(), ElementsAre("FWM 16777216 IPv4 10.0.0.1:80 0", "FWM 16777217 IPv4 10.0.0.1:8080 0"));
+    EXPECT_THAT(vias(), ElementsAre("FWM 16777216 IPv4 10.0.0.1:80 0", "FWM 16777217 IPv4 10.0.0.1:8080 0"));
     one.checks = {http};
     configure({service("web", kVip, {one})});
-    EXPECT_THAT(ways(), ElementsAre("FWM 16777216 IPv4 10.0.0.1:80 0"));
+    EXPECT_THAT(vias(), ElementsAre("FWM 16777216 IPv4 10.0.0.1:80 0"));
 }
 
 TEST_F(ThroughTest, OnlyNatReachesAnotherPort) {
     auto one = far_server("10.0.0.1:80", model::Forward::dr);
-    one.checks = {through(8080)};
+    one.checks = {via_mark(8080)};
     configure({service("web", kVip, {one})});
     EXPECT_THAT(checks(), ElementsAre("192.0.2.10:8080 16777216 10.0.0.1"));
-    EXPECT_THAT(ways(), ElementsAre("FWM 16777216 IPv4 10.0.0.1:8080 3"));
+    EXPECT_THAT(vias(), ElementsAre("FWM 16777216 IPv4 10.0.0.1:8080 3"));
 }
 
 TEST_F(ThroughTest, MarksStayWhileServersComeAndGo) {
     configure({service("web", kVip, {far_server("10.0.0.1:80"), far_server("10.0.0.2:80")})});
     configure({service("web", kVip, {far_server("10.0.0.3:80"), far_server("10.0.0.2:80")})});
-    EXPECT_THAT(ways(), ElementsAre("FWM 16777217 IPv4 10.0.0.2:80 0", "FWM 16777218 IPv4 10.0.0.3:80 0"));
+    EXPECT_THAT(vias(), ElementsAre("FWM 16777217 IPv4 10.0.0.2:80 0", "FWM 16777218 IPv4 10.0.0.3:80 0"));
     EXPECT_EQ(planned.size(), 2U);
     configure(
         {service("web", kVip, {far_server("10.0.0.3:80"), far_server("10.0.0.4:80"), far_server("10.0.0.2:80")})});
-    EXPECT_THAT(ways(), ElementsAre("FWM 16777216 IPv4 10.0.0.4:80 0", "FWM 16777217 IPv4 10.0.0.2:80 0",
+    EXPECT_THAT(vias(), ElementsAre("FWM 16777216 IPv4 10.0.0.4:80 0", "FWM 16777217 IPv4 10.0.0.2:80 0",
                                     "FWM 16777218 IPv4 10.0.0.3:80 0"));
     configure({});
-    EXPECT_THAT(ways(), IsEmpty());
+    EXPECT_THAT(vias(), IsEmpty());
 }
 
 TEST_F(ThroughTest, AnotherForwardingChangesTheWayAndKeepsTheCheck) {
@@ -128,7 +128,7 @@ TEST_F(ThroughTest, AnotherForwardingChangesTheWayAndKeepsTheCheck) {
     EXPECT_EQ(engine.services().front().servers.front().reason, "tcp through the service (dr): fine");
     static_cast<void>(engine.take_touched());
     configure({service("web", kVip, {far_server("10.0.0.1:80", model::Forward::tun)})});
-    EXPECT_THAT(ways(), ElementsAre("FWM 16777216 IPv4 10.0.0.1:80 2"));
+    EXPECT_THAT(vias(), ElementsAre("FWM 16777216 IPv4 10.0.0.1:80 2"));
     EXPECT_TRUE(engine.take_touched().contains(ipvs::FwmarkKey{Family::ipv4, kBase}));
     EXPECT_EQ(checks(), before);
     EXPECT_FALSE(engine.is_waiting_for_verdicts());
@@ -137,7 +137,7 @@ TEST_F(ThroughTest, AnotherForwardingChangesTheWayAndKeepsTheCheck) {
 TEST_F(ThroughTest, AnotherBaseMovesEveryMark) {
     configure({service("web", kVip, {far_server("10.0.0.1:80")})});
     configure({service("web", kVip, {far_server("10.0.0.1:80")})}, 500);
-    EXPECT_THAT(ways(), ElementsAre("FWM 500 IPv4 10.0.0.1:80 0"));
+    EXPECT_THAT(vias(), ElementsAre("FWM 500 IPv4 10.0.0.1:80 0"));
 }
 
 TEST_F(ThroughTest, AWayIsThereOnABackup) {
@@ -146,7 +146,7 @@ TEST_F(ThroughTest, AWayIsThereOnABackup) {
     web.router = "front";
     configure({web});
     EXPECT_EQ(dests(engine, kVip), "absent");
-    EXPECT_EQ(ways().size(), 1U);
+    EXPECT_EQ(vias().size(), 1U);
 }
 
 TEST_F(ThroughTest, DatagramsAreForgottenWhereTheAnswerDoesNotComeBackThroughIpvs) {

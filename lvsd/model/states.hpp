@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The states of servers and services. The engine decides them, and the status shows them.
+#pragma once
+
+#include "lvsd/model/words.hpp"
+
+namespace lvs::model {
+
+enum class ServerState : std::uint8_t {
+    starting,  // no verdict yet
+    up,
+    down,
+    draining,     // takes no new connections, old ones run out
+    maintenance,  // taken out by the operator
+    standby,      // the sorry server or one of a higher tier, not needed now
+    sorry,        // the sorry server, serving because no other server is up
+};
+inline constexpr std::array kServerStates{Word{ServerState::starting, "starting"},
+                                          Word{ServerState::up, "up"},
+                                          Word{ServerState::down, "down"},
+                                          Word{ServerState::draining, "draining"},
+                                          Word{ServerState::maintenance, "maintenance"},
+                                          Word{ServerState::standby, "standby"},
+                                          Word{ServerState::sorry, "sorry"}};
+constexpr auto& words(ServerState) {
+    return kServerStates;
+}
+
+enum class ServiceState : std::uint8_t {
+    up,        // all its servers are up
+    degraded,  // some are
+    sorry,     // none is, the sorry server serves
+    down,      // nothing serves
+};
+inline constexpr std::array kServiceStates{Word{ServiceState::up, "up"}, Word{ServiceState::degraded, "degraded"},
+                                           Word{ServiceState::sorry, "sorry"}, Word{ServiceState::down, "down"}};
+constexpr auto& words(ServiceState) {
+    return kServiceStates;
+}
+
+}  // namespace lvs::model
