@@ -163,7 +163,7 @@ enum lvs_chance lvs_chance_of(const struct lvs_signs *s)
 	return lvs_chance_one_way(s);
 }
 
-enum { LVS_TCP_ACK_AT = 8, LVS_TCP_ACK = 0x10 };
+enum { LVS_TCP_ACK_AT = 8 };
 
 bool lvs_refuses_syn(const struct lvs_buf *buf, u32 off, u32 seq)
 {

@@ -10,8 +10,6 @@
 #include "lvs_edit.h"
 #include "lvs_fast.h"
 
-enum { LVS_TCP_FIN = 0x01, LVS_TCP_ACK = 0x10 };
-
 /* ----------------------------------------------------------------- sending -- */
 
 /* /proc/net/snmp, as the IP layer would have counted. */

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
+#include "lvs_bytes.h"
 #include "lvs_splice.h"
 
 /* ------------------------------------------------------------------- lines -- */
@@ -142,19 +143,6 @@ u32 lvs_splice_segment(const struct lvs_splices *s, u32 seq, u8 *data, u32 len)
 }
 
 /* ---------------------------------------------------------- acknowledgements -- */
-
-static u32 lvs_get32(const u8 *b)
-{
-	return (u32)b[0] << 24 | (u32)b[1] << 16 | (u32)b[2] << 8 | b[3];
-}
-
-static void lvs_put32(u8 *b, u32 v)
-{
-	b[0] = (u8)(v >> 24);
-	b[1] = (u8)(v >> 16);
-	b[2] = (u8)(v >> 8);
-	b[3] = (u8)v;
-}
 
 void lvs_splice_acks(struct lvs_splices *s, u8 *header, u32 len)
 {

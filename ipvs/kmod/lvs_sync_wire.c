@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
+#include "lvs_bytes.h"
 #include "lvs_state.h"
 #include "lvs_sync_wire.h"
 
@@ -15,28 +16,6 @@ enum {
 };
 
 enum { LVS_SYNC_OPT_SEQ = 1, LVS_SYNC_OPT_KEY, LVS_SYNC_OPT_ENGINE };
-
-static void lvs_put16(u8 *to, u32 value)
-{
-	to[0] = (u8)(value >> 8);
-	to[1] = (u8)value;
-}
-
-static void lvs_put32(u8 *to, u32 value)
-{
-	lvs_put16(to, value >> 16);
-	lvs_put16(to + 2, value);
-}
-
-static u32 lvs_get16(const u8 *from)
-{
-	return (u32)from[0] << 8 | from[1];
-}
-
-static u32 lvs_get32(const u8 *from)
-{
-	return lvs_get16(from) << 16 | lvs_get16(from + 2);
-}
 
 /* ----------------------------------------------------------------- writing -- */
 

@@ -54,7 +54,7 @@ struct Programs {
 // Takes "notify_master PROGRAM [USER [GROUP]]".
 void add_program(Programs& programs, std::string when, const Statement& statement, std::string server = {});
 
-// The program that makes the arguments of a program for any state: TYPE NAME STATE PRIORITY.
+// The source of the arguments of a program for any state: TYPE NAME STATE PRIORITY.
 struct NotifyName {
     std::string type;  // "INSTANCE", "GROUP"
     std::string name;

@@ -85,7 +85,7 @@ public:
     [[nodiscard]] bool wants_client() const;
     [[nodiscard]] bool wants_server() const { return to_client.rest().size() < kMaxWaiting; }
     [[nodiscard]] Time due() const { return due_; }
-    // Logs the request that has ended, where the site has a log.
+    // The record of the request that has ended, where the site has a log.
     [[nodiscard]] std::unique_ptr<Access> take_access() { return std::move(access_); }
     [[nodiscard]] const std::string& client() const { return client_; }
 

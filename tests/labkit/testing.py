@@ -22,6 +22,7 @@ import ast
 import os
 import re
 import shutil
+import subprocess
 import threading
 import time
 from contextlib import nullcontext
@@ -207,6 +208,8 @@ def _debug(tally: Tally, wanted, when: str, ahead_of_it) -> None:
 
 
 def _in_machine(tally: Tally, wanted, machine: tuple, files: list[Path]) -> None:
+    # Python compiles the files here. The machine would take ten times as long, and forget the result.
+    subprocess.run(_python_command(["--collect-only", *files]), cwd=ROOT, env=_environment(), stdout=subprocess.DEVNULL)
     timeout = sum(needs_of(file).get("timeout", TIMEOUT) for file in files)
     options = ["--kernel", machine[0], *_machine_options(dict(machine[1:])), "--timeout", str(timeout)]
     pytest_suite(f"vm-{kernels.series(machine[0])}", files, tally, wanted,

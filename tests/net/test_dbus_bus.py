@@ -12,7 +12,6 @@ import re
 import select
 import shutil
 import subprocess
-import time
 import xml.etree.ElementTree as ElementTree
 
 import pytest
@@ -196,24 +195,6 @@ def test_everybody_may_read_and_only_that(start_demo):
     own = demo.run("busctl", "--system", "call", "org.freedesktop.DBus", "/", "org.freedesktop.DBus", "RequestName",
                    "su", NAME, "0", **as_nobody)
     assert own.returncode != 0, "anybody can be lvsd"
-
-
-def test_ten_thousand_servers_through_the_bus(start_demo):
-    demo = start_demo("--services", "2000", "--servers", "5")
-    took, worked = [], []
-    for _ in range(5):  # the machine does other things, too: the best counts
-        begin, worked_before = time.monotonic(), demo.worked()
-        done = demo.run("busctl", "--system", "--quiet", "--timeout=60", "call", NAME, BASE,
-                        "org.freedesktop.DBus.ObjectManager", "GetManagedObjects")
-        took.append(time.monotonic() - begin)
-        worked.append(demo.worked() - worked_before)
-        assert done.returncode == 0, done.stderr
-    print(f"GetManagedObjects of 10,000 servers and their checks through dbus-daemon: {1000 * min(took):.0f} ms with "
-          f"busctl's start and end, {1000 * min(worked):.0f} ms of the server's processor time")
-    assert min(worked) < 1, worked  # not the time on the wall: other tests run on this machine
-    table = demo.lvsctl("--system", "status", "--all")
-    assert table.returncode == 0, table.stderr
-    assert len([line for line in table.stdout.splitlines() if line.startswith("  server")]) == 10_000
 
 
 # ---- lvsctl -------------------------------------------------------------------------------------------------

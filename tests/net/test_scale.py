@@ -3,14 +3,15 @@
 
 import json
 import re
+import time
 
 import pytest
 
-from _bus import BASE, NAME, Bus, directory  # noqa: F401
+from _bus import BASE, NAME, bus, directory, start_demo  # noqa: F401
 from labkit import topology
 from labkit.director import Director
 from labkit.terminal import Terminal
-from labkit.waiting import wait_for
+from labkit.waiting import soon, wait_for
 
 LAB = {"when": "whole", "alone": True}
 
@@ -37,16 +38,13 @@ addresses = ["{ALONE.vip}/24"]
 
 
 @pytest.fixture
-def director(make_cluster, directory, monkeypatch):  # noqa: F811
-    bus = Bus(directory)
-    bus.start()
+def director(make_cluster, bus, monkeypatch):  # noqa: F811
     monkeypatch.setenv("DBUS_SYSTEM_BUS_ADDRESS", bus.address)
     node = make_cluster(ALONE)["d1"]
     director = Director(node, config(node.directory / "metrics.sock")).start()
     director.wait_routers("master", 60)
     yield director
     director.stop()
-    bus.stop()
 
 
 def scrape(director) -> str:
@@ -138,3 +136,21 @@ def test_top_finds_a_server_among_ten_thousand_and_drains_it(director):
         top.shows("lvsd does not answer", "10.4.234.2:80")
         top.type("q")
         assert top.process.wait(20) == 0
+
+
+def test_ten_thousand_servers_through_the_bus(start_demo):  # noqa: F811
+    demo = start_demo("--services", "2000", "--servers", "5")
+    took, worked = [], []
+    for _ in range(5):  # the machine does other things, too: the best counts
+        begin, worked_before = time.monotonic(), demo.worked()
+        done = demo.run("busctl", "--system", "--quiet", "--timeout=60", "call", NAME, BASE,
+                        "org.freedesktop.DBus.ObjectManager", "GetManagedObjects")
+        took.append(time.monotonic() - begin)
+        worked.append(demo.worked() - worked_before)
+        assert done.returncode == 0, done.stderr
+    print(f"GetManagedObjects of 10,000 servers and their checks through dbus-daemon: {1000 * min(took):.0f} ms with "
+          f"busctl's start and end, {1000 * min(worked):.0f} ms of the server's processor time")
+    assert min(worked) < soon(1), worked
+    table = demo.lvsctl("--system", "status", "--all")
+    assert table.returncode == 0, table.stderr
+    assert len([line for line in table.stdout.splitlines() if line.startswith("  server")]) == 10_000

@@ -62,7 +62,7 @@ def test_a_link_goes_while_servers_are_behind_it(two_ends, vip, server, method):
 
 @pytest.mark.limit(300)
 def test_generation_events_and_batches():
-    """The generation of our second family; without services in this namespace, and none are left."""
+    """Our second family; without services in this namespace, and none are left."""
     sh("ipvsadm -C")
     told = sh(f"{sys.executable} {TESTS}/kmod/events_check.py")
     assert "FAIL" not in told and told.count("ok ") > 30, told
