@@ -11,7 +11,7 @@
 // the sockets, session.cpp the families and the queue of operations, netlink.cpp and apply.cpp the
 // operations. They run one after the other, so a read never sees half of an apply. reconciler.cpp is the
 // Reconciler, settings.cpp the sysctls of IPVS, helper.cpp its FTP helper, sync_io.cpp and sync_keeper.cpp its
-// synchronisation daemons, modprobe.cpp loads modules.
+// synchronisation daemons, sync_all.cpp tells all connections, modprobe.cpp loads modules.
 //
 // Finding IPVS: asking for the family by name makes the kernel load the module by itself; where that is
 // switched off, `modprobe ip_vs` is run once. A module that is unloaded and loaded again gets another family

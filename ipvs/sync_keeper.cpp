@@ -28,10 +28,11 @@ void SyncKeeper::look(bool may_change) {
 void SyncKeeper::on_read(const Result<SyncDaemons>& actual, bool may_change) {
     if (!actual)
         return finish(fmt::format("the synchronisation daemons cannot be read: {}", to_string(actual.error())));
-    running_.clear();
+    const auto before = std::exchange(running_, {});
     for (const auto& [role, daemon] : *actual)
         if (const auto at = desired_.find(role); at != desired_.end() && at->second == daemon)
             running_.emplace(role, daemon);
+    if (running_ != before && on_change_) on_change_();
     auto plan = plan_sync(desired_, *actual, ours_);
     if (may_change && !plan.steps.empty()) {
         refusal_.clear();

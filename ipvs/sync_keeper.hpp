@@ -25,6 +25,8 @@ public:
 
     // Call it when the configuration has changed, and again from time to time.
     void keep(SyncDaemons desired);
+    // Called when running() has changed.
+    void on_change(std::function<void()> handler) { on_change_ = std::move(handler); }
     // Stops the daemons that lvsd has started.
     void stop() { keep({}); }
     // The daemons that run as desired.
@@ -37,6 +39,7 @@ private:
 
     Kernel& kernel_;
     std::function<void(const std::string&)> tell_;
+    std::function<void()> on_change_;
     SyncDaemons desired_, ours_, running_;
     std::string refusal_;  // of the step that failed last
     std::string trouble_;  // as it was told

@@ -7,9 +7,9 @@
 //   checker worker  ─┼─► Daemon (main thread, one io_context) ─► engine ─► reconciler ─► kernel
 //   VRRP events     ─┘                                        └► snapshot ─► D-Bus, private socket, status line
 //
-// Order of starting: checker, IPVS, VRRP. The virtual routers wait until the table is in the kernel and every server
-// has its first verdict, but at most kRouterHold. So a director that comes back does not take an address that it cannot
-// serve.
+// Order of starting: checker, IPVS, VRRP. The virtual routers wait until the table is in the kernel, every server has
+// its first verdict and the master has told its connections, but at most kRouterHold. So a director that comes back does
+// not take an address that it cannot serve.
 // Order of stopping: VRRP first (the peer takes over at once), then the IPVS entries, then the rest.
 //
 // Files:
@@ -23,6 +23,7 @@
 //   notifier.cpp                             programs that are told of events
 //   answers.cpp                              what callers are answered
 //   directors.cpp, cluster_status.cpp        what this director and the others tell each other
+//   share.cpp                                connections between directors
 //   overrides.cpp, orders.cpp                the operator's orders and their file
 //   convert.cpp                              from the configuration to what the parts want
 //   routers.cpp, trackers.cpp, ability.cpp   the VRRP service, and what routers depend on

@@ -116,6 +116,7 @@ Peer peer_of(const peers::Member& member, const ClusterView& view) {
     out.masters = said.masters;
     out.obstacle = said.obstacle;
     out.concern = said.concern;
+    if (said.sharing.is_on && out.state == PeerState::present) out.connections = said.connections;
     if (said.config_time != Duration{})
         out.clock_ahead =
             std::chrono::round<std::chrono::seconds>(said.config_time - wall(member.config_since).time_since_epoch());
@@ -174,6 +175,7 @@ void fill_report(peers::Report& report, const state::Snapshot& snapshot) {
             report.masters += role == peers::RouterRole::master ? 1 : 0;
         }
     report.obstacle = obstacle_of(snapshot);
+    report.connections = snapshot.daemon.totals.active_connections;
     const auto& concerns = snapshot.daemon.concerns;
     const auto local = std::ranges::find_if(concerns, state::is_local);
     report.concern = local == concerns.end() ? "" : local->what;

@@ -145,6 +145,7 @@ Result<void> Daemon::start(config::Loaded loaded) {
     kernel_.emplace(loop_);
     kernel_->watch_failures([this](const std::vector<ipvs::FailureReport>& reports) { on_failures(reports); });
     sync_keeper_.emplace(*kernel_, [this](const std::string& trouble) { tell(sync_event(trouble)); });
+    sync_keeper_->on_change([this] { touch(); });
     if (!config.needs_ipvs()) {  // perhaps a kernel without IPVS: do not ask for it
         start_machines(std::move(loaded));
         return {};
@@ -242,7 +243,7 @@ void Daemon::make_checkers(const model::Global& global) {
 
 void Daemon::start_routers_if_ready() {
     if (life_.phase() != Phase::preparing || engine_.is_waiting_for_verdicts() || host_names_.is_waiting()) return;
-    if (!waits_for_kernel()) start_routers();
+    if (!waits_for_kernel() && !waits_for_connections()) start_routers();
 }
 
 // For its table, while there is hope: a kernel that cannot is not waited for.
@@ -253,6 +254,7 @@ bool Daemon::waits_for_kernel() const {
 void Daemon::start_routers() {
     if (!life_.enter(Phase::serving)) return;
     hold_timer_.cancel();
+    end_catch_up();
     watch_ability();
     announce();
     apply_routers();
@@ -408,11 +410,6 @@ void Daemon::on_ipvs(const ipvs::ReconcileEvent& event) {
     if (is_look(event)) return ask_ipvs_limits();
     start_routers_if_ready();
     touch();
-}
-
-// Only while IPVS is there: asking for it would load the module.
-void Daemon::keep_sync() {
-    sync_keeper_->keep(ipvs::desired_sync(engine_.config()));
 }
 
 void Daemon::keep_helper() {

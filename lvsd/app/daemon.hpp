@@ -3,7 +3,7 @@
 // The running daemon: it owns the parts and carries what one says to the others; see app.hpp. Private to lvs_app.
 //
 // Files: daemon.cpp (start, reload, stop, reports of the parts), control.cpp (carries out what the engine decides),
-// commands.cpp (commands of callers), show.cpp (the state).
+// commands.cpp (commands of callers), show.cpp (the state), share.cpp (connections between directors).
 #pragma once
 
 #include <memory>
@@ -78,7 +78,6 @@ private:
     void on_worker(bool up, const std::string& reason);
     void on_ipvs(const ipvs::ReconcileEvent& event);
     void keep_helper();
-    void keep_sync();
     void ask_ipvs_version();
     void ask_ipvs_limits();
     void warn_of_passive();
@@ -95,6 +94,12 @@ private:
     void count_for_screen();
     void ask_fast_paths();
     [[nodiscard]] Display::Snapshot show();
+
+    // Connections between directors: share.cpp.
+    void keep_sync();
+    [[nodiscard]] bool waits_for_connections();
+    void share_connections();
+    void end_catch_up();
 
     // Stop.
     void stop();
@@ -172,6 +177,9 @@ private:
     asio::steady_timer ability_timer_;
     Announcer announcer_;
     Directors directors_;
+    peers::CatchUp catch_up_{static_cast<std::uint64_t>(wall_clock_ns())};
+    asio::steady_timer catch_up_timer_{loop_};
+    Aside connections_aside_{loop_};
     DiskWatch disk_watch_;
 
     events::Stream stream_;

@@ -78,8 +78,23 @@ void Directors::show(const state::Snapshot& snapshot, std::int64_t wall_offset_n
     routers_ = snapshot.routers;
     fill_report(report_, snapshot);
     report_.config_time = config_since_.time_since_epoch() + Duration(wall_offset_ns);
+    heard_ = heard_by_vrrp(snapshot);
+    say();
+}
+
+void Directors::say() {
     report_.config_age = monotonic_now() - config_since_;
-    driver_.say(report_, heard_by_vrrp(snapshot));
+    driver_.say(report_, heard_);
+}
+
+peers::CatchUp::Job Directors::look(peers::CatchUp& catch_up, bool is_on) {
+    if (!driver_.is_running()) {
+        catch_up.end();
+        return peers::CatchUp::Job::none;
+    }
+    const auto job = catch_up.look(monotonic_now(), is_on, report_.masters != 0, driver_.channel().members());
+    if (std::exchange(report_.sharing, catch_up.said()) != catch_up.said()) say();
+    return job;
 }
 
 ClusterView Directors::view(std::int64_t wall_offset_ns) const {

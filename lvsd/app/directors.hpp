@@ -9,6 +9,7 @@
 
 #include "lvsd/app/cluster_status.hpp"
 #include "lvsd/config/config.hpp"
+#include "lvsd/peers/catch_up.hpp"
 #include "lvsd/peers/driver.hpp"
 
 namespace lvs::app {
@@ -29,9 +30,12 @@ public:
     void configure(const model::Config& config, std::int64_t changed_ns);
     void show(const state::Snapshot& snapshot, std::int64_t wall_offset_ns);  // to the others
     [[nodiscard]] state::Cluster status(std::int64_t wall_offset_ns) const;
+    // Lets the machine look at the others, and tells them what it says.
+    [[nodiscard]] peers::CatchUp::Job look(peers::CatchUp& catch_up, bool is_on);
     void stop() { driver_.stop(); }
 
 private:
+    void say();
     void on_notice(const peers::Notice& notice);
     [[nodiscard]] ClusterView view(std::int64_t wall_offset_ns) const;
 
@@ -42,6 +46,7 @@ private:
     Time started_{}, config_since_{};
     peers::Report report_;
     std::vector<state::Router> routers_;  // as last shown
+    std::vector<IpAddress> heard_;        // by VRRP, as last shown
     peers::Driver driver_;
     bool is_authenticated_ = false;
 };

@@ -54,6 +54,7 @@ Display::Snapshot Daemon::show() {
     }
     bus_->update(snapshot);
     directors_.show(*snapshot, facts_.wall_offset_ns);
+    share_connections();
     return snapshot;
 }
 

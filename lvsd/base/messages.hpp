@@ -26,6 +26,7 @@ inline constexpr EventId ipvs_drift{"ipvs-drift", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7
 inline constexpr EventId ipvs_taken_over{"ipvs-taken-over", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e67"};
 inline constexpr EventId ipvs_setting{"ipvs-setting", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e64"};
 inline constexpr EventId ipvs_full{"ipvs-full", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e85"};
+inline constexpr EventId caught_up{"caught-up", "7d41c9e2a6b84f35b0c3e8d17f52a964"};
 inline constexpr EventId service_state{"service-state", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e0d"};
 inline constexpr EventId server_state{"server-state", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e5a"};
 inline constexpr EventId server_failing{"server-failing", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e86"};

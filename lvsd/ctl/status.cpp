@@ -27,6 +27,19 @@ std::string worker_text(const WorkerStatus& worker) {
     return fmt::format("{}, {} of {} processes", to_string(worker.state), worker.running, worker.configured);
 }
 
+std::string with_commas(std::uint64_t number) {
+    return number < 1000 ? std::to_string(number) : fmt::format("{},{:03}", with_commas(number / 1000), number % 1000);
+}
+
+// The directors count at different moments, so a tenth is no difference.
+Cell connections_cell(std::uint64_t here, const Peer& peer) {
+    const auto [fewer, more] = std::minmax(here, *peer.connections);
+    const bool is_in_step = more - fewer <= more / 10;
+    return {fmt::format("connections: {} here, {} at {}, {}", with_commas(here), with_commas(*peer.connections),
+                        peer.name, is_in_step ? "in step" : "not in step when last counted"),
+            is_in_step ? Tone::plain : Tone::warn};
+}
+
 // This director and the others.
 void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
     const auto& daemon = snapshot.daemon;
@@ -35,8 +48,10 @@ void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
          {fmt::format("{}; lvsd {}, up {}", role_text(snapshot), daemon.version, short_span(view.now - daemon.started)),
           Tone::bold},
          view.width);
-    for (const auto& peer : cluster.peers)
+    for (const auto& peer : cluster.peers) {
         wrap(out, peer_cell(peer, view.now), view.width);
+        if (peer.connections) wrap(out, connections_cell(daemon.totals.active_connections, peer), view.width);
+    }
     wrap(out,
          {fmt::format("{}; checks: {}", ipvs_text(daemon.ipvs, daemon.totals.services != 0),
                       worker_text(daemon.worker))},

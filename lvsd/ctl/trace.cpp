@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <charconv>
 
 #include "lvsd/ctl/cells.hpp"
 
@@ -15,45 +14,11 @@ namespace lvs::ctl {
 namespace {
 
 using namespace state;
+using ipvs::proc::endpoint_of;
+using ipvs::proc::fields_of;
+using ipvs::proc::from_hex;
 
 // ---- lines of the kernel ----------------------------------------------------------------------------------
-
-std::vector<std::string_view> fields_of(std::string_view line) {
-    std::vector<std::string_view> out;
-    for (auto at = line.find_first_not_of(' '); at != std::string_view::npos; at = line.find_first_not_of(' ', at)) {
-        const auto end = std::min(line.find(' ', at), line.size());
-        out.push_back(line.substr(at, end - at));
-        at = end;
-    }
-    return out;
-}
-
-template <class T>
-std::optional<T> from_hex(std::string_view text) {
-    T value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, 16);
-    return error == std::errc{} && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
-}
-
-// "0A4D0064" or "[2001:0db8:...]".
-std::optional<IpAddress> address_of(std::string_view text) {
-    if (text.starts_with('[') && text.ends_with(']')) text = text.substr(1, text.size() - 2);
-    if (text.find(':') != std::string_view::npos) return IpAddress::parse(text);
-    const auto number = text.size() == 8 ? from_hex<std::uint32_t>(text) : std::nullopt;
-    return number ? std::optional(IpAddress::from_v4(*number)) : std::nullopt;
-}
-
-std::optional<Endpoint> endpoint_of(std::string_view address, std::string_view port) {
-    const auto host = address_of(address);
-    const auto number = from_hex<std::uint16_t>(port);
-    return host && number ? std::optional(Endpoint{*host, *number}) : std::nullopt;
-}
-
-// "0A4D0064:0050"
-std::optional<Endpoint> endpoint_of(std::string_view text) {
-    const auto colon = text.rfind(':');
-    return colon == std::string_view::npos ? std::nullopt : endpoint_of(text.substr(0, colon), text.substr(colon + 1));
-}
 
 bool is_protocol(std::string_view upper, std::string_view lower) {
     return std::ranges::equal(upper, lower, {}, [](char c) { return c >= 'A' && c <= 'Z' ? c + ('a' - 'A') : c; });
@@ -194,17 +159,6 @@ void schedule(Traced& out, const Service& service, const Entry& entry) {
 }
 
 }  // namespace
-
-std::optional<ConnectionRow> parse_connection(std::string_view line) {
-    const auto fields = fields_of(line);
-    if (fields.size() < 9) return std::nullopt;
-    const auto client = endpoint_of(fields[1], fields[2]), service = endpoint_of(fields[3], fields[4]),
-               server = endpoint_of(fields[5], fields[6]);
-    const auto left = parse_number(fields[8]);
-    if (!client || !service || !server || !left) return std::nullopt;
-    return ConnectionRow{std::string(fields[0]),           *client, *service, *server, std::string(fields[7]),
-                         static_cast<std::uint32_t>(*left)};
-}
 
 std::optional<Entry> parse_entry(std::string_view table, const Service& service) {
     std::optional<Entry> out;

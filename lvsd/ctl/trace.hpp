@@ -11,20 +11,13 @@
 #include <string_view>
 #include <vector>
 
+#include "ipvs/proc.hpp"
 #include "lvsd/ctl/ctl.hpp"
 
 namespace lvs::ctl {
 
-// "TCP 0A4D00C9 D2F0 0A4D0064 0050 0A4E000B 0050 ESTABLISHED 896". Persistence has rows of its own, with client port 0;
-// the client is then a network.
-struct ConnectionRow {
-    std::string protocol;  // "TCP"; "IP": any
-    Endpoint client, service, server;
-    std::string state;
-    std::uint32_t left = 0;  // seconds until it expires
-    friend bool operator==(const ConnectionRow&, const ConnectionRow&) = default;
-};
-[[nodiscard]] std::optional<ConnectionRow> parse_connection(std::string_view line);
+using ipvs::proc::ConnectionRow;
+using ipvs::proc::parse_connection;
 
 struct Entry {  // of a service in the kernel's table
     struct Server {

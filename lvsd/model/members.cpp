@@ -18,13 +18,13 @@ constexpr std::array<std::string_view, 7> kSchedulerFlags{"flag-1",      "flag-2
 
 constexpr std::array<std::string_view, 1> kEngines{"sip"};
 constexpr std::array<std::string_view, 1> kHelpers{"ftp"};
-constexpr std::array<std::string_view, 27> kEvents{
+constexpr std::array<std::string_view, 28> kEvents{
     "start",           "stop",          "reload",        "reload-refused",  "vrrp-state",
     "vrrp-trouble",    "service-state", "server-state",  "check-state",     "worker-lost",
     "worker-ready",    "ipvs-applied",  "ipvs-failed",   "ipvs-drift",      "override-changed",
     "service-quorum",  "service-panic", "ipvs-setting",  "ipvs-full",       "peer-state",
     "two-masters",     "peer-config",   "tracker-state", "director-unable", "address-conflict",
-    "ipvs-taken-over", "announcement"};
+    "ipvs-taken-over", "announcement",  "caught-up"};
 
 // Keys of a service that are defaults of its servers, and keys of a server.
 constexpr KeySpec kTunnel{

@@ -33,6 +33,7 @@ enum class Field : std::uint8_t {
     id = 13,
     concern = 14,
     config_time = 15,
+    sharing = 16,
 };
 
 using Tag = std::array<std::uint8_t, kTagSize>;
@@ -100,6 +101,13 @@ void write_report(FieldWriter& to, const Report& report) {
     to.text(Field::concern, report.concern, kMaxConcern);
     if (report.config_time != Duration{})
         to.field(Field::config_time, [&](WireWriter& out) { out.signed_number(report.config_time.count()); });
+    if (report.sharing.is_on)
+        to.field(Field::sharing, [&](WireWriter& out) {
+            out.number(report.sharing.wants);
+            out.number(report.sharing.told);
+            out.number(report.sharing.count);
+            out.number(report.connections);
+        });
     to.field(Field::roles, [&](WireWriter& out) {
         for (const auto& role : report.roles) {
             out.number(role.router);
@@ -177,6 +185,11 @@ bool read_field(std::uint8_t type, std::span<const std::uint8_t> value, Message&
         case Field::config_time:
             // A wrong clock is no reason to refuse the report.
             out.report.config_time = Duration(std::clamp<std::int64_t>(from.signed_number(), 0, INT64_MAX / 2));
+            return from.ok();
+        case Field::sharing:
+            out.report.sharing = {true, from.number<std::uint64_t>(), from.number<std::uint64_t>(),
+                                  from.number<std::uint32_t>()};
+            out.report.connections = from.number<std::uint64_t>();
             return from.ok();
         case Field::servers:
             out.report.servers_up = from.number<std::uint32_t>();

@@ -23,7 +23,8 @@
 //   - A director needs memory for at most kMaxMembers others, with kMaxWays addresses and kMaxRoles roles each.
 //
 // Files: channel.cpp (the machine), member.cpp (what is known of one director), message.cpp (its bytes), outline.cpp
-// (finds the setting in which two configurations differ). The Channel is pure: no clock, no socket, no thread.
+// (finds the setting in which two configurations differ), catch_up.cpp (a director that joins gets the connections).
+// The Channel is pure: no clock, no socket, no thread.
 // driver.hpp has the socket and the timer.
 #pragma once
 
@@ -61,6 +62,14 @@ struct Role {
 // The same on both directors, whatever they call the router and its interface. `address`: the lowest virtual address.
 [[nodiscard]] std::uint64_t router_id(std::uint8_t vrid, const IpAddress& address);
 
+struct Sharing {              // of connections; catch_up.hpp uses it
+    bool is_on = false;       // its synchronisation daemons run
+    std::uint64_t wants = 0;  // the number of its request for all connections; 0: none
+    std::uint64_t told = 0;   // the last request of another director that it has served
+    std::uint32_t count = 0;  // of the connections that it told then
+    friend bool operator==(const Sharing&, const Sharing&) = default;
+};
+
 struct Report {            // what a director says of itself
     std::uint64_t id = 0;  // the same after a restart, and different on every director
     std::string name;
@@ -72,6 +81,8 @@ struct Report {            // what a director says of itself
     std::string obstacle;                    // why it could not take over; empty: it is ready
     std::string concern{};                   // something that needs an operator there
     Duration config_time{};                  // when its files were changed, since 1970 by its own clock; 0: not known
+    Sharing sharing{};
+    std::uint64_t connections = 0;  // active ones
     std::vector<Role> roles;
     friend bool operator==(const Report&, const Report&) = default;
 };

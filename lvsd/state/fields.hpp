@@ -194,6 +194,7 @@ void fields(V& visit, S& s) {
     visit("contested", s.contested);
     visit("concern", s.concern);
     visit("clock_ahead_us", s.clock_ahead);
+    visit("connections", s.connections);
     visit("ways", s.ways);
 }
 

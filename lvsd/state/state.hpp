@@ -232,11 +232,12 @@ struct Peer {  // another director of this cluster, by what it says on the direc
     std::uint32_t servers_up = 0;
     std::uint32_t servers_total = 0;
     bool same_config = true;
-    Duration config_newer{};             // how much later its files were changed than ours; negative: earlier
-    std::string difference;              // "weight of www differs"; empty: none, or not found yet
-    std::vector<std::string> contested;  // names of our routers of which both are master
-    std::string concern;                 // the first of its concerns that only it can see; empty: none
-    Duration clock_ahead{};              // of ours, in whole seconds; negative: behind
+    Duration config_newer{};                   // how much later its files were changed than ours; negative: earlier
+    std::string difference;                    // "weight of www differs"; empty: none, or not found yet
+    std::vector<std::string> contested;        // names of our routers of which both are master
+    std::string concern;                       // the first of its concerns that only it can see; empty: none
+    Duration clock_ahead{};                    // of ours, in whole seconds; negative: behind
+    std::optional<std::uint64_t> connections;  // its active ones; absent: it does not synchronise them
     std::vector<PeerWay> ways;
     friend bool operator==(const Peer&, const Peer&) = default;
 };

@@ -14,7 +14,7 @@ from labkit.waiting import wait_for
 LAB = {"memory": 2048, "timeout": 900}
 
 CLUSTER = topology.dr(directors=2, servers=2)
-SESSIONS = 6
+SESSIONS, LATER = 6, 40
 
 
 def config(cluster, priority: int, more: str = "") -> str:
@@ -50,7 +50,7 @@ def cluster(make_cluster):
     return make_cluster(CLUSTER)
 
 
-def test_sessions_outlive_a_director(cluster):
+def test_sessions_outlive_a_director_and_its_return(cluster):
     listeners = [cluster[name].in_namespace(lambda: socket.create_server(("0.0.0.0", 80))) for name in ("s1", "s2")]
     for listener in listeners:
         echo(listener)
@@ -75,6 +75,21 @@ def test_sessions_outlive_a_director(cluster):
     first.kill()
     second.wait_routers("master")
     assert all(says(session, b"after") for session in sessions)
+
+    # The first director has never seen these, and they are silent until it has preempted.
+    later = [cluster["c1"].in_namespace(connect) for _ in range(LATER)]
+    cluster["d1"].run(["sh", "-ec", "ipvsadm --stop-daemon backup; lvsd --clean-up"])
+    cluster.plug("d1")
+    # The first datagram with connections is lost: the joiner must notice, and ask again.
+    cluster["d1"].run(["nft", "table ip t { chain c { type filter hook input priority 0; "
+                              "udp dport 8848 udp length > 1000 numgen inc mod 1000 0 counter drop; }; }"])
+    first.start().wait_routers("master")
+    second.wait_routers("backup")
+    sessions += later
+    assert f"this director has {len(sessions)} of the {len(sessions)} connections of" in first.log()
+    assert "packets 1 " in cluster["d1"].run(["nft", "list", "ruleset"]).stdout
+    assert all(says(session, b"back") for session in sessions)
+    wait_for(lambda: re.search(rf"connections: {len(sessions)} here, {len(sessions)} at .*, in step", first.screen()), 20, "in step")
     for one in (*sessions, *listeners):
         one.close()
 

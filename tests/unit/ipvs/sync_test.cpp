@@ -3,6 +3,10 @@
 
 #include <gtest/gtest.h>
 
+#include <fmt/format.h>
+
+#include "ipvs/sync_records.hpp"
+
 namespace lvs::ipvs {
 namespace {
 
@@ -66,6 +70,32 @@ TEST(Sync, OnlyTheDifferenceIsCarriedOut) {
 TEST(Sync, DaemonsOfOthersAreLeftAlone) {
     EXPECT_EQ(plan_sync({}, both(kOther), {}), SyncPlan{});
     EXPECT_EQ(plan_sync(both(kWanted), both(kOther), both(kWanted)), (SyncPlan{.steps = {}, .foreign = kOther}));
+}
+
+TEST(SyncRecords, TellConnectionsInUseAndTemplates) {
+    Table table;
+    table[*parse_service_key("TCP 192.0.2.10:80")].dests[{*parse_endpoint("10.0.0.1:8080")}];
+    auto& marked = table[FwmarkKey{Family::ipv4, 7}];
+    marked.settings.flags = kPersistent;
+    marked.settings.persistence_seconds = 256;
+    marked.dests[{{*IpAddress::parse("10.0.0.2"), 0}}].settings.forward = Forward::dr;
+    SyncRecords records(table, 0x33);
+    const auto told = [&records](const char* line) {
+        records.add(proc::parse_connection(line).value());
+        std::string out;
+        for (const auto byte : records.take())
+            out += fmt::format("{}{:02x}", out.size() % 9 == 8 ? " " : "", byte);
+        return out;
+    };
+    EXPECT_EQ(told("TCP CB007107 1234 C000020A 0050 0A000001 1F90 ESTABLISHED 15"),
+              "0033002c 01010000 00060024 00000000 00011234 00501f90 00000000 00000010 cb007107 c000020a 0a000001");
+    EXPECT_EQ(told("UDP CB007107 1234 C000020B 0035 0A000002 0035 UDP 15"),
+              "0033002c 01010000 00110024 00000183 00001234 00350035 00000007 00000010 cb007107 c000020b 0a000002");
+    EXPECT_EQ(told("IP  CB007107 0000 00000007 0000 0A000002 0000 ASSURED 15"),
+              "0033002c 01010000 00000024 00001083 00010000 00000000 00000007 00000100 cb007107 00000007 0a000002");
+    EXPECT_EQ(told("TCP CB007107 1234 C000020A 0050 0A000001 1F90 TIME_WAIT 15"), "");
+    EXPECT_EQ(told("TCP CB007107 1234 C000020A 0050 0A000009 1F90 ESTABLISHED 15"), "") << "a removed server";
+    EXPECT_EQ(told("IP  CB007107 0000 00000007 0000 0A000002 0000 ASSURED 15 sip call-1"), "");
 }
 
 }  // namespace

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Reads lines of /proc/net/ip_vs and /proc/net/ip_vs_conn, which both IPVS modules write. Pure.
+#pragma once
+
+#include <charconv>
+#include <vector>
+
+#include "lvsd/base/base.hpp"
+
+namespace lvs::ipvs::proc {
+
+// "TCP 0A4D00C9 D2F0 0A4D0064 0050 0A4E000B 0050 ESTABLISHED 896". Persistence has rows of its own, with client port 0;
+// the client is then a network.
+struct ConnectionRow {
+    std::string protocol;  // "TCP"; "IP": any
+    Endpoint client, service, server;
+    std::string state;
+    std::uint32_t left = 0;  // seconds until it expires
+    bool has_call = false;   // persistence by a SIP call, not by the client
+    friend bool operator==(const ConnectionRow&, const ConnectionRow&) = default;
+};
+[[nodiscard]] std::optional<ConnectionRow> parse_connection(std::string_view line);
+
+[[nodiscard]] std::vector<std::string_view> fields_of(std::string_view line);
+[[nodiscard]] std::optional<Endpoint> endpoint_of(std::string_view text);  // "0A4D0064:0050"
+
+template <class T>
+std::optional<T> from_hex(std::string_view text) {
+    T value = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, 16);
+    return error == std::errc{} && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
+}
+
+}  // namespace lvs::ipvs::proc

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "ipvs/sync_records.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace lvs::ipvs {
+namespace {
+
+constexpr std::size_t kSyncHeader = 8, kFixedPart = 24, kLongestRecord = 72, kLongestDatagram = 1232;
+// IP_VS_CONN_F_* of linux/ip_vs.h.
+constexpr std::uint32_t kByTunnel = 2, kByRouting = 3, kNoOutput = 0x80, kInactive = 0x100, kTemplate = 0x1000;
+
+void put_number(std::vector<std::uint8_t>& out, std::size_t value, unsigned size) {
+    while (size-- != 0)
+        out.push_back(static_cast<std::uint8_t>(value >> (8 * size)));
+}
+
+// "IP", in a template of a firewall mark, is 0.
+std::uint8_t protocol_number(std::string_view word) {
+    if (word == "IP") return 0;
+    return std::to_underlying(word == "TCP" ? Protocol::tcp : word == "UDP" ? Protocol::udp : Protocol::sctp);
+}
+
+// The kernel's number for it. Nothing: the connection is not in use.
+std::optional<std::uint16_t> state_number(const proc::ConnectionRow& row) {
+    if (row.client.port == 0) return row.state == "ASSURED" ? 1 : 0;
+    if (row.state == "ESTABLISHED") return row.protocol == "SCTP" ? 8 : 1;
+    if (row.state == "UDP") return 0;
+    return std::nullopt;
+}
+
+}  // namespace
+
+SyncRecords::SyncRecords(Table table, std::uint8_t id) : table_(std::move(table)), id_(id) {
+    for (const auto& [key, service] : table_)
+        for (const auto& [server, dest] : service.dests)
+            if (std::holds_alternative<FwmarkKey>(key)) marked_.emplace(server.address.address, key);
+}
+
+// A row does not show the mark of its connection. The template of a mark has it in place of the virtual address.
+const Table::value_type* SyncRecords::service_of(const proc::ConnectionRow& row, std::uint8_t protocol) const {
+    const auto find = [this](const ServiceKey& key) {
+        const auto found = table_.find(key);
+        return found == table_.end() ? nullptr : &*found;
+    };
+    const auto& [address, port] = row.service;
+    if (protocol == 0) {
+        std::uint32_t mark = 0;
+        for (const auto byte : address.bytes().first(sizeof mark))
+            mark = mark << 8U | byte;
+        return find(FwmarkKey{address.family(), mark});
+    }
+    if (const auto* exact = find(AddressKey{Protocol{protocol}, row.service})) return exact;
+    for (const auto other : {std::uint16_t{21}, std::uint16_t{0}})  // persistent services that take other ports, too
+        if (const auto* wide = find(AddressKey{Protocol{protocol}, {address, other}});
+            wide != nullptr && (wide->second.settings.flags & kPersistent) != 0)
+            return wide;
+    const auto marked = marked_.find(row.server.address);
+    return marked == marked_.end() ? nullptr : find(marked->second);
+}
+
+bool SyncRecords::add(const proc::ConnectionRow& row) {
+    const auto protocol = protocol_number(row.protocol);
+    const auto state = state_number(row);
+    const auto* entry = state && !row.has_call ? service_of(row, protocol) : nullptr;
+    if (entry == nullptr || row.server.address.family() != row.client.address.family()) return false;
+    const auto& [key, service] = *entry;
+    const auto server = service.dests.lower_bound(DestKey{{row.server.address, 0}});
+    const bool is_template = row.client.port == 0;
+    if (server == service.dests.end() || server->first.address.address != row.server.address ||
+        (is_template && (service.settings.flags & kPersistent) == 0))
+        return false;
+    const auto forward = server->second.settings.forward;
+    auto flags = forward == Forward::nat ? 0 : kNoOutput | (forward == Forward::tun ? kByTunnel : kByRouting);
+    flags |= is_template ? kTemplate : row.protocol == "UDP" ? kInactive : 0;
+    const auto* mark = std::get_if<FwmarkKey>(&key);
+    put_number(records_, row.client.address.is_v4() ? 0 : 1, 1);
+    put_number(records_, protocol, 1);
+    put_number(records_, kFixedPart + 3 * row.client.address.bytes().size(), 2);
+    put_number(records_, flags, 4);
+    for (const auto number : {*state, row.client.port, row.service.port, row.server.port})
+        put_number(records_, number, 2);
+    put_number(records_, mark == nullptr ? 0 : mark->mark, 4);
+    // A template lives as long as its connections, which the other director does not link to it.
+    put_number(records_, std::max(row.left + 1, is_template ? service.settings.persistence_seconds : 0), 4);
+    for (const auto* end : {&row.client, &row.service, &row.server})
+        std::ranges::copy(end->address.bytes(), std::back_inserter(records_));
+    ++count_;
+    return true;
+}
+
+bool SyncRecords::is_full() const {
+    return kSyncHeader + records_.size() + kLongestRecord > kLongestDatagram;
+}
+
+std::vector<std::uint8_t> SyncRecords::take() {
+    std::vector<std::uint8_t> out;
+    if (count_ == 0) return out;
+    put_number(out, id_, 2);
+    put_number(out, kSyncHeader + records_.size(), 2);
+    put_number(out, std::exchange(count_, 0), 1);
+    put_number(out, 1, 1);  // the version
+    put_number(out, 0, 2);
+    out.insert(out.end(), records_.begin(), records_.end());
+    records_.clear();
+    return out;
+}
+
+}  // namespace lvs::ipvs

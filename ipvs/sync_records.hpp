@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The synchronisation daemons tell a connection only when it begins or has packets. A director that joins needs all of them
+// at once. So lvsd reads /proc/net/ip_vs_conn and writes the datagrams itself, in version 1 (kmod/lvs_sync_wire.h). This
+// works with both modules.
+#pragma once
+
+#include "ipvs/ipvs.hpp"
+#include "ipvs/proc.hpp"
+#include "ipvs/sync.hpp"
+
+namespace lvs::ipvs {
+
+// Fills one datagram after the other. Pure.
+class SyncRecords {
+public:
+    // Only connections to the servers of `table` are told.
+    SyncRecords(Table table, std::uint8_t id);
+    // False: the row is not told. It is opening or closing, belongs to a SIP call, or its server is not in the table.
+    bool add(const proc::ConnectionRow& row);
+    [[nodiscard]] bool is_full() const;
+    [[nodiscard]] std::vector<std::uint8_t> take();  // empty: there is no record
+
+private:
+    [[nodiscard]] const Table::value_type* service_of(const proc::ConnectionRow& row, std::uint8_t protocol) const;
+
+    Table table_;
+    std::map<IpAddress, ServiceKey> marked_;  // by server: a service with a firewall mark that has it
+    std::uint8_t id_, count_ = 0;
+    std::vector<std::uint8_t> records_;
+};
+
+// Returns the number of connections that are worth telling, and with `to` tells them on its interface. It takes as long as
+// the table of connections is, so call it on a thread of its own. In sync_all.cpp, part of lvs_ipvs_io.
+[[nodiscard]] Result<std::uint32_t> sync_all(Table table, const std::optional<SyncDaemon>& to);
+
+}  // namespace lvs::ipvs

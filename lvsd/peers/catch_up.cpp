@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/peers/catch_up.hpp"
+
+namespace lvs::peers {
+
+void CatchUp::begin(Time now) {
+    if (!begun_) begun_ = now;
+}
+
+void CatchUp::end() {
+    has_ended_ = true;
+    said_.wants = 0;
+}
+
+CatchUp::Job CatchUp::look(Time now, bool is_on, bool is_master, const std::vector<Member>& others) {
+    said_.is_on = is_on;
+    if (job_ != Job::none) return Job::none;
+    if (begun_ && !has_ended_) job_ = join(now, others);
+    if (has_ended_ && is_on && is_master) job_ = serve(others);
+    return job_;
+}
+
+CatchUp::Job CatchUp::join(Time now, const std::vector<Member>& others) {
+    for (const auto& other : others) {
+        const auto& theirs = other.said.sharing;
+        if (other.state != Member::State::present || other.said.masters == 0 || !theirs.is_on) continue;
+        if (!outcome_) outcome_ = {other.said.name, {}};
+        said_.wants = said_.is_on ? number_ + tries_ : 0;
+        if (theirs.told != number_ + tries_) return Job::none;
+        if (theirs.count != kFailed) outcome_->there = theirs.count;
+        return Job::count;
+    }
+    if (now - *begun_ >= kListen) end();
+    return Job::none;
+}
+
+// The next one is served when the last one has seen its answer.
+CatchUp::Job CatchUp::serve(const std::vector<Member>& others) {
+    serving_ = 0;
+    for (const auto& other : others) {
+        const auto wants = other.said.sharing.wants;
+        if (other.state != Member::State::present || wants == 0) continue;
+        if (wants == said_.told) return Job::none;
+        serving_ = wants;
+    }
+    return serving_ == 0 ? Job::none : Job::tell;
+}
+
+void CatchUp::on_done(std::uint32_t connections) {
+    if (std::exchange(job_, Job::none) == Job::tell) {
+        said_.told = serving_;
+        said_.count = connections;
+        return;
+    }
+    outcome_->here = connections;
+    if (outcome_->is_whole() || ++tries_ == kTries) end();
+}
+
+}  // namespace lvs::peers

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// A director that starts gets all connections of the master before its virtual routers run, so that it can preempt without
+// breaking any. Pure. Part of lvs_peers.
+//
+//   joiner                                        master
+//   wants = N          ------ report ------>      tells all its connections to the synchronisation daemons
+//   counts its own     <----- report -------      told = N, count
+//   too few: wants = N + 1, at most kTries times
+//
+// Reports repeat, so a lost one does no harm. Only a master tells, because a backup can have connections that have ended.
+// The joiner waits for nobody but a master that is heard and synchronises. The daemon limits the whole time.
+#pragma once
+
+#include "lvsd/peers/peers.hpp"
+
+namespace lvs::peers {
+
+class CatchUp {
+public:
+    static constexpr Duration kListen = std::chrono::milliseconds(500);  // for a master
+    static constexpr unsigned kTries = 3;
+    static constexpr std::uint32_t kFailed = UINT32_MAX;  // in place of a count: the master could not tell them
+
+    // `number` is not 0, and differs from that of every other start.
+    explicit CatchUp(std::uint64_t number) : number_(number) {}
+
+    void begin(Time now);  // the IPVS table is filled: records would find their servers
+    void end();            // the virtual routers run
+    [[nodiscard]] bool has_ended() const { return has_ended_; }
+
+    // Call it after every change. `is_on` as in Sharing. One job runs at a time, and on_done() gets its result.
+    enum class Job : std::uint8_t { none, tell, count };
+    [[nodiscard]] Job look(Time now, bool is_on, bool is_master, const std::vector<Member>& others);
+    void on_done(std::uint32_t connections);
+
+    [[nodiscard]] const Sharing& said() const { return said_; }
+    struct Outcome {
+        std::string master;
+        std::optional<std::uint32_t> there;  // absent: it has not answered
+        std::uint32_t here = 0;
+        // Connections end while they are told.
+        [[nodiscard]] bool is_whole() const { return there && here >= *there - *there / 1000; }
+    };
+    [[nodiscard]] const std::optional<Outcome>& outcome() const { return outcome_; }  // absent: there was no master
+
+private:
+    [[nodiscard]] Job join(Time now, const std::vector<Member>& others);
+    [[nodiscard]] Job serve(const std::vector<Member>& others);
+
+    std::uint64_t number_, serving_ = 0;
+    std::optional<Time> begun_;
+    bool has_ended_ = false;
+    unsigned tries_ = 0;
+    Job job_ = Job::none;
+    Sharing said_;
+    std::optional<Outcome> outcome_;
+};
+
+}  // namespace lvs::peers
