@@ -6,9 +6,9 @@
     net    pytest in tests/net: real programs in namespaces of this machine, no IPVS
     vm     pytest in tests/vm, inside virtual machines. A file may say what it needs, as a literal:
            LAB = {"kernels": ["6.1"], "systemd": True, "ipvs": "bundled", "cpus": 1, "memory": 2048, "icount": True,
-           "timeout": 900}; "new" is the newest kernel of Debian's backports, and files that do not name kernels run on 6.1
-           and 6.12; files that need the same share a machine, and its time is the sum of theirs. Those for
-           {"kernels": ["debug"]} come last
+           "timeout": 900}; "new" is the newest kernel of Debian's backports, and files that do not name kernels run on 6.1,
+           and with --long or a pattern on 6.12, too; files that need the same share a machine, and its time is the sum of
+           theirs. Those for {"kernels": ["debug"]} come last
     lab    pytest in tests/lab_tests: tests of the lab itself that boot machines
 
 A file of pytest that says LAB = {"when": "long"} takes many minutes and is run with --long only; one of net that says
@@ -190,7 +190,10 @@ def _natively(suite: str, files: list[Path], tally: Tally, wanted) -> None:
 
 
 def _vm(tally: Tally, wanted, when: str) -> None:
-    for machine, files in machines(_files("vm", when), kernels.RELEASED).items():
+    usual = kernels.DEBIAN if when == "long" or wanted.pattern else kernels.DEBIAN[:1]
+    for kernel in kernels.DEBIAN[len(usual):]:
+        print(f"left out  the second run of most of tests/vm, on {kernel}: tests/lab test --long", flush=True)
+    for machine, files in machines(_files("vm", when), kernels.RELEASED, usual).items():
         _in_machine(tally, wanted, machine, files)
 
 
@@ -216,13 +219,13 @@ def _in_machine(tally: Tally, wanted, machine: tuple, files: list[Path]) -> None
                  lambda arguments: [str(TESTS / "lab"), "run", *options, "--", *_python_command(arguments)], _environment())
 
 
-def machines(files: list[Path], names: tuple) -> dict[tuple, list[Path]]:
+def machines(files: list[Path], names: tuple, usual: tuple = kernels.DEBIAN) -> dict[tuple, list[Path]]:
     """The options of each machine, and the files that run in it. To boot one costs as much as a file of tests."""
     out: dict[tuple, list[Path]] = {}
     for kernel in names:
         for file in files:
             needs = needs_of(file)
-            if kernel in needs.get("kernels", kernels.DEBIAN):
+            if kernel in needs.get("kernels", usual):
                 wants = sorted(item for item in needs.items() if item[0] not in ("kernels", "when", "timeout"))
                 out.setdefault((kernel, *wants), []).append(file)
     return out

@@ -23,7 +23,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kernel"))
 
 import nl  # noqa: E402  (the path comes first)
 
-LAB = {"kernels": ["6.1", "6.12"], "ipvs": "bundled", "memory": 2048, "timeout": 900}
+LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 
 packets = load(Path(__file__).with_name("test_sync.py"))
 director = packets.director

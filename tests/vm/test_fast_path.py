@@ -22,7 +22,7 @@ import stage  # noqa: E402
 import wire  # noqa: E402
 from case import VIP, VIP6  # noqa: E402
 
-LAB = {"ipvs": "bundled", "memory": 2048}
+LAB = {"kernels": ["6.1", "6.12"], "ipvs": "bundled", "memory": 2048}
 GET_FAST, MODE, PACKETS, BLOCKER = 8, 26, 27, 28
 LEASE = 1.0  # seconds at most
 OPTION = {"nat": "-m", "dr": "-g", "tun": "-i"}

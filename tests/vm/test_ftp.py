@@ -15,7 +15,7 @@ from labkit import ipvs_modules, packages, topology
 from labkit.cluster import Cluster
 from labkit.waiting import wait_for
 
-LAB = {"kernels": ["6.1", "6.12"], "ipvs": "bundled", "memory": 2048, "timeout": 1800}
+LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 1800}
 
 VERSIONS = pytest.mark.parametrize("version", [4, 6])
 SLOW = 40_000  # bytes per second, of the server s1

@@ -16,7 +16,7 @@ from labkit import ipvs_modules, topology
 from labkit.cluster import Cluster
 from labkit.waiting import wait_for
 
-LAB = {"kernels": ["6.1", "6.12"], "ipvs": "bundled", "memory": 2048, "timeout": 900}
+LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 
 CALLS = 20
 

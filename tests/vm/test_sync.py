@@ -28,7 +28,7 @@ import stage  # noqa: E402  (the path comes first)
 import wire  # noqa: E402
 from case import VIP, VIP6  # noqa: E402
 
-LAB = {"kernels": ["6.1", "6.12"], "ipvs": "bundled", "memory": 2048, "timeout": 900}
+LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 
 RECORDED = Path(__file__).with_name("sync")
 SYN, ACK, SYNACK = 0x02, 0x10, 0x12

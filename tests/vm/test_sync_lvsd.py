@@ -11,7 +11,7 @@ from labkit.director import Director
 from labkit.sessions import echo, says
 from labkit.waiting import wait_for
 
-LAB = {"memory": 2048, "timeout": 900}
+LAB = {"kernels": ["6.1", "6.12"], "timeout": 900}
 
 CLUSTER = topology.dr(directors=2, servers=2)
 SESSIONS, LATER = 6, 40
