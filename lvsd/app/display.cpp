@@ -14,10 +14,10 @@ std::optional<Duration> ShowTimes::on_change(bool waits_for_kernel) {
     return wanted == Planned::first ? kFirst : kSoon;
 }
 
-void ShowTimes::on_shown(Time now) {
+void ShowTimes::on_shown(Time now, Duration took) {
     planned_ = Planned::no;
     has_shown_ = true;
-    shown_at_ = now;
+    fresh_until_ = now + std::min(kFreshFor, 10 * took);
 }
 
 Display::Display(asio::io_context& loop, Show show) : timer_(loop), show_(std::move(show)) {}
@@ -33,8 +33,10 @@ void Display::on_change(bool waits_for_kernel) {
 
 void Display::show() {
     timer_.cancel();
-    times_.on_shown(monotonic_now());
+    const auto begun = monotonic_now();
+    times_.on_shown(begun, took_);
     shown_ = show_();
+    took_ = monotonic_now() - begun;
 }
 
 bool Display::is_fresh() const {

@@ -23,15 +23,16 @@ public:
     // Something changed: show it after this time. Absent: an earlier change is about to be shown, this one with it.
     // `waits_for_kernel`: the kernel's table is not written yet.
     [[nodiscard]] std::optional<Duration> on_change(bool waits_for_kernel);
-    void on_shown(Time now);
-    [[nodiscard]] bool is_fresh(Time now) const { return now - shown_at_ < kFreshFor; }
-    void expire() { shown_at_ = {}; }  // what was shown is not fresh any more
+    // A snapshot is fresh for ten times as long as it took, but at most kFreshFor. So a small one is never out of date.
+    void on_shown(Time now, Duration took = kFreshFor);
+    [[nodiscard]] bool is_fresh(Time now) const { return now < fresh_until_; }
+    void expire() { fresh_until_ = {}; }  // what was shown is not fresh any more
 
 private:
     enum class Planned : std::uint8_t { no, first, soon };
     Planned planned_ = Planned::no;
     bool has_shown_ = false;
-    Time shown_at_{};
+    Time fresh_until_{};
 };
 
 class Display {
@@ -51,6 +52,7 @@ private:
     asio::steady_timer timer_;
     Show show_;
     ShowTimes times_;
+    Duration took_{};  // the last snapshot
     Snapshot shown_;
 };
 

@@ -128,7 +128,9 @@ private:
     void check_conflicts() {
         std::map<std::string, const events::Event*> last;  // by address
         for (const auto& each : facts_.events)
-            if (each.name == "address-conflict" && facts_.now->taken - each.event.time < std::chrono::minutes(10))
+            if (each.name == "two-masters" && each.event.to == "settled")
+                last.clear();  // that host was the other director
+            else if (each.name == "address-conflict" && facts_.now->taken - each.event.time < std::chrono::minutes(10))
                 last[each.event.message] = &each.event;
         for (const auto& [message, event] : last)
             add(message, fmt::format("it answered an ARP request {} ago", short_span(facts_.now->taken - event->time)),

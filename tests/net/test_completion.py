@@ -21,7 +21,7 @@ address = "[2001:db8::10]:80"
 servers = ["[::1]:9"]
 """
 SERVERS = {"shop/127.0.0.1:9", "shop/127.0.0.1:10", "shop6/[::1]:9"}
-COMMANDS = {"status", "services", "servers", "routers", "checks", "trace", "doctor", "watch", "plan", "apply", "drain",
+COMMANDS = {"status", "top", "services", "servers", "routers", "checks", "trace", "doctor", "watch", "plan", "apply", "drain",
             "undrain", "enable", "disable", "maintenance", "failover", "hold", "release", "weight", "config", "import", "version"}
 GLOBAL = {"--socket", "--system", "--no-pager"}
 
@@ -73,7 +73,7 @@ def offered(shell, director, line):
 LINES = {
     "": COMMANDS, "ser": {"services", "servers"}, "config ": {"check", "new"},
     "servers --state d": {"down", "draining"}, "watch --no-": {"--no-follow", "--no-pager"},
-    "servers --over": {"--overridden"}, "checks --hi": {"--history"}, "status --": GLOBAL | {"--help", "--json"},
+    "servers --over": {"--overridden"}, "checks --hi": {"--history"}, "status --": GLOBAL | {"--all", "--help", "--json"},
     "drain ": SERVERS, "weight ": SERVERS, "drain --reason x ": SERVERS, "drain --json ": SERVERS,
     "maintenance shop/": {"shop/127.0.0.1:9", "shop/127.0.0.1:10"}, "drain shop/127.0.0.1:1": {"shop/127.0.0.1:10"},
     "enable shop6/[::1]:": {"shop6/[::1]:9"}, "failover ": {"web"}, "hold w": {"web"}, "release --json ": {"web"},

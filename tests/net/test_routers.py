@@ -221,7 +221,7 @@ def test_another_interface_of_an_address_may_be_late_too(cluster):
     assert "there is no interface side0" in instance(director)["reason"]
     side(d1)
     wait_for(lambda: holds(d1) and holds(d1, "198.51.100.1"), 10, "both addresses")
-    assert instance(director)["effective_priority"] == 150
+    wait_for(lambda: instance(director)["effective_priority"] == 150, 10, "its priority is back")
     d1.run(["ip", "link", "del", "side0"])
     wait_for(lambda: instance(director)["effective_priority"] < 10, 10, "a director with the interface could take over")
     side(d1)
