@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # The pure part; the process; the daemon's end of it.
-lvs_library(lvs_proxy access_log.cpp hello.cpp http.cpp proxy_protocol.cpp router.cpp session.cpp wire.cpp)
-target_link_libraries(lvs_proxy PUBLIC lvs_base)
+lvs_library(lvs_proxy access_log.cpp hello.cpp http.cpp http2.cpp proxy_protocol.cpp router.cpp session.cpp wire.cpp)
+pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
+target_link_libraries(lvs_proxy PUBLIC lvs_base PRIVATE PkgConfig::NGHTTP2)
 find_package(OpenSSL 3 REQUIRED)
 lvs_library(lvs_proxy_tls certificate.cpp)
 target_link_libraries(lvs_proxy_tls PUBLIC lvs_base OpenSSL::SSL)
 
-add_executable(lvsd-proxy main.cpp worker.cpp)
+add_executable(lvsd-proxy main.cpp worker.cpp worker_servers.cpp)
 target_link_libraries(lvsd-proxy PRIVATE lvs_proxy lvs_proxy_tls lvs_sandbox)
 install(TARGETS lvsd-proxy DESTINATION ${LVSD_LIBEXECDIR})
 

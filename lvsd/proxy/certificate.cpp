@@ -29,6 +29,14 @@ std::unexpected<Error> wrong(std::string why) {
     return fail(std::errc::invalid_argument, std::move(why));
 }
 
+int choose_protocol(SSL* /*connection*/, const unsigned char** chosen, unsigned char* size,
+                    const unsigned char* offered, unsigned offered_size, void* /*data*/) {
+    static constexpr unsigned char kOurs[] = "\2h2\10http/1.1";
+    const int found = SSL_select_next_proto(const_cast<unsigned char**>(chosen), size, kOurs, sizeof kOurs - 1, offered,
+                                            offered_size);
+    return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
+}
+
 TlsContext new_context() {
     // Without OpenSSL's configuration file, because the sandbox cannot open files.
     static const bool is_ready = OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr) == 1;
@@ -38,6 +46,8 @@ TlsContext new_context() {
     SSL_CTX_set_mode(context.get(),
                      SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
+    SSL_CTX_set_read_ahead(context.get(), 1);  // one system call for a record, not two
+    SSL_CTX_set_alpn_select_cb(context.get(), choose_protocol, nullptr);
     static constexpr unsigned char kSession[] = "lvsd";
     SSL_CTX_set_session_id_context(context.get(), kSession, sizeof kSession);
     return context;
@@ -83,6 +93,13 @@ Result<Certificate> read_certificate(std::string_view pem) {
     out.names = names_of(first.get());
     out.expires = expiry_of(first.get());
     return out;
+}
+
+bool speaks_http2(const SSL* connection) {
+    const unsigned char* name = nullptr;
+    unsigned size = 0;
+    SSL_get0_alpn_selected(connection, &name, &size);
+    return std::string_view(reinterpret_cast<const char*>(name), size) == "h2";
 }
 
 Certificates::Certificates(const std::vector<std::string>& texts) {

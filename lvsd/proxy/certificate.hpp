@@ -52,4 +52,7 @@ private:
     std::map<std::string, SSL_CTX*, std::less<>> by_name_;
 };
 
+// After the handshake: whether both sides chose HTTP/2 (ALPN).
+[[nodiscard]] bool speaks_http2(const SSL* connection);
+
 }  // namespace lvs::proxy

@@ -309,29 +309,24 @@ bool Body::is_done() const {
     return true;
 }
 
-std::size_t Body::take(std::string_view bytes) {
-    switch (framing_) {
-        case Framing::none:
-            return 0;
-        case Framing::length: {
-            const auto size = std::min<std::uint64_t>(left_, bytes.size());
-            left_ -= size;
-            return static_cast<std::size_t>(size);
-        }
-        case Framing::chunked:
-            return take_chunks(bytes);
-        case Framing::until_close:
-            return bytes.size();
+std::size_t Body::take(std::string_view bytes, std::string* content) {
+    if (framing_ == Framing::chunked) return take_chunks(bytes, content);
+    if (framing_ == Framing::none) return 0;
+    if (framing_ == Framing::length) {
+        bytes = bytes.substr(0, static_cast<std::size_t>(std::min<std::uint64_t>(left_, bytes.size())));
+        left_ -= bytes.size();
     }
-    return 0;
+    if (content != nullptr) content->append(bytes);
+    return bytes.size();
 }
 
-std::size_t Body::take_chunks(std::string_view bytes) {
+std::size_t Body::take_chunks(std::string_view bytes, std::string* content) {
     std::size_t at = 0;
     while (at < bytes.size() && at_ != At::end && at_ != At::fault) {
         if (at_ == At::data) {
             const auto size = std::min<std::uint64_t>(left_, bytes.size() - at);
             left_ -= size;
+            if (content != nullptr) content->append(bytes.substr(at, static_cast<std::size_t>(size)));
             at += static_cast<std::size_t>(size);
             if (left_ == 0) at_ = At::data_cr;
             continue;

@@ -83,8 +83,9 @@ public:
     Body() = default;
     explicit Body(const Head& head) : framing_(head.framing), left_(head.length) {}
 
-    // How many of these bytes belong to the body. After a fault: fewer, and is_bad().
-    std::size_t take(std::string_view bytes);
+    // How many of these bytes belong to the body. After a fault: fewer, and is_bad(). `content` gets them without
+    // the framing of chunks.
+    std::size_t take(std::string_view bytes, std::string* content = nullptr);
     [[nodiscard]] bool is_done() const;
     [[nodiscard]] bool is_bad() const { return at_ == At::fault; }
     [[nodiscard]] bool ends_with_connection() const { return framing_ == Framing::until_close; }
@@ -104,7 +105,7 @@ private:
         end,
         fault
     };
-    std::size_t take_chunks(std::string_view bytes);
+    std::size_t take_chunks(std::string_view bytes, std::string* content);
     void step(char c);
     void step_size(char c);
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Layer 7: lvsd-proxy serves the virtual services that have routes. It reads HTTP/1.1 or the first message of TLS and chooses
+// Layer 7: lvsd-proxy serves the virtual services that have routes. It reads HTTP or the first message of TLS and chooses
 // a server by host, path or server name.
 //
 //   lvsd (this class)      makes the listening sockets, says which servers there are and with which weight
 //         │  wire.hpp
 //   lvsd-proxy × CPUs      worker.cpp: sockets. session.cpp: one connection. http.cpp, hello.cpp: bytes of strangers.
-//                          router.cpp: which route, which server
+//                          router.cpp: which route, which server. http2.cpp: streams as requests
 //
 // Rules
 //   - A change of routes, servers or weights is a message. It restarts no process and touches no connection.

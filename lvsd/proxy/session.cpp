@@ -264,6 +264,11 @@ void Session::on_client_took(Time now, std::size_t size) {
 
 // ---- the server ---------------------------------------------------------------------------------------------
 
+void Session::on_server_chosen() {
+    phase_ = phase_after_choice_;
+    if (phase_ == Phase::tunnel) to_server.bytes.append(std::exchange(in_, {}));  // it came while the driver connected
+}
+
 bool Session::can_repeat() const {
     if (has_answer_ || phase_ == Phase::over) return false;
     return !to_server.has_begun() || (to_server.keeps && repeats_);

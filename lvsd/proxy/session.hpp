@@ -72,7 +72,7 @@ public:
     Output to_client, to_server;
     [[nodiscard]] bool is_between() const { return phase_ == Phase::head && in_.empty(); }  // no request has begun
     [[nodiscard]] bool needs_server() const { return phase_ == Phase::asking; }
-    void on_server_chosen() { phase_ = phase_after_choice_; }
+    void on_server_chosen();
     [[nodiscard]] std::uint32_t route() const { return route_; }
     [[nodiscard]] bool can_repeat() const;  // with another server
     void repeat();                          // asks for one

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/proxy/worker.hpp"
 
-#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <sys/epoll.h>
 
 #include <algorithm>
 #include <cerrno>
 
-#include "lvsd/proxy/certificate.hpp"
+#include "lvsd/proxy/worker_sources.hpp"
 #include "lvsd/runtime/clock.hpp"
 #include "lvsd/runtime/fd_link.hpp"
 #include "lvsd/runtime/socket_address.hpp"
@@ -20,19 +19,12 @@ using std::chrono::seconds;
 
 constexpr Duration kConnectTime = seconds(3);
 constexpr Duration kIdleServer = seconds(4);  // common servers close after 5 s
-constexpr std::size_t kIdlePerServer = 256;
-constexpr std::size_t kMaxTries = 3;  // servers for one request
 constexpr std::size_t kMaxTlsWrite = std::size_t{1} << 20U;
 constexpr std::size_t kMaxLog = std::size_t{1} << 20U;  // of one turn
 constexpr int kAcceptsPerTurn = 64;
 constexpr int kRoundsPerTurn = 16;  // of one client, each with at most a buffer of bytes; then it is the others' turn
 // Several processes wait for the same socket, and only one must wake for each connection.
 constexpr std::uint32_t kAccept = EPOLLIN | EPOLLEXCLUSIVE;
-constexpr std::uint32_t kStream = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;
-
-bool would_block() {
-    return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR;
-}
 
 Endpoint endpoint_of(const sockaddr_storage& storage) {
     if (storage.ss_family == AF_INET6) {
@@ -48,11 +40,6 @@ std::string header_for(ProxyProtocol version, int socket, const Endpoint& client
     socklen_t size = sizeof to;
     if (version == ProxyProtocol::off || getsockname(socket, reinterpret_cast<sockaddr*>(&to), &size) != 0) return {};
     return proxy_header(version, client, endpoint_of(to));
-}
-
-void send_at_once(int fd) {
-    const int on = 1;
-    static_cast<void>(setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on));
 }
 
 // The result of SSL_read() and SSL_write() as that of a system call.
@@ -71,58 +58,6 @@ ssize_t tls_result(const SSL* connection, int result) {
 }
 
 }  // namespace
-
-struct Worker::Service {
-    std::string name;
-    ProxyProtocol header = ProxyProtocol::off;
-    std::shared_ptr<const Certificates> certificates;  // owners: this service and handshakes; null: no TLS ends here
-    std::shared_ptr<Site> site;                        // owners: this service and requests under way
-    std::vector<Listener*> listeners;
-};
-
-struct Worker::Source {
-    enum class Kind : std::uint8_t { listener, client, server };
-    Source(Kind which, Fd socket) : kind(which), fd(std::move(socket)) {}
-    virtual ~Source() = default;
-    Kind kind;
-    bool can_read = false;
-    bool can_write = false;
-    bool has_ended = false;  // the other side sends nothing more
-    Fd fd;
-};
-
-struct Worker::Listener : Source {
-    Listener(Fd socket, std::shared_ptr<Service> of)
-        : Source(Kind::listener, std::move(socket)), service(std::move(of)) {}
-    std::shared_ptr<Service> service;
-};
-
-struct Worker::Client : Source {
-    Client(Fd socket, const std::shared_ptr<Service>& of, const Endpoint& address, std::string header, Time now)
-        : Source(Kind::client, std::move(socket)),
-          service(of),
-          site(of->site),
-          session(site->mode, address.address, of->certificates != nullptr, now, std::move(header)) {}
-    std::shared_ptr<Service> service;
-    std::shared_ptr<Site> site;  // of this request
-    Session session;
-    Server* server = nullptr;
-    std::vector<Endpoint> failed;  // for this request
-    std::shared_ptr<const Certificates> certificates;
-    TlsConnection tls;
-    bool is_shut = false;  // the client was told that no more comes
-};
-
-struct Worker::Server : Source {
-    Server(Fd socket, const Endpoint& to, Time now)
-        : Source(Kind::server, std::move(socket)), address(to), since(now) {}
-    Endpoint address;
-    Client* client = nullptr;  // null: idle
-    Time since;                // connecting or idle
-    bool is_connected = false;
-    bool is_shut = false;
-    bool is_reused = false;  // it has answered an earlier request
-};
 
 std::size_t Worker::EndpointHash::operator()(const Endpoint& endpoint) const {
     const auto bytes = endpoint.address.bytes();
@@ -188,8 +123,8 @@ void Worker::poll() {
             auto& server = static_cast<Server&>(source);
             if (!server.is_connected) on_connected(server);
             if (!server.fd) continue;
-            if (server.client != nullptr)
-                work(*server.client);
+            if (server.exchange != nullptr)
+                work(server.exchange->owner);
             else if (server.can_read)
                 close(server);  // nobody asked for anything: it closes, or misbehaves
         }
@@ -209,20 +144,29 @@ void Worker::on_second(Time now) {
         auto* source = sources_[i].get();
         if (source == nullptr) continue;
         if (source->kind == Source::Kind::client) {
-            auto& client = static_cast<Client&>(*source);
-            if (now < client.session.due()) continue;
-            client.session.on_time(now);
-            work(client);
+            on_time(static_cast<Client&>(*source));
         } else if (source->kind == Source::Kind::server) {
             auto& server = static_cast<Server&>(*source);
-            if (server.client == nullptr && now - server.since >= kIdleServer) close(server);
-            if (server.client != nullptr && !server.is_connected && now - server.since >= kConnectTime) {
-                auto& client = *server.client;
-                lose_server(client);
-                work(client);
+            if (server.exchange == nullptr && now - server.since >= kIdleServer) close(server);
+            if (server.exchange != nullptr && !server.is_connected && now - server.since >= kConnectTime) {
+                auto& exchange = *server.exchange;
+                lose_server(exchange);
+                work(exchange.owner);
             }
         }
     }
+}
+
+void Worker::on_time(Client& client) {
+    bool is_due = false;
+    const auto look = [&](auto& machine) {
+        is_due |= now_ >= machine.due();
+        machine.on_time(now_);
+    };
+    client.http2 ? look(*client.http2) : look(client.session);
+    for (auto& [id, stream] : client.streams)
+        look(stream.session);
+    if (is_due) work(client);
 }
 
 void Worker::release(Source& source) {
@@ -250,6 +194,8 @@ void Worker::obey(wire::Order order, std::vector<Fd> sockets) {
     const auto stop_listening = [this](Service& service) {
         for (auto* listener : std::exchange(service.listeners, {})) {
             std::erase(paused_, listener);
+            // Other processes have the same socket, so close() alone would leave it in the epoll set.
+            static_cast<void>(epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, listener->fd.get(), nullptr));
             release(*listener);
         }
     };
@@ -322,6 +268,8 @@ void Worker::close(Client& client) {
     if (client.tls && !client.is_shut) static_cast<void>(SSL_shutdown(client.tls.get()));
     ERR_clear_error();
     if (client.server != nullptr) close(*client.server);
+    for (auto& [id, stream] : client.streams)
+        give_back(stream);
     std::erase(unfinished_, &client);
     --clients_;
     release(client);
@@ -329,27 +277,68 @@ void Worker::close(Client& client) {
 
 // Moves bytes until nothing more can be done now, or others must have their turn.
 void Worker::work(Client& client) {
-    auto& session = client.session;
     int rounds = 0;
     for (bool again = true; again;) {
-        if (++rounds > kRoundsPerTurn) return unfinished_.push_back(&client);
+        if (++rounds > kRoundsPerTurn) {
+            if (std::ranges::count(unfinished_, &client) == 0) unfinished_.push_back(&client);
+            return;
+        }
         again = read_client(client);
         if (!client.fd) return;
-        while (session.server() != Session::Use::busy) {
-            give_back(client);
-            client.site = client.service->site;
-            session.begin_next(now_, *client.site);
-        }
-        if (session.needs_server() && client.server == nullptr) connect(client);
-        again = write_server(client) || again;
-        again = read_server(client) || again;
+        again = (client.http2 ? work_streams(client) : work_session(client)) || again;
         again = write_client(client) || again;
         if (!client.fd) return;
-        if (!again && session.is_over()) {
-            if (!session.lingers() || client.has_ended) return close(client);
-            shut(client);
-        }
     }
+    if (client.http2 ? !client.http2->is_over() : !client.session.is_over()) return;
+    if (!client.session.lingers() || client.has_ended) return close(client);
+    shut(client);
+}
+
+bool Worker::work_session(Client& client) {
+    auto& session = client.session;
+    while (session.server() != Session::Use::busy) {
+        give_back(client);
+        client.site = client.service->site;
+        session.begin_next(now_, *client.site);
+    }
+    if (session.needs_server() && client.server == nullptr) connect(client);
+    const bool wrote = write_server(client);
+    return read_server(client) || wrote;
+}
+
+bool Worker::work_streams(Client& client) {
+    auto& http2 = *client.http2;
+    if (client.service->site->mode == Mode::http) client.site = client.service->site;
+    for (const auto id : http2.take_opened())
+        if (http2.is_open(id))
+            client.streams.emplace(id, Exchange{client, client.site, Session(Mode::http, client.address, true, now_)});
+    bool again = false;
+    for (auto next = client.streams.begin(); next != client.streams.end();) {
+        const auto each = next++;
+        auto& [id, stream] = *each;
+        if (http2.is_open(id)) {
+            again |= work_stream(http2, id, stream);
+            if (!stream.session.is_over()) continue;
+            http2.on_answer_end(id);
+        }
+        give_back(stream);
+        client.streams.erase(each);
+    }
+    return http2.write(now_) || again;
+}
+
+bool Worker::work_stream(Http2& http2, Http2::Id id, Exchange& stream) {
+    auto& session = stream.session;
+    if (session.wants_client())
+        if (const auto bytes = http2.take_request(id); !bytes.empty()) session.on_client(now_, bytes, *stream.site);
+    if (session.needs_server() && stream.server == nullptr) connect(stream);
+    bool again = write_server(stream);
+    if (http2.wants_answer(id)) again |= read_server(stream);
+    if (const auto bytes = session.to_client.rest(); !bytes.empty()) {
+        http2.on_answer(id, bytes);
+        session.on_client_took(now_, bytes.size());
+    }
+    return again;
 }
 
 // As recv(2).
@@ -381,12 +370,12 @@ void Worker::shut(Client& client) {
 
 // ---- the log ------------------------------------------------------------------------------------------------
 
-void Worker::note(Client& client) {
-    const auto access = client.session.take_access();
+void Worker::note(Exchange& exchange) {
+    const auto access = exchange.session.take_access();
     if (!access) return;
-    if (client.server != nullptr) access->server = to_string(client.server->address);
+    if (exchange.server != nullptr) access->server = to_string(exchange.server->address);
     if (log_.size() < kMaxLog)
-        log_ += access_line(client.site->log, client.service->name, client.session.client(), *access, now_);
+        log_ += access_line(exchange.site->log, exchange.owner.service->name, exchange.session.client(), *access, now_);
 }
 
 // Standard error is the journal's socket, or a file. A journal that does not keep up loses lines; clients never wait.
@@ -397,18 +386,25 @@ void Worker::write_log() {
 }
 
 bool Worker::read_client(Client& client) {
-    if (!client.can_read || !client.session.wants_client()) return false;
+    if (!client.can_read || !(client.http2 ? client.http2->wants_client() : client.session.wants_client()))
+        return false;
     const auto size = receive(client);
     if (size > 0) {
         if (static_cast<std::size_t>(size) < buffer_.size() && !client.has_ended && !client.tls)
             client.can_read = false;
+        const std::string_view bytes(buffer_.data(), static_cast<std::size_t>(size));
+        if (client.tls && !client.http2 && speaks_http2(client.tls.get())) client.http2 = std::make_unique<Http2>(now_);
+        if (client.http2) {
+            client.http2->on_client(now_, bytes);
+            return true;
+        }
         if (client.session.is_between()) client.site = client.service->site;  // it may have changed since
-        client.session.on_client(now_, {buffer_.data(), static_cast<std::size_t>(size)}, *client.site);
+        client.session.on_client(now_, bytes, *client.site);
         return true;
     }
     client.can_read = false;
-    if (size < 0) {
-        if (!would_block()) close(client);
+    if (size < 0 || client.http2) {
+        if (size == 0 || !would_block()) close(client);
         return false;
     }
     client.has_ended = true;
@@ -417,14 +413,15 @@ bool Worker::read_client(Client& client) {
 }
 
 bool Worker::write_client(Client& client) {
-    auto& output = client.session.to_client;
+    auto& output = client.http2 ? client.http2->to_client : client.session.to_client;
     if (client.can_write && !output.is_empty()) {
         const auto rest = output.rest();
         const auto asked = rest.size();
         const auto size = send(client, rest);
         if (size >= 0) {
-            client.session.on_client_took(now_, static_cast<std::size_t>(size));
-            if (static_cast<std::size_t>(size) < asked && !client.tls) client.can_write = false;
+            const auto sent = static_cast<std::size_t>(size);
+            client.http2 ? output.on_sent(sent) : client.session.on_client_took(now_, sent);
+            if (sent < asked && !client.tls) client.can_write = false;
             return output.is_empty() || client.tls;
         }
         if (would_block()) {
@@ -436,137 +433,6 @@ bool Worker::write_client(Client& client) {
     }
     if (output.is_empty() && client.session.ends_client() && !client.session.is_over()) shut(client);
     return false;
-}
-
-// ---- servers ------------------------------------------------------------------------------------------------
-
-void Worker::connect(Client& client) {
-    auto& pool = client.site->pools.at(client.session.route());
-    while (client.failed.size() < kMaxTries) {
-        const auto* chosen = pool.choose(client.failed);
-        if (chosen == nullptr) break;
-        const auto address = chosen->address;
-        if (auto& idle = idle_[address]; !idle.empty()) {
-            client.server = idle.back();
-            idle.pop_back();
-            client.server->client = &client;
-            client.server->is_reused = true;
-            client.session.on_server_chosen();
-            return;
-        }
-        Fd socket(
-            ::socket(address.address.is_v4() ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-        const auto to = socket_address(address);
-        if (!socket || (::connect(socket.get(), to.get(), to.size) != 0 && errno != EINPROGRESS)) {
-            client.failed.push_back(address);
-            continue;
-        }
-        send_at_once(socket.get());
-        const auto at = static_cast<std::size_t>(socket.get());
-        if (at >= sources_.size()) sources_.resize(at + 1);
-        auto server = std::make_unique<Server>(std::move(socket), address, now_);
-        server->client = &client;
-        client.server = server.get();
-        sources_[at] = std::move(server);
-        if (watch(*client.server, kStream)) return;
-        close(*client.server);
-        client.failed.push_back(address);
-    }
-    client.session.on_no_server(now_);
-}
-
-void Worker::on_connected(Server& server) {
-    int error = 0;
-    socklen_t size = sizeof error;
-    if (getsockopt(server.fd.get(), SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
-    if (error == 0 && !server.can_write) return;
-    auto& client = *server.client;
-    if (error != 0) {
-        lose_server(client);
-        work(client);
-        return;
-    }
-    server.is_connected = true;
-    client.session.on_server_chosen();
-}
-
-// The connection failed. The request is sent again if that is safe. A server that only closed an idle connection has not
-// failed.
-void Worker::lose_server(Client& client) {
-    if (!client.server->is_reused) client.failed.push_back(client.server->address);
-    close(*client.server);
-    if (client.session.can_repeat())
-        client.session.repeat();
-    else
-        client.session.on_server_lost(now_);
-}
-
-bool Worker::write_server(Client& client) {
-    auto& output = client.session.to_server;
-    auto* server = client.server;
-    if (server == nullptr || !server->is_connected) return false;
-    if (server->can_write && !output.is_empty()) {
-        const auto rest = output.rest();
-        const auto size = ::send(server->fd.get(), rest.data(), rest.size(), MSG_NOSIGNAL);
-        if (size >= 0) {
-            output.on_sent(static_cast<std::size_t>(size));
-            if (static_cast<std::size_t>(size) < rest.size()) server->can_write = false;
-            return output.is_empty();
-        }
-        server->can_write = false;
-        if (would_block()) return false;
-        // It may have answered before it closed.
-        if (!server->can_read) {
-            lose_server(client);
-            return true;
-        }
-    }
-    if (output.is_empty() && client.session.ends_server() && !std::exchange(server->is_shut, true))
-        ::shutdown(server->fd.get(), SHUT_WR);
-    return false;
-}
-
-bool Worker::read_server(Client& client) {
-    auto* server = client.server;
-    if (server == nullptr || !server->is_connected || !server->can_read || !client.session.wants_server()) return false;
-    const auto size = ::recv(server->fd.get(), buffer_.data(), buffer_.size(), 0);
-    if (size > 0) {
-        if (static_cast<std::size_t>(size) < buffer_.size() && !server->has_ended) server->can_read = false;
-        client.session.on_server(now_, {buffer_.data(), static_cast<std::size_t>(size)});
-        return true;
-    }
-    server->can_read = false;
-    if (size < 0 && would_block()) return false;
-    if (client.session.can_repeat() || size < 0)
-        lose_server(client);
-    else
-        client.session.on_server_end(now_);
-    return true;
-}
-
-// The session is done with its server.
-void Worker::give_back(Client& client) {
-    note(client);
-    ++requests_;
-    client.failed.clear();
-    auto* server = std::exchange(client.server, nullptr);
-    if (server == nullptr) return;
-    server->client = nullptr;
-    server->since = now_;
-    auto& idle = idle_[server->address];
-    const bool is_free = client.session.server() == Session::Use::free && server->is_connected && !server->can_read;
-    if (is_free && idle.size() < kIdlePerServer)
-        idle.push_back(server);
-    else
-        close(*server);
-}
-
-void Worker::close(Server& server) {
-    if (server.client != nullptr)
-        server.client->server = nullptr;
-    else if (const auto idle = idle_.find(server.address); idle != idle_.end())
-        std::erase(idle->second, &server);
-    release(server);
 }
 
 }  // namespace lvs::proxy

@@ -2,8 +2,9 @@
 //
 // The process that serves the clients of layer 7: sockets and epoll around Session, which decides. It never blocks.
 //
-//   Client   a connection of a client, with its Session
-//   Server   a connection to a server: of one client's request, or idle and waiting for the next one
+//   Client     a connection of a client
+//   Exchange   a Session and its server: one for each connection, or with HTTP/2 one for each stream
+//   Server     a connection to a server: of one exchange, or idle and waiting for the next one
 //
 // Every socket is registered once, edge-triggered. A flag remembers whether it may have more to read or room to write, so a
 // small request costs two reads, two writes and two waits.
@@ -19,7 +20,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "lvsd/proxy/session.hpp"
+#include "lvsd/proxy/http2.hpp"
 #include "lvsd/proxy/wire.hpp"
 #include "lvsd/runtime/fd.hpp"
 
@@ -40,6 +41,7 @@ private:
     struct Service;
     struct Source;
     struct Listener;
+    struct Exchange;
     struct Client;
     struct Server;
     struct EndpointHash {
@@ -58,19 +60,23 @@ private:
     void accept(Listener& listener);
     void pause(Listener& listener);
     void work(Client& client);
+    [[nodiscard]] bool work_session(Client& client);
+    [[nodiscard]] bool work_streams(Client& client);
+    [[nodiscard]] bool work_stream(Http2& http2, Http2::Id id, Exchange& stream);
+    void on_time(Client& client);
     [[nodiscard]] bool read_client(Client& client);
-    [[nodiscard]] bool read_server(Client& client);
+    [[nodiscard]] bool read_server(Exchange& exchange);
     [[nodiscard]] bool write_client(Client& client);
-    [[nodiscard]] bool write_server(Client& client);
-    void connect(Client& client);
+    [[nodiscard]] bool write_server(Exchange& exchange);
+    void connect(Exchange& exchange);
     void on_connected(Server& server);
-    void lose_server(Client& client);
-    void give_back(Client& client);
+    void lose_server(Exchange& exchange);
+    void give_back(Exchange& exchange);
     void close(Client& client);
     [[nodiscard]] ssize_t receive(Client& client);
     [[nodiscard]] static ssize_t send(Client& client, std::string_view bytes);
     void shut(Client& client);
-    void note(Client& client);
+    void note(Exchange& exchange);
     void write_log();
     void close(Server& server);
 

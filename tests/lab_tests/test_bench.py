@@ -22,6 +22,7 @@ SHORT = {
     "control": {"LVSD_BENCH_SERVICES": "100", "LVSD_BENCH_SKIP": "vm"},
     "kernel": {"LVSD_BENCH_SCALE": "50"},
     "reloads": {"LVSD_RELOADS": "10"},
+    "layer7": {"LVSD_BENCH_SCALE": "10"},
     "screens": {},
     "vrrp": {"LVSD_BENCH_ROUNDS": "1"},
     "vrrp_scale": {"LVSD_BENCH_SECONDS": "1"},

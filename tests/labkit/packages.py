@@ -41,7 +41,7 @@ GROUPS = {
         "nftables", "iptables", "frr", "bird2", "unbound", "haproxy", "python3-aiosmtpd", "python3-grpcio",
         "clang-format-14", "openssl", "systemd", "prometheus", "mandoc", "zsh", "fish", "python3-jsonschema",
         "pre-commit", "git", "libglib2.0-bin", "python3-dbus", "polkitd", "vsftpd", "lftp", "tnftp", "sip-tester", "conntrack",
-        "libhiredis0.14", "libmemcachedutil2", "libpcre2-posix3", "python3-pyte",
+        "libhiredis0.14", "libmemcachedutil2", "libpcre2-posix3", "python3-pyte", "nghttp2-client",
     ),
     "servers": (  # what net/test_check_servers.py checks
         "openssh-server", "mariadb-server", "postgresql", "redis-server", "memcached", "slapd", "mosquitto", "dovecot-imapd",

@@ -2,6 +2,7 @@
 """Virtual services with routes: real clients and servers, and changes while they talk."""
 
 import json
+import random
 import signal
 import socket
 import ssl
@@ -32,6 +33,7 @@ http {{
         listen 80; listen 443 ssl;
         location / {{ return 200 "{name} $scheme $http_host $request_uri $http_x_forwarded_for\\n"; }}
         location /big {{ root {dir}; }}
+        location /files/ {{ root {dir}; dav_methods PUT; create_full_put_path on; client_max_body_size 9m; gzip on; gzip_types *; }}
         location /post {{ client_max_body_size 99m; proxy_pass http://127.0.0.1/length; }}
     }}
     server {{ listen 444 ssl proxy_protocol; location / {{ return 200 "$proxy_protocol_addr\\n"; }} }}
@@ -252,7 +254,7 @@ def test_tls_ends_here(cluster):
     got = json.loads(next(line for line in director.log().splitlines() if line.startswith('{"service":"tls"')))
     assert (got["client"], got["method"], got["host"], got["target"], got["status"]) == (CLIENT, "GET", "www.example.org", "/", 200)
     # A new file takes effect without a reload, and ends no connection.
-    download = cluster["c1"].start("download", ["curl", "-sSk", "--limit-rate", "1M", "-o", cluster.folder / "got", "--resolve",
+    download = cluster["c1"].start("download", ["curl", "-sSk", "--http1.1", "--limit-rate", "1M", "-o", cluster.folder / "got", "--resolve",
                                                 f"www.example.org:443:{VIP}", "https://www.example.org/big"])
     (folder / "a.pem").write_text(make_certificate(work, "second", "*.example.org"))
     wait_for(lambda: "CN=second" in ask("www.example.org").stderr, 20, "clients get the new certificate")
@@ -277,6 +279,54 @@ def test_tls_ends_here(cluster):
     wait_for(lambda: ask("www.example.org").returncode == 7, 20, "the port is closed")
     restart_processes(director)
     assert get(cluster, "www.example.org").startswith("s1 ")
+
+
+def test_http2(cluster):
+    folder, url = cluster.folder, f"https://{VIP}"
+    (folder / "a.pem").write_text(make_certificate(folder, "www.example.org"))
+    routes = [f'{{ servers = ["{S1}:80"] }}', f'{{ path = "/api/", servers = ["{S2}:80"] }}', f'{{ path = "/dead", servers = ["{S2}:9"] }}']
+    config = TWO + service(routes, name="tls", port=443, more=f'certificates = ["{folder}/a.pem"]')
+    director = started(cluster, config)
+    workers = director.children("lvsd-proxy")
+
+    def ask(*words):
+        return curl(cluster, "-k", "-w", "%{http_version} %{http_code} %{num_connects};", *words).stdout
+
+    wait_for(lambda: ask(url, f"{url}/api/") == f"s1 http {VIP} / {CLIENT}\n2 200 1;s2 http {VIP} /api/ {CLIENT}\n2 200 0;", 20,
+             "two streams of one connection go to two servers")
+    assert ask("--http1.1", url).endswith("1.1 200 1;")
+    assert ask(f"{url}/dead").endswith("2 503 1;")
+    assert f"content-length: {BIG}" in ask("-I", f"{url}/big")
+    # Up with and without a length, and down with a length and in chunks.
+    (folder / "sent").write_bytes(random.Random(2).randbytes(3 << 20))
+    for name, up, down in (("a", [], []), ("b", ["-H", "Content-Length:"], ["--compressed"])):
+        assert ask("-T", folder / "sent", *up, f"{url}/files/{name}") == "2 201 1;"
+        assert ask("-o", folder / name, *down, f"{url}/files/{name}") == "2 200 1;"
+        assert (folder / name).read_bytes() == (folder / "sent").read_bytes()
+    # Small windows, and many streams while the routes change.
+    cluster["c1"].run(["nghttp", "-n", "-m", "4", "-w", "14", "-W", "16", f"{url}/files/a"])
+    load = cluster["c1"].start("h2load", ["h2load", "-n", "20000", "-c", "2", "-m", "50", url, f"{url}/api/"])
+    for number in range(10):
+        director.accept(config.replace("/dead", f"/dead{number}"))
+    assert load.popen.wait(100) == 0 and "20000 2xx" in load.output(), load.output()
+    assert director.children("lvsd-proxy") == workers
+
+
+def test_a_service_gets_one_more_address(cluster):
+    """The processes get a socket again that they have already."""
+    def with_ports(ports):
+        return f'{TWO}[virtual_service.more]\naddresses = ["{VIP}:{ports}"]\nroutes = [{{ servers = ["{S1}:80"] }}]\n'
+
+    director = started(cluster, with_ports("9000"))
+    director.accept(with_ports("9000-9001"))
+    wait_for(lambda: curl(cluster, f"http://{VIP}:9001/").stdout.startswith("s1 "), 20, "the new address works")
+    for pid in director.children("lvsd-proxy"):
+        def watches_only_its_own(pid=pid):
+            files = list(Path(f"/proc/{pid}/fdinfo").iterdir())
+            watched = [line.split()[1] for file in files for line in file.read_text().splitlines() if line.startswith("tfd:")]
+            return len(watched) == len(set(watched) & {file.name for file in files})
+
+        wait_for(watches_only_its_own, 10, "epoll has no socket that was closed")
 
 
 def leave_during_an_answer(cluster):

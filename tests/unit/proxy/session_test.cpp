@@ -306,8 +306,9 @@ TEST(TlsSession, passes_every_byte_on) {
     session.on_client(now, hello.substr(60) + "more", site);
     ASSERT_TRUE(session.needs_server());
     EXPECT_TRUE(session.can_repeat());
+    session.on_client(now, ", early data", site);
     session.on_server_chosen();
-    EXPECT_EQ(take(session.to_server), hello + "more");
+    EXPECT_EQ(take(session.to_server), hello + "more, early data");
     session.on_server(now, "GET / HTTP/1.1\r\n\r\n");
     EXPECT_EQ(take(session.to_client), "GET / HTTP/1.1\r\n\r\n");
     session.on_client_end(now);

@@ -1,0 +1,244 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/proxy/http2.hpp"
+
+#include <fmt/core.h>
+#include <nghttp2/nghttp2.h>
+
+#include <algorithm>
+
+namespace lvs::proxy {
+namespace {
+
+constexpr std::size_t kMaxFrames = 32 * 1024;  // bytes that wait for the client
+constexpr std::int32_t kStreamWindow = 256 * 1024, kConnectionWindow = 1024 * 1024;
+
+std::string_view as_text(const std::uint8_t* bytes, std::size_t size) {
+    return {reinterpret_cast<const char*>(bytes), size};
+}
+
+// nghttp2 copies both, and writes the name in lower case.
+nghttp2_nv as_field(std::string_view name, std::string_view value) {
+    const auto bytes = [](std::string_view text) {
+        return reinterpret_cast<std::uint8_t*>(const_cast<char*>(text.data()));
+    };
+    return {bytes(name), bytes(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE};
+}
+
+bool is_request(const nghttp2_frame* frame) {
+    return frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST;
+}
+
+bool ends_stream(const nghttp2_frame* frame) {
+    return (frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA) &&
+           (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
+}
+
+}  // namespace
+
+// nghttp2 has checked the characters of fields, the pseudo-fields, and the body against its Content-Length.
+struct Http2::Callbacks {
+    static Http2& of(void* self) { return *static_cast<Http2*>(self); }
+
+    static int on_begin(nghttp2_session* session, const nghttp2_frame* frame, void* self) {
+        if (!is_request(frame)) return 0;
+        if (++of(self).unanswered_ > kMaxUnanswered)
+            return nghttp2_session_terminate_session(session, NGHTTP2_ENHANCE_YOUR_CALM);
+        of(self).streams_[frame->hd.stream_id];
+        return 0;
+    }
+
+    static int on_field(nghttp2_session* /*session*/, const nghttp2_frame* frame, const std::uint8_t* name_bytes,
+                        std::size_t name_size, const std::uint8_t* value_bytes, std::size_t value_size,
+                        std::uint8_t /*flags*/, void* self) {
+        auto* stream = of(self).find(frame->hd.stream_id);
+        if (stream == nullptr || !is_request(frame)) return 0;
+        const auto name = as_text(name_bytes, name_size), value = as_text(value_bytes, value_size);
+        // The Session answers a head that is a little too long with 431.
+        if ((stream->head_size += name_size + value_size + 4) > 2 * http::kMaxHead)
+            return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+        stream->has_length |= name == "content-length";
+        if (name == ":method")
+            stream->method = value;
+        else if (name == ":path")
+            stream->path = value;
+        else if (name == ":authority" || (name == "host" && (stream->authority.empty() || stream->authority == value)))
+            stream->authority = value;
+        else if (name == "cookie")  // RFC 9113 8.2.3
+            stream->cookies.append(stream->cookies.empty() ? "" : "; ").append(value);
+        else if (!name.starts_with(':'))
+            stream->request.append(name).append(": ").append(value).append("\r\n");
+        return 0;
+    }
+
+    static int on_frame(nghttp2_session* /*session*/, const nghttp2_frame* frame, void* self) {
+        auto* stream = of(self).find(frame->hd.stream_id);
+        if (stream == nullptr) return 0;
+        if (is_request(frame)) of(self).end_head(frame->hd.stream_id, *stream, !ends_stream(frame));
+        if (stream->is_chunked && ends_stream(frame)) stream->request += "0\r\n\r\n";
+        return 0;
+    }
+
+    static int on_data(nghttp2_session* session, std::uint8_t /*flags*/, Id id, const std::uint8_t* bytes,
+                       std::size_t size, void* self) {
+        auto* stream = of(self).find(id);
+        if (stream == nullptr || size == 0) return nghttp2_session_consume_connection(session, size);
+        if (stream->is_chunked) stream->request += fmt::format("{:x}\r\n", size);
+        stream->request.append(as_text(bytes, size)).append(stream->is_chunked ? "\r\n" : "");
+        stream->owed += size;
+        of(self).due_ = of(self).now_ + kPatience;
+        return 0;
+    }
+
+    // RFC 9113 8.1: after the whole answer, the rest of the request is not needed.
+    static int on_sent(nghttp2_session* session, const nghttp2_frame* frame, void* self) {
+        const auto id = frame->hd.stream_id;
+        if (frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA)
+            of(self).due_ = of(self).now_ + kPatience;
+        if (!ends_stream(frame) || nghttp2_session_get_stream_remote_close(session, id) != 0) return 0;
+        return nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, id, NGHTTP2_NO_ERROR);
+    }
+
+    static int on_close(nghttp2_session* session, Id id, std::uint32_t /*error*/, void* self) {
+        const auto stream = of(self).streams_.extract(id);
+        return stream ? nghttp2_session_consume_connection(session, stream.mapped().owed) : 0;
+    }
+
+    static ssize_t read_content(nghttp2_session* /*session*/, Id id, std::uint8_t* to, std::size_t room,
+                                std::uint32_t* flags, nghttp2_data_source* /*source*/, void* self) {
+        auto& stream = of(self).streams_.at(id);
+        if (stream.content.is_empty() && !stream.has_ended) return NGHTTP2_ERR_DEFERRED;
+        const auto size = stream.content.rest().copy(reinterpret_cast<char*>(to), room);
+        stream.content.on_sent(size);
+        if (stream.content.is_empty() && stream.has_ended) *flags |= NGHTTP2_DATA_FLAG_EOF;
+        return static_cast<ssize_t>(size);
+    }
+};
+
+// ---- the connection -----------------------------------------------------------------------------------------
+
+Http2::Http2(Time now) : now_(now), due_(now + kPatience) {
+    nghttp2_session_callbacks* callbacks = nullptr;
+    nghttp2_option* options = nullptr;
+    LVS_ASSERT(nghttp2_session_callbacks_new(&callbacks) == 0 && nghttp2_option_new(&options) == 0);
+    nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, Callbacks::on_begin);
+    nghttp2_session_callbacks_set_on_header_callback(callbacks, Callbacks::on_field);
+    nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, Callbacks::on_frame);
+    nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, Callbacks::on_data);
+    nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, Callbacks::on_sent);
+    nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, Callbacks::on_close);
+    nghttp2_option_set_no_auto_window_update(options, 1);
+    nghttp2_option_set_no_closed_streams(options, 1);
+    LVS_ASSERT(nghttp2_session_server_new2(&session_, callbacks, this, options) == 0);
+    nghttp2_session_callbacks_del(callbacks);
+    nghttp2_option_del(options);
+    const nghttp2_settings_entry settings[] = {{NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, kMaxStreams},
+                                               {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kStreamWindow}};
+    nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, settings, std::size(settings));
+    nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0, kConnectionWindow);
+}
+
+Http2::~Http2() {
+    nghttp2_session_del(session_);
+}
+
+void Http2::on_client(Time now, std::string_view bytes) {
+    now_ = now;
+    has_failed_ = has_failed_ || nghttp2_session_mem_recv(session_, reinterpret_cast<const std::uint8_t*>(bytes.data()),
+                                                          bytes.size()) < 0;
+}
+
+// The first call says goodbye. The second ends a client that does not even read that.
+void Http2::on_time(Time now) {
+    if (now < due_ || has_failed_) return;
+    has_failed_ = std::exchange(is_late_, true);
+    nghttp2_session_terminate_session(session_, NGHTTP2_NO_ERROR);
+}
+
+bool Http2::write(Time now) {
+    now_ = now;
+    const auto before = to_client.bytes.size();
+    for (ssize_t size = 1; size > 0 && wants_client();) {
+        const std::uint8_t* bytes = nullptr;
+        size = nghttp2_session_mem_send(session_, &bytes);
+        if (size > 0) to_client.bytes.append(as_text(bytes, static_cast<std::size_t>(size)));
+        has_failed_ = size < 0;
+    }
+    return to_client.bytes.size() != before;
+}
+
+bool Http2::wants_client() const {
+    return !has_failed_ && to_client.rest().size() < kMaxFrames;
+}
+
+bool Http2::is_over() const {
+    return has_failed_ || (to_client.is_empty() && nghttp2_session_want_read(session_) == 0 &&
+                           nghttp2_session_want_write(session_) == 0);
+}
+
+// ---- the streams --------------------------------------------------------------------------------------------
+
+Http2::Stream* Http2::find(Id id) {
+    const auto found = streams_.find(id);
+    return found == streams_.end() ? nullptr : &found->second;
+}
+
+// `Connection: close` makes the Session end after this request, whatever follows it.
+void Http2::end_head(Id id, Stream& stream, bool has_body) {
+    stream.is_chunked = has_body && !stream.has_length;
+    if (!stream.cookies.empty()) stream.request += "cookie: " + std::exchange(stream.cookies, {}) + "\r\n";
+    stream.request =
+        fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\nConnection: close\r\n{}{}\r\n", stream.method, stream.path,
+                    stream.authority, stream.request, stream.is_chunked ? "Transfer-Encoding: chunked\r\n" : "");
+    opened_.push_back(id);
+    due_ = now_ + kPatience;
+}
+
+std::string Http2::take_request(Id id) {
+    auto& stream = streams_.at(id);
+    if (stream.owed != 0) nghttp2_session_consume(session_, id, std::exchange(stream.owed, 0));
+    return std::exchange(stream.request, {});
+}
+
+void Http2::on_answer(Id id, std::string_view bytes) {
+    static thread_local http::Response response;
+    auto& stream = streams_.at(id);
+    while (!stream.body && !bytes.empty()) {
+        if (http::read_response(bytes, stream.method, response) != 200) return on_answer_end(id);
+        answer(id, stream, response);
+        bytes.remove_prefix(response.size);
+    }
+    if (!stream.body) return;
+    stream.body->take(bytes, &stream.content.bytes);
+    stream.has_ended = stream.body->is_done();
+    nghttp2_session_resume_data(session_, id);
+}
+
+void Http2::answer(Id id, Stream& stream, const http::Response& response) {
+    const auto status = std::to_string(response.status);
+    std::vector<nghttp2_nv> fields;
+    fields.reserve(response.count + 1);
+    fields.push_back(as_field(":status", status));
+    for (const auto& [name, value] : response.fields())
+        if (http::is_same(name, "content-length") || !http::is_of_connection(response, name))
+            fields.push_back(as_field(name, value));
+    if (response.status < 200) {
+        if (nghttp2_session_get_outbound_queue_size(session_) < kMaxStreams)  // a server can send any number of these
+            nghttp2_submit_headers(session_, NGHTTP2_FLAG_NONE, id, nullptr, fields.data(), fields.size(), nullptr);
+        return;
+    }
+    unanswered_ -= std::min(unanswered_, 2U);  // an answer makes up for one stream that the client gave up
+    const nghttp2_data_provider content{.source = {}, .read_callback = Callbacks::read_content};
+    nghttp2_submit_response(session_, id, fields.data(), fields.size(),
+                            stream.body.emplace(response).is_done() ? nullptr : &content);
+}
+
+void Http2::on_answer_end(Id id) {
+    auto& stream = streams_.at(id);
+    stream.has_ended |= stream.body && stream.body->ends_with_connection();
+    if (stream.has_ended)
+        nghttp2_session_resume_data(session_, id);
+    else
+        nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, id, NGHTTP2_INTERNAL_ERROR);
+}
+
+}  // namespace lvs::proxy

@@ -1,0 +1,110 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""`tests/lab bench layer7`: the instructions that a director adds to a small request on an open connection.
+
+Client (h2load), director and server (nginx) share one machine that counts instructions. "Added" is the cost beyond plain
+routing through the director. Where TLS ends at the director, it includes the client's share of TLS and of HTTP/2, for both
+proxies alike. LVSD_BENCH_SCALE=4 divides the number of requests.
+"""
+
+import json
+import os
+import re
+import subprocess
+
+from labkit import topology
+from labkit.cluster import Cluster
+from labkit.director import Director
+from labkit.waiting import wait_for
+
+HELP = "instructions for a request through lvsd-proxy, beside HAProxy"
+NAT = topology.nat(directors=1, servers=1, clients=1)
+DIRECTOR, SERVER = NAT.named("d1").address(), NAT.named("s1").address()
+HOST = "site.example.org"
+
+NGINX = """
+daemon off; master_process off; pid {folder}/nginx.pid; events {{}}
+http {{
+    access_log off; keepalive_requests 1000000; ssl_certificate {folder}/site.pem; ssl_certificate_key {folder}/site.pem;
+    server {{ listen 80; listen 443 ssl; return 200 "{body}"; }}
+}}
+"""
+HAPROXY = """
+global
+    nbthread 1
+    maxconn 400
+defaults
+    mode http
+    timeout connect 5s
+    timeout client 30s
+    timeout server 30s
+    http-reuse always
+frontend site
+    bind :80
+    bind :443 ssl crt {folder}/site.pem alpn h2,http/1.1
+    option forwardfor
+    use_backend api if {{ hdr(host) -i {host} }} {{ path_beg /api/ }}
+    default_backend web
+backend api
+    server one {server}:80
+backend web
+    server one {server}:80
+listen passed
+    mode tcp
+    bind :8443
+    server one {server}:443
+"""
+ROUTES = 'routes = [{{ host = "{host}", path = "/api/", servers = ["{server}:80"] }}, {{ servers = ["{server}:80"] }}]'
+LVSD = """
+[virtual_service]
+plain = {{ address = "{director}:80", ROUTES }}
+ended = {{ address = "{director}:443", certificates = ["{folder}/site.pem"], ROUTES }}
+passed = {{ address = "{director}:8443", routes = [{{ sni = "{host}", servers = ["{server}:443"] }}] }}
+""".replace("ROUTES", ROUTES)
+
+# The arguments of h2load, the director's port, the scheme of the same request by plain routing, and our aim.
+CASES = {"HTTP": (f"--h1 http://{HOST}/", 80, "http", 0.7), "TLS ends here": (f"--h1 https://{HOST}/", 443, "http", 0.85),
+         "HTTP/2": (f"https://{HOST}/", 443, "http", "-"), "TLS passed through": (f"--h1 https://{HOST}/", 8443, "https", 1.0)}
+
+
+def cost(client, arguments: str, to: str) -> float:
+    """The difference of two runs leaves the handshakes out."""
+    def spent(count: int) -> float:
+        told = client.run(["h2load", "-c8", f"-n{count}", f"--connect-to={to}", *arguments.split()]).stdout
+        assert f" {count} 2xx" in told, told
+        return count * 1e9 / float(re.search(r"([\d.]+) req/s", told)[1])
+
+    wait_for(lambda: spent(16), 60, f"{to} answers", 0.5)
+    count = 2000 // int(os.environ.get("LVSD_BENCH_SCALE", "1"))
+    return (spent(200 + count) - spent(200)) / count
+
+
+def measure(cluster) -> list[dict]:
+    client, node, folder = cluster["c1"], cluster["d1"], cluster.directory
+    names = {"folder": folder, "host": HOST, "director": DIRECTOR, "server": SERVER, "body": "x" * 100}
+    subprocess.run(f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN={HOST} -keyout - > {folder}/site.pem",
+                   shell=True, check=True, stderr=subprocess.DEVNULL)
+    (folder / "nginx.conf").write_text(NGINX.format(**names))
+    (folder / "haproxy.cfg").write_text(HAPROXY.format(**names))
+    cluster["s1"].start("nginx", ["nginx", "-c", folder / "nginx.conf"])
+    node.run(["ip", "address", "add", f"{NAT.gateway}/24", "dev", "eth1"])
+    client.run(["ip", "route", "replace", SERVER, "via", DIRECTOR])
+    routed = {scheme: cost(client, f"--h1 {scheme}://{HOST}/", f"{SERVER}:{port}") for scheme, port in (("http", 80), ("https", 443))}
+
+    def added(proxy) -> dict:
+        out = {name: cost(client, words, f"{DIRECTOR}:{port}") - routed[scheme] for name, (words, port, scheme, _) in CASES.items()}
+        proxy.stop()
+        return out
+
+    theirs = added(node.start("haproxy", ["haproxy", "-f", folder / "haproxy.cfg"]))
+    ours = added(Director(node, LVSD.format(**names)).start())
+    return [{"request": name, "HAProxy": round(theirs[name]), "lvsd-proxy": round(ours[name]), "ratio": round(ours[name] / theirs[name], 3),
+             "at most": case[3]} for name, case in CASES.items()]
+
+
+def run(ctx) -> list[dict]:
+    return json.loads(ctx.vm(["env", f"PYTHONPATH={ctx.root}/tests", "/usr/bin/python3", __file__], "--icount", "--ipvs", "none", "--timeout", "1200"))
+
+
+if __name__ == "__main__":
+    with Cluster(NAT) as made:
+        print(json.dumps(measure(made)))
