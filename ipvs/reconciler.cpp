@@ -37,7 +37,9 @@ Reconciler::Reconciler(asio::io_context& loop, KernelPort& kernel, StateStore& s
     });
 }
 
+// The notes that are being written get to the disk before the next run reads them.
 Reconciler::~Reconciler() {
+    (void)aside_.wait(kPatience);
     self_.reset();
 }
 
