@@ -35,7 +35,7 @@ std::optional<std::uint16_t> state_number(const proc::ConnectionRow& row) {
 SyncRecords::SyncRecords(Table table, std::uint8_t id) : table_(std::move(table)), id_(id) {
     for (const auto& [key, service] : table_)
         for (const auto& [server, dest] : service.dests)
-            if (std::holds_alternative<FwmarkKey>(key)) marked_.emplace(server.address.address, key);
+            if (std::holds_alternative<FwmarkKey>(key)) marked_.emplace(server.address, key);
 }
 
 // A row does not show the mark of its connection. The template of a mark has it in place of the virtual address.
@@ -56,7 +56,8 @@ const Table::value_type* SyncRecords::service_of(const proc::ConnectionRow& row,
         if (const auto* wide = find(AddressKey{Protocol{protocol}, {address, other}});
             wide != nullptr && (wide->second.settings.flags & kPersistent) != 0)
             return wide;
-    const auto marked = marked_.find(row.server.address);
+    auto marked = marked_.find(row.server);
+    if (marked == marked_.end()) marked = marked_.lower_bound({row.server.address, 0});  // add() compares the address
     return marked == marked_.end() ? nullptr : find(marked->second);
 }
 

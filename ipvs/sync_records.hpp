@@ -25,7 +25,7 @@ private:
     [[nodiscard]] const Table::value_type* service_of(const proc::ConnectionRow& row, std::uint8_t protocol) const;
 
     Table table_;
-    std::map<IpAddress, ServiceKey> marked_;  // by server: a service with a firewall mark that has it
+    std::map<Endpoint, ServiceKey> marked_;  // by server: a service with a firewall mark that has it
     std::uint8_t id_, count_ = 0;
     std::vector<std::uint8_t> records_;
 };

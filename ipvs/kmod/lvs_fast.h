@@ -109,6 +109,7 @@ struct lvs_fast {
 	bool wants_post[LVS_FAMILIES];	/* set by packets */
 	bool has_post[LVS_FAMILIES];	/* under ns->lock */
 	struct delayed_work watch;
+	unsigned long watch_asked;	/* bit 0: @watch is about to run */
 	struct lvs_netns *ns;
 };
 

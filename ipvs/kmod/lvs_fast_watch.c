@@ -34,7 +34,8 @@ static const char *const lvs_hook_names[] = {
 
 void lvs_fast_watch_soon(struct lvs_fast *f)
 {
-	mod_delayed_work(lvs_wq, &f->watch, 0);
+	if (!test_and_set_bit(0, &f->watch_asked))
+		mod_delayed_work(lvs_wq, &f->watch, 0);
 }
 
 /* ------------------------------------------------------- hooks of others -- */
@@ -233,6 +234,7 @@ static void lvs_fast_watch(struct work_struct *work)
 	struct lvs_fast *f = container_of(to_delayed_work(work), struct lvs_fast, watch);
 	bool unused = f->has_hooks && time_after_eq(jiffies, READ_ONCE(f->granted) + LVS_FAST_UNUSED);
 
+	xchg(&f->watch_asked, 0);
 	/* The next lease makes a new path, which asks for the hooks again. */
 	if (unused) {
 		WRITE_ONCE(f->wants_post[LVS_V4], false);

@@ -8,8 +8,8 @@
 //   VRRP events     ─┘                                        └► snapshot ─► D-Bus, private socket, status line
 //
 // Order of starting: checker, IPVS, VRRP. The virtual routers wait until the table is in the kernel, every server has
-// its first verdict and the master has told its connections, but at most kRouterHold. So a director that comes back does
-// not take an address that it cannot serve.
+// its first verdict, and then until the master has told its connections: each time at most kRouterHold. So a director
+// that comes back does not take an address that it cannot serve.
 // Order of stopping: VRRP first (the peer takes over at once), then the IPVS entries, then the rest.
 //
 // Files:

@@ -47,43 +47,46 @@ Opinion look_at(const std::string& text) {
 
 }  // namespace
 
-CertificateFiles::CertificateFiles(std::function<void(const std::string&, const std::string&)> on_fault)
-    : on_fault_(std::move(on_fault)) {}
+void CertificateFiles::configure(const model::Config& config) {
+    patterns_.clear();
+    for (const auto& service : config.services)
+        patterns_.insert(service.certificates.begin(), service.certificates.end());
+}
 
-void CertificateFiles::read(const std::string& path, File& file) {
+void CertificateFiles::read(const std::string& path, File& file, News& news) {
     std::ifstream in(path);
     std::stringstream text;
     text << in.rdbuf();
     auto finding = in ? look_at(text.str()) : Opinion{false, "the file cannot be read"};
     if (finding.is_usable) file.text = text.str();
-    if (!finding.fault.empty() && finding.fault != file.fault) on_fault_(path, finding.fault);
+    if (!finding.fault.empty() && finding.fault != file.fault)
+        news.faults.push_back(fmt::format("certificate {}: {}", path, finding.fault));
     file.fault = std::move(finding.fault);
 }
 
-bool CertificateFiles::look(const model::Config& config) {
+CertificateFiles::News CertificateFiles::look() {
     auto found = std::exchange(found_, {});
     std::set<std::string> in_use;
-    bool has_changed = false;
-    for (const auto& service : config.services)
-        for (const auto& pattern : service.certificates) {
-            if (found_.contains(pattern)) continue;
-            auto& paths = found_[pattern] = matching(pattern);
-            if (paths.empty() && found.contains(pattern)) paths = found[pattern];  // all files are gone: as unusable
-            if (paths.empty() && !found.contains(pattern)) on_fault_(pattern, "there is no such file");
-            has_changed = has_changed || !found.contains(pattern) || found[pattern] != paths;
-            for (const auto& path : paths) {
-                in_use.insert(path);
-                struct stat about {};
-                auto& file = files_[path];
-                const auto changed =
-                    ::stat(path.c_str(), &about) == 0 ? about.st_mtim.tv_sec * kSecond + about.st_mtim.tv_nsec : 1;
-                if (std::exchange(file.changed_ns, changed) == changed) continue;
-                read(path, file);
-                has_changed = true;
-            }
+    News news;
+    for (const auto& pattern : patterns_) {
+        auto& paths = found_[pattern] = matching(pattern);
+        if (paths.empty() && found.contains(pattern)) paths = found[pattern];  // all files are gone: as unusable
+        if (paths.empty() && !found.contains(pattern))
+            news.faults.push_back(fmt::format("certificate {}: there is no such file", pattern));
+        news.has_changed |= !found.contains(pattern) || found[pattern] != paths;
+        for (const auto& path : paths) {
+            in_use.insert(path);
+            struct stat about {};
+            auto& file = files_[path];
+            const auto changed =
+                ::stat(path.c_str(), &about) == 0 ? about.st_mtim.tv_sec * kSecond + about.st_mtim.tv_nsec : 1;
+            if (std::exchange(file.changed_ns, changed) == changed) continue;
+            read(path, file, news);
+            news.has_changed = true;
         }
+    }
     std::erase_if(files_, [&in_use](const auto& entry) { return !in_use.contains(entry.first); });
-    return has_changed;
+    return news;
 }
 
 std::vector<std::string> CertificateFiles::texts(const model::VirtualService& service) const {
@@ -99,10 +102,11 @@ std::vector<std::string> CertificateFiles::texts(const model::VirtualService& se
 
 std::vector<config::Diagnostic> doubt_certificates(const model::Config& config, const std::string& path) {
     std::vector<config::Diagnostic> out;
-    CertificateFiles files([&](const std::string& file, const std::string& fault) {
-        out.push_back({path, 0, 0, fmt::format("certificate {}: {}", file, fault)});
-    });
-    files.look(config);
+    CertificateFiles files;
+    files.configure(config);
+    const auto news = files.look();
+    for (const auto& fault : news.faults)
+        out.push_back({path, 0, 0, fault});
     return out;
 }
 

@@ -3,11 +3,11 @@
 // The files that `certificates` of services name. lvsd reads them at a reload, and looks every few seconds whether one has
 // changed. A file that becomes unusable keeps the text it had. Private to lvs_app.
 //
-// Owner: Daemon; `lvsd --check` for a look. Thread: the loop's. Reads local files.
+// Owner: Daemon; `lvsd --check` for a look.
 #pragma once
 
-#include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -17,11 +17,15 @@ namespace lvs::app {
 
 class CertificateFiles {
 public:
-    // Told once for each fault of a file, with the path.
-    explicit CertificateFiles(std::function<void(const std::string& file, const std::string& fault)> on_fault);
-
-    // Finds and reads the files of these services. True: something has changed.
-    bool look(const model::Config& config);
+    // Takes the patterns of these services.
+    void configure(const model::Config& config);
+    [[nodiscard]] bool is_empty() const { return patterns_.empty(); }
+    struct News {
+        bool has_changed = false;
+        std::vector<std::string> faults;  // each is told once: "certificate PATH: ..."
+    };
+    // Finds and reads the files. It waits for the disk, so the regular look is made by a copy, on another thread.
+    [[nodiscard]] News look();
     // The usable texts of a service, in the order of its patterns and then by name.
     [[nodiscard]] std::vector<std::string> texts(const model::VirtualService& service) const;
 
@@ -31,9 +35,9 @@ private:
         std::string text;             // the last that was usable
         std::string fault;
     };
-    void read(const std::string& path, File& file);
+    static void read(const std::string& path, File& file, News& news);
 
-    std::function<void(const std::string&, const std::string&)> on_fault_;
+    std::set<std::string> patterns_;
     std::map<std::string, File> files_;
     std::map<std::string, std::vector<std::string>> found_;  // by pattern
 };

@@ -95,15 +95,27 @@ void Daemon::on_table() {
 
 // Looks now and every few seconds, while there are any.
 void Daemon::watch_certificates() {
-    const auto& services = engine_.config().services;
-    if (certificates_.look(engine_.config())) push_desired();
-    if (std::ranges::all_of(services, [](const auto& service) { return service.certificates.empty(); })) {
-        certificates_timer_.cancel();
-        return;
-    }
+    certificates_.configure(engine_.config());
+    on_certificates(certificates_.look());
+}
+
+void Daemon::on_certificates(const CertificateFiles::News& news) {
+    for (const auto& fault : news.faults)
+        tell(daemon_event(ev::certificate_failed, Level::error, fault));
+    if (news.has_changed) push_desired();
     certificates_timer_.expires_after(kCertificateLook);
+    if (certificates_.is_empty()) return;
     certificates_timer_.async_wait([this](error_code error) {
-        if (!error && !life_.is_ending()) watch_certificates();
+        if (error) return;
+        auto look = [copy = certificates_]() mutable {
+            auto found = copy.look();
+            return std::pair(std::move(copy), std::move(found));
+        };
+        certificates_aside_.run(std::move(look), [this, due = certificates_timer_.expiry()](auto result) {
+            if (life_.is_ending() || certificates_timer_.expiry() != due) return;  // a reload has looked meanwhile
+            certificates_ = std::move(result.first);
+            on_certificates(result.second);
+        });
     });
 }
 
@@ -130,7 +142,8 @@ void Daemon::announce() {
 // Nobody tells of a changed sysctl, so this looks every second while there are services.
 void Daemon::watch_ability() {
     look_at_ability();
-    if (proxy_.is_refused()) proxy_.configure(proxied_services(engine_, certificates_));
+    if (!proxy_.refusal().empty()) proxy_.configure(proxied_services(engine_, certificates_));
+    if (std::exchange(facts_.troubles.listen, proxy_.refusal()) != proxy_.refusal()) touch();
     if (facts_.unheld.look(is_local_address)) touch();
     if (engine_.config().services.empty()) return;
     ability_timer_.expires_after(kAbilityLook);

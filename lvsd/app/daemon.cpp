@@ -74,9 +74,7 @@ Daemon::Daemon(asio::io_context& loop, const Options& options)
       drain_timer_(loop),
       orders_(loop, options.state_dir + "/overrides"),
       via_sockets_([this](events::Event event) { tell(std::move(event)); }),
-      certificates_([this](const std::string& file, const std::string& fault) {
-          tell(daemon_event(ev::certificate_failed, Level::error, fmt::format("certificate {}: {}", file, fault)));
-      }),
+      certificates_aside_(loop),
       certificates_timer_(loop),
       proxy_(loop, {.program = options.proxy_path, .workers = std::clamp(std::thread::hardware_concurrency(), 1U, 16U)},
              {.on_worker =
@@ -144,7 +142,11 @@ Result<void> Daemon::start(config::Loaded loaded) {
     bus_->use_system_bus();
     kernel_.emplace(loop_);
     kernel_->watch_failures([this](const std::vector<ipvs::FailureReport>& reports) { on_failures(reports); });
-    sync_keeper_.emplace(*kernel_, [this](const std::string& trouble) { tell(sync_event(trouble)); });
+    sync_keeper_.emplace(*kernel_, [this](const std::string& trouble) {
+        facts_.troubles.sync = trouble;
+        tell(sync_event(trouble));
+        touch();
+    });
     sync_keeper_->on_change([this] { touch(); });
     if (!config.needs_ipvs()) {  // perhaps a kernel without IPVS: do not ask for it
         start_machines(std::move(loaded));
@@ -196,10 +198,7 @@ void Daemon::start_machines(config::Loaded loaded) {
     if (const auto known = orders_.load(engine_); !known)
         tell(daemon_event(ev::override_lost, Level::error, to_string(known.error()) + ", ignoring the file"));
     LVS_ASSERT(life_.enter(Phase::preparing));
-    hold_timer_.expires_after(kRouterHold);
-    hold_timer_.async_wait([this](error_code error) {
-        if (!error) start_routers();
-    });
+    limit_hold();
     sources_ = std::make_shared<const config::Sources>(std::move(loaded.sources));
     put_in_force(std::move(config));
     tell(daemon_event(ev::start, Level::notice, "started",
@@ -241,9 +240,20 @@ void Daemon::make_checkers(const model::Global& global) {
     checkers_->use_runner(check_runner_.get());
 }
 
+void Daemon::limit_hold() {
+    hold_timer_.expires_after(kRouterHold);
+    hold_timer_.async_wait([this](error_code error) {
+        if (error || life_.phase() != Phase::preparing) return;
+        if (!catch_up_.begin(monotonic_now())) return start_routers();
+        limit_hold();
+        start_routers_if_ready();
+    });
+}
+
 void Daemon::start_routers_if_ready() {
-    if (life_.phase() != Phase::preparing || engine_.is_waiting_for_verdicts() || host_names_.is_waiting()) return;
-    if (!waits_for_kernel() && !waits_for_connections()) start_routers();
+    if (life_.phase() != Phase::preparing) return;
+    const bool waits = engine_.is_waiting_for_verdicts() || host_names_.is_waiting() || waits_for_kernel();
+    if ((catch_up_.has_begun() || !waits) && !waits_for_connections()) start_routers();
 }
 
 // For its table, while there is hope: a kernel that cannot is not waited for.

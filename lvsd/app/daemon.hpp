@@ -60,6 +60,7 @@ private:
     void watch_signals();
     void start_machines(config::Loaded loaded);
     void make_checkers(const model::Global& global);
+    void limit_hold();
     void start_routers_if_ready();
     void start_routers();
     [[nodiscard]] bool waits_for_kernel() const;
@@ -112,6 +113,7 @@ private:
     void push_desired();
     void arm_engine();
     void watch_drains();
+    void on_certificates(const CertificateFiles::News& news);
     void watch_certificates();
     void on_table();
     void on_role(const std::string& router, Family family, bool is_master);
@@ -160,6 +162,7 @@ private:
     ViaSockets via_sockets_;
 
     CertificateFiles certificates_;
+    Aside certificates_aside_;
     asio::steady_timer certificates_timer_;
     proxy::Proxy proxy_;
 

@@ -20,7 +20,7 @@ void Daemon::keep_sync() {
 bool Daemon::waits_for_connections() {
     constexpr auto kLookAgain = std::chrono::milliseconds(50);
     if (kernel_status_.has_failed() || ipvs::desired_sync(engine_.config()).empty()) return false;
-    if (!push_scheduled_) catch_up_.begin(monotonic_now());
+    if (!push_scheduled_ && catch_up_.begin(monotonic_now())) limit_hold();
     share_connections();
     if (catch_up_.has_ended()) return false;
     catch_up_timer_.expires_after(kLookAgain);
@@ -38,6 +38,9 @@ void Daemon::share_connections() {
     if (job == Job::none) return;
     auto table = engine_.desired();
     std::erase_if(table, [this](const auto& entry) { return engine_.via(entry.first) != nullptr; });
+    for (const auto* service : engine_.service_list())  // the joiner does not have these yet
+        for (const auto& key : service->keys)
+            if (service->config->active == model::Active::master) table.erase(key);
     const auto to = job == Job::tell ? std::optional(daemons.begin()->second) : std::nullopt;
     connections_aside_.run([table = std::move(table), to]() mutable { return ipvs::sync_all(std::move(table), to); },
                            [this, job](const Result<std::uint32_t>& count) {

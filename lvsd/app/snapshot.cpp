@@ -290,6 +290,8 @@ private:
             if (dest == dests.end()) continue;
             out.active_connections += dest->second.active_connections;
             out.inactive_connections += dest->second.inactive_connections;
+            out.upper_threshold = dest->second.settings.upper_threshold;
+            out.lower_threshold = dest->second.settings.lower_threshold;
             add(counters, dest->second.counters);
         }
         out.traffic = traffic(counters);
@@ -348,6 +350,7 @@ state::Snapshot build_snapshot(const Facts& facts, const engine::Engine& engine,
         if (announced != facts.announced.end()) out.services.back().reason += "; " + announced->second;
     }
     state::sum_up(out);
+    add_concerns(facts.troubles, out.daemon.concerns);
     return out;
 }
 

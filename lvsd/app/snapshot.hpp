@@ -10,7 +10,7 @@
 #include "lvsd/app/surroundings.hpp"
 #include "lvsd/app/traffic.hpp"
 #include "lvsd/engine/engine.hpp"
-#include "lvsd/state/state.hpp"
+#include "lvsd/state/concerns.hpp"
 #include "vrrp/io/io.hpp"
 
 namespace lvs::app {
@@ -30,6 +30,7 @@ struct Facts {
     state::Cluster cluster;
     UnheldAddresses unheld;
     FastShares fast_shares;
+    state::Troubles troubles;
 };
 
 // The offset to show times by: the one used before, unless the wall clock was set. Measured anew for each snapshot it

@@ -52,6 +52,15 @@ void stderr_sink(Level level, const EventId& id, std::string_view message, std::
 std::atomic<LogSink> the_sink{stderr_sink};
 std::atomic<Level> the_level{Level::info};
 
+bool has_word(std::string_view text, std::string_view word) {
+    const auto is_gap = [text](std::size_t at) {
+        return at >= text.size() || std::string_view(" :,;()/").contains(text[at]);
+    };
+    for (auto at = text.find(word); at != std::string_view::npos; at = text.find(word, at + 1))
+        if (is_gap(at - 1) && is_gap(at + word.size())) return true;
+    return false;
+}
+
 }  // namespace
 
 void set_log_sink(LogSink sink) {
@@ -77,7 +86,10 @@ std::string sentence(std::string_view message, std::span<const Field> fields) {
     };
     std::string out(message);
     for (const auto* key : {"service", "router"})
-        if (!message.contains(value_of(key))) out += fmt::format(" ({} {})", key, value_of(key));
+        if (!value_of(key).empty() && !has_word(message, value_of(key)))
+            out += fmt::format(" ({} {})", key, value_of(key));
+    for (const auto* key : {"version", "runs", "waiting"})
+        if (!value_of(key).empty()) out += fmt::format(" ({} {})", key, value_of(key));
     if (value_of("family") == "ipv6") out += " (IPv6)";
     const auto* why = value_of("explanation").empty() ? "reason" : "explanation";
     for (const auto* key : {why, "changes", "command", "output"})

@@ -8,7 +8,6 @@
 #include <map>
 
 #include "lvsd/ctl/cells.hpp"
-#include "lvsd/state/concerns.hpp"
 
 namespace lvs::ctl {
 namespace {
@@ -26,8 +25,8 @@ public:
                 "systemctl start lvsd; journalctl -u lvsd -n 20");
             return std::move(out_);
         }
-        for (auto& concern : concerns_of(*facts_.now))
-            if (!is_told(concern)) out_.push_back(std::move(concern));
+        for (const auto& concern : facts_.now->daemon.concerns)
+            if (!is_told(concern)) out_.push_back(concern);
         for (const auto& router : facts_.now->routers)
             for (const auto& instance : router.instances) {
                 const auto name = fmt::format("virtual router {} ({})", router.name, to_string(instance.family));

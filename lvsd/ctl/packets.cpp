@@ -80,6 +80,7 @@ void Journey::add(const Sighting& sighting) {
     const auto count = [&](Leg leg, const std::string& words) {
         ++counts_[{leg, words + " on " + sighting.interface}];
     };
+    if (is_client(from) && sighting.is_leaving) balanced_.insert(from.port);
     if (is_client(from) && !sighting.is_leaving && is_service(to)) {
         count(Leg::from_client, "came from the client");
         has_opened_ |= (flags & TH_SYN) != 0;
@@ -92,7 +93,8 @@ void Journey::add(const Sighting& sighting) {
                                         : "went to a server by direct routing");
     } else if (is_client(to) && !sighting.is_leaving && is_server(from)) {
         count(Leg::from_server, "came from server " + to_string(from));
-    } else if (is_client(to) && sighting.is_leaving && is_service(from)) {
+    } else if (is_client(to) && sighting.is_leaving &&
+               (service_.address ? is_service(from) : balanced_.contains(to.port))) {
         count(Leg::to_client, "went to the client");
         was_reset_ |= (flags & TH_RST) != 0;
     }

@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <span>
 
 #include "lvsd/ctl/trace.hpp"
@@ -38,6 +39,7 @@ private:
     state::Service service_;
     std::map<std::pair<Leg, std::string>, std::uint64_t> counts_;  // by leg and its words
     bool has_opened_ = false, has_gone_on_ = false;                // TCP: the client sent a SYN, and something else
+    std::set<std::uint16_t> balanced_;                             // ports of the client that were seen leaving
     bool was_reset_ = false, is_nat_ = false;
 };
 

@@ -130,6 +130,18 @@ std::string why_not(const Server& server) {
     return fmt::format("{}{}{}", to_string(server.state), server.reason.empty() ? "" : ": ", server.reason);
 }
 
+// Between its thresholds a server stays full if it was full, and the kernel does not show that.
+enum class Vacancy : std::uint8_t { some, unknown, none };
+
+Vacancy vacancy_of(const Entry::Server& server, const Service& service) {
+    const auto found = std::ranges::find(service.servers, server.address, &Server::address);
+    if (found == service.servers.end() || found->upper_threshold == 0) return Vacancy::some;
+    const std::uint64_t total = server.active + server.inactive, upper = found->upper_threshold;
+    if (total >= upper) return Vacancy::none;
+    return (found->lower_threshold != 0 ? total < found->lower_threshold : total * 4 < upper * 3) ? Vacancy::some
+                                                                                                  : Vacancy::unknown;
+}
+
 void schedule(Traced& out, const Service& service, const Entry& entry) {
     std::vector<const Entry::Server*> ready;
     const auto rule = std::ranges::find(kRules, std::string_view(entry.scheduler), &Rule::scheduler);
@@ -137,6 +149,10 @@ void schedule(Traced& out, const Service& service, const Entry& entry) {
     double least = 0;
     for (const auto& server : entry.servers) {
         if (server.weight == 0) continue;
+        if (vacancy_of(server, service) == Vacancy::none) {
+            out.others.emplace_back(server.address, "at its `upper_threshold`: " + load_text(server));
+            continue;
+        }
         ready.push_back(&server);
         const auto load = has_load ? rule->load(server) : 0;
         if (ready.size() > 1 && load >= least) continue;
@@ -154,6 +170,8 @@ void schedule(Traced& out, const Service& service, const Entry& entry) {
                                 : fmt::format("scheduler {} takes {}", entry.scheduler,
                                               rule == kRules.end() ? "one of these" : rule->text);
     if (has_load || ready.size() == 1) out.server = ready.front()->address;
+    if (out.server && vacancy_of(*ready.front(), service) == Vacancy::unknown)
+        out.why += ", unless it has reached its `upper_threshold` and waits for the lower one";
     for (const auto* server : ready)
         if (server->address != out.server) out.others.emplace_back(server->address, load_text(*server));
 }

@@ -28,21 +28,24 @@ Result<sockaddr_un> socket_address(const std::string& path) {
     return address;
 }
 
-// Root, or a member of our group. The groups are those the client had when it connected.
-bool may_change(int fd, uid_t user) {
-    if (user == 0) return true;
+std::optional<gid_t> find_our_group() {
     std::array<char, 4096> room{};
     group entry{};
     group* found = nullptr;
-    if (::getgrnam_r(kGroup, &entry, room.data(), room.size(), &found) != 0 || found == nullptr) return false;
+    if (::getgrnam_r(kGroup, &entry, room.data(), room.size(), &found) != 0 || found == nullptr) return std::nullopt;
+    return entry.gr_gid;
+}
+
+// The groups are those the client had when it connected.
+bool is_member(int fd, gid_t of) {
     ucred peer{};
     socklen_t length = sizeof(peer);
-    if (::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &length) == 0 && peer.gid == entry.gr_gid) return true;
+    if (::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &length) == 0 && peer.gid == of) return true;
     std::array<gid_t, 1024> groups{};
     length = sizeof(groups);
     if (::getsockopt(fd, SOL_SOCKET, SO_PEERGROUPS, groups.data(), &length) != 0) return false;
     const std::span held(groups.data(), length / sizeof(gid_t));
-    return std::ranges::find(held, entry.gr_gid) != held.end();
+    return std::ranges::find(held, of) != held.end();
 }
 
 bool somebody_answers(const sockaddr_un& address) {
@@ -91,6 +94,7 @@ Result<void> Listener::listen(const std::string& path) {
     if (error) return fail_errno(error.value(), "listen on " + path);
     static_cast<void>(fd->release());  // the acceptor's now
     path_ = path;
+    group_ = find_our_group();
     alive_ = std::make_shared<const bool>(true);
     accept();
     return {};
@@ -149,7 +153,7 @@ void Listener::serve(Fd socket) {
     const auto user = user_of(socket.get());
     if (!user || !has_room_for(*user)) return;
     const auto id = next_id_++;
-    const bool allowed = may_change(socket.get(), *user);
+    const bool allowed = *user == 0 || (group_ && is_member(socket.get(), *group_));
     const auto link = make_link(std::move(socket), id);
     if (!link) return;
     (*link)->allow_changes(allowed);

@@ -3,8 +3,8 @@
 
 namespace lvs::peers {
 
-void CatchUp::begin(Time now) {
-    if (!begun_) begun_ = now;
+bool CatchUp::begin(Time now) {
+    return !std::exchange(begun_, begun_.value_or(now));
 }
 
 void CatchUp::end() {

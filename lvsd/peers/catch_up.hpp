@@ -25,8 +25,9 @@ public:
     // `number` is not 0, and differs from that of every other start.
     explicit CatchUp(std::uint64_t number) : number_(number) {}
 
-    void begin(Time now);  // the IPVS table is filled: records would find their servers
+    bool begin(Time now);  // the IPVS table is filled: records would find their servers; false: not the first call
     void end();            // the virtual routers run
+    [[nodiscard]] bool has_begun() const { return begun_.has_value(); }
     [[nodiscard]] bool has_ended() const { return has_ended_; }
 
     // Call it after every change. `is_on` as in Sharing. One job runs at a time, and on_done() gets its result.

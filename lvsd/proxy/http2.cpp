@@ -226,10 +226,15 @@ void Http2::answer(Id id, Stream& stream, const http::Response& response) {
             nghttp2_submit_headers(session_, NGHTTP2_FLAG_NONE, id, nullptr, fields.data(), fields.size(), nullptr);
         return;
     }
-    unanswered_ -= std::min(unanswered_, 2U);  // an answer makes up for one stream that the client gave up
+    // A success makes up for one stream that the client gave up. An error can be had without any server.
+    unanswered_ -= std::min(unanswered_, response.status < 400 ? 2U : 1U);
     const nghttp2_data_provider content{.source = {}, .read_callback = Callbacks::read_content};
     nghttp2_submit_response(session_, id, fields.data(), fields.size(),
                             stream.body.emplace(response).is_done() ? nullptr : &content);
+}
+
+void Http2::refuse(Id id) {
+    nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, id, NGHTTP2_REFUSED_STREAM);
 }
 
 void Http2::on_answer_end(Id id) {

@@ -48,6 +48,7 @@ public:
     [[nodiscard]] std::string take_request(Id id);  // its next bytes
     [[nodiscard]] bool wants_answer(Id id) const { return streams_.at(id).content.is_empty(); }
     void on_answer(Id id, std::string_view bytes);  // as a Session writes it: heads are whole
+    void refuse(Id id);                             // the client may ask again
     void on_answer_end(Id id);                      // resets the stream if the answer is not complete
 
 private:

@@ -61,8 +61,8 @@ public:
 
     // All services. Sends the differences. Processes start with the first service.
     void configure(const std::vector<Service>& services);
-    // An address cannot be listened on: configure() tries again.
-    [[nodiscard]] bool is_refused() const { return !refused_.empty(); }
+    // The error of an address that cannot be listened on, or empty. configure() tries again.
+    [[nodiscard]] std::string refusal() const { return refused_.empty() ? "" : refused_.begin()->second; }
     void stop();
 
 private:

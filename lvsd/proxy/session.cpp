@@ -378,7 +378,7 @@ void Session::on_server_end(Time now) {
 
 void Session::end_exchange(bool server_can_go_on) {
     const bool is_whole = request_body_.is_done();
-    server_ = server_stays_ && server_can_go_on && is_whole ? Use::free : Use::spent;
+    server_ = server_stays_ && server_can_go_on && is_whole && to_server.is_empty() ? Use::free : Use::spent;
     to_server.clear();
     if (!keeps_open_ || !is_whole) {
         const auto use = server_;

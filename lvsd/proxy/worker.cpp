@@ -23,6 +23,7 @@ constexpr std::size_t kMaxTlsWrite = std::size_t{1} << 20U;
 constexpr std::size_t kMaxLog = std::size_t{1} << 20U;  // of one turn
 constexpr int kAcceptsPerTurn = 64;
 constexpr int kRoundsPerTurn = 16;  // of one client, each with at most a buffer of bytes; then it is the others' turn
+constexpr std::size_t kMaxStreamsOfAll = 10000;
 // Several processes wait for the same socket, and only one must wake for each connection.
 constexpr std::uint32_t kAccept = EPOLLIN | EPOLLEXCLUSIVE;
 
@@ -272,6 +273,7 @@ void Worker::close(Client& client) {
         give_back(stream);
     std::erase(unfinished_, &client);
     --clients_;
+    streams_ -= client.streams.size();
     release(client);
 }
 
@@ -309,9 +311,16 @@ bool Worker::work_session(Client& client) {
 bool Worker::work_streams(Client& client) {
     auto& http2 = *client.http2;
     if (client.service->site->mode == Mode::http) client.site = client.service->site;
-    for (const auto id : http2.take_opened())
-        if (http2.is_open(id))
-            client.streams.emplace(id, Exchange{client, client.site, Session(Mode::http, client.address, true, now_)});
+    for (const auto id : http2.take_opened()) {
+        if (!http2.is_open(id)) continue;
+        // Each stream needs a server. Only a client's first one is paid for by its place among the clients.
+        if (!client.streams.empty() && streams_ >= std::min(max_clients_ - clients_, kMaxStreamsOfAll)) {
+            http2.refuse(id);
+            continue;
+        }
+        client.streams.emplace(id, Exchange{client, client.site, Session(Mode::http, client.address, true, now_)});
+        ++streams_;
+    }
     bool again = false;
     for (auto next = client.streams.begin(); next != client.streams.end();) {
         const auto each = next++;
@@ -323,6 +332,7 @@ bool Worker::work_streams(Client& client) {
         }
         give_back(stream);
         client.streams.erase(each);
+        --streams_;
     }
     return http2.write(now_) || again;
 }

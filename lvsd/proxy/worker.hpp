@@ -86,6 +86,7 @@ private:
     Time next_second_{};
     std::size_t max_clients_ = 0;
     std::size_t clients_ = 0;
+    std::size_t streams_ = 0;  // of all clients with HTTP/2
     std::uint64_t requests_ = 0;
     bool is_over_ = false;
     std::optional<Error> error_;

@@ -19,7 +19,8 @@ struct ConcernKind {
 constexpr ConcernKind kTwoMasters{"two-masters", true}, kCluster{"cluster", false}, kNoStandby{"no-standby", true},
     kAlone{"alone", false}, kPeer{"peer", false}, kClock{"clock", false}, kUnable{"unable", true},
     kTable{"table", true}, kFull{"full", true}, kChecker{"checker", true}, kRealTime{"real-time", false},
-    kInvalid{"config-invalid", true}, kNotLoaded{"config-not-loaded", false}, kRefused{"reload-refused", false};
+    kListen{"listen", true}, kSync{"sync", false}, kInvalid{"config-invalid", true},
+    kNotLoaded{"config-not-loaded", false}, kRefused{"reload-refused", false};
 constexpr ConcernKind kHeld{"router-held", false, "virtual routers are held or handed over", "lvsctl routers"};
 constexpr ConcernKind kWaiting{"router-waiting", true, "virtual routers cannot be master", "lvsctl routers --down"};
 constexpr ConcernKind kUnheld{"address-unheld", true, "services have an address that nobody has", "lvsd --check"};
@@ -32,8 +33,10 @@ constexpr ConcernKind kCertificate{"certificate", false, "certificates expire so
 std::string command_to_try(const Server& server) {
     const auto failed = std::ranges::find(server.checks, CheckState::down, &Check::state);
     if (failed == server.checks.end()) return "lvsctl checks --down";
-    if (failed->kind.starts_with("http")) return fmt::format("curl -sv -m 2 {}://{}/", failed->kind, failed->target);
-    if (const auto at = parse_endpoint(failed->target); at && failed->kind != "udp" && failed->kind != "dns")
+    const auto at = parse_endpoint(failed->target);
+    if (at && failed->kind.starts_with("http"))
+        return fmt::format("curl -sv -m 2 {}://{}/", failed->kind, failed->target);
+    if (at && failed->kind != "udp" && failed->kind != "dns")
         return fmt::format("nc -vz -w 2 {} {}", to_string(at->address), at->port);
     return fmt::format("lvsctl checks --server '{}'", to_string(server.address));
 }
@@ -182,9 +185,9 @@ private:
                 fmt::format("the certificate of {} {}", name(), days < 0 ? "has expired" : "expires soon"),
                 days < 0 ? fmt::format("{} days ago", -days) : fmt::format("{} days are left", days),
                 "renew it on that server");
-        // With NAT the answers come back through the director. Not every protocol on UDP has answers.
+        // With NAT the answers come back through the director. UDP, also behind a firewall mark, may have none.
         if (server.traffic.in_packets >= kEnough && server.traffic.out_packets == 0 && server.forward == "nat" &&
-            service.protocol != "udp" && count(kNoAnswers))
+            (service.protocol == "tcp" || service.protocol == "sctp") && count(kNoAnswers))
             add(kNoAnswers, {}, "clients get no answer from " + name(),
                 fmt::format("{} packets went there and none came back through this director",
                             server.traffic.in_packets),
@@ -202,8 +205,26 @@ std::vector<Concern> concerns_of(const Snapshot& snapshot) {
     return Search(snapshot).run();
 }
 
+void add_concerns(const Troubles& troubles, std::vector<Concern>& concerns) {
+    if (!troubles.listen.empty())
+        concerns.insert(concerns.begin(), {"lvsd cannot listen for the clients of a service",
+                                           troubles.listen,
+                                           "ss -ltnp  # stop the program that has the port",
+                                           std::string(kListen.word),
+                                           kListen.is_urgent,
+                                           {}});
+    if (!troubles.sync.empty())
+        concerns.push_back({"connections are not synchronised, so a failover would break them",
+                            troubles.sync,
+                            "ipvsadm -L --daemon",
+                            std::string(kSync.word),
+                            kSync.is_urgent,
+                            {}});
+}
+
 bool is_local(const Concern& concern) {
-    for (const auto* kind : {&kFull, &kChecker, &kRealTime, &kInvalid, &kNotLoaded, &kRefused, &kUnheld})
+    for (const auto* kind :
+         {&kFull, &kChecker, &kRealTime, &kInvalid, &kNotLoaded, &kRefused, &kUnheld, &kListen, &kSync})
         if (concern.kind == kind->word) return true;
     return false;
 }

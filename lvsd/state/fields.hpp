@@ -269,6 +269,8 @@ void fields(V& visit, S& s) {
     visit("forward", s.forward);
     visit("active_connections", s.active_connections);
     visit("inactive_connections", s.inactive_connections);
+    visit("upper_threshold", s.upper_threshold);
+    visit("lower_threshold", s.lower_threshold);
     visit("traffic", s.traffic);
     visit("overrides", s.overrides);
     visit("checks", s.checks);

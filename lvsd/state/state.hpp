@@ -313,6 +313,7 @@ struct Server {
     std::string forward;                 // "nat", "dr", "tun"
     std::uint32_t active_connections = 0;
     std::uint32_t inactive_connections = 0;
+    std::uint32_t upper_threshold = 0, lower_threshold = 0;  // in the kernel; as in model::RealServer
     Traffic traffic;
     std::vector<Override> overrides;  // at most one that takes it out, and one of its weight
     std::vector<Check> checks;

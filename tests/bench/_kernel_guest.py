@@ -315,6 +315,19 @@ END
                 self.steady(VIP)
                 self.result(f"other traffic, fast path {word}/udp4", self.steady(SERVER))
 
+    def retry(self) -> None:
+        """The cost of the second chance for an established packet that takes the slow path."""
+        settings = Path("/proc/sys/net/ipv4/vs")
+        for number, word in enumerate(("off", "on")):
+            with self.director(many=False):
+                with self.inside():
+                    if not (settings / "conn_retry").exists():
+                        return
+                    (settings / "conn_retry").write_text(f"{number}\n")
+                    (settings / "fast_path").write_text("0\n")
+                self.sh(f"ipvsadm -A -t {VIP}:80 -s rr; ipvsadm -a -t {VIP}:80 -r {SERVER}:80 -m", inside=True)
+                self.result(f"established, retry {word}/tcp4", self.segments(VIP))
+
     def flood(self) -> None:
         """The cost of one more SYN when there have been many, from addresses that nobody has. Stock has no limit on 6.1."""
         packets = 50_000 // self.scale
@@ -489,7 +502,7 @@ def main() -> int:
     subprocess.run(["modprobe", "-a", "pktgen", "veth", "dummy", "sch_ingress", "cls_matchall", "act_gact", "tun"], check=True)
     Path("/sys/kernel/rcu_expedited").write_text("1\n")
     Path("/proc/sys/kernel/printk").write_text("1\n")
-    parts = {"baseline": Bench.baseline, "established": Bench.established, "bystanders": Bench.bystanders,
+    parts = {"baseline": Bench.baseline, "established": Bench.established, "bystanders": Bench.bystanders, "retry": Bench.retry,
              "machine": Bench.machine, "flood": Bench.flood, "schedulers": Bench.schedulers,
              "netlink": lambda bench: bench.netlink(10_000 // options.scale), "totals": Bench.totals,
              "services": lambda bench: bench.services(options.services),

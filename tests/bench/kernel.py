@@ -46,6 +46,7 @@ FLAT = {
     "lookup: 1000000 connections to 1000": ("lookup connections/1000000", "lookup connections/1000", 1.15),
     "new of 100000 services to 1": ("new of services/100000", "new of services/1", 1.05),
     "add a service to 100000 to the first": ("add service/100000", "add service/1", 1.05),
+    "established: retry on to off": ("established, retry on/tcp4", "established, retry off/tcp4", 1.01),
     "other traffic: fast path on to off": ("other traffic, fast path on/udp4", "other traffic, fast path off/udp4", 1.03),
     "the same, whole machine": ("other traffic, fast path on/virtio", "other traffic, fast path off/virtio", 1.03),
     "NAT to plain forwarding, whole machine": ("established NAT/virtio", "forward/virtio", 0.8),

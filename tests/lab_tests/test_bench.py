@@ -20,6 +20,7 @@ pytestmark = pytest.mark.limit(3000)
 SHORT = {
     "checks": {"LVSD_BENCH_PARTS": "native", "LVSD_BENCH_SECONDS": "1"},
     "control": {"LVSD_BENCH_SERVICES": "100", "LVSD_BENCH_SKIP": "vm"},
+    "failures": {},
     "kernel": {"LVSD_BENCH_SCALE": "50"},
     "reloads": {"LVSD_RELOADS": "10"},
     "layer7": {"LVSD_BENCH_SCALE": "10"},

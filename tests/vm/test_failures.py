@@ -33,7 +33,10 @@ CLUSTER = replace(NETWORK, nodes=tuple(many_clients(node) if node.role == topolo
 
 @pytest.fixture
 def cluster(make_cluster):
-    cluster = make_cluster(CLUSTER)
+    return prepare(make_cluster(CLUSTER))
+
+
+def prepare(cluster):
     cluster["d1"].run(["ip", "addr", "add", f"{VIP}/24", "dev", "eth0"])
     cluster["d1"].run(["ip", "addr", "add", f"{NETWORK.gateway}/24", "dev", "eth1"])
     for server in cluster.with_role(topology.SERVER):
@@ -48,10 +51,10 @@ def start_server(server):
 QUICK = 'interval = "200ms", timeout = "150ms", rise = 1, fall = 2'
 
 
-def config(cluster, service, check=QUICK):
+def config(cluster, service, check=QUICK, name="web"):
     servers = ", ".join(f'"{server.address()}:{PORT}"' for server in cluster.with_role(topology.SERVER))
     return f"""
-[virtual_service.web]
+[virtual_service.{name}]
 servers = [{servers}]
 check = {{ kind = "tcp", {check} }}
 {service}
@@ -153,7 +156,7 @@ class Datagrams:
     def __init__(self, node, port):
         def open_socket():
             out = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-            out.bind((node.address(), 4000))
+            out.bind((node.address(), 4000 + port))
             out.connect((VIP, port))
             out.settimeout(0.05)
             return out

@@ -38,3 +38,9 @@ def test_a_suspect_that_passes_its_check_is_back_at_once(cluster):
     assert stock.connect_from_all(cluster) == 0
     wait_for(lambda: re.search(r"server-state.*waiting for its checks", director.log()), 10, "the server was a suspect")
     wait_for(lambda: stock.weight_of(cluster, address) == 1, 10, f"{address} gets connections again")
+
+
+def test_retry_false_lets_the_refusal_through(cluster):
+    stock.start_lvsd(cluster, stock.tcp("rr", "retry = false\n"), SELDOM)
+    cluster["s1"].kill_all()
+    assert stock.connect_from_all(cluster) > 0

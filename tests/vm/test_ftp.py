@@ -13,6 +13,7 @@ import pytest
 
 from labkit import ipvs_modules, packages, topology
 from labkit.cluster import Cluster
+from labkit.director import Director
 from labkit.waiting import wait_for
 
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 1800}
@@ -122,7 +123,9 @@ def cluster():
             if server.name == "s1":
                 empty = Path("/run/vsftpd/empty")
                 empty.mkdir(parents=True, exist_ok=True)
-                conf.write_text(VSFTPD.format(root=root, slow=SLOW, more=""))
+                pem = server.directory / "ftp.pem"
+                sh(f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=s1 -keyout {pem} -out {pem}")
+                conf.write_text(VSFTPD.format(root=root, slow=SLOW, more=f"ssl_enable=YES\nallow_anon_ssl=YES\nrsa_cert_file={pem}"))
                 server.start("vsftpd", ["vsftpd", conf])
             else:
                 conf.write_text(PROFTPD.format(root=root, run=server.directory))
@@ -254,6 +257,41 @@ def test_a_transfer_survives_weight_0_and_the_removal_of_its_server(cluster, act
     wait_for(lambda: arrived.stat().st_size == LARGE, 90, "the whole file arrives")
     assert already < LARGE, "the transfer had ended before the server was removed"
     transfer.popen.kill()  # its control connection has no server any more
+
+
+def test_an_encrypted_session_passes_untouched_and_persistence_finds_its_server(cluster):
+    url = service(cluster, ["s1"], options="-p 1")
+    done = cluster["c1"].run(["curl", "-sSv", "-m", "30", "-k", "--ftp-ssl-control", url])
+    assert done.stdout == "s1" and "SSL connection using" in done.stderr
+
+
+def test_direct_routing_needs_only_persistence(cluster):
+    director, vip = cluster["d1"], cluster.topology.vip
+    url = service(cluster, [], options="-p 1")
+    director.sysctl({"net.ipv4.conf.eth1.accept_local": 1})  # in this network, the servers answer through the director
+    for server in (cluster["s1"], cluster["s2"]):
+        server.run(["ip", "addr", "add", vip, "dev", "lo"])
+        director.run(["ipvsadm", "-a", "-t", f"{vip}:21", "-r", server.address(), "-g"])
+    got = {cluster["c1"].run(["sh", "-c", CLIENTS[name].format(url=url)], check=False).stdout for name in ("curl, EPSV", "curl, PASV")}
+    for server in (cluster["s1"], cluster["s2"]):
+        server.run(["ip", "addr", "del", f"{vip}/32", "dev", "lo"])
+    assert got in ({"s1"}, {"s2"})
+
+
+def test_lvsd_loads_the_helper_and_a_session_survives_a_drain(cluster):
+    vip, server = cluster.topology.vip, f"{cluster['s1'].address()}:21"
+    cluster["d1"].run(["ipvsadm", "-C"])
+    wait_for(ipvs_modules.unload, 60, "the modules can go")
+    director = Director(cluster["d1"], f'[virtual_service.ftp]\naddress = "{vip}:21"\nhelper = "ftp"\nservers = ["{server}"]\n').start()
+    command = CLIENTS["curl, PASV"].format(url=f"ftp://{vip}/name")
+    wait_for(lambda: cluster["c1"].run(["sh", "-c", command], check=False).stdout == "s1", 60, "the file arrives")
+    session = subprocess.Popen(["ip", "netns", "exec", cluster["c1"].namespace, sys.executable, "-c", SESSION, vip],
+                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+    assert session.stdout.readline() == "s1\n"
+    director.screen("drain", f"ftp/{server}")
+    wait_for(lambda: re.search(r"Masq +0 ", cluster["d1"].run(["ipvsadm", "-Ln"]).stdout), 20, "the server has weight 0")
+    assert session.communicate("go on\n", timeout=60)[0] == "s1\ns1\n"
+    director.stop()
 
 
 def test_the_module_goes(cluster):

@@ -104,7 +104,8 @@ class Story:
         lost = [failure for failure in self.load.failures if failure.at >= died]
         accepted = sum(failure.accepted for failure in lost)
         self._event(f"{name} had accepted {accepted} requests that it never answered; {len(lost) - accepted} others failed")
-        if self._has_second_chance():
+        # With DR, a server's refusal goes straight to the client.
+        if self._has_second_chance() and (self.cluster.topology.gateway or end == self._cut_power):
             self._check(f"{name} {how}: no request fails but those it had accepted", f"{len(lost) - accepted} others",
                         len(lost) == accepted)
         revived = self._event(f"{name}: comes back")

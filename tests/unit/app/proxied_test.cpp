@@ -36,7 +36,7 @@ struct Proxied : testing::Test {
             if (check.target == address) engine_.on_verdict(now_, check.id, is_up, "", changes_);
     }
     proxy::Service site() {
-        auto all = proxied_services(engine_, CertificateFiles({}));
+        auto all = proxied_services(engine_, CertificateFiles());
         EXPECT_EQ(all.size(), 1U);
         return all.front();
     }

@@ -16,6 +16,7 @@ TEST(Log, QuotesOnlyWhatNeedsIt) {
 TEST(Log, ASentenceSaysEverythingOnce) {
     const Field fields[] = {{"sequence", 7}, {"service", "www"}, {"to", "down"}, {"reason", "connection refused"}};
     EXPECT_EQ(sentence("10.0.0.7:80 is down", fields), "10.0.0.7:80 is down (service www): connection refused");
+    EXPECT_EQ(sentence("www2 is down", fields), "www2 is down (service www): connection refused");
     EXPECT_EQ(sentence("www: connection refused", fields), "www: connection refused");
 }
 

@@ -23,6 +23,7 @@ protected:
         well.daemon.ipvs.available = true;
         auto& server = well.services.emplace_back().servers.emplace_back();
         well.services.front().name = "web";
+        well.services.front().protocol = "tcp";
         well.services.front().state = state::ServiceState::up;
         server.address = *parse_endpoint("10.0.0.1:80");
         server.state = state::ServerState::up;
@@ -31,9 +32,13 @@ protected:
         facts_.earlier = facts_.now = well;
         facts_.file.path = "f";
     }
+    std::vector<Finding> findings() {
+        if (facts_.now) sum_up(*facts_.now);
+        return diagnose(facts_);
+    }
     std::vector<std::string> found() {
         std::vector<std::string> out;
-        for (const auto& finding : diagnose(facts_)) {
+        for (const auto& finding : findings()) {
             EXPECT_FALSE(finding.command.empty()) << finding.what;
             out.push_back(finding.what);
         }
@@ -63,10 +68,9 @@ TEST_F(Doctors, NoticeAnswersThatTakeAnotherWay) {
 TEST_F(Doctors, NoticeThatThereAreTooManyConnections) {
     facts_.now->daemon.ipvs.limit = {
         .connections = 5, .most = 5, .refused = 12, .displaced = 0, .delayed = 0, .last_refused = state::at(990)};
-    EXPECT_THAT(diagnose(facts_),
-                ElementsAre(Finding{"new clients were refused, because there were too many connections",
-                                    "5 of 5 connections are in use, 12 were refused",
-                                    "sysctl -w net.ipv4.vs.conn_max=10", "full", true, state::at(990)}));
+    EXPECT_THAT(findings(), ElementsAre(Finding{"new clients were refused, because there were too many connections",
+                                                "5 of 5 connections are in use, 12 were refused",
+                                                "sysctl -w net.ipv4.vs.conn_max=10", "full", true, state::at(990)}));
     facts_.now->taken = state::at(9000);
     EXPECT_THAT(found(), IsEmpty()) << "long ago";
 }
@@ -87,7 +91,7 @@ TEST_F(Doctors, NoticeClocksThatDiffer) {
     EXPECT_THAT(found(), IsEmpty());
     peer.clock_ahead = std::chrono::seconds(-90);
     ASSERT_THAT(found(), ElementsAre(HasSubstr("the clock of lb-b differs")));
-    EXPECT_EQ(diagnose(facts_).front().evidence, "it is 90 s behind");
+    EXPECT_EQ(findings().front().evidence, "it is 90 s behind");
 }
 
 TEST_F(Doctors, SayAFaultOnce) {
@@ -118,7 +122,7 @@ TEST_F(Doctors, WithoutLvsdStillLookAtTheFile) {
 TEST_F(Doctors, NothingSteersTheTerminal) {
     server().state = state::ServerState::down;
     server().reason = "\x1b]0;owned\x07";
-    EXPECT_EQ(findings_text(diagnose(facts_), {}).find('\x1b'), std::string::npos);
+    EXPECT_EQ(findings_text(findings(), {}).find('\x1b'), std::string::npos);
 }
 
 }  // namespace

@@ -55,6 +55,16 @@ std::string next(const Tables& tables, const state::Service& service) {
     return traced.server ? to_string(*traced.server) : "";
 }
 
+TEST(Trace, PassesOverAServerAtItsThreshold) {
+    auto limited = service();
+    auto kernel = tables();
+    kernel.entry->servers[1].inactive = 4;
+    limited.servers[1].upper_threshold = 5;
+    EXPECT_EQ(next(kernel, limited), "10.0.0.12:80");
+    limited.servers[1].upper_threshold = 4;
+    EXPECT_EQ(next(kernel, limited), "10.0.0.11:80");
+}
+
 ConnectionRow row(const char* line) {
     const auto out = parse_connection(line);
     EXPECT_TRUE(out) << line;

@@ -102,6 +102,13 @@ TEST_F(Streams, TooManyWithoutAnAnswerEndTheConnection) {
     EXPECT_TRUE(http2_.is_over());
 }
 
+TEST_F(Streams, OneThatIsRefusedLeavesTheConnectionOpen) {
+    open(1, kEnd);
+    http2_.refuse(1);
+    EXPECT_EQ(got(kReset), std::string("\0\0\0\7", 4));
+    EXPECT_FALSE(http2_.is_open(1) || http2_.is_over());
+}
+
 TEST_F(Streams, PingsKeepNoConnectionOpen) {
     send(kPing, 0, 0, "12345678", Time(Http2::kPatience / 2));
     http2_.on_time(Time(Http2::kPatience / 2));

@@ -197,6 +197,13 @@ TEST_F(HttpSession, closes_after_an_answer_that_came_before_the_request_ended) {
     EXPECT_TRUE(session.lingers()) << "closing at once could cost the client its answer";
 }
 
+TEST_F(HttpSession, does_not_reuse_a_server_that_got_only_a_part_of_the_body) {
+    request("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 6\r\n\r\nabc");
+    session.on_client(now, "def", kSite);
+    EXPECT_EQ(respond(kOk), kOk);
+    EXPECT_EQ(session.server(), Use::spent);
+}
+
 TEST_F(HttpSession, becomes_a_tunnel_for_a_websocket) {
     const auto got = request(
         "GET /ws HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: x\r\n\r\n");
