@@ -98,15 +98,15 @@ static __always_inline unsigned int lvs_fast_send(struct sk_buff *skb, struct ds
 /* Does the packet belong to the flow?  Another can have the same hash. */
 static __always_inline bool lvs_flow_is(const struct lvs_conn *cp, const struct lvs_pkt *p, u8 af, bool reply)
 {
-	if (cp->proto != p->proto || cp->af != af)
+	if (unlikely(cp->proto != p->proto || cp->af != af))
 		return false;
 	if (!reply)
-		return cp->cport == p->sport && cp->vport == p->dport &&
-		       lvs_same_addr(af, lvs_end_addr(cp, af, LVS_CLIENT), p->saddr.ip6) &&
-		       lvs_same_addr(af, lvs_end_addr(cp, af, LVS_VIRTUAL), p->daddr.ip6);
-	return cp->cport == p->dport && cp->dport == p->sport &&
-	       lvs_same_addr(af, lvs_end_addr(cp, af, LVS_CLIENT), p->daddr.ip6) &&
-	       lvs_same_addr(af, lvs_end_addr(cp, af, LVS_REAL), p->saddr.ip6);
+		return likely(cp->cport == p->sport && cp->vport == p->dport &&
+			      lvs_same_addr(af, lvs_end_addr(cp, af, LVS_CLIENT), p->saddr.ip6) &&
+			      lvs_same_addr(af, lvs_end_addr(cp, af, LVS_VIRTUAL), p->daddr.ip6));
+	return likely(cp->cport == p->dport && cp->dport == p->sport &&
+		      lvs_same_addr(af, lvs_end_addr(cp, af, LVS_CLIENT), p->daddr.ip6) &&
+		      lvs_same_addr(af, lvs_end_addr(cp, af, LVS_REAL), p->saddr.ip6));
 }
 
 /* Would the slow path leave the state of the connection as it is? */
@@ -140,12 +140,12 @@ lvs_lease_path(const struct lvs_netns *ns, const struct lvs_conn *cp, union lvs_
 	const u32 well = LVS_SERVER_AVAILABLE, unwell = LVS_SERVER_SILENT;
 	const struct lvs_fast *f = ns->fast;
 
-	if ((u32)jiffies - READ_ONCE(cp->lastuse) > HZ ||
-	    READ_ONCE(cp->flags) & (not | LVS_CONN_DEAD) ||
-	    (READ_ONCE(cp->dest->server.flags) & (well | unwell)) != well)
+	if (unlikely((u32)jiffies - READ_ONCE(cp->lastuse) > HZ ||
+		     READ_ONCE(cp->flags) & (not | LVS_CONN_DEAD) ||
+		     (READ_ONCE(cp->dest->server.flags) & (well | unwell)) != well))
 		return NULL;
-	if (!(lease.kind & LVS_LEASE_ALWAYS) &&
-	    READ_ONCE(f->clear[lvs_family(af)]) != lvs_hook_seq(ns->net))
+	if (unlikely(READ_ONCE(f->clear[lvs_family(af)]) != lvs_hook_seq(ns->net)) &&
+	    !(lease.kind & LVS_LEASE_ALWAYS))
 		return NULL;
 	return rcu_dereference(f->path[lease.path]);
 }
@@ -160,18 +160,21 @@ static __always_inline bool lvs_fast_fits(const struct sk_buff *skb, u32 len, u3
 	return skb_is_gso(skb) && skb_shinfo(skb)->gso_type && skb_gso_validate_network_len(skb, mtu);
 }
 
+/* Apart, because the compiler clears @x even if it is not used. */
+static noinline void lvs_fast_renew(struct lvs_netns *ns, struct sk_buff *skb,
+				    const struct lvs_pkt *p, struct lvs_conn *cp, bool reply)
+{
+	struct lvs_ctx x = { .ns = ns, .skb = skb, .pkt = *p };
+
+	lvs_conn_packet(&x, cp, reply ? LVS_DIR_OUT : LVS_DIR_IN);
+}
+
 /* lvs_conn_packet() without what it need not do for every packet. */
 static __always_inline void lvs_fast_touch(struct lvs_netns *ns, struct sk_buff *skb,
 					   const struct lvs_pkt *p, struct lvs_conn *cp, bool reply)
 {
-	struct lvs_ctx x;
-
-	if (likely((u32)jiffies - READ_ONCE(cp->lastuse) < LVS_LASTUSE_STEP))
-		return;
-	x.ns = ns;
-	x.skb = skb;
-	x.pkt = *p;
-	lvs_conn_packet(&x, cp, reply ? LVS_DIR_OUT : LVS_DIR_IN);
+	if (unlikely((u32)jiffies - READ_ONCE(cp->lastuse) >= LVS_LASTUSE_STEP))
+		lvs_fast_renew(ns, skb, p, cp, reply);
 }
 
 static __always_inline void lvs_fast_decrement_ttl(struct sk_buff *skb, u8 af)
@@ -248,10 +251,11 @@ unsigned int lvs_fast_output(struct sk_buff *skb, struct dst_entry *dst, u8 af)
 /* A mark may choose another route, and metadata of a tunnel is a route. */
 static __always_inline bool lvs_fast_usual_skb(const struct sk_buff *skb)
 {
-	return skb->pkt_type == PACKET_HOST && !skb->mark && !skb_dst(skb) && !skb_nfct(skb) &&
-	       !skb_vlan_tag_present(skb) && !skb_shared(skb);
+	return likely(skb->pkt_type == PACKET_HOST && !skb->mark && !skb_dst(skb) && !skb_nfct(skb) &&
+		      !skb_vlan_tag_present(skb) && !skb_shared(skb));
 }
 
+/* Without all the unlikely(), the compiler takes the end for rare, and makes it small and slow. */
 static __always_inline unsigned int lvs_fast_try(struct lvs_netns *ns, struct sk_buff *skb, u8 af,
 						 struct lvs_conn *cp, union lvs_lease lease, u32 hash)
 {
@@ -264,14 +268,14 @@ static __always_inline unsigned int lvs_fast_try(struct lvs_netns *ns, struct sk
 	struct lvs_pkt p;
 	u32 cookie, mtu;
 
-	if (!lvs_fast_usual_skb(skb) || !lvs_parse_usual(skb, 0, af, &p) || p.ttl <= 1 ||
+	if (!lvs_fast_usual_skb(skb) || !lvs_parse_usual(skb, 0, af, &p) || unlikely(p.ttl <= 1) ||
 	    !lvs_flow_is(cp, &p, af, reply))
 		return NF_ACCEPT;
 	/* ip_rcv() drops a packet whose sum is wrong. */
 	if (af == AF_INET && unlikely(ip_fast_csum(skb->data, 5)))
 		return NF_ACCEPT;
 	path = lvs_lease_path(ns, cp, lease, af);
-	if (!path || path->iif != skb->dev->ifindex || !lvs_fast_steady(skb, &p, cp))
+	if (unlikely(!path || path->iif != skb->dev->ifindex || !lvs_fast_steady(skb, &p, cp)))
 		return NF_ACCEPT;
 	if (reply) {
 		dst = path->dst;
@@ -279,13 +283,13 @@ static __always_inline unsigned int lvs_fast_try(struct lvs_netns *ns, struct sk
 		mtu = path->mtu;
 	} else {
 		rt = rcu_dereference(cp->dest->route);	/* the slow path has made it */
-		if (!rt)
+		if (unlikely(!rt))
 			return NF_ACCEPT;
 		dst = rt->dst;
 		cookie = rt->cookie;
 		mtu = rt->mtu;
 	}
-	if (!lvs_dst_holds(dst, cookie, outer))
+	if (unlikely(!lvs_dst_holds(dst, cookie, outer)))
 		return NF_ACCEPT;
 	if (outer != AF_INET)
 		mtu = dst_mtu(dst);

@@ -237,15 +237,24 @@ END
         run(4 * FLOWS)
         time.sleep(0.1)
         before, packets = self.sent("eth2"), 1600 // self.scale
-        self.result(f"{name}/virtio", self.slope(run, packets))
+        self.result(f"{name}/{self.cards}", self.slope(run, packets))
         # The driver counts a packet when it takes the buffer back, which can be with the next one.
         self.check(round((self.sent("eth2") - before) / 12), packets if out else 0)
 
     def machine(self) -> None:
-        """Everything counts: the driver, GRO, the queue and the interrupts. Only a drop in the driver is subtracted."""
+        """Everything counts: the driver, GRO, the queue and the interrupts. Only a drop in the driver is subtracted.
+
+        "virtio" has an interrupt for each packet that has left, too. "virtio, no tx irq" takes those buffers back with the
+        next packet (napi_tx=0), which is nearer to a card that coalesces interrupts.
+        """
+        for self.cards, napi_tx in (("virtio", 1), ("virtio, no tx irq", 0)):
+            self.sh(f"modprobe virtio_net napi_tx={napi_tx}")
+            self.with_cards()
+
+    def with_cards(self) -> None:
         xdp = f"xdpdrv object {Path(self.load).with_name('xdp.o')} program"
         with self.director(many=False):
-            self.sh(f"modprobe virtio_net; ip link set eth0 up; ip link set eth1 netns {DIRECTOR}; ip link set eth2 netns {DIRECTOR}")
+            self.sh(f"ip link set eth0 up; ip link set eth1 netns {DIRECTOR}; ip link set eth2 netns {DIRECTOR}")
             self.sh(f"""
                 echo 1 > /proc/sys/net/ipv6/conf/all/disable_ipv6
                 echo 0 > /proc/sys/net/ipv4/conf/eth1/rp_filter

@@ -50,6 +50,7 @@ FLAT = {
     "other traffic: fast path on to off": ("other traffic, fast path on/udp4", "other traffic, fast path off/udp4", 1.03),
     "the same, whole machine": ("other traffic, fast path on/virtio", "other traffic, fast path off/virtio", 1.03),
     "NAT to plain forwarding, whole machine": ("established NAT/virtio", "forward/virtio", 0.8),
+    "the same, no tx irq": ("established NAT/virtio, no tx irq", "forward/virtio, no tx irq", 0.8),
     "a packet in two seconds: fast path on to off": ("a packet in two seconds, fast path on/udp4",
                                                      "a packet in two seconds, fast path off/udp4", 1.03),
 }
@@ -57,7 +58,8 @@ FLAT = {
 WANTED = {"memory/connection, slab": "128", "flooded/syn4": "ratio 0.5", "read ip_vs_stats/1000 x 5": "ratio 1",
           "read ip_vs_stats_percpu/1000 x 5": "ratio 1", "established NAT/udp4": "ratio 0.3", "established DR/udp4": "ratio 0.28",
           "established reply/udp4": "ratio 0.32", "established NAT/tcp4": "ratio 0.4", "established NAT/udp6": "ratio 0.4",
-          "established TUN/udp4": "ratio 0.4", "established NAT/virtio": "ratio 0.55"}
+          "established TUN/udp4": "ratio 0.4", "established NAT/virtio": "ratio 0.55",
+          "established NAT/virtio, no tx irq": "ratio 0.55"}
 SCHEDULERS = "rr wrr lc wlc sed nq lblc lblcr dh sh mh fo ovf twos".split()
 
 

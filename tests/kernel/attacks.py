@@ -241,6 +241,9 @@ def main() -> int:
     options = parser.parse_args()
     subprocess.run(["modprobe", "-a", "ip_vs", "veth"], check=True)
     Path("/sys/kernel/debug/sched/preempt").write_text("full\n", encoding="ascii")
+    # khugepaged copies 2 MiB of some process under a spin lock, whenever it likes: that takes 260 microseconds here.
+    # "never" also shrinks the lists of free pages of each CPU to a seventh, and then the kernel pauses for up to 520.
+    Path("/sys/kernel/mm/transparent_hugepage/enabled").write_text("madvise\n", encoding="ascii")
     stage.prepare_machine()
     world, failed = stage.World(), 0
     for name, function in ATTACKS.items():

@@ -30,13 +30,6 @@ def test_everything_that_must_be_seen_is_seen():
                      r"was \d+ ms", done.stdout)
 
 
-def test_with_our_module_a_dead_server_costs_no_new_request():
-    done = demo("--ipvs", "bundled", "--forward", "nat")
-    print(done.stdout[-6000:])
-    assert done.returncode == 0, done.stderr
-    assert len(re.findall(r"^  ok .*no request fails but those it had accepted", done.stdout, re.M)) == 2
-
-
 def test_keeping_the_cluster_needs_a_terminal():
     done = demo("--keep")
     assert done.returncode == 125

@@ -18,11 +18,11 @@ LOG = LOGS / "ahead.log"
 
 
 @contextmanager
-def making(environment: dict[str, str]):
+def making(environment: dict[str, str], long: bool):
     """It goes on while the block runs, and ends with it."""
     with open(LOG, "w") as log:
-        child = subprocess.Popen(COMMAND, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True,
-                                 env=environment)
+        child = subprocess.Popen([*COMMAND, *(["--long"] if long else [])], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                 start_new_session=True, env=environment)
     try:
         yield child
     finally:
@@ -60,7 +60,8 @@ def main() -> int:
         for name in kernels.RELEASED:
             _modules(name)
         cleanroot.ensure(kernels.of(releases.here()))
-        _modules("debug")
+        if "--long" in sys.argv:
+            _modules("debug")
     except LabError as error:
         say(str(error))
         return error.status

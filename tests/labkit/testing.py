@@ -101,7 +101,7 @@ def run(quick: bool, long: bool, pattern: str) -> int:
     tally = Tally()
     when = "quick" if quick else "long" if long else "whole"
     suites = [suite for suite in (QUICK if quick else (*SUITES, "debug")) if _may_match(pattern, suite)]
-    with ahead.making(_environment()) if not quick and not pattern else nullcontext() as ahead_of_it:
+    with ahead.making(_environment(), long) if not quick and not pattern else nullcontext() as ahead_of_it:
         if build.has_sources():
             build.build("release", *build.WHAT_RUNS, "lvsd-test-tools")
 
@@ -200,7 +200,8 @@ def _vm(tally: Tally, wanted, when: str) -> None:
 def _debug(tally: Tally, wanted, when: str, ahead_of_it) -> None:
     """The kernel that watches comes last: a fresh machine builds it meanwhile. A run of chosen tests builds it only
     where nothing else is asked for, and says what it leaves out."""
-    for machine, files in machines(_files("vm", when), ("debug",)).items():
+    when = "long" if wanted.pattern.startswith("vm-debug") else when
+    for machine, files in machines(_files("vm", when, say=False), ("debug",)).items():
         if ahead_of_it:
             ahead.wait(ahead_of_it)
         if debug_kernel.is_current(CACHE / "debug") or ahead_of_it or wanted.pattern.startswith("vm-debug"):

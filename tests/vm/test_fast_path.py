@@ -227,6 +227,8 @@ def test_off_leaves_no_hook_at_the_device(director):
         with director.inside():
             return "lvs_fast_hook" in output("nft", "list", "hooks", "netdev", "device", "cl")
 
+    if subprocess.run(["modprobe", "-q", "nfnetlink_hook"], check=False).returncode:
+        pytest.skip("this kernel cannot list its hooks; 6.12 can")
     flow = Flow(director)
     assert not has_hook()
     wait_for(lambda: flow.is_fast() and has_hook(), 30, "the device has the hook")
@@ -238,20 +240,34 @@ def test_off_leaves_no_hook_at_the_device(director):
 
 @pytest.mark.parametrize("change", ["sysctl -q -w net.ipv4.ip_forward=0", "ip rule add iif sa blackhole", "ip link set cl down"])
 def test_answers_stop_when_the_stack_would_stop_them(director, change):
+    """Flow.answers() needs a director that forwards, so this counts the bytes that leave for the client."""
+    size = 1300
+
+    def sent() -> int:
+        with director.inside():
+            return int(Path("/proc/thread-self/net/dev").read_text().split(" cl:")[1].split()[8])
+
+    def answers(count: int) -> int:
+        before = sent()
+        for _ in range(count):
+            director.inject("sa", wire.ip(flow.server, flow.client, wire.udp(80, 4000, bytes(size))))
+        time.sleep(0.05)  # the pace of the flow
+        return (sent() - before) // size
+
     flow = Flow(director)
     flow.until_fast()
-    before = flow.fast()
-    wait_for(lambda: flow.answers(10) == 10 and flow.fast() > before, 10, "the answers take it, too")
+    fast = flow.fast()
+    wait_for(lambda: answers(5) == 5 and flow.fast() > fast, 10, "the answers take it, too")
     flow.run(change)
     lease_ends = time.monotonic() + LEASE
-    while time.monotonic() < lease_ends and flow.answers():
-        pass
-    assert flow.answers(20) == 0
+    while time.monotonic() < lease_ends:
+        answers(1)
+    assert answers(20) == 0
 
 
 # Docker forwards only what its chains accept. kube-proxy marks clients from outside and hides them behind the node.
 DOCKER = ["-P FORWARD DROP", "-N DOCKER-USER", "-A FORWARD -j DOCKER-USER", "-A DOCKER-USER -p udp -j ACCEPT",
-          "-t nat -A POSTROUTING -s 172.17.0.0/16 -j MASQUERADE"]
+          f"-A FORWARD -d {stage.FENCE} -j ACCEPT", "-t nat -A POSTROUTING -s 172.17.0.0/16 -j MASQUERADE"]
 KUBE_PROXY = [f"-t nat -A PREROUTING -d {VIP} -j MARK --or-mark 0x4000", "-t nat -A POSTROUTING -m mark --mark 0x4000/0x4000 -j MASQUERADE"]
 
 

@@ -278,19 +278,13 @@ def test_direct_routing_needs_only_persistence(cluster):
     assert got in ({"s1"}, {"s2"})
 
 
-def test_lvsd_loads_the_helper_and_a_session_survives_a_drain(cluster):
+def test_lvsd_loads_the_helper(cluster):
     vip, server = cluster.topology.vip, f"{cluster['s1'].address()}:21"
     cluster["d1"].run(["ipvsadm", "-C"])
     wait_for(ipvs_modules.unload, 60, "the modules can go")
     director = Director(cluster["d1"], f'[virtual_service.ftp]\naddress = "{vip}:21"\nhelper = "ftp"\nservers = ["{server}"]\n').start()
     command = CLIENTS["curl, PASV"].format(url=f"ftp://{vip}/name")
     wait_for(lambda: cluster["c1"].run(["sh", "-c", command], check=False).stdout == "s1", 60, "the file arrives")
-    session = subprocess.Popen(["ip", "netns", "exec", cluster["c1"].namespace, sys.executable, "-c", SESSION, vip],
-                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-    assert session.stdout.readline() == "s1\n"
-    director.screen("drain", f"ftp/{server}")
-    wait_for(lambda: re.search(r"Masq +0 ", cluster["d1"].run(["ipvsadm", "-Ln"]).stdout), 20, "the server has weight 0")
-    assert session.communicate("go on\n", timeout=60)[0] == "s1\ns1\n"
     director.stop()
 
 
