@@ -45,12 +45,7 @@ const Table::value_type* SyncRecords::service_of(const proc::ConnectionRow& row,
         return found == table_.end() ? nullptr : &*found;
     };
     const auto& [address, port] = row.service;
-    if (protocol == 0) {
-        std::uint32_t mark = 0;
-        for (const auto byte : address.bytes().first(sizeof mark))
-            mark = mark << 8U | byte;
-        return find(FwmarkKey{address.family(), mark});
-    }
+    if (protocol == 0) return find(FwmarkKey{address.family(), IpAddress::from_bytes(address.bytes().first(4)).v4()});
     if (const auto* exact = find(AddressKey{Protocol{protocol}, row.service})) return exact;
     for (const auto other : {std::uint16_t{21}, std::uint16_t{0}})  // persistent services that take other ports, too
         if (const auto* wide = find(AddressKey{Protocol{protocol}, {address, other}});

@@ -161,12 +161,10 @@ std::string other_config(const Peer& peer) {
 }  // namespace
 
 void fill_report(peers::Report& report, const state::Snapshot& snapshot) {
-    report.servers_up = report.servers_total = report.routers = report.masters = 0;
+    report.routers = report.masters = 0;
     report.roles.clear();
-    for (const auto& service : snapshot.services) {
-        report.servers_up += service.servers_up;
-        report.servers_total += service.servers_total;
-    }
+    report.servers_up = static_cast<std::uint32_t>(snapshot.daemon.totals.servers_up);
+    report.servers_total = static_cast<std::uint32_t>(snapshot.daemon.totals.servers);
     for (const auto& router : snapshot.routers)
         for (const auto& instance : router.instances) {
             const auto role = role_of(instance);

@@ -349,8 +349,7 @@ state::Snapshot build_snapshot(const Facts& facts, const engine::Engine& engine,
         const auto announced = facts.announced.find(status->config->name);
         if (announced != facts.announced.end()) out.services.back().reason += "; " + announced->second;
     }
-    state::sum_up(out);
-    add_concerns(facts.troubles, out.daemon.concerns);
+    state::sum_up(out, facts.troubles);
     return out;
 }
 

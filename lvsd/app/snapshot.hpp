@@ -10,7 +10,7 @@
 #include "lvsd/app/surroundings.hpp"
 #include "lvsd/app/traffic.hpp"
 #include "lvsd/engine/engine.hpp"
-#include "lvsd/state/concerns.hpp"
+#include "lvsd/state/state.hpp"
 #include "vrrp/io/io.hpp"
 
 namespace lvs::app {

@@ -12,7 +12,6 @@
 
 #include <array>
 #include <cerrno>
-#include <cstring>
 
 #include "lvsd/ctl/packets.hpp"
 #include "lvsd/runtime/fd.hpp"
@@ -24,12 +23,11 @@ constexpr std::uint32_t kHeaderBytes = 128;  // two IPv6 headers with GUE betwee
 
 // Accepts a packet that has the last four bytes of the address anywhere in its headers: also inside a tunnel.
 std::vector<sock_filter> filter_for(const IpAddress& address) {
-    std::uint32_t word = 0;
-    std::memcpy(&word, address.bytes().last(sizeof word).data(), sizeof word);
+    const auto word = IpAddress::from_bytes(address.bytes().last(4)).v4();
     std::vector<sock_filter> out;
     for (std::uint32_t at = 12; at < kHeaderBytes; at += 4) {
         out.push_back({BPF_LD | BPF_W | BPF_ABS, 0, 0, at});
-        out.push_back({BPF_JMP | BPF_JEQ | BPF_K, 0, 1, ntohl(word)});
+        out.push_back({BPF_JMP | BPF_JEQ | BPF_K, 0, 1, word});
         out.push_back({BPF_RET | BPF_K, 0, 0, kHeaderBytes});
     }
     out.push_back({BPF_RET | BPF_K, 0, 0, 0});

@@ -45,10 +45,6 @@ std::optional<Headers> read_inner(const Headers& outer) {
     return std::nullopt;
 }
 
-std::string_view protocol_word(std::uint8_t number) {
-    return number == IPPROTO_TCP ? "tcp" : number == IPPROTO_UDP ? "udp" : number == IPPROTO_SCTP ? "sctp" : "";
-}
-
 bool is_at(const Endpoint& end, const Endpoint& wanted) {
     return end.address == wanted.address && (wanted.port == 0 || end.port == wanted.port);
 }
@@ -75,7 +71,8 @@ void Journey::add(const Sighting& sighting) {
     const auto packet = is_tunnel ? read_inner(*outer) : outer;
     if (!packet) return;
     const auto& [from, to, protocol, payload] = *packet;
-    if (protocol_word(protocol).empty() || (service_.address && protocol_word(protocol) != service_.protocol)) return;
+    const auto word = model::to_string(model::Protocol{protocol});
+    if (word == "?" || (service_.address && word != service_.protocol)) return;
     const unsigned flags = protocol == IPPROTO_TCP && payload.size() > 13 ? payload[13] : 0;
     const auto count = [&](Leg leg, const std::string& words) {
         ++counts_[{leg, words + " on " + sighting.interface}];

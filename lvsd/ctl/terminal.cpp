@@ -24,16 +24,15 @@ bool is_set(const char* variable) {
     return value != nullptr && *value != '\0';
 }
 
-bool fits_on_screen(const std::string& text) {
+// All zero: the size is not known.
+winsize size_of_terminal() {
     winsize size{};
-    if (::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_row == 0) return true;
-    return std::ranges::count(text, '\n') < size.ws_row;
+    return ::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 ? size : winsize{};
 }
 
-std::optional<std::size_t> width_of_terminal() {
-    winsize size{};
-    if (::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_col == 0) return std::nullopt;
-    return size.ws_col;
+bool fits_on_screen(const std::string& text) {
+    const auto rows = size_of_terminal().ws_row;
+    return rows == 0 || std::ranges::count(text, '\n') < rows;
 }
 
 // PAGER is a shell command. Empty or "cat" means that there is no pager.
@@ -67,8 +66,8 @@ View view_of_terminal(std::size_t other_width) {
     const bool dumb = terminal != nullptr && std::string_view(terminal) == "dumb";
     const auto now =
         std::chrono::duration_cast<std::chrono::nanoseconds>(std::chrono::system_clock::now().time_since_epoch());
-    return {is_terminal() && !dumb && !is_set("NO_COLOR"), state::WallTime(now),
-            width_of_terminal().value_or(other_width)};
+    const std::size_t columns = size_of_terminal().ws_col;
+    return {is_terminal() && !dumb && !is_set("NO_COLOR"), state::WallTime(now), columns == 0 ? other_width : columns};
 }
 
 int print(const std::string& text) {

@@ -4,7 +4,9 @@
 namespace lvs::peers {
 
 bool CatchUp::begin(Time now) {
-    return !std::exchange(begun_, begun_.value_or(now));
+    if (begun_) return false;
+    begun_ = now;
+    return true;
 }
 
 void CatchUp::end() {

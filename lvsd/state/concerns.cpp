@@ -45,7 +45,10 @@ class Search {
 public:
     explicit Search(const Snapshot& snapshot) : snapshot_(snapshot) {}
 
-    std::vector<Concern> run() {
+    std::vector<Concern> run(const Troubles& troubles) {
+        if (!troubles.listen.empty())
+            add(kListen, {}, "lvsd cannot listen for the clients of a service", troubles.listen,
+                "ss -ltnp  # stop the program that has the port");
         check_cluster(snapshot_.cluster);
         check_ability(snapshot_.daemon);
         check_config(snapshot_.daemon.config);
@@ -57,6 +60,9 @@ public:
         for (const auto& [kind, count] : counts_)
             if (count > kMostOfAKind)
                 add(*kind, {}, fmt::format("{} more {}", count - kMostOfAKind, kind->rest), "", kind->list);
+        if (!troubles.sync.empty())
+            add(kSync, {}, "connections are not synchronised, so a failover would break them", troubles.sync,
+                "ipvsadm -L --daemon");
         std::stable_partition(out_.begin(), out_.end(), [](const Concern& each) { return each.is_urgent; });
         return std::move(out_);
     }
@@ -201,25 +207,8 @@ private:
 
 }  // namespace
 
-std::vector<Concern> concerns_of(const Snapshot& snapshot) {
-    return Search(snapshot).run();
-}
-
-void add_concerns(const Troubles& troubles, std::vector<Concern>& concerns) {
-    if (!troubles.listen.empty())
-        concerns.insert(concerns.begin(), {"lvsd cannot listen for the clients of a service",
-                                           troubles.listen,
-                                           "ss -ltnp  # stop the program that has the port",
-                                           std::string(kListen.word),
-                                           kListen.is_urgent,
-                                           {}});
-    if (!troubles.sync.empty())
-        concerns.push_back({"connections are not synchronised, so a failover would break them",
-                            troubles.sync,
-                            "ipvsadm -L --daemon",
-                            std::string(kSync.word),
-                            kSync.is_urgent,
-                            {}});
+std::vector<Concern> concerns_of(const Snapshot& snapshot, const Troubles& troubles) {
+    return Search(snapshot).run(troubles);
 }
 
 bool is_local(const Concern& concern) {

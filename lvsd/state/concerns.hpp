@@ -12,15 +12,8 @@ namespace lvs::state {
 
 inline constexpr std::size_t kMostOfAKind = 8;  // one more concern counts the rest
 
-// Errors that last and show in the state only as concerns. Empty: there is none.
-struct Troubles {
-    std::string listen;  // on the address of a service with routes
-    std::string sync;    // of connections
-};
-
 // The urgent ones first.
-[[nodiscard]] std::vector<Concern> concerns_of(const Snapshot& snapshot);
-void add_concerns(const Troubles& troubles, std::vector<Concern>& concerns);
+[[nodiscard]] std::vector<Concern> concerns_of(const Snapshot& snapshot, const Troubles& troubles);
 
 // Whether the other directors learn of it only if this one tells them.
 [[nodiscard]] bool is_local(const Concern& concern);

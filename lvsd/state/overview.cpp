@@ -60,7 +60,7 @@ Overview overview_of(const Snapshot& snapshot, const Selection& selection) {
     return out;
 }
 
-void sum_up(Snapshot& snapshot) {
+void sum_up(Snapshot& snapshot, const Troubles& troubles) {
     Totals sum{.services = snapshot.services.size()};
     for (const auto& service : snapshot.services) {
         sum.services_up += service.state == ServiceState::up ? 1 : 0;
@@ -74,7 +74,7 @@ void sum_up(Snapshot& snapshot) {
             sum.overrides += server.overrides.size();
     }
     snapshot.daemon.totals = sum;
-    snapshot.daemon.concerns = concerns_of(snapshot);
+    snapshot.daemon.concerns = concerns_of(snapshot, troubles);
 }
 
 }  // namespace lvs::state

@@ -379,8 +379,14 @@ struct Overview : Snapshot {     // `services` has the selected ones
     std::uint64_t matching = 0;  // services that match the pattern
 };
 [[nodiscard]] Overview overview_of(const Snapshot& snapshot, const Selection& selection);
-// Computes `totals` and `concerns` of the daemon from the rest.
-void sum_up(Snapshot& snapshot);
+
+// Errors that last and show in the state only as concerns. Empty: there is none.
+struct Troubles {
+    std::string listen;  // on the address of a service with routes
+    std::string sync;    // of connections
+};
+// Computes `totals` and `concerns` of the daemon.
+void sum_up(Snapshot& snapshot, const Troubles& troubles = {});
 
 [[nodiscard]] std::string_view to_string(Order value);
 [[nodiscard]] std::string_view to_string(WorkerState value);

@@ -1,12 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The page of etc/cockpit in Chromium, served by Cockpit. Both run in the namespace of a node, on its loopback."""
 
-import base64
 import itertools
 import json
 import os
 import socket
-from pathlib import Path
 
 from labkit import packages
 from labkit.paths import ROOT
@@ -79,6 +77,3 @@ class Browser:
     def type(self, selector: str, text: str) -> None:
         self.of(selector, "focus()")
         self.call("Input.insertText", text=text)
-
-    def picture(self, path: Path) -> None:
-        path.write_bytes(base64.b64decode(self.call("Page.captureScreenshot", captureBeyondViewport=True)["data"]))

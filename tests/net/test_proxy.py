@@ -376,16 +376,12 @@ def test_a_taken_port_is_told(cluster):
     director = started(cluster, TWO + service([f'{{ servers = ["{S1}:80"] }}'], name="late", port=8000))
     wait_for(lambda: "listen-failed" in director.log(), 20, "lvsd says so")
     assert f"virtual service late: listen on {VIP}:8000: Address already in use" in director.log()
-
-    def is_shown():
-        return "cannot listen" in director.node.run(["lvsctl", "--socket", director.socket, "status"], check=False).stdout
-
-    wait_for(is_shown, 20, "the status says so")
+    wait_for(lambda: "cannot listen" in director.screen(), 20, "the status says so")
     # A service that moves to a taken port leaves its old one, and gets the other as soon as it is free.
     director.accept(TWO.replace(f"{VIP}:80\"", f"{VIP}:8000\""))
     wait_for(lambda: curl(cluster, f"http://{VIP}/", check=False).returncode == 7, 20, "the old port is closed")
     taken.stop()
     wait_for(lambda: curl(cluster, "-H", "Host: www.example.org", f"http://{VIP}:8000/", check=False).stdout.startswith("s1 "), 20,
              "the service works")
-    wait_for(lambda: not is_shown(), 20, "the status is well again")
+    wait_for(lambda: "cannot listen" not in director.screen(), 20, "the status is well again")
     assert "IPVS: not used" in director.node.run(["lvsctl", "--socket", director.socket, "status"]).stdout

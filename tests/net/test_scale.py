@@ -11,7 +11,7 @@ from _bus import BASE, NAME, bus, directory, start_demo  # noqa: F401
 from labkit import topology
 from labkit.director import Director
 from labkit.terminal import Terminal
-from labkit.waiting import soon, wait_for
+from labkit.waiting import wait_for
 
 LAB = {"when": "whole", "alone": True}
 
@@ -150,7 +150,7 @@ def test_ten_thousand_servers_through_the_bus(start_demo):  # noqa: F811
         assert done.returncode == 0, done.stderr
     print(f"GetManagedObjects of 10,000 servers and their checks through dbus-daemon: {1000 * min(took):.0f} ms with "
           f"busctl's start and end, {1000 * min(worked):.0f} ms of the server's processor time")
-    assert min(worked) < soon(1), worked
+    assert min(worked) < 1, worked
     table = demo.lvsctl("--system", "status", "--all")
     assert table.returncode == 0, table.stderr
     assert len([line for line in table.stdout.splitlines() if line.startswith("  server")]) == 10_000

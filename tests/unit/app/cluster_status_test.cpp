@@ -110,6 +110,7 @@ TEST_F(ClusterStatus, TheReportSaysWhyThisDirectorCannotTakeOver) {
     snapshot.routers = routers;
     peers::Report report;
     const auto obstacle = [&] {
+        sum_up(snapshot);
         fill_report(report, snapshot);
         return report.obstacle;
     };

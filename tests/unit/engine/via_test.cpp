@@ -15,14 +15,14 @@ using testing::IsEmpty;
 
 constexpr std::uint32_t kBase = 0x1000000;
 
-model::Check via_mark(std::uint16_t port = 0) {
+model::Check via_check(std::uint16_t port = 0) {
     auto check = tcp_check(port);
     check.via = model::Via::service;
     return check;
 }
 
 model::RealServer far_server(const std::string& address, model::Forward forward = model::Forward::nat) {
-    auto out = server(address, 1, {via_mark()});
+    auto out = server(address, 1, {via_check()});
     out.forward = forward;
     return out;
 }
@@ -89,9 +89,9 @@ TEST_F(ThroughTest, EveryServerOfAServiceHasAMarkOfItsOwn) {
 
 TEST_F(ThroughTest, SeveralChecksShareTheWayAndAnotherPortHasItsOwn) {
     auto one = far_server("10.0.0.1:80");
-    auto http = via_mark();
+    auto http = via_check();
     http.kind = "http";
-    one.checks = {via_mark(), http, via_mark(8080)};
+    one.checks = {via_check(), http, via_check(8080)};
     configure({service("web", kVip, {one})});
     EXPECT_THAT(vias(), ElementsAre("FWM 16777216 IPv4 10.0.0.1:80 0", "FWM 16777217 IPv4 10.0.0.1:8080 0"));
     one.checks = {http};
@@ -101,7 +101,7 @@ TEST_F(ThroughTest, SeveralChecksShareTheWayAndAnotherPortHasItsOwn) {
 
 TEST_F(ThroughTest, OnlyNatReachesAnotherPort) {
     auto one = far_server("10.0.0.1:80", model::Forward::dr);
-    one.checks = {via_mark(8080)};
+    one.checks = {via_check(8080)};
     configure({service("web", kVip, {one})});
     EXPECT_THAT(checks(), ElementsAre("192.0.2.10:8080 16777216 10.0.0.1"));
     EXPECT_THAT(vias(), ElementsAre("FWM 16777216 IPv4 10.0.0.1:8080 3"));
