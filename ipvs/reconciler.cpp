@@ -37,7 +37,7 @@ Reconciler::Reconciler(asio::io_context& loop, KernelPort& kernel, StateStore& s
     });
 }
 
-// The notes that are being written get to the disk before the next run reads them.
+// Waits until the state file is written, so that the next run can read it.
 Reconciler::~Reconciler() {
     (void)aside_.wait(kPatience);
     self_.reset();

@@ -30,8 +30,8 @@ private:
     std::vector<std::uint8_t> records_;
 };
 
-// Returns the number of connections that are worth telling, and with `to` tells them on its interface. It takes as long as
-// the table of connections is, so call it on a thread of its own. In sync_all.cpp, part of lvs_ipvs_io.
+// Counts the connections that SyncRecords accepts. With `to`, it also sends them on that daemon's interface. It reads the
+// whole connection table, so call it on a thread of its own. In sync_all.cpp, part of lvs_ipvs_io.
 [[nodiscard]] Result<std::uint32_t> sync_all(Table table, const std::optional<SyncDaemon>& to);
 
 }  // namespace lvs::ipvs

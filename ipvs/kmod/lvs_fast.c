@@ -160,7 +160,7 @@ static __always_inline bool lvs_fast_fits(const struct sk_buff *skb, u32 len, u3
 	return skb_is_gso(skb) && skb_shinfo(skb)->gso_type && skb_gso_validate_network_len(skb, mtu);
 }
 
-/* Apart, because the compiler clears @x even if it is not used. */
+/* Not inline: the compiler would clear @x for every packet. */
 static noinline void lvs_fast_renew(struct lvs_netns *ns, struct sk_buff *skb,
 				    const struct lvs_pkt *p, struct lvs_conn *cp, bool reply)
 {
@@ -255,7 +255,7 @@ static __always_inline bool lvs_fast_usual_skb(const struct sk_buff *skb)
 		      !skb_vlan_tag_present(skb) && !skb_shared(skb));
 }
 
-/* Without all the unlikely(), the compiler takes the end for rare, and makes it small and slow. */
+/* Each early return needs unlikely(), or gcc optimises the forwarding code for size. */
 static __always_inline unsigned int lvs_fast_try(struct lvs_netns *ns, struct sk_buff *skb, u8 af,
 						 struct lvs_conn *cp, union lvs_lease lease, u32 hash)
 {

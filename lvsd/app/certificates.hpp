@@ -24,7 +24,7 @@ public:
         bool has_changed = false;
         std::vector<std::string> faults;  // each is told once: "certificate PATH: ..."
     };
-    // Finds and reads the files. It waits for the disk, so the regular look is made by a copy, on another thread.
+    // Finds and reads the files. This blocks, so the daemon polls with a copy of this object on another thread.
     [[nodiscard]] News look();
     // The usable texts of a service, in the order of its patterns and then by name.
     [[nodiscard]] std::vector<std::string> texts(const model::VirtualService& service) const;

@@ -30,7 +30,7 @@ public:
     void configure(const model::Config& config, std::int64_t changed_ns);
     void show(const state::Snapshot& snapshot, std::int64_t wall_offset_ns);  // to the others
     [[nodiscard]] state::Cluster status(std::int64_t wall_offset_ns) const;
-    // Lets the machine look at the others, and tells them what it says.
+    // Gives `catch_up` the reports of the other directors, and sends them its request or answer.
     [[nodiscard]] peers::CatchUp::Job look(peers::CatchUp& catch_up, bool is_on);
     void stop() { driver_.stop(); }
 

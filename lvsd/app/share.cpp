@@ -45,7 +45,7 @@ void Daemon::share_connections() {
     connections_aside_.run([table = std::move(table), to]() mutable { return ipvs::sync_all(std::move(table), to); },
                            [this, job](const Result<std::uint32_t>& count) {
                                if (!count) tell(sync_event("cannot " + to_string(count.error())));
-                               // After a failure, the joiner must not take itself for complete.
+                               // After a failure, the joiner must not assume that it has all connections.
                                catch_up_.on_done(count.value_or(job == Job::tell ? peers::CatchUp::kFailed : 0));
                                share_connections();
                            });

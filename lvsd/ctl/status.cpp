@@ -31,7 +31,7 @@ std::string with_commas(std::uint64_t number) {
     return number < 1000 ? std::to_string(number) : fmt::format("{},{:03}", with_commas(number / 1000), number % 1000);
 }
 
-// The directors count at different moments, so a tenth is no difference.
+// The directors count at different moments, so counts within 10 % are in step.
 Cell connections_cell(std::uint64_t here, const Peer& peer) {
     const auto [fewer, more] = std::minmax(here, *peer.connections);
     const bool is_in_step = more - fewer <= more / 10;

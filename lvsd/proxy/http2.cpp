@@ -226,7 +226,7 @@ void Http2::answer(Id id, Stream& stream, const http::Response& response) {
             nghttp2_submit_headers(session_, NGHTTP2_FLAG_NONE, id, nullptr, fields.data(), fields.size(), nullptr);
         return;
     }
-    // A success makes up for one stream that the client gave up. An error can be had without any server.
+    // Each successful answer allows the client one more reset. Errors do not, because they may need no server.
     unanswered_ -= std::min(unanswered_, response.status < 400 ? 2U : 1U);
     const nghttp2_data_provider content{.source = {}, .read_callback = Callbacks::read_content};
     nghttp2_submit_response(session_, id, fields.data(), fields.size(),

@@ -313,7 +313,7 @@ bool Worker::work_streams(Client& client) {
     if (client.service->site->mode == Mode::http) client.site = client.service->site;
     for (const auto id : http2.take_opened()) {
         if (!http2.is_open(id)) continue;
-        // Each stream needs a server. Only a client's first one is paid for by its place among the clients.
+        // Each stream needs a socket to a server. max_clients_ reserves only one such socket for each client.
         if (!client.streams.empty() && streams_ >= std::min(max_clients_ - clients_, kMaxStreamsOfAll)) {
             http2.refuse(id);
             continue;

@@ -87,7 +87,8 @@ private:
             check_peer(peer);
         if (cluster.channel && cluster.peers.empty())
             add(kAlone, {}, "no other director is heard, so nobody would take over",
-                "no message on the directors' channel", "lvsctl doctor  # here and on the other director");
+                "no message on the directors' channel",
+                "systemctl start lvsd  # on the other director; both firewalls must accept the UDP port of [cluster]");
     }
 
     void check_peer(const Peer& peer) {

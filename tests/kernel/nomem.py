@@ -151,7 +151,9 @@ def main() -> int:
 def no_connections(on: bool) -> None:
     """Makes every allocation of a connection fail, or none. The kernel's command line has marked their cache."""
     assert Path("/sys/kernel/slab/ip_vs_conn/failslab").read_text() == "1\n"
-    for name, value in (("cache-filter", "Y" if on else "N"), ("times", "-1"), ("probability", "100" if on else "0")):
+    settings = [("cache-filter", "Y" if on else "N"), ("times", "-1"), ("probability", "100" if on else "0")]
+    # Without the filter, probability 100 fails every allocation of the machine.
+    for name, value in settings if on else reversed(settings):
         Path("/sys/kernel/debug/failslab", name).write_text(value + "\n")
 
 

@@ -99,7 +99,7 @@ def run(quick: bool, long: bool, pattern: str) -> int:
     shutil.rmtree(LOGS, ignore_errors=True)
     LOGS.mkdir(parents=True)
     tally = Tally()
-    when = "quick" if quick else "long" if long else "whole"
+    when = "quick" if quick else "long" if long or pattern.startswith("vm-debug") else "whole"
     suites = [suite for suite in (QUICK if quick else (*SUITES, "debug")) if _may_match(pattern, suite)]
     with ahead.making(_environment(), long) if not quick and not pattern else nullcontext() as ahead_of_it:
         if build.has_sources():
@@ -200,7 +200,6 @@ def _vm(tally: Tally, wanted, when: str) -> None:
 def _debug(tally: Tally, wanted, when: str, ahead_of_it) -> None:
     """The kernel that watches comes last: a fresh machine builds it meanwhile. A run of chosen tests builds it only
     where nothing else is asked for, and says what it leaves out."""
-    when = "long" if wanted.pattern.startswith("vm-debug") else when
     for machine, files in machines(_files("vm", when, say=False), ("debug",)).items():
         if ahead_of_it:
             ahead.wait(ahead_of_it)
