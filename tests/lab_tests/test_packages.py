@@ -12,7 +12,8 @@ import pytest
 from labkit import cleanroot, kernels, releases, roots, workshop
 from labkit.paths import BUILD, CACHE, ROOT
 
-LAB = Path(__file__).resolve().parents[1] / "lab"
+LAB = {"beside": True}
+COMMAND = Path(__file__).resolve().parents[1] / "lab"
 STORY = Path(__file__).with_name("packages_story.sh")
 
 # The first run makes the clean root, and a machine under emulation installs slowly.
@@ -126,6 +127,6 @@ def enabled(installed):
 
 
 def test_from_boot_to_purge(release, enabled):
-    told = run(LAB, "run", "--kernel", kernels.of(release)[0], "--root", enabled, "--systemd", "--ipvs", "none", "--memory",
+    told = run(COMMAND, "run", "--kernel", kernels.of(release)[0], "--root", enabled, "--systemd", "--ipvs", "none", "--memory",
                "1024", "--timeout", "1300", "--", "sh", "/root/story.sh", timeout=1400)
     assert told.rstrip().endswith("the end"), told

@@ -22,6 +22,7 @@ import struct
 import subprocess
 import tempfile
 import threading
+from contextlib import contextmanager
 from pathlib import Path
 
 from .say import LabError
@@ -37,14 +38,26 @@ _numbers = itertools.count(1)
 _libc = ctypes.CDLL(None, use_errno=True)
 
 
+def _enter(namespace) -> None:
+    if _libc.setns(namespace.fileno(), CLONE_NEWNET) != 0:
+        raise OSError(ctypes.get_errno(), f"setns to {namespace.name}")
+
+
 def enter_namespace(name: str) -> None:
     """Moves the calling thread into the network namespace."""
-    descriptor = os.open(NETNS / name, os.O_RDONLY | os.O_CLOEXEC)
-    try:
-        if _libc.setns(descriptor, CLONE_NEWNET) != 0:
-            raise OSError(ctypes.get_errno(), f"setns to {name}")
-    finally:
-        os.close(descriptor)
+    with open(NETNS / name, "rb", buffering=0) as namespace:
+        _enter(namespace)
+
+
+@contextmanager
+def _visiting(name: str):
+    """Children inherit the thread's namespace. A preexec_fn would make Python use fork(), which is slow under emulation."""
+    with open("/proc/thread-self/ns/net", "rb", buffering=0) as home:
+        try:
+            enter_namespace(name)
+            yield
+        finally:
+            _enter(home)
 
 
 def _in_namespace(namespace: str, function):
@@ -116,8 +129,9 @@ class NodeHandle:
         return self.spec.address(version, link)
 
     def run(self, command, check: bool = True, timeout: float = 60.0, **options) -> subprocess.CompletedProcess:
-        done = subprocess.run([str(word) for word in command], preexec_fn=self._enter, text=True, timeout=timeout,
-                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options)
+        with _visiting(self.namespace):
+            done = subprocess.run([str(word) for word in command], text=True, timeout=timeout,
+                                  stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options)
         if check and done.returncode != 0:
             words = " ".join(str(word) for word in command)
             raise AssertionError(f"{self.name}: {words}: status {done.returncode}\n{done.stdout}{done.stderr}")
@@ -126,8 +140,8 @@ class NodeHandle:
     def start(self, name: str, command, **options) -> Process:
         """Starts a daemon. A second one of the same name goes on in the same log."""
         log = self.directory / f"{name}.log"
-        with open(log, "ab") as output:
-            popen = subprocess.Popen([str(word) for word in command], preexec_fn=self._enter, stdout=output,
+        with open(log, "ab") as output, _visiting(self.namespace):
+            popen = subprocess.Popen([str(word) for word in command], stdout=output,
                                      stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, start_new_session=True,
                                      cwd=self.directory, **options)
         process = Process(name, popen, log)
@@ -158,9 +172,6 @@ class NodeHandle:
         _kill_all(self.namespace)
         for process in self.processes:
             process.popen.wait()
-
-    def _enter(self) -> None:
-        enter_namespace(self.namespace)
 
 
 class Cluster:

@@ -11,6 +11,10 @@ from pathlib import Path
 KERNEL_COMMAND_LINE = ("console=ttyS0 loglevel=5 panic=-1 oops=panic mitigations=off nokaslr tsc=reliable no_timer_check "
                        "random.trust_cpu=on nowatchdog audit=0 lsm=yama fstab=no systemd.gpt_auto=no net.ifnames=0")
 
+# norandmaps: QEMU translates a program again for each address it is loaded at; this makes a start twice as fast.
+# init_on_alloc=0: clearing every page is slow here. A machine that counts instructions keeps Debian's settings.
+FAST_COMMAND_LINE = " norandmaps init_on_alloc=0"
+
 # The debug kernel: what it complains about with a WARN or a sanitizer's report ends the machine.
 # slub_debug=A: tests can make allocations of connections fail; Linux 6.1 cannot mark the cache later.
 DEBUG_COMMAND_LINE = " panic_on_warn=1 loglevel=7 slub_debug=A,ip_vs_conn"
@@ -32,7 +36,8 @@ def command_line(options, kernel, ram_disk: int, ends: dict[str, int]) -> list[s
         "-machine", "pc,usb=off,vmport=off,hpet=off", "-accel", accelerator, "-cpu", CPU,
         "-smp", str(1 if options.icount else options.cpus), "-m", str(options.memory),
         "-kernel", str(kernel.vmlinux), "-initrd", f"/proc/self/fd/{ram_disk}",
-        "-append", KERNEL_COMMAND_LINE + (DEBUG_COMMAND_LINE if kernel.name == "debug" else ""),
+        "-append", KERNEL_COMMAND_LINE + ("" if options.icount else FAST_COMMAND_LINE) +
+        (DEBUG_COMMAND_LINE if kernel.name == "debug" else ""),
         "-chardev", f"socket,id=console,fd={ends['console']}", "-serial", "chardev:console",
         "-device", "virtio-serial-pci",
     ]

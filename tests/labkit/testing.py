@@ -13,7 +13,8 @@
 
 A file of pytest that says LAB = {"when": "long"} takes many minutes and is run with --long only; one of net that says
 "when": "whole" takes more than some seconds and waits for the whole run, and one that says "alone": True as well is not
-run beside the units: it measures times. A run that leaves files out says so.
+run beside the units: it measures times. A file of lab that says "beside": True does not depend on the host's load, and
+neither does a machine that counts instructions: these run beside the other machines. A run that leaves files out says so.
 
 A test's id is SUITE/NAME; the pattern is searched in it. Logs are kept in build/test-logs.
 """
@@ -30,7 +31,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from . import ahead, build, debug_kernel, kernels, packages
-from .child import side_by_side
+from .child import GIVES_WAY, side_by_side
 from .paths import BUILD, CACHE, LOGS, ROOT, TESTS, bin_dir
 from .say import LabError, tail
 from .suites import ctest_suite, lint_suite, pytest_suite
@@ -105,21 +106,31 @@ def run(quick: bool, long: bool, pattern: str) -> int:
         if build.has_sources():
             build.build("release", *build.WHAT_RUNS, "lvsd-test-tools")
 
-        def work_off(*some: str) -> None:
+        def work_off(*some: str, **options) -> None:
             for suite in some:
                 if suite in suites:
-                    RUNNERS[suite](tally, wanted, when)
+                    RUNNERS[suite](tally, wanted, when, **options)
 
         units = _Units(lambda: work_off("unit"))
+        net_is_over = threading.Event()
 
-        def work_off_others() -> None:
-            work_off("lint", "net")
+        def first_lane() -> None:
+            try:
+                work_off("lint", "net")
+            finally:
+                net_is_over.set()
             if not quick:
                 units.begin_no_more()
                 work_off("vm", "lab")
 
-        # The compiler and the units give way to the others, which wait most of the time.
-        side_by_side(*([units.compile_and_run] if "unit" in suites else ()), work_off_others)
+        def second_lane() -> None:
+            if "unit" in suites:
+                units.compile_and_run()
+            net_is_over.wait()
+            work_off("vm", "lab", beside=True)
+
+        # The second lane gives way to the first, which seldom needs more than one processor.
+        side_by_side(second_lane, first_lane)
         units.run()
         if not quick:
             if "net" in suites:
@@ -180,20 +191,31 @@ def _net_alone(tally: Tally, wanted, when: str) -> None:
     _natively("net", [file for file in _files("net", when, say=False) if needs_of(file).get("alone")], tally, wanted)
 
 
-def _lab(tally: Tally, wanted, when: str) -> None:
-    _natively("lab", _files("lab_tests", when), tally, wanted)
+def _lab(tally: Tally, wanted, when: str, beside: bool = False) -> None:
+    files = _files("lab_tests", when, say=not beside)
+    _natively("lab", [file for file in files if _runs_beside(file) == beside], tally, wanted)
+
+
+def _runs_beside(file: Path) -> bool:
+    return any(needs_of(file).get(key) for key in ("beside", "icount"))
+
+
+def _priority(file: Path) -> tuple:
+    return GIVES_WAY if _runs_beside(file) else ()
 
 
 def _natively(suite: str, files: list[Path], tally: Tally, wanted) -> None:
     for file in files:
-        pytest_suite(suite, [file], tally, wanted, _python_command, _environment())
+        pytest_suite(suite, [file], tally, wanted, lambda arguments: [*_priority(file), *_python_command(arguments)],
+                     _environment())
 
 
-def _vm(tally: Tally, wanted, when: str) -> None:
+def _vm(tally: Tally, wanted, when: str, beside: bool = False) -> None:
     usual = kernels.DEBIAN if when == "long" or wanted.pattern else kernels.DEBIAN[:1]
-    for kernel in kernels.DEBIAN[len(usual):]:
+    for kernel in () if beside else kernels.DEBIAN[len(usual):]:
         print(f"left out  the second run of most of tests/vm, on {kernel}: tests/lab test --long", flush=True)
-    for machine, files in machines(_files("vm", when), kernels.RELEASED, usual).items():
+    chosen = [file for file in _files("vm", when, say=not beside) if _runs_beside(file) == beside]
+    for machine, files in machines(chosen, kernels.RELEASED, usual).items():
         _in_machine(tally, wanted, machine, files)
 
 
@@ -216,7 +238,8 @@ def _in_machine(tally: Tally, wanted, machine: tuple, files: list[Path]) -> None
     timeout = sum(needs_of(file).get("timeout", TIMEOUT) for file in files)
     options = ["--kernel", machine[0], *_machine_options(dict(machine[1:])), "--timeout", str(timeout)]
     pytest_suite(f"vm-{kernels.series(machine[0])}", files, tally, wanted,
-                 lambda arguments: [str(TESTS / "lab"), "run", *options, "--", *_python_command(arguments)], _environment())
+                 lambda arguments: [*_priority(files[0]), str(TESTS / "lab"), "run", *options, "--", *_python_command(arguments)],
+                 _environment())
 
 
 def machines(files: list[Path], names: tuple, usual: tuple = kernels.DEBIAN) -> dict[tuple, list[Path]]:

@@ -234,10 +234,10 @@ def _catch_signals() -> dict:
 def _prepare_process() -> None:
     """QEMU dies with the lab. It is preferred to other work on this machine: the guest's clock runs on while QEMU
     waits for a CPU, and what is measured in it must not be the load of its host. But who starts the lab with
-    `chrt --idle 0` wants it to give way."""
+    `nice` or `chrt --idle 0` wants it to give way."""
     parent_death_signal = 1  # PR_SET_PDEATHSIG
     ctypes.CDLL(None).prctl(parent_death_signal, signal.SIGKILL)
-    if os.sched_getscheduler(0) == os.SCHED_IDLE:
+    if os.sched_getscheduler(0) == os.SCHED_IDLE or os.nice(0) > 0:
         return
     try:
         os.nice(-10)

@@ -129,7 +129,7 @@ def test_routers_follow_the_health(cluster, router):
     for server in (S1, S2):
         cluster["d1"].run(["ip", "route", "del", "unreachable", server])
     wait_for(lambda: router.paths() == {D1: 100, D2: 0}, 20, "the servers are back")
-    assert next_hops(router) == {D1}
+    wait_for(lambda: next_hops(router) == {D1}, 10, "the router has installed its best path")
 
     for name in ("s1", "s2"):
         cluster[name].web.stop()
