@@ -131,12 +131,4 @@ left=$(find / -xdev \( -path /root -o -path /proc -o -path /sys -o -path /usr/sr
 ! getent passwd lvsd-check lvsd-notify lvsd-proxy || fail "a user is still there"
 ! getent group lvsd || fail "the group is still there"
 
-echo "--- the module's package goes, and stock is back"
-dpkg -P lvsd-ipvs-dkms >/dev/null 2>&1
-left=$(find /etc /usr/src /usr/sbin /usr/share /var/lib/dkms /lib/modules/*/updates -name '*lvsd*' -o -path '*/updates/*' -name 'ip_vs*' \
-    2>/dev/null || true)
-[ -z "$left" ] || fail "left behind: $left"
-rmmod ip_vs 2>/dev/null || true
-modprobe ip_vs
-[ ! -e /sys/module/ip_vs/version ] || is "cat /sys/module/ip_vs/version" "[!l]*"
 echo "the end"

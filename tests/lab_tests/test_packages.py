@@ -116,17 +116,32 @@ virtual_router.web = { interface = "eth7", vrid = 51, addresses = ["192.0.2.10/2
 
 
 @pytest.fixture
-def enabled(installed):
+def enabled(release, installed):
     """Chosen before the boot: the machine comes up with it, and with the module of the package."""
     config = installed / "etc/lvsd/lvsd.toml"
     before = config.read_text()
     config.write_text(LATE)
     run("systemctl", f"--root={installed}", "enable", "lvsd")
+    # Each change of the module runs depmod for every kernel, which takes long under emulation.
+    others = [installed / "usr/lib/modules" / kernels.ensure(name).version for name in kernels.of(release)[1:]]
+    for folder in others:
+        run("mv", folder, installed / "root")
     yield installed
+    for folder in others:
+        run("mv", installed / "root" / folder.name, folder)
     config.write_text(before)
 
 
 def test_from_boot_to_purge(release, enabled):
     told = run(COMMAND, "run", "--kernel", kernels.of(release)[0], "--root", enabled, "--systemd", "--ipvs", "none", "--memory",
-               "1024", "--timeout", "1300", "--", "sh", "/root/story.sh", timeout=1400)
+               "1024", "--cpus", "1", "--timeout", "1300", "--", "sh", "/root/story.sh", timeout=1400)
     assert told.rstrip().endswith("the end"), told
+
+
+def test_stock_is_back_when_the_package_of_the_module_goes(release, installed):
+    """Not in the machine: DKMS starts thousands of programs for this."""
+    roots.chroot(installed, "dpkg", "-P", "lvsd-ipvs-dkms", "lvsd")
+    assert roots.chroot(installed, "find", "/etc", "/usr/src", "/usr/sbin", "/usr/share", "/var/lib/dkms", "/usr/lib/modules",
+                        "-name", "*lvsd*", "-o", "-path", "*/updates/*", "-name", "ip_vs*") == ""
+    for name in kernels.of(release):
+        assert "/kernel/net/netfilter/ipvs/" in run("modinfo", "-b", installed, "-k", kernels.ensure(name).version, "-n", "ip_vs")

@@ -106,8 +106,10 @@ def _add_demo(commands) -> None:
                         help="what runs on the directors; keepalived to compare")
     parser.add_argument("--forward", choices=("dr", "nat"), default="dr",
                         help="how packets reach the servers; default dr")
+    parser.add_argument("--icount", action="store_true",
+                        help="the machine's clock counts instructions: it bears 500 requests a second, but runs slower than real time")
     parser.set_defaults(function=lambda options: demo.run(options.kernel, options.ipvs, options.keep,
-                                                          options.director, options.forward))
+                                                          options.director, options.forward, options.icount))
 
 
 def _add_test(commands) -> None:

@@ -42,6 +42,7 @@ GROUPS = {
         "clang-format-14", "openssl", "systemd", "prometheus", "mandoc", "zsh", "fish", "python3-jsonschema",
         "pre-commit", "git", "libglib2.0-bin", "python3-dbus", "polkitd", "vsftpd", "lftp", "tnftp", "sip-tester", "conntrack",
         "libhiredis0.14", "libmemcachedutil2", "libpcre2-posix3", "python3-pyte", "nghttp2-client",
+        "wrk", "python3-websockets", "certbot", "pebble",
     ),
     "servers": (  # what net/test_check_servers.py checks
         "openssh-server", "mariadb-server", "postgresql", "redis-server", "memcached", "slapd", "mosquitto", "dovecot-imapd",
@@ -62,7 +63,7 @@ SERVICES = {"nginx-light": ("nginx",), "frr": ("frr",), "bird2": ("bird",), "kee
             "prometheus": ("prometheus",), "unbound": ("unbound",), "haproxy": ("haproxy",), "openssh-server": ("ssh",),
             "mariadb-server": ("mariadb",), "postgresql": ("postgresql",), "redis-server": ("redis-server",),
             "memcached": ("memcached",), "slapd": ("slapd",), "mosquitto": ("mosquitto",), "dovecot-imapd": ("dovecot",),
-            "vsftpd": ("vsftpd",), "postfix": ("postfix",), "cockpit-ws": ("cockpit.socket",)}
+            "vsftpd": ("vsftpd",), "postfix": ("postfix",), "cockpit-ws": ("cockpit.socket",), "certbot": ("certbot.timer",)}
 
 # Two of ours that Debian cannot install beside another version of theirs.
 RIVALS = {"libboost1.81-dev": "libboost1.74-dev"}

@@ -8,8 +8,9 @@ from pathlib import Path
 # lsm=yama: without SELinux, whose netfilter hooks see every packet, and without AppArmor.
 # loglevel=5: warnings, and with them what every CPU was doing when one of them is stuck.
 # oops=panic panic=-1: with QEMU's -no-reboot, a broken kernel ends the machine at once.
+# maxcpus=1: guest/emulator starts the other CPUs.
 KERNEL_COMMAND_LINE = ("console=ttyS0 loglevel=5 panic=-1 oops=panic mitigations=off nokaslr tsc=reliable no_timer_check "
-                       "random.trust_cpu=on nowatchdog audit=0 lsm=yama fstab=no systemd.gpt_auto=no net.ifnames=0")
+                       "random.trust_cpu=on nowatchdog audit=0 lsm=yama fstab=no systemd.gpt_auto=no net.ifnames=0 maxcpus=1")
 
 # norandmaps: QEMU translates a program again for each address it is loaded at; this makes a start twice as fast.
 # init_on_alloc=0: clearing every page is slow here. A machine that counts instructions keeps Debian's settings.

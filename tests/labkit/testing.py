@@ -96,7 +96,7 @@ def run(quick: bool, long: bool, pattern: str) -> int:
         raise LabError(f"the pattern is not a regular expression: {error}") from None
     started = time.monotonic()
     packages.ensure("build", "cluster", "test",
-                    *(() if quick else ("vm", "module", "root", "package", "check-package", "debug-kernel")))
+                    *(() if quick else ("vm", "module", "root", "package", "check-package", "debug-kernel", "servers", "browser")))
     shutil.rmtree(LOGS, ignore_errors=True)
     LOGS.mkdir(parents=True)
     tally = Tally()

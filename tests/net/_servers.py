@@ -9,7 +9,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-POSTGRES = sorted(Path("/usr/lib/postgresql").glob("*/bin"))[-1:]
+from labkit import releases
 
 
 def prepare(command, **options) -> None:
@@ -46,11 +46,12 @@ def mysql(node, folder):
 
 
 def postgres(node, folder):
+    programs = max(Path("/usr/lib/postgresql").glob("*/bin"))
     data = own(folder / "postgres", "postgres")
     as_postgres = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
-    prepare([*as_postgres, POSTGRES[0] / "initdb", "--no-sync", "--auth=trust", "-D", data], cwd="/")
+    prepare([*as_postgres, programs / "initdb", "--no-sync", "--auth=trust", "-D", data], cwd="/")
     write(data / "pg_hba.conf", "local all all trust\nhost postgres postgres 0.0.0.0/0 trust\nhost all all 0.0.0.0/0 scram-sha-256\n")
-    return node.start("postgres", [*as_postgres, POSTGRES[0] / "postgres", "-D", data, "-c", "listen_addresses=*", "-c",
+    return node.start("postgres", [*as_postgres, programs / "postgres", "-D", data, "-c", "listen_addresses=*", "-c",
                                    f"unix_socket_directories={data}", "-c", "fsync=off"])
 
 
@@ -76,18 +77,16 @@ def mqtt(node, folder):
 
 def mail(node, folder):
     """Dovecot: IMAP and POP3."""
-    config = write(folder / "dovecot.conf", f"""
+    is_new = releases.here() != "bookworm"  # 2.4 has another syntax
+    versions = "dovecot_config_version = 2.4.0\ndovecot_storage_version = 2.4.0" if is_new else ""
+    config = write(folder / "dovecot.conf", f"""{versions}
 protocols = imap pop3
 base_dir = {folder}/dovecot
 log_path = /dev/stderr
 ssl = no
 listen = 0.0.0.0
-passdb {{
+passdb {"static" if is_new else ""} {{
   driver = static
-}}
-userdb {{
-  driver = static
-  args = uid=65534 gid=65534 home=/nonexistent
 }}
 """)
     return node.start("mail", ["/usr/sbin/dovecot", "-F", "-c", config])

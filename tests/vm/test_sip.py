@@ -48,6 +48,7 @@ def calls(cluster, version: int, transport: str, options: str) -> tuple[list[int
         director.run(["ipvsadm", "-a", protocol, vip, "-r", quoted(address) + ":5060", "-m"])
         server.start("uas", ["sipp", "-sn", "uas", "-i", quoted(address), "-p", 5060, "-t", transport, "-nostdin"],
                      env={"TERM": "vt100", "PATH": "/usr/bin:/bin"})
+        wait_for(lambda: ":5060" in server.run(["ss", "-ln", protocol]).stdout, 60, f"{server.name} listens")
     client = cluster["c1"]
     done = client.run(["sipp", vip, "-sn", "uac", "-i", quoted(client.address(version)), "-p", 5060, "-t", transport, "-m", CALLS,
                        "-r", 5, "-d", 100, "-nostdin", "-timeout", 80], check=False, timeout=100,

@@ -15,10 +15,10 @@ from .. import build, packages, vm
 from ..paths import BUILD, CACHE, TESTS, bin_dir
 from ..say import LabError, say
 
-TIMEOUT = 600.0
+TIMEOUT = 1200.0
 
 
-def run(kernel: str, ipvs: str, keep: bool, director: str, forward: str) -> int:
+def run(kernel: str, ipvs: str, keep: bool, director: str, forward: str, icount: bool) -> int:
     terminal = sys.stdin.isatty() and sys.stdout.isatty()
     if keep and not terminal:
         raise LabError("--keep leaves you in a shell and so needs a terminal")
@@ -28,7 +28,7 @@ def run(kernel: str, ipvs: str, keep: bool, director: str, forward: str) -> int:
     if director == "lvsd" and not program.exists():
         raise LabError(f"the build made no {program.relative_to(BUILD.parent)}: this tree has no daemon to show yet")
     say(f"booting the cluster in a virtual machine (Linux {kernel}, {ipvs} IPVS)")
-    options = vm.Options(kernel=kernel, ipvs=ipvs, terminal=terminal, timeout=TIMEOUT if not keep else 1e8)
+    options = vm.Options(kernel=kernel, ipvs=ipvs, terminal=terminal, icount=icount, timeout=TIMEOUT if not keep else 1e8)
     command = ["/usr/bin/python3", "-X", f"pycache_prefix={CACHE}/pycache", str(TESTS / "labkit/demo/__main__.py"),
                director, forward, *(["--keep"] if keep else [])]
     return vm.run(options, command)

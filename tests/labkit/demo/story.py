@@ -16,6 +16,7 @@ TAKEOVER_LIMIT_MS = 600
 # A dead server may get new requests this long: until the last check that still counts has timed out.
 DEAD_SERVER_LIMIT_S = CHECK_INTERVAL_S * FALL + CHECK_TIMEOUT_S + 1.0
 OBSERVED_AFTER_S = Load.TIMEOUT_S + 2.0  # how long a dead server is watched for requests after that
+COUNTERS_LAG_S = 2.1  # the kernel's own IPVS adds up its counters every two seconds
 CALM_S = 10.0
 PRIORITIES = (150, 100)
 # Requests a second. The machine is emulated, so the story first tries what it can bear.
@@ -95,12 +96,14 @@ class Story:
         self._event(f"d1 sees that {name} is down, {time.time() - died:.1f} s later")
         settled = died + DEAD_SERVER_LIMIT_S
         self._go_on(settled - time.time())
-        before = self._connections("d1", name)
-        self._go_on(OBSERVED_AFTER_S)
-        new = self._connections("d1", name) - before
+        weight = self._column("d1", name, 3)
+        self._go_on(COUNTERS_LAG_S)
+        before = self._column("d1", name, 2, "--stats")
+        self._go_on(OBSERVED_AFTER_S - COUNTERS_LAG_S)
+        new = self._column("d1", name, 2, "--stats") - before
         failed = self.load.failed_between(settled + Load.TIMEOUT_S, time.time())
         self._check(f"a dead server gets no new request after {DEAD_SERVER_LIMIT_S:g} s",
-                    f"{new} new connections, {failed} failed requests", new == 0 and failed == 0)
+                    f"weight {weight}, {new} new connections, {failed} failed requests", weight == new == failed == 0)
         lost = [failure for failure in self.load.failures if failure.at >= died]
         accepted = sum(failure.accepted for failure in lost)
         self._event(f"{name} had accepted {accepted} requests that it never answered; {len(lost) - accepted} others failed")
@@ -176,11 +179,11 @@ class Story:
         states = self.watcher.views[director].servers
         return all(states.get(name) == "up" for name in self.servers)
 
-    def _connections(self, director: str, server: str) -> int:
-        """Connections the director's kernel has ever given to the server."""
-        table = self.cluster[director].run(["ipvsadm", "-Ln", "--stats", "--exact"]).stdout
+    def _column(self, director: str, server: str, number: int, *options: str) -> int:
+        """A number in the server's line of ipvsadm; 0 without such a line."""
+        table = self.cluster[director].run(["ipvsadm", "-Ln", "--exact", *options]).stdout
         address = f"{self.cluster[server].address()}:{PORT}"
-        return sum(int(line.split()[2]) for line in table.splitlines() if f"-> {address} " in line)
+        return sum(int(line.split()[number]) for line in table.splitlines() if f"-> {address} " in line)
 
     def _event(self, text: str) -> float:
         at = time.time()

@@ -18,6 +18,7 @@
  * moved on as memory says, which is right whatever the reason is, and the byte is written anew, as it is: that makes
  * the emulator translate it again.
  */
+#include <linux/cpu.h>
 #include <linux/hrtimer.h>
 #include <linux/kdebug.h>
 #include <linux/module.h>
@@ -170,11 +171,19 @@ static bool has_others(void)
 	return num_online_cpus() > 1;
 }
 
+/* The kernel patches its code while it boots, too.  So it boots with one CPU, and the others start here. */
 static int __init lab_emulator_init(void)
 {
-	if (has_others())
+	int cpu, err = register_die_notifier(&trap);
+
+	for_each_present_cpu(cpu)
+		if (!err && !cpu_online(cpu))
+			err = add_cpu(cpu);
+	if (err)
+		unregister_die_notifier(&trap);
+	else if (has_others())
 		on_each_cpu(start_watch, NULL, 1);
-	return register_die_notifier(&trap);
+	return err;
 }
 
 static void __exit lab_emulator_exit(void)
