@@ -35,8 +35,7 @@ std::uint16_t errno_of(const Error& error) {
 }
 
 Supervisor::Program program_of(const WorkerClient::Options& options) {
-    return {
-        .path = options.program, .arguments = Supervisor::without_privileges(options.user), .silence = options.silence};
+    return {.path = options.program, .arguments = {"--user", options.user}, .silence = options.silence};
 }
 
 Result<void> check_hello(std::span<const std::uint8_t> bytes) {

@@ -3,7 +3,7 @@
 // lvsd-checker: the worker process that runs health checks. lvsd starts it, with the link to lvsd as file descriptor 3.
 // It does not work alone.
 //
-//   lvsd-checker --parent PID [--user UID --group GID]
+//   lvsd-checker --parent PID [--user NAME]
 #include <fcntl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -12,8 +12,6 @@
 #include <cstdio>
 #include <cstdlib>
 #include <ctime>
-#include <optional>
-#include <string_view>
 
 #include "checkers/tls.hpp"
 #include "checkers/worker.hpp"
@@ -26,31 +24,6 @@ using namespace lvs::checkers;
 
 constexpr int kLink = 3;
 constexpr std::uint32_t kWantedFiles = 262'144;
-
-struct Arguments {
-    pid_t parent = 0;
-    Identity identity;
-};
-
-std::optional<Arguments> parse_arguments(int argc, char** argv) {
-    Arguments out;
-    for (int i = 1; i + 1 < argc; i += 2) {
-        const std::string_view name = argv[i];
-        const auto value = lvs::parse_number(argv[i + 1]);
-        if (!value || *value > 0xffff'fffe) return std::nullopt;
-        if (name == "--parent") {
-            out.parent = static_cast<pid_t>(*value);
-        } else if (name == "--user") {
-            out.identity.user = static_cast<uid_t>(*value);
-        } else if (name == "--group") {
-            out.identity.group = static_cast<gid_t>(*value);
-        } else {
-            return std::nullopt;
-        }
-    }
-    if (argc % 2 == 0 || out.parent == 0 || out.identity.user == 0) return std::nullopt;
-    return out;
-}
 
 bool is_link(int fd) {
     int type = 0;
@@ -72,7 +45,7 @@ void find_authorities() {
     });
 }
 
-Result<void> serve(const Arguments& arguments) {
+Result<void> serve(const WorkerArguments& arguments) {
     static_cast<void>(close_range(kLink + 1, ~0U, 0));
     find_authorities();
     const auto max_files = raise_file_limit(kWantedFiles);
@@ -89,7 +62,7 @@ Result<void> serve(const Arguments& arguments) {
 }  // namespace
 
 int main(int argc, char** argv) {
-    const auto arguments = parse_arguments(argc, argv);
+    const auto arguments = parse_worker_arguments(argc, argv);
     if (!arguments || !is_link(kLink)) {
         std::fprintf(stderr, "lvsd-checker is started by lvsd, see lvsd(8)\n");
         return 2;

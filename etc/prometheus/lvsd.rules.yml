@@ -208,6 +208,14 @@ groups:
           summary: "lvsd on {{ $labels.instance }} would not start again"
           description: "The configuration on disk was changed and has an error. lvsctl status shows it. Correct the file before you restart lvsd."
 
+      - alert: LvsdCertificateNeedsReplacing
+        expr: lvsd_concern{kind="own-certificate"} == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "a certificate on {{ $labels.instance }} cannot be used or expires within 14 days"
+          description: "lvsctl status names the file and the reason. lvsd reads a new file within seconds."
+
       - alert: LvsdNotifyFailing
         expr: increase(lvsd_notify_dropped_total[15m]) > 0 or increase(lvsd_notify_runs_total{result!="ok"}[15m]) > 3
         labels: { severity: warning }

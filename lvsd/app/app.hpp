@@ -33,6 +33,7 @@
 //   look_around.cpp, surroundings.cpp, firewall.cpp   warnings about this machine
 //   checker_status.cpp, named_checks.cpp     the processes that run checks, and their results
 //   via.cpp, route.cpp                       checks through their service
+//   reader.cpp                               the files of a reload, read on another thread
 //   certificates.cpp                         the files of certificates
 //   proxied.cpp                              what lvsd-proxy must know of services with routes
 //   disk.cpp                                 whether the files on disk are the configuration in force

@@ -29,20 +29,9 @@ std::vector<std::string> matching(const std::string& pattern) {
     return out;
 }
 
-struct Opinion {
-    bool is_usable = false;
-    std::string fault;  // empty: none
-};
-
-Opinion look_at(const std::string& text) {
-    if (text.size() > proxy::wire::kMaxCertificate)
-        return {false, fmt::format("the file has more than {} bytes", proxy::wire::kMaxCertificate)};
-    const auto certificate = proxy::read_certificate(text);
-    if (!certificate) return {false, certificate.error().context};
-    const auto left = certificate->expires - wall_clock_ns() / kSecond;
-    if (left < 0) return {true, "the certificate has expired; clients warn their users or refuse it"};
-    if (left < kWarnDays * kDay) return {true, fmt::format("the certificate expires in {} days", left / kDay)};
-    return {true, {}};
+std::string expiry_fault(std::int64_t left) {
+    if (left < 0) return "the certificate has expired; clients warn their users or refuse it";
+    return left < kWarnDays * kDay ? fmt::format("the certificate expires in {} days", left / kDay) : "";
 }
 
 }  // namespace
@@ -53,39 +42,54 @@ void CertificateFiles::configure(const model::Config& config) {
         patterns_.insert(service.certificates.begin(), service.certificates.end());
 }
 
-void CertificateFiles::read(const std::string& path, File& file, News& news) {
+void CertificateFiles::read(const std::string& path, File& file) {
     std::ifstream in(path);
     std::stringstream text;
     text << in.rdbuf();
-    auto finding = in ? look_at(text.str()) : Opinion{false, "the file cannot be read"};
-    if (finding.is_usable) file.text = text.str();
-    if (!finding.fault.empty() && finding.fault != file.fault)
-        news.faults.push_back(fmt::format("certificate {}: {}", path, finding.fault));
-    file.fault = std::move(finding.fault);
+    if (!in)
+        file.fault = "the file cannot be read";
+    else if (text.view().size() > proxy::wire::kMaxCertificate)
+        file.fault = fmt::format("the file has more than {} bytes", proxy::wire::kMaxCertificate);
+    else if (const auto certificate = proxy::read_certificate(text.view()))
+        file = {file.changed_ns, text.str(), certificate->expires, {}};
+    else
+        file.fault = certificate.error().context;
 }
 
-CertificateFiles::News CertificateFiles::look() {
+std::map<std::string, state::WallTime> CertificateFiles::expiries() const {
+    std::map<std::string, state::WallTime> out;
+    for (const auto& [path, file] : files_)  // WallTime ends in the year 2262, certificates in 9999
+        out.emplace(path, std::chrono::seconds(std::clamp<std::int64_t>(file.expires, 0, INT64_MAX / kSecond)));
+    return out;
+}
+
+CertificateFiles::News CertificateFiles::look(std::int64_t wall_ns) {
+    const auto told = std::exchange(faults_, {});
     auto found = std::exchange(found_, {});
     std::set<std::string> in_use;
     News news;
     for (const auto& pattern : patterns_) {
         auto& paths = found_[pattern] = matching(pattern);
         if (paths.empty() && found.contains(pattern)) paths = found[pattern];  // all files are gone: as unusable
-        if (paths.empty() && !found.contains(pattern))
-            news.faults.push_back(fmt::format("certificate {}: there is no such file", pattern));
+        if (paths.empty()) faults_.insert(fmt::format("certificate {}: there is no such file", pattern));
         news.has_changed |= !found.contains(pattern) || found[pattern] != paths;
         for (const auto& path : paths) {
             in_use.insert(path);
             struct stat about {};
             auto& file = files_[path];
             const auto changed =
-                ::stat(path.c_str(), &about) == 0 ? about.st_mtim.tv_sec * kSecond + about.st_mtim.tv_nsec : 1;
+                ::stat(path.c_str(), &about) == 0 ? about.st_ctim.tv_sec * kSecond + about.st_ctim.tv_nsec : 1;
             if (std::exchange(file.changed_ns, changed) == changed) continue;
-            read(path, file, news);
+            read(path, file);
             news.has_changed = true;
         }
     }
     std::erase_if(files_, [&in_use](const auto& entry) { return !in_use.contains(entry.first); });
+    for (const auto& [path, file] : files_)
+        if (const auto fault = file.fault.empty() ? expiry_fault(file.expires - wall_ns / kSecond) : file.fault;
+            !fault.empty())
+            faults_.insert(fmt::format("certificate {}: {}", path, fault));
+    std::ranges::set_difference(faults_, told, std::back_inserter(news.faults));
     return news;
 }
 
@@ -104,7 +108,7 @@ std::vector<config::Diagnostic> doubt_certificates(const model::Config& config, 
     std::vector<config::Diagnostic> out;
     CertificateFiles files;
     files.configure(config);
-    const auto news = files.look();
+    const auto news = files.look(wall_clock_ns());
     for (const auto& fault : news.faults)
         out.push_back({path, 0, 0, fault});
     return out;

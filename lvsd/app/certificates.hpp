@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "lvsd/config/config.hpp"
+#include "lvsd/state/state.hpp"
 
 namespace lvs::app {
 
@@ -25,19 +26,22 @@ public:
         std::vector<std::string> faults;  // each is told once: "certificate PATH: ..."
     };
     // Finds and reads the files. This blocks, so the daemon polls with a copy of this object on another thread.
-    [[nodiscard]] News look();
+    [[nodiscard]] News look(std::int64_t wall_ns);
     // The usable texts of a service, in the order of its patterns and then by name.
     [[nodiscard]] std::vector<std::string> texts(const model::VirtualService& service) const;
+    [[nodiscard]] const std::set<std::string>& faults() const { return faults_; }  // at the last look
+    [[nodiscard]] std::map<std::string, state::WallTime> expiries() const;         // by file
 
 private:
     struct File {
         std::int64_t changed_ns = 0;  // when it was read
         std::string text;             // the last that was usable
-        std::string fault;
+        std::int64_t expires = 0;     // that one, in seconds since 1970
+        std::string fault;            // why the file is not usable now
     };
-    static void read(const std::string& path, File& file, News& news);
+    static void read(const std::string& path, File& file);
 
-    std::set<std::string> patterns_;
+    std::set<std::string> patterns_, faults_;
     std::map<std::string, File> files_;
     std::map<std::string, std::vector<std::string>> found_;  // by pattern
 };

@@ -173,7 +173,7 @@ void fill_report(peers::Report& report, const state::Snapshot& snapshot) {
             report.masters += role == peers::RouterRole::master ? 1 : 0;
         }
     report.obstacle = obstacle_of(snapshot);
-    report.connections = snapshot.daemon.totals.active_connections;
+    report.connections = snapshot.daemon.totals.ipvs_connections();
     const auto& concerns = snapshot.daemon.concerns;
     const auto local = std::ranges::find_if(concerns, state::is_local);
     report.concern = local == concerns.end() ? "" : local->what;

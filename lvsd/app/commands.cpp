@@ -13,27 +13,29 @@
 
 namespace lvs::app {
 
-dbus::Answer Daemon::on_command(const dbus::Command& command) {
-    if (!life_.is_running()) return refuse("NotReady", "lvsd is starting or stopping");
-    if (command.verb != dbus::Command::Verb::plan) display_.expire();  // who asks next sees what it did
-    switch (command.verb) {
-        case dbus::Command::Verb::plan:
-        case dbus::Command::Verb::apply:
-            return plan_or_apply(command);
-        case dbus::Command::Verb::server:
-            return override_servers(command);
-        case dbus::Command::Verb::router:
-            return command_router(command);
-    }
-    return refuse("NotReady", "unknown");
+void Daemon::on_command(const dbus::Command& command, dbus::Reply reply) {
+    using enum dbus::Command::Verb;
+    if (!life_.is_running()) return reply(refuse("NotReady", "lvsd is starting or stopping"));
+    if (command.verb != plan) display_.expire();  // the next caller sees what this one did
+    if (command.verb == server) return override_servers(command, reply);
+    if (command.verb == router) return command_router(command, reply);
+    // Every user may plan, so plans leave room for reloads.
+    if (reader_.waiting() >= (command.verb == plan ? 8U : 64U))
+        return reply(refuse("NotReady", "too many plans and reloads wait for their files; try again"));
+    const auto path = command.target.empty() ? options_.config_path : command.target;
+    reader_.read(path, [this, command, path, reply](Reading reading) {
+        reply(plan_or_apply(command, path, std::move(reading)));
+    });
 }
 
 // ---- plan and apply ---------------------------------------------------------------------------------------
 
-dbus::Answer Daemon::plan_or_apply(const dbus::Command& command) {
+dbus::Answer Daemon::plan_or_apply(const dbus::Command& command, const std::string& path, Reading reading) {
+    if (!life_.is_running()) return refuse("NotReady", "lvsd is stopping");
     const bool applies = command.verb == dbus::Command::Verb::apply;
-    const auto path = command.target.empty() ? options_.config_path : command.target;
-    auto loaded = read_config(path);
+    if (applies) display_.expire();
+    auto& loaded = reading.loaded;
+    if (reading.is_same) loaded.config = written();
     if (!loaded.config) {
         if (applies) note_refusal(loaded.diagnostics);
         return refuse(loaded.diagnostics);
@@ -49,18 +51,9 @@ dbus::Answer Daemon::plan_or_apply(const dbus::Command& command) {
     }
     for (const auto& warning : loaded.warnings)
         log(Level::warning, ev::reload, config::to_string(warning));
-    sources_ = std::make_shared<const config::Sources>(std::move(loaded.sources));
-    take_over(std::move(*loaded.config));
+    take_over(std::move(reading));
     plan.is_guarded = false;  // it was forced, if need be
     return plan_answer(plan);
-}
-
-// Files that are as they were need not be read again. The sources do not have the channel's key: load() says what is
-// wrong with it.
-config::Loaded Daemon::read_config(const std::string& path) const {
-    const bool is_same = !sources_->files.empty() && sources_->files.front().path == path &&
-                         config::is_current(*sources_) && read_key(engine_.config().cluster);
-    return is_same ? config::Loaded{written(), {}, {}, *sources_} : load(path);
 }
 
 void Daemon::note_refusal(const std::vector<config::Diagnostic>& why) {
@@ -75,9 +68,9 @@ void Daemon::note_refusal(const std::vector<config::Diagnostic>& why) {
     touch();
 }
 
-void Daemon::take_over(model::Config config) {
-    const auto changes = config::to_string(config::diff(written(), config));
-    put_in_force(std::move(config));
+void Daemon::take_over(Reading reading) {
+    const auto changes = config::to_string(config::diff(written(), *reading.loaded.config));
+    put_in_force(std::move(reading));
     tell(daemon_event(ev::reload, Level::notice, "configuration reloaded",
                       {{"generation", fmt::format("{}", facts_.config.generation)},
                        {"changes", changes},
@@ -89,12 +82,12 @@ void Daemon::take_over(model::Config config) {
 
 // ---- overrides --------------------------------------------------------------------------------------------
 
-dbus::Answer Daemon::override_servers(const dbus::Command& command) {
+void Daemon::override_servers(const dbus::Command& command, const dbus::Reply& reply) {
     const auto servers = servers_named(engine_, command.target);
-    if (servers.empty()) return refuse("NoSuchServer", fmt::format("there is no server {}", command.target));
+    if (servers.empty()) return reply(refuse("NoSuchServer", fmt::format("there is no server {}", command.target)));
     const auto now = monotonic_now();
     const auto order = override_order(now, command);
-    if (!order) return order.error();
+    if (!order) return reply(order.error());
     engine::Changes changes;
     for (const auto& server : servers) {
         if (order->is_weight)
@@ -105,34 +98,39 @@ dbus::Answer Daemon::override_servers(const dbus::Command& command) {
     }
     after_engine(changes);
     touch();
-    return override_answer(servers, store_orders());
+    store_orders([servers, reply](bool is_stored) { reply(override_answer(servers, is_stored)); });
 }
 
-bool Daemon::store_orders() {
-    const auto stored = orders_.store(engine_);
-    if (!stored)
-        tell(daemon_event(ev::override_lost, Level::error,
-                          to_string(stored.error()) + ", ignoring: the override holds until lvsd stops"));
-    return stored.has_value();
+void Daemon::store_orders(std::function<void(bool is_stored)> done) {
+    orders_.store(engine_, [this, done = std::move(done)](const Result<void>& stored) {
+        if (!stored)
+            tell(daemon_event(ev::override_lost, Level::error,
+                              to_string(stored.error()) + ", ignoring: the override holds until lvsd stops"));
+        if (done) done(stored.has_value());
+    });
 }
 
 // ---- virtual routers --------------------------------------------------------------------------------------
 
-dbus::Answer Daemon::command_router(const dbus::Command& command) {
+void Daemon::command_router(const dbus::Command& command, const dbus::Reply& reply) {
     const auto& [router, action] = std::tie(command.target, command.action);
     const auto& config = engine_.config();
     const bool is_known =
         std::ranges::find(config.routers, router, &model::VirtualRouter::name) != config.routers.end();
     if (!is_known && !(action == "release" && orders_.held().contains(router)))
-        return refuse("NoSuchRouter", fmt::format("there is no virtual router {}", router));
+        return reply(refuse("NoSuchRouter", fmt::format("there is no virtual router {}", router)));
     if (routers_.service() == nullptr || life_.phase() != Phase::serving)
-        return refuse("NotReady", "the virtual routers are not started yet");
-    if (!routers_.steer(router, action)) return refuse("InvalidArgument", fmt::format("there is no action {}", action));
+        return reply(refuse("NotReady", "the virtual routers are not started yet"));
+    if (!routers_.steer(router, action))
+        return reply(refuse("InvalidArgument", fmt::format("there is no action {}", action)));
     const bool is_other =
         (action == "hold" && orders_.hold(config, router)) || (action == "release" && orders_.release(config, router));
     tell(router_order(router, action));
     touch();
-    return router_answer(router, action, !is_other || store_orders());
+    const auto answer = [command, reply](bool is_stored) {
+        reply(router_answer(command.target, command.action, is_stored));
+    };
+    is_other ? store_orders(answer) : answer(true);
 }
 
 }  // namespace lvs::app

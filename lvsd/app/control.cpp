@@ -37,7 +37,7 @@ void Daemon::push_desired() {
         push_scheduled_ = false;
         if (life_.is_ending() || !reconciler_) return;
         announce();
-        proxy_.configure(proxied_services(engine_, certificates_));
+        proxy_.configure(proxied_services(engine_, files_.certificates));
         const bool concerned = engine_.config().needs_ipvs() || !reconciler_->owned().empty();
         if (!concerned) return;
         const auto begin = monotonic_now();
@@ -77,7 +77,14 @@ void Daemon::watch_drains() {
     drain_timer_.async_wait([this](error_code error) {
         drain_armed_ = false;
         if (error || life_.is_ending()) return;
-        reconciler_->look_at(engine_.draining());
+        if (engine_.config().needs_ipvs() || !reconciler_->owned().empty()) reconciler_->look_at(engine_.draining());
+        const auto requests = [this](const std::string& service, const Endpoint& server) {
+            return static_cast<std::uint32_t>(proxy_.total(service, proxy::part_of(server)).active);
+        };
+        if (engine::Changes changes; engine_.on_proxy(monotonic_now(), requests, changes)) {
+            after_engine(changes);
+            touch();
+        }
         watch_drains();
     });
 }
@@ -93,27 +100,25 @@ void Daemon::on_table() {
 
 // ---- certificates -----------------------------------------------------------------------------------------
 
-// Looks now and every few seconds, while there are any.
-void Daemon::watch_certificates() {
-    certificates_.configure(engine_.config());
-    on_certificates(certificates_.look());
-}
-
+// Looks again every few seconds, while there are any.
 void Daemon::on_certificates(const CertificateFiles::News& news) {
     for (const auto& fault : news.faults)
         tell(daemon_event(ev::certificate_failed, Level::error, fault));
     if (news.has_changed) push_desired();
+    stats_.certificates = files_.certificates.expiries();
+    const auto fault = files_.certificates.faults().empty() ? "" : *files_.certificates.faults().begin();
+    if (std::exchange(facts_.troubles.certificate, fault) != fault) touch();
     certificates_timer_.expires_after(kCertificateLook);
-    if (certificates_.is_empty()) return;
+    if (files_.certificates.is_empty()) return;
     certificates_timer_.async_wait([this](error_code error) {
         if (error) return;
-        auto look = [copy = certificates_]() mutable {
-            auto found = copy.look();
+        auto look = [copy = files_.certificates]() mutable {
+            auto found = copy.look(wall_clock_ns());
             return std::pair(std::move(copy), std::move(found));
         };
         certificates_aside_.run(std::move(look), [this, due = certificates_timer_.expiry()](auto result) {
             if (life_.is_ending() || certificates_timer_.expiry() != due) return;  // a reload has looked meanwhile
-            certificates_ = std::move(result.first);
+            files_.certificates = std::move(result.first);
             on_certificates(result.second);
         });
     });
@@ -142,8 +147,10 @@ void Daemon::announce() {
 // Nobody tells of a changed sysctl, so this looks every second while there are services.
 void Daemon::watch_ability() {
     look_at_ability();
-    if (!proxy_.refusal().empty()) proxy_.configure(proxied_services(engine_, certificates_));
+    if (!proxy_.refusal().empty()) proxy_.configure(proxied_services(engine_, files_.certificates));
     if (std::exchange(facts_.troubles.listen, proxy_.refusal()) != proxy_.refusal()) touch();
+    proxy_.look_at_logs();
+    if (std::exchange(facts_.troubles.proxy, proxy_.trouble()) != proxy_.trouble()) touch();
     if (facts_.unheld.look(is_local_address)) touch();
     if (engine_.config().services.empty()) return;
     ability_timer_.expires_after(kAbilityLook);

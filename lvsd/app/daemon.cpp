@@ -25,16 +25,6 @@ constexpr Duration kStopLimit = std::chrono::seconds(5);
 constexpr Duration kScriptsLimit = std::chrono::seconds(3);  // for scripts that are told of the stop
 constexpr Duration kScriptsPoll = std::chrono::milliseconds(20);
 
-// When the newest file of the configuration was changed.
-std::int64_t changed_ns(const config::Sources& sources) {
-    std::int64_t out = 0;
-    struct stat about {};
-    for (const auto& file : sources.files)
-        if (::stat(file.path.c_str(), &about) == 0)
-            out = std::max(out, about.st_mtim.tv_sec * 1'000'000'000 + about.st_mtim.tv_nsec);
-    return out;
-}
-
 std::string host_name() {
     std::array<char, 256> name{};
     gethostname(name.data(), name.size() - 1);
@@ -169,7 +159,8 @@ Result<void> Daemon::open_bus() {
         if (is_screen) count_for_screen();
     });
     bus_->show_events(stream_);
-    bus_->on_command([this](const dbus::Command& command) { return on_command(command); });
+    bus_->on_command(
+        [this](const dbus::Command& command, dbus::Reply reply) { on_command(command, std::move(reply)); });
     return bus_->listen(options_.socket_path);
 }
 
@@ -199,8 +190,7 @@ void Daemon::start_machines(config::Loaded loaded) {
         tell(daemon_event(ev::override_lost, Level::error, to_string(known.error()) + ", ignoring the file"));
     LVS_ASSERT(life_.enter(Phase::preparing));
     limit_hold();
-    sources_ = std::make_shared<const config::Sources>(std::move(loaded.sources));
-    put_in_force(std::move(config));
+    put_in_force(read_named_files(std::move(loaded)));
     tell(daemon_event(ev::start, Level::notice, "started",
                       {{"version", LVSD_VERSION},
                        {"config", options_.config_path},
@@ -279,11 +269,15 @@ void Daemon::start_routers() {
 void Daemon::reload() {
     if (!life_.is_running()) return;
     manager_.reloading();
-    (void)plan_or_apply({.verb = dbus::Command::Verb::apply, .target = {}, .action = {}, .reason = {}});
-    manager_.ready("Running");
+    on_command({.verb = dbus::Command::Verb::apply, .target = {}, .action = {}, .reason = {}},
+               [this](const dbus::Answer&) {
+                   if (life_.is_running()) manager_.ready("Running");
+               });
 }
 
-void Daemon::put_in_force(model::Config config) {
+void Daemon::put_in_force(Reading reading) {
+    auto& config = *reading.loaded.config;
+    files_ = std::move(reading.files);
     engine::Changes changes;
     const bool other_settings = settings_of(config.global) != settings_of(engine_.config().global);
     written_.reset();
@@ -302,13 +296,13 @@ void Daemon::put_in_force(model::Config config) {
     ability_.configure(engine_.config());
     facts_.unheld.configure(engine_.config());
     conflicts_.configure(engine_.config());
-    directors_.configure(engine_.config(), changed_ns(*sources_));
-    disk_watch_.configure(sources_);
+    directors_.configure(engine_.config(), files_.changed_ns, files_.key);
+    disk_watch_.configure(files_.sources);
     reconciler_->set_interval(global.reconcile_interval);
     if (other_settings && engine_.config().needs_ipvs()) reconciler_->look_now();  // then they are kept
     // Before the servers: the kernel refuses one of another IP family while a daemon runs.
     if (reconciler_->is_settled()) keep_sync();
-    watch_certificates();
+    on_certificates(reading.news);
     after_engine(changes);
     configure_checks();
     warn_of_passive();

@@ -34,6 +34,7 @@
 #include "lvsd/app/notifier.hpp"
 #include "lvsd/app/orders.hpp"
 #include "lvsd/app/phase.hpp"
+#include "lvsd/app/reader.hpp"
 #include "lvsd/app/routers.hpp"
 #include "lvsd/app/snapshot.hpp"
 #include "lvsd/app/via.hpp"
@@ -67,7 +68,7 @@ private:
 
     // Another configuration.
     void reload();
-    void put_in_force(model::Config config);
+    void put_in_force(Reading reading);
     void follow_names();
     void configure_checks();
     void apply_routers();
@@ -114,7 +115,6 @@ private:
     void arm_engine();
     void watch_drains();
     void on_certificates(const CertificateFiles::News& news);
-    void watch_certificates();
     void on_table();
     void on_role(const std::string& router, Family family, bool is_master);
     void announce();
@@ -122,14 +122,13 @@ private:
     void watch_ability();
 
     // Commands of callers: commands.cpp.
-    [[nodiscard]] dbus::Answer on_command(const dbus::Command& command);
-    [[nodiscard]] dbus::Answer plan_or_apply(const dbus::Command& command);
-    [[nodiscard]] config::Loaded read_config(const std::string& path) const;
+    void on_command(const dbus::Command& command, dbus::Reply reply);
+    [[nodiscard]] dbus::Answer plan_or_apply(const dbus::Command& command, const std::string& path, Reading reading);
     void note_refusal(const std::vector<config::Diagnostic>& why);
-    void take_over(model::Config config);
-    [[nodiscard]] dbus::Answer override_servers(const dbus::Command& command);
-    [[nodiscard]] dbus::Answer command_router(const dbus::Command& command);
-    bool store_orders();
+    void take_over(Reading reading);
+    void override_servers(const dbus::Command& command, const dbus::Reply& reply);
+    void command_router(const dbus::Command& command, const dbus::Reply& reply);
+    void store_orders(std::function<void(bool is_stored)> done = {});
 
     asio::io_context& loop_;
     Options options_;
@@ -145,7 +144,8 @@ private:
     // The configuration as it was read: that in force has addresses instead of host names.
     [[nodiscard]] const model::Config& written() const { return written_ ? *written_ : engine_.config(); }
 
-    std::shared_ptr<const config::Sources> sources_ = std::make_shared<const config::Sources>();  // of that in force
+    Files files_;
+    ConfigReader reader_{loop_, files_};
     std::optional<model::Config> written_;  // only with host names
     HostNames host_names_;
     engine::Engine engine_;
@@ -161,7 +161,6 @@ private:
     NamedChecks named_checks_;
     ViaSockets via_sockets_;
 
-    CertificateFiles certificates_;
     Aside certificates_aside_;
     asio::steady_timer certificates_timer_;
     proxy::Proxy proxy_;

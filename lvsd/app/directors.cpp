@@ -38,17 +38,16 @@ Result<std::string> read_key(const model::Cluster& cluster) {
 }
 
 Directors::Directors(asio::io_context& loop, std::string place, std::string hostname, Callbacks callbacks)
-    : place_(std::move(place)),
+    : place_(read_file("/etc/machine-id").value_or("") + std::move(place)),
       hostname_(std::move(hostname)),
       callbacks_(std::move(callbacks)),
       driver_(loop, [this](const peers::Notice& notice) { on_notice(notice); }) {}
 
-void Directors::configure(const model::Config& config, std::int64_t changed_ns) {
+void Directors::configure(const model::Config& config, std::int64_t changed_ns, Result<std::string> key) {
     config_ = config.cluster;
     report_.name = config_.name.empty() ? hostname_ : config_.name;
     trouble_.clear();
     if (config.routers.empty() || !config_.channel) return driver_.stop();
-    auto key = read_key(config_);
     if (!key) {  // without the key it would trust strangers
         trouble_ = to_string(key.error());
         return driver_.stop();
@@ -64,7 +63,7 @@ void Directors::configure(const model::Config& config, std::int64_t changed_ns) 
     config_since_ = now - Duration(std::max<std::int64_t>(wall_clock_ns() - changed_ns, 0));
     report_.config_time = {};
     report_.version = LVSD_VERSION;
-    report_.id = peers::hash_of(read_file("/etc/machine-id").value_or("") + place_ + hostname_);
+    report_.id = hash_of(place_ + hostname_);
     report_.config = outline->hash();
     if (report_.roles.empty()) report_.obstacle = "it is starting";
     driver_.configure(std::move(settings), config_.port);

@@ -27,7 +27,7 @@ public:
     Directors(asio::io_context& loop, std::string place, std::string hostname, Callbacks callbacks);
 
     // `changed_ns`: when the files of the configuration were changed, by the wall clock.
-    void configure(const model::Config& config, std::int64_t changed_ns);
+    void configure(const model::Config& config, std::int64_t changed_ns, Result<std::string> key);
     void show(const state::Snapshot& snapshot, std::int64_t wall_offset_ns);  // to the others
     [[nodiscard]] state::Cluster status(std::int64_t wall_offset_ns) const;
     // Gives `catch_up` the reports of the other directors, and sends them its request or answer.

@@ -4,7 +4,7 @@
 // lvs_app. Thread: the loop.
 #pragma once
 
-#include "lvsd/metrics/metrics.hpp"
+#include "lvsd/base/histogram.hpp"
 #include "lvsd/runtime/asio.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
@@ -12,7 +12,7 @@ namespace lvs::app {
 
 class LoopWatch {
 public:
-    LoopWatch(asio::io_context& loop, ServiceManager& manager, metrics::Histogram& delay)
+    LoopWatch(asio::io_context& loop, ServiceManager& manager, Histogram& delay)
         : manager_(manager), delay_(delay), watchdog_(loop), probe_(loop) {}
     void start();
     void stop();
@@ -22,7 +22,7 @@ private:
     void measure_delay();
 
     ServiceManager& manager_;
-    metrics::Histogram& delay_;
+    Histogram& delay_;
     asio::steady_timer watchdog_;
     asio::steady_timer probe_;
 };

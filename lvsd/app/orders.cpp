@@ -35,16 +35,17 @@ Result<void> LastingOrders::load(engine::Engine& engine) {
     return {};
 }
 
-Result<void> LastingOrders::store(const engine::Engine& engine) {
-    const auto stored = std::make_shared<Result<void>>();
-    aside_.run(
-        [path = path_, text = encode_overrides(engine.overrides(), held_, wall_offset_ns()), stored] {
-            *stored = write_file_atomically(path, text);
-            return true;
-        },
-        [](bool) {});
-    if (!aside_.wait(kPatience)) return fail(std::errc::timed_out, "write " + path_);
-    return *stored;
+// The timer always gives the result. The end of the write only makes it ring early.
+void LastingOrders::store(const engine::Engine& engine, std::function<void(const Result<void>&)> done) {
+    const auto timer = std::make_shared<asio::steady_timer>(loop_, kPatience);
+    const auto result = std::make_shared<Result<void>>(fail(std::errc::timed_out, "write " + path_));
+    timer->async_wait([timer, result, done = std::move(done)](error_code) { done(*result); });
+    aside_.run([path = path_, text = encode_overrides(engine.overrides(), held_,
+                                                      wall_offset_ns())] { return write_file_atomically(path, text); },
+               [weak = std::weak_ptr(timer), result](Result<void> written) {
+                   *result = std::move(written);
+                   if (const auto waiting = weak.lock()) waiting->cancel();
+               });
 }
 
 bool LastingOrders::hold(const model::Config& config, const std::string& router) {

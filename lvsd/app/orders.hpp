@@ -14,12 +14,13 @@ namespace lvs::app {
 
 class LastingOrders {
 public:
-    LastingOrders(asio::io_context& loop, std::string path) : path_(std::move(path)), aside_(loop) {}
+    LastingOrders(asio::io_context& loop, std::string path) : loop_(loop), path_(std::move(path)), aside_(loop) {}
+    ~LastingOrders() { static_cast<void>(aside_.wait(kPatience)); }
 
     // Gives the engine, which has no servers yet, the overrides of the file. No file: no orders.
     [[nodiscard]] Result<void> load(engine::Engine& engine);
     // Fails as well if the disk takes longer than kPatience. The file is then written later, if that is possible.
-    [[nodiscard]] Result<void> store(const engine::Engine& engine);
+    void store(const engine::Engine& engine, std::function<void(const Result<void>&)> done);
 
     // Virtual routers that are not to be master here.
     [[nodiscard]] const std::set<std::string>& held() const { return held_; }
@@ -30,6 +31,7 @@ public:
 private:
     static constexpr Duration kPatience = std::chrono::seconds(1);
 
+    asio::io_context& loop_;
     std::string path_;
     Aside aside_;
     std::set<std::string> held_;

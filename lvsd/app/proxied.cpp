@@ -7,12 +7,16 @@
 namespace lvs::app {
 namespace {
 
-using Weights = std::map<Endpoint, std::uint32_t>;
+using Weights = std::map<Endpoint, proxy::Member>;
 
 Weights weights_of(const engine::ServiceStatus& status) {
     Weights out;
     for (const auto& server : status.servers)
-        if (!server.is_sorry) out.emplace(server.address, static_cast<std::uint32_t>(server.effective_weight));
+        if (!server.is_sorry)
+            out.emplace(server.address,
+                        proxy::Member{server.address, static_cast<std::uint32_t>(server.effective_weight)});
+    for (const auto& server : status.config->servers)
+        out.at(server.address).limit = server.upper_threshold;
     return out;
 }
 
@@ -24,12 +28,38 @@ const Endpoint* sorry_of(const engine::ServiceStatus& status) {
     return nullptr;
 }
 
+proxy::Match match_of(const model::HttpRoute& route) {
+    return {route.sni.empty() ? route.host : route.sni, route.path};
+}
+
+state::Traffic traffic_of(const proxy::Ledger::Total& total) {
+    return {.connections = total.flow.opened,
+            .in_bytes = total.flow.in_bytes,
+            .out_bytes = total.flow.out_bytes,
+            .connection_rate = total.rate.opened,
+            .in_byte_rate = total.rate.in_bytes,
+            .out_byte_rate = total.rate.out_bytes};
+}
+
+state::HttpRoute shown_route(const model::HttpRoute& route, const proxy::Counts& counts) {
+    state::HttpRoute out{match_of(route).host, route.path, route.sni.empty() ? "http" : "tls",
+                         route.settings.sticky_cookie, route.servers};
+    if (route.redirect != model::Redirect::none) out.action = "redirect";
+    if (!route.settings.folder.empty()) out.action = "folder";
+    for (std::size_t i = 1; i < counts.answers.size(); ++i)
+        out.requests.emplace_back(std::to_string(i) + "xx", counts.answers[i]);
+    out.requests.emplace_back("none", counts.answers[0]);
+    out.duration = counts.duration;
+    return out;
+}
+
 proxy::Route route_of(const model::HttpRoute& route, const Weights& weights, const Endpoint* sorry) {
     proxy::Route out;
-    out.match = {route.sni.empty() ? route.host : route.sni, route.path};
+    out.match = match_of(route);
+    out.settings = route.settings;
     out.redirects = route.redirect == model::Redirect::https;
     for (const auto& address : route.servers)
-        if (const auto weight = weights.at(address); weight != 0) out.servers.push_back({address, weight});
+        if (const auto& server = weights.at(address); server.weight != 0) out.servers.push_back(server);
     if (out.servers.empty() && !out.redirects && sorry != nullptr) out.servers.push_back({*sorry, 1});
     return out;
 }
@@ -49,8 +79,11 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
         service.is_starting = !status->servers.empty() && std::ranges::all_of(status->servers, [](const auto& server) {
             return server.is_sorry || server.state == engine::ServerState::starting;
         });
-        service.log = static_cast<proxy::AccessLog>(config.access_log);
-        service.header = static_cast<proxy::ProxyProtocol>(config.proxy_protocol);
+        service.settings = config.proxy;
+        for (const auto& server : status->servers)
+            service.parts.insert(proxy::part_of(server.address));
+        for (const auto& route : config.routes)
+            service.parts.insert(proxy::part_of(match_of(route)));
         service.is_encrypted = !config.certificates.empty();
         service.certificates = certificates.texts(config);
         const auto weights = weights_of(*status);
@@ -58,6 +91,19 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
             service.routes.push_back(route_of(route, weights, sorry_of(*status)));
     }
     return out;
+}
+
+void show_routes(const model::VirtualService& config, const proxy::Proxy& proxy, state::Service& out) {
+    const auto whole = proxy.total(config.name, proxy::kWholeService);
+    out.traffic = traffic_of(whole);
+    out.active_connections = whole.active;
+    for (auto& server : out.servers) {
+        const auto total = proxy.total(config.name, proxy::part_of(server.address));
+        server.traffic = traffic_of(total);
+        server.active_connections = static_cast<std::uint32_t>(total.active);
+    }
+    for (const auto& route : config.routes)
+        out.routes.push_back(shown_route(route, proxy.total(config.name, proxy::part_of(match_of(route)))));
 }
 
 }  // namespace lvs::app

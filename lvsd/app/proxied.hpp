@@ -14,4 +14,7 @@ namespace lvs::app {
 [[nodiscard]] std::vector<proxy::Service> proxied_services(const engine::Engine& engine,
                                                            const CertificateFiles& certificates);
 
+// Fills in the routes and the traffic of such a service.
+void show_routes(const model::VirtualService& config, const proxy::Proxy& proxy, state::Service& out);
+
 }  // namespace lvs::app

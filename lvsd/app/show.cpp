@@ -38,6 +38,8 @@ Display::Snapshot Daemon::show() {
     const auto& config = engine_.config();
     facts_.ipvs.available =
         config.needs_ipvs() ? !kernel_status_.has_failed() && reconciler_->is_settled() : !config.services.empty();
+    if (!config.needs_ipvs() && !config.services.empty())  // the counts of lvsd-proxy are always fresh
+        facts_.ipvs.counted = state::WallTime(Duration(wall_clock_ns()));
     facts_.unable = ability_.why();
     facts_.announced = announcer_.shown(engine_);
     facts_.faults.clear();
@@ -45,8 +47,9 @@ Display::Snapshot Daemon::show() {
         facts_.faults.emplace(tracker, finding.why);
     facts_.cluster = directors_.status(facts_.wall_offset_ns);
     facts_.worker = checker_status_.measure(checkers_->workers(), checkers_->ready(), checkers_->pids());
-    auto snapshot = std::make_shared<state::Snapshot>(build_snapshot(
-        facts_, engine_, &*checkers_, &reconciler_->table(), life_.has_served() ? routers_.service() : nullptr));
+    auto snapshot =
+        std::make_shared<state::Snapshot>(build_snapshot(facts_, engine_, &*checkers_, &reconciler_->table(),
+                                                         life_.has_served() ? routers_.service() : nullptr, &proxy_));
     recent_rates_.fill(facts_.ipvs.counted, snapshot->services);
     if (auto line = status_line(*snapshot); life_.has_served() && line != last_status_) {
         manager_.status(line);

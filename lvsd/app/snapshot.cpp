@@ -8,6 +8,7 @@
 #include <map>
 
 #include "lvsd/app/convert.hpp"
+#include "lvsd/app/proxied.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::app {
@@ -313,7 +314,7 @@ std::int64_t steady_offset(std::int64_t before_ns, std::int64_t measured_ns) {
 }
 
 state::Snapshot build_snapshot(const Facts& facts, const engine::Engine& engine, const checkers::WorkerClient* checkers,
-                               const ipvs::Table* kernel, const vrrp::VrrpService* vrrp) {
+                               const ipvs::Table* kernel, const vrrp::VrrpService* vrrp, const proxy::Proxy* proxy) {
     state::Snapshot out;
     const Wall wall{facts.wall_offset_ns};
     out.taken = state::WallTime(Duration(wall_clock_ns()));
@@ -342,6 +343,7 @@ state::Snapshot build_snapshot(const Facts& facts, const engine::Engine& engine,
     out.services.reserve(engine.config().services.size());
     for (const auto* status : engine.service_list()) {
         out.services.push_back(build(*status));
+        if (proxy != nullptr && status->config->is_proxied()) show_routes(*status->config, *proxy, out.services.back());
         out.services.back().unheld = facts.unheld.of(*status->config);
         out.services.back().fast_path = facts.fast_shares.of(status->keys);
         if (status->config->passive && facts.ipvs.module == "stock")

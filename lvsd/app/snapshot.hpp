@@ -10,6 +10,7 @@
 #include "lvsd/app/surroundings.hpp"
 #include "lvsd/app/traffic.hpp"
 #include "lvsd/engine/engine.hpp"
+#include "lvsd/proxy/proxy.hpp"
 #include "lvsd/state/state.hpp"
 #include "vrrp/io/io.hpp"
 
@@ -39,6 +40,6 @@ struct Facts {
 
 [[nodiscard]] state::Snapshot build_snapshot(const Facts& facts, const engine::Engine& engine,
                                              const checkers::WorkerClient* checkers, const ipvs::Table* kernel,
-                                             const vrrp::VrrpService* vrrp);
+                                             const vrrp::VrrpService* vrrp, const proxy::Proxy* proxy = nullptr);
 
 }  // namespace lvs::app

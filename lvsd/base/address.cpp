@@ -111,6 +111,14 @@ std::optional<Prefix> parse_prefix(std::string_view text) {
     return Prefix{*address, static_cast<std::uint8_t>(*length)};
 }
 
+bool contains(const Prefix& network, const IpAddress& address) {
+    if (network.address.family() != address.family()) return false;
+    const auto left = network.address.bytes(), right = address.bytes();
+    for (std::size_t bit = 0; bit < std::min<std::size_t>(network.length, left.size() * 8); ++bit)
+        if (((left[bit / 8] ^ right[bit / 8]) & (0x80U >> bit % 8)) != 0) return false;
+    return true;
+}
+
 std::string to_string(const Prefix& prefix) {
     return fmt::format("{}/{}", to_string(prefix.address), prefix.length);
 }

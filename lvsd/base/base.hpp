@@ -129,6 +129,7 @@ struct Prefix {
 };
 [[nodiscard]] std::optional<Prefix> parse_prefix(std::string_view text);
 [[nodiscard]] std::string to_string(const Prefix& prefix);
+[[nodiscard]] bool contains(const Prefix& network, const IpAddress& address);
 
 // "192.0.2.10:80", "[2001:db8::1]:80".
 struct Endpoint {

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <map>
 #include <tuple>
 
@@ -13,12 +14,26 @@
 namespace lvs::config {
 namespace {
 
-constexpr std::array<std::string_view, 21> kOfIpvs{
-    "scheduler",    "scheduler_flags", "fallback",           "forward",         "on_failure",
-    "retry",        "passive",         "fast_path",          "persistence",     "helper",
-    "one_packet",   "active",          "persistence_prefix", "router",          "tunnel",
-    "tunnel_port",  "tunnel_checksum", "upper_threshold",    "lower_threshold", "persistence_engine",
-    "drain_timeout"};
+constexpr std::array<std::string_view, 20> kOfIpvs{"scheduler",
+                                                   "scheduler_flags",
+                                                   "fallback",
+                                                   "forward",
+                                                   "on_failure",
+                                                   "retry",
+                                                   "passive",
+                                                   "fast_path",
+                                                   "persistence",
+                                                   "helper",
+                                                   "one_packet",
+                                                   "active",
+                                                   "persistence_prefix",
+                                                   "router",
+                                                   "tunnel",
+                                                   "tunnel_port",
+                                                   "tunnel_checksum",
+                                                   "lower_threshold",
+                                                   "persistence_engine",
+                                                   "drain_timeout"};
 
 std::vector<Check> checks_of(const ServerDraft& server) {
     std::vector<Check> out;
@@ -30,6 +45,27 @@ std::vector<Check> checks_of(const ServerDraft& server) {
 
 bool is_same(const ServerDraft& a, const ServerDraft& b) {
     return a.server == b.server && a.checks.has_value() == b.checks.has_value() && checks_of(a) == checks_of(b);
+}
+
+// lvsd-proxy writes these headers itself, because they say where a message ends.
+constexpr std::array<std::string_view, 7> kFraming{"connection", "content-length",    "keep-alive", "proxy-connection",
+                                                   "te",         "transfer-encoding", "upgrade"};
+
+// The fault of one item of a header rule, or nothing.
+std::string_view header_fault(std::string_view text, bool has_value, bool may_be_host) {
+    constexpr std::size_t kMaxHeader = 2048;
+    std::string name(text.substr(0, text.find(':')));
+    for (char& c : name)
+        c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    const bool is_name =
+        !name.empty() && name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_.") == name.npos;
+    if (!is_name || text.contains(':') != has_value)
+        return has_value ? "expected \"Name: value\"" : "expected the name of a header";
+    if (text.size() > kMaxHeader || std::ranges::any_of(text, [](unsigned char c) { return c < 0x20 || c == 0x7f; }))
+        return "expected one line of at most 2048 bytes";
+    if (std::ranges::count(kFraming, name) != 0 || (name == "host" && !may_be_host))
+        return "but lvsd-proxy writes this header itself; remove it";
+    return {};
 }
 
 class RouteRules {
@@ -64,6 +100,7 @@ private:
                 report_.warn(fields.place_of(key),
                              fmt::format("`{}` has no effect on a service with `routes`; remove it", key));
         check_tls();
+        check_proxy(draft_.service.proxy);
         const auto by_via = [](const CheckDraft& each) { return each.check.via == Via::service; };
         if (std::ranges::any_of(draft_.checks, by_via))
             report_.add(fields.place_of("check"),
@@ -79,14 +116,50 @@ private:
             report_.add(place,
                         "`certificates` and routes with `sni` cannot be used together: either TLS ends here, or it is "
                         "passed through; remove one of them");
-        if (!passes && service.proxy_protocol != ProxyProtocol::off)
-            report_.add(draft_.fields.place_of("proxy_protocol"),
-                        "`proxy_protocol` works with routes that have `sni` only; "
-                        "remove it, the servers get `X-Forwarded-For`");
         for (const auto& file : service.certificates)
             if (!file.starts_with('/'))
                 report_.add(place,
                             fmt::format("`certificates` contains {}, expected an absolute path", in_quotes(file)));
+    }
+
+    void check_proxy(const model::ProxySettings& proxy) {
+        const auto& file = proxy.access_log_file;
+        const auto place = draft_.fields.place_of("access_log_file");
+        if (!file.empty() && !file.starts_with('/'))
+            report_.add(place, fmt::format("`access_log_file` is {}, expected an absolute path", in_quotes(file)));
+        if (!file.empty() && proxy.access_log == model::AccessLog::off)
+            report_.add(place, "`access_log_file` needs `access_log`; add `access_log = \"text\"`");
+        for (const auto& each : draft_.servers)
+            if (proxy.transparent && each.address_known &&
+                each.server.address.address.family() != draft_.service.family)
+                report_.add(each.place, "`transparent` needs servers of the service's IP version; change the server");
+    }
+
+    void check_headers(const model::HeaderRules& rules, std::string_view suffix, const Place& place) {
+        for (const auto& [verb, list] : {std::pair("set", &rules.set), {"add", &rules.add}, {"remove", &rules.remove}})
+            for (const auto& text : *list)
+                if (const auto fault = header_fault(text, list != &rules.remove, list == &rules.set); !fault.empty())
+                    report_.add(place, fmt::format("`{}_{}` contains {}, {}", verb, suffix, in_quotes(text), fault));
+    }
+
+    void check_settings(const HttpRoute& route, const RoutePlace& at) {
+        auto rest = route.settings;
+        check_headers(rest.request, "headers", at.place);
+        check_headers(rest.response, "response_headers", at.place);
+        if (const auto folder = std::exchange(rest.folder, {}); !folder.empty()) {
+            if (!folder.starts_with('/'))
+                report_.add(at.place, fmt::format("`folder` is {}, expected an absolute path", in_quotes(folder)));
+            if (!route.path.ends_with('/'))
+                report_.add(at.place,
+                            "`folder` needs a `path` that ends with a slash, such as \"/.well-known/acme-challenge/\"");
+            if (at.has_servers || route.redirect != Redirect::none)
+                report_.add(at.place,
+                            "`folder` cannot be used together with servers or `redirect`; remove one of them");
+        }
+        if (rest != model::RouteSettings{} && (!route.sni.empty() || !at.has_servers))
+            report_.add(at.place,
+                        "this route passes no HTTP to servers; remove its keys for headers, cookie, body, timeout and "
+                        "protocol");
     }
 
     void check_route(const HttpRoute& route, const RoutePlace& at) {
@@ -99,8 +172,9 @@ private:
             report_.add(at.place,
                         "some routes of this service have `sni` and others have not; use another `address` for one "
                         "of the two kinds");
-        if (route.redirect == Redirect::none && !at.has_servers)
-            report_.add(at.place, "this route needs one of `servers`, `group` and `redirect`");
+        check_settings(route, at);
+        if (route.redirect == Redirect::none && !at.has_servers && route.settings.folder.empty())
+            report_.add(at.place, "this route needs one of `servers`, `group`, `redirect` and `folder`");
         if (route.redirect != Redirect::none && at.has_servers)
             report_.add(at.place, "`redirect` and servers cannot be used together; remove one of them");
         const auto [found, is_new] = seen_.try_emplace({route.host, route.path, route.sni}, at.place);
@@ -119,8 +193,8 @@ private:
 
 void validate_routes(const ServiceDraft& draft, Report& report) {
     if (draft.fields.given("routes")) return RouteRules(draft, report).check();
-    for (const auto key : {"certificates", "access_log", "proxy_protocol"})
-        if (draft.fields.given(key))
+    for (const auto& row : model::proxy_rows())
+        if (const auto key = row.key.key; draft.fields.given(key))
             report.add(draft.fields.place_of(key), fmt::format("`{}` needs `routes`; add a route, or remove it", key));
 }
 

@@ -8,7 +8,7 @@ lvs_library(lvs_ctl bus.cpp fetch.cpp terminal.cpp table.cpp cells.cpp status.cp
     trace.cpp packets.cpp capture.cpp top.cpp)
 lvs_library(lvs_ctl_new first_config.cpp)
 target_link_libraries(lvs_ctl_new PUBLIC lvs_ctl CLI11::CLI11)
-target_link_libraries(lvs_ctl PUBLIC lvs_ipvs lvs_state lvs_events PRIVATE PkgConfig::SYSTEMD)
+target_link_libraries(lvs_ctl PUBLIC lvs_ipvs lvs_state lvs_events PRIVATE lvs_proxy_router PkgConfig::SYSTEMD)
 
 # One file per group of commands; each has a table that main.cpp goes through.
 add_executable(lvsctl main.cpp show.cpp watch.cpp change.cpp config_check.cpp config_new.cpp

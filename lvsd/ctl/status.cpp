@@ -50,7 +50,7 @@ void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
          view.width);
     for (const auto& peer : cluster.peers) {
         wrap(out, peer_cell(peer, view.now), view.width);
-        if (peer.connections) wrap(out, connections_cell(daemon.totals.active_connections, peer), view.width);
+        if (peer.connections) wrap(out, connections_cell(daemon.totals.ipvs_connections(), peer), view.width);
     }
     wrap(out,
          {fmt::format("{}; checks: {}", ipvs_text(daemon.ipvs, daemon.totals.services != 0),

@@ -8,7 +8,9 @@
 #include <array>
 #include <bit>
 
+#include "lvsd/base/host.hpp"
 #include "lvsd/ctl/cells.hpp"
+#include "lvsd/proxy/router.hpp"
 
 namespace lvs::ctl {
 namespace {
@@ -54,14 +56,6 @@ bool is_family(const Entry& entry, const Service& service) {
 }
 
 // ---- the decision -----------------------------------------------------------------------------------------
-
-bool shares(const IpAddress& a, const IpAddress& b, std::uint8_t prefix) {
-    if (a.family() != b.family()) return false;
-    const auto left = a.bytes(), right = b.bytes();
-    for (std::size_t bit = 0; bit < std::min<std::size_t>(prefix, left.size() * 8); ++bit)
-        if (((left[bit / 8] ^ right[bit / 8]) & (0x80U >> bit % 8)) != 0) return false;
-    return true;
-}
 
 // A row of persistence that is for all ports has port 0 for the server, too.
 const Entry::Server* find(const Entry& entry, const Endpoint& address) {
@@ -176,6 +170,47 @@ void schedule(Traced& out, const Service& service, const Entry& entry) {
         if (server->address != out.server) out.others.emplace_back(server->address, load_text(*server));
 }
 
+// ---- routes -----------------------------------------------------------------------------------------------
+
+std::string route_text(const HttpRoute& route) {
+    const auto* host = route.host.empty()            ? "no route with a host matches"
+                       : route.host.starts_with('*') ? "its wildcard is the closest to the host"
+                                                     : "it names the host";
+    const auto* path = route.path.empty()          ? ""
+                       : route.path.ends_with('/') ? ", and it has the longest beginning of the path"
+                                                   : ", and it has the whole path";
+    return fmt::format("Route {}: {}{}.", route.name(), host, path);
+}
+
+void share_out(Traced& out, const HttpRoute& route, const Service& service) {
+    const Server* sorry = nullptr;
+    std::vector<const Server*> servers;
+    std::uint64_t sum = 0;
+    for (const auto& server : service.servers) {
+        if (server.is_sorry && (server.state == ServerState::sorry || server.state == ServerState::standby))
+            sorry = &server;
+        if (server.is_sorry || std::ranges::count(route.servers, server.address) == 0) continue;
+        servers.push_back(&server);
+        sum += server.effective_weight;
+    }
+    for (const auto* server : servers) {
+        const auto weight = server->effective_weight;
+        if (weight != 0 && weight == sum) out.server = server->address;
+        out.others.emplace_back(server->address,
+                                weight == 0 ? why_not(*server) : fmt::format("gets {} of {}", weight, sum));
+    }
+    if (sum == 0 && sorry != nullptr) out.server = sorry->address;
+    if (out.server)
+        out.why += fmt::format("\nIt goes to {}{}.", sum == 0 ? "the sorry server " : "", to_string(*out.server));
+    else if (sum == 0)
+        out.why += route.action == "tls" ? "\nNo server is left: the connection is closed."
+                                         : "\nNo server is left: the answer is 503.";
+    else
+        out.why +=
+            fmt::format("\nThe servers take turns by weight{}.",
+                        route.sticky_cookie.empty() ? "" : ", unless the cookie " + route.sticky_cookie + " names one");
+}
+
 }  // namespace
 
 std::optional<Entry> parse_entry(std::string_view table, const Service& service) {
@@ -205,8 +240,9 @@ std::optional<Client> parse_client(std::string_view text) {
 Traced trace(const Client& client, const Service& service, const Tables& tables) {
     Traced out;
     if (!tables.entry) {
-        out.why = service.forward == "proxy" ? "lvsd-proxy takes it, and chooses a server for each request"
-                                             : "the service is not in the kernel's table";
+        out.why = service.forward == "proxy"
+                      ? "lvsd-proxy takes it, and chooses a server for each request; give a URL instead of the client"
+                      : "the service is not in the kernel's table";
         return out;
     }
     const auto& entry = *tables.entry;
@@ -215,7 +251,7 @@ Traced trace(const Client& client, const Service& service, const Tables& tables)
         const auto* server = find(entry, row.server);
         const bool is_usable = server != nullptr && (server->weight != 0 || !tables.expires_quiescent_template);
         if (entry.persistence && is_usable && is_persistence_of(row, service) &&
-            shares(row.client.address, client.address, *entry.persistence))
+            contains({row.client.address, *entry.persistence}, client.address))
             kept = &row;
         else if (row.client.address == client.address && is_connection_to(row, service, entry))
             out.open.push_back(row);
@@ -254,6 +290,49 @@ std::string trace_text(const Client& client, const Service& service, const Trace
     else
         out += fmt::format("{}: {}.\n", traced.is_open ? "Its packets are dropped" : "A new connection",
                            printable(traced.why));
+    for (const auto& [server, why] : traced.others)
+        out += fmt::format("  {}: {}\n", to_string(server), printable(why));
+    return out;
+}
+
+std::optional<Url> parse_url(std::string_view text) {
+    const bool is_encrypted = text.starts_with("https://");
+    if (!is_encrypted && !text.starts_with("http://")) return std::nullopt;
+    text.remove_prefix(text.find('/') + 2);
+    text = text.substr(0, text.find_first_of("?#"));
+    const auto authority = text.substr(0, text.find('/')), path = text.substr(authority.size());
+    const auto host = plain_host(authority);
+    const bool has_port = authority.contains(':') && !authority.ends_with(']');
+    const auto port = parse_number(has_port ? authority.substr(authority.rfind(':') + 1) : is_encrypted ? "443" : "80");
+    if (!host || host->empty() || !port || *port > 0xffff) return std::nullopt;
+    return Url{*host, std::string(path.empty() ? "/" : path), static_cast<std::uint16_t>(*port)};
+}
+
+Traced trace(const Url& url, const Service& service) {
+    std::vector<proxy::Match> matches;
+    for (const auto& route : service.routes)
+        matches.push_back({route.host, route.path});
+    Traced out;
+    const auto found = proxy::Router(matches).find(url.host, url.path);
+    if (!found) {
+        out.why = service.routes.at(0).action == "tls" ? "No route matches: the client gets a TLS alert."
+                                                       : "No route matches: the answer is 404.";
+        return out;
+    }
+    const auto& route = service.routes[*found];
+    out.why = printable(route_text(route));
+    if (route.action == "redirect")
+        out.why += "\nThe answer is a redirect to https.";
+    else if (route.action == "folder")
+        out.why += "\nThe answer is a file of its `folder`.";
+    else
+        share_out(out, route, service);
+    return out;
+}
+
+std::string trace_text(const Url& url, const Service& service, const Traced& traced) {
+    auto out = fmt::format("{}{} at {} ({})\n{}\n", url.host, printable(url.path), printable(service.name),
+                           match_text(service), traced.why);
     for (const auto& [server, why] : traced.others)
         out += fmt::format("  {}: {}\n", to_string(server), printable(why));
     return out;

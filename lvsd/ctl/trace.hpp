@@ -55,4 +55,15 @@ struct Traced {
 [[nodiscard]] std::string trace_text(const Client& client, const state::Service& service, const Traced& traced);
 [[nodiscard]] std::string trace_json(const Traced& traced);
 
+// ---- requests to services with routes
+
+struct Url {
+    std::string host, path;
+    std::uint16_t port = 0;
+};
+[[nodiscard]] std::optional<Url> parse_url(std::string_view text);  // "https://www.example.org/api/x?y"
+// `others` has all servers of the route, each with its share or with the reason why it has none.
+[[nodiscard]] Traced trace(const Url& url, const state::Service& service);
+[[nodiscard]] std::string trace_text(const Url& url, const state::Service& service, const Traced& traced);
+
 }  // namespace lvs::ctl

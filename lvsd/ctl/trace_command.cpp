@@ -20,7 +20,9 @@ namespace {
 class TraceCommand : public Command {
 public:
     void declare(CLI::App& app) override {
-        app.add_option("CLIENT", client_, "the client's address, with or without port")->required();
+        app.add_option("CLIENT", client_,
+                       "the client's address, with or without port; or a URL, for services with routes")
+            ->required();
         app.add_option("SERVICE", service_, "the virtual service; not needed if there is only one");
         auto* watch = app.add_flag("--watch", watch_, "follow the client's packets, and say where they end");
         app.add_option("--seconds", seconds_, "how long to follow them")
@@ -31,10 +33,12 @@ public:
     }
 
     int run(const Context& context) override {
+        if (const auto url = parse_url(client_); url && !watch_) return follow_url(context, *url);
         const auto client = parse_client(client_);
         if (!client) {
             fmt::print(stderr,
-                       "lvsctl: {} is no client, expected an address such as 203.0.113.7 or 203.0.113.7:40000\n",
+                       "lvsctl: {} is no client, expected an address such as 203.0.113.7 or 203.0.113.7:40000, or "
+                       "without --watch a URL\n",
                        printable(client_));
             return kUsage;
         }
@@ -57,6 +61,24 @@ public:
     }
 
 private:
+    // Without the name of a service, it shows each one that has the URL's port: only DNS knows the address.
+    int follow_url(const Context& context, const Url& url) const {
+        const auto snapshot = fetch_snapshot(context);
+        if (!snapshot) return kFailed;
+        std::string out;
+        for (const auto& service : snapshot->services) {
+            if (service.routes.empty() ||
+                (service_.empty() ? service.address->port != url.port : service.name != service_))
+                continue;
+            const auto traced = trace(url, service);
+            out += context.json ? trace_json(traced) : trace_text(url, service, traced);
+        }
+        if (!out.empty()) return print(out);
+        fmt::print(stderr, "lvsctl: no service with routes has the {}; lvsctl services lists them\n",
+                   service_.empty() ? fmt::format("port {}", url.port) : "name " + printable(service_));
+        return kFailed;
+    }
+
     int follow(const Context& context, const Client& client, const state::Service& service) const {
         Journey journey(client, service);
         fmt::print(stderr, "Watching the packets of {} for {} s. Let it try {} now.\n", client_, seconds_,

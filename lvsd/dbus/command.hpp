@@ -30,7 +30,9 @@ struct Answer {
     std::string error_text;
 };
 
-using CommandHandler = std::function<Answer(const Command&)>;
+// The handler calls `reply` once, at once or later, on the loop's thread.
+using Reply = std::function<void(const Answer&)>;
+using CommandHandler = std::function<void(const Command&, Reply reply)>;
 
 // Members of this group may change things, as root may.
 inline constexpr const char* kGroup = "lvsd";

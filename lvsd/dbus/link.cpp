@@ -49,6 +49,7 @@ void Link::stop() {
     ErrorCode ignored;
     socket_.close(ignored);
     polkit_.forget();
+    deferred_.clear();
     bus_.reset();
 }
 
@@ -64,6 +65,17 @@ bool Link::subscribe() {
 std::uint64_t Link::unsent() const {
     std::uint64_t messages = 0;
     return sd_bus_get_n_queued_write(bus_.get(), &messages) < 0 ? 0 : messages;
+}
+
+Reply Link::defer(sd_bus_message* call, int (*send)(const Link&, sd_bus_message*, const Answer&)) {
+    const auto kept = deferred_.emplace(deferred_.end(), sd_bus_message_ref(call), &sd_bus_message_unref);
+    return [weak = weak_from_this(), kept, send](const Answer& answer) {
+        const auto self = weak.lock();
+        if (!self || self->closed_) return;
+        if (const int r = send(*self, kept->get(), answer); r < 0) sd_bus_reply_method_errno(kept->get(), r, nullptr);
+        self->deferred_.erase(kept);
+        self->schedule_pump();
+    };
 }
 
 void Link::notify(std::span<const Change> changes) {
@@ -112,7 +124,7 @@ int Link::process_requests() {
         int r = sd_bus_process(bus_.get(), nullptr);
         if (r < 0) return r;
         if (r > 0) continue;
-        if (unsent() > 0) return 0;
+        if (unsent() > 0 || !deferred_.empty()) return 0;
         r = hand_over();
         if (r <= 0) return r;
     }
@@ -185,7 +197,8 @@ int Link::emit(const Outbox::Item& item) {
 // ---- waiting ----------------------------------------------------------------------------------------------
 
 bool Link::wants_input() const {
-    if (role_ == Role::client) return inbox_.empty() && unsent() == 0;  // else it would be read in a busy loop
+    if (role_ == Role::client)
+        return inbox_.empty() && unsent() == 0 && deferred_.empty();  // else it would be read in a busy loop
     const int events = sd_bus_get_events(bus_.get());
     return events >= 0 && (events & POLLIN) != 0;
 }

@@ -12,6 +12,7 @@
 
 #include <array>
 #include <functional>
+#include <list>
 #include <memory>
 #include <vector>
 
@@ -75,6 +76,9 @@ public:
     [[nodiscard]] Polkit& polkit() { return polkit_; }  // of the bus; nobody is asked about clients
     [[nodiscard]] bool subscribe();                     // false: too many already
     [[nodiscard]] std::uint64_t unsent() const;
+    // Keeps `call` until the result is called, and then calls `send` if the link is still open. Meanwhile a client's next
+    // request waits.
+    [[nodiscard]] Reply defer(sd_bus_message* call, int (*send)(const Link&, sd_bus_message*, const Answer&));
 
 private:
     void pump();
@@ -106,6 +110,7 @@ private:
     Closed on_closed_;
     Outbox outbox_;
     Polkit polkit_;
+    std::list<std::unique_ptr<sd_bus_message, decltype(&sd_bus_message_unref)>> deferred_;
     FrameGuard guard_;
     std::vector<std::uint8_t> inbox_;  // read from the client, not yet handed over; at most kChunk
     std::uint64_t told_event_ = 0;     // the last one sent; the rest waits in the stream until the receiver reads

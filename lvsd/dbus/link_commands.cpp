@@ -17,14 +17,18 @@ int refuse(sd_bus_message* m, const std::string& name, const std::string& text) 
     return sd_bus_reply_method_errorf(m, (kErrors + name).c_str(), "%s", state::to_utf8(text).c_str());
 }
 
-int perform(const Link& link, sd_bus_message* m, const Command& command) {
-    if (!link.shown().on_command) return refuse(m, "NotReady", "lvsd is starting");
-    const auto answer = link.shown().on_command(command);
+int send_answer(const Link& link, sd_bus_message* m, const Answer& answer) {
     if (!answer.error_name.empty()) return refuse(m, answer.error_name, answer.error_text);
     const auto text = state::to_utf8(answer.text);
     if (link.role() == Link::Role::bus && text.size() > Link::kBusReplyMax)
         return refuse(m, "LimitsExceeded", "The answer is too large for the bus: use the private socket");
     return sd_bus_reply_method_return(m, "s", text.c_str());
+}
+
+int perform(Link& link, sd_bus_message* m, const Command& command) {
+    if (!link.shown().on_command) return refuse(m, "NotReady", "lvsd is starting");
+    link.shown().on_command(command, link.defer(m, send_answer));
+    return 1;
 }
 
 Polkit::Question question_of(const Command& command) {

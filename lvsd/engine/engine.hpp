@@ -59,6 +59,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -239,6 +240,9 @@ public:
     void kernel_seen(const ipvs::Table& table);
     // The kernel's table was read: connections of servers that drain.
     void on_kernel(Time now, const ipvs::Table& table, Changes& out);
+    // The same for services with routes: their requests under way, up to a second old. False: none of their servers drains.
+    using Requests = std::function<std::uint32_t(const std::string& service, const Endpoint& server)>;
+    bool on_proxy(Time now, const Requests& requests, Changes& out);
     // Unknown ids are ignored: a verdict may cross a reload.
     void on_verdict(Time now, CheckId id, const Verdict& verdict, Changes& out);
     void on_verdict(Time now, CheckId id, bool up, std::string_view reason, Changes& out) {

@@ -107,6 +107,7 @@ std::optional<Time> next_due(Time now, const Service& service) {
 void Engine::Impl::on_kernel(Time now, const ipvs::Table& table, Changes& out) {
     const std::vector<Service*> services_now(draining.begin(), draining.end());
     for (auto* service : services_now) {
+        if (service->status.config->is_proxied()) continue;
         for (std::size_t i = 0; i < service->servers.size(); ++i) {
             auto& status = service->status.servers[i];
             auto& server = service->servers[i];
@@ -122,6 +123,21 @@ void Engine::Impl::on_kernel(Time now, const ipvs::Table& table, Changes& out) {
         }
         judge_again(now, *service, out);
     }
+}
+
+bool Engine::on_proxy(Time now, const Requests& requests, Changes& out) {
+    constexpr Duration kReported = std::chrono::seconds(2);  // by then the last request is in the count
+    std::vector<Service*> services(impl_->draining.begin(), impl_->draining.end());
+    std::erase_if(services, [](const Service* each) { return !each->status.config->is_proxied(); });
+    for (auto* service : services) {
+        for (std::size_t i = 0; i < service->servers.size(); ++i) {
+            auto& status = service->status.servers[i];
+            if (is_draining(status, service->servers[i]) && now - status.drain->since >= kReported)
+                status.drain->connections = requests(service->status.config->name, status.address);
+        }
+        impl_->judge_again(now, *service, out);
+    }
+    return !services.empty();
 }
 
 // ---- time -------------------------------------------------------------------------------------------------

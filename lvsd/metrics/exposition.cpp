@@ -162,26 +162,9 @@ void Samples::add(const Histogram& histogram, std::string_view extra) {
         bucket(fmt::format("{}", Histogram::kBounds.at(i)), histogram.at_most(i));
     bucket("+Inf", histogram.count());
     begin("_sum", extra);
-    fmt::format_to(std::back_inserter(out_), "{}\n", histogram.sum());
+    fmt::format_to(std::back_inserter(out_), "{}\n", histogram.seconds);
     begin("_count", extra);
     fmt::format_to(std::back_inserter(out_), "{}\n", histogram.count());
-}
-
-// ---- histograms -----------------------------------------------------------------------------------------
-
-void Histogram::observe(Duration value) {
-    const double s = std::max(seconds(value), 0.0);
-    const auto bucket = std::ranges::lower_bound(kBounds, s);
-    if (bucket != kBounds.end()) ++counts_.at(static_cast<std::size_t>(bucket - kBounds.begin()));
-    ++count_;
-    sum_ += s;
-}
-
-std::uint64_t Histogram::at_most(std::size_t i) const {
-    std::uint64_t sum = 0;
-    for (std::size_t k = 0; k <= i; ++k)
-        sum += counts_.at(k);
-    return sum;
 }
 
 // ---- the whole ------------------------------------------------------------------------------------------

@@ -62,6 +62,12 @@ constexpr std::array kDaemon{
                       }},
     Family<DaemonRow>{"lvsd_loop_delay_seconds", kHistogram, "How late the main loop handles a timer.",
                       [](Samples& out, const DaemonRow& row) { out.add(row.stats.loop_delay); }},
+    Family<DaemonRow>{"lvsd_certificate_expiry_timestamp_seconds", kGauge,
+                      "When a certificate that clients get expires.",
+                      [](Samples& out, const DaemonRow& row) {
+                          for (const auto& [file, time] : row.stats.certificates)
+                              out.add(time, label("file", file));
+                      }},
     Family<DaemonRow>{"lvsd_metrics_scrapes", kCounter, "Number of scrapes of these metrics.",
                       [](Samples& out, const DaemonRow& row) { out.add(row.stats.scrapes); }},
     Family<DaemonRow>{"lvsd_channel_authenticated", kGauge,
@@ -289,6 +295,18 @@ constexpr std::array kService{
                        [](Samples& out, const ServiceRow& row) { out.add(row.service.traffic.in_byte_rate); }},
     Family<ServiceRow>{"lvsd_service_out_byte_rate", kGauge, "Bytes per second to clients.",
                        [](Samples& out, const ServiceRow& row) { out.add(row.service.traffic.out_byte_rate); }},
+    Family<ServiceRow>{"lvsd_route_requests", kCounter, "Requests or passed connections, by the class of their status.",
+                       [](Samples& out, const ServiceRow& row) {
+                           for (const auto& route : row.service.routes)
+                               for (const auto& [status, count] : route.requests)
+                                   out.add(count, label("route", route.name()) + "," + label("status", status));
+                       }},
+    Family<ServiceRow>{"lvsd_route_duration_seconds", kHistogram,
+                       "From the first byte of a request to the last of its answer.",
+                       [](Samples& out, const ServiceRow& row) {
+                           for (const auto& route : row.service.routes)
+                               out.add(route.duration, label("route", route.name()));
+                       }},
 };
 
 // ---- real servers

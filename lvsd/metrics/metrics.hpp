@@ -31,23 +31,6 @@ namespace lvs::metrics {
 
 // ---- what is measured -----------------------------------------------------------------------------------
 
-class Histogram {
-public:
-    // Upper bounds of the buckets in seconds; beyond the last is +Inf.
-    static constexpr std::array<double, 15> kBounds{0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025,
-                                                    0.05,   0.1,     0.25,   0.5,   1,      2.5,   10};
-    void observe(Duration value);
-    [[nodiscard]] std::uint64_t count() const { return count_; }
-    [[nodiscard]] double sum() const { return sum_; }
-    // How many were at most kBounds[i].
-    [[nodiscard]] std::uint64_t at_most(std::size_t i) const;
-
-private:
-    std::array<std::uint64_t, kBounds.size()> counts_{};
-    std::uint64_t count_ = 0;
-    double sum_ = 0;
-};
-
 // A counter or histogram for each of few names; a name too many is counted under "other".
 template <class T>
 class ByName {
@@ -87,6 +70,7 @@ struct Stats {
         std::uint64_t waiting = 0;
     } notify;
     std::uint64_t scrapes = 0;
+    std::map<std::string, state::WallTime> certificates;  // by file: when the certificate in use expires
 };
 
 // ---- as text --------------------------------------------------------------------------------------------

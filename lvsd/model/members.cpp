@@ -8,7 +8,6 @@
 namespace lvs::model {
 namespace {
 
-constexpr std::int64_t kDay = 24 * kHour;
 constexpr std::int64_t kMaxConnections = 0xffffffff;
 
 constexpr std::array<std::string_view, 14> kSchedulers{"rr", "wrr", "lc", "wlc", "lblc", "lblcr", "dh",
@@ -50,7 +49,9 @@ constexpr KeySpec kUpper{
     .type = ValueType::integer,
     .min = 0,
     .max = kMaxConnections,
-    .doc = "The maximum number of connections of a server. Above it the server gets no new ones. 0 means no limit.",
+    .doc =
+        "The maximum number of connections of a server. Above it the server gets no new ones. 0 means no limit. With "
+        "`routes`, it counts requests under way, and further ones wait for `queue_timeout`.",
     .example = "10000"};
 constexpr KeySpec kLower{.key = "lower_threshold",
                          .type = ValueType::integer,
@@ -395,34 +396,11 @@ constexpr std::array kService{
          .min = 1,
          .max = 4096,
          .doc = "Which servers get which requests. lvsd-proxy, a process of lvsd, serves a service with routes: it "
-                "reads HTTP/1.1, or the first message of TLS. The most specific route counts, whatever their order. "
+                "reads HTTP, or the first message of TLS. The most specific route counts, whatever their order. "
                 "Health, weights and overrides are those of the service, which has the servers of all its routes.",
          .example =
              R"([{ host = "www.example.org", path = "/api/", servers = ["10.0.0.21:8080"] }, { servers = ["10.0.0.22:8080"] }])",
          .items = "http_route"}),
-    brief(member<&VirtualService::certificates>(
-        {.key = "certificates",
-         .min = 1,
-         .max = 64,
-         .doc =
-             "Only with `routes`: clients speak HTTPS to lvsd-proxy, and HTTP is spoken to the servers. Absolute paths "
-             "of PEM "
-             "files, which can be patterns. Each file has a certificate, the rest of its chain, and the private key. "
-             "The "
-             "client's server name chooses the certificate; the first one is for clients that match none. lvsd reads a "
-             "file again when it changes.",
-         .example = R"(["/etc/lvsd/tls/*.pem"])"})),
-    brief(member<&VirtualService::access_log>(
-        {.key = "access_log",
-         .doc = "Only with `routes`: one line in the log for each request or passed connection, as `text` or `json`.",
-         .example = R"("text")"})),
-    brief(member<&VirtualService::proxy_protocol>(
-        {.key = "proxy_protocol",
-         .doc =
-             "Only with `routes` that have `sni`: each connection to a server begins with the client's address, in "
-             "this "
-             "version of the PROXY protocol. The servers must expect it. In HTTP, `X-Forwarded-For` has the address.",
-         .example = R"("v2")"})),
     plain_key({.key = "groups",
                .type = ValueType::strings,
                .min = 0,
@@ -587,7 +565,12 @@ const Members& announce_members() {
     return members_of<Announcing, kAnnounce>();
 }
 const Members& service_members() {
-    return members_of<VirtualService, kService>();
+    static const auto rows = [] {
+        std::vector<Member> all(kService.begin(), kService.end());
+        std::ranges::copy(proxy_rows(), std::back_inserter(all));
+        return all;
+    }();
+    return members_of<VirtualService, rows>();
 }
 const Members& server_members() {
     return members_of<RealServer, kServer>();

@@ -30,6 +30,7 @@ namespace lvs::model {
 inline constexpr std::int64_t kMs = 1'000'000;  // the limits of durations are in nanoseconds
 inline constexpr std::int64_t kSecond = 1000 * kMs;
 inline constexpr std::int64_t kHour = 3600 * kSecond;
+inline constexpr std::int64_t kDay = 24 * kHour;
 
 // ---- how the type of a member is written in the file ------------------------------------------------------
 
@@ -54,6 +55,8 @@ template <>
 struct Written<Prefix> : WrittenAsIs<Prefix, ValueType::prefix> {};
 template <>
 struct Written<std::vector<std::string>> : WrittenAsIs<std::vector<std::string>, ValueType::strings> {};
+template <>
+struct Written<std::vector<Prefix>> : WrittenAsIs<std::vector<Prefix>, ValueType::prefixes> {};
 
 template <std::integral T>
 struct Written<T> {
@@ -236,6 +239,7 @@ template <class S, const auto& Rows>
 [[nodiscard]] const Members& sync_members();
 [[nodiscard]] const Members& announce_members();
 [[nodiscard]] const Members& service_members();
+[[nodiscard]] std::span<const Member> proxy_rows();  // the rows of a service that need `routes`
 [[nodiscard]] const Members& server_members();
 [[nodiscard]] const Members& http_route_members();
 [[nodiscard]] const Members& check_members();

@@ -17,6 +17,7 @@
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/schema.hpp"
+#include "lvsd/model/proxy.hpp"
 #include "lvsd/model/router.hpp"
 #include "lvsd/model/words.hpp"
 
@@ -81,6 +82,7 @@ struct HttpRoute {
     std::string path;  // ends with a slash: every path that begins so; empty: any
     std::string sni;   // the same as `host`, for TLS that is passed through
     Redirect redirect = Redirect::none;
+    RouteSettings settings;
     std::vector<Endpoint> servers;  // of those of the service
     friend bool operator==(const HttpRoute&, const HttpRoute&) = default;
 };
@@ -96,32 +98,31 @@ struct VirtualService {
     bool fallback = true;                      // sh, mh, dh: another server for clients whose server has weight 0
     Forward forward = Forward::nat;            // default of its servers
     OnFailure on_failure = OnFailure::weight0;
-    bool retry = true;                                  // our module: a connection that fails goes to another server
-    bool passive = false;                               // our module: a server that refuses connections is taken out
-    FastPath fast_path = FastPath::automatic;           // our module: past the kernel's IP layer
-    std::optional<Duration> persistence;                // whole seconds
-    std::uint8_t persistence_prefix = 32;               // client addresses with this many equal bits share a server
-    std::string persistence_engine;                     // "sip"; empty = by address
-    std::string helper;                                 // "ftp"; empty = none
-    bool one_packet = false;                            // UDP: schedule every packet on its own
-    Tunnel tunnel;                                      // default of its servers
-    Require require = Require::all;                     // default of its servers
-    Resolve resolve = Resolve::never;                   // default of its servers
-    Active active = Active::always;                     // master: in the kernel only while `router` is master here
-    std::string router;                                 // of `active`
-    Announce announce = Announce::never;                // its addresses, to a routing daemon
-    std::uint32_t quorum = 1;                           // the sum of weights of servers that are up that makes a quorum
-    std::uint32_t quorum_hysteresis = 0;                // reached at quorum + this, lost below quorum - this
-    std::uint8_t panic_threshold = 0;                   // percent: with fewer healthy servers all are used; 0 = never
-    Duration slow_start{};                              // a server that comes back gets its weight over this time
-    Duration drain_timeout = std::chrono::minutes(1);   // for servers that a reload removes; 0 = at once
-    std::vector<std::string> certificates;              // files, as patterns; not empty: TLS ends in lvsd-proxy
-    AccessLog access_log = AccessLog::off;              // with routes
-    ProxyProtocol proxy_protocol = ProxyProtocol::off;  // with routes that have `sni`
-    std::vector<HttpRoute> routes;                      // not empty: lvsd-proxy serves it, not IPVS
-    std::vector<RealServer> servers;                    // with routes: those of all routes, each once
-    std::optional<RealServer> sorry_server;             // serves while no other server is up
-    std::vector<std::string> notify;                    // argv of a program run for its events; empty: none
+    bool retry = true;                                 // our module: a connection that fails goes to another server
+    bool passive = false;                              // our module: a server that refuses connections is taken out
+    FastPath fast_path = FastPath::automatic;          // our module: past the kernel's IP layer
+    std::optional<Duration> persistence;               // whole seconds
+    std::uint8_t persistence_prefix = 32;              // client addresses with this many equal bits share a server
+    std::string persistence_engine;                    // "sip"; empty = by address
+    std::string helper;                                // "ftp"; empty = none
+    bool one_packet = false;                           // UDP: schedule every packet on its own
+    Tunnel tunnel;                                     // default of its servers
+    Require require = Require::all;                    // default of its servers
+    Resolve resolve = Resolve::never;                  // default of its servers
+    Active active = Active::always;                    // master: in the kernel only while `router` is master here
+    std::string router;                                // of `active`
+    Announce announce = Announce::never;               // its addresses, to a routing daemon
+    std::uint32_t quorum = 1;                          // the sum of weights of servers that are up that makes a quorum
+    std::uint32_t quorum_hysteresis = 0;               // reached at quorum + this, lost below quorum - this
+    std::uint8_t panic_threshold = 0;                  // percent: with fewer healthy servers all are used; 0 = never
+    Duration slow_start{};                             // a server that comes back gets its weight over this time
+    Duration drain_timeout = std::chrono::minutes(1);  // for servers that a reload removes; 0 = at once
+    std::vector<std::string> certificates;             // files, as patterns; not empty: TLS ends in lvsd-proxy
+    ProxySettings proxy;                               // with routes
+    std::vector<HttpRoute> routes;                     // not empty: lvsd-proxy serves it, not IPVS
+    std::vector<RealServer> servers;                   // with routes: those of all routes, each once
+    std::optional<RealServer> sorry_server;            // serves while no other server is up
+    std::vector<std::string> notify;                   // argv of a program run for its events; empty: none
     [[nodiscard]] bool is_proxied() const { return !routes.empty(); }
     friend bool operator==(const VirtualService&, const VirtualService&) = default;
 };

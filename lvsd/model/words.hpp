@@ -62,6 +62,14 @@ constexpr auto& words(Redirect) {
     return kRedirects;
 }
 
+// The version of HTTP between lvsd-proxy and the servers of a route.
+enum class ServerProtocol : std::uint8_t { http1, http2 };
+inline constexpr std::array kServerProtocols{Word{ServerProtocol::http1, "http1"},
+                                             Word{ServerProtocol::http2, "http2"}};
+constexpr auto& words(ServerProtocol) {
+    return kServerProtocols;
+}
+
 // How lvsd-proxy writes requests to the log.
 enum class AccessLog : std::uint8_t { off, text, json };
 inline constexpr std::array kAccessLogs{Word{AccessLog::off, "off"}, Word{AccessLog::text, "text"},

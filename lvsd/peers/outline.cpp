@@ -7,12 +7,6 @@
 namespace lvs::peers {
 namespace {
 
-std::uint64_t mixed(std::uint64_t value) {  // the last step of splitmix64
-    value = (value ^ (value >> 30U)) * 0xbf58476d1ce4e5b9;
-    value = (value ^ (value >> 27U)) * 0x94d049bb133111eb;
-    return value ^ (value >> 31U);
-}
-
 std::uint64_t number_of(std::string_view object, std::string_view key) {
     const auto high = hash_of(object) & 0xffff'ffff'0000'0000;
     return key.empty() ? high
@@ -43,13 +37,6 @@ auto within(const Items& items, Branch branch) {
 }
 
 }  // namespace
-
-std::uint64_t hash_of(std::string_view text) {  // FNV-1a, then mixed
-    std::uint64_t hash = 0xcbf29ce484222325;
-    for (const char c : text)
-        hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3;
-    return mixed(hash);
-}
 
 void Outline::add(std::string_view object, std::string_view key, std::string_view text) {
     if (objects_.empty() || objects_.back() != object) objects_.emplace_back(object);

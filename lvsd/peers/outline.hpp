@@ -16,6 +16,8 @@
 #include <variant>
 #include <vector>
 
+#include "lvsd/base/hash.hpp"
+
 namespace lvs::peers {
 
 struct Branch {  // all settings whose numbers begin with the first `digits` hexadecimal digits of `number`
@@ -72,8 +74,5 @@ private:
     std::vector<Item> items_;  // by number, after finish()
     std::uint64_t hash_ = 0;
 };
-
-// The same on every machine and in every version.
-[[nodiscard]] std::uint64_t hash_of(std::string_view text);
 
 }  // namespace lvs::peers

@@ -7,17 +7,19 @@
 #include <string_view>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/model/words.hpp"
 
 namespace lvs::proxy {
 
-enum class AccessLog : std::uint8_t { off, text, json };
+using model::AccessLog;
 
 struct Access {
-    std::string method, host, target;  // empty: no request that could be read
+    std::string method, host, target;  // empty: no log, or no request that could be read
     int status = 0;                    // 0: the client got no answer, or TLS was passed through
     std::uint64_t bytes = 0;           // to the client, without heads
     Time since{};
-    std::string server;  // empty: lvsd-proxy has answered itself
+    std::string server;       // empty: lvsd-proxy has answered itself
+    std::uint64_t route = 0;  // as part_of() has it; 0: none matched
 };
 
 // With the end of the line.

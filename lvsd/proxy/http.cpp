@@ -43,11 +43,11 @@ std::string_view trimmed(std::string_view text) {
     return text.substr(from, text.find_last_not_of(" \t") - from + 1);
 }
 
-// Calls `take` for each member of a list with commas.
+// Calls `take` for each member of a list.
 template <class Take>
-void each_word(std::string_view list, Take take) {
+void each_word(std::string_view list, Take take, char separator = ',') {
     while (!list.empty()) {
-        const auto comma = std::min(list.find(','), list.size());
+        const auto comma = std::min(list.find(separator), list.size());
         if (const auto word = trimmed(list.substr(0, comma)); !word.empty()) take(word);
         list.remove_prefix(std::min(comma + 1, list.size()));
     }
@@ -293,6 +293,17 @@ bool is_of_connection(const Head& head, std::string_view name) {
     return is_named;
 }
 
+std::string_view cookie_of(const Head& head, std::string_view name) {
+    std::string_view out;
+    const auto look = [&out, name](std::string_view pair) {
+        if (out.empty() && pair.starts_with(name) && pair.substr(name.size()).starts_with('='))
+            out = pair.substr(name.size() + 1);
+    };
+    for (const auto& field : head.fields())
+        if (is_same(field.name, "cookie")) each_word(field.value, look, ';');
+    return out;
+}
+
 // ---- bodies -----------------------------------------------------------------------------------------------
 
 bool Body::is_done() const {
@@ -309,8 +320,8 @@ bool Body::is_done() const {
     return true;
 }
 
-std::size_t Body::take(std::string_view bytes, std::string* content) {
-    if (framing_ == Framing::chunked) return take_chunks(bytes, content);
+std::size_t Body::take(std::string_view bytes, std::string* content, std::string* trailers) {
+    if (framing_ == Framing::chunked) return take_chunks(bytes, content, trailers);
     if (framing_ == Framing::none) return 0;
     if (framing_ == Framing::length) {
         bytes = bytes.substr(0, static_cast<std::size_t>(std::min<std::uint64_t>(left_, bytes.size())));
@@ -320,17 +331,19 @@ std::size_t Body::take(std::string_view bytes, std::string* content) {
     return bytes.size();
 }
 
-std::size_t Body::take_chunks(std::string_view bytes, std::string* content) {
+std::size_t Body::take_chunks(std::string_view bytes, std::string* content, std::string* trailers) {
     std::size_t at = 0;
     while (at < bytes.size() && at_ != At::end && at_ != At::fault) {
         if (at_ == At::data) {
             const auto size = std::min<std::uint64_t>(left_, bytes.size() - at);
             left_ -= size;
+            size_ += size;
             if (content != nullptr) content->append(bytes.substr(at, static_cast<std::size_t>(size)));
             at += static_cast<std::size_t>(size);
             if (left_ == 0) at_ = At::data_cr;
             continue;
         }
+        if (trailers != nullptr && at_ >= At::line) *trailers += bytes[at];
         step(bytes[at]);
         if (at_ != At::fault) ++at;
     }

@@ -77,15 +77,19 @@ struct Response : Head {
 // True: the field concerns only the connection it came on (RFC 9110 7.6.1), or the proxy writes it itself.
 [[nodiscard]] bool is_of_connection(const Head& head, std::string_view name);
 
+// The value of the first cookie with this name; empty: there is none.
+[[nodiscard]] std::string_view cookie_of(const Head& head, std::string_view name);
+
 // Finds the end of a body, and checks how chunks are written. The bytes themselves pass unchanged.
 class Body {
 public:
     Body() = default;
-    explicit Body(const Head& head) : framing_(head.framing), left_(head.length) {}
+    explicit Body(const Head& head) : framing_(head.framing), left_(head.length), size_(head.length) {}
 
     // How many of these bytes belong to the body. After a fault: fewer, and is_bad(). `content` gets them without
-    // the framing of chunks.
-    std::size_t take(std::string_view bytes, std::string* content = nullptr);
+    // the framing of chunks, and `trailers` the lines after the last chunk.
+    std::size_t take(std::string_view bytes, std::string* content = nullptr, std::string* trailers = nullptr);
+    [[nodiscard]] std::uint64_t size() const { return size_; }  // of the content: as announced, or of the chunks so far
     [[nodiscard]] bool is_done() const;
     [[nodiscard]] bool is_bad() const { return at_ == At::fault; }
     [[nodiscard]] bool ends_with_connection() const { return framing_ == Framing::until_close; }
@@ -105,13 +109,13 @@ private:
         end,
         fault
     };
-    std::size_t take_chunks(std::string_view bytes, std::string* content);
+    std::size_t take_chunks(std::string_view bytes, std::string* content, std::string* trailers);
     void step(char c);
     void step_size(char c);
 
     Framing framing_ = Framing::none;
     At at_ = At::size;
-    std::uint64_t left_ = 0;
+    std::uint64_t left_ = 0, size_ = 0;
     std::uint32_t digits_ = 0;  // of the size; then bytes of extensions and trailers
     std::uint32_t extra_ = 0;
 };

@@ -2,35 +2,16 @@
 #include "lvsd/proxy/http2.hpp"
 
 #include <fmt/core.h>
-#include <nghttp2/nghttp2.h>
 
 #include <algorithm>
+
+#include "lvsd/proxy/frames.hpp"
 
 namespace lvs::proxy {
 namespace {
 
-constexpr std::size_t kMaxFrames = 32 * 1024;  // bytes that wait for the client
-constexpr std::int32_t kStreamWindow = 256 * 1024, kConnectionWindow = 1024 * 1024;
-
-std::string_view as_text(const std::uint8_t* bytes, std::size_t size) {
-    return {reinterpret_cast<const char*>(bytes), size};
-}
-
-// nghttp2 copies both, and writes the name in lower case.
-nghttp2_nv as_field(std::string_view name, std::string_view value) {
-    const auto bytes = [](std::string_view text) {
-        return reinterpret_cast<std::uint8_t*>(const_cast<char*>(text.data()));
-    };
-    return {bytes(name), bytes(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE};
-}
-
 bool is_request(const nghttp2_frame* frame) {
     return frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST;
-}
-
-bool ends_stream(const nghttp2_frame* frame) {
-    return (frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA) &&
-           (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
 }
 
 }  // namespace
@@ -85,7 +66,7 @@ struct Http2::Callbacks {
         if (stream->is_chunked) stream->request += fmt::format("{:x}\r\n", size);
         stream->request.append(as_text(bytes, size)).append(stream->is_chunked ? "\r\n" : "");
         stream->owed += size;
-        of(self).due_ = of(self).now_ + kPatience;
+        of(self).due_ = of(self).now_ + of(self).patience_;
         return 0;
     }
 
@@ -93,7 +74,7 @@ struct Http2::Callbacks {
     static int on_sent(nghttp2_session* session, const nghttp2_frame* frame, void* self) {
         const auto id = frame->hd.stream_id;
         if (frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA)
-            of(self).due_ = of(self).now_ + kPatience;
+            of(self).due_ = of(self).now_ + of(self).patience_;
         if (!ends_stream(frame) || nghttp2_session_get_stream_remote_close(session, id) != 0) return 0;
         return nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, id, NGHTTP2_NO_ERROR);
     }
@@ -103,20 +84,25 @@ struct Http2::Callbacks {
         return stream ? nghttp2_session_consume_connection(session, stream.mapped().owed) : 0;
     }
 
-    static ssize_t read_content(nghttp2_session* /*session*/, Id id, std::uint8_t* to, std::size_t room,
+    static ssize_t read_content(nghttp2_session* session, Id id, std::uint8_t* to, std::size_t room,
                                 std::uint32_t* flags, nghttp2_data_source* /*source*/, void* self) {
         auto& stream = of(self).streams_.at(id);
-        if (stream.content.is_empty() && !stream.has_ended) return NGHTTP2_ERR_DEFERRED;
-        const auto size = stream.content.rest().copy(reinterpret_cast<char*>(to), room);
-        stream.content.on_sent(size);
-        if (stream.content.is_empty() && stream.has_ended) *flags |= NGHTTP2_DATA_FLAG_EOF;
-        return static_cast<ssize_t>(size);
+        const auto size = give_content(stream.content, stream.has_ended, to, room, flags);
+        if ((*flags & NGHTTP2_DATA_FLAG_EOF) == 0 || stream.trailers.size() <= 2) return size;
+        static thread_local http::Response parsed;
+        const auto as_head = "HTTP/1.1 200\r\n" + stream.trailers;
+        if (http::read_response(as_head, "", parsed) != 200) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+        std::vector<nghttp2_nv> fields;
+        add_fields(fields, parsed);
+        if (nghttp2_submit_trailer(session, id, fields.data(), fields.size()) == 0)
+            *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
+        return size;
     }
 };
 
 // ---- the connection -----------------------------------------------------------------------------------------
 
-Http2::Http2(Time now) : now_(now), due_(now + kPatience) {
+Http2::Http2(Time now, Duration patience) : patience_(patience), now_(now), due_(now + patience) {
     nghttp2_session_callbacks* callbacks = nullptr;
     nghttp2_option* options = nullptr;
     LVS_ASSERT(nghttp2_session_callbacks_new(&callbacks) == 0 && nghttp2_option_new(&options) == 0);
@@ -157,12 +143,7 @@ void Http2::on_time(Time now) {
 bool Http2::write(Time now) {
     now_ = now;
     const auto before = to_client.bytes.size();
-    for (ssize_t size = 1; size > 0 && wants_client();) {
-        const std::uint8_t* bytes = nullptr;
-        size = nghttp2_session_mem_send(session_, &bytes);
-        if (size > 0) to_client.bytes.append(as_text(bytes, static_cast<std::size_t>(size)));
-        has_failed_ = size < 0;
-    }
+    has_failed_ = has_failed_ || !write_frames(session_, to_client);
     return to_client.bytes.size() != before;
 }
 
@@ -190,7 +171,7 @@ void Http2::end_head(Id id, Stream& stream, bool has_body) {
         fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\nConnection: close\r\n{}{}\r\n", stream.method, stream.path,
                     stream.authority, stream.request, stream.is_chunked ? "Transfer-Encoding: chunked\r\n" : "");
     opened_.push_back(id);
-    due_ = now_ + kPatience;
+    due_ = now_ + patience_;
 }
 
 std::string Http2::take_request(Id id) {
@@ -208,19 +189,15 @@ void Http2::on_answer(Id id, std::string_view bytes) {
         bytes.remove_prefix(response.size);
     }
     if (!stream.body) return;
-    stream.body->take(bytes, &stream.content.bytes);
+    stream.body->take(bytes, &stream.content.bytes, &stream.trailers);
     stream.has_ended = stream.body->is_done();
     nghttp2_session_resume_data(session_, id);
 }
 
 void Http2::answer(Id id, Stream& stream, const http::Response& response) {
     const auto status = std::to_string(response.status);
-    std::vector<nghttp2_nv> fields;
-    fields.reserve(response.count + 1);
-    fields.push_back(as_field(":status", status));
-    for (const auto& [name, value] : response.fields())
-        if (http::is_same(name, "content-length") || !http::is_of_connection(response, name))
-            fields.push_back(as_field(name, value));
+    std::vector fields{as_field(":status", status)};
+    add_fields(fields, response);
     if (response.status < 200) {
         if (nghttp2_session_get_outbound_queue_size(session_) < kMaxStreams)  // a server can send any number of these
             nghttp2_submit_headers(session_, NGHTTP2_FLAG_NONE, id, nullptr, fields.data(), fields.size(), nullptr);

@@ -8,9 +8,9 @@
 //   - kMaxStreams at a time. A head has at most http::kMaxHead bytes.
 //   - The client may send more of a body only when its Session has taken the earlier part.
 //   - A client that resets kMaxUnanswered more streams than it lets the servers answer loses the connection.
-//   - So does a client without any request or body for kPatience. PING does not count.
+//   - So does a client without any request or body for `patience`. PING does not count.
 //
-// Trailers are dropped in both directions. CONNECT is refused, so browsers open WebSockets with HTTP/1.1.
+// Trailers of answers pass; those of requests are dropped. CONNECT is refused, so browsers open WebSockets with HTTP/1.1.
 #pragma once
 
 #include <map>
@@ -26,17 +26,16 @@ class Http2 {
 public:
     using Id = std::int32_t;
     static constexpr std::uint32_t kMaxStreams = 100, kMaxUnanswered = 1000;
-    static constexpr Duration kPatience = std::chrono::seconds(75);  // a Session answers with 504 before
 
-    explicit Http2(Time now);
+    Http2(Time now, Duration patience);
     ~Http2();
     Http2(const Http2&) = delete;
     Http2& operator=(const Http2&) = delete;
 
     // ---- the connection
     void on_client(Time now, std::string_view bytes);
-    void on_time(Time now);
-    bool write(Time now);  // fills `to_client`; false: there was nothing to write, or no room
+    void on_time(Time now);  // only while no stream has a Session, which has its own timeouts
+    bool write(Time now);    // fills `to_client`; false: there was nothing to write, or no room
     Output to_client;
     [[nodiscard]] bool wants_client() const;
     [[nodiscard]] bool is_over() const;
@@ -60,6 +59,7 @@ private:
         bool has_length = false, is_chunked = false;
         std::optional<http::Body> body;  // of the answer; absent: its head has not come
         Output content;
+        std::string trailers;
         bool has_ended = false;  // `content` is the rest of the answer
     };
     struct Callbacks;
@@ -73,6 +73,7 @@ private:
     std::vector<Id> opened_;
     std::uint32_t unanswered_ = 0;
     bool has_failed_ = false, is_late_ = false;
+    Duration patience_;
     Time now_, due_;
 };
 

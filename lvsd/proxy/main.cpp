@@ -3,7 +3,7 @@
 // lvsd-proxy: the process that serves virtual services with routes. lvsd starts it, with the link to lvsd as file descriptor
 // 3. It does not work alone.
 //
-//   lvsd-proxy --parent PID --user UID --group GID
+//   lvsd-proxy --parent PID --user NAME
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -12,7 +12,6 @@
 #include <cstdio>
 #include <cstdlib>
 #include <ctime>
-#include <string_view>
 
 #include "lvsd/proxy/worker.hpp"
 #include "lvsd/runtime/sandbox.hpp"
@@ -24,22 +23,6 @@ using namespace lvs;
 constexpr int kLink = 3;
 constexpr std::uint32_t kWantedFiles = 262'144;
 
-struct Arguments {
-    std::uint64_t parent = 0, user = 0, group = 0;
-};
-
-std::optional<Arguments> parse_arguments(std::span<char*> words) {
-    if (words.size() != 7) return std::nullopt;
-    Arguments out;
-    for (const auto& [name, place, at] : {std::tuple("--parent", &out.parent, 1U), std::tuple("--user", &out.user, 3U),
-                                          std::tuple("--group", &out.group, 5U)}) {
-        const auto value = parse_number(words[at + 1]);
-        if (std::string_view(words[at]) != name || !value || *value == 0 || *value > 0xffff'fffe) return std::nullopt;
-        *place = *value;
-    }
-    return out;
-}
-
 // Nobody may read the log, and clients must not wait for that. A pipe is opened anew, because lvsd writes to it, too.
 void log_without_waiting() {
     struct stat about {};
@@ -48,12 +31,11 @@ void log_without_waiting() {
     if (pipe) static_cast<void>(::dup2(pipe.get(), STDERR_FILENO));
 }
 
-Result<void> serve(const Arguments& arguments) {
+Result<void> serve(const WorkerArguments& arguments) {
     log_without_waiting();
     static_cast<void>(close_range(kLink + 1, ~0U, 0));
     const auto max_files = raise_file_limit(kWantedFiles);
-    const Identity identity{static_cast<uid_t>(arguments.user), static_cast<gid_t>(arguments.group)};
-    if (auto dropped = drop_privileges(identity, static_cast<pid_t>(arguments.parent)); !dropped) return dropped;
+    if (auto dropped = drop_privileges(arguments.identity, arguments.parent); !dropped) return dropped;
     std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes to sockets without MSG_NOSIGNAL
     static proxy::Worker worker{Fd(kLink)};
     if (auto opened = worker.open(max_files); !opened) return opened;
@@ -67,7 +49,7 @@ Result<void> serve(const Arguments& arguments) {
 }  // namespace
 
 int main(int argc, char** argv) {
-    const auto arguments = parse_arguments({argv, static_cast<std::size_t>(argc)});
+    const auto arguments = parse_worker_arguments(argc, argv);
     if (!arguments) {
         std::fprintf(stderr, "lvsd-proxy is started by lvsd, see lvsd(8)\n");
         return 2;

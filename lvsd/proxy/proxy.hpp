@@ -6,13 +6,14 @@
 //   lvsd (this class)      makes the listening sockets, says which servers there are and with which weight
 //         │  wire.hpp
 //   lvsd-proxy × CPUs      worker.cpp: sockets. session.cpp: one connection. http.cpp, hello.cpp: bytes of strangers.
-//                          router.cpp: which route, which server. http2.cpp: streams as requests
+//                          router.cpp: which route, which server. http2.cpp: streams as requests.
+//                          upstream.cpp: HTTP/2 to servers
 //
 // Rules
 //   - A change of routes, servers or weights is a message. It restarts no process and touches no connection.
 //   - lvsd keeps the listening sockets. If a process dies, its connections are lost; new ones wait for the next process.
 //   - The sockets are bound before the host has the address (IP_FREEBIND), so a backup is ready when it becomes master.
-//   - The processes have no privileges and no files (lvsd/runtime/sandbox.hpp).
+//   - The processes have no privileges and cannot open files (lvsd/runtime/sandbox.hpp). lvsd does that for them (files.hpp).
 //
 // Owner: main. Thread: the loop's.
 #pragma once
@@ -23,7 +24,9 @@
 #include <string>
 #include <vector>
 
+#include "lvsd/proxy/files.hpp"
 #include "lvsd/proxy/wire.hpp"
+#include "lvsd/runtime/aside.hpp"
 #include "lvsd/runtime/fd.hpp"
 #include "lvsd/runtime/supervisor.hpp"
 
@@ -33,9 +36,9 @@ struct Service {
     std::string name;
     std::vector<Endpoint> addresses;
     Mode mode = Mode::http;
-    AccessLog log = AccessLog::off;
-    ProxyProtocol header = ProxyProtocol::off;
-    bool is_encrypted = false;  // TLS ends here; without a certificate, nobody listens
+    model::ProxySettings settings;
+    std::set<std::uint64_t> parts{kWholeService};  // and part_of() each route and server, also of those that are down
+    bool is_encrypted = false;                     // TLS ends here; without a certificate, nobody listens
     std::vector<std::string> certificates;
     std::vector<Route> routes;
     bool is_starting = false;  // no check of its servers has run: new clients wait
@@ -60,9 +63,14 @@ public:
     Proxy& operator=(const Proxy&) = delete;
 
     // All services. Sends the differences. Processes start with the first service.
-    void configure(const std::vector<Service>& services);
+    void configure(std::vector<Service> services);
     // The error of an address that cannot be listened on, or empty. configure() tries again.
     [[nodiscard]] std::string refusal() const { return refused_.empty() ? "" : refused_.begin()->second; }
+    // Opens the access logs anew, because one may have been rotated. Call it every second.
+    void look_at_logs();
+    // The error of a log, a folder or a socket that the workers need, or empty.
+    [[nodiscard]] std::string trouble() const;
+    [[nodiscard]] Ledger::Total total(const std::string& service, std::uint64_t part) const;
     void stop();
 
 private:
@@ -74,7 +82,13 @@ private:
     void start();
     void listen(const Service& service, std::vector<Endpoint>& out);
     void send(Supervisor& worker, const Known& known, bool with_sockets) const;
-    void send_all(Supervisor& worker) const;
+    void send_all(unsigned number) const;
+    void send_logs(Supervisor& worker) const;
+    void note_needs(std::vector<Service>& services);
+    [[nodiscard]] Result<void> on_report(unsigned worker, std::span<const std::uint8_t> bytes);
+    void on_lost(unsigned worker);
+    void give_sockets(Supervisor& worker, bool is_v6);
+    void give_files(unsigned worker);
 
     asio::io_context& io_;
     Options options_;
@@ -84,6 +98,15 @@ private:
     std::map<Endpoint, Fd> listeners_;
     std::map<Endpoint, std::string> refused_;  // and why
     std::uint32_t next_id_ = 1;
+    std::map<std::uint32_t, Ledger> ledgers_;                          // by id
+    Fd limits_;                                                        // the memory that the workers share
+    std::map<std::pair<std::string, Endpoint>, std::uint16_t> slots_;  // in it, by service and server
+    std::set<std::string> folders_, log_paths_;
+    std::map<std::string, LogFile> logs_;
+    std::set<unsigned> reading_;  // workers that wait for files
+    bool is_transparent_ = false, opens_logs_ = false;
+    std::string log_error_, folder_error_, socket_error_;
+    Aside aside_{io_};
 };
 
 }  // namespace lvs::proxy

@@ -6,12 +6,24 @@
 #include <string>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/model/words.hpp"
 
 namespace lvs::proxy {
 
-enum class ProxyProtocol : std::uint8_t { off, v1, v2 };
+using model::ProxyProtocol;
 
 // `to`: the address that the client has connected to. With `off`: nothing.
 [[nodiscard]] std::string proxy_header(ProxyProtocol version, const Endpoint& from, const Endpoint& to);
+
+inline constexpr std::size_t kMaxProxyHeader = 4096;
+
+struct ProxyHeader {
+    enum class State : std::uint8_t { more, done, refused };
+    State state = State::refused;
+    std::size_t size = 0;
+    std::optional<std::pair<Endpoint, Endpoint>> ends{};  // from and to; absent: the balancer speaks for itself
+};
+// Reads either version from the first bytes of a connection. Extensions (TLVs) are skipped.
+[[nodiscard]] ProxyHeader read_proxy_header(std::string_view bytes);
 
 }  // namespace lvs::proxy

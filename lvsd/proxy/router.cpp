@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "lvsd/base/hash.hpp"
+
 namespace lvs::proxy {
 namespace {
 
@@ -42,6 +44,21 @@ std::optional<std::uint32_t> Router::find(std::string_view host, std::string_vie
         if (const auto route = find_path(pattern, path)) return route;
     }
     return find_path("", path);
+}
+
+std::uint64_t part_of(const Match& route) {
+    return hash_of(route.host + route.path);
+}
+
+std::uint64_t part_of(const Endpoint& server) {
+    const auto bytes = server.address.bytes();
+    return mixed(hash_of({reinterpret_cast<const char*>(bytes.data()), bytes.size()}) + server.port);
+}
+
+const Member* Pool::find(std::uint64_t part) const {
+    for (const auto& member : members_)
+        if (part_of(member.address) == part) return &member;
+    return nullptr;
 }
 
 Pool::Pool(std::vector<Member> members) : members_(std::move(members)) {

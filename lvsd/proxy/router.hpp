@@ -54,8 +54,14 @@ private:
 struct Member {
     Endpoint address;
     std::uint32_t weight = 1;  // 0: no new requests
+    std::uint32_t limit = 0;   // requests at a time; 0: any number
+    std::uint16_t slot = 0;    // with a limit: its number in Limits
     friend bool operator==(const Member&, const Member&) = default;
 };
+
+// Numbers that name a route or a server on every director: in counters and in sticky cookies.
+[[nodiscard]] std::uint64_t part_of(const Match& route);
+[[nodiscard]] std::uint64_t part_of(const Endpoint& server);
 
 class Pool {
 public:
@@ -63,6 +69,7 @@ public:
     explicit Pool(std::vector<Member> members);
     // `avoided`: servers that failed for this request. Null: nobody is left.
     [[nodiscard]] const Member* choose(const std::vector<Endpoint>& avoided = {});
+    [[nodiscard]] const Member* find(std::uint64_t part) const;  // null: no such server takes requests
 
 private:
     std::vector<Member> members_;  // with a weight

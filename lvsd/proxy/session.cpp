@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <utility>
 
 #include "lvsd/proxy/hello.hpp"
@@ -14,15 +15,13 @@ namespace {
 
 using std::chrono::seconds;
 
-constexpr Duration kHeadTime = seconds(30);  // for a whole head, however slowly it comes
-constexpr Duration kIdleTime = seconds(60);  // between requests
-constexpr Duration kSilence = seconds(60);   // of both sides, within a request
-constexpr Duration kLinger = seconds(2);     // for the client to read an answer that came before its request ended
-constexpr Duration kTunnelSilence = std::chrono::hours(1);
-constexpr std::size_t kSmall = 256;  // a buffer that an idle connection may keep
+constexpr Duration kLinger = seconds(2);  // for the client to read an answer that came before its request ended
+constexpr std::size_t kSmall = 256;       // a buffer that an idle connection may keep
 
 std::string_view reason_of(int status) {
     switch (status) {
+        case 200:
+            return "OK";
         case 301:
             return "Moved Permanently";
         case 308:
@@ -33,6 +32,8 @@ std::string_view reason_of(int status) {
             return "Not Found";
         case 408:
             return "Request Timeout";
+        case 413:
+            return "Content Too Large";
         case 414:
             return "URI Too Long";
         case 431:
@@ -86,12 +87,12 @@ void Output::clear() {
     sent_ = 0;
 }
 
-Session::Session(Mode mode, const IpAddress& client, bool is_encrypted, Time now, std::string header)
-    : mode_(mode),
+Session::Session(const Site& site, const IpAddress& client, bool is_encrypted, Time now)
+    : mode_(site.mode),
       is_encrypted_(is_encrypted),
       client_(to_string(client)),
-      header_(std::move(header)),
-      due_(now + kHeadTime) {}
+      site_(&site),
+      due_(now + site.settings.head_timeout) {}
 
 bool Session::is_over() const {
     return phase_ == Phase::over && to_client.is_empty() && to_server.is_empty();
@@ -100,6 +101,7 @@ bool Session::is_over() const {
 bool Session::wants_client() const {
     if (client_ended_) return false;
     if (phase_ == Phase::over) return lingers_;
+    if (server_ != Use::busy) return false;  // begin_next() comes first
     return to_server.rest().size() < kMaxWaiting && to_client.rest().size() < kMaxWaiting && in_.size() < kMaxHello;
 }
 
@@ -115,6 +117,7 @@ void Session::end() {
 // ---- the client ---------------------------------------------------------------------------------------------
 
 void Session::on_client(Time now, std::string_view bytes, const Site& site) {
+    site_ = &site;
     switch (phase_) {
         case Phase::head:
             if (in_.empty()) {
@@ -129,18 +132,30 @@ void Session::on_client(Time now, std::string_view bytes, const Site& site) {
         case Phase::busy: {
             const auto size = request_body_.take(bytes);
             to_server.bytes.append(bytes.substr(0, size));
-            if (request_body_.is_bad()) return has_answer_ ? end() : answer(400);
             in_.append(bytes.substr(size));
-            due_ = now + kSilence;
+            check_request_body();
+            due_ = now + (phase_ == Phase::over ? kLinger : silence_);
             return;
         }
         case Phase::tunnel:
             to_server.bytes.append(bytes);
-            due_ = now + kTunnelSilence;
+            due_ = now + site_->settings.stream_timeout;
             return;
         case Phase::over:
             return;
     }
+}
+
+void Session::check_request_body() {
+    const auto most = current().settings.max_body;
+    if (!request_body_.is_bad() && (most == 0 || request_body_.size() <= most)) return;
+    reads_answer_ ? end() : answer(request_body_.is_bad() ? 400 : 413);
+}
+
+void Session::take_route(std::uint32_t route) {
+    route_ = route;
+    silence_ = current().settings.timeout;
+    access_->route = current().part;
 }
 
 void Session::read_heads(Time now, const Site& site) {
@@ -152,15 +167,12 @@ void Session::read_heads(Time now, const Site& site) {
 // How many bytes it used.
 std::size_t Session::begin(Time now, std::string_view bytes, const Site& site) {
     if (bytes.empty()) return 0;
-    if (site.log != AccessLog::off && !access_) {
-        access_ = std::make_unique<Access>();
-        access_->since = now;
-    }
+    if (!access_) access_.emplace().since = now;
     const auto used = mode_ == Mode::tls ? begin_tls(bytes, site) : begin_request(bytes, site);
     if (phase_ != Phase::head)
-        due_ = now + (phase_ == Phase::over ? kLinger : kSilence);
+        due_ = now + (phase_ == Phase::over ? kLinger : silence_);
     else if (in_.empty() && used == 0)
-        due_ = now + kHeadTime;  // the first bytes of a head
+        due_ = now + site.settings.head_timeout;  // the first bytes of a head
     return phase_ == Phase::over ? bytes.size() : used;
 }
 
@@ -174,7 +186,7 @@ std::size_t Session::begin_request(std::string_view bytes, const Site& site) {
         answer(status);
         return bytes.size();
     }
-    if (access_) {
+    if (site.settings.access_log != AccessLog::off) {
         access_->method = request.method;
         access_->host = request.host;
         access_->target = request.target;
@@ -184,19 +196,27 @@ std::size_t Session::begin_request(std::string_view bytes, const Site& site) {
     keeps_open_ = request.keeps_open;
     request_body_ = http::Body(request);
     const auto route = site.router.find(request.host, request.path());
+    if (route) take_route(*route);
     if (!route || site.routes[*route].redirects) {
         keeps_open_ = keeps_open_ && request_body_.is_done();
         route ? redirect(request) : answer(404);
         return request.size;
     }
-    route_ = *route;
+    const auto& settings = current().settings;
+    file_.clear();
+    if (!settings.folder.empty()) file_.append(settings.folder).append(request.path());
+    sticky_ = 0;
+    if (!settings.sticky_cookie.empty()) {
+        const auto value = http::cookie_of(request, settings.sticky_cookie);
+        std::from_chars(value.begin(), value.end(), sticky_, 16);
+    }
     write_request(request);
     const auto rest = bytes.substr(request.size);
     const auto size = request_body_.take(rest);
     to_server.bytes.append(rest.substr(0, size));
     phase_ = Phase::asking;
     phase_after_choice_ = Phase::busy;
-    if (request_body_.is_bad()) answer(400);
+    check_request_body();
     return request.size + size;
 }
 
@@ -209,9 +229,9 @@ std::size_t Session::begin_tls(std::string_view bytes, const Site& site) {
         end();
         return bytes.size();
     }
-    route_ = *route;
-    if (access_) access_->host = hello.name;
-    to_server.bytes.append(header_).append(bytes);
+    take_route(*route);
+    access_->host = hello.name;
+    to_server.bytes.append(bytes);
     request_body_ = {};
     phase_ = Phase::asking;
     phase_after_choice_ = Phase::tunnel;
@@ -222,10 +242,12 @@ std::size_t Session::begin_tls(std::string_view bytes, const Site& site) {
 void Session::write_request(const http::Request& request) {
     to_server.rewind();
     auto& out = to_server.bytes;
-    add(out, {request.method, " ", request.target,
-              is_old_ ? " HTTP/1.0\r\nHost: " : " HTTP/1.1\r\nHost: ", request.authority, "\r\n"});
+    const auto& rules = current().request;
+    add(out, {request.method, " ", request.target, is_old_ ? " HTTP/1.0\r\n" : " HTTP/1.1\r\n"});
+    if (!rules.sets("host")) add(out, {"Host: ", request.authority, "\r\n"});
     std::string chain;
     for (const auto& field : request.fields()) {
+        if (rules.drops(field.name)) continue;
         if (http::is_same(field.name, "x-forwarded-for")) {
             add(chain, {field.value, ", "});
             continue;
@@ -234,10 +256,10 @@ void Session::write_request(const http::Request& request) {
         add(out, {field.name, ": ", field.value, "\r\n"});
     }
     add_framing(out, request);
-    add(out, {"X-Forwarded-For: ", chain, client_, "\r\nX-Forwarded-Proto: ", is_encrypted_ ? "https" : "http"});
+    write_forwarded(request, chain);
     upgrades_ = request.upgrades && !is_old_ && request_body_.is_done();
-    if (upgrades_) add(out, {"\r\nConnection: upgrade\r\nUpgrade: ", request.upgrade});
-    out += "\r\n\r\n";
+    if (upgrades_) add(out, {"Connection: upgrade\r\nUpgrade: ", request.upgrade, "\r\n"});
+    add(out, {rules.lines(), "\r\n"});
     const auto safe = {"GET", "HEAD", "OPTIONS", "PUT", "DELETE", "TRACE"};  // RFC 9110 9.2.2
     repeats_ = request_body_.is_done() && std::ranges::find(safe, request.method) != safe.end();
     to_server.keeps = request_body_.is_done();
@@ -245,12 +267,25 @@ void Session::write_request(const http::Request& request) {
     server_stays_ = true;
 }
 
+// `chain`: the addresses that the client itself has sent.
+void Session::write_forwarded(const http::Request& request, std::string_view chain) {
+    auto& out = to_server.bytes;
+    const auto& rules = current().request;
+    const std::string_view scheme = is_encrypted_ ? "https" : "http";
+    if (!rules.sets("x-forwarded-for")) add(out, {"X-Forwarded-For: ", chain, client_, "\r\n"});
+    if (!rules.sets("x-forwarded-proto")) add(out, {"X-Forwarded-Proto: ", scheme, "\r\n"});
+    if (!site_->settings.forwarded || rules.sets("forwarded")) return;
+    const bool is_v6 = client_.contains(':');
+    add(out, {"Forwarded: for=", is_v6 ? "\"[" : "", client_, is_v6 ? "]\"" : "", ";host=\"", request.authority,
+              "\";proto=", scheme, "\r\n"});
+}
+
 void Session::on_client_end(Time now) {
     client_ended_ = true;
     if (phase_ == Phase::tunnel || (phase_ == Phase::asking && phase_after_choice_ == Phase::tunnel)) {
         if (ends_client_) return end();
         ends_server_ = true;
-        due_ = now + kSilence;
+        due_ = now + silence_;
         return;
     }
     keeps_open_ = false;
@@ -259,12 +294,13 @@ void Session::on_client_end(Time now) {
 
 void Session::on_client_took(Time now, std::size_t size) {
     to_client.on_sent(size);
-    if (size != 0 && !to_client.is_empty()) due_ = std::max(due_, now + kSilence);  // slow, but it reads
+    if (size != 0 && !to_client.is_empty()) due_ = std::max(due_, now + silence_);  // slow, but it reads
 }
 
 // ---- the server ---------------------------------------------------------------------------------------------
 
-void Session::on_server_chosen() {
+void Session::on_server_chosen(std::uint64_t part) {
+    chosen_ = part;
     phase_ = phase_after_choice_;
     if (phase_ == Phase::tunnel) to_server.bytes.append(std::exchange(in_, {}));  // it came while the driver connected
 }
@@ -286,11 +322,11 @@ void Session::on_server(Time now, std::string_view bytes) {
         to_server.keeps = false;
         to_server.release();
     }
-    due_ = now + kSilence;
+    due_ = now + silence_;
     while (phase_ == Phase::busy && !reads_answer_ && !bytes.empty())
         if (!take_response_head(bytes)) return;
     if (phase_ == Phase::tunnel) {
-        due_ = now + kTunnelSilence;
+        due_ = now + site_->settings.stream_timeout;
         to_client.bytes.append(bytes);
         if (access_) access_->bytes += bytes.size();
         return;
@@ -346,8 +382,16 @@ void Session::write_response(const http::Response& response) {
     fmt::format_to(std::back_inserter(out), "HTTP/1.1 {} {}\r\n", response.status, response.reason);
     for (const auto& field : response.fields()) {
         const bool is_length = http::is_same(field.name, "content-length");  // also of an answer without its body
-        if (!is_length && http::is_of_connection(response, field.name)) continue;
+        if ((!is_length && http::is_of_connection(response, field.name)) || current().response.drops(field.name))
+            continue;
         add(out, {field.name, ": ", field.value, "\r\n"});
+    }
+    if (response.status >= 200 || response.status == 101) {
+        out += current().response.lines();
+        // A shared cache must not give this cookie to everybody.
+        if (const auto& name = current().settings.sticky_cookie; !name.empty() && chosen_ != sticky_)
+            out += fmt::format("Set-Cookie: {}={:x}; Path=/; HttpOnly{}\r\nCache-Control: private\r\n", name, chosen_,
+                               is_encrypted_ ? "; Secure" : "");
     }
     if (response.framing == http::Framing::chunked) out += "Transfer-Encoding: chunked\r\n";
     if (response.status == 101)
@@ -367,7 +411,7 @@ void Session::on_server_lost(Time now) {
 void Session::on_server_end(Time now) {
     if (phase_ == Phase::tunnel) {
         ends_client_ = true;
-        due_ = now + kSilence;
+        due_ = now + silence_;
         if (client_ended_) end();
         return;
     }
@@ -391,34 +435,43 @@ void Session::end_exchange(bool server_can_go_on) {
 }
 
 void Session::begin_next(Time now, const Site& site) {
+    site_ = &site;
     server_ = Use::busy;
     if (phase_ != Phase::head) return;
-    due_ = now + kIdleTime;
+    due_ = now + site.settings.idle_timeout;
     if (!in_.empty()) read_heads(now, site);
 }
 
 // ---- answers of the proxy itself ----------------------------------------------------------------------------
 
 void Session::on_no_server(Time now) {
-    due_ = now + kSilence;
+    due_ = now + silence_;
     if (mode_ == Mode::tls) return end();
-    answer(503);
+    const auto& page = site_->settings.maintenance_page;
+    page.empty() ? answer(503) : answer(503, {}, "text/html; charset=utf-8", page);
+}
+
+void Session::on_file(const std::string* text) {
+    text != nullptr ? answer(200, {}, "text/plain", *text) : answer(404);
+}
+
+void Session::answer(int status, std::string_view extra) {
+    answer(status, extra, "text/plain", fmt::format("{} {}\n", status, reason_of(status)));
 }
 
 // An answer that is not the end of the connection leaves the phase `head`.
-void Session::answer(int status, std::string_view extra) {
-    const auto text = fmt::format("{} {}\n", status, reason_of(status));
+void Session::answer(int status, std::string_view extra, std::string_view type, std::string_view text) {
     if (access_) {
         access_->status = status;
         access_->bytes = is_head_ ? 0 : text.size();
     }
     lingers_ = !request_body_.is_done() || phase_ == Phase::head;
-    keeps_open_ = keeps_open_ && request_body_.is_done() && !client_ended_;
-    fmt::format_to(std::back_inserter(to_client.bytes),
-                   "HTTP/1.1 {} {}\r\nContent-Type: text/plain\r\nContent-Length: {}\r\n{}{}\r\n{}", status,
-                   reason_of(status), text.size(), extra,
-                   keeps_open_ ? (is_old_ ? "Connection: keep-alive\r\n" : "") : "Connection: close\r\n",
-                   is_head_ ? "" : text);
+    // The last condition stops a client that sends many requests ahead and reads no answer.
+    keeps_open_ = keeps_open_ && request_body_.is_done() && !client_ended_ && wants_server();
+    fmt::format_to(
+        std::back_inserter(to_client.bytes), "HTTP/1.1 {} {}\r\nContent-Type: {}\r\nContent-Length: {}\r\n{}{}\r\n{}",
+        status, reason_of(status), type, text.size(), extra,
+        keeps_open_ ? (is_old_ ? "Connection: keep-alive\r\n" : "") : "Connection: close\r\n", is_head_ ? "" : text);
     to_server.clear();
     server_ = Use::spent;
     if (keeps_open_)
@@ -441,7 +494,7 @@ void Session::on_time(Time now) {
         return answer(408);
     }
     if ((phase_ == Phase::asking || phase_ == Phase::busy) && !reads_answer_ && mode_ == Mode::http) {
-        due_ = now + kSilence;
+        due_ = now + silence_;
         return answer(request_body_.is_done() ? 504 : 408);
     }
     end();

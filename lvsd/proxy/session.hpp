@@ -15,10 +15,10 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/proxy/http.hpp"
@@ -53,8 +53,8 @@ private:
 
 class Session {
 public:
-    // `header`: what a server gets first, before TLS that is passed through.
-    Session(Mode mode, const IpAddress& client, bool is_encrypted, Time now, std::string header = {});
+    // The site of the latest call must stay alive. It may change only between requests.
+    Session(const Site& site, const IpAddress& client, bool is_encrypted, Time now);
 
     // ---- what happened
     void on_client(Time now, std::string_view bytes, const Site& site);
@@ -72,7 +72,12 @@ public:
     Output to_client, to_server;
     [[nodiscard]] bool is_between() const { return phase_ == Phase::head && in_.empty(); }  // no request has begun
     [[nodiscard]] bool needs_server() const { return phase_ == Phase::asking; }
-    void on_server_chosen();
+    [[nodiscard]] std::uint64_t sticky() const { return sticky_; }  // part_of() the server in the cookie, or 0
+    void on_server_chosen(std::uint64_t part = 0);
+    [[nodiscard]] const std::string& file() const {
+        return file_;
+    }                                       // not empty: it needs this file instead of a server
+    void on_file(const std::string* text);  // null: there is no such file
     [[nodiscard]] std::uint32_t route() const { return route_; }
     [[nodiscard]] bool can_repeat() const;  // with another server
     void repeat();                          // asks for one
@@ -85,8 +90,8 @@ public:
     [[nodiscard]] bool wants_client() const;
     [[nodiscard]] bool wants_server() const { return to_client.rest().size() < kMaxWaiting; }
     [[nodiscard]] Time due() const { return due_; }
-    // The record of the request that has ended, where the site has a log.
-    [[nodiscard]] std::unique_ptr<Access> take_access() { return std::move(access_); }
+    // The record of the request that has ended.
+    [[nodiscard]] std::optional<Access> take_access() { return std::exchange(access_, std::nullopt); }
     [[nodiscard]] const std::string& client() const { return client_; }
 
 private:
@@ -100,7 +105,12 @@ private:
     void write_request(const http::Request& request);
     void write_response(const http::Response& response);
     bool take_response_head(std::string_view& bytes);
+    void write_forwarded(const http::Request& request, std::string_view chain);
+    void check_request_body();
+    [[nodiscard]] const Site::Ready& current() const { return site_->routes[route_]; }
+    void take_route(std::uint32_t route);
     void answer(int status, std::string_view extra = {});
+    void answer(int status, std::string_view extra, std::string_view type, std::string_view text);
     void redirect(const http::Request& request);
     void end_exchange(bool server_can_go_on);
     void end();
@@ -127,8 +137,11 @@ private:
     http::Body request_body_, response_body_;
     std::string in_;         // of the client, not yet read
     std::string server_in_;  // an incomplete head of the server
-    std::string header_;
-    std::unique_ptr<Access> access_;
+    std::string file_;
+    std::uint64_t sticky_ = 0, chosen_ = 0;
+    std::optional<Access> access_;
+    const Site* site_;
+    Duration silence_ = model::RouteSettings{}.timeout;  // of the latest route
     Time due_;
 };
 

@@ -6,6 +6,7 @@
 
 #include <vector>
 
+#include "lvsd/model/proxy.hpp"
 #include "lvsd/proxy/access_log.hpp"
 #include "lvsd/proxy/router.hpp"
 
@@ -17,25 +18,37 @@ struct Route {
     Match match;
     bool redirects = false;  // to https
     std::vector<Member> servers;
+    model::RouteSettings settings{};
     friend bool operator==(const Route&, const Route&) = default;
 };
 
-struct Site {
-    Site() = default;
-    Site(Mode how, std::vector<Route> all, AccessLog logs = AccessLog::off)
-        : mode(how), log(logs), routes(std::move(all)) {
-        std::vector<Match> matches;
-        for (const auto& route : routes) {
-            matches.push_back(route.match);
-            pools.emplace_back(route.servers);
-        }
-        router = Router(matches);
+// The header rules of a route for one direction.
+class Rewrite {
+public:
+    explicit Rewrite(const model::HeaderRules& rules);
+    [[nodiscard]] bool sets(std::string_view name) const { return !set_.empty() && has(set_, name); }
+    [[nodiscard]] bool drops(std::string_view name) const {
+        return sets(name) || (!removed_.empty() && has(removed_, name));
     }
-    Mode mode = Mode::http;
-    AccessLog log = AccessLog::off;
-    std::vector<Route> routes;
+    [[nodiscard]] const std::string& lines() const { return lines_; }  // the new headers
+
+private:
+    [[nodiscard]] static bool has(const std::vector<std::string>& names, std::string_view name);
+    std::vector<std::string> set_, removed_;
+    std::string lines_;
+};
+
+struct Site {
+    struct Ready : Route {  // a route, prepared for requests
+        std::uint64_t part;
+        Pool pool;
+        Rewrite request, response;
+    };
+    Site(Mode how, const std::vector<Route>& all, model::ProxySettings with = {});
+    Mode mode;
+    model::ProxySettings settings;
+    std::vector<Ready> routes;
     Router router;
-    std::vector<Pool> pools;  // of the routes
 };
 
 }  // namespace lvs::proxy

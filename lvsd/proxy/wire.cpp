@@ -2,79 +2,128 @@
 #include "lvsd/proxy/wire.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "lvsd/base/wire_bytes.hpp"
-#include "lvsd/proxy/http.hpp"
 
 namespace lvs::proxy::wire {
 namespace {
 
-constexpr std::size_t kMaxText = http::kMaxHead;
+template <class S, class T>
+concept Either = std::same_as<std::remove_const_t<S>, T>;
 
-void put(WireWriter& out, const Put& value) {
-    out.number(value.service);
-    out.text(value.name);
-    out.number(static_cast<std::uint8_t>(value.mode));
-    out.number(static_cast<std::uint8_t>(value.log));
-    out.number(static_cast<std::uint8_t>(value.header));
-    out.number(static_cast<std::uint32_t>(value.certificates.size()));
-    for (const auto& certificate : value.certificates)
-        out.text(certificate);
-    out.number(static_cast<std::uint32_t>(value.routes.size()));
-    for (const auto& route : value.routes) {
-        out.text(route.match.host);
-        out.text(route.match.path);
-        out.boolean(route.redirects);
-        out.number(static_cast<std::uint32_t>(route.servers.size()));
-        for (const auto& server : route.servers) {
-            out.endpoint(server.address);
-            out.number(server.weight);
-        }
+// The members of each struct, for writing and for reading.
+auto fields(Either<Put> auto& s) {
+    return std::tie(s.service, s.name, s.mode, s.settings, s.certificates, s.routes);
+}
+auto fields(Either<Drop> auto& s) {
+    return std::tie(s.service);
+}
+auto fields(Either<Share> auto& s) {
+    return std::tie(s.worker, s.workers);
+}
+auto fields(Either<Logs> auto& s) {
+    return std::tie(s.paths);
+}
+auto fields(Either<Sockets> auto& s) {
+    return std::tie(s.is_v6);
+}
+auto fields(Either<Files> auto& s) {
+    return std::tie(s.texts);
+}
+auto fields(Either<Hello> auto& s) {
+    return std::tie(s.version);
+}
+auto fields(Either<Alive> auto& s) {
+    return std::tie(s.counted);
+}
+auto fields(Either<WantSockets> auto& s) {
+    return std::tie(s.is_v6);
+}
+auto fields(Either<Counted> auto& s) {
+    return std::tie(s.service, s.part, s.counts.flow, s.counts.answers, s.counts.duration.buckets,
+                    s.counts.duration.seconds);
+}
+auto fields(Either<Flow> auto& s) {
+    return std::tie(s.opened, s.closed, s.in_bytes, s.out_bytes);
+}
+auto fields(Either<Route> auto& s) {
+    return std::tie(s.match.host, s.match.path, s.redirects, s.servers, s.settings);
+}
+auto fields(Either<Member> auto& s) {
+    return std::tie(s.address, s.weight, s.limit, s.slot);
+}
+auto fields(Either<model::HeaderRules> auto& s) {
+    return std::tie(s.set, s.add, s.remove);
+}
+auto fields(Either<model::RouteSettings> auto& s) {
+    return std::tie(s.server_protocol, s.timeout, s.max_body, s.sticky_cookie, s.folder, s.request, s.response);
+}
+auto fields(Either<model::ProxySettings> auto& s) {
+    return std::tie(s.access_log, s.access_log_file, s.proxy_protocol, s.proxy_protocol_from, s.forwarded,
+                    s.transparent, s.head_timeout, s.idle_timeout, s.server_timeout, s.queue_timeout, s.stream_timeout,
+                    s.maintenance_page);
+}
+auto fields(Either<std::pair<std::string, std::string>> auto& s) {
+    return std::tie(s.first, s.second);
+}
+auto fields(const WantFiles& /*s*/) {
+    return std::tie();
+}
+
+template <class T>
+void put(WireWriter& out, const T& value) {
+    if constexpr (Either<T, bool> || std::is_enum_v<T>) {
+        out.number(static_cast<std::uint8_t>(value));
+    } else if constexpr (std::unsigned_integral<T>) {
+        out.number(value);
+    } else if constexpr (Either<T, double>) {
+        out.number(std::bit_cast<std::uint64_t>(value));
+    } else if constexpr (Either<T, Duration>) {
+        out.duration(value);
+    } else if constexpr (Either<T, std::string>) {
+        out.text(value);
+    } else if constexpr (Either<T, Endpoint>) {
+        out.endpoint(value);
+    } else if constexpr (Either<T, Prefix>) {
+        out.prefix(value);
+    } else if constexpr (std::ranges::range<T>) {
+        if constexpr (requires { value.capacity(); }) out.number(static_cast<std::uint32_t>(value.size()));
+        for (const auto& item : value)
+            put(out, item);
+    } else {
+        std::apply([&](const auto&... member) { (put(out, member), ...); }, fields(value));
     }
 }
 
-void get(WireReader& in, Put& value) {
-    value.service = in.number<std::uint32_t>();
-    value.name = in.text(kMaxText);
-    value.mode = in.choice<Mode>(1);
-    value.log = in.choice<AccessLog>(2);
-    value.header = in.choice<ProxyProtocol>(2);
-    for (auto texts = in.number<std::uint32_t>(); texts > 0 && in.ok(); --texts)
-        value.certificates.push_back(in.text(kMaxCertificate));
-    for (auto routes = in.number<std::uint32_t>(); routes > 0 && in.ok(); --routes) {
-        auto& route = value.routes.emplace_back();
-        route.match.host = in.text(kMaxText);
-        route.match.path = in.text(kMaxText);
-        route.redirects = in.boolean();
-        for (auto servers = in.number<std::uint32_t>(); servers > 0 && in.ok(); --servers) {
-            const auto address = in.endpoint();
-            route.servers.push_back({address, in.number<std::uint32_t>()});
-        }
+template <class T>
+void get(WireReader& in, T& value) {
+    if constexpr (Either<T, bool> || Either<T, Mode>) {
+        value = in.choice<T>(1);
+    } else if constexpr (std::is_enum_v<T>) {
+        value = in.choice<T>(static_cast<std::uint8_t>(words(T{}).size() - 1));
+    } else if constexpr (std::unsigned_integral<T>) {
+        value = in.number<T>();
+    } else if constexpr (Either<T, double>) {
+        value = std::bit_cast<double>(in.number<std::uint64_t>());
+    } else if constexpr (Either<T, Duration>) {
+        value = in.duration();
+    } else if constexpr (Either<T, std::string>) {
+        value = in.text(UINT16_MAX);
+    } else if constexpr (Either<T, Endpoint>) {
+        value = in.endpoint();
+    } else if constexpr (Either<T, Prefix>) {
+        value = in.prefix();
+    } else if constexpr (requires { value.capacity(); }) {
+        for (auto left = in.number<std::uint32_t>(); left > 0 && in.ok(); --left)
+            get(in, value.emplace_back());
+    } else if constexpr (std::ranges::range<T>) {
+        for (auto& item : value)
+            get(in, item);
+    } else {
+        std::apply([&](auto&... member) { (get(in, member), ...); }, fields(value));
     }
-}
-
-void put(WireWriter& out, const Drop& value) {
-    out.number(value.service);
-}
-void get(WireReader& in, Drop& value) {
-    value.service = in.number<std::uint32_t>();
-}
-
-void put(WireWriter& out, const Hello& value) {
-    out.number(value.version);
-}
-void get(WireReader& in, Hello& value) {
-    value.version = in.number<std::uint32_t>();
-}
-
-void put(WireWriter& out, const Alive& value) {
-    out.number(value.connections);
-    out.number(value.requests);
-}
-void get(WireReader& in, Alive& value) {
-    value.connections = in.number<std::uint64_t>();
-    value.requests = in.number<std::uint64_t>();
 }
 
 template <class Message>

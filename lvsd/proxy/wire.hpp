@@ -4,7 +4,9 @@
 //
 //   lvsd -> proxy   Orders in pieces: Put (a virtual service: its routes, servers and weights) and Drop (it). The pieces
 //                   of the first Put of a service bring its listening sockets.
-//   proxy -> lvsd   Hello (first message), Alive (once a second, with what the proxy has done)
+//                   Share, Logs, Sockets and Files bring things that a process without privileges cannot make.
+//   proxy -> lvsd   Hello (first message), Alive (once a second, with its counts), WantSockets and WantFiles. No byte of
+//                   a client is in any of them.
 //
 // A later Put replaces routes, servers and weights. Connections and requests that are under way are not touched.
 #pragma once
@@ -17,12 +19,13 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/proxy/counts.hpp"
 #include "lvsd/proxy/proxy_protocol.hpp"
 #include "lvsd/proxy/site.hpp"
 
 namespace lvs::proxy::wire {
 
-inline constexpr std::uint32_t kVersion = 1;
+inline constexpr std::uint32_t kVersion = 2;
 inline constexpr std::size_t kMaxCertificate = 60'000;
 inline constexpr std::size_t kPiece = std::size_t{32} * 1024;
 inline constexpr std::size_t kMaxOrder = std::size_t{64} << 20U;
@@ -33,8 +36,7 @@ struct Put {
     std::uint32_t service = 0;
     std::string name;
     Mode mode = Mode::http;
-    AccessLog log = AccessLog::off;
-    ProxyProtocol header = ProxyProtocol::off;
+    model::ProxySettings settings;
     std::vector<std::string> certificates;  // texts of files; not empty: TLS ends here
     std::vector<Route> routes;
     friend bool operator==(const Put&, const Put&) = default;
@@ -43,18 +45,47 @@ struct Drop {
     std::uint32_t service = 0;
     friend bool operator==(const Drop&, const Drop&) = default;
 };
-using Order = std::variant<Put, Drop>;
+struct Share {  // the first order; it comes with the memory of Limits
+    std::uint32_t worker = 0, workers = 0;
+    friend bool operator==(const Share&, const Share&) = default;
+};
+struct Logs {  // all files of access logs; it comes with a descriptor for each
+    std::vector<std::string> paths;
+    friend bool operator==(const Logs&, const Logs&) = default;
+};
+struct Sockets {  // it comes with TCP sockets that may bind to any address
+    bool is_v6 = false;
+    friend bool operator==(const Sockets&, const Sockets&) = default;
+};
+struct Files {                                               // all files of routes with `folder`
+    std::vector<std::pair<std::string, std::string>> texts;  // path and text
+    friend bool operator==(const Files&, const Files&) = default;
+};
+using Order = std::variant<Put, Drop, Share, Logs, Sockets, Files>;
 
 struct Hello {
     std::uint32_t version = kVersion;
     friend bool operator==(const Hello&, const Hello&) = default;
 };
-struct Alive {
-    std::uint64_t connections = 0;  // of clients, open now
-    std::uint64_t requests = 0;     // since the start
+struct Counted {  // since the last report of this part
+    std::uint32_t service = 0;
+    std::uint64_t part = 0;
+    Counts counts;
+    friend bool operator==(const Counted&, const Counted&) = default;
+};
+inline constexpr std::size_t kMaxCounted = 256;
+struct Alive {  // several follow each other if one has no room for all counts
+    std::vector<Counted> counted;
     friend bool operator==(const Alive&, const Alive&) = default;
 };
-using Report = std::variant<Hello, Alive>;
+struct WantSockets {  // lvsd answers with Sockets
+    bool is_v6 = false;
+    friend bool operator==(const WantSockets&, const WantSockets&) = default;
+};
+struct WantFiles {  // lvsd reads them anew, and answers with Files
+    friend bool operator==(const WantFiles&, const WantFiles&) = default;
+};
+using Report = std::variant<Hello, Alive, WantSockets, WantFiles>;
 
 [[nodiscard]] Bytes encode(const Order& order);
 [[nodiscard]] Result<Order> decode_order(std::span<const std::uint8_t> bytes);

@@ -9,7 +9,6 @@
 
 #include "lvsd/proxy/worker_sources.hpp"
 #include "lvsd/runtime/clock.hpp"
-#include "lvsd/runtime/fd_link.hpp"
 #include "lvsd/runtime/socket_address.hpp"
 
 namespace lvs::proxy {
@@ -17,35 +16,18 @@ namespace {
 
 using std::chrono::seconds;
 
-constexpr Duration kConnectTime = seconds(3);
 constexpr Duration kIdleServer = seconds(4);  // common servers close after 5 s
 constexpr std::size_t kMaxTlsWrite = std::size_t{1} << 20U;
-constexpr std::size_t kMaxLog = std::size_t{1} << 20U;  // of one turn
 constexpr int kAcceptsPerTurn = 64;
 constexpr int kRoundsPerTurn = 16;  // of one client, each with at most a buffer of bytes; then it is the others' turn
 constexpr std::size_t kMaxStreamsOfAll = 10000;
-// Several processes wait for the same socket, and only one must wake for each connection.
-constexpr std::uint32_t kAccept = EPOLLIN | EPOLLEXCLUSIVE;
 
-Endpoint endpoint_of(const sockaddr_storage& storage) {
-    if (storage.ss_family == AF_INET6) {
-        const auto& v6 = reinterpret_cast<const sockaddr_in6&>(storage);
-        return {IpAddress::from_bytes({reinterpret_cast<const std::uint8_t*>(&v6.sin6_addr), 16}), ntohs(v6.sin6_port)};
-    }
-    const auto& v4 = reinterpret_cast<const sockaddr_in&>(storage);
-    return {IpAddress::from_bytes({reinterpret_cast<const std::uint8_t*>(&v4.sin_addr), 4}), ntohs(v4.sin_port)};
-}
-
-std::string header_for(ProxyProtocol version, int socket, const Endpoint& client) {
-    sockaddr_storage to{};
-    socklen_t size = sizeof to;
-    if (version == ProxyProtocol::off || getsockname(socket, reinterpret_cast<sockaddr*>(&to), &size) != 0) return {};
-    return proxy_header(version, client, endpoint_of(to));
-}
-
-// The result of SSL_read() and SSL_write() as that of a system call.
+// The result of SSL_read() and SSL_write() as that of a system call. SSL_get_error() needs an empty queue of
+// errors, so every call of OpenSSL that can fail clears it afterwards.
 ssize_t tls_result(const SSL* connection, int result) {
-    switch (SSL_get_error(connection, result)) {
+    const int error = SSL_get_error(connection, result);
+    ERR_clear_error();
+    switch (error) {
         case SSL_ERROR_ZERO_RETURN:
             return 0;
         case SSL_ERROR_WANT_READ:
@@ -60,18 +42,14 @@ ssize_t tls_result(const SSL* connection, int result) {
 
 }  // namespace
 
-std::size_t Worker::EndpointHash::operator()(const Endpoint& endpoint) const {
-    const auto bytes = endpoint.address.bytes();
-    return std::hash<std::string_view>{}({reinterpret_cast<const char*>(bytes.data()), bytes.size()}) ^ endpoint.port;
-}
-
 Worker::Worker(Fd link) : link_(std::move(link)) {}
 Worker::~Worker() = default;
 
 // ---- the loop -----------------------------------------------------------------------------------------------
 
 Result<void> Worker::open(std::uint32_t max_files) {
-    max_clients_ = max_files > 200 ? (max_files - 100) / 2 : 50;
+    // Most clients of a crowd are idle and need no server, so clients may have two thirds of the descriptors.
+    max_clients_ = max_files > 400 ? (max_files - 300) / 3 * 2 : 50;
     epoll_ = Fd(epoll_create1(EPOLL_CLOEXEC));
     if (!epoll_) return fail_errno(errno, "proxy: epoll_create1");
     epoll_event event{.events = EPOLLIN, .data = {.ptr = nullptr}};
@@ -99,10 +77,10 @@ Result<void> Worker::run() {
 void Worker::poll() {
     std::array<epoll_event, 256> events;
     const auto unfinished = std::exchange(unfinished_, {});
-    const auto until = unfinished.empty() ? next_second_ - monotonic_now() : Duration{};
+    const auto until = unfinished.empty() ? next_second_ - now_ : Duration{};
     const auto wait = std::chrono::ceil<std::chrono::milliseconds>(until).count();
     const int count = epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()),
-                                 static_cast<int>(std::clamp<std::int64_t>(wait, 0, 1000)));
+                                 static_cast<int>(std::clamp<std::int64_t>(wait, 0, queue_.empty() ? 1000 : 1)));
     now_ = monotonic_now();
     for (const auto& event : std::span(events).first(static_cast<std::size_t>(std::max(count, 0)))) {
         if (event.data.ptr == nullptr) {
@@ -126,36 +104,42 @@ void Worker::poll() {
             if (!server.fd) continue;
             if (server.exchange != nullptr)
                 work(server.exchange->owner);
-            else if (server.can_read)
-                close(server);  // nobody asked for anything: it closes, or misbehaves
+            else
+                on_idle(server);
         }
     }
     for (auto* client : unfinished)
         if (client->fd) work(*client);
     if (now_ >= next_second_) on_second(now_);
-    if (!log_.empty()) write_log();
+    work_queue();
+    write_log();
 }
 
 void Worker::on_second(Time now) {
     next_second_ = now + seconds(1);
-    say(wire::Alive{clients_, requests_});
+    for (auto& stock : stocks_)
+        stock.is_ordered = false;  // if lvsd could make none, ask again
     for (auto* listener : std::exchange(paused_, {}))
         if (const auto watched = watch(*listener, kAccept); !watched) error_ = watched.error();
     for (std::size_t i = 0; i < sources_.size(); ++i) {
         auto* source = sources_[i].get();
         if (source == nullptr) continue;
         if (source->kind == Source::Kind::client) {
+            count(static_cast<Client&>(*source));
             on_time(static_cast<Client&>(*source));
         } else if (source->kind == Source::Kind::server) {
             auto& server = static_cast<Server&>(*source);
+            if (server.exchange != nullptr) count(server);
             if (server.exchange == nullptr && now - server.since >= kIdleServer) close(server);
-            if (server.exchange != nullptr && !server.is_connected && now - server.since >= kConnectTime) {
+            if (server.exchange != nullptr && !server.is_connected &&
+                now - server.since >= server.exchange->site->settings.server_timeout) {
                 auto& exchange = *server.exchange;
                 lose_server(exchange);
                 work(exchange.owner);
             }
         }
     }
+    report();
 }
 
 void Worker::on_time(Client& client) {
@@ -164,7 +148,7 @@ void Worker::on_time(Client& client) {
         is_due |= now_ >= machine.due();
         machine.on_time(now_);
     };
-    client.http2 ? look(*client.http2) : look(client.session);
+    if (client.streams.empty()) client.http2 ? look(*client.http2) : look(client.session);
     for (auto& [id, stream] : client.streams)
         look(stream.session);
     if (is_due) work(client);
@@ -174,61 +158,6 @@ void Worker::release(Source& source) {
     auto& owner = sources_[static_cast<std::size_t>(source.fd.get())];
     source.fd.reset();
     released_.push_back(std::move(owner));
-}
-
-// ---- lvsd ---------------------------------------------------------------------------------------------------
-
-void Worker::on_link() {
-    static std::array<std::uint8_t, wire::kPiece + 2> piece;
-    const auto size = receive_message(link_.get(), piece, sockets_);
-    if (size < 0 && would_block()) return;
-    is_over_ = size <= 0;
-    if (is_over_) return;
-    auto order = joiner_.add({piece.data(), static_cast<std::size_t>(size)});
-    if (order && *order) return obey(**std::move(order), std::exchange(sockets_, {}));
-    if (order) return;
-    error_ = order.error();
-    is_over_ = true;
-}
-
-void Worker::obey(wire::Order order, std::vector<Fd> sockets) {
-    const auto stop_listening = [this](Service& service) {
-        for (auto* listener : std::exchange(service.listeners, {})) {
-            std::erase(paused_, listener);
-            // Other processes have the same socket, so close() alone would leave it in the epoll set.
-            static_cast<void>(epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, listener->fd.get(), nullptr));
-            release(*listener);
-        }
-    };
-    if (const auto* drop = std::get_if<wire::Drop>(&order)) {
-        const auto found = services_.find(drop->service);
-        if (found == services_.end()) return;
-        stop_listening(*found->second);
-        services_.erase(found);
-        return;
-    }
-    auto& put = std::get<wire::Put>(order);
-    auto& service = services_[put.service];
-    if (!service) service = std::make_shared<Service>();
-    service->name = std::move(put.name);
-    service->header = put.header;
-    service->certificates = put.certificates.empty() ? nullptr : std::make_shared<const Certificates>(put.certificates);
-    service->site = std::make_shared<Site>(put.mode, std::move(put.routes), put.log);
-    if (sockets.empty()) return;
-    stop_listening(*service);
-    for (auto& socket : sockets) {
-        const auto at = static_cast<std::size_t>(socket.get());
-        if (at >= sources_.size()) sources_.resize(at + 1);
-        auto listener = std::make_unique<Listener>(std::move(socket), service);
-        service->listeners.push_back(listener.get());
-        if (const auto watched = watch(*listener, kAccept); !watched) error_ = watched.error();
-        sources_[at] = std::move(listener);
-    }
-}
-
-// A report that finds no room is lost; the next one says the same.
-void Worker::say(const wire::Report& report) {
-    if (send_message(link_.get(), wire::encode(report)) < 0 && !would_block() && errno != ENOBUFS) is_over_ = true;
 }
 
 // ---- clients ------------------------------------------------------------------------------------------------
@@ -244,14 +173,11 @@ void Worker::accept(Listener& listener) {
             return;
         }
         send_at_once(socket.get());
-        const auto at = static_cast<std::size_t>(socket.get());
-        if (at >= sources_.size()) sources_.resize(at + 1);
-        const auto address = endpoint_of(from);
-        auto header = header_for(listener.service->header, socket.get(), address);
-        auto client = std::make_unique<Client>(std::move(socket), listener.service, address, std::move(header), now_);
-        auto& added = *client;
+        auto& added = keep(std::make_unique<Client>(std::move(socket), listener.service, endpoint_of(from), now_));
         added.certificates = listener.service->certificates;
-        sources_[at] = std::move(client);
+        added.flow.opened = 1;
+        for (const auto& network : added.site->settings.proxy_protocol_from)
+            added.owes_header |= contains(network, added.from.address);
         ++clients_;
         if (added.certificates) added.tls = added.certificates->accept(added.fd.get());
         if ((added.certificates && !added.tls) || !watch(added, kStream)) close(added);
@@ -265,26 +191,30 @@ void Worker::pause(Listener& listener) {
 }
 
 void Worker::close(Client& client) {
-    note(client);
+    give_back(client);
     if (client.tls && !client.is_shut) static_cast<void>(SSL_shutdown(client.tls.get()));
     ERR_clear_error();
-    if (client.server != nullptr) close(*client.server);
     for (auto& [id, stream] : client.streams)
         give_back(stream);
+    while (!client.idle.empty())
+        close(*client.idle.back());
+    client.flow.closed = 1;
+    count(client);
     std::erase(unfinished_, &client);
     --clients_;
     streams_ -= client.streams.size();
     release(client);
 }
 
+void Worker::work_later(Client& client) {
+    if (std::ranges::count(unfinished_, &client) == 0) unfinished_.push_back(&client);
+}
+
 // Moves bytes until nothing more can be done now, or others must have their turn.
 void Worker::work(Client& client) {
     int rounds = 0;
     for (bool again = true; again;) {
-        if (++rounds > kRoundsPerTurn) {
-            if (std::ranges::count(unfinished_, &client) == 0) unfinished_.push_back(&client);
-            return;
-        }
+        if (++rounds > kRoundsPerTurn) return work_later(client);
         again = read_client(client);
         if (!client.fd) return;
         again = (client.http2 ? work_streams(client) : work_session(client)) || again;
@@ -298,6 +228,7 @@ void Worker::work(Client& client) {
 
 bool Worker::work_session(Client& client) {
     auto& session = client.session;
+    const bool reads_next = session.server() != Session::Use::busy && client.can_read;
     while (session.server() != Session::Use::busy) {
         give_back(client);
         client.site = client.service->site;
@@ -305,7 +236,7 @@ bool Worker::work_session(Client& client) {
     }
     if (session.needs_server() && client.server == nullptr) connect(client);
     const bool wrote = write_server(client);
-    return read_server(client) || wrote;
+    return read_server(client) || wrote || reads_next;
 }
 
 bool Worker::work_streams(Client& client) {
@@ -313,12 +244,13 @@ bool Worker::work_streams(Client& client) {
     if (client.service->site->mode == Mode::http) client.site = client.service->site;
     for (const auto id : http2.take_opened()) {
         if (!http2.is_open(id)) continue;
-        // Each stream needs a socket to a server. max_clients_ reserves only one such socket for each client.
+        // Each stream needs a socket to a server. max_clients_ reserves only one such socket for two clients.
         if (!client.streams.empty() && streams_ >= std::min(max_clients_ - clients_, kMaxStreamsOfAll)) {
             http2.refuse(id);
             continue;
         }
-        client.streams.emplace(id, Exchange{client, client.site, Session(Mode::http, client.address, true, now_)});
+        client.streams.emplace(
+            id, Exchange{client, client.site, Session(*client.site, client.from.address, client.tls != nullptr, now_)});
         ++streams_;
     }
     bool again = false;
@@ -353,16 +285,24 @@ bool Worker::work_stream(Http2& http2, Http2::Id id, Exchange& stream) {
 
 // As recv(2).
 ssize_t Worker::receive(Client& client) {
-    if (!client.tls) return ::recv(client.fd.get(), buffer_.data(), buffer_.size(), 0);
-    ERR_clear_error();
+    // After a short read the socket is empty, and epoll tells when it has more.
+    if (!client.tls) {
+        const auto size = ::recv(client.fd.get(), buffer_.data(), buffer_.size(), 0);
+        client.can_read = size == std::ssize(buffer_) || client.has_ended;
+        return size;
+    }
+    constexpr std::int64_t kShort = 4096;  // OpenSSL asks the socket for 16 KiB
+    auto* socket = SSL_get_rbio(client.tls.get());
+    const auto before = BIO_number_read(socket);
     const int size = SSL_read(client.tls.get(), buffer_.data(), static_cast<int>(buffer_.size()));
+    const auto taken = static_cast<std::int64_t>(BIO_number_read(socket) - before);
+    client.can_read = taken <= size || taken > kShort || SSL_has_pending(client.tls.get()) == 1 || client.has_ended;
     return size > 0 ? size : tls_result(client.tls.get(), size);
 }
 
 // As send(2).
 ssize_t Worker::send(Client& client, std::string_view bytes) {
     if (!client.tls) return ::send(client.fd.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
-    ERR_clear_error();
     const int size = SSL_write(client.tls.get(), bytes.data(), static_cast<int>(std::min(bytes.size(), kMaxTlsWrite)));
     if (size > 0) return size;
     if (const auto result = tls_result(client.tls.get(), size); result != 0) return result;
@@ -378,32 +318,35 @@ void Worker::shut(Client& client) {
     ::shutdown(client.fd.get(), SHUT_WR);
 }
 
-// ---- the log ------------------------------------------------------------------------------------------------
-
-void Worker::note(Exchange& exchange) {
-    const auto access = exchange.session.take_access();
-    if (!access) return;
-    if (exchange.server != nullptr) access->server = to_string(exchange.server->address);
-    if (log_.size() < kMaxLog)
-        log_ += access_line(exchange.site->log, exchange.owner.service->name, exchange.session.client(), *access, now_);
-}
-
-// Standard error is the journal's socket, or a file. A journal that does not keep up loses lines; clients never wait.
-void Worker::write_log() {
-    auto written = ::send(STDERR_FILENO, log_.data(), log_.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-    if (written < 0 && errno == ENOTSOCK) written = ::write(STDERR_FILENO, log_.data(), log_.size());
-    log_.clear();
+// Takes only the header from the socket, because OpenSSL reads the rest itself.
+bool Worker::read_header(Client& client) {
+    const auto size = ::recv(client.fd.get(), buffer_.data(), kMaxProxyHeader, MSG_PEEK);
+    const auto header = read_proxy_header({buffer_.data(), static_cast<std::size_t>(std::max<ssize_t>(size, 0))});
+    if (header.state != ProxyHeader::State::done) {
+        client.can_read = false;
+        if (header.state == ProxyHeader::State::refused || client.has_ended) close(client);
+        return false;
+    }
+    static_cast<void>(::recv(client.fd.get(), buffer_.data(), header.size, 0));
+    client.owes_header = false;
+    if (header.ends) std::tie(client.from, client.to) = *header.ends;
+    client.session = Session(*client.site, client.from.address, client.tls != nullptr, now_);
+    return true;
 }
 
 bool Worker::read_client(Client& client) {
     if (!client.can_read || !(client.http2 ? client.http2->wants_client() : client.session.wants_client()))
         return false;
+    if (client.owes_header) return read_header(client);
     const auto size = receive(client);
     if (size > 0) {
-        if (static_cast<std::size_t>(size) < buffer_.size() && !client.has_ended && !client.tls)
-            client.can_read = false;
         const std::string_view bytes(buffer_.data(), static_cast<std::size_t>(size));
-        if (client.tls && !client.http2 && speaks_http2(client.tls.get())) client.http2 = std::make_unique<Http2>(now_);
+        client.flow.in_bytes += bytes.size();
+        if (!std::exchange(client.has_spoken, true) && client.site->mode == Mode::http) {
+            if (client.tls) ERR_clear_error();  // a handshake can succeed and leave errors
+            if (client.tls ? speaks_http2(client.tls.get()) : bytes.starts_with("PRI * HTTP/2.0"))
+                client.http2 = std::make_unique<Http2>(now_, client.site->settings.idle_timeout);
+        }
         if (client.http2) {
             client.http2->on_client(now_, bytes);
             return true;
@@ -430,6 +373,7 @@ bool Worker::write_client(Client& client) {
         const auto size = send(client, rest);
         if (size >= 0) {
             const auto sent = static_cast<std::size_t>(size);
+            client.flow.out_bytes += sent;
             client.http2 ? output.on_sent(sent) : client.session.on_client_took(now_, sent);
             if (sent < asked && !client.tls) client.can_write = false;
             return output.is_empty() || client.tls;

@@ -9,6 +9,9 @@
 // Every socket is registered once, edge-triggered. A flag remembers whether it may have more to read or room to write, so a
 // small request costs two reads, two writes and two waits.
 //
+// A request waits in one queue if its servers are at their limit, or if it needs a socket or a file from lvsd. While any waits,
+// the worker looks at them every millisecond, because other workers do not tell when they free a place.
+//
 // A Put of lvsd replaces the Site of a service. Requests under way keep the old one. The end of the link with lvsd is the end
 // of the process.
 #pragma once
@@ -21,6 +24,7 @@
 #include <vector>
 
 #include "lvsd/proxy/http2.hpp"
+#include "lvsd/proxy/limits.hpp"
 #include "lvsd/proxy/wire.hpp"
 #include "lvsd/runtime/fd.hpp"
 
@@ -44,18 +48,36 @@ private:
     struct Exchange;
     struct Client;
     struct Server;
-    struct EndpointHash {
-        std::size_t operator()(const Endpoint& endpoint) const;
+    using Idle = std::vector<Server*>;
+    struct Log {
+        Fd file;
+        std::string lines{};  // of this turn
     };
+    struct Stock {  // of sockets for `transparent`
+        std::vector<Fd> sockets;
+        bool is_ordered = false;
+    };
+    enum class Outcome : std::uint8_t { done, failed, waits };
 
     [[nodiscard]] Result<void> watch(Source& source, std::uint32_t events);
     void poll();
     void on_second(Time now);
+    template <class T>
+    T& keep(std::unique_ptr<T> source);
     void release(Source& source);  // its memory, at the end of this turn
 
     void on_link();
-    void obey(wire::Order order, std::vector<Fd> sockets);
-    void say(const wire::Report& report);
+    void obey(wire::Put& order);
+    void obey(wire::Drop& order);
+    void obey(wire::Share& order);
+    void obey(wire::Logs& order);
+    void obey(wire::Sockets& order);
+    void obey(wire::Files& order);
+    void stop_listening(Service& service);
+    bool say(const wire::Report& report);  // false: the link has no room
+    void report();
+    static void count(Client& client);
+    static void count(Server& server);
 
     void accept(Listener& listener);
     void pause(Listener& listener);
@@ -68,7 +90,16 @@ private:
     [[nodiscard]] bool read_server(Exchange& exchange);
     [[nodiscard]] bool write_client(Client& client);
     [[nodiscard]] bool write_server(Exchange& exchange);
+    [[nodiscard]] bool read_header(Client& client);
+    [[nodiscard]] static bool flush(Server& server, Output& output);
+    void work_later(Client& client);
     void connect(Exchange& exchange);
+    void work_queue();
+    [[nodiscard]] bool serve(Exchange& exchange);
+    [[nodiscard]] Outcome attach(Exchange& exchange, const Endpoint& address);
+    [[nodiscard]] Outcome dial(Exchange& exchange, const Endpoint& address);
+    void detach(Server& server);
+    void on_idle(Server& server);
     void on_connected(Server& server);
     void lose_server(Exchange& exchange);
     void give_back(Exchange& exchange);
@@ -87,7 +118,6 @@ private:
     std::size_t max_clients_ = 0;
     std::size_t clients_ = 0;
     std::size_t streams_ = 0;  // of all clients with HTTP/2
-    std::uint64_t requests_ = 0;
     bool is_over_ = false;
     std::optional<Error> error_;
     wire::Joiner joiner_;
@@ -95,10 +125,17 @@ private:
     std::map<std::uint32_t, std::shared_ptr<Service>> services_;  // owners: this map and the connections
     std::vector<std::unique_ptr<Source>> sources_;                // by descriptor
     std::vector<std::unique_ptr<Source>> released_;
-    std::vector<Listener*> paused_;    // until the next second
-    std::vector<Client*> unfinished_;  // they go on in the next turn
-    std::unordered_map<Endpoint, std::vector<Server*>, EndpointHash> idle_;
-    std::string log_;
+    std::vector<Listener*> paused_;                 // until the next second
+    std::vector<Client*> unfinished_;               // they go on in the next turn
+    std::unordered_map<std::uint64_t, Idle> idle_;  // by part_of() the server
+    std::vector<Exchange*> queue_;                  // the oldest first
+    std::vector<wire::Counted> unreported_;
+    Limits limits_;
+    std::array<Stock, 2> stocks_;  // IPv4 and IPv6
+    std::map<std::string, std::string> files_;
+    Time files_time_{}, files_ordered_{};  // when `files_` and the next ones were asked for
+    std::map<std::string, Log> logs_;      // by path
+    std::string log_;                      // for standard error
     std::array<char, 65536> buffer_;
 };
 

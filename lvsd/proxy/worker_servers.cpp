@@ -9,43 +9,140 @@ namespace {
 constexpr std::size_t kIdlePerServer = 256;
 constexpr std::size_t kMaxTries = 3;        // servers for one request
 constexpr std::size_t kStreamRead = 16384;  // a client can have a hundred streams, and read none
+constexpr std::size_t kMaxQueue = 2048;
+constexpr std::size_t kLowStock = 32;
+constexpr Duration kFilesPause = std::chrono::milliseconds(100);  // clients cannot make lvsd read more often
+
+Endpoint local_end_of(int socket) {
+    sockaddr_storage address{};
+    socklen_t size = sizeof address;
+    static_cast<void>(getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size));
+    return endpoint_of(address);
+}
 
 }  // namespace
 
+// ---- the choice of a server ---------------------------------------------------------------------------------
+
 void Worker::connect(Exchange& exchange) {
-    auto& pool = exchange.site->pools.at(exchange.session.route());
-    while (exchange.failed.size() < kMaxTries) {
-        const auto* chosen = pool.choose(exchange.failed);
-        if (chosen == nullptr) break;
-        const auto address = chosen->address;
-        if (auto& idle = idle_[address]; !idle.empty()) {
-            exchange.server = idle.back();
-            idle.pop_back();
-            exchange.server->exchange = &exchange;
-            exchange.server->is_reused = true;
-            exchange.session.on_server_chosen();
-            return;
-        }
-        Fd socket(
-            ::socket(address.address.is_v4() ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-        const auto to = socket_address(address);
-        if (!socket || (::connect(socket.get(), to.get(), to.size) != 0 && errno != EINPROGRESS)) {
-            exchange.failed.push_back(address);
-            continue;
-        }
-        send_at_once(socket.get());
-        const auto at = static_cast<std::size_t>(socket.get());
-        if (at >= sources_.size()) sources_.resize(at + 1);
-        auto server = std::make_unique<Server>(std::move(socket), address, now_);
-        server->exchange = &exchange;
-        exchange.server = server.get();
-        sources_[at] = std::move(server);
-        if (watch(*exchange.server, kStream)) return;
-        close(*exchange.server);
-        exchange.failed.push_back(address);
-    }
-    exchange.session.on_no_server(now_);
+    if (exchange.queued || serve(exchange)) return;
+    // Requests for files leave room for the others.
+    if (queue_.size() >= (exchange.session.file().empty() ? kMaxQueue : kMaxQueue / 2))
+        return exchange.session.on_no_server(now_);
+    exchange.queued = now_;
+    queue_.push_back(&exchange);
 }
+
+void Worker::work_queue() {
+    limits_.forget_waiting();
+    bool needs_files = false;
+    const Site::Ready* full = nullptr;  // later requests of this route need not try
+    std::erase_if(queue_, [&](Exchange* each) {
+        auto& session = each->session;
+        const auto* route = &each->site->routes.at(session.route());
+        if (session.needs_server() && (route == full || !serve(*each))) {
+            if (session.sticky() == 0 && each->failed.empty()) full = route;
+            needs_files |= !session.file().empty();
+            if (now_ - *each->queued < each->site->settings.queue_timeout) return false;
+            session.on_no_server(now_);
+        }
+        each->queued.reset();
+        work_later(each->owner);
+        return true;
+    });
+    if (needs_files && files_ordered_ == files_time_ && now_ - files_time_ >= kFilesPause && say(wire::WantFiles{}))
+        files_ordered_ = now_;
+}
+
+// Gives the request a server or an answer. False: it must wait.
+bool Worker::serve(Exchange& exchange) {
+    auto& session = exchange.session;
+    const auto since = exchange.queued.value_or(now_);
+    if (!session.file().empty()) {
+        if (files_time_ < since) return false;  // the file may be newer than the list
+        const auto found = files_.find(session.file());
+        session.on_file(found == files_.end() ? nullptr : &found->second);
+        return true;
+    }
+    auto& pool = exchange.site->routes.at(session.route()).pool;
+    auto avoided = exchange.failed;
+    std::vector<std::uint16_t> full;
+    while (exchange.failed.size() < kMaxTries) {
+        const auto* sticky = session.sticky() != 0 && avoided.empty() ? pool.find(session.sticky()) : nullptr;
+        const auto* chosen = sticky != nullptr ? sticky : pool.choose(avoided);
+        if (chosen == nullptr) break;
+        if (chosen->limit == 0 || limits_.take(*chosen, since)) {
+            const auto outcome = attach(exchange, chosen->address);
+            if (chosen->limit != 0 && outcome == Outcome::done) exchange.server->slot = chosen->slot;
+            if (chosen->limit != 0 && outcome != Outcome::done) limits_.give_back(chosen->slot);
+            if (outcome != Outcome::failed) return outcome == Outcome::done;
+            exchange.failed.push_back(chosen->address);
+        } else {
+            full.push_back(chosen->slot);
+            if (sticky != nullptr) break;
+        }
+        avoided.push_back(chosen->address);
+    }
+    for (const auto slot : full)
+        limits_.wait(slot, since);
+    if (full.empty()) session.on_no_server(now_);
+    return full.empty();
+}
+
+Worker::Outcome Worker::attach(Exchange& exchange, const Endpoint& address) {
+    const auto& site = *exchange.site;
+    const bool is_http2 =
+        site.routes[exchange.session.route()].settings.server_protocol == model::ServerProtocol::http2;
+    const bool is_private =
+        site.mode == Mode::tls || site.settings.transparent || site.settings.proxy_protocol != ProxyProtocol::off;
+    auto& idle = is_private ? exchange.owner.idle : idle_[part_of(address)];
+    const auto found = std::find_if(idle.rbegin(), idle.rend(), [&](const Server* each) {
+        return each->address == address && (each->http2 != nullptr) == is_http2;
+    });
+    if (found != idle.rend()) {
+        exchange.server = *found;
+        idle.erase(std::prev(found.base()));
+        exchange.server->is_reused = true;
+        exchange.session.on_server_chosen(exchange.server->part);
+    } else {
+        if (const auto outcome = dial(exchange, address); outcome != Outcome::done) return outcome;
+        exchange.server->home = &idle;
+        if (is_http2) exchange.server->http2 = std::make_unique<Upstream>();
+    }
+    exchange.server->exchange = &exchange;
+    exchange.server->flow.opened = 1;
+    return Outcome::done;
+}
+
+Worker::Outcome Worker::dial(Exchange& exchange, const Endpoint& address) {
+    const auto& settings = exchange.site->settings;
+    const auto& client = exchange.owner;
+    const bool is_v6 = !address.address.is_v4();
+    Fd socket;
+    if (settings.transparent) {
+        auto& [sockets, is_ordered] = stocks_[is_v6 ? 1 : 0];
+        if (sockets.size() < kLowStock && !is_ordered) is_ordered = say(wire::WantSockets{is_v6});
+        if (sockets.empty()) return Outcome::waits;
+        socket = std::move(sockets.back());
+        sockets.pop_back();
+        const auto from = socket_address({client.from.address, 0});
+        if (::bind(socket.get(), from.get(), from.size) != 0) return Outcome::failed;
+    } else {
+        socket = Fd(::socket(is_v6 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    }
+    const auto to = socket_address(address);
+    if (!socket || (::connect(socket.get(), to.get(), to.size) != 0 && errno != EINPROGRESS)) return Outcome::failed;
+    send_at_once(socket.get());
+    auto server = std::make_unique<Server>(std::move(socket), address, now_);
+    if (!watch(*server, kStream)) return Outcome::failed;
+    if (settings.proxy_protocol != ProxyProtocol::off)
+        server->own.bytes =
+            proxy_header(settings.proxy_protocol, client.from, client.to ? *client.to : local_end_of(client.fd.get()));
+    exchange.server = &keep(std::move(server));
+    return Outcome::done;
+}
+
+// ---- its connection -----------------------------------------------------------------------------------------
 
 void Worker::on_connected(Server& server) {
     int error = 0;
@@ -59,7 +156,7 @@ void Worker::on_connected(Server& server) {
         return;
     }
     server.is_connected = true;
-    exchange.session.on_server_chosen();
+    exchange.session.on_server_chosen(server.part);
 }
 
 // The connection failed. The request is sent again if that is safe. A server that only closed an idle connection has not
@@ -73,29 +170,53 @@ void Worker::lose_server(Exchange& exchange) {
         exchange.session.on_server_lost(now_);
 }
 
+// False: the connection has failed.
+bool Worker::flush(Server& server, Output& output) {
+    if (!server.can_write || output.is_empty()) return true;
+    const auto rest = output.rest();
+    const auto size = ::send(server.fd.get(), rest.data(), rest.size(), MSG_NOSIGNAL);
+    server.can_write = size == std::ssize(rest);
+    if (size < 0) return would_block();
+    output.on_sent(static_cast<std::size_t>(size));
+    server.flow.in_bytes += static_cast<std::size_t>(size);
+    return true;
+}
+
 bool Worker::write_server(Exchange& exchange) {
     auto& output = exchange.session.to_server;
     auto* server = exchange.server;
     if (server == nullptr || !server->is_connected) return false;
-    if (server->can_write && !output.is_empty()) {
-        const auto rest = output.rest();
-        const auto size = ::send(server->fd.get(), rest.data(), rest.size(), MSG_NOSIGNAL);
-        if (size >= 0) {
-            output.on_sent(static_cast<std::size_t>(size));
-            if (static_cast<std::size_t>(size) < rest.size()) server->can_write = false;
-            return output.is_empty();
+    const auto waiting = output.rest().size();
+    const auto written = server->flow.in_bytes;
+    auto* http2 = server->http2.get();
+    if (http2 != nullptr) {
+        if (waiting != 0 && http2->wants_request()) {
+            http2->on_request(output.rest());
+            output.on_sent(waiting);
         }
-        server->can_write = false;
-        if (would_block()) return false;
-        // It may have answered before it closed.
-        if (!server->can_read) {
-            lose_server(exchange);
-            return true;
-        }
+        http2->write(server->own);
+    }
+    const bool is_well = flush(*server, server->own) && (http2 != nullptr || flush(*server, output));
+    // A server that has closed may have answered before.
+    if ((!is_well && !server->can_read) || (http2 != nullptr && http2->has_ended())) {
+        lose_server(exchange);
+        return true;
     }
     if (output.is_empty() && exchange.session.ends_server() && !std::exchange(server->is_shut, true))
         ::shutdown(server->fd.get(), SHUT_WR);
-    return false;
+    return server->flow.in_bytes != written || output.rest().size() != waiting;
+}
+
+// With HTTP/2 a server can send a PING at any time. Otherwise it closes, or misbehaves.
+void Worker::on_idle(Server& server) {
+    if (!std::exchange(server.can_read, false)) return;
+    if (!server.http2 || server.has_ended) return close(server);
+    const auto size = ::recv(server.fd.get(), buffer_.data(), buffer_.size(), 0);
+    if (size < 0 && would_block()) return;
+    if (size <= 0 || size == std::ssize(buffer_)) return close(server);
+    const auto answer = server.http2->on_server({buffer_.data(), static_cast<std::size_t>(size)});
+    server.http2->write(server.own);
+    if (!answer.empty() || !server.http2->begin_next() || !flush(server, server.own)) close(server);
 }
 
 bool Worker::read_server(Exchange& exchange) {
@@ -106,7 +227,12 @@ bool Worker::read_server(Exchange& exchange) {
     const auto size = ::recv(server->fd.get(), buffer_.data(), room, 0);
     if (size > 0) {
         if (static_cast<std::size_t>(size) < room && !server->has_ended) server->can_read = false;
-        exchange.session.on_server(now_, {buffer_.data(), static_cast<std::size_t>(size)});
+        const std::string_view bytes(buffer_.data(), static_cast<std::size_t>(size));
+        server->flow.out_bytes += bytes.size();
+        if (!server->http2)
+            exchange.session.on_server(now_, bytes);
+        else if (const auto answer = server->http2->on_server(bytes); !answer.empty())
+            exchange.session.on_server(now_, answer);
         return true;
     }
     server->can_read = false;
@@ -121,25 +247,30 @@ bool Worker::read_server(Exchange& exchange) {
 // The session is done with its server.
 void Worker::give_back(Exchange& exchange) {
     note(exchange);
-    ++requests_;
     exchange.failed.clear();
-    auto* server = std::exchange(exchange.server, nullptr);
+    if (std::exchange(exchange.queued, std::nullopt)) std::erase(queue_, &exchange);
+    auto* server = exchange.server;
     if (server == nullptr) return;
-    server->exchange = nullptr;
-    server->since = now_;
-    auto& idle = idle_[server->address];
     const bool is_free = exchange.session.server() == Session::Use::free && server->is_connected && !server->can_read;
-    if (is_free && idle.size() < kIdlePerServer)
-        idle.push_back(server);
-    else
-        close(*server);
+    if (!is_free || server->home->size() >= kIdlePerServer || (server->http2 && !server->http2->begin_next()))
+        return close(*server);
+    detach(*server);
+    server->since = now_;
+    server->home->push_back(server);
+}
+
+void Worker::detach(Server& server) {
+    if (server.slot) limits_.give_back(*std::exchange(server.slot, std::nullopt));
+    server.flow.closed = 1;
+    count(server);
+    std::exchange(server.exchange, nullptr)->server = nullptr;
 }
 
 void Worker::close(Server& server) {
     if (server.exchange != nullptr)
-        server.exchange->server = nullptr;
-    else if (const auto idle = idle_.find(server.address); idle != idle_.end())
-        std::erase(idle->second, &server);
+        detach(server);
+    else
+        std::erase(*server.home, &server);
     release(server);
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The sockets of a Worker. Private to worker.cpp, which serves the clients, and worker_servers.cpp.
+// The sockets of a Worker. Private to worker.cpp, which serves the clients, worker_servers.cpp and worker_link.cpp.
 #pragma once
 
 #include <netinet/tcp.h>
@@ -10,12 +10,15 @@
 
 #include "lvsd/proxy/certificate.hpp"
 #include "lvsd/proxy/http2.hpp"
+#include "lvsd/proxy/upstream.hpp"
 #include "lvsd/proxy/worker.hpp"
 #include "lvsd/runtime/socket_address.hpp"
 
 namespace lvs::proxy {
 
 inline constexpr std::uint32_t kStream = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;
+// Several processes wait for the same socket, and only one must wake for each connection.
+inline constexpr std::uint32_t kAccept = EPOLLIN | EPOLLEXCLUSIVE;
 
 inline bool would_block() {
     return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR;
@@ -26,9 +29,19 @@ inline void send_at_once(int fd) {
     static_cast<void>(setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on));
 }
 
+inline Endpoint endpoint_of(const sockaddr_storage& storage) {
+    if (storage.ss_family == AF_INET6) {
+        const auto& v6 = reinterpret_cast<const sockaddr_in6&>(storage);
+        return {IpAddress::from_bytes({reinterpret_cast<const std::uint8_t*>(&v6.sin6_addr), 16}), ntohs(v6.sin6_port)};
+    }
+    const auto& v4 = reinterpret_cast<const sockaddr_in&>(storage);
+    return {IpAddress::from_bytes({reinterpret_cast<const std::uint8_t*>(&v4.sin_addr), 4}), ntohs(v4.sin_port)};
+}
+
 struct Worker::Service {
     std::string name;
-    ProxyProtocol header = ProxyProtocol::off;
+    std::unordered_map<std::uint64_t, Counts> counts;  // by part; not yet reported
+    std::vector<std::string> texts;                    // of `certificates`
     std::shared_ptr<const Certificates> certificates;  // owners: this service and handshakes; null: no TLS ends here
     std::shared_ptr<Site> site;                        // owners: this service and requests under way
     std::vector<Listener*> listeners;
@@ -43,6 +56,7 @@ struct Worker::Source {
     bool can_write = false;
     bool has_ended = false;  // the other side sends nothing more
     Fd fd;
+    Flow flow;  // not yet in the counts of the service
 };
 
 struct Worker::Listener : Source {
@@ -57,17 +71,21 @@ struct Worker::Exchange {
     Session session;
     Server* server = nullptr;
     std::vector<Endpoint> failed{};  // for this request
+    std::optional<Time> queued{};    // since when it is in the queue
 };
 
 struct Worker::Client : Source, Exchange {
-    Client(Fd socket, const std::shared_ptr<Service>& of, const Endpoint& from, std::string header, Time now)
+    Client(Fd socket, const std::shared_ptr<Service>& of, const Endpoint& peer, Time now)
         : Source(Kind::client, std::move(socket)),
-          Exchange{*this, of->site,
-                   Session(of->site->mode, from.address, of->certificates != nullptr, now, std::move(header))},
+          Exchange{*this, of->site, Session(*of->site, peer.address, of->certificates != nullptr, now)},
           service(of),
-          address(from.address) {}
+          from(peer) {}
     std::shared_ptr<Service> service;
-    IpAddress address;
+    Endpoint from;
+    std::optional<Endpoint> to;  // as a balancer in front has told it
+    Idle idle;                   // connections that carry this client's address, so that nobody else can use them
+    bool owes_header = false;    // of the PROXY protocol
+    bool has_spoken = false;
     std::unique_ptr<Http2> http2;  // with it, `streams` take the place of the client's own Exchange
     std::map<Http2::Id, Exchange> streams;
     std::shared_ptr<const Certificates> certificates;
@@ -77,13 +95,25 @@ struct Worker::Client : Source, Exchange {
 
 struct Worker::Server : Source {
     Server(Fd socket, const Endpoint& to, Time now)
-        : Source(Kind::server, std::move(socket)), address(to), since(now) {}
+        : Source(Kind::server, std::move(socket)), address(to), part(part_of(to)), since(now) {}
     Endpoint address;
+    std::uint64_t part;
+    Idle* home = nullptr;               // it waits there while it is idle
+    std::optional<std::uint16_t> slot;  // its request counts in Limits
+    std::unique_ptr<Upstream> http2;
+    Output own;                    // the header of the PROXY protocol, and frames
     Exchange* exchange = nullptr;  // null: idle
     Time since;                    // connecting or idle
     bool is_connected = false;
     bool is_shut = false;
     bool is_reused = false;  // it has answered an earlier request
 };
+
+template <class T>
+T& Worker::keep(std::unique_ptr<T> source) {
+    const auto at = static_cast<std::size_t>(source->fd.get());
+    if (at >= sources_.size()) sources_.resize(at + 1);
+    return static_cast<T&>(*(sources_[at] = std::move(source)));
+}
 
 }  // namespace lvs::proxy

@@ -3,6 +3,7 @@
 
 #include <grp.h>
 #include <linux/capability.h>
+#include <pwd.h>
 #include <seccomp.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -18,6 +19,17 @@
 #include <memory>
 
 namespace lvs {
+
+std::optional<WorkerArguments> parse_worker_arguments(int argc, char** argv) {
+    const bool has_user = argc == 5 && std::string_view(argv[3]) == "--user";
+    if ((argc != 3 && !has_user) || std::string_view(argv[1]) != "--parent") return std::nullopt;
+    const auto parent = parse_number(argv[2]).value_or(0);
+    if (parent == 0 || parent > INT32_MAX) return std::nullopt;
+    const auto* entry = has_user ? getpwnam(argv[4]) : nullptr;
+    return WorkerArguments{static_cast<pid_t>(parent), entry != nullptr && entry->pw_uid != 0
+                                                           ? Identity{entry->pw_uid, entry->pw_gid}
+                                                           : Identity{}};
+}
 
 std::uint32_t raise_file_limit(std::uint32_t wanted) {
     rlimit limit{};

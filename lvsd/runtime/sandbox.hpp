@@ -24,6 +24,13 @@ struct Identity {
     uid_t user = 65534;
     gid_t group = 65534;
 };
+struct WorkerArguments {
+    pid_t parent = 0;
+    Identity identity;  // nobody, if the machine has no such user or it is root
+};
+// `PROGRAM --parent PID [--user NAME]`. The worker looks the name up, so that lvsd never waits for a name service.
+[[nodiscard]] std::optional<WorkerArguments> parse_worker_arguments(int argc, char** argv);
+
 // An unprivileged process does only the steps that need no privileges.
 [[nodiscard]] Result<void> drop_privileges(const Identity& identity, pid_t parent);
 

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <fmt/core.h>
 #include <poll.h>
-#include <pwd.h>
 #include <sched.h>
 #include <spawn.h>
 #include <sys/socket.h>
@@ -123,16 +122,6 @@ Work work_of(pid_t pid) {
 }
 
 }  // namespace
-
-std::vector<std::string> Supervisor::without_privileges(const std::string& user) {
-    uid_t uid = 65534;
-    gid_t gid = 65534;
-    if (const auto* entry = getpwnam(user.c_str()); entry && entry->pw_uid != 0) {
-        uid = entry->pw_uid;
-        gid = entry->pw_gid;
-    }
-    return {"--user", std::to_string(uid), "--group", std::to_string(gid)};
-}
 
 Supervisor::Supervisor(asio::io_context& io, Program program, Callbacks callbacks)
     : program_(std::move(program)),

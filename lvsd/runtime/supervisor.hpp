@@ -48,9 +48,6 @@ public:
         std::function<void(const std::string& reason)> on_lost;
     };
 
-    // The arguments by which a worker becomes this user; nobody, if the machine has no such user or it is root.
-    [[nodiscard]] static std::vector<std::string> without_privileges(const std::string& user);
-
     Supervisor(asio::io_context& io, Program program, Callbacks callbacks);
     ~Supervisor();
     Supervisor(const Supervisor&) = delete;

@@ -19,8 +19,8 @@ struct ConcernKind {
 constexpr ConcernKind kTwoMasters{"two-masters", true}, kCluster{"cluster", false}, kNoStandby{"no-standby", true},
     kAlone{"alone", false}, kPeer{"peer", false}, kClock{"clock", false}, kUnable{"unable", true},
     kTable{"table", true}, kFull{"full", true}, kChecker{"checker", true}, kRealTime{"real-time", false},
-    kListen{"listen", true}, kSync{"sync", false}, kInvalid{"config-invalid", true},
-    kNotLoaded{"config-not-loaded", false}, kRefused{"reload-refused", false};
+    kListen{"listen", true}, kSync{"sync", false}, kOwnCertificate{"own-certificate", false}, kProxy{"proxy", false},
+    kInvalid{"config-invalid", true}, kNotLoaded{"config-not-loaded", false}, kRefused{"reload-refused", false};
 constexpr ConcernKind kHeld{"router-held", false, "virtual routers are held or handed over", "lvsctl routers"};
 constexpr ConcernKind kWaiting{"router-waiting", true, "virtual routers cannot be master", "lvsctl routers --down"};
 constexpr ConcernKind kUnheld{"address-unheld", true, "services have an address that nobody has", "lvsd --check"};
@@ -63,6 +63,12 @@ public:
         if (!troubles.sync.empty())
             add(kSync, {}, "connections are not synchronised, so a failover would break them", troubles.sync,
                 "ipvsadm -L --daemon");
+        if (!troubles.certificate.empty())
+            add(kOwnCertificate, {}, "a certificate must be replaced", troubles.certificate,
+                "lvsd --check  # lists all such files");
+        if (!troubles.proxy.empty())
+            add(kProxy, {}, "lvsd-proxy lacks a file or a socket", troubles.proxy,
+                "man lvsd.toml  # access_log_file, folder, transparent");
         std::stable_partition(out_.begin(), out_.end(), [](const Concern& each) { return each.is_urgent; });
         return std::move(out_);
     }
@@ -213,8 +219,8 @@ std::vector<Concern> concerns_of(const Snapshot& snapshot, const Troubles& troub
 }
 
 bool is_local(const Concern& concern) {
-    for (const auto* kind :
-         {&kFull, &kChecker, &kRealTime, &kInvalid, &kNotLoaded, &kRefused, &kUnheld, &kListen, &kSync})
+    for (const auto* kind : {&kFull, &kChecker, &kRealTime, &kInvalid, &kNotLoaded, &kRefused, &kUnheld, &kListen,
+                             &kSync, &kOwnCertificate, &kProxy})
         if (concern.kind == kind->word) return true;
     return false;
 }

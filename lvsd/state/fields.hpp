@@ -95,6 +95,7 @@ void fields(V& visit, S& s) {
     visit("servers", s.servers);
     visit("servers_up", s.servers_up);
     visit("overrides", s.overrides);
+    visit("proxied_connections", s.proxied_connections);
     visit("active_connections", s.active_connections);
     visit("connection_rate", s.connection_rate);
     visit("in_byte_rate", s.in_byte_rate);
@@ -282,6 +283,16 @@ void fields(V& visit, S& s) {
     visit("obstacle", s.obstacle);
 }
 
+template <class V, Either<HttpRoute> S>
+void fields(V& visit, S& s) {
+    visit("host", s.host);
+    visit("path", s.path);
+    visit("action", s.action);
+    visit("sticky_cookie", s.sticky_cookie);
+    visit("servers", s.servers);
+    visit("requests", s.requests);
+}
+
 template <class V, Either<Service> S>
 void fields(V& visit, S& s) {
     visit("name", s.name);
@@ -302,6 +313,7 @@ void fields(V& visit, S& s) {
     visit("recent_rates", s.recent_rates);
     visit("fast_path", s.fast_path);
     visit("unheld", s.unheld);
+    visit("routes", s.routes);
     visit("servers", s.servers);
 }
 

@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/base/histogram.hpp"
 #include "lvsd/model/states.hpp"
 
 namespace lvs::state {
@@ -127,6 +128,8 @@ struct Totals {  // of all services
     std::uint64_t overrides = 0;
     std::uint64_t active_connections = 0;
     std::uint64_t connection_rate = 0, in_byte_rate = 0, out_byte_rate = 0;  // per second
+    std::uint64_t proxied_connections = 0;                                   // of the active ones
+    [[nodiscard]] std::uint64_t ipvs_connections() const { return active_connections - proxied_connections; }
     friend bool operator==(const Totals&, const Totals&) = default;
 };
 
@@ -285,7 +288,7 @@ struct Check {
 
 using model::ServerState;
 
-struct Traffic {  // from the kernel: cumulative, and current rates per second
+struct Traffic {  // from the kernel or lvsd-proxy: cumulative, and current rates per second
     std::uint64_t connections = 0, in_packets = 0, out_packets = 0, in_bytes = 0, out_bytes = 0;
     std::uint64_t connection_rate = 0, in_packet_rate = 0, out_packet_rate = 0, in_byte_rate = 0, out_byte_rate = 0;
     friend bool operator==(const Traffic&, const Traffic&) = default;
@@ -328,6 +331,17 @@ struct FastPath {                          // of our kernel module
     friend bool operator==(const FastPath&, const FastPath&) = default;
 };
 
+struct HttpRoute {
+    std::string host, path;  // as in the configuration; `host` is also its `sni`
+    std::string action;      // "http", "tls" (passed through), "redirect", "folder"
+    std::string sticky_cookie{};
+    std::vector<Endpoint> servers{};
+    NamedCounters requests{};  // by the class of their status: "2xx", or "none"
+    Histogram duration{};      // not in the JSON
+    [[nodiscard]] std::string name() const { return (host.empty() ? "*" : host) + path; }
+    friend bool operator==(const HttpRoute&, const HttpRoute&) = default;
+};
+
 inline constexpr std::size_t kRecentRates = 30;  // with kRateStep: the last minute
 inline constexpr Duration kRateStep = std::chrono::seconds(2);
 
@@ -350,6 +364,7 @@ struct Service {
     std::vector<std::uint64_t> recent_rates;  // new connections per second, the oldest first; empty: all are 0
     std::optional<FastPath> fast_path;        // absent: not served by our kernel module
     std::optional<IpAddress> unheld;          // an address of it that no virtual router and no interface has
+    std::vector<HttpRoute> routes;
     std::vector<Server> servers;
     friend bool operator==(const Service&, const Service&) = default;
 };
@@ -382,8 +397,10 @@ struct Overview : Snapshot {     // `services` has the selected ones
 
 // Errors that last and show in the state only as concerns. Empty: there is none.
 struct Troubles {
-    std::string listen;  // on the address of a service with routes
-    std::string sync;    // of connections
+    std::string listen;         // on the address of a service with routes
+    std::string sync;           // of connections
+    std::string certificate{};  // that cannot be used, or expires soon
+    std::string proxy{};        // of a file or socket for lvsd-proxy
 };
 // Computes `totals` and `concerns` of the daemon.
 void sum_up(Snapshot& snapshot, const Troubles& troubles = {});

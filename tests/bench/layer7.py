@@ -3,22 +3,30 @@
 
 Client (h2load), director and server (nginx) share one machine that counts instructions. "Added" is the cost beyond plain
 routing through the director. Where TLS ends at the director, it includes the client's share of TLS and of HTTP/2, for both
-proxies alike. LVSD_BENCH_SCALE=4 divides the number of requests.
+proxies alike.
+
+The last row is the 99th percentile of the latency in microseconds, while 64 clients ask at half of HAProxy's greatest rate. It
+is measured on this machine, as the median of rounds that alternate between the proxies. Each proxy has one processor, and
+client and server share another. LVSD_BENCH_SCALE=4 divides the number of requests.
 """
 
 import json
 import os
 import re
+import statistics
 import subprocess
+from contextlib import contextmanager
 
 from labkit import topology
 from labkit.cluster import Cluster
 from labkit.director import Director
+from labkit.paths import bin_dir
 from labkit.waiting import wait_for
 
 HELP = "instructions for a request through lvsd-proxy, beside HAProxy"
 NAT = topology.nat(directors=1, servers=1, clients=1)
 DIRECTOR, SERVER = NAT.named("d1").address(), NAT.named("s1").address()
+SCALE = int(os.environ.get("LVSD_BENCH_SCALE", "1"))
 HOST = "site.example.org"
 
 NGINX = """
@@ -74,11 +82,12 @@ def cost(client, arguments: str, to: str) -> float:
         return count * 1e9 / float(re.search(r"([\d.]+) req/s", told)[1])
 
     wait_for(lambda: spent(16), 60, f"{to} answers", 0.5)
-    count = 2000 // int(os.environ.get("LVSD_BENCH_SCALE", "1"))
+    count = 2000 // SCALE
     return (spent(200 + count) - spent(200)) / count
 
 
-def measure(cluster) -> list[dict]:
+def prepare(cluster):
+    """Starts the server. Returns a function for each proxy that starts it."""
     client, node, folder = cluster["c1"], cluster["d1"], cluster.directory
     names = {"folder": folder, "host": HOST, "director": DIRECTOR, "server": SERVER, "body": "x" * 100}
     subprocess.run(f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN={HOST} -keyout - > {folder}/site.pem",
@@ -88,6 +97,15 @@ def measure(cluster) -> list[dict]:
     cluster["s1"].start("nginx", ["nginx", "-c", folder / "nginx.conf"])
     node.run(["ip", "address", "add", f"{NAT.gateway}/24", "dev", "eth1"])
     client.run(["ip", "route", "replace", SERVER, "via", DIRECTOR])
+    return (lambda: node.start("haproxy", ["haproxy", "-f", folder / "haproxy.cfg"]), lambda: Director(node, LVSD.format(**names)).start())
+
+
+def row(name: str, theirs: float, ours: float, aim) -> dict:
+    return {"request": name, "HAProxy": round(theirs), "lvsd-proxy": round(ours), "ratio": round(ours / theirs, 3), "at most": aim}
+
+
+def measure(cluster) -> list[dict]:
+    client, proxies = cluster["c1"], prepare(cluster)
     routed = {scheme: cost(client, f"--h1 {scheme}://{HOST}/", f"{SERVER}:{port}") for scheme, port in (("http", 80), ("https", 443))}
 
     def added(proxy) -> dict:
@@ -95,14 +113,47 @@ def measure(cluster) -> list[dict]:
         proxy.stop()
         return out
 
-    theirs = added(node.start("haproxy", ["haproxy", "-f", folder / "haproxy.cfg"]))
-    ours = added(Director(node, LVSD.format(**names)).start())
-    return [{"request": name, "HAProxy": round(theirs[name]), "lvsd-proxy": round(ours[name]), "ratio": round(ours[name] / theirs[name], 3),
-             "at most": case[3]} for name, case in CASES.items()]
+    theirs, ours = (added(start()) for start in proxies)
+    return [row(name, theirs[name], ours[name], case[3]) for name, case in CASES.items()]
+
+
+@contextmanager
+def on_processor(number: int):
+    """For the programs that start meanwhile."""
+    allowed = os.sched_getaffinity(0)
+    os.sched_setaffinity(0, {number})
+    try:
+        yield
+    finally:
+        os.sched_setaffinity(0, allowed)
+
+
+def latency(cluster) -> dict:
+    processors, log = sorted(os.sched_getaffinity(0)), cluster.directory / "times"
+
+    def load(start, *options) -> list[int]:
+        """The microseconds of each request in two seconds."""
+        with on_processor(processors[-1]):
+            proxy = start()
+        wait_for(lambda: cluster["c1"].run(["curl", "-sf", DIRECTOR]), 20, "the proxy answers")
+        log.unlink(missing_ok=True)
+        cluster["c1"].run(["h2load", "--h1", "-c64", "-D2", "--warm-up-time=300ms", f"--log-file={log}", *options, f"http://{DIRECTOR}/"])
+        proxy.stop()
+        return [int(line.split()[2]) for line in log.read_text().splitlines() if line.split()[1] == "200"]
+
+    with on_processor(processors[0]):
+        proxies = prepare(cluster)
+        greatest = len(load(proxies[0])) / 2
+        rounds = [[statistics.quantiles(load(start, f"--rps={greatest / 2 / 64:.0f}"), n=100)[-1] for start in proxies]
+                  for _ in range(max(1, 7 // SCALE))]
+    return row(f"p99 in us at {greatest / 2:.0f}/s", *map(statistics.median, zip(*rounds)), 1.0)
 
 
 def run(ctx) -> list[dict]:
-    return json.loads(ctx.vm(["env", f"PYTHONPATH={ctx.root}/tests", "/usr/bin/python3", __file__], "--icount", "--ipvs", "none", "--timeout", "1200"))
+    rows = json.loads(ctx.vm(["env", f"PYTHONPATH={ctx.root}/tests", "/usr/bin/python3", __file__], "--icount", "--ipvs", "none", "--timeout", "1200"))
+    os.environ["PATH"] = f"{bin_dir()}:{os.environ['PATH']}"
+    with Cluster(NAT) as cluster:
+        return [*rows, latency(cluster)]
 
 
 if __name__ == "__main__":

@@ -159,6 +159,19 @@ def drop_entry(field):
 
 
 @attack
+def swept_client(field):
+    """The sweep over the connections of one client's port."""
+    field.sysctl("conn_max", 4 * MANY)
+    field.cluster(("tcp", VIP, 0), SERVERS[:4], flags=PERSISTENT, timeout=60, netmask=0)
+    field.syns("ports", 1, MANY)
+    with watched(field, "swept"):
+        field.sysctl("drop_entry", 3)
+        time.sleep(3)
+    time.sleep(20)
+    field.at_most("left after 23 seconds", field.limits()["connections"], 10)
+
+
+@attack
 def limit(field):
     """With room for five: who has finished makes room, who is there stays, and who is refused is counted."""
     field.cluster(("tcp", VIP, 80), SERVERS[:1])
@@ -172,6 +185,8 @@ def limit(field):
     field.at_least("refused, as it is counted", field.limits()["refused"], 1)
     field.at_least("the five still pass", sum(field.passes(port) for port in range(11, 16)), 5)
     field.at_most("connections", field.limits()["connections"], 5)
+    field.sysctl("conn_max", 0)
+    field.at_least("with conn_max 0 the sixth gets in", field.open(16), 1)
 
 
 @attack

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Files that were edited and not loaded, and reloads that would take the addresses off a master."""
 
+import os
 import re
 
 import pytest
@@ -9,6 +10,7 @@ from labkit.director import Director
 from labkit.routers import DIRECTORS, VIP, config, holds, instance
 from labkit.waiting import wait_for
 
+LAB = {"when": "whole"}
 SOON = 10  # seconds; on a quiet machine it takes one
 
 
@@ -73,3 +75,14 @@ def test_a_mistyped_interface_takes_no_address_off_a_master(master):
     assert holds(master.node) and instance(master)["transitions"] == 1
     assert ctl(master, "apply", "--force").returncode == 0
     wait_for(lambda: not holds(master.node), 20, "it was meant")
+
+
+def test_a_file_that_hangs_delays_only_its_reload(master):
+    """A pipe stands for a network file system that does not answer."""
+    pipe = master.node.directory / "slow.toml"
+    os.mkfifo(pipe)
+    reload = master.node.start("apply", ["lvsctl", "--socket", master.socket, "apply", pipe])
+    with open(wait_for(lambda: os.open(pipe, os.O_WRONLY | os.O_NONBLOCK), SOON, "lvsd reads the file"), "w"):
+        assert master.status()["daemon"]["config"]["generation"] == 1 and reload.popen.poll() is None
+        assert reload.popen.wait(60) != 0 and "could not be read in 20s" in reload.output()
+        master.accept(master.config.read_text().replace("150", "160"))

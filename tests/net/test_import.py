@@ -69,7 +69,7 @@ def imported(node, config):
     text = node.run(["lvsctl", "import", source]).stdout
     checked = node.directory / "imported.toml"
     checked.write_text(text)
-    node.run(["lvsd", "--check", "--config", checked])
+    node.run(["lvsd", "--check", "--strict", "--config", checked])
     return text
 
 

@@ -37,6 +37,8 @@ http {{
         location /post {{ client_max_body_size 99m; proxy_pass http://127.0.0.1/length; }}
     }}
     server {{ listen 444 ssl proxy_protocol; location / {{ return 200 "$proxy_protocol_addr\\n"; }} }}
+    server {{ listen 81 proxy_protocol; return 200 "$proxy_protocol_addr:$proxy_protocol_port\\n"; }}
+    server {{ listen 82 http2; root {dir}; dav_methods PUT; client_max_body_size 9m; gzip on; gzip_types *; }}
 }}
 """
 
@@ -59,8 +61,8 @@ socketserver.ThreadingTCPServer(("", 8080), Echo).serve_forever()
 """
 
 
-def make_certificate(folder, name, alternative=""):
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "30", "-subj",
+def make_certificate(folder, name, alternative="", days=30):
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", str(days), "-subj",
                     f"/CN={name}", "-addext", f"subjectAltName=DNS:{alternative or name}", "-keyout", folder / "server.key", "-out",
                     folder / "server.pem"], check=True, capture_output=True)
     return (folder / "server.pem").read_text() + (folder / "server.key").read_text()

@@ -2,6 +2,8 @@
 """Failing servers, with our own module. It reports them, so lvsd need not wait for the next check."""
 
 import re
+import socket
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -44,3 +46,20 @@ def test_retry_false_lets_the_refusal_through(cluster):
     stock.start_lvsd(cluster, stock.tcp("rr", "retry = false\n"), SELDOM)
     cluster["s1"].kill_all()
     assert stock.connect_from_all(cluster) > 0
+
+
+def test_lvsd_tells_when_the_table_is_full(cluster):
+    director = stock.start_lvsd(cluster, stock.tcp("rr", ""), SELDOM)
+    cluster["d1"].sysctl({"net.ipv4.vs.conn_max": 2})
+    with pytest.raises(TimeoutError):
+        cluster["c1"].in_namespace(lambda: [socket.create_connection((stock.VIP, stock.PORT), 3) for _ in range(500)])
+    wait_for(lambda: "conn_max" in director.screen() and "ipvs-full" in director.log(), 60, "status and log say why")
+    cluster["d1"].sysctl({"net.ipv4.vs.conn_max": 0})
+
+
+def test_the_limit_follows_the_memory_and_binds_containers(cluster):
+    knob = Path("/proc/sys/net/ipv4/vs/conn_max")
+    most = int(knob.read_text())
+    assert most == int(Path("/proc/meminfo").read_text().split()[1]) * 1024 // 8 // 256
+    accepted = [subprocess.run(["unshare", "-Urn", "sh", "-c", f"echo {value} > {knob}"]).returncode == 0 for value in (most, most + 1)]
+    assert accepted == [True, False]

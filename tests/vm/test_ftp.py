@@ -4,6 +4,7 @@
 s1 runs vsftpd and s2 proftpd. Each file says which server it came from.
 """
 
+import ftplib
 import re
 import subprocess
 import sys
@@ -278,13 +279,25 @@ def test_direct_routing_needs_only_persistence(cluster):
     assert got in ({"s1"}, {"s2"})
 
 
-def test_lvsd_loads_the_helper(cluster):
+def test_lvsd_loads_the_helper_and_a_session_survives_a_drain(cluster):
     vip, server = cluster.topology.vip, f"{cluster['s1'].address()}:21"
     cluster["d1"].run(["ipvsadm", "-C"])
     wait_for(ipvs_modules.unload, 60, "the modules can go")
     director = Director(cluster["d1"], f'[virtual_service.ftp]\naddress = "{vip}:21"\nhelper = "ftp"\nservers = ["{server}"]\n').start()
     command = CLIENTS["curl, PASV"].format(url=f"ftp://{vip}/name")
     wait_for(lambda: cluster["c1"].run(["sh", "-c", command], check=False).stdout == "s1", 60, "the file arrives")
+
+    def through_a_drain():
+        got = []
+        with ftplib.FTP(vip, "anonymous", timeout=60) as session:
+            cluster["d1"].run(["lvsctl", "--socket", director.socket, "drain", f"ftp/{server}"])
+            wait_for(lambda: "connections left" in str(director.status()), 60, "the server drains")
+            for is_passive in (True, False):
+                session.set_pasv(is_passive)
+                session.retrbinary("RETR name", got.append)
+        return got
+
+    assert cluster["c1"].in_namespace(through_a_drain) == [b"s1", b"s1"]
     director.stop()
 
 

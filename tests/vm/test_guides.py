@@ -30,6 +30,7 @@ ELSEWHERE = dict.fromkeys(("apt install ./lvsd_*_amd64.deb ipvsadm", "apt instal
                            "apt install ./lvsd_*_amd64.deb haproxy",
                            "apt install ./lvsd-ipvs-dkms_*_all.deb linux-headers-amd64", "lvsd-ipvs use lvsd",
                            "lvsd-ipvs status", "lvsd-ipvs use stock"), "lab_tests/test_packages.py")
+ELSEWHERE |= dict.fromkeys(re.findall(r"^certbot .*", GUIDES["layer7"].read_text(), re.MULTILINE), "net/test_proxy_settings.py")
 
 SYSTEMCTL = """#!/bin/bash
 set -e

@@ -5,7 +5,7 @@
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace lvs::proxy;
-    Http2 http2({});
+    Http2 http2({}, {});
     http2.on_client({}, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
     http2.on_client({}, {reinterpret_cast<const char*>(data), size});
     for (const auto id : http2.take_opened()) {

@@ -16,7 +16,7 @@ const Site kSite(Mode::http, {{{"", ""}, false, {{{IpAddress(), 80}, 1}}}, {{"r"
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     std::string_view rest(reinterpret_cast<const char*>(data), size);
     Time now{};
-    Session session(Mode::http, IpAddress(), false, now);
+    Session session(kSite, IpAddress(), false, now);
     bool has_server = false;
     std::string head;  // what the server got first
     while (!rest.empty() && !session.is_over()) {

@@ -41,7 +41,10 @@ TEST_F(LastingOrdersTest, SurviveARestart) {
     engine_.set_admin(Time{}, server, engine::AdminOverride{engine::Admin::maintenance, "disk", {}, {}}, changes);
     LastingOrders before(loop_, path_);
     before.hold(config_, "alone");
-    ASSERT_TRUE(before.store(engine_));
+    bool is_stored = false;
+    before.store(engine_, [&is_stored](const Result<void>& result) { is_stored = result.has_value(); });
+    loop_.run();
+    ASSERT_TRUE(is_stored);
 
     LastingOrders after(loop_, path_);
     engine::Engine engine;

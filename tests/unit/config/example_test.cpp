@@ -8,6 +8,7 @@
 #include <fstream>
 
 #include "lvsd/config/value.hpp"
+#include "lvsd/model/members.hpp"
 #include "tests/unit/config/kinds.hpp"
 
 namespace lvs::config {
@@ -190,7 +191,7 @@ TEST(Example, OfEveryTrackerKey) {
 }
 
 TEST(Example, OfEveryServiceKey) {
-    const std::map<std::string_view, std::string> company{
+    std::map<std::string_view, std::string> company{
         {"family", "fwmark = 7\n"},
         {"fwmark", ""},
         {"address", ""},
@@ -202,11 +203,11 @@ TEST(Example, OfEveryServiceKey) {
         {"active", "address = '192.0.2.1:80'\nrouter = 'r'\n"},
         {"router", "address = '192.0.2.1:80'\nactive = 'master'\n"},
         {"quorum_hysteresis", "address = '192.0.2.1:80'\nquorum = 3\n"},
-        {"certificates", "address = '192.0.2.1:443'\nroutes = [{ servers = ['10.0.0.1:80'] }]\n"},
-        {"access_log", "address = '192.0.2.1:80'\nroutes = [{ servers = ['10.0.0.1:80'] }]\n"},
-        {"proxy_protocol", "address = '192.0.2.1:443'\nroutes = [{ sni = 'a.org', servers = ['10.0.0.1:80'] }]\n"},
         {"one_packet", "address = '192.0.2.1:53'\nprotocol = 'udp'\n"},
     };
+    for (const auto& row : model::proxy_rows())
+        company[row.key.key] = "address = '192.0.2.1:443'\nroutes = [{ servers = ['10.0.0.1:80'] }]\n";
+    company["access_log_file"] += "access_log = 'text'\n";
     const auto table = [](std::string_view key) { return key == "announce" ? "[announce]\ntable = 112\n" : ""; };
     for (const auto& key : sections()[2].keys) {
         const auto with = company.find(key.key);

@@ -65,7 +65,7 @@ TEST(Routes, HaveClearErrors) {
     refused("{ host = 'a.org:80', servers = ['10.0.0.1:80'] }", "without a port");
     refused("{ path = 'api', servers = ['10.0.0.1:80'] }",
             "5:20: `path` is \"api\", expected a path that begins with \"/\"");
-    refused("{ host = 'a.org' }", "5:11: this route needs one of `servers`, `group` and `redirect`");
+    refused("{ host = 'a.org' }", "5:11: this route needs one of `servers`, `group`, `redirect` and `folder`");
     refused("{ host = 'a.org', group = 'nobody' }", "there is no [server_group.nobody]");
     refused("{ redirect = 'https', servers = ['10.0.0.1:80'] }", "`redirect` and servers cannot be used together");
     refused(one + ", " + one, "the route on line 5 is for the same requests");
@@ -78,7 +78,16 @@ TEST(Routes, HaveClearErrors) {
     refused(one, "`servers` and `routes` cannot be used together", "servers = ['10.0.0.9:80']");
     refused(one, "`routes` works with `protocol = \"tcp\"` only", "protocol = 'udp'");
     refused(one, "`certificates` contains \"a.pem\", expected an absolute path", "certificates = ['a.pem']");
-    refused(one, "`proxy_protocol` works with routes that have `sni` only", "proxy_protocol = 'v2'");
+    refused(one, "`access_log_file` needs `access_log`", "access_log_file = '/a'");
+    refused("{ servers = ['[2001:db8::1]:80'] }", "`transparent` needs servers of the service's IP version",
+            "transparent = true");
+    refused("{ folder = '/a' }", "`folder` needs a `path` that ends with a slash");
+    refused("{ path = '/', folder = '/a', group = 'web' }", "`folder` cannot be used together with servers");
+    refused("{ sni = 'a.org', group = 'web', sticky_cookie = 'a' }", "this route passes no HTTP to servers");
+    refused("{ group = 'web', set_headers = ['X-A'] }", "`set_headers` contains \"X-A\", expected \"Name: value\"");
+    refused("{ group = 'web', add_headers = [\"X-A: 1\\n\"] }", "expected one line");
+    refused("{ group = 'web', remove_headers = ['Host'] }", "writes this header itself");
+    refused("{ group = 'web', set_response_headers = ['Content-Length: 1'] }", "writes this header itself");
     refused("{ sni = 'a.org', servers = ['10.0.0.1:80'] }",
             "`certificates` and routes with `sni` cannot be used together", "certificates = ['/a.pem']");
     EXPECT_THAT(errors_of("[virtual_service.s]\naddress = '192.0.2.1:80'\naccess_log = 'text'\n"),

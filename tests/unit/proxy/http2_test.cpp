@@ -9,6 +9,7 @@ namespace {
 class Streams : public testing::Test {
 protected:
     enum Type : char { kData = 0, kHeaders = 1, kReset = 3, kSettings = 4, kPing = 6, kGoAway = 7, kWindow = 8 };
+    static constexpr Duration kPatience = std::chrono::seconds(60);
     static constexpr char kEnd = 1, kWhole = 4;
 
     Streams() {
@@ -44,7 +45,7 @@ protected:
         return out;
     }
 
-    Http2 http2_{Time{}};
+    Http2 http2_{Time{}, kPatience};
 };
 
 TEST_F(Streams, BecomeRequestsAndBack) {
@@ -110,10 +111,10 @@ TEST_F(Streams, OneThatIsRefusedLeavesTheConnectionOpen) {
 }
 
 TEST_F(Streams, PingsKeepNoConnectionOpen) {
-    send(kPing, 0, 0, "12345678", Time(Http2::kPatience / 2));
-    http2_.on_time(Time(Http2::kPatience / 2));
+    send(kPing, 0, 0, "12345678", Time(kPatience / 2));
+    http2_.on_time(Time(kPatience / 2));
     EXPECT_EQ(got(kPing), "12345678");
-    http2_.on_time(Time(Http2::kPatience));
+    http2_.on_time(Time(kPatience));
     EXPECT_NE(got(kGoAway), "");
     EXPECT_TRUE(http2_.is_over());
 }

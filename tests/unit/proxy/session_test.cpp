@@ -21,7 +21,16 @@ const IpAddress kClient = IpAddress::from_v4(0xc0000207);
 const Endpoint kServer{IpAddress::from_v4(0x0a000001), 80};
 const Site kSite(Mode::http, {{{"", ""}, false, {{kServer, 1}}},
                               {{"old.org", ""}, true, {}},
-                              {{"api.org", "/v1/"}, false, {{kServer, 1}}}});
+                              {{"api.org", "/v1/"}, false, {{kServer, 1}}},
+                              {{"rules.org", ""},
+                               false,
+                               {{kServer, 1}},
+                               {.timeout = 5s,
+                                .max_body = 4,
+                                .sticky_cookie = "to",
+                                .folder = "",
+                                .request = {{"Host: in", "X-Forwarded-Proto: https"}, {"A: 2"}, {"x-forwarded-for"}},
+                                .response = {{"B: 2"}, {}, {"Server"}}}}});
 const std::string kGet = "GET /a HTTP/1.1\r\nHost: b.org\r\n\r\n";
 const std::string kOk = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
 
@@ -47,7 +56,7 @@ struct HttpSession : testing::Test {
         return take(session.to_client);
     }
     Time now{};
-    Session session{Mode::http, kClient, false, now};
+    Session session{kSite, kClient, false, now};
 };
 
 TEST_F(HttpSession, passes_requests_and_answers_on) {
@@ -60,6 +69,33 @@ TEST_F(HttpSession, passes_requests_and_answers_on) {
         session.begin_next(now, kSite);
         EXPECT_FALSE(session.is_over());
     }
+}
+
+TEST_F(HttpSession, rewrites_headers) {
+    EXPECT_EQ(
+        request("GET / HTTP/1.1\r\nHost: rules.org\r\nA: 1\r\nX-Forwarded-For: 10.9.9.9\r\n\r\n"),
+        "GET / HTTP/1.1\r\nA: 1\r\nX-Forwarded-For: 192.0.2.7\r\nHost: in\r\nX-Forwarded-Proto: https\r\nA: 2\r\n\r\n");
+    EXPECT_EQ(respond("HTTP/1.1 204 No\r\nb: 1\r\nSERVER: x\r\nC: 1\r\n\r\n"),
+              "HTTP/1.1 204 No\r\nC: 1\r\nB: 2\r\n\r\n");
+}
+
+TEST_F(HttpSession, sets_the_cookie_only_if_the_server_is_another) {
+    for (const auto chosen : {0xabU, 0xcdU}) {
+        session.on_client(now, "GET / HTTP/1.1\r\nHost: rules.org\r\nCookie: auto=1; to2=2; to=ab\r\n\r\n", kSite);
+        EXPECT_EQ(session.sticky(), 0xabU);
+        session.on_server_chosen(chosen);
+        EXPECT_EQ(respond(kOk).contains(fmt::format("Set-Cookie: to={:x};", chosen)), chosen != 0xab);
+        session.begin_next(now, kSite);
+    }
+}
+
+TEST_F(HttpSession, counts_the_chunks_of_a_body_against_the_limit) {
+    EXPECT_THAT(request("PUT / HTTP/1.1\r\nHost: rules.org\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nabcd\r\n"),
+                HasSubstr("abcd"));
+    EXPECT_EQ(session.due(), now + 5s);
+    EXPECT_EQ(request("1\r\ne\r\n0\r\n\r\n"), "");
+    EXPECT_THAT(take(session.to_client), StartsWith("HTTP/1.1 413 "));
+    EXPECT_EQ(session.server(), Use::spent);
 }
 
 TEST_F(HttpSession, takes_bytes_one_by_one) {
@@ -307,7 +343,7 @@ TEST(TlsSession, passes_every_byte_on) {
                        "\x00\x00\x02\x13\x01\x01\x00"s + "\x00\x18\x00\x00\x00\x14\x00\x12\x00\x00\x0f"s +
                        "www.example.org";
     Time now{};
-    Session session(Mode::tls, kClient, false, now);
+    Session session(site, kClient, false, now);
     session.on_client(now, hello.substr(0, 60), site);
     EXPECT_FALSE(session.needs_server());
     session.on_client(now, hello.substr(60) + "more", site);
@@ -326,7 +362,7 @@ TEST(TlsSession, passes_every_byte_on) {
     EXPECT_EQ(take(session.to_client), "last");
     EXPECT_TRUE(session.is_over());
 
-    Session other(Mode::tls, kClient, false, now);
+    Session other(site, kClient, false, now);
     auto unknown = hello;
     unknown[unknown.size() - 1] = 'x';
     other.on_client(now, unknown, site);
@@ -334,7 +370,7 @@ TEST(TlsSession, passes_every_byte_on) {
     EXPECT_EQ(take(other.to_client), "\x15\x03\x03\x00\x02\x02\x70"s) << "unrecognized_name";
     EXPECT_TRUE(other.is_over());
 
-    Session plain(Mode::tls, kClient, false, now);
+    Session plain(site, kClient, false, now);
     plain.on_client(now, kGet, site);
     EXPECT_TRUE(plain.is_over());
     EXPECT_EQ(take(plain.to_client), "");

@@ -15,8 +15,18 @@ const wire::Put kPut{
     .service = 7,
     .name = "site",
     .mode = Mode::tls,
-    .log = AccessLog::json,
-    .header = ProxyProtocol::v2,
+    .settings = {AccessLog::json,
+                 "/log",
+                 ProxyProtocol::v2,
+                 {*parse_prefix("10.0.0.0/8")},
+                 true,
+                 true,
+                 Duration(1),
+                 Duration(2),
+                 Duration(3),
+                 Duration(4),
+                 Duration(5),
+                 "page"},
     .certificates = {"one", "two"},
     .routes = {{{"*.example.org", "/a/"}, false, {{*parse_endpoint("10.0.0.1:80"), 3}}}, {{"", ""}, true, {}}}};
 
@@ -27,7 +37,7 @@ TEST(ProxyWire, ReadsWhatItWrites) {
         for (std::size_t size = 0; size < bytes.size(); ++size)
             EXPECT_FALSE(wire::decode_order(std::span(bytes).first(size))) << size;
     }
-    const wire::Report alive = wire::Alive{1, 2};
+    const wire::Report alive = wire::Alive{{{1, 2, {{3, 4, 5, 6}, {7, 8}, {{9}, 0.5}}}}};
     EXPECT_EQ(*wire::decode_report(wire::encode(alive)), alive);
 }
 
@@ -76,6 +86,25 @@ TEST(ProxyHeader, NamesTheClient) {
     EXPECT_EQ(proxy_header(ProxyProtocol::v1, six, six), "PROXY TCP6 2001:db8::1 2001:db8::1 1 1\r\n");
     EXPECT_EQ(proxy_header(ProxyProtocol::v2, six, six).substr(12, 4), "\x21\x21\0\x24"s);
     EXPECT_EQ(proxy_header(ProxyProtocol::v2, six, six).size(), 16U + 36U);
+}
+
+TEST(ProxyHeader, IsReadInBothVersions) {
+    using enum ProxyHeader::State;
+    for (const auto version : {ProxyProtocol::v1, ProxyProtocol::v2})
+        for (const auto* text : {"192.0.2.7:40000", "[2001:db8::1]:1"}) {
+            const Endpoint from = *parse_endpoint(text), to{from.address, 443};
+            const auto header = proxy_header(version, from, to);
+            EXPECT_EQ(read_proxy_header(header + "GET").size, header.size());
+            EXPECT_EQ(read_proxy_header(header).ends, std::pair(from, to));
+            for (std::size_t size = 0; size < header.size(); ++size)
+                EXPECT_EQ(read_proxy_header(header.substr(0, size)).state, more);
+        }
+    for (const auto& own : {"PROXY UNKNOWN\r\n"s, "\r\n\r\n\0\r\nQUIT\n\x20\0\0\0"s})
+        EXPECT_EQ(read_proxy_header(own).size, own.size());
+    for (const auto& wrong :
+         {"G"s, "PROXY TCP6 10.0.0.1 10.0.0.2 1 2\r\n"s, "PROXY TCP4 10.0.0.1 10.0.0.2 1 65536\r\n"s,
+          "PROXY " + std::string(101, 'a'), "\r\n\r\n\0\r\nQUIT\n\x21\x11\0\0"s})
+        EXPECT_EQ(read_proxy_header(wrong).state, refused) << wrong;
 }
 
 }  // namespace

@@ -23,24 +23,25 @@ TEST(StateJson, ReadsAsDocumented) {
     auto snapshot = Snapshot{};
     snapshot.taken = WallTime(std::chrono::nanoseconds(1'700'000'000'123'456'789));
     snapshot.routers = {{"web", "eth0", 51, {RouterInstance{}}}};
-    EXPECT_EQ(to_json(snapshot),
-              R"({"taken_us":1700000000123456,"daemon":{"version":"","hostname":"","pid":0,"started_us":0,"unable":"",)"
-              R"("config":{"path":"","generation":0,"loaded_us":0,"last_attempt_us":0,"last_ok":true,"last_error":"",)"
-              R"("changed_us":0,"changed_error":""},)"
-              R"("worker":{"state":"off","since_us":0,"pid":0,"restarts":0,"configured":0,"running":0,"memory":0},)"
-              R"("ipvs":{"available":false,"module":"","version":"","last_error":"","last_applied_us":0,)"
-              R"("counted_us":0,"services":0,"servers":0,"check_ways":0,"refused":0,"repairs":0,"sync":"",)"
-              R"("limit":{"connections":0,"most":0,"refused":0,"displaced":0,"delayed":0,"last_refused_us":0}},)"
-              R"("vrrp":{"realtime":false,"memory_locked":false,"wakeups":0,)"
-              R"("late_wakeups":0,"worst_lateness_us":0,"events_lost":0,"ignored":{}},)"
-              R"("totals":{"services":0,"services_up":0,"servers":0,"servers_up":0,"overrides":0,)"
-              R"("active_connections":0,"connection_rate":0,"in_byte_rate":0,"out_byte_rate":0},"concerns":[]},)"
-              R"("cluster":{"name":"","channel":false,"authenticated":false,"warnings":[],"peers":[],"ignored":{}},)"
-              R"("routers":[{"name":"web","interface":"eth0","vrid":51,"instances":[{"family":"ipv4",)"
-              R"("state":"initialize","reason":"","explanation":"","since_us":0,"priority":0,"effective_priority":0,)"
-              R"("advert_interval_us":0,"master_interval_us":0,"master":null,"addresses":[],"transitions":0,)"
-              R"("adverts_sent":0,"adverts_received":0,"held":false,"yields":false,"trackers":[],"peers":[],)"
-              R"("late_adverts":0,"worst_lateness_us":0,"stalls":0,"contests":0,"ignored":{}}]}],"services":[]})");
+    EXPECT_EQ(
+        to_json(snapshot),
+        R"({"taken_us":1700000000123456,"daemon":{"version":"","hostname":"","pid":0,"started_us":0,"unable":"",)"
+        R"("config":{"path":"","generation":0,"loaded_us":0,"last_attempt_us":0,"last_ok":true,"last_error":"",)"
+        R"("changed_us":0,"changed_error":""},)"
+        R"("worker":{"state":"off","since_us":0,"pid":0,"restarts":0,"configured":0,"running":0,"memory":0},)"
+        R"("ipvs":{"available":false,"module":"","version":"","last_error":"","last_applied_us":0,)"
+        R"("counted_us":0,"services":0,"servers":0,"check_ways":0,"refused":0,"repairs":0,"sync":"",)"
+        R"("limit":{"connections":0,"most":0,"refused":0,"displaced":0,"delayed":0,"last_refused_us":0}},)"
+        R"("vrrp":{"realtime":false,"memory_locked":false,"wakeups":0,)"
+        R"("late_wakeups":0,"worst_lateness_us":0,"events_lost":0,"ignored":{}},)"
+        R"("totals":{"services":0,"services_up":0,"servers":0,"servers_up":0,"overrides":0,"proxied_connections":0,)"
+        R"("active_connections":0,"connection_rate":0,"in_byte_rate":0,"out_byte_rate":0},"concerns":[]},)"
+        R"("cluster":{"name":"","channel":false,"authenticated":false,"warnings":[],"peers":[],"ignored":{}},)"
+        R"("routers":[{"name":"web","interface":"eth0","vrid":51,"instances":[{"family":"ipv4",)"
+        R"("state":"initialize","reason":"","explanation":"","since_us":0,"priority":0,"effective_priority":0,)"
+        R"("advert_interval_us":0,"master_interval_us":0,"master":null,"addresses":[],"transitions":0,)"
+        R"("adverts_sent":0,"adverts_received":0,"held":false,"yields":false,"trackers":[],"peers":[],)"
+        R"("late_adverts":0,"worst_lateness_us":0,"stalls":0,"contests":0,"ignored":{}}]}],"services":[]})");
 }
 
 TEST(StateJson, EveryEnumValueRoundTrips) {

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The settings that lvsd hands to lvsd-proxy as they are. members_http.cpp describes each one.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "lvsd/base/base.hpp"
+#include "lvsd/model/words.hpp"
+
+namespace lvs::model {
+
+struct HeaderRules {
+    std::vector<std::string> set, add;  // "Name: value"
+    std::vector<std::string> remove;    // "Name"
+    friend bool operator==(const HeaderRules&, const HeaderRules&) = default;
+};
+
+struct RouteSettings {
+    ServerProtocol server_protocol = ServerProtocol::http1;
+    Duration timeout = std::chrono::minutes(1);
+    std::uint64_t max_body = 0;  // bytes; 0: no limit
+    std::string sticky_cookie;   // its name; empty: none
+    std::string folder;          // not empty: the route has files instead of servers
+    HeaderRules request, response;
+    friend bool operator==(const RouteSettings&, const RouteSettings&) = default;
+};
+
+struct ProxySettings {
+    AccessLog access_log = AccessLog::off;
+    std::string access_log_file;  // empty: lvsd's own log
+    ProxyProtocol proxy_protocol = ProxyProtocol::off;
+    std::vector<Prefix> proxy_protocol_from;
+    bool forwarded = false;
+    bool transparent = false;
+    Duration head_timeout = std::chrono::seconds(30);
+    Duration idle_timeout = std::chrono::minutes(1);
+    Duration server_timeout = std::chrono::seconds(3);
+    Duration queue_timeout = std::chrono::seconds(5);
+    Duration stream_timeout = std::chrono::hours(1);
+    std::string maintenance_page;
+    friend bool operator==(const ProxySettings&, const ProxySettings&) = default;
+};
+
+}  // namespace lvs::model

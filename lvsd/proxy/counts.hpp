@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The traffic of services with routes. Once a second, each worker reports its counts since its last report, and lvsd adds
+// them up in a Ledger. So the sums outlive a worker. Pure.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "lvsd/base/histogram.hpp"
+
+namespace lvs::proxy {
+
+struct Flow {
+    std::uint64_t opened = 0, closed = 0;       // of a service: connections of clients; of a server: requests
+    std::uint64_t in_bytes = 0, out_bytes = 0;  // from and to clients, inside TLS where it ends here
+    void add(const Flow& more);
+    friend bool operator==(const Flow&, const Flow&) = default;
+};
+
+struct Counts {
+    Flow flow;                               // of a service or a server
+    std::array<std::uint64_t, 6> answers{};  // of a route: by the first digit of the status; 0: no status
+    Histogram duration{};                    // of a route: from the first byte of a request to the last of its answer
+    friend bool operator==(const Counts&, const Counts&) = default;
+};
+
+inline constexpr std::uint64_t kWholeService = 0;  // other parts are as part_of() has them
+
+// The sums of one service.
+class Ledger {
+public:
+    struct Total : Counts {
+        std::uint64_t active = 0;
+        Flow rate;  // per second
+    };
+    // The routes and servers that exist. Counts of other parts are dropped.
+    void keep(const std::set<std::uint64_t>& parts);
+    void add(Time now, unsigned worker, std::uint64_t part, const Counts& counts);
+    void on_lost(unsigned worker);  // with its connections
+    [[nodiscard]] Total total(Time now, std::uint64_t part) const;
+
+private:
+    struct Share {
+        std::uint64_t active = 0;
+        Flow latest;
+        Time at;
+    };
+    struct Entry {
+        Counts sum;
+        std::map<unsigned, Share> workers;
+    };
+    std::map<std::uint64_t, Entry> entries_;
+};
+
+}  // namespace lvs::proxy

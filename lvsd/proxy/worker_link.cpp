@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The orders that a Worker gets from lvsd, and its reports and logs.
+#include <openssl/err.h>
+#include <sys/mman.h>
+
+#include "lvsd/proxy/worker_sources.hpp"
+#include "lvsd/runtime/fd_link.hpp"
+
+namespace lvs::proxy {
+
+// ---- orders -------------------------------------------------------------------------------------------------
+
+void Worker::on_link() {
+    static std::array<std::uint8_t, wire::kPiece + 2> piece;
+    const auto size = receive_message(link_.get(), piece, sockets_);
+    if (size < 0 && would_block()) return;
+    is_over_ = size <= 0;
+    if (is_over_) return;
+    auto order = joiner_.add({piece.data(), static_cast<std::size_t>(size)});
+    if (!order) {
+        error_ = order.error();
+        is_over_ = true;
+    } else if (*order) {
+        std::visit([this](auto& body) { obey(body); }, **order);
+        sockets_.clear();
+    }
+}
+
+void Worker::stop_listening(Service& service) {
+    for (auto* listener : std::exchange(service.listeners, {})) {
+        std::erase(paused_, listener);
+        // Other processes have the same socket, so close() alone would leave it in the epoll set.
+        static_cast<void>(epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, listener->fd.get(), nullptr));
+        release(*listener);
+    }
+}
+
+void Worker::obey(wire::Put& order) {
+    auto& service = services_[order.service];
+    if (!service) service = std::make_shared<Service>();
+    service->name = std::move(order.name);
+    if (order.certificates != service->texts) {  // new ones forget the sessions that clients could resume
+        service->texts = std::move(order.certificates);
+        service->certificates = service->texts.empty() ? nullptr : std::make_shared<const Certificates>(service->texts);
+        ERR_clear_error();
+    }
+    service->site = std::make_shared<Site>(order.mode, order.routes, std::move(order.settings));
+    if (!sockets_.empty()) stop_listening(*service);
+    for (auto& socket : sockets_) {
+        auto& listener = keep(std::make_unique<Listener>(std::move(socket), service));
+        service->listeners.push_back(&listener);
+        if (const auto watched = watch(listener, kAccept); !watched) error_ = watched.error();
+    }
+}
+
+void Worker::obey(wire::Drop& order) {
+    if (const auto service = services_.extract(order.service)) stop_listening(*service.mapped());
+}
+
+void Worker::obey(wire::Share& order) {
+    void* table =
+        ::mmap(nullptr, order.workers * Limits::kRowBytes, PROT_READ | PROT_WRITE, MAP_SHARED, sockets_.at(0).get(), 0);
+    LVS_ASSERT(table != MAP_FAILED);
+    limits_ = Limits({static_cast<Limits::Cell*>(table), order.workers * Limits::kSlots}, order.worker);
+}
+
+void Worker::obey(wire::Logs& order) {
+    if (sockets_.size() != order.paths.size()) return;  // this process had no descriptors left
+    write_log();
+    logs_.clear();
+    for (std::size_t i = 0; i < sockets_.size(); ++i)
+        logs_.emplace(order.paths[i], Log{std::move(sockets_[i])});
+}
+
+void Worker::obey(wire::Sockets& order) {
+    auto& stock = stocks_[order.is_v6 ? 1 : 0];
+    stock.is_ordered = sockets_.empty();
+    std::ranges::move(sockets_, std::back_inserter(stock.sockets));
+}
+
+void Worker::obey(wire::Files& order) {
+    files_ = {order.texts.begin(), order.texts.end()};
+    files_time_ = files_ordered_;
+}
+
+// ---- reports ------------------------------------------------------------------------------------------------
+
+bool Worker::say(const wire::Report& report) {
+    if (send_message(link_.get(), wire::encode(report)) >= 0) return true;
+    if (!would_block() && errno != ENOBUFS) is_over_ = true;
+    return false;
+}
+
+void Worker::count(Client& client) {
+    if (client.flow != Flow{}) client.service->counts[kWholeService].flow.add(std::exchange(client.flow, {}));
+}
+
+void Worker::count(Server& server) {
+    if (server.flow != Flow{})
+        server.exchange->owner.service->counts[server.part].flow.add(std::exchange(server.flow, {}));
+}
+
+// Counts that find no room stay for the next report. They come first then.
+void Worker::report() {
+    if (unreported_.empty())
+        for (const auto& [id, service] : services_)
+            for (const auto& [part, counts] : std::exchange(service->counts, {}))
+                unreported_.push_back({id, part, counts});
+    do {
+        const auto some = std::span(unreported_).last(std::min(unreported_.size(), wire::kMaxCounted));
+        if (!say(wire::Alive{{some.begin(), some.end()}})) return;
+        unreported_.resize(unreported_.size() - some.size());
+    } while (!unreported_.empty());
+}
+
+// ---- the log ------------------------------------------------------------------------------------------------
+
+void Worker::note(Exchange& exchange) {
+    auto access = exchange.session.take_access();
+    if (!access) return;
+    auto& service = *exchange.owner.service;
+    if (access->route != 0) {
+        auto& counts = service.counts[access->route];
+        ++counts.answers.at(static_cast<std::size_t>(access->status / 100));
+        counts.duration.observe(now_ - access->since);
+    }
+    const auto& settings = exchange.site->settings;
+    if (settings.access_log == AccessLog::off) return;
+    if (exchange.server != nullptr) access->server = to_string(exchange.server->address);
+    const auto file = logs_.find(settings.access_log_file);
+    auto& lines = file == logs_.end() ? log_ : file->second.lines;
+    lines += access_line(settings.access_log, service.name, exchange.session.client(), *access, now_);
+    if (lines.size() > buffer_.size()) write_log();
+}
+
+// Standard error is the journal's socket, or a file. It also gets the lines that their own file does not take. A journal that
+// does not keep up loses lines; clients never wait for it.
+void Worker::write_log() {
+    for (auto& [path, log] : logs_) {
+        if (log.lines.empty()) continue;
+        if (::write(log.file.get(), log.lines.data(), log.lines.size()) != std::ssize(log.lines)) log_ += log.lines;
+        log.lines.clear();
+    }
+    if (log_.empty()) return;
+    auto written = ::send(STDERR_FILENO, log_.data(), log_.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (written < 0 && errno == ENOTSOCK) written = ::write(STDERR_FILENO, log_.data(), log_.size());
+    log_.clear();
+}
+
+}  // namespace lvs::proxy

@@ -1,0 +1,110 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Servers behind lvsd-proxy: `_origin.py http|grpc|websocket NAME`.
+Clients: `_origin.py call ADDRESS [CERTIFICATE]` speaks gRPC, and `_origin.py crowd HOST COUNT TEXT` stays connected."""
+
+import asyncio
+import http.server
+import json
+import queue
+import resource
+import signal
+import socket
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+
+class Mirror(http.server.BaseHTTPRequestHandler):
+    """Answers with what it got. /slow/SECONDS takes that long."""
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+    busy = set()
+
+    def do_GET(self):
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.busy.add(self)
+        at_once = len(self.busy)
+        if self.path.startswith("/slow/"):
+            time.sleep(float(self.path.split("/")[2]))
+        self.busy.remove(self)
+        body = json.dumps({"name": sys.argv[2], "peer": self.client_address[0], "at_once": at_once, **self.headers}).encode() + b"\n"
+        self.send_response(200)
+        self.send_header("Content-Length", len(body))
+        self.end_headers()
+        self.wfile.write(body)
+
+    do_POST = do_GET
+
+
+def serve_http(_):
+    http.server.ThreadingHTTPServer.request_queue_size = 128
+    http.server.ThreadingHTTPServer(("", 8080), Mirror).serve_forever()
+
+
+def serve_websocket(_):
+    import websockets
+
+    async def echo(link):
+        async for message in link:
+            await link.send(message.upper())
+
+    async def forever():
+        async with websockets.serve(echo, "0.0.0.0", 8081):
+            await asyncio.Future()
+
+    asyncio.run(forever())
+
+
+def serve_grpc(name):
+    import grpc
+
+    def once(request, context):
+        if request == b"fail":
+            context.abort(grpc.StatusCode.NOT_FOUND, "no such thing")
+        context.set_trailing_metadata([("served-by", name)])
+        return request
+
+    def each(requests, _):
+        yield from requests
+
+    methods = {"Once": grpc.unary_unary_rpc_method_handler(once), "Each": grpc.stream_stream_rpc_method_handler(each)}
+    server = grpc.server(ThreadPoolExecutor(4), [grpc.method_handlers_generic_handler("Echo", methods)])
+    server.add_insecure_port("0.0.0.0:50051")
+    server.start()
+    server.wait_for_termination()
+
+
+def call(address, certificate=""):
+    import grpc
+
+    options = [("grpc.ssl_target_name_override", "www.example.org"), ("grpc.enable_http_proxy", 0)]
+    channel = grpc.secure_channel(address, grpc.ssl_channel_credentials(Path(certificate).read_bytes()), options) if certificate else \
+        grpc.insecure_channel(address, options)
+    once, servers = channel.unary_unary("/Echo/Once"), set()
+    for size in (0, 1, 3 << 20, *range(100)):
+        answer, about = once.with_call(b"x" * size, timeout=20)
+        assert answer == b"x" * size
+        servers.add(dict(about.trailing_metadata())["served-by"])
+    failed = once.future(b"fail", timeout=20)
+    turns = queue.Queue()
+    answers = channel.stream_stream("/Echo/Each")(iter(turns.get, None), timeout=20)
+    for word in (b"one", b"two", b"three"):
+        turns.put(word)
+        assert next(answers) == word
+    turns.put(None)
+    print(*sorted(servers), failed.code().name, failed.details(), list(answers), answers.code().name)
+
+
+def crowd(host, count, text):
+    resource.setrlimit(resource.RLIMIT_NOFILE, (int(count) + 100,) * 2)
+    for _ in range(int(count)):
+        client = socket.create_connection((host, 80))
+        client.sendall(text.encode())
+        assert not text.endswith("\n") or client.recv(4096).startswith(b"HTTP/1.1 200 ")
+        client.detach()
+    signal.pause()
+
+
+if __name__ == "__main__":
+    {"http": serve_http, "websocket": serve_websocket, "grpc": serve_grpc, "call": call, "crowd": crowd}[sys.argv[1]](*sys.argv[2:])
