@@ -30,7 +30,11 @@ constexpr auto kKinds = [] {
 }();
 
 bool consists_of(std::string_view text, CharKind kind) {
-    return std::ranges::all_of(text, [kind](char c) { return (kKinds[static_cast<std::uint8_t>(c)] & kind) != 0; });
+    unsigned common = kind;
+#pragma GCC unroll 4
+    for (const char c : text)
+        common &= kKinds[static_cast<std::uint8_t>(c)];
+    return common != 0;
 }
 
 constexpr char lower(char c) {
@@ -38,9 +42,11 @@ constexpr char lower(char c) {
 }
 
 std::string_view trimmed(std::string_view text) {
-    const auto from = text.find_first_not_of(" \t");
-    if (from == std::string_view::npos) return {};
-    return text.substr(from, text.find_last_not_of(" \t") - from + 1);
+    while (text.starts_with(' ') || text.starts_with('\t'))
+        text.remove_prefix(1);
+    while (text.ends_with(' ') || text.ends_with('\t'))
+        text.remove_suffix(1);
+    return text;
 }
 
 // Calls `take` for each member of a list.
@@ -194,7 +200,7 @@ int read_request_line(std::string_view line, Request& out) {
 
 bool is_same(std::string_view a, std::string_view b) {
     return a.size() == b.size() &&
-           std::equal(a.begin(), a.end(), b.begin(), [](char x, char y) { return lower(x) == lower(y); });
+           std::equal(a.begin(), a.end(), b.begin(), [](char x, char y) { return x == y || lower(x) == lower(y); });
 }
 
 int read_request(std::string_view bytes, Request& out) {

@@ -16,7 +16,7 @@ namespace {
 using std::chrono::seconds;
 
 constexpr Duration kLinger = seconds(2);  // for the client to read an answer that came before its request ended
-constexpr std::size_t kSmall = 256;       // a buffer that an idle connection may keep
+constexpr std::size_t kSmall = 512;       // a buffer that an idle connection may keep
 
 std::string_view reason_of(int status) {
     switch (status) {
@@ -54,8 +54,14 @@ std::string_view reason_of(int status) {
 }
 
 void add(std::string& out, std::initializer_list<std::string_view> parts) {
+    auto size = out.size();
     for (const auto part : parts)
-        out.append(part);
+        size += part.size();
+    out.resize_and_overwrite(size, [parts, at = out.size()](char* to, std::size_t /*room*/) mutable {
+        for (const auto part : parts)
+            at += part.copy(to + at, part.size());
+        return at;
+    });
 }
 
 void add_framing(std::string& out, const http::Head& head) {
@@ -379,7 +385,7 @@ bool Session::take_response_head(std::string_view& bytes) {
 
 void Session::write_response(const http::Response& response) {
     auto& out = to_client.bytes;
-    fmt::format_to(std::back_inserter(out), "HTTP/1.1 {} {}\r\n", response.status, response.reason);
+    add(out, {"HTTP/1.1 ", fmt::format_int(response.status).c_str(), " ", response.reason, "\r\n"});
     for (const auto& field : response.fields()) {
         const bool is_length = http::is_same(field.name, "content-length");  // also of an answer without its body
         if ((!is_length && http::is_of_connection(response, field.name)) || current().response.drops(field.name))

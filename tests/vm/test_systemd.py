@@ -106,6 +106,24 @@ def test_the_settings_of_ipvs_are_set_from_within_the_unit(service):
     assert "Read-only file system" in other.stdout, other.stdout
 
 
+def test_the_proxy_gets_its_files_and_sockets_within_the_unit(service):
+    Path("/var/lib/acme/files").mkdir(parents=True)
+    Path("/var/lib/acme/files/a").write_text("a file")
+    CONFIG.write_text(GOOD + f"""[virtual_service.site]
+address = "{VIP}:81"
+routes = [{{ servers = ["10.88.0.1:8088"] }}, {{ path = "/files/", folder = "/var/lib/acme" }}]
+upper_threshold = 1
+transparent = true
+access_log = "text"
+access_log_file = "/var/log/lvsd/site.log"
+""")
+    run("systemctl", "reload", "lvsd")
+    wait_for(lambda: run("curl", "-sf", f"{VIP}:81/files/a").stdout == "a file", 60, "the file is served")
+    assert "here" in run("curl", "-sfi", f"{VIP}:81").stdout
+    wait_for(lambda: "from 10.88.0.1:8088" in Path("/var/log/lvsd/site.log").read_text(), 20, "the log has the request")
+    assert set(run("ps", "-o", "user:20=", "-C", "lvsd-proxy").stdout.split()) == {"lvsd-proxy"}
+
+
 def test_the_journal_has_fields_ids_and_explanations(service):
     """The same events as `lvsctl watch`, with the same numbers; each kind with its own message id, explained by -x."""
     told = map(json.loads, run("lvsctl", "watch", "--last", "8192", "--no-follow", "--json").stdout.splitlines())
