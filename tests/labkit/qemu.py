@@ -14,7 +14,8 @@ KERNEL_COMMAND_LINE = ("console=ttyS0 loglevel=5 panic=-1 oops=panic mitigations
 
 # norandmaps: QEMU translates a program again for each address it is loaded at; this makes a start twice as fast.
 # init_on_alloc=0: clearing every page is slow here. A machine that counts instructions keeps Debian's settings.
-FAST_COMMAND_LINE = " norandmaps init_on_alloc=0"
+# lpj: without it the second CPU measures its delay loop, which takes long on a busy host.
+FAST_COMMAND_LINE = " norandmaps init_on_alloc=0 lpj=8000000"
 
 # The debug kernel: what it complains about with a WARN or a sanitizer's report ends the machine.
 # slub_debug=A: tests can make allocations of connections fail; Linux 6.1 cannot mark the cache later.
