@@ -13,7 +13,6 @@ from .say import LabError, say, tail
 
 # The mounts are in a namespace of the command's own and end with it.
 ENTER = """root=$1; shift
-mount --rbind "$root" "$root"
 mount -t proc proc "$root/proc"; mount -t sysfs sys "$root/sys"; mount --rbind /dev "$root/dev"
 while [ "$1" != -- ]; do mkdir -p "$root$1"; mount --bind "$1" "$root$1"; shift; done; shift
 exec chroot "$root" "$@"

@@ -13,8 +13,8 @@
 
 A file of pytest that says LAB = {"when": "long"} takes many minutes and is run with --long only; one of net that says
 "when": "whole" takes more than some seconds and waits for the whole run, and one that says "alone": True as well is not
-run beside the units: it measures times. A file of lab that says "beside": True does not depend on the host's load, and
-neither does a machine that counts instructions: these run beside the other machines. A run that leaves files out says so.
+run beside the units: it measures times. A file of lab that says "beside": True measures no time. It runs beside the
+other machines, and so does a machine that counts instructions. A run that leaves files out says so.
 
 A test's id is SUITE/NAME; the pattern is searched in it. Logs are kept in build/test-logs.
 """

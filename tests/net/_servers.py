@@ -9,8 +9,6 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from labkit import releases
-
 
 def prepare(command, **options) -> None:
     subprocess.run([str(word) for word in command], check=True, capture_output=True, timeout=120, **options)
@@ -77,16 +75,18 @@ def mqtt(node, folder):
 
 def mail(node, folder):
     """Dovecot: IMAP and POP3."""
-    is_new = releases.here() != "bookworm"  # 2.4 has another syntax
-    versions = "dovecot_config_version = 2.4.0\ndovecot_storage_version = 2.4.0" if is_new else ""
-    config = write(folder / "dovecot.conf", f"""{versions}
+    config = write(folder / "dovecot.conf", f"""
 protocols = imap pop3
 base_dir = {folder}/dovecot
 log_path = /dev/stderr
 ssl = no
 listen = 0.0.0.0
-passdb {"static" if is_new else ""} {{
+passdb {{
   driver = static
+}}
+userdb {{
+  driver = static
+  args = uid=65534 gid=65534 home=/nonexistent
 }}
 """)
     return node.start("mail", ["/usr/sbin/dovecot", "-F", "-c", config])
