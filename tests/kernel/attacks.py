@@ -143,6 +143,14 @@ def one_client(field):
         field.at_most(f"to {what}, against different clients", value / usual[what], 1.5)
 
 
+def sweep(field: Field) -> None:
+    with watched(field, "swept"):
+        field.sysctl("drop_entry", 3)
+        time.sleep(3)
+    time.sleep(20)
+    field.at_most("left of the flood after 23 seconds", field.limits()["connections"], 10)
+
+
 @attack
 def drop_entry(field):
     """The sweep under a flood: bounded steps, and it empties."""
@@ -150,11 +158,7 @@ def drop_entry(field):
     field.cluster(("tcp", VIP, 80), SERVERS[:4], method=DROUTE)
     assert field.open(1)
     field.syns("clients", 256, MANY)
-    with watched(field, "swept"):
-        field.sysctl("drop_entry", 3)
-        time.sleep(3)
-    time.sleep(20)
-    field.at_most("left of the flood after 23 seconds", field.limits()["connections"], 10)
+    sweep(field)
     field.at_least("the established connection passes", field.passes(1), 1)
 
 
@@ -164,11 +168,7 @@ def swept_client(field):
     field.sysctl("conn_max", 4 * MANY)
     field.cluster(("tcp", VIP, 0), SERVERS[:4], flags=PERSISTENT, timeout=60, netmask=0)
     field.syns("ports", 1, MANY)
-    with watched(field, "swept"):
-        field.sysctl("drop_entry", 3)
-        time.sleep(3)
-    time.sleep(20)
-    field.at_most("left after 23 seconds", field.limits()["connections"], 10)
+    sweep(field)
 
 
 @attack
