@@ -19,6 +19,11 @@
 #define timer_delete(t) del_timer(t)
 #endif
 
+#ifndef LVS_HAVE_HRTIMER_SETUP
+#define hrtimer_setup(t, ring, clock, mode) \
+	do { hrtimer_init(t, clock, mode); (t)->function = ring; } while (0)
+#endif
+
 #ifndef LVS_HAVE_RANDOM_BELOW
 static inline u32 get_random_u32_below(u32 ceil)
 {
@@ -39,6 +44,10 @@ static inline u32 get_random_u32_below(u32 ceil)
 #else
 #define lvs_register_net_sysctl(net, path, table, n) \
 	register_net_sysctl(net, path, table)
+#endif
+
+#ifndef __flatten
+#define __flatten __attribute__((flatten))
 #endif
 
 /* Where skb_gso_validate_network_len() went. */

@@ -47,6 +47,8 @@ static u32 lvs_age_tick(const struct lvs_conn *cp)
 {
 	s32 left = (s32)(READ_ONCE(cp->timeout) - ((u32)jiffies - READ_ONCE(cp->lastuse)));
 
+	if (lvs_conn_grows_up(cp))
+		left = min(left, HZ);
 	return lvs_age_tick_in((u32)max(left, 0)) + 1;
 }
 
@@ -199,18 +201,22 @@ static struct lvs_guard *lvs_guard_new(u32 conn_max)
 	return g;
 }
 
+/* The guard outlasts a flood by as long as it remembers first tries.  A flood in pulses would
+ * otherwise meet each try of an honest client with a new guard. */
 static void lvs_guard_update(struct lvs_netns *ns)
 {
 	struct lvs_guard *g = rcu_dereference_protected(ns->guard, 1);
 	u32 most = max_t(u32, lvs_conn_max(ns) / LVS_GUARD_SHARE, LVS_GUARD_LEAST);
 	u32 flood = lvs_flood(ns);
 
+	if (flood >= most / 2)
+		ns->flooded = lvs_age_now();
 	if (!g && flood > most) {
 		rcu_assign_pointer(ns->guard, lvs_guard_new(lvs_conn_max(ns)));
-	} else if (g && flood < most / 2) {
+	} else if (g && lvs_age_now() - ns->flooded > LVS_GUARD_OLD) {
 		RCU_INIT_POINTER(ns->guard, NULL);
 		synchronize_rcu();
-		kvfree(g);
+		lvs_free_array(g);
 	}
 }
 
@@ -275,7 +281,7 @@ void lvs_age_run(struct work_struct *work)
 
 void lvs_age_end(struct lvs_netns *ns)
 {
-	kvfree(rcu_dereference_protected(ns->guard, 1));
+	lvs_free_array(rcu_dereference_protected(ns->guard, 1));
 	kvfree(ns->due);
 }
 
@@ -311,11 +317,12 @@ void lvs_conn_free_rcu(struct lvs_conn *cp)
 static void lvs_conn_rcu_batch_free(struct llist_node *n)
 {
 	struct llist_node *next;
+	size_t nth = 0;
 
 	for (; n; n = next) {
 		next = n->next;
 		lvs_conn_free(container_of((struct lvs_due_node *)n, struct lvs_conn, due));
-		cond_resched();
+		lvs_freed(next ? ++nth : 0);
 	}
 }
 

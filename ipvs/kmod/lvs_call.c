@@ -57,7 +57,7 @@ static struct lvs_conn *lvs_call_template(struct lvs_ctx *x, struct lvs_service 
 	lvs_mask(&client, &x->pkt.daddr, x->pkt.af, READ_ONCE(svc->netmask));
 	tmpl = lvs_conns_find(&x->ns->conns, &s);
 	if (tmpl && tmpl->dest != dest) {
-		lvs_template_invalidate(tmpl);
+		lvs_conns_invalidate(&tmpl->ns->conns, tmpl);
 		tmpl = NULL;
 	}
 	if (!tmpl)

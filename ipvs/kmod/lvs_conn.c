@@ -13,11 +13,16 @@
  */
 #include "lvs_private.h"
 
-static struct kmem_cache *lvs_conn_cache, *lvs_conn6_cache;
+enum { LVS_CACHES = 4 };
+static struct kmem_cache *lvs_conn_caches[LVS_CACHES];
+
+static __always_inline struct kmem_cache *lvs_conn_cache(u8 af, bool is_late)
+{
+	return lvs_conn_caches[(af != AF_INET) + 2 * is_late];
+}
 
 enum {
 	LVS_CONTROL_WAIT = 60,		/* s, a template with connections under it */
-	LVS_INVALID_PORT = 0xffff,
 	/* Flags that the first packet from the server clears. */
 	LVS_CONN_UNHEARD = IP_VS_CONN_F_NOOUTPUT | LVS_CONN_UNSURE | LVS_CONN_REFUSED,
 };
@@ -82,13 +87,25 @@ static void lvs_conn_set_real(struct lvs_conn *cp, const struct lvs_conn_spec *s
 		cp->in = lvs_delta_make(s->af, s->vaddr, s->vport, daddr, s->dport);
 }
 
+static noinline struct lvs_conn *lvs_conn_alloc_late(const struct lvs_conn_spec *s)
+{
+	struct lvs_shifted *late = kmem_cache_zalloc(lvs_conn_cache(s->af, true), GFP_ATOMIC);
+
+	if (!late)
+		return NULL;
+	late->shift = *s->shift;
+	late->c.c.flags = LVS_CONN_LATE;
+	return &late->c.c;
+}
+
 static struct lvs_conn *lvs_conn_alloc(const struct lvs_conn_spec *s)
 {
 	struct lvs_extra *e;
 
+	if (unlikely(s->shift))
+		return lvs_conn_alloc_late(s);
 	if (likely(!s->helper && !s->call))
-		return kmem_cache_zalloc(s->af == AF_INET ? lvs_conn_cache : lvs_conn6_cache,
-					 GFP_ATOMIC);
+		return kmem_cache_zalloc(lvs_conn_cache(s->af, false), GFP_ATOMIC);
 	e = kzalloc(sizeof(*e), GFP_ATOMIC);
 	if (!e)
 		return NULL;
@@ -154,9 +171,11 @@ void lvs_conn_free(struct lvs_conn *cp)
 	if (unlikely(cp->flags & LVS_CONN_EXTRA)) {
 		kfree(lvs_extra(cp)->data);
 		kfree(lvs_extra(cp));
-		return;
+	} else if (unlikely(cp->flags & LVS_CONN_LATE)) {
+		kmem_cache_free(lvs_conn_cache(cp->af, true), lvs_conn_shift(cp));
+	} else {
+		kmem_cache_free(lvs_conn_cache(cp->af, false), cp);
 	}
-	kmem_cache_free(cp->af == AF_INET ? lvs_conn_cache : lvs_conn6_cache, cp);
 }
 
 /* Its counts: from here on it holds nothing and is no longer in the way. */
@@ -241,13 +260,18 @@ static bool lvs_conn_is_over(struct lvs_conn *cp)
 
 void lvs_conn_age(struct lvs_conn *cp)
 {
-	bool over;
+	bool over, has_lasted;
 
 	spin_lock(&cp->lock);
+	has_lasted = lvs_conn_grows_up(cp);
+	if (has_lasted)
+		WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_YOUNG);
 	over = lvs_conn_is_over(cp);
 	spin_unlock(&cp->lock);
 	if (over)
 		lvs_conn_destroy(cp);
+	else if (has_lasted && lvs_sync_wants(cp->ns))
+		lvs_sync_used(cp);
 }
 
 bool lvs_conn_yield(struct lvs_conn *cp)
@@ -317,17 +341,6 @@ void lvs_control_put(struct lvs_conn *tmpl)
 	rcu_read_unlock();
 }
 
-/* It stays in its bucket.  The ports are what listings show of such a template. */
-void lvs_template_invalidate(struct lvs_conn *tmpl)
-{
-	spin_lock_bh(&tmpl->lock);
-	WRITE_ONCE(tmpl->flags, tmpl->flags | LVS_CONN_INVALID);
-	tmpl->vport = htons(LVS_INVALID_PORT);
-	tmpl->dport = htons(LVS_INVALID_PORT);
-	tmpl->cport = 0;
-	spin_unlock_bh(&tmpl->lock);
-}
-
 /* ------------------------------------------------------------------ state -- */
 
 /* The state after this packet; the present one if it says nothing. */
@@ -355,14 +368,14 @@ static __always_inline u8 lvs_next_state(const struct lvs_ctx *x, const struct l
 }
 
 /* Must be called with cp->lock held.  True when the server's active count moved. */
-static bool lvs_conn_set_state(struct lvs_conn *cp, u8 state, u32 timeout)
+static bool lvs_conn_set_state(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastuse)
 {
 	bool active = lvs_state_active(cp->proto, state);
 	u32 flags = cp->flags;
 
 	WRITE_ONCE(cp->state, state);
 	WRITE_ONCE(cp->timeout, timeout);
-	WRITE_ONCE(cp->lastuse, (u32)jiffies);
+	WRITE_ONCE(cp->lastuse, lastuse);
 	lvs_age_refile(cp);
 	if (!cp->dest || !(flags & LVS_CONN_COUNTED) || active == !!(flags & LVS_CONN_ACTIVE))
 		return false;
@@ -418,7 +431,7 @@ static noinline void lvs_conn_change(const struct lvs_ctx *x, struct lvs_conn *c
 		old = cp->state;
 		state = lvs_next_state(x, cp, dir, old);
 		moved = lvs_conn_set_state(cp, state,
-					   READ_ONCE(x->ns->timeout[lvs_proto_row(cp->proto)][state]));
+					   READ_ONCE(x->ns->timeout[lvs_proto_row(cp->proto)][state]), (u32)jiffies);
 	}
 	spin_unlock_bh(&cp->lock);
 	if (moved)
@@ -432,14 +445,14 @@ static noinline void lvs_conn_change(const struct lvs_ctx *x, struct lvs_conn *c
 }
 
 /* The other director has had an answer of the server. */
-void lvs_conn_heard(struct lvs_conn *cp, u8 state, u32 timeout)
+void lvs_conn_heard(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastuse)
 {
 	bool moved = false;
 
 	spin_lock_bh(&cp->lock);
 	if (!(cp->flags & LVS_CONN_DEAD)) {
 		WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_UNSURE);
-		moved = lvs_conn_set_state(cp, state, timeout);
+		moved = lvs_conn_set_state(cp, state, timeout, lastuse);
 	}
 	spin_unlock_bh(&cp->lock);
 	if (moved)
@@ -468,6 +481,15 @@ static noinline void lvs_conn_datagram(struct lvs_conn *cp, enum lvs_dir dir)
 		lvs_dest_is_silent(cp->dest);
 }
 
+/* Its client has closed its side within the first second, and goes on receiving. */
+static noinline void lvs_conn_lasts_half_closed(struct lvs_conn *cp)
+{
+	spin_lock_bh(&cp->lock);
+	WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_YOUNG);
+	spin_unlock_bh(&cp->lock);
+	lvs_sync_changed(cp, LVS_TCP_ESTABLISHED, LVS_TCP_FIN_WAIT);
+}
+
 void lvs_conn_packet(const struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir dir)
 {
 	u8 state = READ_ONCE(cp->state), next = lvs_next_state(x, cp, dir, state);
@@ -485,8 +507,12 @@ void lvs_conn_packet(const struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir 
 			WRITE_ONCE(cp->packets, cp->packets + 1);
 		if (cp->proto == IPPROTO_UDP)
 			lvs_conn_datagram(cp, dir);
-		if (lvs_sync_wants(x->ns))
-			lvs_sync_used(cp);
+		if (!lvs_sync_wants(x->ns))
+			return;
+		if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_YOUNG) && state == LVS_TCP_FIN_WAIT &&
+		    cp->packets >= HZ / LVS_LASTUSE_STEP)
+			lvs_conn_lasts_half_closed(cp);
+		lvs_sync_used(cp);
 	}
 }
 
@@ -537,9 +563,9 @@ int lvs_conn_net_init(struct lvs_netns *ns)
 	return lvs_tab_init(&ns->conns.tab, LVS_CONN_TAB_BITS_MIN, (u8)lvs_conn_tab_bits);
 }
 
-/* The hooks are gone and a grace period is over: nothing new comes.  What is
- * left after a round is one the walk did not see for another that left, or a
- * template above one of these. */
+/* The hooks are gone and a grace period is over: nothing new comes.  A round
+ * can miss a connection when another one leaves its chain.  That one and its
+ * template go in the next round. */
 void lvs_conn_net_exit(struct lvs_netns *ns)
 {
 	for (;;) {
@@ -553,30 +579,34 @@ void lvs_conn_net_exit(struct lvs_netns *ns)
 
 /* The region open to user copies is empty of meaning: a cache that has one keeps
  * its own name and slabs instead of being merged with others of its size. */
-static struct kmem_cache *lvs_cache(const char *name, unsigned int size)
+static struct kmem_cache *lvs_cache(const char *name, unsigned int size, unsigned int align)
 {
-	return kmem_cache_create_usercopy(name, size, 64, 0, 0, sizeof(long), NULL);
+	return kmem_cache_create_usercopy(name, size, align, 0, 0, sizeof(long), NULL);
 }
 
 int lvs_conn_caches_init(void)
 {
+	enum { SHIFT = offsetof(struct lvs_shifted, c) };
+
 	BUILD_BUG_ON(offsetof(struct lvs_conn, cport) != offsetof(struct lvs_node, tag));
 	BUILD_BUG_ON(IS_ENABLED(CONFIG_LOCKDEP) == 0 && sizeof(spinlock_t) == 4 &&
 		     sizeof(struct lvs_conn) > 128);
-	lvs_conn_cache = lvs_cache("ip_vs_conn", sizeof(struct lvs_conn));
-	if (!lvs_conn_cache)
-		return -ENOMEM;
-	lvs_conn6_cache = lvs_cache("ip_vs_conn6", sizeof(struct lvs_conn6));
-	if (lvs_conn6_cache) {
+	lvs_conn_caches[0] = lvs_cache("ip_vs_conn", sizeof(struct lvs_conn), 64);
+	lvs_conn_caches[1] = lvs_cache("ip_vs_conn6", sizeof(struct lvs_conn6), 64);
+	lvs_conn_caches[2] = lvs_cache("ip_vs_late", SHIFT + sizeof(struct lvs_conn), 16);
+	lvs_conn_caches[3] = lvs_cache("ip_vs_late6", SHIFT + sizeof(struct lvs_conn6), 16);
+	if (lvs_conn_caches[0] && lvs_conn_caches[1] && lvs_conn_caches[2] && lvs_conn_caches[3]) {
 		lvs_conn_rcu_batches_init();
 		return 0;
 	}
-	kmem_cache_destroy(lvs_conn_cache);
+	lvs_conn_caches_exit();
 	return -ENOMEM;
 }
 
 void lvs_conn_caches_exit(void)
 {
-	kmem_cache_destroy(lvs_conn6_cache);
-	kmem_cache_destroy(lvs_conn_cache);
+	unsigned int i;
+
+	for (i = 0; i < LVS_CACHES; i++)
+		kmem_cache_destroy(lvs_conn_caches[i]);
 }

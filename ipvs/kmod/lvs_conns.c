@@ -107,8 +107,12 @@ struct lvs_conn *lvs_conns_add(struct lvs_conns *t, struct lvs_conn *cp, u32 has
 		.caddr = lvs_conn_addr(cp, LVS_CLIENT), .vaddr = lvs_conn_addr(cp, LVS_VIRTUAL),
 		.flags = cp->flags,
 	};
-	struct lvs_node *n = lvs_tab_insert(&t->tab, &cp->node, hash, lvs_conn_same, &s);
+	__be16 port = lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ ? cp->dport : cp->vport;
+	struct lvs_node *n;
 
+	if (unlikely(!lvs_conns_may_answer(t, port)))
+		set_bit((int)lvs_answer_bit(port), t->answer_ports);
+	n = lvs_tab_insert(&t->tab, &cp->node, hash, lvs_conn_same, &s);
 	return n ? container_of(n, struct lvs_conn, node) : NULL;
 }
 
@@ -168,21 +172,41 @@ void lvs_conns_hear(struct lvs_conns *t, struct lvs_conn *cp, bool anyhow)
 	}
 }
 
+void lvs_conns_invalidate(struct lvs_conns *t, struct lvs_conn *tmpl)
+{
+	const u64 own[2] = { (unsigned long)tmpl };
+
+	spin_lock_bh(&tmpl->lock);
+	if (!(tmpl->flags & (LVS_CONN_DEAD | LVS_CONN_INVALID))) {
+		WRITE_ONCE(tmpl->flags, tmpl->flags | LVS_CONN_INVALID);
+		tmpl->vport = tmpl->dport = htons(U16_MAX);
+		tmpl->cport = 0;
+		lvs_tab_insert(&t->tab, &tmpl->answer, lvs_hash_words(&t->key, own, 2) | LVS_HASH_ANSWER, NULL, NULL);
+		lvs_tab_remove(&t->tab, &tmpl->node);
+	}
+	spin_unlock_bh(&tmpl->lock);
+}
+
 void lvs_conns_remove(struct lvs_conns *t, struct lvs_conn *cp)
 {
-	lvs_tab_remove(&t->tab, &cp->node);
+	lvs_tab_remove(&t->tab, cp->flags & LVS_CONN_INVALID ? &cp->answer : &cp->node);
 	if (lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ && !(cp->flags & (LVS_CONN_MUTE | IP_VS_CONN_F_TEMPLATE)))
 		lvs_tab_remove(&t->tab, &cp->answer);
 }
 
 struct lvs_conn *lvs_conns_walk(const struct lvs_conns *t, struct lvs_tab_cursor *at)
 {
+	struct lvs_conn *cp;
 	struct lvs_node *n;
 
-	do {
-		n = lvs_tab_walk(&t->tab, at);
-	} while (n && n->hash & LVS_HASH_ANSWER);
-	return n ? container_of(n, struct lvs_conn, node) : NULL;
+	while ((n = lvs_tab_walk(&t->tab, at))) {
+		if (!(n->hash & LVS_HASH_ANSWER))
+			return container_of(n, struct lvs_conn, node);
+		cp = container_of(n, struct lvs_conn, answer);
+		if (READ_ONCE(cp->flags) & LVS_CONN_INVALID)
+			return cp;
+	}
+	return NULL;
 }
 
 /* ------------------------------------------------------------------- kinds -- */

@@ -13,6 +13,10 @@
  * server.  Their answers look the same, and a client can make any number of them.
  * So only the newest one has an entry for answers.  The others have the flag
  * LVS_CONN_MUTE.  When the place is free, the next one that gets a request takes it.
+ *
+ * A client can also make any number of templates with one key: each replaces the one before
+ * while the servers fail.  So a template that is no longer used moves to its second entry,
+ * under a hash of its own.
  */
 #ifndef LVS_CONNS_H
 #define LVS_CONNS_H
@@ -21,6 +25,7 @@
 #include "lvs_hash.h"
 #include "lvs_internal.h"
 #include "lvs_rewrite.h"
+#include "lvs_segment.h"
 #include "lvs_tab.h"
 
 struct lvs_dest;
@@ -31,6 +36,8 @@ enum {
 	LVS_CONN_REFUSED = 1U << 23,	/* by its server: the next packet goes to another */
 	LVS_CONN_EXTRA = 1U << 17,	/* it is the beginning of a struct lvs_extra */
 	LVS_CONN_RELATED = 1U << 18,	/* opened for another connection, its @control */
+	LVS_CONN_LATE = 1U << 19,	/* it is the end of a struct lvs_shifted */
+	LVS_CONN_YOUNG = 1U << 20,	/* not told before it has been established for a second */
 	LVS_CONN_DEAD = 1U << 24,	/* it is being taken down */
 	LVS_CONN_MUTE = 1U << 25,	/* behind NAT, without an entry for answers */
 	LVS_CONN_ASSURED = 1U << 26,	/* a template whose client completed a connection */
@@ -103,6 +110,17 @@ static __always_inline struct lvs_extra *lvs_extra(const struct lvs_conn *cp)
 	return container_of(cp, struct lvs_extra, c.c);
 }
 
+/* A connection that was bound late.  With IPv4 it ends with the struct lvs_conn. */
+struct lvs_shifted {
+	struct lvs_shift shift;
+	struct lvs_conn6 c;
+};
+
+static __always_inline struct lvs_shift *lvs_conn_shift(const struct lvs_conn *cp)
+{
+	return &container_of(cp, struct lvs_shifted, c.c)->shift;
+}
+
 enum lvs_end { LVS_CLIENT, LVS_VIRTUAL, LVS_REAL };
 
 /* One word (IPv4) or four (IPv6).  A server of the other family: see daf, the
@@ -123,6 +141,11 @@ static __always_inline const __be32 *lvs_conn_addr(const struct lvs_conn *cp, en
 static __always_inline u32 lvs_conn_fwd(const struct lvs_conn *cp)
 {
 	return READ_ONCE(cp->flags) & IP_VS_CONN_F_FWD_MASK;
+}
+
+static __always_inline bool lvs_conn_grows_up(const struct lvs_conn *cp)
+{
+	return unlikely(READ_ONCE(cp->flags) & LVS_CONN_YOUNG) && READ_ONCE(cp->state) == LVS_TCP_ESTABLISHED;
 }
 
 /* Decides whether a connection can make room for another one. */
@@ -151,12 +174,31 @@ struct lvs_conn_spec {
 	struct lvs_conn *control;	/* n_control is raised already */
 	u8 helper;			/* from 1 on: its port with a helper */
 	const struct lvs_call *call;	/* of a template, or NULL */
+	const struct lvs_shift *shift;	/* of late binding, or NULL */
 };
+
+enum { LVS_ANSWER_PORTS = 4096 };
 
 struct lvs_conns {
 	struct lvs_tab tab;
 	struct lvs_hash_key key;
+	/* The ports that answers of any connection so far could come from.  Most other packets
+	 * need no lookup.  Several ports share a bit, and bits stay set: that costs only time. */
+	unsigned long answer_ports[LVS_ANSWER_PORTS / BITS_PER_LONG];
 };
+
+static __always_inline u32 lvs_answer_bit(__be16 port)
+{
+	return ntohs(port) % LVS_ANSWER_PORTS;
+}
+
+/* False: a packet from port @sport is no answer. */
+static __always_inline bool lvs_conns_may_answer(const struct lvs_conns *t, __be16 sport)
+{
+	u32 bit = lvs_answer_bit(sport);
+
+	return READ_ONCE(t->answer_ports[bit / BITS_PER_LONG]) >> bit % BITS_PER_LONG & 1;
+}
 
 enum { LVS_HASH_ANSWER = 1U << 31 };
 
@@ -194,6 +236,8 @@ struct lvs_conn *lvs_conns_add(struct lvs_conns *t, struct lvs_conn *cp, u32 has
 /* Gives @cp, which is in the table, the entry for answers.  If another connection has it, that one
  * keeps it, unless @anyhow is true. */
 void lvs_conns_hear(struct lvs_conns *t, struct lvs_conn *cp, bool anyhow);
+/* No new connection finds @tmpl any more.  The ports are what listings show of such a template. */
+void lvs_conns_invalidate(struct lvs_conns *t, struct lvs_conn *tmpl);
 /* Must be called by the one that set LVS_CONN_DEAD. */
 void lvs_conns_remove(struct lvs_conns *t, struct lvs_conn *cp);
 /* lvs_tab_walk(), each connection once. */

@@ -131,6 +131,7 @@ struct lvs_synced {
 	atomic_long_t heard;		/* records that a connection here has now */
 	atomic_long_t unknown;		/* others: of no server here, or of no use */
 	atomic_long_t foreign, broken;	/* datagrams: for others; malformed */
+	atomic_long_t forged, old;	/* datagrams: not of a peer; heard before */
 };
 
 enum lvs_family { LVS_V4, LVS_V6, LVS_FAMILIES };
@@ -151,7 +152,9 @@ struct lvs_netns {
 	struct lvs_defense defense;
 	struct lvs_cpu_stats __percpu *stats;	/* from the first service on */
 	struct net *net;
+	struct lvs_late *late;		/* from the first worker on */
 	struct lvs_sync __rcu *sync[LVS_SYNC_ROLES];	/* lvs_sync.h; NULL: not running */
+	struct lvs_peers __rcu *peers;	/* likewise; NULL: the daemons use multicast only */
 
 	/* lvs_age.c */
 	atomic_t n_conns;		/* in the table or about to be; templates, too */
@@ -162,6 +165,7 @@ struct lvs_netns {
 	struct lvs_guard __rcu *guard;	/* while there is a flood; lvs_guard.h */
 	struct lvs_pressure pressure;
 	u32 missing_before;		/* pressure.delayed and .cut_short, half a second ago */
+	u32 flooded;			/* tick of lvs_age.c when there was last a flood */
 	struct delayed_work age_work;
 	struct lvs_chances *chances;	/* from the first service on */
 	struct lvs_health_limits health;
@@ -170,6 +174,7 @@ struct lvs_netns {
 	struct lvs_synced synced;
 	struct mutex lock;		/* all configuration */
 	u32 n_daemons;
+	u32 servers_added;		/* ever */
 	bool dying;
 	u64 genid;			/* grows with every change; [config] */
 	lvs_changed_fn *changed;	/* lvs_event_changed */
@@ -389,6 +394,21 @@ int lvs_sync_start(struct lvs_netns *ns, enum lvs_sync_role role, struct lvs_syn
 int lvs_sync_stop(struct lvs_netns *ns, enum lvs_sync_role role);
 /* False: it does not run. */
 bool lvs_sync_get(struct lvs_netns *ns, enum lvs_sync_role role, struct lvs_sync_cfg *cfg);
+/* -ESRCH: not both daemons run; errors of bind(2).  The peers end with either daemon. */
+int lvs_peers_set(struct lvs_netns *ns, const struct lvs_peers_cfg *cfg);
+void lvs_peers_get(struct lvs_netns *ns, struct lvs_peers_cfg *cfg);
+
+/* ---------------------------------------------------------- late binding -- */
+
+struct lvsd_ipvs_question;
+struct lvsd_ipvs_verdict;
+/* [packet] Shows the first bytes of a connection to the worker with this netlink port.  0 or an error. */
+typedef int lvs_ask_fn(struct lvs_netns *ns, u32 port, const struct lvsd_ipvs_question *q, const u8 *data, u32 len);
+/* [config] -ENOSPC, -ENOMEM. */
+int lvs_late_join(struct lvs_netns *ns, u32 port, lvs_ask_fn *ask);
+/* These two must be called without ns->lock, and with any port. */
+void lvs_late_leave(struct lvs_netns *ns, u32 port);
+int lvs_late_verdict(struct lvs_netns *ns, u32 port, const struct lvsd_ipvs_verdict *v);
 
 /* ---------------------------------------------- connection: lvs_conns.h -- */
 

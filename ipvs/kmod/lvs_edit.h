@@ -34,6 +34,20 @@ static __always_inline bool lvs_writable(struct sk_buff *skb, u32 need)
 	return !skb_ensure_writable(skb, need);
 }
 
+/* The TCP header at @l4, of a connection with LVS_CONN_LATE.  False: it is not whole. */
+static inline bool lvs_shift_skb(struct sk_buff *skb, u32 l4, const struct lvs_conn *cp, bool reply)
+{
+	u32 size;
+
+	if (unlikely(!pskb_may_pull(skb, l4 + LVS_TCP_HEADER)))
+		return false;
+	size = ((const struct tcphdr *)(skb->data + l4))->doff * 4U;
+	if (unlikely(size < LVS_TCP_HEADER || !lvs_writable(skb, l4 + size)))
+		return false;
+	lvs_shift_header(lvs_conn_shift(cp), skb->data + l4, size, reply, skb->ip_summed != CHECKSUM_PARTIAL);
+	return true;
+}
+
 /* With the sum left to the device the field holds the pseudo header's alone. */
 static __always_inline void lvs_move_l4_sum(struct sk_buff *skb, __sum16 *field, struct lvs_delta d,
 					    bool udp)

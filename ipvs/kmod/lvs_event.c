@@ -161,7 +161,7 @@ static int lvs_fill_sync(struct sk_buff *skb, struct lvs_netns *ns)
 		if (nla_put_u64_64bit(skb, LVSD_IPVS_ATTR_SYNC_TOLD + i, (u64)atomic_long_read(of[i]),
 				      LVSD_IPVS_ATTR_PAD))
 			return -EMSGSIZE;
-	return 0;
+	return lvs_event_fill_peers(skb, ns);
 }
 
 /* GET_LIMITS and GET_SYNC: one message with numbers. */
@@ -183,7 +183,20 @@ static int lvs_event_numbers(struct sk_buff *skb, struct genl_info *info)
 	return genlmsg_reply(reply, info);
 }
 
+static struct netlink_range_validation lvs_beat_intervals = { .min = 10, .max = 255000 };
+
 static const struct nla_policy lvs_event_policy[LVSD_IPVS_ATTR_END] = {
+	[LVSD_IPVS_ATTR_OWN_ADDRESS] = { .type = NLA_BINARY },
+	[LVSD_IPVS_ATTR_PEER_ADDRESS] = { .type = NLA_BINARY },
+	[LVSD_IPVS_ATTR_KEY] = { .type = NLA_BINARY },
+	[LVSD_IPVS_ATTR_MULTICAST] = { .type = NLA_FLAG },
+	[LVSD_IPVS_ATTR_BEAT_IFINDEX] = { .type = NLA_U32 },
+	[LVSD_IPVS_ATTR_BEAT_ROUTER] = NLA_POLICY_MAX(NLA_U32, LVSD_IPVS_BEAT_IPV6 | 0xff),
+	[LVSD_IPVS_ATTR_BEAT_PACKETS] = { .type = NLA_BINARY, .len = LVSD_IPVS_BEAT_MAX_SIZE },
+	[LVSD_IPVS_ATTR_BEAT_MAC] = NLA_POLICY_ETH_ADDR,
+	[LVSD_IPVS_ATTR_BEAT_INTERVAL] = NLA_POLICY_FULL_RANGE(NLA_U32, &lvs_beat_intervals),
+	[LVSD_IPVS_ATTR_BEAT_LEASE] = { .type = NLA_U32 },
+	[LVSD_IPVS_ATTR_VERDICT] = NLA_POLICY_EXACT_LEN(sizeof(struct lvsd_ipvs_verdict)),
 	[LVSD_IPVS_ATTR_SERVER] = { .type = NLA_NESTED },
 	[LVSD_IPVS_ATTR_SERVICE_SET] = { .type = NLA_NESTED },
 	[LVSD_IPVS_ATTR_SERVICE_REPLACE] = { .type = NLA_NESTED },
@@ -200,6 +213,7 @@ static const struct genl_small_ops lvs_event_ops[] = {
 	  .doit = lvs_event_generation },
 	{ .cmd = LVSD_IPVS_CMD_GET_LIMITS, .flags = GENL_ADMIN_PERM, .doit = lvs_event_numbers },
 	{ .cmd = LVSD_IPVS_CMD_GET_SYNC, .flags = GENL_ADMIN_PERM, .doit = lvs_event_numbers },
+	{ .cmd = LVSD_IPVS_CMD_SET_PEERS, .flags = GENL_ADMIN_PERM, .doit = lvs_event_set_peers },
 	{ .cmd = LVSD_IPVS_CMD_GET_FAST, .flags = GENL_ADMIN_PERM, .dumpit = lvs_event_dump_fast },
 	{ .cmd = LVSD_IPVS_CMD_SET_HEALTH, .flags = GENL_ADMIN_PERM,
 	  .doit = lvs_event_set_health },
@@ -207,6 +221,11 @@ static const struct genl_small_ops lvs_event_ops[] = {
 	  .dumpit = lvs_event_dump_health },
 	{ .cmd = LVSD_IPVS_CMD_BATCH, .flags = GENL_ADMIN_PERM,
 	  .validate = GENL_DONT_VALIDATE_STRICT, .doit = lvs_event_batch },
+	{ .cmd = LVSD_IPVS_CMD_SET_BEAT, .flags = GENL_ADMIN_PERM, .doit = lvs_beat_command },
+	{ .cmd = LVSD_IPVS_CMD_GET_BEAT, .flags = GENL_ADMIN_PERM, .doit = lvs_beat_command },
+	{ .cmd = LVSD_IPVS_CMD_DEL_BEAT, .flags = GENL_ADMIN_PERM, .doit = lvs_beat_command },
+	{ .cmd = LVSD_IPVS_CMD_LATE_JOIN, .flags = GENL_ADMIN_PERM, .doit = lvs_event_join },
+	{ .cmd = LVSD_IPVS_CMD_LATE_VERDICT, .doit = lvs_event_verdict },
 };
 
 #ifdef GENL_MCAST_CAP_NET_ADMIN
@@ -237,10 +256,18 @@ struct genl_family lvs_event_family __ro_after_init = {
 
 int lvs_event_init(void)
 {
-	int err = genl_register_family(&lvs_event_family);
+	int err = lvs_beat_init();
 
-	if (!err)
+	if (err)
+		return err;
+	netlink_register_notifier(&lvs_event_sockets);
+	err = genl_register_family(&lvs_event_family);
+	if (!err) {
 		WRITE_ONCE(lvs_events_ready, true);
+		return 0;
+	}
+	netlink_unregister_notifier(&lvs_event_sockets);
+	lvs_beat_exit();
 	return err;
 }
 
@@ -248,4 +275,6 @@ void lvs_event_exit(void)
 {
 	WRITE_ONCE(lvs_events_ready, false);
 	genl_unregister_family(&lvs_event_family);
+	netlink_unregister_notifier(&lvs_event_sockets);
+	lvs_beat_exit();
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Shared by lvs_event.c, lvs_event_batch.c and lvs_event_health.c. */
+/* Shared by the files of the netlink family LVSD_IPVS. */
 #ifndef LVS_EVENT_H
 #define LVS_EVENT_H
 
@@ -25,7 +25,19 @@ bool lvs_event_has_listeners(struct net *net, unsigned int group);
 void lvs_events_hold(struct lvs_netns *ns, struct lvs_held_events *held);
 void lvs_events_release(struct lvs_netns *ns, bool send);
 
+/* lvs_beat.c */
+int lvs_beat_init(void);
+void lvs_beat_exit(void);
+int lvs_beat_command(struct sk_buff *skb, struct genl_info *info);
+
+/* lvs_event_late.c */
+extern struct notifier_block lvs_event_sockets;
+int lvs_event_join(struct sk_buff *skb, struct genl_info *info);
+int lvs_event_verdict(struct sk_buff *skb, struct genl_info *info);
+
 int lvs_event_dump_fast(struct sk_buff *skb, struct netlink_callback *cb);
+int lvs_event_set_peers(struct sk_buff *skb, struct genl_info *info);
+int lvs_event_fill_peers(struct sk_buff *skb, struct lvs_netns *ns);
 int lvs_event_batch(struct sk_buff *skb, struct genl_info *info);
 int lvs_event_set_health(struct sk_buff *skb, struct genl_info *info);
 int lvs_event_dump_health(struct sk_buff *skb, struct netlink_callback *cb);

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
-/* GET_FAST: what the fast path does for each service. */
+/* GET_FAST: what the fast path does for each service, and the checksum of its scheduler. */
 #include "lvs_event.h"
 #include "lvs_genl.h"
 
 static int lvs_fill_fast(struct sk_buff *skb, struct lvs_service *svc)
 {
 	struct nlattr *nest = nla_nest_start_noflag(skb, LVSD_IPVS_ATTR_SERVICE);
+	u32 checksum = lvs_sched_checksum(&svc->pool);
 	struct lvs_fast_report report;
 
 	if (!nest || lvs_fill_key(skb, &svc->key))
 		return -EMSGSIZE;
 	nla_nest_end(skb, nest);
+	if (checksum && nla_put_u32(skb, LVSD_IPVS_ATTR_CHECKSUM, checksum))
+		return -EMSGSIZE;
 	lvs_fast_report(svc, &report);
 	if (report.blocker && nla_put_string(skb, LVSD_IPVS_ATTR_FAST_BLOCKER, report.blocker))
 		return -EMSGSIZE;

@@ -49,22 +49,39 @@ static __always_inline void lvs_ip_sent(struct net *net, const struct sk_buff *s
 #endif
 }
 
-static __always_inline struct neighbour *lvs_next_hop(struct dst_entry *dst, struct sk_buff *skb,
-						      u8 af, bool *other_family)
+/* The neighbour of the next hop, if the kernel has one in the family of the packet. */
+static __always_inline struct neighbour *lvs_next_hop(struct dst_entry *dst, const struct sk_buff *skb, u8 af)
 {
-	if (af == AF_INET)
-		return ip_neigh_for_gw(container_of(dst, struct rtable, dst), skb, other_family);
-#if IS_ENABLED(CONFIG_IPV6)
-	{
-		const struct in6_addr *hop = rt6_nexthop(container_of(dst, struct rt6_info, dst),
-							 &ipv6_hdr(skb)->daddr);
-		struct neighbour *n = __ipv6_neigh_lookup_noref(dst->dev, hop);
+	const struct rtable *rt = container_of(dst, struct rtable, dst);
 
-		return n ?: __neigh_create(&nd_tbl, hop, dst->dev, false);
-	}
-#else
-	return ERR_PTR(-EAFNOSUPPORT);
+	if (af == AF_INET && likely(rt->rt_gw_family != AF_INET6))
+		return __ipv4_neigh_lookup_noref(dst->dev, (__force u32)(rt->rt_gw_family ? rt->rt_gw4 :
+											 ip_hdr(skb)->daddr));
+#if IS_ENABLED(CONFIG_IPV6)
+	if (af == AF_INET6)
+		return __ipv6_neigh_lookup_noref(dst->dev, rt6_nexthop(container_of(dst, struct rt6_info, dst),
+								       &ipv6_hdr(skb)->daddr));
 #endif
+	return NULL;
+}
+
+/* To a neighbour that is new, or of the other family. */
+static noinline unsigned int lvs_fast_send_rare(struct sk_buff *skb, struct dst_entry *dst, u8 af)
+{
+	struct neighbour *n = ERR_PTR(-EAFNOSUPPORT);
+	bool other_family = false;
+
+	if (af == AF_INET)
+		n = ip_neigh_for_gw(container_of(dst, struct rtable, dst), skb, &other_family);
+#if IS_ENABLED(CONFIG_IPV6)
+	else
+		n = __neigh_create(&nd_tbl, rt6_nexthop(container_of(dst, struct rt6_info, dst), &ipv6_hdr(skb)->daddr),
+				   dst->dev, false);
+#endif
+	if (IS_ERR(n))
+		return NF_DROP;
+	neigh_output(n, skb, other_family);
+	return NF_STOLEN;
 }
 
 /* From here on the packet is changed: what goes wrong is a packet lost, as in the slow path. */
@@ -72,7 +89,6 @@ static __always_inline unsigned int lvs_fast_send(struct sk_buff *skb, struct ds
 						  u32 hash)
 {
 	struct net_device *dev = dst->dev;
-	bool other_family = false;
 	struct neighbour *n;
 
 	if (unlikely(skb_headroom(skb) < LL_RESERVED_SPACE(dev)) &&
@@ -82,14 +98,14 @@ static __always_inline unsigned int lvs_fast_send(struct sk_buff *skb, struct ds
 	skb_orphan(skb);
 	skb_clear_tstamp(skb);
 	/* Spares the queue a hash of its own. */
-	if (hash && !skb->hash)
+	if (!skb->hash && hash)
 		__skb_set_sw_hash(skb, hash, true);
 	skb->dev = dev;
 	skb_dst_set_noref(skb, dst);
-	n = lvs_next_hop(dst, skb, af, &other_family);
-	if (IS_ERR(n))
-		return NF_DROP;
-	neigh_output(n, skb, other_family);
+	n = lvs_next_hop(dst, skb, af);
+	if (unlikely(!n))
+		return lvs_fast_send_rare(skb, dst, af);
+	neigh_output(n, skb, false);
 	return NF_STOLEN;
 }
 
@@ -113,15 +129,14 @@ static __always_inline bool lvs_flow_is(const struct lvs_conn *cp, const struct 
 static __always_inline bool lvs_fast_steady(const struct sk_buff *skb, const struct lvs_pkt *p,
 					    const struct lvs_conn *cp)
 {
-	int flags;
+	enum { TELLING = LVS_TCP_ACK | LVS_TCP_SYN | LVS_TCP_FIN | LVS_TCP_RST };
 
 	switch (p->proto) {
 	case IPPROTO_UDP:
 		return true;
 	case IPPROTO_TCP:
-		flags = lvs_tcp_flags(skb, p->l4);
-		return flags >= 0 && READ_ONCE(cp->state) == LVS_TCP_ESTABLISHED &&
-		       (flags & (LVS_TCP_ACK | LVS_TCP_SYN | LVS_TCP_FIN | LVS_TCP_RST)) == LVS_TCP_ACK;
+		return READ_ONCE(cp->state) == LVS_TCP_ESTABLISHED &&
+		       (skb->data[p->l4 + LVS_TCP_FLAGS] & TELLING) == LVS_TCP_ACK;
 	default:
 		return lvs_sctp_is_steady(skb, p->l4, READ_ONCE(cp->state));
 	}
@@ -134,9 +149,9 @@ static __always_inline bool lvs_lease_is_over(union lvs_lease lease)
 
 /* The path of a lease that holds, if it is not over; NULL: none. */
 static __always_inline const struct lvs_fast_path *
-lvs_lease_path(const struct lvs_netns *ns, const struct lvs_conn *cp, union lvs_lease lease, u8 af)
+lvs_lease_path(const struct lvs_netns *ns, const struct lvs_conn *cp, union lvs_lease lease, u8 af, bool reply)
 {
-	const u32 not = lease.kind & LVS_LEASE_REPLY ? LVS_FAST_NOT_REPLY : LVS_FAST_NOT;
+	const u32 not = reply ? LVS_FAST_NOT_REPLY : LVS_FAST_NOT;
 	const u32 well = LVS_SERVER_AVAILABLE, unwell = LVS_SERVER_SILENT;
 	const struct lvs_fast *f = ns->fast;
 
@@ -160,21 +175,40 @@ static __always_inline bool lvs_fast_fits(const struct sk_buff *skb, u32 len, u3
 	return skb_is_gso(skb) && skb_shinfo(skb)->gso_type && skb_gso_validate_network_len(skb, mtu);
 }
 
-/* Not inline: the compiler would clear @x for every packet. */
-static noinline void lvs_fast_renew(struct lvs_netns *ns, struct sk_buff *skb,
-				    const struct lvs_pkt *p, struct lvs_conn *cp, bool reply)
+/* Are both headers usual ones of @proto, whole, and in the linear part?  Changes no byte. */
+static __always_inline bool lvs_fast_parse(struct sk_buff *skb, u8 af, u8 proto, struct lvs_pkt *p)
 {
-	struct lvs_ctx x = { .ns = ns, .skb = skb, .pkt = *p };
+	const u32 both = (af == AF_INET ? sizeof(struct iphdr) : sizeof(struct ipv6hdr)) + lvs_l4_header(proto);
 
+	if (unlikely(!pskb_may_pull(skb, both)))
+		return false;
+	if (af == AF_INET ? !lvs_parse_head4((const void *)skb->data, 0, skb->len, p) :
+			    !lvs_parse_head6((const void *)skb->data, 0, skb->len, p))
+		return false;
+	return likely(p->proto == proto && p->end >= both);
+}
+
+/* For the functions of the slow path.  The packet is parsed again: a struct lvs_pkt whose
+ * address is passed on would have to be in memory, cleared and filled, for every packet. */
+static __always_inline void lvs_fast_ctx(struct lvs_ctx *x, struct sk_buff *skb, const struct lvs_conn *cp)
+{
+	*x = (struct lvs_ctx){ .ns = cp->ns, .skb = skb, .hook = NF_INET_LOCAL_IN, .fast = true };
+	lvs_fast_parse(skb, cp->af, cp->proto, &x->pkt);
+}
+
+static noinline void lvs_fast_renew(struct sk_buff *skb, struct lvs_conn *cp, bool reply)
+{
+	struct lvs_ctx x;
+
+	lvs_fast_ctx(&x, skb, cp);
 	lvs_conn_packet(&x, cp, reply ? LVS_DIR_OUT : LVS_DIR_IN);
 }
 
 /* lvs_conn_packet() without what it need not do for every packet. */
-static __always_inline void lvs_fast_touch(struct lvs_netns *ns, struct sk_buff *skb,
-					   const struct lvs_pkt *p, struct lvs_conn *cp, bool reply)
+static __always_inline void lvs_fast_touch(struct sk_buff *skb, struct lvs_conn *cp, bool reply)
 {
 	if (unlikely((u32)jiffies - READ_ONCE(cp->lastuse) >= LVS_LASTUSE_STEP))
-		lvs_fast_renew(ns, skb, p, cp, reply);
+		lvs_fast_renew(skb, cp, reply);
 }
 
 static __always_inline void lvs_fast_decrement_ttl(struct sk_buff *skb, u8 af)
@@ -190,17 +224,20 @@ static __always_inline unsigned int lvs_fast_forward(struct lvs_netns *ns, struc
 						     const struct lvs_pkt *p, struct lvs_conn *cp, u8 af,
 						     struct dst_entry *dst, bool reply, u32 hash)
 {
-	bool masq = lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ;
+	bool masq = reply || lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ;
 
 	/* The frame may have been padded. */
 	if (unlikely(skb->len != p->end) && pskb_trim_rcsum(skb, p->end))
 		return NF_DROP;
 	if (unlikely(!lvs_writable(skb, p->l4 + (masq ? lvs_l4_header(p->proto) : 0))))
 		return NF_DROP;
+	if (p->proto == IPPROTO_TCP && unlikely(READ_ONCE(cp->flags) & LVS_CONN_LATE) &&
+	    !lvs_shift_skb(skb, p->l4, cp, reply))
+		return NF_DROP;
 	this_cpu_inc(cp->dest->stats->fast);
 	lvs_ip_received(ns->net, skb, af);
 	lvs_ip_sent(ns->net, skb, af, dst, reply);
-	lvs_fast_touch(ns, skb, p, cp, reply);
+	lvs_fast_touch(skb, cp, reply);
 	lvs_fast_decrement_ttl(skb, af);
 	if (reply) {
 		lvs_count_out(cp->dest, p->end);
@@ -217,24 +254,17 @@ static __always_inline unsigned int lvs_fast_forward(struct lvs_netns *ns, struc
 }
 
 /* The same with a header around it. */
-static noinline unsigned int lvs_fast_tunnel(struct lvs_netns *ns, struct sk_buff *skb,
-					     const struct lvs_pkt *p, struct lvs_conn *cp)
+static noinline unsigned int lvs_fast_tunnel(struct sk_buff *skb, struct lvs_conn *cp)
 {
 	struct lvs_ctx x;
 
-	x.ns = ns;
-	x.skb = skb;
-	x.hook = NF_INET_LOCAL_IN;
-	x.quoted = false;
-	x.moved = false;
-	x.fast = true;
-	x.pkt = *p;
-	if (unlikely(skb->len != p->end) && pskb_trim_rcsum(skb, p->end))
+	lvs_fast_ctx(&x, skb, cp);
+	if (unlikely(skb->len != x.pkt.end) && pskb_trim_rcsum(skb, x.pkt.end))
 		return NF_DROP;
 	this_cpu_inc(cp->dest->stats->fast);
-	lvs_ip_received(ns->net, skb, (u8)p->af);
-	lvs_count_in(cp->dest, p->end);
-	lvs_fast_touch(ns, skb, p, cp, false);
+	lvs_ip_received(x.ns->net, skb, cp->af);
+	lvs_count_in(cp->dest, x.pkt.end);
+	lvs_fast_touch(skb, cp, false);
 	return lvs_xmit_tunnel(&x, cp);
 }
 
@@ -256,25 +286,24 @@ static __always_inline bool lvs_fast_usual_skb(const struct sk_buff *skb)
 }
 
 /* Each early return needs unlikely(), or gcc optimises the forwarding code for size. */
-static __always_inline unsigned int lvs_fast_try(struct lvs_netns *ns, struct sk_buff *skb, u8 af,
-						 struct lvs_conn *cp, union lvs_lease lease, u32 hash)
+static __always_inline unsigned int lvs_fast_try(struct lvs_netns *ns, struct sk_buff *skb, struct lvs_conn *cp,
+						 union lvs_lease lease, u32 hash, u8 af, u8 proto, bool reply)
 {
-	bool reply = lease.kind & LVS_LEASE_REPLY;
 	const struct lvs_fast_path *path;
 	const struct lvs_route *rt;
 	struct dst_entry *dst;
-	bool tunnel = lvs_conn_fwd(cp) == IP_VS_CONN_F_TUNNEL;
+	bool tunnel = !reply && lvs_conn_fwd(cp) == IP_VS_CONN_F_TUNNEL;
 	u8 outer = tunnel ? cp->daf : af;
 	struct lvs_pkt p;
 	u32 cookie, mtu;
 
-	if (!lvs_fast_usual_skb(skb) || !lvs_parse_usual(skb, 0, af, &p) || unlikely(p.ttl <= 1) ||
+	if (!lvs_fast_usual_skb(skb) || !lvs_fast_parse(skb, af, proto, &p) || unlikely(p.ttl <= 1) ||
 	    !lvs_flow_is(cp, &p, af, reply))
 		return NF_ACCEPT;
 	/* ip_rcv() drops a packet whose sum is wrong. */
 	if (af == AF_INET && unlikely(ip_fast_csum(skb->data, 5)))
 		return NF_ACCEPT;
-	path = lvs_lease_path(ns, cp, lease, af);
+	path = lvs_lease_path(ns, cp, lease, af, reply);
 	if (unlikely(!path || path->iif != skb->dev->ifindex || !lvs_fast_steady(skb, &p, cp)))
 		return NF_ACCEPT;
 	if (reply) {
@@ -300,31 +329,47 @@ static __always_inline unsigned int lvs_fast_try(struct lvs_netns *ns, struct sk
 			return NF_ACCEPT;
 		if (!lvs_fast_fits(skb, p.end, lvs_tunnel_mtu(cp->dest, mtu)))
 			return NF_ACCEPT;
-		return lvs_fast_tunnel(ns, skb, &p, cp);
+		return lvs_fast_tunnel(skb, cp);
 	}
 	if (!lvs_fast_fits(skb, p.end, mtu))
 		return NF_ACCEPT;
 	return lvs_fast_forward(ns, skb, &p, cp, af, dst, reply, hash);
 }
 
-/* Apart, so that packets without a lease do not pay for their stack frame. */
-static noinline unsigned int lvs_fast_try4(struct lvs_netns *ns, struct sk_buff *skb, struct lvs_conn *cp,
-					   union lvs_lease lease, u32 hash)
+/*
+ * Family, protocol and direction are constants in each copy of lvs_fast_try(), which makes it
+ * shorter.  The copies are not in the hook, so that packets without a lease do not pay
+ * for their stack frame.
+ */
+#define LVS_FAST_TRY(name, af, proto)								\
+	static noinline __flatten unsigned int name(struct lvs_netns *ns, struct sk_buff *skb,	\
+						    struct lvs_conn *cp, union lvs_lease lease,	\
+						    u32 hash)					\
+	{											\
+		if (lease.kind & LVS_LEASE_REPLY)						\
+			return lvs_fast_try(ns, skb, cp, lease, hash, af, proto, true);		\
+		return lvs_fast_try(ns, skb, cp, lease, hash, af, proto, false);		\
+	}
+
+LVS_FAST_TRY(lvs_fast_tcp4, AF_INET, IPPROTO_TCP)
+LVS_FAST_TRY(lvs_fast_udp4, AF_INET, IPPROTO_UDP)
+LVS_FAST_TRY(lvs_fast_sctp4, AF_INET, IPPROTO_SCTP)
+LVS_FAST_TRY(lvs_fast_tcp6, AF_INET6, IPPROTO_TCP)
+LVS_FAST_TRY(lvs_fast_udp6, AF_INET6, IPPROTO_UDP)
+LVS_FAST_TRY(lvs_fast_sctp6, AF_INET6, IPPROTO_SCTP)
+
+static __always_inline unsigned int lvs_fast_other(const struct lvs_fast_device *d)
 {
-	return lvs_fast_try(ns, skb, AF_INET, cp, lease, hash);
+	this_cpu_inc(d->tally->others);
+	return NF_ACCEPT;
 }
 
-static noinline unsigned int lvs_fast_try6(struct lvs_netns *ns, struct sk_buff *skb, struct lvs_conn *cp,
-					   union lvs_lease lease, u32 hash)
-{
-	return lvs_fast_try(ns, skb, AF_INET6, cp, lease, hash);
-}
-
-static __always_inline unsigned int lvs_fast(struct lvs_netns *ns, struct sk_buff *skb, u8 af)
+static __always_inline unsigned int lvs_fast(const struct lvs_fast_device *d, struct sk_buff *skb, u8 af)
 {
 	const u32 at = af == AF_INET ? offsetof(struct iphdr, saddr) : offsetof(struct ipv6hdr, saddr);
 	const u32 words = af == AF_INET ? 1 : 4;
-	const struct lvs_flows *flows = rcu_dereference(ns->fast->flows);
+	const struct lvs_fast *f = d->fast;
+	const struct lvs_flows *flows = rcu_dereference(f->flows);
 	const struct lvs_flow *flow;
 	union lvs_lease lease;
 	struct lvs_conn *cp;
@@ -332,29 +377,33 @@ static __always_inline unsigned int lvs_fast(struct lvs_netns *ns, struct sk_buf
 	u64 hash;
 
 	if (unlikely(skb_headlen(skb) < at + 4 * (2 * words + 1)))
-		return NF_ACCEPT;
+		return lvs_fast_other(d);
 	addr = (const __be32 *)(skb->data + at);
-	hash = lvs_flow_hash(ns->fast, af, addr, addr + words, (__force u32)addr[2 * words]);
+	hash = lvs_flow_hash(f, af, addr, addr + words, (__force u32)addr[2 * words]);
 	flow = &flows->at[hash >> flows->shift];
 	if (READ_ONCE(flow->tag) != lvs_flow_tag(hash))
-		return NF_ACCEPT;
+		return lvs_fast_other(d);
 	cp = rcu_dereference_raw(flow->cp);
 	if (unlikely((unsigned long)cp <= LVS_FLOW_BUSY))
-		return NF_ACCEPT;
+		return lvs_fast_other(d);
 	lease.all = READ_ONCE(flow->lease.all);
 	smp_rmb();	/* pairs with lvs_flow_write() */
 	/* Now, because a flow with few packets comes here with each. */
 	if (unlikely(READ_ONCE(flow->cp) != cp || lvs_lease_is_over(lease)))
-		return NF_ACCEPT;
-	return af == AF_INET ? lvs_fast_try4(ns, skb, cp, lease, (u32)hash) :
-			       lvs_fast_try6(ns, skb, cp, lease, (u32)hash);
+		return lvs_fast_other(d);
+	this_cpu_inc(d->tally->leased);
+	if (cp->proto == IPPROTO_UDP)
+		return (af == AF_INET ? lvs_fast_udp4 : lvs_fast_udp6)(f->ns, skb, cp, lease, (u32)hash);
+	if (likely(cp->proto == IPPROTO_TCP))
+		return (af == AF_INET ? lvs_fast_tcp4 : lvs_fast_tcp6)(f->ns, skb, cp, lease, (u32)hash);
+	return (af == AF_INET ? lvs_fast_sctp4 : lvs_fast_sctp6)(f->ns, skb, cp, lease, (u32)hash);
 }
 
 unsigned int lvs_fast_hook(void *priv, struct sk_buff *skb, const struct nf_hook_state *state)
 {
-	if (skb->protocol == htons(ETH_P_IP))
+	if (likely(skb->protocol == htons(ETH_P_IP)))
 		return lvs_fast(priv, skb, AF_INET);
 	if (skb->protocol == htons(ETH_P_IPV6))
 		return lvs_fast(priv, skb, AF_INET6);
-	return NF_ACCEPT;
+	return lvs_fast_other(priv);
 }

@@ -18,7 +18,8 @@
  *  - It writes nothing to the connection but lastuse, and takes no lock and no
  *    reference.
  *  - Only devices that packets of IPVS come from have our ingress hook, and only
- *    while flows get leases.
+ *    while flows get leases.  The hook costs every other packet of the device something.
+ *    So it leaves a device for a while if it has cost more there than it has saved.
  *
  * Modes, of the namespace (net.ipv4.vs.fast_path) or of one service (its flags):
  *  - NEVER
@@ -43,6 +44,10 @@ enum {
 	LVS_FAST_PATHS = 256,		/* number 0 means none */
 	LVS_FAST_REUSE = 2 * HZ,	/* no lease names a path that long after it is gone */
 	LVS_FAST_UNUSED = 4 * HZ,	/* without a new lease: the hooks go */
+	LVS_FAST_RENEW = 3600 * HZ,	/* a new table, before the time of an old lease comes round again */
+	LVS_FAST_WORTH = 12,		/* a packet with a lease saves what so many others pay */
+	LVS_FAST_FEW = 1024,		/* other packets in LVS_FAST_UNUSED: not worth a thought */
+	LVS_FAST_REST = 28 * HZ,	/* a hook that did not pay stays away so long */
 	LVS_FAST_NAME = 64,
 	LVS_FLOW_BITS_MIN = 10,
 	LVS_FLOW_BITS_MAX = 20,
@@ -75,6 +80,7 @@ struct lvs_flow {
 
 struct lvs_flows {
 	u32 shift;			/* 64 - log2 of the places */
+	unsigned long made;		/* jiffies */
 	struct rcu_head rcu;
 	struct lvs_flow at[];
 };
@@ -92,25 +98,43 @@ struct lvs_fast_path {
 struct lvs_fast {
 	/* Read by packets. */
 	u64 key;
+	struct lvs_netns *ns;
 	struct lvs_flows __rcu *flows;
 	u32 clear[LVS_FAMILIES];	/* lvs_hook_seq() while no hook of others is there; 0: one is */
 	struct lvs_fast_path __rcu *path[LVS_FAST_PATHS];
 
 	u32 looked;			/* lvs_hook_seq() when hooks were last looked at */
 	atomic_t replaced;		/* leases that ended because another flow took their place */
-	spinlock_t lock;		/* writes to path, gone */
+	spinlock_t lock;		/* writes to path, gone, full */
+	unsigned long full;		/* jiffies when no path could be added */
 	unsigned long gone[LVS_FAST_PATHS];	/* jiffies when the path was removed; 0: never */
 	char blocker[LVS_FAMILIES][LVS_FAST_NAME];	/* under ns->lock: who is in the way */
 	struct list_head devices;	/* with our ingress hook; under RTNL */
 	bool stopped;			/* there is no service */
-	bool has_hooks;			/* @devices is not empty; for @watch alone */
-	unsigned long granted;		/* jiffies of the last lease, up to a second earlier */
+	bool has_hooks;			/* at devices, or @post; for @watch alone */
+	unsigned long granted;		/* jiffies of the last lease or attempt at one, up to a second earlier */
 	struct nf_hook_ops post[LVS_FAMILIES];	/* at the end of the stack, for mode ALWAYS */
 	bool wants_post[LVS_FAMILIES];	/* set by packets */
-	bool has_post[LVS_FAMILIES];	/* under ns->lock */
+	bool has_post[LVS_FAMILIES];	/* written under ns->lock */
 	struct delayed_work watch;
 	unsigned long watch_asked;	/* bit 0: @watch is about to run */
-	struct lvs_netns *ns;
+};
+
+/* Packets that the hook of a device has seen. */
+struct lvs_fast_tally {
+	unsigned long leased, others;
+};
+
+/* In f->devices. */
+struct lvs_fast_device {
+	struct lvs_fast *fast;
+	struct lvs_fast_tally __percpu *tally;
+	struct lvs_fast_tally before;	/* the sums at @since */
+	unsigned long since;		/* jiffies when it was last judged */
+	bool rests;			/* @ops is not registered */
+	struct list_head list;
+	struct nf_hook_ops ops;
+	struct rcu_head rcu;
 };
 
 /* Changes with every netfilter hook of the namespace that comes or goes; never 0. */
@@ -119,8 +143,22 @@ static __always_inline u32 lvs_hook_seq(const struct net *net)
 #ifdef LVS_HAVE_HOOK_SEQ
 	return READ_ONCE(net->nf.hook_base_seq);
 #else
-	return 1;	/* lvs_fast_watch.c looks every half second */
+	/* A hook that comes makes a new array.  A later one may have the address of an earlier one, so
+	 * lvs_fast_watch.c also looks every half second. */
+	unsigned long sum = 0;
+	unsigned int h;
+
+	for (h = 0; h < NF_INET_NUMHOOKS; h++)
+		sum += (unsigned long)rcu_access_pointer(net->nf.hooks_ipv4[h]) +
+		       (unsigned long)rcu_access_pointer(net->nf.hooks_ipv6[h]);
+	return (u32)sum | 1;
 #endif
+}
+
+static __always_inline void lvs_fast_note_use(struct lvs_fast *f)
+{
+	if (jiffies - READ_ONCE(f->granted) > HZ)
+		WRITE_ONCE(f->granted, jiffies);
 }
 
 /* @ports: both, as they are in the packet. */
@@ -129,20 +167,19 @@ static __always_inline u64 lvs_flow_hash(const struct lvs_fast *f, u8 af, const 
 {
 	const u64 odd = 0x9e3779b97f4a7c15ULL;
 	const u32 *s = (__force const u32 *)saddr, *d = (__force const u32 *)daddr;
-	u64 h = lvs_pair64(s[0], d[0]) ^ f->key;
+	u64 h = (lvs_pair64(d[0], s[0]) ^ f->key) * odd;
 
 	if (af == AF_INET6) {
-		h = (h ^ h >> 32) * odd ^ lvs_pair64(s[1], d[1]);
-		h = (h ^ h >> 32) * odd ^ lvs_pair64(s[2], d[2]);
-		h = (h ^ h >> 32) * odd ^ lvs_pair64(s[3], d[3]);
+		h = (h ^ h >> 32 ^ lvs_pair64(s[1], d[1])) * odd;
+		h = (h ^ h >> 32 ^ lvs_pair64(s[3], s[2])) * odd;
+		h = (h ^ h >> 32 ^ lvs_pair64(d[3], d[2])) * odd;
 	}
-	h = (h ^ h >> 32) * odd;
 	return (h ^ h >> 32 ^ ports) * odd;
 }
 
 static __always_inline u32 lvs_flow_tag(u64 hash)
 {
-	return (u32)(hash >> 8) | 1;
+	return (u32)hash;
 }
 
 static __always_inline u16 lvs_lease_now(void)
@@ -159,7 +196,7 @@ static __always_inline bool lvs_dst_holds(struct dst_entry *dst, u32 cookie, u8 
 	return dst_check(dst, cookie);
 }
 
-/* -------- lvs_fast.c */
+/* -------- lvs_fast.c; @priv is a struct lvs_fast_device */
 unsigned int lvs_fast_hook(void *priv, struct sk_buff *skb, const struct nf_hook_state *state);
 
 /* -------- lvs_flows.c */

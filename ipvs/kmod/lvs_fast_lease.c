@@ -13,6 +13,7 @@ struct lvs_fast_traveller {
 	struct lvs_pkt pkt;		/* as it came */
 	int iif;
 	enum lvs_dir dir;
+	u32 size;			/* of @head */
 	u8 head[sizeof(struct lvs_usual6)];
 };
 
@@ -23,32 +24,54 @@ static u32 lvs_usual_size(u16 af)
 	return af == AF_INET ? sizeof(struct lvs_usual4) : sizeof(struct lvs_usual6);
 }
 
+/* The hook stays while packets ask for it, also if none of them earns a lease. */
+static void lvs_fast_want_post(struct lvs_fast *f, enum lvs_family family)
+{
+	lvs_fast_note_use(f);
+	if (!READ_ONCE(f->wants_post[family])) {
+		WRITE_ONCE(f->wants_post[family], true);
+		lvs_fast_watch_soon(f);
+	}
+}
+
 static void lvs_fast_travel(struct lvs_ctx *x, enum lvs_dir dir, const struct dst_entry *dst)
 {
 	struct lvs_fast_traveller *t = this_cpu_ptr(&lvs_fast_travellers);
-	enum lvs_family family = lvs_family(x->pkt.af);
 
-	if (!READ_ONCE(x->ns->fast->wants_post[family])) {
-		WRITE_ONCE(x->ns->fast->wants_post[family], true);
-		lvs_fast_watch_soon(x->ns->fast);
-	}
-	if (skb_copy_bits(x->skb, (int)x->pkt.l3, t->head, (int)lvs_usual_size(x->pkt.af)))
+	lvs_fast_want_post(x->ns->fast, lvs_family(dst->ops->family));
+	t->skb = NULL;
+	t->size = lvs_usual_size(x->pkt.af);
+	if (skb_copy_bits(x->skb, (int)x->pkt.l3, t->head, (int)t->size))
 		return;
 	t->skb = x->skb;
 	t->dst = dst;
 	t->pkt = x->pkt;
 	t->iif = x->skb->dev->ifindex;
 	t->dir = dir;
+	x->travels = true;
+}
+
+void lvs_fast_wrapped(const struct sk_buff *skb, u32 size)
+{
+	struct lvs_fast_traveller *t = this_cpu_ptr(&lvs_fast_travellers);
+
+	t->size = size;
+	memcpy(t->head, skb->data, size);
+}
+
+/* If a rule has dropped it, another flow's packet may have the same address and the same outer header. */
+void lvs_fast_sent(void)
+{
+	this_cpu_write(lvs_fast_travellers.skb, NULL);
 }
 
 /* Nobody has changed what the fast path would send. */
 static bool lvs_fast_has_arrived(const struct lvs_fast_traveller *t, const struct sk_buff *skb)
 {
-	u32 size = lvs_usual_size(t->pkt.af);
 	u8 copy[sizeof(t->head)];
-	const u8 *head = skb_header_pointer(skb, skb_network_offset(skb), (int)size, copy);
+	const u8 *head = skb_header_pointer(skb, skb_network_offset(skb), (int)t->size, copy);
 
-	return head && !memcmp(head, t->head, size) && !skb->mark && skb_dst(skb) == t->dst;
+	return head && !memcmp(head, t->head, t->size) && !skb->mark && skb_dst(skb) == t->dst;
 }
 
 static struct lvs_conn *lvs_traveller_conn(struct lvs_netns *ns, const struct lvs_fast_traveller *t)

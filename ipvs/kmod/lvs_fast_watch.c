@@ -12,12 +12,6 @@
 
 #include "lvs_fast.h"
 
-struct lvs_fast_device {
-	struct list_head list;
-	struct nf_hook_ops ops;
-	struct rcu_head rcu;
-};
-
 /* These leave the packets of IPVS as they are:
  *  - AppArmor's hook looks only at packets that a SECMARK rule has marked.
  *  - Defragmentation looks only at fragments.
@@ -107,12 +101,49 @@ static void lvs_fast_look(struct lvs_fast *f)
 
 /* -------------------------------------------------------------- our hooks -- */
 
+static void lvs_fast_device_free(struct rcu_head *head)
+{
+	struct lvs_fast_device *d = container_of(head, struct lvs_fast_device, rcu);
+
+	free_percpu(d->tally);
+	kfree(d);
+}
+
 /* Must be called under RTNL. */
 static void lvs_fast_device_del(struct lvs_fast *f, struct lvs_fast_device *d)
 {
-	nf_unregister_net_hook(f->ns->net, &d->ops);
+	if (!d->rests)
+		nf_unregister_net_hook(f->ns->net, &d->ops);
 	list_del(&d->list);
-	kfree_rcu(d, rcu);
+	call_rcu(&d->rcu, lvs_fast_device_free);
+}
+
+/* Has the hook saved more than it has cost, since this was last asked? */
+static bool lvs_fast_device_pays(struct lvs_fast_device *d)
+{
+	struct lvs_fast_tally sum = {}, before = d->before;
+	int cpu;
+
+	for_each_possible_cpu(cpu) {
+		sum.leased += READ_ONCE(per_cpu_ptr(d->tally, cpu)->leased);
+		sum.others += READ_ONCE(per_cpu_ptr(d->tally, cpu)->others);
+	}
+	d->before = sum;
+	return sum.others - before.others <= LVS_FAST_FEW + LVS_FAST_WORTH * (sum.leased - before.leased);
+}
+
+/* Must be called under RTNL. */
+static void lvs_fast_device_judge(struct lvs_fast *f, struct lvs_fast_device *d)
+{
+	if (time_before(jiffies, d->since + (d->rests ? LVS_FAST_REST : LVS_FAST_UNUSED)))
+		return;
+	d->since = jiffies;
+	if (d->rests) {
+		d->rests = nf_register_net_hook(f->ns->net, &d->ops);
+	} else if (!lvs_fast_device_pays(d)) {
+		nf_unregister_net_hook(f->ns->net, &d->ops);
+		d->rests = true;
+	}
 }
 
 static struct lvs_fast_device *lvs_fast_device_of(struct lvs_fast *f, const struct net_device *dev)
@@ -136,14 +167,17 @@ static void lvs_fast_device_add(struct lvs_fast *f, int iif)
 	d = kzalloc(sizeof(*d), GFP_KERNEL);
 	if (!d)
 		return;
+	d->fast = f;
+	d->tally = alloc_percpu(struct lvs_fast_tally);
+	d->since = jiffies;
 	d->ops.hook = f->ns->fast_hook;
-	d->ops.priv = f->ns;
+	d->ops.priv = d;
 	d->ops.pf = NFPROTO_NETDEV;
 	d->ops.hooknum = NF_NETDEV_INGRESS;
 	d->ops.priority = INT_MAX;	/* rules at this hook see every packet */
 	d->ops.dev = dev;
-	if (nf_register_net_hook(f->ns->net, &d->ops))
-		kfree(d);
+	if (!d->tally || nf_register_net_hook(f->ns->net, &d->ops))
+		lvs_fast_device_free(&d->rcu);
 	else
 		list_add(&d->list, &f->devices);
 }
@@ -160,6 +194,7 @@ static void lvs_fast_devices_clear(struct lvs_fast *f)
 static bool lvs_fast_devices_update(struct lvs_fast *f, bool unused)
 {
 	const struct lvs_fast_path *path;
+	struct lvs_fast_device *d;
 	bool any;
 	int iif;
 	u32 i;
@@ -167,6 +202,8 @@ static bool lvs_fast_devices_update(struct lvs_fast *f, bool unused)
 	rtnl_lock();
 	if (unused || f->stopped)
 		lvs_fast_devices_clear(f);
+	list_for_each_entry(d, &f->devices, list)
+		lvs_fast_device_judge(f, d);
 	for (i = 1; i < LVS_FAST_PATHS && !f->stopped; i++) {
 		rcu_read_lock();
 		path = rcu_dereference(f->path[i]);
@@ -207,8 +244,10 @@ static struct lvs_flows *lvs_flows_make(u32 bits)
 {
 	struct lvs_flows *flows = kvzalloc(struct_size(flows, at, 1UL << bits), GFP_KERNEL_ACCOUNT);
 
-	if (flows)
+	if (flows) {
 		flows->shift = 64 - bits;
+		flows->made = jiffies;
+	}
 	return flows;
 }
 
@@ -220,13 +259,15 @@ static void lvs_flows_update(struct lvs_fast *f)
 	u32 bits = 64 - old->shift;
 	struct lvs_flows *new;
 
-	if (atomic_xchg(&f->replaced, 0) < 1 << bits >> 3 || bits >= LVS_FLOW_BITS_MAX)
+	if (atomic_xchg(&f->replaced, 0) >= 1 << bits >> 3 && bits < LVS_FLOW_BITS_MAX)
+		bits = min_t(u32, bits + 2, LVS_FLOW_BITS_MAX);
+	else if (jiffies - old->made < LVS_FAST_RENEW)
 		return;
-	new = lvs_flows_make(min_t(u32, bits + 2, LVS_FLOW_BITS_MAX));
+	new = lvs_flows_make(bits);
 	if (!new)
 		return;
 	rcu_assign_pointer(f->flows, new);
-	kvfree_rcu(old, rcu);
+	lvs_free_array_rcu(old);
 }
 
 static void lvs_fast_watch(struct work_struct *work)
@@ -243,16 +284,12 @@ static void lvs_fast_watch(struct work_struct *work)
 	}
 	lvs_flows_update(f);
 	lvs_fast_post_update(f);
-	f->has_hooks = lvs_fast_devices_update(f, unused);
+	f->has_hooks = lvs_fast_devices_update(f, unused) || f->has_post[LVS_V4] || f->has_post[LVS_V6];
 	mutex_lock(&f->ns->lock);
 	lvs_fast_look(f);
 	mutex_unlock(&f->ns->lock);
-#ifndef LVS_HAVE_HOOK_SEQ
-	if (!READ_ONCE(f->stopped))
-		queue_delayed_work(lvs_wq, &f->watch, HZ / 2);
-#endif
 	if (f->has_hooks)
-		queue_delayed_work(lvs_wq, &f->watch, LVS_FAST_UNUSED);
+		queue_delayed_work(lvs_wq, &f->watch, __is_defined(LVS_HAVE_HOOK_SEQ) ? LVS_FAST_UNUSED : HZ / 2);
 }
 
 void lvs_fast_report(struct lvs_service *svc, struct lvs_fast_report *out)
@@ -347,6 +384,6 @@ void lvs_fast_end(struct lvs_netns *ns)
 void lvs_fast_free(struct lvs_netns *ns)
 {
 	if (ns->fast)
-		kvfree(rcu_dereference_protected(ns->fast->flows, true));
+		lvs_free_array(rcu_dereference_protected(ns->fast->flows, true));
 	kvfree(ns->fast);
 }

@@ -125,6 +125,8 @@ static u8 lvs_fast_path_add(struct lvs_fast *f, int iif, struct dst_entry *dst, 
 	path = at ? kzalloc(sizeof(*path), GFP_ATOMIC) : NULL;
 	if (!path || (dst && !dst_hold_safe(dst))) {
 		kfree(path);
+		if (!at)
+			WRITE_ONCE(f->full, jiffies);
 		return 0;
 	}
 	path->iif = iif;
@@ -152,6 +154,9 @@ static u8 lvs_fast_path_get(struct lvs_fast *f, int iif, struct dst_entry *dst, 
 		if (!path && !f->gone[i])
 			break;		/* none behind it was ever used */
 	}
+	/* The search for room is long, and all CPUs would wait for it. */
+	if (i == LVS_FAST_PATHS && jiffies - READ_ONCE(f->full) < HZ)
+		return 0;
 	spin_lock_bh(&f->lock);
 	at = lvs_fast_path_add(f, iif, dst, af);
 	spin_unlock_bh(&f->lock);
@@ -188,8 +193,7 @@ void lvs_fast_grant(struct lvs_netns *ns, struct lvs_conn *cp, const struct lvs_
 	struct lvs_fast *f = ns->fast;
 	union lvs_lease lease = { .begin = lvs_lease_now() };
 
-	if (jiffies - READ_ONCE(f->granted) > HZ)
-		WRITE_ONCE(f->granted, jiffies);
+	lvs_fast_note_use(f);
 	lease.kind = (dir == LVS_DIR_OUT ? LVS_LEASE_REPLY : 0) | (always ? LVS_LEASE_ALWAYS : 0);
 	lease.path = lvs_fast_path_get(f, iif, dir == LVS_DIR_OUT ? dst : NULL, (u8)pkt->af);
 	if (lease.path)

@@ -13,6 +13,7 @@
 #include <net/inet_sock.h>
 #include <net/ip.h>
 
+#include "lvs_edit.h"
 #include "lvs_fast.h"
 
 static __always_inline bool lvs_skip(const struct sk_buff *skb, unsigned int hook)
@@ -52,6 +53,9 @@ static bool lvs_is_reusable(const struct lvs_conn *cp, int mode)
 {
 	u8 state = READ_ONCE(cp->state);
 
+	/* A worker must see the new one. */
+	if (READ_ONCE(cp->flags) & LVS_CONN_LATE)
+		mode = 1;
 	if (!mode || (cp->control && !(READ_ONCE(cp->flags) & LVS_CONN_RELATED)))
 		return false;
 	if (cp->proto == IPPROTO_SCTP)
@@ -126,7 +130,7 @@ static __always_inline enum lvs_keep lvs_conn_reuse_check(struct lvs_ctx *x, str
 static unsigned int lvs_forward(struct lvs_ctx *x, struct lvs_conn *cp)
 {
 	u32 rare = READ_ONCE(cp->flags) &
-		   (IP_VS_CONN_F_ONE_PACKET | LVS_CONN_MUTE | LVS_CONN_EXTRA);
+		   (IP_VS_CONN_F_ONE_PACKET | LVS_CONN_MUTE | LVS_CONN_EXTRA | LVS_CONN_LATE);
 	unsigned int verdict;
 
 	lvs_count_in(cp->dest, x->skb->len);
@@ -140,22 +144,28 @@ static unsigned int lvs_forward(struct lvs_ctx *x, struct lvs_conn *cp)
 	x->idle = (u32)jiffies - READ_ONCE(cp->lastuse);
 	if (unlikely(rare & LVS_CONN_EXTRA) && !lvs_helper_request(x, cp))
 		return NF_DROP;
+	if (unlikely(rare & LVS_CONN_LATE) && !lvs_shift_skb(x->skb, x->pkt.l4, cp, false))
+		return NF_DROP;
 	if (likely(!x->begun))
 		lvs_conn_packet(x, cp, LVS_DIR_IN);
 	return lvs_xmit(x, cp);
 }
 
-/* Helpers and persistence engines know connections that nobody has scheduled. */
+/* Helpers, persistence engines and late binding know connections that nobody has scheduled. */
 static __always_inline bool lvs_more_is_known(const struct lvs_netns *ns)
 {
-	return unlikely(atomic_read(&ns->no_cport_conns) || READ_ONCE(ns->n_pe));
+	return unlikely(atomic_read(&ns->no_cport_conns) || READ_ONCE(ns->n_pe) || READ_ONCE(ns->late));
 }
 
 /* Is it one of these?  Then *@verdict says what becomes of it. */
 static noinline bool lvs_is_expected(struct lvs_ctx *x, unsigned int *verdict)
 {
-	struct lvs_conn *cp = lvs_helper_expected(x, LVS_DIR_OUT);
+	struct lvs_conn *cp;
 
+	*verdict = NF_STOLEN;
+	if (lvs_late_takes(x))
+		return true;
+	cp = lvs_helper_expected(x, LVS_DIR_OUT);
 	if (cp) {
 		*verdict = lvs_reply(x, cp);
 		return true;

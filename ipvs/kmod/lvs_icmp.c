@@ -114,11 +114,26 @@ static unsigned int lvs_icmp_back(struct lvs_ctx *x, const struct lvs_quote *q,
 
 /* ------------------------------------------------------- towards the server -- */
 
+/* The server ignores an error that does not quote one of its own sequence numbers. */
+static bool lvs_icmp_unshift(struct lvs_ctx *x, const struct lvs_quote *q, const struct lvs_conn *cp)
+{
+	u8 *seq;
+
+	if (!lvs_icmp_sum_ok(x) || skb_ensure_writable(x->skb, q->pkt.l4 + 8))
+		return false;
+	seq = x->skb->data + q->pkt.l4 + 4;
+	lvs_put32(seq, lvs_get32(seq) - lvs_conn_shift(cp)->seq);
+	lvs_icmp_sum(x->skb, &x->pkt);
+	return true;
+}
+
 static unsigned int lvs_icmp_on(struct lvs_ctx *x, const struct lvs_quote *q,
 				struct lvs_conn *cp)
 {
 	struct dst_entry *dst;
 
+	if (READ_ONCE(cp->flags) & LVS_CONN_LATE && !lvs_icmp_unshift(x, q, cp))
+		return NF_DROP;
 	if (lvs_conn_fwd(cp) != IP_VS_CONN_F_MASQ || !cp->dest) {
 		lvs_count_in(cp->dest, x->skb->len);
 		return lvs_xmit(x, cp);
@@ -323,6 +338,9 @@ unsigned int lvs_icmp(struct lvs_ctx *x)
 			       p->sport);
 	if (cp)
 		return lvs_icmp_back(x, &q, cp);
+	/* Only from another host: ours may come while lvs_late.c holds its lock. */
+	if (READ_ONCE(x->ns->late) && x->hook == NF_INET_FORWARD && lvs_is_unreachable(x, &q) && lvs_late_unreachable(x, p))
+		return NF_DROP;
 	cp = lvs_conn_find_in(x->ns, p->af, p->proto, p->daddr.ip6, p->dport, p->saddr.ip6,
 			      p->sport);
 	if (!cp) {

@@ -48,6 +48,8 @@
 #include <net/checksum.h>
 #include <net/ipv6.h>
 
+#include "lvs_free.h"
+
 /* Counts work in tests that say how it may grow. */
 #define LVS_STEP() do { } while (0)
 

@@ -51,4 +51,35 @@ struct lvs_sync_cfg {
 	u8 ttl;
 };
 
+enum { LVS_PEERS_MAX = 16, LVS_PEERS_KEY = 16 };
+
+struct lvs_peer_state {
+	union nf_inet_addr addr;	/* unused bytes zero */
+	/* Only a listing has these. */
+	bool is_up, is_whole;
+	u32 there, here;		/* connections in use in its last sweep; those with a server here */
+	u64 repeats;
+};
+
+/* The directors that are told by unicast. */
+struct lvs_peers_cfg {
+	u16 af;				/* 0: there is no unicast */
+	bool multicast;			/* goes on beside it */
+	bool has_key;
+	u8 key[LVS_PEERS_KEY];		/* zeros without one, and in a listing */
+	union nf_inet_addr own;
+	u32 n;
+	struct lvs_peer_state of[LVS_PEERS_MAX];
+};
+
+static inline bool lvs_peers_cfg_has(const struct lvs_peers_cfg *cfg, const union nf_inet_addr *addr)
+{
+	u32 i;
+
+	for (i = 0; i < cfg->n; i++)
+		if (!memcmp(&cfg->of[i].addr, addr, sizeof(*addr)))
+			return true;
+	return false;
+}
+
 #endif

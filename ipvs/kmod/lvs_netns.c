@@ -113,6 +113,7 @@ static bool __net_exit lvs_net_stop(struct lvs_netns *ns)
 	cancel_delayed_work_sync(&ns->nodest_work);
 	cancel_delayed_work_sync(&ns->second_work);
 	lvs_fast_end(ns);
+	lvs_late_end(ns);
 	if (!ns->due)
 		return false;
 	lvs_conn_net_exit(ns);

@@ -82,19 +82,18 @@ enum {
 	LVS_FRAG4_BITS = 0x3fff,	/* more to come, or an offset */
 };
 
-static __always_inline bool lvs_parse_usual4(const struct lvs_buf *buf, u32 off,
-					     struct lvs_pkt *pkt)
+/* @h is at @off, and @room bytes of the packet are there from @off on. */
+static __always_inline bool lvs_parse_head4(const struct lvs_usual4 *h, u32 off, u32 room,
+					    struct lvs_pkt *pkt)
 {
-	struct lvs_usual4 copy;
-	const struct lvs_usual4 *h = lvs_peek(buf, off, sizeof(copy), &copy);
 	u32 len;
 
-	if (unlikely(!h || *(const u8 *)h != LVS_USUAL4 ||
+	if (unlikely(*(const u8 *)h != LVS_USUAL4 ||
 		     h->ip.frag_off & htons(LVS_FRAG4_BITS) ||
 		     !lvs_proto_has_ports(h->ip.protocol)))
 		return false;
 	len = ntohs(h->ip.tot_len);
-	if (unlikely(len < sizeof(copy) || len > lvs_buf_len(buf) - off))
+	if (unlikely(len < sizeof(*h) || len > room))
 		return false;
 	pkt->af = AF_INET;
 	pkt->proto = h->ip.protocol;
@@ -110,17 +109,24 @@ static __always_inline bool lvs_parse_usual4(const struct lvs_buf *buf, u32 off,
 	return true;
 }
 
-static __always_inline bool lvs_parse_usual6(const struct lvs_buf *buf, u32 off,
+static __always_inline bool lvs_parse_usual4(const struct lvs_buf *buf, u32 off,
 					     struct lvs_pkt *pkt)
 {
-	struct lvs_usual6 copy;
-	const struct lvs_usual6 *h = lvs_peek(buf, off, sizeof(copy), &copy);
+	struct lvs_usual4 copy;
+	const struct lvs_usual4 *h = lvs_peek(buf, off, sizeof(copy), &copy);
+
+	return likely(h) && lvs_parse_head4(h, off, lvs_buf_len(buf) - off, pkt);
+}
+
+static __always_inline bool lvs_parse_head6(const struct lvs_usual6 *h, u32 off, u32 room,
+					    struct lvs_pkt *pkt)
+{
 	u32 len;
 
-	if (unlikely(!h || *(const u8 *)h >> 4 != 6 || !lvs_proto_has_ports(h->ip.nexthdr)))
+	if (unlikely(*(const u8 *)h >> 4 != 6 || !lvs_proto_has_ports(h->ip.nexthdr)))
 		return false;
 	len = ntohs(h->ip.payload_len) + (u32)sizeof(h->ip);
-	if (unlikely(len < sizeof(copy) || len > lvs_buf_len(buf) - off))
+	if (unlikely(len < sizeof(*h) || len > room))
 		return false;
 	pkt->af = AF_INET6;
 	pkt->proto = h->ip.nexthdr;
@@ -134,6 +140,15 @@ static __always_inline bool lvs_parse_usual6(const struct lvs_buf *buf, u32 off,
 	memcpy(&pkt->saddr, &h->ip.saddr, sizeof(pkt->saddr));
 	memcpy(&pkt->daddr, &h->ip.daddr, sizeof(pkt->daddr));
 	return true;
+}
+
+static __always_inline bool lvs_parse_usual6(const struct lvs_buf *buf, u32 off,
+					     struct lvs_pkt *pkt)
+{
+	struct lvs_usual6 copy;
+	const struct lvs_usual6 *h = lvs_peek(buf, off, sizeof(copy), &copy);
+
+	return likely(h) && lvs_parse_head6(h, off, lvs_buf_len(buf) - off, pkt);
 }
 
 /* The packet everybody sends: no options or extensions, in one piece, with

@@ -30,6 +30,8 @@ static inline void lvs_changed(struct lvs_netns *ns, enum lvs_event what,
 			       const struct lvs_service *svc, const struct lvs_dest *dest)
 {
 	ns->genid++;
+	if (what == LVS_EV_DEST_ADDED)
+		smp_store_release(&ns->servers_added, ns->servers_added + 1);
 	ns->changed(ns, what, svc, dest);
 }
 
@@ -174,6 +176,8 @@ static __always_inline struct lvs_conn *
 lvs_conn_find_out(struct lvs_netns *ns, u8 af, u8 proto, const __be32 *saddr, __be16 sport,
 		  const __be32 *daddr, __be16 dport)
 {
+	if (!lvs_conns_may_answer(&ns->conns, sport))
+		return NULL;
 	return lvs_conns_answer(&ns->conns, af, proto, saddr, sport, daddr, dport);
 }
 
@@ -191,14 +195,12 @@ void lvs_conn_discard(struct lvs_conn *cp);
 /* [packet] One more connection under @tmpl; false when it is going away. */
 bool lvs_control_get(struct lvs_conn *tmpl, u32 timeout);
 void lvs_control_put(struct lvs_conn *tmpl);
-/* [packet] Never to be found again, but left to expire. */
-void lvs_template_invalidate(struct lvs_conn *tmpl);
 enum { LVS_LASTUSE_STEP = HZ / 8 };	/* lastuse is written no more often */
 /* [packet] State machine and idle clock, for a packet of @cp. */
 struct lvs_ctx;
 void lvs_conn_packet(const struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir dir);
-/* [packet] Another director says so; @timeout: jiffies from now. */
-void lvs_conn_heard(struct lvs_conn *cp, u8 state, u32 timeout);
+/* [packet] Another director says so; @timeout: jiffies from @lastuse on. */
+void lvs_conn_heard(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastuse);
 void lvs_nodest_run(struct work_struct *work);
 
 /* -------- lvs_sync.c; [packet] While there is a master: its state has changed, or... */
@@ -304,6 +306,7 @@ struct lvs_ctx {
 	bool quoted;		/* pkt is what an ICMP error quotes, turned round */
 	bool begun;		/* the connection's state is that after this packet */
 	bool fast;		/* by the fast path: no IP layer after us */
+	bool travels;		/* through a tunnel: it earns a lease if it arrives unchanged */
 	u32 idle;		/* jiffies since the connection's last packet, about */
 	bool moved;		/* the connection needs another server; see lvs_retry_tried() */
 	u32 hash;		/* of the packet as a request; not if quoted */
@@ -347,6 +350,15 @@ bool lvs_retry_reset(struct lvs_ctx *x, struct lvs_conn *cp);
 /* The same of an ICMP error "unreachable" about a packet of @cp. */
 bool lvs_retry_unreachable(struct lvs_ctx *x, const struct lvs_quote *q, struct lvs_conn *cp);
 
+/* -------- lvs_late.c */
+/* [packet] A packet without a connection.  True: it was of late binding, and is gone. */
+bool lvs_late_takes(struct lvs_ctx *x);
+/* [packet] An ICMP error "unreachable" without a connection.  True: it is about our call of a server; drop it. */
+bool lvs_late_unreachable(struct lvs_ctx *x, const struct lvs_pkt *quoted);
+/* [packet] Shifts a reply of a connection with LVS_CONN_LATE.  False: drop it. */
+bool lvs_late_reply(struct lvs_ctx *x, struct lvs_conn *cp);
+void lvs_late_end(struct lvs_netns *ns);	/* when no packet is left */
+
 /* -------- lvs_xmit.c, lvs_tunnel.c; [packet] a verdict */
 unsigned int lvs_xmit(struct lvs_ctx *x, struct lvs_conn *cp);
 unsigned int lvs_xmit_tunnel(struct lvs_ctx *x, struct lvs_conn *cp);
@@ -389,6 +401,9 @@ void lvs_fast_device_gone(struct lvs_netns *ns, const struct net_device *dev);
 unsigned int lvs_fast_output(struct sk_buff *skb, struct dst_entry *dst, u8 af);
 /* [packet] A packet has passed the whole stack and leaves by @dst. */
 void lvs_fast_passed(struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir dir, struct dst_entry *dst);
+/* [packet] Around the way of a packet through the stack, if it has got a tunnel's header of @size octets. */
+void lvs_fast_wrapped(const struct sk_buff *skb, u32 size);
+void lvs_fast_sent(void);
 
 /* -------- lvs_icmp.c; [packet] a verdict */
 unsigned int lvs_icmp(struct lvs_ctx *x);

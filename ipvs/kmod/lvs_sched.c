@@ -206,3 +206,10 @@ void lvs_sched_tick(struct lvs_pool *pool, unsigned long now)
 	if (inst && inst->ops->tick)
 		inst->ops->tick(inst, now);
 }
+
+u32 lvs_sched_checksum(struct lvs_pool *pool)
+{
+	struct lvs_sched_inst *inst = lvs_pool_inst(pool);
+
+	return inst && inst->ops->checksum ? inst->ops->checksum(inst) : 0;
+}

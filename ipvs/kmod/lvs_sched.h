@@ -102,6 +102,8 @@ struct lvs_sched_ops {
 	struct lvs_server *(*pick)(struct lvs_sched_inst *inst, const struct lvs_pick *p);
 	/* About once a minute, for caches that age; may be NULL. */
 	void (*tick)(struct lvs_sched_inst *inst, unsigned long now);
+	/* Directors compare their tables by this; never 0.  Called as tick is; may be NULL. */
+	u32 (*checksum)(struct lvs_sched_inst *inst);
 };
 
 struct lvs_sched_inst {
@@ -174,6 +176,7 @@ struct lvs_sched_inst *lvs_sched_detach(struct lvs_pool *pool);
 void lvs_sched_end(struct lvs_sched_inst *inst);
 void lvs_sched_edited(struct lvs_pool *pool, struct lvs_server *s);
 void lvs_sched_tick(struct lvs_pool *pool, unsigned long now);
+u32 lvs_sched_checksum(struct lvs_pool *pool);	/* 0: the scheduler has none */
 const char *lvs_sched_name(const struct lvs_pool *pool);
 
 /* Once more, while servers went since there were @removals. */

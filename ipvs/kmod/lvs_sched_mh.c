@@ -13,6 +13,10 @@
  * with the service's flag SCHED1, the server of the next slot that is eligible.
  * With SCHED2, the key includes the client's port.
  *
+ * A director that starts while a server has weight 0 cannot know its last weight.
+ * So with SCHED3 a server with weight 0 has no slots, and the table depends on
+ * nothing but the present servers and weights.
+ *
  * The new table is computed in separate memory and copied slot by slot.  A pick
  * sees the old or the new server of a slot, and both are right.
  */
@@ -35,6 +39,7 @@ static const struct lvs_hash_key mh_key_skip = { 0x6c7673642d6d6833ULL, 0x736b69
 
 struct lvs_mh_node {
 	u32 share;			/* the last weight above 0 */
+	u32 name;			/* a hash of address and port, for the checksum */
 	u32 index;			/* in lvs_mh_servers + 1; 0: none yet */
 	bool counted;			/* in lvs_mh.eligible */
 };
@@ -51,6 +56,7 @@ struct lvs_mh {
 	u16 *slot;			/* an index each; READ_ONCE */
 	u32 n_slots;
 	u32 eligible;			/* READ_ONCE; under inst->lock */
+	u32 checksum;			/* of the table; 0: not computed yet */
 	bool stale;			/* no memory for a new table: try again */
 };
 
@@ -223,6 +229,7 @@ static int mh_rebuild(struct lvs_sched_inst *inst)
 		if (mh->slot[i] != d.slot[i])
 			smp_store_release(&mh->slot[i], d.slot[i]);
 	mh->stale = false;
+	mh->checksum = 0;
 	kvfree(d.slot);
 	kvfree(d.taken);
 free_turns:
@@ -297,6 +304,7 @@ static int mh_seat(struct lvs_sched_inst *inst, struct lvs_server *s)
 	smp_store_release(&mh_servers_held(mh)->at[index], s);
 	WRITE_ONCE(node->index, index + 1);
 	node->share = (u32)max(s->weight, 0);
+	node->name = mh_server_hash(&mh_key_client, s);
 	mh_count(inst, s);
 	return 0;
 }
@@ -364,18 +372,51 @@ static void mh_removed(struct lvs_sched_inst *inst, struct lvs_server *s)
 		mh_rebuild(inst);
 }
 
+/* True: the share has changed. */
+static bool mh_reshare(struct lvs_sched_inst *inst, struct lvs_server *s)
+{
+	struct lvs_mh_node *node = lvs_sched_node(inst, s);
+	u32 weight = (u32)max(s->weight, 0);
+
+	if (!node || weight == node->share || (!weight && !(inst->pool->flags & IP_VS_SVC_F_SCHED3)))
+		return false;
+	node->share = weight;
+	return true;
+}
+
 static void mh_edited(struct lvs_sched_inst *inst, struct lvs_server *s)
 {
-	struct lvs_mh_node *node = s ? lvs_sched_node(inst, s) : NULL;
-	u32 weight = s ? (u32)max(s->weight, 0) : 0;
+	bool changed = false;
 
-	if (!node)
-		return;
-	mh_count(inst, s);
-	if (!weight || weight == node->share)
-		return;
-	node->share = weight;
-	mh_rebuild(inst);
+	if (s) {
+		mh_count(inst, s);
+		changed = mh_reshare(inst, s);
+	} else {
+		list_for_each_entry(s, &inst->pool->servers, list)
+			changed |= mh_reshare(inst, s);
+	}
+	if (changed)
+		mh_rebuild(inst);
+}
+
+static u32 mh_checksum(struct lvs_sched_inst *inst)
+{
+	struct lvs_mh *mh = lvs_sched_priv(inst);
+	const struct lvs_mh_servers *t = mh_servers_held(mh);
+	const struct lvs_mh_node *node;
+	u64 sum = mh->n_slots;
+	u32 i;
+
+	if (mh->checksum)
+		return mh->checksum;
+	for (i = 0; i < mh->n_slots; i++) {
+		struct lvs_server *s = mh->slot[i] < t->cap ? t->at[mh->slot[i]] : NULL;
+
+		node = s ? lvs_sched_node(inst, s) : NULL;
+		sum = (sum + (node ? node->name : 0)) * 0x9e3779b97f4a7c15ULL;
+	}
+	mh->checksum = max((u32)(sum >> 32), 1U);
+	return mh->checksum;
 }
 
 static void mh_counts(struct lvs_sched_inst *inst, struct lvs_server *s)
@@ -455,4 +496,5 @@ const struct lvs_sched_ops lvs_sched_mh = {
 	.counts_changed = mh_counts,
 	.pick = mh_pick,
 	.tick = mh_tick,
+	.checksum = mh_checksum,
 };

@@ -64,8 +64,8 @@ static struct lvs_seats *lvs_tree_make(struct lvs_sched_inst *inst)
 	return t;
 }
 
-/* @t instead of what there is.  Those who were told of a change and still saw
- * the old one are heard by the second look at every value. */
+/* Replaces the tree with @t.  Another CPU may still change the old tree, so every
+ * value is read a second time. */
 static void lvs_tree_replace(struct lvs_sched_inst *inst, struct lvs_seats *t)
 {
 	struct lvs_tree *tree = lvs_sched_priv(inst);

@@ -60,8 +60,8 @@ static u32 twos_at(const struct lvs_seats *t, u64 r)
 
 /*
  * While servers weigh much the same, nearly every seat is as good as another: one
- * of all, which stands with the chance of its weight to the greatest.  Who has to
- * draw again draws from the whole, so the shares are exact.
+ * of all, which stands with the chance of its weight to the greatest.  A second
+ * draw is from all seats again, so the shares are exact.
  */
 static u32 twos_guess(const struct lvs_seats *t, u64 sum)
 {

@@ -102,6 +102,9 @@ u32 lvs_conn_flags(const struct lvs_service *svc, const struct lvs_dest *dest, u
 
 	if (READ_ONCE(svc->flags) & IP_VS_SVC_F_ONEPACKET && proto == IPPROTO_UDP)
 		flags |= IP_VS_CONN_F_ONE_PACKET;
+	if (unlikely(READ_ONCE(svc->flags) & LVSD_IPVS_SVC_F_SYNC_LASTING) && proto == IPPROTO_TCP &&
+	    flags & IP_VS_CONN_F_NOOUTPUT && READ_ONCE(svc->ns->sysctl.sloppy_tcp))
+		flags |= LVS_CONN_YOUNG;
 	return flags | lvs_nfct_wanted(svc->ns);
 }
 
@@ -138,6 +141,9 @@ static struct lvs_conn *lvs_begin(struct lvs_ctx *x, struct lvs_service *svc,
 	};
 	struct lvs_conn *cp;
 
+	/* No hash finds the server of a second chance. */
+	if (unlikely(x->moved))
+		s.flags &= ~LVS_CONN_YOUNG;
 	/* UDP has but one state. */
 	if (x->pkt.proto == IPPROTO_UDP && !x->quoted)
 		s.timeout = READ_ONCE(x->ns->timeout[LVS_ROW_UDP][LVS_UDP_NORMAL]);
@@ -272,7 +278,7 @@ static struct lvs_conn *lvs_template_get(struct lvs_ctx *x, struct lvs_service *
 		spec.call = pe ? &call : NULL;
 		tmpl = lvs_conns_find(&x->ns->conns, &spec);
 		if (tmpl && !lvs_template_usable(x, svc, tmpl)) {
-			lvs_template_invalidate(tmpl);
+			lvs_conns_invalidate(&x->ns->conns, tmpl);
 			tmpl = NULL;
 		}
 		if (!tmpl)
@@ -358,7 +364,7 @@ struct lvs_conn *lvs_schedule(struct lvs_ctx *x, unsigned int *verdict)
 		return NULL;
 	svc = lvs_service_for(x->ns, x->pkt.af, x->skb->mark, x->pkt.proto, x->pkt.daddr.ip6,
 			      x->pkt.dport);
-	if (!svc)
+	if (!svc || unlikely(READ_ONCE(svc->flags) & LVSD_IPVS_SVC_F_LATE))
 		return NULL;
 	if (unlikely(lvs_drop_new(x->ns)) ||
 	    (x->pkt.proto != IPPROTO_UDP && !x->quoted && lvs_guard_stops(x->ns, x->hash))) {

@@ -59,7 +59,7 @@ enum lvs_sctp_event {
 enum { LVS_TCP_HEADER = 20, LVS_TCP_FLAGS = 13 };
 enum { LVS_TCP_FIN = 0x01, LVS_TCP_SYN = 0x02, LVS_TCP_RST = 0x04, LVS_TCP_ACK = 0x10 };
 
-/* Byte 13 of the TCP header at @off.  Of half a header nothing is believed: -1. */
+/* Byte 13 of the TCP header at @off.  -1: the header is incomplete. */
 static inline int lvs_tcp_flags(const struct lvs_buf *buf, u32 off)
 {
 	u8 copy[LVS_TCP_HEADER];

@@ -7,7 +7,6 @@
 
 enum {
 	LVS_TOLD_SHIFT = 8,	/* cp->told counts 256 jiffies, and 0 means never */
-	LVS_TOLD_PARTS = 8,	/* of its timeout: so often a connection in use is told */
 	LVS_TOLD_TWICE = 16,	/* packets: again, for a datagram may have been lost */
 };
 
@@ -26,27 +25,18 @@ static void lvs_record_call(struct lvs_sync_record *r, const struct lvs_conn *cp
 	r->key_len = (u8)strlen(key + 1);
 }
 
-static void lvs_record_fill(struct lvs_sync_record *r, const struct lvs_conn *cp, u32 flags)
+void lvs_record_fill(struct lvs_sync_record *r, const struct lvs_conn *cp)
 {
-	u32 timeout = READ_ONCE(cp->timeout);
-
-	r->af = cp->af;
-	r->proto = cp->proto;
-	r->key_len = r->engine_len = 0;
-	r->has_seq = false;
-	r->state = READ_ONCE(cp->state);
-	r->flags = flags & 0xffff & ~IP_VS_CONN_F_HASHED;
-	r->cport = cp->cport;
-	r->vport = cp->vport;
-	r->dport = cp->dport;
-	r->fwmark = cp->dest->svc_key.fwmark;
-	/* Until it is told again. */
-	r->timeout = (timeout + timeout / LVS_TOLD_PARTS) / HZ + 1;
-	lvs_conn_end(cp, LVS_CLIENT, &r->caddr);
-	lvs_conn_end(cp, LVS_VIRTUAL, &r->vaddr);
-	lvs_conn_end(cp, LVS_REAL, &r->daddr);
-	if (unlikely(flags & LVS_CONN_EXTRA))
+	lvs_record_fill_short(r, cp);
+	if (unlikely(cp->af != AF_INET)) {
+		lvs_conn_end(cp, LVS_CLIENT, &r->caddr);
+		lvs_conn_end(cp, LVS_VIRTUAL, &r->vaddr);
+		lvs_conn_end(cp, LVS_REAL, &r->daddr);
+	}
+	if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_EXTRA))
 		lvs_record_call(r, cp);
+	if (unlikely(r->has_shift))
+		r->shift = *lvs_conn_shift(cp);
 }
 
 /* ------------------------------------------------------------------- queue -- */
@@ -78,13 +68,15 @@ static bool lvs_lane_put(struct lvs_sync_lane *lane, const struct lvs_sync_recor
 	return lane->filling && lvs_sync_add(&lane->filling->msg, r);
 }
 
-static void lvs_sync_put(struct lvs_sync *s, const struct lvs_sync_record *r)
+static noinline void lvs_sync_put(struct lvs_sync *s, const struct lvs_conn *cp)
 {
-	struct lvs_sync_lane *lane = &s->lanes[ntohs(r->cport) & (s->n_lanes - 1)];
+	struct lvs_sync_lane *lane = &s->lanes[ntohs(cp->cport) & (s->n_lanes - 1)];
+	struct lvs_sync_record r;
 	bool put, arm;
 
+	lvs_record_fill(&r, cp);
 	spin_lock_bh(&lane->lock);
-	put = lvs_lane_put(lane, r);
+	put = lvs_lane_put(lane, &r);
 	arm = !lane->armed;
 	lane->armed = true;
 	spin_unlock_bh(&lane->lock);
@@ -115,67 +107,86 @@ static bool lvs_is_template(const struct lvs_conn *cp)
 	return cp && READ_ONCE(cp->flags) & IP_VS_CONN_F_TEMPLATE;
 }
 
-static void lvs_sync_tell(struct lvs_sync *s, struct lvs_conn *cp)
+static __always_inline void lvs_sync_tell(struct lvs_sync *s, struct lvs_conn *cp, bool is_new)
 {
-	enum { NOT = IP_VS_CONN_F_NO_CPORT | IP_VS_CONN_F_ONE_PACKET | LVS_CONN_INVALID };
-	u32 flags = READ_ONCE(cp->flags);
-	struct lvs_sync_record r;
+	struct lvs_peers *g = rcu_dereference(s->ns->peers);
 
-	/* There is no server of the other family while a daemon runs. */
-	if (!cp->dest || flags & NOT || cp->daf != cp->af)
+	if (!lvs_conn_is_told(cp))
 		return;
 	WRITE_ONCE(cp->told, lvs_told_now());
-	lvs_record_fill(&r, cp, flags);
-	lvs_sync_put(s, &r);
+	if (g && READ_ONCE(g->n))
+		lvs_peers_tell(g, cp, is_new);
+	if (!g || READ_ONCE(g->multicast))
+		lvs_sync_put(s, cp);
 }
 
-/* A connection, and its template if that is due. */
-static void lvs_sync_tell_both(struct lvs_netns *ns, struct lvs_conn *cp)
+/* A connection, and before it its template if that is due. */
+static __always_inline void lvs_sync_tell_both(struct lvs_netns *ns, struct lvs_conn *cp, bool is_new)
 {
 	struct lvs_sync *s = rcu_dereference(ns->sync[LVS_SYNC_MASTER]);
-	bool held = lvs_is_template(cp->control);
 
 	if (!s)
 		return;
-	if (!held || !READ_ONCE(ns->sysctl.sync_persist_mode))
-		lvs_sync_tell(s, cp);
-	if (held && lvs_told_is_old(ns, cp->control))
-		lvs_sync_tell(s, cp->control);
+	if (unlikely(lvs_is_template(cp->control))) {
+		bool alone = READ_ONCE(ns->sysctl.sync_persist_mode);
+
+		if (lvs_told_is_old(ns, cp->control))
+			lvs_sync_tell(s, cp->control, is_new && alone);
+		if (alone)
+			return;
+	}
+	lvs_sync_tell(s, cp, is_new);
+}
+
+static __always_inline void lvs_sync_tell_opening(const struct lvs_conn *cp)
+{
+	struct lvs_peers *g = rcu_dereference(cp->ns->peers);
+
+	if (g && !READ_ONCE(g->is_busy) && READ_ONCE(g->n) && lvs_conn_is_told(cp) &&
+	    !(cp->control && READ_ONCE(cp->ns->sysctl.sync_persist_mode)))
+		lvs_peers_tell_opening(g, cp);
 }
 
 void lvs_sync_changed(struct lvs_conn *cp, u8 old, u8 state)
 {
 	if (lvs_sync_tells(cp->proto, old, state))
-		lvs_sync_tell_both(cp->ns, cp);
+		lvs_sync_tell_both(cp->ns, cp, READ_ONCE(cp->flags) & LVS_CONN_ACTIVE);
+	else if (state == LVS_TCP_SYN_RECV && old != state && cp->proto == IPPROTO_TCP)
+		lvs_sync_tell_opening(cp);
 }
 
 void lvs_sync_used(struct lvs_conn *cp)
 {
 	if (lvs_conn_kind(cp) == LVS_DUE_IN_USE &&
 	    (READ_ONCE(cp->packets) == LVS_TOLD_TWICE || lvs_told_is_old(cp->ns, cp)))
-		lvs_sync_tell_both(cp->ns, cp);
+		lvs_sync_tell_both(cp->ns, cp, false);
 }
 
 /* ----------------------------------------------------------------- sending -- */
 
-int lvs_sync_addr(const struct lvs_sync_lane *lane, struct sockaddr_storage *to)
+int lvs_sync_sockaddr(struct sockaddr_storage *to, u16 af, const union nf_inet_addr *addr, u16 port, int ifindex)
 {
-	const struct lvs_sync *s = lane->sync;
-	__be16 port = htons((u16)(s->cfg.port + (lane - s->lanes)));
 	struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)to;
 	struct sockaddr_in *in = (struct sockaddr_in *)to;
 
 	memset(to, 0, sizeof(*to));
-	to->ss_family = s->cfg.group_af;
-	if (s->cfg.group_af == AF_INET) {
-		in->sin_port = port;
-		in->sin_addr = s->cfg.group.in;
+	to->ss_family = af;
+	if (af == AF_INET) {
+		in->sin_port = htons(port);
+		in->sin_addr = addr->in;
 		return sizeof(*in);
 	}
-	in6->sin6_port = port;
-	in6->sin6_addr = s->cfg.group.in6;
-	in6->sin6_scope_id = (u32)s->ifindex;
+	in6->sin6_port = htons(port);
+	in6->sin6_addr = addr->in6;
+	in6->sin6_scope_id = (u32)ifindex;
 	return sizeof(*in6);
+}
+
+int lvs_sync_addr(const struct lvs_sync_lane *lane, struct sockaddr_storage *to)
+{
+	const struct lvs_sync *s = lane->sync;
+
+	return lvs_sync_sockaddr(to, s->cfg.group_af, &s->cfg.group, (u16)(s->cfg.port + (lane - s->lanes)), s->ifindex);
 }
 
 static void lvs_sync_send(struct lvs_sync_lane *lane, struct lvs_sync_buf *buf)
@@ -193,7 +204,7 @@ static void lvs_sync_send(struct lvs_sync_lane *lane, struct lvs_sync_buf *buf)
 	kfree(buf);
 }
 
-/* Everything that is there now.  Who comes later arms the work again. */
+/* Sends all datagrams that are there now.  A later record arms the work again. */
 void lvs_sync_send_run(struct work_struct *work)
 {
 	struct lvs_sync_lane *lane = container_of(to_delayed_work(work), struct lvs_sync_lane, work);

@@ -9,11 +9,9 @@
 
 enum {
 	LVS_SYNC_PORTS = 64,
-	LVS_SYNC_PORT = 8848,
 	LVS_SYNC_GROUP = 0xe0000051,	/* 224.0.0.81 */
 	LVS_SYNC_MTU = 1500,
 	LVS_SYNC_BACKUP_LEAST = 1024,
-	LVS_SYNC_RCVBUF = 4 << 20,	/* of a backup: a master may tell thousands in a tick */
 };
 
 /* ------------------------------------------------------------------ sockets -- */
@@ -50,14 +48,14 @@ static void lvs_sync_ready(struct sock *sk)
 	read_unlock_bh(&sk->sk_callback_lock);
 }
 
-static void lvs_sync_listen(struct lvs_sync_lane *lane, bool on)
+void lvs_sync_listen(struct socket *sock, void (*ready)(struct sock *), void *data)
 {
-	struct sock *sk = lane->sock->sk;
+	struct sock *sk = sock->sk;
 
 	write_lock_bh(&sk->sk_callback_lock);
-	sk->sk_user_data = on ? lane : NULL;
-	if (on)
-		sk->sk_data_ready = lvs_sync_ready;
+	sk->sk_user_data = data;
+	if (ready)
+		sk->sk_data_ready = ready;
 	write_unlock_bh(&sk->sk_callback_lock);
 }
 
@@ -78,7 +76,7 @@ static int lvs_sync_open_backup(struct lvs_sync_lane *lane)
 	err = kernel_bind(lane->sock, (void *)&to, len);
 	if (err)
 		return err;
-	lvs_sync_listen(lane, true);
+	lvs_sync_listen(lane->sock, lvs_sync_ready, lane);
 	if (s->cfg.group_af == AF_INET)
 		return lvs_sock_set(lane->sock, SOL_IP, IP_ADD_MEMBERSHIP, &group, sizeof(group));
 	return lvs_sock_set(lane->sock, SOL_IPV6, IPV6_ADD_MEMBERSHIP, &group6, sizeof(group6));
@@ -100,12 +98,6 @@ static int lvs_sync_open_lane(struct lvs_sync_lane *lane, enum lvs_sync_role rol
 
 /* ------------------------------------------------------------- begin and end -- */
 
-/* Must be called with ns->sync_lock held. */
-static struct lvs_sync *lvs_sync_of(const struct lvs_netns *ns, enum lvs_sync_role role)
-{
-	return rcu_dereference_protected(ns->sync[role], lockdep_is_held(&ns->sync_lock));
-}
-
 static void lvs_sync_close(struct lvs_sync *s)
 {
 	struct lvs_sync_lane *lane;
@@ -114,7 +106,7 @@ static void lvs_sync_close(struct lvs_sync *s)
 		if (!lane->sock)
 			continue;
 		if (lane->data)
-			lvs_sync_listen(lane, false);
+			lvs_sync_listen(lane->sock, NULL, NULL);
 		cancel_delayed_work_sync(&lane->work);
 		/* A master's last records. */
 		if (!lane->data)
@@ -245,6 +237,7 @@ int lvs_sync_stop(struct lvs_netns *ns, enum lvs_sync_role role)
 		RCU_INIT_POINTER(ns->sync[role], NULL);
 		synchronize_rcu();
 		lvs_sync_close(s);
+		lvs_peers_stop(ns);
 		lvs_sync_count(ns, -1);
 	}
 	mutex_unlock(&ns->sync_lock);

@@ -2,7 +2,7 @@
 /*
  * A backup makes connections from the records of a master.
  *
- * Anybody on the network can send such datagrams.  lvs_sync_wire.c checks them.  A record can only
+ * Anybody on the network can send by multicast.  lvs_sync_wire.c checks that.  A record can only
  * name a server that a service here has, and is forwarded as that server is.  conn_max counts
  * these connections, too.  Records for servers that are not there are counted and forgotten.
  */
@@ -12,7 +12,8 @@
 #include "lvs_sync.h"
 
 enum {
-	LVS_HEAR_BATCH = 64,		/* datagrams, before others have their turn */
+	LVS_HEAR_RECORDS = 16,		/* while bottom halves are off */
+	LVS_HEAR_DELAY = 2 * HZ,	/* so long a record of version 1 may have waited */
 	LVS_HEARD_TIMEOUT = 180,	/* s, if the record has none */
 };
 
@@ -58,118 +59,272 @@ static struct lvs_service *lvs_heard_service(struct lvs_netns *ns, const struct 
 	return lvs_service_for(ns, r->af, 0, r->proto, r->vaddr.ip6, htons(21));
 }
 
-static struct lvs_dest *lvs_heard_dest(struct lvs_netns *ns, const struct lvs_sync_record *r)
+static __always_inline bool lvs_heard_is_dest(const struct lvs_dest *dest, const struct lvs_sync_record *r)
 {
-	struct lvs_service *svc = lvs_heard_service(ns, r);
+	const struct lvs_svc_key *key = &dest->svc_key;
 
-	return svc ? lvs_heard_dest_of(svc, r) : NULL;
+	if (dest->server.port != r->dport || key->af != r->af || key->fwmark != r->fwmark ||
+	    !lvs_same_addr(r->af, dest->server.addr.ip6, r->daddr.ip6))
+		return false;
+	return r->fwmark ||
+	       (key->port == r->vport && key->proto == r->proto && lvs_same_addr(r->af, key->addr.ip6, r->vaddr.ip6));
+}
+
+static __always_inline bool lvs_heard_is_there(const struct lvs_dest *dest)
+{
+	return dest && READ_ONCE(dest->server.flags) & LVS_SERVER_AVAILABLE;
+}
+
+/* The records of a datagram name few servers.  NULL: its service has no such server; an error: there is
+ * no such service. */
+static __always_inline struct lvs_dest *lvs_heard_dest(struct lvs_hearing *h, const struct lvs_sync_record *r)
+{
+	u32 mix = ntohl(r->daddr.ip ^ r->daddr.ip6[3]) + ntohs(r->dport) + 11 * ntohl(r->vaddr.ip ^ r->vaddr.ip6[3]);
+	struct lvs_dest **known = &h->dests[mix % ARRAY_SIZE(h->dests)];
+	struct lvs_service *svc;
+
+	if (unlikely(!*known || !lvs_heard_is_dest(*known, r))) {
+		svc = lvs_heard_service(h->ns, r);
+		if (!svc)
+			return ERR_PTR(-ENOENT);
+		*known = lvs_heard_dest_of(svc, r);
+	}
+	/* Only NAT brings the server's sequence numbers here. */
+	if (unlikely(r->has_shift) && *known && READ_ONCE((*known)->conn_flags) != IP_VS_CONN_F_MASQ)
+		return NULL;
+	return lvs_heard_is_there(*known) ? *known : NULL;
 }
 
 /* -------------------------------------------------------------- connections -- */
 
-/* The record may be about a connection that others have replaced here: then the news of its end is late. */
-static bool lvs_heard_is_late(const struct lvs_sync_record *r)
+/* A record of version 1 has no age.  May it give @cp another server? */
+static bool lvs_heard_replaces(const struct lvs_conn *cp, const struct lvs_sync_record *r, u32 idle)
 {
-	return r->flags & IP_VS_CONN_F_INACTIVE && !(r->flags & IP_VS_CONN_F_TEMPLATE) &&
-	       r->proto != IPPROTO_UDP;
+	if (lvs_conn_is_own(cp) && idle < LVS_HEAR_DELAY && lvs_conn_kind(cp) != LVS_DUE_CLOSED)
+		return false;
+	/* It may be about a connection that others have replaced here: then the news of its end is late. */
+	return !(r->flags & IP_VS_CONN_F_INACTIVE) || r->flags & IP_VS_CONN_F_TEMPLATE || r->proto == IPPROTO_UDP;
 }
 
-static struct lvs_conn *lvs_heard_make(struct lvs_netns *ns, const struct lvs_conn_spec *s)
+static u32 lvs_heard_timeout(const struct lvs_sync_record *r)
+{
+	return (min_t(u32, r->timeout, LVS_MAX_TIMEOUT) ?: LVS_HEARD_TIMEOUT) * HZ;
+}
+
+static __always_inline struct lvs_conn_spec lvs_heard_spec(const struct lvs_sync_record *r)
+{
+	return (struct lvs_conn_spec){
+		.af = r->af, .proto = r->proto, .cport = r->cport, .vport = r->vport, .dport = r->dport,
+		.caddr = r->caddr.ip6, .vaddr = r->vaddr.ip6, .timeout = lvs_heard_timeout(r),
+		.flags = IP_VS_CONN_F_SYNC | (r->flags & IP_VS_CONN_F_TEMPLATE),
+	};
+}
+
+/* Makes the connection of @r, in its state before anybody finds it. */
+static __always_inline struct lvs_conn *lvs_heard_new(struct lvs_netns *ns, const struct lvs_sync_record *r,
+						      const struct lvs_conn_spec *s, u32 lastuse)
 {
 	struct lvs_conn *cp = lvs_conn_new(ns, s);
 
-	return cp ? lvs_template_publish(cp) : NULL;
+	if (cp)
+		lvs_conn_heard(cp, r->state, s->timeout, lastuse);
+	return cp;
 }
 
-/* [packet] The connection of @s, with that server. */
-static struct lvs_conn *lvs_heard_conn(struct lvs_netns *ns, const struct lvs_sync_record *r,
-				       const struct lvs_conn_spec *s)
+/* Finds the template of @r; or with @dest, makes it. */
+static noinline struct lvs_conn *lvs_heard_template(struct lvs_netns *ns, const struct lvs_sync_record *r,
+						    struct lvs_dest *dest, u32 lastuse)
 {
-	struct lvs_conn *cp = lvs_conns_find(&ns->conns, s);
-
-	if (!cp || (cp->dest == s->dest && cp->dport == s->dport))
-		return cp ?: lvs_heard_make(ns, s);
-	if (lvs_heard_is_late(r))
-		return NULL;
-	if (s->flags & IP_VS_CONN_F_TEMPLATE)
-		lvs_template_invalidate(cp);
-	else if (!lvs_conn_kill(cp))
-		return NULL;
-	return lvs_heard_make(ns, s);
-}
-
-static u32 lvs_heard_flags(const struct lvs_netns *ns, const struct lvs_sync_record *r,
-			   const struct lvs_dest *dest)
-{
-	u32 flags = READ_ONCE(dest->conn_flags);
-
-	if (r->flags & IP_VS_CONN_F_TEMPLATE)
-		return IP_VS_CONN_F_SYNC | IP_VS_CONN_F_TEMPLATE | (flags & IP_VS_CONN_F_FWD_MASK);
-	return IP_VS_CONN_F_SYNC | flags | lvs_nfct_wanted(ns);
-}
-
-/* [packet] False: there is no such server. */
-static bool lvs_heard(struct lvs_netns *ns, const struct lvs_sync_record *r)
-{
-	const struct lvs_pkt pkt = { .af = r->af, .proto = r->proto, .dport = r->vport };
-	struct lvs_dest *dest = lvs_heard_dest(ns, r);
-	struct lvs_conn_spec s = {
-		.af = r->af, .proto = r->proto, .cport = r->cport, .vport = r->vport, .dport = r->dport,
-		.caddr = r->caddr.ip6, .vaddr = r->vaddr.ip6, .dest = dest,
-		.timeout = (min_t(u32, r->timeout, LVS_MAX_TIMEOUT) ?: LVS_HEARD_TIMEOUT) * HZ,
-	};
 	char engine[IP_VS_PENAME_MAXLEN + 1] = "";
 	struct lvs_call call = { .engine = engine, .text = r->key, .len = r->key_len };
+	struct lvs_conn_spec s = lvs_heard_spec(r);
 	struct lvs_conn *cp;
 
-	if (!dest || !(READ_ONCE(dest->server.flags) & LVS_SERVER_AVAILABLE))
-		return false;
-	s.flags = lvs_heard_flags(ns, r, dest);
 	if (r->key_len) {
 		memcpy(engine, r->engine, r->engine_len);
 		call.hash = lvs_call_hash(ns, r->key, r->key_len);
 		s.call = &call;
-	} else if (!(s.flags & IP_VS_CONN_F_TEMPLATE)) {
-		s.helper = lvs_helper_wants(&pkt, dest);
 	}
-	cp = lvs_heard_conn(ns, r, &s);
-	if (cp)
-		lvs_conn_heard(cp, r->state, s.timeout);
+	if (!dest)
+		return lvs_conns_find(&ns->conns, &s);
+	s.dest = dest;
+	s.flags |= READ_ONCE(dest->conn_flags) & IP_VS_CONN_F_FWD_MASK;
+	cp = lvs_heard_new(ns, r, &s, lastuse);
+	return cp ? lvs_template_publish(cp) : NULL;
+}
+
+static __always_inline struct lvs_conn *lvs_heard_make(struct lvs_netns *ns, const struct lvs_sync_record *r,
+						       struct lvs_dest *dest, u32 hash, u32 lastuse)
+{
+	struct lvs_conn_spec s = lvs_heard_spec(r);
+	struct lvs_conn *cp;
+
+	s.dest = dest;
+	s.flags |= READ_ONCE(dest->conn_flags) | (r->has_shift ? 0 : lvs_nfct_wanted(ns));
+	s.shift = r->has_shift ? &r->shift : NULL;
+	if (unlikely(rcu_access_pointer(lvs_helper)))
+		s.helper = lvs_helper_port(&(struct lvs_pkt){ .af = r->af, .proto = r->proto, .dport = r->vport }, dest);
+	cp = lvs_heard_new(ns, r, &s, lastuse);
+	return cp ? lvs_conn_publish(cp, hash) : NULL;
+}
+
+/* Takes @cp out of the way of another one with the same ends. */
+static bool lvs_heard_remove(struct lvs_conn *cp)
+{
+	if (!(READ_ONCE(cp->flags) & IP_VS_CONN_F_TEMPLATE))
+		return lvs_conn_kill(cp);
+	lvs_conns_invalidate(&cp->ns->conns, cp);
 	return true;
+}
+
+enum { LVS_NO_AGE = S32_MAX };
+enum lvs_heard { LVS_HEARD, LVS_HEARD_NO_ROOM, LVS_HEARD_NO_SERVER, LVS_HEARD_NO_SERVICE };
+
+static __always_inline bool lvs_heard_is_same(const struct lvs_conn *cp, const struct lvs_sync_record *r)
+{
+	if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_LATE) ? !r->has_shift || !lvs_shift_same(lvs_conn_shift(cp), &r->shift) :
+							     r->has_shift)
+		return false;
+	return lvs_heard_is_there(cp->dest) && cp->dport == r->dport && cp->daf == r->af &&
+	       lvs_same_addr(r->af, lvs_end_addr(cp, r->af, LVS_REAL), r->daddr.ip6);
+}
+
+/* [packet] Follows a record that is @age jiffies old, or has LVS_NO_AGE. */
+static __always_inline enum lvs_heard lvs_heard(struct lvs_hearing *h, const struct lvs_sync_record *r, u32 age)
+{
+	u32 hash = 0, idle = 0, lastuse = h->now - (age == LVS_NO_AGE ? 0 : age);
+	bool is_template = r->flags & IP_VS_CONN_F_TEMPLATE, same;
+	struct lvs_dest *dest;
+	struct lvs_conn *cp;
+
+	cp = unlikely(is_template) ? lvs_heard_template(h->ns, r, NULL, 0) :
+	     lvs_conn_find_hash(h->ns, r->af, r->proto, r->caddr.ip6, r->cport, r->vaddr.ip6, r->vport, &hash);
+	if (cp) {
+		same = lvs_heard_is_same(cp, r);
+		idle = (u32)max((s32)(h->now - READ_ONCE(cp->lastuse)), 0);
+		if (age != LVS_NO_AGE && lvs_sync_is_stale(age, idle, !same && lvs_conn_is_own(cp)))
+			return LVS_HEARD;
+		if (likely(same)) {
+			lvs_conn_heard(cp, r->state, lvs_heard_timeout(r), lastuse);
+			return LVS_HEARD;
+		}
+	}
+	dest = lvs_heard_dest(h, r);
+	if (IS_ERR(dest))
+		return LVS_HEARD_NO_SERVICE;
+	/* With an age: better no server than that of an earlier connection. */
+	if (unlikely(cp) && ((age == LVS_NO_AGE && (!dest || !lvs_heard_replaces(cp, r, idle))) || !lvs_heard_remove(cp)))
+		return dest ? LVS_HEARD : LVS_HEARD_NO_SERVER;
+	if (unlikely(!dest))
+		return LVS_HEARD_NO_SERVER;
+	cp = unlikely(is_template) ? lvs_heard_template(h->ns, r, dest, lastuse) : lvs_heard_make(h->ns, r, dest, hash, lastuse);
+	return cp ? LVS_HEARD : LVS_HEARD_NO_ROOM;
 }
 
 /* ---------------------------------------------------------------- datagrams -- */
 
+static void lvs_hearing_begin(void)
+	__acquires(RCU)
+{
+	rcu_read_lock();
+	local_bh_disable();
+}
+
+static __always_inline void lvs_hearing_count(struct lvs_hearing *h, enum lvs_heard what)
+{
+	if (what < LVS_HEARD_NO_SERVER)
+		h->heard++;
+	else
+		h->unknown++;
+	if ((h->heard + h->unknown) % LVS_HEAR_RECORDS)
+		return;
+	local_bh_enable();
+	local_bh_disable();
+}
+
+/* @more: the last answer of the reader. */
+static void lvs_hearing_end(const struct lvs_hearing *h, int more)
+	__releases(RCU)
+{
+	local_bh_enable();
+	rcu_read_unlock();
+	atomic_long_add(h->heard, &h->ns->synced.heard);
+	atomic_long_add(h->unknown, &h->ns->synced.unknown);
+	if (more < 0)
+		atomic_long_inc(&h->ns->synced.broken);
+}
+
+static bool lvs_record_is_in_use(const struct lvs_sync_record *r)
+{
+	return r->flags & IP_VS_CONN_F_TEMPLATE || r->proto == IPPROTO_UDP || lvs_state_active(r->proto, r->state);
+}
+
+static __always_inline void lvs_hearing_parcel(struct lvs_hearing *h, const struct lvs_parcel *p,
+					       const struct lvs_sync_record *r, u32 age)
+{
+	enum lvs_heard what = lvs_heard(h, r, age);
+
+	lvs_hearing_count(h, what);
+	if (p->kind && lvs_record_is_in_use(r)) {
+		h->there += what != LVS_HEARD_NO_SERVICE;
+		h->here += what == LVS_HEARD;
+	}
+}
+
+/* So that the sum of two fits what lastuse can be behind. */
+static u32 lvs_hearing_ticks(u32 ms)
+{
+	return (u32)min_t(unsigned long, msecs_to_jiffies(ms), S32_MAX / 2);
+}
+
+void lvs_sync_hear_parcel(struct lvs_hearing *h, const struct lvs_parcel *p, u32 age)
+{
+	u32 ticks = lvs_hearing_ticks(age), at = 0;
+	struct lvs_sync_record usual = {}, r;
+	int more;
+
+	lvs_hearing_begin();
+	do {
+		while (lvs_parcel_next_tcp(p, &at, &usual))
+			lvs_hearing_parcel(h, p, &usual, ticks);
+		more = lvs_parcel_next(p, &at, &r);
+		if (more > 0)
+			lvs_hearing_parcel(h, p, &r, ticks + lvs_hearing_ticks(r.idle));
+	} while (more > 0);
+	lvs_hearing_end(h, more);
+}
+
 static void lvs_sync_heard(struct lvs_sync *s, const u8 *data, u32 len)
 {
-	struct lvs_synced *n = &s->ns->synced;
+	struct lvs_hearing h = { .ns = s->ns, .now = (u32)jiffies };
 	struct lvs_sync_record r;
 	struct lvs_sync_reader in;
 	int more;
 
 	switch (lvs_sync_open(&in, data, len, (u8)s->cfg.id)) {
 	case LVS_SYNC_BAD:
-		atomic_long_inc(&n->broken);
+		atomic_long_inc(&s->ns->synced.broken);
 		return;
 	case LVS_SYNC_FOREIGN:
-		atomic_long_inc(&n->foreign);
+		atomic_long_inc(&s->ns->synced.foreign);
 		return;
 	case LVS_SYNC_GOOD:
 		break;
 	}
-	while ((more = lvs_sync_next(&in, &r)) > 0) {
-		bool known;
+	lvs_hearing_begin();
+	while ((more = lvs_sync_next(&in, &r)) > 0)
+		lvs_hearing_count(&h, lvs_heard(&h, &r, LVS_NO_AGE));
+	h.unknown += in.skipped;
+	lvs_hearing_end(&h, more);
+}
 
-		local_bh_disable();
-		rcu_read_lock();
-		known = lvs_heard(s->ns, &r);
-		rcu_read_unlock();
-		local_bh_enable();
-		atomic_long_inc(known ? &n->heard : &n->unknown);
-	}
-	atomic_long_add(in.skipped, &n->unknown);
-	if (more < 0)
-		atomic_long_inc(&n->broken);
+void lvs_sync_source(const struct sockaddr_storage *from, union nf_inet_addr *addr)
+{
+	memset(addr, 0, sizeof(*addr));
+	if (from->ss_family == AF_INET)
+		addr->in = ((const struct sockaddr_in *)from)->sin_addr;
+	else
+		addr->in6 = ((const struct sockaddr_in6 *)from)->sin6_addr;
 }
 
 void lvs_sync_hear_run(struct work_struct *work)
@@ -180,13 +335,16 @@ void lvs_sync_hear_run(struct work_struct *work)
 	int len;
 
 	for (i = 0; i < LVS_HEAR_BATCH; i++) {
-		struct msghdr msg = {};
+		struct sockaddr_storage from = {};
+		struct msghdr msg = { .msg_name = &from };
+		union nf_inet_addr source;
 
 		len = kernel_recvmsg(lane->sock, &msg, &vec, 1, vec.iov_len, MSG_DONTWAIT);
 		if (len == -EAGAIN)
 			return;
 		/* Other errors are of one datagram: its checksum, or an ICMP error. */
-		if (len >= 0)
+		lvs_sync_source(&from, &source);
+		if (len >= 0 && lvs_peers_let_in(lane->sync->ns, from.ss_family, &source))
 			lvs_sync_heard(lane->sync, lane->data, (u32)len);
 		cond_resched();
 	}

@@ -15,7 +15,7 @@ enum {
 	LVS_SYNC_NOT = IP_VS_CONN_F_NO_CPORT | IP_VS_CONN_F_ONE_PACKET,
 };
 
-enum { LVS_SYNC_OPT_SEQ = 1, LVS_SYNC_OPT_KEY, LVS_SYNC_OPT_ENGINE };
+enum { LVS_SYNC_OPT_SEQ = 1, LVS_SYNC_OPT_KEY, LVS_SYNC_OPT_ENGINE, LVS_SYNC_OPT_SHIFT = 0x20 };
 
 /* ----------------------------------------------------------------- writing -- */
 
@@ -62,6 +62,12 @@ static void lvs_put_options(u8 *to, const struct lvs_sync_record *r)
 		to[1] = LVS_SYNC_SEQ;
 		to = lvs_put_seq(lvs_put_seq(to + 2, &r->in), &r->out);
 	}
+	if (r->has_shift) {
+		to[0] = LVS_SYNC_OPT_SHIFT;
+		to[1] = LVS_SHIFT_SIZE;
+		lvs_shift_put(to + 2, &r->shift);
+		to += 2 + LVS_SHIFT_SIZE;
+	}
 	if (r->key_len)
 		to = lvs_put_text(to, LVS_SYNC_OPT_KEY, r->key, r->key_len);
 	if (r->engine_len)
@@ -72,10 +78,10 @@ static u32 lvs_record_size(const struct lvs_sync_record *r)
 {
 	u32 size = r->af == AF_INET ? LVS_SYNC_V4 : LVS_SYNC_V6;
 
-	if (likely(!r->has_seq && !r->key_len))
+	if (likely(!r->has_seq && !r->has_shift && !r->key_len))
 		return size;
 	return size + (r->has_seq ? 2 + LVS_SYNC_SEQ : 0) + (r->key_len ? 2 + r->key_len : 0) +
-	       (r->engine_len ? 2 + r->engine_len : 0);
+	       (r->engine_len ? 2 + r->engine_len : 0) + (r->has_shift ? 2 + LVS_SHIFT_SIZE : 0);
 }
 
 bool lvs_sync_add(struct lvs_sync_msg *m, const struct lvs_sync_record *r)
@@ -135,8 +141,7 @@ static void lvs_get_seq(struct lvs_sync_seq *s, const u8 *from)
 	s->before = lvs_get32(from + 8);
 }
 
-/* One word, as listings show it. */
-static bool lvs_is_word(const u8 *text, u32 len)
+bool lvs_is_word(const u8 *text, u32 len)
 {
 	u32 i;
 
@@ -157,6 +162,11 @@ static int lvs_read_option(struct lvs_sync_record *r, u8 kind, const u8 *data, u
 		lvs_get_seq(&r->in, data);
 		lvs_get_seq(&r->out, data + LVS_SYNC_SEQ / 2);
 		return 1;
+	case LVS_SYNC_OPT_SHIFT:
+		if (len != LVS_SHIFT_SIZE || r->has_shift)
+			return -EINVAL;
+		r->has_shift = true;
+		return lvs_shift_get(&r->shift, data);
 	case LVS_SYNC_OPT_KEY:
 		if (r->key_len)
 			return -EINVAL;
@@ -194,12 +204,13 @@ static int lvs_read_options(struct lvs_sync_record *r, const u8 *p, u32 len)
 	return ours;
 }
 
-/* Could this be a connection of ours? */
-static bool lvs_record_makes_sense(const struct lvs_sync_record *r, u32 state)
+bool lvs_record_makes_sense(const struct lvs_sync_record *r, u32 state)
 {
 	bool known = r->proto == IPPROTO_TCP || r->proto == IPPROTO_UDP || r->proto == IPPROTO_SCTP;
 
 	if ((r->flags & IP_VS_CONN_F_FWD_MASK) >= IP_VS_CONN_F_BYPASS || !r->key_len != !r->engine_len)
+		return false;
+	if (r->has_shift && (r->proto != IPPROTO_TCP || r->flags & IP_VS_CONN_F_TEMPLATE))
 		return false;
 	if (r->flags & IP_VS_CONN_F_TEMPLATE)
 		return state < LVS_TEMPLATE_STATES && !r->cport && (known || r->proto == IPPROTO_IP);

@@ -8,7 +8,8 @@
  *              type (1: IPv6), protocol, size with options (2, the upper 4 bits are 0), flags (4),
  *              state (2), ports of client, service and server (2 each), firewall mark (4),
  *              timeout in seconds (4), addresses of client, service and server
- *   option   kind, length, so many octets.  Kinds with the bit 0x40 may be skipped.
+ *   option   kind, length, so many octets.  Kinds with the bit 0x40 may be skipped.  Kind 0x20 is ours:
+ *              the shift of late binding.  So the kernel's own IPVS skips such a record.
  *
  * The word is 0 in a datagram with records.  The kernel's own IPVS takes one with another word for
  * version 0 with no connections, so that it ignores it.
@@ -16,14 +17,14 @@
 #ifndef LVS_SYNC_WIRE_H
 #define LVS_SYNC_WIRE_H
 
-#include "lvs_internal.h"
+#include "lvs_segment.h"
 
 enum {
 	LVS_SYNC_HEADER = 8,
 	LVS_SYNC_V4 = 36,
 	LVS_SYNC_V6 = 72,
 	LVS_SYNC_SEQ = 24,
-	/* With every option at its longest. */
+	/* With every option at its longest.  A record with a shift has no engine and no key. */
 	LVS_SYNC_RECORD = LVS_SYNC_V6 + 3 * 2 + LVS_SYNC_SEQ + IP_VS_PEDATA_MAXLEN + IP_VS_PENAME_MAXLEN,
 	LVS_SYNC_LEAST = LVS_SYNC_HEADER + LVS_SYNC_RECORD,	/* room for any one record */
 	LVS_SYNC_COUNT = 255,
@@ -37,16 +38,23 @@ struct lvs_sync_seq {
 struct lvs_sync_record {
 	u8 af, proto;
 	u8 key_len, engine_len;		/* 0: no persistence engine */
-	bool has_seq;
+	bool has_seq, has_shift;
 	u8 state;
 	u32 flags;			/* IP_VS_CONN_F_* */
 	__be16 cport, vport, dport;
 	u32 fwmark;
 	u32 timeout;			/* seconds */
+	u32 idle;			/* milliseconds; only a parcel has it */
 	union nf_inet_addr caddr, vaddr, daddr;
 	struct lvs_sync_seq in, out;
+	struct lvs_shift shift;
 	const char *key, *engine;	/* of a template: the engine's */
 };
+
+/* Is @text one word, as listings show it? */
+bool lvs_is_word(const u8 *text, u32 len);
+/* Could @r, in @state, be a connection of ours? */
+bool lvs_record_makes_sense(const struct lvs_sync_record *r, u32 state);
 
 /* -------- writing */
 struct lvs_sync_msg {

@@ -56,7 +56,7 @@ int lvs_tab_init(struct lvs_tab *tab, u8 min_bits, u8 max_bits)
 
 void lvs_tab_free(struct lvs_tab *tab)
 {
-	kvfree(rcu_dereference_protected(tab->cur, 1));
+	lvs_free_array(rcu_dereference_protected(tab->cur, 1));
 	RCU_INIT_POINTER(tab->cur, NULL);
 }
 
@@ -252,7 +252,7 @@ int lvs_tab_resize(struct lvs_tab *tab)
 	}
 	rcu_assign_pointer(tab->cur, b);
 	tab->moved = start_poll_synchronize_rcu();
-	kvfree_rcu(old, rcu);
+	lvs_free_array_rcu(old);
 	return 0;
 }
 

@@ -48,7 +48,7 @@ struct lvs_tab {
 enum { LVS_TAB_LOCK_BIT = 0, LVS_TAB_LFACTOR = -2 };
 
 int lvs_tab_init(struct lvs_tab *tab, u8 min_bits, u8 max_bits);
-/* Must be called when no reader or writer is left. */
+/* Sleepable.  Must be called when no reader or writer is left. */
 void lvs_tab_free(struct lvs_tab *tab);
 
 /*
@@ -90,7 +90,7 @@ static __always_inline bool lvs_tab_wants_resize(const struct lvs_tab *tab)
 	return unlikely(perhaps) && lvs_tab_wants_resize_now(tab);
 }
 /* Sleepable; -ENOMEM leaves the table as it was.  Waits for a grace period only
- * if the one that began with the last resize is not over. */
+ * if the one that began with the last resize is not over, or the old array is large. */
 int lvs_tab_resize(struct lvs_tab *tab);
 /* Sleepable.  So many entries are about to be there: room for all of them at
  * once, if there is memory.  0: no more are expected. */

@@ -197,10 +197,12 @@ static unsigned int lvs_push_ip4(struct lvs_ctx *x, const struct lvs_outer *o, u
 	/* With the sender's DF there is nothing to identify. */
 	ip_select_ident(net, skb, NULL);
 	skb->ignore_df = 1;
-	if (x->fast) {
+	if (x->fast || x->travels) {
 		ip->tot_len = htons((u16)skb->len);
 		ip_send_check(ip);
-		return lvs_fast_output(skb, skb_dst(skb), AF_INET);
+		if (x->fast)
+			return lvs_fast_output(skb, skb_dst(skb), AF_INET);
+		lvs_fast_wrapped(skb, sizeof(*ip));
 	}
 	ip_local_out(net, NULL, skb);
 	return NF_STOLEN;
@@ -226,10 +228,11 @@ static unsigned int lvs_push_ip6(struct lvs_ctx *x, const struct lvs_outer *o, u
 	ip->hop_limit = o->ttl;
 	ip->saddr = o->saddr.in6;
 	ip->daddr = o->daddr.in6;
-	if (x->fast) {
-		ip->payload_len = htons((u16)(skb->len - sizeof(*ip)));
+	ip->payload_len = htons((u16)(skb->len - sizeof(*ip)));
+	if (x->fast)
 		return lvs_fast_output(skb, skb_dst(skb), AF_INET6);
-	}
+	if (x->travels)
+		lvs_fast_wrapped(skb, sizeof(*ip));
 	ip6_local_out(x->ns->net, NULL, skb);
 	return NF_STOLEN;
 }
@@ -282,6 +285,7 @@ unsigned int lvs_xmit_tunnel(struct lvs_ctx *x, struct lvs_conn *cp)
 	struct lvs_dest *dest = cp->dest;
 	struct lvs_outer o = {};
 	struct dst_entry *dst;
+	unsigned int verdict;
 
 	if (!dest)
 		return NF_DROP;
@@ -308,7 +312,11 @@ unsigned int lvs_xmit_tunnel(struct lvs_ctx *x, struct lvs_conn *cp)
 	    nf_conntrack_confirm(x->skb) != NF_ACCEPT)
 		return NF_DROP;
 	nf_reset_ct(x->skb);
+	x->travels = false;
 	if (x->hook == NF_INET_LOCAL_IN && x->ns->fast && !x->fast)
 		lvs_fast_passed(x, cp, LVS_DIR_IN, dst);
-	return lvs_encapsulate(x, dst, &o);
+	verdict = lvs_encapsulate(x, dst, &o);
+	if (x->travels)
+		lvs_fast_sent();
+	return verdict;
 }

@@ -226,7 +226,8 @@ static __always_inline unsigned int lvs_xmit_routed(struct lvs_ctx *x, struct lv
 		return NF_DROP;
 	if (masq)
 		lvs_nfct_alter(x->skb, cp);
-	/* lvs_too_big() has decided.  What came in pieces that had DF has it now. */
+	/* lvs_too_big() has checked the size.  A packet reassembled from fragments with DF has DF set as
+	 * well, so it must be ignored here. */
 	x->skb->ignore_df = 1;
 	lvs_untrack_here(x->skb, cp);
 	if (x->hook == NF_INET_LOCAL_IN && x->ns->fast)
@@ -330,7 +331,8 @@ unsigned int lvs_reply(struct lvs_ctx *x, struct lvs_conn *cp)
 	struct sk_buff *skb = x->skb;
 	u32 flags = READ_ONCE(cp->flags);
 
-	if (unlikely(flags & LVS_CONN_UNSURE) && lvs_retry_reset(x, cp))
+	if (unlikely(flags & (LVS_CONN_UNSURE | LVS_CONN_LATE)) &&
+	    (flags & LVS_CONN_LATE ? !lvs_late_reply(x, cp) : lvs_retry_reset(x, cp)))
 		return NF_DROP;
 	lvs_count_out(cp->dest, skb->len);
 	if ((flags & IP_VS_CONN_F_FWD_MASK) != IP_VS_CONN_F_MASQ) {

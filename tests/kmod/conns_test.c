@@ -110,6 +110,27 @@ static void test_both_ways(void)
 	free(direct);
 }
 
+/* A packet from a port that no connection is answered from needs no lookup. */
+static void test_answer_ports(void)
+{
+	struct lvs_conn *nat = make(1, 1000, 9, 80, 5, 8080), *direct = make(1, 1000, 9, 81, 5, 82);
+	u32 port;
+
+	begin();
+	memset(conns.answer_ports, 0, sizeof(conns.answer_ports));
+	direct->flags = IP_VS_CONN_F_DROUTE;
+	publish(nat);
+	publish(direct);
+	for (port = 0; port <= U16_MAX; port++)
+		CHECK(lvs_conns_may_answer(&conns, htons(port)) ==
+		      (port % LVS_ANSWER_PORTS == 8080 % LVS_ANSWER_PORTS || port % LVS_ANSWER_PORTS == 81));
+	end(nat);
+	end(direct);
+	lvs_tab_free(&conns.tab);
+	free(nat);
+	free(direct);
+}
+
 /* One client and one server through several virtual ends: the newest is answered, and
  * another has the answers when it asks after the end of that one. */
 static void test_same_answers(void)
@@ -233,6 +254,37 @@ static void test_one_client(void)
 		at_most(1.5, attacks[i].name, "list", c.list, usual.list);
 		at_most(1.5, attacks[i].name, "remove", c.remove, usual.remove);
 	}
+}
+
+/* While all servers fail, each connection of a client replaces its template. */
+static void test_replaced_templates(void)
+{
+	enum { N = 4000 };
+	static struct lvs_conn *all[N];
+	struct lvs_tab_cursor at = {};
+	struct lvs_conn *cp;
+	u32 i, seen = 0;
+
+	begin();
+	lvs_steps = 0;
+	for (i = 0; i < N; i++) {
+		all[i] = make(1, 0, 9, 80, 5, 80);
+		all[i]->flags = IP_VS_CONN_F_TEMPLATE;
+		CHECK(!lvs_conns_add(&conns, all[i], 77));
+		lvs_conns_invalidate(&conns, all[i]);
+		lvs_conns_invalidate(&conns, all[i]);
+		CHECK(!answer(all[i]));
+		fit();
+	}
+	while ((cp = lvs_conns_walk(&conns, &at)) || at.more)
+		seen += cp != NULL;
+	CHECK(seen == N);
+	for (i = 0; i < N; i++) {
+		end(all[i]);
+		free(all[i]);
+	}
+	CHECK(!atomic_read(&conns.tab.count) && lvs_steps < 40 * N);
+	lvs_tab_free(&conns.tab);
 }
 
 /* ------------------------------------------------------------------- time -- */
@@ -381,12 +433,14 @@ static void test_guard(void)
 int main(void)
 {
 	test_both_ways();
+	test_answer_ports();
 	test_same_answers();
 	test_kinds();
 	test_due();
 	test_due_cost();
 	test_guard();
 	test_one_client();
+	test_replaced_templates();
 	puts("conns: ok");
 	return 0;
 }

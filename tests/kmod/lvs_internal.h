@@ -109,6 +109,8 @@ static inline int atomic_read(const atomic_t *a) { return READ_ONCE(a->counter);
 static inline void atomic_set(atomic_t *a, int v) { WRITE_ONCE(a->counter, v); }
 static inline void atomic_inc(atomic_t *a) { __atomic_add_fetch(&a->counter, 1, __ATOMIC_SEQ_CST); }
 static inline void atomic_dec(atomic_t *a) { __atomic_sub_fetch(&a->counter, 1, __ATOMIC_SEQ_CST); }
+static inline void atomic_sub(int by, atomic_t *a) { __atomic_sub_fetch(&a->counter, by, __ATOMIC_SEQ_CST); }
+static inline int atomic_add_return(int by, atomic_t *a) { return __atomic_add_fetch(&a->counter, by, __ATOMIC_SEQ_CST); }
 static inline int atomic_inc_return(atomic_t *a)
 {
 	return __atomic_add_fetch(&a->counter, 1, __ATOMIC_SEQ_CST);
@@ -131,7 +133,7 @@ static inline bool atomic64_try_cmpxchg(atomic64_t *a, s64 *old, s64 n)
 #define __ffs(w) ((unsigned long)__builtin_ctzl(w))
 static inline void set_bit(int bit, unsigned long *w)
 {
-	__atomic_fetch_or(w, 1UL << bit, __ATOMIC_SEQ_CST);
+	__atomic_fetch_or(w + bit / BITS_PER_LONG, 1UL << bit % BITS_PER_LONG, __ATOMIC_SEQ_CST);
 }
 
 typedef struct { char held; } spinlock_t;
@@ -161,6 +163,7 @@ static inline void bit_spin_unlock(int bit, unsigned long *w)
 #define GFP_KERNEL 0
 #define GFP_KERNEL_ACCOUNT 0
 #define GFP_ATOMIC 0
+#define __GFP_NOWARN 0
 /* A test sets this to make the n-th allocation from now fail; 0 never. */
 extern int lvs_fail_alloc;
 static inline void *lvs_test_alloc(size_t n)
@@ -178,6 +181,8 @@ static inline void *lvs_test_alloc(size_t n)
 #define kmalloc_array(n, s, g) lvs_test_alloc((size_t)(n) * (s))
 #define kfree(p) free(p)
 #define kvfree(p) free(p)
+#define lvs_free_array(p) free(p)
+#define lvs_free_array_rcu(p) kvfree_rcu(p, rcu)
 
 #define sort(base, n, size, compare, swap_fn) qsort(base, n, size, compare)
 #define module_param_named(name, value, type, perm)

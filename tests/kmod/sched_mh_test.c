@@ -63,9 +63,37 @@ static void test_mh_order(void)
 		/* Nor does weight 0 and back. */
 		edit_weight(&a, world_nth(&a, 0), 0);
 		CHECK(!mh_differences(&a, &b, ~0U));
+		CHECK(lvs_sched_checksum(&a.pool) == lvs_sched_checksum(&b.pool));
 		world_end(&a);
 		world_end(&b);
 	}
+}
+
+/* With SCHED3, a director that saw a server fail has the table of one that never saw it work. */
+static void test_mh_history(void)
+{
+	int weight[] = { 2, 1, 3, 1 };
+	struct world a, b;
+	u32 whole;
+
+	at_name = "mh history";
+	lvs_mh_slots = 1021;
+	mh_world(&a, 4, weight, 0);
+	whole = lvs_sched_checksum(&a.pool);
+	mh_world(&b, 4, weight, ntohl(world_nth(&a, 0)->addr.ip) - 0x0a000000);
+	weight[0] = world_nth(&a, 0)->weight;
+	edit_weight(&a, world_nth(&a, 0), 0);
+	CHECK(lvs_sched_checksum(&a.pool) == whole && lvs_sched_checksum(&b.pool) != whole);
+	a.pool.flags |= IP_VS_SVC_F_SCHED3;
+	lvs_sched_edited(&a.pool, NULL);
+	CHECK(!mh_differences(&a, &b, ~0U));
+	CHECK(lvs_sched_checksum(&a.pool) == lvs_sched_checksum(&b.pool));
+	edit_weight(&a, world_nth(&a, 0), weight[0]);
+	CHECK(lvs_sched_checksum(&a.pool) == whole);
+	edit_weight(&a, world_nth(&a, 0), 0);
+	CHECK(!mh_differences(&a, &b, ~0U));
+	world_end(&a);
+	world_end(&b);
 }
 
 static void mh_check_shares(struct world *w, u32 n, const int *weight)
@@ -208,6 +236,7 @@ int main(void)
 {
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	test_mh_order();
+	test_mh_history();
 	test_mh_limits();
 	test_mh_pick();
 	test_mh_spread();

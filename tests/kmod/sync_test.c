@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "../../ipvs/kmod/lvs_state.c"
+#include "../../ipvs/kmod/lvs_segment.c"
 #include "../../ipvs/kmod/lvs_sync_wire.c"
 
 int lvs_fail_alloc;

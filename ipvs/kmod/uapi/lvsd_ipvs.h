@@ -78,17 +78,57 @@
  * have taken the fast path; the number begins again after 2^32) and, if netfilter hooks of
  * others prevent it in mode AUTO, FAST_BLOCKER with the first of them, such as
  * "nft_do_chain_ipv4 in FORWARD: NAME".  Only a chain of nftables has the colon and a name.
+ * A service with the scheduler mh also has CHECKSUM, which is equal for equal tables.
  *
  * Synchronisation.  GET_SYNC tells what the synchronisation daemons have done since the namespace
  * began.  In records, one for each connection: SYNC_TOLD to other directors; SYNC_LOST, which did
  * not leave; SYNC_HEARD, which a connection here has followed; SYNC_UNKNOWN, which name no server
  * of this director.  In datagrams, which are dropped: SYNC_FOREIGN, with another id or version;
- * SYNC_BROKEN, malformed.
+ * SYNC_BROKEN, malformed; SYNC_FORGED, with another key, from a stranger, or by multicast while
+ * that is off; SYNC_OLD, heard before or of an earlier session.
  *
- * Every command needs CAP_NET_ADMIN, as in IPVS; so do the groups.
+ * Peers.  SET_PEERS makes the daemons tell and hear by unicast, on UDP port 8848 and the interface
+ * of the backup.  It replaces all settings: OWN_ADDRESS (4 or 16 octets); up to 16 times
+ * PEER_ADDRESS, of the same family; KEY (16 octets), without which nothing is authenticated; and
+ * the flag MULTICAST, with which version 1 goes on beside, for directors that are no peers.  An
+ * empty request ends unicast, and so does the end of either daemon.  While OWN_ADDRESS and KEY
+ * stay, peers that stay keep their sessions.  EINVAL, E2BIG and ESRCH (not both daemons run)
+ * change nothing.  After an error of bind(2) the settings are in force without peers.
+ *
+ * GET_SYNC shows OWN_ADDRESS, the flags HAS_KEY and MULTICAST, and a nest PEER for each peer:
+ * PEER_ADDRESS; the flag PEER_UP, there is a session; the flag PEER_WHOLE, it has told all its
+ * connections; PEER_THERE, so many of these were in use, of services that are here; PEER_HERE, so
+ * many of those have their server here; PEER_REPEATS, datagrams that were sent to it again.
+ *
+ * Heartbeat.  The module sends the VRRP adverts of a master whose daemon stalls or has ended.  The
+ * three commands name a virtual router by BEAT_IFINDEX and BEAT_ROUTER.
+ *   SET_BEAT  The daemon has just sent BEAT_PACKETS: whole IP packets without options, one behind
+ *             the other, one for each destination.  If no SET_BEAT follows within 1.25 times
+ *             BEAT_INTERVAL, the module sends them once in each interval, until BEAT_LEASE is over
+ *             or it hears a master that wins the election.  With BEAT_MAC, multicast comes from
+ *             that address.  Errors: EINVAL, a packet is no advert of this router; EMSGSIZE, it
+ *             exceeds the MTU; ENODEV; ENOSPC, the namespace has 4,096 leases.
+ *   GET_BEAT  answers with BEAT_AGE, the time since the last advert of daemon or module.
+ *   DEL_BEAT  ends the lease.  Both fail with ESRCH if the module does not know the router.
+ *
+ * Late binding.  In a TCP service with the flag LVSD_IPVS_SVC_F_LATE, a worker chooses the server
+ * by the first bytes of the client.  The service needs no scheduler, and its servers need NAT.
+ *   LATE_JOIN      makes the socket that sends it a worker, until it is closed.  A process without
+ *                  privileges may get that socket.  ENOSPC: the namespace has 64 workers.
+ *   LATE_QUESTION  goes to one worker: QUESTION, and DATA with all bytes so far, at most 16 KiB.  It
+ *                  comes again with more bytes, with a repetition, and when a server has failed.
+ *   LATE_VERDICT   answers with VERDICT.  A worker that needs more bytes does not answer.  A verdict
+ *                  that comes too late is ignored.  EPERM: the socket is no worker.
+ * The TCP socket that listens on the virtual address gets the connection if the verdict has port 0 or
+ * no server of the service, if no verdict has come after a second, and after four failed servers.  It
+ * gets every new connection while there is no worker, or with LVSD_IPVS_SVC_F_LATE_CLOSED.
+ *
+ * Every other command needs CAP_NET_ADMIN, as in IPVS; so do the groups.
  */
 #ifndef LVSD_IPVS_H
 #define LVSD_IPVS_H
+
+#include <linux/types.h>
 
 #define LVSD_IPVS_GENL_NAME "LVSD_IPVS"
 #define LVSD_IPVS_GENL_VERSION 1
@@ -109,6 +149,13 @@ enum lvsd_ipvs_cmd {
 	LVSD_IPVS_CMD_SET_HEALTH,
 	LVSD_IPVS_CMD_GET_FAST,		/* dump */
 	LVSD_IPVS_CMD_GET_SYNC,
+	LVSD_IPVS_CMD_SET_PEERS,
+	LVSD_IPVS_CMD_SET_BEAT,
+	LVSD_IPVS_CMD_GET_BEAT,
+	LVSD_IPVS_CMD_DEL_BEAT,
+	LVSD_IPVS_CMD_LATE_JOIN,
+	LVSD_IPVS_CMD_LATE_QUESTION,	/* from the kernel only */
+	LVSD_IPVS_CMD_LATE_VERDICT,
 	LVSD_IPVS_CMD_END,
 };
 
@@ -148,8 +195,35 @@ enum lvsd_ipvs_attr {
 	LVSD_IPVS_ATTR_SYNC_UNKNOWN,	/* u64 */
 	LVSD_IPVS_ATTR_SYNC_FOREIGN,	/* u64 */
 	LVSD_IPVS_ATTR_SYNC_BROKEN,	/* u64 */
+	LVSD_IPVS_ATTR_SYNC_FORGED,	/* u64; these two of GET_SYNC, too */
+	LVSD_IPVS_ATTR_SYNC_OLD,	/* u64 */
+	LVSD_IPVS_ATTR_OWN_ADDRESS,	/* binary; these four in SET_PEERS */
+	LVSD_IPVS_ATTR_PEER_ADDRESS,	/* binary */
+	LVSD_IPVS_ATTR_KEY,		/* binary */
+	LVSD_IPVS_ATTR_MULTICAST,	/* flag */
+	LVSD_IPVS_ATTR_HAS_KEY,		/* flag */
+	LVSD_IPVS_ATTR_PEER,		/* nest, with the next five */
+	LVSD_IPVS_ATTR_PEER_UP,		/* flag */
+	LVSD_IPVS_ATTR_PEER_WHOLE,	/* flag */
+	LVSD_IPVS_ATTR_PEER_THERE,	/* u32 */
+	LVSD_IPVS_ATTR_PEER_HERE,	/* u32 */
+	LVSD_IPVS_ATTR_PEER_REPEATS,	/* u64 */
+	LVSD_IPVS_ATTR_CHECKSUM,	/* u32; of GET_FAST */
+	LVSD_IPVS_ATTR_BEAT_IFINDEX,	/* u32 */
+	LVSD_IPVS_ATTR_BEAT_ROUTER,	/* u32: the VRID, plus LVSD_IPVS_BEAT_IPV6 for IPv6 */
+	LVSD_IPVS_ATTR_BEAT_PACKETS,	/* at most LVSD_IPVS_BEAT_MAX_SIZE bytes */
+	LVSD_IPVS_ATTR_BEAT_MAC,	/* 6 bytes */
+	LVSD_IPVS_ATTR_BEAT_INTERVAL,	/* u32, milliseconds, 10 to 255,000 */
+	LVSD_IPVS_ATTR_BEAT_LEASE,	/* u32, milliseconds */
+	LVSD_IPVS_ATTR_BEAT_AGE,	/* u64, nanoseconds */
+	LVSD_IPVS_ATTR_QUESTION,	/* struct lvsd_ipvs_question */
+	LVSD_IPVS_ATTR_DATA,		/* binary */
+	LVSD_IPVS_ATTR_VERDICT,		/* struct lvsd_ipvs_verdict */
 	LVSD_IPVS_ATTR_END,
 };
+
+#define LVSD_IPVS_BEAT_IPV6 0x100
+#define LVSD_IPVS_BEAT_MAX_SIZE 8192
 
 enum lvsd_ipvs_fast {			/* values of net.ipv4.vs.fast_path */
 	LVSD_IPVS_FAST_NEVER,
@@ -161,6 +235,34 @@ enum lvsd_ipvs_fast {			/* values of net.ipv4.vs.fast_path */
  * The fast path, instead of what net.ipv4.vs.fast_path says. */
 #define LVSD_IPVS_SVC_F_FAST_NEVER 0x02000000
 #define LVSD_IPVS_SVC_F_FAST_ALWAYS 0x04000000
+/* Late binding.  The kernel's own module would use the scheduler instead, so give the service none. */
+#define LVSD_IPVS_SVC_F_LATE 0x08000000
+#define LVSD_IPVS_SVC_F_LATE_CLOSED 0x10000000
+/* Other directors can find the server of a new connection by its hash.  So a TCP connection without NAT is told
+ * only when it has lasted a second.  This needs net.ipv4.vs.sloppy_tcp, and has no effect without it. */
+#define LVSD_IPVS_SVC_F_SYNC_LASTING 0x20000000
+
+#define LVSD_IPVS_LATE_FAILED 3
+
+struct lvsd_ipvs_end {
+	__u32 addr[4];			/* in network order; IPv4 has the first word */
+	__be16 port;
+	__u16 reason;			/* of a failed server: enum lvsd_ipvs_reason */
+};
+
+struct lvsd_ipvs_question {
+	__u32 serial;
+	__u16 af;
+	__u16 n_failed;
+	struct lvsd_ipvs_end client, service, failed[LVSD_IPVS_LATE_FAILED];
+};
+
+struct lvsd_ipvs_verdict {		/* all but the server as in the question */
+	__u32 serial;
+	__u16 af;
+	__u16 pad;
+	struct lvsd_ipvs_end client, service, server;
+};
 
 enum lvsd_ipvs_event {
 	LVSD_IPVS_EVENT_SERVICE_ADDED = 1,

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # The kernel module's parsers in user space. C with the kernel's habits, hence warnings of their own; sanitized in
 # every build, for they take a moment. With LVSD_FUZZ they are libFuzzer programs.
-foreach(target packet request batch conns ftp sip sync)
+foreach(target packet request batch conns ftp sip sync stream late)
     set(name fuzz_kmod_${target})
     add_executable(${name} ${target}_fuzz.c)
     target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests/kmod ${PROJECT_SOURCE_DIR}/tests/kmod/include)

@@ -4,7 +4,7 @@
  * same ones: what libFuzzer would do without knowing where it gets.
  *   TARGET [-runs=N] FOLDER
  */
-#define _DEFAULT_SOURCE
+#define _DEFAULT_SOURCE 1
 #include <dirent.h>
 #include <stdint.h>
 #include <stdio.h>

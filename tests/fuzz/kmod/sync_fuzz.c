@@ -3,6 +3,7 @@
 #include "../../kmod/lvs_internal.h"
 
 #include "../../../ipvs/kmod/lvs_state.c"
+#include "../../../ipvs/kmod/lvs_segment.c"
 #include "../../../ipvs/kmod/lvs_sync_wire.c"
 
 int lvs_fail_alloc;

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The stream between two directors that both have our module.  It carries parcels of records
+ * (lvs_sync_parcel.h) in both directions: each one once and in order, whatever the network loses,
+ * repeats or delays.  Pure: also built in user space.  Times are milliseconds of a clock that
+ * only this director has.  The owner serialises all calls but lvs_stream_check().
+ *
+ * Sessions.  Each end offers a random number.  A session begins for an end when a datagram
+ * returns its offer, and it never makes that offer again.  So a recording begins no session, and
+ * belongs to none after the one in which it was made.  Within a session, parcels and datagrams
+ * have numbers that count once.  After LVS_STREAM_SILENCE without a datagram the session is over.
+ *
+ * Repair.  The receiver keeps parcels that come early, and tells which ones it has.  The sender
+ * repeats the others.  Anything worse is repaired by a sweep, in which the sender tells all its
+ * connections: at the beginning of a session, after its queue was full, and when the receiver
+ * asks, because it has got a server that records named before.
+ *
+ * Time.  Each datagram has the clock of its sender.  The receiver knows from it what that clock
+ * shows at least, and dates its own parcels by it.  So a parcel never looks younger than it is.  It
+ * looks older by the time that the fastest datagram of the last seconds took.
+ *
+ * A datagram is a head of nine words of 64 bits, little-endian, and the body of a parcel or nothing:
+ *
+ *   0   from the lowest bit on: version 2 (8), kind of the parcel (8), its sweep (16), and the
+ *       number of the last sweep that the sender has asked for (16)
+ *   1   the session's number at the sender, or its offer
+ *   2   that at the receiver, or its offer; 0 in a hello
+ *   3   the number of the datagram
+ *   4   the number of the parcel, from 1 on; 0: there is none
+ *   5   the last parcel that the sender has taken
+ *   6   bit n: it keeps the parcel n + 1 after that one
+ *   7   its clock (32), and when the parcel was made, by the receiver's clock (32)
+ *   8   SipHash-2-4 of these words and the body's digest, with a key for these two addresses and
+ *       this direction.  The digest is a SipHash-2-4 with the cluster's key, so a body is read
+ *       once for any number of receivers.  Without a key, the key is zeros and the digest is 0.
+ */
+#ifndef LVS_SYNC_STREAM_H
+#define LVS_SYNC_STREAM_H
+
+#include <linux/siphash.h>
+
+#include "lvs_keys.h"
+#include "lvs_sync_parcel.h"
+
+enum {
+	LVS_STREAM_WINDOW = 64,		/* parcels on their way */
+	LVS_STREAM_QUEUE = 1024,	/* parcels, with those that wait */
+	/* Milliseconds. */
+	LVS_STREAM_ACK = 10,		/* an acknowledgement may wait */
+	LVS_STREAM_HOLE = 8,		/* before a parcel is repeated that a later one has overtaken */
+	LVS_STREAM_REPEAT = 40,		/* before any other one is repeated */
+	LVS_STREAM_ALIVE = 250,		/* between two datagrams at most */
+	LVS_STREAM_ASK = 500,		/* between two requests for a sweep at least */
+	LVS_STREAM_SILENCE = 3000,
+};
+
+struct lvs_stream_keys {
+	siphash_key_t out, in, body;
+	bool is_secret;
+};
+
+struct lvs_stream_out {
+	u64 acked, sent, queued;	/* numbers of parcels */
+	u64 kept;			/* by the receiver, as word 6 */
+	u32 repair_at;			/* no parcel is repeated before */
+	u16 asked, served;		/* sweeps */
+	bool sweeping, overflowed;
+};
+
+struct lvs_stream_in {
+	u64 count;			/* of the latest datagram */
+	u64 taken, kept;		/* words 5 and 6 */
+	u32 heard_at;
+	u32 ahead;			/* the other clock is ahead of ours, at least... */
+	u32 lately, since;		/* ...and the same by the datagrams since then */
+	u32 made;			/* of the last parcel taken */
+	u32 unacked;
+	u32 asked_at;
+	u32 servers;			/* when the first record was missed */
+	u16 asks;
+	bool missed, whole;
+};
+
+struct lvs_stream {
+	struct lvs_stream_keys keys;
+	siphash_key_t dice;
+	u64 offer;
+	u64 mine, theirs;		/* 0: there is no session */
+	u64 hello;			/* the offer of a hello that waits for its answer, or 0 */
+	u64 count;
+	u32 due;			/* the next datagram leaves then, also without a parcel */
+	u64 repeats;			/* parcels that were sent again */
+	struct lvs_stream_out out;
+	struct lvs_stream_in in;
+	u32 sent_at[LVS_STREAM_WINDOW];
+	struct lvs_parcel *early[LVS_STREAM_WINDOW];
+	struct lvs_parcel *queue[LVS_STREAM_QUEUE];
+};
+
+/* The keys between the addresses @own and @other.  @secret: LVS_PEERS_KEY octets, or NULL. */
+void lvs_stream_keys(struct lvs_stream_keys *k, const u8 *secret, const union nf_inet_addr *own,
+		     const union nf_inet_addr *other);
+/* @s is all zeros.  @dice is random. */
+void lvs_stream_init(struct lvs_stream *s, const struct lvs_stream_keys *k, const siphash_key_t *dice, u32 now);
+/* Ends the session and lets all parcels go. */
+void lvs_stream_end(struct lvs_stream *s);
+
+/* -------- sending */
+/* @p is complete.  The keys of any stream will do. */
+void lvs_stream_seal(const struct lvs_stream_keys *k, struct lvs_parcel *p);
+/* Queues a sealed parcel.  -ENOTCONN: there is no session; -ENOBUFS: the queue has @most, which is
+ * LVS_STREAM_QUEUE at most.  A sweep will make up for both. */
+int lvs_stream_push(struct lvs_stream *s, struct lvs_parcel *p, u32 most);
+/* A record could not be told. */
+void lvs_stream_lost(struct lvs_stream *s);
+/* The kind of the parcel of a sweep that the stream wants now, or 0.  The owner adds
+ * LVS_PARCEL_LAST when it has no more. */
+u8 lvs_stream_sweep(const struct lvs_stream *s);
+/* True: send @head, with the body of *@p unless that is NULL.  Call it until it says no: after
+ * each other call, and when lvs_stream_wait() has passed. */
+bool lvs_stream_next(struct lvs_stream *s, u32 now, __le64 *head, const struct lvs_parcel **p);
+u32 lvs_stream_wait(const struct lvs_stream *s, u32 now);
+
+/* -------- receiving */
+enum lvs_stream_got {
+	LVS_STREAM_GOOD,
+	LVS_STREAM_BROKEN,
+	LVS_STREAM_FOREIGN,		/* of another version */
+	LVS_STREAM_FORGED,		/* with another key, or for other addresses */
+	LVS_STREAM_OLD,			/* heard before, or of another session */
+};
+/* A datagram of @len octets was received into @p->head and on. */
+enum lvs_stream_got lvs_stream_check(const struct lvs_stream_keys *k, struct lvs_parcel *p, u32 len);
+/* The same, if it was good.  The stream gets the caller's reference. */
+enum lvs_stream_got lvs_stream_hear(struct lvs_stream *s, u32 now, struct lvs_parcel *p);
+/* The next parcel in order, with a reference, or NULL.  Its @made is by our clock, and not after @now. */
+struct lvs_parcel *lvs_stream_take(struct lvs_stream *s, u32 now);
+/* @servers counts the servers that were ever added here.  A record named one that is not here... */
+void lvs_stream_missed(struct lvs_stream *s, u32 servers);
+/* ...and may be now.  Call it now and then. */
+void lvs_stream_look(struct lvs_stream *s, u32 now, u32 servers);
+/* A sweep has come to its end, and another one would bring no more. */
+bool lvs_stream_is_whole(const struct lvs_stream *s, u32 servers);
+
+#endif
