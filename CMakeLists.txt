@@ -4,7 +4,7 @@ project(lvsd VERSION 0.1.0 LANGUAGES C CXX)
 
 option(LVSD_TESTS "build unit, simulation and fuzz-corpus tests" ON)
 option(LVSD_FUZZ "link libFuzzer into the fuzz targets (clang only)" OFF)
-option(LVSD_PCH "precompile what most tests include" OFF)
+option(LVSD_PCH "precompile the headers that most files include" OFF)
 set(LVSD_SANITIZE "" CACHE STRING "value for -fsanitize=, for example address,undefined")
 
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME lvsd)
@@ -12,6 +12,7 @@ include(GNUInstallDirs)
 include(CTest)
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
+find_package(fmt REQUIRED)
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -39,6 +40,9 @@ target_compile_definitions(lvs_options INTERFACE LVSD_VERSION="${PROJECT_VERSION
 if(CMAKE_UNITY_BUILD)
     target_compile_options(lvs_options INTERFACE -Wno-subobject-linkage) # a file's own types are in an "included" file
 endif()
+if(LVSD_PCH)
+    target_compile_options(lvs_options INTERFACE -Wno-error=invalid-pch) # the compiler then reads the headers
+endif()
 if(LVSD_SANITIZE)
     # A null pointer and a place outside an object are ASan's to find; looking twice makes the compiler a fifth slower.
     target_compile_options(lvs_options INTERFACE -fsanitize=${LVSD_SANITIZE} -fno-sanitize=null,object-size
@@ -49,10 +53,53 @@ if(LVSD_FUZZ)
     target_compile_options(lvs_options INTERFACE -fsanitize=fuzzer-no-link)
 endif()
 
+# Tests check the pointers of the product, not their own: these three checks are a fifth of the compiler's time.
+add_library(lvs_test_options INTERFACE)
+if(LVSD_SANITIZE MATCHES undefined)
+    target_compile_options(lvs_test_options INTERFACE -fno-sanitize=alignment,pointer-overflow,vptr)
+endif()
+
+# These targets wait for people, files and other processes, or only connect the parts. A release compiles them with -O1,
+# in three fifths of the time. At that level g++ takes the content of an empty std::optional for a mistake.
+set(LVSD_COLD lvsd lvs_import lvsctl lvs_ctl_new lvs_runtime lvs_sandbox lvs_runner lvs_runner_client
+    lvs_runner_jobs lvsd-runner lvs_peers lvs_peers_io lvs_metrics_io lvs_proxy_client lvs_checkers_client
+    vrrp_node ipvs_keeper dbus_demo check-bench)
+set(LVSD_COLD_OPTIONS -O1 $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+
+# lvs_precompile(NAME LIBS lib... OPTIONS flag... HEADERS header...): the standard library and the headers, for targets
+# that are compiled with the same flags. It saves each of them two seconds.
+function(lvs_precompile name)
+    cmake_parse_arguments(PARSE_ARGV 1 P "" "" "LIBS;OPTIONS;HEADERS")
+    add_library(${name} STATIC EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/tests/precompiled.cpp)
+    target_link_libraries(${name} PRIVATE lvs_options ${P_LIBS})
+    target_compile_options(${name} PRIVATE ${P_OPTIONS} -fpch-preprocess)
+    target_precompile_headers(${name} PRIVATE ${P_HEADERS} <algorithm> <array> <chrono> <deque> <expected> <functional>
+        <map> <memory> <optional> <set> <span> <string> <system_error> <unordered_map> <variant> <vector>)
+endfunction()
+if(LVSD_PCH)
+    lvs_precompile(lvs_pch LIBS fmt::fmt HEADERS <fmt/core.h>)
+    lvs_precompile(lvs_cold_pch LIBS fmt::fmt OPTIONS ${LVSD_COLD_OPTIONS} HEADERS <fmt/core.h>)
+endif()
+
+# lvs_tune(TARGET...) gives targets that link lvs_base their optimisation level and their precompiled headers.
+function(lvs_tune)
+    foreach(name ${ARGN})
+        set(headers lvs_pch)
+        if(CMAKE_BUILD_TYPE STREQUAL Release AND name IN_LIST LVSD_COLD)
+            target_compile_options(${name} PRIVATE ${LVSD_COLD_OPTIONS})
+            set(headers lvs_cold_pch)
+        endif()
+        if(LVSD_PCH AND NOT name STREQUAL lvsctl) # ncurses wants other macros for the C library
+            target_precompile_headers(${name} REUSE_FROM ${headers})
+        endif()
+    endforeach()
+endfunction()
+
 # lvs_library(NAME SOURCES... ) declares a static library that inherits the options above.
 function(lvs_library name)
     add_library(${name} STATIC ${ARGN})
     target_link_libraries(${name} PUBLIC lvs_options)
+    lvs_tune(${name})
 endfunction()
 
 # lvs_apart(FILE...): CMAKE_UNITY_BUILD does not join these with others; their own names are the same on purpose.
@@ -64,7 +111,7 @@ endfunction()
 function(lvs_test name)
     cmake_parse_arguments(PARSE_ARGV 1 T "" "TIMEOUT" "LIBS;SOURCES")
     add_executable(${name} ${T_SOURCES})
-    target_link_libraries(${name} PRIVATE ${T_LIBS} lvs_options GTest::gtest_main GTest::gmock)
+    target_link_libraries(${name} PRIVATE ${T_LIBS} lvs_options lvs_test_options GTest::gtest_main GTest::gmock)
     if(LVSD_PCH)
         target_precompile_headers(${name} REUSE_FROM lvs_test_pch)
     endif()
@@ -81,6 +128,7 @@ function(lvs_fuzz name)
     cmake_parse_arguments(PARSE_ARGV 1 F "" "CORPUS" "LIBS;SOURCES")
     add_executable(${name} ${F_SOURCES})
     target_link_libraries(${name} PRIVATE ${F_LIBS} lvs_options)
+    lvs_tune(${name})
     if(LVSD_FUZZ)
         target_link_options(${name} PRIVATE -fsanitize=fuzzer)
     else()
@@ -94,17 +142,15 @@ if(BUILD_TESTING AND LVSD_TESTS)
     find_package(GTest REQUIRED)
     include(GoogleTest)
     if(LVSD_PCH)
-        add_library(lvs_test_pch STATIC tests/precompiled.cpp)
-        target_link_libraries(lvs_test_pch PRIVATE lvs_options GTest::gtest_main GTest::gmock)
-        target_precompile_headers(lvs_test_pch PRIVATE <gmock/gmock.h> <gtest/gtest.h> <algorithm> <chrono>
-            <expected> <functional> <map> <memory> <optional> <string> <variant> <vector>)
-        target_compile_options(lvs_test_pch PRIVATE -fpch-preprocess)
+        lvs_precompile(lvs_test_pch LIBS lvs_test_options fmt::fmt GTest::gtest_main GTest::gmock
+            HEADERS <gmock/gmock.h> <gtest/gtest.h> <fmt/core.h>)
     endif()
 endif()
 
 foreach(dir lvsd vrrp checkers ipvs tests)
     add_subdirectory(${dir})
 endforeach()
+lvs_tune(lvsd lvsctl lvsd-checker lvsd-runner lvsd-proxy vrrp_node ipvs_keeper dbus_demo check-bench engine_bench)
 if(LVSD_SANITIZE)
     # No test runs these under the sanitizers. They are built when they are named.
     set_target_properties(lvsd lvsctl lvs_ctl_new lvsd-proxy lab-load PROPERTIES EXCLUDE_FROM_ALL ON)

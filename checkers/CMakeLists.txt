@@ -9,7 +9,7 @@ lvs_library(lvs_checkers health.cpp schedule.cpp reason.cpp probe.cpp kinds.cpp 
     http.cpp http_request.cpp http1.cpp http2.cpp regex.cpp grpc.cpp grpc_message.cpp
     udp.cpp icmp.cpp icmp_message.cpp dns.cpp dns_message.cpp smtp.cpp
     dialog.cpp dialog_messages.cpp dialog_kinds.cpp agent.cpp words.cpp script.cpp file.cpp
-    tls.cpp tls_context.cpp tls_sessions.cpp tls_kinds.cpp
+    tls.cpp tls_chains.cpp tls_context.cpp tls_sessions.cpp tls_kinds.cpp
     wire.cpp wire_spec.cpp)
 target_link_libraries(lvs_checkers PUBLIC lvs_model lvs_runner PRIVATE Boost::headers OpenSSL::SSL
     PkgConfig::NGHTTP2 PkgConfig::PCRE2)

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstring>
 
 #include "checkers/known_results.hpp"
 #include "checkers/socket_maker.hpp"
@@ -17,6 +18,7 @@ struct WorkerClient::Slot {
     PlanPtr plan;  // known once it was needed
     std::optional<runner::Runner::WatchId> watch;
     std::optional<runner::WatchedFile> file;  // what it held last
+    Remembered* memory = nullptr;
     Time since{};  // what a worker found out earlier concerns another check that had this slot
 
     [[nodiscard]] Transport transport() {
@@ -86,6 +88,20 @@ WorkerClient::~WorkerClient() = default;
 
 void WorkerClient::use_runner(runner::Runner* runner) {
     runner_ = runner;
+}
+
+void WorkerClient::use_memory(Results& memory) {
+    memory_ = &memory;
+    for (const auto& record : memory.records())
+        if (record.state != Health::unknown) former_.emplace(record.identity, record);
+    memory.clear();
+}
+
+void WorkerClient::remember(const Slot& slot) {
+    const auto& last = slot.info.last;
+    if (slot.memory == nullptr || last.is_assumed) return;
+    *slot.memory = {identity(slot.spec), last.at, last.state, last.advice, last.weight_percent};
+    last.reason.copy(slot.memory->reason.data(), slot.memory->reason.size());
 }
 
 void WorkerClient::start() {
@@ -181,6 +197,16 @@ std::uint32_t WorkerClient::take_slot(const CheckSpec& spec, const Transition& i
     last.advice = inherited.advice;
     last.reason = last.is_assumed ? "not checked yet" : "as before the change of the check";
     last.at = slot->since;
+    if (const auto former = former_.empty() ? former_.end() : former_.find(identity(spec)); former != former_.end()) {
+        const auto& [id, at, state, advice, percent, reason] = former->second;
+        last = {.state = state,
+                .weight_percent = percent,
+                .advice = advice,
+                .at = at,
+                .reason = {reason.data(), ::strnlen(reason.data(), reason.size())}};
+    }
+    if (memory_ != nullptr) slot->memory = &(*memory_->at(number) = {});
+    remember(*slot);
     slot_of_[&slot->spec] = number;
     slots_[number] = std::move(slot);
     return number;
@@ -197,6 +223,7 @@ void WorkerClient::release_unused(const std::unordered_map<CheckId, std::uint32_
         if (!slot || !slot->users.empty()) continue;
         slot_of_.erase(&slot->spec);
         let_go(*slot);
+        if (slot->memory != nullptr) *slot->memory = {};
         slot.reset();
         free_slots_.push_back(number);
         dropped.push_back(number);
@@ -372,6 +399,7 @@ void WorkerClient::take_change(Slot& slot, Transition change) {
     if (info.history.size() == kHistory) info.history.erase(info.history.begin());
     info.history.push_back(change);
     info.last = change;
+    remember(slot);
     const auto users = slot.users;  // a callback may configure anew
     for (const auto id : users) {
         change.id = id;

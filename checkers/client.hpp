@@ -14,6 +14,8 @@
 // replacement continues with this health. Every message of a worker is checked and bounded, and a worker can change
 // only the results of its own checks.
 //
+// With use_memory(), the health of every check outlives this process, and the same check of the next lvsd starts with it.
+//
 // Owner: main. Thread: the loop's. Callbacks come from the loop, on_transition also from within configure(),
 // for ids whose check is already known to be up or down. They may call configure() or stop() but not destroy
 // the client.
@@ -28,6 +30,7 @@
 #include "checkers/checkers.hpp"
 #include "checkers/wire.hpp"
 #include "lvsd/runner/runner.hpp"
+#include "lvsd/runtime/shared_table.hpp"
 #include "lvsd/runtime/supervisor.hpp"
 
 namespace lvs::checkers {
@@ -39,6 +42,19 @@ struct CheckInfo {
     std::vector<Transition> history;  // oldest first, at most WorkerClient::kHistory, `last` included
     std::string output;               // of a script's last run: the ends of its stdout and stderr
 };
+
+// The last change of a check, for the next process.
+struct Remembered {
+    static constexpr std::uint64_t kFormat = 1;
+    static constexpr std::size_t kCapacity = wire::kMaxChecks;
+    std::uint64_t identity = 0;
+    Time at{};
+    Health state = Health::unknown;
+    Advice advice = Advice::none;
+    std::optional<std::uint16_t> weight_percent{};
+    std::array<char, 104> reason{};  // its beginning, filled up with NUL
+};
+using Results = SharedTable<Remembered>;
 
 class WorkerClient {
 public:
@@ -69,6 +85,10 @@ public:
     // Runs the commands and watches the files of checks; without it they stay unchecked. Outlives this object
     // or is taken away (nullptr) before it goes.
     void use_runner(runner::Runner* runner);
+    // Before the first configure(). Checks that are configured until forget_former() start with the health that `memory`
+    // has now. It outlives this object.
+    void use_memory(Results& memory);
+    void forget_former() { former_ = {}; }
     void start();
     // All checks there should be. Every spec is valid (validate()) and every id given once: asserted.
     void configure(const std::vector<CheckSpec>& specs);
@@ -111,6 +131,7 @@ private:
     [[nodiscard]] Slots add_slots(const std::vector<const CheckSpec*>& missing,
                                   std::unordered_map<CheckId, std::uint32_t>& wanted);
     [[nodiscard]] std::uint32_t take_slot(const CheckSpec& spec, const Transition& inherited);
+    void remember(const Slot& slot);
     void release_unused(const std::unordered_map<CheckId, std::uint32_t>& wanted);
     void send_puts(const Slots& numbers);
     void send_drops(const Slots& numbers);
@@ -121,7 +142,9 @@ private:
     Callbacks callbacks_;
     bool is_started_ = false;
     runner::Runner* runner_ = nullptr;
-    std::shared_ptr<WorkerClient*> self_;  // the runner's callbacks hold it weakly
+    Results* memory_ = nullptr;
+    std::unordered_map<std::uint64_t, Remembered> former_;  // by identity
+    std::shared_ptr<WorkerClient*> self_;                   // the runner's callbacks hold it weakly
     std::vector<std::unique_ptr<Supervisor>> workers_;
     std::vector<std::unique_ptr<Slot>> slots_;
     std::vector<std::uint32_t> free_slots_;

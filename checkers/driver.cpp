@@ -37,6 +37,11 @@ constexpr int kMostGraces = 4;
 // A run that goes on for so many times its timeout ends without a result.
 constexpr int kMostPatience = 30;
 
+// The part of a pause between two looks that does not count for a deadline.
+Duration missed_in(Duration pause) {
+    return pause > 2 * kLook ? pause - kLook : Duration::zero();
+}
+
 std::uint64_t tag_of(std::uint32_t slot, std::uint32_t run) {
     return std::uint64_t{run} << 32U | slot;
 }
@@ -350,15 +355,16 @@ void Driver::poll(Time until) {
 
 // Counts the time in which nobody looked at the sockets.
 void Driver::look(Time now) {
-    const auto pause = now - std::exchange(looked_, now);
-    is_behind_ = pause > 2 * kLook;
-    if (is_behind_) missed_ += pause - kLook;
+    const auto missed = missed_in(now - std::exchange(looked_, now));
+    is_behind_ = missed != Duration::zero();
+    missed_ += missed;
 }
 
 // The deadline of a run, moved by the time in which nobody looked at its socket. If there was something for the run after
 // such a pause, the server gets time to answer again.
 Time Driver::deadline_of(Check& check, Time now) const {
-    const auto deadline = check.started + check.timeout + missed_ - check.missed_before;
+    const auto since_look = missed_in(now - looked_);  // the processor can be taken away in the middle of poll()
+    const auto deadline = check.started + check.timeout + missed_ + since_look - check.missed_before;
     const bool is_missed = deadline <= now;
     if (!is_missed || !is_behind_ || check.heard != looked_ || check.graces == kMostGraces) return deadline;
     ++check.graces;

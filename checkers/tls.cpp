@@ -6,10 +6,12 @@
 #include <openssl/x509v3.h>
 
 #include <array>
+#include <atomic>
 #include <ctime>
 #include <limits>
 
 #include "checkers/reason.hpp"
+#include "checkers/tls_chains.hpp"
 #include "checkers/tls_sessions.hpp"
 
 namespace lvs::checkers {
@@ -51,6 +53,7 @@ constexpr std::array kTlsKeys{
 struct TlsPlan final : Plan {
     PlanPtr inner;
     TlsContext context;
+    std::uint64_t number = 0;  // no other plan has it
     bool verify = true;
     bool system_store = false;
     bool alpn_required = false;
@@ -68,11 +71,9 @@ std::time_t wall_clock() {
     return std::time(nullptr);
 }
 
-std::optional<std::time_t> end_of_certificate(SSL* connection) {
-    const auto* certificate = SSL_get0_peer_certificate(connection);
-    std::tm parts{};
-    if (!certificate || ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &parts) != 1) return std::nullopt;
-    return timegm(&parts);
+TlsChains& known_chains() {
+    static TlsChains chains;
+    return chains;
 }
 
 // Whole days, rounded down: 0 if the certificate expires within a day, -1 if it expired less than a day ago.
@@ -133,12 +134,22 @@ public:
         return 1;  // takes ownership of the session
     }
 
+    // OpenSSL calls this in place of its own verification.
+    static int on_chain(X509_STORE_CTX* verification, void* /*data*/) {
+        const auto* connection =
+            static_cast<SSL*>(X509_STORE_CTX_get_ex_data(verification, SSL_get_ex_data_X509_STORE_CTX_idx()));
+        const auto demand = static_cast<const TlsProbe*>(SSL_get_app_data(connection))->demand();
+        return known_chains().judge(verification, demand, wall_clock()) ? 1 : 0;
+    }
+
     Step on_connected() override { return step(handshake()); }
 
     Step on_data(std::span<const std::uint8_t> bytes) override {
         LVS_ASSERT(BIO_write(from_server_, bytes.data(), static_cast<int>(bytes.size())) ==
                    static_cast<int>(bytes.size()));
-        return step(shaken_ ? read_plain() : handshake());
+        auto verdict = shaken_ ? read_plain() : handshake();
+        stop_skipping_keys();
+        return step(std::move(verdict));
     }
 
     Verdict on_eof(const Progress& progress) override {
@@ -159,10 +170,15 @@ public:
     }
 
 private:
+    // Stands for the authorities and the name that the certificate must have.
+    [[nodiscard]] std::string demand() const {
+        if (!plan_.verify) return "";
+        return fmt::format("{} {}", plan_.number, plan_.name.empty() ? to_string(target_.address) : plan_.name);
+    }
+
     void set_name() {
-        const auto address = to_string(target_.address);
         if (plan_.name.empty()) {
-            X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(connection_.get()), address.c_str());
+            X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(connection_.get()), to_string(target_.address).c_str());
         } else {
             SSL_set_tlsext_host_name(connection_.get(), plan_.name.c_str());
             SSL_set1_host(connection_.get(), plan_.name.c_str());
@@ -174,11 +190,13 @@ private:
         const int done = SSL_do_handshake(connection_.get());
         if (done != 1) {
             if (SSL_get_error(connection_.get(), done) == SSL_ERROR_WANT_READ) return std::nullopt;
+            if (give_up_skipping_keys())
+                return Verdict::skipped("not checked: the next check decodes the certificate anew");
             if (is_first_with_1_2() || (at_most_1_2_ && is_refused_version())) return not_with_1_2();
             return Verdict::bad(why_not_shaken());
         }
         shaken_ = true;
-        if (const auto end = end_of_certificate(connection_.get())) not_after_ = end;
+        if (const auto end = end_of(SSL_get0_peer_certificate(connection_.get()))) not_after_ = end;
         if (auto trouble = judge_certificate()) return with_days(*std::move(trouble));
         if (auto trouble = judge_protocol()) return with_days(*std::move(trouble));
         trusted_ = true;
@@ -343,7 +361,9 @@ std::string name_of_host(const std::string& host) {
 Result<PlanPtr> wrap_in_tls(PlanPtr inner, const Params& params, const TlsUse& use) {
     auto context = make_tls_context(params, use.alpn);
     if (!context) return std::unexpected(context.error());
+    static std::atomic<std::uint64_t> plans = 0;
     auto plan = std::make_shared<TlsPlan>();
+    plan->number = ++plans;
     plan->inner = std::move(inner);
     plan->context = *std::move(context);
     plan->verify = value_or<bool>(params, "verify", true);
@@ -356,6 +376,8 @@ Result<PlanPtr> wrap_in_tls(PlanPtr inner, const Params& params, const TlsUse& u
     plan->resume = use.resume;
     if (plan->name.size() > 255 || as_reason(plan->name) != plan->name)
         return fail(std::errc::invalid_argument, "server_name must be a host name");
+    skip_certificate_keys(plan->context.get());
+    SSL_CTX_set_cert_verify_callback(plan->context.get(), TlsProbe::on_chain, nullptr);
     if (plan->resume) {
         SSL_CTX_set_session_cache_mode(plan->context.get(), SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL);
         SSL_CTX_sess_set_new_cb(plan->context.get(), TlsProbe::on_new_session);

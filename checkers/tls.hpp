@@ -3,6 +3,7 @@
 // TLS around another probe: OpenSSL over memory buffers, so a probe still sees bytes and nothing else.
 //
 //   tls_context   makes the SSL_CTX that all runs of a check share from keys and certificates
+//   tls_chains    keeps the certificates of servers, so that they are not decoded and verified again
 //   tls_sessions  keeps sessions, so that later handshakes with the same server are cheaper
 //   tls           the plan and its probe: handshake, judgement, then the inner probe's bytes
 //
@@ -10,8 +11,8 @@
 // system's, for the server's name or, without one, its address. Verification is judged after the handshake
 // and before anything is sent, so that the reason can name what is wrong with the certificate.
 //
-// The system's authorities are the one process-wide thing here: a sandboxed worker cannot open files, so its
-// main says beforehand how to read them. They are read when the first plan needs them.
+// All plans of a process share the kept certificates and the system's authorities. A sandboxed worker cannot open
+// files, so its main says beforehand how to read the authorities. They are read when the first plan needs them.
 #pragma once
 
 #include <functional>

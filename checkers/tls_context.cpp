@@ -11,7 +11,6 @@ namespace lvs::checkers {
 namespace {
 
 using Store = std::unique_ptr<X509_STORE, TlsFreer<X509_STORE_free>>;
-using Certificate = std::unique_ptr<X509, TlsFreer<X509_free>>;
 using Key = std::unique_ptr<EVP_PKEY, TlsFreer<EVP_PKEY_free>>;
 using Bio = std::unique_ptr<BIO, TlsFreer<BIO_free_all>>;
 
@@ -31,8 +30,8 @@ Bio memory(std::string_view text) {
     return Bio(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
 }
 
-std::vector<Certificate> read_certificates(std::string_view pem) {
-    std::vector<Certificate> out;
+std::vector<TlsCertificate> read_certificates(std::string_view pem) {
+    std::vector<TlsCertificate> out;
     const auto bio = memory(pem);
     while (auto* certificate = PEM_read_bio_X509(bio.get(), nullptr, no_passphrase, nullptr))
         out.emplace_back(certificate);

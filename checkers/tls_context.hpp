@@ -22,6 +22,7 @@ struct TlsFreer {
 };
 using TlsContext = std::unique_ptr<SSL_CTX, TlsFreer<SSL_CTX_free>>;
 using TlsConnection = std::unique_ptr<SSL, TlsFreer<SSL_free>>;
+using TlsCertificate = std::unique_ptr<X509, TlsFreer<X509_free>>;
 using TlsSession = std::unique_ptr<SSL_SESSION, TlsFreer<SSL_SESSION_free>>;
 
 // Makes the context from the keys `ca`, `certificate` and `key`. `alpn`: protocols to offer.

@@ -87,6 +87,9 @@ void encode_get_limits(const Header& header, Bytes& out);
 [[nodiscard]] std::optional<Limits> parse_limits(const Message& message);
 void encode_get_fast(const Header& header, Bytes& out);                     // answered by a dump
 [[nodiscard]] std::optional<FastPaths> parse_fast(const Message& message);  // one service
+void encode_get_peers(const Header& header, Bytes& out);
+[[nodiscard]] std::optional<PeersState> parse_peers(const Message& message);  // nothing: the module has no unicast
+void encode_set_peers(const Header& header, const PeerSettings& settings, Bytes& out);
 // One step of a batch: the service with exactly these servers, or none of it.
 void append_service(const ServiceKey& key, const Service& service, Bytes& steps);
 void append_addition(std::span<const Command> commands, Bytes& steps);  // add_service, then its add_dests

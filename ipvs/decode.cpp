@@ -14,8 +14,6 @@
 namespace lvs::ipvs::codec {
 namespace {
 
-constexpr std::uint32_t kSettableFlags = kPersistent | kOnePacket | kSched1 | kSched2 | kSched3 | kNoRetry;
-
 using Top = Attributes<IPVS_CMD_ATTR_MAX>;
 using DestNest = Attributes<IPVS_DEST_ATTR_MAX>;
 using StatsNest = Attributes<IPVS_STATS_ATTR_MAX>;

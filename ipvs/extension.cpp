@@ -30,6 +30,11 @@ std::optional<ServiceKey> service_of(const Extension& top) {
     return family ? parse_key(nest, *family) : std::nullopt;
 }
 
+std::optional<IpAddress> any_address(const Extension& among, int type) {
+    const auto six = among.address(type, Family::ipv6);
+    return six ? six : among.address(type, Family::ipv4);
+}
+
 }  // namespace
 
 void encode_get_generation(const Header& header, Bytes& out) {
@@ -64,7 +69,44 @@ std::optional<FastPaths> parse_fast(const Message& message) {
         {*key,
          {.is_off = top.number<std::uint32_t>(LVSD_IPVS_ATTR_FAST_MODE) == std::uint32_t{LVSD_IPVS_FAST_NEVER},
           .packets = top.number<std::uint32_t>(LVSD_IPVS_ATTR_FAST_PACKETS).value_or(0),
-          .blocker = top.text(LVSD_IPVS_ATTR_FAST_BLOCKER)}}};
+          .blocker = top.text(LVSD_IPVS_ATTR_FAST_BLOCKER),
+          .checksum = top.number<std::uint32_t>(LVSD_IPVS_ATTR_CHECKSUM).value_or(0)}}};
+}
+
+void encode_get_peers(const Header& header, Bytes& out) {
+    put_request(header, LVSD_IPVS_CMD_GET_SYNC, LVSD_IPVS_GENL_VERSION, NLM_F_ACK, out, [](Bytes&) {});
+}
+
+std::optional<PeersState> parse_peers(const Message& message) {
+    const Extension top(message.attributes);
+    if (top.get(LVSD_IPVS_ATTR_SYNC_FORGED) == nullptr) return std::nullopt;
+    PeersState out{.own = any_address(top, LVSD_IPVS_ATTR_OWN_ADDRESS),
+                   .has_key = top.get(LVSD_IPVS_ATTR_HAS_KEY) != nullptr,
+                   .multicast = top.get(LVSD_IPVS_ATTR_MULTICAST) != nullptr};
+    int rest = static_cast<int>(message.attributes.size());
+    for (const auto* each = reinterpret_cast<const nlattr*>(message.attributes.data()); nla_ok(each, rest) != 0;
+         each = nla_next(each, &rest)) {
+        if (nla_type(each) != LVSD_IPVS_ATTR_PEER) continue;
+        const Extension peer(each);
+        if (const auto address = any_address(peer, LVSD_IPVS_ATTR_PEER_ADDRESS))
+            out.peers[*address] = {.is_up = peer.get(LVSD_IPVS_ATTR_PEER_UP) != nullptr,
+                                   .is_whole = peer.get(LVSD_IPVS_ATTR_PEER_WHOLE) != nullptr,
+                                   .there = peer.number<std::uint32_t>(LVSD_IPVS_ATTR_PEER_THERE).value_or(0),
+                                   .here = peer.number<std::uint32_t>(LVSD_IPVS_ATTR_PEER_HERE).value_or(0)};
+    }
+    return out;
+}
+
+void encode_set_peers(const Header& header, const PeerSettings& settings, Bytes& out) {
+    put_request(header, LVSD_IPVS_CMD_SET_PEERS, LVSD_IPVS_GENL_VERSION, NLM_F_ACK, out, [&settings](Bytes& to) {
+        if (!settings.own) return;
+        Writer writer(to);
+        writer.bytes(LVSD_IPVS_ATTR_OWN_ADDRESS, settings.own->bytes().data(), settings.own->bytes().size());
+        if (!settings.key.empty()) writer.bytes(LVSD_IPVS_ATTR_KEY, settings.key.data(), settings.key.size());
+        if (settings.multicast) writer.bytes(LVSD_IPVS_ATTR_MULTICAST, "", 0);
+        for (const auto& peer : settings.peers)
+            writer.bytes(LVSD_IPVS_ATTR_PEER_ADDRESS, peer.bytes().data(), peer.bytes().size());
+    });
 }
 
 void append_removal(const ServiceKey& key, Bytes& steps) {

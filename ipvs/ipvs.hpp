@@ -59,6 +59,14 @@ inline constexpr std::uint32_t kNoRetry = 0x01000000;
 // Also of our module: the fast path. With neither flag, the sysctl net.ipv4.vs.fast_path decides.
 inline constexpr std::uint32_t kFastNever = 0x02000000;
 inline constexpr std::uint32_t kFastAlways = 0x04000000;
+// Also of our module: lvsd-proxy chooses the server by the first bytes. With both flags, the service only keeps its
+// connections.
+inline constexpr std::uint32_t kLate = 0x08000000;
+inline constexpr std::uint32_t kLateClosed = 0x10000000;
+// Also of our module: a connection is synchronised only when it has lasted a second.
+inline constexpr std::uint32_t kSyncLasting = 0x20000000;
+inline constexpr std::uint32_t kSettableFlags = kPersistent | kOnePacket | kSched1 | kSched2 | kSched3 | kNoRetry |
+                                                kFastNever | kFastAlways | kLate | kLateClosed | kSyncLasting;
 
 struct Counters {  // cumulative, and current rates per second
     std::uint64_t connections = 0, in_packets = 0, out_packets = 0, in_bytes = 0, out_bytes = 0;
@@ -122,9 +130,10 @@ struct Limits {
 
 // The fast path of our module, for one service.
 struct FastPath {
-    bool is_off = false;        // by the service's flag or by net.ipv4.vs.fast_path
-    std::uint32_t packets = 0;  // that took it; begins again after 2^32
-    std::string blocker;        // the netfilter hook that prevents it: "nft_do_chain_inet in FORWARD: CHAIN"
+    bool is_off = false;         // by the service's flag or by net.ipv4.vs.fast_path
+    std::uint32_t packets = 0;   // that took it; begins again after 2^32
+    std::string blocker;         // the netfilter hook that prevents it: "nft_do_chain_inet in FORWARD: CHAIN"
+    std::uint32_t checksum = 0;  // of the table of the scheduler mh, which comes in the same answer; 0: none
 };
 using FastPaths = std::map<ServiceKey, FastPath>;
 

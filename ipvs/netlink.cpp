@@ -305,6 +305,11 @@ void Kernel::fast_paths(std::function<void(Result<std::optional<FastPaths>>)> ha
                                                                   std::move(handler)));
 }
 
+void Kernel::sync_peers(std::function<void(Result<std::optional<PeersState>>)> handler) {
+    session_->enqueue(std::make_shared<ExtensionQuery<PeersState>>(*session_, codec::encode_get_peers,
+                                                                   codec::parse_peers, std::move(handler)));
+}
+
 void Kernel::watch(ChangesHandler handler) {
     session_->watch(std::move(handler));
 }

@@ -11,7 +11,8 @@
 // the sockets, session.cpp the families and the queue of operations, netlink.cpp and apply.cpp the
 // operations. They run one after the other, so a read never sees half of an apply. reconciler.cpp is the
 // Reconciler, settings.cpp the sysctls of IPVS, helper.cpp its FTP helper, sync_io.cpp and sync_keeper.cpp its
-// synchronisation daemons, sync_all.cpp tells all connections, modprobe.cpp loads modules.
+// synchronisation daemons, peer_keeper.cpp their peers, sync_all.cpp tells all connections, modprobe.cpp loads modules,
+// heartbeat.cpp gives our module the adverts of VRRP, and direct.cpp asks it without the loop.
 //
 // Finding IPVS: asking for the family by name makes the kernel load the module by itself; where that is
 // switched off, `modprobe ip_vs` is run once. A module that is unloaded and loaded again gets another family
@@ -68,6 +69,9 @@ public:
     void sync_daemons(std::function<void(Result<SyncDaemons>)> handler);
     // Carries out the steps up to the first that fails.
     void change_sync(std::vector<SyncStep> steps, std::function<void(const Result<void>&)> handler);
+    // Absent: a module without unicast, such as the kernel's own.
+    void sync_peers(std::function<void(Result<std::optional<PeersState>>)> handler);
+    void set_sync_peers(PeerSettings settings, std::function<void(const Result<void>&)> handler);
 
     void close();
 

@@ -25,9 +25,16 @@ Error explain(const Error& error) {
 
 Error explain(const Command& command, const Error& error) {
     const bool no_scheduler = !is_dest_verb(command.verb) && error.code == std::errc::no_such_file_or_directory;
-    const auto hint = no_scheduler ? fmt::format(": the kernel has no scheduler \"{0}\" (modprobe ip_vs_{0})",
-                                                 command.service_settings.scheduler)
-                                   : std::string();
+    const bool is_mixed = is_dest_verb(command.verb) && error.code == std::errc::invalid_argument &&
+                          command.dest.address.address.family() != family_of(command.service);
+    std::string hint;
+    if (no_scheduler)
+        hint = fmt::format(": the kernel has no scheduler \"{0}\" (modprobe ip_vs_{0})",
+                           command.service_settings.scheduler);
+    if (is_mixed)
+        hint =
+            ": the kernel takes no server of another IP family while a synchronisation daemon runs (ipvsadm -L "
+            "--daemon)";
     const auto words = error.context == "netlink" ? std::string() : ": " + error.context;
     return {error.code, fmt::format("ipvs: {}{}{}", to_string(command), words, hint)};
 }

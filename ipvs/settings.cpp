@@ -11,6 +11,11 @@
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::ipvs {
+namespace {
+
+constexpr std::string_view kSloppy = "sloppy_tcp";
+
+}  // namespace
 
 std::string describe(const SettingKept& kept) {
     const auto name = fmt::format("net.ipv4.vs.{}", kept.name);
@@ -20,14 +25,20 @@ std::string describe(const SettingKept& kept) {
                            name, kept.error.message());
     return fmt::format(
         "{} cannot be set to {}: {}; it is still {}. Let lvsd write to /proc/sys/net, or set it with sysctl, or accept "
-        "its value with `{} = {}` in [global]",
-        name, kept.is, kept.error.message(), kept.was, kept.name, kept.is == "0" ? "true" : "false");
+        "its value with `{} = {}` in [{}]",
+        name, kept.is, kept.error.message(), kept.was, kept.name, kept.is == "0" ? "true" : "false",
+        kept.name == kSloppy ? "announce" : "global");
 }
 
 std::vector<SettingKept> Settings::keep(const WantedSettings& wanted) {
     std::vector<SettingKept> out;
     keep("expire_nodest_conn", wanted.expire_nodest_conn, out);
     keep("expire_quiescent_template", wanted.expire_quiescent_template, out);
+    if (wanted.sloppy_tcp) {
+        keep(kSloppy, true, out);
+    } else if (const auto found = found_.extract(kSloppy)) {
+        (void)write(kSloppy, found.mapped());  // as in restore()
+    }
     return out;
 }
 
@@ -42,6 +53,14 @@ void Settings::keep(std::string_view name, bool wanted, std::vector<SettingKept>
     }
     const auto before = std::exchange(troubles_[name], kept.error);
     if (kept.was != kept.is && (!kept.error || kept.error != before)) out.push_back(std::move(kept));
+}
+
+std::optional<SettingKept> Settings::calm_templates() {
+    const SettingKept kept{.name = "sync_refresh_period", .was = "0", .is = "10", .error = {}};
+    if (read_file(fmt::format("{}/{}", directory_, kept.name)) != kept.was + "\n" || write(kept.name, kept.is))
+        return std::nullopt;
+    found_.try_emplace(kept.name, kept.was);
+    return kept;
 }
 
 void Settings::restore() {

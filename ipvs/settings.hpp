@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Two sysctls of IPVS, one set for each network namespace. They decide what happens to the connections of a server that
-// is removed or has weight 0. This class keeps them as configured. Part of lvs_ipvs_io.
+// is removed or has weight 0. A third one lets an active director take over the connections of another. This class keeps
+// them as configured. Part of lvs_ipvs_io.
 //
 // The sysctls exist only while the IPVS module is loaded. Call keep() after it was loaded, and again from time to time.
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,6 +20,7 @@ namespace lvs::ipvs {
 struct WantedSettings {
     bool expire_nodest_conn = true;
     bool expire_quiescent_template = true;
+    bool sloppy_tcp = false;  // false: left as it was found
     friend bool operator==(const WantedSettings&, const WantedSettings&) = default;
 };
 
@@ -36,6 +39,9 @@ public:
 
     // Reads both sysctls and writes those that differ from the configuration. An error that lasts is reported once.
     [[nodiscard]] std::vector<SettingKept> keep(const WantedSettings& wanted);
+    // For the kernel's own module, while it tells the connections of a persistent service: it sends a record for every
+    // packet unless sync_refresh_period is set. Sets that if it is 0, and says so.
+    [[nodiscard]] std::optional<SettingKept> calm_templates();
     // Restores the values that the first keep() found. Call it before the IPVS table is emptied: expire_nodest_conn
     // would end the connections of the removed servers. Without it they continue when lvsd adds the servers again.
     void restore();

@@ -21,18 +21,25 @@ std::optional<SyncDaemon> found(const SyncDaemons& daemons, SyncRole role) {
 
 }  // namespace
 
-SyncDaemons desired_sync(const model::Config& config) {
+bool wants_sync(const model::Config& config) {
+    const bool is_active = config.announcing.table && !config.sync.interface.empty();  // one of several directors
+    return config.sync.connections && (!config.routers.empty() || is_active);
+}
+
+SyncDaemons desired_sync(const model::Config& config, bool binds_late) {
     const auto& sync = config.sync;
     // A service that only the master has is not there when a backup hears of its connections.
-    const auto is_everywhere = [](const auto& service) {
-        return service.active == model::Active::always && !service.is_proxied();
+    const auto is_everywhere = [binds_late](const auto& service) {
+        return service.active == model::Active::always && (binds_late || !service.is_proxied());
     };
-    if (!sync.connections || config.routers.empty() || std::ranges::none_of(config.services, is_everywhere) ||
+    if (!wants_sync(config) || std::ranges::none_of(config.services, is_everywhere) ||
         std::ranges::any_of(config.services, is_mixed))
         return {};
-    const auto& router = *std::ranges::min_element(config.routers, {}, &model::VirtualRouter::vrid);
-    const SyncDaemon daemon{.interface = sync.interface.empty() ? router.interface : sync.interface,
-                            .id = sync.id != 0 ? sync.id : router.vrid.value()};
+    const auto router = std::ranges::min_element(config.routers, {}, &model::VirtualRouter::vrid);
+    const std::uint32_t usual_id =
+        config.routers.empty() ? (*config.announcing.table - 1) % 255 + 1 : router->vrid.value();
+    const SyncDaemon daemon{.interface = sync.interface.empty() ? router->interface : sync.interface,
+                            .id = sync.id != 0 ? sync.id : usual_id};
     return {{SyncRole::master, daemon}, {SyncRole::backup, daemon}};
 }
 
@@ -48,6 +55,70 @@ SyncPlan plan_sync(const SyncDaemons& desired, const SyncDaemons& actual, const 
         if (have) out.steps.push_back({role, std::nullopt});
         if (want) out.steps.push_back({role, want});
     }
+    return out;
+}
+
+const model::VirtualService* mixed_service(const model::Config& config) {
+    const auto at = std::ranges::find_if(config.services, is_mixed);
+    return at == config.services.end() ? nullptr : &*at;
+}
+
+bool Others::all_hear(const IpAddress& own) const {
+    return !has_multicast &&
+           std::ranges::all_of(unicast, [&own](const IpAddress& other) { return other.family() == own.family(); });
+}
+
+bool PeersState::has(const PeerSettings& settings) const {
+    return own == settings.own && has_key == !settings.key.empty() && multicast == settings.multicast &&
+           std::ranges::equal(peers, settings.peers, {}, [](const auto& peer) { return peer.first; });
+}
+
+std::optional<IpAddress> PeersState::silent(const std::set<IpAddress>& of) const {
+    for (const auto& [address, peer] : peers)
+        if (!peer.is_up && of.contains(address)) return address;
+    return std::nullopt;
+}
+
+std::optional<PeerState> PeersState::whole(const std::set<IpAddress>& of) const {
+    std::optional<PeerState> out;
+    for (const auto& address : of) {
+        const auto at = peers.find(address);
+        if (at == peers.end() || !at->second.is_whole) return std::nullopt;
+        if (!out || at->second.there > out->there) out = at->second;
+    }
+    return out;
+}
+
+std::optional<PeerSettings> plan_peers(const std::optional<IpAddress>& own, const Others& others,
+                                       const PeersState& actual) {
+    if (others.channel == Others::Channel::off) return PeerSettings{};
+    if (others.channel == Others::Channel::broken || !own) return std::nullopt;
+    PeerSettings out{.own = own, .key = others.key};
+    const auto add = [&out](const IpAddress& peer) {
+        if (peer.family() == out.own->family() && peer != out.own && out.peers.size() < kMaxPeers)
+            out.peers.insert(peer);
+    };
+    std::ranges::for_each(others.present, add);
+    for (const auto& [address, peer] : actual.peers)
+        if (peer.is_up) add(address);
+    std::ranges::for_each(others.unicast, add);
+    const auto is_up = [&actual](const IpAddress& peer) {
+        return actual.peers.contains(peer) && actual.peers.at(peer).is_up;
+    };
+    const bool all_answer = !out.peers.empty() && std::ranges::all_of(out.peers, is_up);
+    const bool was_needed = actual.own && actual.multicast && actual.has_key == !out.key.empty();
+    out.multicast = !others.all_hear(*own) || (out.key.empty() && !all_answer) || (was_needed && !others.is_complete);
+    return out;
+}
+
+std::string describe(const PeersState& state) {
+    std::string out;
+    for (const auto& [address, peer] : state.peers)
+        if (peer.is_up) out += (out.empty() ? "by unicast to " : " and ") + to_string(address);
+    if (!out.empty()) out += state.has_key ? ", authenticated" : ", not authenticated";
+    if (state.multicast && state.has_key)
+        out += (out.empty() ? "" : ", and ") +
+               std::string("by multicast without authentication, because another director needs that");
     return out;
 }
 

@@ -68,7 +68,39 @@ private:
     DoneHandler handler_;
 };
 
+class SetPeers final : public Session::Operation, public std::enable_shared_from_this<SetPeers> {
+public:
+    SetPeers(Session& session, PeerSettings settings, DoneHandler handler)
+        : session_(session), settings_(std::move(settings)), handler_(std::move(handler)) {}
+
+    void run() override {
+        session_.with_family([self = shared_from_this()](const Result<void>& found) {
+            if (!found || !self->session_.has_extension()) return self->finish(found);
+            self->session_.ask_extension(
+                [self](const codec::Header& header, codec::Bytes& out) {
+                    codec::encode_set_peers(header, self->settings_, out);
+                },
+                [](const codec::Message&) {}, [self](const Result<void>& done) { self->finish(done); });
+        });
+    }
+
+private:
+    void finish(const Result<void>& result) {
+        const auto self = shared_from_this();
+        session_.next();
+        handler_(result);
+    }
+
+    Session& session_;
+    PeerSettings settings_;
+    DoneHandler handler_;
+};
+
 }  // namespace
+
+void Kernel::set_sync_peers(PeerSettings settings, std::function<void(const Result<void>&)> handler) {
+    session_->enqueue(std::make_shared<SetPeers>(*session_, std::move(settings), std::move(handler)));
+}
 
 void Kernel::sync_daemons(std::function<void(Result<SyncDaemons>)> handler) {
     session_->enqueue(std::make_shared<ReadSync>(*session_, std::move(handler)));

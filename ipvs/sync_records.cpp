@@ -62,6 +62,7 @@ bool SyncRecords::add(const proc::ConnectionRow& row) {
     const auto* entry = state && !row.has_call ? service_of(row, protocol) : nullptr;
     if (entry == nullptr || row.server.address.family() != row.client.address.family()) return false;
     const auto& [key, service] = *entry;
+    if ((service.settings.flags & kLate) != 0) return false;  // a row does not show its sequence numbers
     const auto server = service.dests.lower_bound(DestKey{{row.server.address, 0}});
     const bool is_template = row.client.port == 0;
     if (server == service.dests.end() || server->first.address.address != row.server.address ||

@@ -52,6 +52,7 @@ std::string describe(const ServiceSettings& settings) {
     auto text = settings.scheduler;
     if ((settings.flags & kPersistent) != 0) text += fmt::format(", persistent {}s", settings.persistence_seconds);
     if ((settings.flags & kOnePacket) != 0) text += ", one-packet";
+    if ((settings.flags & kLate) != 0) text += (settings.flags & kLateClosed) != 0 ? ", closed" : ", late binding";
     constexpr std::array flags{kSched1, kSched2, kSched3};
     for (std::size_t i = 0; i < flags.size(); ++i)
         if ((settings.flags & flags.at(i)) != 0) text += fmt::format(", flag-{}", i + 1);

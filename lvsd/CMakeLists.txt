@@ -1,6 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-find_package(fmt REQUIRED)
-
 lvs_library(lvs_base base/time.cpp base/error.cpp base/address.cpp base/host.cpp base/log.cpp)
 target_link_libraries(lvs_base PUBLIC fmt::fmt)
 

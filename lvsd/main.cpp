@@ -32,6 +32,7 @@ struct Arguments {
     bool print_schema = false;
     bool print_manual = false;
     bool clean_up = false;
+    std::uint32_t exabgp = 0;
     std::string print_interface;
     std::string import;
     std::string import_host;
@@ -75,6 +76,9 @@ void declare(CLI::App& cli, Arguments& arguments) {
         ->type_name("HOST");
     cli.add_flag("--clean-up", arguments.clean_up,
                  "remove the virtual addresses that a killed lvsd left behind and exit");
+    cli.add_option("--exabgp", arguments.exabgp, "as a process of ExaBGP: tell it the addresses in this routing table")
+        ->type_name("TABLE")
+        ->check(CLI::Range(1U, UINT32_MAX).description(""));
     cli.add_option("--socket", options.socket_path, "create the private socket for lvsctl here")->capture_default_str();
     cli.add_option("--state-dir", options.state_dir, "directory for the state that survives a restart")
         ->capture_default_str();
@@ -158,7 +162,8 @@ int run(const Arguments& arguments) {
         return 0;
     }
     if (!arguments.print_interface.empty()) return print_interface(arguments.print_interface);
-    if (arguments.clean_up) return lvs::app::clean_up();
+    if (arguments.clean_up) return lvs::app::clean_up(arguments.options);
+    if (arguments.exabgp != 0) return lvs::app::run_exabgp(arguments.exabgp);
     auto loaded = lvs::app::load(arguments.options.config_path);
     if (loaded.config && arguments.check)
         for (auto& doubt : lvs::app::doubts(loaded, arguments.options.config_path))
@@ -195,6 +200,7 @@ void tune_memory() {
 int main(int argc, char** argv) {
     tune_memory();
     lvs::use_stderr_log();
+    if (argc > 1 && std::string_view(argv[1]) == "--parent") return lvs::app::run_warden({argv + 1, argv + argc});
     Arguments arguments;
     arguments.options.checker_path = find_program("lvsd-checker");
     arguments.options.runner_path = find_program("lvsd-runner");

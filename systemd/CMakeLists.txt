@@ -77,7 +77,7 @@ lvs_manual(${PROJECT_SOURCE_DIR}/etc/man/lvsctl.1)
 lvs_manual(${PROJECT_SOURCE_DIR}/etc/man/lvsd.8)
 install(FILES ${PROJECT_SOURCE_DIR}/etc/lvsd.toml ${PROJECT_SOURCE_DIR}/etc/examples/pre-commit-config.yaml
     ${PROJECT_SOURCE_DIR}/etc/examples/announce-bird.conf ${PROJECT_SOURCE_DIR}/etc/examples/announce-frr.conf
-    ${PROJECT_SOURCE_DIR}/etc/examples/announce-router.conf
+    ${PROJECT_SOURCE_DIR}/etc/examples/announce-router.conf ${PROJECT_SOURCE_DIR}/etc/examples/announce-exabgp.conf
     DESTINATION ${LVSD_SHARE}/doc/lvsd/examples)
 install(PROGRAMS ${PROJECT_SOURCE_DIR}/etc/examples/pre-commit DESTINATION ${LVSD_SHARE}/doc/lvsd/examples)
 

@@ -51,21 +51,24 @@ void write_ipv6(const Envelope& envelope, std::size_t message, std::span<std::ui
 
 }  // namespace
 
-std::size_t encode_frame(const Mac& from, const Advert& advert, const Envelope& envelope, std::span<std::uint8_t> out) {
+std::size_t encode_packet(const Advert& advert, const Envelope& envelope, std::span<std::uint8_t> out) {
     const bool v4 = advert.family == Family::ipv4;
-    const std::size_t headers = kEthernet + (v4 ? kIpv4 : kIpv6);
-    if (out.size() < headers || !envelope.destination.is_multicast()) return 0;
-    const auto message = encode(advert, envelope, out.subspan(headers));
+    const std::size_t header = v4 ? kIpv4 : kIpv6;
+    const auto message = out.size() < header ? 0 : encode(advert, envelope, out.subspan(header));
     if (message == 0) return 0;
-    std::fill_n(out.begin(), headers, std::uint8_t{0});
+    std::fill_n(out.begin(), header, std::uint8_t{0});
+    (v4 ? write_ipv4 : write_ipv6)(envelope, message, out);
+    return header + message;
+}
+
+std::size_t encode_frame(const Mac& from, const Advert& advert, const Envelope& envelope, std::span<std::uint8_t> out) {
+    if (out.size() < kEthernet || !envelope.destination.is_multicast()) return 0;
+    const auto packet = encode_packet(advert, envelope, out.subspan(kEthernet));
+    if (packet == 0) return 0;
     std::ranges::copy(group_mac(envelope.destination), out.begin());
     std::ranges::copy(from, out.begin() + 6);
-    put16(out, 12, v4 ? 0x0800 : 0x86dd);
-    if (v4)
-        write_ipv4(envelope, message, out.subspan(kEthernet));
-    else
-        write_ipv6(envelope, message, out.subspan(kEthernet));
-    return headers + message;
+    put16(out, 12, advert.family == Family::ipv4 ? 0x0800 : 0x86dd);
+    return kEthernet + packet;
 }
 
 }  // namespace lvs::vrrp

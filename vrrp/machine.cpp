@@ -278,9 +278,8 @@ void Machine::reply_to_lower(Time now, Effects& out) {
 
 // ---- stalls -----------------------------------------------------------------------------------------------
 
-// True if this master has sent no advert for so long that a backup has probably taken over. Backups use the interval of
-// the last advert. The master must then listen before it sends again, whatever input comes first. The owner may send at
-// once.
+// Backups use the interval of the last advert. A master that overslept must listen before it sends again, whatever input
+// comes first. The owner may send at once.
 bool Machine::overslept(Time now) const {
     return state_ == State::master && priority_.value() != kOwner && now - last_sent_ > 3 * sent_interval_;
 }
@@ -288,6 +287,44 @@ bool Machine::overslept(Time now) const {
 void Machine::ask_first(Time now, Effects& out) {
     ++counters_.stalls;
     become_backup(now, Reason::stalled, config_.interval + skew(), out);
+}
+
+// ---- restarts ---------------------------------------------------------------------------------------------
+
+Role Machine::role() const {
+    return {.state = state_,
+            .yields = yields_,
+            .last_sent = last_sent_,
+            .interval = state_ == State::master ? sent_interval_ : master_interval_,
+            .master = master_,
+            .master_priority = master_priority_,
+            .lower_since = lower_since_,
+            .became_master = counters_.became_master};
+}
+
+void Machine::hand_over(Time now, Effects& out) {
+    if (overslept(now)) ask_first(now, out);
+    if (state_ == State::master) send(now, priority_.value(), out);
+}
+
+void Machine::resume(Time now, const IpAddress& source, const Role& role, Effects& out) {
+    LVS_ASSERT(!running_ && role.state != State::initialize);
+    last_ = now;
+    running_ = true;
+    source_ = source;
+    yields_ = role.yields;
+    counters_.became_master = role.became_master;
+    if (role.state == State::backup || held_) {
+        master_interval_ = role.interval;
+        become_backup(now, Reason::resumed, master_down(), out);  // it has missed the adverts in between
+        master_ = role.master;
+        master_priority_ = role.master_priority;
+        lower_since_ = role.lower_since;
+        return;
+    }
+    if (priority_.value() != kOwner && now - role.last_sent > 3 * role.interval) return ask_first(now, out);
+    become_master(now, Reason::resumed, out);
+    counters_.became_master = role.became_master;
 }
 
 // ---- time -------------------------------------------------------------------------------------------------

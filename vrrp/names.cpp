@@ -47,6 +47,8 @@ std::string_view to_string(Reason reason) {
             return "held";
         case Reason::failover:
             return "failover";
+        case Reason::resumed:
+            return "resumed";
     }
     return "?";
 }

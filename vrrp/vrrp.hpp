@@ -37,6 +37,8 @@
 //   - Late: if a machine did not run for so long that another router has probably taken over, it listens first. A
 //     master steps down and listens for one interval plus skew. A backup listens for the same time. A driver must
 //     pass on all received packets before it calls advance().
+//   - Restart: role() is all that the next process needs. resume() takes the place of Start there. The other routers
+//     notice nothing, unless the master was silent for so long that it is late.
 //
 // Standards: RFC 9568 (version 3), RFC 5798 (its IPv4 checksum with pseudo-header, understood as well), RFC
 // 826 and RFC 5227 (ARP announcements), RFC 4861 section 7.2.6 (unsolicited neighbour advertisements).
@@ -101,6 +103,7 @@ enum class Reason : std::uint8_t {
     lower_priority,   // the master's priority fell below that of this router
     held,             // the operator holds this router
     failover,         // the operator handed mastership over
+    resumed,          // the former process of this director had this role
 };
 [[nodiscard]] std::string_view to_string(Reason reason);  // "master-down"
 
@@ -204,6 +207,8 @@ struct Claim {
 // The claim of an ARP packet, given as a whole Ethernet frame. Nothing: it is no ARP packet, or it claims no address.
 [[nodiscard]] std::optional<Claim> parse_claim(std::span<const std::uint8_t> frame);
 
+// An advert as a whole IP packet. Returns its size; 0 when encode() would.
+[[nodiscard]] std::size_t encode_packet(const Advert& advert, const Envelope& envelope, std::span<std::uint8_t> out);
 // An advert to a multicast group as a whole frame, for routers that speak from their virtual MAC. Returns its
 // size; 0 when encode() would.
 inline constexpr std::size_t kMaxAdvertFrame = 14 + 40 + kMaxAdvertSize;
@@ -394,6 +399,18 @@ struct Counters {
     std::array<std::uint64_t, kDiscards> discarded{};
 };
 
+// The state of a Machine that outlives its process.
+struct Role {
+    State state = State::initialize;
+    bool yields = false;
+    Time last_sent{};     // master
+    Duration interval{};  // of the master's last advert
+    std::optional<IpAddress> master{};
+    std::uint8_t master_priority = 0;
+    std::optional<Time> lower_since{};
+    std::uint64_t became_master = 0;
+};
+
 class Machine {
 public:
     explicit Machine(const Config& config);
@@ -402,6 +419,16 @@ public:
     void advance(Time now, Effects& out);  // does nothing before deadline()
     // A reload. The state stays; a running timer is touched only when its own interval changed.
     void configure(Time now, const Config& config, Effects& out);
+
+    // In place of Start. `role` is that of a master or a backup.
+    void resume(Time now, const IpAddress& source, const Role& role, Effects& out);
+    // The process ends and another one resumes. A master sends an advert, so that the next one has three intervals.
+    void hand_over(Time now, Effects& out);
+    [[nodiscard]] Role role() const;
+    // True if this master has sent no advert for so long that a backup has probably taken over.
+    [[nodiscard]] bool overslept(Time now) const;
+    // Somebody else has repeated this master's advert without a gap, last at this time.
+    void note_advert(Time sent) { last_sent_ = std::max(last_sent_, sent); }
 
     [[nodiscard]] std::optional<Time> deadline() const;
     [[nodiscard]] State state() const { return state_; }
@@ -439,7 +466,6 @@ private:
     void follow(Time now, const Received& input);
     [[nodiscard]] bool tolerates_lower(Time now);
     void start_skew_timer(Time now, Reason reason);
-    [[nodiscard]] bool overslept(Time now) const;
     void ask_first(Time now, Effects& out);
     void note_contest(Time now);
     void reply_to_lower(Time now, Effects& out);

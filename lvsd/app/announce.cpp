@@ -68,14 +68,15 @@ Preference Announcements::judge(Time now, Past& past, Preference wanted) const {
 }
 
 std::vector<Announced> Announcements::look(Time now, Duration hold_down, const std::vector<Offer>& offers,
-                                           Preference limit) {
+                                           Preference limit, Preference cap) {
     hold_down_ = hold_down;
+    cap_ = cap;
     std::map<IpAddress, Past> past;
     std::map<IpAddress, Preference> levels;
     for (const auto& [address, level] : wanted(offers, limit)) {
         const auto before = past_.find(address);
         auto& each = past[address] = before == past_.end() ? Past{.wanted = level, .below = {}} : before->second;
-        levels.emplace(address, judge(now, each, level));
+        levels.emplace(address, std::min(judge(now, each, level), cap));
     }
     std::vector<Announced> out;
     for (const auto& [address, level] : levels_)
@@ -96,7 +97,7 @@ std::optional<Time> Announcements::deadline() const {
     for (const auto& [address, past] : past_)
         for (std::size_t i = 0; i < kBetter.size(); ++i) {
             const auto& below = past.below.at(i);
-            if (!below || past.wanted < kBetter.at(i) || levels_.at(address) >= kBetter.at(i)) continue;
+            if (!below || std::min(past.wanted, cap_) < kBetter.at(i) || levels_.at(address) >= kBetter.at(i)) continue;
             out = std::min(out.value_or(Time::max()), *below + hold_down_);
         }
     return out;

@@ -45,9 +45,9 @@ struct Announced {  // a change
 
 class Announcements {
 public:
-    // `limit`: no address gets a higher level, whatever the services say.
+    // `limit`: no address gets a higher level, whatever the services say. `cap`: the same, but no hold-down follows it.
     [[nodiscard]] std::vector<Announced> look(Time now, Duration hold_down, const std::vector<Offer>& offers,
-                                              Preference limit = Preference::full);
+                                              Preference limit = Preference::full, Preference cap = Preference::full);
     // When to look again although nothing happened.
     [[nodiscard]] std::optional<Time> deadline() const;
     [[nodiscard]] const std::map<IpAddress, Preference>& levels() const { return levels_; }
@@ -64,6 +64,7 @@ private:
     [[nodiscard]] Preference judge(Time now, Past& past, Preference wanted) const;
 
     Duration hold_down_{};
+    Preference cap_ = Preference::full;
     std::set<std::string> known_;  // services whose checks have had results
     std::map<IpAddress, Past> past_;
     std::map<IpAddress, Preference> levels_;

@@ -13,9 +13,6 @@
 namespace lvs::app {
 namespace {
 
-// Routing daemons prefer the lower one.
-constexpr std::uint32_t kFullMetric = 100, kOthersFirstMetric = 1000;
-
 bool is_announced(const engine::ServiceStatus& status) {
     return status.config->announce != model::Announce::never && !status.is_leaving;
 }
@@ -70,6 +67,30 @@ std::vector<Offer> offers_of(const std::vector<const engine::ServiceStatus*>& se
     return out;
 }
 
+std::string summary_of(const std::map<IpAddress, Preference>& levels) {
+    std::string list;
+    std::size_t all = 0, reserves = 0;
+    for (const auto& [address, level] : levels) {
+        if (level == Preference::withdrawn) continue;
+        ++all;
+        reserves += level == Preference::full ? 0 : 1;
+        if (list.size() <= peers::kMaxAnnounced)
+            list += fmt::format("{}{}{}", list.empty() ? "" : ", ", to_string(address),
+                                level == Preference::full ? "" : " (others first)");
+    }
+    if (list.size() <= peers::kMaxAnnounced) return list.empty() ? std::string(kNothingAnnounced) : list;
+    return fmt::format("{} addresses{}", all, reserves == 0 ? "" : fmt::format(" ({} others first)", reserves));
+}
+
+bool adopts_connections(const model::Config& config) {
+    const auto adopts = [](const model::VirtualService& service) {
+        const auto bypasses = [](const model::RealServer& server) { return server.forward != model::Forward::nat; };
+        return service.announce != model::Announce::never && service.scheduler == "mh" && !service.is_proxied() &&
+               service.protocol == model::Protocol::tcp && std::ranges::any_of(service.servers, bypasses);
+    };
+    return config.announcing.sloppy_tcp && std::ranges::any_of(config.services, adopts);
+}
+
 Announcer::Announcer(asio::io_context& loop, Callbacks callbacks) : callbacks_(std::move(callbacks)), timer_(loop) {}
 
 void Announcer::look(const engine::Engine& engine, bool is_able) {
@@ -78,7 +99,7 @@ void Announcer::look(const engine::Engine& engine, bool is_able) {
     if (table_ && table_ != wanted.table) leave_table();
     if (!wanted.table) return;
     const auto changes = announcements_.look(monotonic_now(), wanted.hold_down, offers_of(engine.service_list()),
-                                             is_able ? Preference::full : Preference::others_first);
+                                             is_able ? Preference::full : Preference::others_first, departure_.cap());
     apply(*wanted.table);
     for (const auto& change : changes)
         callbacks_.tell(announced_event(change));
@@ -110,15 +131,44 @@ void Announcer::leave_table() {
 // Also without a deadline, to repair changes by others.
 void Announcer::arm(Duration interval) {
     const auto now = monotonic_now();
-    const auto due = std::min(announcements_.deadline().value_or(Time::max()), now + interval);
+    const auto due = std::min(
+        {announcements_.deadline().value_or(Time::max()), departure_.deadline().value_or(Time::max()), now + interval});
     timer_.expires_after(std::max(Duration{}, due - now));
     timer_.async_wait([this](error_code error) {
         if (!error) callbacks_.on_due();
     });
 }
 
-void Announcer::stop() {
+void Announcer::leave(Duration patience) {
+    if (summary() == kNothingAnnounced) return departure_.leave_at_once();
+    departure_.leave(monotonic_now(), patience);
+}
+
+bool Announcer::wants_traffic() const {
+    return departure_.deadline().value_or(Time::max()) <= monotonic_now();
+}
+
+void Announcer::on_traffic(std::uint64_t bytes) {
+    departure_.on_traffic(monotonic_now(), bytes);
+    if (departure_.membership() == peers::Membership::left)
+        callbacks_.tell(daemon_event(ev::announcement, Level::notice, "this director leaves: " + departure_.reason()));
+}
+
+void Announcer::describe(const model::Config& config, state::Cluster& out) const {
+    if (!config.announcing.table) return;
+    out.membership = to_string(table_ ? departure_.membership() : peers::Membership::starting);
+    out.membership_reason = departure_.reason();
+    out.announces = summary();
+}
+
+void Announcer::stop(std::uint32_t table) {
+    if (!table_ && table != 0) table_ = table;
     if (table_) leave_table();
+}
+
+void Announcer::hand_over() {
+    timer_.cancel();
+    table_.reset();
 }
 
 std::map<std::string, std::string> Announcer::shown(const engine::Engine& engine) const {

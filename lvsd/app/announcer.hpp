@@ -11,6 +11,7 @@
 #include <string>
 
 #include "lvsd/app/announce.hpp"
+#include "lvsd/app/departure.hpp"
 #include "lvsd/engine/engine.hpp"
 #include "lvsd/events/events.hpp"
 #include "lvsd/runtime/asio.hpp"
@@ -19,6 +20,11 @@ namespace lvs::app {
 
 // Pure: what the services with `announce` say of their addresses.
 [[nodiscard]] std::vector<Offer> offers_of(const std::vector<const engine::ServiceStatus*>& services);
+inline constexpr std::string_view kNothingAnnounced = "nothing";
+// Pure: the addresses for people, or their number if they are many.
+[[nodiscard]] std::string summary_of(const std::map<IpAddress, Preference>& levels);
+// Pure: whether IPVS is to take over TCP connections that it does not know (net.ipv4.vs.sloppy_tcp).
+[[nodiscard]] bool adopts_connections(const model::Config& config);
 
 class Announcer {
 public:
@@ -31,10 +37,26 @@ public:
     // Servers, the configuration or the ability of this director may have changed. A director that cannot balance
     // traffic leaves it to others.
     void look(const engine::Engine& engine, bool is_able);
-    void stop();  // withdraws everything
+
+    // See Departure. The next look() changes the routes.
+    void leave(Duration patience);
+    void join() { departure_.join(); }
+    [[nodiscard]] bool wants_traffic() const;
+    void on_traffic(std::uint64_t bytes);
+    // `none` until the first look() with a table.
+    [[nodiscard]] peers::Membership membership() const {
+        return table_ ? departure_.membership() : peers::Membership::none;
+    }
+
+    // The two ways to end. stop() withdraws everything, also the routes that the last lvsd has left in `table`, unless that
+    // is 0. hand_over() leaves the routes to the lease (warden.hpp).
+    void stop(std::uint32_t table);
+    void hand_over();
 
     // By service: "announced", as the status shows it. Empty without a table.
     [[nodiscard]] std::map<std::string, std::string> shown(const engine::Engine& engine) const;
+    [[nodiscard]] std::string summary() const { return summary_of(announcements_.levels()); }
+    void describe(const model::Config& config, state::Cluster& out) const;
 
 private:
     void apply(std::uint32_t table);
@@ -44,6 +66,7 @@ private:
     Callbacks callbacks_;
     asio::steady_timer timer_;
     Announcements announcements_;
+    Departure departure_;
     std::optional<std::uint32_t> table_;  // that has our routes
     std::string trouble_;
 };

@@ -135,6 +135,10 @@ Answer router_answer(const std::string& router, const std::string& action, bool 
     return {json::serialize(json::object{{"router", router}, {"action", action}, {"stored", is_stored}}), "", ""};
 }
 
+Answer member_answer(const std::string& action, bool is_stored) {
+    return {json::serialize(json::object{{"action", action}, {"stored", is_stored}}), "", ""};
+}
+
 std::vector<engine::ServerId> servers_named(const engine::Engine& engine, const std::string& target) {
     std::vector<engine::ServerId> out;
     const auto wanted = parse_target(target);

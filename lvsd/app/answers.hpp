@@ -21,6 +21,7 @@ namespace lvs::app {
 [[nodiscard]] dbus::Answer plan_answer(const engine::Plan& plan);
 [[nodiscard]] dbus::Answer override_answer(const std::vector<engine::ServerId>& servers, bool is_stored);
 [[nodiscard]] dbus::Answer router_answer(const std::string& router, const std::string& action, bool is_stored);
+[[nodiscard]] dbus::Answer member_answer(const std::string& action, bool is_stored);
 
 // "SERVICE/SERVER" or "SERVER", which is that server of every service; without a port: whatever its port. An override
 // whose server is gone is found as well, so that it can be dropped.

@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <unordered_map>
 
 #include "lvsd/app/certificates.hpp"
 #include "lvsd/app/convert.hpp"
@@ -15,17 +16,10 @@
 #include "lvsd/base/log.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/runtime/runtime.hpp"
+#include "lvsd/runtime/warden_link.hpp"
 
 namespace lvs::app {
 namespace {
-
-bool has_checks(const model::Config& config) {
-    const auto checked = [](const model::RealServer& server) { return !server.checks.empty(); };
-    return std::ranges::any_of(config.services, [&checked](const model::VirtualService& service) {
-        return std::ranges::any_of(service.servers, checked) ||
-               (service.sorry_server && checked(*service.sorry_server));
-    });
-}
 
 // Validates each check together with its target. The parser has already validated the keys alone.
 void validate_checks(const model::Config& config, const std::string& path, std::vector<config::Diagnostic>& out) {
@@ -42,23 +36,43 @@ void validate_checks(const model::Config& config, const std::string& path, std::
                 {path, 0, 0, fmt::format("check of {}: {}", to_string(wanted.target), to_string(valid.error()))});
 }
 
-// A message about an object begins with the header of its table: finds the line that has it.
-void locate(config::Diagnostic& doubt, const config::Sources& sources) {
-    if (doubt.line != 0 || !doubt.message.starts_with('[')) return;
-    const auto header = doubt.message.substr(0, doubt.message.find(']') + 1);
+// "[virtual_service.web]" if the text begins with that; otherwise empty.
+std::string_view header_of(std::string_view text) {
+    return text.starts_with('[') ? text.substr(0, text.find(']') + 1) : std::string_view();
+}
+
+// A message about an object begins with the header of its table: finds the first line that has it. Reads each file once,
+// because there can be a message for every service.
+void locate(std::vector<config::Diagnostic>& doubts, const config::Sources& sources) {
+    std::unordered_multimap<std::string_view, config::Diagnostic*> open;
+    for (auto& doubt : doubts)
+        if (const auto header = header_of(doubt.message); doubt.line == 0 && !header.empty())
+            open.emplace(header, &doubt);
     for (const auto& file : sources.files) {
-        const auto at = file.text.starts_with(header) ? 0 : file.text.find('\n' + header);
-        if (at == std::string::npos) continue;
-        const auto begin = file.text.begin();
-        doubt.file = file.path;
-        doubt.line =
-            static_cast<std::uint32_t>(std::count(begin, begin + static_cast<std::ptrdiff_t>(at) + 1, '\n') + 1);
-        doubt.column = 1;
-        return;
+        std::string_view rest = file.text;
+        for (std::uint32_t number = 1; !rest.empty() && !open.empty(); ++number) {
+            const auto line = rest.substr(0, rest.find('\n'));
+            rest.remove_prefix(std::min(line.size() + 1, rest.size()));
+            const auto [first, last] = open.equal_range(header_of(line));
+            for (auto each = first; each != last; ++each) {
+                each->second->file = file.path;
+                each->second->line = number;
+                each->second->column = 1;
+            }
+            open.erase(first, last);
+        }
     }
 }
 
 }  // namespace
+
+bool has_checks(const model::Config& config) {
+    const auto checked = [](const model::RealServer& server) { return !server.checks.empty(); };
+    return std::ranges::any_of(config.services, [&checked](const model::VirtualService& service) {
+        return std::ranges::any_of(service.servers, checked) ||
+               (service.sorry_server && checked(*service.sorry_server));
+    });
+}
 
 config::Loaded load(const std::string& path) {
     auto loaded = config::load(path, checkers::kinds());
@@ -76,8 +90,7 @@ std::vector<config::Diagnostic> doubts(const config::Loaded& loaded, const std::
         out.push_back(std::move(doubt));
     for (auto& doubt : doubt_surroundings(*loaded.config, look_around(*loaded.config), path))
         out.push_back(std::move(doubt));
-    for (auto& doubt : out)
-        locate(doubt, loaded.sources);
+    locate(out, loaded.sources);
     return out;
 }
 
@@ -92,7 +105,8 @@ int run(const Options& options, config::Loaded loaded) {
     return 0;
 }
 
-int clean_up() {
+int clean_up(const Options& options) {
+    if (call_warden(options.socket_path, std::chrono::seconds(2))) return 0;
     const auto cleared = vrrp::clear_leftovers();
     if (!cleared) log(Level::error, ev::start, to_string(cleared.error()));
     return cleared ? 0 : 1;

@@ -10,7 +10,8 @@
 // Order of starting: checker, IPVS, VRRP. The virtual routers wait until the table is in the kernel, every server has
 // its first verdict, and then until the master has told its connections: each time at most kRouterHold. So a director
 // that comes back does not take an address that it cannot serve.
-// Order of stopping: VRRP first (the peer takes over at once), then the IPVS entries, then the rest.
+// Order of stopping: announced traffic leaves, then VRRP (the peer takes over at once), then the IPVS entries, then the
+// rest. After SIGUSR2 the addresses and the entries stay for the next lvsd (handover.hpp).
 //
 // Files:
 //   app.cpp                                  loads the configuration, runs the daemon
@@ -28,6 +29,10 @@
 //   convert.cpp                              from the configuration to what the parts want
 //   routers.cpp, trackers.cpp, ability.cpp   the VRRP service, and what routers depend on
 //   announce.cpp, announcer.cpp, signal_routes.cpp    addresses that a routing daemon announces
+//   warden.cpp                               the process that outlives lvsd for the lease
+//   handover.cpp, stand_in.cpp, restart.cpp  a restart that moves no address
+//   membership.cpp, departure.cpp            one of several active directors, and how it leaves
+//   exabgp.cpp                               tells ExaBGP the routes
 //   conflicts.cpp                            other hosts with the virtual addresses
 //   programs.cpp                             warnings about programs that cannot run
 //   look_around.cpp, surroundings.cpp, firewall.cpp   warnings about this machine
@@ -59,6 +64,8 @@ struct Options {
 
 inline constexpr Duration kRouterHold = std::chrono::seconds(10);
 
+[[nodiscard]] bool has_checks(const model::Config& config);
+
 // Loads and validates the configuration. Both `lvsd --check` and a reload use this function.
 [[nodiscard]] config::Loaded load(const std::string& path);
 
@@ -66,11 +73,18 @@ inline constexpr Duration kRouterHold = std::chrono::seconds(10);
 // `lvsd --check` only: it reads the file system and the users' data, and runs nft(8). `loaded` has a configuration.
 [[nodiscard]] std::vector<config::Diagnostic> doubts(const config::Loaded& loaded, const std::string& path);
 
-// Runs until SIGTERM or SIGINT. Returns the exit status of the process.
+// Runs until SIGTERM, SIGINT or SIGUSR2. Returns the exit status of the process.
 [[nodiscard]] int run(const Options& options, config::Loaded loaded);  // which has a configuration
 
 // Removes the virtual addresses that a killed lvsd left in this network namespace, and the devices, routes and rules
-// that belong to them. Returns the exit status. While an lvsd is running, it changes nothing and returns 1.
-[[nodiscard]] int clean_up();
+// that belong to them. Returns the exit status. While an lvsd is running, it changes nothing and returns 1. While
+// a warden waits for the next lvsd, it leaves all this to the warden and returns 0.
+[[nodiscard]] int clean_up(const Options& options);
+
+// Prints ExaBGP's commands for the routes in `table`, until the standard input ends. Returns the exit status.
+[[nodiscard]] int run_exabgp(std::uint32_t table);
+
+// The process of warden.hpp. `words`: --parent PID --warden LEASE_MS TABLE. Returns the exit status.
+[[nodiscard]] int run_warden(const std::vector<std::string>& words);
 
 }  // namespace lvs::app

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "lvsd/base/hash.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/state/concerns.hpp"
 
@@ -84,8 +85,11 @@ std::string role_words(const Peer& peer) {
 std::string summary_of(const Peer& peer, const peers::Report& own) {
     if (peer.state == PeerState::gone) return peer.name + " is gone";
     if (peer.state == PeerState::stopped) return fmt::format("lvsd on {} was stopped", peer.name);
-    auto out = fmt::format("{} {}, {}, {} configuration", peer.name, role_words(peer),
-                           peer.ready ? "ready" : "NOT READY: " + peer.obstacle, peer.same_config ? "same" : "another");
+    auto out = peer.name;
+    if (peer.routers != 0 || peer.membership.empty())
+        out += fmt::format(" {}, {},", role_words(peer), peer.ready ? "ready" : "NOT READY: " + peer.obstacle);
+    if (!peer.membership.empty()) out += fmt::format(" {},", state::membership_text(peer.membership, peer.announces));
+    out += fmt::format(" {} configuration", peer.same_config ? "same" : "another");
     if (peer.same_config && (peer.servers_up != own.servers_up || peer.servers_total != own.servers_total))
         out += fmt::format(", sees {} of {} servers up (here {})", peer.servers_up, peer.servers_total, own.servers_up);
     if (peer.version != own.version) out += fmt::format(", lvsd {}", peer.version);
@@ -124,6 +128,10 @@ Peer peer_of(const peers::Member& member, const ClusterView& view) {
     out.servers_up = said.servers_up;
     out.servers_total = said.servers_total;
     out.same_config = said.config == 0 || said.config == view.own.config;  // 0: it does not say
+    out.membership = to_string(said.announcing.membership);
+    out.announces = said.announcing.addresses;
+    const auto tables = std::minmax(said.announcing.tables, view.own.announcing.tables);
+    out.same_tables = tables.first == 0 || tables.first == tables.second;
     if (!out.same_config) out.config_newer = member.config_since - view.config_since;
     for (const auto& router : view.routers)
         for (const auto& instance : router.instances)
@@ -158,6 +166,22 @@ std::string other_config(const Peer& peer) {
                        peer.difference.empty() ? "" : ": ", peer.difference);
 }
 
+// The same whatever the order of the services.
+std::uint32_t tables_of(const state::Snapshot& snapshot) {
+    std::uint64_t sum = 0;
+    for (const auto& service : snapshot.services)
+        if (service.maglev && !service.announced.empty()) sum += mixed(hash_of(service.name) + *service.maglev);
+    return sum == 0 ? 0 : std::max(static_cast<std::uint32_t>(sum), 1U);
+}
+
+peers::Announcing announcing_of(const state::Snapshot& snapshot) {
+    using enum peers::Membership;
+    for (const auto membership : {starting, joined, leaving, left})
+        if (to_string(membership) == snapshot.cluster.membership)
+            return {membership, snapshot.cluster.announces, membership == starting ? 0 : tables_of(snapshot)};
+    return {};
+}
+
 }  // namespace
 
 void fill_report(peers::Report& report, const state::Snapshot& snapshot) {
@@ -173,6 +197,7 @@ void fill_report(peers::Report& report, const state::Snapshot& snapshot) {
             report.masters += role == peers::RouterRole::master ? 1 : 0;
         }
     report.obstacle = obstacle_of(snapshot);
+    report.announcing = announcing_of(snapshot);
     report.connections = snapshot.daemon.totals.ipvs_connections();
     const auto& concerns = snapshot.daemon.concerns;
     const auto local = std::ranges::find_if(concerns, state::is_local);
@@ -199,6 +224,7 @@ std::vector<peers::Link> links_of(const model::Config& config) {
                 if (std::ranges::find(out, interface, &peers::Link::interface) == out.end())
                     out.push_back({interface, address.address.family()});
             }
+    if (out.empty() && !config.sync.interface.empty()) out.push_back({config.sync.interface, Family::ipv4});
     return out;
 }
 
@@ -223,6 +249,9 @@ std::vector<std::string> warnings_of(const std::vector<Peer>& peers, const Clust
         if (!peer.contested.empty()) out.push_back(two_masters(peer, view));
     for (const auto& peer : peers)
         if (!peer.same_config && peer.state == PeerState::present) out.push_back(other_config(peer));
+    for (const auto& peer : peers)
+        if (!peer.same_tables && peer.state == PeerState::present)
+            out.push_back(peer.name + " has other Maglev tables, so it sends some clients to other servers");
     return out;
 }
 

@@ -18,7 +18,10 @@ void Daemon::on_command(const dbus::Command& command, dbus::Reply reply) {
     if (!life_.is_running()) return reply(refuse("NotReady", "lvsd is starting or stopping"));
     if (command.verb != plan) display_.expire();  // the next caller sees what this one did
     if (command.verb == server) return override_servers(command, reply);
+    if (command.verb == router && command.action == "failover" && is_master_of(command.target))
+        return tell_connections([this, command, reply] { command_router(command, reply); });
     if (command.verb == router) return command_router(command, reply);
+    if (command.verb == member) return command_member(command, reply);
     // Every user may plan, so plans leave room for reloads.
     if (reader_.waiting() >= (command.verb == plan ? 8U : 64U))
         return reply(refuse("NotReady", "too many plans and reloads wait for their files; try again"));
@@ -111,6 +114,10 @@ void Daemon::store_orders(std::function<void(bool is_stored)> done) {
 }
 
 // ---- virtual routers --------------------------------------------------------------------------------------
+
+bool Daemon::is_master_of(const std::string& router) const {
+    return engine_.is_master(router, Family::ipv4) || engine_.is_master(router, Family::ipv6);
+}
 
 void Daemon::command_router(const dbus::Command& command, const dbus::Reply& reply) {
     const auto& [router, action] = std::tie(command.target, command.action);

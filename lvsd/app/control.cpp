@@ -37,8 +37,8 @@ void Daemon::push_desired() {
         push_scheduled_ = false;
         if (life_.is_ending() || !reconciler_) return;
         announce();
-        proxy_.configure(proxied_services(engine_, files_.certificates));
-        const bool concerned = engine_.config().needs_ipvs() || !reconciler_->owned().empty();
+        configure_proxy();
+        const bool concerned = uses_ipvs() || !reconciler_->owned().empty();
         if (!concerned) return;
         const auto begin = monotonic_now();
         engine::Patch patch;
@@ -50,6 +50,19 @@ void Daemon::push_desired() {
         reconciler_->change_desired(std::move(patch));
         stats_.plan_duration.observe(monotonic_now() - begin);
     });
+}
+
+// The warden has copies of the listening sockets.
+void Daemon::configure_proxy() {
+    if (proxy_.configure(proxied_services(engine_, files_.certificates))) give_estate();
+}
+
+// Before a configuration comes into force, or a restart would take the bound connections out of the kernel.
+void Daemon::look_at_late_binding(const model::Config& config, engine::Changes& changes) {
+    auto& late = facts_.late_binding;
+    if (late.look(config, engine_.binds_late())) proxy_.join_late_binding();
+    for (const auto family : {Family::ipv4, Family::ipv6})
+        engine_.on_late_binding(monotonic_now(), family, late.means(family), changes);
 }
 
 void Daemon::arm_engine() {
@@ -77,7 +90,7 @@ void Daemon::watch_drains() {
     drain_timer_.async_wait([this](error_code error) {
         drain_armed_ = false;
         if (error || life_.is_ending()) return;
-        if (engine_.config().needs_ipvs() || !reconciler_->owned().empty()) reconciler_->look_at(engine_.draining());
+        if (uses_ipvs() || !reconciler_->owned().empty()) reconciler_->look_at(engine_.draining());
         const auto requests = [this](const std::string& service, const Endpoint& server) {
             return static_cast<std::uint32_t>(proxy_.total(service, proxy::part_of(server)).active);
         };
@@ -133,21 +146,19 @@ void Daemon::on_role(const std::string& router, Family family, bool is_master) {
     after_engine(changes);
 }
 
-// ---- announcements ----------------------------------------------------------------------------------------
-
-// Not before IPVS is filled: routers would send traffic at once.
-void Daemon::announce() {
-    if (life_.phase() != Phase::serving) return;
-    announcer_.look(engine_, ability_.why().empty());
-    if (engine_.config().announcing.table) touch();
-}
-
 // ---- ability ----------------------------------------------------------------------------------------------
 
 // Nobody tells of a changed sysctl, so this looks every second while there are services.
 void Daemon::watch_ability() {
     look_at_ability();
-    if (!proxy_.refusal().empty()) proxy_.configure(proxied_services(engine_, files_.certificates));
+    const auto before = facts_.late_binding;
+    engine::Changes changes;
+    look_at_late_binding(engine_.config(), changes);
+    if (facts_.late_binding != before) {
+        after_engine(changes);
+        touch();
+    }
+    if (!proxy_.refusal().empty()) configure_proxy();
     if (std::exchange(facts_.troubles.listen, proxy_.refusal()) != proxy_.refusal()) touch();
     proxy_.look_at_logs();
     if (std::exchange(facts_.troubles.proxy, proxy_.trouble()) != proxy_.trouble()) touch();

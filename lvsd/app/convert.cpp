@@ -50,6 +50,7 @@ std::string describe_trouble(const vrrp::Event& event, const model::VirtualRoute
         text += ": this backup had the address of the master, from another program or the network settings; removed it";
     if (event.trouble == vrrp::Trouble::stray_left)
         text += ": this backup has the address of the master, from another program or the network settings; remove it";
+    if (event.trouble == vrrp::Trouble::heartbeat) text += ": the kernel module cannot send the adverts if lvsd stalls";
     if (event.error != 0) text += fmt::format(": {}", std::strerror(event.error));
     if (event.error == ENODEV && event.address && router != nullptr)
         for (const auto* list : {&router->addresses, &router->excluded})
@@ -114,6 +115,8 @@ std::string explain(vrrp::Reason reason, const std::optional<vrrp::LastHeard>& o
             return "gave way: an operator held it";
         case failover:
             return "gave way: an operator handed it over";
+        case resumed:
+            return "kept its role when lvsd restarted";
     }
     return {};
 }

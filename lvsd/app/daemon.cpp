@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <thread>
 
+#include "ipvs/direct.hpp"
 #include "lvsd/app/convert.hpp"
 #include "lvsd/app/event_of.hpp"
 #include "lvsd/app/overrides.hpp"
@@ -40,9 +41,15 @@ Result<void> make_folder(const std::string& path, mode_t mode) {
     return fail_errno(errno, fmt::format("create {}", path));
 }
 
-ipvs::WantedSettings settings_of(const model::Global& global) {
-    return {.expire_nodest_conn = global.expire_nodest_conn,
-            .expire_quiescent_template = global.expire_quiescent_template};
+ipvs::WantedSettings settings_of(const model::Config& config) {
+    return {.expire_nodest_conn = config.global.expire_nodest_conn,
+            .expire_quiescent_template = config.global.expire_quiescent_template,
+            .sloppy_tcp = adopts_connections(config)};
+}
+
+// Only then is the module loaded for a service with routes.
+bool asks_for_late_binding(const model::Config& config) {
+    return std::ranges::count(config.services, model::Decide::once, &model::VirtualService::decide) != 0;
 }
 
 engine::CheckId engine_id(checkers::CheckId id) {
@@ -75,7 +82,8 @@ Daemon::Daemon(asio::io_context& loop, const Options& options)
                   [this](const std::string& service, const Error& why) {
                       tell(daemon_event(ev::listen_failed, Level::error,
                                         fmt::format("virtual service {}: {}", service, to_string(why))));
-                  }}),
+                  },
+              .join_late_binding = [this] { return facts_.late_binding.join(); }}),
       ipvs_helper_(loop),
       routers_(loop, options.runner_path,
                {.on_event = [this](const vrrp::Event& event) { on_router_event(event); },
@@ -119,17 +127,20 @@ Daemon::Daemon(asio::io_context& loop, const Options& options)
 Result<void> Daemon::start(config::Loaded loaded) {
     const auto& config = *loaded.config;
     if (auto open = open_bus(); !open) return open;
-    if (!config.routers.empty()) {
-        if (auto started = routers_.start(); !started) return started;
-    } else {
-        (void)vrrp::clear_leftovers();  // of an lvsd with routers; while another one runs they are its own
-    }
     watch_signals();
+    if (auto open = handover_.open(options_.socket_path); !open) return open;
+    if (!handover_.is_pending()) {
+        if (config.routers.empty())
+            (void)vrrp::clear_leftovers();  // of an lvsd with routers; while another one runs they are its own
+        else if (auto started = routers_.start(handover_.roles()); !started)
+            return started;
+    }
     loop_watch_.start();
     state::Snapshot first;  // the objects of a connection have the properties that its beginning says
     first.server_traffic = facts_.server_traffic = config.metrics.server_traffic;
     bus_->update(std::make_shared<const state::Snapshot>(std::move(first)));
     bus_->use_system_bus();
+    warden_.keep(charge_of(config));
     kernel_.emplace(loop_);
     kernel_->watch_failures([this](const std::vector<ipvs::FailureReport>& reports) { on_failures(reports); });
     sync_keeper_.emplace(*kernel_, [this](const std::string& trouble) {
@@ -138,7 +149,10 @@ Result<void> Daemon::start(config::Loaded loaded) {
         touch();
     });
     sync_keeper_->on_change([this] { touch(); });
-    if (!config.needs_ipvs()) {  // perhaps a kernel without IPVS: do not ask for it
+    engine::Changes none;
+    look_at_late_binding(config, none);
+    if (!config.needs_ipvs() && !facts_.late_binding.is_there() &&
+        !asks_for_late_binding(config)) {  // perhaps a kernel without IPVS: do not ask for it
         start_machines(std::move(loaded));
         return {};
     }
@@ -165,7 +179,7 @@ Result<void> Daemon::open_bus() {
 }
 
 void Daemon::watch_signals() {
-    for (const int signal : {SIGTERM, SIGINT, SIGHUP})
+    for (const int signal : {SIGTERM, SIGINT, SIGHUP, SIGUSR2})
         signals_.add(signal);
     signals_.async_wait([this](error_code error, int signal) {
         if (error) return;
@@ -173,7 +187,7 @@ void Daemon::watch_signals() {
             reload();
             watch_signals();
         } else {
-            stop();
+            stop(signal == SIGUSR2);
         }
     });
 }
@@ -186,8 +200,10 @@ void Daemon::start_machines(config::Loaded loaded) {
                         [this](const ipvs::ReconcileEvent& event) { on_ipvs(event); });
     reconciler_->on_table([this] { on_table(); });
     make_checkers(config.global);
+    inherit(config);
     if (const auto known = orders_.load(engine_); !known)
         tell(daemon_event(ev::override_lost, Level::error, to_string(known.error()) + ", ignoring the file"));
+    if (orders_.has_left()) announcer_.leave({});
     LVS_ASSERT(life_.enter(Phase::preparing));
     limit_hold();
     put_in_force(read_named_files(std::move(loaded)));
@@ -234,7 +250,7 @@ void Daemon::limit_hold() {
     hold_timer_.expires_after(kRouterHold);
     hold_timer_.async_wait([this](error_code error) {
         if (error || life_.phase() != Phase::preparing) return;
-        if (!catch_up_.begin(monotonic_now())) return start_routers();
+        if (handover_.resumes() || !catch_up_.begin(monotonic_now())) return start_routers();
         limit_hold();
         start_routers_if_ready();
     });
@@ -242,13 +258,17 @@ void Daemon::limit_hold() {
 
 void Daemon::start_routers_if_ready() {
     if (life_.phase() != Phase::preparing) return;
-    const bool waits = engine_.is_waiting_for_verdicts() || host_names_.is_waiting() || waits_for_kernel();
-    if ((catch_up_.has_begun() || !waits) && !waits_for_connections()) start_routers();
+    // The former warden stays until ours can replace it: the next restart may come at once.
+    const bool lacks_children = warden_.is_starting() || (checker_status_.is_started() && checkers_->ready() == 0);
+    const bool waits = engine_.is_waiting_for_verdicts() || host_names_.is_waiting() || waits_for_kernel() ||
+                       (handover_.is_pending() && lacks_children);
+    // A director that resumes has its connections already.
+    if (handover_.resumes() ? !waits : (catch_up_.has_begun() || !waits) && !waits_for_connections()) start_routers();
 }
 
 // For its table, while there is hope: a kernel that cannot is not waited for.
 bool Daemon::waits_for_kernel() const {
-    return engine_.config().needs_ipvs() && !reconciler_->is_settled() && !kernel_status_.has_failed();
+    return uses_ipvs() && !reconciler_->is_settled() && !kernel_status_.has_failed();
 }
 
 void Daemon::start_routers() {
@@ -257,7 +277,7 @@ void Daemon::start_routers() {
     end_catch_up();
     watch_ability();
     announce();
-    apply_routers();
+    take_over_routers();
     for (const auto& router : engine_.config().routers)
         if (orders_.held().contains(router.name)) tell(router_order(router.name, "hold"));
     manager_.ready("Running");
@@ -279,7 +299,9 @@ void Daemon::put_in_force(Reading reading) {
     auto& config = *reading.loaded.config;
     files_ = std::move(reading.files);
     engine::Changes changes;
-    const bool other_settings = settings_of(config.global) != settings_of(engine_.config().global);
+    const bool other_settings = settings_of(config) != settings_of(engine_.config());
+    look_at_late_binding(config, changes);
+    if (life_.has_served() && asks_for_late_binding(config) && !facts_.late_binding.is_there()) ask_ipvs_version();
     written_.reset();
     host_names_.configure(config, *check_runner_);
     if (!host_names_.empty()) written_ = config;
@@ -292,6 +314,7 @@ void Daemon::put_in_force(Reading reading) {
     // A place that cannot be listened on is no reason to refuse a configuration: nobody's traffic depends on it.
     if (const auto listening = metrics_.listen(engine_.config().metrics.listen); !listening)
         tell(daemon_event(ev::metrics_failed, Level::error, to_string(listening.error())));
+    warden_.keep(charge_of(engine_.config()));
     notifier_.configure(engine_.config());
     ability_.configure(engine_.config());
     facts_.unheld.configure(engine_.config());
@@ -299,7 +322,7 @@ void Daemon::put_in_force(Reading reading) {
     directors_.configure(engine_.config(), files_.changed_ns, files_.key);
     disk_watch_.configure(files_.sources);
     reconciler_->set_interval(global.reconcile_interval);
-    if (other_settings && engine_.config().needs_ipvs()) reconciler_->look_now();  // then they are kept
+    if (other_settings && uses_ipvs()) reconciler_->look_now();  // then they are kept
     // Before the servers: the kernel refuses one of another IP family while a daemon runs.
     if (reconciler_->is_settled()) keep_sync();
     on_certificates(reading.news);
@@ -307,10 +330,9 @@ void Daemon::put_in_force(Reading reading) {
     configure_checks();
     warn_of_passive();
     if (life_.phase() != Phase::serving) return;
-    if (routers_.service() == nullptr && !engine_.config().routers.empty())
-        if (auto started = routers_.start(); !started) tell(router_trouble(started.error()));
     watch_ability();
     apply_routers();
+    give_estate();
 }
 
 void Daemon::follow_names() {
@@ -338,6 +360,8 @@ void Daemon::configure_checks() {
 }
 
 void Daemon::apply_routers() {
+    if (routers_.service() == nullptr && !engine_.config().routers.empty())
+        if (auto started = routers_.start(handover_.roles()); !started) tell(router_trouble(started.error()));
     if (auto applied = routers_.apply(engine_, orders_.held()); !applied) tell(router_trouble(applied.error()));
 }
 
@@ -395,13 +419,14 @@ void Daemon::on_failures(const std::vector<ipvs::FailureReport>& reports) {
 void Daemon::on_worker(bool up, const std::string& reason) {
     checker_status_.on_worker(up, checkers_->ready() == checkers_->workers(), wall_now());
     tell(worker_event(up, reason));
+    if (handover_.is_pending()) start_routers_if_ready();
     touch();
 }
 
 void Daemon::on_ipvs(const ipvs::ReconcileEvent& event) {
     // Without services IPVS is there for something else, or not at all.
-    if (shows_ipvs(event) && !life_.is_ending() && engine_.config().needs_ipvs()) {
-        for (const auto& kept : ipvs_settings_.keep(settings_of(engine_.config().global)))
+    if (shows_ipvs(event) && !life_.is_ending() && uses_ipvs()) {
+        for (const auto& kept : ipvs_settings_.keep(settings_of(engine_.config())))
             tell(event_of(kept));
         keep_helper();
         keep_sync();
@@ -410,6 +435,7 @@ void Daemon::on_ipvs(const ipvs::ReconcileEvent& event) {
     for (auto& told : kernel_status_.on_event(event, wall_now(), via_of, stats_))
         tell(std::move(told));
     if (const auto* read = std::get_if<ipvs::WasRead>(&event); read != nullptr && read->whole) ask_fast_paths();
+    if (std::holds_alternative<ipvs::Applied>(event)) ask_maglev();
     if (kernel_status_.wants_version(event)) ask_ipvs_version();
     if (is_look(event)) return ask_ipvs_limits();
     start_routers_if_ready();
@@ -433,8 +459,8 @@ void Daemon::keep_helper() {
 void Daemon::ask_ipvs_version() {
     kernel_->info([this](Result<ipvs::codec::Info> info) {
         if (!info) return;
-        const auto module = read_file("/sys/module/ip_vs/version");
-        kernel_status_.on_version(module && module->starts_with("lvsd"), info->version);
+        kernel_status_.on_version(ipvs::is_our_module(), info->version);
+        routers_.look_for_module(engine_.config().global.restart_lease);
         warn_of_passive();
         touch();
     });
@@ -469,11 +495,14 @@ void Daemon::on_router_event(const vrrp::Event& event) {
     touch();
 }
 
-// More happened at once than there was room for. Who is master counts, however it came to that.
+// The queue of events has overflowed. The present roles count, whatever events were lost.
 void Daemon::on_router_events_lost(std::uint64_t count) {
     tell(router_trouble({std::make_error_code(std::errc::no_buffer_space),
                          fmt::format("{} events were lost, reading who is master", count)}));
-    if (life_.is_ending()) return;
+    if (!life_.is_ending()) read_roles();
+}
+
+void Daemon::read_roles() {
     for (const auto& router : routers_.service()->snapshot().routers)
         on_role(router.name, router.family, router.state == vrrp::State::master);
 }
@@ -489,13 +518,16 @@ void Daemon::tell(events::Event event, Time when) {
 
 // ---- stop ---------------------------------------------------------------------------------------------------
 
-void Daemon::stop() {
-    if (!life_.enter(Phase::stopping)) return;
+void Daemon::stop(bool restarts) {
+    const bool hands_over = restarts && can_hand_over();
+    if ((!hands_over && leaves_before_stop()) || !life_.enter(Phase::stopping)) return;
     manager_.stopping();
-    tell(daemon_event(ev::stop, Level::notice, "stopping"));
+    tell(daemon_event(ev::stop, Level::notice, restarts ? "stopping for a restart" : "stopping"));
     hold_timer_.cancel();
+    hands_over ? hand_over() : handover_.end_lease();
     routers_.stop();  // the peer takes over now; everything below is without hurry
-    announcer_.stop();
+    announcer_.stop(warden_.table());
+    warden_.dismiss();
     directors_.stop();
     disk_watch_.stop();
     backlog_.tell_all();
@@ -510,10 +542,10 @@ void Daemon::stop() {
                           "the kernel does not answer, leaving entries to the next start"));
         finish();
     });
-    const bool keep = engine_.config().global.on_stop == model::OnStop::keep;
+    const bool keep = restarts || engine_.config().global.on_stop == model::OnStop::keep;
     if (!keep) ipvs_settings_.restore();
     if (!keep) sync_keeper_->stop();
-    if (!reconciler_ || (!engine_.config().needs_ipvs() && reconciler_->owned().empty())) {
+    if (!reconciler_ || (!uses_ipvs() && reconciler_->owned().empty())) {
         finish();  // perhaps a kernel without IPVS: there is nothing to ask of it
         return;
     }

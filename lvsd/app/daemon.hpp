@@ -3,7 +3,8 @@
 // The running daemon: it owns the parts and carries what one says to the others; see app.hpp. Private to lvs_app.
 //
 // Files: daemon.cpp (start, reload, stop, reports of the parts), control.cpp (carries out what the engine decides),
-// commands.cpp (commands of callers), show.cpp (the state), share.cpp (connections between directors).
+// commands.cpp (commands of callers), show.cpp (the state), share.cpp (connections between directors), restart.cpp
+// (from one lvsd to the next), membership.cpp (one of several active directors).
 #pragma once
 
 #include <memory>
@@ -14,6 +15,7 @@
 #include "checkers/client.hpp"
 #include "ipvs/helper.hpp"
 #include "ipvs/netlink.hpp"
+#include "ipvs/peer_keeper.hpp"
 #include "ipvs/reconciler.hpp"
 #include "ipvs/settings.hpp"
 #include "ipvs/sync_keeper.hpp"
@@ -27,6 +29,7 @@
 #include "lvsd/app/directors.hpp"
 #include "lvsd/app/disk.hpp"
 #include "lvsd/app/display.hpp"
+#include "lvsd/app/handover.hpp"
 #include "lvsd/app/host_names.hpp"
 #include "lvsd/app/kernel_status.hpp"
 #include "lvsd/app/loop_watch.hpp"
@@ -38,6 +41,7 @@
 #include "lvsd/app/routers.hpp"
 #include "lvsd/app/snapshot.hpp"
 #include "lvsd/app/via.hpp"
+#include "lvsd/app/warden.hpp"
 #include "lvsd/dbus/dbus.hpp"
 #include "lvsd/engine/engine.hpp"
 #include "lvsd/events/events.hpp"
@@ -85,6 +89,7 @@ private:
     void warn_of_passive();
     void on_router_event(const vrrp::Event& event);
     void on_router_events_lost(std::uint64_t count);
+    void read_roles();
 
     // Everything that happens passes here: an event gets its number, and every reader gets the event.
     void tell(events::Event event) { tell(std::move(event), monotonic_now()); }
@@ -99,12 +104,29 @@ private:
 
     // Connections between directors: share.cpp.
     void keep_sync();
+    void keep_peers();
     [[nodiscard]] bool waits_for_connections();
     void share_connections();
     void end_catch_up();
+    [[nodiscard]] ipvs::Table shared_table() const;
+    void tell_connections(std::function<void()> done);
+
+    // From one lvsd to the next: restart.cpp.
+    void inherit(const model::Config& config);
+    void take_over_routers();
+    void give_estate();
+    [[nodiscard]] bool can_hand_over() const;
+    void hand_over();
+
+    // One of several active directors: membership.cpp.
+    void announce();
+    void count_announced_traffic();
+    [[nodiscard]] bool leaves_before_stop();  // true: stop() is called again when the traffic has left
+    void command_member(const dbus::Command& command, const dbus::Reply& reply);
+    void ask_maglev();
 
     // Stop.
-    void stop();
+    void stop(bool restarts = false);
     void finish();
     void wait_for_scripts(Time limit);
     void end_loop();
@@ -112,12 +134,14 @@ private:
     // The engine: control.cpp.
     void after_engine(const engine::Changes& changes);
     void push_desired();
+    void configure_proxy();
+    void look_at_late_binding(const model::Config& config, engine::Changes& changes);
+    [[nodiscard]] bool uses_ipvs() const { return engine_.config().needs_ipvs() || engine_.binds_late(); }
     void arm_engine();
     void watch_drains();
     void on_certificates(const CertificateFiles::News& news);
     void on_table();
     void on_role(const std::string& router, Family family, bool is_master);
-    void announce();
     void look_at_ability();
     void watch_ability();
 
@@ -127,11 +151,13 @@ private:
     void note_refusal(const std::vector<config::Diagnostic>& why);
     void take_over(Reading reading);
     void override_servers(const dbus::Command& command, const dbus::Reply& reply);
+    [[nodiscard]] bool is_master_of(const std::string& router) const;
     void command_router(const dbus::Command& command, const dbus::Reply& reply);
     void store_orders(std::function<void(bool is_stored)> done = {});
 
     asio::io_context& loop_;
     Options options_;
+    Handover handover_;  // outlives the routers and the checks
     Life life_;
     Facts facts_;
     metrics::Stats stats_;
@@ -171,6 +197,7 @@ private:
     ipvs::Settings ipvs_settings_;
     ipvs::Helper ipvs_helper_;
     std::optional<ipvs::SyncKeeper> sync_keeper_;
+    std::optional<ipvs::PeerKeeper> peer_keeper_;
     KernelStatus kernel_status_;
 
     Routers routers_;
@@ -178,6 +205,12 @@ private:
     Ability ability_;
     asio::steady_timer ability_timer_;
     Announcer announcer_;
+    Warden warden_{loop_,
+                   {.tell = [this](events::Event event) { tell(std::move(event)); },
+                    .on_lapse = [this] { announce(); },
+                    .on_ready = [this] { start_routers_if_ready(); }}};
+    bool stops_after_leaving_ = false;
+    unsigned maglev_wishes_ = 0;  // since the question that is under way
     Directors directors_;
     peers::CatchUp catch_up_{static_cast<std::uint64_t>(wall_clock_ns())};
     asio::steady_timer catch_up_timer_{loop_};

@@ -47,7 +47,8 @@ void Directors::configure(const model::Config& config, std::int64_t changed_ns, 
     config_ = config.cluster;
     report_.name = config_.name.empty() ? hostname_ : config_.name;
     trouble_.clear();
-    if (config.routers.empty() || !config_.channel) return driver_.stop();
+    const bool knows_others = config.announcing.table && (!config.sync.interface.empty() || !config_.peers.empty());
+    if ((config.routers.empty() && !knows_others) || !config_.channel) return driver_.stop();
     if (!key) {  // without the key it would trust strangers
         trouble_ = to_string(key.error());
         return driver_.stop();
@@ -56,6 +57,7 @@ void Directors::configure(const model::Config& config, std::int64_t changed_ns, 
     for (const auto& peer : config_.peers)
         settings.peers.push_back(*IpAddress::parse(peer));
     is_authenticated_ = !settings.key.empty();
+    sync_key_ = is_authenticated_ ? peers::derive_key(settings.key, "connections").substr(0, ipvs::kPeerKeySize) : "";
 
     const auto now = monotonic_now();
     const auto outline = outline_of(config);
@@ -65,7 +67,9 @@ void Directors::configure(const model::Config& config, std::int64_t changed_ns, 
     report_.version = LVSD_VERSION;
     report_.id = hash_of(place_ + hostname_);
     report_.config = outline->hash();
-    if (report_.roles.empty()) report_.obstacle = "it is starting";
+    if (config.announcing.table && report_.announcing.membership == peers::Membership::none)
+        report_.announcing.membership = peers::Membership::starting;
+    if (report_.roles.empty() && !report_.has_connections()) report_.obstacle = "it is starting";
     driver_.configure(std::move(settings), config_.port);
     driver_.set_outline(outline);
     report_.config_age = now - config_since_;
@@ -91,9 +95,29 @@ peers::CatchUp::Job Directors::look(peers::CatchUp& catch_up, bool is_on) {
         catch_up.end();
         return peers::CatchUp::Job::none;
     }
-    const auto job = catch_up.look(monotonic_now(), is_on, report_.masters != 0, driver_.channel().members());
+    const auto job = catch_up.look(monotonic_now(), is_on, report_.has_connections(), driver_.channel().members());
     if (std::exchange(report_.sharing, catch_up.said()) != catch_up.said()) say();
     return job;
+}
+
+ipvs::Others Directors::others() const {
+    using Channel = ipvs::Others::Channel;
+    if (!driver_.is_running()) return {.channel = trouble_.empty() ? Channel::off : Channel::broken};
+    ipvs::Others out{
+        .channel = Channel::on, .key = sync_key_, .is_complete = monotonic_now() - started_ > kFirstAnswer};
+    for (const auto& member : driver_.channel().members()) {
+        const auto& unicast = member.said.unicast;
+        if (unicast) out.unicast.insert(*unicast);
+        if (unicast && member.state == peers::Member::State::present) out.present.insert(*unicast);
+        out.has_multicast |= member.said.sharing.is_on && !unicast;
+        out.is_complete &= member.said.sharing.is_on;
+    }
+    return out;
+}
+
+// A report with daemons and without unicast asks for multicast. So when the daemons end, look() sends both changes.
+void Directors::hear_at(const std::optional<IpAddress>& unicast, bool is_on) {
+    if (std::exchange(report_.unicast, unicast) != unicast && is_on && driver_.is_running()) say();
 }
 
 ClusterView Directors::view(std::int64_t wall_offset_ns) const {

@@ -7,6 +7,7 @@
 #include <functional>
 #include <string>
 
+#include "ipvs/sync.hpp"
 #include "lvsd/app/cluster_status.hpp"
 #include "lvsd/config/config.hpp"
 #include "lvsd/peers/catch_up.hpp"
@@ -32,6 +33,9 @@ public:
     [[nodiscard]] state::Cluster status(std::int64_t wall_offset_ns) const;
     // Gives `catch_up` the reports of the other directors, and sends them its request or answer.
     [[nodiscard]] peers::CatchUp::Job look(peers::CatchUp& catch_up, bool is_on);
+    // How the others want to be told connections, and how this one does.
+    [[nodiscard]] ipvs::Others others() const;
+    void hear_at(const std::optional<IpAddress>& unicast, bool is_on);
     void stop() { driver_.stop(); }
 
 private:
@@ -43,6 +47,7 @@ private:
     Callbacks callbacks_;
     model::Cluster config_;
     std::string trouble_;  // with the key
+    std::string sync_key_;
     Time started_{}, config_since_{};
     peers::Report report_;
     std::vector<state::Router> routers_;  // as last shown

@@ -129,8 +129,9 @@ private:
     Match state() {
         ++at_;
         if (is_map()) return yes_if(std::ranges::find(words_, "new") != words_.end());
-        return compare(take_values(words_, at_),
-                       [](std::string_view value) { return yes_if(value == "new" || value == "untracked"); });
+        return compare(take_values(words_, at_), [this](std::string_view value) {
+            return yes_if(packet_.is_invalid ? value == "invalid" : value == "new" || value == "untracked");
+        });
     }
 
     // "vmap { 80 : accept }": the verdict depends on the value.

@@ -22,6 +22,7 @@ struct Packet {
     std::uint16_t port = 0;    // destination
     std::string interface {};  // it comes in here; empty: through any interface but lo
     std::optional<IpAddress> destination{};
+    bool is_invalid = false;  // for connection tracking; it does not open a connection then
 };
 
 class Firewall {

@@ -33,6 +33,23 @@ std::string read_ruleset() {
     return out;
 }
 
+// Each address of this machine, and its interface.
+std::vector<std::pair<IpAddress, std::string>> read_addresses() {
+    std::vector<std::pair<IpAddress, std::string>> out;
+    ifaddrs* list = nullptr;
+    if (::getifaddrs(&list) != 0) return out;
+    for (const auto* each = list; each != nullptr; each = each->ifa_next) {
+        if (each->ifa_addr == nullptr) continue;
+        const auto* bytes = reinterpret_cast<const std::uint8_t*>(each->ifa_addr);
+        if (each->ifa_addr->sa_family == AF_INET)
+            out.emplace_back(IpAddress::from_bytes({bytes + offsetof(sockaddr_in, sin_addr), 4}), each->ifa_name);
+        if (each->ifa_addr->sa_family == AF_INET6)
+            out.emplace_back(IpAddress::from_bytes({bytes + offsetof(sockaddr_in6, sin6_addr), 16}), each->ifa_name);
+    }
+    ::freeifaddrs(list);
+    return out;
+}
+
 void read_interfaces(Surroundings& out) {
     const Fd any(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
     for (const auto& name : interface_names()) {
@@ -41,17 +58,8 @@ void read_interfaces(Surroundings& out) {
         name.copy(request.ifr_name, sizeof request.ifr_name - 1);
         if (::ioctl(any.get(), SIOCGIFMTU, &request) == 0) out.mtus[name] = static_cast<std::uint64_t>(request.ifr_mtu);
     }
-    ifaddrs* list = nullptr;
-    if (::getifaddrs(&list) != 0) return;
-    for (const auto* each = list; each != nullptr; each = each->ifa_next) {
-        if (each->ifa_addr == nullptr) continue;
-        const auto* bytes = reinterpret_cast<const std::uint8_t*>(each->ifa_addr);
-        if (each->ifa_addr->sa_family == AF_INET)
-            out.local.insert(IpAddress::from_bytes({bytes + offsetof(sockaddr_in, sin_addr), 4}));
-        if (each->ifa_addr->sa_family == AF_INET6)
-            out.local.insert(IpAddress::from_bytes({bytes + offsetof(sockaddr_in6, sin6_addr), 16}));
-    }
-    ::freeifaddrs(list);
+    for (const auto& [address, name] : read_addresses())
+        out.local.insert(address);
 }
 
 // A route of type "local" makes a whole network addresses of this machine.
@@ -91,10 +99,20 @@ std::set<std::string> interface_names() {
     return out;
 }
 
+std::optional<IpAddress> own_address(const model::Config& config, const std::string& interface) {
+    const auto holders = holders_of(config);
+    std::optional<IpAddress> out;
+    for (const auto& [address, name] : read_addresses())
+        if (name == interface && !holders.contains(address) && (!out || (address.is_v4() && out->is_v6())))
+            out = address;
+    return out;
+}
+
 Surroundings look_around(const model::Config& config) {
     Surroundings out;
     const auto conntrack = read_file("/proc/sys/net/ipv4/vs/conntrack");
     out.conntrack = conntrack && conntrack->starts_with('1');
+    out.picks_up = !read_file("/proc/sys/net/netfilter/nf_conntrack_tcp_loose").value_or("").starts_with('0');
     out.ruleset = read_ruleset();
     read_interfaces(out);
     for (const auto& service : config.services) {

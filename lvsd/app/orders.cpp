@@ -26,6 +26,7 @@ Result<void> LastingOrders::load(engine::Engine& engine) {
     auto parsed = text ? parse_overrides(*text, wall_offset_ns()) : std::unexpected(text.error());
     if (!parsed) return std::unexpected(parsed.error());
     held_ = std::move(parsed->held);
+    has_left_ = parsed->has_left;
     engine::Changes changes;  // there are no servers yet: nothing changes
     const auto now = monotonic_now();
     for (auto& [server, value] : parsed->servers) {
@@ -40,8 +41,8 @@ void LastingOrders::store(const engine::Engine& engine, std::function<void(const
     const auto timer = std::make_shared<asio::steady_timer>(loop_, kPatience);
     const auto result = std::make_shared<Result<void>>(fail(std::errc::timed_out, "write " + path_));
     timer->async_wait([timer, result, done = std::move(done)](error_code) { done(*result); });
-    aside_.run([path = path_, text = encode_overrides(engine.overrides(), held_,
-                                                      wall_offset_ns())] { return write_file_atomically(path, text); },
+    aside_.run([path = path_, text = encode_overrides(engine.overrides(), held_, wall_offset_ns(),
+                                                      has_left_)] { return write_file_atomically(path, text); },
                [weak = std::weak_ptr(timer), result](Result<void> written) {
                    *result = std::move(written);
                    if (const auto waiting = weak.lock()) waiting->cancel();

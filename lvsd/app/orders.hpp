@@ -28,6 +28,10 @@ public:
     bool hold(const model::Config& config, const std::string& router);
     bool release(const model::Config& config, const std::string& router);
 
+    // Between `lvsctl leave` and `lvsctl join`.
+    [[nodiscard]] bool has_left() const { return has_left_; }
+    void set_left(bool has_left) { has_left_ = has_left; }
+
 private:
     static constexpr Duration kPatience = std::chrono::seconds(1);
 
@@ -35,6 +39,7 @@ private:
     std::string path_;
     Aside aside_;
     std::set<std::string> held_;
+    bool has_left_ = false;
 };
 
 }  // namespace lvs::app

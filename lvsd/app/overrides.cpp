@@ -14,9 +14,10 @@ namespace {
 // One line per override, fields divided by tabs:
 //   service  server  weight | disabled | draining | maintenance  number  expires_us  deadline_us  reason
 //   router  hold
+//   leave
 constexpr std::string_view kHead = "lvsd overrides 1\n";
 constexpr std::size_t kFields = 7;
-constexpr std::string_view kHold = "\thold";
+constexpr std::string_view kHold = "\thold", kLeave = "leave";
 constexpr std::array kModes{engine::Admin::disabled, engine::Admin::draining, engine::Admin::maintenance};
 
 std::string one_line(std::string text) {
@@ -54,6 +55,7 @@ std::optional<std::array<std::string_view, kFields>> split(std::string_view line
 }
 
 bool read_line(std::string_view line, std::int64_t offset, Orders& out) {
+    if (line == kLeave) return out.has_left = true;
     if (line.ends_with(kHold) && line.find('\t') == line.size() - kHold.size())
         return out.held.emplace(line.substr(0, line.size() - kHold.size())).second;
     const auto fields = split(line);
@@ -79,8 +81,10 @@ bool read_line(std::string_view line, std::int64_t offset, Orders& out) {
 
 }  // namespace
 
-std::string encode_overrides(const OverrideMap& servers, const std::set<std::string>& held, std::int64_t offset) {
+std::string encode_overrides(const OverrideMap& servers, const std::set<std::string>& held, std::int64_t offset,
+                             bool has_left) {
     std::string out(kHead);
+    if (has_left) out += std::string(kLeave) + '\n';
     for (const auto& router : held)
         out += router + std::string(kHold) + '\n';
     for (const auto& [server, value] : servers) {

@@ -18,11 +18,12 @@ using OverrideMap = std::map<engine::ServerId, engine::Overrides>;
 struct Orders {
     OverrideMap servers;
     std::set<std::string> held;  // virtual routers that are not to be master here
+    bool has_left = false;       // this director is to announce nothing
 };
 
 // Times are written as wall-clock times; `offset` is wall_offset_ns().
 [[nodiscard]] std::string encode_overrides(const OverrideMap& servers, const std::set<std::string>& held,
-                                           std::int64_t offset);
+                                           std::int64_t offset, bool has_left = false);
 [[nodiscard]] Result<Orders> parse_overrides(std::string_view text, std::int64_t offset);
 [[nodiscard]] std::int64_t wall_offset_ns();  // wall clock minus monotonic, as they are now
 

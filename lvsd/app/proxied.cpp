@@ -1,8 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/app/proxied.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <map>
+
+#include "ipvs/direct.hpp"
+#include "lvsd/app/ability.hpp"
+#include "lvsd/model/late.hpp"
+#include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::app {
 namespace {
@@ -12,7 +19,7 @@ using Weights = std::map<Endpoint, proxy::Member>;
 Weights weights_of(const engine::ServiceStatus& status) {
     Weights out;
     for (const auto& server : status.servers)
-        if (!server.is_sorry)
+        if (!server.is_sorry && !server.is_leaving)
             out.emplace(server.address,
                         proxy::Member{server.address, static_cast<std::uint32_t>(server.effective_weight)});
     for (const auto& server : status.config->servers)
@@ -32,13 +39,14 @@ proxy::Match match_of(const model::HttpRoute& route) {
     return {route.sni.empty() ? route.host : route.sni, route.path};
 }
 
-state::Traffic traffic_of(const proxy::Ledger::Total& total) {
-    return {.connections = total.flow.opened,
-            .in_bytes = total.flow.in_bytes,
-            .out_bytes = total.flow.out_bytes,
-            .connection_rate = total.rate.opened,
-            .in_byte_rate = total.rate.in_bytes,
-            .out_byte_rate = total.rate.out_bytes};
+// With late binding, the kernel's counts are there already.
+void add_traffic(state::Traffic& out, const proxy::Ledger::Total& total) {
+    out.connections += total.flow.opened;
+    out.in_bytes += total.flow.in_bytes;
+    out.out_bytes += total.flow.out_bytes;
+    out.connection_rate += total.rate.opened;
+    out.in_byte_rate += total.rate.in_bytes;
+    out.out_byte_rate += total.rate.out_bytes;
 }
 
 state::HttpRoute shown_route(const model::HttpRoute& route, const proxy::Counts& counts) {
@@ -79,6 +87,7 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
         service.is_starting = !status->servers.empty() && std::ranges::all_of(status->servers, [](const auto& server) {
             return server.is_sorry || server.state == engine::ServerState::starting;
         });
+        service.binds_late = status->late == engine::Late::open;
         service.settings = config.proxy;
         for (const auto& server : status->servers)
             service.parts.insert(proxy::part_of(server.address));
@@ -95,15 +104,51 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
 
 void show_routes(const model::VirtualService& config, const proxy::Proxy& proxy, state::Service& out) {
     const auto whole = proxy.total(config.name, proxy::kWholeService);
-    out.traffic = traffic_of(whole);
-    out.active_connections = whole.active;
+    add_traffic(out.traffic, whole);
+    out.active_connections += whole.active;
     for (auto& server : out.servers) {
         const auto total = proxy.total(config.name, proxy::part_of(server.address));
-        server.traffic = traffic_of(total);
-        server.active_connections = static_cast<std::uint32_t>(total.active);
+        add_traffic(server.traffic, total);
+        server.active_connections += static_cast<std::uint32_t>(total.active);
     }
     for (const auto& route : config.routes)
         out.routes.push_back(shown_route(route, proxy.total(config.name, proxy::part_of(match_of(route)))));
+}
+
+bool LateBinding::look(const model::Config& config, bool has_entries) {
+    const bool is_wanted = has_entries || std::ranges::any_of(config.services, &model::VirtualService::is_proxied);
+    const auto found = is_wanted ? ipvs::find_extension() : std::uint16_t{0};
+    // A lack of descriptors must not end the bound connections. The kernel's own module has no version.
+    if (is_wanted && found == 0 && is_known_ && ::access("/sys/module/ip_vs/version", F_OK) == 0) return false;
+    const bool is_new = std::exchange(extension_, found) != found || !is_known_;
+    if (is_new) is_known_ = found != 0 && ipvs::join_late_binding(found);
+    if (!is_known_) return false;
+    forwards_ = {forwards(Family::ipv4), forwards(Family::ipv6)};
+    is_tracked_ = is_tracked_ || read_file("/proc/sys/net/netfilter/nf_conntrack_count").value_or("0\n") != "0\n";
+    return is_new;
+}
+
+engine::LateMeans LateBinding::means(Family family) const {
+    using enum engine::LateMeans;
+    if (!is_known_) return none;
+    if (!forwards_.at(family == Family::ipv4 ? 0 : 1)) return keeps;
+    return is_tracked_ ? when_asked : all;
+}
+
+Fd LateBinding::join() const {
+    return is_known_ ? ipvs::join_late_binding(extension_) : Fd();
+}
+
+std::string LateBinding::shown(const engine::ServiceStatus& status) const {
+    const auto& config = *status.config;
+    if (status.late == engine::Late::open) return "used";
+    if (!model::decides_once(config)) return "";
+    if (const auto obstacle = model::late_obstacle(config); !obstacle.empty())
+        return "not used, the service has " + std::string(obstacle);
+    if (extension_ == 0) return "not used, lvsd's IPVS module is not loaded";
+    if (!is_known_) return "not used, lvsd's IPVS module is too old";
+    if (means(config.family) == engine::LateMeans::keeps) return "not used, the director does not forward packets";
+    return "not used, a firewall tracks connections; see the guide late-binding.md";
 }
 
 }  // namespace lvs::app

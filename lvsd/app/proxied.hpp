@@ -3,6 +3,7 @@
 // The services with routes, as lvsd-proxy must know them now: the engine says which servers are used. Private to lvs_app.
 #pragma once
 
+#include <array>
 #include <vector>
 
 #include "lvsd/app/certificates.hpp"
@@ -16,5 +17,23 @@ namespace lvs::app {
 
 // Fills in the routes and the traffic of such a service.
 void show_routes(const model::VirtualService& config, const proxy::Proxy& proxy, state::Service& out);
+
+// Finds out whether the kernel can bind connections late.
+class LateBinding {
+public:
+    // Never loads the module. `has_entries`: the engine uses it now. True: the workers need new sockets.
+    bool look(const model::Config& config, bool has_entries);
+    [[nodiscard]] engine::LateMeans means(Family family) const;
+    [[nodiscard]] bool is_there() const { return is_known_; }
+    [[nodiscard]] Fd join() const;
+    [[nodiscard]] std::string shown(const engine::ServiceStatus& status) const;  // for state::Service
+    friend bool operator==(const LateBinding&, const LateBinding&) = default;
+
+private:
+    std::uint16_t extension_ = 0;     // the netlink family of our module
+    bool is_known_ = false;           // to that module
+    std::array<bool, 2> forwards_{};  // IPv4 and IPv6
+    bool is_tracked_ = false;         // connection tracking has had an entry
+};
 
 }  // namespace lvs::app

@@ -15,8 +15,8 @@ namespace lvs::app {
 Routers::Routers(asio::io_context& loop, std::string runner_path, Callbacks callbacks)
     : loop_(loop), runner_path_(std::move(runner_path)), callbacks_(std::move(callbacks)) {}
 
-Result<void> Routers::start() {
-    vrrp_.emplace();
+Result<void> Routers::start(vrrp::Roles& roles) {
+    vrrp_.emplace(vrrp::VrrpServiceOptions{.roles = &roles, .heartbeat = &heartbeat_});
     if (auto started = vrrp_->start(); !started) {
         vrrp_.reset();
         return fail_in("start the virtual routers", started.error());
@@ -41,6 +41,7 @@ void Routers::watch_events() {
 Result<void> Routers::apply(const engine::Engine& engine, const std::set<std::string>& held) {
     if (!vrrp_) return {};
     const auto& config = engine.config();
+    look_for_module(config.global.restart_lease);
     vrrp_->set_garp_rate(config.global.garp_rate, config.global.garp_burst);
     const auto wanted = with_balancing(config, config.global.yield_if_unable && config.needs_ipvs());
     if (auto applied = vrrp_->apply(wanted, held, {{kBalancing, unable_.empty()}}); !applied) return applied;
@@ -83,6 +84,10 @@ bool Routers::steer(const std::string& router, const std::string& action) {
     return true;
 }
 
+void Routers::hand_over() {
+    if (vrrp_) vrrp_->hand_over();
+}
+
 void Routers::stop() {
     if (vrrp_) {
         vrrp_->stop();
@@ -123,8 +128,8 @@ void Routers::run_script(const model::Tracker& tracker, TrackerSources::Done don
                  });
 }
 
-// The quorum is what counts, whoever serves meanwhile: a sorry server is no reason to hold an address. Of a
-// service that came with a reload nothing is said before its servers were checked.
+// The quorum is what counts, whoever serves meanwhile: a sorry server is no reason to hold an address. A
+// service that came with a reload is reported only after its servers were checked.
 void Routers::tell_services(const engine::Engine& engine) {
     const auto is_service = [](const auto& tracker) { return tracker.kind == model::Tracker::Kind::service; };
     if (!trackers_ || std::ranges::none_of(engine.config().trackers, is_service)) return;

@@ -10,6 +10,7 @@
 #include <set>
 #include <string>
 
+#include "ipvs/heartbeat.hpp"
 #include "lvsd/app/trackers.hpp"
 #include "lvsd/engine/engine.hpp"
 #include "lvsd/runner/runner.hpp"
@@ -28,7 +29,7 @@ public:
     };
     Routers(asio::io_context& loop, std::string runner_path, Callbacks callbacks);
 
-    [[nodiscard]] Result<void> start();
+    [[nodiscard]] Result<void> start(vrrp::Roles& roles);
     [[nodiscard]] const vrrp::VrrpService* service() const { return vrrp_ ? &*vrrp_ : nullptr; }  // null: not started
 
     // Brings routers and trackers in line with the engine's configuration. Does nothing before start().
@@ -44,6 +45,8 @@ public:
     [[nodiscard]] bool steer(const std::string& router, const std::string& action);
     // The peer takes over now. Events of the stop are reported before this returns.
     void stop();
+    void hand_over();  // before stop(): the addresses stay for the next process
+    void look_for_module(Duration lease) { heartbeat_.look(lease); }
 
 private:
     void watch_events();
@@ -54,6 +57,7 @@ private:
     asio::io_context& loop_;
     std::string runner_path_;
     Callbacks callbacks_;
+    ipvs::Heartbeat heartbeat_;
     std::optional<vrrp::VrrpService> vrrp_;
     std::optional<asio::posix::stream_descriptor> events_;
     std::uint64_t events_lost_ = 0;

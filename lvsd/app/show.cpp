@@ -18,14 +18,14 @@ void Daemon::refresh() {
 
 // A screen gets the counters as they are, with their age, and new ones when it asks again.
 void Daemon::count_for_screen() {
-    if (life_.is_running() && engine_.config().needs_ipvs() && kernel_status_.begin_counting(monotonic_now()))
-        reconciler_->look_now();
+    if (life_.is_running() && uses_ipvs() && kernel_status_.begin_counting(monotonic_now())) reconciler_->look_now();
 }
 
 // The next snapshot shows it.
 void Daemon::ask_fast_paths() {
     kernel_->fast_paths([this](const Result<std::optional<ipvs::FastPaths>>& paths) {
         if (paths) facts_.fast_shares.on_read(paths->value_or(ipvs::FastPaths{}), reconciler_->table());
+        if (paths) facts_.maglev.on_read(paths->value_or(ipvs::FastPaths{}));
     });
 }
 
@@ -37,15 +37,17 @@ Display::Snapshot Daemon::show() {
     facts_.ipvs.sync = shared.size() == 2 ? shared.begin()->second.interface : "";
     const auto& config = engine_.config();
     facts_.ipvs.available =
-        config.needs_ipvs() ? !kernel_status_.has_failed() && reconciler_->is_settled() : !config.services.empty();
-    if (!config.needs_ipvs() && !config.services.empty())  // the counts of lvsd-proxy are always fresh
+        uses_ipvs() ? !kernel_status_.has_failed() && reconciler_->is_settled() : !config.services.empty();
+    if (!uses_ipvs() && !config.services.empty())  // the counts of lvsd-proxy are always fresh
         facts_.ipvs.counted = state::WallTime(Duration(wall_clock_ns()));
     facts_.unable = ability_.why();
+    facts_.troubles.is_resuming = handover_.resumes();
     facts_.announced = announcer_.shown(engine_);
     facts_.faults.clear();
     for (const auto& [tracker, finding] : routers_.findings())
         facts_.faults.emplace(tracker, finding.why);
     facts_.cluster = directors_.status(facts_.wall_offset_ns);
+    announcer_.describe(config, facts_.cluster);
     facts_.worker = checker_status_.measure(checkers_->workers(), checkers_->ready(), checkers_->pids());
     auto snapshot =
         std::make_shared<state::Snapshot>(build_snapshot(facts_, engine_, &*checkers_, &reconciler_->table(),

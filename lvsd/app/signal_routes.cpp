@@ -156,6 +156,12 @@ private:
 
 }  // namespace
 
+Result<std::set<SignalRoute>> read_signal_routes(std::uint32_t table) {
+    RouteSocket socket(table);
+    if (auto open = socket.open(); !open) return std::unexpected(open.error());
+    return socket.read();
+}
+
 Result<void> keep_signal_routes(std::uint32_t table, const std::set<SignalRoute>& desired) {
     RouteSocket socket(table);
     if (auto open = socket.open(); !open) return open;

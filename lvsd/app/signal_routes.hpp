@@ -14,11 +14,16 @@ namespace lvs::app {
 
 inline constexpr std::uint8_t kSignalProtocol = 0x6d;  // 109; the routes of virtual routers have 108
 
+// Routing daemons prefer the lower one.
+inline constexpr std::uint32_t kFullMetric = 100, kOthersFirstMetric = 1000;
+
 struct SignalRoute {  // to one address; a blackhole, because it leads nowhere
     IpAddress address;
     std::uint32_t metric = 0;
     friend auto operator<=>(const SignalRoute&, const SignalRoute&) = default;
 };
+
+[[nodiscard]] Result<std::set<SignalRoute>> read_signal_routes(std::uint32_t table);  // needs no privileges
 
 // Reads the routes of ours, removes and adds what differs, and reads them again. An error says what is still different.
 //

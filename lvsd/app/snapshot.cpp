@@ -8,7 +8,6 @@
 #include <map>
 
 #include "lvsd/app/convert.hpp"
-#include "lvsd/app/proxied.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::app {
@@ -243,7 +242,8 @@ public:
         }
         out.family = config.family;
         out.scheduler = config.is_proxied() ? "routes" : config.scheduler;
-        out.forward = config.is_proxied() ? "proxy" : model::to_string(config.forward);
+        out.forward =
+            config.is_proxied() && status.late != engine::Late::open ? "proxy" : model::to_string(config.forward);
         out.state = status.state;
         out.reason = status.reason;
         out.since = wall_(status.since);
@@ -346,10 +346,14 @@ state::Snapshot build_snapshot(const Facts& facts, const engine::Engine& engine,
         if (proxy != nullptr && status->config->is_proxied()) show_routes(*status->config, *proxy, out.services.back());
         out.services.back().unheld = facts.unheld.of(*status->config);
         out.services.back().fast_path = facts.fast_shares.of(status->keys);
+        out.services.back().late_binding = facts.late_binding.shown(*status);
+        out.services.back().maglev = facts.maglev.of(status->keys);
         if (status->config->passive && facts.ipvs.module == "stock")
             out.services.back().reason += "; `passive` needs lvsd's IPVS module";
         const auto announced = facts.announced.find(status->config->name);
-        if (announced != facts.announced.end()) out.services.back().reason += "; " + announced->second;
+        if (announced == facts.announced.end()) continue;
+        out.services.back().announced = announced->second;
+        out.services.back().reason += "; " + announced->second;
     }
     state::sum_up(out, facts.troubles);
     return out;

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "checkers/client.hpp"
+#include "lvsd/app/proxied.hpp"
 #include "lvsd/app/surroundings.hpp"
 #include "lvsd/app/traffic.hpp"
 #include "lvsd/engine/engine.hpp"
@@ -31,6 +32,8 @@ struct Facts {
     state::Cluster cluster;
     UnheldAddresses unheld;
     FastShares fast_shares;
+    MaglevChecksums maglev;
+    LateBinding late_binding;
     state::Troubles troubles;
 };
 

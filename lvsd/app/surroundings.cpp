@@ -5,7 +5,9 @@
 
 #include <algorithm>
 
+#include "ipvs/sync.hpp"
 #include "lvsd/app/firewall.hpp"
+#include "lvsd/model/late.hpp"
 
 namespace lvs::app {
 namespace {
@@ -43,16 +45,6 @@ bool drops_invalid(std::string_view ruleset) {
     return false;
 }
 
-// The virtual addresses, and their interfaces.
-std::map<IpAddress, std::string> holders_of(const model::Config& config) {
-    std::map<IpAddress, std::string> out;
-    for (const auto& router : config.routers)
-        for (const auto* list : {&router.addresses, &router.excluded})
-            for (const auto& each : *list)
-                out.emplace(each.address, each.device.empty() ? router.interface : each.device);
-    return out;
-}
-
 // "web" or "web and 3 others".
 std::string several(const std::string& first, std::size_t count) {
     return count < 2 ? first : fmt::format("{} and {} other{}", first, count - 1, count == 2 ? "" : "s");
@@ -72,7 +64,9 @@ public:
         }
         check_adverts();
         check_channel();
+        check_sync();
         check_clients();
+        check_invalid();
         check_ftp();
         check_nat();
         return std::move(out_);
@@ -193,6 +187,59 @@ private:
             fmt::format("nft insert rule {} udp dport {} accept", *chain, port));
     }
 
+    [[nodiscard]] ipvs::SyncDaemons sync_daemons() const {
+        return ipvs::desired_sync(config_, std::ranges::any_of(config_.services, model::may_bind_late));
+    }
+
+    void check_sync() {
+        if (const auto* mixed = ipvs::mixed_service(config_); mixed != nullptr && ipvs::wants_sync(config_))
+            add(fmt::format(
+                "[virtual_service.{}]: a server is of another IP family than its service, so the kernel synchronises "
+                "no "
+                "connections at all, and a failover breaks them; give the server an address of the service's family, "
+                "or set `connections = false` in [sync]",
+                mixed->name));
+        const auto daemons = sync_daemons();
+        if (daemons.empty()) return;
+        const auto& interface = daemons.begin()->second.interface;
+        if (const auto chain =
+                firewall_.dropping_chain({.protocol = "udp", .port = ipvs::kSyncPort, .interface = interface}))
+            add(fmt::format("[sync]: the firewall drops the connections that other directors tell on {} (UDP port {}, "
+                            "chain {}), so a failover breaks them",
+                            interface, ipvs::kSyncPort, *chain),
+                fmt::format("nft insert rule {} udp dport {} accept", *chain, ipvs::kSyncPort));
+    }
+
+    static std::string_view invalid_packets(bool is_late, bool misses_answers) {
+        if (is_late) return "With late binding, ordinary packets of clients are among them";
+        if (misses_answers) return "With \"dr\" and \"tun\", ordinary packets of clients are among them";
+        return "While net.netfilter.nf_conntrack_tcp_loose is 0, the connections that began at another director are "
+               "among them";
+    }
+
+    // Tracking cannot follow a connection whose answers do not pass here, nor one whose beginning it has not seen.
+    void check_invalid() {
+        const bool misses_beginning = !around_.picks_up && !sync_daemons().empty();
+        for (const auto& service : config_.services) {
+            const auto is_direct = [](const auto& server) { return server.forward != model::Forward::nat; };
+            const bool is_late = service.decide == model::Decide::once;  // also beside a firewall
+            const bool misses_answers = is_late || std::ranges::any_of(service.servers, is_direct);
+            const auto all = addresses_of(service);
+            if (all.empty() || (service.is_proxied() && !is_late) || service.protocol != model::Protocol::tcp) continue;
+            Packet packet{
+                .family = service.family, .protocol = "tcp", .port = all[0].port, .destination = all[0].address};
+            if (!(misses_answers || misses_beginning) || packet.port == 0 || firewall_.dropping_chain(packet)) continue;
+            packet.is_invalid = true;
+            const auto chain = firewall_.dropping_chain(packet);
+            if (!chain) continue;
+            return add(
+                fmt::format("[virtual_service.{}]: the firewall drops packets with `ct state invalid` (chain {}). {}; "
+                            "accept the packets of virtual services before that rule",
+                            service.name, *chain, invalid_packets(is_late, misses_answers)),
+                fmt::format("nft insert rule {} tcp dport {} accept", *chain, packet.port));
+        }
+    }
+
     void check_clients() {
         struct Dropped {
             std::string service, command;  // of the first
@@ -272,6 +319,15 @@ private:
 };
 
 }  // namespace
+
+std::map<IpAddress, std::string> holders_of(const model::Config& config) {
+    std::map<IpAddress, std::string> out;
+    for (const auto& router : config.routers)
+        for (const auto* list : {&router.addresses, &router.excluded})
+            for (const auto& each : *list)
+                out.emplace(each.address, each.device.empty() ? router.interface : each.device);
+    return out;
+}
 
 std::vector<config::Diagnostic> doubt_surroundings(const model::Config& config, const Surroundings& surroundings,
                                                    const std::string& path) {

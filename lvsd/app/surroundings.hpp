@@ -22,12 +22,18 @@ struct Surroundings {
     std::set<std::string> default_routes{};    // interfaces that have an IPv4 one
     std::uint64_t filtered = 0;                // packets that rp_filter has dropped
     std::set<IpAddress> local{};               // addresses of this machine, and those of services that it takes as such
+    bool picks_up = true;                      // net.netfilter.nf_conntrack_tcp_loose
     bool forwards4 = true, forwards6 = true;
     std::map<std::string, std::uint64_t> mtus{};  // by interface
     std::map<IpAddress, std::string> tunnels{};   // by server behind a tunnel: the interface that leads there
 };
 
 [[nodiscard]] std::set<std::string> interface_names();  // of this machine
+
+// The virtual addresses, and their interfaces.
+[[nodiscard]] std::map<IpAddress, std::string> holders_of(const model::Config& config);
+// An address of the interface that is not a virtual one; of IPv4 if it has one.
+[[nodiscard]] std::optional<IpAddress> own_address(const model::Config& config, const std::string& interface);
 
 // Runs nft(8) and reads /proc. Takes up to a few seconds, so the running daemon does not call this.
 [[nodiscard]] Surroundings look_around(const model::Config& config);

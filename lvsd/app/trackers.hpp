@@ -49,13 +49,13 @@ public:
     using Run = std::function<void(const model::Tracker& tracker, Done done)>;
     TrackerSources(asio::io_context& loop, Tell tell, Run run);
 
-    // Replaces what is watched, and tells the state of everything that is known. What stays as it was is not
+    // Replaces the trackers, and tells each state that is known. An unchanged tracker is not
     // disturbed: a script that runs goes on, and its results so far count.
     void configure(const std::vector<model::Tracker>& trackers);
     // Whether a virtual service has its quorum.
     void set_service(const std::string& service, bool good);
     [[nodiscard]] bool knows_service(const std::string& service) const { return services_.contains(service); }
-    // The last finding about each tracker. Of a script it is that of its last run, also while `rise` or `fall` is not
+    // The last finding about each tracker. For a script it is that of its last run, also while `rise` or `fall` is not
     // reached.
     [[nodiscard]] const std::map<std::string, Finding>& findings() const { return findings_; }
     void stop();

@@ -78,4 +78,17 @@ std::optional<state::FastPath> FastShares::of(const std::vector<ipvs::ServiceKey
     return out;
 }
 
+void MaglevChecksums::on_read(const ipvs::FastPaths& paths) {
+    checksums_.clear();
+    for (const auto& [key, path] : paths)
+        if (path.checksum != 0) checksums_.emplace(key, path.checksum);
+}
+
+std::optional<std::uint32_t> MaglevChecksums::of(const std::vector<ipvs::ServiceKey>& keys) const {
+    std::optional<std::uint32_t> out;
+    for (const auto& key : keys)
+        if (const auto found = checksums_.find(key); found != checksums_.end()) out = out.value_or(0) + found->second;
+    return out;
+}
+
 }  // namespace lvs::app

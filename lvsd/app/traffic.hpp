@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The recent past of the kernel's counters: the rates of the last minute, and the share of packets on the fast path. Pure.
-// Private to lvs_app.
+// The recent past of the kernel's counters: the rates of the last minute, and the share of packets on the fast path.
+// Also the checksums of Maglev tables, which the kernel tells with them. Pure. Private to lvs_app.
 #pragma once
 
 #include <map>
@@ -43,6 +43,16 @@ private:
         std::uint64_t latest = 0, latest_fast = 0;  // between the last two readings that differed
     };
     std::map<ipvs::ServiceKey, Entry> entries_;
+};
+
+class MaglevChecksums {
+public:
+    void on_read(const ipvs::FastPaths& paths);
+    // The checksum of a service with these entries in the kernel. Absent: it does not have the scheduler mh of our module.
+    [[nodiscard]] std::optional<std::uint32_t> of(const std::vector<ipvs::ServiceKey>& keys) const;
+
+private:
+    std::map<ipvs::ServiceKey, std::uint32_t> checksums_;
 };
 
 }  // namespace lvs::app

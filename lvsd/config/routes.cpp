@@ -10,6 +10,7 @@
 #include <tuple>
 
 #include "lvsd/config/value.hpp"
+#include "lvsd/model/late.hpp"
 
 namespace lvs::config {
 namespace {
@@ -95,17 +96,31 @@ private:
                     fmt::format("`{}` and `routes` cannot be used together; add a route without `host`, with these "
                                 "servers",
                                 key));
+        const bool is_late = model::decides_once(draft_.service);
         for (const auto key : kOfIpvs)
-            if (fields.given(key))
+            if (fields.given(key) &&
+                !(is_late && (key == "fast_path" || key == "drain_timeout" || key == "on_failure")))
                 report_.warn(fields.place_of(key),
                              fmt::format("`{}` has no effect on a service with `routes`; remove it", key));
         check_tls();
+        if (draft_.service.decide == model::Decide::once) check_once();
         check_proxy(draft_.service.proxy);
         const auto by_via = [](const CheckDraft& each) { return each.check.via == Via::service; };
         if (std::ranges::any_of(draft_.checks, by_via))
             report_.add(fields.place_of("check"),
                         "`via = \"service\"` goes through IPVS, but lvsd-proxy serves a service with "
                         "`routes`; remove `via`");
+    }
+
+    void check_once() {
+        auto service = draft_.service;
+        for (const auto& each : draft_.servers)
+            if (each.address_known) service.servers.push_back(each.server);
+        if (const auto obstacle = model::late_obstacle(service); !obstacle.empty())
+            report_.add(draft_.fields.place_of("decide"),
+                        fmt::format("`decide = \"once\"` does not work with {}, because lvsd-proxy sees only the "
+                                    "first bytes; remove one of them",
+                                    obstacle));
     }
 
     void check_tls() {
@@ -195,7 +210,10 @@ void validate_routes(const ServiceDraft& draft, Report& report) {
     if (draft.fields.given("routes")) return RouteRules(draft, report).check();
     for (const auto& row : model::proxy_rows())
         if (const auto key = row.key.key; draft.fields.given(key))
-            report.add(draft.fields.place_of(key), fmt::format("`{}` needs `routes`; add a route, or remove it", key));
+            report.add(
+                draft.fields.place_of(key),
+                fmt::format("`{}` needs `routes`{}; add a route, or remove it", key,
+                            key == "decide" ? ", and clients that speak first, unlike those of SMTP or MySQL" : ""));
 }
 
 void add_server(ServiceDraft& service, HttpRoute& route, ServerDraft&& server, Report& report) {

@@ -7,11 +7,11 @@ pkg_check_modules(NCURSES REQUIRED IMPORTED_TARGET ncursesw)
 lvs_library(lvs_ctl bus.cpp fetch.cpp terminal.cpp table.cpp cells.cpp status.cpp lists.cpp watch_line.cpp doctor.cpp
     trace.cpp packets.cpp capture.cpp top.cpp)
 lvs_library(lvs_ctl_new first_config.cpp)
-target_link_libraries(lvs_ctl_new PUBLIC lvs_ctl CLI11::CLI11)
+target_link_libraries(lvs_ctl_new PUBLIC lvs_base)
 target_link_libraries(lvs_ctl PUBLIC lvs_ipvs lvs_state lvs_events PRIVATE lvs_proxy_router PkgConfig::SYSTEMD)
 
 # One file per group of commands; each has a table that main.cpp goes through.
 add_executable(lvsctl main.cpp show.cpp watch.cpp change.cpp config_check.cpp config_new.cpp
-    doctor_command.cpp trace_command.cpp lvsd_program.cpp top_command.cpp)
+    doctor_command.cpp trace_command.cpp lvsd_program.cpp top_command.cpp hand_over.cpp)
 target_link_libraries(lvsctl PRIVATE lvs_ctl lvs_ctl_new CLI11::CLI11 Boost::json PkgConfig::SYSTEMD PkgConfig::NCURSES)
 install(TARGETS lvsctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

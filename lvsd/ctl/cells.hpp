@@ -39,7 +39,8 @@ template <class E>
 
 // ---- parts of both lvsctl status and lvsctl top; status.cpp
 
-[[nodiscard]] std::string role_text(const state::Snapshot& snapshot);  // "lb-a is master"
+[[nodiscard]] std::string role_text(const state::Snapshot& snapshot);    // "lb-a is master"
+[[nodiscard]] std::string member_text(const state::Snapshot& snapshot);  // "lb-a announces 192.0.2.10"
 [[nodiscard]] Cell peer_cell(const state::Peer& peer, state::WallTime now);
 [[nodiscard]] Cell concern_cell(const state::Concern& concern, state::WallTime now);
 [[nodiscard]] std::string totals_text(const state::Totals& totals);

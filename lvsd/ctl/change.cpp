@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The commands plan and apply, and the commands that set and remove overrides of servers and routers.
+// The commands plan and apply, and the commands that set and remove overrides of servers, of routers and of the
+// whole director.
 #include <fmt/core.h>
 
 #include <boost/json.hpp>
 #include <filesystem>
+#include <thread>
 
+#include "lvsd/ctl/cells.hpp"
 #include "lvsd/ctl/command.hpp"
 
 namespace lvs::ctl {
@@ -14,12 +17,6 @@ namespace {
 namespace json = boost::json;
 
 constexpr std::uint64_t kLong = 120'000'000;  // microseconds; lvsd needs long to plan a large file
-
-int complain_about(const Error& error) {
-    if (error.code != std::errc::operation_canceled) return complain(error);
-    fmt::print(stderr, "lvsctl: {}\n", printable_lines(error.context));  // lvsd's reason
-    return kFailed;
-}
 
 // lvsd reads the file and has another working directory, so it needs an absolute path.
 std::string absolute(const std::string& path) {
@@ -45,7 +42,7 @@ public:
     }
     int run(const Context& context) override {
         const auto answer = ask(context.source, {"Plan", {absolute(file_)}, kLong});
-        if (!answer) return complain_about(answer.error());
+        if (!answer) return complain(answer.error());
         const auto plan = json::parse(*answer);
         const int printed = context.json ? print(*answer + '\n') : print_paged(readable(plan), context.use_pager);
         if (printed != 0) return kFailed;
@@ -65,7 +62,7 @@ public:
     }
     int run(const Context& context) override {
         const auto answer = ask(context.source, {"Apply", {absolute(file_), force_}, kLong});
-        if (!answer) return complain_about(answer.error());
+        if (!answer) return complain(answer.error());
         if (context.json) return print(*answer + '\n');
         const auto plan = json::parse(*answer);
         return print(plan.at("changes").as_bool() ? readable(plan) : "Nothing changed.\n");
@@ -82,15 +79,6 @@ std::uint64_t microseconds(const std::string& span) {
     if (span.empty()) return 0;
     const auto value = parse_duration(span);
     return static_cast<std::uint64_t>(value->count()) / 1000;
-}
-
-const CLI::Validator& is_duration() {
-    static const CLI::Validator check(
-        [](std::string& text) {
-            return parse_duration(text) ? std::string() : "expected a duration such as 30s or 2h";
-        },
-        "DURATION", "duration");
-    return check;
 }
 
 void warn_unless_stored(const json::value& answer) {
@@ -135,7 +123,7 @@ public:
         const auto answer =
             ask(context.source,
                 {"OverrideServer", {target_, action, weight, microseconds(timeout_), microseconds(expires_), reason_}});
-        if (!answer) return complain_about(answer.error());
+        if (!answer) return complain(answer.error());
         return context.json ? print(*answer + '\n') : report(json::parse(*answer), action);
     }
 
@@ -188,8 +176,8 @@ public:
     int run(const Context& context) override {
         if (router_.empty())
             if (const int status = find_the_only_one(context); status != 0) return status;
-        const auto answer = ask(context.source, {"OverrideRouter", {router_, std::string(action_)}});
-        if (!answer) return complain_about(answer.error());
+        const auto answer = ask(context.source, {"OverrideRouter", {router_, std::string(action_)}, kLong});
+        if (!answer) return complain(answer.error());
         if (context.json) return print(*answer + '\n');
         warn_unless_stored(json::parse(*answer));
         return print(printable(fmt::format("{}: {}", action_, router_)) + '\n');
@@ -198,7 +186,7 @@ public:
 private:
     int find_the_only_one(const Context& context) {
         const auto described = fetch_description(context.source);
-        if (!described) return complain_about(described.error());
+        if (!described) return complain(described.error());
         const auto whole = json::parse(*described);
         const auto& routers = whole.at("routers").as_array();
         if (routers.size() != 1) {
@@ -222,7 +210,7 @@ struct Failover : RouterCommand {
     Failover()
         : RouterCommand("failover",
                         "This director stays backup until the other one fails, until lvsctl release, or until lvsd "
-                        "restarts here. On a backup this changes nothing.") {}
+                        "is stopped here. On a backup this changes nothing.") {}
 };
 struct Hold : RouterCommand {
     Hold()
@@ -233,6 +221,46 @@ struct Hold : RouterCommand {
 };
 struct Release : RouterCommand {
     Release() : RouterCommand("release", "") {}
+};
+
+// ---- this director among active ones ----------------------------------------------------------------------
+
+// Gives the order, and shows the membership until it no longer changes by itself. It must then be `goal`.
+int change_membership(const Context& context, const Question& order, std::string_view goal) {
+    const auto answer = ask(context.source, order);
+    if (!answer) return complain(answer.error());
+    warn_unless_stored(json::parse(*answer));
+    for (std::string shown;; std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
+        const auto overview = fetch_overview(context.source, {});
+        if (!overview) return complain(overview.error());
+        const auto& cluster = overview->cluster;
+        const auto line = printable(member_text(*overview)) + '\n';
+        if (!context.json && std::exchange(shown, line) != line && print(line) != 0) return kFailed;
+        if (cluster.membership == "leaving" || cluster.membership == "starting") continue;
+        if (cluster.membership == goal || cluster.membership.empty())
+            return context.json ? print(*answer + '\n') : kDone;
+        fmt::print(stderr, "lvsctl: somebody else has given the opposite order meanwhile\n");
+        return kFailed;
+    }
+}
+
+class Leave : public Command {
+public:
+    void declare(CLI::App& app) override {
+        app.add_flag("--force", force_, "leave even if no other director announces anything");
+        app.footer(
+            "Routers are told to prefer other directors. When the traffic has left, or after `leave_timeout`, the "
+            "addresses are withdrawn and this command ends. The order survives restarts; lvsctl join ends it.");
+    }
+    int run(const Context& context) override { return change_membership(context, {"Leave", {force_}}, "left"); }
+
+private:
+    bool force_ = false;
+};
+
+struct Join : Command {
+    void declare(CLI::App& app) override { app.footer("Addresses whose servers are up are announced at once."); }
+    int run(const Context& context) override { return change_membership(context, {"Join"}, "joined"); }
 };
 
 constexpr std::array kChange{
@@ -247,10 +275,21 @@ constexpr std::array kChange{
     CommandRow{"failover", "make the other director master", make_command<Failover>},
     CommandRow{"hold", "prevent this director from becoming master", make_command<Hold>},
     CommandRow{"release", "end `hold` or `failover`", make_command<Release>},
+    CommandRow{"leave", "hand the traffic to the other active directors, then withdraw", make_command<Leave>},
+    CommandRow{"join", "end `leave`", make_command<Join>},
     CommandRow{"weight", "set the weight of a server in place of the configured one", make_command<SetWeight>},
 };
 
 }  // namespace
+
+const CLI::Validator& is_duration() {
+    static const CLI::Validator check(
+        [](std::string& text) {
+            return parse_duration(text) ? std::string() : "expected a duration such as 30s or 2h";
+        },
+        "DURATION", "duration");
+    return check;
+}
 
 std::span<const CommandRow> change_commands() {
     return kChange;

@@ -53,19 +53,22 @@ std::unique_ptr<Command> make_command() {
 }
 
 // The tables, each in the file that implements its commands.
-[[nodiscard]] std::span<const CommandRow> show_commands();    // show.cpp
-[[nodiscard]] std::span<const CommandRow> watch_commands();   // watch.cpp
-[[nodiscard]] std::span<const CommandRow> change_commands();  // change.cpp
-[[nodiscard]] std::span<const CommandRow> config_commands();  // config_check.cpp
-[[nodiscard]] std::span<const CommandRow> doctor_commands();  // doctor_command.cpp
-[[nodiscard]] std::span<const CommandRow> trace_commands();   // trace_command.cpp
-[[nodiscard]] std::span<const CommandRow> top_commands();     // top_command.cpp
+[[nodiscard]] std::span<const CommandRow> show_commands();       // show.cpp
+[[nodiscard]] std::span<const CommandRow> watch_commands();      // watch.cpp
+[[nodiscard]] std::span<const CommandRow> change_commands();     // change.cpp
+[[nodiscard]] std::span<const CommandRow> config_commands();     // config_check.cpp
+[[nodiscard]] std::span<const CommandRow> doctor_commands();     // doctor_command.cpp
+[[nodiscard]] std::span<const CommandRow> trace_commands();      // trace_command.cpp
+[[nodiscard]] std::span<const CommandRow> top_commands();        // top_command.cpp
+[[nodiscard]] std::span<const CommandRow> hand_over_commands();  // hand_over.cpp
 
 // ---- shared by the commands
 
+[[nodiscard]] const CLI::Validator& is_duration();
+
 // Fetches the whole state. After an error it prints the error on standard error and returns nothing.
 [[nodiscard]] std::optional<state::Snapshot> fetch_snapshot(const Context& context);
-// Prints on standard error that lvsd cannot be reached, and what to do. Returns kFailed.
+// Prints on standard error why lvsd refused, or that it cannot be reached and what to do. Returns kFailed.
 int complain(const Error& error);
 
 }  // namespace lvs::ctl

@@ -2,6 +2,7 @@
 #include <variant>
 
 #include "lvsd/ctl/bus.hpp"
+#include "lvsd/runtime/warden_link.hpp"
 
 namespace lvs::ctl {
 namespace {
@@ -16,7 +17,11 @@ int append(sd_bus_message* call, const Argument& argument) {
 
 std::expected<std::string, CallFailure> ask_at(const Source& source, const Question& question) {
     const auto connection = Connection::open(source);
-    if (!connection) return std::unexpected(CallFailure{connection.error(), ""});
+    if (!connection) {
+        const auto warden =
+            source.way == Way::socket ? call_warden(source.socket, std::chrono::seconds(1)) : std::nullopt;
+        return std::unexpected(CallFailure{connection.error(), warden ? warden->sentence : ""});
+    }
     const auto fill = [&question](sd_bus_message* call) {
         int r = 0;
         for (const auto& argument : question.arguments)

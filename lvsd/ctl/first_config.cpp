@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The questions of `lvsctl config new`, and the file that the answers make.
+#include "lvsd/ctl/first_config.hpp"
+
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <set>
 
-#include "lvsd/ctl/config_new.hpp"
+#include "lvsd/base/base.hpp"
 
 namespace lvs::ctl {
 namespace {

@@ -13,8 +13,8 @@ using namespace lvs;
 constexpr const char* kDefaultSocket = "/run/lvsd/lvsd.sock";
 
 constexpr std::span<const ctl::CommandRow> (*kTables[])() = {
-    ctl::show_commands,  ctl::top_commands,    ctl::trace_commands, ctl::doctor_commands,
-    ctl::watch_commands, ctl::change_commands, ctl::config_commands};
+    ctl::show_commands,  ctl::top_commands,    ctl::trace_commands,     ctl::doctor_commands,
+    ctl::watch_commands, ctl::change_commands, ctl::hand_over_commands, ctl::config_commands};
 
 struct Frame {
     CLI::App app{

@@ -192,6 +192,10 @@ std::span<const CommandRow> show_commands() {
 }
 
 int complain(const Error& error) {
+    if (error.code == std::errc::operation_canceled) {  // the words of lvsd or its warden
+        fmt::print(stderr, "lvsctl: {}\n", printable_lines(error.context));
+        return kFailed;
+    }
     fmt::print(stderr, "lvsctl: cannot reach lvsd: {}\n", printable(to_string(error)));
     if (error.code == std::errc::permission_denied)
         fmt::print(stderr, "Every user may read the state: the private socket should have mode 0666.\n");

@@ -48,6 +48,7 @@ void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
          {fmt::format("{}; lvsd {}, up {}", role_text(snapshot), daemon.version, short_span(view.now - daemon.started)),
           Tone::bold},
          view.width);
+    if (!snapshot.routers.empty() && !cluster.membership.empty()) wrap(out, {member_text(snapshot)}, view.width);
     for (const auto& peer : cluster.peers) {
         wrap(out, peer_cell(peer, view.now), view.width);
         if (peer.connections) wrap(out, connections_cell(daemon.totals.ipvs_connections(), peer), view.width);
@@ -119,7 +120,9 @@ std::string brief_services(const Overview& overview, const View& view) {
 std::string fast_path_text(const FastPath& path) {
     if (!path.obstacle.empty()) return "fast path: not used, " + path.obstacle;
     if (!path.percent) return "fast path: ready, there were no packets yet";
-    if (*path.percent == 0) return "fast path: ready, but the latest connections were too short, marked or tracked";
+    if (*path.percent == 0)
+        return "fast path: ready, but not used lately: connections were too short, marked or tracked, or most packets "
+               "on the interface were for others";
     return fmt::format("fast path: {} % of the latest packets", *path.percent);
 }
 
@@ -235,7 +238,15 @@ std::string overrides_text(const Snapshot& snapshot, const View& view) {
 
 }  // namespace
 
+std::string member_text(const Snapshot& snapshot) {
+    const auto& cluster = snapshot.cluster;
+    if (cluster.membership.empty()) return cluster.name + " has no [announce]";
+    return fmt::format("{} {}{}{}", cluster.name, membership_text(cluster.membership, cluster.announces),
+                       cluster.membership_reason.empty() ? "" : ": ", cluster.membership_reason);
+}
+
 std::string role_text(const Snapshot& snapshot) {
+    if (snapshot.routers.empty() && !snapshot.cluster.membership.empty()) return member_text(snapshot);
     std::size_t all = 0, masters = 0, backups = 0;
     for (const auto& router : snapshot.routers)
         for (const auto& instance : router.instances) {
@@ -253,7 +264,8 @@ Cell peer_cell(const Peer& peer, WallTime now) {
     auto text = peer.summary;
     if (peer.state == PeerState::gone) text += fmt::format(", silent for {}", short_span(now - peer.heard));
     if (peer.state == PeerState::stopped) text += fmt::format(" {} ago", short_span(now - peer.since));
-    const bool is_fine = peer.state == PeerState::present && peer.ready && peer.same_config && peer.contested.empty();
+    const bool is_fine = peer.state == PeerState::present && peer.ready && peer.same_config && peer.same_tables &&
+                         peer.contested.empty();
     return {text, is_fine ? Tone::good : Tone::warn};
 }
 
@@ -315,7 +327,9 @@ std::string render_service(const Service& service, const View& view) {
     wrap(head, {service_text(service, view.now), tone_of(service.state)}, view.width);
     if (service.unheld)
         wrap(head, {"no virtual router and no interface has " + to_string(*service.unheld), Tone::bad}, view.width);
+    if (!service.late_binding.empty()) wrap(head, {"late binding: " + service.late_binding}, view.width);
     if (service.fast_path) wrap(head, {fast_path_text(*service.fast_path)}, view.width);
+    if (service.maglev) wrap(head, {fmt::format("Maglev table: checksum {}", *service.maglev)}, view.width);
     return to_text(head, view.color) + '\n' +
            table_of_servers(service.servers, view.now).render(view.color, view.width);
 }

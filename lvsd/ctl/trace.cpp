@@ -239,8 +239,8 @@ std::optional<Client> parse_client(std::string_view text) {
 
 Traced trace(const Client& client, const Service& service, const Tables& tables) {
     Traced out;
-    if (!tables.entry) {
-        out.why = service.forward == "proxy"
+    if (!tables.entry || service.scheduler == "routes") {
+        out.why = service.scheduler == "routes"
                       ? "lvsd-proxy takes it, and chooses a server for each request; give a URL instead of the client"
                       : "the service is not in the kernel's table";
         return out;

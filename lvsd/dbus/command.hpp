@@ -13,12 +13,13 @@
 namespace lvs::dbus {
 
 struct Command {
-    enum class Verb : std::uint8_t { plan, apply, server, router };
+    enum class Verb : std::uint8_t { plan, apply, server, router, member };
     Verb verb = Verb::plan;
     std::string target;  // plan, apply: a file, empty = the one in force; server: SERVICE/SERVER; router: its name
-    std::string action;  // server: "drain", "weight", ...; router: "failover", "hold", "release"
+    std::string
+        action;  // server: "drain", "weight", ...; router: "failover", "hold", "release"; member: "leave", "join"
     std::string reason;
-    bool force = false;        // apply: even if it removes more servers than `guard` allows
+    bool force = false;        // apply: even if it removes more servers than `guard` allows; leave: even alone
     std::uint32_t weight = 0;  // server, "weight"
     Duration timeout{};        // server, "drain" and "maintenance": connections left then are cut; 0 = never
     Duration expires{};        // server: the override ends then; 0 = never

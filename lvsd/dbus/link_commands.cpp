@@ -40,6 +40,7 @@ Polkit::Question question_of(const Command& command) {
         case Command::Verb::server:
             return {kMayOverride, command.action, command.target};
         case Command::Verb::router:
+        case Command::Verb::member:
             return {kMayFailover, command.action, command.target};
     }
     return {};
@@ -124,6 +125,17 @@ int override_router(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error
     return carry_out(m, command);
 }
 
+int leave_cluster(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
+    int force = 0;
+    if (const int r = sd_bus_message_read(m, "b", &force); r < 0) return r;
+    return carry_out(
+        m, {.verb = Command::Verb::member, .target = {}, .action = "leave", .reason = {}, .force = force != 0});
+}
+
+int join_cluster(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
+    return carry_out(m, {.verb = Command::Verb::member, .target = {}, .action = "join", .reason = {}});
+}
+
 // ---- servers and routers ----------------------------------------------------------------------------------
 
 Command for_server(void* userdata, const char* action) {
@@ -199,11 +211,14 @@ sd_bus_vtable method_row(const char* name, const char* arguments, const char* re
 }
 
 std::vector<sd_bus_vtable> manager_commands() {
-    return {method("Plan", "s", "path\0json\0", plan), method("Apply", "sb", "path\0force\0json\0", apply),
+    return {method("Plan", "s", "path\0json\0", plan),
+            method("Apply", "sb", "path\0force\0json\0", apply),
             method("Reload", "", "json\0", reload),
             method("OverrideServer", "ssutts", "target\0action\0weight\0timeout_us\0expires_us\0reason\0json\0",
                    override_server),
-            method("OverrideRouter", "ss", "router\0action\0json\0", override_router)};
+            method("OverrideRouter", "ss", "router\0action\0json\0", override_router),
+            method("Leave", "b", "force\0json\0", leave_cluster),
+            method("Join", "", "json\0", join_cluster)};
 }
 
 std::vector<sd_bus_vtable> server_commands() {

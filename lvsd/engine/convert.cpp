@@ -45,12 +45,19 @@ ipvs::ServiceSettings service_settings(const model::VirtualService& service) {
     out.scheduler = service.scheduler;
     out.flags = scheduler_flags(service.scheduler_flags);
     if (service.fallback && model::has_fallback_flag(service)) out.flags |= ipvs::kSched1;
+    // Active directors need the same table, whatever each has seen before.
+    if (service.fallback && service.scheduler == "mh" && service.announce != model::Announce::never)
+        out.flags |= ipvs::kSched3 | (service.persistence ? 0 : ipvs::kSyncLasting);
     if (service.one_packet) out.flags |= ipvs::kOnePacket;
     if (!service.retry) out.flags |= ipvs::kNoRetry;
     if (service.fast_path == model::FastPath::always) out.flags |= ipvs::kFastAlways;
     if (service.fast_path == model::FastPath::never) out.flags |= ipvs::kFastNever;
     out.netmask = v4 ? v4_mask(32) : 128;
     out.persistence_engine = service.persistence_engine;
+    if (service.is_proxied()) {  // a module without late binding must not choose a server
+        out.flags = (out.flags & (ipvs::kFastAlways | ipvs::kFastNever)) | ipvs::kLate;
+        return {.scheduler = "none", .flags = out.flags, .netmask = out.netmask, .persistence_engine = {}};
+    }
     if (!service.persistence) return out;
     out.flags |= ipvs::kPersistent;
     out.persistence_seconds =

@@ -80,6 +80,23 @@ void Engine::on_role(Time now, std::string_view router, Family family, bool is_m
     impl_->on_role(now, router, family, is_master, out);
 }
 
+void Engine::on_late_binding(Time now, Family family, LateMeans means, Changes& out) {
+    if (std::exchange(impl_->late_means[family], means) == means) return;
+    for (auto& service : impl_->services) {
+        auto& status = service->status;
+        const auto late = impl_->late_of(*status.config, status.late);
+        if (std::exchange(status.late, late) != late)
+            Judge(impl_->slots, impl_->desired, &impl_->touched).all(now, *service, out);
+    }
+}
+
+bool Engine::binds_late() const {
+    const auto is_late = [](const auto& service) { return service->status.late != Late::no; };
+    const auto can = [](const auto& entry) { return entry.second != LateMeans::none; };
+    return std::ranges::any_of(impl_->late_means, can) &&
+           (std::ranges::any_of(impl_->services, is_late) || std::ranges::any_of(impl_->leaving, is_late));
+}
+
 void Engine::set_admin(Time now, const ServerId& server, std::optional<AdminOverride> value, Changes& out) {
     const auto known = impl_->overrides.find(server);
     auto all = known == impl_->overrides.end() ? Overrides{} : known->second;

@@ -31,7 +31,8 @@
 // follows a router.
 //
 // A service with routes is served by lvsd-proxy. It has the same health, weights and states, but no entry in desired(): its
-// weights are those of service_list().
+// weights are those of service_list(). With late binding it has an entry as well. If a reload ends its late binding, the
+// entry stays for the connections that it has.
 //
 // A check through its service (`via = "service"`) has a via entry of its own: in desired(), an IPVS service for a
 // firewall mark, with the one server, forwarded as the service does; via.hpp. Via entries are there whether the
@@ -187,6 +188,9 @@ struct ServerStatus {
 };
 // Where the kernel's table has it, in the entry of that key.
 [[nodiscard]] ipvs::DestKey dest_key(const ipvs::ServiceKey& key, const ServerStatus& server);
+enum class Late : std::uint8_t { no, open, closed };  // closed: lvsd-proxy gets all new connections
+// The kernel can do nothing; keep bound connections; bind those of services with `decide = "once"`; or of all.
+enum class LateMeans : std::uint8_t { none, keeps, when_asked, all };
 struct ServiceStatus {
     const model::VirtualService* config = nullptr;  // valid until the next configure()
     std::vector<ipvs::ServiceKey> keys;             // one for each of its addresses
@@ -198,8 +202,10 @@ struct ServiceStatus {
     bool panics = false;
     bool is_active = true;    // false: it follows a router that is not master here
     bool is_leaving = false;  // no longer in the configuration
+    Late late = Late::no;
     std::uint32_t servers_up = 0;
     std::vector<ServerStatus> servers;  // in file order, then the sorry server, then those that leave
+    [[nodiscard]] bool uses_ipvs() const { return !config->is_proxied() || late != Late::no; }
 };
 
 struct Verdict {
@@ -256,6 +262,7 @@ public:
     void on_run(Time now, CheckId id, const Run& run, Changes& out);
     // A virtual router became master of a family, or ceased to be.
     void on_role(Time now, std::string_view router, Family family, bool is_master, Changes& out);
+    void on_late_binding(Time now, Family family, LateMeans means, Changes& out);
     // An override for a server that does not exist waits for it. Absent: dropped.
     void set_admin(Time now, const ServerId& server, std::optional<AdminOverride> value, Changes& out);
     void set_weight(Time now, const ServerId& server, std::optional<WeightOverride> value, Changes& out);
@@ -275,6 +282,7 @@ public:
     [[nodiscard]] const std::string* via(const ipvs::ServiceKey& key) const;
     [[nodiscard]] std::size_t vias() const;
     [[nodiscard]] bool is_waiting_for_verdicts() const;
+    [[nodiscard]] bool binds_late() const;  // a service with routes has an entry in desired()
     [[nodiscard]] const model::Config& config() const;
     [[nodiscard]] bool is_master(std::string_view router, Family family) const;
     // Absent: there is no such service.

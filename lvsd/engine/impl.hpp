@@ -62,6 +62,7 @@ struct Server {
     bool drained = false;
     std::optional<Time> quiet_since;  // draining, and no established connections
     std::optional<Time> ramp_since;
+    std::uint32_t proxied = 0;  // draining, with late binding: its requests in lvsd-proxy
     Failures failures;
 };
 
@@ -188,6 +189,7 @@ struct Knowledge {
     std::map<std::pair<Time, std::uint64_t>, Service*> timers;
     std::set<Service*, BySerial> draining;
     std::map<std::pair<std::string, Family>, bool> roles;
+    std::map<Family, LateMeans> late_means;
 };
 
 struct Engine::Impl : Knowledge {
@@ -228,6 +230,7 @@ struct Engine::Impl : Knowledge {
     void leave_all(Time now, const Services& gone, const Keys& live, Changes& out);
     void replace(Time now, std::unique_ptr<Service> service, Changes& out);
     [[nodiscard]] bool is_active(const model::VirtualService& config) const;
+    [[nodiscard]] Late late_of(const model::VirtualService& of, Late before) const;
     [[nodiscard]] bool was_in_use(const ipvs::ServiceKey& key, const Endpoint& server) const;
     [[nodiscard]] CheckId intern(const model::VirtualService& service, const model::RealServer& server,
                                  const model::Check& check);

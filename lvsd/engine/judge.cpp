@@ -37,10 +37,15 @@ std::int64_t weight_of(const Sums& sums) {
     return out;
 }
 
+// keepalived takes 0 for 1, too.
+std::int64_t quorum_of(const model::VirtualService& config) {
+    return std::max<std::int64_t>(config.quorum, 1);
+}
+
 bool has_quorum(const Service& service) {
     const auto& config = *service.status.config;
     const auto hysteresis = std::int64_t{config.quorum_hysteresis};
-    const auto needed = std::int64_t{config.quorum} + (service.mode.quorum ? -hysteresis : hysteresis);
+    const auto needed = quorum_of(config) + (service.mode.quorum ? -hysteresis : hysteresis);
     return weight_of(service.sums) >= needed;
 }
 
@@ -73,7 +78,7 @@ Mode mode_of(const Service& service) {
     std::int64_t weight = 0;
     for (out.last_tier = 0; out.last_tier + 1 < kTiers; ++out.last_tier) {
         weight += sums.ready_weight.at(out.last_tier);
-        if (weight >= std::int64_t{config.quorum}) break;
+        if (weight >= quorum_of(config)) break;
     }
     out.avoids_suspects = sums.suspects != 0 && !out.panic && has_others(service, out);
     return out;
@@ -311,7 +316,7 @@ void Judge::tell(const Service& service, const Mode& before, Changes& out) const
     if (service.status.is_leaving) return;
     if (service.mode.quorum != before.quorum)
         out.emplace_back(QuorumChanged{config.name, service.mode.quorum,
-                                       fmt::format("weight {} of {}", weight_of(service.sums), config.quorum)});
+                                       fmt::format("weight {} of {}", weight_of(service.sums), quorum_of(config))});
     if (service.mode.panic != before.panic)
         out.emplace_back(
             PanicChanged{config.name, service.mode.panic,
@@ -327,7 +332,7 @@ void Judge::show_service(Time now, Service& service, Changes& out) {
     status.servers_up = static_cast<std::uint32_t>(sums.up - std::min(sums.up, avoided));
     status.reason = fmt::format("{} of {} servers up", status.servers_up, sums.total);
     if (!service.mode.quorum && sums.ready != 0)
-        status.reason += fmt::format(", no quorum: weight {} of {}", weight_of(sums), status.config->quorum);
+        status.reason += fmt::format(", no quorum: weight {} of {}", weight_of(sums), quorum_of(*status.config));
     if (service.mode.panic) status.reason += ", all are used";
     if (!status.is_active) status.reason += fmt::format(", not in the kernel: not master of {}", status.config->router);
     if (status.is_leaving) status.reason = "removed from the configuration";
@@ -356,7 +361,11 @@ bool Judge::write_server(const ipvs::ServiceKey& key, ipvs::Service& entry, cons
     const auto& status = service.status.servers[index];
     const auto& server = service.servers[index];
     const auto dest = dest_key(key, status);
-    if (status.effective_weight == 0 && !stays(service, index)) return entry.dests.erase(dest) != 0;
+    const bool is_only_proxied =
+        service.status.late != Late::no &&
+        (status.forward != model::Forward::nat || status.address.address.family() != service.status.config->family);
+    if (is_only_proxied || (status.effective_weight == 0 && !stays(service, index)))
+        return entry.dests.erase(dest) != 0;
     auto settings = server.dest;
     settings.weight = status.effective_weight;
     const auto [at, is_new] = entry.dests.try_emplace(dest);
@@ -366,19 +375,20 @@ bool Judge::write_server(const ipvs::ServiceKey& key, ipvs::Service& entry, cons
 }
 
 void Judge::write(Service& service, std::size_t index) {
-    if (!service.status.is_active || service.status.config->is_proxied()) return;
+    if (!service.status.is_active || !service.status.uses_ipvs()) return;
     for (const auto& key : service.status.keys)
         if (write_server(key, desired_[key], service, index)) touch(key);
 }
 
 void Judge::write_all(Service& service) {
     for (const auto& key : service.status.keys) {
-        if (!service.status.is_active || service.status.config->is_proxied()) {
+        if (!service.status.is_active || !service.status.uses_ipvs()) {
             remove(key);
             continue;
         }
         auto& entry = desired_.try_emplace(desired_.end(), key)->second;
         entry.settings = service_settings(*service.status.config);
+        if (service.status.late == Late::closed) entry.settings.flags |= ipvs::kLateClosed;
         entry.dests.clear();
         write_servers(key, entry, service);
         touch(key);

@@ -107,7 +107,7 @@ std::optional<Time> next_due(Time now, const Service& service) {
 void Engine::Impl::on_kernel(Time now, const ipvs::Table& table, Changes& out) {
     const std::vector<Service*> services_now(draining.begin(), draining.end());
     for (auto* service : services_now) {
-        if (service->status.config->is_proxied()) continue;
+        if (!service->status.uses_ipvs()) continue;
         for (std::size_t i = 0; i < service->servers.size(); ++i) {
             auto& status = service->status.servers[i];
             auto& server = service->servers[i];
@@ -116,8 +116,8 @@ void Engine::Impl::on_kernel(Time now, const ipvs::Table& table, Changes& out) {
             for (const auto& key : service->status.keys)
                 add_count(count, table, key, status);
             if (!count.is_quiet) continue;  // read before the weight was written
-            status.drain->connections = count.all;
-            const bool quiet = is_connection_oriented(*service) && count.active == 0;
+            status.drain->connections = count.all + server.proxied;
+            const bool quiet = is_connection_oriented(*service) && count.active + server.proxied == 0;
             if (!quiet) server.quiet_since.reset();
             if (quiet && !server.quiet_since) server.quiet_since = now;
         }
@@ -132,8 +132,11 @@ bool Engine::on_proxy(Time now, const Requests& requests, Changes& out) {
     for (auto* service : services) {
         for (std::size_t i = 0; i < service->servers.size(); ++i) {
             auto& status = service->status.servers[i];
-            if (is_draining(status, service->servers[i]) && now - status.drain->since >= kReported)
-                status.drain->connections = requests(service->status.config->name, status.address);
+            auto& server = service->servers[i];
+            if (!is_draining(status, server)) continue;
+            server.proxied = requests(service->status.config->name, status.address);
+            if (!service->status.uses_ipvs() && now - status.drain->since >= kReported)
+                status.drain->connections = server.proxied;
         }
         impl_->judge_again(now, *service, out);
     }

@@ -6,6 +6,7 @@
 
 #include "lvsd/engine/convert.hpp"
 #include "lvsd/engine/impl.hpp"
+#include "lvsd/model/late.hpp"
 
 namespace lvs::engine {
 namespace {
@@ -36,8 +37,31 @@ void add_leaving(Time now, Service& service, const ServerStatus& status, const S
 }
 
 // lvsd-proxy keeps the connections of removed servers by itself.
-Duration drain_time(const model::VirtualService& before, const model::VirtualService& after) {
-    return before.is_proxied() || after.is_proxied() ? Duration{} : after.drain_timeout;
+Duration drain_time(const ServiceStatus& before, const ServiceStatus& after) {
+    return before.uses_ipvs() && after.uses_ipvs() ? after.config->drain_timeout : Duration{};
+}
+
+// Servers in the kernel's entry that the configuration does not have. The former lvsd may have drained them.
+void drain_remains(Time now, Service& service, const ipvs::Table& kernel) {
+    const auto& status = service.status;
+    const auto entry = kernel.find(status.key), last = kernel.find(status.keys.back());
+    const auto timeout = drain_time(status, status);
+    if (entry == kernel.end() || timeout == Duration{}) return;
+    auto remains = entry->second.dests;
+    for (const auto& server : status.servers)
+        remains.erase(dest_key(status.key, server));
+    for (const auto& [key, dest] : remains) {
+        if (last == entry && dest.active_connections + dest.inactive_connections == 0) continue;
+        ServerStatus left;
+        left.address = key.address;
+        left.state = ServerState::draining;
+        left.since = now;
+        left.forward = dest.settings.forward;
+        left.follows_port = last != kernel.end() && !last->second.dests.contains(key);
+        Server server;
+        server.dest = dest.settings;
+        add_leaving(now, service, left, server, timeout);
+    }
 }
 
 const model::RealServer& server_at(const model::VirtualService& service, std::size_t index) {
@@ -91,6 +115,17 @@ bool Engine::Impl::is_active(const model::VirtualService& of) const {
     return role != roles.end() && role->second;
 }
 
+Late Engine::Impl::late_of(const model::VirtualService& of, Late before) const {
+    const auto means = late_means.find(of.family);
+    if (!of.is_proxied() || means == late_means.end() || means->second == LateMeans::none) return Late::no;
+    const auto needed = of.decide == model::Decide::once ? LateMeans::when_asked : LateMeans::all;
+    if (means->second >= needed && model::may_bind_late(of)) return Late::open;
+    const auto left = seen.find(service_keys(of).front());  // by the former lvsd
+    const bool was_late =
+        before != Late::no || (left != seen.end() && (left->second.settings.flags & ipvs::kLate) != 0);
+    return was_late ? Late::closed : Late::no;
+}
+
 bool Engine::Impl::was_in_use(const ipvs::ServiceKey& key, const Endpoint& server) const {
     const auto service = seen.find(key);
     if (service == seen.end()) return false;
@@ -132,6 +167,7 @@ std::unique_ptr<Service> Engine::Impl::build(Time now, const model::VirtualServi
     service->status.key = service->status.keys.front();
     service->status.since = now;
     service->status.is_active = is_active(of);
+    service->status.late = late_of(of, before == nullptr ? Late::no : before->status.late);
     service->configured = of.servers.size();
     const auto all = of.servers.size() + (of.sorry_server ? 1 : 0);
     service->servers.reserve(all);
@@ -139,12 +175,12 @@ std::unique_ptr<Service> Engine::Impl::build(Time now, const model::VirtualServi
     for (const auto& server : of.servers)
         add_server(now, *service, server, false);
     if (of.sorry_server) add_server(now, *service, *of.sorry_server, true);
-    if (before != nullptr) take_over(now, *service, *before);
+    before != nullptr ? take_over(now, *service, *before) : drain_remains(now, *service, seen);
     return service;
 }
 
 void Engine::Impl::take_over(Time now, Service& service, const Service& before) const {
-    const auto timeout = drain_time(*before.status.config, *service.status.config);
+    const auto timeout = drain_time(before.status, service.status);
     service.status.state = before.status.state;
     service.status.since = before.status.since;
     service.mode = before.mode;
@@ -186,11 +222,12 @@ std::unique_ptr<Service> Engine::Impl::leave(Time now, const Service& before, co
     service->status.is_leaving = true;
     service->status.since = now;
     service->status.is_active = before.status.is_active;
+    service->status.late = before.status.late == Late::no ? Late::no : Late::closed;
     for (const auto& key : before.status.keys)
         if (!live.contains(key)) service->status.keys.push_back(key);
     if (service->status.keys.empty()) return nullptr;
     service->status.key = service->status.keys.front();
-    const auto timeout = drain_time(*service->leaving, *service->leaving);
+    const auto timeout = drain_time(before.status, service->status);
     if (timeout > Duration{} && before.status.is_active)
         for (std::size_t i = 0; i < before.servers.size(); ++i)
             if (has_traffic(before.status.servers[i], before.servers[i]))

@@ -209,6 +209,10 @@ constexpr std::array kPeer{
                     [](Samples& out, const PeerRow& row) { out.add(row.peer.ready ? 1 : 0); }},
     Family<PeerRow>{"lvsd_peer_same_config", kGauge, "1 if its configuration is the same as ours.",
                     [](Samples& out, const PeerRow& row) { out.add(row.peer.same_config ? 1 : 0); }},
+    Family<PeerRow>{"lvsd_peer_same_tables", kGauge, "1 if its announced services have the same Maglev tables as ours.",
+                    [](Samples& out, const PeerRow& row) {
+                        if (!row.peer.membership.empty()) out.add(row.peer.same_tables ? 1 : 0);
+                    }},
     Family<PeerRow>{"lvsd_peer_contested_routers", kGauge, "Virtual routers of which both directors are master.",
                     [](Samples& out, const PeerRow& row) { out.add(row.peer.contested.size()); }},
     Family<PeerRow>{"lvsd_peer_servers_up", kGauge, "Servers that it sees as up.",
@@ -271,6 +275,11 @@ constexpr std::array kService{
                        [](Samples& out, const ServiceRow& row) { out.add(row.service.servers_total); }},
     Family<ServiceRow>{"lvsd_service_servers_up", kGauge, "Its servers that are up.",
                        [](Samples& out, const ServiceRow& row) { out.add(row.service.servers_up); }},
+    Family<ServiceRow>{"lvsd_service_maglev_checksum", kGauge,
+                       "Of the table of the scheduler mh. Directors with the same number choose the same servers.",
+                       [](Samples& out, const ServiceRow& row) {
+                           if (row.service.maglev) out.add(*row.service.maglev);
+                       }},
     Family<ServiceRow>{"lvsd_service_active_connections", kGauge, "Active connections now.",
                        [](Samples& out, const ServiceRow& row) { out.add(row.service.active_connections); }},
     Family<ServiceRow>{"lvsd_service_inactive_connections", kGauge, "Inactive connections now.",

@@ -147,6 +147,16 @@ constexpr std::array kGlobal{
              "`true` their next connection goes to another server. With `false` they stay until the persistence time "
              "is over. lvsd sets net.ipv4.vs.expire_quiescent_template in the same way as `expire_nodest_conn`.",
          .example = "false"}),
+    member<&Global::restart_lease>(
+        {.key = "restart_lease",
+         .min = 0,
+         .max = 3600 * kSecond,
+         .doc =
+             "If lvsd restarts or crashes, this director keeps its virtual and announced addresses for this time, and "
+             "the kernel goes on balancing. If lvsd has not started again by then, another director takes over. "
+             "With our kernel module a master also keeps its role while lvsd stalls for this time. With \"0s\" another "
+             "director takes over at once.",
+         .example = R"("3s")"}),
 };
 
 constexpr std::array kNotify{
@@ -176,23 +186,6 @@ constexpr std::array kNotify{
                               .max = 3600 * kSecond,
                               .doc = "lvsd kills a program that runs longer than this, and everything it started.",
                               .example = R"("30s")"}),
-};
-
-constexpr std::array kAnnounce{
-    member<&Announcing::table>(
-        {.key = "table",
-         .min = 1,
-         .max = 0xffffffff,
-         .doc = "The number of the routing table for the addresses of services with `announce`. Use a table of its "
-                "own: 253, 254 and 255 are those of the kernel. lvsd never touches routes of others in it.",
-         .example = "112"}),
-    member<&Announcing::hold_down>(
-        {.key = "hold_down",
-         .min = 0,
-         .max = 3600 * kSecond,
-         .doc = "An address whose servers fail gets worse at once. It gets better when its servers have been well for "
-                "this time, so that servers that come and go do not keep the routers busy.",
-         .example = R"("30s")"}),
 };
 
 constexpr std::array kService{
@@ -234,7 +227,8 @@ constexpr std::array kService{
          .max = 3,
          .choices = kSchedulerFlags,
          .doc = "Flags of the scheduler. For `sh` and `mh`, flag 1 is also called `sh-fallback` or `mh-fallback`, and "
-                "flag 2 `sh-port` or `mh-port`.",
+                "flag 2 `sh-port` or `mh-port`. With flag 3, the `mh` of lvsd's module gives servers with weight 0 no "
+                "slots; lvsd sets it for services with `announce` and `fallback`.",
          .example = R"(["mh-port"])"}),
     only_where<VirtualService, assigns_clients>(member<&VirtualService::fallback>(
         {.key = "fallback",
@@ -331,9 +325,8 @@ constexpr std::array kService{
          .min = 0,
          .max = 0x7fffffff,
          .doc = "The service has its quorum when the weights of the servers that are up add up to this value. Without "
-                "a quorum lvsd uses the next tier, then the sorry server. A virtual router can track the quorum. With "
-                "0 the "
-                "service always has it.",
+                "a quorum lvsd uses the next tier, then the sorry server. A virtual router can track the quorum. "
+                "0 means 1, as in keepalived.",
          .example = "3"}),
     member<&VirtualService::quorum_hysteresis>({.key = "quorum_hysteresis",
                                                 .min = 0,
@@ -560,9 +553,6 @@ const Members& global_members() {
 }
 const Members& notify_members() {
     return members_of<Notify, kNotify>();
-}
-const Members& announce_members() {
-    return members_of<Announcing, kAnnounce>();
 }
 const Members& service_members() {
     static const auto rows = [] {

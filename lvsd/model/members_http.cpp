@@ -25,6 +25,13 @@ constexpr std::array kProxy{
                 "the private key. The client's server name chooses the certificate; the first one is for clients that "
                 "match none. lvsd reads a file again when it changes.",
          .example = R"(["/etc/lvsd/tls/*.pem"])"})),
+    brief(member<&VirtualService::decide>(
+        {.key = "decide",
+         .doc = "Only with `routes`. With `once`, the first request or the TLS server name chooses the server for the "
+                "whole connection, and lvsd's IPVS module forwards the rest with NAT (late binding). The servers need "
+                "the director as their gateway. With `proxy`, or without the module, lvsd-proxy serves every "
+                "connection. `auto` is `once` for routes with `sni` if the module is loaded, and otherwise `proxy`.",
+         .example = R"("once")"})),
     of_proxy<&ProxySettings::access_log>(
         {.key = "access_log",
          .doc = "Only with `routes`: one line in the log for each request or passed connection, as `text` or `json`.",

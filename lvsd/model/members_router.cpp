@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The keys of virtual routers, sync groups and trackers; members.hpp says how a row is made.
+// The keys of virtual routers, sync groups, trackers and several directors; members.hpp says how a row is made.
 #include "lvsd/model/members.hpp"
 
 namespace lvs::model {
@@ -451,15 +451,17 @@ constexpr std::array kSync{
         {.key = "connections",
          .doc =
              "Whether the directors tell each other their connections, so that these continue after a failover. lvsd "
-             "then runs the synchronisation daemons of IPVS. They do not run without virtual routers, without a "
-             "service with `active = \"always\"`, or while a server has another IP family than its service.",
+             "then runs the synchronisation daemons of IPVS. They do not run without virtual routers (or `interface` "
+             "together with [announce]), without a service with `active = \"always\"`, or while a server has another "
+             "IP family than its service.",
          .example = "false"}),
     member<&Sync::interface>(
         {.key = "interface",
          .min = 1,
          .max = 15,
-         .doc = "The network interface that leads to the other directors. The connections are told by "
-                "multicast and without authentication, so a network without clients is best. "
+         .doc = "The network interface that leads to the other directors. The connections are not encrypted, and "
+                "only our kernel module authenticates them, so a network without clients is best. "
+                "Directors with [announce] and without virtual routers need this key, also to find each other. "
                 "Default: that of the virtual router with the lowest `vrid`.",
          .example = R"("eth1")"}),
     member<&Sync::id>(
@@ -467,8 +469,40 @@ constexpr std::array kSync{
          .min = 1,
          .max = 255,
          .doc = "A number that is the same on the directors of a cluster, and differs between clusters on one "
-                "network. Default: the lowest `vrid`.",
+                "network. Default: the lowest `vrid`, or else a number made from `table` of [announce].",
          .example = "7"}),
+};
+
+constexpr std::array kAnnounce{
+    member<&Announcing::table>(
+        {.key = "table",
+         .min = 1,
+         .max = 0xffffffff,
+         .doc = "The number of the routing table for the addresses of services with `announce`. Use a table of its "
+                "own: 253, 254 and 255 are those of the kernel. lvsd never touches routes of others in it.",
+         .example = "112"}),
+    member<&Announcing::hold_down>(
+        {.key = "hold_down",
+         .min = 0,
+         .max = 3600 * kSecond,
+         .doc = "An address whose servers fail gets worse at once. It gets better when its servers have been well for "
+                "this time, so that servers that come and go do not keep the routers busy.",
+         .example = R"("30s")"}),
+    member<&Announcing::leave_timeout>(
+        {.key = "leave_timeout",
+         .min = 0,
+         .max = 3600 * kSecond,
+         .doc =
+             "After `lvsctl leave`, routers prefer other directors. lvsd withdraws its addresses when the traffic has "
+             "left, or after this time. When lvsd stops, it does the same, but waits at most 5 seconds.",
+         .example = R"("2m")"}),
+    member<&Announcing::sloppy_tcp>(
+        {.key = "sloppy_tcp",
+         .doc = "Whether this director takes over TCP connections that it has never heard of, and sends them to the "
+                "server that `mh` chooses. lvsd sets net.ipv4.vs.sloppy_tcp while an announced TCP service has the "
+                "scheduler `mh` and forwards by `dr` or `tun`. The setting holds for all services, and lets any TCP "
+                "segment without RST make a connection entry. With `false`, lvsd leaves the sysctl alone.",
+         .example = "false"}),
 };
 
 }  // namespace
@@ -500,6 +534,10 @@ const Members& sync_group_members() {
 
 const Members& cluster_members() {
     return members_of<Cluster, kCluster>();
+}
+
+const Members& announce_members() {
+    return members_of<Announcing, kAnnounce>();
 }
 
 const Members& sync_members() {

@@ -118,6 +118,7 @@ struct VirtualService {
     Duration slow_start{};                             // a server that comes back gets its weight over this time
     Duration drain_timeout = std::chrono::minutes(1);  // for servers that a reload removes; 0 = at once
     std::vector<std::string> certificates;             // files, as patterns; not empty: TLS ends in lvsd-proxy
+    Decide decide = Decide::automatic;                 // with routes: late.hpp
     ProxySettings proxy;                               // with routes
     std::vector<HttpRoute> routes;                     // not empty: lvsd-proxy serves it, not IPVS
     std::vector<RealServer> servers;                   // with routes: those of all routes, each once
@@ -140,7 +141,8 @@ struct Global {
     std::uint8_t guard = 50;         // percent: a reload that removes a larger share of the servers must be forced
     bool yield_if_unable = true;     // a director that cannot balance leaves the addresses to one that can
     bool expire_nodest_conn = true;  // a sysctl of IPVS, kept so
-    bool expire_quiescent_template = true;  // a sysctl of IPVS, kept so
+    bool expire_quiescent_template = true;              // a sysctl of IPVS, kept so
+    Duration restart_lease = std::chrono::seconds(10);  // so long the kernel's state waits for the next lvsd
     friend bool operator==(const Global&, const Global&) = default;
 };
 
@@ -166,8 +168,10 @@ struct Metrics {
 
 // Addresses of services that a routing daemon announces (lvsd/app/announce.hpp).
 struct Announcing {
-    std::optional<std::uint32_t> table;             // the routing table that the daemon reads; absent: none
-    Duration hold_down = std::chrono::seconds(10);  // an address that got worse gets better after this time
+    std::optional<std::uint32_t> table;                 // the routing table that the daemon reads; absent: none
+    Duration hold_down = std::chrono::seconds(10);      // an address that got worse gets better after this time
+    Duration leave_timeout = std::chrono::seconds(30);  // a director that leaves waits so long for the traffic to go
+    bool sloppy_tcp = true;                             // a sysctl of IPVS, set for announced services with mh
     friend bool operator==(const Announcing&, const Announcing&) = default;
 };
 

@@ -94,6 +94,13 @@ constexpr auto& words(Forward) {
 }
 
 // Which packets our IPVS module may send past the kernel's IP layer.
+enum class Decide : std::uint8_t { automatic, once, proxy };
+inline constexpr std::array kDecides{Word{Decide::automatic, "auto"}, Word{Decide::once, "once"},
+                                     Word{Decide::proxy, "proxy"}};
+constexpr auto& words(Decide) {
+    return kDecides;
+}
+
 enum class FastPath : std::uint8_t { automatic, always, never };
 inline constexpr std::array kFastPaths{Word{FastPath::automatic, "auto"}, Word{FastPath::always, "always"},
                                        Word{FastPath::never, "never"}};

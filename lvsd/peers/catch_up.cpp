@@ -25,7 +25,7 @@ CatchUp::Job CatchUp::look(Time now, bool is_on, bool is_master, const std::vect
 CatchUp::Job CatchUp::join(Time now, const std::vector<Member>& others) {
     for (const auto& other : others) {
         const auto& theirs = other.said.sharing;
-        if (other.state != Member::State::present || other.said.masters == 0 || !theirs.is_on) continue;
+        if (other.state != Member::State::present || !other.said.has_connections() || !theirs.is_on) continue;
         if (!outcome_) outcome_ = {other.said.name, {}};
         said_.wants = said_.is_on ? number_ + tries_ : 0;
         if (theirs.told != number_ + tries_) return Job::none;
@@ -56,6 +56,13 @@ void CatchUp::on_done(std::uint32_t connections) {
     }
     outcome_->here = connections;
     if (outcome_->is_whole() || ++tries_ == kTries) end();
+}
+
+void CatchUp::on_whole(std::uint32_t there, std::uint32_t here) {
+    job_ = Job::none;
+    outcome_->there = there;
+    outcome_->here = here;
+    end();
 }
 
 }  // namespace lvs::peers

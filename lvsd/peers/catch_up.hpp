@@ -10,6 +10,8 @@
 //
 // Reports repeat, so a lost one does no harm. Only a master tells, because a backup can have connections that have ended.
 // The joiner waits for nobody but a master that is heard and synchronises. The daemon limits the whole time.
+//
+// Among active directors (Membership) every one counts as a master: all tell, and the joiner waits for the first.
 #pragma once
 
 #include "lvsd/peers/peers.hpp"
@@ -34,6 +36,9 @@ public:
     enum class Job : std::uint8_t { none, tell, count };
     [[nodiscard]] Job look(Time now, bool is_on, bool is_master, const std::vector<Member>& others);
     void on_done(std::uint32_t connections);
+    // Between two directors with our module, that tells all connections and repairs losses by itself. The master answers
+    // kFailed at once, and the joiner's count ends with this, when its module has got them.
+    void on_whole(std::uint32_t there, std::uint32_t here);
 
     [[nodiscard]] const Sharing& said() const { return said_; }
     struct Outcome {

@@ -235,6 +235,7 @@ void Channel::on_member(Time now, const Arrival& arrival, const Message& message
         answer.kind = Kind::answer;
         answer.branch = message.branch;
         answer.sums = outline_->sums(message.branch);
+        answer.report.config = outline_->hash();
         send_to(from, answer, out);
     }
     if (message.kind == Kind::answer) on_answer(now, message, from, out);
@@ -282,6 +283,8 @@ void Channel::compare(Time now, Known& with, Effects& out) {
 
 void Channel::on_answer(Time now, const Message& message, Known& from, Effects& out) {
     if (!from.is_searching || !outline_ || message.branch != from.branch) return;
+    // The answer can be about a configuration that no report has told yet. An earlier version sends no hash.
+    if (message.report.config != 0 && message.report.config != from.theirs) return;
     const auto next = outline_->compare(from.branch, message.sums);
     if (const auto* branch = std::get_if<Branch>(&next)) {
         from.branch = *branch;

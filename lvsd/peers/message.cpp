@@ -34,6 +34,9 @@ enum class Field : std::uint8_t {
     concern = 14,
     config_time = 15,
     sharing = 16,
+    unicast = 17,  // for version 2 of the datagrams; another version needs another field
+    announcing = 24,
+    announced = 25,
 };
 
 using Tag = std::array<std::uint8_t, kTagSize>;
@@ -80,15 +83,19 @@ private:
     WireWriter to_;
 };
 
+void write_config(FieldWriter& to, const Report& report) {
+    to.field(Field::config, [&](WireWriter& out) {
+        out.number(report.config);
+        out.duration(report.config_age);
+    });
+}
+
 void write_report(FieldWriter& to, const Report& report) {
     LVS_ASSERT(report.roles.size() <= kRolesPerMessage);
     to.field(Field::id, [&](WireWriter& out) { out.number(report.id); });
     to.text(Field::name, report.name, kMaxName);
     to.text(Field::version, report.version, kMaxVersion);
-    to.field(Field::config, [&](WireWriter& out) {
-        out.number(report.config);
-        out.duration(report.config_age);
-    });
+    write_config(to, report);
     to.field(Field::servers, [&](WireWriter& out) {
         out.number(report.servers_up);
         out.number(report.servers_total);
@@ -108,6 +115,19 @@ void write_report(FieldWriter& to, const Report& report) {
             out.number(report.sharing.count);
             out.number(report.connections);
         });
+    if (report.unicast)
+        to.field(Field::unicast, [&](WireWriter& out) {
+            for (const auto byte : report.unicast->bytes())
+                out.number(byte);
+        });
+    if (report.announcing.membership != Membership::none)
+        to.field(Field::announcing, [&](WireWriter& out) {
+            out.number(static_cast<std::uint8_t>(report.announcing.membership));
+            out.number(report.announcing.tables);
+        });
+    // In the room of the roles. All messages of one report decide alike.
+    if (std::max<std::size_t>(report.routers, report.roles.size()) <= kRolesPerMessage / 2)
+        to.text(Field::announced, report.announcing.addresses, kMaxAnnounced);
     to.field(Field::roles, [&](WireWriter& out) {
         for (const auto& role : report.roles) {
             out.number(role.router);
@@ -165,6 +185,12 @@ bool read_branch(WireReader from, Branch& out) {
     return from.ok();
 }
 
+bool read_announcing(WireReader& from, Report& out) {
+    out.announcing.membership = std::min(Membership{from.number<std::uint8_t>()}, Membership::left);
+    out.announcing.tables = from.number<std::uint32_t>();
+    return from.ok();
+}
+
 // False: a field that is known has a wrong value.
 bool read_field(std::uint8_t type, std::span<const std::uint8_t> value, Message& out) {
     WireReader from(value);
@@ -191,6 +217,14 @@ bool read_field(std::uint8_t type, std::span<const std::uint8_t> value, Message&
                                   from.number<std::uint32_t>()};
             out.report.connections = from.number<std::uint64_t>();
             return from.ok();
+        case Field::unicast:
+            if (value.size() == 4 || value.size() == 16) out.report.unicast = IpAddress::from_bytes(value);
+            return true;
+        case Field::announcing:
+            return read_announcing(from, out.report);
+        case Field::announced:
+            out.report.announcing.addresses = text_of(value, kMaxAnnounced);
+            return true;
         case Field::servers:
             out.report.servers_up = from.number<std::uint32_t>();
             out.report.servers_total = from.number<std::uint32_t>();
@@ -240,8 +274,21 @@ bool read_fields(std::span<const std::uint8_t> rest, Message& out) {
 
 }  // namespace
 
+std::string_view to_string(Membership membership) {
+    constexpr std::array<std::string_view, 5> kWords{"", "starting", "joined", "leaving", "left"};
+    return kWords.at(static_cast<std::size_t>(membership));
+}
+
 void seal(std::span<std::uint8_t> bytes, std::string_view key) {
     if (!key.empty()) std::ranges::copy(tag_of(bytes, key), bytes.begin() + kTag);
+}
+
+// No message begins like this text.
+std::string derive_key(std::string_view key, std::string_view use) {
+    std::vector<std::uint8_t> text(kHeader);
+    text.insert(text.end(), use.begin(), use.end());
+    const auto tag = tag_of(text, key);
+    return {tag.begin(), tag.end()};
 }
 
 std::vector<std::uint8_t> write(const Message& message, std::string_view key) {
@@ -259,7 +306,10 @@ std::vector<std::uint8_t> write(const Message& message, std::string_view key) {
         write_report(fields, message.report);
     }
     if (message.kind == Kind::ask || message.kind == Kind::answer) write_branch(fields, message.branch);
-    if (message.kind == Kind::answer) write_sums(fields, message.sums);
+    if (message.kind == Kind::answer) {
+        write_sums(fields, message.sums);
+        write_config(fields, message.report);
+    }
     LVS_ASSERT(out.size() <= kMaxMessage);
     seal(out, key);
     return out;

@@ -70,6 +70,18 @@ struct Sharing {              // of connections; catch_up.hpp uses it
     friend bool operator==(const Sharing&, const Sharing&) = default;
 };
 
+// Among directors that are all active, behind routers. `none`: it announces no addresses at all.
+enum class Membership : std::uint8_t { none, starting, joined, leaving, left };
+[[nodiscard]] std::string_view to_string(Membership membership);  // empty for `none`
+
+inline constexpr std::size_t kMaxAnnounced = 160;
+struct Announcing {
+    Membership membership = Membership::none;
+    std::string addresses;     // for people, at most kMaxAnnounced bytes; not told beside many virtual routers
+    std::uint32_t tables = 0;  // a checksum of the Maglev tables of these addresses; 0: not known
+    friend bool operator==(const Announcing&, const Announcing&) = default;
+};
+
 struct Report {            // what a director says of itself
     std::uint64_t id = 0;  // the same after a restart, and different on every director
     std::string name;
@@ -82,8 +94,12 @@ struct Report {            // what a director says of itself
     std::string concern{};                   // something that needs an operator there
     Duration config_time{};                  // when its files were changed, since 1970 by its own clock; 0: not known
     Sharing sharing{};
-    std::uint64_t connections = 0;  // active ones
+    std::optional<IpAddress> unicast{};  // its synchronisation daemons hear unicast there; absent: only multicast
+    std::uint64_t connections = 0;       // active ones
     std::vector<Role> roles;
+    Announcing announcing{};
+    // It has the connections that a director which starts must get.
+    [[nodiscard]] bool has_connections() const { return masters != 0 || announcing.membership > Membership::starting; }
     friend bool operator==(const Report&, const Report&) = default;
 };
 
@@ -132,6 +148,9 @@ struct Settings {
     std::vector<IpAddress> peers;  // configured
     friend bool operator==(const Settings&, const Settings&) = default;
 };
+
+// 32 bytes for another use than the channel, which tell nothing of `key`.
+[[nodiscard]] std::string derive_key(std::string_view key, std::string_view use);
 
 struct Datagram {
     IpAddress to;           // group_of(family) for a hello by multicast

@@ -2,7 +2,7 @@
 # The pure part; the process; the daemon's end of it.
 lvs_library(lvs_proxy_router router.cpp)  # lvsctl trace needs only this
 target_link_libraries(lvs_proxy_router PUBLIC lvs_base)
-lvs_library(lvs_proxy access_log.cpp counts.cpp hello.cpp http.cpp http2.cpp proxy_protocol.cpp session.cpp site.cpp
+lvs_library(lvs_proxy access_log.cpp counts.cpp hello.cpp http.cpp http2.cpp late.cpp proxy_protocol.cpp session.cpp site.cpp
     upstream.cpp wire.cpp)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 target_link_libraries(lvs_proxy PUBLIC lvs_proxy_router PRIVATE PkgConfig::NGHTTP2)

@@ -140,6 +140,12 @@ void Http2::on_time(Time now) {
     nghttp2_session_terminate_session(session_, NGHTTP2_NO_ERROR);
 }
 
+void Http2::take_no_more() {
+    if (std::exchange(is_closing_, true)) return;
+    nghttp2_submit_goaway(session_, NGHTTP2_FLAG_NONE, nghttp2_session_get_last_proc_stream_id(session_),
+                          NGHTTP2_NO_ERROR, nullptr, 0);
+}
+
 bool Http2::write(Time now) {
     now_ = now;
     const auto before = to_client.bytes.size();

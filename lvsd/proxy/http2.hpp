@@ -35,6 +35,7 @@ public:
     // ---- the connection
     void on_client(Time now, std::string_view bytes);
     void on_time(Time now);  // only while no stream has a Session, which has its own timeouts
+    void take_no_more();     // sends GOAWAY; the open streams go on
     bool write(Time now);    // fills `to_client`; false: there was nothing to write, or no room
     Output to_client;
     [[nodiscard]] bool wants_client() const;
@@ -72,7 +73,7 @@ private:
     std::map<Id, Stream> streams_;
     std::vector<Id> opened_;
     std::uint32_t unanswered_ = 0;
-    bool has_failed_ = false, is_late_ = false;
+    bool has_failed_ = false, is_late_ = false, is_closing_ = false;
     Duration patience_;
     Time now_, due_;
 };

@@ -5,6 +5,7 @@
 //
 //   lvsd-proxy --parent PID --user NAME
 #include <fcntl.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -36,7 +37,8 @@ Result<void> serve(const WorkerArguments& arguments) {
     static_cast<void>(close_range(kLink + 1, ~0U, 0));
     const auto max_files = raise_file_limit(kWantedFiles);
     if (auto dropped = drop_privileges(arguments.identity, arguments.parent); !dropped) return dropped;
-    std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes to sockets without MSG_NOSIGNAL
+    static_cast<void>(prctl(PR_SET_PDEATHSIG, 0));  // the connections outlive lvsd
+    std::signal(SIGPIPE, SIG_IGN);                  // OpenSSL writes to sockets without MSG_NOSIGNAL
     static proxy::Worker worker{Fd(kLink)};
     if (auto opened = worker.open(max_files); !opened) return opened;
     // The C library would open the time zone's file when the first certificate's dates are read.

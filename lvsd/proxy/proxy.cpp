@@ -47,10 +47,6 @@ Result<Fd> listen_on(const Endpoint& endpoint) {
     return fd;
 }
 
-Fd copy_of(const Fd& fd) {
-    return Fd(fcntl(fd.get(), F_DUPFD_CLOEXEC, 0));
-}
-
 void send_order(Supervisor& worker, const wire::Bytes& order, std::vector<Fd> fds = {}) {
     std::vector<Fd> some;
     for (auto& fd : fds) {
@@ -91,6 +87,19 @@ void Proxy::start() {
     }
 }
 
+void Proxy::adopt(Fd listener) {
+    sockaddr_storage address{};
+    socklen_t size = sizeof address;
+    if (::getsockname(listener.get(), reinterpret_cast<sockaddr*>(&address), &size) == 0)
+        listeners_.emplace(endpoint_of(address), std::move(listener));
+}
+
+void Proxy::hand_over() {
+    for (auto& worker : workers_)
+        worker->let_go();
+    stop();
+}
+
 void Proxy::stop() {
     for (auto& worker : workers_)
         worker->stop();
@@ -117,7 +126,8 @@ void Proxy::listen(const Service& service, std::vector<Endpoint>& out) {
     }
 }
 
-void Proxy::configure(std::vector<Service> services) {
+bool Proxy::configure(std::vector<Service> services) {
+    const auto before = listeners_.size();
     note_needs(services);
     if (workers_.empty() && !services.empty()) start();
     std::set<std::string> names;
@@ -137,10 +147,10 @@ void Proxy::configure(std::vector<Service> services) {
         auto order = wire::encode(wire::Put{.service = known.id,
                                             .name = service.name,
                                             .mode = service.mode,
-
                                             .settings = service.settings,
                                             .certificates = service.certificates,
-                                            .routes = service.routes});
+                                            .routes = service.routes,
+                                            .late = service.binds_late ? addresses : std::vector<Endpoint>{}});
         const bool moves = addresses != known.addresses;
         if (!moves && order == known.order) continue;
         known.addresses = std::move(addresses);
@@ -156,7 +166,8 @@ void Proxy::configure(std::vector<Service> services) {
         return true;
     });
     std::erase_if(refused_, [&](const auto& entry) { return !wanted.contains(entry.first); });
-    std::erase_if(listeners_, [&](const auto& entry) { return !in_use.contains(entry.first); });
+    const auto closed = std::erase_if(listeners_, [&](const auto& entry) { return !in_use.contains(entry.first); });
+    return closed != 0 || listeners_.size() != before;
 }
 
 void Proxy::send(Supervisor& worker, const Known& known, bool with_sockets) const {
@@ -176,6 +187,20 @@ void Proxy::send_all(unsigned number) const {
     send_logs(worker);
     for (const auto& [name, known] : services_)
         send(worker, known, true);
+    send_questions(worker);
+}
+
+// Only the worker keeps the socket, so the kernel stops asking when the worker ends.
+void Proxy::send_questions(Supervisor& worker) const {
+    if (!worker.is_ready() || !callbacks_.join_late_binding) return;
+    std::vector<Fd> socket;
+    if (socket.emplace_back(callbacks_.join_late_binding()))
+        send_order(worker, wire::encode(wire::Questions{}), std::move(socket));
+}
+
+void Proxy::join_late_binding() const {
+    for (const auto& worker : workers_)
+        send_questions(*worker);
 }
 
 // ---- reports of the workers ---------------------------------------------------------------------------------

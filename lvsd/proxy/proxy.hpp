@@ -7,11 +7,12 @@
 //         │  wire.hpp
 //   lvsd-proxy × CPUs      worker.cpp: sockets. session.cpp: one connection. http.cpp, hello.cpp: bytes of strangers.
 //                          router.cpp: which route, which server. http2.cpp: streams as requests.
-//                          upstream.cpp: HTTP/2 to servers
+//                          upstream.cpp: HTTP/2 to servers. late.cpp: the choice for late binding
 //
 // Rules
 //   - A change of routes, servers or weights is a message. It restarts no process and touches no connection.
 //   - lvsd keeps the listening sockets. If a process dies, its connections are lost; new ones wait for the next process.
+//   - If lvsd ends without stop(), the processes finish their connections. The next lvsd gets the listening sockets.
 //   - The sockets are bound before the host has the address (IP_FREEBIND), so a backup is ready when it becomes master.
 //   - The processes have no privileges and cannot open files (lvsd/runtime/sandbox.hpp). lvsd does that for them (files.hpp).
 //
@@ -42,6 +43,7 @@ struct Service {
     std::vector<std::string> certificates;
     std::vector<Route> routes;
     bool is_starting = false;  // no check of its servers has run: new clients wait
+    bool binds_late = false;
 };
 
 class Proxy {
@@ -54,7 +56,8 @@ public:
     struct Callbacks {
         std::function<void(bool up, const std::string& reason)> on_worker;
         std::function<void(const std::string& service, const Error& why)>
-            on_refused;  // an address; once for each reason
+            on_refused;                           // an address; once for each reason
+        std::function<Fd()> join_late_binding{};  // a socket for one worker, or none
     };
 
     Proxy(asio::io_context& io, Options options, Callbacks callbacks);
@@ -62,8 +65,10 @@ public:
     Proxy(const Proxy&) = delete;
     Proxy& operator=(const Proxy&) = delete;
 
-    // All services. Sends the differences. Processes start with the first service.
-    void configure(std::vector<Service> services);
+    // All services. Sends the differences. Processes start with the first service. True: listeners() has changed.
+    bool configure(std::vector<Service> services);
+    // Gives each worker a new socket for late binding. Call it when the kernel module has come.
+    void join_late_binding() const;
     // The error of an address that cannot be listened on, or empty. configure() tries again.
     [[nodiscard]] std::string refusal() const { return refused_.empty() ? "" : refused_.begin()->second; }
     // Opens the access logs anew, because one may have been rotated. Call it every second.
@@ -71,6 +76,10 @@ public:
     // The error of a log, a folder or a socket that the workers need, or empty.
     [[nodiscard]] std::string trouble() const;
     [[nodiscard]] Ledger::Total total(const std::string& service, std::uint64_t part) const;
+    [[nodiscard]] const std::map<Endpoint, Fd>& listeners() const { return listeners_; }
+    // Before the first configure(): a listening socket of the former lvsd, with the clients that wait there.
+    void adopt(Fd listener);
+    void hand_over();  // the processes take no more clients, and end when their connections have ended
     void stop();
 
 private:
@@ -83,6 +92,7 @@ private:
     void listen(const Service& service, std::vector<Endpoint>& out);
     void send(Supervisor& worker, const Known& known, bool with_sockets) const;
     void send_all(unsigned number) const;
+    void send_questions(Supervisor& worker) const;
     void send_logs(Supervisor& worker) const;
     void note_needs(std::vector<Service>& services);
     [[nodiscard]] Result<void> on_report(unsigned worker, std::span<const std::uint8_t> bytes);

@@ -199,7 +199,7 @@ std::size_t Session::begin_request(std::string_view bytes, const Site& site) {
     }
     is_head_ = request.method == "HEAD";
     is_old_ = request.minor == 0;
-    keeps_open_ = request.keeps_open;
+    keeps_open_ = request.keeps_open && !is_last_;
     request_body_ = http::Body(request);
     const auto route = site.router.find(request.host, request.path());
     if (route) take_route(*route);

@@ -67,6 +67,7 @@ public:
     void on_time(Time now);         // at or after due()
     // The driver has taken the server back: look for the next request in what the client has sent already.
     void begin_next(Time now, const Site& site);
+    void take_no_more() { is_last_ = true; }  // the next request is the last one
 
     // ---- what to do
     Output to_client, to_server;
@@ -121,8 +122,9 @@ private:
     Use server_ = Use::busy;
     bool is_encrypted_;
     bool keeps_open_ = true;  // the client's connection, after this answer
-    bool is_head_ = false;    // the method HEAD
-    bool is_old_ = false;     // HTTP/1.0
+    bool is_last_ = false;
+    bool is_head_ = false;  // the method HEAD
+    bool is_old_ = false;   // HTTP/1.0
     bool upgrades_ = false;
     bool repeats_ = false;       // the method allows to send the request again
     bool server_stays_ = true;   // open, after this answer

@@ -15,7 +15,7 @@ concept Either = std::same_as<std::remove_const_t<S>, T>;
 
 // The members of each struct, for writing and for reading.
 auto fields(Either<Put> auto& s) {
-    return std::tie(s.service, s.name, s.mode, s.settings, s.certificates, s.routes);
+    return std::tie(s.service, s.name, s.mode, s.settings, s.certificates, s.routes, s.late);
 }
 auto fields(Either<Drop> auto& s) {
     return std::tie(s.service);
@@ -67,6 +67,9 @@ auto fields(Either<model::ProxySettings> auto& s) {
 }
 auto fields(Either<std::pair<std::string, std::string>> auto& s) {
     return std::tie(s.first, s.second);
+}
+auto fields(const Questions& /*s*/) {
+    return std::tie();
 }
 auto fields(const WantFiles& /*s*/) {
     return std::tie();

@@ -4,7 +4,7 @@
 //
 //   lvsd -> proxy   Orders in pieces: Put (a virtual service: its routes, servers and weights) and Drop (it). The pieces
 //                   of the first Put of a service bring its listening sockets.
-//                   Share, Logs, Sockets and Files bring things that a process without privileges cannot make.
+//                   Share, Logs, Sockets, Files and Questions bring things that a process without privileges cannot make.
 //   proxy -> lvsd   Hello (first message), Alive (once a second, with its counts), WantSockets and WantFiles. No byte of
 //                   a client is in any of them.
 //
@@ -25,7 +25,7 @@
 
 namespace lvs::proxy::wire {
 
-inline constexpr std::uint32_t kVersion = 2;
+inline constexpr std::uint32_t kVersion = 3;
 inline constexpr std::size_t kMaxCertificate = 60'000;
 inline constexpr std::size_t kPiece = std::size_t{32} * 1024;
 inline constexpr std::size_t kMaxOrder = std::size_t{64} << 20U;
@@ -39,6 +39,7 @@ struct Put {
     model::ProxySettings settings;
     std::vector<std::string> certificates;  // texts of files; not empty: TLS ends here
     std::vector<Route> routes;
+    std::vector<Endpoint> late{};  // its addresses, if the worker binds its connections late
     friend bool operator==(const Put&, const Put&) = default;
 };
 struct Drop {
@@ -61,7 +62,10 @@ struct Files {                                               // all files of rou
     std::vector<std::pair<std::string, std::string>> texts;  // path and text
     friend bool operator==(const Files&, const Files&) = default;
 };
-using Order = std::variant<Put, Drop, Share, Logs, Sockets, Files>;
+struct Questions {  // it comes with the netlink socket of late binding
+    friend bool operator==(const Questions&, const Questions&) = default;
+};
+using Order = std::variant<Put, Drop, Share, Logs, Sockets, Files, Questions>;
 
 struct Hello {
     std::uint32_t version = kVersion;

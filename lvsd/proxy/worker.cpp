@@ -66,7 +66,7 @@ Result<void> Worker::watch(Source& source, std::uint32_t events) {
 
 Result<void> Worker::run() {
     next_second_ = monotonic_now() + seconds(1);
-    while (!is_over_) {
+    while (!is_over_ && (!end_ || (clients_ != 0 && now_ < *end_))) {
         poll();
         released_.clear();
     }
@@ -98,6 +98,8 @@ void Worker::poll() {
             accept(static_cast<Listener&>(source));
         } else if (source.kind == Source::Kind::client) {
             work(static_cast<Client&>(source));
+        } else if (source.kind == Source::Kind::questions) {
+            answer_questions();
         } else {
             auto& server = static_cast<Server&>(source);
             if (!server.is_connected) on_connected(server);
@@ -151,7 +153,8 @@ void Worker::on_time(Client& client) {
     if (client.streams.empty()) client.http2 ? look(*client.http2) : look(client.session);
     for (auto& [id, stream] : client.streams)
         look(stream.session);
-    if (is_due) work(client);
+    if (end_) client.http2 ? client.http2->take_no_more() : client.session.take_no_more();
+    if (is_due || (end_ && client.http2)) work(client);
 }
 
 void Worker::release(Source& source) {

@@ -12,8 +12,10 @@
 // A request waits in one queue if its servers are at their limit, or if it needs a socket or a file from lvsd. While any waits,
 // the worker looks at them every millisecond, because other workers do not tell when they free a place.
 //
-// A Put of lvsd replaces the Site of a service. Requests under way keep the old one. The end of the link with lvsd is the end
-// of the process.
+// A Put of lvsd replaces the Site of a service. Requests under way keep the old one.
+//
+// When lvsd has ended, the process takes no more clients and tells those it has to connect again after their next answer.
+// It ends with the last one, or after kLastCall.
 #pragma once
 
 #include <array>
@@ -24,6 +26,7 @@
 #include <vector>
 
 #include "lvsd/proxy/http2.hpp"
+#include "lvsd/proxy/late.hpp"
 #include "lvsd/proxy/limits.hpp"
 #include "lvsd/proxy/wire.hpp"
 #include "lvsd/runtime/fd.hpp"
@@ -32,13 +35,15 @@ namespace lvs::proxy {
 
 class Worker {
 public:
+    static constexpr Duration kLastCall = std::chrono::hours(1);
+
     explicit Worker(Fd link);
     ~Worker();
     Worker(const Worker&) = delete;
     Worker& operator=(const Worker&) = delete;
     // Before the sandbox closes. `max_files`: how many descriptors this process may have.
     [[nodiscard]] Result<void> open(std::uint32_t max_files);
-    // Until lvsd is gone, which is no error.
+    // Until lvsd and the last client are gone, which is no error.
     [[nodiscard]] Result<void> run();
 
 private:
@@ -67,12 +72,16 @@ private:
     void release(Source& source);  // its memory, at the end of this turn
 
     void on_link();
+    void begin_last_call();
     void obey(wire::Put& order);
     void obey(wire::Drop& order);
     void obey(wire::Share& order);
     void obey(wire::Logs& order);
     void obey(wire::Sockets& order);
     void obey(wire::Files& order);
+    void obey(wire::Questions& order);
+    void answer_questions();
+    void end_questions();
     void stop_listening(Service& service);
     bool say(const wire::Report& report);  // false: the link has no room
     void report();
@@ -108,6 +117,7 @@ private:
     [[nodiscard]] static ssize_t send(Client& client, std::string_view bytes);
     void shut(Client& client);
     void note(Exchange& exchange);
+    void log(const Service& service, const Site& site, std::string_view client, const Access& access);
     void write_log();
     void close(Server& server);
 
@@ -119,6 +129,7 @@ private:
     std::size_t clients_ = 0;
     std::size_t streams_ = 0;  // of all clients with HTTP/2
     bool is_over_ = false;
+    std::optional<Time> end_;  // lvsd is gone
     std::optional<Error> error_;
     wire::Joiner joiner_;
     std::vector<Fd> sockets_;                                     // that came with its pieces
@@ -130,6 +141,9 @@ private:
     std::unordered_map<std::uint64_t, Idle> idle_;  // by part_of() the server
     std::vector<Exchange*> queue_;                  // the oldest first
     std::vector<wire::Counted> unreported_;
+    Source* questions_ = nullptr;  // of late binding
+    std::map<Endpoint, Service*> late_;
+    Binder binder_;
     Limits limits_;
     std::array<Stock, 2> stocks_;  // IPv4 and IPv6
     std::map<std::string, std::string> files_;

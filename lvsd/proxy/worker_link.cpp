@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The orders that a Worker gets from lvsd, and its reports and logs.
+// The orders that a Worker gets from lvsd, the questions of the kernel, and its reports and logs.
 #include <openssl/err.h>
 #include <sys/mman.h>
 
@@ -15,8 +15,7 @@ void Worker::on_link() {
     static std::array<std::uint8_t, wire::kPiece + 2> piece;
     const auto size = receive_message(link_.get(), piece, sockets_);
     if (size < 0 && would_block()) return;
-    is_over_ = size <= 0;
-    if (is_over_) return;
+    if (size <= 0) return begin_last_call();
     auto order = joiner_.add({piece.data(), static_cast<std::size_t>(size)});
     if (!order) {
         error_ = order.error();
@@ -25,6 +24,14 @@ void Worker::on_link() {
         std::visit([this](auto& body) { obey(body); }, **order);
         sockets_.clear();
     }
+}
+
+void Worker::begin_last_call() {
+    end_ = now_ + kLastCall;
+    link_.reset();
+    end_questions();
+    for (auto& [id, service] : services_)
+        stop_listening(*service);
 }
 
 void Worker::stop_listening(Service& service) {
@@ -46,6 +53,9 @@ void Worker::obey(wire::Put& order) {
         ERR_clear_error();
     }
     service->site = std::make_shared<Site>(order.mode, order.routes, std::move(order.settings));
+    std::erase_if(late_, [&service](const auto& entry) { return entry.second == service.get(); });
+    for (const auto& address : order.late)
+        late_[address] = service.get();
     if (!sockets_.empty()) stop_listening(*service);
     for (auto& socket : sockets_) {
         auto& listener = keep(std::make_unique<Listener>(std::move(socket), service));
@@ -55,7 +65,10 @@ void Worker::obey(wire::Put& order) {
 }
 
 void Worker::obey(wire::Drop& order) {
-    if (const auto service = services_.extract(order.service)) stop_listening(*service.mapped());
+    const auto service = services_.extract(order.service);
+    if (!service) return;
+    stop_listening(*service.mapped());
+    std::erase_if(late_, [&service](const auto& entry) { return entry.second == service.mapped().get(); });
 }
 
 void Worker::obey(wire::Share& order) {
@@ -84,12 +97,45 @@ void Worker::obey(wire::Files& order) {
     files_time_ = files_ordered_;
 }
 
+// ---- late binding -------------------------------------------------------------------------------------------
+
+void Worker::obey(wire::Questions& /*order*/) {
+    end_questions();
+    if (sockets_.empty()) return;  // this process had no descriptors left
+    questions_ = &keep(std::make_unique<Source>(Source::Kind::questions, std::move(sockets_.front())));
+    if (!watch(*questions_, EPOLLIN)) end_questions();
+}
+
+void Worker::end_questions() {
+    if (questions_ != nullptr) release(*std::exchange(questions_, nullptr));
+}
+
+// The kernel asks again if a question or a verdict is lost.
+void Worker::answer_questions() {
+    constexpr int kQuestionsPerTurn = 64;
+    for (int i = 0; i < kQuestionsPerTurn; ++i) {
+        const auto size = ::recv(questions_->fd.get(), buffer_.data(), buffer_.size(), MSG_DONTWAIT);
+        if (size <= 0) return;
+        const auto question = read_question({buffer_.data(), static_cast<std::size_t>(size)});
+        if (!question) continue;
+        const auto found = late_.find(question->service);
+        auto verdict = found == late_.end() ? Binder::Verdict{} : binder_.decide(now_, *found->second->site, *question);
+        if (!verdict) continue;
+        const auto message = verdict_message(*question, verdict->server);
+        static_cast<void>(::send(questions_->fd.get(), message.data(), message.size(), MSG_DONTWAIT));
+        if (!verdict->server || verdict->is_repeated) continue;
+        auto& service = *found->second;
+        if (question->failed.empty()) ++service.counts[verdict->access.route].answers[0];
+        if (service.site->settings.access_log == AccessLog::off) continue;
+        verdict->access.server = to_string(*verdict->server);
+        log(service, *service.site, to_string(question->client.address), verdict->access);
+    }
+}
+
 // ---- reports ------------------------------------------------------------------------------------------------
 
 bool Worker::say(const wire::Report& report) {
-    if (send_message(link_.get(), wire::encode(report)) >= 0) return true;
-    if (!would_block() && errno != ENOBUFS) is_over_ = true;
-    return false;
+    return send_message(link_.get(), wire::encode(report)) >= 0;  // on_link() sees the end of the link
 }
 
 void Worker::count(Client& client) {
@@ -125,12 +171,15 @@ void Worker::note(Exchange& exchange) {
         ++counts.answers.at(static_cast<std::size_t>(access->status / 100));
         counts.duration.observe(now_ - access->since);
     }
-    const auto& settings = exchange.site->settings;
-    if (settings.access_log == AccessLog::off) return;
+    if (exchange.site->settings.access_log == AccessLog::off) return;
     if (exchange.server != nullptr) access->server = to_string(exchange.server->address);
-    const auto file = logs_.find(settings.access_log_file);
+    log(service, *exchange.site, exchange.session.client(), *access);
+}
+
+void Worker::log(const Service& service, const Site& site, std::string_view client, const Access& access) {
+    const auto file = logs_.find(site.settings.access_log_file);
     auto& lines = file == logs_.end() ? log_ : file->second.lines;
-    lines += access_line(settings.access_log, service.name, exchange.session.client(), *access, now_);
+    lines += access_line(site.settings.access_log, service.name, client, access, now_);
     if (lines.size() > buffer_.size()) write_log();
 }
 

@@ -29,15 +29,6 @@ inline void send_at_once(int fd) {
     static_cast<void>(setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on));
 }
 
-inline Endpoint endpoint_of(const sockaddr_storage& storage) {
-    if (storage.ss_family == AF_INET6) {
-        const auto& v6 = reinterpret_cast<const sockaddr_in6&>(storage);
-        return {IpAddress::from_bytes({reinterpret_cast<const std::uint8_t*>(&v6.sin6_addr), 16}), ntohs(v6.sin6_port)};
-    }
-    const auto& v4 = reinterpret_cast<const sockaddr_in&>(storage);
-    return {IpAddress::from_bytes({reinterpret_cast<const std::uint8_t*>(&v4.sin_addr), 4}), ntohs(v4.sin_port)};
-}
-
 struct Worker::Service {
     std::string name;
     std::unordered_map<std::uint64_t, Counts> counts;  // by part; not yet reported
@@ -48,7 +39,7 @@ struct Worker::Service {
 };
 
 struct Worker::Source {
-    enum class Kind : std::uint8_t { listener, client, server };
+    enum class Kind : std::uint8_t { listener, client, server, questions };
     Source(Kind which, Fd socket) : kind(which), fd(std::move(socket)) {}
     virtual ~Source() = default;
     Kind kind;

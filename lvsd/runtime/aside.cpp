@@ -64,8 +64,8 @@ void Aside::work(const std::shared_ptr<Shared>& shared) {
         job = {};
         lock.lock();
         shared->is_busy = false;
-        // Under the lock, so that the owner and the loop are still there. What the owner must not be told any more it
-        // does not hear: the second function looks first.
+        // Under the lock, so that the owner and the loop are still there. The posted function checks first
+        // whether the owner still wants the result.
         if (shared->loop != nullptr)
             asio::post(*shared->loop, [weak = std::weak_ptr(shared), done = std::move(done)] {
                 const auto still = weak.lock();

@@ -3,6 +3,7 @@
 // Datagrams with file descriptors (SCM_RIGHTS) over a SOCK_SEQPACKET link. Neither direction ever blocks.
 #pragma once
 
+#include <fcntl.h>
 #include <sys/socket.h>
 #include <sys/types.h>
 
@@ -16,6 +17,10 @@
 namespace lvs {
 
 inline constexpr std::size_t kMaxFdsPerMessage = 253;  // SCM_MAX_FD
+
+[[nodiscard]] inline Fd copy_of(const Fd& fd) {
+    return Fd(::fcntl(fd.get(), F_DUPFD_CLOEXEC, 0));
+}
 
 // As send(2): the number of bytes, or -1 and errno. The descriptors stay the caller's.
 [[nodiscard]] inline ssize_t send_message(int link, std::span<const std::uint8_t> bytes, std::span<const Fd> fds = {}) {

@@ -6,6 +6,8 @@
 //   clock.hpp            monotonic_now(), the only place where lvs::Time comes from
 //   fd.hpp, fd_link.hpp  file descriptors with one owner, and messages that carry them
 //   supervisor.hpp       keeps a helper process alive and talks to it
+//   shared_table.hpp     records in memory that outlives the process
+//   warden_link.hpp      the socket of the warden, which outlives lvsd
 //   do_both()            two pieces of work on two processors.
 //   ServiceManager       sd_notify: ready, reloading, stopping, status line, watchdog. Silent without systemd.
 //   use_stderr_log(),

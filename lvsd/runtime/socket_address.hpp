@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// An Endpoint as the kernel takes it.
+// Addresses of sockets as the kernel takes and gives them.
 #pragma once
 
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
 
 #include <cstring>
 
@@ -35,6 +37,34 @@ struct SocketAddress {
         std::memcpy(&out.storage, &address, out.size = sizeof address);
     }
     return out;
+}
+
+[[nodiscard]] inline Endpoint endpoint_of(const sockaddr_storage& storage) {
+    if (storage.ss_family == AF_INET6) {
+        const auto& v6 = reinterpret_cast<const sockaddr_in6&>(storage);
+        return {IpAddress::from_bytes({reinterpret_cast<const std::uint8_t*>(&v6.sin6_addr), 16}), ntohs(v6.sin6_port)};
+    }
+    const auto& v4 = reinterpret_cast<const sockaddr_in&>(storage);
+    return {IpAddress::from_bytes({reinterpret_cast<const std::uint8_t*>(&v4.sin_addr), 4}), ntohs(v4.sin_port)};
+}
+
+// An abstract name of unix(7) belongs to the network namespace, and vanishes with its socket.
+[[nodiscard]] inline SocketAddress abstract_address(std::string_view name) {
+    SocketAddress out;
+    sockaddr_un address{};
+    address.sun_family = AF_UNIX;
+    const auto size = name.copy(address.sun_path + 1, sizeof address.sun_path - 1);
+    out.size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + 1 + size);
+    std::memcpy(&out.storage, &address, out.size);
+    return out;
+}
+
+// Whether the other end of a Unix socket belongs to root or to the user of this process.
+[[nodiscard]] inline bool is_own_or_root(int socket) {
+    ucred other{};
+    socklen_t size = sizeof other;
+    return ::getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &other, &size) == 0 &&
+           (other.uid == 0 || other.uid == ::geteuid());
 }
 
 }  // namespace lvs

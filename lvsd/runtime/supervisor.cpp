@@ -204,6 +204,11 @@ void Supervisor::stop() {
     restart_.cancel();
 }
 
+void Supervisor::let_go() {
+    pid_ = 0;
+    stop();
+}
+
 // A helper that has something to put away does so at the end of its link, in no time unless it hangs.
 void Supervisor::wait_for_grace() {
     if (pid_ == 0 || program_.grace == Duration::zero()) return;

@@ -55,6 +55,7 @@ public:
 
     void start();
     void stop();
+    void let_go();  // as stop(), but the process lives on; it sees the end of its link
     // Dropped while no process is ready: on_ready tells when to send all. The descriptors go along.
     void send(std::vector<std::uint8_t> message, std::vector<Fd> fds = {});
     [[nodiscard]] std::size_t unsent() const { return unsent_.size(); }  // messages

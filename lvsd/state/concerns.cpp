@@ -20,7 +20,8 @@ constexpr ConcernKind kTwoMasters{"two-masters", true}, kCluster{"cluster", fals
     kAlone{"alone", false}, kPeer{"peer", false}, kClock{"clock", false}, kUnable{"unable", true},
     kTable{"table", true}, kFull{"full", true}, kChecker{"checker", true}, kRealTime{"real-time", false},
     kListen{"listen", true}, kSync{"sync", false}, kOwnCertificate{"own-certificate", false}, kProxy{"proxy", false},
-    kInvalid{"config-invalid", true}, kNotLoaded{"config-not-loaded", false}, kRefused{"reload-refused", false};
+    kInvalid{"config-invalid", true}, kNotLoaded{"config-not-loaded", false}, kRefused{"reload-refused", false},
+    kLeft{"left", false}, kMember{"member", false}, kPending{"takeover-pending", false};
 constexpr ConcernKind kHeld{"router-held", false, "virtual routers are held or handed over", "lvsctl routers"};
 constexpr ConcernKind kWaiting{"router-waiting", true, "virtual routers cannot be master", "lvsctl routers --down"};
 constexpr ConcernKind kUnheld{"address-unheld", true, "services have an address that nobody has", "lvsd --check"};
@@ -49,6 +50,9 @@ public:
         if (!troubles.listen.empty())
             add(kListen, {}, "lvsd cannot listen for the clients of a service", troubles.listen,
                 "ss -ltnp  # stop the program that has the port");
+        if (troubles.is_resuming)
+            add(kPending, {}, "a takeover is pending: the warden of the former lvsd still runs the virtual routers",
+                "this lvsd waits for its checks and for IPVS", "lvsctl checks");
         check_cluster(snapshot_.cluster);
         check_ability(snapshot_.daemon);
         check_config(snapshot_.daemon.config);
@@ -87,18 +91,44 @@ private:
             if (warning.starts_with("TWO MASTERS"))
                 add(kTwoMasters, {}, warning, "each director holds the virtual addresses",
                     "lvsctl doctor; timeout 5 tcpdump -ni any vrrp  # on both");
+            else if (warning.contains("Maglev"))
+                add(kCluster, {}, warning, "",
+                    "lvsctl status --all  # on both: do the same servers have the same weights?");
             else
                 add(kCluster, {}, warning, "", "lvsd --print-effective  # compare both, then: systemctl reload lvsd");
         for (const auto& peer : cluster.peers)
             check_peer(peer);
+        if (cluster.membership == "left")
+            add(kLeft, {}, "this director announces nothing", "an operator ran lvsctl leave", "lvsctl join");
         if (cluster.channel && cluster.peers.empty())
             add(kAlone, {}, "no other director is heard, so nobody would take over",
                 "no message on the directors' channel",
                 "systemctl start lvsd  # on the other director; both firewalls must accept the UDP port of [cluster]");
     }
 
+    // Whether adverts of this director still come, although its lvsd has fallen silent.
+    [[nodiscard]] bool is_stood_in_for(const Peer& peer) const {
+        for (const auto& router : snapshot_.routers)
+            for (const auto& instance : router.instances)
+                for (const auto& other : instance.peers)
+                    if (other.priority != 0 && other.heard > peer.since &&
+                        snapshot_.taken - other.heard < 3 * instance.master_interval &&
+                        std::ranges::count(peer.ways, other.address, &PeerWay::address) != 0)
+                        return true;
+        return false;
+    }
+
     void check_peer(const Peer& peer) {
         constexpr auto kWrongClock = std::chrono::seconds(30);
+        if (peer.state != PeerState::present && is_stood_in_for(peer))
+            return add(kPending, peer.since,
+                       fmt::format("a takeover is pending: this director becomes master unless lvsd on {} comes back "
+                                   "within its restart_lease",
+                                   peer.name),
+                       "its lvsd is silent, but its adverts go on", "systemctl status lvsd  # on " + peer.name);
+        if (peer.state != PeerState::present && peer.routers == 0 && !peer.membership.empty())
+            return add(kMember, peer.since, fmt::format("director {} takes no traffic", peer.name), peer.summary,
+                       "systemctl status lvsd  # on " + peer.name);
         if (peer.state == PeerState::gone)
             return add(kNoStandby, peer.heard, fmt::format("director {} is gone, so it would not take over", peer.name),
                        "it is silent", "systemctl status lvsd  # on " + peer.name);
@@ -216,6 +246,13 @@ private:
 
 std::vector<Concern> concerns_of(const Snapshot& snapshot, const Troubles& troubles) {
     return Search(snapshot).run(troubles);
+}
+
+std::string membership_text(std::string_view membership, std::string_view announces) {
+    if (membership == "left") return "has left";
+    if (membership == "starting") return "is starting";
+    return fmt::format("{}announces {}", membership == "leaving" ? "is leaving and " : "",
+                       announces.empty() ? "addresses" : announces);
 }
 
 bool is_local(const Concern& concern) {

@@ -197,6 +197,9 @@ void fields(V& visit, S& s) {
     visit("clock_ahead_us", s.clock_ahead);
     visit("connections", s.connections);
     visit("ways", s.ways);
+    visit("membership", s.membership);
+    visit("announces", s.announces);
+    visit("same_tables", s.same_tables);
 }
 
 template <class V, Either<Cluster> S>
@@ -207,6 +210,9 @@ void fields(V& visit, S& s) {
     visit("warnings", s.warnings);
     visit("peers", s.peers);
     visit("ignored", s.ignored);
+    visit("membership", s.membership);
+    visit("membership_reason", s.membership_reason);
+    visit("announces", s.announces);
 }
 
 template <class V, Either<CheckChange> S>
@@ -313,6 +319,9 @@ void fields(V& visit, S& s) {
     visit("recent_rates", s.recent_rates);
     visit("fast_path", s.fast_path);
     visit("unheld", s.unheld);
+    visit("announced", s.announced);
+    visit("maglev", s.maglev);
+    visit("late_binding", s.late_binding);
     visit("routes", s.routes);
     visit("servers", s.servers);
 }

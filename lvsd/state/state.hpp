@@ -242,6 +242,8 @@ struct Peer {  // another director of this cluster, by what it says on the direc
     Duration clock_ahead{};                    // of ours, in whole seconds; negative: behind
     std::optional<std::uint64_t> connections;  // its active ones; absent: it does not synchronise them
     std::vector<PeerWay> ways;
+    std::string membership, announces;  // as in Cluster
+    bool same_tables = true;            // the Maglev tables of its announced services, as far as both know them
     friend bool operator==(const Peer&, const Peer&) = default;
 };
 
@@ -252,6 +254,10 @@ struct Cluster {
     std::vector<std::string> warnings;  // sentences: two masters, another configuration, another key
     std::vector<Peer> peers;
     NamedCounters ignored;  // messages on the channel that were not used, by reason
+    // Among active directors: "starting", "joined", "leaving" or "left". Empty without [announce].
+    std::string membership;
+    std::string membership_reason;  // while leaving and after: "no traffic for 1s"
+    std::string announces;          // "192.0.2.10, 192.0.2.11 (others first)", "nothing"
     friend bool operator==(const Cluster&, const Cluster&) = default;
 };
 
@@ -364,6 +370,9 @@ struct Service {
     std::vector<std::uint64_t> recent_rates;  // new connections per second, the oldest first; empty: all are 0
     std::optional<FastPath> fast_path;        // absent: not served by our kernel module
     std::optional<IpAddress> unheld;          // an address of it that no virtual router and no interface has
+    std::string announced;                    // "announced", "withdrawn", ...; empty without `announce`
+    std::optional<std::uint32_t> maglev;      // the checksum of its table; absent: not mh of our kernel module
+    std::string late_binding;                 // "used", or "not used, " and why; empty: not asked for
     std::vector<HttpRoute> routes;
     std::vector<Server> servers;
     friend bool operator==(const Service&, const Service&) = default;
@@ -401,9 +410,13 @@ struct Troubles {
     std::string sync;           // of connections
     std::string certificate{};  // that cannot be used, or expires soon
     std::string proxy{};        // of a file or socket for lvsd-proxy
+    bool is_resuming = false;   // the warden of the former lvsd still runs the virtual routers
 };
 // Computes `totals` and `concerns` of the daemon.
 void sum_up(Snapshot& snapshot, const Troubles& troubles = {});
+
+// After the name of a director: "announces 192.0.2.10", "has left".
+[[nodiscard]] std::string membership_text(std::string_view membership, std::string_view announces);
 
 [[nodiscard]] std::string_view to_string(Order value);
 [[nodiscard]] std::string_view to_string(WorkerState value);

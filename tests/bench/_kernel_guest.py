@@ -22,8 +22,10 @@ import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from labkit import ipvs_modules  # noqa: E402 (the path comes first)
+sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in (".", "kernel")]
+from siege import besiege  # noqa: E402 (the path comes first)
+
+from labkit import ipvs_modules  # noqa: E402
 from labkit.waiting import wait_for  # noqa: E402
 
 GENERATOR, DIRECTOR = "pg0", "director"
@@ -272,6 +274,10 @@ END
             self.through_cards("established NAT", VIP)
             self.through_cards("other traffic, fast path on", SERVER)
             self.sh("ipvsadm -C", inside=True)
+            self.sh("tc qdisc add dev eth1 clsact; tc filter add dev eth1 ingress matchall action mirred egress redirect dev eth2",
+                    inside=True)
+            self.through_cards("forward by a bare redirect of tc", SERVER)  # no lookup, and no byte is changed
+            self.sh("tc qdisc del dev eth1 clsact", inside=True)
             self.flowtable("eth1, eth2")
             self.through_cards("forward by nftables' flowtable", SERVER)
             self.sh(f"ip link set eth2 {xdp} drop; ip link set eth1 {xdp} drop", inside=True)  # a card without a program takes no redirect
@@ -307,22 +313,39 @@ END
                     self.result(f"established {method}/tcp{family}", self.segments(vip))
                 self.result(f"new {method}/udp4", self.fresh(1000))
 
-    def bystanders(self) -> None:
-        """The cost of the fast path for packets that cannot take it. Other traffic comes by a device where flows do take it."""
+    @contextlib.contextmanager
+    def switched(self, fast_path: int):
+        """A fresh director with a NAT service. Stock has no such switch."""
         switch = Path("/proc/sys/net/ipv4/vs/fast_path")
-        for number, word in enumerate(("off", "on")):
-            with self.director(many=False):
-                with self.inside():
-                    if switch.exists():
-                        switch.write_text(f"{number}\n")
-                    elif number:
-                        continue
-                self.sh(f"ipvsadm -A -u {VIP}:80 -s rr; ipvsadm -a -u {VIP}:80 -r {SERVER}:80 -m", inside=True)
+        with self.director(many=False):
+            with self.inside():
+                if switch.exists():
+                    switch.write_text(f"{fast_path}\n")
+            self.sh(f"ipvsadm -A -u {VIP}:80 -s rr; ipvsadm -a -u {VIP}:80 -r {SERVER}:80 -m", inside=True)
+            yield
+
+    def bystanders(self) -> None:
+        """The cost of the fast path for packets that cannot take it. Other traffic comes by a device where flows do take it.
+        It needs a director of its own: after the rare flows the hook may rest."""
+        for number, word in enumerate(("off", "on") if self.module == "ours" else ("off",)):
+            with self.switched(number):
                 flows = 400 // self.scale
                 self.result(f"a packet in two seconds, fast path {word}/udp4",
                             self.slope(lambda count: self.udp(count, VIP, CLIENT, flows, what="rare"), flows))
+            with self.switched(number):
                 self.steady(VIP)
                 self.result(f"other traffic, fast path {word}/udp4", self.steady(SERVER))
+                if number:
+                    self.result("other traffic beside a thin flow/udp4", self.beside_a_thin_flow())
+
+    def beside_a_thin_flow(self) -> float:
+        """The mean over 64 seconds, in which a flow with a lease has 2 of 100 packets. The hook comes and goes meanwhile."""
+        costs = []
+        for _ in range(64):
+            self.udp(40 // self.scale, VIP, CLIENT, 1)
+            costs.append(self.udp(2000 // self.scale, SERVER, CLIENT))
+            time.sleep(0.9)
+        return sum(costs) / len(costs)
 
     def retry(self) -> None:
         """The cost of the second chance for an established packet that takes the slow path."""
@@ -349,6 +372,16 @@ END
             self.openings(1, packets)
             time.sleep(1)
             self.result("flooded/syn4", self.openings(packets, packets))
+
+    def siege(self) -> None:
+        """Honest clients during a flood; tests/kernel/siege.py says how. These results are no instructions."""
+        for times in (0, 10):
+            seen = besiege(self.load, 20_000, times)
+            self.wait_for_the_end()
+            for name, value in (("SYNs a second", seen.syns / seen.seconds), ("established, packets lost", seen.lost),
+                                ("new clients served, %", seen.served()), ("their longest wait, ms", 1000 * max(seen.waits, default=0)),
+                                ("connections at the end", seen.connections)):
+                self.result(f"flood x {times}: {name}", value)
 
     def schedulers(self) -> None:
         for servers in (4, 64, 1024, 4096):
@@ -512,7 +545,7 @@ def main() -> int:
     Path("/sys/kernel/rcu_expedited").write_text("1\n")
     Path("/proc/sys/kernel/printk").write_text("1\n")
     parts = {"baseline": Bench.baseline, "established": Bench.established, "bystanders": Bench.bystanders, "retry": Bench.retry,
-             "machine": Bench.machine, "flood": Bench.flood, "schedulers": Bench.schedulers,
+             "machine": Bench.machine, "flood": Bench.flood, "siege": Bench.siege, "schedulers": Bench.schedulers,
              "netlink": lambda bench: bench.netlink(10_000 // options.scale), "totals": Bench.totals,
              "services": lambda bench: bench.services(options.services),
              "connections": lambda bench: bench.connections(options.connections)}

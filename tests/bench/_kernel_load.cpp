@@ -451,6 +451,15 @@ std::uint64_t paced(const char* device, const char* mac, const char* source, con
     return now() - begin;
 }
 
+// The address that comes so many behind `source`.
+std::string behind(const char* source, std::uint32_t places) {
+    in_addr address{};
+    inet_pton(AF_INET, source, &address);
+    address.s_addr = htonl(ntohl(address.s_addr) + places);
+    char text[INET_ADDRSTRLEN];
+    return inet_ntop(AF_INET, &address, text, sizeof text);
+}
+
 // syn DEVICE MAC SOURCE TARGET FIRST COUNT clients|ports|handshakes: so many SYNs, each from an address of its own (SOURCE
 // and the FIRST and following ones behind it), or all from one port of SOURCE to the ports from FIRST on. "handshakes" are
 // SYNs of clients with an ACK behind each.
@@ -458,20 +467,32 @@ std::uint64_t openings(const char* device, const char* mac, const char* source, 
                        std::uint32_t count, std::string_view kind) {
     bool clients = kind != "ports";
     int descriptor = packet_socket(device);
-    in_addr base{};
-    inet_pton(AF_INET, source, &base);
     std::uint64_t begin = now();
     for (std::uint32_t number = first; number < first + count; ++number) {
-        in_addr from{.s_addr = htonl(ntohl(base.s_addr) + (clients ? number : 0))};
-        char text[INET_ADDRSTRLEN];
-        inet_ntop(AF_INET, &from, text, sizeof text);
+        std::string from = behind(source, clients ? number : 0);
         send_segment(descriptor,
-                     segment(mac, text, target, 1000, syn, static_cast<std::uint16_t>(clients ? 80 : number)));
+                     segment(mac, from.c_str(), target, 1000, syn, static_cast<std::uint16_t>(clients ? 80 : number)));
         if (kind == "handshakes") {
-            send_segment(descriptor, segment(mac, text, target, 1000, ack));
+            send_segment(descriptor, segment(mac, from.c_str(), target, 1000, ack));
         }
     }
     return now() - begin;
+}
+
+// flood DEVICE MAC SOURCE TARGET RATE: so many SYNs a second, each from an address of its own, until standard input
+// ends. An empty line says that it has begun; the result is the number of SYNs.
+std::uint64_t flood(const char* device, const char* mac, const char* source, const char* target, std::uint32_t rate) {
+    int descriptor = packet_socket(device);
+    std::puts("");
+    std::fflush(stdout);
+    pollfd input{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
+    std::uint32_t sent = 0;
+    for (std::uint64_t begin = now(); poll(&input, 1, 2) == 0;) {
+        for (std::uint64_t due = (now() - begin) / 1000 * rate / 1'000'000; sent < due; ++sent) {
+            send_segment(descriptor, segment(mac, behind(source, sent).c_str(), target, 1000, syn));
+        }
+    }
+    return sent;
 }
 
 // late: until standard input ends, wakes every 50 microseconds before everybody else; the longest it had to wait. With
@@ -508,6 +529,8 @@ int main(int count, char** words) {
         result = datagrams(words[2], words[3], words[4], words[5], number(words[6]), number(words[7]), words[8]);
     } else if (what == "syn" && count == 9) {
         result = openings(words[2], words[3], words[4], words[5], number(words[6]), number(words[7]), words[8]);
+    } else if (what == "flood" && count == 7) {
+        result = flood(words[2], words[3], words[4], words[5], number(words[6]));
     } else if (what == "paced" && count == 8) {
         result = paced(words[2], words[3], words[4], words[5], number(words[6]), number(words[7]));
     } else if (what == "late" && count == 2) {

@@ -5,6 +5,7 @@ Both are measured in one boot of a machine that counts instructions; tests/bench
 and says how. Costs are what a packet needs beyond being generated and dropped at the ingress of the director.
 Without a module of ours in the tree only the kernel's is measured. LVSD_BENCH_SCALE=4 divides the packet counts,
 LVSD_BENCH_PARTS="baseline schedulers" leaves out the other parts and LVSD_BENCH_SCHEDULERS="lc twos" the other schedulers.
+LVSD_BENCH_KERNEL=new boots another kernel than 6.1.
 """
 
 import json
@@ -32,6 +33,7 @@ def run(ctx) -> list[dict]:
         command = ["/usr/bin/python3", HERE / "_kernel_guest.py", load, "stock", *(["ours"] if ours else []),
                    "--scale", scale, *parts]
         text = ctx.vm(command, "--icount", "--cards", "--memory", "3072", "--timeout", "1800",
+                      "--kernel", os.environ.get("LVSD_BENCH_KERNEL", "6.1"),
                       "--ipvs", "bundled" if ours else "none")
     return rows([json.loads(line) for line in text.splitlines() if line.startswith("{")])
 
@@ -48,6 +50,7 @@ FLAT = {
     "add a service to 100000 to the first": ("add service/100000", "add service/1", 1.05),
     "established: retry on to off": ("established, retry on/tcp4", "established, retry off/tcp4", 1.01),
     "other traffic: fast path on to off": ("other traffic, fast path on/udp4", "other traffic, fast path off/udp4", 1.03),
+    "the same, beside a thin flow": ("other traffic beside a thin flow/udp4", "other traffic, fast path off/udp4", 1.03),
     "the same, whole machine": ("other traffic, fast path on/virtio", "other traffic, fast path off/virtio", 1.03),
     "NAT to plain forwarding, whole machine": ("established NAT/virtio", "forward/virtio", 0.8),
     "the same, no tx irq": ("established NAT/virtio, no tx irq", "forward/virtio, no tx irq", 0.8),
@@ -59,7 +62,8 @@ WANTED = {"memory/connection, slab": "128", "flooded/syn4": "ratio 0.5", "read i
           "read ip_vs_stats_percpu/1000 x 5": "ratio 1", "established NAT/udp4": "ratio 0.3", "established DR/udp4": "ratio 0.28",
           "established reply/udp4": "ratio 0.32", "established NAT/tcp4": "ratio 0.4", "established NAT/udp6": "ratio 0.4",
           "established TUN/udp4": "ratio 0.4", "established NAT/virtio": "ratio 0.55",
-          "established NAT/virtio, no tx irq": "ratio 0.55"}
+          "established NAT/virtio, no tx irq": "ratio 0.55", "flood x 10: established, packets lost": "0",
+          "flood x 10: new clients served, %": "at least 90"}
 SCHEDULERS = "rr wrr lc wlc sed nq lblc lblcr dh sh mh fo ovf twos".split()
 
 

@@ -5,21 +5,30 @@ Client (h2load), director and server (nginx) share one machine that counts instr
 routing through the director. Where TLS ends at the director, it includes the client's share of TLS and of HTTP/2, for both
 proxies alike.
 
+The rows "late" compare late binding with HAProxy in TCP mode, which splices the large answer. Their requests (ab) are HTTP, so that
+the handshakes of TLS do not hide the difference. The row of bytes is the kernel's memory for each idle connection, and for
+HAProxy also that of its process.
+
 The last row is the 99th percentile of the latency in microseconds, while 64 clients ask at half of HAProxy's greatest rate. It
 is measured on this machine, as the median of rounds that alternate between the proxies. Each proxy has one processor, and
-client and server share another. LVSD_BENCH_SCALE=4 divides the number of requests.
+client and server share another. LVSD_BENCH_SCALE=4 divides the number of requests, and
+LVSD_BENCH_ONLY=late leaves the other rows out.
 """
 
 import json
 import os
 import re
+import socket
 import statistics
 import subprocess
-from contextlib import contextmanager
+import sys
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
 
-from labkit import topology
+from labkit import packages, topology
 from labkit.cluster import Cluster
 from labkit.director import Director
+from labkit.late import slab_bytes
 from labkit.paths import bin_dir
 from labkit.waiting import wait_for
 
@@ -30,16 +39,19 @@ SCALE = int(os.environ.get("LVSD_BENCH_SCALE", "1"))
 HOST = "site.example.org"
 
 NGINX = """
-daemon off; master_process off; pid {folder}/nginx.pid; events {{}}
+daemon off; master_process off; pid {folder}/nginx.pid; events {{ worker_connections 4000; }} worker_rlimit_nofile 5000;
 http {{
     access_log off; keepalive_requests 1000000; ssl_certificate {folder}/site.pem; ssl_certificate_key {folder}/site.pem;
     server {{ listen 80; listen 443 ssl; return 200 "{body}"; }}
+    server {{ listen 81; keepalive_timeout 0; location / {{ return 200 "{body}"; }} }}
+    server {{ listen 82; root {folder}; }}
 }}
 """
 HAPROXY = """
 global
     nbthread 1
-    maxconn 400
+    maxconn 1200
+    tune.pipesize 1048576
 defaults
     mode http
     timeout connect 5s
@@ -60,7 +72,12 @@ listen passed
     mode tcp
     bind :8443
     server one {server}:443
-"""
+""" + "".join(f"""listen once{port}
+    mode tcp
+    bind :80{port}
+    {"option splice-response" if port == 82 else ""}
+    server one {{server}}:{port}
+""" for port in (80, 81, 82))
 ROUTES = 'routes = [{{ host = "{host}", path = "/api/", servers = ["{server}:80"] }}, {{ servers = ["{server}:80"] }}]'
 LVSD = """
 [virtual_service]
@@ -68,6 +85,15 @@ plain = {{ address = "{director}:80", ROUTES }}
 ended = {{ address = "{director}:443", certificates = ["{folder}/site.pem"], ROUTES }}
 passed = {{ address = "{director}:8443", routes = [{{ sni = "{host}", servers = ["{server}:443"] }}] }}
 """.replace("ROUTES", ROUTES)
+LATE = "".join(f'''[virtual_service.once{port}]
+address = "{DIRECTOR}:80{port}"
+decide = "once"
+routes = [{{ host = "{HOST}", servers = ["{SERVER}:{port}"] }}]
+''' for port in (80, 81, 82))
+# The server's port, the path, the number of requests, and our aim.
+LATE_CASES = {"late: a request on an open connection": (80, "", 4000, 0.1), "late: a connection with one request": (81, "", 2000, 0.3),
+              "late: an answer of 1 MB": (82, "large", 400, 0.2)}
+IDLE = 1000
 
 # The arguments of h2load, the director's port, the scheme of the same request by plain routing, and our aim.
 CASES = {"HTTP": (f"--h1 http://{HOST}/", 80, "http", 0.7), "TLS ends here": (f"--h1 https://{HOST}/", 443, "http", 0.85),
@@ -101,7 +127,7 @@ def prepare(cluster):
 
 
 def row(name: str, theirs: float, ours: float, aim) -> dict:
-    return {"request": name, "HAProxy": round(theirs), "lvsd-proxy": round(ours), "ratio": round(ours / theirs, 3), "at most": aim}
+    return {"request": name, "HAProxy": round(theirs), "lvsd": round(ours), "ratio": round(ours / theirs, 3), "at most": aim}
 
 
 def measure(cluster) -> list[dict]:
@@ -115,6 +141,54 @@ def measure(cluster) -> list[dict]:
 
     theirs, ours = (added(start()) for start in proxies)
     return [row(name, theirs[name], ours[name], case[3]) for name, case in CASES.items()]
+
+
+def idle_bytes(cluster, used) -> float:
+    """The growth of used() with each connection that has had an answer."""
+    def opened() -> socket.socket:
+        session = socket.create_connection((DIRECTOR, 8080), 30)
+        session.sendall(f"GET / HTTP/1.1\r\nHost: {HOST}\r\n\r\n".encode())
+        assert session.recv(1000).startswith(b"HTTP/1.1 200")
+        return session
+
+    before = used()
+    with ExitStack() as sessions:
+        cluster["c1"].in_namespace(lambda: [sessions.enter_context(opened()) for _ in range(IDLE)])
+        return (used() - before) / IDLE
+
+
+def measure_late(cluster) -> list[dict]:
+    def spent(url: str, count: int) -> float:
+        told = cluster["c1"].run(["ab", "-k", "-c8", f"-n{count}", "-H", f"Host: {HOST}", url]).stdout
+        assert re.search(r"Failed requests: *0\n", told) and "Non-2xx" not in told, told
+        return count * 1e9 / float(re.search(r"Requests per second: *([\d.]+)", told)[1])
+
+    def each(url: str, count: int) -> float:
+        wait_for(lambda: spent(url, 16), 20, f"{url} answers")
+        return (spent(url, 32 + count) - spent(url, 32)) / count
+
+    def costs(to) -> dict:
+        return {name: each(f"http://{to(port)}/{path}", count // SCALE) for name, (port, path, count, _) in LATE_CASES.items()}
+
+    def in_table() -> int:
+        buckets = int(re.search(r"size=(\d+)", cluster["d1"].run(["cat", "/proc/net/ip_vs"]).stdout)[1])
+        return slab_bytes("ip_vs_late") + 8 * buckets
+
+    start_haproxy, _ = prepare(cluster)
+    (cluster.directory / "large").write_bytes(bytes(1_000_000))
+    routed, haproxy = costs(lambda port: f"{SERVER}:{port}"), start_haproxy()
+    theirs = costs(lambda port: f"{DIRECTOR}:80{port}")
+    # Half of the sockets are those of client and server.
+    their_bytes = idle_bytes(cluster, lambda: slab_bytes("TCP|sock_inode_cache") // 2 +
+                             4096 * int(Path(f"/proc/{haproxy.pid}/statm").read_text().split()[1]))
+    haproxy.stop()
+    director = Director(cluster["d1"], LATE).start()
+    wait_for(lambda: "late binding: used" in director.screen("once80") and "lvsd-proxy is running" in director.log(), 60, "lvsd binds late")
+    our_bytes, ours = idle_bytes(cluster, in_table), costs(lambda port: f"{DIRECTOR}:80{port}")
+    served = cluster["d1"].run(["cat", "/proc/net/ip_vs_conn"]).stdout.count(" 00000000 ")
+    assert served <= 9 * 8, f"lvsd-proxy has served {served}; each run of ab opens up to 8 connections that it does not use"
+    return [*(row(name, theirs[name] - routed[name], ours[name] - routed[name], case[3]) for name, case in LATE_CASES.items()),
+            row("late: bytes of an idle connection", their_bytes, our_bytes, "200 bytes")]
 
 
 @contextmanager
@@ -150,7 +224,14 @@ def latency(cluster) -> dict:
 
 
 def run(ctx) -> list[dict]:
-    rows = json.loads(ctx.vm(["env", f"PYTHONPATH={ctx.root}/tests", "/usr/bin/python3", __file__], "--icount", "--ipvs", "none", "--timeout", "1200"))
+    def counted(what: str, ipvs: str) -> list[dict]:
+        return json.loads(ctx.vm(["env", f"PYTHONPATH={ctx.root}/tests", "/usr/bin/python3", __file__, what], "--icount", "--ipvs", ipvs,
+                                 "--timeout", "1200"))
+
+    packages.ensure("test", "compare")
+    if os.environ.get("LVSD_BENCH_ONLY") == "late":
+        return counted("late", "bundled")
+    rows = [*counted("proxy", "none"), *counted("late", "bundled")]
     os.environ["PATH"] = f"{bin_dir()}:{os.environ['PATH']}"
     with Cluster(NAT) as cluster:
         return [*rows, latency(cluster)]
@@ -158,4 +239,4 @@ def run(ctx) -> list[dict]:
 
 if __name__ == "__main__":
     with Cluster(NAT) as made:
-        print(json.dumps(measure(made)))
+        print(json.dumps((measure_late if sys.argv[1] == "late" else measure)(made)))

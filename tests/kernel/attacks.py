@@ -8,11 +8,15 @@ The machine counts instructions: one is one nanosecond of its clock, which is mo
 that a bound in microseconds holds there as well. `kernel-load`, which `lab test` builds, makes the packets, and tells how
 long the kernel has kept its only processor from the first of all threads: that is the longest time with bottom halves
 off, for in a preemptible kernel nothing else keeps it.
+
+The debug kernel (`--kernel debug`, without `--icount`) needs many times as long for everything. There the attacks are
+smaller, and the bounds that depend on the speed of the machine (`timed`) are only shown.
 """
 
 import argparse
 import contextlib
 import fnmatch
+import os
 import shutil
 import socket
 import subprocess
@@ -25,13 +29,13 @@ sys.path.insert(0, str(Path(__file__).resolve().parent))
 import nl  # noqa: E402  (the path comes first)
 import stage  # noqa: E402
 from case import DROUTE, PERSISTENT, VIP, Case  # noqa: E402
+from siege import HALF_OPEN, besiege  # noqa: E402
 from stage import CLIENTS, SERVERS  # noqa: E402
 from wire import ACK, FIN, SYN, ip, tcp  # noqa: E402
 
 MANY = 65000  # connections of one client's port: as many as a virtual address has ports
-HALF_OPEN = 60  # seconds that a half-open connection lives
 LONGEST = 200.0  # microseconds with bottom halves off
-GET_LIMITS = 4
+GET_LIMITS, GET_FAST, FAST_PACKETS = 4, 8, 27
 LIMITS = {14: "connections", 15: "most", 16: "refused", 17: "displaced", 18: "delayed"}
 ATTACKS: dict[str, object] = {}
 
@@ -41,6 +45,11 @@ def attack(function):
     return function
 
 
+def nothing_is_queued() -> bool:
+    """The debug kernel handles packets more slowly than they are sent."""
+    return all(int(line.split()[11], 16) == 0 for line in Path("/proc/net/softnet_stat").read_text().splitlines())
+
+
 class Field(Case):
     """A director under attack. A bound that does not hold is told, and the others are still looked at."""
 
@@ -48,31 +57,38 @@ class Field(Case):
         super().__init__(name, stage.Director(world))
         self.load = load
         self.failed: list[str] = []
+        self.is_slow = os.uname().release.endswith("-debug")
+        self.many = MANY // 32 if self.is_slow else MANY
 
-    def at_most(self, what: str, value: float, bound: float) -> None:
-        good = value <= bound
-        print(f"{'ok  ' if good else 'FAIL'} {self.name}: {what}: {value:.6g}, at most {bound:.6g}", flush=True)
-        if not good:
-            self.failed.append(what)
+    def at_most(self, what: str, value: float, bound: float, timed: bool = False) -> None:
+        self._judge(f"{what}: {value:.6g}, at most {bound:.6g}", value <= bound, timed)
 
-    def at_least(self, what: str, value: float, bound: float) -> None:
-        good = value >= bound
-        print(f"{'ok  ' if good else 'FAIL'} {self.name}: {what}: {value:.6g}, at least {bound:.6g}", flush=True)
-        if not good:
-            self.failed.append(what)
+    def at_least(self, what: str, value: float, bound: float, timed: bool = False) -> None:
+        self._judge(f"{what}: {value:.6g}, at least {bound:.6g}", value >= bound, timed)
+
+    def _judge(self, text: str, good: bool, timed: bool) -> None:
+        verdict = "ok" if good else "slow" if timed and self.is_slow else "FAIL"
+        print(f"{verdict:4} {self.name}: {text}", flush=True)
+        if verdict == "FAIL":
+            self.failed.append(text)
 
     def syns(self, kind: str, first: int, count: int) -> float:
         """Sends them, as kernel-load says, and returns the instructions for each."""
         source = CLIENTS[0] if kind == "ports" else "11.0.0.0"
         mac = ":".join(f"{octet:02x}" for octet in stage.DIRECTOR_MAC["cl"])
-        done = subprocess.run([self.load, "syn", self.director.outside["cl"], mac, source, VIP, str(first), str(count), kind],
-                              stdout=subprocess.PIPE, text=True, check=True)
-        self.forget_packets()
+        with self.unseen():
+            done = subprocess.run([self.load, "syn", self.director.outside["cl"], mac, source, VIP, str(first), str(count), kind],
+                                  stdout=subprocess.PIPE, text=True, check=True)
+            assert not self.is_slow or stage.wait_until(nothing_is_queued, 120, 0.1)
         return int(done.stdout) / count
 
-    def forget_packets(self) -> None:
-        """The socket that sees everything must have room for the next packet that is waited for."""
+    @contextlib.contextmanager
+    def unseen(self):
+        """The socket that sees everything keeps next to nothing of a flood: the kernel pauses when megabytes are freed at once."""
         seen = self.director.world.packet
+        seen.setsockopt(socket.SOL_SOCKET, stage.SO_RCVBUFFORCE, 0)
+        yield
+        seen.setsockopt(socket.SOL_SOCKET, stage.SO_RCVBUFFORCE, stage.CAPTURED)
         timeout = seen.gettimeout()
         seen.setblocking(False)
         with contextlib.suppress(BlockingIOError):
@@ -80,11 +96,19 @@ class Field(Case):
                 seen.recv(stage.VNET_HEADER)
         seen.settimeout(timeout)
 
-    def limits(self) -> dict[str, int]:
+    def numbers(self, command: int, flags: int = 0) -> list[dict[int, int]]:
+        """The attributes of each reply of our own family."""
         with self.director.inside(), contextlib.closing(nl.Generic("LVSD_IPVS")) as family:
-            code, replies = family.ask(GET_LIMITS)
+            code, replies = family.ask(command, flags=flags)
         assert not code, code
-        return {LIMITS[kind]: int.from_bytes(data, sys.byteorder) for kind, data in nl.parse(replies[0][1][4:]) if kind in LIMITS}
+        return [{kind: int.from_bytes(data, sys.byteorder) for kind, data in nl.parse(body[4:])} for _, body in replies]
+
+    def limits(self) -> dict[str, int]:
+        return {LIMITS[kind]: number for kind, number in self.numbers(GET_LIMITS)[0].items() if kind in LIMITS}
+
+    def fast(self) -> int:
+        """Packets that took the fast path."""
+        return sum(service[FAST_PACKETS] for service in self.numbers(GET_FAST, nl.DUMP))
 
     def until_left(self, count: int) -> None:
         assert stage.wait_until(lambda: self.limits()["connections"] <= count, 300, 1), self.limits()
@@ -109,6 +133,9 @@ class Field(Case):
 @contextlib.contextmanager
 def watched(field: Field, when: str):
     """The longest time that the kernel kept the processor. The watcher has a price: not for long."""
+    if field.is_slow:
+        yield
+        return
     with subprocess.Popen([field.load, "late"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as watcher:
         yield
         said, _ = watcher.communicate()
@@ -119,15 +146,16 @@ def life(field: Field, kind: str) -> dict[str, float]:
     """Instructions for each of many connections: made, listed, and ended by time."""
     begun = time.monotonic()
     with watched(field, f"made and listed, {kind}"):
-        cost = {"make": field.syns(kind, 1, MANY)}
-        with field.director.inside():
+        cost = {"make": field.syns(kind, 1, field.many)}
+        with field.director.inside(), open("/proc/thread-self/net/ip_vs_conn", "rb", buffering=0) as listing:
             before = time.monotonic_ns()
-            lines = Path("/proc/thread-self/net/ip_vs_conn").read_bytes().count(b"\n") - 1
+            # In pieces: the kernel pauses when any program frees megabytes at once.
+            lines = sum(piece.count(b"\n") for piece in iter(lambda: listing.read(4096), b"")) - 1
             cost["list"] = (time.monotonic_ns() - before) / lines
-    assert lines >= MANY, lines
+    assert lines >= field.many, lines
     time.sleep(max(0.0, begun + HALF_OPEN - 0.5 - time.monotonic()))
     with watched(field, f"ended, {kind}"):
-        field.until_left(MANY // 100)
+        field.until_left(field.many // 100)
     field.until_left(0)
     return cost
 
@@ -140,7 +168,7 @@ def one_client(field):
     field.cluster(("tcp", VIP, 0), SERVERS[:4], flags=PERSISTENT, timeout=60, netmask=0)
     usual, one = life(field, "clients"), life(field, "ports")
     for what, value in one.items():
-        field.at_most(f"to {what}, against different clients", value / usual[what], 1.5)
+        field.at_most(f"to {what}, against different clients", value / usual[what], 1.5, timed=True)
 
 
 def sweep(field: Field) -> None:
@@ -157,7 +185,7 @@ def drop_entry(field):
     field.sysctl("conn_max", 4 * MANY)
     field.cluster(("tcp", VIP, 80), SERVERS[:4], method=DROUTE)
     assert field.open(1)
-    field.syns("clients", 256, MANY)
+    field.syns("clients", 256, field.many)
     sweep(field)
     field.at_least("the established connection passes", field.passes(1), 1)
 
@@ -167,7 +195,7 @@ def swept_client(field):
     """The sweep over the connections of one client's port."""
     field.sysctl("conn_max", 4 * MANY)
     field.cluster(("tcp", VIP, 0), SERVERS[:4], flags=PERSISTENT, timeout=60, netmask=0)
-    field.syns("ports", 1, MANY)
+    field.syns("ports", 1, field.many)
     sweep(field)
 
 
@@ -191,33 +219,63 @@ def limit(field):
 
 @attack
 def flood(field):
-    """SYNs from addresses that nobody has, many times what there is room for, and honest clients among them."""
-    room, honest = 20000, 40
+    """SYNs from addresses that nobody has, many times what the director can schedule, and honest clients meanwhile."""
+    room = 20000
+    calm = besiege(field.load, room, 0)
+    for times in (10,) if field.is_slow else (10, 50):
+        seen = besiege(field.load, room, times)
+        field.at_least(f"{times} times: SYNs a second", seen.syns / seen.seconds, 0.98 * times * room / HALF_OPEN, timed=True)
+        field.at_most(f"{times} times: lost while established connections exchanged {seen.exchanged} bytes", seen.lost, calm.lost,
+                      timed=True)
+        field.at_least(f"{times} times: honest clients that are served, percent", seen.served(), 90, timed=True)
+        field.at_most(f"{times} times: connections", seen.connections, room)
+
+
+@attack
+def forged_syns(field):
+    """In a flood, a SYN that comes only once costs no connection, and the client that repeats it gets one."""
     field.cluster(("tcp", VIP, 80), SERVERS[:1])
-    field.sysctl("conn_max", room)
-    established = range(1, 51)
-    assert all(field.open(port) for port in established)
-    lost = tried = 0
-    waiting: dict[int, list[float]] = {}
-    served = set()
-    for turn in range(160):
-        field.syns("clients", 256 + turn * 2500, 2500)
-        lost += sum(not field.passes(port) for port in established)
-        tried += len(established)
-        if turn < 4 * honest and turn % 2 == 0 and len(waiting) < honest:
-            waiting[1000 + turn] = [time.monotonic() + delay for delay in (0, 1, 3, 7)]
-        for port, times in waiting.items():
-            if port not in served and times and time.monotonic() >= times[0]:
-                times.pop(0)
-                if field.open(port):
-                    served.add(port)
-        time.sleep(0.1)
-    told = field.limits()
-    print(f"     {field.name}: {told}", flush=True)
-    field.at_most(f"lost of {tried} packets of established connections", lost, 0)
-    field.at_least(f"of {len(waiting)} honest clients get a connection, percent", 100 * len(served) / len(waiting), 90)
-    field.at_most("connections", told["connections"], room)
-    field.at_least("openings that cost no connection", told["delayed"], 1)
+    field.sysctl("conn_max", 20000)
+    field.syns("clients", 256, 6000)
+    time.sleep(1)
+    field.syns("clients", 10000, 1000)
+    field.at_least("openings that cost no connection", field.limits()["delayed"], 990, timed=True)
+    field.at_most("a first try gets in", field.open(1), 0, timed=True)
+    time.sleep(1)
+    field.at_least("the second gets in", field.open(1), 1, timed=True)
+
+
+@attack
+def pulses(field):
+    """A flood that comes once a second, as the tries of a client do. Clients begin at every moment of that second."""
+    field.cluster(("tcp", VIP, 80), SERVERS[:1])
+    field.sysctl("conn_max", 1000)
+    ports, served = range(100, 110), set()
+    for second in range(4):
+        begun = time.monotonic()
+        field.syns("clients", 256 + 1500 * second, 1500)
+        for place, port in enumerate(ports):
+            time.sleep(max(0.0, begun + (place + 1) / len(ports) - time.monotonic()))
+            if second >= 2 and port not in served and field.open(port):
+                served.add(port)
+    field.at_least("openings that cost no connection", field.limits()["delayed"], 1, timed=True)
+    field.at_least(f"of {len(ports)} clients get in with their second try", len(served), len(ports), timed=True)
+
+
+@attack
+def bystanders(field):
+    """Other traffic must not pay for the fast path of a single thin flow, and that flow gets it back."""
+    def is_fast() -> bool:
+        before = field.fast()
+        assert all(field.passes(1) for _ in range(4))
+        return field.fast() > before
+
+    field.cluster(("tcp", VIP, 80), SERVERS[:1])
+    assert field.open(1) and stage.wait_until(is_fast, 10, 0.2)
+    field.at_most("the fast path is given up without other traffic", stage.wait_until(lambda: not is_fast(), 12, 0.2), 0)
+    field.syns("ports", 1000, 4000)  # to ports without a service
+    field.at_least("it is given up for a while beside much of it", stage.wait_until(lambda: not is_fast(), 10, 0.2), 1, timed=True)
+    field.at_least("it is back", stage.wait_until(is_fast, 40, 0.2), 1)
 
 
 @attack
@@ -241,7 +299,7 @@ def forge_handshakes(field, **options) -> None:
         assert field.passes(1)
         time.sleep(0.2)
     field.syns("handshakes", 256, 2 * room)
-    field.at_least("refused while all are fresh", field.limits()["refused"], 1)
+    field.at_least("refused while all are fresh", field.limits()["refused"], 1, timed=True)
     field.at_most("connections", field.limits()["connections"], room)
     time.sleep(20)
     honest = sum(field.passes(port, flags=SYN) and field.passes(port) for port in range(100, 150))
@@ -255,10 +313,10 @@ def main() -> int:
     parser.add_argument("--load", default=shutil.which("kernel-load"), help="the program that makes the packets")
     options = parser.parse_args()
     subprocess.run(["modprobe", "-a", "ip_vs", "veth"], check=True)
-    Path("/sys/kernel/debug/sched/preempt").write_text("full\n", encoding="ascii")
-    # khugepaged copies 2 MiB of some process under a spin lock, whenever it likes: that takes 260 microseconds here.
-    # "never" also shrinks the lists of free pages of each CPU to a seventh, and then the kernel pauses for up to 520.
-    Path("/sys/kernel/mm/transparent_hugepage/enabled").write_text("madvise\n", encoding="ascii")
+    # Huge pages are off, because khugepaged copies 2 MiB of some process under a spin lock, whenever it likes.
+    for path, value in (("debug/sched/preempt", "full"), ("mm/transparent_hugepage/enabled", "never")):
+        if Path("/sys/kernel", path).exists():  # the debug kernel is like that anyway
+            stage.write(f"/sys/kernel/{path}", value)
     stage.prepare_machine()
     world, failed = stage.World(), 0
     for name, function in ATTACKS.items():

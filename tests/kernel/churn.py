@@ -155,6 +155,11 @@ def take_down() -> int:
     caches = [path for path in Path("/sys/kernel/slab").glob("ip_vs*") if not path.is_symlink()]
     if not stage.wait_until(lambda: not any(path.exists() for path in caches), 20):
         raise SystemExit(f"still there without the module: {', '.join(path.name for path in caches)}")
+    return kernel_memory()
+
+
+def kernel_memory() -> int:
+    """KiB of unreclaimable slabs and per-CPU memory."""
     for shrink in Path("/sys/kernel/slab").glob("*/shrink"):
         with contextlib.suppress(OSError):
             shrink.write_text("1\n", encoding="ascii")

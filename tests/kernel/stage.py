@@ -25,6 +25,8 @@ import wire
 CLONE_NEWNET = 0x40000000
 ETH_P_ALL = 3
 PACKET_VNET_HDR, PACKET_IGNORE_OUTGOING, SOL_PACKET = 15, 23, 263
+SO_RCVBUFFORCE = 33
+CAPTURED = 16 << 20  # bytes
 VNET_HEADER = wire.VNET_HEADER
 LIBC = ctypes.CDLL(None, use_errno=True)
 
@@ -85,7 +87,7 @@ class World:
         self.packet = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(ETH_P_ALL))
         self.packet.setsockopt(SOL_PACKET, PACKET_VNET_HDR, 1)
         self.packet.setsockopt(SOL_PACKET, PACKET_IGNORE_OUTGOING, 1)
-        self.packet.setsockopt(socket.SOL_SOCKET, 33, 16 << 20)  # SO_RCVBUFFORCE
+        self.packet.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, CAPTURED)
         self.packet.settimeout(20)
         self.fences = 0
         self.directors = 0

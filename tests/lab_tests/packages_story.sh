@@ -27,6 +27,7 @@ is "systemctl list-dependencies multi-user.target" "*lvsd.service*"
 for first in network.target systemd-modules-load.service systemd-sysctl.service dbus.socket; do
     is "systemctl show --value -p After lvsd" "*$first*"
 done
+is "systemctl show --value -p CPUWeight lvsd" 1000 # checks run while others take the processors
 systemctl start lvsd # this machine boots to another target
 is "systemctl is-active lvsd" active
 is "lvsctl routers" "*waiting*"
@@ -67,8 +68,11 @@ is "ipvsadm -Sn" "*-A -t 192.0.2.10:80*"
 is "cat /sys/module/ip_vs/version" "lvsd*"
 
 echo "--- an upgrade to the same version keeps it running and its configuration"
+pid=$(systemctl show --value -p MainPID lvsd)
 dpkg -i /root/lvsd_*.deb >/dev/null
 is "systemctl is-active lvsd" active
+[ "$(systemctl show --value -p MainPID lvsd)" != "$pid" ] || fail "it was not restarted"
+is "lvsctl routers web" "*master*kept its role*"
 is "systemctl is-enabled lvsd" enabled
 is "ipvsadm -Sn" "*-A -t 192.0.2.10:80*"
 

@@ -18,6 +18,8 @@ pytestmark = pytest.mark.limit(3000)
 
 # The variables that make each benchmark short; a benchmark without an entry fails the last test here.
 SHORT = {
+    "active": {},
+    "active_moves": {},
     "checks": {"LVSD_BENCH_PARTS": "native", "LVSD_BENCH_SECONDS": "1"},
     "control": {"LVSD_BENCH_SERVICES": "100", "LVSD_BENCH_SKIP": "vm"},
     "failures": {},
@@ -25,6 +27,7 @@ SHORT = {
     "reloads": {"LVSD_RELOADS": "10"},
     "layer7": {"LVSD_BENCH_SCALE": "10"},
     "screens": {},
+    "sync": {"LVSD_BENCH_SCALE": "20"},
     "vrrp": {"LVSD_BENCH_ROUNDS": "1"},
     "vrrp_scale": {"LVSD_BENCH_SECONDS": "1"},
     "vrrp_soak": {"LVSD_SOAK_SECONDS": "1"},

@@ -21,11 +21,13 @@ def test_everything_that_must_be_seen_is_seen():
     done = demo()
     print(done.stdout[-6000:])  # for the report of a failure
     assert done.returncode == 0, done.stderr
-    assert len(re.findall(r"^  ok    ", done.stdout, re.M)) == 4
+    assert len(re.findall(r"^  ok    ", done.stdout, re.M)) == 6
     assert "FAILED" not in done.stdout
     for event in ("s2: its web server is killed", "d1 sees that s2 is down", "s2 answers requests again",
-                  "s3: loses power", "d1, the master, loses power", "d2 is master", "d1 is back and master again"):
+                  "s3: loses power", "d1, the master, loses power", "d2 is master", "d1: comes back and preempts",
+                  "d1: its daemon is killed", "d1: its IPVS is exchanged", "lvsd: 0 of 20 long connections broke"):
         assert event in done.stdout, event
+    assert re.search(r"^  keepalived: \d+ of 20 long connections broke, their longest pause was \d+ ms", done.stdout, re.M)
     assert re.search(r"Requests: \d{3,} sent, \d{3,} answered, \d+ failed; the longest time between two answers "
                      r"was \d+ ms", done.stdout)
 

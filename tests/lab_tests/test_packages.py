@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from labkit import cleanroot, kernels, releases, roots, workshop
-from labkit.paths import BUILD, CACHE, ROOT
+from labkit.paths import ROOT
 
 LAB = {"beside": True}
 COMMAND = Path(__file__).resolve().parents[1] / "lab"
@@ -34,13 +34,10 @@ def release() -> str:
 
 @pytest.fixture(scope="module")
 def packages(release) -> list[Path]:
-    folder = BUILD / ("release" if release == releases.here() else f"release-{release}")
     cache = dict(os.environ, CCACHE_BASEDIR=str(ROOT), CCACHE_NOHASHDIR="1")
-    if release != releases.here():
-        cache["CCACHE_DIR"] = str(CACHE / "ccache")
-    for words in (("--preset", "release", "-S", ROOT, "-B", folder), ("--build", folder, "--target", "package")):
-        run(*workshop.command(release, ("build", "package"), "cmake", *words, shared=(ROOT,)), timeout=3000, env=cache)
-    made = sorted((folder / "packages").glob("*.deb"))
+    for words in (("--preset", "release"), ("--build", "--preset", "release", "--target", "package")):
+        run(*workshop.in_tree(release, ("build", "package"), "cmake", *words), timeout=3000, env=cache)
+    made = sorted((workshop.build_folder(release) / "release/packages").glob("*.deb"))
     assert {path.name.split("_")[0] for path in made} == set(CONTENTS)
     return made
 

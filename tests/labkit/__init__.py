@@ -24,6 +24,8 @@ Only Python's standard library is used.
         waiting.py            for a condition, never for a time
         sync_wire.py          what directors tell each other of their connections
         sessions.py           TCP connections that stay open
+        late.py               a site with late binding
+        active.py, bgp.py     directors that are all active, and their routing daemons
         terminal.py           what a person sees of a program; it needs pyte
     Tests and measurements
         testing.py            `tests/lab test`

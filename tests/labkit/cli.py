@@ -7,9 +7,9 @@ import signal
 import sys
 from pathlib import Path
 
-from . import bench, build, demo, modules, packages, testing, vm
+from . import bench, build, demo, modules, packages, releases, testing, vm, workshop
 from .kernels import NAMES
-from .paths import CACHE
+from .paths import CACHE, TESTS
 from .say import LAB_FAILED, LabError, say
 
 EPILOG = f"""\
@@ -63,6 +63,8 @@ def _add_machine_options(parser, timeout: float | None) -> None:
     parser.add_argument("--memory", type=_count, default=1024, metavar="MIB", help="default 1024")
     parser.add_argument("--icount", action="store_true", help="deterministic counting of instructions; one CPU")
     parser.add_argument("--cards", action="store_true", help="three virtio-net cards: eth0 is wired to eth1, eth2 to nothing")
+    parser.add_argument("--cable", nargs=2, type=Path, metavar=("HERE", "THERE"), help="a virtio-net card that is wired to "
+                        "another machine; both are paths of Unix sockets, and that machine gets them the other way round")
     parser.add_argument("--systemd", action="store_true", help="boot systemd with the system bus first")
     parser.add_argument("--rw", action="append", default=[], type=_directory, metavar="DIR",
                         help="share this directory of the host read-write (may be repeated)")
@@ -97,7 +99,8 @@ def _add_demo(commands) -> None:
     parser = commands.add_parser(
         "demo", help="watch a cluster lose a server and a director, and go on",
         description="Builds what is missing, boots two directors, three web servers and a client in one virtual "
-        "machine, and shows live what happens while servers and the master director are lost and come back. Exits "
+        "machine, and shows live what happens while servers and the master director are lost and come back, and "
+        "while lvsd is killed, restarted and upgraded. Then it does the same to a master with keepalived. Exits "
         "0 only if everything happened in time.")
     parser.add_argument("--keep", action="store_true", help="leave a shell in the running cluster at the end")
     parser.add_argument("--kernel", choices=NAMES, default="6.1", help="default 6.1")
@@ -119,9 +122,11 @@ def _add_test(commands) -> None:
         "`, N skipped`). Exits 0 only if none failed. Logs stay in build/test-logs.")
     parser.add_argument("--quick", action="store_true", help="only what takes seconds and needs no virtual machine")
     parser.add_argument("--long", action="store_true", help="also what takes many minutes, for before a release")
+    parser.add_argument("--on", choices=releases.SUITES, default=releases.here(), help="build and test in a root of this "
+                        "Debian release; the programs and the logs go to build/RELEASE")
     parser.add_argument("pattern", nargs="?", default="", metavar="PATTERN",
                         help="only tests with this regular expression in their id, such as net/ or vrrp")
-    parser.set_defaults(function=lambda options: testing.run(options.quick, options.long, options.pattern))
+    parser.set_defaults(function=_test)
 
 
 def _add_bench(commands) -> None:
@@ -135,13 +140,21 @@ def _add_bench(commands) -> None:
 def machine_options(options, terminal: bool = False) -> vm.Options:
     return vm.Options(kernel=options.kernel, ipvs=options.ipvs, cpus=options.cpus, memory=options.memory,
                       icount=options.icount, timeout=options.timeout or 10 * 365 * 86400, systemd=options.systemd,
-                      cards=options.cards, shared=options.rw, root=options.root, terminal=terminal, verbose=options.verbose)
+                      cards=options.cards, cable=options.cable, shared=options.rw, root=options.root, terminal=terminal, verbose=options.verbose)
 
 
 def _prepare_machine() -> None:
     _check_cache()
     packages.ensure("vm", "cluster")
     build.ensure_runnable()
+
+
+def _test(options) -> int:
+    if options.on == releases.here():
+        return testing.run(options.quick, options.long, options.pattern)
+    flags = [f"--{name}" for name in ("quick", "long") if getattr(options, name)]
+    command = workshop.in_tree(options.on, (), TESTS / "lab", "test", *flags, "--", options.pattern)
+    os.execvp(command[0], command)
 
 
 def _run(options) -> int:

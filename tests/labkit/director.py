@@ -2,7 +2,9 @@
 """lvsd on a node of a cluster: its configuration, its process, its state."""
 
 import json
+import os
 import re
+import select
 import signal
 from pathlib import Path
 
@@ -27,9 +29,23 @@ class Director:
         return self.process.stop(signal.SIGTERM)
 
     def kill(self) -> None:
-        """The daemon alone, as a crash would; what it started sees its end by itself."""
-        self.process.send(signal.SIGKILL)
-        self.process.popen.wait()
+        """The daemon alone, as a crash would. Its warden keeps the addresses for the lease."""
+        self.process.stop(signal.SIGKILL)
+
+    def die(self) -> None:
+        """The daemon and its warden, as a loss of power would."""
+        self.process.send(signal.SIGSTOP)
+        wardens = [os.pidfd_open(pid) for name in ("lvsd-warden", "exe") for pid in self.children(name)]
+        for warden in wardens:
+            signal.pidfd_send_signal(warden, signal.SIGKILL)
+            select.select([warden], [], [])
+            os.close(warden)
+        self.kill()
+
+    def restart(self) -> "Director":
+        """As `systemctl restart` does it."""
+        assert self.process.stop(signal.SIGUSR2) == 0
+        return self.start()
 
     def reload(self, config: str) -> None:
         """Puts a new file in place and asks for it; returns when lvsd has answered, well or not."""
@@ -86,3 +102,7 @@ class Director:
 
     def wait_servers(self, service: str, states: dict, timeout: float = 20) -> None:
         wait_for(lambda: self.servers(service) == states, timeout, f"the servers of {service} are {states}")
+
+
+def wardens(node) -> list[int]:
+    return sorted(set(node.pids()) & set(map(int, node.run(["pgrep", "-x", "lvsd-warden"], check=False).stdout.split())))

@@ -31,10 +31,11 @@ GROUPS = {
     "sparse": ("sparse",),
     "demo": ("ipvsadm",),
     "root": ("debootstrap",),
-    "package": ("dpkg-dev", "fakeroot"),
+    "package": ("file", "dpkg-dev", "fakeroot"),
     "check-package": ("lintian", "mandoc"),
-    "compare": ("keepalived",),
+    "compare": ("keepalived", "apache2-utils"),
     "browser": ("chromium", "cockpit-bridge", "cockpit-ws", "python3-websocket"),
+    "clients": ("chromium", "firefox-esr", "default-jre-headless", "prometheus", "curl"),  # of TLS, for vm/test_late_clients.py
     "xdp": ("clang", "libbpf-dev"),
     "test": (
         "python3-pytest", "cpio", "ipvsadm", "keepalived", "nginx-light", "curl", "tcpdump", "dbus", "iputils-arping",
@@ -42,7 +43,7 @@ GROUPS = {
         "clang-format-14", "openssl", "systemd", "prometheus", "mandoc", "zsh", "fish", "python3-jsonschema",
         "pre-commit", "git", "libglib2.0-bin", "python3-dbus", "polkitd", "vsftpd", "lftp", "tnftp", "sip-tester", "conntrack",
         "libhiredis0.14", "libmemcachedutil2", "libpcre2-posix3", "python3-pyte", "nghttp2-client",
-        "wrk", "python3-websockets", "certbot", "pebble",
+        "exabgp", "wrk", "python3-websockets", "certbot", "pebble",
     ),
     "servers": (  # what net/test_check_servers.py checks
         "openssh-server", "mariadb-server", "postgresql", "redis-server", "memcached", "slapd", "mosquitto", "dovecot-imapd",
@@ -60,6 +61,7 @@ OTHER_NAMES = {
 
 # Packages that bring a service, and the services.
 SERVICES = {"nginx-light": ("nginx",), "frr": ("frr",), "bird2": ("bird",), "keepalived": ("keepalived",), "ipvsadm": ("ipvsadm",),
+            "exabgp": ("exabgp",),
             "prometheus": ("prometheus",), "unbound": ("unbound",), "haproxy": ("haproxy",), "openssh-server": ("ssh",),
             "mariadb-server": ("mariadb",), "postgresql": ("postgresql",), "redis-server": ("redis-server",),
             "memcached": ("memcached",), "slapd": ("slapd",), "mosquitto": ("mosquitto",), "dovecot-imapd": ("dovecot",),
@@ -68,7 +70,7 @@ SERVICES = {"nginx-light": ("nginx",), "frr": ("frr",), "bird2": ("bird",), "kee
 # Two of ours that Debian cannot install beside another version of theirs.
 RIVALS = {"libboost1.81-dev": "libboost1.74-dev"}
 
-POLICY = Path("/usr/sbin/policy-rc.d")
+POLICY = "usr/sbin/policy-rc.d"
 POLICY_TEXT = "#!/bin/sh\n# Put here by lvsd's tests/lab for the time of one installation.\nexit 101\n"
 
 
@@ -98,7 +100,7 @@ def ensure(*groups: str) -> None:
         return
     _refuse_rivals(wanted)
     say(f"installing {len(wanted)} Debian packages: {' '.join(wanted)}")
-    with _no_services():
+    with no_services():
         if _install(wanted) != 0:
             say("trying again with fresh package lists")
             update()
@@ -109,7 +111,7 @@ def ensure(*groups: str) -> None:
 
 def unpacked(package: str) -> Path:
     """The root of the package's files."""
-    return CACHE / "unpacked" / package
+    return CACHE / "unpacked" / releases.here() / package
 
 
 def _unpack(package: str) -> None:
@@ -154,19 +156,20 @@ def _install(names) -> int:
 
 
 @contextmanager
-def _no_services():
+def no_services(root: Path = Path("/")):
     """invoke-rc.d asks policy-rc.d whether a service may start; ours says no. A policy that is there is put back."""
-    kept = POLICY.with_name("policy-rc.d.before-lvsd-lab")
-    if POLICY.exists() and POLICY.read_text(errors="replace") != POLICY_TEXT:
-        POLICY.rename(kept)
-    POLICY.write_text(POLICY_TEXT)
-    POLICY.chmod(0o755)
+    policy = root / POLICY
+    kept = policy.with_name("policy-rc.d.before-lvsd-lab")
+    if policy.exists() and policy.read_text(errors="replace") != POLICY_TEXT:
+        policy.rename(kept)
+    policy.write_text(POLICY_TEXT)
+    policy.chmod(0o755)
     try:
         yield
     finally:
-        POLICY.unlink(missing_ok=True)
+        policy.unlink(missing_ok=True)
         if kept.exists():
-            kept.rename(POLICY)
+            kept.rename(policy)
 
 
 def _disable_services(installed) -> None:

@@ -51,6 +51,10 @@ def command_line(options, kernel, ram_disk: int, ends: dict[str, int]) -> list[s
         command += _share(f"rw{index}", directory, "readonly=off")
     if options.icount:
         command += ["-icount", "shift=0,sleep=off"]
+    if options.cable:
+        here, there = (str(path).replace(",", ",,") for path in options.cable)
+        command += ["-netdev", f"dgram,id=cable,local.type=unix,local.path={here},remote.type=unix,remote.path={there}",
+                    "-device", "virtio-net-pci,romfile=,netdev=cable"]
     return command + (CARDS if options.cards else [])
 
 

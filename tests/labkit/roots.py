@@ -11,8 +11,10 @@ from . import packages, releases
 from .child import reading
 from .say import LabError, say, tail
 
-# The mounts are in a namespace of the command's own and end with it.
+# The mounts are in a namespace of the command's own and end with it. The root becomes a mount, too: `ip netns exec`
+# and others refuse a root that is none.
 ENTER = """root=$1; shift
+mount --bind "$root" "$root"
 mount -t proc proc "$root/proc"; mount -t sysfs sys "$root/sys"; mount --rbind /dev "$root/dev"
 while [ "$1" != -- ]; do mkdir -p "$root$1"; mount --bind "$1" "$root$1"; shift; done; shift
 exec chroot "$root" "$@"

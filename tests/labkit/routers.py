@@ -2,6 +2,7 @@
 """Shared by the tests of virtual routers: two directors, their configuration, and what they hold."""
 
 import json
+import re
 from collections import defaultdict
 
 from . import topology
@@ -38,6 +39,34 @@ def holds(node, address=VIP):
 
 def wait_master(node, other, address=VIP):
     wait_for(lambda: holds(node, address) and not holds(other, address), 20, f"{node.name} alone holds {address}")
+
+
+def wait_resumed(director, name="web"):
+    wait_for(lambda: instance(director, name)["reason"] == "resumed", 30, "the new lvsd has resumed its role")
+
+
+class Changes:
+    """Watches the links, addresses, routes and rules of a node."""
+
+    def __init__(self, node):
+        self.node = node
+        self.process = node.start("changes", ["ip", "monitor", "link", "address", "route", "rule"])
+        self._marks = 0
+        self._catch_up()
+
+    def _catch_up(self) -> None:
+        """Returns when everything that has happened so far is in the output."""
+        def is_shown() -> bool:
+            self._marks += 1
+            self.node.run(["ip", "route", "add", "blackhole", "192.0.2.255", "table", "9", "metric", self._marks])
+            return any(int(mark) > before for mark in re.findall(r"table 9 metric (\d+)", self.process.output()))
+
+        before = self._marks
+        wait_for(is_shown, 20, "ip monitor shows changes")
+
+    def removed(self) -> list[str]:
+        self._catch_up()
+        return [line for line in self.process.output().splitlines() if line.startswith("Deleted")]
 
 
 def ours(node, what, family="-4"):

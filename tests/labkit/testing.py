@@ -26,6 +26,7 @@ import shutil
 import subprocess
 import threading
 import time
+from collections import Counter
 from contextlib import nullcontext
 from dataclasses import dataclass
 from pathlib import Path
@@ -36,9 +37,12 @@ from .paths import BUILD, CACHE, LOGS, ROOT, TESTS, bin_dir
 from .say import LabError, tail
 from .suites import ctest_suite, lint_suite, pytest_suite
 
+SLOWEST = 12  # files that the summary names
 TIMEOUT = 300  # seconds, of a file that does not say
 QUICK = ("unit", "lint", "net")
 SUITES = (*QUICK, "vm", "lab")
+# The groups of packages of a run with machines. Without machines, a test that needs servers or a browser installs them.
+FOR_ALL = ("vm", "module", "root", "package", "check-package", "debug-kernel", "servers", "browser")
 
 
 @dataclass
@@ -79,7 +83,11 @@ class Tally:
 
     def finish(self, seconds: float) -> int:
         failed = [result for result in self.results if result.outcome == "failed"]
-        print(f"\nin {seconds:.0f} s")
+        files = Counter()
+        for result in self.results:
+            files[result.id.partition("::")[0]] += result.seconds
+        slowest = ", ".join(f"{name} {spent:.0f} s" for name, spent in files.most_common(SLOWEST) if spent >= 60)
+        print(f"\nin {seconds:.0f} s" + (f"; the slowest: {slowest}" if slowest else ""))
         for result in failed:
             print(f"FAILED  {result.id}")
         if not self.results:
@@ -95,13 +103,13 @@ def run(quick: bool, long: bool, pattern: str) -> int:
     except re.error as error:
         raise LabError(f"the pattern is not a regular expression: {error}") from None
     started = time.monotonic()
-    packages.ensure("build", "cluster", "test",
-                    *(() if quick else ("vm", "module", "root", "package", "check-package", "debug-kernel", "servers", "browser")))
     shutil.rmtree(LOGS, ignore_errors=True)
     LOGS.mkdir(parents=True)
     tally = Tally()
     when = "quick" if quick else "long" if long or pattern.startswith("vm-debug") else "whole"
     suites = [suite for suite in (QUICK if quick else (*SUITES, "debug")) if _may_match(pattern, suite)]
+    packages.ensure("build", "cluster", "test", *(FOR_ALL if set(suites) - set(QUICK) else ()),
+                    *(["clients"] if long and "vm" in suites else ()))
     with ahead.making(_environment(), long) if not quick and not pattern else nullcontext() as ahead_of_it:
         if build.has_sources():
             build.build("release", *build.WHAT_RUNS, "lvsd-test-tools")

@@ -39,6 +39,7 @@ class Options:
     memory: int = 1024
     icount: bool = False
     cards: bool = False
+    cable: list[Path] | None = None  # the Unix sockets of this machine's end and of the other one's
     timeout: float = 600.0
     systemd: bool = False
     shared: list[Path] = field(default_factory=list)

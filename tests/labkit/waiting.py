@@ -2,7 +2,9 @@
 """Waiting for a condition, never for a time."""
 
 import os
+import signal
 import time
+from contextlib import contextmanager
 
 
 class NotInTime(AssertionError):
@@ -32,3 +34,19 @@ def wait_for(condition, timeout: float, what: str, interval: float = 0.02):
 def soon(seconds: float = 2.0) -> float:
     """A deadline that we promise. A machine with more work than processors is slower by that factor."""
     return seconds * max(1.0, os.getloadavg()[0] / os.cpu_count())
+
+
+@contextmanager
+def leaps_of_at_most(seconds: float):
+    """For a machine that counts instructions. When it is idle, its clock leaps to the next timer, also while it waits for a
+    file of the host. So a slow disk would use up every deadline. This sets a timer again and again, at the least priority."""
+    if (ticker := os.fork()) == 0:
+        os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
+        while True:
+            if seconds:
+                time.sleep(seconds)
+    try:
+        yield
+    finally:
+        os.kill(ticker, signal.SIGKILL)
+        os.waitpid(ticker, 0)

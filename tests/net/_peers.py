@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Small servers for health checks to meet: `python3 _peers.py smtp|grpc|listen|silence PORT [CERTIFICATE KEY]`,
-and those that mean ill: `_peers.py hostile (PORT flood|drip|half|reset POLITE ENDLESS)...`, what is said in hexadecimal
-digits."""
+`_peers.py stopper PORT FILE SECONDS`, and those that mean ill: `_peers.py hostile (PORT flood|drip|half|reset POLITE ENDLESS)...`,
+what is said in hexadecimal digits."""
 
 import collections
+import contextlib
+import os
 import selectors
+import signal
 import socket
 import ssl
 import struct
@@ -125,9 +128,36 @@ def listen(port):
     return server
 
 
+def stopper(port, file, seconds):
+    """Answers by HTTP. While `file` names a process, it stops that process before each answer, for `seconds`."""
+    server = socket.create_server(("0.0.0.0", port), backlog=1000)
+
+    def answer(connection):
+        with connection, contextlib.suppress(OSError):
+            connection.recv(4096)
+            pid = 0
+            with contextlib.suppress(FileNotFoundError), open(file) as text:
+                pid = int(text.read() or 0)
+            if pid:
+                os.kill(pid, signal.SIGSTOP)
+                time.sleep(float(seconds))
+                os.kill(pid, signal.SIGCONT)
+                print("continued", flush=True)
+                time.sleep(DRIP)  # the process finds no answer when it wakes
+            connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
+
+    def accept():
+        while True:
+            threading.Thread(target=answer, args=(server.accept()[0],), daemon=True).start()
+
+    threading.Thread(target=accept, daemon=True).start()
+    return server
+
+
 if __name__ == "__main__":
     if sys.argv[1] == "hostile":
         hostile(sys.argv[2:])
-    kept = {"silence": silence, "smtp": smtp, "grpc": grpc, "listen": listen}[sys.argv[1]](int(sys.argv[2]), *sys.argv[3:])
+    kinds = {"silence": silence, "smtp": smtp, "grpc": grpc, "listen": listen, "stopper": stopper}
+    kept = kinds[sys.argv[1]](int(sys.argv[2]), *sys.argv[3:])
     print("ready", flush=True)
     threading.Event().wait()

@@ -9,6 +9,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
+from labkit import releases
+
 
 def prepare(command, **options) -> None:
     subprocess.run([str(word) for word in command], check=True, capture_output=True, timeout=120, **options)
@@ -25,10 +27,10 @@ def write(path: Path, text: str) -> Path:
     return path
 
 
-def ssh(node, folder):
+def ssh(node, folder, settings=""):
     Path("/run/sshd").mkdir(mode=0o755, exist_ok=True)
     prepare(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", folder / "host_key"])
-    config = write(folder / "sshd_config", f"HostKey {folder}/host_key\nPidFile none\nUsePAM no\n")
+    config = write(folder / "sshd_config", f"HostKey {folder}/host_key\nPidFile none\nUsePAM no\n{settings}")
     return node.start("ssh", ["/usr/sbin/sshd", "-D", "-e", "-f", config])
 
 
@@ -75,18 +77,16 @@ def mqtt(node, folder):
 
 def mail(node, folder):
     """Dovecot: IMAP and POP3."""
-    config = write(folder / "dovecot.conf", f"""
+    is_new = releases.here() != "bookworm"  # 2.4 has another syntax
+    versions = "dovecot_config_version = 2.4.0\ndovecot_storage_version = 2.4.0" if is_new else ""
+    config = write(folder / "dovecot.conf", f"""{versions}
 protocols = imap pop3
 base_dir = {folder}/dovecot
 log_path = /dev/stderr
 ssl = no
 listen = 0.0.0.0
-passdb {{
+passdb {"static" if is_new else ""} {{
   driver = static
-}}
-userdb {{
-  driver = static
-  args = uid=65534 gid=65534 home=/nonexistent
 }}
 """)
     return node.start("mail", ["/usr/sbin/dovecot", "-F", "-c", config])

@@ -2,17 +2,16 @@
 """Addresses that a routing daemon announces: two directors, one with BIRD and one with FRR, and a router that is the client.
 The routing daemons have the examples of the package, with other addresses and shorter timers."""
 
-import json
+import os
 import re
-import shutil
-import tempfile
-from pathlib import Path
+import signal
+import time
 
 import pytest
 
-from labkit import topology
-from labkit.director import Director
-from labkit.paths import ROOT
+from labkit import bgp, topology
+from labkit.bgp import signals
+from labkit.director import Director, wardens
 from labkit.waiting import wait_for
 
 LAB = {"when": "whole"}
@@ -22,7 +21,6 @@ D1, D2, ROUTER = (NETWORK.named(name).address() for name in ("d1", "d2", "c1"))
 S1, S2 = (NETWORK.named(name).address() for name in ("s1", "s2"))
 S1_6 = NETWORK.named("s1").address(6)
 VIP, VIP6 = "198.51.100.10", "2001:db8:99::10"
-FRR = Path("/usr/lib/frr")
 BOOT = 3  # the protocol of routes that ip(8) adds, which it does not print
 
 SERVICE = """
@@ -34,38 +32,6 @@ check = {{ kind = "tcp", interval = "200ms", timeout = "150ms", rise = 1, fall =
 """
 WEB = SERVICE.format(name="web", address=f"{VIP}:80", rule="all", servers=f'"{S1}:80", "{S2}:80"')
 ANNOUNCE = '[announce]\ntable = 112\nhold_down = "1s"\n'
-
-
-def example(name: str) -> str:
-    text = (ROOT / "etc/examples" / name).read_text()
-    for ours, address in (("192.0.2.1", ROUTER), ("192.0.2.2", D1), ("192.0.2.3", D2)):
-        text = re.sub(re.escape(ours) + r"\b", address, text)
-    return text
-
-
-class Frr:
-    def __init__(self, node, config: str):
-        self.node = node
-        self.directory = Path(tempfile.mkdtemp(prefix="lvsdlab-frr-"))  # its user must reach it
-        for name in ("zebra", "bgpd"):
-            (self.directory / f"{name}.conf").write_text(config)
-        for path in (self.directory, *self.directory.iterdir()):
-            shutil.chown(path, "frr", "frrvty")
-        self.start("zebra")
-        wait_for(lambda: (self.directory / "zserv.api").exists(), 20, "zebra listens")
-        self.start("bgpd")
-
-    def start(self, name: str) -> None:
-        d = self.directory
-        self.node.start(name, [FRR / name, "-f", d / f"{name}.conf", "-z", d / "zserv.api", "-i", d / f"{name}.pid",
-                               "--vty_socket", d, "-P", "0"])
-
-    def paths(self) -> dict:
-        """BGP's routes to the address: the local preference by director."""
-        shown = self.node.run(["vtysh", "--vty_socket", self.directory, "-d", "bgpd", "-c",
-                               f"show bgp ipv4 unicast {VIP}/32 json"], check=False)
-        found = json.loads(shown.stdout) if shown.returncode == 0 else {}
-        return {path["peer"]["peerId"]: path.get("locPrf", path.get("localpref", 100)) for path in found.get("paths", [])}
 
 
 @pytest.fixture
@@ -83,25 +49,17 @@ def cluster(make_cluster):
 @pytest.fixture
 def router(cluster):
     """FRR on the router and on d2, BIRD on d1."""
-    (cluster["d1"].directory / "bird.conf").write_text(example("announce-bird.conf").replace(
-        "neighbor ", "connect retry time 1; connect delay time 1; neighbor "))
-    cluster["d1"].start("bird", ["bird", "-f", "-c", cluster["d1"].directory / "bird.conf", "-s", cluster["d1"].directory / "bird.ctl"])
-    made = [Frr(cluster["c1"], example("announce-router.conf")), Frr(cluster["d2"], example("announce-frr.conf"))]
-    yield made[0]
-    for each in made:
-        shutil.rmtree(each.directory, ignore_errors=True)
+    return start_routing(cluster, {"d1": "bird", "d2": "frr"})
+
+
+def start_routing(cluster, kinds: dict):
+    for name, kind in kinds.items():
+        bgp.start_on_director(cluster[name], kind, ROUTER)
+    return bgp.start_on_router(cluster["c1"], ROUTER, {cluster[name]: kind for name, kind in kinds.items()})
 
 
 def next_hops(router) -> set:
-    """Where the router sends packets for the address."""
-    found = json.loads(router.node.run(["ip", "-json", "route", "show", f"{VIP}/32"]).stdout or "[]")
-    return {hop["gateway"] for route in found for hop in route.get("nexthops", [route])}
-
-
-def signals(node, family="-4") -> dict:
-    """Routes in the table: metric and protocol by address."""
-    shown = node.run(["ip", family, "-N", "-json", "route", "show", "table", "112"], check=False).stdout
-    return {route["dst"]: (route["metric"], int(route.get("protocol", BOOT))) for route in json.loads(shown or "[]")}
+    return bgp.next_hops(router.node, VIP)
 
 
 def level(director) -> str:
@@ -117,30 +75,33 @@ def test_routers_follow_the_health(cluster, router):
 
     cluster["d1"].run(["ip", "route", "add", "unreachable", S1])
     wait_for(lambda: next_hops(router) == {D2}, 20, "the router prefers the director that reaches all servers")
-    wait_for(lambda: router.paths() == {D1: 0, D2: 100}, 10, "the other one is there for the worst case")
+    wait_for(lambda: router.paths(VIP) == {D1: 0, D2: 100}, 10, "the other one is there for the worst case")
     assert level(d1) == "announced, others first"
     cluster["d2"].run(["ip", "route", "add", "unreachable", S2])
     wait_for(lambda: next_hops(router) == {D1, D2}, 20, "with equal faults both are used")
-    wait_for(lambda: router.paths() == {D1: 0, D2: 0}, 10, "both are in reserve")
+    wait_for(lambda: router.paths(VIP) == {D1: 0, D2: 0}, 10, "both are in reserve")
 
     cluster["d1"].run(["ip", "route", "add", "unreachable", S2])
-    wait_for(lambda: set(router.paths()) == {D2}, 20, "without servers it is withdrawn")
+    wait_for(lambda: set(router.paths(VIP)) == {D2}, 20, "without servers it is withdrawn")
     assert level(d1) == "withdrawn"
     for server in (S1, S2):
         cluster["d1"].run(["ip", "route", "del", "unreachable", server])
-    wait_for(lambda: router.paths() == {D1: 100, D2: 0}, 20, "the servers are back")
+    wait_for(lambda: router.paths(VIP) == {D1: 100, D2: 0}, 20, "the servers are back")
     wait_for(lambda: next_hops(router) == {D1}, 10, "the router has installed its best path")
 
     for name in ("s1", "s2"):
         cluster[name].web.stop()
-    wait_for(lambda: router.paths() == {} and next_hops(router) == set(), 20, "nobody announces an address without servers")
+    wait_for(lambda: router.paths(VIP) == {} and next_hops(router) == set(), 20, "nobody announces an address without servers")
 
 
 def test_a_stop_withdraws(cluster, router):
     d1, d2 = (Director(cluster[name], ANNOUNCE + WEB).start() for name in ("d1", "d2"))
     wait_for(lambda: next_hops(router) == {D1, D2}, 60, "the router uses both directors")
+    wait_for(lambda: router.watched() == {D1, D2}, 30, "BFD watches both")
     assert d2.stop() == 0
     assert signals(cluster["d2"]) == {}
+    log = d2.log()
+    assert log.index("others are preferred") < log.index("the traffic has left") < log.index("is withdrawn") < log.index("stopping")
     wait_for(lambda: next_hops(router) == {D1}, 20, "the router uses the other one")
     assert level(d1) == "announced"
 
@@ -187,3 +148,122 @@ def test_the_table_has_only_routes_of_ours_changed(cluster):
     assert level(director).startswith("not announced: add the route") and level(director).endswith("File exists")
     assert director.stop() == 0
     assert signals(node) == others | {VIP: (100, BOOT)}
+
+
+def leased(node, lease: str, announce: str = ANNOUNCE) -> Director:
+    director = Director(node, f'[global]\nrestart_lease = "{lease}"\n' + announce + WEB).start()
+    wait_for(lambda: level(director) == "announced" and director.children("lvsd-warden"), 30, "it announces, and is guarded")
+    return director
+
+
+@pytest.mark.parametrize("lease", [0, 1])
+def test_a_crash_withdraws_after_the_lease(cluster, lease):
+    node = cluster["d1"]
+    director = leased(node, f"{lease}s")
+    first = wardens(node)
+    os.kill(first[0], signal.SIGKILL)
+    wait_for(lambda: wardens(node) not in ([], first), 10, "a warden that dies is replaced")
+    killed = time.monotonic()
+    director.kill()
+    wait_for(lambda: signals(node) == {}, 20, "the route is withdrawn")
+    assert time.monotonic() - killed >= lease
+    wait_for(lambda: not wardens(node), 10, "the warden has ended")
+    assert "did not start again within" in director.log()
+
+
+def test_a_restart_within_the_lease_keeps_the_routes(cluster):
+    node = cluster["d1"]
+    director = leased(node, "1h")
+    changes = node.start("monitor", ["ip", "monitor", "route"])
+
+    def monitor_sees(address):
+        node.run(["ip", "route", "add", "blackhole", address])
+        node.run(["ip", "route", "del", "blackhole", address])
+        return address in changes.output()
+
+    wait_for(lambda: monitor_sees("203.0.113.1"), 10, "the monitor runs")
+    director.kill()
+    director = leased(node, "1h")
+    wait_for(lambda: wardens(node) == director.children("lvsd-warden"), 10, "the old warden has ended")
+    wait_for(lambda: monitor_sees("203.0.113.2"), 10, "the monitor has told everything")
+    assert VIP not in changes.output() and signals(node) == {VIP: (100, 109)}
+    assert director.stop() == 0
+    assert not wardens(node) and signals(node) == {}
+
+
+def test_a_successor_with_another_table_does_not_keep_the_old_one(cluster):
+    node = cluster["d1"]
+    leased(node, "2s").kill()
+    director = leased(node, "2s", ANNOUNCE.replace("112", "113"))
+    wait_for(lambda: signals(node) == {}, 20, "the old table is empty")
+    assert VIP in node.run(["ip", "route", "show", "table", "113"]).stdout
+    director.accept("")
+    wait_for(lambda: not wardens(node), 10, "without a table, a proxy and checks there is nothing to guard")
+
+
+def test_a_hanging_lvsd_loses_its_routes_until_it_goes_on(cluster):
+    node = cluster["d1"]
+    director = leased(node, "1s")
+    director.process.send(signal.SIGSTOP)
+    wait_for(lambda: signals(node) == {}, 30, "nobody renews the lease")
+    director.process.send(signal.SIGCONT)
+    wait_for(lambda: signals(node) == {VIP: (100, 109)}, 20, "lvsd announces again")
+
+
+def test_exabgp_follows_all_three_levels(cluster):
+    router = start_routing(cluster, {"d1": "exabgp"})
+    director = Director(cluster["d1"], ANNOUNCE + WEB).start()
+    wait_for(lambda: router.paths(VIP) == {D1: 100}, 60, "it is announced")
+    cluster["s1"].web.stop()
+    wait_for(lambda: router.paths(VIP) == {D1: 0}, 20, "others are preferred")
+    director.accept(ANNOUNCE + WEB.replace('"all"', '"any"'))
+    wait_for(lambda: router.paths(VIP) == {D1: 100}, 20, "the community is gone again")
+    cluster["s2"].web.stop()
+    wait_for(lambda: router.paths(VIP) == {}, 20, "it is withdrawn")
+
+
+def member(cluster, name: str, more: str = "") -> Director:
+    return Director(cluster[name], f'[cluster]\nname = "{name}"\n[sync]\ninterface = "eth1"\n{ANNOUNCE}{more}{WEB}').start()
+
+
+def lvsctl(director, *words):
+    return director.node.run(["lvsctl", "--socket", director.socket, *words], check=False)
+
+
+def test_leave_and_join(cluster):
+    d1 = member(cluster, "d1")
+    wait_for(lambda: level(d1) == "announced", 30, "d1 announces")
+    alone = lvsctl(d1, "leave")
+    assert alone.returncode == 1 and "lvsctl leave --force" in alone.stderr and level(d1) == "announced"
+
+    d2 = member(cluster, "d2")
+    wait_for(lambda: f"d2 announces {VIP}, same configuration" in d1.screen(), 30, "d1 lists d2")
+    assert d1.screen().startswith(f"d1 announces {VIP}; lvsd") and "Nothing needs you" in d1.screen()
+    left = lvsctl(d1, "leave")
+    lines = left.stdout.splitlines()
+    assert left.returncode == 0 and lines[0].startswith(f"d1 is leaving and announces {VIP} (others first): "), left
+    assert lines[-1] == "d1 has left: the traffic has left" and signals(d1.node) == {}
+    wait_for(lambda: "d1 has left, same configuration" in d2.screen(), 10, "d2 knows it")
+
+    assert d1.stop() == 0
+    wait_for(lambda: "director d1 takes no traffic" in d2.screen(), 10, "d2 misses it")
+    d1.start()
+    wait_for(lambda: d1.status()["cluster"]["membership"] == "left" and "2 of 2 servers" in d1.screen("web"), 30, "the order lasts")
+    assert signals(d1.node) == {} and "lvsctl join" in d1.screen()
+    assert lvsctl(d1, "join").stdout == f"d1 announces {VIP}\n" and signals(d1.node) == {VIP: (100, 109)}
+
+    d2.accept(d2.config.read_text().replace('"all"', '"any"'))
+    wait_for(lambda: "announce of web differs" in d1.screen(), 10, "d1 warns of the configuration")
+
+
+def test_traffic_that_stays_does_not_hold_a_director(cluster):
+    d1 = member(cluster, "d1", 'leave_timeout = "4s"\n')
+    wait_for(lambda: level(d1) == "announced", 30, "d1 announces")
+    cluster["c1"].run(["ip", "route", "add", VIP, "via", D1])
+    cluster["c1"].start("client", ["sh", "-c", f"while :; do curl -s --max-time 5 http://{VIP}/; sleep 0.1; done"])
+    left = lvsctl(d1, "leave", "--force")
+    assert left.returncode == 0 and re.search(r"d1 has left: waited \d+s in vain", left.stdout), left
+    assert signals(d1.node) == {}
+    d1.accept(WEB.replace('announce = "all"\n', ""))
+    assert "no `table` in [announce]" in lvsctl(d1, "leave").stderr
+    assert lvsctl(d1, "join").returncode == 0, "the order can still be taken back"

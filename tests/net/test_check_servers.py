@@ -4,6 +4,7 @@ warning or an error because of the checks."""
 
 import re
 import shutil
+import subprocess
 import tempfile
 from pathlib import Path
 
@@ -78,6 +79,41 @@ def test_servers_are_healthy_and_have_nothing_to_complain_of(folder, make_cluste
     assert "disconnect from" in log_of(folder, running["smtp"]) and "[preauth]" in log_of(folder, running["ssh"])
     for process in running.values():
         process.stop(timeout=60)
+
+
+def has_penalties():
+    """OpenSSH refuses frequent clients since 9.8."""
+    version = re.match(r"OpenSSH_(\d+)\.(\d+)", subprocess.run(["ssh", "-V"], stderr=subprocess.PIPE, text=True).stderr)
+    return (int(version[1]), int(version[2])) >= (9, 8)
+
+
+@pytest.mark.limit(200)
+def test_openssh_refuses_only_the_checks_that_are_warned_of(folder, make_cluster):
+    cluster = make_cluster(topology.dr(directors=1, servers=3, clients=0))
+    node = cluster["d1"]
+    exempt = f"PerSourcePenaltyExemptList {node.address()}\n" if has_penalties() else ""
+    cases = {"gentle": ("s1", "2s", ""), "fast": ("s2", "100ms", ""), "exempt": ("s3", "100ms", exempt)}
+    text, running = "", {}
+    for port, (name, (server, interval, settings)) in enumerate(cases.items(), 1):
+        (folder / name).mkdir()
+        running[name] = _servers.ssh(cluster[server], folder / name, settings)
+        text += (f'[virtual_service.{name}]\naddress = "198.51.100.1:{port}"\nservers = ["{cluster[server].address()}:22"]\n'
+                 f'check = {{ kind = "ssh", interval = "{interval}", timeout = "10s" }}\n')
+    wait_for(lambda: all("Server listening" in process.output() for process in running.values()), 30, "sshd listens")
+    director = Director(node, text)
+    warned = node.run(["lvsd", "--check", "--config", director.config]).stderr
+    assert re.findall(r"the checks of (\S+) connect to its ssh", warned) == [cluster[name].address() for name in ("s2", "s3")]
+
+    director.start()
+    if has_penalties():
+        wait_for(lambda: checks(director).get("fast", {}).get("state") == "down", 90, "the refused server is down")
+        wait_for(lambda: "'Not allowed at this time'" in checks(director)["fast"]["reason"], 30, "the refusal is told")
+    # A penalty is 1 s for each connection, and sshd refuses above 15 s.
+    enough = {"gentle": 20 if has_penalties() else 2, "exempt": 40}
+    wait_for(lambda: all(checks(director).get(name, {}).get("runs", 0) >= runs for name, runs in enough.items()), 90, "more runs")
+    for name in enough:
+        assert checks(director)[name]["reason"] == "greeted" and "drop connection" not in running[name].output()
+    assert ("drop connection" in running["fast"].output()) == has_penalties()
 
 
 @pytest.mark.limit(200)

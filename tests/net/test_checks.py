@@ -139,7 +139,8 @@ def make_certificates(folder, address):
     openssl(folder, "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "30",
             "-subj", "/CN=test ca", "-keyout", "ca.key", "-out", "ca.pem")
     names = ["-extfile", "names"]
-    for who, days, extra in (("server", 30, names), ("expired", -1, names), ("client", 30, [])):
+    # With 0 days it expires at once. OpenSSL 3.5 refuses a negative number.
+    for who, days, extra in (("server", 30, names), ("expired", 0, names), ("client", 30, [])):
         subject = "/CN=lvsd" if who == "client" else "/CN=server"
         openssl(folder, "req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", subject,
                 "-keyout", f"{who}.key", "-out", f"{who}.csr")

@@ -76,6 +76,10 @@ def test_an_invalid_file_changes_nothing(director, tmp_path):
     for command in ("plan", "apply"):
         told = ctl(director, command, str(broken), check=False).stderr.splitlines()
         assert len(told) == 2 and all("broken.toml:" in line for line in told), "one line for each error"
+    director.reload(broken.read_text())
+    wait_for(lambda: director.log().count("nothing was changed") == 3, 20, "the log has the third refusal")
+    logged = [line for line in director.log().splitlines() if "lvsd.toml:" in line]
+    assert [line.count("lvsd.toml:") for line in logged] == [1, 1], "one entry for each error"
 
 
 def test_lvsctl_asks_no_other_lvsd(director):
@@ -156,6 +160,15 @@ def test_without_services_ipvs_is_not_missed(node):
     director = Director(node, ROUTERS).start()
     wait_for(lambda: "master" in director.routers().values(), 20, "it runs")
     assert "IPVS: not used" in ctl(director, "status").stdout
+
+
+def test_a_quorum_of_0_means_1_as_in_keepalived(node):
+    service = ('[virtual_service.q{0}]\naddress = "192.0.2.1:8{0}"\nquorum = {0}\nservers = ["{1}:8{0}"]\ncheck = "tcp"\n'
+               'sorry_server = "10.0.0.99:8{0}"\n')
+    director = started(Director(node, "".join(service.format(quorum, node.address()) for quorum in (0, 1))))
+    wait_for(lambda: {service["name"]: sorted(server["state"] for server in service["servers"])
+                      for service in director.status()["services"]} == {"q0": ["down", "sorry"], "q1": ["down", "sorry"]},
+             20, "both services use their sorry servers")
 
 
 def test_what_is_wrong_is_said(director):

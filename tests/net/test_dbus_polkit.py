@@ -87,8 +87,7 @@ def polkit(machine, bus, demo):
     environment = dict(os.environ, DBUS_SYSTEM_BUS_ADDRESS=bus.address)
     daemon = subprocess.Popen(machine.enter(str(POLKITD), "--no-debug"), env=environment, stdout=subprocess.DEVNULL,
                               stderr=subprocess.DEVNULL)
-    wait_for(lambda: demo.run("busctl", "--system", "status", "org.freedesktop.PolicyKit1").returncode == 0, DEADLINE,
-             "polkitd is on the bus")
+    wait_for(lambda: owner_pid(demo) == daemon.pid, DEADLINE, "polkitd is on the bus")
     yield daemon
     daemon.kill()
     daemon.wait()

@@ -2,6 +2,7 @@
 """`lvsd --check` on machines where a valid file cannot work: each fault is planted, and named with what mends it."""
 
 import json
+import os
 
 import pytest
 
@@ -57,7 +58,7 @@ def only(warnings):
 
 def test_a_machine_that_fits_causes_no_warning(cluster, check):
     assert check(config(cluster), "--strict") == (0, [])
-    rules = "meta l4proto { icmp, vrrp } accept\ntcp dport { 22, 80 } accept\nudp dport 8849 accept"
+    rules = "meta l4proto { icmp, vrrp } accept\ntcp dport { 22, 80 } accept\nudp dport { 8848, 8849 } accept"
     cluster["d1"].run(["nft", FIREWALL % rules])
     assert check(config(cluster), "--strict") == (0, [])
 
@@ -80,6 +81,14 @@ def test_a_service_on_an_address_that_nobody_has(cluster, check):
     assert line == 10 and "no virtual router and no interface has 10.77.0.101" in message
     cluster["d1"].run(["ip", "route", "add", "local", "10.77.0.101/32", "dev", "lo"])
     assert check(config(cluster, more=other)) == (0, [])
+
+
+def test_a_warning_for_each_of_ten_thousand_services(check):
+    text = "".join(f'[virtual_service.s{n}]\naddress = "198.18.{n >> 8}.{n & 255}:80"\nservers = ["127.0.0.1"]\n' for n in range(10_000))
+    before = os.times().children_user
+    warnings = check(text)[1]
+    assert os.times().children_user - before < 2, "seconds of the processor; a search of the file for each warning takes more"
+    assert [line for line, message, _ in warnings if "no interface has" in message] == list(range(1, 30_000, 3))
 
 
 def mend(cluster, command):
@@ -107,10 +116,29 @@ def test_sysctls(cluster, check):
 
 def test_a_firewall_that_drops_adverts_and_clients(cluster, check):
     cluster["d1"].run(["nft", FIREWALL % ""])
-    adverts, channel, clients = check(config(cluster))[1]
+    adverts, channel, sync, clients = check(config(cluster))[1]
     assert "drops adverts of other directors on eth0" in adverts[1] and "drops connections of clients" in clients[1]
-    for warning in (adverts, channel):
+    assert "that other directors tell on eth0 (UDP port 8848" in sync[1]
+    for warning in (adverts, channel, sync):
         mend(cluster, warning[2])
     assert only(check(config(cluster))[1]) == clients
     mend(cluster, clients[2])
     assert check(config(cluster)) == (0, [])
+
+
+def test_a_firewall_that_drops_what_tracking_cannot_follow(cluster, check):
+    d1 = cluster["d1"]
+    d1.run(["nft", "table inet filter { chain input { type filter hook input priority filter; ct state invalid drop; }; }"])
+    assert check(config(cluster)) == (0, [])
+    assert 'With "dr" and "tun"' in only(check(config(cluster, more='forward = "dr"'))[1])[1]
+    d1.sysctl({"net.netfilter.nf_conntrack_tcp_loose": 0})
+    _, message, command = only(check(config(cluster))[1])
+    assert "connections that began at another director" in message
+    mend(cluster, command)
+    assert check(config(cluster)) == check(config(cluster, more='forward = "dr"')) == (0, [])
+
+
+def test_a_tunnel_to_the_other_family_prevents_synchronisation(cluster, check):
+    mixed = config(cluster, more='forward = "tun"\n').replace("10.78.0.11", "2001:db8:78::b")
+    assert [message for _, message, _ in check(mixed)[1] if "synchronises no connections at all" in message]
+    assert not [message for _, message, _ in check(mixed + "[sync]\nconnections = false\n")[1] if "synchronises" in message]

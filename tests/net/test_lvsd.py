@@ -67,7 +67,7 @@ def test_twenty_kills_at_ten_milliseconds(cluster, pair):
     for _ in range(20):
         told = probe.output().count("gap_ms")
         cluster.unplug("d1")
-        first.kill()
+        first.die()
         wait_for(lambda told=told: probe.output().count("gap_ms") > told, 10, "the probe stream goes on")
         gaps.append(max(float(gap) for gap in re.findall(r'"gap_ms": ([\d.]+)', probe.output())[told:]))
         second.wait_routers("master")

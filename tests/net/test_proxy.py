@@ -216,7 +216,7 @@ def test_a_reload_counts_for_open_connections(cluster):
 
 
 def test_tls_is_passed_through_by_name(cluster):
-    started(cluster, TWO + service([f'{{ sni = "a.example.org", servers = ["{S1}:443"] }}', f'{{ sni = "*.example.org", servers = ["{S2}:443"] }}'],
+    director = started(cluster, TWO + service([f'{{ sni = "a.example.org", servers = ["{S1}:443"] }}', f'{{ sni = "*.example.org", servers = ["{S2}:443"] }}'],
                                    name="tls", port=443))
 
     def ask(host, **options):
@@ -227,6 +227,7 @@ def test_tls_is_passed_through_by_name(cluster):
     assert ask("b.example.org").stdout.startswith("s2 https b.example.org / ")
     refused = ask("example.net", check=False)
     assert refused.returncode == 35 and "unrecognized name" in refused.stderr
+    assert "late binding: not used, lvsd's IPVS module is not loaded" in director.screen("tls")
 
 
 def test_a_server_gets_the_address_of_the_client(cluster):

@@ -99,7 +99,7 @@ def test_nothing_stays_of_one_that_was_killed_and_cannot_start_again(cluster):
     director = Director(node, with_everything(150)).start()
     wait_for(lambda: everything_is_there(node), 20, "routes and rules of the master")
     assert node.run(["lvsd", "--clean-up"], check=False).returncode == 1 and everything_is_there(node), "it runs"
-    director.kill()
+    director.die()
     assert everything_is_there(node) and holds(node)
     node.run(["lvsd", "--clean-up"])
     assert nothing_is_there(node) and not holds(node) and not holds(node, VIP6)

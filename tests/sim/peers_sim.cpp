@@ -5,10 +5,11 @@
 // Packets are lost, delayed, duplicated and reordered; networks fail in one direction; directors crash, stop, restart and
 // pause; their clocks begin anywhere and run at different speeds. Some run a later version, which sends more, or an
 // earlier one, which cannot name differences. An attacker on the network repeats what it has recorded, from any address,
-// and sends noise.
+// and sends noise. One virtual router is run by the real machine of VRRP, over the first network with the same faults.
 //
 // At every moment each director may believe only what another one has really said, and nothing older than it has believed
-// already. When the faults stop, all see each other, every pair of masters and every difference of configurations.
+// already. When the faults stop, all see each other, every pair of masters and every difference of configurations,
+// and that router has one master.
 #include <algorithm>
 #include <array>
 #include <map>
@@ -19,6 +20,7 @@
 #include "lvsd/peers/peers.hpp"
 #include "tests/sim/program.hpp"
 #include "tests/sim/random.hpp"
+#include "vrrp/vrrp.hpp"
 
 namespace lvs::sim {
 namespace {
@@ -30,12 +32,15 @@ using State = peers::Member::State;
 
 constexpr Duration kFaults = 6s, kCalm = 4s;
 constexpr int kServices = 6;
+constexpr Duration kAdvert = 100ms;
+constexpr std::uint64_t kElected = 4;  // the router with VRRP; the roles in the others are random
 
 struct Director {
     std::string name;
     std::unique_ptr<peers::Channel> channel;  // null: it does not run
-    Duration clock{};                         // its clock at the beginning of the history
-    int speed = 0;                            // parts in 100,000 that it is too fast
+    std::optional<vrrp::Machine> router;
+    Duration clock{};  // its clock at the beginning of the history
+    int speed = 0;     // parts in 100,000 that it is too fast
     bool is_later = false, is_earlier = false;
     Duration paused_until{};
     peers::Report report;
@@ -50,6 +55,11 @@ struct Packet {
     std::size_t to = 0;
     peers::Arrival arrival;
     std::vector<std::uint8_t> bytes;
+};
+
+struct SentAdvert {
+    std::size_t from = 0, to = 0;
+    std::uint8_t priority = 0;
 };
 
 class PeersSimulation {
@@ -158,7 +168,38 @@ private:
             settings.links.push_back({interface_of(network), Family::ipv4});
         one.channel->configure(settings);
         configure(one);
-        say(which);
+        vrrp::Config election;
+        election.interval = kAdvert;
+        election.preempt = random_.chance(50);
+        one.router.emplace(election);
+        elect(which, vrrp::Start{address_of(which, 0)});
+    }
+
+    // Without an input, only the time has passed. The channel tells each new role.
+    void elect(std::size_t which, const std::optional<vrrp::Input>& input) {
+        auto& one = directors_[which];
+        vrrp::Effects effects;
+        const vrrp::Time now(clock_of(one).time_since_epoch());
+        input ? one.router->handle(now, *input, effects) : one.router->advance(now, effects);
+        for (const auto& effect : effects) {
+            if (std::holds_alternative<vrrp::StateChanged>(effect)) say(which);
+            const auto* advert = std::get_if<vrrp::SendAdvert>(&effect);
+            for (std::size_t to = 0; advert != nullptr && to < directors_.size(); ++to)
+                if (to != which && !cut_.contains({which, to, 0}) && !random_.chance(loss_))
+                    adverts_.emplace(now_ + 1us * random_.between(10, 10 + slowest_ / 1us),
+                                     SentAdvert{which, to, advert->priority});
+        }
+    }
+
+    void hear_adverts() {
+        while (!adverts_.empty() && adverts_.begin()->first <= now_) {
+            const auto sent = adverts_.extract(adverts_.begin()).mapped();
+            vrrp::Received received;
+            received.advert.priority = sent.priority;
+            received.advert.interval = kAdvert;
+            received.source = address_of(sent.from, 0);
+            if (directors_[sent.to].channel && now_ >= directors_[sent.to].paused_until) elect(sent.to, received);
+        }
     }
 
     static void configure(Director& one) {
@@ -176,6 +217,9 @@ private:
         one.report.name = one.name;
         one.report.version = one.is_later ? "2" : "1";
         one.report.servers_total = ++serial_;
+        std::erase_if(one.report.roles, [](const auto& role) { return role.router == kElected; });
+        const bool is_master = one.router->state() == vrrp::State::master;
+        one.report.roles.push_back({kElected, is_master ? peers::RouterRole::master : peers::RouterRole::backup});
         one.said[serial_] = one.report;
         Effects effects;
         one.channel->say(clock_of(one), one.report, {}, effects);
@@ -240,6 +284,7 @@ private:
         ++steps_;
         constexpr Duration kStep = 5ms;
         now_ += kStep;
+        hear_adverts();
         while (!packets_.empty() && packets_.begin()->first <= now_) {
             const auto packet = std::move(packets_.begin()->second);
             packets_.erase(packets_.begin());
@@ -253,6 +298,7 @@ private:
             if (!one.channel || now_ < one.paused_until) continue;
             for (const auto& [arrival, bytes] : std::exchange(one.waiting, {}))
                 receive(i, arrival, bytes);
+            elect(i, std::nullopt);
             if (clock_of(one) < one.channel->next()) continue;
             Effects effects;
             one.channel->tick(clock_of(one), effects);
@@ -325,6 +371,11 @@ private:
     }
 
     void check_end() {
+        const auto runs = [](const Director& one) { return one.channel != nullptr; };
+        const auto elected = std::ranges::count_if(directors_, [&runs](const Director& one) {
+            return runs(one) && std::ranges::count(masters(one), kElected) != 0;
+        });
+        if (elected != 1 && std::ranges::any_of(directors_, runs)) fail("VRRP has elected {} masters", elected);
         for (const auto& one : directors_)
             for (const auto& other : directors_)
                 if (&one != &other && one.channel) check_pair(one, other);
@@ -361,6 +412,7 @@ private:
     Duration slowest_{}, now_{};
     std::vector<Director> directors_;
     std::multimap<Duration, Packet> packets_;
+    std::multimap<Duration, SentAdvert> adverts_;
     std::set<std::array<std::size_t, 3>> cut_;  // from, to, network
     std::vector<std::pair<std::size_t, std::vector<std::uint8_t>>> recorded_;
     std::uint32_t serial_ = 0;

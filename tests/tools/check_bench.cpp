@@ -5,6 +5,8 @@
 // and memory.
 //
 //   check-bench KIND COUNT INTERVAL_MS SECONDS [KEY=VALUE...]        KIND: tcp, http, https
+//
+// The keys are those of the check. With chain=true the server has a certificate from an intermediate authority.
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <openssl/err.h>
@@ -237,7 +239,10 @@ int measure(const Request& request, std::uint16_t port) {
     const auto first_mib = anonymous_mib(pid);
     client.configure(specs_of(request, port, request.count));
     run_until(io, request.interval * 3 + 10s, [&] { return up == request.count; });
-    run_until(io, request.interval + 1s, [] { return false; });
+    // The first two runs of a TLS check are full handshakes, also if it resumes later ones.
+    const auto warm = totals.started + std::uint64_t{request.count} * (request.kind == "https" ? 2 : 1);
+    run_until(io, request.interval * 3 + 60s, [&] { return totals.started >= warm; });
+    run_until(io, 1s, [] { return false; });
 
     const auto beat = totals.beats;  // from one heartbeat to another
     run_until(io, 5s, [&] { return totals.beats > beat; });
@@ -253,9 +258,11 @@ int measure(const Request& request, std::uint16_t port) {
 
 int serve_and_measure(Request& request) {
     const bool tls = request.kind == "https";
-    const auto pem = make_certificate(-1, 30);
+    const auto root = make_authority("root", 30);
+    const bool has_chain = request.params.erase("chain") != 0;
+    const auto pem = has_chain ? make_chain(root, 30) : make_certificate(-1, 30);
     if (tls) {
-        request.params["ca"] = pem.certificate;
+        request.params["ca"] = has_chain ? root.certificate : pem.certificate;
         request.params["host"] = std::string("www.example.org");
     }
     std::uint16_t port = 0;

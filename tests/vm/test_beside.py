@@ -9,8 +9,6 @@ from labkit.director import Director
 from labkit.routers import DIRECTORS, VIP, config, holds
 from labkit.waiting import wait_for
 
-LAB = {"kernels": ["6.1", "6.12"]}
-
 
 @pytest.fixture
 def cluster(make_cluster):

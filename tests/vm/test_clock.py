@@ -59,5 +59,5 @@ def test_a_stepped_clock_moves_nothing(make_cluster):
     host.start("web", ["lab-load", "echo", "--listen", "0.0.0.0:80", "--id", "web"])
     first.wait_servers("web", {"10.77.0.250:80": "up"})  # and so do checks
     step(DAY)
-    first.kill()
+    first.die()
     second.wait_routers("master", 10)

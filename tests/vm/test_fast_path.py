@@ -9,10 +9,13 @@ import struct
 import subprocess
 import sys
 import time
+from contextlib import closing, suppress
 from pathlib import Path
 
 import pytest
 
+from labkit import topology
+from labkit.director import Director
 from labkit.waiting import wait_for
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kernel"))
@@ -22,7 +25,7 @@ import stage  # noqa: E402
 import wire  # noqa: E402
 from case import VIP, VIP6  # noqa: E402
 
-LAB = {"kernels": ["6.1", "6.12"], "ipvs": "bundled", "memory": 2048}
+LAB = {"ipvs": "bundled", "memory": 2048}
 GET_FAST, MODE, PACKETS, BLOCKER = 8, 26, 27, 28
 LEASE = 1.0  # seconds at most
 OPTION = {"nat": "-m", "dr": "-g", "tun": "-i"}
@@ -74,6 +77,11 @@ class Flow:
         before = self.fast()
         assert self.requests(5) == 5
         return self.fast() > before
+
+    def for_a_lease(self) -> None:
+        lease_ends = time.monotonic() + LEASE
+        while time.monotonic() < lease_ends:
+            self.requests()
 
     def until_fast(self) -> None:
         wait_for(self.is_fast, 10, "the flow takes the fast path", interval=0.02)
@@ -136,6 +144,16 @@ def test_a_rule_sees_every_packet(director, hook):
     flow.run("nft delete table inet t")
     flow.until_fast()
     assert flow.blocker() == ""
+
+
+def test_a_rule_stops_the_fast_path_of_its_own_family(director):
+    flow = Flow(director, six=True)
+    flow.run("nft 'table ip t { chain c { type filter hook input priority 0; }; }'")
+    flow.until_fast()
+    flow.run("nft 'table ip6 t { chain c { type filter hook input priority 0; udp length > 0 counter; }; }'")
+    assert flow.requests(30) == 30
+    with director.inside():
+        assert "packets 30 " in output("nft", "list", "table", "ip6", "t")
 
 
 REQUESTS, ANSWERS = 40, 30
@@ -202,16 +220,30 @@ def test_rules_at_the_device_see_every_packet_of_the_fast_path(director):
         assert seen() == before + 30
 
 
-def test_a_ban_ends_a_flow_that_is_always_fast(director):
+ALWAYS = "sysctl -q -w net.ipv4.vs.fast_path=2"
+
+
+@pytest.mark.parametrize("six", [False, True], ids=["ipv4", "ipv6"])
+@pytest.mark.parametrize("method", OPTION)
+def test_always_works_beside_rules_that_change_nothing(director, six, method):
+    flow = Flow(director, six, method)
+    flow.run(ALWAYS, "nft 'table inet t { chain c { type filter hook postrouting priority 0; }; }'")
+    flow.until_fast()
+    flow.run(f"nft add rule inet t c {'ip6' if six else 'ip'} dscp set 5")
+    flow.for_a_lease()
+    before = flow.fast()
+    assert flow.requests(30) == 30 and flow.fast() == before
+
+
+@pytest.mark.parametrize("hook", ["prerouting", "input", "output", "postrouting"])
+def test_a_ban_ends_a_flow_that_is_always_fast(director, hook):
     """A firewall is there from the beginning, and a client gets into its set."""
     flow = Flow(director)
-    flow.run("sysctl -q -w net.ipv4.vs.fast_path=2",
-             "nft 'table inet t { set banned { type ipv4_addr; }; chain c { type filter hook input priority 0; ip saddr @banned drop; }; }'")
+    flow.run(ALWAYS, f"nft 'table inet t {{ set banned {{ type ipv4_addr; }}; "
+                     f"chain c {{ type filter hook {hook} priority 0; meta l4proto udp ip saddr @banned drop; }}; }}'")
     flow.until_fast()
     flow.run(f"nft add element inet t banned '{{ {flow.client} }}'")
-    begun = time.monotonic()
-    wait_for(lambda: flow.requests() == 0, 10, "the ban holds", interval=0.01)
-    assert time.monotonic() - begun < LEASE + 0.5
+    flow.for_a_lease()
     assert flow.requests(20) == 0
 
 
@@ -318,7 +350,15 @@ def test_a_device_goes_under_traffic(director, link, how):
     flow = Flow(director)
     flow.until_fast()
     assert flow.answers(10) == 10
-    flow.run(how.format(link))
+    with director.inside():
+        change = subprocess.Popen(how.format(link), shell=True)
+    while change.poll() is None:
+        with suppress(OSError):  # the link is gone
+            director.inject("cl", wire.ip(flow.client, flow.vip, wire.udp(4000, 80)))
+        with suppress(OSError):
+            director.inject("sa", wire.ip(flow.server, flow.client, wire.udp(80, 4000)))
+        time.sleep(0.005)  # the pace of the flow
+    assert change.returncode == 0
 
 
 def test_a_neighbour_that_changes_gets_the_next_packet(director):
@@ -362,3 +402,34 @@ def test_a_server_that_is_removed_gets_nothing(director):
     flow.until_fast()
     flow.run(f"ipvsadm -d -u {VIP}:80 -r {flow.server}:80")
     assert flow.requests(10) == 0
+
+
+def test_the_key_of_a_service_counts_more_than_the_sysctl(make_cluster):
+    cluster = make_cluster(topology.nat(directors=1, servers=1))
+    node, vip = cluster["d1"], cluster["d1"].address()
+
+    def text(mode: str) -> str:
+        return f'[virtual_service.dns]\naddress = "{vip}:53"\nprotocol = "udp"\nfast_path = "{mode}"\n' \
+               f'servers = ["{cluster["s1"].address()}:53"]\n'
+
+    def fast_of_twenty() -> int:
+        def so_far() -> int:
+            return sum(struct.unpack("=I", dict(nl.parse(body[4:]))[PACKETS][:4])[0] for _, body in family.ask(GET_FAST, flags=nl.DUMP)[1])
+
+        before = so_far()
+        for _ in range(20):
+            client.sendto(b"x", (vip, 53))
+            assert server.recv(9) == b"x"
+        return so_far() - before
+
+    director = Director(node, text("never")).start()
+    wait_for(lambda: "Masq" in node.run(["ipvsadm", "-Ln"]).stdout, 60, "the service is there")
+    with cluster["c1"].in_namespace(lambda: socket.socket(type=socket.SOCK_DGRAM)) as client, \
+            cluster["s1"].in_namespace(lambda: socket.socket(type=socket.SOCK_DGRAM)) as server, \
+            closing(node.in_namespace(lambda: nl.Generic("LVSD_IPVS"))) as family:
+        server.bind(("", 53))
+        server.settimeout(30)
+        assert fast_of_twenty() + fast_of_twenty() == 0
+        node.run(["nft", "table inet t { chain c { type filter hook input priority 0; }; }"])
+        director.accept(text("always"))
+        wait_for(fast_of_twenty, 30, "the flow takes the fast path beside a firewall")

@@ -11,7 +11,8 @@ LAB = {"ipvs": "bundled", "memory": 2048, "icount": True, "timeout": 1200}
 ATTACKS = Path(__file__).resolve().parents[1] / "kernel/attacks.py"
 
 
-@pytest.mark.parametrize("attack", ["one_client", "drop_entry", "swept_client", "limit", "flood", "handshakes", "templates"])
+@pytest.mark.parametrize("attack", ["one_client", "drop_entry", "swept_client", "limit", "flood", "forged_syns", "pulses",
+                                    "bystanders", "handshakes", "templates"])
 @pytest.mark.limit(9000)  # this machine's clock leaps while it waits for the host; its timeout is in real time
 def test_it_stays_within_its_bounds(attack):
     done = subprocess.run([sys.executable, ATTACKS, "--only", attack], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)

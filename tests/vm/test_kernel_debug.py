@@ -21,7 +21,7 @@ from churn import kernel_complaints, take_down  # noqa: E402  (the path comes fi
 
 from labkit.waiting import wait_for  # noqa: E402
 
-LAB = {"when": "long", "kernels": ["debug"], "ipvs": "bundled", "memory": 2048, "timeout": 1800}
+LAB = {"when": "long", "kernels": ["debug"], "ipvs": "bundled", "memory": 2048, "timeout": 5400}
 LEAKS = Path("/sys/kernel/debug/kmemleak")
 LEAST_AGE = 5.5  # seconds: kmemleak does not report what is younger
 
@@ -32,7 +32,8 @@ CASES = ["random_control_00?", "random_requests_00?", "random_packets_00?", "ran
 
 @pytest.fixture(scope="module", autouse=True)
 def watched():
-    """Leaks of the boot itself are not ours."""
+    """Leaks of the boot itself are not ours. This kernel is so slow that bursts would overflow its queue of received packets."""
+    Path("/proc/sys/net/core/netdev_max_backlog").write_text("100000")
     assert Path("/proc/sys/kernel/panic_on_warn").read_text() == "1\n"
     LEAKS.write_text("clear\n")
 
@@ -70,7 +71,36 @@ def test_every_allocation_fails_once():
 @pytest.mark.limit(600)
 def test_the_fast_path_while_its_surroundings_change():
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_fast_path.py"), "-k",
-        "test_a_device or test_a_route or test_a_neighbour or test_a_path or test_answers_stop or (test_a_rule and input)")
+        "test_a_device or test_a_route or test_a_neighbour or test_a_path or test_answers_stop or (test_a_rule and input) or "
+        "test_always_works")
+    assert not kernel_complaints()
+
+
+@pytest.mark.limit(600)
+def test_the_heartbeat():
+    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_heartbeat.py"), "-k",
+        "test_commands or falls_silent")
+    assert not kernel_complaints()
+
+
+@pytest.mark.limit(1800)
+def test_the_synchronisation():
+    """By unicast between peers, and by multicast with noise."""
+    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_bundled_peers.py"),
+        Path(__file__).with_name("test_bundled_sync.py"), "-k", "not outlive")
+    assert not kernel_complaints()
+
+
+@pytest.mark.limit(1800)
+def test_attacks():
+    assert run(KERNEL / "attacks.py").endswith("every bound holds\n")
+    assert not kernel_complaints()
+
+
+@pytest.mark.limit(1200)
+def test_late_binding():
+    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_late.py"), "-k",
+        "not (loss or different_options or outlive or pass_the_director or cookies)")
     assert not kernel_complaints()
 
 

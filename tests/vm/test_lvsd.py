@@ -337,8 +337,9 @@ def test_all_processes_together_stay_small(cluster):
         with open(f"/proc/{pid}/status") as file:
             text = file.read()
         if re.search(r"^Name:\s+lvsd", text, re.MULTILINE):
-            total += int(re.search(r"^VmRSS:\s+(\d+)", text, re.MULTILINE)[1])
-    print(f"lvsd and its worker: {total} KiB resident")
+            own = "RssAnon" if "lvsd-warden" in text else "VmRSS"  # the warden maps the same files as lvsd
+            total += int(re.search(rf"^{own}:\s+(\d+)", text, re.MULTILINE)[1])
+    print(f"lvsd, its worker and its warden: {total} KiB resident")
     assert 0 < total <= 30 * 1024
 
 

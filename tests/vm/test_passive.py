@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Passive health takes a refusing server out within 50 ms. The machine counts instructions, so the time is repeatable."""
 
-import os
 import re
-import signal
 import socket
 import time
 from pathlib import Path
@@ -11,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from labkit.loading import load
+from labkit.waiting import leaps_of_at_most
 
 LAB = {"ipvs": "bundled", "memory": 2048, "icount": True, "timeout": 1200}
 LIMIT = 0.05  # seconds
@@ -21,14 +20,8 @@ cluster = scene.cluster
 
 @pytest.fixture(scope="module", autouse=True)
 def never_idle():
-    """The clock of an idle machine leaps to its next timer, also while it waits for a file of the host."""
-    if (spinner := os.fork()) == 0:
-        os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
-        while True:
-            pass
-    yield
-    os.kill(spinner, signal.SIGKILL)
-    os.waitpid(spinner, 0)
+    with leaps_of_at_most(0):
+        yield
 
 
 def test_from_the_first_refusal_to_weight_0(cluster):

@@ -172,6 +172,28 @@ def test_a_backup_takes_them_over(director, sender):
     assert reached == {stage.mac_of(server) for server in (SERVER, SERVER6, OTHER)}
 
 
+def test_a_call_of_sip_keeps_its_server_at_the_backup(director):
+    invite = b"INVITE sip:b@example.org SIP/2.0\r\nCall-ID: one-call@example.org\r\nContent-Length: 0\r\n\r\n"
+    backup = Director()
+    try:
+        for one, role in ((director, "master"), (backup, "backup")):
+            one.ipvsadm(f"-A -u {VIP}:5060 -s rr -p 300 --pe sip")
+            one.ipvsadm(f"-a -u {VIP}:5060 -r {SERVER}:5060 -m")
+            one.ipvsadm(f"--start-daemon {role} --mcast-interface sa --syncid 7")
+
+        def has_arrived() -> bool:
+            director.packet("cl", CLIENT, VIP, wire.udp(4000, 5060, invite))
+            director.harvest()
+            while director.heard:
+                backup.tell(director.heard.pop(0))
+            return "sip one-call@example.org" in " ".join(backup.ipvsadm("-Lnc --persistent-conn").split())
+
+        wait_for(has_arrived, 30, "the backup has the template of the call", 0.2)
+    finally:
+        backup.ipvsadm("--stop-daemon backup")
+        backup.stage.close()
+
+
 def test_another_group_port_and_length(director):
     director.ipvsadm("--start-daemon backup --mcast-interface sa --syncid 3 --mcast-group ff02::51 --mcast-port 9000 --mcast-ttl 2 "
                      "--sync-maxlen 2000")

@@ -11,7 +11,7 @@ from labkit.director import Director
 from labkit.sessions import echo, says
 from labkit.waiting import wait_for
 
-LAB = {"kernels": ["6.1", "6.12"], "timeout": 900}
+LAB = {"timeout": 900}
 
 CLUSTER = topology.dr(directors=2, servers=2)
 SESSIONS, LATER = 6, 40
@@ -72,7 +72,7 @@ def test_sessions_outlive_a_director_and_its_return(cluster):
 
     wait_for(is_there, 30, "the backup has every session")
     cluster.unplug("d1")
-    first.kill()
+    first.die()
     second.wait_routers("master")
     assert all(says(session, b"after") for session in sessions)
 
@@ -108,6 +108,16 @@ def test_they_follow_the_configuration_and_end_with_lvsd(cluster):
     wait_for(lambda: daemons(node) == BOTH, 20, "both run again")
     assert director.stop() == 0
     assert not daemons(node)
+
+
+def test_the_kernels_module_does_not_tell_a_template_with_every_packet(cluster):
+    node = cluster["d1"]
+    period = lambda: node.run(["cat", "/proc/sys/net/ipv4/vs/sync_refresh_period"]).stdout.strip()  # noqa: E731
+    director = Director(node, config(cluster, 150) + 'persistence = "60s"\n').start()
+    module = wait_for(lambda: (ipvs := director.status().get("daemon", {}).get("ipvs", {})).get("sync") and ipvs["module"], 20, "both run")
+    wait_for(lambda: period() == ("10" if module == "stock" else "0"), 20, "only that module needs the period")
+    assert director.stop() == 0
+    assert period() == "0"
 
 
 def test_those_of_others_are_left_alone(cluster):

@@ -186,12 +186,51 @@ def test_a_reload_takes_what_is_valid_and_refuses_the_rest(service):
     assert instance["transitions"] == 1, "a reload moved the address"
 
 
+def test_a_restart_and_a_crash_move_no_address(service):
+    watch = subprocess.Popen(["ip", "monitor", "address", "dev", "dummy88"], stdout=subprocess.PIPE, text=True)
+    for end in (["restart"], ["kill", "--kill-whom=main", "-s", "KILL"]):
+        pid = show("MainPID")
+        run("systemctl", *end, "lvsd")
+        wait_for(lambda pid=pid: show("MainPID") not in (pid, "0") and role() == ["master"], 60, "another lvsd is master")
+        instance = describe()["routers"][0]["instances"][0]
+        assert (instance["reason"], instance["transitions"]) == ("resumed", 1)
+        assert "-r 10.88.0.1:8088 -m -w 1" in run("ipvsadm", "-Sn").stdout
+    run("ip", "address", "add", "10.88.0.77/32", "dev", "dummy88")
+    assert "10.88.0.77" in watch.stdout.readline(), "the first change of an address"
+    run("ip", "address", "del", "10.88.0.77/32", "dev", "dummy88")
+    watch.kill()
+
+
 def test_a_crash_before_a_start_that_fails_leaves_no_address(service):
     CONFIG.write_text("nonsense = 1\n")
     run("systemctl", "kill", "--kill-whom=main", "-s", "KILL", "lvsd")
     wait_for(lambda: VIP not in run("ip", "-o", "addr", "show", "dummy88").stdout, 30, "the address is gone")
     wait_for(lambda: int(show("NRestarts")) > 1, 60, "it was started again, and again")
     assert show("ActiveState") != "active" and VIP not in run("ip", "-o", "addr", "show", "dummy88").stdout
+
+
+def test_announced_addresses_outlive_a_crash_for_the_lease(service):
+    def routes():
+        return run("ip", "route", "show", "table", "112", check=False).stdout
+
+    def wardens():
+        return run("pgrep", "-x", "-r", "R,S,D", "lvsd-warden", check=False).stdout.split()
+
+    def announce(lease):
+        CONFIG.write_text(f'[global]\nrestart_lease = "{lease}"\n[announce]\ntable = 112\n{GOOD}announce = "any"\n')
+        run("systemctl", "reload", "lvsd")
+        return wait_for(lambda: VIP in routes() and wardens(), 30, "it announces, and is guarded")
+
+    first = announce("1h")
+    run("systemctl", "kill", "--kill-whom=main", "-s", "KILL", "lvsd")
+    gaps = []
+    wait_for(lambda: gaps.append(VIP not in routes()) or role() == ["master"] and len(set(first + wardens())) == 2 and
+             first[0] not in wardens(), 60, "the next lvsd has taken over")
+    assert not any(gaps)
+    announce("2s")
+    CONFIG.write_text("nonsense = 1\n")
+    run("systemctl", "kill", "--kill-whom=main", "-s", "KILL", "lvsd")
+    wait_for(lambda: VIP not in routes() and not wardens(), 30, "no lvsd comes, and the warden withdraws")
 
 
 def test_a_stop_leaves_nothing(service):

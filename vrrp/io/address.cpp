@@ -17,6 +17,7 @@
 #include <map>
 #include <ranges>
 
+#include "lvsd/base/hash.hpp"
 #include "vrrp/io/message.hpp"
 
 namespace lvs::vrrp::io {
@@ -108,6 +109,8 @@ AddressSet::AddressSet(int index, Plan plan, std::shared_ptr<Device> device)
         add_.push_back(add_message(place, plan_.addresses[i], device_ != nullptr && named == 0));
         remove_.push_back(remove_message(place, plan_.addresses[i]));
     }
+    for (const auto& route : plan_.routes)
+        routes_id_ += hash_of({reinterpret_cast<const char*>(route.add.data()), route.add.size()});
 }
 
 // The messages were written before the device had a number.
@@ -132,6 +135,11 @@ Result<void> AddressWriter::open() {
     if (::bind(netlink_.get(), reinterpret_cast<sockaddr*>(&local), sizeof local) != 0)
         return fail_errno(errno, "vrrp: bind a netlink socket");
     return devices_.open();
+}
+
+void AddressWriter::find(std::set<std::pair<int, Prefix>> addresses, std::vector<MarkedDevice> devices) {
+    leftovers_ = std::move(addresses);
+    devices_.find(std::move(devices));
 }
 
 std::uint32_t AddressWriter::port() const {
@@ -201,6 +209,11 @@ void AddressWriter::run() {
 AddressResult AddressWriter::carry_out(const AddressJob& job) {
     AddressResult result{.kind = job.kind, .router = job.router, .family = job.family};
     using Kind = AddressJob::Kind;
+    if (job.kind == Kind::sweep || job.kind == Kind::sweep_with_routes) {
+        sweep();
+        if (job.kind == Kind::sweep_with_routes) (void)clear_routes();
+        return result;
+    }
     auto& set = *job.set;
     if (job.kind == Kind::prepare) {
         (void)ready(set, false, result);
@@ -222,6 +235,16 @@ AddressResult AddressWriter::carry_out(const AddressJob& job) {
     }
     result.held = static_cast<std::uint32_t>(std::count(job.set->ours_.begin(), job.set->ours_.end(), true));
     return result;
+}
+
+void AddressWriter::sweep() {
+    devices_.sweep();
+    std::vector<int> errors;
+    for (const auto& [index, prefix] : *leftovers_) {
+        Messages one{remove_message(index, prefix)};
+        exchange(one, 0, 1, errors);
+    }
+    leftovers_.reset();
 }
 
 // Makes the set's device ready, if it has one. Returns false if this fails.
@@ -268,7 +291,9 @@ void AddressWriter::add(AddressSet& set, AddressResult& result) {
         for (std::size_t i = from; i < to; ++i) {
             const int error = errors[i - from];
             if (error == 0 && set.ours_[i] && !result.restored) result.restored = set.plan_.addresses[i].address;
-            if (error == 0) set.ours_[i] = true;
+            const int place = set.plan_.places[i] != 0 ? set.plan_.places[i] : set.index_;
+            const bool was_left = leftovers_ && leftovers_->erase({place, Prefix(set.plan_.addresses[i])}) != 0;
+            if (error == 0 || was_left) set.ours_[i] = true;
             if (error == 0 || error == EEXIST || result.error != 0) continue;
             result.error = error;
             result.failed = set.plan_.addresses[i].address;
@@ -289,7 +314,8 @@ void AddressWriter::add_routes(AddressSet& set, AddressResult& result) {
         const bool is_rule = reinterpret_cast<const nlmsghdr*>(one[0].data())->nlmsg_type == RTM_NEWRULE;
         const bool again = errors[0] == 0 && set.our_routes_[i];
         if (again && !result.restored) result.restored = set.plan_.routes[i].about;
-        if (errors[0] == 0) set.our_routes_[i] = true;
+        // A former lvsd has added it. If it is another program's, the removal fails, because that names our mark.
+        if (errors[0] == 0 || (errors[0] == EEXIST && leftovers_)) set.our_routes_[i] = true;
         const bool there = errors[0] == EEXIST && (is_rule || set.our_routes_[i]);
         if (errors[0] == 0 || there || result.route_error != 0) continue;
         result.route_error = errors[0];
@@ -373,17 +399,6 @@ bool AddressWriter::read_acks(std::uint32_t first_seq, std::vector<int>& errors,
         --open;
     }
     return true;
-}
-
-void remove_now(const std::vector<std::pair<int, Prefix>>& addresses) {
-    const Fd fd = open_netlink();
-    for (const auto& [index, prefix] : addresses) {
-        const auto message = remove_message(index, prefix);
-        std::array<std::uint8_t, 4096> answer;
-        if (::send(fd.get(), message.data(), message.size(), 0) < 0) continue;
-        pollfd waiter{.fd = fd.get(), .events = POLLIN, .revents = 0};
-        if (::poll(&waiter, 1, 5000) > 0) (void)::recv(fd.get(), answer.data(), answer.size(), 0);
-    }
 }
 
 }  // namespace lvs::vrrp::io

@@ -4,12 +4,16 @@
 //
 // An AddressSet holds the prepared netlink messages of one router and family. The AddressWriter sends them in order, on
 // a thread of its own, because the sender may have to wait for the kernel's routing lock. It matches each message with
-// its acknowledgement. It never removes an address or a route that it did not add.
+// its acknowledgement. It never removes an address or a route that it or a former lvsd did not add.
+//
+// Leftovers are the addresses and devices that a former lvsd has left. Until the sweep, a set that finds its address
+// among them takes it as its own. The sweep removes the rest.
 #pragma once
 
 #include <atomic>
 #include <deque>
 #include <memory>
+#include <set>
 #include <thread>
 #include <vector>
 
@@ -34,6 +38,7 @@ public:
 
     [[nodiscard]] int index() const { return index_; }
     [[nodiscard]] const std::shared_ptr<Device>& device() const { return device_; }
+    [[nodiscard]] std::uint64_t routes_id() const { return routes_id_; }  // a hash of routes and rules; 0: it has none
 
     // False when the router has left the master state: an unfinished addition then stops after its current chunk.
     std::atomic<bool> wanted{false};
@@ -47,10 +52,22 @@ private:
     std::vector<std::vector<std::uint8_t>> add_, remove_;  // one netlink message each
     std::vector<bool> ours_;                               // whether we added it; address thread only
     std::vector<bool> our_routes_;
+    std::uint64_t routes_id_ = 0;
 };
 
 struct AddressJob {
-    enum class Kind : std::uint8_t { none, prepare, add, remove, replace, destroy, remove_stray, quit };
+    enum class Kind : std::uint8_t {
+        none,
+        prepare,
+        add,
+        remove,
+        replace,
+        destroy,
+        remove_stray,
+        sweep,
+        sweep_with_routes,
+        quit
+    };
     Kind kind = Kind::none;
     std::uint32_t router = 0;  // copied to the result
     Family family = Family::ipv4;
@@ -85,8 +102,9 @@ public:
     [[nodiscard]] Result<void> open();
     [[nodiscard]] Result<void> start(int realtime_priority);
     void stop();  // finishes all jobs first
-    // Call it before start(): removes the devices that a killed lvsd left behind.
-    void clear(const std::vector<MarkedDevice>& devices) { devices_.clear(devices); }
+    // Before start(): the leftovers, with the index of each address's interface.
+    void find(std::set<std::pair<int, Prefix>> addresses, std::vector<MarkedDevice> devices);
+    void sweep();  // before start(); afterwards it is a job
     // Our netlink port, by which the kernel's notifications show who made a change. Valid after open().
     [[nodiscard]] std::uint32_t port() const;
     // VrrpService thread.
@@ -111,6 +129,7 @@ private:
 
     Fd netlink_;
     DeviceKeeper devices_;
+    std::optional<std::set<std::pair<int, Prefix>>> leftovers_;  // absent: the sweep is over
     Wakeup jobs_ready_, results_ready_;
     Ring<AddressJob, 4096> jobs_;
     Ring<AddressResult, 4096> results_;
@@ -119,8 +138,5 @@ private:
     std::atomic<bool> stopping_ = false;
     std::thread thread_;
 };
-
-// Removes the addresses that a killed lvsd left behind. It waits for the kernel, so it is used only at the start.
-void remove_now(const std::vector<std::pair<int, Prefix>>& addresses);
 
 }  // namespace lvs::vrrp::io

@@ -114,8 +114,12 @@ int DeviceKeeper::ensure(Device& device) {
 }
 
 int DeviceKeeper::set_up(const Device& device, bool up) {
-    if (device.index == 0) return ENODEV;
-    const auto message = make_message(RTM_NEWLINK, 0, device.index);
+    if (up && !left_.empty()) raised_.insert(device.index);
+    return device.index == 0 ? ENODEV : set_up(device.index, up);
+}
+
+int DeviceKeeper::set_up(int index, bool up) {
+    const auto message = make_message(RTM_NEWLINK, 0, index);
     auto* body = static_cast<ifinfomsg*>(nlmsg_data(nlmsg_hdr(message.get())));
     body->ifi_change = IFF_UP;
     body->ifi_flags = up ? IFF_UP : 0;
@@ -129,16 +133,24 @@ void DeviceKeeper::destroy(Device& device) {
     leave_parent(device);
 }
 
-void DeviceKeeper::clear(const std::vector<MarkedDevice>& devices) {
-    for (const auto& device : devices) {
+void DeviceKeeper::sweep() {
+    for (const auto& device : std::exchange(left_, {})) {
+        if (!raised_.contains(device.index)) (void)set_up(device.index, false);
+        if (taken_.contains(device.index)) continue;
         (void)remove(device.index);
-        if (const auto before = from_alias(device.alias)) restore(device.parent, *before);
+        const auto before = from_alias(device.alias);
+        if (before && !parents_.contains(device.parent)) restore(device.parent, *before);
     }
 }
 
 // ---- the device -------------------------------------------------------------------------------------------
 
 int DeviceKeeper::create(Device& device) {
+    const auto existing = left_.empty() ? 0 : static_cast<int>(::if_nametoindex(device.name.c_str()));
+    if (std::ranges::find(left_, existing, &MarkedDevice::index) != left_.end()) {
+        taken_.insert(device.index = existing);
+        return 0;
+    }
     const auto message = make_message(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, 0);
     auto* m = message.get();
     const auto mac = virtual_mac(device.family, device.vrid);
@@ -203,9 +215,11 @@ int DeviceKeeper::take_parent(const Device& device, std::vector<std::uint32_t>& 
     const int error = read_settings(device.parent, settings);
     if (device.family != Family::ipv4) return error;
     auto& parent = parents_[device.parent];
-    if (parent.users++ == 0)
-        parent.before = {.ignore = setting(settings, IPV4_DEVCONF_ARP_IGNORE),
-                         .announce = setting(settings, IPV4_DEVCONF_ARP_ANNOUNCE)};
+    if (parent.users++ != 0) return error;
+    parent.before = {.ignore = setting(settings, IPV4_DEVCONF_ARP_IGNORE),
+                     .announce = setting(settings, IPV4_DEVCONF_ARP_ANNOUNCE)};
+    for (const auto& left : left_)  // a former lvsd has changed them already
+        if (left.parent == device.parent) parent.before = from_alias(left.alias).value_or(parent.before);
     return error;
 }
 

@@ -16,6 +16,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -58,8 +59,10 @@ public:
     int ensure(Device& device);  // makes it, down
     int set_up(const Device& device, bool up);
     void destroy(Device& device);
-    // At start: removes what a killed run left and gives the interfaces below their settings back.
-    void clear(const std::vector<MarkedDevice>& devices);
+    // At start: the devices of a former lvsd. ensure() takes one of them rather than make it anew.
+    void find(std::vector<MarkedDevice> devices) { left_ = std::move(devices); }
+    // Removes those that nobody took, and gives the interfaces below their settings back. Those of backups go down.
+    void sweep();
 
 private:
     int create(Device& device);
@@ -71,6 +74,7 @@ private:
     void leave_parent(const Device& device);
     void restore(int parent, const ArpSettings& settings);
     int remove(int index);
+    int set_up(int index, bool up);
     int read_settings(int index, std::vector<std::uint32_t>& settings);  // IPV4_DEVCONF_* less one
     int write_settings(int index, const ArpSettings& settings);
     int transact(nl_msg* message);
@@ -81,6 +85,8 @@ private:
 
     Fd netlink_;
     std::map<int, Parent> parents_;
+    std::vector<MarkedDevice> left_;
+    std::set<int> taken_, raised_;  // indexes, until the sweep
     std::vector<std::uint8_t> answer_;
     std::uint32_t seq_ = 0;
 };

@@ -52,11 +52,13 @@ Result<void> Engine::clear_leftovers() {
     std::vector<MarkedDevice> devices;
     for (const auto& [index, device] : links_.devices())
         devices.push_back(device);
-    addresses_.clear(devices);
-    std::vector<std::pair<int, Prefix>> leftovers;
+    std::set<std::pair<int, Prefix>> leftovers;
     for (const auto& [index, prefix] : links_.leftovers())
-        if (!links_.devices().contains(index)) leftovers.emplace_back(index, prefix);
-    remove_now(leftovers);
+        leftovers.emplace(index, prefix);
+    addresses_.find(std::move(leftovers), std::move(devices));
+    if (options_.roles != nullptr) former_.assign(options_.roles->records().begin(), options_.roles->records().end());
+    if (!former_.empty()) return {};  // see end_resuming()
+    addresses_.sweep();
     return clear_routes();
 }
 
@@ -69,8 +71,7 @@ bool Engine::watch(int fd, void* who) {
 
 void Engine::run() {
     become_realtime();
-    while (!quit_) {
-        wait();
+    for (wait(); !quit_; wait()) {
         if (reread_ && *reread_ <= look_at_clock()) on_links();
         run_timers();
         run_trackers();
@@ -100,7 +101,12 @@ void Engine::become_realtime() {
 // Between two steps of a turn, never within one: a step goes through several machines, some of them more than
 // once (a group moves together), and for none of them may time run backwards.
 Time Engine::look_at_clock() {
-    return now_ = boottime_now();
+    now_ = boottime_now();
+    // No master has overslept unless a timer is two intervals late.
+    if (const auto* first = timers_.first(); first != nullptr && now_ - *first->heap_time > 2 * kMinInterval)
+        for (auto& [key, instance] : instances_)
+            instance->after_stall(now_);
+    return now_;
 }
 
 // Sleeps until something happened or the next timer is due, and hands over what was received.
@@ -119,7 +125,7 @@ void Engine::wait() {
     }
     const int count = ::epoll_pwait2(epoll_.get(), events.data(), static_cast<int>(events.size()), limit, nullptr);
     ++wakeups_;
-    for (int i = 0; i < count; ++i) {
+    for (int i = 0; i < count && !quit_; ++i) {
         look_at_clock();
         dispatch(events[static_cast<std::size_t>(i)].data.ptr);
     }
@@ -153,6 +159,7 @@ void Engine::run_timers() {
 
 void Engine::after(Instance& instance) {
     timers_.set(instance, instance.deadline());
+    instance.remember();
     const auto listed = std::find(announcing_.begin(), announcing_.end(), &instance);
     if (instance.announcing() && listed == announcing_.end()) announcing_.push_back(&instance);
     if (instance.router().group.empty() || moving_) return;
@@ -375,9 +382,16 @@ void Engine::carry_out(Command& command) {
             return set_garp_rate(command.rate, command.burst);
         case Command::Kind::snapshot:
             return command.answer.set_value(snapshot());
+        case Command::Kind::hand_over:
+            for (auto& [key, instance] : instances_)
+                instance->hand_over(now);
+            quit_ = true;
+            return;
         case Command::Kind::stop:
             for (auto& [key, instance] : instances_)
                 instance->retire(now);
+            end_resuming();
+            if (options_.roles != nullptr) options_.roles->clear();
             quit_ = true;
             return;
         case Command::Kind::priority:
@@ -410,6 +424,8 @@ void Engine::apply(Command& command) {
     retrack(now_);
     for (auto& [name, group] : groups_)
         move_group(group);
+    end_resuming();
+    remember_all();
 }
 
 // Stops the routers that the new configuration does not have, before new ones start: a VRID may have moved from one
@@ -452,7 +468,8 @@ void Engine::apply_one(std::uint32_t id, Family family, const Router& router, bo
     }
     instance = std::make_unique<Instance>(*this, id, family, router);
     resolve(*instance);
-    instance->prepare(now, verdict(*instance), held);
+    find_former(*instance);
+    instance->prepare(now, verdict(*instance), options_.stands_in && instance->former ? instance->former->held : held);
     instance->update(now, links_.find(router.interface));
     after(*instance);
 }

@@ -27,6 +27,7 @@ struct Command {
         failover,
         garp_rate,
         snapshot,
+        hand_over,
         stop
     };
     Kind kind = Kind::stop;
@@ -70,6 +71,7 @@ private:
     std::expected<std::size_t, int> send_frames(int index, std::span<const FrameSocket::Frame> frames) override;
     bool may_tell(Time now) override { return telling_.take(now, 1) == 1; }
     int send_frame(int index, std::span<const std::uint8_t> frame) override;
+    [[nodiscard]] model::Heartbeat* heartbeat() const override;
     [[nodiscard]] Result<void> clear_leftovers();
 
     void become_realtime();
@@ -110,9 +112,14 @@ private:
     [[nodiscard]] bool watch_routers(Time now);
     [[nodiscard]] std::optional<Time> next_tracker() const;
     void run_trackers();
-    [[nodiscard]] Verdict verdict(const Instance& instance);
+    [[nodiscard]] Verdict verdict(Instance& instance);
     void retrack(Time now);
     void steer(Time now, std::uint32_t router, const Input& input);
+
+    // Restarts: handover.cpp
+    void find_former(Instance& instance) const;
+    void end_resuming();
+    void remember_all();
 
     void after(Instance& instance);  // must follow every call into an instance
     [[nodiscard]] Snapshot snapshot() const;
@@ -132,7 +139,8 @@ private:
     std::vector<Instance*> announcing_;
     std::map<int, Pacer> pacers_;  // by interface
     std::map<std::string, std::vector<Instance*>> groups_;
-    std::vector<Member> members_;  // scratch
+    std::vector<Member> members_;     // scratch
+    std::vector<Remembered> former_;  // until the first apply()
     std::vector<Watched> trackers_;
     std::vector<Weighed> weighed_;  // scratch
     bool roles_changed_ = false;    // since the router trackers looked

@@ -114,7 +114,7 @@ const std::string* Instance::missing_device() const {
     return missing == others_.end() ? nullptr : &missing->name;
 }
 
-// The messages to the kernel name interfaces by number. What belongs on an interface that is missing is reported, and
+// The messages to the kernel name interfaces by number. An entry for a missing interface is reported, and
 // tried again. The rest of the router does not depend on it.
 void Instance::follow_devices(Time now) {
     (void)find_devices();
@@ -249,8 +249,7 @@ void Instance::begin(Time now, const Link& link, const IpAddress& source) {
     announced_waiting_ = false;
     if (router_.priority.value() == kOwner && !owns(link)) trouble(now, Trouble::not_owner, 0);
     waiting_ = Waiting::none;
-    machine_.handle(now, Start{source}, effects_);
-    perform(now);
+    if (!resume(now, source)) steer(now, Start{source});
 }
 
 // A router that was interrupted keeps its device.
@@ -446,11 +445,13 @@ void Instance::on(Time now, const SendAdvert& effect) {
                   .addresses = wire_list_};
     advert.authenticated = policy_.password.has_value();
     if (policy_.password) advert.password = *policy_.password;
+    if (effect.priority == 0) end_beat();  // first, so that no advert of the module follows the goodbye
     int error = policy_.peers.empty() ? transmit(advert, group_address(family_)) : 0;
     for (const auto& peer : policy_.peers)
         if (const int failed = transmit(advert, peer.address); failed != 0) error = failed;
     if (error != 0 && !link_lost_ && send_error_ == 0) trouble(now, Trouble::send, error);
     send_error_ = error;
+    if (effect.priority != 0) renew_beat(now, advert);
 }
 
 int Instance::transmit(const Advert& advert, const IpAddress& destination) {
@@ -473,6 +474,7 @@ void Instance::on(Time, const AddAddresses&) {
 }
 
 void Instance::on(Time, const RemoveAddresses&) {
+    end_beat();
     next_announcement_ = SIZE_MAX;
     adding_ = missed_ = false;
     restore_at_.reset();

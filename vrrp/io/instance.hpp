@@ -61,6 +61,7 @@ public:
     // Whether what a stranger causes may be told now.
     [[nodiscard]] virtual bool may_tell(Time now) = 0;
     virtual int send_frame(int index, std::span<const std::uint8_t> frame) = 0;
+    [[nodiscard]] virtual model::Heartbeat* heartbeat() const = 0;  // null: there is none
 };
 
 // When to try again what failed: after a second, and less and less often.
@@ -125,6 +126,16 @@ public:
     [[nodiscard]] bool depends_on_any_link() const;
     [[nodiscard]] RouterStatus status() const;
 
+    // Stalls and restarts: handover.cpp
+    void after_stall(Time now);
+    void hand_over(Time now);
+    void remember() const;
+    [[nodiscard]] std::uint64_t routes_id() const { return set_ ? set_->routes_id() : 0; }
+    Remembered* memory = nullptr;           // where remember() writes
+    std::optional<Remembered> former;       // the first update() resumes it
+    std::optional<Verdict> former_verdict;  // it counts until all trackers have reported
+    Verdict own_verdict;                    // without the other routers of its group
+
     // Kept by the engine: places in its list of trackers, with their weights.
     std::vector<std::pair<std::size_t, std::int32_t>> tracks;
     bool lacked_device = false;  // when the engine looked last
@@ -142,6 +153,12 @@ private:
     void on(Time now, const Announce& effect);
     void on(Time now, const Ready& effect);
     void on(Time now, const StateChanged& effect);
+
+    [[nodiscard]] model::BeatKey beat_key() const;
+    void renew_beat(Time now, const Advert& advert);
+    void end_beat();
+    [[nodiscard]] Time last_advert(Time now, Time own) const;
+    [[nodiscard]] bool resume(Time now, const IpAddress& source);
 
     void note_peer(Time now, const IpAddress& source, std::uint8_t priority);
     [[nodiscard]] std::optional<LastHeard> last_heard(Time now) const;
@@ -234,7 +251,7 @@ private:
     Time announces_after_{};  // the queue of the interface was full
     Waiting waiting_ = Waiting::none;
     bool announced_waiting_ = false;
-    int send_error_ = 0;
+    int send_error_ = 0, beat_error_ = 0;
     bool list_differs_ = false;
     std::uint64_t list_mismatches_ = 0;
     std::array<std::optional<Time>, kDiscards> told_{};

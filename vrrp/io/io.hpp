@@ -33,6 +33,11 @@
 //   - The same holds for the devices of routers with a virtual MAC (device.hpp): their mark is kDeviceMark. The sysctls
 //     of the interface below are restored, too.
 //   - stop() sends an advert of priority 0, removes the addresses and joins the threads.
+//   - hand_over() ends the threads and leaves everything in the kernel. So does a crash. If the next VrrpService gets the
+//     same `roles`, the routers of its first apply() resume them, and it removes only what no master has any more. A
+//     router keeps the priority that its trackers gave it until all of them have reported again.
+//   - With a `heartbeat`, our kernel module repeats a master's advert while this process sends none. After a stall or a
+//     restart a master stays master if the module's adverts had no gap.
 //   - A second VrrpService in the same network namespace is refused.
 //
 // Files: service.cpp (the owner's side), router.cpp (the configuration of a router for its machine), engine.cpp (the
@@ -40,7 +45,7 @@
 // link.cpp (interfaces and addresses by rtnetlink), socket.cpp (adverts and announcements), address.cpp (addresses,
 // routes and rules in the kernel), route.cpp (messages for routes and rules), route_watch.cpp (who removes them),
 // device.cpp (virtual MAC), track.cpp (trackers, the operator's hand), claims.cpp (other hosts with our addresses),
-// heard.cpp (the other routers).
+// heard.cpp (the other routers), handover.cpp (heartbeat and restart).
 #pragma once
 
 #include <map>
@@ -49,7 +54,9 @@
 #include <string>
 #include <vector>
 
+#include "lvsd/model/heartbeat.hpp"
 #include "lvsd/model/model.hpp"
+#include "lvsd/runtime/shared_table.hpp"
 #include "vrrp/vrrp.hpp"
 
 namespace lvs::vrrp {
@@ -82,6 +89,7 @@ enum class Trouble : std::uint8_t {
     discarded,      // adverts of `address` are refused, for the reason `discard`; told once a minute per reason at most
     stray_removed,  // `address` was on this backup as well, by other means than ours; it was removed
     stray_left,     // the same, but removing it could harm; told once a minute at most
+    heartbeat,      // our kernel module does not take the adverts, so it cannot send them during a stall
 };
 [[nodiscard]] std::string_view to_string(Trouble trouble);  // "address-add"
 
@@ -173,12 +181,35 @@ struct Snapshot {
     std::array<std::uint64_t, kDiscards> discarded{};  // packets that belong to no router of ours
 };
 
+// Identifies a router of one family across restarts, whatever its name is.
+[[nodiscard]] std::uint64_t place_of(const model::VirtualRouter& router, Family family);
+
+// One router of one family, for the next process. The VRRP thread writes it after every step.
+struct Remembered {
+    static constexpr std::uint64_t kFormat = 1;
+    static constexpr std::size_t kCapacity = 8192;
+    std::uint64_t place = 0;
+    model::BeatKey key{};
+    Role role{};
+    Time since{};
+    Verdict verdict{};         // of its own trackers
+    std::uint64_t routes = 0;  // a hash of its routes and rules; 0: it has none
+    Checksum checksum = Checksum::message;
+    bool held = false;
+};
+using Roles = SharedTable<Remembered>;
+
 struct VrrpServiceOptions {
     std::uint32_t garp_rate = 200'000;  // GARP and NA frames per second and interface
     std::uint32_t garp_burst = 2'000;
     bool realtime = true;
     int realtime_priority = 40;
     bool lock_memory = true;
+    // Both outlive the service; null: there is none.
+    Roles* roles = nullptr;
+    model::Heartbeat* heartbeat = nullptr;
+    // The owner has no trackers and no operator: priorities, faults and holds stay as `roles` has them.
+    bool stands_in = false;
 };
 
 class VrrpService {
@@ -192,10 +223,12 @@ public:
     [[nodiscard]] Result<void> start();
     // Says goodbye, removes the addresses, joins. Events of the stop can be drained afterwards.
     void stop();
+    // Joins without a goodbye. The addresses stay for the process that gets `roles`.
+    void hand_over();
 
     // Replaces the routers, sync groups and trackers by those of `config`. An invalid set (two routers with one
     // name, or with one VRID on the same interface and family, or without addresses, or with unknown trackers)
-    // changes nothing. A tracker that stays keeps its health. Those named in `held` the operator holds from
+    // changes nothing. A tracker that stays keeps its health. The operator holds the routers in `held` from
     // their first moment; routers that are there already stay as they are. `known`: whether new trackers are good,
     // where that is known already. So a router begins with its right priority.
     [[nodiscard]] Result<void> apply(const model::Config& config, const std::set<std::string>& held = {},

@@ -143,7 +143,7 @@ bool is_ours(nlmsghdr* message) {
     return protocol != nullptr && nla_len(protocol) == 1 && nla_get_u8(protocol) == kAddressMark;
 }
 
-// A blocking socket with a time limit: before any router runs.
+// A blocking socket with a time limit.
 class Cleaner {
 public:
     Result<void> open() {

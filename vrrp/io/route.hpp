@@ -20,7 +20,7 @@ struct RouteMessages {
 [[nodiscard]] RouteMessages route_messages(const model::Route& route, int device);
 [[nodiscard]] RouteMessages rule_messages(const model::Rule& rule);
 
-// Removes every route and rule with our mark, waiting for each. At start only.
+// Removes every route and rule with our mark, waiting for each. Not for the VRRP thread.
 [[nodiscard]] Result<void> clear_routes();
 
 // Hears when somebody else removes a route or rule with our mark; all other changes stay in the kernel. What

@@ -4,16 +4,15 @@
 // here.
 #include <pthread.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
 #include <map>
 #include <numeric>
 #include <set>
 #include <thread>
 
+#include "lvsd/runtime/socket_address.hpp"
 #include "vrrp/io/engine.hpp"
 
 namespace lvs::vrrp {
@@ -46,14 +45,8 @@ struct VrrpService::Impl {
     Event translate(const io::RawEvent& raw) const;
     Result<void> take_guard();
     void steer(const std::string& router, Command::Kind kind);
+    void end(Command::Kind how, Snapshot now);
 };
-
-namespace {
-
-// An abstract name belongs to the network namespace and vanishes with its owner.
-constexpr std::string_view kGuard = "lvsd/vrrp";
-
-}  // namespace
 
 std::string_view to_string(Waiting waiting) {
     switch (waiting) {
@@ -107,6 +100,8 @@ std::string_view to_string(Trouble trouble) {
             return "stray-removed";
         case Trouble::stray_left:
             return "stray-left";
+        case Trouble::heartbeat:
+            return "heartbeat";
     }
     return "?";
 }
@@ -138,11 +133,8 @@ void VrrpService::Impl::steer(const std::string& router, Command::Kind kind) {
 
 Result<void> VrrpService::Impl::take_guard() {
     guard = Fd(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-    sockaddr_un name{};
-    name.sun_family = AF_UNIX;
-    std::memcpy(name.sun_path + 1, kGuard.data(), kGuard.size());
-    const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + 1 + kGuard.size());
-    if (!guard || ::bind(guard.get(), reinterpret_cast<sockaddr*>(&name), size) != 0)
+    const auto name = abstract_address("lvsd/vrrp");
+    if (!guard || ::bind(guard.get(), name.get(), name.size) != 0)
         return fail_errno(errno, "vrrp: another lvsd runs in this network namespace");
     return {};
 }
@@ -165,15 +157,22 @@ Result<void> clear_leftovers() {
     return VrrpService({.realtime = false, .lock_memory = false}).start();
 }
 
-void VrrpService::stop() {
-    if (!impl_->running()) return;
-    impl_->last = snapshot();
+void VrrpService::Impl::end(Command::Kind how, Snapshot now) {
+    last = std::move(now);
     auto command = std::make_unique<Command>();
-    command->kind = Command::Kind::stop;
-    impl_->send(std::move(command));
-    impl_->thread.join();
-    impl_->engine.reset();
-    impl_->guard = Fd();
+    command->kind = how;
+    send(std::move(command));
+    thread.join();
+    engine.reset();
+    guard = Fd();
+}
+
+void VrrpService::stop() {
+    if (impl_->running()) impl_->end(Command::Kind::stop, snapshot());
+}
+
+void VrrpService::hand_over() {
+    if (impl_->running()) impl_->end(Command::Kind::hand_over, snapshot());
 }
 
 Result<void> VrrpService::apply(const model::Config& config, const std::set<std::string>& held,

@@ -119,7 +119,13 @@ void Engine::run_trackers() {
 
 // ---- what the routers make of it --------------------------------------------------------------------------
 
-Verdict Engine::verdict(const Instance& instance) {
+Verdict Engine::verdict(Instance& instance) {
+    const auto is_silent = [this](const auto& track) {
+        return trackers_[track.first].tracker.health() == Health::unknown;
+    };
+    if (instance.former_verdict && (options_.stands_in || std::ranges::any_of(instance.tracks, is_silent)))
+        return instance.own_verdict = *instance.former_verdict;
+    instance.former_verdict.reset();
     weighed_.clear();
     for (const auto& [place, weight] : instance.tracks) {
         const auto& watched = trackers_[place];
@@ -129,8 +135,9 @@ Verdict Engine::verdict(const Instance& instance) {
         weighed_.push_back({health, weight});
     }
     auto out = judge(weighed_);
-    if (instance.missing_device() != nullptr) out.adjust += handicap(instance.router().priority);
-    return out;
+    instance.lacked_device = instance.missing_device() != nullptr;
+    if (instance.lacked_device) out.adjust += handicap(instance.router().priority);
+    return instance.own_verdict = out;
 }
 
 // In a group the weights of all routers count for every member: their elections must come out alike. A fault

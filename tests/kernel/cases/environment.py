@@ -17,8 +17,8 @@ def _both(function):
     return function
 
 
-OURS = {"conn_retry"}
-NEWER = {"conn_lfactor", "svc_lfactor"}  # the kernel's module has them since 7.1
+OURS = {"conn_retry", "fast_path"}
+NEWER = {"conn_lfactor", "svc_lfactor", "conn_max"}  # the kernel's module has them since 7.2
 
 
 @case
@@ -29,7 +29,7 @@ def sysctl_names_and_defaults(t):
         modes = [oct(os.stat(f"/proc/sys/net/ipv4/vs/{name}").st_mode) for name in names]
     t.record(op="sysctls", names=names, modes=modes)
     for name in names:
-        if name != "sync_qlen_max":  # depends on the free memory of the moment
+        if name not in ("sync_qlen_max", "conn_max"):  # these depend on the memory; conn_max only in ours
             t.sysctl(name)
 
 

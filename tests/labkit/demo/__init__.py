@@ -5,6 +5,7 @@
     __main__.py   the machine's part: build the cluster, tell the story, sum up
     directors.py  what runs on the directors, and how its state is read (the only place that knows lvsctl's JSON)
     load.py       the client's load and what it reports
+    streams.py    downloads and sessions that last
     story.py      what happens, and what must be seen
     display.py    what is shown meanwhile
 """
@@ -22,7 +23,7 @@ def run(kernel: str, ipvs: str, keep: bool, director: str, forward: str, icount:
     terminal = sys.stdin.isatty() and sys.stdout.isatty()
     if keep and not terminal:
         raise LabError("--keep leaves you in a shell and so needs a terminal")
-    packages.ensure("build", "vm", "cluster", "demo", *(("compare",) if director == "keepalived" else ()))
+    packages.ensure("build", "vm", "cluster", "demo", "compare")
     build.build("release", *build.WHAT_RUNS)
     program = bin_dir() / "lvsd"
     if director == "lvsd" and not program.exists():

@@ -2,6 +2,7 @@
 import os
 import subprocess
 import sys
+from contextlib import contextmanager
 
 sys.path[0] = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
@@ -16,21 +17,36 @@ from labkit.waiting import NotInTime  # noqa: E402
 NETWORKS = {"dr": topology.dr, "nat": topology.nat}
 
 
-def main(kind: str, forward: str, keep: bool) -> int:
+@contextmanager
+def _story(kind: str, forward: str):
     with Cluster(NETWORKS[forward](directors=2, servers=3, clients=1)) as cluster:
         story = Story(cluster, KINDS[kind], Display(sys.stdout.isatty()))
         try:
-            good = story.tell()
+            yield story
         except NotInTime as late:
             story.display.end()
             print(f"\nFAILED: {late}\n\n{cluster.logs()}", flush=True)
-            good = False
+            raise SystemExit(1) from None
         finally:
             story.watcher.stop()
+            story.stop()
+
+
+def main(kind: str, forward: str, keep: bool) -> int:
+    with _story(kind, forward) as story:
+        good = story.tell()
         if keep:
-            _shell(cluster)
-        story.stop()
-        return 0 if good else 1
+            story.watcher.stop()
+            story.sum_up(None)
+            _shell(story.cluster)
+            return 0 if good else 1
+    peer = None
+    if kind == "lvsd":
+        print("\nFor comparison, the same happens to a master with keepalived.\n", flush=True)
+        with _story("keepalived", forward) as peer:
+            peer.tell_of_master(story.load.rate)
+    story.sum_up(peer)
+    return 0 if good else 1
 
 
 def _shell(cluster: Cluster) -> None:

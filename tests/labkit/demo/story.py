@@ -10,6 +10,7 @@ from ..topology import DIRECTOR, SERVER
 from ..waiting import NotInTime
 from .directors import CHECK_INTERVAL_S, CHECK_TIMEOUT_S, FALL, PORT, Watcher
 from .load import Load
+from .streams import DOWNLOAD_S, EACH, PATIENCE_S, Streams
 
 # Killing the master may cost this long without a completed request.
 TAKEOVER_LIMIT_MS = 600
@@ -19,6 +20,8 @@ OBSERVED_AFTER_S = Load.TIMEOUT_S + 2.0  # how long a dead server is watched for
 COUNTERS_LAG_S = 2.1  # the kernel's own IPVS adds up its counters every two seconds
 CALM_S = 10.0
 PRIORITIES = (150, 100)
+SYNC_LAG_S = 6.0  # the kernel's own IPVS tells the backup of a connection up to 5 s after its third packet
+RESTART_PAUSE_S = 1.0  # after a crash, as RestartSec in lvsd.service
 # Requests a second. The machine is emulated, so the story first tries what it can bear.
 WANTED_RATE = 500
 TRIAL_S = 3.0
@@ -33,6 +36,16 @@ class Check:
     good: bool
 
 
+@dataclass(frozen=True)
+class Trial:
+    """Something that happened to the master, and what clients noticed."""
+
+    what: str
+    broken: int  # long connections
+    failed: int  # short requests
+    pause_ms: float  # without a completed request
+
+
 class Story:
     def __init__(self, cluster, kind, display):
         self.cluster = cluster
@@ -42,6 +55,9 @@ class Story:
         self.servers = [node.name for node in cluster.with_role(SERVER)]
         self.watcher = Watcher(list(self.directors.values()))
         self.load: Load | None = None
+        self.streams: Streams | None = None
+        self.trials: list[Trial] = []
+        self.trials_began = 0.0
         self.checks: list[Check] = []
         self.events: list[tuple[float, str]] = []
 
@@ -50,29 +66,40 @@ class Story:
         self._begin()
         self._lose_server("s2", "its web server is killed", self._kill_web, self._start_web)
         self._lose_server("s3", "loses power", self._cut_power, self._restore_power)
-        self._lose_master("d1", "d2")
+        self._try_master()
+        self._judge_trials()
         self._calm()
         self.load.stop()
         self.display.end()
-        self._sum_up()
         return all(check.good for check in self.checks)
 
+    def tell_of_master(self, rate: int) -> None:
+        """Only what happens to the master, for a comparison."""
+        self._begin(rate)
+        self._try_master()
+        self.load.stop()
+        self.display.end()
+
     def stop(self) -> None:
+        if self.streams:
+            self.streams.stop()
         for director in self.directors.values():
             director.stop()
 
     # --- the chapters
 
-    def _begin(self) -> None:
+    def _begin(self, rate: int = 0) -> None:
         vip = f"{self.cluster.topology.vip}:{PORT}"
-        self._event(f"two directors, three web servers, one client asking for http://{vip}/")
+        self._event(f"two directors with {self.directors['d1'].name}, three web servers, one client asking for http://{vip}/")
         for name in self.servers:
             self._start_web(name)
         for director in self.directors.values():
+            director.node.run(["ipvsadm", "-L"])  # loads the module
+            director.node.sysctl({"net.ipv4.vs.expire_nodest_conn": 1})
             director.start()
         self._wait(lambda: self.watcher.masters() == ["d1"], 30, "d1 is master")
         self._wait(lambda: self._all_up("d1") and self._all_up("d2"), 30, "both directors see all servers up")
-        self.load = Load(self.cluster["c1"], vip, self._find_rate(vip))
+        self.load = Load(self.cluster["c1"], vip, rate or self._find_rate(vip))
         start = time.time()
         self._wait(lambda: all(self.load.ok_since(start, name) > 0 for name in self.servers), 30,
                    "every server answers requests")
@@ -117,23 +144,54 @@ class Story:
         self._event(f"{name} answers requests again, {time.time() - revived:.1f} s later")
         self._go_on(2.0)
 
-    def _lose_master(self, master: str, other: str) -> None:
-        died = self._event(f"{master}, the master, loses power (SIGKILL, and its cable is cut)")
-        self.cluster.unplug(master)
-        self.cluster[master].kill_all()
-        self._wait(lambda: self.watcher.masters() == [other], 15, f"{other} is master")
-        self._event(f"{other} is master")
-        self._wait(lambda: self.load.intervals[-1].ok > 0, 15, "requests are answered again")
-        self._go_on(2.0)
-        gap = self.load.longest_gap_ms(died, time.time())
-        self._event(f"the longest time without a completed request was {gap:.0f} ms")
-        between = 1000 / self.load.rate  # two requests
-        self._check(f"losing the master costs at most {TAKEOVER_LIMIT_MS} ms", f"{gap:.0f} ms",
-                    gap <= TAKEOVER_LIMIT_MS + between)
-        self._reboot(master)
-        self._wait(lambda: self.watcher.masters() == [master], 30, f"{master} is master again")
-        self._event(f"{master} is back and master again")
-        self._wait(lambda: self._all_up(master) and self._all_up(other), 30, "both directors see all servers up")
+    def _try_master(self) -> None:
+        """d1 is master before and after each trial."""
+        master = self.directors["d1"]
+        self._event(f"{EACH} downloads of {DOWNLOAD_S:g} s begin, and {EACH} sessions with a byte a second")
+        self.streams = Streams(self.cluster["c1"], self.cluster.with_role(SERVER), self.cluster.topology.vip)
+        self._go_on(SYNC_LAG_S)
+        self._trial("loses power", self._lose_power)
+        self._trial("comes back and preempts", self._reboot)
+        self._trial("its daemon is killed", master.crash, lambda: self._go_on(RESTART_PAUSE_S), master.start)
+        self._trial("its daemon is restarted", master.end_for_restart, master.start)
+        self._trial("its daemon is upgraded", master.install_anew, master.end_for_restart, master.start)
+        self._trial("its IPVS is exchanged", master.leave, self._empty_ipvs, master.start)
+        self._wait(self.streams.have_ended, 2 * DOWNLOAD_S + PATIENCE_S, "the downloads have ended")
+        self._event(f"the downloads have ended; {self.streams.broken()} of {2 * EACH} long connections broke")
+
+    def _trial(self, what: str, *steps) -> None:
+        begun, broken = self._event(f"d1, the master, {what}" if what.startswith("loses") else f"d1: {what}"), self.streams.broken()
+        for step in steps:
+            step()
+        master = "d2" if steps == (self._lose_power,) else "d1"
+        self._wait(lambda since=time.time(): self.watcher.asked > since and self.watcher.masters() == [master] and
+                   self._all_up(master), 30, f"{master} is master")
+        self._event(f"{master} is master")
+        self._wait(lambda since=time.time(): self.load.ok_since(since) > 0, 15, "requests are answered again")
+        self._go_on(2.0 if master == "d1" else SYNC_LAG_S)
+        self.trials.append(Trial(what, self.streams.broken() - broken, self.load.failed_between(begun, time.time()),
+                                 self.load.longest_gap_ms(begun, time.time())))
+        self.trials_began = self.trials_began or begun
+
+    def _judge_trials(self) -> None:
+        gap, between = self.trials[0].pause_ms, 1000 / self.load.rate  # two requests
+        self._check(f"losing the master costs at most {TAKEOVER_LIMIT_MS} ms", f"{gap:.0f} ms", gap <= TAKEOVER_LIMIT_MS + between)
+        if self.directors["d1"].name != "lvsd":
+            return
+        reasons = sorted({stream.broken for stream in self.streams.streams} - {""})
+        self._check("no download and no session breaks", "; ".join([f"{self.streams.broken()} broke", *reasons]), not reasons)
+        failed = sum(trial.failed for trial in self.trials if "daemon" in trial.what)
+        self._check("no request fails when lvsd is killed, restarted or upgraded", f"{failed} failed", failed == 0)
+        # The kernel's own module tells the backup of a connection too late for a short request.
+        if self._has_second_chance():
+            self._go_on(Load.TIMEOUT_S)
+            failed = self.load.failed_between(self.trials_began, time.time())
+            self._check("no request fails in any of these trials", f"{failed} failed", failed == 0)
+
+    def noticed(self) -> str:
+        """The sum of all trials."""
+        return (f"{self.streams.broken()} of {2 * EACH} long connections broke, their longest pause was "
+                f"{1000 * self.streams.longest_pause_s:.0f} ms; {self.load.failed_between(self.trials_began, time.time())} requests failed")
 
     def _calm(self) -> None:
         self._go_on(Load.TIMEOUT_S)  # what was under way at the last change has ended
@@ -164,16 +222,22 @@ class Story:
     def _has_second_chance(self) -> bool:
         return self.cluster["d1"].in_namespace(lambda: os.path.exists(SECOND_CHANCE))
 
-    def _reboot(self, name: str) -> None:
+    def _lose_power(self) -> None:
+        self._cut_power("d1")
+
+    def _empty_ipvs(self) -> None:
+        """As a module that was just loaded. The directors share a kernel, so the module itself cannot go."""
+        self.cluster["d1"].run(["sh", "-c", "ipvsadm --stop-daemon master; ipvsadm --stop-daemon backup; ipvsadm -C"])
+
+    def _reboot(self) -> None:
         """A machine that comes back from a loss of power has none of the addresses and tables it had."""
-        self._event(f"{name} boots again")
-        node = self.cluster[name]
-        node.run(["ipvsadm", "-C"])
+        node = self.cluster["d1"]
+        self._empty_ipvs()
         node.run(["ip", "addr", "del", f"{self.cluster.topology.vip}/24", "dev", "eth0"], check=False)
         if self.cluster.topology.gateway:
             node.run(["ip", "addr", "del", f"{self.cluster.topology.gateway}/24", "dev", "eth1"], check=False)
-        self.cluster.plug(name)
-        self.directors[name].start()
+        self.cluster.plug("d1")
+        self.directors["d1"].start()
 
     def _all_up(self, director: str) -> bool:
         states = self.watcher.views[director].servers
@@ -212,7 +276,7 @@ class Story:
         while time.monotonic() < deadline:
             self._step()
 
-    def _sum_up(self) -> None:
+    def sum_up(self, peer: "Story | None") -> None:
         start = self.display.started
         summary = self.load.summary
         print("\nWhat happened")
@@ -223,6 +287,13 @@ class Story:
         reasons = Counter((failure.accepted, failure.why) for failure in self.load.failures)
         for (accepted, why), count in sorted(reasons.items()):
             print(f"  failed, {'accepted by a server that then died' if accepted else 'never accepted'}, {why}: {count}")
+        stories = [story for story in (self, peer) if story]
+        print("\nWhat clients noticed: broken connections / failed requests / longest time without an answer")
+        print(f"  {'the master':26}" + "".join(f"{story.directors['d1'].name:>22}" for story in stories))
+        for row in zip(*(story.trials for story in stories)):
+            print(f"  {row[0].what:26}" + "".join(f"{f'{one.broken} / {one.failed} / {one.pause_ms:.0f} ms':>22}" for one in row))
+        for story in stories:
+            print(f"  {story.directors['d1'].name}: {story.noticed()}")
         print("\nWhat must be seen")
         for check in self.checks:
             print(f"  {'ok    ' if check.good else 'FAILED'}  {check.what}: {check.measured}")

@@ -64,6 +64,18 @@ TEST(Ability, OnlyWhatTheConfigurationNeedsCounts) {
     EXPECT_FALSE(ability.look(at(100s), kNoIpvs));
 }
 
+TEST(Ability, ChecksThatCannotRunCountWhereThereAreChecks) {
+    const Ability::Means means{.ipvs_error = {}, .checks_run = false};
+    auto checked = config(model::Forward::dr);
+    Ability without, with;
+    without.configure(checked);
+    EXPECT_FALSE(without.look(at(0s), means));
+    checked.services.front().servers.front().checks.emplace_back();
+    with.configure(checked);
+    EXPECT_TRUE(with.look(at(0s), means));
+    EXPECT_THAT(with.why(), HasSubstr("the health checks cannot run"));
+}
+
 TEST(Balancing, PrioritiesKeepTheirOrderAndAreLow) {
     model::Config config;
     for (const int priority : {1, 50, 100, 150, 254, 255}) {

@@ -61,6 +61,42 @@ TEST_F(Announce, NoLevelIsAboveTheLimit) {
     EXPECT_EQ(look(1s, {offer("a", withdrawn)}, others_first), withdrawn);
 }
 
+TEST_F(Announce, NoHoldDownFollowsACap) {
+    EXPECT_EQ(look(0s, {offer("a", full)}), full);
+    (void)announcements_.look(now_, 10s, {offer("a", full)}, full, withdrawn);
+    EXPECT_EQ(summary_of(announcements_.levels()), "nothing");
+    EXPECT_EQ(look(1s, {offer("a", full)}), full);
+}
+
+TEST(AnnouncedAddresses, AreCountedIfTheyAreMany) {
+    std::map<IpAddress, Preference> levels{{kAddress, full}, {IpAddress::from_v4(1), others_first}};
+    EXPECT_EQ(summary_of(levels), "0.0.0.1 (others first), 192.0.2.10");
+    for (std::uint32_t i = 2; i < 100; ++i)
+        levels.emplace(IpAddress::from_v4(i), i % 2 == 0 ? full : withdrawn);
+    EXPECT_EQ(summary_of(levels), "51 addresses (1 others first)");
+}
+
+TEST(Departure, EndsWhenTheTrafficHasLeftOrTheTimeIsUp) {
+    for (const Duration traffic : {0s, 4s, 60s}) {
+        Departure departure;
+        Time now{};
+        departure.leave(now, 30s);
+        departure.leave(now, 10s);
+        departure.leave(now, 20s);
+        while (const auto due = departure.deadline()) {
+            EXPECT_EQ(departure.cap(), others_first);
+            now = *due;
+            departure.on_traffic(now, static_cast<std::uint64_t>(std::min(now - Time{}, traffic).count()));
+        }
+        EXPECT_EQ(now - Time{}, std::min<Duration>(std::max(traffic, Departure::kLook) + Departure::kQuiet, 10s));
+        EXPECT_EQ(departure.reason(),
+                  traffic < 10s ? "the traffic has left" : "waited 10s in vain for the traffic to leave");
+        EXPECT_EQ(departure.cap(), withdrawn);
+        departure.join();
+        EXPECT_EQ(departure.cap(), full);
+    }
+}
+
 // ---- services of the engine -------------------------------------------------------------------------------
 
 struct Offers : testing::Test {

@@ -206,6 +206,24 @@ TEST_F(Machine, WithAStrictFilterAwayFromTheDefaultRoute) {
     EXPECT_THAT(texts(doubts()), IsEmpty());
 }
 
+TEST_F(Machine, WithLateBindingBehindARuleAgainstInvalidPackets) {
+    around_.ruleset =
+        "table inet filter {\n\tchain input {\n\t\ttype filter hook input priority filter; policy accept;\n"
+        "\t\tct state invalid drop\n\t}\n}\n";
+    config_.services.front().routes.emplace_back();
+    EXPECT_THAT(texts(doubts()), IsEmpty());
+    config_.services.front().decide = model::Decide::once;
+    EXPECT_THAT(texts(doubts()), ElementsAre(HasSubstr("With late binding")));
+}
+
+TEST_F(Machine, ThatIsOneOfSeveralAndHasAServerOfTheOtherFamily) {
+    config_.routers.clear();
+    config_.announcing.table = 112;
+    config_.sync.interface = "eth0";
+    config_.services.front().servers.front().address = *parse_endpoint("[2001:db8::1]:80");
+    EXPECT_THAT(texts(doubts()), testing::Contains(HasSubstr("another IP family")));
+}
+
 TEST_F(Machine, WithAFirewallThatKeepsEverythingOut) {
     around_.ruleset =
         "table inet filter {\n\tchain input {\n\t\ttype filter hook input priority filter; policy drop;\n"
@@ -213,9 +231,14 @@ TEST_F(Machine, WithAFirewallThatKeepsEverythingOut) {
     const auto all = doubts();
     EXPECT_THAT(texts(all), ElementsAre(HasSubstr("drops adverts of other directors on eth0 (IP protocol 112"),
                                         HasSubstr("drops messages of other directors on eth0 (UDP port 8849"),
+                                        HasSubstr("that other directors tell on eth0 (UDP port 8848"),
                                         HasSubstr("drops connections of clients to this service")));
     EXPECT_EQ(all.front().command, "nft insert rule inet filter input meta l4proto 112 accept");
     EXPECT_EQ(all.back().command, "nft insert rule inet filter input tcp dport 80 accept");
+    config_.services.front().routes.emplace_back();
+    EXPECT_THAT(texts(doubts()), testing::Not(testing::Contains(HasSubstr("UDP port 8848"))));
+    config_.services.front().decide = model::Decide::once;
+    EXPECT_THAT(texts(doubts()), testing::Contains(HasSubstr("UDP port 8848"))) << "bound connections are told";
 }
 
 // ---- rules of nftables --------------------------------------------------------------------------------------

@@ -91,5 +91,38 @@ TEST_F(Proxied, AreNotInTheTableOfTheKernel) {
     EXPECT_EQ(engine_.services().size(), 1U);
 }
 
+TEST_F(Proxied, late_binding_puts_the_service_into_the_kernel_and_no_reload_takes_it_out) {
+    const ipvs::AddressKey key{model::Protocol::tcp, *parse_endpoint(engine::kVip)};
+    auto config = engine_.config();
+    const auto reload = [&](model::Decide decide) {
+        config.services[0].decide = decide;
+        engine_.configure(now_, config, changes_);
+    };
+    say(kOne, true);
+    say(kTwo, true);
+    reload(model::Decide::once);
+    EXPECT_FALSE(engine_.desired().contains(key) || site().binds_late) << "the kernel cannot";
+    engine_.on_late_binding(now_, Family::ipv4, engine::LateMeans::when_asked, changes_);
+    EXPECT_TRUE(site().binds_late && engine_.binds_late());
+    EXPECT_EQ(engine_.desired().at(key).settings.flags, ipvs::kLate);
+    EXPECT_EQ(engine_.desired().at(key).settings.scheduler, "none");
+
+    config.services[0].servers.pop_back();
+    config.services[0].routes[1].servers = {kOne};
+    reload(model::Decide::proxy);
+    EXPECT_FALSE(site().binds_late);
+    EXPECT_EQ(engine_.desired().at(key).settings.flags, ipvs::kLate | ipvs::kLateClosed);
+    EXPECT_EQ(engine_.desired().at(key).dests.at({kTwo}).settings.weight, 0) << "it drains";
+
+    engine::Engine next;
+    next.kernel_seen(engine_.desired());
+    next.on_late_binding(now_, Family::ipv4, engine::LateMeans::keeps, changes_);
+    next.configure(now_, config, changes_);
+    EXPECT_TRUE(next.desired().contains(key)) << "after a restart";
+
+    engine_.on_late_binding(now_, Family::ipv4, engine::LateMeans::none, changes_);
+    EXPECT_FALSE(engine_.desired().contains(key) || engine_.binds_late());
+}
+
 }  // namespace
 }  // namespace lvs::app

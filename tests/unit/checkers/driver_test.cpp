@@ -5,6 +5,8 @@
 #include "lvsd/runtime/clock.hpp"
 
 #include <gtest/gtest.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
 #include <sys/resource.h>
 
 #include <map>
@@ -150,6 +152,25 @@ TEST_F(DriverTest, AnAnswerThatWaitsForTheProcessorIsInTime) {
     for (const auto end = monotonic_now() + kPatience; monotonic_now() < end && !status;) {
         driver_.poll(monotonic_now());
         std::this_thread::sleep_for(250ms);
+        status = driver_.take_status(check.id);
+    }
+    ASSERT_TRUE(status);
+    EXPECT_EQ(status->reason, "got 200");
+}
+
+TEST_F(DriverTest, APauseBetweenTheSocketsAndTheDeadlinesDoesNotCount) {
+    const Server server(answers("HTTP/1.1 200 OK\r\n\r\n"));
+    auto check = spec(server.endpoint());
+    check.timeout = 1s;
+    put(check);
+    while (driver_.running() == 0)
+        driver_.poll(monotonic_now());
+    const Fd ready(eventfd(1, EFD_CLOEXEC));
+    const auto pause = [](std::uint32_t /*events*/) { std::this_thread::sleep_for(1200ms); };
+    ASSERT_TRUE(driver_.watch(ready.get(), EPOLLIN | EPOLLONESHOT, pause));
+    std::optional<Status> status;
+    for (const auto end = monotonic_now() + kPatience; monotonic_now() < end && !status;) {
+        driver_.poll(monotonic_now() + 10ms);
         status = driver_.take_status(check.id);
     }
     ASSERT_TRUE(status);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "tls_server.hpp"
 
+#include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
@@ -36,9 +37,26 @@ EVP_PKEY* read_key(const std::string& pem) {
     return out;
 }
 
-}  // namespace
+struct Subject {
+    std::string name;
+    int extension = NID_subject_alt_name;
+    const char* value = "DNS:www.example.org,IP:192.0.2.10";
+};
 
-Pem make_certificate(int from_days, int to_days) {
+Subject authority(const std::string& name) {
+    return {name, NID_basic_constraints, "critical,CA:TRUE"};
+}
+
+void sign(X509* certificate, const Pem& issuer) {
+    X509* above = read_certificate(issuer.certificate);
+    EVP_PKEY* key = read_key(issuer.key);
+    X509_set_issuer_name(certificate, X509_get_subject_name(above));
+    LVS_ASSERT(X509_sign(certificate, key, EVP_sha256()) > 0);
+    X509_free(above);
+    EVP_PKEY_free(key);
+}
+
+Pem issue(const Subject& subject, int from_days, int to_days, const Pem* issuer) {
     EVP_PKEY* key = EVP_EC_gen("P-256");
     X509* certificate = X509_new();
     X509_set_version(certificate, 2);
@@ -47,13 +65,16 @@ Pem make_certificate(int from_days, int to_days) {
     X509_gmtime_adj(X509_getm_notAfter(certificate), to_days * 86400L + 600);
     X509_set_pubkey(certificate, key);
     auto* name = X509_get_subject_name(certificate);
-    X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC, reinterpret_cast<const unsigned char*>("test"), -1, -1, 0);
+    const auto* common_name = reinterpret_cast<const unsigned char*>(subject.name.c_str());
+    X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC, common_name, -1, -1, 0);
     X509_set_issuer_name(certificate, name);
-    X509_EXTENSION* names =
-        X509V3_EXT_conf_nid(nullptr, nullptr, NID_subject_alt_name, "DNS:www.example.org,IP:192.0.2.10");
-    X509_add_ext(certificate, names, -1);
-    X509_EXTENSION_free(names);
-    LVS_ASSERT(X509_sign(certificate, key, EVP_sha256()) > 0);
+    X509_EXTENSION* extension = X509V3_EXT_conf_nid(nullptr, nullptr, subject.extension, subject.value);
+    X509_add_ext(certificate, extension, -1);
+    X509_EXTENSION_free(extension);
+    if (issuer)
+        sign(certificate, *issuer);
+    else
+        LVS_ASSERT(X509_sign(certificate, key, EVP_sha256()) > 0);
     BIO* certificate_text = BIO_new(BIO_s_mem());
     BIO* key_text = BIO_new(BIO_s_mem());
     PEM_write_bio_X509(certificate_text, certificate);
@@ -63,11 +84,40 @@ Pem make_certificate(int from_days, int to_days) {
     return {text_of(certificate_text), text_of(key_text)};
 }
 
+}  // namespace
+
+Pem make_certificate(int from_days, int to_days) {
+    return issue({"test"}, from_days, to_days, nullptr);
+}
+
+Pem make_authority(const std::string& name, int to_days) {
+    return issue(authority(name), -1, to_days, nullptr);
+}
+
+Pem make_chain(const Pem& root, int issuer_days) {
+    const auto issuer = issue(authority("issuer"), -1, issuer_days, &root);
+    auto out = issue({"test"}, -1, 30, &issuer);
+    out.certificate += issuer.certificate;
+    return out;
+}
+
+STACK_OF(X509) * read_chain(const std::string& pem) {
+    auto* out = sk_X509_new_null();
+    BIO* bio = BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size()));
+    while (X509* certificate = PEM_read_bio_X509(bio, nullptr, nullptr, nullptr))
+        sk_X509_push(out, certificate);
+    BIO_free(bio);
+    ERR_clear_error();
+    return out;
+}
+
 TlsServer::TlsServer(const Pem& own, std::string answer, const std::string& client_ca)
     : context_(SSL_CTX_new(TLS_server_method())), answer_(std::move(answer)) {
-    X509* certificate = read_certificate(own.certificate);
+    auto* chain = read_chain(own.certificate);
+    X509* certificate = sk_X509_shift(chain);
     EVP_PKEY* key = read_key(own.key);
     LVS_ASSERT(SSL_CTX_use_certificate(context_, certificate) == 1 && SSL_CTX_use_PrivateKey(context_, key) == 1);
+    SSL_CTX_set0_chain(context_, chain);
     X509_free(certificate);
     EVP_PKEY_free(key);
     if (!client_ca.empty()) {
@@ -109,6 +159,20 @@ void TlsServer::choose_protocol(std::string_view alpn) {
             return SSL_TLSEXT_ERR_OK;
         },
         nullptr);
+}
+
+void TlsServer::show_only(const std::string& certificates) {
+    auto* chain = read_chain(certificates);
+    X509* first = sk_X509_shift(chain);
+    EVP_PKEY* key = SSL_get_privatekey(session_);
+    // OpenSSL refuses a key that does not fit. So the key gets the public half of the certificate's.
+    std::uint8_t* point = nullptr;
+    const auto size = EVP_PKEY_get1_encoded_public_key(X509_get0_pubkey(first), &point);
+    LVS_ASSERT(EVP_PKEY_set1_encoded_public_key(key, point, size) == 1);
+    LVS_ASSERT(SSL_use_cert_and_key(session_, first, key, chain, 1) == 1);
+    OPENSSL_free(point);
+    X509_free(first);
+    sk_X509_pop_free(chain, X509_free);
 }
 
 TlsServer::~TlsServer() {

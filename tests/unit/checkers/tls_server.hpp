@@ -18,6 +18,11 @@ struct Pem {
 // Self-signed, for the name "www.example.org" and the address 192.0.2.10, valid from now + from_days to now +
 // to_days.
 [[nodiscard]] Pem make_certificate(int from_days, int to_days);
+// A self-signed authority, valid since yesterday.
+[[nodiscard]] Pem make_authority(const std::string& name, int to_days);
+// A certificate as above for 30 days, followed by that of its issuer. `root` signed the issuer's for `issuer_days`.
+[[nodiscard]] Pem make_chain(const Pem& root, int issuer_days);
+[[nodiscard]] STACK_OF(X509) * read_chain(const std::string& pem);  // the caller frees the list and its certificates
 
 class TlsServer {
 public:
@@ -30,6 +35,8 @@ public:
     TlsServer& operator=(const TlsServer&) = delete;
     // Before the first byte: the protocol it chooses when the client offers it.
     void choose_protocol(std::string_view alpn);
+    // Before the first byte: it sends these certificates, but signs with the key that it has.
+    void show_only(const std::string& certificates);
     void use_tls_1_2() const { SSL_set_max_proto_version(session_, TLS1_2_VERSION); }
     void use_only_tls_1_3() const {  // and so do later connections
         SSL_CTX_set_min_proto_version(context_, TLS1_3_VERSION);

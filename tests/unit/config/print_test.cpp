@@ -21,6 +21,7 @@ garp_burst = 2000
 yield_if_unable = true
 expire_nodest_conn = true
 expire_quiescent_template = true
+restart_lease = "10s"
 
 [notify]
 events = ["start", "stop", "reload", "reload-refused", "vrrp-state", "vrrp-trouble", "service-state", "server-state", "worker-lost", "worker-ready", "ipvs-failed", "ipvs-drift", "override-changed", "service-quorum", "service-panic", "peer-state", "two-masters", "peer-config"]

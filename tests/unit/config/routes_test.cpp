@@ -26,6 +26,17 @@ Endpoint at(std::string_view text) {
     return *parse_endpoint(text);
 }
 
+TEST(Routes, DecideOnceNeedsNoMoreThanTheFirstBytes) {
+    EXPECT_EQ(errors_of(with("{ group = 'web' }", "decide = 'once'\nfast_path = 'always'")), "");
+    EXPECT_THAT(errors_of(with("{ group = 'web' }", "decide = 'once'\nproxy_protocol = 'v2'")),
+                HasSubstr("does not work with `proxy_protocol`"));
+    EXPECT_THAT(errors_of(with("{ servers = ['[2001:db8::1]:80'] }", "decide = 'once'")),
+                HasSubstr("another IP version"));
+    EXPECT_THAT(
+        errors_of("[virtual_service.mail]\naddress = '192.0.2.1:25'\nservers = ['10.0.0.1']\ndecide = 'once'\n"),
+        HasSubstr("clients that speak first"));
+}
+
 TEST(Routes, AreReadAndPrinted) {
     const auto text = with(
         "{ host = 'WWW.Example.org.', path = '/api/', servers = ['10.0.0.1', { address = '10.0.0.2:8080', weight = 3 "

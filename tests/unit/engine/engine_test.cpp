@@ -221,6 +221,26 @@ TEST(Engine, ARestartKeepsServersInUseUntilTheirVerdict) {
     EXPECT_EQ(dests(engine, kVip), "10.0.0.1:80=0 10.0.0.2:80=0");
 }
 
+TEST(Engine, ARestartGoesOnDrainingServersThatWereRemoved) {
+    ipvs::Table kernel;
+    auto& held = kernel[ipvs::AddressKey{ipvs::Protocol::tcp, *parse_endpoint(kVip)}];
+    held.dests[{*parse_endpoint("10.0.0.1:80")}].active_connections = 5;
+    auto& removed = held.dests[{*parse_endpoint("10.0.0.2:80")}];
+    removed.settings.weight = 0;
+    removed.active_connections = 2;
+    held.dests[{*parse_endpoint("10.0.0.3:80")}].settings.weight = 0;
+    Engine engine;
+    engine.kernel_seen(kernel);
+    Changes changes;
+    engine.configure(at(0s), config_of({service("web", kVip, {server("10.0.0.1:80", 3)})}), changes);
+    engine.on_kernel(at(1s), kernel, changes);
+    EXPECT_EQ(dests(engine, kVip), "10.0.0.1:80=3 10.0.0.2:80=0");
+    EXPECT_EQ(engine.services().at(0).servers.at(1).reason, "removed from the configuration, 2 connections left");
+    removed.active_connections = 0;
+    engine.on_kernel(at(2s), kernel, changes);
+    EXPECT_EQ(dests(engine, kVip), "10.0.0.1:80=3");
+}
+
 TEST(Engine, TheSameCheckOfTwoServicesRunsOnce) {
     Engine engine;
     Changes changes;

@@ -119,6 +119,23 @@ TEST(EngineQuorum, WithoutItTheSorryServerServesAndTheRestIsQuiet) {
     EXPECT_EQ(story.table(), "10.0.0.1:80=1 10.0.0.2:80=1");
 }
 
+// keepalived 2.2.7 says: "Quorum 0 must be in [1, 4294967295]. Setting to 1."
+TEST(EngineQuorum, ZeroMeansOne) {
+    auto backup = server("10.0.0.2:80");
+    backup.tier = 1;
+    auto of = web({server("10.0.0.1:80"), backup});
+    of.quorum = 0;
+    of.sorry_server = server("10.0.0.99:80", 1, {});
+    Story story({of});
+    EXPECT_THAT(story.verdict("10.0.0.1:80", true), Contains("web quorum"));
+    story.verdict("10.0.0.2:80", true);
+    EXPECT_EQ(story.table(), "10.0.0.1:80=1 10.0.0.2:80=0");
+    story.verdict("10.0.0.1:80", false);
+    EXPECT_EQ(story.table(), "10.0.0.1:80=0 10.0.0.2:80=1");
+    EXPECT_THAT(story.verdict("10.0.0.2:80", false), Contains("web no quorum"));
+    EXPECT_EQ(story.table(), "10.0.0.1:80=0 10.0.0.2:80=0 10.0.0.99:80=1");
+}
+
 TEST(EngineTiers, TheNextTierServesWhileTheQuorumIsMissing) {
     auto backup = server("10.0.0.3:80", 5);
     backup.tier = 1;

@@ -156,10 +156,11 @@ TEST(Codec, ReadsConnectionsAndCounters) {
 
 TEST(Codec, HidesTheKernelsOwnFlags) {
     ServiceSettings settings;
-    settings.flags = kPersistent | 0x2;  // 0x2: "hashed", the kernel's own
+    settings.flags = kPersistent | kFastNever | kFastAlways | kLate | 0x2;  // 0x2: "hashed", the kernel's own
     Bytes bytes;
     codec::encode_command({40, 1}, {Verb::add_service, FwmarkKey{Family::ipv4, 1}, settings, {}, {}}, bytes);
-    EXPECT_EQ(codec::parse_service(only_message(bytes))->second.settings.flags, kPersistent);
+    EXPECT_EQ(codec::parse_service(only_message(bytes))->second.settings.flags,
+              kPersistent | kFastNever | kFastAlways | kLate);
 }
 
 TEST(Codec, AnAnswerWithoutItsKeyIsAnError) {

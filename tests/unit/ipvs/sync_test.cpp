@@ -72,6 +72,53 @@ TEST(Sync, DaemonsOfOthersAreLeftAlone) {
     EXPECT_EQ(plan_sync(both(kWanted), both(kOther), both(kWanted)), (SyncPlan{.steps = {}, .foreign = kOther}));
 }
 
+const IpAddress kOwn = *IpAddress::parse("192.0.2.2"), kPeer = *IpAddress::parse("192.0.2.3");
+
+Others ours(std::string key) {
+    return {.channel = Others::Channel::on,
+            .key = std::move(key),
+            .unicast = {kPeer},
+            .present = {kPeer},
+            .is_complete = true};
+}
+
+PeersState running(bool has_key, bool is_up) {
+    return {.own = kOwn, .has_key = has_key, .multicast = false, .peers = {{kPeer, {.is_up = is_up}}}};
+}
+
+TEST(SyncPeers, WithAKeyOnlyAnotherDirectorOpensMulticast) {
+    const PeerSettings closed{.own = kOwn, .key = "k", .multicast = false, .peers = {kPeer}};
+    EXPECT_EQ(plan_peers(kOwn, ours("k"), {}), closed);
+    EXPECT_EQ(plan_peers(kOwn, ours("k"), running(true, false)), closed);
+    EXPECT_FALSE(plan_peers(kOwn, {.channel = Others::Channel::on, .key = "k"}, {})->multicast);
+    auto mixed = ours("k");
+    mixed.has_multicast = true;
+    EXPECT_TRUE(plan_peers(kOwn, mixed, running(true, true))->multicast);
+    EXPECT_EQ(plan_peers(kOwn, mixed, running(true, true))->peers, closed.peers);
+    const auto six = plan_peers(IpAddress::parse("2001:db8::2"), ours("k"), {});
+    EXPECT_TRUE(six->multicast && six->peers.empty());
+}
+
+TEST(SyncPeers, WithoutAKeyMulticastGoesOnUntilAllAnswer) {
+    EXPECT_TRUE(plan_peers(kOwn, {.channel = Others::Channel::on, .is_complete = true}, {})->multicast);
+    EXPECT_TRUE(plan_peers(kOwn, ours(""), running(false, false))->multicast);
+    EXPECT_FALSE(plan_peers(kOwn, ours(""), running(false, true))->multicast);
+    EXPECT_EQ(plan_peers(kOwn, {}, running(false, true)), PeerSettings{}) << "without the channel";
+}
+
+TEST(SyncPeers, ANewProcessChangesNothingThatRuns) {
+    Others none_yet{.channel = Others::Channel::on, .key = "k"};
+    auto actual = running(true, true);
+    for (const bool multicast : {false, true}) {
+        actual.multicast = multicast;
+        EXPECT_TRUE(actual.has(*plan_peers(kOwn, none_yet, actual)));
+    }
+    none_yet.is_complete = true;
+    EXPECT_FALSE(plan_peers(kOwn, none_yet, actual)->multicast);
+    EXPECT_TRUE(plan_peers(kOwn, none_yet, running(true, false))->peers.empty());
+    EXPECT_EQ(plan_peers(kOwn, {.channel = Others::Channel::broken}, actual), std::nullopt);
+}
+
 TEST(SyncRecords, TellConnectionsInUseAndTemplates) {
     Table table;
     table[*parse_service_key("TCP 192.0.2.10:80")].dests[{*parse_endpoint("10.0.0.1:8080")}];

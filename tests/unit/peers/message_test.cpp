@@ -47,6 +47,19 @@ TEST(PeerMessage, EveryKindIsReadAsItWasWritten) {
         }
 }
 
+TEST(PeerMessage, AnnouncedAddressesGiveWayToManyRoles) {
+    auto message = sample(Kind::report);
+    auto& report = message.report;
+    report.name = report.version = report.obstacle = report.concern = std::string(500, 'x');
+    report.config_time = std::chrono::hours(1);
+    report.sharing.is_on = true;
+    report.announcing = {Membership::leaving, std::string(kMaxAnnounced, 'a'), 7};
+    report.roles.assign(kRolesPerMessage / 2, {1, RouterRole::backup});
+    EXPECT_EQ(read(write(message, kKey), kKey)->report.announcing, report.announcing);
+    report.roles.assign(kRolesPerMessage, {1, RouterRole::backup});
+    EXPECT_EQ(read(write(message, kKey), kKey)->report.announcing, (Announcing{Membership::leaving, "", 7}));
+}
+
 TEST(PeerMessage, TheLargestReportFits) {
     auto message = sample(Kind::report);
     message.report.name.assign(500, 'n');

@@ -41,6 +41,7 @@ struct FakeHost : Host {
         return batch.size();
     }
     bool may_tell(Time) override { return true; }
+    [[nodiscard]] model::Heartbeat* heartbeat() const override { return nullptr; }
     int send_frame(int, std::span<const std::uint8_t> frame) override {
         frames.emplace_back(frame.begin(), frame.end());
         return 0;

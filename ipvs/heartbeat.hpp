@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Talks to the heartbeat of our kernel module (ipvs/kmod/lvs_beat.c). Part of lvs_ipvs_io.
+//
+// The kernel answers a request before send() returns, so no call waits. The owner's thread calls look(), and the VRRP
+// thread calls the rest.
+#pragma once
+
+#include <atomic>
+#include <vector>
+
+#include "lvsd/model/heartbeat.hpp"
+#include "lvsd/runtime/fd.hpp"
+
+namespace lvs::ipvs {
+
+class Heartbeat final : public model::Heartbeat {
+public:
+    // Finds out whether our module is loaded; it never loads it. A `lease` of 0 turns the heartbeat off.
+    void look(Duration lease);
+
+    [[nodiscard]] int renew(const model::BeatKey& key, std::span<const std::uint8_t> packets,
+                            std::span<const std::uint8_t> mac, Duration interval) override;
+    void end(const model::BeatKey& key) override;
+    [[nodiscard]] std::optional<Duration> silence(const model::BeatKey& key) override;
+    [[nodiscard]] bool is_on() const override { return family_ != 0; }
+
+private:
+    struct Answer {
+        int error = 0;
+        std::optional<Duration> age = std::nullopt;
+    };
+    template <class Write>
+    Answer ask(std::uint8_t command, const model::BeatKey& key, Write write_more);
+
+    std::atomic<std::uint16_t> family_ = 0;  // the number of LVSD_IPVS; the members below are ready once it is set
+    std::atomic<std::uint32_t> lease_ms_ = 0;
+    Fd socket_;
+    std::vector<std::uint8_t> request_;
+};
+
+}  // namespace lvs::ipvs

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Keeps the peers of the synchronisation daemons as desired (sync.hpp): reads them, sets them if they differ, and reads
+// again. It looks once a second, because a peer that stops answering changes what is desired. With the kernel's own module
+// it does nothing. Part of lvs_ipvs_io.
+//
+// Owner: main, which also owns the kernel; that outlives this. Thread: the loop.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "ipvs/netlink.hpp"
+#include "ipvs/sync.hpp"
+
+namespace lvs::ipvs {
+
+class PeerKeeper {
+public:
+    struct Callbacks {
+        std::function<Others()> others;
+        std::function<std::optional<IpAddress>(const std::string& interface)> find_address;  // of this director
+        std::function<void(const std::string&)> on_trouble;  // once, and an empty text when it is over
+        std::function<void(const std::string&)> on_way;      // describe() has changed
+        std::function<void()> on_change;                     // is_ready() or address() has changed
+    };
+    PeerKeeper(asio::io_context& loop, Kernel& kernel, Callbacks callbacks)
+        : kernel_(kernel), callbacks_(std::move(callbacks)), timer_(loop), self_(std::make_shared<PeerKeeper*>(this)) {}
+    PeerKeeper(const PeerKeeper&) = delete;
+    PeerKeeper& operator=(const PeerKeeper&) = delete;
+
+    // `interface`: where both daemons run; empty: they do not. Call it, too, when the others may have changed.
+    void keep(std::string interface);
+    // The handler is called once, when all peers that are present have told all their connections. It gets the peer that
+    // has the most. An empty handler takes the place of one that waits. True: one waited.
+    bool when_whole(std::function<void(const PeerState&)> handler);
+
+    [[nodiscard]] bool is_ready() const { return is_ready_; }  // the daemons run, and address() is known
+    // Where this director hears unicast; absent: it does not.
+    [[nodiscard]] const std::optional<IpAddress>& address() const { return address_; }
+    // The module itself tells all connections to every director that is present.
+    [[nodiscard]] bool reaches_all() const { return address_ && others_.all_hear(*address_); }
+
+private:
+    void look(bool may_change);
+    void on_read(const Result<std::optional<PeersState>>& actual, bool may_change);
+    void on_settled(const PeersState& actual);
+    void finish(std::optional<IpAddress> address, std::string trouble);
+
+    Kernel& kernel_;
+    Callbacks callbacks_;
+    asio::steady_timer timer_;
+    std::string interface_;
+    Others others_;
+    std::optional<IpAddress> found_, address_;
+    std::optional<PeerSettings> set_;  // last; the kernel does not show the key
+    std::function<void(const PeerState&)> when_whole_;
+    std::string refusal_, trouble_, way_;
+    std::optional<Time> silent_since_;  // a peer that is present has no session
+    bool is_busy_ = false, again_ = false, is_ready_ = false;
+    std::shared_ptr<PeerKeeper*> self_;  // handlers in flight hold it weakly
+};
+
+}  // namespace lvs::ipvs

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Lets lvsd restart, or crash, without moving an address. Private to lvs_app.
+//
+//   old lvsd                      its warden (warden.hpp)                new lvsd
+//   gives the estate     ------>  keeps it
+//   ends                          StandIn: runs the virtual routers
+//                                 gives the estate              ------>  open(): checks, sockets and IPVS get ready
+//                                 ends without a goodbye        <------  take_over(): the routers resume their roles
+//   or nobody comes:              says goodbye when the lease is over, and removes the addresses
+//
+// The estate is a list of descriptors: the socket on which the warden accepts (lvsd/runtime/warden_link.hpp), the roles of
+// the routers and the results of the checks as shared memory, the routers as TOML, and the listening sockets of
+// lvsd-proxy. IPVS stays in the kernel. Two versions of lvsd must agree on this order and on the messages below.
+//
+// Files: handover.cpp (lvsd's side), stand_in.cpp (the warden's side).
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "checkers/client.hpp"
+#include "ipvs/heartbeat.hpp"
+#include "lvsd/runtime/fd.hpp"
+#include "vrrp/io/io.hpp"
+
+namespace lvs::app {
+
+using Estate = std::vector<Fd>;
+enum EstatePart : std::uint8_t { kDoor, kRoles, kResults, kRouters, kFirstListener };
+
+// Messages of one byte. An estate travels in pieces, because a message carries a limited number of descriptors.
+inline constexpr std::uint8_t kPiece = 'p', kLastPiece = 'e';
+inline constexpr std::uint8_t kWantEstate = 'w', kYield = 'y', kEndLease = 's';  // from the new lvsd
+void send_estate(const Estate& estate, const std::function<void(std::uint8_t kind, std::vector<Fd> fds)>& send);
+
+// The warden waits this long for a new lvsd that has taken the estate, even beyond the lease.
+inline constexpr Duration kPreparation = std::chrono::seconds(30);
+
+[[nodiscard]] inline int milliseconds_of(Duration span) {
+    return static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(span).count());
+}
+
+class Handover {
+public:
+    // Takes the estate of the former lvsd, if a warden has one. Otherwise it begins a new one.
+    [[nodiscard]] Result<void> open(const std::string& private_socket);
+    [[nodiscard]] bool is_pending() const { return static_cast<bool>(former_); }  // that warden still runs the routers
+    [[nodiscard]] bool resumes() const { return is_pending() && !roles_->records().empty(); }
+    [[nodiscard]] bool was_master(const model::VirtualRouter& router, Family family) const;
+    // Both return when that warden's routers have ended. After end_lease() they have said goodbye.
+    void take_over() { tell_former(resumes() ? kYield : kEndLease); }
+    void end_lease() { tell_former(kEndLease); }
+
+    [[nodiscard]] vrrp::Roles& roles() { return *roles_; }
+    [[nodiscard]] checkers::Results& results() { return *results_; }
+    [[nodiscard]] std::vector<Fd> take_listeners() { return std::exchange(listeners_, {}); }
+
+    // For our own warden.
+    [[nodiscard]] Result<Estate> estate(const model::Config& config, const std::map<Endpoint, Fd>& listeners);
+
+private:
+    void tell_former(std::uint8_t message);
+
+    std::string private_socket_;
+    Fd former_, door_;
+    std::optional<vrrp::Roles> roles_;
+    std::optional<checkers::Results> results_;
+    std::vector<Fd> listeners_;
+};
+
+// The warden's part.
+class StandIn {
+public:
+    void take(std::uint8_t kind, std::vector<Fd> fds);  // a piece of the estate
+    void begin(Duration lease);                         // lvsd has ended
+    [[nodiscard]] bool is_active() const { return !estate_.empty(); }
+    void serve(Duration most);  // waits for callers, and ends when it is time
+
+private:
+    [[nodiscard]] Result<void> start_routers(Duration lease);
+    void accept();
+    [[nodiscard]] bool listen_to(const Fd& caller);  // false: it has gone
+    void log_events();
+    [[nodiscard]] bool is_master() const;  // of any router
+    [[nodiscard]] std::string sentence() const;
+
+    Estate estate_, pieces_;
+    model::Config config_;
+    std::optional<vrrp::Roles> roles_;
+    ipvs::Heartbeat heartbeat_;
+    std::optional<vrrp::VrrpService> vrrp_;
+    std::vector<Fd> callers_;  // of our own user
+    Time end_{};
+    std::optional<std::pair<int, Time>> heir_;  // the caller that has the estate, and how long it may take
+};
+
+}  // namespace lvs::app

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The daemon's wiring for handover.hpp: what it takes from the former lvsd, and leaves to the next.
+#include "lvsd/app/daemon.hpp"
+#include "lvsd/app/event_of.hpp"
+#include "lvsd/base/messages.hpp"
+
+namespace lvs::app {
+
+// Before the first configuration. Otherwise services that follow a router would leave the kernel for a moment.
+void Daemon::inherit(const model::Config& config) {
+    checkers_->use_memory(handover_.results());
+    for (auto& listener : handover_.take_listeners())
+        proxy_.adopt(std::move(listener));
+    engine::Changes none;
+    for (const auto& router : config.routers)
+        for (const auto family : {Family::ipv4, Family::ipv6})
+            if (handover_.was_master(router, family)) engine_.on_role(monotonic_now(), router.name, family, true, none);
+}
+
+void Daemon::take_over_routers() {
+    const bool is_pending = handover_.is_pending();
+    engine_.config().routers.empty() ? handover_.end_lease() : handover_.take_over();
+    apply_routers();
+    if (is_pending && routers_.service() != nullptr) read_roles();
+    checkers_->forget_former();
+    give_estate();
+}
+
+void Daemon::give_estate() {
+    if (life_.phase() != Phase::serving) return;
+    auto estate = handover_.estate(engine_.config(), proxy_.listeners());
+    if (!estate)
+        tell(daemon_event(ev::start, Level::warning,
+                          "cannot " + to_string(estate.error()) + ", so a restart of lvsd will move the addresses"));
+    warden_.give(std::move(estate).value_or(Estate{}));
+}
+
+bool Daemon::can_hand_over() const {
+    return handover_.is_pending() || (warden_.has_estate() && engine_.config().global.restart_lease != Duration{});
+}
+
+// The warden takes over as soon as the routers have ended. IPVS and the announcements stay as they are.
+void Daemon::hand_over() {
+    routers_.hand_over();
+    warden_.hand_over();
+    announcer_.hand_over();
+    proxy_.hand_over();
+}
+
+}  // namespace lvs::app

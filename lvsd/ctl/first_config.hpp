@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The five questions of `lvsctl config new`, and the file that the answers make. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace lvs::ctl {
+
+struct Answers {
+    std::string address;    // "192.0.2.10/24"
+    std::string interface;  // "eth0"
+    bool is_preferred = true;
+    std::vector<std::string> servers;  // "10.0.0.11"; empty: a program on this machine answers
+    std::string port;                  // with servers
+    std::string process;               // without servers; may be empty
+};
+
+// The mistake in an answer; empty: nothing. `number` is that of the question, from 1.
+[[nodiscard]] std::string take_answer(Answers& answers, int number, std::string_view text);
+[[nodiscard]] std::string question(const Answers& answers, int number);
+// The answer to an empty line; empty: there is none.
+[[nodiscard]] std::string usual_answer(const Answers& answers, int number);
+inline constexpr int kQuestions = 5;
+
+[[nodiscard]] std::string first_config(const Answers& answers);
+
+}  // namespace lvs::ctl

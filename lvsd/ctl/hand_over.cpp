@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvsctl hand-over: makes another director master of everything, and waits until it is.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <thread>
+
+#include "lvsd/ctl/command.hpp"
+#include "lvsd/runtime/clock.hpp"
+
+namespace lvs::ctl {
+namespace {
+
+constexpr int kAlone = 3;
+constexpr std::uint64_t kTellingUs = 120'000'000;  // lvsd tells the other director all connections first
+
+std::vector<std::string> mastered_in(const state::Snapshot& snapshot) {
+    std::vector<std::string> out;
+    for (const auto& router : snapshot.routers)
+        if (std::ranges::count(router.instances, state::RouterState::master, &state::RouterInstance::state) != 0)
+            out.push_back(router.name);
+    return out;
+}
+
+// Why the others would not take over without harm; empty: they would.
+std::string obstacle_in(const state::Snapshot& snapshot) {
+    const auto& peers = snapshot.cluster.peers;
+    const auto ready = std::ranges::find_if(peers, &state::Peer::ready);
+    if (ready == peers.end()) return peers.front().summary;
+    if (snapshot.daemon.totals.ipvs_connections() != 0 && (!ready->connections || snapshot.daemon.ipvs.sync.empty()))
+        return fmt::format("connections are not synchronised with {}, so they would break", ready->name);
+    return {};
+}
+
+bool follow_others(const state::Snapshot& snapshot, const std::vector<std::string>& routers) {
+    const auto follows = [](const state::RouterInstance& instance) {
+        return instance.state == state::RouterState::backup && instance.master;
+    };
+    return std::ranges::all_of(snapshot.routers, [&](const state::Router& router) {
+        return std::ranges::count(routers, router.name) == 0 || std::ranges::all_of(router.instances, follows);
+    });
+}
+
+class HandOver : public Command {
+public:
+    void declare(CLI::App& app) override {
+        app.add_option("--timeout", timeout_, "give up if the other director is not master after this time")
+            ->check(is_duration())
+            ->capture_default_str();
+        app.footer(
+            "Use it before you stop lvsd or exchange the IPVS module. This director stays backup as after lvsctl "
+            "failover.\nExit status: 0 another director is master, or this one was none; 1 it failed; 3 no other "
+            "director is known.");
+    }
+
+    int run(const Context& context) override {
+        const auto before = fetch_snapshot(context);
+        if (!before) return kFailed;
+        const auto routers = mastered_in(*before);
+        if (routers.empty()) return print("This director is not master.\n");
+        if (before->cluster.peers.empty()) return refuse("no other director is known", kAlone);
+        if (const auto obstacle = obstacle_in(*before); !obstacle.empty()) return refuse(obstacle, kFailed);
+        for (const auto& router : routers) {
+            print(printable(fmt::format("Handing over {}...", router)) + '\n');
+            const auto answer = ask(context.source, {"OverrideRouter", {router, std::string("failover")}, kTellingUs});
+            if (answer) continue;
+            const int status = complain(answer.error());
+            for (const auto& done : std::ranges::subrange(routers.data(), &router))
+                fmt::print(stderr, "lvsctl: {0} is handed over already; lvsctl release {0} takes it back\n",
+                           printable(done));
+            return status;
+        }
+        return wait(context, routers);
+    }
+
+private:
+    static int refuse(const std::string& why, int status) {
+        fmt::print(stderr, "lvsctl: this director stays master: {}\n", printable(why));
+        return status;
+    }
+
+    int wait(const Context& context, const std::vector<std::string>& routers) const {
+        for (const auto end = monotonic_now() + *parse_duration(timeout_); monotonic_now() < end;) {
+            const auto snapshot = fetch_snapshot(context);
+            if (!snapshot) return kFailed;
+            if (follow_others(*snapshot, routers)) return print("Another director is master now.\n");
+            std::this_thread::sleep_for(std::chrono::milliseconds(100));
+        }
+        fmt::print(stderr, "lvsctl: no other director became master within {}; see lvsctl routers\n", timeout_);
+        return kFailed;
+    }
+
+    std::string timeout_ = "30s";
+};
+
+constexpr std::array kHandOver{CommandRow{
+    "hand-over", "move all addresses and connections to the other director, and wait for it", make_command<HandOver>}};
+
+}  // namespace
+
+std::span<const CommandRow> hand_over_commands() {
+    return kHandOver;
+}
+
+}  // namespace lvs::ctl

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The heartbeat of our kernel module, as VRRP sees it: the module repeats the last advert of a master while lvsd sends
+// none, until a lease is over. vrrp/io calls it, and ipvs/heartbeat.hpp implements it.
+//
+// The VRRP thread calls these functions. They do not allocate. Without our module they do nothing.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+
+#include "lvsd/base/base.hpp"
+
+namespace lvs::model {
+
+struct BeatKey {        // one virtual router of one family
+    int interface = 0;  // index
+    Family family = Family::ipv4;
+    std::uint8_t vrid = 0;
+};
+
+inline constexpr std::size_t kMaxBeatSize = 8192;  // bytes
+
+class Heartbeat {
+public:
+    virtual ~Heartbeat() = default;
+    // These IP packets have just left. `mac`: their source, or empty for that of the interface. Returns 0 or an errno.
+    [[nodiscard]] virtual int renew(const BeatKey& key, std::span<const std::uint8_t> packets,
+                                    std::span<const std::uint8_t> mac, Duration interval) = 0;
+    virtual void end(const BeatKey& key) = 0;
+    // The time since the last advert of lvsd or the module. Absent: the module does not know this router.
+    [[nodiscard]] virtual std::optional<Duration> silence(const BeatKey& key) = 0;
+    [[nodiscard]] virtual bool is_on() const = 0;
+};
+
+}  // namespace lvs::model

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/model/late.hpp"
+
+namespace lvs::model {
+namespace {
+
+bool has_nat_servers(const VirtualService& service) {
+    const auto fits = [&service](const RealServer& server) {
+        return server.forward == Forward::nat && server.address.address.family() == service.family;
+    };
+    return std::ranges::all_of(service.servers, fits) && (!service.sorry_server || fits(*service.sorry_server));
+}
+
+}  // namespace
+
+bool decides_once(const VirtualService& service) {
+    if (!service.is_proxied()) return false;
+    return service.decide == Decide::automatic ? !service.routes.front().sni.empty() : service.decide == Decide::once;
+}
+
+std::string_view late_obstacle(const VirtualService& service) {
+    const auto has_limit = [](const RealServer& server) { return server.upper_threshold != 0; };
+    if (!service.certificates.empty()) return "`certificates`";
+    if (service.proxy.proxy_protocol != ProxyProtocol::off) return "`proxy_protocol`";
+    if (!service.proxy.proxy_protocol_from.empty()) return "`proxy_protocol_from`";
+    if (service.proxy.forwarded) return "`forwarded`";
+    if (service.proxy.transparent) return "`transparent`";
+    if (std::ranges::any_of(service.servers, has_limit)) return "`upper_threshold`";
+    return has_nat_servers(service) ? "" : "a server without NAT or of another IP version";
+}
+
+bool may_bind_late(const VirtualService& service) {
+    return decides_once(service) && late_obstacle(service).empty();
+}
+
+}  // namespace lvs::model

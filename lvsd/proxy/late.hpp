@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The worker's part of late binding. Our kernel module shows the first bytes of a connection, and the worker names its server.
+// The connection then never reaches lvsd-proxy. ipvs/kmod/uapi/lvsd_ipvs.h describes the messages.
+//
+// The verdict "mine" gives the connection to the listening socket. So lvsd-proxy serves all that needs more than a choice: an
+// unknown name, a malformed request, a redirect, a route that changes headers, or a route without a server that answers.
+//
+// A server that does not answer may be well, but send its packets past the director. It rests: for a while it gets no
+// connection by late binding. Pure. Owner: the worker.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <span>
+
+#include "lvsd/proxy/site.hpp"
+
+namespace lvs::proxy {
+
+struct Question {
+    std::uint16_t family = 0;  // the number of the netlink family
+    std::uint32_t serial = 0;
+    Endpoint client, service;
+    std::vector<Endpoint> failed;
+    bool was_unanswered = false;  // the last of them
+    std::string_view bytes;       // in the message
+};
+// Nothing: it is another message.
+[[nodiscard]] std::optional<Question> read_question(std::string_view message);
+// Without a server: "mine".
+[[nodiscard]] std::string verdict_message(const Question& question, const std::optional<Endpoint>& server);
+
+class Binder {
+public:
+    static constexpr Duration kFirstRest = std::chrono::seconds(10), kLongestRest = std::chrono::minutes(10);
+
+    struct Verdict {
+        std::optional<Endpoint> server{};  // absent: "mine"
+        Access access{};
+        bool is_repeated = false;  // the kernel had more bytes before it had the verdict; `access` is empty
+    };
+    // Nothing: more bytes must come.
+    [[nodiscard]] std::optional<Verdict> decide(Time now, Site& site, const Question& question);
+
+private:
+    struct Rest {
+        Time until{};
+        Duration length{};
+    };
+    void rest(Time now, const Endpoint& server);
+    [[nodiscard]] std::vector<Endpoint> avoided(Time now, const Question& question);
+    struct Given {
+        std::uint32_t serial = 0;
+        Endpoint client{};
+        std::optional<Endpoint> server{};
+    };
+
+    std::map<Endpoint, Rest> rests_;
+    std::vector<Given> given_ = std::vector<Given>(1024);  // by serial
+};
+
+}  // namespace lvs::proxy

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// How others reach the warden of an lvsd that has ended (lvsd/app/handover.hpp). Header-only, for lvsctl.
+//
+// The warden accepts connections on an abstract SOCK_SEQPACKET socket, whose name follows from the path of lvsd's private
+// socket. Its first message is a sentence for people. While lvsd runs, nobody accepts.
+#pragma once
+
+#include <string>
+
+#include "lvsd/base/hash.hpp"
+#include "lvsd/runtime/fd.hpp"
+#include "lvsd/runtime/socket_address.hpp"
+
+namespace lvs {
+
+[[nodiscard]] inline SocketAddress warden_address(const std::string& private_socket) {
+    return abstract_address("lvsd/warden/" + std::to_string(hash_of(private_socket)));
+}
+
+struct WardenCall {
+    Fd link;  // each call on it waits at most the patience of call_warden()
+    std::string sentence;
+};
+
+// Absent: no warden answers. Anybody can bind an abstract name, so only root and our own user are believed.
+[[nodiscard]] inline std::optional<WardenCall> call_warden(const std::string& private_socket,
+                                                           std::chrono::seconds patience) {
+    Fd link(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0));
+    const timeval limit{.tv_sec = patience.count(), .tv_usec = 0};
+    for (const int option : {SO_RCVTIMEO, SO_SNDTIMEO})
+        (void)::setsockopt(link.get(), SOL_SOCKET, option, &limit, sizeof limit);
+    const auto address = warden_address(private_socket);
+    if (::connect(link.get(), address.get(), address.size) != 0 || !is_own_or_root(link.get())) return std::nullopt;
+    std::array<char, 512> text{};
+    const auto size = ::recv(link.get(), text.data(), text.size(), 0);
+    if (size <= 0) return std::nullopt;
+    return WardenCall{std::move(link), {text.data(), static_cast<std::size_t>(size)}};
+}
+
+}  // namespace lvs
