@@ -2,7 +2,7 @@
 """A topology made real: namespaces, bridges, and processes in them. The same natively and in a virtual machine.
 
     with Cluster(topology.dr()) as cluster:
-        cluster["s1"].start("echo", ["lab-load", "echo", ...])
+        cluster["s1"].serve("web", "0.0.0.0:80")
         cluster["c1"].run(["ping", "-c1", "10.77.0.11"])
 
 Names carry the process id of the one who made them, so that several clusters live side by side and the remains of
@@ -146,6 +146,13 @@ class NodeHandle:
                                      cwd=self.directory, **options)
         process = Process(name, popen, log)
         self.processes.append(process)
+        return process
+
+    def serve(self, name: str, *ends: str) -> Process:
+        """Starts lab-load as a server that answers with the name of the node, and waits until it listens at all ends."""
+        starts = sum(process.name == name for process in self.processes) + 1
+        process = self.start(name, ["lab-load", "echo", *(word for end in ends for word in ("--listen", end)), "--id", self.name])
+        wait_for(lambda: process.output().count("listening\n") == starts, 60, f"{name} of {self.name} listens")
         return process
 
     def in_namespace(self, function):

@@ -8,7 +8,7 @@
            LAB = {"kernels": ["6.1"], "systemd": True, "ipvs": "bundled", "cpus": 1, "memory": 2048, "icount": True,
            "timeout": 900}; "new" is the newest kernel of Debian's backports, and files that do not name kernels run on 6.1,
            and with --long or a pattern on 6.12, too; files that need the same share a machine, and its time is the sum of
-           theirs. Those for {"kernels": ["debug"]} come last
+           theirs. Files for {"kernels": ["debug"]} come last
     lab    pytest in tests/lab_tests: tests of the lab itself that boot machines
 
 A file of pytest that says LAB = {"when": "long"} takes many minutes and is run with --long only; one of net that says
@@ -38,6 +38,7 @@ from .say import LabError, tail
 from .suites import ctest_suite, lint_suite, pytest_suite
 
 SLOWEST = 12  # files that the summary names
+EXPLAINED = 5  # failures: with no more than these, the summary repeats their last lines
 TIMEOUT = 300  # seconds, of a file that does not say
 QUICK = ("unit", "lint", "net")
 SUITES = (*QUICK, "vm", "lab")
@@ -90,6 +91,8 @@ class Tally:
         print(f"\nin {seconds:.0f} s" + (f"; the slowest: {slowest}" if slowest else ""))
         for result in failed:
             print(f"FAILED  {result.id}")
+            if len(failed) <= EXPLAINED:
+                print(tail(result.text))
         if not self.results:
             print("no test matches")
         skipped = f", {self.count('skipped')} skipped" if self.count("skipped") else ""
@@ -157,7 +160,7 @@ def _may_match(pattern: str, suite: str) -> bool:
 
 class _Units:
     """Beside the machines the units are compiled and not run: there they would get too little time for their
-    deadlines. Those that are not compiled before the machines wait until these have ended."""
+    deadlines. Units that are not compiled before the machines wait until these have ended."""
 
     def __init__(self, work_off):
         self.work_off = work_off

@@ -58,7 +58,7 @@ def test_twenty_kills_at_ten_milliseconds(cluster, pair):
     the log of the test and `tests/lab bench vrrp` measures them with care."""
     for node in (cluster["d1"], cluster["d2"]):
         node.sysctl({"net.ipv4.ip_nonlocal_bind": 1})
-        node.start("echo", ["lab-load", "echo", "--listen", f"{VIP}:9000", "--id", node.name])
+        node.serve("echo", f"{VIP}:9000")
     first, second = pair(interval="10ms")
     settled(first, second)
     probe = cluster["c1"].start("probe", ["lab-load", "udp", "--to", f"{VIP}:9000", "--interval", "1ms"])

@@ -193,7 +193,7 @@ S1, S2 = (SITE.named(name).address() for name in ("s1", "s2"))
 def site(make_cluster):
     cluster = make_cluster(SITE)
     cluster["d1"].run(["ip", "address", "add", f"{SITE.vip}/24", "dev", "eth0"])
-    cluster["s1"].start("web", ["lab-load", "echo", "--listen", "0.0.0.0:80", "--id", "s1"])
+    cluster["s1"].serve("web", "0.0.0.0:80")
     return cluster
 
 

@@ -138,7 +138,7 @@ def test_the_time_from_a_verdict_to_the_wire(make_cluster):
     cluster = make_cluster(active.network(directors=3, servers=1))
     kinds = {"d1": "bird", "d2": "frr", "d3": "exabgp"}
     start_routing(cluster, kinds)
-    server = cluster["s1"].start("web", ["lab-load", "echo", "--listen", "0.0.0.0:80", "--id", "s1"])
+    server = cluster["s1"].serve("web", "0.0.0.0:80")
     directors = {name: active.start(cluster, name, [1]) for name in kinds}
     wire = cluster["r"].in_namespace(lambda: socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(ETH_P_IP)))
     wire.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMPNS, 1)

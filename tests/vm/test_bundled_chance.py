@@ -160,7 +160,7 @@ def test_a_refused_datagram_goes_to_another_server(world, six):
     assert field.l4(again)[:6] == field.l4(sent)[:6]
     assert [to for to, _ in field.ask(udp(1000, 80, b"next"))] == [second]
     assert [to for to, _ in field.answer(second, udp(80, 1000, b"answer"))] == [field.client]
-    # It has answered, and dies later. What the error does not quote in full is lost, but the next goes elsewhere.
+    # It has answered, and dies later. A datagram that the error does not quote in full is lost, but the next goes elsewhere.
     [(_, sent)] = field.ask(udp(1000, 80, b"x" * 100))
     assert [to for to, _ in field.answer(second, field.unreachable(sent[:60]))] == [field.client]
     [(third, _)] = field.ask(udp(1000, 80, b"next"))
@@ -311,8 +311,7 @@ def make(make_cluster, forward, scheduler, version):
             d1.run(["ipvsadm", "-a", kind, f"{at}:80", "-r", f"{real}:80", FORWARD[forward], "-w", str(weight)])
         # An answer to a datagram has the address at which the server listens, not the one that was asked.
         ends = ["0.0.0.0:80", "[::]:80"] if forward == "nat" else [f"{at}:80"]
-        listen = [word for end in ends for word in ("--listen", end)]
-        server.web = server.start("web", ["lab-load", "echo", *listen, "--id", server.name])
+        server.web = server.serve("web", *ends)
     return cluster, f"{at}:80"
 
 

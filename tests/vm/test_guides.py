@@ -149,7 +149,7 @@ def topology_of(guide: Path) -> Topology | None:
 def reader(make_cluster, request):
     cluster = make_cluster(topology_of(GUIDES[request.param]))
     for server in cluster.with_role(SERVER):
-        server.start("web", ["lab-load", "echo", "--listen", "0.0.0.0:80", "--listen", "[::]:80", "--id", server.name])
+        server.serve("web", "0.0.0.0:80", "[::]:80")
         if request.param == "ftp":
             Path("/run/vsftpd/empty").mkdir(parents=True, exist_ok=True)
             settings = server.directory / "ftp.conf"

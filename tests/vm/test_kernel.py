@@ -38,7 +38,7 @@ def test_ipvs_forwards_in_a_cluster_of_namespaces(make_cluster):
     director.run(["ip", "addr", "add", f"{vip}/24", "dev", "eth0"])
     director.run(["ipvsadm", "-A", "-t", f"{vip}:80", "-s", "rr"])
     for server in cluster.with_role(topology.SERVER):
-        server.start("web", ["lab-load", "echo", "--listen", "0.0.0.0:80", "--id", server.name])
+        server.serve("web", "0.0.0.0:80")
         director.run(["ipvsadm", "-a", "-t", f"{vip}:80", "-r", f"{server.address()}:80", "-g"])
     answers = set()
 

@@ -30,7 +30,7 @@ def cluster(make_cluster):
 
 
 def start_web(server):
-    server.start("web", ["lab-load", "echo", "--listen", f"0.0.0.0:{PORT}", "--listen", f"[::]:{PORT}", "--id", server.name])
+    server.serve("web", f"0.0.0.0:{PORT}", f"[::]:{PORT}")
 
 
 def stop_web(server):

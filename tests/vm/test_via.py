@@ -26,8 +26,7 @@ def make(make_cluster, forward):
             server.run(["ip", "addr", "add", cluster.topology.vip + "/32", "dev", "tunl0"])
             server.run(["ip", "addr", "del", cluster.topology.vip + "/32", "dev", "lo"])
             server.sysctl({"net.ipv4.conf.tunl0.rp_filter": 0})
-        listen = [word for port in (PORT, DIRECT) for host in ("0.0.0.0", "[::]") for word in ("--listen", f"{host}:{port}")]
-        server.start("web", ["lab-load", "echo", *listen, "--id", server.name])
+        server.serve("web", *(f"{host}:{port}" for port in (PORT, DIRECT) for host in ("0.0.0.0", "[::]")))
     return cluster
 
 

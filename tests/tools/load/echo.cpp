@@ -31,6 +31,7 @@ public:
         epoll_ = epoll_create1(EPOLL_CLOEXEC);
         for (const Address& address : arguments_.listen)
             open(address);
+        fputs("listening\n", stderr);
         while (!stopping()) {
             std::array<epoll_event, 64> events{};
             const int count = epoll_wait(epoll_, events.data(), events.size(), 1000);

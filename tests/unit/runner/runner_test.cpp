@@ -232,11 +232,11 @@ TEST_F(RunnerTest, ALackOfProcessesIsNamedAndPasses) {
     auto other = shell("exec sleep 1000", 1h);  // the kernel counts what the user has already
     other.user = "nobody";
     run("other", other);
-    ASSERT_TRUE(eventually([this] {
-        struct stat process {};
+    ASSERT_TRUE(eventually([this] {  // by its name: the first command may still be there as a zombie
         const auto pid = children();
-        return !pid.empty() && ::stat(("/proc/" + pid.substr(0, pid.find(' '))).c_str(), &process) == 0 &&
-               process.st_uid == 65534;
+        std::string name;
+        std::ifstream("/proc/" + pid.substr(0, pid.find(' ')) + "/comm") >> name;
+        return name == "sleep";
     }));
     rlimit before{};
     ASSERT_EQ(prlimit(*runner_->pid(), RLIMIT_NPROC, nullptr, &before), 0);
