@@ -4,7 +4,7 @@
 # Each part installs its own files. This file adds those that only a package has: its control files, its
 # documentation by Debian's rules, the first configuration file, and the sources of the kernel module.
 set(DOCS ${CMAKE_CURRENT_BINARY_DIR})
-# The release that this is built on and for: who upgrades to the next Debian gets the package that was built there.
+# The release that this is built on and for. An upgrade to the next Debian brings the package that was built there.
 cmake_host_system_information(RESULT DEBIAN_VERSION QUERY DISTRIB_VERSION_ID)
 cmake_host_system_information(RESULT DEBIAN_SUITE QUERY DISTRIB_VERSION_CODENAME)
 set(LVSD_RELEASE 1+deb${DEBIAN_VERSION})
@@ -40,6 +40,7 @@ install(DIRECTORY ${MODULE}/ DESTINATION ${LVSD_IPVS_SOURCES} COMPONENT dkms EXC
     FILES_MATCHING PATTERN "*.[ch]" PATTERN "Kbuild" PATTERN "Makefile" PATTERN "README.md")
 configure_file(${MODULE}/dkms.conf ${DOCS}/dkms.conf @ONLY)
 install(FILES ${DOCS}/dkms.conf DESTINATION ${LVSD_IPVS_SOURCES} COMPONENT dkms EXCLUDE_FROM_ALL)
+install(PROGRAMS ${MODULE}/dkms-keep-stock DESTINATION ${LVSD_IPVS_SOURCES} COMPONENT dkms EXCLUDE_FROM_ALL)
 install(PROGRAMS ${PROJECT_SOURCE_DIR}/ipvs/lvsd-ipvs DESTINATION /usr/sbin COMPONENT dkms EXCLUDE_FROM_ALL)
 lvs_manual(${PROJECT_SOURCE_DIR}/etc/man/lvsd-ipvs.7 dkms)
 lvs_manual(${PROJECT_SOURCE_DIR}/etc/man/lvsd-ipvs.8 dkms)

@@ -100,6 +100,7 @@ def test_the_module_is_built_for_every_kernel(release, installed):
         version = kernels.ensure(name).version
         found = run("modinfo", "-b", installed, "-k", version, "-F", "version", "ip_vs")
         assert found.startswith("lvsd"), found
+        assert list((installed / "usr/lib/modules" / version / "kernel/net/netfilter/ipvs").glob("ip_vs.ko*")), "the kernel's own stays"
 
 
 def test_nothing_runs_that_was_not_asked_for(installed):
