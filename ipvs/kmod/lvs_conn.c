@@ -126,7 +126,7 @@ static void lvs_conn_count_kind(const struct lvs_conn *cp, int by)
 {
 	if (unlikely(cp->flags & IP_VS_CONN_F_NO_CPORT))
 		atomic_add(by, &cp->ns->no_cport_conns);
-	if (unlikely((cp->flags & (LVS_CONN_EXTRA | IP_VS_CONN_F_TEMPLATE)) == LVS_CONN_EXTRA))
+	if (unlikely(lvs_conn_has_helper(cp)))
 		atomic_add(by, &cp->ns->helped[lvs_extra(cp)->port]);
 }
 

@@ -99,8 +99,8 @@ static __always_inline bool lvs_same_addr(u8 af, const __be32 *a, const __be32 *
 /* A few connections and templates have more to remember. */
 struct lvs_extra {
 	struct lvs_conn6 c;
-	void *data;		/* kfree()d with it.  Of a helper: a struct lvs_talk, or NULL.
-				 * Of a template: engine and key, as listings show them */
+	void *data;		/* kfree()d with it.  A helper has a struct lvs_talk, or NULL.
+				 * A template has engine and key, as listings show them */
 	u32 salt;		/* of a template: see struct lvs_call */
 	u8 port;		/* of a helper's connection: which of its ports */
 };
@@ -108,6 +108,11 @@ struct lvs_extra {
 static __always_inline struct lvs_extra *lvs_extra(const struct lvs_conn *cp)
 {
 	return container_of(cp, struct lvs_extra, c.c);
+}
+
+static __always_inline bool lvs_conn_has_helper(const struct lvs_conn *cp)
+{
+	return (READ_ONCE(cp->flags) & (LVS_CONN_EXTRA | IP_VS_CONN_F_TEMPLATE)) == LVS_CONN_EXTRA;
 }
 
 /* A connection that was bound late.  With IPv4 it ends with the struct lvs_conn. */

@@ -106,11 +106,6 @@ static struct lvs_conn *lvs_expect_one(struct lvs_conn *control, __be16 cport, _
 	return lvs_template_publish(cp) == cp ? cp : NULL;
 }
 
-static struct lvs_talk *lvs_talk_with(const struct lvs_conn *cp)
-{
-	return lvs_extra(cp)->data;
-}
-
 /* One at a time: a new command takes the place of the last. */
 static void lvs_expect_no_more(struct lvs_conn *control)
 {
@@ -217,13 +212,13 @@ struct lvs_conn *lvs_helper_expected(struct lvs_ctx *x, enum lvs_dir dir)
 
 /* ----------------------------------------------------------------- segments -- */
 
-/* NULL: there is nothing to do, or no memory; then nothing was replaced yet either. */
-static struct lvs_talk *lvs_talk_of(struct lvs_conn *cp, const struct lvs_seg *s)
+/* Makes it if it is @needed.  NULL: there is none, so nothing was replaced yet either. */
+static struct lvs_talk *lvs_talk_of(struct lvs_conn *cp, bool needed)
 {
 	struct lvs_extra *e = lvs_extra(cp);
-	struct lvs_talk *t = smp_load_acquire((struct lvs_talk **)&e->data), *there;
+	struct lvs_talk *t = lvs_talk_with(cp), *there;
 
-	if (t || !s->len || !rcu_access_pointer(lvs_helper))
+	if (t || !needed || !rcu_access_pointer(lvs_helper))
 		return t;
 	t = kzalloc(sizeof(*t), GFP_ATOMIC);
 	if (!t)
@@ -235,6 +230,19 @@ static struct lvs_talk *lvs_talk_of(struct lvs_conn *cp, const struct lvs_seg *s
 		t = there;
 	}
 	return t;
+}
+
+/* ---------------------------------------------------------- other directors -- */
+
+void lvs_helper_hear(struct lvs_conn *cp, const struct lvs_seq *sum)
+{
+	struct lvs_talk *t = lvs_talk_of(cp, sum);
+
+	if (!t)
+		return;
+	spin_lock_bh(&t->lock);
+	lvs_talk_hear(t, sum);
+	spin_unlock_bh(&t->lock);
 }
 
 /* ---------------------------------------------------------------- rewriting -- */
@@ -311,7 +319,7 @@ bool lvs_helper_request(struct lvs_ctx *x, struct lvs_conn *cp)
 
 	if (!lvs_seg_parse(x->skb, &x->pkt, &s))
 		return true;
-	t = lvs_talk_of(cp, &s);
+	t = lvs_talk_of(cp, s.len);
 	if (!t)
 		return true;
 	spin_lock_bh(&t->lock);
@@ -329,6 +337,7 @@ bool lvs_helper_request(struct lvs_ctx *x, struct lvs_conn *cp)
 
 bool lvs_helper_reply(struct lvs_ctx *x, struct lvs_conn *cp)
 {
+	struct lvs_seq before, after;
 	struct lvs_talk_ends e;
 	struct lvs_talk *t;
 	struct lvs_seg s;
@@ -337,18 +346,21 @@ bool lvs_helper_reply(struct lvs_ctx *x, struct lvs_conn *cp)
 
 	if (!lvs_seg_parse(x->skb, &x->pkt, &s) || s.flags & LVS_TCP_SYN)
 		return true;
-	t = lvs_talk_of(cp, &s);
+	t = lvs_talk_of(cp, s.len);
 	if (!t)
 		return true;
 	spin_lock_bh(&t->lock);
 	lvs_talk_ends(cp, &e);
+	lvs_splice_sum(&t->splices, &before);
 	lvs_talk_reply(t, rcu_dereference(lvs_helper), &e, x->skb, &s);
+	lvs_splice_sum(&t->splices, &after);
 	if (lvs_splices_used(&t->splices)) {
-		grow = (int)(lvs_splice_there(&t->splices, s.seq + s.len) -
-			     lvs_splice_there(&t->splices, s.seq) - s.len);
+		grow = (int)(lvs_splice_length(&t->splices, s.seq, s.len) - s.len);
 		ok = (!s.len || lvs_payload_replace(x, &s, &t->splices, grow)) &&
 		     lvs_numbers_replace(x, &s, &t->splices, LVS_DIR_OUT);
 	}
 	spin_unlock_bh(&t->lock);
+	if (after.delta != before.delta && lvs_sync_wants(x->ns))
+		lvs_sync_spliced(cp);
 	return ok;
 }

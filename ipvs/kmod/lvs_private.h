@@ -207,6 +207,8 @@ void lvs_nodest_run(struct work_struct *work);
 void lvs_sync_changed(struct lvs_conn *cp, u8 old, u8 state);
 /* ...it is in use: at most a few times a second. */
 void lvs_sync_used(struct lvs_conn *cp);
+/* A helper has changed the length of a reply, which has not left yet. */
+void lvs_sync_spliced(struct lvs_conn *cp);
 static __always_inline bool lvs_sync_wants(const struct lvs_netns *ns)
 {
 	return unlikely(rcu_access_pointer(ns->sync[LVS_SYNC_MASTER]));
@@ -422,6 +424,15 @@ static __always_inline u8 lvs_helper_wants(const struct lvs_pkt *pkt, const stru
  * replies after their source was replaced. */
 bool lvs_helper_request(struct lvs_ctx *x, struct lvs_conn *cp);
 bool lvs_helper_reply(struct lvs_ctx *x, struct lvs_conn *cp);
+/* @cp has a helper.  NULL: it has read nothing yet. */
+static inline struct lvs_talk *lvs_talk_with(const struct lvs_conn *cp)
+{
+	return smp_load_acquire((struct lvs_talk **)&lvs_extra(cp)->data);
+}
+
+/* lvs_talk_hear() for a connection with a helper. */
+struct lvs_seq;
+void lvs_helper_hear(struct lvs_conn *cp, const struct lvs_seq *sum);
 /* The connection that this packet opens, if a helper has expected it. */
 struct lvs_conn *lvs_helper_expected(struct lvs_ctx *x, enum lvs_dir dir);
 

@@ -128,12 +128,34 @@ int lvs_proc_conn_sync(char *line, const struct lvs_proc_conn *c)
 			    c->synced ? "SYNC" : "LOCAL", c->expires);
 }
 
+/* As "%*llX ", at a fraction of the cost: any user may read these files all the time. */
+static char *lvs_put_hex(char *to, int width, u64 value)
+{
+	int digits = 1, i;
+
+	while (digits < 16 && value >> 4 * digits)
+		digits++;
+	for (i = digits; i < width; i++)
+		*to++ = ' ';
+	while (digits--)
+		*to++ = "0123456789ABCDEF"[value >> 4 * digits & 15];
+	*to++ = ' ';
+	return to;
+}
+
 int lvs_proc_counts(char *line, const char *head, const struct lvs_counts *c)
 {
-	return snprintf(line, LVS_LINE, "%s%8llX %8llX %8llX %16llX %16llX", head,
-			(unsigned long long)c->conns, (unsigned long long)c->inpkts,
-			(unsigned long long)c->outpkts, (unsigned long long)c->inbytes,
-			(unsigned long long)c->outbytes);
+	char *to = line;
+
+	while (*head)
+		*to++ = *head++;
+	to = lvs_put_hex(to, 8, c->conns);
+	to = lvs_put_hex(to, 8, c->inpkts);
+	to = lvs_put_hex(to, 8, c->outpkts);
+	to = lvs_put_hex(to, 16, c->inbytes);
+	to = lvs_put_hex(to, 16, c->outbytes);
+	*--to = 0;
+	return (int)(to - line);
 }
 
 int lvs_proc_table_status(char *text, const char *what, const struct lvs_tab_shape *s)

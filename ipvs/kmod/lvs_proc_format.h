@@ -49,7 +49,7 @@ int lvs_proc_conn_sync(char *line, const struct lvs_proc_conn *c);
 /* One table of ip_vs_status, several lines with their ends, for @what is "Conn" or
  * "Service"; at most LVS_STATUS characters. */
 int lvs_proc_table_status(char *text, const char *what, const struct lvs_tab_shape *s);
-/* Five numbers; @head is put in front. */
+/* Five numbers; @head, of at most 15 characters, is put in front. */
 int lvs_proc_counts(char *line, const char *head, const struct lvs_counts *c);
 
 #endif

@@ -129,9 +129,9 @@ static noinline void lvs_best_sink(struct lvs_best *best, const struct lvs_seats
 }
 
 /*
- * @seat is better off: it goes on from the match it had lost.  Who had won that
- * is where it has lost itself, the next above of the seats below this match;
- * beaten now, it comes down and leaves its place.
+ * @seat has improved, so it repeats the match that it had lost.  The winner of that match
+ * is stored higher up, at the match that it lost itself.  If @seat beats it now,
+ * the former winner moves down and @seat goes on to its place.
  */
 static noinline void lvs_best_rise(struct lvs_best *best, const struct lvs_seats *t, u32 seat)
 {

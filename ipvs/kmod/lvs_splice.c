@@ -78,11 +78,18 @@ bool lvs_splice_add(struct lvs_splices *s, const struct lvs_splice *new)
 		memmove(&s->of[0], &s->of[1], (LVS_SPLICES - 1) * sizeof(s->of[0]));
 		s->n--;
 	}
+	if (!s->n)
+		s->acked = new->at;
+	/* The server repeats the reply that the other director has changed last. */
+	if (!s->n && s->is_heard && (s32)(new->at - s->heard.init) <= 0) {
+		s->base = s->heard.before;
+		s->is_heard = false;
+	}
 	s->of[s->n++] = *new;
 	return true;
 }
 
-u32 lvs_splice_there(const struct lvs_splices *s, u32 here)
+static u32 lvs_splice_own(const struct lvs_splices *s, u32 here)
 {
 	u32 by = s->base, i;
 	s32 in;
@@ -98,11 +105,24 @@ u32 lvs_splice_there(const struct lvs_splices *s, u32 here)
 	return here + by;
 }
 
+u32 lvs_splice_there(const struct lvs_splices *s, u32 here)
+{
+	return s->is_heard && (s32)(here - s->heard.init) <= 0 ? here + s->heard.before : lvs_splice_own(s, here);
+}
+
+/* Numbers from the network have no part in it. */
+u32 lvs_splice_length(const struct lvs_splices *s, u32 seq, u32 len)
+{
+	return lvs_splice_own(s, seq + len) - lvs_splice_own(s, seq);
+}
+
 u32 lvs_splice_here(const struct lvs_splices *s, u32 there)
 {
 	u32 by = s->base, i, here;
 	s32 in;
 
+	if (s->is_heard && (s32)(there - s->heard.before - s->heard.init) <= 0)
+		return there - s->heard.before;
 	for (i = 0; i < s->n; i++) {
 		const struct lvs_splice *p = &s->of[i];
 
@@ -140,6 +160,26 @@ u32 lvs_splice_segment(const struct lvs_splices *s, u32 seq, u8 *data, u32 len)
 		now += till - part - (u32)(to - from);
 	}
 	return now;
+}
+
+/* ----------------------------------------------------------- other directors -- */
+
+bool lvs_splice_sum(const struct lvs_splices *s, struct lvs_seq *sum)
+{
+	const struct lvs_splice *last = &s->of[s->n ? s->n - 1 : 0];
+
+	*sum = s->heard;
+	if (!s->n)
+		return s->is_heard;
+	sum->init = last->at;
+	sum->before = lvs_splice_own(s, last->at) - last->at;
+	sum->delta = sum->before + last->len - last->cut;
+	return true;
+}
+
+void lvs_splice_hear(struct lvs_splices *s, const struct lvs_seq *sum)
+{
+	*s = (struct lvs_splices){ .base = sum->delta, .heard = *sum, .is_heard = true };
 }
 
 /* ---------------------------------------------------------- acknowledgements -- */

@@ -48,10 +48,17 @@ struct lvs_splice {
 	char text[LVS_SPLICE_ROOM];
 };
 
+/* All replacements, as directors tell them: numbers behind @init move by @delta, the others by @before. */
+struct lvs_seq {
+	u32 init, delta, before;
+};
+
 struct lvs_splices {
 	u32 base;		/* how far everything before the first moves */
 	u32 sent;		/* here: behind the last byte that passed */
 	u32 acked;		/* here */
+	struct lvs_seq heard;	/* the replacements of another director, if @is_heard */
+	bool is_heard;
 	u8 n;
 	struct lvs_splice of[LVS_SPLICES];
 };
@@ -59,7 +66,7 @@ struct lvs_splices {
 /* Does anything move? */
 static inline bool lvs_splices_used(const struct lvs_splices *s)
 {
-	return s->n || s->base;
+	return s->n || s->base || s->is_heard;
 }
 
 /* False: there are too many, or it does not lie behind the others. */
@@ -67,10 +74,15 @@ bool lvs_splice_add(struct lvs_splices *s, const struct lvs_splice *new);
 u32 lvs_splice_there(const struct lvs_splices *s, u32 here);
 /* The greatest acknowledgement here that promises no more than @there does. */
 u32 lvs_splice_here(const struct lvs_splices *s, u32 there);
-/* Replaces in the @len bytes of a segment at @seq and returns the new length, which is
- * lvs_splice_there(seq + len) - lvs_splice_there(seq).  There must be room for it. */
+/* The length that lvs_splice_segment() gives a segment. */
+u32 lvs_splice_length(const struct lvs_splices *s, u32 seq, u32 len);
+/* Replaces in the @len bytes of a segment at @seq and returns the new length.  There must be room for it. */
 u32 lvs_splice_segment(const struct lvs_splices *s, u32 seq, u8 *data, u32 len);
 /* Moves the acknowledgement and the SACK blocks of a TCP header of @len bytes. */
 void lvs_splice_acks(struct lvs_splices *s, u8 *header, u32 len);
+/* False: nothing was replaced. */
+bool lvs_splice_sum(const struct lvs_splices *s, struct lvs_seq *sum);
+/* Forgets its own replacements, and goes on behind those of another director. */
+void lvs_splice_hear(struct lvs_splices *s, const struct lvs_seq *sum);
 
 #endif

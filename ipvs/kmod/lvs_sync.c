@@ -4,6 +4,7 @@
 #include <net/sock.h>
 
 #include "lvs_sync.h"
+#include "lvs_talk.h"
 
 enum {
 	LVS_TOLD_SHIFT = 8,	/* cp->told counts 256 jiffies, and 0 means never */
@@ -25,6 +26,21 @@ static void lvs_record_call(struct lvs_sync_record *r, const struct lvs_conn *cp
 	r->key_len = (u8)strlen(key + 1);
 }
 
+/* The kernel's own IPVS moves the numbers only with the flag. */
+static void lvs_record_seq(struct lvs_sync_record *r, const struct lvs_conn *cp)
+{
+	struct lvs_talk *t = lvs_talk_with(cp);
+
+	if (!t)
+		return;
+	spin_lock_bh(&t->lock);
+	r->has_seq = lvs_splice_sum(&t->splices, &r->out);
+	spin_unlock_bh(&t->lock);
+	r->in = (struct lvs_seq){};
+	if (r->has_seq)
+		r->flags |= IP_VS_CONN_F_OUT_SEQ;
+}
+
 void lvs_record_fill(struct lvs_sync_record *r, const struct lvs_conn *cp)
 {
 	lvs_record_fill_short(r, cp);
@@ -33,7 +49,9 @@ void lvs_record_fill(struct lvs_sync_record *r, const struct lvs_conn *cp)
 		lvs_conn_end(cp, LVS_VIRTUAL, &r->vaddr);
 		lvs_conn_end(cp, LVS_REAL, &r->daddr);
 	}
-	if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_EXTRA))
+	if (unlikely(lvs_conn_has_helper(cp)))
+		lvs_record_seq(r, cp);
+	else if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_EXTRA))
 		lvs_record_call(r, cp);
 	if (unlikely(r->has_shift))
 		r->shift = *lvs_conn_shift(cp);
@@ -160,6 +178,13 @@ void lvs_sync_used(struct lvs_conn *cp)
 	if (lvs_conn_kind(cp) == LVS_DUE_IN_USE &&
 	    (READ_ONCE(cp->packets) == LVS_TOLD_TWICE || lvs_told_is_old(cp->ns, cp)))
 		lvs_sync_tell_both(cp->ns, cp, false);
+}
+
+void lvs_sync_spliced(struct lvs_conn *cp)
+{
+	/* So the records that have left before are older than this one. */
+	WRITE_ONCE(cp->lastuse, (u32)jiffies);
+	lvs_sync_tell_both(cp->ns, cp, true);
 }
 
 /* ----------------------------------------------------------------- sending -- */

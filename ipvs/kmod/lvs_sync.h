@@ -127,7 +127,7 @@ static __always_inline bool lvs_conn_is_own(const struct lvs_conn *cp)
 /* With IPv4, only the first word of each address is written. */
 void lvs_record_fill(struct lvs_sync_record *r, const struct lvs_conn *cp);
 
-/* The same without IPv6 addresses, shift, engine and key. */
+/* The same without IPv6 addresses, sequence numbers, shift, engine and key. */
 static __always_inline void lvs_record_fill_short(struct lvs_sync_record *r, const struct lvs_conn *cp)
 {
 	u32 timeout = READ_ONCE(cp->timeout), flags = READ_ONCE(cp->flags);
@@ -157,7 +157,7 @@ int lvs_sync_sockaddr(struct sockaddr_storage *to, u16 af, const union nf_inet_a
 int lvs_sync_addr(const struct lvs_sync_lane *lane, struct sockaddr_storage *to);
 
 /* -------- lvs_sync_send.c */
-/* [packet] @is_new: its handshake has just been completed. */
+/* [packet] @is_new: the peers need this record for the next packet, as after the handshake. */
 void lvs_peers_tell(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new);
 void lvs_peers_tell_opening(struct lvs_peers *g, const struct lvs_conn *cp);
 /* Must be called with g->lock held.  The streams get the parcel that is being filled. */

@@ -97,10 +97,23 @@ static __always_inline struct lvs_dest *lvs_heard_dest(struct lvs_hearing *h, co
 
 /* -------------------------------------------------------------- connections -- */
 
+/* This director has just forwarded packets of it, so a record may know less. */
+static bool lvs_heard_is_busy(const struct lvs_conn *cp, u32 idle)
+{
+	return lvs_conn_is_own(cp) && idle < LVS_HEAR_DELAY && lvs_conn_kind(cp) != LVS_DUE_CLOSED;
+}
+
+/* A record without sequence numbers may be of a new connection from the same port. */
+static noinline void lvs_heard_seq(struct lvs_conn *cp, const struct lvs_sync_record *r, u32 idle)
+{
+	if (r->has_seq || !lvs_heard_is_busy(cp, idle))
+		lvs_helper_hear(cp, r->has_seq ? &r->out : NULL);
+}
+
 /* A record of version 1 has no age.  May it give @cp another server? */
 static bool lvs_heard_replaces(const struct lvs_conn *cp, const struct lvs_sync_record *r, u32 idle)
 {
-	if (lvs_conn_is_own(cp) && idle < LVS_HEAR_DELAY && lvs_conn_kind(cp) != LVS_DUE_CLOSED)
+	if (lvs_heard_is_busy(cp, idle))
 		return false;
 	/* It may be about a connection that others have replaced here: then the news of its end is late. */
 	return !(r->flags & IP_VS_CONN_F_INACTIVE) || r->flags & IP_VS_CONN_F_TEMPLATE || r->proto == IPPROTO_UDP;
@@ -165,6 +178,8 @@ static __always_inline struct lvs_conn *lvs_heard_make(struct lvs_netns *ns, con
 	if (unlikely(rcu_access_pointer(lvs_helper)))
 		s.helper = lvs_helper_port(&(struct lvs_pkt){ .af = r->af, .proto = r->proto, .dport = r->vport }, dest);
 	cp = lvs_heard_new(ns, r, &s, lastuse);
+	if (unlikely(s.helper) && cp)
+		lvs_heard_seq(cp, r, 0);
 	return cp ? lvs_conn_publish(cp, hash) : NULL;
 }
 
@@ -205,6 +220,8 @@ static __always_inline enum lvs_heard lvs_heard(struct lvs_hearing *h, const str
 		if (age != LVS_NO_AGE && lvs_sync_is_stale(age, idle, !same && lvs_conn_is_own(cp)))
 			return LVS_HEARD;
 		if (likely(same)) {
+			if (unlikely(lvs_conn_has_helper(cp)))
+				lvs_heard_seq(cp, r, idle);
 			lvs_conn_heard(cp, r->state, lvs_heard_timeout(r), lastuse);
 			return LVS_HEARD;
 		}

@@ -7,7 +7,9 @@ enum {
 	LVS_RECORD_TEMPLATE = 4,
 	LVS_RECORD_CALL = 8,
 	LVS_RECORD_SHIFT = 16,
-	LVS_RECORD_KINDS = 32,
+	LVS_RECORD_SEQ = 32,
+	LVS_RECORD_KINDS = 64,
+	LVS_RECORD_SEQ_SIZE = 16,
 	LVS_RECORD_LONG = 64,		/* octets, with IPv6 addresses */
 };
 
@@ -35,10 +37,16 @@ static __always_inline u32 lvs_record_ends(u8 kind)
 	return kind & LVS_RECORD_V6 ? LVS_RECORD_LONG : LVS_RECORD_SHORT;
 }
 
+/* Up to the end of the shift. */
+static __always_inline u32 lvs_record_shifted(u8 kind)
+{
+	return lvs_record_ends(kind) + (kind & LVS_RECORD_SHIFT ? LVS_SHIFT_SIZE : 0);
+}
+
 /* Without the texts of a call. */
 static __always_inline u32 lvs_record_fixed(u8 kind)
 {
-	return lvs_record_ends(kind) + (kind & LVS_RECORD_SHIFT ? LVS_SHIFT_SIZE : 0) + (kind & LVS_RECORD_MORE ? 8 : 0);
+	return lvs_record_shifted(kind) + (kind & LVS_RECORD_SEQ ? LVS_RECORD_SEQ_SIZE : 0) + (kind & LVS_RECORD_MORE ? 8 : 0);
 }
 
 static u32 lvs_record_texts(const struct lvs_sync_record *r)
@@ -59,7 +67,7 @@ bool lvs_parcel_add(struct lvs_parcel *p, const struct lvs_sync_record *r)
 {
 	u8 kind = (r->af == AF_INET ? 0 : LVS_RECORD_V6) | (r->fwmark || r->idle ? LVS_RECORD_MORE : 0) |
 		  (r->flags & IP_VS_CONN_F_TEMPLATE ? LVS_RECORD_TEMPLATE : 0) | (r->key_len ? LVS_RECORD_CALL : 0) |
-		  (r->has_shift ? LVS_RECORD_SHIFT : 0);
+		  (r->has_shift ? LVS_RECORD_SHIFT : 0) | (r->has_seq ? LVS_RECORD_SEQ : 0);
 	u32 fixed = lvs_record_fixed(kind), size = fixed + (r->key_len ? lvs_record_texts(r) : 0);
 	u8 *to = p->body + p->len;
 
@@ -78,6 +86,8 @@ bool lvs_parcel_add(struct lvs_parcel *p, const struct lvs_sync_record *r)
 	}
 	if (r->has_shift)
 		lvs_shift_put(to + lvs_record_ends(kind), &r->shift);
+	if (r->has_seq)
+		lvs_put32(lvs_put_seq(to + lvs_record_shifted(kind), &r->out), 0);
 	if (kind & LVS_RECORD_MORE) {
 		lvs_put32(to + fixed - 8, r->fwmark);
 		lvs_put32(to + fixed - 4, r->idle);
@@ -106,7 +116,7 @@ static __always_inline void lvs_record_get_fixed(struct lvs_sync_record *r, cons
 
 	r->af = kind & LVS_RECORD_V6 ? AF_INET6 : AF_INET;
 	r->key_len = r->engine_len = 0;
-	r->has_seq = false;
+	r->has_seq = kind & LVS_RECORD_SEQ;
 	r->has_shift = kind & LVS_RECORD_SHIFT;
 	r->flags = kind & LVS_RECORD_TEMPLATE ? IP_VS_CONN_F_TEMPLATE : 0;
 	lvs_record_get_begin(r, from);
@@ -138,6 +148,8 @@ int lvs_parcel_next(const struct lvs_parcel *p, u32 *at, struct lvs_sync_record 
 	lvs_record_get_fixed(r, from, kind);
 	if (r->has_shift && !lvs_shift_get(&r->shift, from + lvs_record_ends(kind)))
 		return -EINVAL;
+	if (r->has_seq)
+		lvs_get_seq(&r->out, from + lvs_record_shifted(kind));
 	if (unlikely(kind & LVS_RECORD_CALL)) {
 		texts = left - size < 8 ? -EINVAL : lvs_record_get_call(r, from + size, left - size);
 		if (texts < 0)

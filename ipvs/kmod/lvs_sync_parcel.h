@@ -12,6 +12,7 @@
  *   with 4                  it is a persistence template
  *   with 8                  then the lengths of engine and key (1 each), both texts, and zeros
  *   with 16                 the shift of late binding (16) follows the addresses
+ *   with 32                 the sequence numbers of replies (12, as in version 1) and 4 zeros follow that
  *
  * The age of a record is that of its parcel plus its idle time: so long ago the connection last
  * had a packet.  A client can use a port again, and get another server.  The ages tell which of
@@ -63,7 +64,7 @@ enum { LVS_RECORD_SHORT = 24, LVS_RECORD_SECONDS = 0xffffff };
 /* False: there is no room for it. */
 bool lvs_parcel_add(struct lvs_parcel *p, const struct lvs_sync_record *r);
 /* The record at *@at, which begins as 0.  1: *@r is the next one, all of it checked.  0: there
- * are no more.  -EINVAL: the rest is broken.  What *@r points to is in the parcel. */
+ * are no more.  -EINVAL: the rest is broken.  The texts of *@r are in the parcel. */
 int lvs_parcel_next(const struct lvs_parcel *p, u32 *at, struct lvs_sync_record *r);
 
 static __always_inline void lvs_record_begin(u8 *to, u8 kind, const struct lvs_sync_record *r)

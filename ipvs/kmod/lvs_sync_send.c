@@ -217,12 +217,13 @@ static noinline bool lvs_send_add(struct lvs_peers *g, const struct lvs_conn *cp
 /* The connection is read under the lock, so that its records are in the order of its changes. */
 void lvs_peers_tell(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new)
 {
+	enum { LONG = IP_VS_CONN_F_TEMPLATE | LVS_CONN_LATE | LVS_CONN_EXTRA };
 	struct lvs_sync_record r;
 	bool leaves = false;
 
 	spin_lock(&g->lock);
 	lvs_record_fill_short(&r, cp);
-	if (unlikely(r.af != AF_INET || r.fwmark || r.flags & IP_VS_CONN_F_TEMPLATE || r.has_shift || !g->filling ||
+	if (unlikely(r.af != AF_INET || r.fwmark || READ_ONCE(cp->flags) & LONG || !g->filling ||
 		     !lvs_parcel_add_short(g->filling, &r)))
 		leaves = lvs_send_add(g, cp);
 	if (is_new && unlikely(lvs_send_hurries(g, &g->begun))) {

@@ -39,7 +39,7 @@ void lvs_sync_end(struct lvs_sync_msg *m, u8 id, u16 word)
 	lvs_put16(h + 6, word);
 }
 
-static u8 *lvs_put_seq(u8 *to, const struct lvs_sync_seq *s)
+u8 *lvs_put_seq(u8 *to, const struct lvs_seq *s)
 {
 	lvs_put32(to, s->init);
 	lvs_put32(to + 4, s->delta);
@@ -134,7 +134,7 @@ enum lvs_sync_got lvs_sync_open(struct lvs_sync_reader *in, const u8 *data, u32 
 	return LVS_SYNC_GOOD;
 }
 
-static void lvs_get_seq(struct lvs_sync_seq *s, const u8 *from)
+void lvs_get_seq(struct lvs_seq *s, const u8 *from)
 {
 	s->init = lvs_get32(from);
 	s->delta = lvs_get32(from + 4);

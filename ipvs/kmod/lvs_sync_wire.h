@@ -18,6 +18,7 @@
 #define LVS_SYNC_WIRE_H
 
 #include "lvs_segment.h"
+#include "lvs_splice.h"
 
 enum {
 	LVS_SYNC_HEADER = 8,
@@ -28,11 +29,6 @@ enum {
 	LVS_SYNC_RECORD = LVS_SYNC_V6 + 3 * 2 + LVS_SYNC_SEQ + IP_VS_PEDATA_MAXLEN + IP_VS_PENAME_MAXLEN,
 	LVS_SYNC_LEAST = LVS_SYNC_HEADER + LVS_SYNC_RECORD,	/* room for any one record */
 	LVS_SYNC_COUNT = 255,
-};
-
-/* Bytes behind number @init are @delta further on at the receiver, those before it @before. */
-struct lvs_sync_seq {
-	u32 init, delta, before;
 };
 
 struct lvs_sync_record {
@@ -46,11 +42,14 @@ struct lvs_sync_record {
 	u32 timeout;			/* seconds */
 	u32 idle;			/* milliseconds; only a parcel has it */
 	union nf_inet_addr caddr, vaddr, daddr;
-	struct lvs_sync_seq in, out;
+	struct lvs_seq in, out;		/* of requests and of replies; no helper changes requests */
 	struct lvs_shift shift;
 	const char *key, *engine;	/* of a template: the engine's */
 };
 
+/* Both take half of LVS_SYNC_SEQ; the first returns its end. */
+u8 *lvs_put_seq(u8 *to, const struct lvs_seq *s);
+void lvs_get_seq(struct lvs_seq *s, const u8 *from);
 /* Is @text one word, as listings show it? */
 bool lvs_is_word(const u8 *text, u32 len);
 /* Could @r, in @state, be a connection of ours? */
@@ -83,7 +82,7 @@ enum lvs_sync_got { LVS_SYNC_BAD, LVS_SYNC_FOREIGN, LVS_SYNC_GOOD };
 /* Foreign: of another id, unless @id is 0, or of another version. */
 enum lvs_sync_got lvs_sync_open(struct lvs_sync_reader *in, const u8 *data, u32 len, u8 id);
 /* 1: *@r is the next record, all of it checked.  0: there are no more.  -EINVAL: the rest is
- * broken.  What *@r points to is in the datagram. */
+ * broken.  The texts of *@r are in the datagram. */
 int lvs_sync_next(struct lvs_sync_reader *in, struct lvs_sync_record *r);
 
 /* -------- when to tell */

@@ -33,6 +33,17 @@ void lvs_talk_reset(struct lvs_talk *t)
 	memset(&t->splices, 0, sizeof(t->splices));
 }
 
+void lvs_talk_hear(struct lvs_talk *t, const struct lvs_seq *sum)
+{
+	struct lvs_seq ours;
+
+	if (sum && lvs_splice_sum(&t->splices, &ours) && (s32)(sum->init - ours.init) <= 0)
+		return;
+	lvs_talk_reset(t);
+	if (sum)
+		lvs_splice_hear(&t->splices, sum);
+}
+
 typedef void lvs_talk_line(struct lvs_talk *t, const struct lvs_helper *h,
 			   const struct lvs_talk_ends *e, const struct lvs_seg *s);
 

@@ -41,6 +41,8 @@ struct lvs_talk_ends {
 bool lvs_seg_parse(const struct lvs_buf *buf, const struct lvs_pkt *pkt, struct lvs_seg *s);
 /* The client uses its port for a new connection. */
 void lvs_talk_reset(struct lvs_talk *t);
+/* Another director tells its replacements; NULL: it has made none.  An earlier sum than ours is ignored. */
+void lvs_talk_hear(struct lvs_talk *t, const struct lvs_seq *sum);
 /* Read a segment of the client... */
 void lvs_talk_command(struct lvs_talk *t, const struct lvs_helper *h, const struct lvs_talk_ends *e,
 		      const struct lvs_buf *buf, struct lvs_seg *s);

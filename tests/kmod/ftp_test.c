@@ -176,7 +176,7 @@ static void pass(struct session *s, u32 from, u32 to)
 
 	lvs_talk_reply(&s->talk, &ftp, &s->ends, &buf, &seg);
 	at = lvs_splice_there(&s->talk.splices, seg.seq);
-	want = lvs_splice_there(&s->talk.splices, seg.seq + seg.len) - at;
+	want = lvs_splice_length(&s->talk.splices, seg.seq, seg.len);
 	data = malloc(max(want, seg.len) + 1);
 	memcpy(data, buf.data, seg.len);
 	len = lvs_splice_segment(&s->talk.splices, seg.seq, data, seg.len);
@@ -376,6 +376,48 @@ static void test_sack(void)
 	}
 }
 
+/* Another director goes on with the session, and knows only the sum of the replacements. */
+static void fail_over(struct session *s)
+{
+	struct lvs_seq sum;
+	bool any = lvs_splice_sum(&s->talk.splices, &sum);
+
+	memset(&s->talk, 0, sizeof(s->talk));
+	lvs_talk_hear(&s->talk, any ? &sum : NULL);
+}
+
+/* The client has missed the last reply of the former director, and the server repeats it. */
+static void test_failover_before_the_reply_arrives(void)
+{
+	static const char line[] = "227 OK (10,0,0,11,195,80)\r\n";
+	enum { LEN = sizeof(line) - 1 };
+	static struct session s;
+	struct lvs_seq earlier;
+
+	begin(&s, "10.0.0.11", "192.0.2.100");
+	sprintf(s.here, "%s%s226 OK\r\n", line, line);
+	pass(&s, 0, LEN);
+	CHECK(lvs_splice_sum(&s.talk.splices, &earlier) && earlier.delta == 2 && earlier.before == 0);
+	pass(&s, LEN, 2 * LEN);
+	memset(s.got + LEN + 2, 0, LEN + 2);
+	fail_over(&s);
+	lvs_talk_hear(&s.talk, &earlier);
+	CHECK(acknowledge(&s) == LEN);
+	pass(&s, LEN, 2 * LEN);
+	pass(&s, 2 * LEN, 2 * LEN + 8);
+	check_text(&s, "227 OK (192,0,2,100,195,80)\r\n227 OK (192,0,2,100,195,80)\r\n226 OK\r\n");
+	CHECK(acknowledge(&s) == 2 * LEN + 8);
+}
+
+/* A forged record moves numbers, but it makes no segment longer. */
+static void test_a_sum_changes_no_length(void)
+{
+	struct lvs_splices splices;
+
+	lvs_splice_hear(&splices, &(struct lvs_seq){ .init = 110, .delta = 1 << 20, .before = 7 });
+	CHECK(lvs_splice_length(&splices, 100, 20) == 20);
+}
+
 /* Random sessions: replies of all kinds in segments of any size, lost, late and repeated in
  * other pieces.  The client reads what it would read if the server had the virtual address,
  * and the server learns that everything has arrived. */
@@ -431,6 +473,8 @@ static void test_random(void)
 		s.sent += len;
 		acked = acknowledge(&s);
 		CHECK(acked == s.sent);
+		if (random() % 8 == 0)
+			fail_over(&s);
 	}
 	check_text(&s, want);
 }
@@ -445,6 +489,8 @@ int main(void)
 	test_privileged_port();
 	test_client();
 	test_sack();
+	test_failover_before_the_reply_arrives();
+	test_a_sum_changes_no_length();
 	for (seed = 1; seed <= 20000; seed++) {
 		srandom(seed);
 		test_random();

@@ -2,7 +2,7 @@
 /*
  * The schedulers against naive ones.  Random services live through thousands of
  * seeded schedules of connections, edits, thresholds, arrivals and departures;
- * every pick is compared.  What a reference cannot say is tested beside: mh and
+ * every pick is compared.  Other tests cover the rest: mh and
  * twos, work per pick, lack of memory, several threads, each in a file of its own.
  */
 #include "sched_reference.h"

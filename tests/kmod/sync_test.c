@@ -179,8 +179,8 @@ static struct lvs_sync_record random_record(void)
 		p[i] = r.af == AF_INET6 || i % 16 < 4 ? (u8)random() : 0;
 	if (random() % 4 == 0) {
 		r.has_seq = true;
-		r.in = (struct lvs_sync_seq){ (u32)random(), (u32)random(), (u32)random() };
-		r.out = (struct lvs_sync_seq){ (u32)random(), 0, 1 };
+		r.in = (struct lvs_seq){ (u32)random(), (u32)random(), (u32)random() };
+		r.out = (struct lvs_seq){ (u32)random(), 0, 1 };
 	}
 	if (random() % 4 == 0) {
 		r.flags |= IP_VS_CONN_F_TEMPLATE;

@@ -7,6 +7,7 @@ import socket
 import struct
 import subprocess
 import sys
+from contextlib import ExitStack, closing
 from dataclasses import replace
 from pathlib import Path
 
@@ -22,6 +23,7 @@ from labkit.waiting import wait_for
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kernel"))
 
 import nl  # noqa: E402  (the path comes first)
+from peers import Peers  # noqa: E402
 
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 
@@ -106,6 +108,14 @@ def hold(made, name: str, action: str) -> None:
         made[name].run(["ip", "addr", action, address, "dev", device, *(["nodad"] if ":" in address and action == "add" else [])])
 
 
+def fail_over(made) -> None:
+    made.unplug("d1")
+    hold(made, "d2", "add")
+    for node in ("c1", "s1", "s2"):
+        made[node].run(["ip", "neigh", "flush", "all"])
+        made[node].run(["ip", "-6", "neigh", "flush", "all"])
+
+
 def test_sessions_outlive_their_director(pair):
     ends, sessions, listeners = pair.topology, [], []
     hold(pair, "d1", "add")
@@ -117,11 +127,60 @@ def test_sessions_outlive_their_director(pair):
     assert all(says(session, b"before") for session in sessions)
     there = pair["d2"].run(["cat", "/proc/net/ip_vs_conn_sync"]).stdout
     assert len(re.findall(r" ESTABLISHED +SYNC ", there)) == len(sessions), there
-    pair.unplug("d1")
-    hold(pair, "d2", "add")
-    for node in ("c1", "s1", "s2"):
-        pair[node].run(["ip", "neigh", "flush", "all"])
-        pair[node].run(["ip", "-6", "neigh", "flush", "all"])
+    fail_over(pair)
     assert all(says(session, b"after") for session in sessions)
     for one in (*sessions, *listeners):
         one.close()
+
+
+@pytest.fixture
+def ftp_helper():
+    subprocess.run(["modprobe", "ip_vs_ftp"], check=True)
+    yield
+    subprocess.run(["rmmod", "ip_vs_ftp"], check=True)
+
+
+@pytest.mark.parametrize("way", ["multicast", "unicast", "joins later"])
+def test_an_ftp_session_with_longer_replies_outlives_its_director(ftp_helper, pair, way):
+    """The helper puts the virtual address in the place of 0.0.0.0, so it moves the sequence numbers behind each reply."""
+    vip, server = pair.topology.vip, pair["s1"]
+    hold(pair, "d1", "add")
+    with ExitStack() as stack:
+        def keep(one):
+            one.settimeout(20)
+            return stack.enter_context(one)
+
+        def become_peers():
+            for own, other in (("d1", "d2"), ("d2", "d1")):
+                peers = stack.enter_context(closing(pair[own].in_namespace(Peers)))
+                assert peers.set(pair[own].address(), [pair[other].address()], bytes(range(16))) == 0
+            wait_for(peers.is_whole, 30, "the backup has all connections")
+
+        def connect(port: int):
+            listener = keep(server.in_namespace(lambda: socket.create_server(("", port))))
+            return lambda: (keep(pair["c1"].in_namespace(lambda: socket.create_connection((vip, port), 20))), keep(listener.accept()[0]))
+
+        def transfer(port: int):
+            opens = connect(port)
+            near.sendall(b"PASV\r\n")
+            assert far.recv(99) == b"PASV\r\n"
+            far.sendall(f"227 OK (0,0,0,0,{port >> 8},{port & 255})\r\n".encode())
+            assert near.recv(99).decode() == f"227 OK ({vip.replace('.', ',')},{port >> 8},{port & 255})\r\n"
+            return opens()
+
+        for name in ("d1", "d2"):
+            pair[name].run(["sh", "-ec", f"ipvsadm -A -t {vip}:21 -s rr; ipvsadm -a -t {vip}:21 -r {server.address()} -m"])
+        if way == "unicast":
+            become_peers()
+        elif way == "joins later":
+            pair["d2"].run(["ipvsadm", "--stop-daemon", "backup"])
+        near, far = connect(21)()
+        transfers = [transfer(50000), transfer(50001)]
+        if way == "joins later":
+            pair["d2"].run(["ipvsadm", "--start-daemon", "backup", "--mcast-interface", "eth0", "--syncid", "5"])
+            become_peers()
+        wait_for(lambda: pair["d2"].run(["cat", "/proc/net/ip_vs_conn"]).stdout.count("ESTABLISHED") == 3, 20, "the backup has all three")
+        fail_over(pair)
+        for receiver, sender in (*transfers, transfer(50002), (near, far)):
+            sender.sendall(b"226\r\n")
+            assert receiver.recv(99) == b"226\r\n"

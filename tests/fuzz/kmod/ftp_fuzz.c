@@ -48,7 +48,7 @@ static void segment(struct lvs_talk *t, const struct lvs_talk_ends *e, u32 seq, 
 	}
 	lvs_talk_reply(t, &ftp, e, &b, &s);
 	there = lvs_splice_there(&t->splices, seq);
-	now = lvs_splice_there(&t->splices, seq + len) - there;
+	now = lvs_splice_length(&t->splices, seq, len);
 	want(now <= len + LVS_SPLICES * LVS_SPLICE_ROOM);
 	room = malloc(max(now, len) + 1);
 	memcpy(room, data, len);

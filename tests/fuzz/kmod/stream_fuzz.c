@@ -25,6 +25,7 @@ static void read_records(const struct lvs_parcel *p)
 		if (at > p->len || r.state >= LVS_MAX_STATES || !lvs_parcel_add(again, &r) ||
 		    lvs_parcel_next(again, &back, &copy) != 1 || memcmp(&copy.caddr, &r.caddr, 48) || copy.idle != r.idle ||
 		    copy.fwmark != r.fwmark || copy.timeout != r.timeout || copy.key_len != r.key_len ||
+		    copy.has_seq != r.has_seq || (r.has_seq && memcmp(&copy.out, &r.out, sizeof(r.out))) ||
 		    (r.key_len && memcmp(copy.key, r.key, r.key_len)))
 			abort();
 	lvs_parcel_put(again);

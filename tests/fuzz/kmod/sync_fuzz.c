@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-/* Datagrams for a backup of the synchronisation daemon.  What it takes can be written again. */
+/* Datagrams for a backup of the synchronisation daemon.  An accepted record can be written again. */
 #include "../../kmod/lvs_internal.h"
 
 #include "../../../ipvs/kmod/lvs_state.c"
