@@ -38,13 +38,16 @@ dbus::Answer Daemon::plan_or_apply(const dbus::Command& command, const std::stri
     const bool applies = command.verb == dbus::Command::Verb::apply;
     if (applies) display_.expire();
     auto& loaded = reading.loaded;
-    if (reading.is_same) loaded.config = written();
-    if (!loaded.config) {
+    if (!reading.is_same && !loaded.config) {
         if (applies) note_refusal(loaded.diagnostics);
         return refuse(loaded.diagnostics);
     }
-    auto plan = engine::make_plan(monotonic_now(), engine_, with_addresses(*loaded.config, host_names_.known()),
-                                  reconciler_->table(), reconciler_->owned(), interface_names());
+    const auto plan_for = [this](const model::Config& next) {
+        return engine::make_plan(monotonic_now(), engine_, next, reconciler_->table(), reconciler_->owned(),
+                                 interface_names());
+    };
+    auto plan =
+        reading.is_same ? plan_for(engine_.config()) : plan_for(with_addresses(*loaded.config, host_names_.known()));
     if (!applies) return plan_answer(plan);
     if (plan.is_guarded && !command.force) {
         const auto why = engine::reason_to_guard(engine_.config().global.guard, plan) +
@@ -72,7 +75,8 @@ void Daemon::note_refusal(const std::vector<config::Diagnostic>& why) {
 }
 
 void Daemon::take_over(Reading reading) {
-    const auto changes = config::to_string(config::diff(written(), *reading.loaded.config));
+    const auto changes =
+        config::to_string(reading.is_same ? config::Changes{} : config::diff(written(), *reading.loaded.config));
     put_in_force(std::move(reading));
     tell(daemon_event(ev::reload, Level::notice, "configuration reloaded",
                       {{"generation", fmt::format("{}", facts_.config.generation)},

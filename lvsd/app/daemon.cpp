@@ -296,16 +296,18 @@ void Daemon::reload() {
 }
 
 void Daemon::put_in_force(Reading reading) {
-    auto& config = *reading.loaded.config;
+    const auto& config = reading.is_same ? written() : *reading.loaded.config;
     files_ = std::move(reading.files);
     engine::Changes changes;
     const bool other_settings = settings_of(config) != settings_of(engine_.config());
     look_at_late_binding(config, changes);
     if (life_.has_served() && asks_for_late_binding(config) && !facts_.late_binding.is_there()) ask_ipvs_version();
-    written_.reset();
     host_names_.configure(config, *check_runner_);
-    if (!host_names_.empty()) written_ = config;
-    engine_.configure(monotonic_now(), with_addresses(std::move(config), host_names_.known()), changes);
+    if (!reading.is_same) {
+        written_ = host_names_.empty() ? std::nullopt : reading.loaded.config;
+        engine_.configure(monotonic_now(), with_addresses(std::move(*reading.loaded.config), host_names_.known()),
+                          changes);
+    }
     const auto& global = engine_.config().global;
     facts_.config.generation += 1;
     facts_.config.loaded = facts_.config.last_attempt = wall_now();

@@ -223,12 +223,13 @@ private:
         for (const auto& service : config_.services) {
             const auto is_direct = [](const auto& server) { return server.forward != model::Forward::nat; };
             const bool is_late = service.decide == model::Decide::once;  // also beside a firewall
-            const bool misses_answers = is_late || std::ranges::any_of(service.servers, is_direct);
+            const bool misses_answers = std::ranges::any_of(service.servers, is_direct);
             const auto all = addresses_of(service);
             if (all.empty() || (service.is_proxied() && !is_late) || service.protocol != model::Protocol::tcp) continue;
             Packet packet{
                 .family = service.family, .protocol = "tcp", .port = all[0].port, .destination = all[0].address};
-            if (!(misses_answers || misses_beginning) || packet.port == 0 || firewall_.dropping_chain(packet)) continue;
+            if (!is_late && !misses_answers && !misses_beginning) continue;
+            if (packet.port == 0 || firewall_.dropping_chain(packet)) continue;
             packet.is_invalid = true;
             const auto chain = firewall_.dropping_chain(packet);
             if (!chain) continue;
