@@ -65,6 +65,9 @@ set(LVSD_COLD lvsd lvs_import lvsctl lvs_ctl_new lvs_runtime lvs_sandbox lvs_run
     lvs_runner_jobs lvsd-runner lvs_peers lvs_peers_io lvs_metrics_io lvs_proxy_client lvs_checkers_client
     vrrp_node ipvs_keeper dbus_demo check-bench)
 set(LVSD_COLD_OPTIONS -O1 $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 16)
+    list(APPEND LVSD_COLD_OPTIONS -Wno-free-nonheap-object) # at -O1 it also misreads the end of a std::vector
+endif()
 
 # lvs_precompile(NAME LIBS lib... OPTIONS flag... HEADERS header...): the standard library and the headers, for targets
 # that are compiled with the same flags. It saves each of them two seconds.

@@ -18,8 +18,8 @@
 //                  restarted worker goes on at the same times, and many checks spread by themselves.
 //
 // A kind is one small file (tcp.cpp, http.cpp, ...) that defines its keys, its documentation and its Plan;
-// the list is in kinds.cpp. What is read from a server is bounded in every kind; nothing it sends reaches a
-// reason unquoted.
+// the list is in kinds.cpp. Every kind limits how much it reads from a server, and quotes the server's text in a
+// reason.
 //
 // Probes run in a process of their own (worker_main.cpp), driven by driver.hpp; wire.hpp is the language
 // between it and the daemon, client.hpp the daemon's end. Everything here belongs to one thread and is not

@@ -3,8 +3,8 @@
 // The addresses of servers that the configuration names by host names (`resolve`). getent(1) looks them up in the
 // runner's process. The loop never waits for a name service.
 //
-// A name keeps its last address until there is another answer. Of several addresses the current one stays while it is
-// among them; otherwise the lowest is taken, so that all directors take the same.
+// A name keeps its last address until there is another answer. If an answer has several addresses, the current one stays
+// while it is among them. Otherwise every director takes the lowest.
 #pragma once
 
 #include <functional>

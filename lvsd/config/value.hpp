@@ -292,7 +292,7 @@ private:
     std::map<std::string, Result<Text>> known_;
 };
 
-// Reads a file. Of a file that is too large, it reads slightly more than kMaxFileSize bytes.
+// Reads a file. If the file is too large, it stops soon after kMaxFileSize bytes.
 [[nodiscard]] Result<std::string> read_text(const std::string& path);
 [[nodiscard]] std::vector<std::string> files_matching(const std::string& pattern);  // sorted
 // As ReadFile.

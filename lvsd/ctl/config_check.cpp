@@ -37,7 +37,7 @@ public:
         app.add_option("--host", host_, "keep the lines for this host (@HOST); default: this machine's name")
             ->type_name("HOST");
         app.footer(
-            "Prints an lvsd.toml with comments. Those that begin with LOOK say what the result does otherwise than the "
+            "Prints an lvsd.toml with comments. Comments that begin with LOOK say where the result differs from the "
             "original; standard error has them, too.\n"
             "Exit status: 0 same meaning, 1 the file cannot be read, 2 there is something to look at, or wrong usage.");
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvs_ctl: the parts of lvsctl. lvsctl calls a running lvsd over D-Bus (lvsd/dbus/api.md) and shows the answer. Of the
-// daemon, it links only pure parts, such as the types of the state and their JSON.
+// lvs_ctl: the parts of lvsctl. lvsctl calls a running lvsd over D-Bus (lvsd/dbus/api.md) and shows the answer. It links
+// only the pure parts of the daemon, such as the types of the state and their JSON.
 //
 //   main          the command line; tables of commands (command.hpp)
 //   bus, fetch    connect to lvsd (private socket or system bus), call it       block, with a deadline

@@ -167,7 +167,7 @@ private:
         return std::nullopt;
     }
 
-    // Replaces ${NAME}, and $NAME before a blank. What is not defined stays.
+    // Replaces ${NAME}, and $NAME before a blank. An undefined name stays.
     [[nodiscard]] std::string replace(std::string_view line) const {
         std::string out;
         while (!line.empty()) {

@@ -10,7 +10,7 @@
 // again as `lvsd --check` does. So the text is valid, or it says at its beginning what lvsd refuses.
 //
 // The original counts, not its author's intention: where keepalived ignores a line, the result ignores it too and says
-// so. What keepalived 2.2 does with a line was tried with `keepalived --config-test` and `--dump-conf`.
+// so. The behaviour of keepalived 2.2 was tried with `keepalived --config-test` and `--dump-conf`.
 //
 // Everything here is pure: texts and included files go in, text and remarks come out. Hostile input costs bounded time
 // and memory: kMaxStatements, kMaxNesting, kMaxFiles. files.cpp alone reads files.

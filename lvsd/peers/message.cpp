@@ -43,6 +43,7 @@ using Tag = std::array<std::uint8_t, kTagSize>;
 
 // The tag of the message as if its tag were zero.
 Tag tag_of(std::span<const std::uint8_t> bytes, std::string_view key) {
+    LVS_ASSERT(bytes.size() >= kTag + kTagSize);
     std::vector<std::uint8_t> copy(bytes.begin(), bytes.end());
     std::fill_n(copy.begin() + kTag, kTagSize, std::uint8_t{0});
     Tag out{};
@@ -285,8 +286,8 @@ void seal(std::span<std::uint8_t> bytes, std::string_view key) {
 
 // No message begins like this text.
 std::string derive_key(std::string_view key, std::string_view use) {
-    std::vector<std::uint8_t> text(kHeader);
-    text.insert(text.end(), use.begin(), use.end());
+    std::vector<std::uint8_t> text(kHeader + use.size());
+    std::ranges::copy(use, text.begin() + kHeader);
     const auto tag = tag_of(text, key);
     return {tag.begin(), tag.end()};
 }

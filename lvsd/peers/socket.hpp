@@ -18,7 +18,7 @@ public:
     [[nodiscard]] static Result<Socket> open(Family family, std::uint16_t port);
 
     void join(unsigned interface);  // the group of the family; no error if that is done or impossible
-    // `interface` 0: by the routing table. What cannot be sent is lost: the next report follows soon.
+    // `interface` 0: by the routing table. A datagram that cannot be sent is lost: the next report follows soon.
     void send(const IpAddress& to, unsigned interface, std::span<const std::uint8_t> bytes);
 
     struct Received {

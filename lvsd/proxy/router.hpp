@@ -9,7 +9,7 @@
 // If no route of a name has the path, the next less specific host decides. Paths are compared as the client wrote them.
 // In a service that passes TLS through, only the name counts.
 //
-// A Pool chooses one of the servers of a route. Of any number of choices in a row, each server has its share by weight.
+// A Pool chooses one of the servers of a route. In any series of choices, each server gets its share by weight.
 //
 // Pure. Owner: the worker.
 #pragma once

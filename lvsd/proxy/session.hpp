@@ -26,7 +26,7 @@
 
 namespace lvs::proxy {
 
-// Bytes to be written. What was written stays while `keeps` is set.
+// Bytes to be written. Written bytes stay while `keeps` is set.
 class Output {
 public:
     std::string bytes;

@@ -78,7 +78,7 @@ class Bench:
 
     @contextlib.contextmanager
     def director(self, many: bool = True):
-        """A fresh one. What it leaves behind is waited for: the next measurement must not pay for it.
+        """A fresh director. This waits until its remains are gone: the next measurement must not pay for it.
 
         `many` virtual addresses are a route, not addresses. With such a route the kernel checks the source of every
         packet in full, which is a quarter of the cost of forwarding.
@@ -127,7 +127,7 @@ END
             self.wait_for_the_end()
 
     def wait_for_the_end(self) -> None:
-        """A namespace is taken down behind its deletion. Who registers something for all namespaces, as bonding
+        """A namespace is taken down behind its deletion. A module that registers something for all namespaces, as bonding
         does, waits for that."""
         time.sleep(0.5)
         self.sh("modprobe bonding max_bonds=0; rmmod bonding")

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """When the machine itself stood still: `_stalls.py CPU` wakes each millisecond at a higher real-time priority than lvsd has,
-and says when it was more than 8 ms late. What a virtual machine's host takes away, nobody in it can make up for."""
+and says when it was more than 8 ms late. No program in a virtual machine can make up for time that the host takes."""
 
 import json
 import os

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The control plane with 10,000 services of 5 servers each: engine and plan natively, and the way into the kernel, side by
-side in one boot of a machine: ipvsadm -R, keepalived, lvsd with the kernel's own module and with ours. Of cold starts the median of
+side in one boot of a machine: ipvsadm -R, keepalived, lvsd with the kernel's own module and with ours. For cold starts, the median of
 three, taken in turns.
 
 LVSD_BENCH_SERVICES=1000 makes it a tenth; LVSD_BENCH_SKIP="vm", "keepalived" leaves that out.

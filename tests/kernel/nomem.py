@@ -6,7 +6,7 @@
 
 Needs a kernel with FAILSLAB (the debug kernel). The n-th allocation of the task is made to fail, for n = 1, 2, ...
 until a request gets by without. After each the listing must be what it was before or what the request would have made
-of it; a refused one leaves the generation as it was. What does not come back is for kmemleak to say.
+of it; a refused one leaves the generation as it was. kmemleak reports memory that is not freed.
 
 Then there is no memory for connections: clients must hear nothing, for they try again, and are served when there is some.
 """

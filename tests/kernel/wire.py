@@ -190,7 +190,7 @@ VNET_HEADER = 10
 
 
 def completed(data: bytes) -> bytes:
-    """A captured frame as it is on the wire: a checksum left to the driver is filled in. Those of GSO packets are made
+    """A captured frame as it is on the wire: a checksum left to the driver is filled in. Checksums of GSO packets are made
     later."""
     flags, gso, _, _, start, offset = struct.unpack_from("=BBHHHH", data)
     frame = data[VNET_HEADER:]

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Things that tests need and that take long to make, made by a process of its own on whatever the tests before leave of the
-processors: our module for every kernel, a clean Debian, the debug kernel. Who needs one of them waits for it, or
+processors: our module for every kernel, a clean Debian, the debug kernel. A test that needs one of them waits for it, or
 makes it: see cache_lock()."""
 
 import os

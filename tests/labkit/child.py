@@ -38,7 +38,7 @@ def reading(command, **options):
 
 
 def side_by_side(*works) -> None:
-    """Calls all of them, each in a thread. What ends the lab ends what they read, and they begin nothing more."""
+    """Calls all of them, each in a thread. When the lab ends, their programs end and they start no more."""
     global _is_over
     with ThreadPoolExecutor(len(works)) as lanes:
         running = [lanes.submit(work) for work in works]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""IPVS as modules of the running kernel. What was loaded on top of ip_vs holds it and goes first."""
+"""IPVS as modules of the running kernel. Modules that use ip_vs are unloaded first."""
 
 import subprocess
 from pathlib import Path

@@ -103,7 +103,7 @@ _locked: set[str] = set()
 @contextmanager
 def cache_lock(part: str = "kernels"):
     """One lab at a time changes a part of the cache. The owner of a lock must not ask for it again: it would wait for
-    itself. What is compiled has locks of its own, so that a test never waits for what is made ahead with the least
+    itself. Each build has locks of its own, so that a test never waits for what is made ahead with the least
     priority, unless it needs the same."""
     assert part not in _locked, f"the lock of {part} is asked for by its owner"
     with one_at_a_time(CACHE / f"{part}.lock", f"filling the cache ({part})"):

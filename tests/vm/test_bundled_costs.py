@@ -23,7 +23,7 @@ LAB = {"ipvs": "bundled", "memory": 2048}
 
 
 def seconds_to_end(namespaces: int, with_service: bool = False) -> float:
-    """How long the kernel takes down `namespaces` that end at the same moment. Who registers something for all namespaces,
+    """How long the kernel takes down `namespaces` that end at the same moment. A module that registers something for all namespaces,
     as bonding does, waits for that."""
     child = os.fork()
     if not child:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Two ways, one result: the same random packets pass a director with the fast path and one without it. What leaves them
+"""Two ways, one result: the same random packets pass a director with the fast path and one without it. Their output
 must be equal in bytes, order and device, and so must the states of their connections."""
 
 import random

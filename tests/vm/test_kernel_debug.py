@@ -116,7 +116,7 @@ def unreferenced() -> list[str]:
 
 @pytest.mark.limit(600)
 def test_nothing_has_leaked():
-    """The module is unloaded, so that nothing it had is a root any more. What a scan takes for lost because it was
+    """The module is unloaded, so that nothing it had is a root any more. Memory that a scan takes for lost because it was
     just on its way between two lists, the next one finds."""
     subprocess.run(["modprobe", "ip_vs"], check=True)
     take_down()

@@ -61,7 +61,7 @@ public:
     void destroy(Device& device);
     // At start: the devices of a former lvsd. ensure() takes one of them rather than make it anew.
     void find(std::vector<MarkedDevice> devices) { left_ = std::move(devices); }
-    // Removes those that nobody took, and gives the interfaces below their settings back. Those of backups go down.
+    // Removes the devices that nobody took, and restores the settings of their interfaces. Devices of backups go down.
     void sweep();
 
 private:

@@ -75,7 +75,7 @@ bool LinkTable::drain() {
     return false;
 }
 
-// Again and again until nothing was lost meanwhile. What cannot be read is left as it was known.
+// Repeats until no event was lost meanwhile. An entry that cannot be read keeps its last known state.
 Result<void> LinkTable::dump() {
     auto links = links_;
     auto devices = devices_;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Arbitrary text as the notes of a former run. What was understood is written and read back the same.
+// Arbitrary text as the notes of a former run. Parsed notes are written and read back unchanged.
 #include "ipvs/reconcile.hpp"
 
 using namespace lvs;

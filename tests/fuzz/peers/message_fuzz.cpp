@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Any datagram, from a sender that is trusted: without a key, so that the HMAC does not stop it. What is read must survive
+// Any datagram, from a sender that is trusted: without a key, so that the HMAC does not stop it. The message must survive
 // write(), and a channel must survive it in a session that it knows.
 #include <algorithm>
 #include <cstdint>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A client and a server that say anything in any order. The first byte of each piece says whose it is and how long. What the
-// server gets are requests that the proxy itself would accept, one for each time it was asked for.
+// A client and a server that say anything in any order. The first byte of each piece says whose it is and how long. The
+// server must get only requests that the proxy itself would accept, one for each time it was asked for.
 #include "lvsd/proxy/session.hpp"
 
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsctl reads what somebody on the other end of a socket says. What parses must come out the same after
+// lvsctl reads what somebody on the other end of a socket says. A parsed document must come out the same after
 // being written and read again.
 #include <cstdint>
 

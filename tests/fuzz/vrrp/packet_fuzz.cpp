@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Anything a stranger may put on the wire. What parses must survive encode() and parse again.
+// Anything a stranger may put on the wire. A parsed advert must survive encode() and parse again.
 #include <cstdint>
 #include <span>
 

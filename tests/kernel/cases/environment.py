@@ -199,7 +199,7 @@ def conntrack_reuse(t, clients, vip, servers):
 
 @_both
 def ipvs_match(t, clients, vip, servers):
-    """`-m ipvs` as kube-proxy and others use it. What is not IPVS's is counted of TCP alone: hosts tell of multicast groups
+    """`-m ipvs` as kube-proxy and others use it. Outside IPVS, only TCP is counted: hosts tell of multicast groups
     whenever they like."""
     tables = "ip6tables" if ":" in vip else "iptables"
     matches = ("--ipvs", "! --ipvs -p tcp", "--vproto 17", f"--vaddr {vip}", "--vport 80", "--vdir ORIGINAL", "--vdir REPLY",

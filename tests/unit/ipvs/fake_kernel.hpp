@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // A kernel at the other end of a socket pair: it speaks the netlink protocol of IPVS over the model of
-// ipvs.hpp. What real kernels do wrong on bad days (lost answers, modules that go away, tables that change
-// during a dump) is a knob. It lives on the loop of the test.
+// ipvs.hpp. Each fault of real kernels (lost answers, modules that go away, tables that change
+// during a dump) has a switch. It lives on the loop of the test.
 #pragma once
 
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Kernel against a kernel in memory. What a real one says is tested in tests/vm.
+// Kernel against a kernel in memory. tests/vm tests the answers of a real kernel.
 #include "ipvs/netlink.hpp"
 
 #include <gtest/gtest.h>
