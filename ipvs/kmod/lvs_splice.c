@@ -110,10 +110,25 @@ u32 lvs_splice_there(const struct lvs_splices *s, u32 here)
 	return s->is_heard && (s32)(here - s->heard.init) <= 0 ? here + s->heard.before : lvs_splice_own(s, here);
 }
 
-/* Numbers from the network have no part in it. */
+/* The characters of @p that lie in front of number @seq + @len. */
+static u32 lvs_splice_passed(const struct lvs_splice *p, u32 seq, u32 len)
+{
+	s64 in = (s64)len - (s32)(p->at - seq);
+
+	return in <= 0 ? 0 : in < p->cut ? (u32)in : p->cut;
+}
+
+/* Only replacements in the segment count.  The numbers of other directors have no part in it. */
 u32 lvs_splice_length(const struct lvs_splices *s, u32 seq, u32 len)
 {
-	return lvs_splice_own(s, seq + len) - lvs_splice_own(s, seq);
+	u32 now = len, from, to, i;
+
+	for (i = 0; i < s->n; i++) {
+		from = lvs_splice_passed(&s->of[i], seq, 0);
+		to = lvs_splice_passed(&s->of[i], seq, len);
+		now += lvs_splice_part(&s->of[i], to) - lvs_splice_part(&s->of[i], from) - (to - from);
+	}
+	return now;
 }
 
 u32 lvs_splice_here(const struct lvs_splices *s, u32 there)
@@ -148,9 +163,9 @@ u32 lvs_splice_segment(const struct lvs_splices *s, u32 seq, u8 *data, u32 len)
 		const struct lvs_splice *p = &s->of[i];
 
 		from = (s32)(p->at - seq);
-		to = from + p->cut;
-		if (to <= 0 || from >= (s32)len)
+		if (from <= -p->cut || from >= (s32)len)
 			continue;
+		to = from + p->cut;
 		part = from < 0 ? lvs_splice_part(p, (u32)-from) : 0;
 		till = to > (s32)len ? lvs_splice_part(p, len - (u32)from) : p->len;
 		from = max(from, 0);

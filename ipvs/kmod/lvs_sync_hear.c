@@ -103,11 +103,19 @@ static bool lvs_heard_is_busy(const struct lvs_conn *cp, u32 idle)
 	return lvs_conn_is_own(cp) && idle < LVS_HEAR_DELAY && lvs_conn_kind(cp) != LVS_DUE_CLOSED;
 }
 
-/* A record without sequence numbers may be of a new connection from the same port. */
-static noinline void lvs_heard_seq(struct lvs_conn *cp, const struct lvs_sync_record *r, u32 idle)
+/*
+ * Sequence numbers that are @late by a little still count: the client's acknowledgement may have come here first.
+ * A record without them ends ours only if a new connection has begun from the same port.
+ */
+static noinline void lvs_heard_seq(struct lvs_conn *cp, const struct lvs_sync_record *r, u32 idle, u32 late)
 {
-	if (r->has_seq || !lvs_heard_is_busy(cp, idle))
-		lvs_helper_hear(cp, r->has_seq ? &r->out : NULL);
+	if (!lvs_conn_has_helper(cp) || late >= LVS_HEAR_DELAY)
+		return;
+	if (r->has_seq)
+		lvs_helper_hear(cp, &r->out);
+	else if (!late && !lvs_heard_is_busy(cp, idle) &&
+		 (r->state == LVS_TCP_SYN_RECV || (r->state == LVS_TCP_ESTABLISHED && cp->state != LVS_TCP_ESTABLISHED)))
+		lvs_helper_hear(cp, NULL);
 }
 
 /* A record of version 1 has no age.  May it give @cp another server? */
@@ -178,8 +186,8 @@ static __always_inline struct lvs_conn *lvs_heard_make(struct lvs_netns *ns, con
 	if (unlikely(rcu_access_pointer(lvs_helper)))
 		s.helper = lvs_helper_port(&(struct lvs_pkt){ .af = r->af, .proto = r->proto, .dport = r->vport }, dest);
 	cp = lvs_heard_new(ns, r, &s, lastuse);
-	if (unlikely(s.helper) && cp)
-		lvs_heard_seq(cp, r, 0);
+	if (unlikely(r->has_seq) && cp)
+		lvs_heard_seq(cp, r, 0, 0);
 	return cp ? lvs_conn_publish(cp, hash) : NULL;
 }
 
@@ -208,7 +216,7 @@ static __always_inline bool lvs_heard_is_same(const struct lvs_conn *cp, const s
 static __always_inline enum lvs_heard lvs_heard(struct lvs_hearing *h, const struct lvs_sync_record *r, u32 age)
 {
 	u32 hash = 0, idle = 0, lastuse = h->now - (age == LVS_NO_AGE ? 0 : age);
-	bool is_template = r->flags & IP_VS_CONN_F_TEMPLATE, same;
+	bool is_template = r->flags & IP_VS_CONN_F_TEMPLATE, same, stale;
 	struct lvs_dest *dest;
 	struct lvs_conn *cp;
 
@@ -217,11 +225,12 @@ static __always_inline enum lvs_heard lvs_heard(struct lvs_hearing *h, const str
 	if (cp) {
 		same = lvs_heard_is_same(cp, r);
 		idle = (u32)max((s32)(h->now - READ_ONCE(cp->lastuse)), 0);
-		if (age != LVS_NO_AGE && lvs_sync_is_stale(age, idle, !same && lvs_conn_is_own(cp)))
+		stale = age != LVS_NO_AGE && lvs_sync_is_stale(age, idle, !same && lvs_conn_is_own(cp));
+		if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_EXTRA) && same)
+			lvs_heard_seq(cp, r, idle, stale ? age - idle : 0);
+		if (stale)
 			return LVS_HEARD;
 		if (likely(same)) {
-			if (unlikely(lvs_conn_has_helper(cp)))
-				lvs_heard_seq(cp, r, idle);
 			lvs_conn_heard(cp, r->state, lvs_heard_timeout(r), lastuse);
 			return LVS_HEARD;
 		}

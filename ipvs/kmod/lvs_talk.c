@@ -4,6 +4,7 @@
 
 enum {
 	LVS_READ = 256,			/* bytes at a time */
+	LVS_REORDERED = 1 << 20,	/* bytes; a sum that is further behind is of a new connection */
 	LVS_LEAST_PORT = 1024,		/* of a server's data connections */
 };
 
@@ -37,7 +38,7 @@ void lvs_talk_hear(struct lvs_talk *t, const struct lvs_seq *sum)
 {
 	struct lvs_seq ours;
 
-	if (sum && lvs_splice_sum(&t->splices, &ours) && (s32)(sum->init - ours.init) <= 0)
+	if (sum && lvs_splice_sum(&t->splices, &ours) && ours.init - sum->init < LVS_REORDERED)
 		return;
 	lvs_talk_reset(t);
 	if (sum)

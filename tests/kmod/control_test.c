@@ -274,6 +274,8 @@ static void test_lines(void)
 	CHECK(lvs_proc_conn_sync(line, &c) < LVS_LINE - 1);
 	lvs_proc_counts(line, "  0 ", &n);
 	CHECK(!strcmp(line, "  0        2        5        0               A0                0"));
+	CHECK(lvs_proc_counts(line, "", &(struct lvs_counts){ .conns = 0x123456789, .outbytes = ~0ULL }) == 61);
+	CHECK(!strcmp(line, "123456789        0        0                0 FFFFFFFFFFFFFFFF"));
 }
 
 static void test_status(void)

@@ -409,13 +409,26 @@ static void test_failover_before_the_reply_arrives(void)
 	CHECK(acknowledge(&s) == 2 * LEN + 8);
 }
 
-/* A forged record moves numbers, but it makes no segment longer. */
-static void test_a_sum_changes_no_length(void)
+/* Neither a record nor a segment far from the replacement changes a length. */
+static void test_only_a_replacement_changes_a_length(void)
 {
 	struct lvs_splices splices;
 
 	lvs_splice_hear(&splices, &(struct lvs_seq){ .init = 110, .delta = 1 << 20, .before = 7 });
 	CHECK(lvs_splice_length(&splices, 100, 20) == 20);
+	CHECK(lvs_splice_add(&splices, &(struct lvs_splice){ .at = 200, .cut = 9, .len = 7 }));
+	CHECK(lvs_splice_length(&splices, 190, 20) == 18);
+	CHECK(lvs_splice_length(&splices, 190 + (1U << 31), 20) == 20);
+}
+
+/* The client has used its port again, and the backup has missed the records before this one. */
+static void test_the_sum_of_a_new_connection(void)
+{
+	struct lvs_talk talk = { };
+
+	lvs_talk_hear(&talk, &(struct lvs_seq){ .init = 1 << 30, .delta = 4, .before = 2 });
+	lvs_talk_hear(&talk, &(struct lvs_seq){ .init = 1 << 29, .delta = 2 });
+	CHECK(lvs_splice_there(&talk.splices, (1 << 29) + 50) == (1 << 29) + 52);
 }
 
 /* Random sessions: replies of all kinds in segments of any size, lost, late and repeated in
@@ -490,7 +503,8 @@ int main(void)
 	test_client();
 	test_sack();
 	test_failover_before_the_reply_arrives();
-	test_a_sum_changes_no_length();
+	test_only_a_replacement_changes_a_length();
+	test_the_sum_of_a_new_connection();
 	for (seed = 1; seed <= 20000; seed++) {
 		srandom(seed);
 		test_random();

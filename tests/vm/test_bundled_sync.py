@@ -52,6 +52,47 @@ def test_a_connection_is_told_with_its_handshake(director):
     assert counted(director)["told"] == 4
 
 
+def start_master(one, **settings) -> None:
+    with one.stage.inside():
+        for name, value in settings.items():
+            Path("/proc/sys/net/ipv4/vs", name).write_text(str(value))
+    one.ipvsadm("--start-daemon master --mcast-interface sa --syncid 7")
+    one.open()
+
+
+def test_sync_persist_mode_tells_a_template_in_place_of_its_connections(director):
+    start_master(director, sync_persist_mode=1)
+    wait_for(lambda: director.harvest() is not None and len(packets.told(director)) == 3, 10, "two connections and a template")
+    assert {record for record in packets.told(director) if record.virtual[1] == 81} == packets.TEMPLATES
+    assert counted(director)["told"] == 3
+
+
+def test_sync_refresh_period_repeats_the_record_of_a_connection_in_use(director):
+    """Without the setting, the third record would come after two minutes."""
+    start_master(director, sync_refresh_period=1)
+
+    def times_told() -> int:
+        director.talk()
+        director.harvest()
+        return sum(record.server == (packets.SERVER, 8080) for datagram in director.heard for record in sync_wire.decode(datagram))
+
+    wait_for(lambda: times_told() >= 4, 60, "the connection is told four times", interval=0.1)
+
+
+def test_sync_ports_spreads_the_records_over_ports(director):
+    start_master(director, sync_ports=2)
+    for flags in (packets.SYN, packets.ACK):
+        director.packet("cl", packets.CLIENT, packets.VIP, packets.wire.tcp(4001, 81, flags))
+    ports = set()
+
+    def seen() -> set[int]:
+        frames = (bytes.fromhex(text)[packets.wire.VNET_HEADER:] for _, text in director.stage.harvest())
+        ports.update(struct.unpack_from("!H", frame, 36)[0] for frame in frames if frame[30:34] == socket.inet_aton(sync_wire.GROUP))
+        return ports
+
+    wait_for(lambda: seen() == {sync_wire.PORT, sync_wire.PORT + 1}, 10, "both ports get a datagram")
+
+
 def test_what_is_not_for_us_is_counted_and_dropped(director):
     director.ipvsadm("--start-daemon backup --mcast-interface sa --syncid 7")
     good = sync_wire.encode([ONE], 7)
@@ -138,6 +179,19 @@ def ftp_helper():
     subprocess.run(["modprobe", "ip_vs_ftp"], check=True)
     yield
     subprocess.run(["rmmod", "ip_vs_ftp"], check=True)
+
+
+def test_a_late_bound_connection_gets_no_helper(ftp_helper, director):
+    """It has no room for the helper's data. The debug kernel would see an access to that."""
+    director.ipvsadm("--start-daemon backup --mcast-interface sa --syncid 7")
+    director.ipvsadm(f"-A -t {packets.VIP}:21 -s rr")
+    director.ipvsadm(f"-a -t {packets.VIP}:21 -r {packets.SERVER}:8080 -m")
+    shift, seq = b"\x20\x10" + bytes(16), b"\1\x18" + bytes(24)
+    director.tell(sync_wire.encode([replace(ONE, virtual=(packets.VIP, 21), options=shift + seq)] * 2, 7))
+    wait_for(lambda: counted(director)["heard"] == 2, 10, "both records are heard")
+    with director.stage.inside():
+        assert re.search(r"TCP +21 +0 ", Path("/proc/thread-self/net/ip_vs_app").read_text())
+    assert len(director.listed()) == 1
 
 
 @pytest.mark.parametrize("way", ["multicast", "unicast", "joins later"])
