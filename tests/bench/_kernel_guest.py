@@ -349,14 +349,12 @@ END
 
     def retry(self) -> None:
         """The cost of the second chance for an established packet that takes the slow path."""
-        settings = Path("/proc/sys/net/ipv4/vs")
-        for number, word in enumerate(("off", "on")):
+        for word in ("off", "on"):
             with self.director(many=False):
+                if not self.set_retry(word == "on"):
+                    return
                 with self.inside():
-                    if not (settings / "conn_retry").exists():
-                        return
-                    (settings / "conn_retry").write_text(f"{number}\n")
-                    (settings / "fast_path").write_text("0\n")
+                    Path("/proc/sys/net/ipv4/vs/fast_path").write_text("0\n")
                 self.sh(f"ipvsadm -A -t {VIP}:80 -s rr; ipvsadm -a -t {VIP}:80 -r {SERVER}:80 -m", inside=True)
                 self.result(f"established, retry {word}/tcp4", self.segments(VIP))
 
@@ -401,6 +399,14 @@ END
                     self.pktgen(32, VIP, flows=32, source="10.0.3.1")
                     self.result(f"new {name}/{servers}", self.fresh(256))
                     self.quiet()
+                if self.switch("wlc") and self.set_retry(False):
+                    self.result(f"new wlc, retry off/{servers}", self.fresh(256))
+
+    def set_retry(self, is_on: bool) -> bool:
+        """False: this module has no second chance."""
+        setting = Path("/proc/sys/net/ipv4/vs/conn_retry")
+        with self.inside():
+            return setting.exists() and setting.write_text(f"{is_on:d}\n") > 0
 
     def switch(self, name: str) -> bool:
         """False: this scheduler does not take so many servers (mh, with a table that is too small)."""
