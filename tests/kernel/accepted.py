@@ -95,3 +95,11 @@ RULES: tuple[Rule, ...] = (
     Rule("hooks_come_and_go", "*/show:nft list hooks/out/*", "both directions are one function, at the first of stock's "
          "priorities; the defragmentation of IPv6 goes with the last service, where stock keeps it", _one_function_a_hook),
 )
+
+# Linux 7.3 differs from 6.1 and 6.12 here, and ours stays with those.
+ON_NEWEST: tuple[Rule, ...] = (
+    Rule("*", "*/proc:ip_vs_conn*/entry", "7.3 lists a dead template with its virtual port; 6.1 and ours show FFFF there",
+         lambda stock, ours: " FFFF " in f"{stock}{ours}"),
+    Rule("persistent_on_the_last_port?", "*", "7.3 takes every template with port 65535 for dead, so it keeps no client"),
+    Rule("random_packets_005", "*", "before 7.3.8, lblc keeps using a server that is above its upper threshold"),
+)

@@ -73,9 +73,9 @@ def label(record: dict) -> str:
     return record["op"]
 
 
-def accepted(case: str, difference, used: set):
+def accepted(case: str, difference, used: set, rules=RULES):
     place, stock, ours = difference
-    for rule in RULES:
+    for rule in rules:
         if (fnmatch.fnmatchcase(case, rule.cases) and fnmatch.fnmatchcase(place, rule.place)
                 and rule.allows(stock, ours)):
             used.add(rule)
@@ -83,7 +83,7 @@ def accepted(case: str, difference, used: set):
     return None
 
 
-def compare(stock: dict, ours: dict, out=sys.stdout, most: int = 6) -> int:
+def compare(stock: dict, ours: dict, out=sys.stdout, most: int = 6, rules=RULES) -> int:
     """Prints the report and returns the number of cases that differ."""
     used, bad, excused = set(), 0, 0
     for name in [*stock, *(name for name in ours if name not in stock)]:
@@ -92,12 +92,12 @@ def compare(stock: dict, ours: dict, out=sys.stdout, most: int = 6) -> int:
             bad += 1
             continue
         found = Comparison(stock[name], ours[name]).found
-        left = [difference for difference in found if accepted(name, difference, used) is None]
+        left = [difference for difference in found if accepted(name, difference, used, rules) is None]
         excused += len(found) - len(left)
         if left:
             bad += 1
             report(name, left, stock[name], most, out)
-    for rule in RULES:
+    for rule in rules:
         if rule not in used:
             print(f"accepted difference never seen: {rule.cases} {rule.place} ({rule.reason})", file=out)
     print(f"{len(stock)} cases compared, {bad} differ, {excused} accepted differences", file=out)

@@ -24,6 +24,7 @@ HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 
 import compare  # noqa: E402  (the path comes first)
+from accepted import ON_NEWEST, RULES  # noqa: E402
 
 LAB = HERE.parent / "lab"
 RETRIES = 2
@@ -48,9 +49,9 @@ def transcribe(ipvs: str, kernel: str, patterns: list[str], target: Path, timeou
     return compare.load(target)
 
 
-def differing(stock: dict, ours: dict) -> list[str]:
+def differing(stock: dict, ours: dict, rules) -> list[str]:
     return [name for name in {**stock, **ours} if name not in stock or name not in ours
-            or any(compare.accepted(name, difference, set()) is None
+            or any(compare.accepted(name, difference, set(), rules) is None
                    for difference in compare.Comparison(stock[name], ours[name]).found)]
 
 
@@ -80,7 +81,8 @@ def run(options, folder: Path) -> int:
             return (one.result() if one else {name: known[name] for name in ours if name in known}), ours
 
     stock, ours = both(options.only, 0, compare.load(options.stock) if options.stock else None)
-    suspects = differing(stock, ours)
+    rules = RULES + (ON_NEWEST if options.kernel == "new" else ())
+    suspects = differing(stock, ours, rules)
     print(f"{len(stock)} cases, {len(suspects)} to look at again", flush=True)
     settled: list[str] = []
     for turn in range(1, RETRIES + 1):
@@ -89,11 +91,11 @@ def run(options, folder: Path) -> int:
         again = both(suspects, turn)
         stock.update(again[0])
         ours.update(again[1])
-        remaining = differing(*again)
+        remaining = differing(*again, rules)
         settled += [name for name in suspects if name not in remaining]
         suspects = remaining
     text = io.StringIO()
-    bad = compare.compare(stock, ours, text)
+    bad = compare.compare(stock, ours, text, rules=rules)
     print(text.getvalue())
     if settled:
         print("agreed only when run again: " + " ".join(settled))

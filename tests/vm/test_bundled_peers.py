@@ -36,7 +36,7 @@ clients = (str(ipaddress.ip_address("10.99.0.0") + n) for n in itertools.count(1
 def packet_socket(node, protocol: int = 0) -> socket.socket:
     one = node.in_namespace(lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(protocol)))
     one.bind(("eth0", protocol))
-    one.settimeout(20)
+    one.settimeout(100)  # the debug kernel needs long to work off what was sent
     return one
 
 
