@@ -93,15 +93,14 @@ def test_an_unfinished_run_is_refused(tmp_path):
         compare.load(tmp_path / "t.json")
 
 
-def test_an_accepted_difference_is_counted_and_a_stale_one_is_named(monkeypatch):
+def test_an_accepted_difference_is_counted_and_a_stale_one_is_named():
     rules = (accepted.Rule("a", "*/errno", "for the test", lambda stock, ours: ours == "EPERM"),
              accepted.Rule("*", "*/nothing", "never"))
-    monkeypatch.setattr(compare, "RULES", rules)
     text = io.StringIO()
-    assert compare.compare({"a": transcript()}, {"a": transcript(errno="EPERM")}, text) == 0
+    assert compare.compare({"a": transcript()}, {"a": transcript(errno="EPERM")}, text, rules=rules) == 0
     assert "1 accepted differences" in text.getvalue() and "never seen: * */nothing" in text.getvalue()
-    assert compare.compare({"a": transcript()}, {"a": transcript(errno="EINVAL")}, io.StringIO()) == 1
-    assert compare.compare({"b": transcript()}, {"b": transcript(errno="EPERM")}, io.StringIO()) == 1
+    assert compare.compare({"a": transcript()}, {"a": transcript(errno="EINVAL")}, io.StringIO(), rules=rules) == 1
+    assert compare.compare({"b": transcript()}, {"b": transcript(errno="EPERM")}, io.StringIO(), rules=rules) == 1
 
 
 def test_a_nested_flag_in_an_answer_is_seen():
