@@ -62,7 +62,7 @@ def asked(load) -> dict:
 def measure(reloads: int, tell=lambda number: None) -> dict:
     with Cluster(CLUSTER) as cluster:
         for server in cluster.with_role(topology.SERVER):
-            server.start("web", ["lab-load", "echo", "--listen", f"0.0.0.0:{PORT}", "--id", server.name])
+            server.serve("web", f"0.0.0.0:{PORT}")
         director = Director(cluster["d1"], config(cluster, 0)).start()
         director.wait_routers("master")
         wait_for(lambda: set(director.servers("web").values()) == {"up"}, 30, "both servers are up")

@@ -63,7 +63,7 @@ def soak(seconds: float, interval: str, hogs: int) -> dict:
     with Cluster(topology.dr(directors=2, servers=0)) as cluster:
         d1, d2, client = cluster["d1"], cluster["d2"], cluster["c1"]
         client.run(["ip", "route", "add", "local", SERVERS, "dev", "lo"])
-        client.start("servers", ["lab-load", "echo", "--listen", f"0.0.0.0:{PORT}", "--id", "servers"])
+        client.serve("servers", f"0.0.0.0:{PORT}")
         for node in (d1, d2):
             node.run(["ip", "route", "add", SERVERS, "via", client.address()])
         first = Director(d1, config(cluster.topology, 150, interval, 0)).start()

@@ -41,8 +41,7 @@ def cluster(make_cluster):
         for address in (VIP, VIP6):  # as the guide says
             cluster[name].run(["ip", "route", "add", "local", address, "dev", "lo"])
     for name in ("s1", "s2"):
-        cluster[name].web = cluster[name].start("web", ["lab-load", "echo", "--listen", "0.0.0.0:80", "--listen", "[::]:80",
-                                                          "--id", name])
+        cluster[name].web = cluster[name].serve("web", "0.0.0.0:80", "[::]:80")
     return cluster
 
 

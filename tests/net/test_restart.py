@@ -209,8 +209,7 @@ def test_the_checks_go_on_with_the_health_they_had(site, end):
     before = {f"{S1}:80": "up", f"{S2}:80": "down"}
     director.wait_servers("site", before)
     site["s1"].kill_all()
-    site["s2"].start("web", ["lab-load", "echo", "--listen", "0.0.0.0:80", "--id", "s2"])
-    wait_for(lambda: site["d1"].run(["curl", "-s", S2], check=False).stdout == "s2\n", 10, "the second server answers")
+    site["s2"].serve("web", "0.0.0.0:80")
     end(director)
     director.start()
     runs = lambda: [server["checks"][0]["runs"] for each in director.status().get("services", []) for server in each["servers"]]  # noqa: E731

@@ -56,7 +56,7 @@ def test_a_stepped_clock_moves_nothing(make_cluster):
     host = cluster["c1"]
     host.run(["ip", "address", "add", "10.77.0.250/24", "dev", "eth0"])
     step(-DAY)
-    host.start("web", ["lab-load", "echo", "--listen", "0.0.0.0:80", "--id", "web"])
+    host.serve("web", "0.0.0.0:80")
     first.wait_servers("web", {"10.77.0.250:80": "up"})  # and so do checks
     step(DAY)
     first.die()

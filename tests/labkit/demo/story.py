@@ -206,7 +206,7 @@ class Story:
     # --- what the chapters are made of
 
     def _start_web(self, name: str) -> None:
-        self.cluster[name].start("web", ["lab-load", "echo", "--listen", f"0.0.0.0:{PORT}", "--id", name])
+        self.cluster[name].serve("web", f"0.0.0.0:{PORT}")
 
     def _kill_web(self, name: str) -> None:
         self.cluster[name].kill_all()
