@@ -17,6 +17,7 @@ find_package(fmt REQUIRED)
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # the tree has none, and clang would need another program to find that out
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0) # where CMAKE_UNITY_BUILD is on: a target is one unit
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
@@ -38,7 +39,7 @@ target_compile_options(lvs_options INTERFACE
     $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>) # std::stable_sort of libstdc++ 12 under clang 19
 target_compile_definitions(lvs_options INTERFACE LVSD_VERSION="${PROJECT_VERSION}")
 if(CMAKE_UNITY_BUILD)
-    target_compile_options(lvs_options INTERFACE -Wno-subobject-linkage) # a file's own types are in an "included" file
+    target_compile_options(lvs_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>) # own types are in an "included" file
 endif()
 if(LVSD_PCH)
     target_compile_options(lvs_options INTERFACE -Wno-error=invalid-pch) # the compiler then reads the headers
@@ -46,7 +47,9 @@ endif()
 if(LVSD_SANITIZE)
     # A null pointer and a place outside an object are ASan's to find; looking twice makes the compiler a fifth slower.
     target_compile_options(lvs_options INTERFACE -fsanitize=${LVSD_SANITIZE} -fno-sanitize=null,object-size
-        -fno-omit-frame-pointer -fno-sanitize-recover=all)
+        -fno-omit-frame-pointer -fno-sanitize-recover=all
+        $<$<CXX_COMPILER_ID:Clang>:-fsanitize-ignorelist=${PROJECT_SOURCE_DIR}/tests/ubsan-ignore.txt>)
+    target_compile_definitions(lvs_options INTERFACE LVSD_SANITIZED)
     target_link_options(lvs_options INTERFACE -fsanitize=${LVSD_SANITIZE})
 endif()
 if(LVSD_FUZZ)
@@ -75,7 +78,8 @@ function(lvs_precompile name)
     cmake_parse_arguments(PARSE_ARGV 1 P "" "" "LIBS;OPTIONS;HEADERS")
     add_library(${name} STATIC EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/tests/precompiled.cpp)
     target_link_libraries(${name} PRIVATE lvs_options ${P_LIBS})
-    target_compile_options(${name} PRIVATE ${P_OPTIONS} -fpch-preprocess)
+    target_compile_options(${name} PRIVATE ${P_OPTIONS} $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>
+        "$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>") # both let ccache keep the result
     target_precompile_headers(${name} PRIVATE ${P_HEADERS} <algorithm> <array> <chrono> <deque> <expected> <functional>
         <map> <memory> <optional> <set> <span> <string> <system_error> <unordered_map> <variant> <vector>)
 endfunction()

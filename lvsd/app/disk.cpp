@@ -95,10 +95,10 @@ void DiskWatch::look_soon() {
 
 // Also asks the kernel to tell of changes in the folders.
 DiskWatch::Marks DiskWatch::marks_of(const Question& about, const Compared* compared) {
-    constexpr std::uint32_t kChanges = IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE;
+    constexpr std::uint32_t kFileReplaced = IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE;
     Marks out;
     const auto watch = [&about](const std::filesystem::path& folder) {
-        (void)::inotify_add_watch(about.kernel->get(), folder.empty() ? "." : folder.c_str(), kChanges);
+        (void)::inotify_add_watch(about.kernel->get(), folder.empty() ? "." : folder.c_str(), kFileReplaced);
     };
     const auto add = [&](const std::string& name) {
         struct stat file {};

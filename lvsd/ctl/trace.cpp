@@ -38,7 +38,8 @@ std::optional<std::uint8_t> persistence_of(const std::vector<std::string_view>& 
     if (fields.end() - word < 3) return std::nullopt;
     const auto mask = from_hex<std::uint32_t>(word[2]).value_or(0);
     // With IPv6 the kernel keeps the length itself, and turns its bytes round like those of a mask.
-    return static_cast<std::uint8_t>(family == Family::ipv6 ? htonl(mask) : std::popcount(mask));
+    return family == Family::ipv6 ? static_cast<std::uint8_t>(htonl(mask))
+                                  : static_cast<std::uint8_t>(std::popcount(mask));
 }
 
 // "-> 0A4E000B:0050 Masq 1 0 0"

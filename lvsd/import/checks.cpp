@@ -43,9 +43,8 @@ std::string text_of_hex(std::string_view text) {
 
 class CheckImporter {
 public:
-    CheckImporter(const Defaults& defaults, std::uint16_t port, const Globals& globals, const Target& target,
-                  Draft& draft)
-        : defaults_(defaults), port_(port), globals_(globals), target_(target), draft_(draft) {}
+    CheckImporter(const Defaults& defaults, std::uint16_t port, const Target& target, Draft& draft)
+        : defaults_(defaults), port_(port), target_(target), draft_(draft) {}
 
     std::vector<model::Check> read(const Statement& statement, const CheckTimes& outer) {
         check_.kind = defaults_.kind;
@@ -72,7 +71,7 @@ private:
     }
 
     Handlers socket_handlers() {
-        const auto address = [this](std::optional<IpAddress>& into) {
+        const auto address = [](std::optional<IpAddress>& into) {
             return [&into](const Statement& s) { into = IpAddress::parse(s.value()); };
         };
         const auto port = [this](const Statement& s) {
@@ -216,7 +215,6 @@ private:
 
     const Defaults& defaults_;
     std::uint16_t port_;
-    const Globals& globals_;
     const Target& target_;
     Draft& draft_;
     model::Check check_;
@@ -246,7 +244,7 @@ Handlers time_handlers(CheckTimes& times, const Target& target, Draft& draft) {
 }
 
 std::vector<model::Check> checks_in(const Statement& server, const CheckTimes& times, std::uint16_t port,
-                                    const Globals& globals, const Target& target, Draft& draft) {
+                                    const Target& target, Draft& draft) {
     std::vector<model::Check> out;
     for (const auto& statement : server.block) {
         const auto defaults = std::ranges::find(kKinds, statement.keyword(), &Defaults::word);
@@ -255,7 +253,7 @@ std::vector<model::Check> checks_in(const Statement& server, const CheckTimes& t
             draft.warn(statement.place, target, fmt::format("{} has no counterpart and is left out", defaults->word));
             continue;
         }
-        for (auto& check : CheckImporter(*defaults, port, globals, target, draft).read(statement, times))
+        for (auto& check : CheckImporter(*defaults, port, target, draft).read(statement, times))
             if (std::ranges::find(out, check) == out.end()) out.push_back(std::move(check));
     }
     return out;

@@ -108,7 +108,7 @@ struct CheckTimes {
 [[nodiscard]] Handlers time_handlers(CheckTimes& times, const Target& target, Draft& draft);
 // The checks of a real_server block; `port` is the server's.
 [[nodiscard]] std::vector<model::Check> checks_in(const Statement& server, const CheckTimes& times, std::uint16_t port,
-                                                  const Globals& globals, const Target& target, Draft& draft);
+                                                  const Target& target, Draft& draft);
 [[nodiscard]] bool is_check(std::string_view keyword);  // "TCP_CHECK"
 
 }  // namespace lvs::import_from

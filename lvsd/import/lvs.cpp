@@ -293,7 +293,7 @@ private:
         each_statement(s, handlers, target_, draft_);
         if (server->lower_threshold > server->upper_threshold) server->lower_threshold = 0;
         inhibited_ += inhibits ? 1U : 0U;
-        server->checks = checks_in(s, times.over(times_), server->address.port, globals_, target_, draft_);
+        server->checks = checks_in(s, times.over(times_), server->address.port, target_, draft_);
         const auto port = parse_port(s.word(2)).value_or(0);
         for (auto& check : server->checks)
             if (forward != Forward::nat && port != 0 && port != server->address.port && !check.port) check.port = port;

@@ -104,7 +104,7 @@ constexpr std::array kAllowed{
     SCMP_SYS(exit), SCMP_SYS(exit_group), SCMP_SYS(rt_sigreturn), SCMP_SYS(rt_sigprocmask), SCMP_SYS(rt_sigaction),
     SCMP_SYS(sigaltstack), SCMP_SYS(getpid), SCMP_SYS(gettid), SCMP_SYS(tgkill)};
 
-#ifdef __SANITIZE_ADDRESS__
+#ifdef LVSD_SANITIZED
 constexpr bool kSanitized = true;  // UBSan asks through a pipe whether an address is readable
 #else
 constexpr bool kSanitized = false;
@@ -117,10 +117,10 @@ int add_rules(scmp_filter_ctx filter, bool accepts) {
     for (const auto call : kAllowed)
         failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 0);
     for (const auto call : {SCMP_SYS(mmap), SCMP_SYS(mprotect)})
-        failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 1, SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_EXEC, 0));
+        failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 1, scmp_arg_cmp{2, SCMP_CMP_MASKED_EQ, PROT_EXEC, 0});
     for (const auto family : {AF_INET, AF_INET6})
         failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(socket), 1,
-                                   SCMP_A0(SCMP_CMP_EQ, static_cast<scmp_datum_t>(family)));
+                                   scmp_arg_cmp{0, SCMP_CMP_EQ, static_cast<scmp_datum_t>(family), 0});
     return failed;
 }
 

@@ -24,6 +24,7 @@ GROUPS = {
         "libssl-dev", "libfmt-dev", "libcli11-dev", "libgtest-dev", "libgmock-dev", "libcap-dev", "libseccomp-dev",
         "libnghttp2-dev", "libpcre2-dev", "libncurses-dev",
     ),
+    "sanitized": ("clang-19", "libclang-rt-19-dev", "lld-19"),
     "vm": ("qemu-system-x86", "g++", "kmod", "zstd"),
     "cluster": ("iproute2", "iputils-ping", "procps"),
     "module": ("make", "gcc", "kmod", "xz-utils", "libelf-dev"),

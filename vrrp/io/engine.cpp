@@ -238,7 +238,7 @@ void Engine::receive(AdvertPort& port) {
             count(packet.error());
             continue;
         }
-        const auto vrid = packet->message.size() > 1 ? packet->message[1] : 0;
+        const std::size_t vrid = packet->message.size() > 1 ? packet->message[1] : 0U;
         Instance* instance = port.by_vrid[vrid];
         if (instance != nullptr) {
             packet->envelope.minimum_ttl = minimum_ttl(instance->policy(), packet->envelope.source);

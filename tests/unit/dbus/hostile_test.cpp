@@ -115,7 +115,7 @@ TEST_F(DbusHostile, UnreadAnswersDoNotPileUp) {
     }
     const auto after = resident_bytes();
     const auto grown = after - std::min(after, before);
-#ifdef __SANITIZE_ADDRESS__
+#ifdef LVSD_SANITIZED
     constexpr std::size_t kAnswersMax = kRequests / 4;  // the sanitizer keeps what was freed for a while
 #else
     constexpr std::size_t kAnswersMax = 10;

@@ -59,7 +59,7 @@ long milliseconds(std::chrono::nanoseconds span) {
 }
 
 // Bounds on time hold for what is shipped: optimised and without sanitizers.
-#if defined(__OPTIMIZE__) && !defined(__SANITIZE_ADDRESS__)
+#if defined(__OPTIMIZE__) && !defined(LVSD_SANITIZED)
 constexpr bool kTimed = true;
 #else
 constexpr bool kTimed = false;

@@ -263,7 +263,7 @@ TEST(Rfc5227_2_1_1, AProbeClaimsNothingAndAnAnswerDoes) {
     EXPECT_EQ(parse_claim(announcement), (Claim{address, mac}));
     for (std::size_t size = 0; size < announcement.size(); ++size)
         EXPECT_EQ(parse_claim(std::span(announcement).first(size)), std::nullopt) << size;
-    for (const std::size_t place : {12, 14, 16, 18, 19, 20, 21}) {
+    for (const std::size_t place : {12U, 14U, 16U, 18U, 19U, 20U, 21U}) {
         auto wrong = announcement;
         wrong.at(place) ^= 0x40U;
         EXPECT_EQ(parse_claim(wrong), std::nullopt) << place;
