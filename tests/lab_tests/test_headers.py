@@ -8,7 +8,7 @@ import pytest
 
 from labkit import kernels, modules
 
-LAB = {"beside": True}
+LAB = {"when": "long", "beside": True}
 COMMAND = Path(__file__).resolve().parents[1] / "lab"
 MODULE = """
 #include <linux/module.h>

@@ -28,22 +28,26 @@ def test_status_and_streams_come_through_apart():
     assert done.stderr.endswith("to stderr\n")
 
 
+@pytest.mark.long
 def test_a_commands_signal_is_its_status():
     assert lab_run("sh", "-c", "kill -KILL $$").returncode == 128 + signal.SIGKILL
 
 
+@pytest.mark.long
 def test_a_command_that_is_not_there():
     done = lab_run("no-such-command")
     assert done.returncode == 127
     assert "cannot run no-such-command" in done.stderr
 
 
+@pytest.mark.long
 def test_directory_environment_and_arguments_are_the_callers(tmp_path):
     done = lab_run("sh", "-c", 'pwd; printf "%s\\n" "$LAB_TEST" "$1" "$2"', "sh", "two words", "", cwd=tmp_path,
                    LAB_TEST="a value = with signs\nand lines")
     assert done.stdout == f"{tmp_path}\na value = with signs\nand lines\ntwo words\n\n"
 
 
+@pytest.mark.long
 def test_a_large_input_and_output_come_through_whole():
     text = "".join(f"{number}\n" for number in range(500_000))
     done = lab_run("cat", input=text)
@@ -51,6 +55,7 @@ def test_a_large_input_and_output_come_through_whole():
     assert done.stdout == text
 
 
+@pytest.mark.long
 def test_what_a_command_leaves_running_does_not_hold_it_up():
     done = lab_run("sh", "-c", "sleep 1000 & echo gone on")
     assert (done.returncode, done.stdout) == (0, "gone on\n")
@@ -66,6 +71,7 @@ def test_changes_are_gone_except_in_a_shared_directory(tmp_path):
     assert not (tmp_path / "file").exists()
 
 
+@pytest.mark.long
 def test_too_long_is_124():
     done = lab_run("sleep", "1000", options=["--timeout", "10"])
     assert done.returncode == 124
@@ -85,18 +91,21 @@ def test_a_machine_that_ends_without_a_report_is_a_failure():
     assert "the machine ended while the command ran" in done.stderr
 
 
+@pytest.mark.long
 def test_a_machine_that_cannot_boot_is_a_failure():
     done = lab_run("true", options=["--memory", "64", "--timeout", "8"])
     assert done.returncode in (124, 125)
     assert done.stderr.count("lab: ") >= 1
 
 
+@pytest.mark.long
 def test_one_cpu_and_counted_instructions():
     done = lab_run("nproc", options=["--icount"])
     assert (done.returncode, done.stdout) == (0, "1\n")
 
 
 @pytest.mark.parametrize("kernel", kernels.RELEASED)
+@pytest.mark.long(unless=["6.1"])
 def test_the_kernel_asked_for_outlives_stale_breakpoints(kernel):
     """Without the module of guest/emulator, some runs with two CPUs end in "Oops: int3"."""
     done = lab_run("sh", "-c", "uname -r; cat /sys/module/lab_emulator/parameters/survived", options=("--kernel", kernel))
@@ -106,11 +115,13 @@ def test_the_kernel_asked_for_outlives_stale_breakpoints(kernel):
 
 
 @pytest.mark.parametrize("ipvs, loaded", [("stock", "yes"), ("none", "no")])
+@pytest.mark.long
 def test_ipvs_is_loaded_as_asked(ipvs, loaded):
     done = lab_run("sh", "-c", "test -e /proc/net/ip_vs && echo yes || echo no", options=["--ipvs", ipvs])
     assert done.stdout.strip() == loaded
 
 
+@pytest.mark.long
 def test_systemd_brings_the_system_bus():
     done = lab_run("sh", "-c", "cat /proc/1/comm; busctl --system list --no-pager | grep -c '^org.freedesktop.DBus '",
                    options=["--systemd"])
@@ -130,6 +141,7 @@ def test_a_cache_that_cannot_be_written_says_so():
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+@pytest.mark.long
 def test_an_interrupted_run_leaves_no_machine(number):
     running = subprocess.Popen([LAB, "run", "--ipvs", "none", "--", "sh", "-c", "echo up; sleep 1000"],
                                stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, stdin=subprocess.DEVNULL)

@@ -57,10 +57,11 @@ def _modules(name: str) -> None:
 def main() -> int:
     priority.lower()  # the tests measure times
     try:
-        for name in kernels.RELEASED:
+        long = "--long" in sys.argv
+        for name in kernels.RELEASED if long else kernels.ALWAYS:
             _modules(name)
         cleanroot.ensure(kernels.of(releases.here()))
-        if "--long" in sys.argv:
+        if long:
             _modules("debug")
     except LabError as error:
         say(str(error))

@@ -3,6 +3,9 @@
 one JSON object per line after a marker, so that a run that is cut off (a kernel that panics) still says where.
 
 It also ends a test that takes longer than 120 s, or than @pytest.mark.limit(SECONDS) allows.
+
+With --leave-out-long it does not run a test that has @pytest.mark.long. @pytest.mark.long(unless=["rr", "mh"]) still runs
+the variants with these ids.
 """
 
 import json
@@ -29,11 +32,32 @@ class TookTooLong(BaseException):
     """No Exception, and above all no OSError: what waits takes those for "not yet", or for the end of what it reads."""
 
 
+def pytest_addoption(parser):
+    parser.addoption("--leave-out-long", action="store_true", help="do not run the tests that are marked long")
+
+
 def pytest_configure(config):
+    config.addinivalue_line("markers", "long(unless): only `lab test --long` runs the test, but for these variants")
     config.addinivalue_line("markers", "limit(seconds): end the test after so many seconds instead of 120")
     # A shell gives what it runs in the background SIGINT ignored, and everybody started from there inherits it: a test
     # that interrupts somebody would wait in vain.
     signal.signal(signal.SIGINT, signal.default_int_handler)
+
+
+def pytest_collection_modifyitems(config, items):
+    if not config.getoption("--leave-out-long"):
+        return
+    ids = {item.nodeid for item in items}
+    left_out = []
+    for item in items:
+        if mark := item.get_closest_marker("long"):
+            kept = {f"{item.nodeid.partition('[')[0]}[{variant}]" for variant in mark.kwargs.get("unless", ())}
+            if unknown := kept - ids:
+                raise pytest.UsageError(f"long(unless=...) names a variant that does not exist: {min(unknown)}")
+            if item.nodeid not in kept:
+                left_out.append(item)
+    items[:] = [item for item in items if item not in left_out]
+    _tell(kind="left out", ids=[item.nodeid for item in left_out])
 
 
 def pytest_collection_finish(session):

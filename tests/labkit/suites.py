@@ -15,6 +15,7 @@ from .paths import LOGS, ROOT
 
 MARK = "@lab "  # begins a message of pytest_lab.py, which this module must not import: pytest may not be there yet
 SKIPPED_STATUS = 77
+WHEN = ("quick", "whole", "long")  # the kinds of run; each includes the tests of those before it
 MAX_PATTERN = 60_000  # of one command line argument; the kernel's limit is 128 KiB
 
 
@@ -23,18 +24,19 @@ def _result(suite: str, name: str, outcome: str, seconds: float, text: str = "")
     return Result(f"{suite}/{name}", outcome, seconds, text)
 
 
-def _is_slow(test: dict) -> bool:
-    return any(item["name"] == "LABELS" and "slow" in item["value"] for item in test.get("properties", ()))
+def _when(test: dict) -> str:
+    labels = next((item["value"] for item in test.get("properties", ()) if item["name"] == "LABELS"), ())
+    return next((when for when in WHEN if when in labels), "quick")
 
 
-def ctest_suite(suite: str, directory: Path, tally, wanted, quick: bool = False) -> None:
-    """Programs of GoogleTest as wholes, the rest by ctest; with `quick`, what is labelled slow waits for the whole run."""
+def ctest_suite(suite: str, directory: Path, tally, wanted, when: str = "whole") -> None:
+    """Runs each GoogleTest program as a whole, and the other tests with ctest. A label names the run that a test waits for."""
     if not (directory / "CTestTestfile.cmake").exists():
         return
     listed = subprocess.run(["ctest", "--test-dir", directory, "--show-only=json-v1"], stdout=subprocess.PIPE,
                             text=True, check=True)
-    tests = json.loads(listed.stdout)["tests"]
-    meant = [test for test in tests if not (quick and _is_slow(test)) and wanted.search(f"{suite}/{test['name']}")]
+    named = [test for test in json.loads(listed.stdout)["tests"] if wanted.search(f"{suite}/{test['name']}")]
+    meant = [test for test in named if tally.admits(f"{suite}/{test['name']}", _when(test), when)]
     gtest.run([test for test in meant if gtest.filter_of(test)], lambda *result: tally.add(_result(suite, *result)))
     selected = [test["name"] for test in meant if not gtest.filter_of(test)]
     for chunk in _chunks(selected):
@@ -129,6 +131,9 @@ class PytestRun:
         message = json.loads(rest)
         if message["kind"] == "collected":
             self.open = dict.fromkeys(message["ids"], 0.0)
+        elif message["kind"] == "left out":
+            for name in message["ids"]:
+                self.tally.leave_out(f"{self.suite}/{_short(name)}", "long")
         elif message["kind"] == "begun":
             self.running = message["id"]
         elif message["kind"] == "ended":
@@ -154,10 +159,10 @@ def _short(name: str) -> str:
     return re.sub(r"^tests/\w+/", "", name)
 
 
-def pytest_suite(suite: str, files: list[Path], tally, wanted, command, environment) -> None:
+def pytest_suite(suite: str, files: list[Path], tally, wanted, when: str, command, environment) -> None:
     """Runs the files as one. command(arguments) gives the command line, which may be one that boots a machine."""
     names = [str(file.relative_to(ROOT)) for file in files]
-    arguments = names
+    arguments = names if when == "long" else ["--leave-out-long", *names]
     if wanted.pattern:
         arguments = [test for name in names for test in _collect(name, suite, wanted, environment)]
         if not arguments:

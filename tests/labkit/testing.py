@@ -6,15 +6,16 @@
     net    pytest in tests/net: real programs in namespaces of this machine, no IPVS
     vm     pytest in tests/vm, inside virtual machines. A file may say what it needs, as a literal:
            LAB = {"kernels": ["6.1"], "systemd": True, "ipvs": "bundled", "cpus": 1, "memory": 2048, "icount": True,
-           "timeout": 900}; "new" is the newest kernel of Debian's backports, and files that do not name kernels run on 6.1,
-           and with --long or a pattern on 6.12, too; files that need the same share a machine, and its time is the sum of
+           "timeout": 900}; "new" is the newest kernel of Debian's backports, and files that do not name kernels run on 6.1
+           and 6.12; 6.12 is booted with --long or a pattern only; files that need the same share a machine, and its time is the sum of
            theirs. Files for {"kernels": ["debug"]} come last
     lab    pytest in tests/lab_tests: tests of the lab itself that boot machines
 
 A file of pytest that says LAB = {"when": "long"} takes many minutes and is run with --long only; one of net that says
 "when": "whole" takes more than some seconds and waits for the whole run, and one that says "alone": True as well is not
 run beside the units: it measures times. A file of lab that says "beside": True measures no time. It runs beside the
-other machines, and so does a machine that counts instructions. A run that leaves files out says so.
+other machines, and so does a machine that counts instructions. A single test waits for --long with
+@pytest.mark.long, or with the label "long" in ctest. A run names everything that it leaves out.
 
 A test's id is SUITE/NAME; the pattern is searched in it. Logs are kept in build/test-logs.
 """
@@ -35,7 +36,7 @@ from . import ahead, build, debug_kernel, kernels, packages
 from .child import GIVES_WAY, side_by_side
 from .paths import BUILD, CACHE, LOGS, ROOT, TESTS, bin_dir
 from .say import LabError, tail
-from .suites import ctest_suite, lint_suite, pytest_suite
+from .suites import WHEN, ctest_suite, lint_suite, pytest_suite
 
 SLOWEST = 12  # files that the summary names
 EXPLAINED = 5  # failures: with no more than these, the summary repeats their last lines
@@ -59,7 +60,21 @@ class Tally:
 
     def __init__(self):
         self.results: list[Result] = []
+        self.left_out: set[str] = set()
         self.lock = threading.Lock()
+
+    def admits(self, name: str, waits_for: str, when: str) -> bool:
+        """Whether a run of the kind `when` includes this test or file. If not, it is named as left out."""
+        if WHEN.index(waits_for) <= WHEN.index(when):
+            return True
+        self.leave_out(name, waits_for)
+        return False
+
+    def leave_out(self, name: str, waits_for: str) -> None:
+        with self.lock:
+            if name not in self.left_out:
+                self.left_out.add(name)
+                print(f"left out  {name}: tests/lab test{' --long' if waits_for == 'long' else ''}", flush=True)
 
     def add(self, result: Result) -> None:
         with self.lock:
@@ -89,6 +104,8 @@ class Tally:
             files[result.id.partition("::")[0]] += result.seconds
         slowest = ", ".join(f"{name} {spent:.0f} s" for name, spent in files.most_common(SLOWEST) if spent >= 60)
         print(f"\nin {seconds:.0f} s" + (f"; the slowest: {slowest}" if slowest else ""))
+        if self.left_out:
+            print(f"{len(self.left_out)} files and tests were left out; tests/lab test --long runs them")
         for result in failed:
             print(f"FAILED  {result.id}")
             if len(failed) <= EXPLAINED:
@@ -111,7 +128,7 @@ def run(quick: bool, long: bool, pattern: str) -> int:
     tally = Tally()
     when = "quick" if quick else "long" if long or pattern.startswith("vm-debug") else "whole"
     suites = [suite for suite in (QUICK if quick else (*SUITES, "debug")) if _may_match(pattern, suite)]
-    packages.ensure("build", "cluster", "test", *(FOR_ALL if set(suites) - set(QUICK) else ()),
+    packages.ensure("build", "sanitized", "cluster", "test", *(FOR_ALL if set(suites) - set(QUICK) else ()),
                     *(["clients"] if long and "vm" in suites else ()))
     with ahead.making(_environment(), long) if not quick and not pattern else nullcontext() as ahead_of_it:
         if build.has_sources():
@@ -187,7 +204,7 @@ class _Units:
 
 
 def _unit(tally: Tally, wanted, when: str) -> None:
-    ctest_suite("unit", BUILD / "asan", tally, wanted, when == "quick")
+    ctest_suite("unit", BUILD / "asan", tally, wanted, when)
 
 
 def _lint(tally: Tally, wanted, _) -> None:
@@ -195,16 +212,16 @@ def _lint(tally: Tally, wanted, _) -> None:
 
 
 def _net(tally: Tally, wanted, when: str) -> None:
-    _natively("net", [file for file in _files("net", when) if not needs_of(file).get("alone")], tally, wanted)
+    _natively("net", [file for file in _files("net", when, tally) if not needs_of(file).get("alone")], tally, wanted, when)
 
 
 def _net_alone(tally: Tally, wanted, when: str) -> None:
-    _natively("net", [file for file in _files("net", when, say=False) if needs_of(file).get("alone")], tally, wanted)
+    _natively("net", [file for file in _files("net", when, tally) if needs_of(file).get("alone")], tally, wanted, when)
 
 
 def _lab(tally: Tally, wanted, when: str, beside: bool = False) -> None:
-    files = _files("lab_tests", when, say=not beside)
-    _natively("lab", [file for file in files if _runs_beside(file) == beside], tally, wanted)
+    files = _files("lab_tests", when, tally)
+    _natively("lab", [file for file in files if _runs_beside(file) == beside], tally, wanted, when)
 
 
 def _runs_beside(file: Path) -> bool:
@@ -215,51 +232,50 @@ def _priority(file: Path) -> tuple:
     return GIVES_WAY if _runs_beside(file) else ()
 
 
-def _natively(suite: str, files: list[Path], tally: Tally, wanted) -> None:
+def _natively(suite: str, files: list[Path], tally: Tally, wanted, when: str) -> None:
     for file in files:
-        pytest_suite(suite, [file], tally, wanted, lambda arguments: [*_priority(file), *_python_command(arguments)],
+        pytest_suite(suite, [file], tally, wanted, when, lambda arguments: [*_priority(file), *_python_command(arguments)],
                      _environment())
 
 
 def _vm(tally: Tally, wanted, when: str, beside: bool = False) -> None:
-    usual = kernels.DEBIAN if when == "long" or wanted.pattern else kernels.DEBIAN[:1]
-    for kernel in () if beside else kernels.DEBIAN[len(usual):]:
-        print(f"left out  the second run of most of tests/vm, on {kernel}: tests/lab test --long", flush=True)
-    chosen = [file for file in _files("vm", when, say=not beside) if _runs_beside(file) == beside]
-    for machine, files in machines(chosen, kernels.RELEASED, usual).items():
-        _in_machine(tally, wanted, machine, files)
+    booted = [kernel for kernel in kernels.RELEASED
+              if kernel in kernels.ALWAYS or wanted.pattern or tally.admits(f"tests/vm on {kernel}", "long", when)]
+    chosen = [file for file in _files("vm", when, tally) if _runs_beside(file) == beside]
+    for machine, files in machines(chosen, booted).items():
+        _in_machine(tally, wanted, when, machine, files)
 
 
 def _debug(tally: Tally, wanted, when: str, ahead_of_it) -> None:
     """The kernel that watches comes last: a fresh machine builds it meanwhile. A run of chosen tests builds it only
     where nothing else is asked for, and says what it leaves out."""
-    for machine, files in machines(_files("vm", when, say=False), ("debug",)).items():
+    for machine, files in machines(_files("vm", when, tally), ("debug",)).items():
         if ahead_of_it:
             ahead.wait(ahead_of_it)
         if debug_kernel.is_current(CACHE / "debug") or ahead_of_it or wanted.pattern.startswith("vm-debug"):
-            _in_machine(tally, wanted, machine, files)
+            _in_machine(tally, wanted, when, machine, files)
         elif wanted.search(f"vm-debug/{files[0].name}"):
             tally.add(Result(f"vm-debug/{files[0].name}", "skipped", 0.0, "the debug kernel is not built; "
                              "`tests/lab test vm-debug` builds it, in 13 minutes of two processors"))
 
 
-def _in_machine(tally: Tally, wanted, machine: tuple, files: list[Path]) -> None:
+def _in_machine(tally: Tally, wanted, when: str, machine: tuple, files: list[Path]) -> None:
     # Python compiles the files here. The machine would take ten times as long, and forget the result.
     subprocess.run(_python_command(["--collect-only", *files]), cwd=ROOT, env=_environment(), stdout=subprocess.DEVNULL)
     timeout = sum(needs_of(file).get("timeout", TIMEOUT) for file in files)
     options = ["--kernel", machine[0], *_machine_options(dict(machine[1:])), "--timeout", str(timeout)]
-    pytest_suite(f"vm-{kernels.series(machine[0])}", files, tally, wanted,
+    pytest_suite(f"vm-{kernels.series(machine[0])}", files, tally, wanted, when,
                  lambda arguments: [*_priority(files[0]), str(TESTS / "lab"), "run", *options, "--", *_python_command(arguments)],
                  _environment())
 
 
-def machines(files: list[Path], names: tuple, usual: tuple = kernels.DEBIAN) -> dict[tuple, list[Path]]:
+def machines(files: list[Path], names) -> dict[tuple, list[Path]]:
     """The options of each machine, and the files that run in it. To boot one costs as much as a file of tests."""
     out: dict[tuple, list[Path]] = {}
     for kernel in names:
         for file in files:
             needs = needs_of(file)
-            if kernel in needs.get("kernels", usual):
+            if kernel in needs.get("kernels", kernels.DEBIAN):
                 wants = sorted(item for item in needs.items() if item[0] not in ("kernels", "when", "timeout"))
                 out.setdefault((kernel, *wants), []).append(file)
     return out
@@ -287,20 +303,11 @@ def _machine_options(needs: dict) -> list[str]:
     return options
 
 
-WHEN = ("quick", "whole", "long")  # each runs what those before it do
-
-
-def _files(directory: str, when: str, say: bool = True) -> list[Path]:
-    """The files of the run; the others are named."""
-    out = []
-    for file in sorted((TESTS / directory).glob("test_*.py")):
-        wants = needs_of(file).get("when", "quick" if directory == "net" else "whole")
-        if WHEN.index(wants) <= WHEN.index(when):
-            out.append(file)
-        elif say:
-            how = {"whole": "tests/lab test", "long": "tests/lab test --long"}[wants]
-            print(f"left out  tests/{directory}/{file.name}: {how}", flush=True)
-    return out
+def _files(directory: str, when: str, tally: Tally) -> list[Path]:
+    """The files of the run. The tally names the others."""
+    usual = "quick" if directory == "net" else "whole"
+    return [file for file in sorted((TESTS / directory).glob("test_*.py"))
+            if tally.admits(f"tests/{directory}/{file.name}", needs_of(file).get("when", usual), when)]
 
 
 def _python_command(arguments: list[str]) -> list[str]:

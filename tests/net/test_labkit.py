@@ -32,6 +32,9 @@ class Tally:
     def told(self, suite):
         return sum(name.startswith(f"{suite}/") for name, _ in self.results)
 
+    def admits(self, *_):
+        return True
+
 
 def pytest_run(*messages, status: int) -> list[tuple[str, str]]:
     tally = Tally()
@@ -449,3 +452,44 @@ def test_a_kernels_trouble_is_shown_from_its_beginning():
     text = "booted\nKernel panic - not syncing: sysrq triggered crash\n" + stack
     assert vm._lines_since_trouble(text) >= 82
     assert vm._lines_since_trouble("booted\nready") < 40
+
+
+LONG = """
+import pytest
+
+@pytest.mark.long
+def test_alone():
+    pass
+
+@pytest.mark.parametrize("name", ["a", "b"])
+@pytest.mark.long(unless=["KEPT"])
+def test_variants(name):
+    pass
+"""
+MARKED = ("::test_alone", "::test_variants[a]", "::test_variants[b]")
+
+
+@pytest.mark.parametrize("when, kept, ran, left_out", [
+    ("whole", "b", {"::test_variants[b]": "passed"}, {"::test_alone", "::test_variants[a]"}),
+    ("long", "b", dict.fromkeys(MARKED, "passed"), set()),
+    ("whole", "misspelt", dict.fromkeys(MARKED, "failed"), set())])
+def test_long_tests_are_named_and_not_counted(tmp_path, monkeypatch, when, kept, ran, left_out):
+    for module, name in ((suites, "ROOT"), (suites, "LOGS"), (testing, "ROOT"), (testing, "LOGS")):
+        monkeypatch.setattr(module, name, tmp_path)
+    (tmp_path / "test_x.py").write_text(LONG.replace("KEPT", kept))
+    tally = testing.Tally()
+    testing._natively("net", [tmp_path / "test_x.py"], tally, re.compile(""), when)
+    assert {result.id.removeprefix("net/test_x.py"): result.outcome for result in tally.results} == ran
+    assert {name.removeprefix("net/test_x.py") for name in tally.left_out} == left_out
+
+
+@pytest.mark.parametrize("when, ran", [("quick", 1), ("whole", 2), ("long", 3)])
+def test_a_label_of_ctest_names_the_run(ctest_folder, when, ran):
+    (ctest_folder / "CTestTestfile.cmake").write_text(
+        'add_test(a "true")\nadd_test(b "true")\nadd_test(c "true")\n'
+        "set_tests_properties(b PROPERTIES LABELS whole)\nset_tests_properties(c PROPERTIES LABELS long)\n")
+    tally = testing.Tally()
+    suites.ctest_suite("unit", ctest_folder, tally, re.compile(""), when)
+    names = ["unit/a", "unit/b", "unit/c"]
+    assert sorted(result.id for result in tally.results) == names[:ran]
+    assert sorted(tally.left_out) == names[ran:]

@@ -45,7 +45,7 @@ def prepare(cluster):
 
 
 def start_server(server):
-    server.start("echo", ["lab-load", "echo", "--listen", f"0.0.0.0:{PORT}", "--id", server.name])
+    server.serve("echo", f"0.0.0.0:{PORT}")
 
 
 QUICK = 'interval = "200ms", timeout = "150ms", rise = 1, fall = 2'
@@ -104,6 +104,7 @@ def settle(director, server, state):
 
 
 @pytest.mark.parametrize("scheduler", ["mh", "sh", "dh", "wlc", "rr", "lblc", "ovf"])
+@pytest.mark.long(unless=["mh", "sh", "wlc"])
 def test_no_client_is_refused_while_one_server_is_down(cluster, scheduler):
     director = start_lvsd(cluster, tcp(scheduler))
     assert connect_from_all(cluster) == 0
@@ -117,6 +118,7 @@ def test_no_client_is_refused_while_one_server_is_down(cluster, scheduler):
 
 
 @pytest.mark.parametrize("scheduler", ["mh", "sh", "dh"])
+@pytest.mark.long(unless=["dh"])
 def test_no_client_is_refused_while_the_operator_keeps_a_server_out(cluster, scheduler):
     director = start_lvsd(cluster, tcp(scheduler))
     assert connect_from_all(cluster) == 0
@@ -186,6 +188,7 @@ FLOWS = {
 
 @pytest.mark.parametrize("kind", FLOWS)
 @pytest.mark.parametrize("ending", ["process", "power"])
+@pytest.mark.long(unless=["process-udp", "process-mh", "power-persistent", "power-marked"])
 def test_a_client_without_a_connection_leaves_a_failed_server(cluster, kind, ending):
     d1 = cluster["d1"]
     if kind == "marked":
