@@ -14,16 +14,15 @@
 //   Verdict        ok, failed or unchecked, with a reason for people. "unchecked" means that this host could not run
 //                  the check (no file descriptor left). It does not change the health.
 //   HealthCounter  counts verdicts: `rise` successes in a row make a server up, `fall` failures make it down.
-//   Schedule       when a check runs: a grid with a phase that follows from the check itself, so a reload or a
-//                  restarted worker goes on at the same times, and many checks spread by themselves.
+//   Schedule       when a check runs: at a fixed interval, with a phase derived from a hash of the check. So the times
+//                  survive a reload or a restart of the worker, and many checks spread over the interval.
 //
 // A kind is one small file (tcp.cpp, http.cpp, ...) that defines its keys, its documentation and its Plan;
 // the list is in kinds.cpp. Every kind limits how much it reads from a server, and quotes the server's text in a
 // reason.
 //
-// Probes run in a process of their own (worker_main.cpp), driven by driver.hpp; wire.hpp is the language
-// between it and the daemon, client.hpp the daemon's end. Everything here belongs to one thread and is not
-// locked.
+// Probes run in a process of their own (worker_main.cpp), driven by driver.hpp. wire.hpp is the protocol between this
+// worker and the daemon, and client.hpp is the daemon's side. Everything here runs on one thread, without locks.
 //
 // Standards: RFC 9293 (TCP), 9112, 9113 (HTTP), 8446 (TLS), 5321, 3207 (SMTP), 1035 (DNS), 792, 4443 (ICMP).
 #pragma once
@@ -42,7 +41,7 @@
 
 namespace lvs::checkers {
 
-// ---- what is checked --------------------------------------------------------------------------------------
+// ---- the definition of a check ----------------------------------------------------------------------------
 
 using model::CheckId;
 using model::Health;
@@ -52,22 +51,22 @@ using model::Health;
 enum class Advice : std::uint8_t { none, drain, maint };
 [[nodiscard]] std::string_view to_string(Advice advice);
 
-// A check as the configuration has it, and whom it asks. `address`, `port` and `via` have led to `target` already.
+// A configured check and its target. `target` is already computed from `address`, `port` and `via`.
 struct CheckSpec : model::Check {
     CheckId id{};
     Endpoint target{};
     // The weight and advice that the server asked for last. They count until a run has another result.
     std::optional<std::uint16_t> initial_weight_percent{};
     Advice initial_advice = Advice::none;
-    // The mark leads the probe to this real server, whatever the target is (a check through the service): the
-    // default source is the one packets to this server have.
+    // For a check through the service: the firewall mark directs the probe to this real server, regardless of `target`.
+    // The default source address is that of the route to this server.
     std::optional<IpAddress> via_server{};
     friend bool operator==(const CheckSpec&, const CheckSpec&) = default;
 };
 
-// Two checks are the same when they differ in id and what they start with only: one run serves both.
+// True if two checks differ only in their id and initial state. One run then serves both.
 [[nodiscard]] bool same_check(const CheckSpec& a, const CheckSpec& b);
-// Equal for same checks, stable between processes.
+// A hash that is equal for checks that same_check() accepts, and the same in every process.
 [[nodiscard]] std::uint64_t identity(const CheckSpec& spec);
 // Finds errors that the key table does not rule out: an unknown kind, a timeout of zero, a line break in a path.
 [[nodiscard]] Result<void> validate(const CheckSpec& spec);
@@ -88,7 +87,7 @@ inline constexpr std::size_t kMaxReason = 200;
 struct Verdict {
     Outcome outcome = Outcome::failed;
     std::string reason;
-    std::optional<std::uint16_t> weight_percent = std::nullopt;   // of the configured weight; 0 = drain
+    std::optional<std::uint16_t> weight_percent = std::nullopt;   // percent of the configured weight; 0 = drain
     std::optional<std::int32_t> certificate_days = std::nullopt;  // until the server's certificate expires
     Advice advice = Advice::none;
 
@@ -123,20 +122,20 @@ public:
 
     virtual Step on_connected() = 0;
     virtual Step on_data(std::span<const std::uint8_t> bytes) = 0;
-    // The peer will send no more. There is nothing to wait for after it: always a verdict.
+    // The peer has closed the connection, so the probe must decide now.
     virtual Verdict on_eof(const Progress& progress);
     // The transport failed; error_number is an errno.
     virtual Verdict on_error(int error_number, const Progress& progress);
     virtual Verdict on_deadline(const Progress& progress);
     virtual Verdict on_command(const runner::CommandEnd& end);  // Transport::command
-    virtual Verdict on_file(const runner::WatchedFile& file);   // Transport::file; its word counts at once
+    virtual Verdict on_file(const runner::WatchedFile& file);   // Transport::file; ignores rise and fall
 };
 
-// The transport of a run. icmp: whole ICMP messages, from the type byte on, to and from the target alone.
-// A probe fills in identifier, sequence number and, over IPv4, the checksum (over IPv6 the kernel does); it
-// is told of echo replies only, anybody's of that target, and of ICMP errors by on_error().
-// command and file have no socket: the daemon has the runner (runner.hpp) run the plan's command or watch its
-// file, and the probe is told the outcome.
+// The transport of a run. With icmp, the probe exchanges whole ICMP messages with the target, starting at the type
+// byte. It fills in the identifier, the sequence number and, for IPv4, the checksum (for IPv6 the kernel does). It
+// receives all echo replies from the target, including replies to other programs. ICMP errors arrive by on_error().
+// command and file have no socket: the daemon's runner (runner.hpp) runs the plan's command or watches its file, and
+// the probe gets the outcome.
 enum class Transport : std::uint8_t { tcp, udp, icmp, command, file };
 
 class Plan {
@@ -149,9 +148,9 @@ public:
     // How a TCP connection ends. A reset leaves no port in TIME_WAIT. Servers that log it as an error need a FIN.
     [[nodiscard]] virtual bool closes_by_reset() const { return true; }
     // For Transport::command and Transport::file.
-    [[nodiscard]] virtual runner::Command command(const Endpoint& target) const;  // the timeout is the caller's
+    [[nodiscard]] virtual runner::Command command(const Endpoint& target) const;  // the caller sets the timeout
     [[nodiscard]] virtual std::string file() const { return ""; }
-    // The plan outlives the probe. `seed`: where a probe needs a number a stranger cannot guess.
+    // The plan outlives the probe. `seed` is for probes that need a number that an attacker cannot guess.
     [[nodiscard]] virtual std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const = 0;
 };
 using PlanPtr = std::shared_ptr<const Plan>;
@@ -176,7 +175,7 @@ public:
     [[nodiscard]] Health state() const { return state_; }
     // Results in a row that contradict the state.
     [[nodiscard]] std::uint32_t against() const { return against_; }
-    // On the way to another state, or without one.
+    // True if the state is unknown or the last result contradicts it.
     [[nodiscard]] bool is_settling() const { return state_ == Health::unknown || against_ != 0; }
 
 private:
@@ -190,7 +189,7 @@ class Schedule {
 public:
     // `seed` is the check's identity. jitter is cut to interval / 4.
     Schedule(Duration interval, Duration jitter, std::uint64_t seed);
-    // The first start of the grid later than `time`.
+    // The first scheduled start after `time`.
     [[nodiscard]] Time next_after(Time time) const;
     // The start that follows one at `started`: at least half an interval later.
     [[nodiscard]] Time following(Time started) const { return next_after(started + interval_ / 2); }

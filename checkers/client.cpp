@@ -15,11 +15,11 @@ struct WorkerClient::Slot {
     CheckSpec spec;
     std::vector<CheckId> users;
     CheckInfo info;
-    PlanPtr plan;  // known once it was needed
+    PlanPtr plan;  // made at its first use
     std::optional<runner::Runner::WatchId> watch;
-    std::optional<runner::WatchedFile> file;  // what it held last
+    std::optional<runner::WatchedFile> file;  // the file's last content
     Remembered* memory = nullptr;
-    Time since{};  // what a worker found out earlier concerns another check that had this slot
+    Time since{};  // earlier results belong to another check that had this slot
 
     [[nodiscard]] Transport transport() {
         if (!plan) plan = *make_plan(spec.kind, spec.params);  // specs are valid
@@ -152,7 +152,7 @@ void WorkerClient::configure(const std::vector<CheckSpec>& specs) {
     send_puts(fresh);
     for (const auto& spec : specs) {
         const auto slot = slot_of_id_.find(spec.id);
-        if (slot == slot_of_id_.end()) return;  // configured anew by a callback
+        if (slot == slot_of_id_.end()) return;  // a callback has called configure() again
         const auto old = before.find(spec.id);
         auto change = slots_[slot->second]->info.last;
         change.id = spec.id;
@@ -280,7 +280,7 @@ void WorkerClient::run_now(const std::vector<CheckId>& ids) {
         if (!messages[worker].ids.empty()) workers_[worker]->send(wire::encode(messages[worker]));
 }
 
-// ---- hearing ----------------------------------------------------------------------------------------------
+// ---- messages from the workers ----------------------------------------------------------------------------
 
 void WorkerClient::on_ready(std::size_t worker) {
     std::vector<std::uint32_t> all;
@@ -309,7 +309,7 @@ Result<void> WorkerClient::on_message(std::size_t worker, const wire::FromWorker
     return {};
 }
 
-// Ignores the request if the worker has not read many earlier answers.
+// Ignores the request if many earlier answers still wait to be sent to the worker.
 void WorkerClient::on_ask(std::size_t worker, const wire::Ask& ask) {
     if (workers_[worker]->unsent() > kMaxUnsentAnswers) return;
     wire::Sockets answer;
@@ -400,7 +400,7 @@ void WorkerClient::take_change(Slot& slot, Transition change) {
     info.history.push_back(change);
     info.last = change;
     remember(slot);
-    const auto users = slot.users;  // a callback may configure anew
+    const auto users = slot.users;  // a callback may call configure()
     for (const auto id : users) {
         change.id = id;
         callbacks_.on_transition(change);

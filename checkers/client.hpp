@@ -14,7 +14,7 @@
 // replacement continues with this health. Every message of a worker is checked and bounded, and a worker can change
 // only the results of its own checks.
 //
-// With use_memory(), the health of every check outlives this process, and the same check of the next lvsd starts with it.
+// With use_memory(), the health of every check outlives this process, and the next lvsd starts with it.
 //
 // Owner: main. Thread: the loop's. Callbacks come from the loop, on_transition also from within configure(),
 // for ids whose check is already known to be up or down. They may call configure() or stop() but not destroy
@@ -35,12 +35,12 @@
 
 namespace lvs::checkers {
 
-// The known results of a check: its last change, its last status and earlier changes.
+// The results of a check: its last change, its last status and earlier changes.
 struct CheckInfo {
     Transition last;
     Status status;
     std::vector<Transition> history;  // oldest first, at most WorkerClient::kHistory, `last` included
-    std::string output;               // of a script's last run: the ends of its stdout and stderr
+    std::string output;               // the last part of stdout and stderr from a script's last run
 };
 
 // The last change of a check, for the next process.
@@ -52,7 +52,7 @@ struct Remembered {
     Health state = Health::unknown;
     Advice advice = Advice::none;
     std::optional<std::uint16_t> weight_percent{};
-    std::array<char, 104> reason{};  // its beginning, filled up with NUL
+    std::array<char, 104> reason{};  // truncated, padded with NUL
 };
 using Results = SharedTable<Remembered>;
 
@@ -67,13 +67,13 @@ public:
         Duration silence = std::chrono::seconds(3);
     };
     struct Callbacks {
-        std::function<void(const Transition&)> on_transition;  // health or asked-for weight changed
+        std::function<void(const Transition&)> on_transition;  // the health or the requested weight changed
         std::function<void(const Status&)> on_status;          // may be empty
         std::function<void(bool up, const std::string& reason)> on_worker;
         std::function<void(const wire::Heartbeat&)> on_heartbeat;  // may be empty
         // May be empty. As on_heartbeat, with the number of the worker, from 0.
         std::function<void(std::size_t worker, const wire::Heartbeat&)> on_beat_of{};
-        // May be empty. Before a socket is made: 0, or the errno for which there shall be none.
+        // May be empty. Called before a socket is made. Returns 0 to allow it, or an errno to refuse it.
         std::function<int(const CheckSpec&)> refuse_socket{};
     };
 
@@ -82,23 +82,23 @@ public:
     WorkerClient(const WorkerClient&) = delete;
     WorkerClient& operator=(const WorkerClient&) = delete;
 
-    // Runs the commands and watches the files of checks; without it they stay unchecked. Outlives this object
-    // or is taken away (nullptr) before it goes.
+    // The runner runs the commands and watches the files of checks. Without it, such checks stay unchecked. The runner
+    // must outlive this object, or be replaced by nullptr before it is destroyed.
     void use_runner(runner::Runner* runner);
-    // Before the first configure(). Checks that are configured until forget_former() start with the health that `memory`
-    // has now. It outlives this object.
+    // Call it before the first configure(). Checks that are configured before forget_former() start with the health
+    // that `memory` has now. `memory` must outlive this object.
     void use_memory(Results& memory);
     void forget_former() { former_ = {}; }
     void start();
-    // All checks there should be. Every spec is valid (validate()) and every id given once: asserted.
+    // Sets the complete list of checks. Every spec must be valid (validate()), and every id must be unique.
     void configure(const std::vector<CheckSpec>& specs);
     // Runs these checks at once, outside of their schedule. Unknown ids are ignored.
     void run_now(const std::vector<CheckId>& ids);
-    // Ends the workers, now. Health stays readable.
+    // Ends the workers at once. find() still works.
     void stop();
 
     [[nodiscard]] const CheckInfo* find(CheckId id) const;
-    // Another number of workers. They begin anew; health, history and the times of checks stay.
+    // Changes the number of workers and restarts them. The checks keep their health, history and schedule.
     void set_workers(unsigned count);
     [[nodiscard]] unsigned workers() const { return static_cast<unsigned>(workers_.size()); }
     [[nodiscard]] std::size_t checks_run() const { return slot_of_.size(); }  // after merging
@@ -107,7 +107,7 @@ public:
 
 private:
     struct Slot;
-    using Slots = std::vector<std::uint32_t>;  // their numbers
+    using Slots = std::vector<std::uint32_t>;  // slot numbers
     struct SpecHash {
         std::size_t operator()(const CheckSpec* spec) const { return identity(*spec); }
     };

@@ -17,8 +17,8 @@ struct Element {
     [[nodiscard]] std::size_t size() const { return header + content; }
 };
 
-// Reads tag and length at the beginning of `bytes`. Returns nothing if they are incomplete, or if the tag or the length
-// has a form that neither of the two uses. The content can be incomplete.
+// Reads tag and length at the beginning of `bytes`. Returns nothing if they are incomplete, or if the length has more
+// than four bytes. The content can be incomplete.
 [[nodiscard]] inline std::optional<Element> read_head(std::span<const std::uint8_t> bytes) {
     if (bytes.size() < 2) return std::nullopt;
     Element out{.tag = bytes[0], .header = 2, .content = bytes[1]};

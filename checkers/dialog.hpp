@@ -21,7 +21,7 @@
 namespace lvs::checkers {
 
 // Takes the first whole message out of `pending` and returns it as a line. Returns nothing if there is none yet. If
-// the bytes are no message of the protocol, the line is "bytes" and these.
+// the bytes are not a message of the protocol, the line is "bytes " followed by these bytes.
 using Reader = std::optional<std::string> (*)(std::string& pending);
 
 // dialog_messages.cpp
@@ -46,7 +46,7 @@ struct Rule {
     std::string_view begins;  // how the line begins; the first rule that fits counts
     Then then = Then::wait;
     std::string_view send = {};  // kLogin: DialogPlan::login
-    std::string_view says = {};  // the reason of the verdict, if it is not that of the protocol
+    std::string_view says = {};  // the reason for the verdict; empty: Dialog::healthy
 };
 inline constexpr std::string_view kLogin = "(login)";
 

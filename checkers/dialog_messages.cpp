@@ -14,7 +14,7 @@ namespace lvs::checkers {
 
 namespace {
 
-constexpr std::size_t kMaxMessage = 16384;  // longer ones are not of the protocol
+constexpr std::size_t kMaxMessage = 16384;  // a longer message does not belong to the protocol
 
 std::size_t byte_at(std::string_view text, std::size_t at) {
     return at < text.size() ? static_cast<std::uint8_t>(text[at]) : 0;
@@ -33,7 +33,7 @@ std::string take(std::string& pending, std::size_t count) {
     return out;
 }
 
-// Not a message of the protocol. The word before it keeps it apart from descriptions of messages.
+// Takes bytes that are not a message of the protocol. The prefix keeps them from matching a rule for a message.
 std::string take_all(std::string& pending) {
     return "bytes " + take(pending, pending.size());
 }

@@ -44,8 +44,7 @@ bool put_name(std::vector<std::uint8_t>& out, std::string_view name) {
     return true;
 }
 
-// Reads from one place of a message; names may point backwards to others. Anything odd makes it fail for
-// good.
+// Reads a message from a given offset. Names may have compression pointers. After any error, ok() stays false.
 class Cursor {
 public:
     Cursor(std::span<const std::uint8_t> message, std::size_t at) : message_(message), at_(at) {}
@@ -69,8 +68,7 @@ public:
         at_ += size;
         return message_.subspan(at_ - size, size);
     }
-    // Lower case, with dots between the labels and none at the end. Pointers must point backwards, so they
-    // end.
+    // Returns a name in lower case, without a final dot. Pointers must point backwards, so they cannot loop.
     std::string name() {
         std::string out;
         std::optional<std::size_t> resume;

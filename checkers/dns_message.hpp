@@ -32,9 +32,9 @@ enum class RecordType : std::uint16_t {
                                                                     RecordType type);
 
 struct Answer {
-    bool is_cut = false;  // TC: the rest is to be had over TCP
+    bool is_cut = false;  // the TC flag: the answer is truncated
     std::uint8_t rcode = 0;
-    std::vector<std::string> records;  // of the asked type: an address, a name, "10 mail.example.org", a text
+    std::vector<std::string> records;  // for the queried type: an address, a name, "10 mail.example.org", a text
 };
 
 enum class Match { answer, other, broken };
@@ -42,7 +42,7 @@ struct Parsed {
     Match match = Match::broken;
     Answer answer;
 };
-// `query` is what encode_query() made. `other`: a message that answers another question, or has another id.
+// `query` is the result of encode_query(). Match::other: the message answers another question or has another id.
 [[nodiscard]] Parsed parse_answer(std::span<const std::uint8_t> bytes, std::span<const std::uint8_t> query);
 
 }  // namespace lvs::checkers::dns

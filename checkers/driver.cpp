@@ -28,16 +28,16 @@ constexpr Duration kAskAhead = std::chrono::milliseconds(50);
 // but not sooner than this.
 constexpr Duration kAskAgain = std::chrono::milliseconds(100);
 
-// While runs are under way, the driver looks at its sockets at least this often. If a look comes much later, this process
-// had no processor time or too much to do. A server has not missed its deadline then.
+// While runs are under way, the driver polls its sockets at least this often. If a poll comes much later, this process
+// had no processor time or was overloaded. That delay does not count against the servers.
 constexpr Duration kLook = std::chrono::milliseconds(50);
-// So often a server gets more time because something had come from it during such a pause. A server that sends a byte
-// now and then would otherwise never miss its deadline.
+// How often one run can get more time because data arrived during such a delay. Without this limit, a server that sends
+// a byte now and then would never miss its deadline.
 constexpr int kMostGraces = 4;
-// A run that goes on for so many times its timeout ends without a result.
+// A run that lasts this many times its timeout ends as unchecked.
 constexpr int kMostPatience = 30;
 
-// The part of a pause between two looks that does not count for a deadline.
+// The part of a pause between two polls that does not count for a deadline.
 Duration missed_in(Duration pause) {
     return pause > 2 * kLook ? pause - kLook : Duration::zero();
 }
@@ -105,12 +105,12 @@ struct Driver::Check {
     std::unique_ptr<Run> run;  // while running
     std::uint32_t run_number = 0;
     Time due{};                // when the next run should start, or the current one should have
-    Time started{};            // of the current or last run
+    Time started{};            // the start of the current or last run
     Duration lag{};            // how late it started
     Duration missed_before{};  // Driver::missed_ at that time
-    Time heard{};              // the last look that found something for the current run
-    int graces = 0;            // how often the current run got more time for that
-    Time ended{};              // of the last run
+    Time heard{};              // the last poll that had an event for the current run
+    int graces = 0;            // how often the current run got more time; see kMostGraces
+    Time ended{};              // the end of the last run
     Duration latency{};
     Verdict last{.outcome = Outcome::unchecked, .reason = "not checked yet"};
     std::uint64_t runs = 0;
@@ -191,7 +191,7 @@ void Driver::run_now(CheckId id, Time now) {
     if (!check->run) hurry(*check, now);
 }
 
-// A socket that the check asked for comes soon anyway.
+// If the check has requested a socket, its timer stays as it is: the socket will come soon.
 void Driver::hurry(Check& check, Time now) {
     check.due = std::min(check.due, now);
     if (!check.privileged || !check.privileged->is_asked) timers_.set(static_cast<std::uint32_t>(check.id), now);
@@ -353,15 +353,15 @@ void Driver::poll(Time until) {
     }
 }
 
-// Counts the time in which nobody looked at the sockets.
+// Adds the delay of this poll to missed_.
 void Driver::look(Time now) {
     const auto missed = missed_in(now - std::exchange(looked_, now));
     is_behind_ = missed != Duration::zero();
     missed_ += missed;
 }
 
-// The deadline of a run, moved by the time in which nobody looked at its socket. If there was something for the run after
-// such a pause, the server gets time to answer again.
+// Returns the deadline of a run, extended by the delays of polls. If the run had an event right after such a delay, the
+// server gets time to answer again.
 Time Driver::deadline_of(Check& check, Time now) const {
     const auto since_look = missed_in(now - looked_);  // the processor can be taken away in the middle of poll()
     const auto deadline = check.started + check.timeout + missed_ + since_look - check.missed_before;

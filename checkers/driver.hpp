@@ -7,10 +7,10 @@
 //             nothing else.
 //   Worker    (worker.hpp) the driver's link with the daemon
 //
-// A run has one absolute deadline, set when it starts. The deadline moves only if this process could not look at its
-// sockets, because others had the processor or it had too much to do: a late check is better than a wrong one. If a run takes longer than the interval, the starts it missed
-// are skipped. If this host cannot run a check (no file descriptor left), the health does not change, and the check
-// runs again at its next time.
+// A run has one absolute deadline, set when it starts. The deadline moves only if this process could not poll its
+// sockets, because it got no processor time or was overloaded: a late check is better than a wrong one. If a run takes
+// longer than the interval, the starts it missed are skipped. If this host cannot run a check (no file descriptor
+// left), the health does not change, and the check runs again at its next time.
 //
 // Some sockets need privileges, so the daemon makes them. A check asks for its socket kAskAhead before its start, so
 // that many requests share a message. If the socket has not come at the start, the run waits for it, at most for the
@@ -37,9 +37,9 @@ public:
         LagHistogram lag;
     };
 
-    // on_change: the check's state or weight is another one. on_ask: the check is going to run and needs a
-    // ready-made socket, or runs and needs its command or file; give(), refuse() or tell() answers. Neither
-    // may call back into the driver but for queries.
+    // on_change: the check's state or weight has changed. on_ask: the check needs a socket from the daemon, or the
+    // result of its command or file. Answer with give(), refuse() or tell(). Both callbacks may call only the driver's
+    // queries.
     explicit Driver(std::function<void(CheckId)> on_change, std::function<void(CheckId)> on_ask = {});
     ~Driver();
     Driver(const Driver&) = delete;
@@ -50,16 +50,16 @@ public:
     // Adds a check or replaces the one with this id, which starts over. Ids are below wire::kMaxChecks.
     [[nodiscard]] Result<void> put(const CheckSpec& spec, Time now);
     void drop(CheckId id);
-    // The next run begins at once, or when the one under way has ended: that began too early to count. Its end is in
-    // take_urgent().
+    // Starts a run at once. If a run is under way, the new one starts after it, because the old one began too early to
+    // count. When the new run has ended, take_urgent() returns the id.
     void run_now(CheckId id, Time now);
     [[nodiscard]] std::vector<CheckId> take_urgent() { return std::exchange(urgent_, {}); }
 
-    // The answer to on_ask. Without a question it is dropped.
+    // These answer on_ask. The driver ignores an answer that it did not request.
     void give(CheckId id, Fd socket, Time now);
     void refuse(CheckId id, int error_number, Time now);
     void tell(CheckId id, const runner::CommandEnd& end, Time now);
-    void tell(CheckId id, const runner::WatchedFile& file, Time now);  // also without a question
+    void tell(CheckId id, const runner::WatchedFile& file, Time now);  // also accepted without a request
 
     // Watches one file descriptor for the owner of the driver. events: EPOLLIN, EPOLLOUT.
     [[nodiscard]] Result<void> watch(int fd, std::uint32_t events, std::function<void(std::uint32_t)> handler);
@@ -104,13 +104,13 @@ private:
     std::map<wire::Bytes, std::weak_ptr<const Plan>> plans_;
     std::size_t sweep_plans_at_ = 64;
     Time next_first_{};
-    Time looked_{};           // at the sockets, the last time
-    bool is_behind_ = false;  // that look came too late
-    Duration missed_{};       // the sum of the times in which nobody looked
+    Time looked_{};           // when the sockets were last polled
+    bool is_behind_ = false;  // that poll came too late
+    Duration missed_{};       // the total time by which polls came too late
     std::uint32_t configured_ = 0;
     std::uint32_t running_ = 0;
     std::uint32_t run_number_ = 0;
-    std::uint64_t secret_ = 0;  // seeds of the probes follow from it
+    std::uint64_t secret_ = 0;  // the probes' seeds are derived from it
     Counters counters_;
     std::vector<CheckId> urgent_;
 };

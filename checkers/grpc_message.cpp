@@ -42,7 +42,7 @@ public:
         rest_ = rest_.subspan(static_cast<std::size_t>(size));
         return true;
     }
-    // A field of a wire type that is of no interest.
+    // Skips a field of this wire type.
     bool skip_field(unsigned type) {
         switch (type) {
             case 0:

@@ -20,7 +20,7 @@ using boost::system::error_code;
 class Http1Exchange::BodyParser final : public http::basic_parser<false> {
 public:
     BodyParser() {
-        body_limit(boost::none);  // bounded here
+        body_limit(boost::none);  // take() limits the body
         eager(true);
     }
     std::string body;
@@ -103,7 +103,7 @@ std::optional<unsigned> read_status(std::string_view header) {
     return static_cast<unsigned>(*code);
 }
 
-// A header for the parser of the body.
+// Builds a minimal header that tells Beast's parser where the body ends.
 std::string plain_header(unsigned status, const BodyLength& body) {
     auto out = fmt::format("HTTP/1.1 {} -\r\n", status);
     if (body.is_chunked)
@@ -129,7 +129,7 @@ const std::string& Http1Exchange::body() const {
 
 bool Http1Exchange::feed(std::span<const std::uint8_t> bytes) {
     while (!bytes.empty() && !is_complete()) {
-        // In slices, so that what waits for the parser stays small however much arrives at once.
+        // Parse in slices, so that pending_ stays small even if much data arrives at once.
         const auto slice = bytes.first(std::min(bytes.size(), kMaxHeader));
         bytes = bytes.subspan(slice.size());
         pending_.append(reinterpret_cast<const char*>(slice.data()), slice.size());

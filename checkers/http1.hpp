@@ -2,9 +2,9 @@
 //
 // HTTP/1.1 (RFC 9112): an answer read piece by piece, chunked coding removed.
 //
-// A check judges the health of a server, not its grammar. So the header is read here, and only the status and the length
-// of the body count. Lines can end in LF alone (2.2), and a server can send a length with a chunked body (6.3). The body
-// is read by the parser of Boost.Beast, which does no I/O. Only http1.cpp sees it.
+// A check judges the health of a server, not its conformance. So this class parses the header leniently, and uses only
+// the status and the length of the body. Lines can end in LF alone (2.2), and a server can send a length with a chunked
+// body (6.3). The parser of Boost.Beast, which does no I/O, reads the body. Only http1.cpp includes Beast.
 #pragma once
 
 #include <optional>
@@ -41,7 +41,7 @@ private:
     unsigned interim_ = 0;
     std::unique_ptr<BodyParser> body_;
     std::string pending_;       // received, not yet parsed
-    std::size_t searched_ = 0;  // in pending_, for the end of the header
+    std::size_t searched_ = 0;  // how far pending_ was searched for the end of the header
 };
 
 }  // namespace lvs::checkers

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// One request and its answer, whatever the version of HTTP: bytes out, bytes in, a status and the beginning
-// of the body. http1.hpp and http2.hpp are the versions; http.cpp and grpc.cpp judge what came.
+// One HTTP request and its answer, independent of the version. The result is a status and the beginning of the body.
+// http1.hpp and http2.hpp implement the versions; http.cpp and grpc.cpp judge the answer.
 //
-// Bounded in both: a header of at most 16 KiB, the first 64 KiB of the body; interim (1xx) answers are passed
-// over.
+// Both versions accept a header of at most 16 KiB, keep the first 64 KiB of the body, and skip interim (1xx) answers.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +21,7 @@ using HeaderFields = std::vector<std::pair<std::string, std::string>>;
 struct HttpRequest {
     std::string method = "GET";
     std::string path = "/";
-    HeaderFields fields;  // beyond those that every request has
+    HeaderFields fields;  // in addition to the standard fields
     std::string body;
 };
 
@@ -38,14 +37,14 @@ public:
 
     // Returns the bytes to send now. The first call returns the request.
     [[nodiscard]] virtual std::string take_output() = 0;
-    // False when the answer is broken; error() says how, in English. Not to be called again after that.
+    // Returns false if the answer is malformed; error() then says why. Do not call it again after that.
     virtual bool feed(std::span<const std::uint8_t> bytes) = 0;
-    // The server closed: false when that cuts the answer short.
+    // Call it when the server has closed the connection. Returns false if the answer is incomplete.
     virtual bool finish() = 0;
 
     [[nodiscard]] virtual bool has_header() const = 0;
-    [[nodiscard]] virtual bool is_complete() const = 0;  // or the body's bound is reached
-    [[nodiscard]] virtual unsigned status() const = 0;   // of the final answer, once has_header()
+    [[nodiscard]] virtual bool is_complete() const = 0;  // also true when the body has reached kMaxBody
+    [[nodiscard]] virtual unsigned status() const = 0;   // the final status, valid after has_header()
     [[nodiscard]] virtual const std::string& body() const = 0;
     [[nodiscard]] const std::string& error() const { return error_; }
 
@@ -59,7 +58,7 @@ private:
     std::string error_;
 };
 
-// `keep_body`: the body is wanted.
+// `keep_body`: store the body for body().
 [[nodiscard]] std::unique_ptr<HttpExchange> start_http1(const HttpRequest& request, std::string_view host,
                                                         bool keep_body);
 // Field names are in lower case; `scheme` is "http" or "https".

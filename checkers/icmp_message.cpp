@@ -15,7 +15,7 @@ struct Types {
     std::uint8_t request;
     std::uint8_t reply;
     std::uint8_t unreachable;
-    std::uint8_t exceeded;  // on the way
+    std::uint8_t exceeded;  // the type of Time Exceeded
 };
 constexpr Types types_of(Family family) {
     return family == Family::ipv4 ? Types{8, 0, 3, 11} : Types{128, 129, 1, 3};
@@ -30,7 +30,7 @@ std::uint16_t checksum(std::string_view bytes) {
     return static_cast<std::uint16_t>(~sum);
 }
 
-// Behind an IPv4 header, if there is one. No ICMP message of interest begins with 0x4.
+// Skips the IPv4 header, if there is one. No relevant ICMP type has 4 in its upper four bits.
 std::span<const std::uint8_t> without_ip_header(std::span<const std::uint8_t> bytes) {
     if (bytes.empty() || bytes[0] >> 4U != 4) return bytes;
     const std::size_t size = (bytes[0] & 0x0fU) * std::size_t{4};

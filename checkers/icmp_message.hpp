@@ -11,13 +11,12 @@
 
 namespace lvs::checkers::icmp {
 
-// `token` goes through the server and comes back; `size`: bytes of payload, at least 8. The checksum of an
-// IPv6 message is the kernel's to fill in.
+// The server echoes `token`. `size`: bytes of payload, at least 8. For IPv6, the kernel fills in the checksum.
 [[nodiscard]] std::string encode_echo(Family family, std::uint64_t token, std::size_t size);
 
 enum class Match {
     reply,        // to the echo with this token
-    unreachable,  // an error about it; `code` says which
+    unreachable,  // an ICMP error about that echo; see `code`
     other,
 };
 struct Parsed {

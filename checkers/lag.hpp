@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// How late runs start: a histogram with eight buckets per doubling, from 1 us to beyond an hour, so a
-// quantile is right to about 9 %.
+// How late runs start: a histogram with eight buckets per doubling, from 1 us to over an hour. A quantile is accurate
+// to one eighth of its value.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +13,7 @@
 
 namespace lvs::checkers {
 
-// The upper bounds of the histogram that is shown; what is later than the last falls into one more bucket.
+// The upper bounds of the exported histogram. One more bucket holds all larger values.
 inline constexpr std::array<Duration, 10> kLagBounds{std::chrono::milliseconds(1),   std::chrono::milliseconds(2),
                                                      std::chrono::milliseconds(5),   std::chrono::milliseconds(10),
                                                      std::chrono::milliseconds(20),  std::chrono::milliseconds(50),

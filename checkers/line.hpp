@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Lines out of a byte stream, each bounded.
+// Splits a byte stream into lines of limited length.
 #pragma once
 
 #include <optional>
@@ -23,7 +23,7 @@ public:
         if (line.ends_with('\r')) line.pop_back();
         return line;
     }
-    // No end within the bound: there will be no more lines.
+    // True if the next line exceeds kMaxLine. next() then returns no more lines.
     [[nodiscard]] bool is_too_long() const { return pending_.size() > kMaxLine && pending_.find('\n') > kMaxLine; }
     // Returns the bytes after the last complete line.
     [[nodiscard]] const std::string& rest() const { return pending_; }

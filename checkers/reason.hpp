@@ -11,8 +11,8 @@
 
 namespace lvs::checkers {
 
-// Text from a server, cut to `limit` and harmless: 'one line, printable'. Never empty quotes without a mark
-// of a cut.
+// Quotes the first line of a server's text, as printable ASCII. If the line is longer than `limit`, it is cut and "..."
+// follows the quote.
 [[nodiscard]] std::string excerpt(std::string_view text, std::size_t limit = 40);
 // Printable ASCII of at most kMaxReason bytes.
 [[nodiscard]] std::string as_reason(std::string_view text);

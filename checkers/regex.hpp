@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A Perl-compatible regular expression (PCRE2, its interpreter: the sandbox has no executable memory),
-// bounded in what it may cost: the pattern's size and nesting, and the steps, depth and memory of one search.
-// Bytes, not characters: what servers send need not be UTF-8.
+// A Perl-compatible regular expression. It uses the interpreter of PCRE2, because the sandbox forbids executable
+// memory. The pattern's size and nesting are limited, and so are the steps, depth and memory of a search. It matches
+// bytes, not characters, because a server's answer need not be UTF-8.
 #pragma once
 
 #include <memory>

@@ -25,7 +25,7 @@ bool bind_source(int fd, const IpAddress& source) {
     return bind(fd, address.get(), address.size) == 0;
 }
 
-// Lets echo replies through. The socket is connected, so the kernel passes only those of the target.
+// Lets echo replies through. The socket is connected, so the kernel passes only replies from the target.
 bool open_icmp_ears(int fd, Family family) {
     if (family == Family::ipv4) {
         const icmp_filter filter{.data = ~(1U << ICMP_ECHOREPLY)};
@@ -126,7 +126,7 @@ std::optional<Verdict> Run::read_all(bool is_ending) {
         const auto bytes = payload({buffer.data(), static_cast<std::size_t>(size)});
         if (auto verdict = take(probe_->on_data(bytes))) return verdict;
         if (received_ > kMaxReceived) return Verdict::bad("more than 1 MiB without an end");
-        // A stream that gave less than it could is empty. The kernel tells of anything that comes later.
+        // After a short read, a TCP socket is empty. epoll reports any later data.
         const bool is_empty = plan_->transport() == Transport::tcp && static_cast<std::size_t>(size) < buffer.size();
         if (is_empty && !is_ending) return std::nullopt;
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// One run of a check under way: a socket and the probe that decides over it. The driver owns it, tells it of
-// epoll events and destroys it with the verdict, which closes the socket as the plan says.
+// One run of a check: a socket and its probe. The driver owns the Run, passes epoll events to it, and destroys it after
+// the verdict. This closes the socket with a reset or a FIN, as the plan says.
 #pragma once
 
 #include <memory>
@@ -20,14 +20,13 @@ struct Binding {
 
 class Run {
 public:
-    // Received bytes after which a run fails, whatever the probe thinks.
+    // A run fails when it has received more bytes than this.
     static constexpr std::uint64_t kMaxReceived = std::uint64_t{1} << 20U;
 
     Run(PlanPtr plan, const Endpoint& target, std::uint64_t seed)
         : plan_(std::move(plan)), probe_(plan_->start(target, seed)) {}
 
-    // Opens the socket, or takes the ready-made one, and begins to connect. A verdict when that already
-    // failed.
+    // Opens the socket, or takes `made`, and begins to connect. Returns a verdict if this fails at once.
     [[nodiscard]] std::optional<Verdict> open(const Endpoint& target, const Binding* binding, Fd made = {});
     // To be watched edge-triggered, for input and output.
     [[nodiscard]] int fd() const { return fd_.get(); }
@@ -50,7 +49,7 @@ private:
     PlanPtr plan_;
     std::unique_ptr<Probe> probe_;
     Fd fd_;
-    bool has_ip_header_ = false;  // raw IPv4 sockets give it
+    bool has_ip_header_ = false;  // raw IPv4 sockets deliver the IP header
     std::string unsent_;
     std::uint64_t received_ = 0;
     bool connected_ = false;

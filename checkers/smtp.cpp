@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// smtp: waits for the greeting, sends EHLO and quits (RFC 5321). A server that refuses EHLO gets HELO (3.2). With STARTTLS
-// (RFC 3207), the check sends EHLO again inside TLS.
+// smtp: waits for the greeting, sends EHLO and quits (RFC 5321). A server that refuses EHLO gets HELO (3.2). With
+// STARTTLS (RFC 3207), the check sends EHLO again inside TLS.
 #include <fmt/core.h>
 
 #include <array>

@@ -14,7 +14,7 @@ namespace lvs::checkers {
 class SmtpReplies {
 public:
     enum class Result { incomplete, complete, broken };
-    // After `complete`, what followed the reply is kept for the next call; add("") looks at it.
+    // After `complete`, the bytes behind the reply are kept for the next call; add("") parses them.
     Result add(std::string_view bytes);
     [[nodiscard]] const std::string& last() const { return last_; }  // the last line of the complete reply
     [[nodiscard]] const std::string& error() const { return error_; }

@@ -28,7 +28,7 @@ Fd open_socket(Family family, Transport transport) {
     return Fd(socket(v4 ? AF_INET : AF_INET6, type | SOCK_NONBLOCK | SOCK_CLOEXEC, protocol));
 }
 
-// Takes no message in (the worker lets echo replies through once it is connected), but reports errors.
+// Blocks all ICMP messages but reports errors. The worker lets echo replies through after it has connected.
 bool close_icmp_ears(int fd, Family family) {
     const int on = 1;
     if (family == Family::ipv4)

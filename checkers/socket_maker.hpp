@@ -10,7 +10,7 @@
 
 namespace lvs::checkers {
 
-// The address packets to `target` come from, as the routing table says; an address of this host is its own.
+// The source address that the routing table gives for `target`. For an address of this host, it is `target` itself.
 [[nodiscard]] std::optional<IpAddress> source_towards(const IpAddress& target);
 
 [[nodiscard]] Result<Fd> make_socket(const CheckSpec& spec, Transport transport);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// tcp: a connection is accepted; with `send` and `expect` also a word exchanged.
+// tcp: the server must accept a connection. With `send` and `expect`, it must also answer with the expected text.
 #include <array>
 
 #include "checkers/kind.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Due times of many owners, one each, in a 4-ary heap: setting, moving and removing cost O(log n). An owner
-// is a small dense number. Equal times come out in no particular order.
+// A 4-ary heap with one timer per owner. Setting, moving and removing a timer cost O(log n). An owner is a small number
+// that serves as an index. Equal times come out in no particular order.
 #pragma once
 
 #include <cstdint>
@@ -44,7 +44,7 @@ public:
         return heap_.front().due;
     }
 
-    // The owner longest due at `now`; its timer is gone.
+    // Removes the earliest timer if it is due at `now`, and returns its owner.
     [[nodiscard]] std::optional<Owner> pop(Time now) {
         if (heap_.empty() || heap_.front().due > now) return std::nullopt;
         const auto owner = heap_.front().owner;

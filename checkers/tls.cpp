@@ -53,7 +53,7 @@ constexpr std::array kTlsKeys{
 struct TlsPlan final : Plan {
     PlanPtr inner;
     TlsContext context;
-    std::uint64_t number = 0;  // no other plan has it
+    std::uint64_t number = 0;  // unique among all plans
     bool verify = true;
     bool system_store = false;
     bool alpn_required = false;
@@ -117,7 +117,7 @@ public:
         if (!plan_.resume) return;
         if ((offered_ || at_most_1_2_) && !shaken_) plan_.sessions.forget(target_);
         if (!trusted_ || !not_after_) return;
-        // Without this OpenSSL would not resume the session again, because the connection ends without a goodbye.
+        // The connection ends without close_notify. Without this call, OpenSSL would not resume the session.
         SSL_set_shutdown(connection_.get(), SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN);
         if (SSL_session_reused(connection_.get()) != 1 && !at_most_1_2_) {
             plan_.sessions.put_new(target_, ticket_.get(), *not_after_, wall_clock(), seed_);
@@ -170,7 +170,7 @@ public:
     }
 
 private:
-    // Stands for the authorities and the name that the certificate must have.
+    // A cache key for the trusted authorities and the name that the certificate must have.
     [[nodiscard]] std::string demand() const {
         if (!plan_.verify) return "";
         return fmt::format("{} {}", plan_.number, plan_.name.empty() ? to_string(target_.address) : plan_.name);
@@ -223,7 +223,7 @@ private:
         SSL_set_session(connection_.get(), start.session.get());
     }
 
-    // Until the server has spoken TLS 1.2 once, it may be only the version that it refuses.
+    // True for a handshake that offers only TLS 1.2 and has no session. A failure may then be due to the version alone.
     [[nodiscard]] bool is_first_with_1_2() const { return at_most_1_2_ && !offered_ && !shaken_; }
 
     // This says nothing about the health of the server. The next run offers all versions.
@@ -310,8 +310,8 @@ private:
     std::unique_ptr<Probe> inner_;
     std::string output_;
     TlsSession ticket_;
-    std::optional<std::time_t> not_after_;  // of the server's certificate
-    std::uint64_t received_ = 0;            // inside
+    std::optional<std::time_t> not_after_;  // when the server's certificate expires
+    std::uint64_t received_ = 0;            // decrypted bytes
     bool offered_ = false;
     bool at_most_1_2_ = false;
     bool shaken_ = false;

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// TLS around another probe: OpenSSL over memory buffers, so a probe still sees bytes and nothing else.
+// Wraps another probe in TLS. OpenSSL works on memory buffers, so the probe still handles only bytes.
 //
 //   tls_context   makes the SSL_CTX that all runs of a check share from keys and certificates
 //   tls_chains    keeps the certificates of servers, so that they are not decoded and verified again
 //   tls_sessions  keeps sessions, so that later handshakes with the same server are cheaper
 //   tls           the plan and its probe: handshake, judgement, then the inner probe's bytes
 //
-// Certificates are verified unless `verify = false` is written: against the given authorities or the
-// system's, for the server's name or, without one, its address. Verification is judged after the handshake
-// and before anything is sent, so that the reason can name what is wrong with the certificate.
+// Certificates are verified unless `verify = false` is set. The check trusts the configured authorities or else the
+// system's, and expects the server's name or else its address. It evaluates the result after the handshake and before
+// it sends any data, so that the reason can say what is wrong with the certificate.
 //
 // All plans of a process share the kept certificates and the system's authorities. A sandboxed worker cannot open
 // files, so its main says beforehand how to read the authorities. They are read when the first plan needs them.
@@ -35,14 +35,13 @@ struct TlsUse {
     std::string default_name;       // expected in the certificate when `server_name` is not given
     std::vector<std::string> alpn;  // the protocols offered
     bool alpn_required = false;     // the server must choose one of them
-    bool resume = false;            // shorten handshakes with a server that was judged before
+    bool resume = false;            // resume sessions with a server whose certificate was accepted before
 };
 
-// `inner` speaks inside the connection; without it the handshake is the check.
+// `inner` runs inside the TLS connection. If it is null, the check consists of the handshake.
 [[nodiscard]] Result<PlanPtr> wrap_in_tls(PlanPtr inner, const Params& params, const TlsUse& use);
 
-// For kinds that use TLS only when told to: keys that would then do nothing are an error, which names what
-// `wanted` is ("tls = true").
+// For kinds with optional TLS, when it is off: fails if a TLS key is set. The error names `wanted` ("tls = true").
 [[nodiscard]] Result<void> refuse_tls_keys(const Params& params, std::string_view wanted);
 
 // The name a certificate is for, from a Host header's value: without port, and "" for an address.

@@ -121,7 +121,7 @@ TlsChains::Chain* TlsChains::find_or_decode(const STACK_OF(X509) * sent, std::st
     return &chains_.emplace(std::move(key), std::move(chain)).first->second;
 }
 
-// Drops chains at random. Checks run in turn, so the oldest chain is the one that is needed next.
+// Drops chains at random. Checks run in turn, so dropping the oldest chain would drop the one that is needed next.
 void TlsChains::make_room(std::size_t wanted) {
     while (!chains_.empty() && memory_ + wanted > max_memory_) {
         const auto victim = std::next(chains_.begin(), static_cast<std::ptrdiff_t>(mix(++dropped_) % chains_.size()));

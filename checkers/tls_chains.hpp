@@ -2,13 +2,14 @@
 //
 // Makes full handshakes cheaper when a server sends the same certificates again, byte for byte.
 //
-// OpenSSL 3.0 needs longer to decode the public key of one certificate than for all the arithmetic of a handshake. It has
-// no switch for that, but it accepts a certificate whose key it cannot decode. So it reads the server's certificates in a
-// library context without algorithms, and TlsChains::judge() replaces them with complete copies that it keeps. OpenSSL then
-// checks the server's signature with the key of the copy, in every handshake. Without the copy the handshake fails.
+// OpenSSL 3.0 needs longer to decode the public key of one certificate than for all the arithmetic of a handshake.
+// Decoding cannot be turned off, but OpenSSL accepts a certificate whose key it cannot decode. So lvsd lets it read the
+// server's certificates in a library context without algorithms, and TlsChains::judge() replaces them with cached,
+// complete copies. OpenSSL then checks the server's signature with the key of the copy, in every handshake. Without the
+// copy the handshake fails.
 //
-// A chain that was trusted stays trusted for the same authorities and name until its first certificate expires. A chain that
-// was not trusted is verified every time.
+// A verified chain stays trusted for the same authorities and name until one of its certificates expires. A chain that
+// failed is verified every time.
 #pragma once
 
 #include <cstddef>
@@ -26,10 +27,11 @@ namespace lvs::checkers {
 
 // Connections of this context read certificates without their keys. Its verify callback must call TlsChains::judge().
 void skip_certificate_keys(SSL_CTX* context);
-// Gives OpenSSL its algorithms back. Call it after OpenSSL has read input: a broken message ends before judge().
+// Restores OpenSSL's default library context. Call it after OpenSSL has read input, because a malformed message ends
+// the handshake before judge() can do so.
 void stop_skipping_keys();
-// Call it after a failed handshake. True: OpenSSL has missed the key, and from now on no key is skipped. So a release of
-// OpenSSL that ignores the copies costs time, and takes no server down.
+// Call it after a failed handshake. Returns true if OpenSSL failed because a key was skipped; from then on no key is
+// skipped. So a release of OpenSSL that ignores the copies makes checks slower, but does not make servers fail.
 [[nodiscard]] bool give_up_skipping_keys();
 
 class TlsChains {
@@ -37,7 +39,7 @@ public:
     static constexpr std::size_t kMaxMemory = std::size_t{16} << 20U;
 
     explicit TlsChains(std::size_t max_memory = kMaxMemory) : max_memory_(max_memory) {}
-    // Takes the place of X509_verify_cert(). `demand` stands for the authorities and the name in `verification`.
+    // Replaces X509_verify_cert(). `demand` is a cache key for the authorities and the name in `verification`.
     // If it is empty, the chain is not verified.
     [[nodiscard]] bool judge(X509_STORE_CTX* verification, std::string_view demand, std::time_t now);
     [[nodiscard]] std::size_t memory() const { return memory_; }  // an estimate, in bytes

@@ -28,7 +28,7 @@ using TlsSession = std::unique_ptr<SSL_SESSION, TlsFreer<SSL_SESSION_free>>;
 // Makes the context from the keys `ca`, `certificate` and `key`. `alpn`: protocols to offer.
 [[nodiscard]] Result<TlsContext> make_tls_context(const Params& params, const std::vector<std::string>& alpn);
 
-// Returns the system's authorities, or nothing if main has not said how to read them.
+// Returns the system's authorities. The store is empty unless use_system_authorities() was called.
 [[nodiscard]] X509_STORE* system_authorities();
 
 // The text of a file key; tests may give it directly.

@@ -74,7 +74,7 @@ void TlsSessions::put_new(const Endpoint& server, SSL_SESSION* session, std::tim
                           std::uint64_t seed) {
     if (entries_.size() >= kMax && !entries_.contains(server)) return;
     auto& entry = entries_[server];
-    // Without a useful session an earlier one of TLS 1.2 serves on.
+    // If the new session is not usable, keep the earlier session of TLS 1.2.
     if (session != nullptr && (entry.only_1_3 || is_1_2(session))) entry.session = small_copy(session);
     entry.until = now + kShortest + static_cast<std::time_t>(seed % kSpread);
     entry.not_after = not_after;

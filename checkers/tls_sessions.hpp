@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Makes later handshakes with a TLS server cheaper. Every few minutes a check does a full handshake with all versions, and
-// the certificate is judged. In between it resumes a session of TLS 1.2, which needs no public-key cryptography: it costs a
-// quarter of a resumed session of TLS 1.3. So if the server chose TLS 1.3, the next handshake offers only TLS 1.2. A server
-// that refuses it gets TLS 1.3 again, and its sessions are used.
+// Makes later handshakes with a TLS server cheaper. Every few minutes a check does a full handshake with all versions
+// and verifies the certificate. In between it resumes a TLS 1.2 session, which needs no public-key cryptography and
+// costs a quarter of a resumed TLS 1.3 session. So if the server chose TLS 1.3, the next handshake offers only TLS 1.2.
+// If the server refuses that, the check resumes TLS 1.3 sessions instead.
 //
 // A session is kept without the server's certificate, in about a kilobyte. Owner: a TlsPlan. Bounded by kMax.
 #pragma once
@@ -22,19 +22,19 @@ class TlsSessions {
 public:
     static constexpr std::size_t kMax = 100'000;
     static constexpr std::time_t kShortest = 240;  // seconds after a full handshake
-    static constexpr std::time_t kSpread = 120;    // by which the end varies, so that not all end together
+    static constexpr std::time_t kSpread = 120;    // random extra seconds, to spread the expiry times
 
     // How the next handshake begins.
     struct Start {
         TlsSession session;         // to resume; null: a full handshake
-        std::time_t not_after = 0;  // with a session: the end of the server's certificate
+        std::time_t not_after = 0;  // with a session: when the server's certificate expires
         bool at_most_1_2 = false;   // offer no later version
     };
     [[nodiscard]] Start next(const Endpoint& server, std::time_t now);
-    // After a full handshake with all versions. `session` can be null. `seed` spreads the ends.
+    // Call it after a full handshake with all versions. `session` can be null. `seed` varies the expiry time.
     void put_new(const Endpoint& server, SSL_SESSION* session, std::time_t not_after, std::time_t now,
                  std::uint64_t seed);
-    // After any other handshake: a fresh session, but no longer life.
+    // Call it after any other handshake. It replaces the session but keeps the expiry time.
     void renew(const Endpoint& server, SSL_SESSION* session, std::time_t not_after);
     void refuse_1_2(const Endpoint& server);  // the server does not speak TLS 1.2
     void forget(const Endpoint& server);      // the next handshake is a full one with all versions

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The language between the daemon and its checker workers: datagrams on a SOCK_SEQPACKET pair, each one
-// message.
+// The protocol between the daemon and its checker workers. Each message is one datagram on a SOCK_SEQPACKET pair.
 //
 //   daemon -> worker   Put (checks to add or change), Drop (checks to forget), Sockets, CommandDone,
-//                      FileHolds (what Ask asked for), RunNow (checks whose next run begins at once)
+//                      FileHolds (answers to Ask), RunNow (checks whose next run begins at once)
 //   worker -> daemon   Hello (first message), Changes (transitions), Statuses (last results), Heartbeat (once
 //                      a second), Ask (checks that are about to run and need something of the daemon)
 //
@@ -14,8 +13,8 @@
 // the order of the entries. If a check has changed before its answer comes, the worker closes the socket.
 //
 // A message is a type byte and its body; numbers are little-endian, strings carry a 16-bit length. Both ends
-// are of one build, so there is no negotiation: Hello's version must be equal. A message that is not exactly
-// what encode() would have made is refused as a whole; the daemon kills a worker that sends one.
+// come from one build, so there is no negotiation: Hello's version must be equal. The receiver refuses any message that
+// encode() could not have made. The daemon kills a worker that sends one.
 //
 // Lists are cut into messages of at most kMaxMessage bytes by Batch. Ids are dense small numbers chosen by
 // the daemon; the worker uses them as indices, bounded by kMaxChecks.
@@ -38,17 +37,17 @@ struct Transition {
     Health state = Health::unknown;
     std::optional<std::uint16_t> weight_percent;
     Advice advice = Advice::none;
-    Duration latency{};  // of the run that decided
+    Duration latency{};  // the duration of the run that caused the change
     Time at{};           // CLOCK_MONOTONIC, the same in both processes
     std::string reason;
-    bool is_assumed = false;  // no run has said so yet, the check's start state does; never in a message
+    bool is_assumed = false;  // `state` is the configured start state, not a result; never sent in a message
     friend bool operator==(const Transition&, const Transition&) = default;
 };
 
 struct Status {
     CheckId id{};
     Health state = Health::unknown;
-    Outcome outcome = Outcome::unchecked;  // of the last run
+    Outcome outcome = Outcome::unchecked;  // the outcome of the last run
     std::uint32_t against = 0;             // results in a row that contradict the state
     std::optional<std::uint16_t> weight_percent;
     Advice advice = Advice::none;
@@ -103,7 +102,8 @@ struct FileHolds {
     runner::WatchedFile file;
     friend bool operator==(const FileHolds&, const FileHolds&) = default;
 };
-// Something else says that their servers fail. The worker reports the results without waiting for its heartbeat.
+// Runs these checks at once, because their servers seem to fail. The worker reports the results without waiting for its
+// heartbeat.
 struct RunNow {
     std::vector<CheckId> ids;
     friend bool operator==(const RunNow&, const RunNow&) = default;
@@ -147,9 +147,9 @@ using FromWorker = std::variant<Hello, Changes, Statuses, Heartbeat, Ask>;
 [[nodiscard]] Result<ToWorker> decode_to_worker(std::span<const std::uint8_t> bytes);
 [[nodiscard]] Result<FromWorker> decode_from_worker(std::span<const std::uint8_t> bytes);
 
-// Whether every text and list is short enough for a message. Asserted by what follows.
+// True if every text and list is short enough for a message. The encoders require this.
 [[nodiscard]] bool is_encodable(const CheckSpec& spec);
-// The bytes of one spec but for the wishes of its server, the same in every process.
+// Encodes a spec without its initial weight and advice. The bytes are the same in every process.
 [[nodiscard]] Bytes encode_spec(const CheckSpec& spec);
 
 // Collects entries of one list message until it is full. Entry: CheckSpec, CheckId, Transition or Status.
@@ -160,7 +160,7 @@ public:
     // False, and nothing added, when the message would grow beyond kMaxMessage.
     [[nodiscard]] bool add(const Entry& entry);
     [[nodiscard]] bool is_empty() const { return count_ == 0; }
-    // The message so far; the batch begins anew.
+    // Returns the message and empties the batch.
     [[nodiscard]] Bytes take();
 
 private:

@@ -115,14 +115,14 @@ Params get_params(WireReader& in) {
     Params params;
     for (auto left = in.choice<std::size_t>(kMaxList); left > 0 && in.ok(); --left) {
         auto key = in.text(kMaxText);
-        // One encoding only: keys ascend, so none comes twice.
+        // Keys must ascend, so each value has only one encoding and no key comes twice.
         if (!params.empty() && key <= params.rbegin()->first) in.refuse();
         params.emplace_hint(params.end(), std::move(key), read_value(in));
     }
     return params;
 }
 
-// Upper bound of what ValueWriter makes of a value, or nothing when it may not be written at all.
+// Returns an upper bound for the encoded size of a value, or nothing if the value is too large to encode.
 struct ValueSize {
     std::optional<std::size_t> operator()(const std::string& value) const {
         if (value.size() > kMaxText) return std::nullopt;

@@ -106,7 +106,7 @@ void Worker::hand_over(const wire::Sockets& message, std::vector<Fd>& sockets) {
             driver_.refuse(answer.id, answer.error, now);
         } else if (next != sockets.end()) {
             driver_.give(answer.id, std::move(*next++), now);
-        } else {  // the kernel could not hand over what was sent: our limit of open files
+        } else {  // the kernel dropped the socket, because this process has reached its limit of open files
             driver_.refuse(answer.id, EMFILE, now);
         }
     }
@@ -143,8 +143,8 @@ void Worker::beat(Time now) {
     statuses_due_ = std::min(kStatusesPerBeat, driver_.slots());
 }
 
-// Many slow connections at once need much memory. The C library returns only free memory at the end of the heap by
-// itself, so malloc_trim() returns the rest.
+// Many slow connections at once need much memory. free() returns only the top of the heap to the kernel, so
+// malloc_trim() returns the rest.
 void Worker::give_memory_back(Time now) {
     if (now < next_look_at_memory_) return;
     next_look_at_memory_ = now + kLookAtMemory;
@@ -168,7 +168,7 @@ bool Worker::send_changes() {
     return true;
 }
 
-// If one cannot be sent, the heartbeat after it brings the check's next status.
+// If a status cannot be sent, the check's next status follows a later heartbeat.
 bool Worker::send_urgent() {
     wire::Batch<Status> batch;
     for (const auto id : std::exchange(urgent_, {}))

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The worker's end of the link with the daemon: takes checks from it, reports changes at once, the last
-// results and a heartbeat every second. It never blocks: when the daemon does not read, changes are kept, the
-// last one per check; results wait for their turn. The end of the link is the end of the worker.
+// The worker's side of the link with the daemon. It receives checks, reports changes at once, and sends the last
+// results and a heartbeat every second. It never blocks: if the daemon does not read, the worker keeps each check's
+// last change and delays the results. The worker exits when the link closes.
 #pragma once
 
 #include <map>
@@ -14,9 +14,9 @@ namespace lvs::checkers {
 class Worker {
 public:
     explicit Worker(Fd link);
-    // Opens what needs opening, before the sandbox closes.
+    // Opens the driver and sends Hello. Call it before the sandbox closes.
     [[nodiscard]] Result<void> open(std::uint32_t max_files);
-    // Until the daemon is gone, which is no error.
+    // Runs until the daemon closes the link, which is not an error.
     [[nodiscard]] Result<void> run();
 
 private:
@@ -39,8 +39,8 @@ private:
     Driver driver_;
     std::map<CheckId, Transition> changes_;  // not yet sent
     std::vector<CheckId> asks_;              // not yet sent
-    std::vector<CheckId> urgent_;            // with results that are sent at once
-    Time asks_due_{};                        // when they are sent, with what has come until then
+    std::vector<CheckId> urgent_;            // checks whose results are sent at once
+    Time asks_due_{};                        // when asks_ is sent
     std::uint32_t next_status_ = 0;          // slot
     std::uint32_t statuses_due_ = 0;         // slots still to look at in this round
     Time next_beat_{};

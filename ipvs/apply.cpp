@@ -11,9 +11,9 @@
 namespace lvs::ipvs {
 namespace {
 
-constexpr std::size_t kLongestStep = 1024 * 1024;  // a service with more goes command by command
-constexpr std::size_t kMostBadSteps = 8;           // then the rest goes command by command as well
-constexpr std::size_t kLargeJob = 256;             // commands: too many of our own changes to listen to
+constexpr std::size_t kLongestStep = 1024 * 1024;  // bytes; a larger service is sent command by command
+constexpr std::size_t kMostBadSteps = 8;           // after so many refused steps, the rest is sent command by command
+constexpr std::size_t kLargeJob = 256;             // commands; during a larger job lvsd does not listen for changes
 
 // True if sending all servers of the service costs little more than sending only the changed ones.
 bool is_worth_a_step(std::size_t servers, std::size_t commands) {
@@ -33,9 +33,9 @@ public:
     }
 
 private:
-    struct Step {  // what the commands [first, first + count) do to their service
+    struct Step {  // the commands [first, first + count), which all concern one service
         std::size_t first = 0, count = 0;
-        const Service* service = nullptr;  // of a service that changes
+        const Service* service = nullptr;  // the new state of a changed service
     };
 
     void begin() {
@@ -150,7 +150,8 @@ private:
         next_batch();
     }
 
-    // The one at fault, or, when there are many of them or none is named, all that are left.
+    // Moves the refused step to the single commands. If the module names no step, or after too many refusals, moves all
+    // remaining steps.
     void drop_bad_steps() {
         const auto begin = steps_.begin() + static_cast<std::ptrdiff_t>(next_step_);
         if (answer_.step && *answer_.step < in_batch_ && ++bad_steps_ <= kMostBadSteps) {
@@ -214,7 +215,7 @@ private:
     }
 
     void refuse(const Command& command, const Error& error) {
-        // The module may have been unloaded; whoever comes next asks for the family anew.
+        // The module may have been unloaded, so the next operation resolves the family again.
         if (error.code == std::errc::no_such_file_or_directory) session_.forget_family();
         if (error.code == std::errc::operation_not_permitted) report_.fatal = explain(error);
         if (command.verb == Verb::add_service) refused_.insert(command.service);
@@ -265,12 +266,12 @@ private:
     ApplyReport report_;
 
     std::vector<Step> steps_;
-    std::size_t next_step_ = 0;  // the first of the batch under way ...
-    std::size_t in_batch_ = 0;   // ... and how many it has
+    std::size_t next_step_ = 0;  // the first step of the current batch
+    std::size_t in_batch_ = 0;   // the number of steps in that batch
     std::size_t bad_steps_ = 0;
     codec::ExtensionAnswer answer_;
 
-    std::vector<std::size_t> singles_;  // commands, by their place
+    std::vector<std::size_t> singles_;  // indexes of the commands that are sent one by one
     std::set<ServiceKey> refused_;      // services that could not be added
     std::size_t next_ = 0;
     std::size_t open_ = 0;

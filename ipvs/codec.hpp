@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// IPVS netlink messages <-> values. Memory only: no socket, no clock. Requests are appended to a byte buffer,
-// so that many go out in one write; replies are parsed out of what was received, whatever it holds.
+// Converts between IPVS netlink messages and values, without sockets or clocks. The encoders append requests to a
+// buffer, so that many go out in one write. The parsers accept any input.
 //
-// Byte orders are the kernel's and are uneven: addresses, ports and the IPv4 netmask in network order; the
-// protocol, the firewall mark and the IPv6 prefix length in host order.
+// The kernel mixes byte orders. Addresses, ports and the IPv4 netmask are in network order. The protocol, the firewall
+// mark and the IPv6 prefix length are in host order.
 #pragma once
 
 #include <cstdint>
@@ -44,12 +44,12 @@ struct Message {
     std::uint16_t family = 0;
     int error = 0;             // status, done: errno, 0 = success
     bool interrupted = false;  // the kernel says that the dump is not consistent
-    std::string text;          // the kernel's words about an error, if it has any
+    std::string text;          // the kernel's error text (extended ACK), if any
     std::uint8_t command = 0;  // data only
     std::span<const std::uint8_t> attributes;
 };
 
-// Takes the first message off `rest`. Nothing when the rest is no whole message; such a rest is dropped.
+// Takes the first message off `rest`. If `rest` has no complete message, empties it and returns nothing.
 // The bytes must be aligned like a netlink header (4).
 [[nodiscard]] std::optional<Message> next_message(std::span<const std::uint8_t>& rest);
 
@@ -65,7 +65,7 @@ struct Timeouts {
 [[nodiscard]] Result<std::pair<DestKey, Dest>> parse_dest(const Message& message, Family service_family);
 [[nodiscard]] Result<Info> parse_info(const Message& message);
 [[nodiscard]] Result<Timeouts> parse_timeouts(const Message& message);
-// Nothing: not such a message.
+// Returns nothing for a message of another type.
 [[nodiscard]] std::optional<std::pair<SyncRole, SyncDaemon>> parse_sync(const Message& message);
 struct GenericFamily {
     std::uint16_t id = 0;
@@ -80,7 +80,7 @@ struct GenericFamily {
 // ---- LVSD_IPVS, which only our module has (ipvs/kmod/uapi/lvsd_ipvs.h); extension.cpp ---------------------
 
 inline constexpr std::string_view kExtension = "LVSD_IPVS";
-inline constexpr std::uint32_t kFamilyNews = 0x10;  // the group of nlctrl
+inline constexpr std::uint32_t kFamilyNews = 0x10;  // the multicast group of nlctrl
 
 void encode_get_generation(const Header& header, Bytes& out);
 void encode_get_limits(const Header& header, Bytes& out);
@@ -90,7 +90,7 @@ void encode_get_fast(const Header& header, Bytes& out);                     // a
 void encode_get_peers(const Header& header, Bytes& out);
 [[nodiscard]] std::optional<PeersState> parse_peers(const Message& message);  // nothing: the module has no unicast
 void encode_set_peers(const Header& header, const PeerSettings& settings, Bytes& out);
-// One step of a batch: the service with exactly these servers, or none of it.
+// Each appends one step of a batch. The module applies a step completely or not at all.
 void append_service(const ServiceKey& key, const Service& service, Bytes& steps);
 void append_addition(std::span<const Command> commands, Bytes& steps);  // add_service, then its add_dests
 void append_removal(const ServiceKey& key, Bytes& steps);
@@ -99,12 +99,12 @@ void encode_batch(const Header& header, std::optional<Generation> expect, std::s
 
 struct ExtensionAnswer {
     std::optional<Generation> generation;
-    std::optional<std::uint32_t> step;  // of a batch that failed: the step at fault
+    std::optional<std::uint32_t> step;  // the step that made the batch fail
 };
 [[nodiscard]] ExtensionAnswer parse_extension(const Message& message);
-// A change somebody made, us included. Nothing: not such a message.
+// Parses a report of a table change by any program, including lvsd. Returns nothing for other messages.
 [[nodiscard]] std::optional<Change> parse_change(const Message& message);
-// A server that failed a connection. Nothing: not such a message.
+// Parses a report that a connection to a server failed. Returns nothing for other messages.
 [[nodiscard]] std::optional<FailureReport> parse_failure(const Message& message);
 
 }  // namespace lvs::ipvs::codec

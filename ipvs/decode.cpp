@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Replies. The kernel is trusted to mean well but not to be the version this was written for: every length is
-// checked, unknown attributes are skipped, a message without its key is an error of that message.
+// Parses the kernel's replies. The kernel may be older or newer than this code. So every length is checked, unknown
+// attributes are skipped, and a message without its key is an error for that message only.
 #include <arpa/inet.h>
 #include <linux/genetlink.h>
 #include <linux/ip_vs.h>
@@ -64,7 +64,7 @@ DestSettings parse_dest_settings(const DestNest& nest) {
     return out;
 }
 
-// The kernel's own words follow the echoed request: the whole of it, or its header only when it was capped.
+// The kernel's error text follows the echoed request. With NLM_F_CAPPED, only the request's header is echoed.
 std::string extended_text(const nlmsghdr& header, std::span<const std::uint8_t> payload) {
     if ((header.nlmsg_flags & NLM_F_ACK_TLVS) == 0 || payload.size() < sizeof(nlmsgerr)) return {};
     nlmsgerr report{};

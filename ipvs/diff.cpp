@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The plan from one table to another. Both tables are sorted by key, so every step is one merge over two
-// sorted ranges: O(n) comparisons beyond what the maps cost to build.
+// Computes the commands that turn one table into another. Both tables are sorted by key, so this is a merge with O(n)
+// comparisons.
 #include "ipvs/ipvs.hpp"
 
 namespace lvs::ipvs {
@@ -17,7 +17,7 @@ Command on_dest(Verb verb, const ServiceKey& key, const DestKey& dest, const Des
 
 using Dests = std::map<DestKey, Dest>;
 
-// Appends what has to be there, then, after all of it, what has to go.
+// Appends the additions and changes first, then the removals.
 void diff_dests(const ServiceKey& key, const Dests& desired, const Dests& actual, std::vector<Command>& out) {
     std::vector<Command> removals;
     auto have = actual.begin();
@@ -48,7 +48,7 @@ void change_service(const ServiceKey& key, const Service& want, const Service& h
     diff_dests(key, want.dests, have.dests, out);
 }
 
-// A table that is written for the first time is long, and that is known beforehand.
+// The number of commands to reserve memory for. It is known in advance only if the kernel's table is empty.
 std::size_t least_commands(const Table& desired, const Table& actual) {
     if (!actual.empty()) return 0;
     std::size_t out = desired.size();

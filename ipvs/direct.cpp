@@ -31,7 +31,7 @@ std::uint16_t find_extension() {
 }
 
 Fd join_late_binding(std::uint16_t extension) {
-    constexpr int kRoom = 4 << 20;  // for a thousand first messages of TLS
+    constexpr int kRoom = 4 << 20;  // bytes; enough for a thousand TLS ClientHellos
     auto socket = open_plain_socket();
     ask_for_room(socket.get(), SO_RCVBUFFORCE, SO_RCVBUF, kRoom);
     codec::Bytes request;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Requests to our kernel module without the loop. The kernel answers before send() returns, so no call waits. Part of
-// lvs_ipvs_io.
+// Synchronous requests to our kernel module. They do not use the event loop. The kernel answers before send() returns,
+// so no call blocks. Part of lvs_ipvs_io.
 #pragma once
 
 #include <linux/netlink.h>
@@ -15,16 +15,17 @@
 
 namespace lvs::ipvs {
 
-// A socket for such requests. It gets no texts about errors, because reading them would allocate.
+// Opens a socket for such requests. NETLINK_EXT_ACK is off, because reading its error texts would allocate memory.
 [[nodiscard]] Fd open_plain_socket();
 // Our IPVS module is loaded, and not the kernel's own.
 [[nodiscard]] bool is_our_module();
 // The number of the netlink family LVSD_IPVS; 0: our module is not loaded. This never loads it.
 [[nodiscard]] std::uint16_t find_extension();
-// A socket that gets the questions of late binding. None: the module does not know them, or is gone.
+// Opens a socket on which the module asks for the server of a connection (late binding). Returns an empty Fd if the
+// module does not support late binding or is not loaded.
 [[nodiscard]] Fd join_late_binding(std::uint16_t extension);
 
-// Sends one request, and gives each message of the answer to `take`. Returns 0 or an errno.
+// Sends one request, and passes the first message of the answer to `take` if it has data. Returns 0 or an errno.
 template <class Take>
 int exchange_now(const Fd& socket, const codec::Bytes& request, Take take) {
     if (::send(socket.get(), request.data(), request.size(), MSG_DONTWAIT) < 0) return errno;

@@ -151,7 +151,7 @@ std::optional<Change> parse_change(const Message& message) {
     const auto what = top.number<std::uint32_t>(LVSD_IPVS_ATTR_EVENT);
     if (!generation || !what) return std::nullopt;
     Change out{*generation, std::nullopt};
-    if (*what >= LVSD_IPVS_EVENT_CONFIG_CHANGED) return out;  // nothing a table shows
+    if (*what >= LVSD_IPVS_EVENT_CONFIG_CHANGED) return out;  // no service changed
     out.key = service_of(top);
     return out;
 }

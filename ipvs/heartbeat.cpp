@@ -46,7 +46,7 @@ Heartbeat::Answer Heartbeat::ask(std::uint8_t command, const model::BeatKey& key
         if (const auto age = attributes.number<std::int64_t>(LVSD_IPVS_ATTR_BEAT_AGE)) answer.age = Duration(*age);
     });
     if (answer.error != ENOENT && answer.error != EOPNOTSUPP) return answer;
-    family_.compare_exchange_strong(family, 0);  // the module was unloaded, or is older than its heartbeat
+    family_.compare_exchange_strong(family, 0);  // the module was unloaded, or is too old to have a heartbeat
     return {};
 }
 

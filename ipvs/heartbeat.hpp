@@ -16,7 +16,7 @@ namespace lvs::ipvs {
 
 class Heartbeat final : public model::Heartbeat {
 public:
-    // Finds out whether our module is loaded; it never loads it. A `lease` of 0 turns the heartbeat off.
+    // Finds out whether our module is loaded, without loading it. A `lease` of 0 turns the heartbeat off.
     void look(Duration lease);
 
     [[nodiscard]] int renew(const model::BeatKey& key, std::span<const std::uint8_t> packets,

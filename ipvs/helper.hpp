@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The FTP helper of IPVS, the module ip_vs_ftp. Our own module and the kernel's both have one of that name, and both
-// list the ports it serves in /proc/net/ip_vs_app. This class loads the module when a service wants it and the list
-// lacks it. Part of lvs_ipvs_io.
+// The FTP helper of IPVS, the module ip_vs_ftp. Our IPVS and the kernel's each have such a module, which lists its
+// ports in /proc/net/ip_vs_app. This class loads the module when a service needs a port that is not listed. Part of
+// lvs_ipvs_io.
 //
 // Thread: the loop.
 #pragma once
@@ -19,8 +19,8 @@
 
 namespace lvs::ipvs {
 
-// The fault of the helper for services on these ports, and what to do; empty: nothing. `listed` is the text of
-// /proc/net/ip_vs_app.
+// Returns an error text with advice if the helper does not serve all these ports, else an empty text. `listed` is the
+// content of /proc/net/ip_vs_app.
 [[nodiscard]] std::string helper_trouble(std::string_view listed, const std::vector<std::uint16_t>& ports);
 
 class Helper {
@@ -30,7 +30,7 @@ public:
     explicit Helper(asio::io_context& loop, std::string list = "/proc/net/ip_vs_app");
     Helper(std::string list, Load load) : list_(std::move(list)), load_(std::move(load)) {}
 
-    // Call it when IPVS is known to be there, and again from time to time. Tells a trouble once, until it is over.
+    // Call it after IPVS is loaded, and then periodically. It passes a lasting error to `tell` only once.
     void keep(const std::vector<std::uint16_t>& ports, std::function<void(const std::string&)> tell);
 
 private:
@@ -40,7 +40,7 @@ private:
     Load load_;
     std::string told_;
     bool is_loading_ = false;
-    std::shared_ptr<int> alive_ = std::make_shared<int>();  // a module may still be loading when this ends
+    std::shared_ptr<int> alive_ = std::make_shared<int>();  // modprobe may outlive this object
 };
 
 }  // namespace lvs::ipvs

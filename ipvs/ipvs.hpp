@@ -2,13 +2,13 @@
 //
 // lvs_ipvs: the IPVS table as values, and the difference between two of them.
 //
-//   Table        virtual services by key, each with its real servers by key. One type for what we want, for
-//                what the kernel holds and for what we last wrote.
+//   Table        virtual services by key, each with its real servers by key. The desired table and the kernel's
+//                table have this type.
 //   diff()       (desired, actual, owned) -> the shortest ordered list of commands that turns the entries we
 //                own into the desired ones. Foreign services are never touched.
 //
-// The engine makes desired tables, netlink.hpp (lvs_ipvs_io) reads the kernel's and carries out commands.
-// Nothing here does I/O; everything is a value; cost is O(n log n) in the entries looked at.
+// The engine makes the desired table. netlink.hpp (lvs_ipvs_io) reads the kernel's table and sends commands. Nothing
+// here does I/O. The cost is O(n log n) in the number of entries.
 //
 // Terms are those of ipvsadm(8). The kernel interface is described in ipvs/kmod/README.md.
 #pragma once
@@ -44,7 +44,7 @@ struct FwmarkKey {
 };
 using ServiceKey = std::variant<AddressKey, FwmarkKey>;
 [[nodiscard]] std::string to_string(const ServiceKey& key);  // "TCP 192.0.2.10:80", "FWM 7 IPv4"
-// Reads what to_string() writes.
+// Parses the output of to_string().
 [[nodiscard]] std::optional<ServiceKey> parse_service_key(std::string_view text);
 [[nodiscard]] Family family_of(const ServiceKey& key);
 
@@ -54,16 +54,16 @@ inline constexpr std::uint32_t kOnePacket = 0x4;
 inline constexpr std::uint32_t kSched1 = 0x8;
 inline constexpr std::uint32_t kSched2 = 0x10;
 inline constexpr std::uint32_t kSched3 = 0x20;
-// A flag of our module: a connection stays with its first server, whatever that does. The kernel's own module ignores it.
+// A flag of our module: never retry a failed connection on another server. The kernel's own module ignores it.
 inline constexpr std::uint32_t kNoRetry = 0x01000000;
-// Also of our module: the fast path. With neither flag, the sysctl net.ipv4.vs.fast_path decides.
+// Flags of our module for the fast path. With neither flag, the sysctl net.ipv4.vs.fast_path decides.
 inline constexpr std::uint32_t kFastNever = 0x02000000;
 inline constexpr std::uint32_t kFastAlways = 0x04000000;
-// Also of our module: lvsd-proxy chooses the server by the first bytes. With both flags, the service only keeps its
-// connections.
+// Flags of our module for late binding: lvsd-proxy chooses the server by the client's first bytes. With both flags, the
+// service keeps its connections and passes all new ones to lvsd-proxy.
 inline constexpr std::uint32_t kLate = 0x08000000;
 inline constexpr std::uint32_t kLateClosed = 0x10000000;
-// Also of our module: a connection is synchronised only when it has lasted a second.
+// A flag of our module: a connection is synchronised only after it has lasted a second.
 inline constexpr std::uint32_t kSyncLasting = 0x20000000;
 inline constexpr std::uint32_t kSettableFlags = kPersistent | kOnePacket | kSched1 | kSched2 | kSched3 | kNoRetry |
                                                 kFastNever | kFastAlways | kLate | kLateClosed | kSyncLasting;
@@ -78,7 +78,7 @@ struct DestKey {
     friend auto operator<=>(const DestKey&, const DestKey&) = default;
 };
 
-struct DestSettings {  // what we may set; compared by diff()
+struct DestSettings {  // compared by diff()
     Forward forward = Forward::nat;
     std::int32_t weight = 1;
     std::uint32_t upper_threshold = 0;
@@ -114,33 +114,33 @@ using Table = std::map<ServiceKey, Service>;
 // Our kernel module numbers all changes of a table, also those by other programs, and reports each one.
 using Generation = std::uint64_t;
 struct Change {
-    Generation generation = 0;      // that it made
-    std::optional<ServiceKey> key;  // absent: nothing a table shows (timeouts, counters)
+    Generation generation = 0;      // the table's generation after this change
+    std::optional<ServiceKey> key;  // absent: no service changed, only timeouts or counters
 };
 
-// Our kernel module's numbers about the limit on connections, net.ipv4.vs.conn_max. The last three count since the
-// network namespace began.
+// Our kernel module's statistics on the connection limit, net.ipv4.vs.conn_max. The last three are totals since the
+// network namespace was created.
 struct Limits {
     std::uint32_t connections = 0;  // now, persistence templates included
     std::uint32_t most = 0;
-    std::uint64_t refused = 0;    // new connections without room or memory: these clients got no answer
-    std::uint64_t displaced = 0;  // old connections that made room
-    std::uint64_t delayed = 0;    // SYNs that clients must send again, in a flood
+    std::uint64_t refused = 0;    // new connections dropped at the limit or for lack of memory
+    std::uint64_t displaced = 0;  // old connections removed to make room for new ones
+    std::uint64_t delayed = 0;    // SYNs dropped during a flood; the clients must retransmit them
 };
 
 // The fast path of our module, for one service.
 struct FastPath {
     bool is_off = false;         // by the service's flag or by net.ipv4.vs.fast_path
-    std::uint32_t packets = 0;   // that took it; begins again after 2^32
-    std::string blocker;         // the netfilter hook that prevents it: "nft_do_chain_inet in FORWARD: CHAIN"
-    std::uint32_t checksum = 0;  // of the table of the scheduler mh, which comes in the same answer; 0: none
+    std::uint32_t packets = 0;   // packets that took the fast path; wraps at 2^32
+    std::string blocker;         // the netfilter hook that blocks the fast path: "nft_do_chain_inet in FORWARD: CHAIN"
+    std::uint32_t checksum = 0;  // the checksum of the mh scheduler's lookup table; 0: none
 };
 using FastPaths = std::map<ServiceKey, FastPath>;
 
-// Our module also reports servers that fail connections: at most once a second for each of them.
+// Our module reports failed connections, at most once a second for each server.
 enum class Failure : std::uint8_t {
     refused = 1,  // the server, or a router in front of it, refused a connection
-    unanswered,   // a client repeated its SYN; any client can do that without need
+    unanswered,   // a client retransmitted its SYN; this does not prove that the server failed
     unreachable,  // the server's address is not resolved (ARP, neighbour discovery)
 };
 [[nodiscard]] std::string_view to_string(Failure failure);
@@ -167,12 +167,12 @@ struct Command {
 // "add server 10.0.0.7:80 to TCP 192.0.2.10:80 (nat, weight 1)"
 [[nodiscard]] std::string to_string(const Command& command);
 
-// Services we own: what we put into the kernel, or what a former run of ours left behind.
+// The services that this lvsd or an earlier one has put into the kernel.
 using Owned = std::set<ServiceKey>;
 
-// Order: services are added before their servers; additions before removals inside a service, so a service is
-// never emptied on the way; a service to be deleted goes last and takes its servers with it.
-// A service that is in `desired` is ours from then on, also when the kernel already had it.
+// The commands come in this order: a service is added before its servers. Within a service, additions come before
+// removals, so the service is never empty in between. Deletions of services come last and include their servers. lvsd
+// owns every service in `desired` from then on, even if the kernel already had it.
 [[nodiscard]] std::vector<Command> diff(const Table& desired, const Table& actual, const Owned& owned);
 
 // ---- the kernel in memory -------------------------------------------------------------------------------
@@ -180,10 +180,10 @@ using Owned = std::set<ServiceKey>;
 // Applies a command to a table in memory as the kernel would, with the kernel's error numbers: EEXIST if the entry to
 // add exists, ESRCH without the service, ENOENT without the server. Tests check plans against it.
 [[nodiscard]] std::errc execute(const Command& command, Table& table);
-// One after the other, in any order; quick in that of diff().
+// Executes the commands in sequence. Any order works; the order of diff() is the fastest.
 void execute_all(const std::vector<Command>& commands, Table& table);
 
-// Equal but for connections and counters.
+// Compares two tables, ignoring connections and counters.
 [[nodiscard]] bool same_settings(const Table& a, const Table& b);
 
 }  // namespace lvs::ipvs

@@ -37,7 +37,7 @@ pid_t spawn_modprobe(const char* name) {
 }
 
 void reap(pid_t pid) {
-    // Not ours to reap any more if somebody else waits for every child; then there is nothing left to do.
+    // Ignores errors: other code that waits for all children may have reaped this one already.
     (void)waitpid(pid, nullptr, 0);
 }
 

@@ -10,9 +10,9 @@ namespace {
 
 constexpr int kAttempts = 3;  // when the table or the module changes while it is read
 
-// Services first (all in one dump, or each by its key), then the servers of each. The kernel says nothing
-// about servers of a service that went away in between: an empty answer. So a service that seems to have none
-// is asked for again and left out when it is gone.
+// Reads the services (in one dump, or each by its key), then the servers of each. If a service was deleted in between,
+// the kernel returns an empty list of servers and no error. So a service without servers is requested again, and
+// omitted if it is gone.
 class Read final : public Session::Operation, public std::enable_shared_from_this<Read> {
 public:
     Read(Session& session, Scope scope, ReadHandler handler)
@@ -88,8 +88,8 @@ private:
         finish(std::unexpected(explain(*failure_)));
     }
 
-    // Runs `step` for every key with a bounded number of questions open, then `then`. After a failure what is
-    // left is not asked for.
+    // Runs `step` for every key, with a limited number of requests in flight, and then calls `then`. After a failure it
+    // skips the remaining keys.
     void for_each(std::vector<ServiceKey> keys, Step step, Then then) {
         keys_ = std::move(keys);
         next_ = 0;
@@ -131,7 +131,7 @@ private:
         continue_steps();
     }
 
-    // An entry that cannot be read was not written by us; leaving it out leaves it alone.
+    // Skips entries that cannot be parsed. lvsd did not write them, and so leaves them alone.
     void take_service(const codec::Message& message) {
         auto parsed = codec::parse_service(message);
         if (parsed) table_.insert(std::move(*parsed));
@@ -165,7 +165,7 @@ private:
     Then then_ = nullptr;
 };
 
-// ---- single questions -----------------------------------------------------------------------------------
+// ---- single requests ------------------------------------------------------------------------------------
 
 template <class T>
 class Query final : public Session::Operation, public std::enable_shared_from_this<Query<T>> {
@@ -210,7 +210,7 @@ private:
     bool tried_again_ = false;
 };
 
-// Asks our module. Without it, or if it does not know the question, the answer is absent.
+// Sends a request to our module. The result is absent if the module is not ours or does not know the request.
 template <class T>
 class ExtensionQuery final : public Session::Operation, public std::enable_shared_from_this<ExtensionQuery<T>> {
 public:
@@ -244,7 +244,7 @@ private:
     }
     void on_done(const Result<void>& result) {
         if (result) return finish(answer_);
-        // Whatever it was, not knowing is answered by looking. An older module of ours stays what it is.
+        // The module may have changed, so resolve the family again. EOPNOTSUPP only means that our module is older.
         if (result.error().code != std::errc::operation_not_supported) session_.forget_family();
         finish(std::optional<T>());
     }

@@ -41,7 +41,7 @@ void PeerKeeper::look(bool may_change) {
 }
 
 void PeerKeeper::on_read(const Result<std::optional<PeersState>>& read, bool may_change) {
-    if (!read || interface_.empty()) return finish(address_, trouble_);  // SyncKeeper tells of a kernel that fails
+    if (!read || interface_.empty()) return finish(address_, trouble_);  // SyncKeeper reports kernel errors
     if (!*read) return finish({}, {});
     const auto& actual = **read;
     if (!may_change) return on_settled(actual);
@@ -65,7 +65,7 @@ void PeerKeeper::on_settled(const PeersState& actual) {
         return finish({}, fmt::format("UDP port {} on {} cannot be opened for the connections of other directors: {}",
                                       kSyncPort, interface_, refusal_));
     if (auto way = describe(actual); way != way_ && !way.empty()) callbacks_.on_way(way_ = std::move(way));
-    // A look that began before the handler came may show a table that was not complete.
+    // If the read began before the handler was set, its result may be out of date.
     if (const auto most = actual.whole(others_.present); most && when_whole_ && !again_)
         std::exchange(when_whole_, {})(*most);
     const auto silent = actual.silent(others_.present);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Keeps the peers of the synchronisation daemons as desired (sync.hpp): reads them, sets them if they differ, and reads
-// again. It looks once a second, because a peer that stops answering changes what is desired. With the kernel's own module
-// it does nothing. Part of lvs_ipvs_io.
+// again. It checks once a second, because the desired settings change when a peer stops answering. With the kernel's
+// own module it does nothing. Part of lvs_ipvs_io.
 //
-// Owner: main, which also owns the kernel; that outlives this. Thread: the loop.
+// Owner: main, which also owns the Kernel. The Kernel outlives this object. Thread: the loop.
 #pragma once
 
 #include <functional>
@@ -20,8 +20,8 @@ class PeerKeeper {
 public:
     struct Callbacks {
         std::function<Others()> others;
-        std::function<std::optional<IpAddress>(const std::string& interface)> find_address;  // of this director
-        std::function<void(const std::string&)> on_trouble;  // once, and an empty text when it is over
+        std::function<std::optional<IpAddress>(const std::string& interface)> find_address;  // this director's address
+        std::function<void(const std::string&)> on_trouble;  // gets each error once, then "" on recovery
         std::function<void(const std::string&)> on_way;      // describe() has changed
         std::function<void()> on_change;                     // is_ready() or address() has changed
     };
@@ -30,16 +30,16 @@ public:
     PeerKeeper(const PeerKeeper&) = delete;
     PeerKeeper& operator=(const PeerKeeper&) = delete;
 
-    // `interface`: where both daemons run; empty: they do not. Call it, too, when the others may have changed.
+    // Both daemons run on `interface`; it is empty if they do not run. Also call this when Others may have changed.
     void keep(std::string interface);
-    // The handler is called once, when all peers that are present have told all their connections. It gets the peer that
-    // has the most. An empty handler takes the place of one that waits. True: one waited.
+    // Calls the handler once, when all present peers have sent all their connections. The argument is the peer with the
+    // most connections. An empty handler cancels a waiting one. Returns true if a handler was waiting.
     bool when_whole(std::function<void(const PeerState&)> handler);
 
     [[nodiscard]] bool is_ready() const { return is_ready_; }  // the daemons run, and address() is known
-    // Where this director hears unicast; absent: it does not.
+    // The address on which this director receives unicast, if it does.
     [[nodiscard]] const std::optional<IpAddress>& address() const { return address_; }
-    // The module itself tells all connections to every director that is present.
+    // True if the module itself sends all connections to every director that is present.
     [[nodiscard]] bool reaches_all() const { return address_ && others_.all_hear(*address_); }
 
 private:
@@ -54,10 +54,10 @@ private:
     std::string interface_;
     Others others_;
     std::optional<IpAddress> found_, address_;
-    std::optional<PeerSettings> set_;  // last; the kernel does not show the key
+    std::optional<PeerSettings> set_;  // the last settings sent; the kernel does not return the key
     std::function<void(const PeerState&)> when_whole_;
     std::string refusal_, trouble_, way_;
-    std::optional<Time> silent_since_;  // a peer that is present has no session
+    std::optional<Time> silent_since_;  // since when a present peer has had no session
     bool is_busy_ = false, again_ = false, is_ready_ = false;
     std::shared_ptr<PeerKeeper*> self_;  // handlers in flight hold it weakly
 };

@@ -10,8 +10,8 @@
 
 namespace lvs::ipvs::proc {
 
-// "TCP 0A4D00C9 D2F0 0A4D0064 0050 0A4E000B 0050 ESTABLISHED 896". Persistence has rows of its own, with client port 0;
-// the client is then a network.
+// "TCP 0A4D00C9 D2F0 0A4D0064 0050 0A4E000B 0050 ESTABLISHED 896". A persistence template has a row of its own, with
+// client port 0 and the client's network as address.
 struct ConnectionRow {
     std::string protocol;  // "TCP"; "IP": any
     Endpoint client, service, server;

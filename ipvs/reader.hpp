@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Reading attributes, and the key of a service out of them. Private to the codec.
+// Reads netlink attributes and service keys. Private to the codec.
 #pragma once
 
 #include <arpa/inet.h>
@@ -17,7 +17,7 @@
 
 namespace lvs::ipvs::codec {
 
-// The attributes of one level, by number. Getters answer with nothing unless the length fits exactly.
+// The attributes of one nesting level, by type. Getters return nothing if an attribute has the wrong length.
 template <int Max>
 class Attributes {
 public:

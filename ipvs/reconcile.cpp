@@ -9,13 +9,13 @@
 namespace lvs::ipvs {
 namespace {
 
-constexpr std::size_t kMostHeard = 10'000;  // changes during one cycle; then everything is read
-constexpr unsigned kMostStale = 2;          // then without expecting anything
+constexpr std::size_t kMostHeard = 10'000;  // after more changes during one cycle, the whole table is read
+constexpr unsigned kMostStale = 2;          // after so many stale applies, a job expects no generation
 constexpr Duration kCountersAge = std::chrono::seconds(60);
 
 std::set<ServiceKey> services_of(const std::vector<Command>& commands) {
     std::set<ServiceKey> out;
-    const ServiceKey* last = nullptr;  // the commands for one service stand together, in the order of services
+    const ServiceKey* last = nullptr;  // the commands are sorted by service
     for (const auto& command : commands) {
         if (last == nullptr || *last != command.service) out.insert(out.end(), command.service);
         last = &command.service;
@@ -75,7 +75,7 @@ void Reconcile::set_desired(Time now, Table desired, Effects& out) {
 void Reconcile::change_desired(Time now, std::map<ServiceKey, std::optional<Service>> changes, Effects& out) {
     if (stopping_ || (changes.empty() && has_desired_)) return;
     for (const auto& [key, service] : changes)
-        refused_.erase(key);  // something else now, worth a try at once
+        refused_.erase(key);  // the service has changed, so try it again at once
     has_desired_ = true;
     auto scope = state_ == State::idle && is_known() ? Scope(services_changed(changes)) : Scope();
     for (auto& [key, service] : changes)
@@ -137,7 +137,7 @@ void Reconcile::stop(Time now, AtStop what, Effects& out) {
 void Reconcile::on_read(Time now, Result<Table> table, std::optional<Generation> generation, Effects& out) {
     LVS_ASSERT(state_ == State::reading || state_ == State::verifying);
     if (!table) {
-        known_.clear();  // whatever was known, it may be gone
+        known_.clear();  // the known entries may no longer exist
         read_whole_ = false;
         lose_track();
         return trouble(now, table.error(), out);
@@ -145,7 +145,7 @@ void Reconcile::on_read(Time now, Result<Table> table, std::optional<Generation>
     if (!scope_) {
         at_ = generation;
         read_at_ = now;
-    } else if (at_ && !generation) {  // another module than before
+    } else if (at_ && !generation) {  // the module was replaced
         lose_track();
         look_again_ = true;
     }
@@ -166,7 +166,7 @@ void Reconcile::on_applied(Time now, ApplyReport report, Effects& out) {
     }
     state_ = State::verifying;
     if (!report.generation) {
-        if (report.lost > 0) scope_.reset();  // what the kernel did of it, only the kernel knows
+        if (report.lost > 0) scope_.reset();  // the effect of these commands is unknown, so read the whole table
         out.emplace_back(StartRead{scope_});
         return;
     }
@@ -204,7 +204,7 @@ void Reconcile::advance(Time now, Effects& out) {
     out.emplace_back(AskGeneration{});
 }
 
-// Everything, as opposed to asking whether something changed. Counters move without that.
+// True if the whole table must be read. Asking for the generation is not enough for counters: they change without it.
 bool Reconcile::is_read_due(Time now) const {
     const auto lately = [now](Time when) { return now - when < kCountersAge; };
     return !at_ || !is_settled() || !lately(read_at_) || (counters_wanted_ && lately(*counters_wanted_));
@@ -251,7 +251,7 @@ void Reconcile::begin_changed(Time now, Effects& out) {
     postponed_ = next;
 }
 
-// Changes that were made before the table was read are among them.
+// `changes` can include changes that known_ already has. Their generation identifies them.
 void Reconcile::take_changes(const Changes& changes) {
     if (changes.lost) {
         lose_track();
@@ -287,7 +287,7 @@ void Reconcile::merge(Table table) {
 }
 
 void Reconcile::decide(Time now, Effects& out) {
-    dirty_ = false;  // the newest desired table is the one decided on
+    dirty_ = false;  // this cycle uses the newest desired table
     auto commands = diff(desired_, known_, owned_);
     if (now < retry_at_) drop_refused(commands);
     if (std::exchange(settled_, false)) {
@@ -349,7 +349,7 @@ void Reconcile::settle(Time now, Effects& out) {
     if (commands_ > 0) out.emplace_back(Applied{commands_, now - began_});
     stale_ = 0;
     settled_ = true;
-    if (!refused_.empty()) return finish_cycle(now, out);  // all but those
+    if (!refused_.empty()) return finish_cycle(now, out);  // settled, except for the refused services
     if (std::exchange(troubled_, false)) out.emplace_back(Recovered{});
     retry_ = {};
     own(keys_of(desired_), out);
@@ -357,7 +357,7 @@ void Reconcile::settle(Time now, Effects& out) {
 }
 
 void Reconcile::trouble(Time now, std::optional<Error> error, Effects& out) {
-    if (errors_.empty()) refused_.clear();  // the trouble is with everything
+    if (errors_.empty()) refused_.clear();  // the error concerns the whole table
     troubled_ = true;
     settled_ = false;
     stale_ = 0;
@@ -397,7 +397,7 @@ void Reconcile::begin_next(Time now, Effects& out) {
 void Reconcile::own(Owned owned, Effects& out) {
     if (owned == owned_ && !store_failed_) return;
     store_failed_ = false;
-    TookOver taken;  // known_ is as it was before our first change of these
+    TookOver taken;  // known_ still shows these services as they were before our first change
     for (const auto& key : owned)
         if (!owned_.contains(key) && known_.contains(key)) taken.services.push_back(key);
     if (!taken.services.empty()) out.emplace_back(std::move(taken));

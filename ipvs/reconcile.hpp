@@ -2,8 +2,8 @@
 //
 // Keeps the kernel's IPVS table equal to the desired one. This file has the decisions and the two interfaces they need.
 //
-//   Reconcile     a machine without I/O (lvs_ipvs). It asks for reads, hands out commands, remembers what is
-//                 ours, and says what it found. Driven by Reconciler (reconciler.hpp) on the loop's thread.
+//   Reconcile     a state machine without I/O (lvs_ipvs). It requests reads, issues commands, remembers which
+//                 services are ours, and reports results. Reconciler (reconciler.hpp) drives it on the loop.
 //   KernelPort    reads and changes a kernel's table; Kernel (netlink.hpp), and fakes in tests.
 //   StateStore    remembers across restarts which services are ours; FileStore (reconciler.hpp).
 //
@@ -53,23 +53,23 @@ struct CommandError {
 };
 
 struct ApplyReport {
-    std::size_t done = 0;              // commands whose effect is in the kernel
-    std::vector<CommandError> errors;  // refused one by one, the rest went on
+    std::size_t done = 0;              // commands that the kernel has carried out
+    std::vector<CommandError> errors;  // refused commands; they did not stop the others
     std::size_t skipped = 0;           // servers of a service that was itself refused
     std::optional<Error> fatal;        // why the remaining commands were not tried
     std::size_t lost = 0;              // commands without an answer: their effect is not known
-    // The table is exactly the one of Job::expect with these commands, and nobody else changed it since.
+    // Set if the table is exactly that of Job::expect plus these commands, without changes by other programs.
     std::optional<Generation> generation;
-    std::vector<Command> commands;  // with the generation: those of the job
-    bool stale = false;             // it was no longer that of Job::expect, so (the rest) was not tried
+    std::vector<Command> commands;  // the job's commands, if `generation` is set
+    bool stale = false;             // the generation differed from Job::expect, so the rest was not tried
 };
 
-// Commands in the order of diff(): those of one service stand together. And for a module that takes a whole
-// service at once what they lead to: what an added one has, its commands say.
+// The commands are in the order of diff(), so they are grouped by service. Our module takes a whole service at once. A
+// new service is built from its commands, and a changed one is taken from `services`.
 struct Job {
     std::vector<Command> commands;
-    Table services;                    // those that change; if not in it, command by command
-    std::optional<Generation> expect;  // of the table the commands are made for
+    Table services;                    // the changed services; a service missing here is changed command by command
+    std::optional<Generation> expect;  // the generation that the commands were computed for
 };
 
 // Changes of the table that the module reported, in order. `lost`: some reports are missing.
@@ -80,7 +80,7 @@ struct Changes {
 using ChangesHandler = std::function<void(const Changes&)>;
 using GenerationHandler = std::function<void(Result<std::optional<Generation>>)>;
 
-// The generation is one that what was read is at least as new as; absent: the module counts none.
+// The table is at least as new as the generation. The generation is absent if the module has none.
 using ReadHandler = std::function<void(Result<Table>, std::optional<Generation>)>;
 using ApplyHandler = std::function<void(ApplyReport)>;
 
@@ -90,16 +90,16 @@ public:
     // Handlers run later on the loop, never inside the call, and not after the port was closed.
     virtual void read(Scope scope, ReadHandler handler) = 0;
     virtual void apply(Job job, ApplyHandler handler) = 0;
-    virtual void generation(GenerationHandler handler) = 0;  // absent: the module counts none
-    virtual void watch(ChangesHandler handler) = 0;          // may be told nothing, ever
+    virtual void generation(GenerationHandler handler) = 0;  // absent: the module has no generations
+    virtual void watch(ChangesHandler handler) = 0;          // the handler may never be called
 };
 
 class StateStore {
 public:
     virtual ~StateStore() = default;
     [[nodiscard]] virtual Result<Owned> load() = 0;
-    // A function that stores these. It can wait for a disk, so it runs on another thread, perhaps after this object is
-    // gone.
+    // Returns a function that stores `owned`. The function may block on the disk, so it runs on another thread and may
+    // outlive this object.
     [[nodiscard]] virtual std::function<Result<void>()> storing(const Owned& owned) const = 0;
 };
 
@@ -111,9 +111,9 @@ public:
 
 // ---- the machine ----------------------------------------------------------------------------------------
 
-enum class AtStop : std::uint8_t { remove, keep };  // what becomes of our entries
+enum class AtStop : std::uint8_t { remove, keep };  // remove or keep our services when lvsd stops
 
-// Effects that act, in the order in which they are to be carried out.
+// Effects that request an action. The driver must carry them out in order.
 struct StoreOwned {
     Owned owned;
 };
@@ -126,12 +126,12 @@ struct StartApply {
 struct AskGeneration {};
 struct Stopped {};
 
-// Effects that tell.
+// Effects that only report.
 struct Applied {  // commands were carried out and seen in the kernel
     std::size_t commands = 0;
     Duration took{};
 };
-struct Drifted {  // somebody else changed what is ours; `repairs` undo it
+struct Drifted {  // another program changed our services; `repairs` undo the change
     std::vector<Command> repairs;
 };
 struct Troubled {  // the kernel is not as desired; tried again after `retry_after`
@@ -140,7 +140,7 @@ struct Troubled {  // the kernel is not as desired; tried again after `retry_aft
     Duration retry_after{};
 };
 struct Recovered {};  // the kernel is as desired again after trouble
-struct TookOver {     // these were in the kernel and not ours; they are from now on, because they are desired
+struct TookOver {     // desired services that another program had added; lvsd owns them from now on
     std::vector<ServiceKey> services;
 };
 
@@ -149,24 +149,24 @@ using Effect = std::variant<StoreOwned, StartRead, StartApply, AskGeneration, St
 using Effects = std::vector<Effect>;
 
 struct ReconcileOptions {
-    Duration interval = std::chrono::seconds(10);     // between looks at the whole table
+    Duration interval = std::chrono::seconds(10);     // between checks of the whole table
     Duration retry_first = std::chrono::seconds(1);   // after trouble: doubled from here ...
     Duration retry_limit = std::chrono::seconds(30);  // ... up to here
 };
 
 class Reconcile {
 public:
-    // `owned`: what a former run noted.
+    // `owned`: the list that the previous run stored.
     Reconcile(ReconcileOptions options, Owned owned) : options_(options), owned_(std::move(owned)) {}
 
     void set_desired(Time now, Table desired, Effects& out);
     void set_interval(Time now, Duration interval);
     void look_now(Time now, Effects& out);  // compare the whole table as soon as possible
-    // Read and compare these. Nothing happens while a cycle runs: it reads anyway.
+    // Reads and compares these services. Does nothing while a cycle runs.
     void look_at(Time now, std::set<ServiceKey> keys, Effects& out);
-    // set_desired() for those who know what changed: the named services, absent ones go.
+    // Like set_desired(), but changes only the named services. An empty value removes the service.
     void change_desired(Time now, std::map<ServiceKey, std::optional<Service>> changes, Effects& out);
-    // Somebody wants to see counters: for a while they are read at every look.
+    // For the next minute, every periodic check reads the table, so that the counters are current.
     void want_counters(Time now) { counters_wanted_ = now; }
     // Ends with Stopped after one attempt, successful or not.
     void stop(Time now, AtStop what, Effects& out);
@@ -178,7 +178,7 @@ public:
     void on_generation(Time now, const Result<std::optional<Generation>>& generation,
                        Effects& out);  // answers AskGeneration
     void on_changes(Time now, const Changes& changes, Effects& out);
-    void on_store_failed() { store_failed_ = true; }  // the next cycle notes again
+    void on_store_failed() { store_failed_ = true; }  // the next cycle stores the list again
 
     void advance(Time now, Effects& out);
     [[nodiscard]] std::optional<Time> deadline() const;
@@ -186,9 +186,9 @@ public:
     [[nodiscard]] const Table& table() const { return known_; }  // the kernel's, as last read
     [[nodiscard]] const Table& desired() const { return desired_; }
     [[nodiscard]] const Owned& owned() const { return owned_; }
-    // The kernel was seen as desired.
+    // True if the kernel's table matched the desired one at the last check.
     [[nodiscard]] bool is_settled() const { return settled_ && refused_.empty(); }
-    // Services with something the kernel refused.
+    // The services for which the kernel refused a command.
     [[nodiscard]] const std::set<ServiceKey>& refused() const { return refused_; }
     // The generation of table(), if it is known.
     [[nodiscard]] std::optional<Generation> generation() const { return at_; }
@@ -213,7 +213,7 @@ private:
     void settle(Time now, Effects& out);
     void trouble(Time now, std::optional<Error> error, Effects& out);
     void finish_cycle(Time now, Effects& out);
-    // Enough to tell what a change of the desired table touches.
+    // True if known_ is good enough to compute which services a change of the desired table affects.
     [[nodiscard]] bool is_known() const { return read_whole_ && (!troubled_ || !refused_.empty()); }
     void own(Owned owned, Effects& out);
     [[nodiscard]] Scope scope_of_change() const;
@@ -224,31 +224,31 @@ private:
     Table known_;
     Owned owned_;
     State state_ = State::idle;
-    bool has_desired_ = false;  // until then there is nothing to compare with
+    bool has_desired_ = false;  // false until the first desired table is set
     bool dirty_ = false;        // desired_ changed after the running cycle decided
-    bool look_again_ = false;   // a whole look was asked for during a cycle
+    bool look_again_ = false;   // a full read was requested during a cycle
     bool read_whole_ = false;   // known_ holds the whole table
-    bool settled_ = false;      // but for refused_
+    bool settled_ = false;      // the kernel matches desired_, except for refused_
     bool troubled_ = false;
     bool store_failed_ = false;
     std::optional<AtStop> stopping_;
-    bool removing_ = false;             // the last cycle, the one that removes, has begun
-    Scope scope_;                       // of the running read
-    Time began_{};                      // the running cycle ...
-    std::size_t commands_ = 0;          // ... what it wrote ...
-    std::vector<CommandError> errors_;  // ... and what was refused
+    bool removing_ = false;             // the final cycle, which removes our services, has begun
+    Scope scope_;                       // the scope of the running read
+    Time began_{};                      // when the running cycle began
+    std::size_t commands_ = 0;          // how many commands it sent
+    std::vector<CommandError> errors_;  // the commands that the kernel refused in it
     Duration retry_{};                  // the last back-off; 0 = none
     std::set<ServiceKey> refused_;
-    Time retry_at_{};  // when those are tried again
-    // known_ is the table of this generation once changed_ is read anew. Absent: nobody counts.
+    Time retry_at_{};  // when refused_ is tried again
+    // The generation of known_, except for the services in changed_, which must be read again. Absent: unknown.
     std::optional<Generation> at_;
     std::set<ServiceKey> changed_;
-    Changes heard_;       // during a cycle, to be taken up at its end
-    unsigned stale_ = 0;  // applies in a row that somebody was faster than
+    Changes heard_;       // reported during a cycle, handled at its end
+    unsigned stale_ = 0;  // consecutive applies that failed because another program changed the table first
     Time read_at_{};      // the last time everything was read
     std::optional<Time> counters_wanted_;
     std::optional<Time> next_look_;
-    std::optional<Time> postponed_;  // the whole look that was due when a look_at() began
+    std::optional<Time> postponed_;  // when the next full check was due before a partial read began
 };
 
 }  // namespace lvs::ipvs

@@ -79,8 +79,8 @@ void Reconciler::stop(AtStop what, std::function<void()> done) {
     perform(std::move(effects));
 }
 
-// The machine is never inside a call while this runs, so events may lead to new inputs. Their effects follow those that
-// are already here.
+// This never runs inside a call to the machine, so event handlers may give the machine new inputs. Their effects are
+// appended to the queue.
 void Reconciler::perform(Effects effects) {
     for (auto& effect : effects)
         effects_.push_back(std::move(effect));
@@ -146,8 +146,8 @@ void Reconciler::ask_generation() {
     });
 }
 
-// The newest notes, not those of the effect: an event told on the way may have led to newer ones. While an earlier
-// store hangs, nothing waits for the next one.
+// Stores the newest list, not the one in the effect, because an event handler may have changed it since. If an earlier
+// write is still running, effects do not wait for this one.
 void Reconciler::store() {
     must_store_ = true;
     if (is_storing_) return;
@@ -201,7 +201,7 @@ void Reconciler::arm() {
     });
 }
 
-// ---- notes ----------------------------------------------------------------------------------------------
+// ---- the stored list of our services --------------------------------------------------------------------
 
 Result<Owned> FileStore::load() {
     const auto text = read_file(path_);

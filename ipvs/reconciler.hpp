@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Drives Reconcile (reconcile.hpp) on the daemon's loop: carries out its effects, arms its timer, tells main
-// what happened. Part of lvs_ipvs_io.
+// Drives Reconcile (reconcile.hpp) on the daemon's loop: carries out its effects, arms its timer, and reports events to
+// main. Part of lvs_ipvs_io.
 //
-// Owner: main, which also owns the port and the store; both outlive this. Thread: the loop. The notes of what is ours are
-// written on a thread of their own. Events are told
-// from the loop or from inside the calls below; the handler may call back into this object but not destroy
-// it.
+// Owner: main, which also owns the port and the store; both outlive this object. Thread: the loop. A separate thread
+// writes the list of our services. The event handler is called from the loop or from inside the calls below. It may
+// call this object but must not destroy it.
 #pragma once
 
 #include <deque>
@@ -22,21 +21,21 @@
 
 namespace lvs::ipvs {
 
-struct NotStored {  // the notes of what is ours could not be read or written; going on without
+struct NotStored {  // the list of our services could not be read or written; lvsd continues without it
     Error error;
 };
 struct WasRead {  // the kernel's table, or some services of it
     Duration took{};
     bool whole = false;
 };
-struct WasAsked {};  // instead of reading: the module said of which generation its table is
+struct WasAsked {};  // the module was asked for its generation, instead of reading the table
 using ReconcileEvent = std::variant<Applied, Drifted, Troubled, Recovered, TookOver, NotStored, WasRead, WasAsked>;
 
 class Reconciler {
 public:
     using Events = std::function<void(const ReconcileEvent&)>;
 
-    // Loads what a former run noted. `events` may be told NotStored before the constructor returns.
+    // Loads the list that the previous run stored. `events` may get NotStored before the constructor returns.
     Reconciler(asio::io_context& loop, KernelPort& kernel, StateStore& store, ReconcileOptions options, Events events);
     Reconciler(const Reconciler&) = delete;
     Reconciler& operator=(const Reconciler&) = delete;
@@ -50,7 +49,7 @@ public:
     void look_at(std::set<ServiceKey> keys);
     // Called whenever (part of) the kernel's table was read; table() is up to date then.
     void on_table(std::function<void()> handler) { on_table_ = std::move(handler); }
-    // `done` is called once our entries are removed, or could not be, or at once when they are kept.
+    // Calls `done` after the attempt to remove our services, or at once if they are kept.
     void stop(AtStop what, std::function<void()> done);
 
     [[nodiscard]] const Table& table() const { return machine_.table(); }  // the kernel's, as last read
@@ -81,7 +80,7 @@ private:
     std::function<void()> on_table_;
     std::deque<Effect> effects_;  // to be carried out, in order
     bool is_carrying_out_ = false;
-    // The kernel is changed after the notes are on disk, but a disk that does not answer delays it only for kPatience.
+    // Changes to the kernel wait until the list of our services is on disk, but at most for kPatience.
     static constexpr Duration kPatience = std::chrono::seconds(3);
     Aside aside_;
     asio::steady_timer patience_;
@@ -89,7 +88,7 @@ private:
     std::shared_ptr<Reconciler*> self_;  // handlers in flight hold it weakly; dies with this object
 };
 
-// The notes as a file, replaced as a whole: after a crash it is the old one or the new one.
+// Stores the list in a file, which it replaces atomically.
 class FileStore final : public StateStore {
 public:
     FileStore(std::string path, std::string boot_id) : path_(std::move(path)), boot_id_(std::move(boot_id)) {}

@@ -152,7 +152,7 @@ void Session::stop_listening() {
     watch_->leave_changes();
 }
 
-// Another module has come: its families have other numbers, and its table is empty.
+// If a new module was loaded, its families have other numbers and its table is empty.
 void Session::on_news(const News& news) {
     const auto is_new = [this](std::uint16_t id) { return id != family_ && id != extension_.id; };
     const bool replaced = std::ranges::any_of(news.families, is_new);

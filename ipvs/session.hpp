@@ -22,7 +22,7 @@ using Encoder = std::function<void(const codec::Header&, codec::Bytes&)>;
 // Two owners: Kernel, and handlers in flight, which hold it weakly.
 class Session : public std::enable_shared_from_this<Session> {
 public:
-    // run() is called when the turn has come and must lead to Session::next() exactly once.
+    // run() is called when the operation is first in the queue. It must lead to exactly one call of Session::next().
     struct Operation {
         virtual ~Operation() = default;
         virtual void run() = 0;
@@ -45,7 +45,7 @@ public:
     // Sets the handler for servers that fail connections. Only our module reports them.
     void watch_failures(FailuresHandler handler) { on_failures_ = std::move(handler); }
     void listen();          // has no effect when it listens already
-    void stop_listening();  // for a long while of our own changes
+    void stop_listening();  // used while lvsd makes many changes itself
 
     void ask(Encoder encode, MessageHandler on_message, DoneHandler on_done, bool is_dump = false);
     void ask_extension(Encoder encode, MessageHandler on_message, DoneHandler on_done, bool is_dump = false);
@@ -69,7 +69,7 @@ private:
     // the kernel would acknowledge a request to family 0 and do nothing.
     bool is_resolved_ = false;
     std::uint16_t family_ = 0;
-    codec::GenericFamily extension_;  // 0: a module that has none
+    codec::GenericFamily extension_;  // id 0: the module is not ours
     std::shared_ptr<Watch> watch_;
     ChangesHandler on_changes_;
     FailuresHandler on_failures_;
@@ -77,11 +77,11 @@ private:
     bool closed_ = false;
 };
 
-// Adds what the reader needs to know to an error of the kernel.
+// Adds context and advice for the operator to an error of the kernel.
 [[nodiscard]] Error explain(const Error& error);
 [[nodiscard]] Error explain(const Command& command, const Error& error);
 
-// Runs `modprobe -q NAME` and calls `done` from the loop when it ended, however it ended.
+// Runs `modprobe -q NAME` and calls `done` from the loop when it has ended, even if it failed.
 void run_modprobe(asio::io_context& loop, const char* name, std::function<void()> done);
 
 }  // namespace lvs::ipvs

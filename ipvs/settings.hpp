@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Two sysctls of IPVS, one set for each network namespace. They decide what happens to the connections of a server that
-// is removed or has weight 0. A third one lets an active director take over the connections of another. This class keeps
-// them as configured. Part of lvs_ipvs_io.
+// Keeps three sysctls of IPVS as configured; each network namespace has its own. Two decide what happens to the
+// connections of a server that is removed or has weight 0. The third, sloppy_tcp, lets an active director take over the
+// connections of another. Part of lvs_ipvs_io.
 //
 // The sysctls exist only while the IPVS module is loaded. Call keep() after it was loaded, and again from time to time.
 #pragma once
@@ -37,10 +37,10 @@ class Settings {
 public:
     explicit Settings(std::string directory = "/proc/sys/net/ipv4/vs") : directory_(std::move(directory)) {}
 
-    // Reads both sysctls and writes those that differ from the configuration. An error that lasts is reported once.
+    // Reads the sysctls and writes any that differ from the configuration. A lasting error is reported once.
     [[nodiscard]] std::vector<SettingKept> keep(const WantedSettings& wanted);
-    // For the kernel's own module, while it tells the connections of a persistent service: it sends a record for every
-    // packet unless sync_refresh_period is set. Sets that if it is 0, and says so.
+    // The kernel's own module sends a sync record for every packet of a persistent service unless sync_refresh_period
+    // is set. If that sysctl is 0, this function sets it and returns the change.
     [[nodiscard]] std::optional<SettingKept> calm_templates();
     // Restores the values that the first keep() found. Call it before the IPVS table is emptied: expire_nodest_conn
     // would end the connections of the removed servers. Without it they continue when lvsd adds the servers again.

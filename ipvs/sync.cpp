@@ -28,7 +28,7 @@ bool wants_sync(const model::Config& config) {
 
 SyncDaemons desired_sync(const model::Config& config, bool binds_late) {
     const auto& sync = config.sync;
-    // A service that only the master has is not there when a backup hears of its connections.
+    // A backup cannot use the connections of a service that exists only on the master.
     const auto is_everywhere = [binds_late](const auto& service) {
         return service.active == model::Active::always && (binds_late || !service.is_proxied());
     };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The synchronisation daemons of IPVS: a master tells the connections of this director to others, and a backup takes
-// over theirs, so that connections outlive their director. Both run at once, because either director can become master.
+// The synchronisation daemons of IPVS let connections survive a failover. The master daemon sends this director's
+// connections to the others, and the backup daemon receives theirs. Both run, because any director can become master.
 // Pure. sync_keeper.hpp carries this out.
 #pragma once
 
@@ -24,11 +24,11 @@ struct SyncDaemon {
 };
 using SyncDaemons = std::map<SyncRole, SyncDaemon>;
 
-// The file has other directors, and does not turn the synchronisation off.
+// True if the configuration implies other directors and does not turn synchronisation off.
 [[nodiscard]] bool wants_sync(const model::Config& config);
-// Both roles or none. The directors of a cluster have the same virtual routers, so they find the same id. The kernel
-// refuses a daemon while a server is of another IP family than its service: then there is none. `binds_late`: a
-// service with routes is in the kernel, too.
+// Returns both daemons or none. The directors of a cluster have the same virtual routers, so they derive the same id.
+// Returns none if a server has another IP family than its service, because the kernel then refuses the daemons.
+// `binds_late`: services with routes are in the kernel, too.
 [[nodiscard]] SyncDaemons desired_sync(const model::Config& config, bool binds_late = false);
 
 struct SyncStep {
@@ -38,32 +38,33 @@ struct SyncStep {
 };
 struct SyncPlan {
     std::vector<SyncStep> steps;
-    std::optional<SyncDaemon> foreign;  // started by somebody else, and in the way of ours: it is left alone
+    std::optional<SyncDaemon> foreign;  // another program's daemon that blocks ours; lvsd leaves it alone
     friend bool operator==(const SyncPlan&, const SyncPlan&) = default;
 };
-// `ours` are the daemons that lvsd has started. One that runs as desired needs nothing, whoever started it.
+// `ours` are the daemons that lvsd has started. A daemon that runs as desired is kept, even if lvsd did not start it.
 [[nodiscard]] SyncPlan plan_sync(const SyncDaemons& desired, const SyncDaemons& actual, const SyncDaemons& ours);
 
 // A service that has a server of another IP family, or null.
 [[nodiscard]] const model::VirtualService* mixed_service(const model::Config& config);
 
-// ---- Peers: between two directors with our module, the daemons use unicast (kmod/lvs_sync.h). peer_keeper.hpp carries
-// this out. The kernel goes on with its peers while no lvsd runs.
+// ---- peers ----------------------------------------------------------------------------------------------------------
 
 inline constexpr std::uint16_t kSyncPort = 8848;
 inline constexpr std::size_t kMaxPeers = 16, kPeerKeySize = 16;
 
-// The other directors, as their channel shows them.
+// The other directors, as lvsd knows them from the channel between directors. Between two directors with our module,
+// the daemons use unicast (kmod/lvs_sync.h); peer_keeper.hpp sets this up. The kernel keeps its peers while no lvsd
+// runs.
 struct Others {
     // `off`: there is no channel, so nobody can be a peer. `broken`: its key cannot be read, or lvsd is stopping.
     enum class Channel : std::uint8_t { off, broken, on };
     Channel channel = Channel::off;
     std::string key{};              // kPeerKeySize bytes; empty: none
-    std::set<IpAddress> unicast{};  // where they hear unicast, or did when they were last heard
-    std::set<IpAddress> present{};  // those of them whose lvsd is heard now
-    bool has_multicast = false;     // one has daemons, and no unicast
-    bool is_complete = false;       // all have had the time to speak, and have daemons
-    // Do all of them hear unicast from this address?
+    std::set<IpAddress> unicast{};  // their last known addresses for unicast
+    std::set<IpAddress> present{};  // the subset of `unicast` whose lvsd is running now
+    bool has_multicast = false;     // some director runs the daemons without unicast
+    bool is_complete = false;       // all directors have had time to report, and run the daemons
+    // True if all other directors can receive unicast from this address.
     [[nodiscard]] bool all_hear(const IpAddress& own) const;
     friend bool operator==(const Others&, const Others&) = default;
 };
@@ -71,34 +72,34 @@ struct Others {
 struct PeerSettings {
     std::optional<IpAddress> own{};  // absent: there is no unicast
     std::string key{};
-    bool multicast = true;  // goes on beside it
+    bool multicast = true;  // multicast continues in addition to unicast
     std::set<IpAddress> peers{};
     friend bool operator==(const PeerSettings&, const PeerSettings&) = default;
 };
 
 struct PeerState {
     bool is_up = false;                 // there is a session with it
-    bool is_whole = false;              // it has told all its connections
-    std::uint32_t there = 0, here = 0;  // those of them that are in use, and have their server here
+    bool is_whole = false;              // the peer has sent all its connections
+    std::uint32_t there = 0, here = 0;  // its active connections; how many of them have their server here
 };
 struct PeersState {  // in the kernel
     std::optional<IpAddress> own{};
     bool has_key = false, multicast = true;
     std::map<IpAddress, PeerState> peers{};
 
-    [[nodiscard]] bool has(const PeerSettings& settings) const;                          // as far as it shows
+    [[nodiscard]] bool has(const PeerSettings& settings) const;  // the key's value is not compared
     [[nodiscard]] std::optional<IpAddress> silent(const std::set<IpAddress>& of) const;  // a peer without a session
-    // If all these are whole: the one that has the most connections.
+    // Returns the peer with the most connections, if all these peers have sent all their connections.
     [[nodiscard]] std::optional<PeerState> whole(const std::set<IpAddress>& of) const;
 };
 
-// `own`: the address of this director on the interface of the daemons. Nothing: the kernel's settings stay.
+// `own`: this director's address on the daemons' interface. Returns nothing if the kernel's settings should stay.
 //
-// A peer stays while the kernel has a session with it, so neither lvsd leaves a gap when it restarts. Multicast goes on for
-// a director that needs it. Without a key, it also goes on for one that may not be known, or does not answer.
+// A peer stays while the kernel has a session with it, so a restart of either lvsd does not interrupt synchronisation.
+// Multicast continues if a director needs it. Without a key, it also continues if no peer is known or a peer is silent.
 [[nodiscard]] std::optional<PeerSettings> plan_peers(const std::optional<IpAddress>& own, const Others& others,
                                                      const PeersState& actual);
-// "by unicast to 192.0.2.3, authenticated". Empty: nothing is worth a word.
+// "by unicast to 192.0.2.3, authenticated". Empty if there is nothing to report.
 [[nodiscard]] std::string describe(const PeersState& state);
 
 }  // namespace lvs::ipvs

@@ -12,7 +12,7 @@
 namespace lvs::ipvs {
 namespace {
 
-// To the default group and port of the daemons. Our own backup daemon must not hear it.
+// Connects to the default group and port of the daemons. Loopback is off, so that our own backup daemon gets nothing.
 Result<Fd> open_sync_socket(const std::string& interface) {
     const auto group = socket_address(*parse_endpoint("224.0.0.81:8848"));
     const ip_mreqn by{

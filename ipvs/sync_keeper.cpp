@@ -14,7 +14,7 @@ void SyncKeeper::keep(SyncDaemons desired) {
         again_ |= is_new;
         return;
     }
-    if (desired_.empty() && ours_.empty()) return finish({});  // perhaps a kernel without IPVS: do not ask for it
+    if (desired_.empty() && ours_.empty()) return finish({});  // the kernel may lack IPVS, so do not ask it
     is_busy_ = true;
     look(true);
 }
@@ -36,7 +36,7 @@ void SyncKeeper::on_read(const Result<SyncDaemons>& actual, bool may_change) {
     auto plan = plan_sync(desired_, *actual, ours_);
     if (may_change && !plan.steps.empty()) {
         refusal_.clear();
-        // Noted first: one that is started although the answer is lost is ours, too.
+        // Record the daemons as ours first, because they may start even if the answer is lost.
         for (const auto& step : plan.steps)
             if (step.start) ours_.insert_or_assign(step.role, *step.start);
         return kernel_.change_sync(std::move(plan.steps), [self = std::weak_ptr(self_)](const Result<void>& done) {

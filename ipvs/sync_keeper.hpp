@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Keeps the synchronisation daemons of IPVS as desired (sync.hpp): reads which ones run, carries out the difference, and
+// Keeps the synchronisation daemons of IPVS as desired (sync.hpp): reads which ones run, starts or stops daemons, and
 // reads again. Part of lvs_ipvs_io.
 //
-// Owner: main, which also owns the kernel; that outlives this. Thread: the loop.
+// Owner: main, which also owns the Kernel. The Kernel outlives this object. Thread: the loop.
 #pragma once
 
 #include <functional>
@@ -17,7 +17,7 @@ namespace lvs::ipvs {
 
 class SyncKeeper {
 public:
-    // `tell` gets a trouble once, and an empty text when it is over.
+    // `tell` gets each error once, and an empty text on recovery.
     SyncKeeper(Kernel& kernel, std::function<void(const std::string&)> tell)
         : kernel_(kernel), tell_(std::move(tell)), self_(std::make_shared<SyncKeeper*>(this)) {}
     SyncKeeper(const SyncKeeper&) = delete;
@@ -41,8 +41,8 @@ private:
     std::function<void(const std::string&)> tell_;
     std::function<void()> on_change_;
     SyncDaemons desired_, ours_, running_;
-    std::string refusal_;  // of the step that failed last
-    std::string trouble_;  // as it was told
+    std::string refusal_;  // the error of the last failed step
+    std::string trouble_;  // the last text passed to tell_
     bool is_busy_ = false, again_ = false;
     std::shared_ptr<SyncKeeper*> self_;  // handlers in flight hold it weakly
 };

@@ -16,13 +16,13 @@ void put_number(std::vector<std::uint8_t>& out, std::size_t value, unsigned size
         out.push_back(static_cast<std::uint8_t>(value >> (8 * size)));
 }
 
-// "IP", in a template of a firewall mark, is 0.
+// A persistence template of a firewall mark shows the protocol "IP", which is 0.
 std::uint8_t protocol_number(std::string_view word) {
     if (word == "IP") return 0;
     return std::to_underlying(word == "TCP" ? Protocol::tcp : word == "UDP" ? Protocol::udp : Protocol::sctp);
 }
 
-// The kernel's number for it. Nothing: the connection is not in use.
+// Returns the kernel's number for the row's state, or nothing if the connection is opening or closing.
 std::optional<std::uint16_t> state_number(const proc::ConnectionRow& row) {
     if (row.client.port == 0) return row.state == "ASSURED" ? 1 : 0;
     if (row.state == "ESTABLISHED") return row.protocol == "SCTP" ? 8 : 1;
@@ -38,7 +38,7 @@ SyncRecords::SyncRecords(Table table, std::uint8_t id) : table_(std::move(table)
             if (std::holds_alternative<FwmarkKey>(key)) marked_.emplace(server.address, key);
 }
 
-// A row does not show the mark of its connection. The template of a mark has it in place of the virtual address.
+// A row does not show the firewall mark of its connection. A template has the mark in place of the virtual address.
 const Table::value_type* SyncRecords::service_of(const proc::ConnectionRow& row, std::uint8_t protocol) const {
     const auto find = [this](const ServiceKey& key) {
         const auto found = table_.find(key);
@@ -79,7 +79,8 @@ bool SyncRecords::add(const proc::ConnectionRow& row) {
     for (const auto number : {*state, row.client.port, row.service.port, row.server.port})
         put_number(records_, number, 2);
     put_number(records_, mark == nullptr ? 0 : mark->mark, 4);
-    // A template lives as long as its connections, which the other director does not link to it.
+    // A template must live as long as its connections, but the other director does not link them to it. So it gets at
+    // least the full persistence timeout.
     put_number(records_, std::max(row.left + 1, is_template ? service.settings.persistence_seconds : 0), 4);
     for (const auto* end : {&row.client, &row.service, &row.server})
         std::ranges::copy(end->address.bytes(), std::back_inserter(records_));

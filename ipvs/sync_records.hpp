@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The synchronisation daemons tell a connection only when it begins or has packets. A director that joins needs all of them
-// at once. So lvsd reads /proc/net/ip_vs_conn and writes the datagrams itself, in version 1 (kmod/lvs_sync_wire.h). This
-// works with both modules.
+// The synchronisation daemons send a connection only when it begins or carries packets. A director that joins needs all
+// connections at once. So lvsd reads /proc/net/ip_vs_conn and builds the datagrams itself, in version 1 of the protocol
+// (kmod/lvs_sync_wire.h). This works with both modules.
 #pragma once
 
 #include "ipvs/ipvs.hpp"
@@ -14,9 +14,10 @@ namespace lvs::ipvs {
 // Fills one datagram after the other. Pure.
 class SyncRecords {
 public:
-    // Only connections to the servers of `table` are told.
+    // Only connections to the servers of `table` are included.
     SyncRecords(Table table, std::uint8_t id);
-    // False: the row is not told. It is opening or closing, belongs to a SIP call, or its server is not in the table.
+    // Returns false if it skips the row: the connection is opening or closing, belongs to a SIP call, uses late
+    // binding, or has a server that is not in the table.
     bool add(const proc::ConnectionRow& row);
     [[nodiscard]] bool is_full() const;
     [[nodiscard]] std::vector<std::uint8_t> take();  // empty: there is no record
@@ -25,13 +26,13 @@ private:
     [[nodiscard]] const Table::value_type* service_of(const proc::ConnectionRow& row, std::uint8_t protocol) const;
 
     Table table_;
-    std::map<Endpoint, ServiceKey> marked_;  // by server: a service with a firewall mark that has it
+    std::map<Endpoint, ServiceKey> marked_;  // maps a server to a firewall-mark service that has it
     std::uint8_t id_, count_ = 0;
     std::vector<std::uint8_t> records_;
 };
 
-// Counts the connections that SyncRecords accepts. With `to`, it also sends them on that daemon's interface. It reads the
-// whole connection table, so call it on a thread of its own. In sync_all.cpp, part of lvs_ipvs_io.
+// Counts the connections that SyncRecords accepts. With `to`, it also sends them on that daemon's interface. It reads
+// the whole connection table, so call it on a thread of its own. In sync_all.cpp, part of lvs_ipvs_io.
 [[nodiscard]] Result<std::uint32_t> sync_all(Table table, const std::optional<SyncDaemon>& to);
 
 }  // namespace lvs::ipvs

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Names of keys and commands, and the model kernel: what IPVS does with a command, on a Table in memory.
+// Converts keys and commands to text, and applies commands to a Table in memory as the kernel would.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -20,7 +20,7 @@ std::string name_of(Protocol protocol) {
         case Protocol::sctp:
             return "SCTP";
     }
-    return fmt::format("IP{}", static_cast<unsigned>(protocol));  // somebody else's: netlink takes any number
+    return fmt::format("IP{}", static_cast<unsigned>(protocol));  // another program's service: netlink takes any number
 }
 
 std::string_view name_of(Forward forward) {
@@ -69,7 +69,7 @@ std::string describe(const DestSettings& settings) {
     return text;
 }
 
-// `at`: where the service is or belongs; stays right.
+// `at` is the position of the service, or where it would be inserted. This function keeps it valid.
 std::errc execute_on_service(const Command& command, Table& table, Table::iterator& at) {
     const bool exists = at != table.end() && at->first == command.service;
     if (command.verb == Verb::add_service) {
@@ -173,7 +173,7 @@ std::errc execute(const Command& command, Table& table) {
     return execute_at(command, table, at);
 }
 
-// The commands for one service stand together: it is looked up once.
+// The commands are grouped by service, so each service is looked up once.
 void execute_all(const std::vector<Command>& commands, Table& table) {
     auto at = table.end();
     for (const auto& command : commands) {

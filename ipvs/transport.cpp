@@ -12,9 +12,9 @@ namespace lvs::ipvs {
 namespace {
 
 constexpr std::size_t kReceiveRoom = 64 * 1024;  // the kernel fills at most 32 KiB per read
-constexpr int kSocketQueue = 1024 * 1024;        // room for a window of answers many times over
+constexpr int kSocketQueue = 1024 * 1024;        // bytes; holds many windows of answers
 constexpr int kLongestRequest = 2 * 1024 * 1024;
-constexpr std::size_t kMessagesPerTurn = 256;  // then the loop gets to do something else
+constexpr std::size_t kMessagesPerTurn = 256;  // then other handlers of the event loop run
 
 Error lost(const char* what) {
     return {std::make_error_code(std::errc::no_buffer_space), what};
@@ -31,14 +31,14 @@ Result<int> open_generic_netlink() {
     const int fd = ::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_GENERIC);
     if (fd < 0) return fail_errno(errno, "netlink: open a socket");
     const int on = 1;
-    // All three are improvements only; an old kernel or a missing capability is no reason to stop.
+    // These options are optional: lvsd also works on an old kernel or without the capability.
     (void)setsockopt(fd, SOL_NETLINK, NETLINK_CAP_ACK, &on, sizeof on);
     (void)setsockopt(fd, SOL_NETLINK, NETLINK_EXT_ACK, &on, sizeof on);
     ask_for_room(fd, SO_RCVBUFFORCE, SO_RCVBUF, kSocketQueue);
     ask_for_room(fd, SO_SNDBUFFORCE, SO_SNDBUF, kLongestRequest);
     sockaddr_nl kernel{};
     kernel.nl_family = AF_NETLINK;
-    // Connected to the kernel: what other processes send us is dropped before we see it.
+    // Connect to the kernel, so that other processes cannot send to this socket.
     if (::connect(fd, reinterpret_cast<const sockaddr*>(&kernel), sizeof kernel) == 0) return fd;
     const int error = errno;
     ::close(fd);
@@ -73,10 +73,10 @@ void Transport::schedule_pump() {
     });
 }
 
-// Writes and reads until nothing is to be done or the turn is over.
+// Writes and reads until there is no more work, or kMessagesPerTurn messages are handled.
 void Transport::pump() {
     if (closed_) return;
-    pump_scheduled_ = true;  // what the handlers below send is taken up by this loop
+    pump_scheduled_ = true;  // the loop below also sends the requests that handlers add
     std::size_t budget = kMessagesPerTurn;
     while (budget > 0 && !closed_) {
         flush();
@@ -121,7 +121,7 @@ std::size_t Transport::take_from_queue(codec::Bytes& out) {
     while (!queue_.empty() && in_flight_.size() < options_.window) {
         if (queue_.front().is_dump && std::exchange(dumping, dumping || queue_.front().is_dump)) break;
         const auto sequence = next_sequence_++;
-        if (next_sequence_ == 0) next_sequence_ = 1;  // 0 marks what nobody asked for
+        if (next_sequence_ == 0) next_sequence_ = 1;  // 0 is the sequence number of notifications
         queue_.front().encode(sequence, out);
         in_flight_.emplace(sequence, InFlight{std::move(queue_.front()), deadline});
         queue_.pop_front();
@@ -165,7 +165,7 @@ std::optional<std::size_t> Transport::receive() {
 
 void Transport::handle(const codec::Message& message) {
     const auto found = in_flight_.find(message.sequence);
-    if (found == in_flight_.end()) return;  // an answer to what was given up
+    if (found == in_flight_.end()) return;  // an answer to an abandoned request
     auto& [sequence, flight] = *found;
     flight.interrupted = flight.interrupted || message.interrupted;
     if (message.kind == codec::Message::Kind::data) {
@@ -186,12 +186,12 @@ void Transport::finish(std::uint32_t sequence, Result<void> result) {
     if (!node.empty() && node.mapped().request.on_done) node.mapped().request.on_done(std::move(result));
 }
 
-// Everything asked for so far fails; later requests start on a new socket.
+// Fails all requests in flight. Later requests use a new socket.
 void Transport::reset(const Error& error) {
     error_code ignored;
     socket_.close(ignored);
     auto failed = std::exchange(in_flight_, {});
-    if (failed.empty()) {  // could not even open: those in the queue are the ones to tell
+    if (failed.empty()) {  // the socket could not be opened, so fail the queued requests
         const auto waiting = std::exchange(queue_, {});
         for (const auto& request : waiting)
             if (!closed_ && request.on_done) request.on_done(std::unexpected(error));

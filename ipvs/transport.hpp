@@ -2,15 +2,13 @@
 //
 // Requests over one netlink socket on the loop. Private to lvs_ipvs_io.
 //
-// The kernel carries out a netlink request inside the write and queues its answer, so nothing is gained by
-// waiting between two requests: up to `window` of them go out in one write and their answers are then read in
-// one sweep. The window bounds how much the kernel may queue for us (a full queue loses answers) and for how
-// long one turn of the loop can take. One socket runs one dump at a time; dumps follow each other without
-// going through the poller.
+// The kernel carries out a netlink request inside the write and queues its answer, so there is no need to wait between
+// requests. Up to `window` requests go out in one write, and then all answers are read. The window limits the queued
+// answers (a full queue drops answers) and the time for which the loop is blocked. A socket runs one dump at a time.
+// The next dump starts without a return to the event loop.
 //
-// An answer that does not come (a lost acknowledgement, a module that hangs) costs its request, and all
-// others in flight, an error at the deadline; the socket is then replaced, so that no late answer can be
-// taken for another's.
+// If an answer does not come by the deadline (a lost acknowledgement, a hanging module), all requests in flight fail.
+// The socket is then replaced, so that a late answer cannot be mistaken for that of another request.
 //
 // Thread: the loop. A request's handlers run from the loop, never inside send().
 #pragma once
@@ -27,7 +25,7 @@ namespace lvs::ipvs {
 
 struct Request {
     std::function<void(std::uint32_t sequence, codec::Bytes& out)> encode;
-    std::function<void(const codec::Message&)> on_message = {};  // data; the message dies with the call
+    std::function<void(const codec::Message&)> on_message = {};  // for data; valid only during the call
     std::function<void(Result<void>)> on_done = {};              // exactly once, unless closed before
     bool is_dump = false;
 };
@@ -43,7 +41,7 @@ public:
     Transport(asio::io_context& loop, Options options);
 
     void send(Request request);
-    void close();  // forgets everything; no handler runs afterwards
+    void close();  // drops all requests; no handler runs afterwards
 
     [[nodiscard]] std::size_t window() const { return options_.window; }
 
@@ -60,7 +58,7 @@ private:
     [[nodiscard]] std::size_t take_from_queue(codec::Bytes& out);
     void write(const codec::Bytes& bytes);
     [[nodiscard]] std::size_t drain();
-    [[nodiscard]] std::optional<std::size_t> receive();  // bytes; nothing = no more for now
+    [[nodiscard]] std::optional<std::size_t> receive();  // the size; nothing: no data now
     void handle(const codec::Message& message);
     void finish(std::uint32_t sequence, Result<void> result);
     void reset(const Error& error);
@@ -84,8 +82,8 @@ private:
 // The kernel's generic netlink.
 [[nodiscard]] Result<int> open_generic_netlink();
 
-// So many bytes of queue; beyond the system's limit (the option of that name ends in FORCE) only with CAP_NET_ADMIN. An
-// improvement only: without it the limit holds.
+// Tries to set a socket buffer to `bytes`. The option `beyond_limit` (SO_*BUFFORCE) needs CAP_NET_ADMIN. If it fails,
+// `within_limit` is used, and the system's limit applies. Errors are ignored.
 void ask_for_room(int fd, int beyond_limit, int within_limit, int bytes);
 
 }  // namespace lvs::ipvs

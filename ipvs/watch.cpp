@@ -14,8 +14,8 @@ namespace lvs::ipvs {
 namespace {
 
 constexpr std::size_t kEventRoom = 32 * 1024;
-constexpr int kEventQueue = 4 * 1024 * 1024;  // some thousand changes at once
-constexpr int kReadsPerTurn = 256;            // then the loop gets to do something else
+constexpr int kEventQueue = 4 * 1024 * 1024;  // bytes; holds a few thousand changes
+constexpr int kReadsPerTurn = 256;            // then other handlers of the event loop run
 
 int set_membership(int fd, int option, std::uint32_t group) {
     const int number = static_cast<int>(group);
@@ -44,7 +44,7 @@ Watch::Watch(asio::io_context& loop, Open open)
 void Watch::open() {
     if (socket_.is_open()) return;
     const auto fd = open_();
-    if (!fd) return;  // without an ear the table is looked at from time to time
+    if (!fd) return;  // without the socket, lvsd only polls the IPVS table
     socket_.assign(*fd);
     await();
 }
@@ -58,8 +58,8 @@ void Watch::join(std::uint32_t& membership, std::uint32_t group) {
 
 void Watch::leave(std::uint32_t& membership) {
     const auto group = std::exchange(membership, 0);
-    if (group != 0 && socket_.is_open())  // of a module that is gone: the kernel has forgotten the group as well
-        (void)set_membership(socket_.native_handle(), NETLINK_DROP_MEMBERSHIP, group);
+    // Ignore errors: if the module was unloaded, the kernel has already removed the multicast group.
+    if (group != 0 && socket_.is_open()) (void)set_membership(socket_.native_handle(), NETLINK_DROP_MEMBERSHIP, group);
 }
 
 void Watch::close() {
@@ -91,7 +91,7 @@ void Watch::read() {
             if (std::exchange(missed_, false)) news.lost = true;
             break;
         }
-        if (from.nl_family == AF_NETLINK && from.nl_pid != 0) continue;  // another process pretends
+        if (from.nl_family == AF_NETLINK && from.nl_pid != 0) continue;  // the sender is not the kernel
         if (static_cast<std::size_t>(size) > buffer_.size())
             news.lost = true;
         else

@@ -4,8 +4,8 @@
 // change of the table and for servers that fail connections. Private to lvs_ipvs_io. Thread: the loop.
 //
 // If the socket's queue overflows (ENOBUFS), the handler is told that changes were lost. It is told again when the
-// queue is empty: until then the kernel drops further messages without a report, so a table read in between may be out
-// of date. If the socket cannot be opened, no changes are reported, and lvsd only reads the table from time to time.
+// queue is empty: until then the kernel drops further messages without a report, so a table read in between may be
+// outdated. If the socket cannot be opened, no changes are reported, and lvsd only reads the table periodically.
 #pragma once
 
 #include <functional>
@@ -20,7 +20,7 @@ namespace lvs::ipvs {
 
 struct News {
     bool lost = false;
-    std::vector<std::uint16_t> families;  // numbers of ours that have come, with a module
+    std::vector<std::uint16_t> families;  // the ids of newly registered IPVS families
     std::vector<Change> changes;
     std::vector<FailureReport> failures;
 };
@@ -33,7 +33,7 @@ public:
 
     void on_news(std::function<void(const News&)> handler) { handler_ = std::move(handler); }
     void open();
-    // Again: these have no effect.
+    // Repeated calls have no effect.
     void join_changes(std::uint32_t group) { join(changes_, group); }
     void join_failures(std::uint32_t group) { join(failures_, group); }
     void leave_changes() { leave(changes_); }
@@ -51,12 +51,12 @@ private:
     std::function<void(const News&)> handler_;
     asio::posix::stream_descriptor socket_;
     std::vector<std::uint8_t> buffer_;
-    std::uint32_t changes_ = 0;   // groups; 0: not joined
-    std::uint32_t failures_ = 0;  // of these two
-    bool missed_ = false;         // and what waited is not read yet
+    std::uint32_t changes_ = 0;   // the multicast group; 0: not joined
+    std::uint32_t failures_ = 0;  // the multicast group; 0: not joined
+    bool missed_ = false;         // the queue overflowed and has not been emptied since
 };
 
-// Bound, and member of the group of nlctrl.
+// Opens a bound socket that has joined the multicast group of nlctrl.
 [[nodiscard]] Result<int> open_watch();
 
 }  // namespace lvs::ipvs

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Writing the attributes of IPVS, for the requests of either family. Private to the codec.
+// Writes IPVS attributes for requests to either netlink family. Private to the codec.
 #pragma once
 
 #include <arpa/inet.h>
@@ -15,7 +15,7 @@
 
 namespace lvs::ipvs::codec {
 
-// Attributes, one behind the other at the end of `out`. Tens of thousands are written when a table is filled.
+// Appends attributes to `out`. Filling a table takes tens of thousands of them.
 class Writer {
 public:
     explicit Writer(Bytes& out) : out_(out) {}
@@ -40,7 +40,7 @@ public:
 private:
     void put(int type, const void* data, std::size_t size) {
         const auto at = out_.size();
-        out_.resize(at + NLA_ALIGN(NLA_HDRLEN + size));  // what fills up is zero
+        out_.resize(at + NLA_ALIGN(NLA_HDRLEN + size));  // the padding is zero
         const nlattr head{static_cast<std::uint16_t>(NLA_HDRLEN + size), static_cast<std::uint16_t>(type)};
         std::memcpy(out_.data() + at, &head, sizeof head);
         if (size != 0) std::memcpy(out_.data() + at + NLA_HDRLEN, data, size);
@@ -48,7 +48,7 @@ private:
     Bytes& out_;
 };
 
-// One request at the end of `out`: its headers, then the attributes that `write` writes.
+// Appends one request to `out`: its headers, then the attributes that `write` writes.
 template <class Write>
 void put_request(const Header& header, std::uint8_t command, std::uint8_t version, int flags, Bytes& out, Write write) {
     const auto at = out.size();
@@ -90,8 +90,7 @@ inline void put_key(Writer& out, const ServiceKey& key) {
 }
 
 inline void put_service_settings(Writer& out, const ServiceSettings& settings, Family family) {
-    // The kernel takes 15 characters of a scheduler and 16 of an engine; what is longer it would refuse
-    // anyway.
+    // The kernel accepts 15 characters for a scheduler and 16 for a persistence engine. It refuses longer names.
     out.text(IPVS_SVC_ATTR_SCHED_NAME, settings.scheduler.substr(0, IP_VS_SCHEDNAME_MAXLEN));
     if (!settings.persistence_engine.empty())
         out.text(IPVS_SVC_ATTR_PE_NAME, settings.persistence_engine.substr(0, IP_VS_PENAME_MAXLEN));
@@ -112,7 +111,7 @@ inline void put_dest_settings(Writer& out, const DestSettings& settings) {
     out.u32(IPVS_DEST_ATTR_WEIGHT, static_cast<std::uint32_t>(settings.weight));
     out.u32(IPVS_DEST_ATTR_U_THRESH, settings.upper_threshold);
     out.u32(IPVS_DEST_ATTR_L_THRESH, settings.lower_threshold);
-    if (settings.tunnel == model::Tunnel{}) return;  // as absent
+    if (settings.tunnel == model::Tunnel{}) return;  // the default needs no attributes
     out.u8(IPVS_DEST_ATTR_TUN_TYPE, static_cast<std::uint8_t>(settings.tunnel.type));
     out.u16(IPVS_DEST_ATTR_TUN_PORT, htons(settings.tunnel.port));
     out.u16(IPVS_DEST_ATTR_TUN_FLAGS, static_cast<std::uint16_t>(settings.tunnel.checksum));

@@ -133,7 +133,7 @@ int print_interface(const std::string& name) {
     return xml.empty() ? 1 : 0;
 }
 
-// Exits with 2 if the result does something else than the original.
+// Exits with 2 if the imported configuration behaves differently from the original.
 int import_foreign(const Arguments& arguments) {
     std::array<char, 256> node{};
     (void)::gethostname(node.data(), node.size() - 1);

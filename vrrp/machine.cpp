@@ -142,7 +142,7 @@ void Machine::on(Time now, const Promote&, Effects& out) {
 }
 
 void Machine::on(Time now, const Demote&, Effects& out) {
-    if (ready_) timer_ = now + master_down() + regroup_delay();  // ready once more, if nobody is heard
+    if (ready_) timer_ = now + master_down() + regroup_delay();  // ready again after this, unless a master is heard
     ready_ = false;
     if (state_ != State::master) return;
     send(now, 0, out);
@@ -172,12 +172,12 @@ void Machine::configure(Time now, const Config& config, Effects& out) {
         timer_ = std::min(*timer_, now + config_.interval);
     }
     if (priority_changed && state_ == State::master) send(now, priority_.value(), out);
-    if (ready_ && !config_.grouped) become_master(now, down_reason_, out);  // nobody to wait for any more
+    if (ready_ && !config_.grouped) become_master(now, down_reason_, out);  // the router has left its sync group
 }
 
 // ---- adverts ----------------------------------------------------------------------------------------------
 
-// (7.1) What depends on this router's configuration. The rest was checked by parse().
+// (7.1) The checks that depend on this router's configuration. parse() has done the others.
 bool Machine::acceptable(Time now, const Received& input) {
     const auto refuse = [this](Discard why) {
         count(why);
@@ -218,23 +218,23 @@ void Machine::hear_as_backup(Time now, const Received& input) {
     }
 }
 
-// The master has sent priority 0: take over after the skew time.
+// The master has sent priority 0, or its priority fell below ours: take over after the skew time.
 void Machine::start_skew_timer(Time now, Reason reason) {
     if (ready_) return;              // the group waits for others; this member stays ready
-    const Time soon = now + skew();  // never later than planned already: a repeated goodbye delays nothing
+    const Time soon = now + skew();  // a repeated advert of priority 0 must not delay the takeover
     timer_ = timer_ ? std::min(*timer_, soon) : soon;
     down_reason_ = reason;
 }
 
 // True if this backup does not preempt a master of lower priority now.
 bool Machine::tolerates_lower(Time now) {
-    if (priority_.value() == kOwner) return false;  // (6.1) the owner preempts whatever Preempt_Mode says
+    if (priority_.value() == kOwner) return false;  // (6.1) the owner preempts regardless of Preempt_Mode
     if (!config_.preempt || held_ || yields_) return true;
     if (!lower_since_) lower_since_ = now;
     return now < *lower_since_ + config_.preempt_delay;
 }
 
-// (6.4.2) Learns the master's interval and waits for its silence.
+// (6.4.2) Learns the master's interval and restarts the master-down timer.
 void Machine::follow(Time now, const Received& input) {
     if (input.advert.interval != master_interval_) {
         ++counters_.interval_changes;
@@ -278,8 +278,8 @@ void Machine::reply_to_lower(Time now, Effects& out) {
 
 // ---- stalls -----------------------------------------------------------------------------------------------
 
-// Backups use the interval of the last advert. A master that overslept must listen before it sends again, whatever input
-// comes first. The owner may send at once.
+// Backups time out by the interval of the last advert. After such a long silence a master must listen before it sends
+// again, on any input. Only the owner may send at once.
 bool Machine::overslept(Time now) const {
     return state_ == State::master && priority_.value() != kOwner && now - last_sent_ > 3 * sent_interval_;
 }
@@ -364,8 +364,8 @@ Duration Machine::announced_at(std::size_t step) const {
     return step == 0 ? Duration(0) : config_.garp_repeat.at[step - 1];
 }
 
-// Plans the announcement of a step; beyond the last step: the slow refresh, or the steps again after a
-// contest.
+// Schedules the announcement of a step. After the last step it schedules the periodic refresh, or starts the repeats
+// again if a second master was heard.
 void Machine::start_announcing(Time now, std::size_t step) {
     const auto last = config_.garp_repeat.count;
     if (step > last && contested_) step = 1;

@@ -15,7 +15,7 @@ std::uint32_t Pacer::take(Time now, std::uint32_t wanted) {
     if (tokens_ + added >= burst_) {
         tokens_ = burst_;
         filled_ = now;
-    } else if (added > 0) {  // the rest of a token stays in the time
+    } else if (added > 0) {  // filled_ advances by whole tokens only, so no fraction is lost
         tokens_ += static_cast<std::uint32_t>(added);
         filled_ += Duration(added * kSecond / per_second_);
     }

@@ -6,27 +6,27 @@
 //   Machine               one virtual router of one address family: the three states of RFC 9568 section 6.4. Inputs
 //                         and the time go in, effects come out. A router with IPv4 and IPv6 addresses is two
 //                         machines, for the RFC holds two elections.                                machine.cpp
-//   decide()              when the members of a sync group move                                  sync_group.cpp
-//   Tracker, judge()      what trackers do to priority and fitness                                  tracker.cpp
+//   decide()              when the members of a sync group change state                          sync_group.cpp
+//   Tracker, judge()      how trackers change the priority or cause a fault                         tracker.cpp
 //   Pacer                 a token bucket for announcements                                            pacer.cpp
 //   parse(), encode()     adverts <-> bytes, all checks of section 7.1                               packet.cpp
 //   Policy, refuse()      peers and passwords: which senders a router accepts                        policy.cpp
 //   encode_garp(), encode_na()   gratuitous ARP and unsolicited neighbour advertisements          neighbour.cpp
 //
-// Words. RFC 9568 renamed Master to Active; the code, the logs and the configuration say `master`, as version
-// 2 and every operator does. `advert`, `skew`, `master down` and `preempt` are those of the RFC.
+// Terms. RFC 9568 renamed Master to Active. The code, the logs and the configuration say `master`, as version 2 and
+// most operators do. `advert`, `skew`, `master down` and `preempt` are terms of the RFC.
 //
-// The contract (who may call what)
+// The contract
 //   - A Machine belongs to one driver on one thread. It reads no clock: every call is given `now`, which never
 //     goes back. It makes no system call, no allocation, no log line and no random choice: the same inputs give
 //     the same effects.
-//   - handle() takes one event, advance() lets time pass, deadline() says when advance() has work. Calls of
-//     advance() that come too early do nothing; calls that come late are noticed (see "late" below).
+//   - handle() takes one event, advance() runs the timers, and deadline() says when the next timer is due. An early
+//     call of advance() does nothing. The machine detects a late call (see "Late" below).
 //   - Effects are to be carried out in their order. The order is part of the contract:
 //       taking over:    SendAdvert, AddAddresses, Announce, StateChanged. The advert goes first, so that the
-//                       old master lets go of the addresses before the neighbours are told to come here.
-//       stepping down:  RemoveAddresses, StateChanged; by the operator's or the group's wish after a SendAdvert
-//                       of priority 0.
+//                       old master removes the addresses before the neighbours learn the new location.
+//       stepping down:  RemoveAddresses, StateChanged. If the operator or the sync group caused it, a SendAdvert
+//                       with priority 0 comes first.
 //       stopping:       SendAdvert of priority 0, RemoveAddresses, StateChanged. The next master starts
 //                       meanwhile.
 //   - StateChanged is the only source for logs, D-Bus, scripts and metrics about states.
@@ -62,9 +62,9 @@ namespace lvs::vrrp {
 
 // ---- time -------------------------------------------------------------------------------------------------
 
-// CLOCK_BOOTTIME. It goes on while the computer sleeps, so that a sleep is noticed as a stall. lvs::Time is
-// CLOCK_MONOTONIC, which stands still then; mixing the two does not compile.
-struct BootClock {  // without now(), as lvs::Clock is
+// CLOCK_BOOTTIME. It counts during a suspend, so the machine detects a suspend as a stall. lvs::Time is
+// CLOCK_MONOTONIC, which stops during a suspend. Code that mixes the two does not compile.
+struct BootClock {  // has no now(), like lvs::Clock
     using duration = Duration;
     using rep = duration::rep;
     using period = duration::period;
@@ -96,18 +96,18 @@ enum class Reason : std::uint8_t {
     priority_zero,    // the master sent an advert of priority 0: it stops
     higher_priority,  // heard a master with a higher priority
     higher_address,   // heard a master with the same priority and a higher address
-    interface,        // the interface went away or lost what it needs
-    fault,            // a tracker said so
+    interface,        // the interface is gone, down or without an address
+    fault,            // a tracker reported a fault
     stalled,          // this process ran so late that there is probably another master
     group,            // the sync group moves together
     lower_priority,   // the master's priority fell below that of this router
     held,             // the operator holds this router
     failover,         // the operator handed mastership over
-    resumed,          // the former process of this director had this role
+    resumed,          // the previous lvsd process had this role
 };
 [[nodiscard]] std::string_view to_string(Reason reason);  // "master-down"
 
-// RFC 9568 6.1. In version 2 the skew is a part of one second whatever the interval (RFC 3768 6.1).
+// RFC 9568 6.1. In version 2 the skew is a fraction of one second, not of the interval (RFC 3768 6.1).
 [[nodiscard]] Duration skew_time(Version version, Priority priority, Duration master_interval);
 [[nodiscard]] Duration master_down_interval(Version version, Priority priority, Duration master_interval);
 
@@ -139,7 +139,7 @@ struct Envelope {
     bool may_be_empty = false;        // the receiving router has no addresses, so the advert need not have one
 };
 
-// Why a packet was not processed. Each is a counter; none is ever a log line by itself.
+// Why a packet was discarded. Each reason has a counter; the log has no line for each packet.
 enum class Discard : std::uint8_t {
     truncated,       // shorter than its own fields say
     ttl,             // RFC 9568 5.1.1.3, 5.1.2.3
@@ -147,7 +147,7 @@ enum class Discard : std::uint8_t {
     type,            // 5.2.2
     vrid,            // not configured on this interface
     no_addresses,    // 5.2.5
-    interval,        // zero; in version 2 also: another than ours
+    interval,        // zero; in version 2 also any interval that differs from ours
     checksum,        // 5.2.8
     authentication,  // version 2: other type or password
     source,          // not a configured peer, or our own address
@@ -160,7 +160,7 @@ inline constexpr std::size_t kDiscards = 12;
 // Checks everything that needs no configuration. The result points into `message`.
 [[nodiscard]] std::expected<Advert, Discard> parse(const Envelope& envelope, std::span<const std::uint8_t> message);
 
-// Splits what an IPv4 raw socket delivers: header and message. Bytes after the IP length are padding.
+// Splits a packet from an IPv4 raw socket into header and message. Bytes after the IP length are padding.
 struct Ipv4Packet {
     Envelope envelope;
     std::span<const std::uint8_t> message;
@@ -171,16 +171,16 @@ struct Ipv4Packet {
 // addresses. `envelope` is needed for pseudo-headers only.
 [[nodiscard]] std::size_t encode(const Advert& advert, const Envelope& envelope, std::span<std::uint8_t> out);
 
-// ---- what one router accepts ------------------------------------------------------------------------------
+// ---- the senders that a router accepts --------------------------------------------------------------------
 
 struct Policy {
-    std::vector<model::Peer> peers;                       // of one family; empty: multicast
+    std::vector<model::Peer> peers;                       // one address family; empty: multicast
     std::optional<std::array<std::uint8_t, 8>> password;  // version 2, simple text authentication (RFC 2338 10.2)
     friend bool operator==(const Policy&, const Policy&) = default;
 };
 // The lowest TTL that parse() shall accept from this source.
 [[nodiscard]] std::uint8_t minimum_ttl(const Policy& policy, const IpAddress& source);
-// Why this router must not listen to the advert, if so.
+// Returns the reason to discard the advert, or nothing if the policy accepts it.
 [[nodiscard]] std::optional<Discard> refuse(const Policy& policy, const Envelope& envelope, const Advert& advert);
 
 // ---- neighbour announcements: whole Ethernet frames -------------------------------------------------------
@@ -198,19 +198,19 @@ inline constexpr std::size_t kNaSize = 86;
 
 // ARP probe for `address`: sender protocol address 0.0.0.0. Every host that has the address answers. RFC 5227 2.1.1.
 [[nodiscard]] std::array<std::uint8_t, kGarpSize> encode_arp_probe(const Mac& mac, const IpAddress& address);
-// Which host says that it has an IPv4 address.
+// A host's claim to an IPv4 address, from the sender fields of an ARP packet.
 struct Claim {
     IpAddress address;
     Mac mac{};
     friend bool operator==(const Claim&, const Claim&) = default;
 };
-// The claim of an ARP packet, given as a whole Ethernet frame. Nothing: it is no ARP packet, or it claims no address.
+// Parses a whole Ethernet frame. Returns nothing if it is not an ARP packet or claims no address.
 [[nodiscard]] std::optional<Claim> parse_claim(std::span<const std::uint8_t> frame);
 
-// An advert as a whole IP packet. Returns its size; 0 when encode() would.
+// Encodes an advert as a whole IP packet. Returns its size, or 0 if encode() fails.
 [[nodiscard]] std::size_t encode_packet(const Advert& advert, const Envelope& envelope, std::span<std::uint8_t> out);
-// An advert to a multicast group as a whole frame, for routers that speak from their virtual MAC. Returns its
-// size; 0 when encode() would.
+// encode_frame() encodes a multicast advert as a whole Ethernet frame, for routers that send from their virtual MAC. It
+// returns the size, or 0 if encode() fails.
 inline constexpr std::size_t kMaxAdvertFrame = 14 + 40 + kMaxAdvertSize;
 [[nodiscard]] std::size_t encode_frame(const Mac& from, const Advert& advert, const Envelope& envelope,
                                        std::span<std::uint8_t> out);
@@ -237,7 +237,7 @@ using model::Health;
 class Tracker {
 public:
     struct Config {
-        bool invert = false;  // good is bad: a file that asks for maintenance, say
+        bool invert = false;  // swaps up and down, as for a file that requests maintenance
         Duration up_delay{0}, down_delay{0};
         friend bool operator==(const Config&, const Config&) = default;
     };
@@ -252,7 +252,7 @@ public:
 private:
     Config config_;
     Health health_ = Health::unknown;
-    std::optional<Time> due_;  // when the other health is believed
+    std::optional<Time> due_;  // when the pending change takes effect
 };
 
 // The effect of one tracker on a router. Weight 0: the router has a fault while the tracker is not up. A positive
@@ -267,8 +267,8 @@ struct Verdict {
     friend bool operator==(const Verdict&, const Verdict&) = default;
 };
 [[nodiscard]] Verdict judge(std::span<const Weighed> trackers);
-// The number to add to the priority of a director that can do only a part of its work. Priorities from 1 to 254 become 1 to 8,
-// in the same order: any director that can do all of it takes over, and if there is none, the right one stays.
+// The number to add to the priority of a director that can do only a part of its work. Priorities 1 to 254 become 1 to
+// 8 and keep their order. So a fully working director takes over. If there is none, the higher priority still wins.
 [[nodiscard]] constexpr std::int32_t handicap(Priority priority) {
     return 1 + priority.value() / 32 - priority.value();
 }
@@ -282,7 +282,7 @@ public:
     // Takes up to `wanted` tokens.
     [[nodiscard]] std::uint32_t take(Time now, std::uint32_t wanted);
     void give_back(std::uint32_t tokens) { tokens_ = std::min(burst_, tokens_ + tokens); }
-    // When `wanted` (at most the burst) will be there.
+    // The time at which `wanted` tokens (at most the burst) will be available.
     [[nodiscard]] Time ready_at(std::uint32_t wanted) const;
 
 private:
@@ -292,8 +292,8 @@ private:
 
 // ---- the machine ------------------------------------------------------------------------------------------
 
-// When a new master announces its addresses again, counted from the takeover and ascending. The first
-// announcement is always at once; after the last repeat comes the slow refresh.
+// The times at which a new master repeats its announcements (gratuitous ARP or NA), counted from the takeover, in
+// ascending order. The first announcement is sent at once. After the last repeat, refresh_interval applies.
 struct Repeats {
     static constexpr std::size_t kMax = 8;
     std::array<Duration, kMax> at{Duration(std::chrono::milliseconds(100)), Duration(std::chrono::seconds(1)),
@@ -307,11 +307,11 @@ struct Config {
     Priority priority = Priority::of(100);
     Duration interval = std::chrono::seconds(1);
     bool preempt = true;
-    Duration preempt_delay{0};                             // how long a lower master is tolerated before we take over
+    Duration preempt_delay{0};                             // how long to wait before preempting a master
     Duration startup_delay{0};                             // how long to stay in initialize after Start
     Repeats garp_repeat;                                   // when a new master announces again
-    Duration refresh_interval = std::chrono::seconds(60);  // announcements of a master in peace; 0 = none
-    bool grouped = false;  // does not take over by itself: says Ready and waits for Promote
+    Duration refresh_interval = std::chrono::seconds(60);  // between a master's periodic announcements; 0 = none
+    bool grouped = false;  // in a sync group: reports Ready and waits for Promote instead of taking over
     friend bool operator==(const Config&, const Config&) = default;
 };
 
@@ -332,12 +332,12 @@ struct SourceChanged {
 struct SetPriority {  // never to or from 255; the same as an adjustment to this value
     Priority priority;
 };
-struct Adjust {  // trackers: what is added to the configured priority; the sum stays within 1 to 254
+struct Adjust {  // from trackers: added to the configured priority; the sum stays within 1 to 254
     std::int32_t by = 0;
 };
-struct Hold {};      // the operator: not master until Release
+struct Hold {};      // from the operator: stay backup until Release
 struct Release {};   // ends Hold and Failover
-struct Failover {};  // the operator: hand over now, and leave the next master alone while it lives
+struct Failover {};  // from the operator: step down now, and do not preempt the next master
 struct Promote {};   // sync group: all members are ready
 struct Demote {};    // sync group: another member left master
 using Input =
@@ -391,11 +391,11 @@ struct Counters {
     std::uint64_t became_master = 0;
     std::uint64_t adverts_sent = 0;
     std::uint64_t adverts_received = 0;  // accepted ones
-    std::uint64_t zero_sent = 0;         // of priority 0
+    std::uint64_t zero_sent = 0;         // adverts with priority 0
     std::uint64_t zero_received = 0;
-    std::uint64_t contests = 0;          // adverts of a second, lower master heard while master
-    std::uint64_t interval_changes = 0;  // the master's interval became another than the last
-    std::uint64_t stalls = 0;            // how often it ran so late that it listened before it sent adverts
+    std::uint64_t contests = 0;          // adverts received as master from a second master that lost the election
+    std::uint64_t interval_changes = 0;  // how often the master's advert interval changed
+    std::uint64_t stalls = 0;            // how often the machine ran so late that it had to listen first
     std::array<std::uint64_t, kDiscards> discarded{};
 };
 
@@ -403,8 +403,8 @@ struct Counters {
 struct Role {
     State state = State::initialize;
     bool yields = false;
-    Time last_sent{};     // master
-    Duration interval{};  // of the master's last advert
+    Time last_sent{};     // only for a master
+    Duration interval{};  // the interval in the master's last advert
     std::optional<IpAddress> master{};
     std::uint8_t master_priority = 0;
     std::optional<Time> lower_since{};
@@ -417,17 +417,17 @@ public:
 
     void handle(Time now, const Input& input, Effects& out);
     void advance(Time now, Effects& out);  // does nothing before deadline()
-    // A reload. The state stays; a running timer is touched only when its own interval changed.
+    // Applies a reload. The state stays. A running timer changes only if its interval changed.
     void configure(Time now, const Config& config, Effects& out);
 
-    // In place of Start. `role` is that of a master or a backup.
+    // Replaces Start after a restart. `role` must be that of a master or a backup.
     void resume(Time now, const IpAddress& source, const Role& role, Effects& out);
-    // The process ends and another one resumes. A master sends an advert, so that the next one has three intervals.
+    // Call it before the process ends. A master sends an advert, so the next process has three intervals to resume.
     void hand_over(Time now, Effects& out);
     [[nodiscard]] Role role() const;
     // True if this master has sent no advert for so long that a backup has probably taken over.
     [[nodiscard]] bool overslept(Time now) const;
-    // Somebody else has repeated this master's advert without a gap, last at this time.
+    // Notes that the kernel module has repeated this master's advert without a gap, most recently at `sent`.
     void note_advert(Time sent) { last_sent_ = std::max(last_sent_, sent); }
 
     [[nodiscard]] std::optional<Time> deadline() const;
@@ -438,7 +438,7 @@ public:
     [[nodiscard]] const Config& config() const { return config_; }
     [[nodiscard]] Duration master_interval() const { return master_interval_; }
     [[nodiscard]] const IpAddress& source() const { return source_; }
-    [[nodiscard]] const std::optional<IpAddress>& master() const { return master_; }  // whom a backup follows
+    [[nodiscard]] const std::optional<IpAddress>& master() const { return master_; }  // known only to a backup
     [[nodiscard]] Member member() const {
         return {running_, state_, ready_, state_ == State::backup && (master_ || held_)};
     }
@@ -496,7 +496,7 @@ private:
     IpAddress source_;
     std::optional<IpAddress> master_;
     Duration master_interval_;
-    std::uint8_t master_priority_ = 0;  // of master_, as it last said
+    std::uint8_t master_priority_ = 0;  // from the last advert of master_
     std::optional<Time> timer_;         // initialize: start-up delay; backup: master down; master: next advert
     std::optional<Time> announce_at_;   // master only
     std::size_t announce_step_ = 0;     // the step announce_at_ belongs to
@@ -504,7 +504,7 @@ private:
     Reason down_reason_ = Reason::master_down;
     std::optional<Time> lower_since_;  // backup: since when a lower master is heard
     Time last_sent_{};
-    Duration sent_interval_{};  // as the last advert said
+    Duration sent_interval_{};  // the interval in our last advert
     Time reply_after_{};
     Time last_{};
     Counters counters_;

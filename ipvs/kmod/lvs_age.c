@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The end of connections by time, and the limit on their number.
+ * Expires connections, and limits their number.
  *
  * Connections have no timers.  A client could let thousands of timers end at once, and
  * they would run in one go with bottom halves off.  Instead, connections are filed in
- * wheels (lvs_due.h), and a work item takes down those that are due, a few at a time.
+ * wheels (lvs_due.h), and a work item destroys the expired ones, a few at a time.
  * Each wheel has its own lock.  The hash of a connection selects the wheel, so that
  * CPUs seldom wait for each other.
  *
@@ -20,13 +20,13 @@
 
 enum {
 	LVS_AGE_TICK = HZ / 2,
-	LVS_AGE_BATCH = 16,		/* while bottom halves are off */
+	LVS_AGE_BATCH = 16,		/* connections expired while bottom halves are off */
 	LVS_YIELD_TRIES = 8,
-	LVS_GUARD_SHARE = 4,		/* of conn_max half-open: that is a flood... */
-	LVS_GUARD_LEAST = 4096,		/* ...if they are as many as that */
+	LVS_GUARD_SHARE = 4,		/* flood: more than conn_max / this are half-open... */
+	LVS_GUARD_LEAST = 4096,		/* ...and also more than this number */
 };
 
-/* All 64 bits of jiffies: a long may wrap, and not at a whole number of ticks. */
+/* Uses 64-bit jiffies: an unsigned long may wrap in the middle of a tick. */
 static u32 lvs_age_tick_in(u32 idle)
 {
 	return (u32)div_u64(get_jiffies_64() + idle, LVS_AGE_TICK);
@@ -42,7 +42,7 @@ static struct lvs_due *lvs_due_of(const struct lvs_conn *cp)
 	return &cp->ns->due[cp->node.hash & ((1U << cp->ns->due_bits) - 1)];
 }
 
-/* The first tick after its end, if nothing more comes. */
+/* The first tick after the connection expires, if no further packet comes. */
 static u32 lvs_age_tick(const struct lvs_conn *cp)
 {
 	s32 left = (s32)(READ_ONCE(cp->timeout) - ((u32)jiffies - READ_ONCE(cp->lastuse)));
@@ -64,7 +64,8 @@ void lvs_age_refile(struct lvs_conn *cp)
 		lvs_age_file(cp);
 }
 
-/* One that ends later than the wheel reaches is always filed for sooner: not for its use. */
+/* Was the connection used after it was filed?  False if its timeout exceeds the range of the
+ * wheel: such a connection is always filed too early. */
 bool lvs_age_is_late(const struct lvs_conn *cp)
 {
 	return READ_ONCE(cp->timeout) < (LVS_DUE_SLOTS - 2) * LVS_AGE_TICK &&
@@ -98,7 +99,8 @@ static bool lvs_evict_kind(struct lvs_netns *ns, struct lvs_due *d, enum lvs_due
 	return true;
 }
 
-/* One that could go goes.  The wheels take turns, so that in each the oldest is next. */
+/* Evicts one closed or half-open connection.  The wheels take turns, and each gives up the one
+ * that expires first. */
 static bool lvs_evict(struct lvs_netns *ns)
 {
 	u32 first = ns->next_victim++, i;
@@ -115,8 +117,8 @@ static bool lvs_evict(struct lvs_netns *ns)
 	return false;
 }
 
-/* Where a server's answers do not pass here, a forged SYN and a forged ACK look like a
- * connection in use. */
+/* Evicts an idle connection.  If replies bypass the director, a forged SYN and a forged ACK look
+ * like a connection in use. */
 static bool lvs_evict_idle(struct lvs_netns *ns)
 {
 	struct lvs_due *d = &ns->due[ns->next_victim & ((1U << ns->due_bits) - 1)];
@@ -143,7 +145,7 @@ u32 lvs_age_spare(const struct lvs_netns *ns)
 
 static noinline bool lvs_room_make(struct lvs_netns *ns)
 {
-	/* One for one: other CPUs may be here as well, each with one too many. */
+	/* Evict only one: each CPU that exceeds the limit makes its own room. */
 	if (lvs_evict(ns) || lvs_evict_idle(ns))
 		return true;
 	lvs_room_put(ns);
@@ -176,7 +178,8 @@ bool lvs_guard_stops(struct lvs_netns *ns, u32 hash)
 	return true;
 }
 
-/* Half-open connections there are, or would be in a minute if none were stopped or cut short. */
+/* The size of the flood: the half-open connections, plus the openings delayed or evicted in the
+ * last tick, extrapolated to a minute. */
 static u32 lvs_flood(struct lvs_netns *ns)
 {
 	u32 missing = (u32)atomic_long_read(&ns->pressure.delayed) +
@@ -189,7 +192,7 @@ static u32 lvs_flood(struct lvs_netns *ns)
 	return n + i * (60 * HZ / LVS_AGE_TICK);
 }
 
-/* The more memory there is, the larger the floods it can tell honest clients from. */
+/* A larger table can tell real clients from a larger flood. */
 static struct lvs_guard *lvs_guard_new(u32 conn_max)
 {
 	u32 bits = clamp_t(u32, (u32)fls(conn_max) + 1, LVS_GUARD_BITS_MIN, LVS_GUARD_BITS_MAX);
@@ -201,8 +204,8 @@ static struct lvs_guard *lvs_guard_new(u32 conn_max)
 	return g;
 }
 
-/* The guard outlasts a flood by as long as it remembers first tries.  A flood in pulses would
- * otherwise meet each try of an honest client with a new guard. */
+/* The guard stays on after a flood for as long as it remembers first tries.  Otherwise, in a
+ * pulsed flood, each try of a real client would meet a new, empty guard. */
 static void lvs_guard_update(struct lvs_netns *ns)
 {
 	struct lvs_guard *g = rcu_dereference_protected(ns->guard, 1);
@@ -222,7 +225,7 @@ static void lvs_guard_update(struct lvs_netns *ns)
 
 /* -------------------------------------------------------------------- time -- */
 
-/* A few whose time has come; false when there are no more. */
+/* Ages one batch of due connections.  False: no more are due. */
 static bool lvs_age_some(struct lvs_due *d, u32 now)
 {
 	struct lvs_due_node *n = NULL;
@@ -270,7 +273,7 @@ void lvs_age_run(struct work_struct *work)
 		queue_delayed_work(lvs_wq, &ns->resize_work, 1);
 	if (!atomic_read(&ns->n_conns) && !rcu_access_pointer(ns->guard)) {
 		WRITE_ONCE(ns->ageing, false);
-		/* Pairs with lvs_room_get(), which counts first and looks then. */
+		/* Pairs with lvs_room_get(), which increments n_conns before it reads ns->ageing. */
 		smp_mb();
 		if (!atomic_read(&ns->n_conns))
 			return;
@@ -288,8 +291,8 @@ void lvs_age_end(struct lvs_netns *ns)
 /* ----------------------------------------------------------------- freeing -- */
 
 /*
- * The memory of ended connections.  RCU's own callbacks would free thousands in one go with
- * bottom halves off; here work frees them when readers have left.
+ * Frees destroyed connections.  RCU callbacks would free thousands in one go with bottom
+ * halves off, so a work item frees them after an RCU grace period.
  */
 struct lvs_conn_rcu_batch {
 	struct llist_head dead;
@@ -300,7 +303,7 @@ struct lvs_conn_rcu_batch {
 
 static DEFINE_PER_CPU(struct lvs_conn_rcu_batch, lvs_conn_rcu_batches);
 
-/* It is in no wheel any more. */
+/* Reuses cp->due as the list node: the connection is in no wheel any more. */
 static struct llist_node *lvs_conn_rcu_batch_node(struct lvs_conn *cp)
 {
 	return (struct llist_node *)&cp->due;

@@ -122,7 +122,7 @@ static int lvs_unique_servers(struct lvs_batch *b, u32 n)
 	return 0;
 }
 
-/* Nothing twice; the later of two is at fault. */
+/* Rejects duplicate services and servers.  The error names the later one. */
 static int lvs_batch_unique(struct lvs_batch *b)
 {
 	int err = 0;

@@ -23,7 +23,7 @@ struct lvs_step {
 	struct lvs_svc_key key;
 	struct lvs_svc_cfg cfg;
 	struct lvs_service *svc;
-	u32 first, count;		/* of its servers in lvs_batch.wants */
+	u32 first, count;		/* the range of its servers in lvs_batch.wants */
 };
 
 struct lvs_batch {
@@ -34,19 +34,19 @@ struct lvs_batch {
 	const struct lvs_step **by_key;	/* steps sorted */
 	const struct lvs_want **sorted;	/* wants sorted within their step */
 	u32 n_steps, n_wants, n_undo;
-	const struct nlattr *bad;	/* what failed... */
-	u32 bad_step, bad_want;		/* ...and where; U32_MAX: no server */
+	const struct nlattr *bad;	/* the attribute at fault */
+	u32 bad_step, bad_want;		/* its indices; U32_MAX: no server is at fault */
 };
 
 /*
- * The attributes of a message, @len bytes from @head on, into @b, which must be
- * zero but for ns and is to be freed whatever comes back: -ENOMEM; -EINVAL for
- * servers where none belong, a service or a server twice; what the parsers of
- * the two say.  @b points into the message.
+ * Parses @len bytes of attributes at @head into @b, which then points into the
+ * message.  @b must be zeroed except for ns, and must be freed even after an error.
+ * Errors: -ENOMEM; -EINVAL for a misplaced server, or a duplicate service or server;
+ * the errors of lvs_parse_service() and lvs_parse_dest().
  */
 int lvs_batch_read(struct lvs_batch *b, const struct nlattr *head, int len);
 void lvs_batch_free(struct lvs_batch *b);
-/* Notes who is at fault and returns @err. */
+/* Records the attribute at fault and returns @err. */
 int lvs_batch_fail(struct lvs_batch *b, const struct nlattr *attr, u32 step, u32 want, int err);
 /* Compares two pointers to wants, for sort(). */
 int lvs_cmp_wants(const void *x, const void *y);

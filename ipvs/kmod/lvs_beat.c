@@ -77,7 +77,7 @@ static struct hlist_head *lvs_beat_bucket(struct net *net, u32 ifindex, u32 rout
 	return &beats->buckets[(ifindex * 7 + router) % LVS_BEAT_BUCKETS];
 }
 
-/* With the lock, or under RCU. */
+/* Must be called with beats->lock held, or under RCU. */
 static struct lvs_beat *lvs_beat_find(struct net *net, u32 ifindex, u32 router)
 {
 	struct lvs_beat *beat;
@@ -88,7 +88,7 @@ static struct lvs_beat *lvs_beat_find(struct net *net, u32 ifindex, u32 router)
 	return NULL;
 }
 
-/* ---- speaking ---- */
+/* ---- sending ---- */
 
 static int lvs_beat_from_mac(const struct lvs_beat *beat, struct sk_buff *skb)
 {
@@ -180,7 +180,7 @@ static enum hrtimer_restart lvs_beat_ring(struct hrtimer *timer)
 	return HRTIMER_RESTART;
 }
 
-/* ---- listening ---- */
+/* ---- receiving ---- */
 
 /* RFC 9568 6.4.3.  The sender must be on the link, or a peer that gets our adverts. */
 static bool lvs_beat_loses(const struct lvs_beat *beat, const struct lvs_advert *other, u8 priority)
@@ -229,8 +229,8 @@ static const struct inet6_protocol lvs_beat_protocol6 = {
 };
 #endif
 
-/* From the first beat on: a host without one answers protocol 112 as it does with stock.  Both
- * calls do nothing if the protocol has a handler. */
+/* Called when a beat is added.  Until then the host treats protocol 112 as it does with the
+ * kernel's own IPVS.  Both calls do nothing if the protocol has a handler. */
 static void lvs_beat_listen(void)
 {
 	inet_add_protocol(&lvs_beat_protocol4, LVS_VRRP);
@@ -261,7 +261,7 @@ static void lvs_beats_remove_ended(struct lvs_beats *beats, ktime_t now)
 				lvs_beat_remove(beats, beat);
 }
 
-/* Every packet is whole, has no options, and is an advert of this router. */
+/* Checks that every packet is complete, has no IP options, and is an advert of this router. */
 static int lvs_beat_check(struct net *net, u32 ifindex, u32 router, const struct nlattr *packets)
 {
 	bool v6 = lvs_beat_is_v6(router);
@@ -313,7 +313,7 @@ static struct lvs_beat *lvs_beat_add(struct net *net, u32 ifindex, u32 router, c
 		lvs_beats_remove_ended(beats, ktime_get_boottime());
 	if (beats->count == LVS_BEATS_MAX)
 		return ERR_PTR(-ENOSPC);
-	/* The caller is a real-time thread: it would rather have no heartbeat than wait for memory. */
+	/* The caller is a real-time thread, so fail rather than wait for memory. */
 	beat = kzalloc(struct_size(beat, packets, nla_len(packets)), GFP_NOWAIT | __GFP_NOWARN);
 	if (!beat)
 		return ERR_PTR(-ENOMEM);
@@ -395,7 +395,7 @@ int lvs_beat_command(struct sk_buff *skb, struct genl_info *info)
 	return err;
 }
 
-/* ---- beginning and end ---- */
+/* ---- init and exit ---- */
 
 static int __net_init lvs_beats_init(struct net *net)
 {
@@ -422,7 +422,7 @@ int lvs_beat_init(void)
 	return register_pernet_subsys(&lvs_beats_ops);
 }
 
-/* No command can come any more.  A handler that is not ours stays. */
+/* No command can arrive any more.  Another module's handler for protocol 112 stays registered. */
 void lvs_beat_exit(void)
 {
 	inet_del_protocol(&lvs_beat_protocol4, LVS_VRRP);

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Services with a persistence engine (lvs_pe.h).  Their templates have a key of the engine,
- * too.  A server behind NAT may begin a call itself, and with one-packet scheduling all its
- * answers look like that: such a datagram leaves with the virtual address.
+ * Services with a persistence engine (lvs_pe.h).  The key of their templates includes the
+ * key that the engine finds in the packet.  A server behind NAT may start a call itself,
+ * and with one-packet scheduling all its replies look like new calls.  Such a datagram
+ * leaves with the virtual address as its source.
  */
 #include <linux/module.h>
 
@@ -40,7 +41,7 @@ static struct lvs_service *lvs_call_service(struct lvs_ctx *x, struct lvs_dest *
 	return svc && !svc->key.fwmark && svc->key.port ? svc : NULL;
 }
 
-/* Later requests of the other side go to the server that has begun. */
+/* Gets a template that sends the client's later requests to the server that started the call. */
 static struct lvs_conn *lvs_call_template(struct lvs_ctx *x, struct lvs_service *svc,
 					  struct lvs_dest *dest, const struct lvs_call *call)
 {

@@ -24,13 +24,13 @@ static spinlock_t *lvs_chance_lock(struct lvs_chances *c, u32 hash)
 	return &c->lock[hash % LVS_CHANCE_LOCKS];
 }
 
-/* Is it in use?  Another CPU may have read the clock a little later. */
+/* Is the entry in use?  syn.seen may be slightly after @now if another CPU wrote it. */
 static bool lvs_opening_counts(const struct lvs_opening *o, u32 now)
 {
 	return (o->syn.len || o->n_tried) && now - o->syn.seen + HZ < LVS_CHANCE_JIFFIES + HZ;
 }
 
-/* All below must be called with the lock held.  NULL: it is not there. */
+/* The next three functions must be called with the lock held.  NULL: not found. */
 static struct lvs_opening *lvs_chance_find(struct lvs_chances *c, u32 hash, u32 now)
 {
 	struct lvs_chance_set *set = lvs_chance_set(c, hash);
@@ -60,7 +60,7 @@ static struct lvs_opening *lvs_chance_place(struct lvs_chances *c, u32 hash, u32
 	return oldest;
 }
 
-/* The entry of this very opening, made if need be. */
+/* Finds or creates the entry for this hash and sequence number. */
 static struct lvs_opening *lvs_chance_entry(struct lvs_chances *c, u32 hash, u32 seq, u32 now)
 {
 	struct lvs_opening *o = lvs_chance_place(c, hash, now);
@@ -149,7 +149,7 @@ static enum lvs_chance lvs_chance_one_way(const struct lvs_signs *s)
 
 enum lvs_chance lvs_chance_of(const struct lvs_signs *s)
 {
-	/* A datagram stands alone: the next one may go elsewhere. */
+	/* UDP has no handshake: the next datagram may go to another server. */
 	if (s->proto == IPPROTO_UDP)
 		return s->refused || s->gone || s->silent ? LVS_CHANCE_MOVE : LVS_CHANCE_STAY;
 	if (s->proto != IPPROTO_TCP || !s->opening || s->answered)

@@ -8,8 +8,8 @@
  *
  * Memory.  A client sends its SYN once and then waits, so the module keeps a copy of
  * each SYN for ten seconds, with the servers that have failed the connection.  The copies
- * are in a table of fixed size.  In a full set, the oldest one gives way: its connection
- * then gets its second chance when the client repeats the SYN.
+ * are in a set-associative table of fixed size.  A full set evicts its oldest entry.
+ * That connection then gets its second chance when the client repeats the SYN.
  */
 #ifndef LVS_CHANCE_H
 #define LVS_CHANCE_H
@@ -25,20 +25,20 @@ enum {
 	LVS_CHANCE_JIFFIES = 10 * HZ,
 	/* A SYN that comes sooner after another was duplicated by the network. */
 	LVS_CHANCE_REPEAT = HZ / 5,
-	/* So many failures without an answer, to whomever, mean that a server is down. */
+	/* This many consecutive failures, with any clients, mean that a server is down. */
 	LVS_CHANCE_STREAK = 3,
-	/* A server without an answer for so long is asked for its link address... */
+	/* A server that has not answered for this long is probed with ARP or ND... */
 	LVS_CHANCE_QUIET = HZ / 4,
 	/* ...and replies in this time, unless it is down. */
 	LVS_CHANCE_LINK = HZ / 10,
 };
 
 struct lvs_syn {
-	u32 hash;			/* of the connection */
+	u32 hash;			/* the connection's hash */
 	u32 seen;			/* jiffies */
 	u32 seq;			/* UDP: 0 */
 	int ifindex;			/* where it came in */
-	u8 len;				/* of the copy, from the IP header on; 0: there is none */
+	u8 len;				/* length of the copy, from the IP header on; 0: no copy */
 	u8 l4;				/* where the TCP header begins */
 	bool partial;			/* its checksum covers the pseudo header only */
 };
@@ -63,16 +63,16 @@ struct lvs_chances {
 
 /* NULL without memory; kvfree() frees it. */
 struct lvs_chances *lvs_chances_make(u32 n_sets);
-/* Keep @syn, whose @syn->len octets are at @packet.  A repeated SYN keeps the list of its
+/* Stores @syn and its @syn->len octets at @packet.  A repeated SYN keeps its list of failed
  * servers.  These functions are [packet]. */
 void lvs_chance_keep(struct lvs_chances *c, const struct lvs_syn *syn, const void *packet);
-/* The opening of the connection with this hash; false: there is none any more. */
+/* Copies the opening of the connection with this hash.  False: it is no longer stored. */
 bool lvs_chance_get(struct lvs_chances *c, u32 hash, u32 now, struct lvs_opening *copy);
-/* If server @id fails the opening now: *@tried are all that have, with this one.  False:
- * it was tried before, or enough others were. */
+/* Fills *@tried with the servers that have failed the opening, and adds server @id.  False: @id
+ * was tried before, or LVS_TRIED_MAX servers were. */
 bool lvs_chance_next(struct lvs_chances *c, u32 hash, u32 seq, u32 now, u32 id,
 		     struct lvs_tried *tried);
-/* The opening goes on with a server that is not in @tried. */
+/* Records that the opening has moved on from the servers in @tried. */
 void lvs_chance_moved(struct lvs_chances *c, u32 hash, u32 seq, u32 now,
 		      const struct lvs_tried *tried);
 
@@ -89,13 +89,13 @@ struct lvs_signs {
 	bool silent;		/* its link address does not resolve */
 	u32 waited;		/* jiffies since the last packet of the client */
 	u32 quiet;		/* jiffies since the server answered anybody */
-	u32 repeats;		/* of the SYN before this one */
-	u32 streak;		/* failures of the server since then */
+	u32 repeats;		/* earlier retransmissions of the SYN */
+	u32 streak;		/* failures of the server since its last answer */
 };
 
 enum lvs_chance {
 	LVS_CHANCE_STAY,	/* nothing is wrong */
-	LVS_CHANCE_WAIT,	/* a repeated SYN; the server may be well: it gets it */
+	LVS_CHANCE_WAIT,	/* a repeated SYN; the same server gets it, as it may be up */
 	LVS_CHANCE_MOVE,	/* another server gets the packet */
 };
 enum lvs_chance lvs_chance_of(const struct lvs_signs *s);
@@ -106,10 +106,10 @@ bool lvs_refuses_syn(const struct lvs_buf *buf, u32 off, u32 seq);
 /* -------- servers without power */
 
 enum lvs_link { LVS_LINK_FINE, LVS_LINK_ASKED, LVS_LINK_FAILED };
-/* @asked: jiffies since the question for its link address; @was: the last result. */
+/* @asked: jiffies since the ARP or ND probe; @was: the previous result. */
 bool lvs_link_silent(enum lvs_link link, u32 asked, bool was);
 
-/* -------- telling programs */
+/* -------- health messages */
 
 struct lvs_health_limits {
 	u32 burst;		/* failures in a row */

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Connections: making, ageing and taking down.  lvs_conns.c finds them.
+ * Creates, ages and destroys connections.  lvs_conns.c looks them up.
  *
  * Ageing.  A packet writes only cp->lastuse, at most once in an eighth of a
- * second.  Each connection is filed by the time at which it ends (lvs_age.c).  At
- * that time, it is computed how long the connection was idle, and it is filed
- * again for the rest of the timeout.  A new state files the connection again only
- * if it ends sooner, or if it can now be displaced.
+ * second.  Each connection is filed under the time at which it expires (lvs_age.c).
+ * At that time lvs_conn_age() computes how long it was idle, and files it again for
+ * the rest of the timeout.  A state change refiles the connection only if it now
+ * expires sooner, or if its kind (enum lvs_due_kind) has changed.
  *
- * Taking down.  LVS_CONN_DEAD is set once, under cp->lock.  The caller that sets
+ * Destruction.  LVS_CONN_DEAD is set once, under cp->lock.  The caller that sets
  * it destroys the connection.  Nobody files a dead connection.
  */
 #include "lvs_private.h"
@@ -22,7 +22,7 @@ static __always_inline struct kmem_cache *lvs_conn_cache(u8 af, bool is_late)
 }
 
 enum {
-	LVS_CONTROL_WAIT = 60,		/* s, a template with connections under it */
+	LVS_CONTROL_WAIT = 60,		/* seconds; extends a template that still has connections */
 	/* Flags that the first packet from the server clears. */
 	LVS_CONN_UNHEARD = IP_VS_CONN_F_NOOUTPUT | LVS_CONN_UNSURE | LVS_CONN_REFUSED,
 };
@@ -55,7 +55,7 @@ static void lvs_conn_unbind(struct lvs_conn *cp)
 	}
 	if (cp->flags & LVS_CONN_ACTIVE)
 		atomic_dec(&dest->server.active);
-	/* The order matters: total is what keeps a dest out of the trash can. */
+	/* The order matters: a nonzero total keeps the dest from being freed. */
 	rcu_read_lock();
 	atomic_dec(&dest->server.total);
 	lvs_dest_counts(dest, cp->flags & LVS_CONN_ACTIVE, true);
@@ -72,7 +72,7 @@ static __always_inline void lvs_conn_set_addr(struct lvs_conn *cp, enum lvs_end 
 		memcpy(to, addr, sizeof(struct in6_addr));
 }
 
-/* Where packets go: the server; for a bypass nowhere of ours. */
+/* Sets the real server's address.  A bypass connection has none. */
 static void lvs_conn_set_real(struct lvs_conn *cp, const struct lvs_conn_spec *s)
 {
 	const __be32 *daddr;
@@ -82,7 +82,7 @@ static void lvs_conn_set_real(struct lvs_conn *cp, const struct lvs_conn_spec *s
 		return;
 	daddr = s->dest->server.addr.ip6;
 	lvs_conn_set_addr(cp, LVS_REAL, daddr);
-	/* Nobody else rewrites. */
+	/* Only NAT rewrites packets. */
 	if ((s->flags & IP_VS_CONN_F_FWD_MASK) == IP_VS_CONN_F_MASQ)
 		cp->in = lvs_delta_make(s->af, s->vaddr, s->vport, daddr, s->dport);
 }
@@ -112,7 +112,7 @@ static struct lvs_conn *lvs_conn_alloc(const struct lvs_conn_spec *s)
 	e->c.c.flags = LVS_CONN_EXTRA;
 	if (s->call) {
 		e->salt = s->call->hash;
-		/* Listings are poorer without it, and nothing else. */
+		/* Only listings need the text, so the allocation may fail. */
 		e->data = kasprintf(GFP_ATOMIC, "%s %.*s", s->call->engine, (int)s->call->len,
 				    s->call->text);
 	} else {
@@ -121,7 +121,7 @@ static struct lvs_conn *lvs_conn_alloc(const struct lvs_conn_spec *s)
 	return &e->c.c;
 }
 
-/* More or fewer connections of the kinds that the namespace counts. */
+/* Adds @by to the namespace's counts of expected connections and of connections with a helper. */
 static void lvs_conn_count_kind(const struct lvs_conn *cp, int by)
 {
 	if (unlikely(cp->flags & IP_VS_CONN_F_NO_CPORT))
@@ -178,7 +178,7 @@ void lvs_conn_free(struct lvs_conn *cp)
 	}
 }
 
-/* Its counts: from here on it holds nothing and is no longer in the way. */
+/* Drops the connection's references and removes it from all counts. */
 static void lvs_conn_release(struct lvs_conn *cp)
 {
 	lvs_conn_count_kind(cp, -1);
@@ -241,7 +241,7 @@ struct lvs_conn *lvs_template_publish(struct lvs_conn *tmpl)
 
 /* ----------------------------------------------------------------- ageing -- */
 
-/* Must be called with cp->lock held.  True: it is over and ours to destroy. */
+/* Must be called with cp->lock held.  True: it has expired, and the caller must destroy it. */
 static bool lvs_conn_is_over(struct lvs_conn *cp)
 {
 	if (cp->flags & LVS_CONN_DEAD)
@@ -280,7 +280,7 @@ bool lvs_conn_yield(struct lvs_conn *cp)
 
 	spin_lock(&cp->lock);
 	if (!(cp->flags & LVS_CONN_DEAD)) {
-		/* Not if somebody has used it since, or does now. */
+		/* Keep it if it was used since it was filed, or if it controls other connections. */
 		goes = !atomic_read(&cp->n_control) && lvs_conn_kind(cp) == cp->due.kind &&
 		       (cp->due.kind == LVS_DUE_IN_USE ? lvs_conn_is_idle(cp, (u32)jiffies) :
 							 !lvs_age_is_late(cp));
@@ -328,7 +328,7 @@ bool lvs_control_get(struct lvs_conn *tmpl, u32 timeout)
 	return ok;
 }
 
-/* Without connections a template may be one that could go. */
+/* A template without connections may become evictable, so it is refiled. */
 void lvs_control_put(struct lvs_conn *tmpl)
 {
 	rcu_read_lock();
@@ -343,7 +343,7 @@ void lvs_control_put(struct lvs_conn *tmpl)
 
 /* ------------------------------------------------------------------ state -- */
 
-/* The state after this packet; the present one if it says nothing. */
+/* The state after this packet; @state if the packet causes no transition. */
 static __always_inline u8 lvs_next_state(const struct lvs_ctx *x, const struct lvs_conn *cp,
 					 enum lvs_dir dir, u8 state)
 {
@@ -367,7 +367,7 @@ static __always_inline u8 lvs_next_state(const struct lvs_ctx *x, const struct l
 	return state;
 }
 
-/* Must be called with cp->lock held.  True when the server's active count moved. */
+/* Must be called with cp->lock held.  True: the server's active count changed. */
 static bool lvs_conn_set_state(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastuse)
 {
 	bool active = lvs_state_active(cp->proto, state);
@@ -396,7 +396,7 @@ static bool lvs_state_assures(u8 proto, u8 state, enum lvs_dir dir)
 	       proto == IPPROTO_SCTP ? state == LVS_SCTP_ESTABLISHED : dir == LVS_DIR_OUT;
 }
 
-/* Its client is real: the template above outlives memory pressure. */
+/* The client has completed a connection, so its template must survive memory pressure. */
 static void lvs_assure(struct lvs_conn *tmpl)
 {
 	if (READ_ONCE(tmpl->state) == LVS_TEMPLATE_ASSURED ||
@@ -409,8 +409,8 @@ static void lvs_assure(struct lvs_conn *tmpl)
 	spin_unlock_bh(&tmpl->lock);
 }
 
-/* Does the packet that led to @state show that the server takes connections?  A reset does
- * not.  Where answers do not pass here, the client goes on when it has one. */
+/* Does the packet that led to @state show that the server accepts connections?  A reset does not.
+ * If replies bypass the director, the client's ACK shows that the server has answered. */
 static bool lvs_state_answers(u8 proto, u8 state, enum lvs_dir dir)
 {
 	if (dir == LVS_DIR_OUT)
@@ -444,7 +444,7 @@ static noinline void lvs_conn_change(const struct lvs_ctx *x, struct lvs_conn *c
 		lvs_sync_changed(cp, old, state);
 }
 
-/* The other director has had an answer of the server. */
+/* Sets the state of a connection whose server has answered another director, or late binding. */
 void lvs_conn_heard(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastuse)
 {
 	bool moved = false;
@@ -459,7 +459,7 @@ void lvs_conn_heard(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastuse)
 		lvs_dest_counts(cp->dest, true, false);
 }
 
-/* The second time that it was used: no longer one that could go. */
+/* A UDP connection was used again, so it is refiled as in use. */
 static noinline void lvs_conn_stays(struct lvs_conn *cp)
 {
 	spin_lock_bh(&cp->lock);
@@ -468,7 +468,7 @@ static noinline void lvs_conn_stays(struct lvs_conn *cp)
 	spin_unlock_bh(&cp->lock);
 }
 
-/* A few times a second at most.  Nothing but the link tells that its server is gone. */
+/* Runs a few times a second at most.  With UDP, only ARP or ND shows that the server is down. */
 static noinline void lvs_conn_datagram(struct lvs_conn *cp, enum lvs_dir dir)
 {
 	if (cp->packets == 1)
@@ -523,8 +523,8 @@ static bool lvs_conn_orphaned(const struct lvs_conn *cp)
 	return cp->dest && !(READ_ONCE(cp->dest->server.flags) & LVS_SERVER_AVAILABLE);
 }
 
-/* One pass over the table; connections before the templates that control them.
- * True when it took something down. */
+/* One pass over the table.  It skips templates unless @templates is true.  True: it destroyed at
+ * least one entry. */
 static bool lvs_conn_sweep(struct lvs_netns *ns, bool templates, bool orphans_only)
 {
 	struct lvs_tab_cursor at = {};
@@ -552,7 +552,7 @@ void lvs_nodest_run(struct work_struct *work)
 {
 	struct lvs_netns *ns = container_of(to_delayed_work(work), struct lvs_netns, nodest_work);
 
-	/* A pass may miss one.  Templates come last, with nothing below them any more. */
+	/* A pass may miss an entry.  Templates come last, when their connections are gone. */
 	while (lvs_conn_sweep(ns, false, true) || lvs_conn_sweep(ns, true, true))
 		;
 }
@@ -563,9 +563,9 @@ int lvs_conn_net_init(struct lvs_netns *ns)
 	return lvs_tab_init(&ns->conns.tab, LVS_CONN_TAB_BITS_MIN, (u8)lvs_conn_tab_bits);
 }
 
-/* The hooks are gone and a grace period is over: nothing new comes.  A round
- * can miss a connection when another one leaves its chain.  That one and its
- * template go in the next round. */
+/* The hooks are unregistered and an RCU grace period has passed, so no new connection appears.  A
+ * pass can miss a connection when another one leaves its chain.  The next pass destroys that
+ * connection and its template. */
 void lvs_conn_net_exit(struct lvs_netns *ns)
 {
 	for (;;) {
@@ -577,8 +577,8 @@ void lvs_conn_net_exit(struct lvs_netns *ns)
 	}
 }
 
-/* The region open to user copies is empty of meaning: a cache that has one keeps
- * its own name and slabs instead of being merged with others of its size. */
+/* Nothing is copied to user space.  The usercopy region only keeps the kernel from merging this
+ * cache with others of its size. */
 static struct kmem_cache *lvs_cache(const char *name, unsigned int size, unsigned int align)
 {
 	return kmem_cache_create_usercopy(name, size, align, 0, 0, sizeof(long), NULL);

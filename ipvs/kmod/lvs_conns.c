@@ -146,9 +146,9 @@ static struct lvs_conn *lvs_hear(struct lvs_conns *t, struct lvs_conn *cp)
 }
 
 /*
- * Its entry may be in use again before readers have left it.  They go on in the chain
- * it is in then, which is the same, unless the table is resized just now: one answer
- * may pass unrecognised.
+ * Removes the entry for answers.  It may be inserted again while RCU readers are
+ * still on it.  They then continue in its new chain.  That is the same chain unless
+ * the table is being resized, in which case one answer may go unrecognised.
  */
 static void lvs_mute(struct lvs_conns *t, struct lvs_conn *cp)
 {
@@ -160,7 +160,7 @@ static void lvs_mute(struct lvs_conns *t, struct lvs_conn *cp)
 
 void lvs_conns_hear(struct lvs_conns *t, struct lvs_conn *cp, bool anyhow)
 {
-	enum { TRIES = 3 };		/* others may want the same */
+	enum { TRIES = 3 };		/* other CPUs may compete for the entry */
 	struct lvs_conn *other;
 	unsigned int i;
 
@@ -219,7 +219,7 @@ static enum lvs_due_kind lvs_tcp_kind(const struct lvs_conn *cp, u8 state)
 	case LVS_TCP_LAST_ACK:
 		return LVS_DUE_CLOSED;
 	case LVS_TCP_FIN_WAIT:
-		/* Where the server's side is not seen this is all there will be. */
+		/* If replies bypass the director, FIN_WAIT is the last state. */
 		return READ_ONCE(cp->flags) & IP_VS_CONN_F_NOOUTPUT ? LVS_DUE_CLOSED : LVS_DUE_IN_USE;
 	case LVS_TCP_ESTABLISHED:
 	case LVS_TCP_CLOSE_WAIT:
@@ -248,7 +248,7 @@ enum lvs_due_kind lvs_conn_kind(const struct lvs_conn *cp)
 		return lvs_tcp_kind(cp, state);
 	if (cp->proto == IPPROTO_SCTP)
 		return lvs_sctp_kind(state);
-	/* One datagram, one answer: most are over by then. */
+	/* Most UDP exchanges end after one datagram and one answer. */
 	return READ_ONCE(cp->packets) ? LVS_DUE_IN_USE : LVS_DUE_CLOSED;
 }
 

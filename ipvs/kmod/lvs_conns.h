@@ -12,7 +12,8 @@
  * Connections through different virtual ends may have the same client and the same
  * server.  Their answers look the same, and a client can make any number of them.
  * So only the newest one has an entry for answers.  The others have the flag
- * LVS_CONN_MUTE.  When the place is free, the next one that gets a request takes it.
+ * LVS_CONN_MUTE.  When that entry is removed, the next one to get a request adds its
+ * own.
  *
  * A client can also make any number of templates with one key: each replaces the one before
  * while the servers fail.  So a template that is no longer used moves to its second entry,
@@ -33,12 +34,12 @@ struct lvs_netns;
 
 enum {
 	/* Above everything a client can see in the uapi flags. */
-	LVS_CONN_REFUSED = 1U << 23,	/* by its server: the next packet goes to another */
-	LVS_CONN_EXTRA = 1U << 17,	/* it is the beginning of a struct lvs_extra */
+	LVS_CONN_REFUSED = 1U << 23,	/* the server refused; the next packet goes to another */
+	LVS_CONN_EXTRA = 1U << 17,	/* embedded in a struct lvs_extra */
 	LVS_CONN_RELATED = 1U << 18,	/* opened for another connection, its @control */
-	LVS_CONN_LATE = 1U << 19,	/* it is the end of a struct lvs_shifted */
-	LVS_CONN_YOUNG = 1U << 20,	/* not told before it has been established for a second */
-	LVS_CONN_DEAD = 1U << 24,	/* it is being taken down */
+	LVS_CONN_LATE = 1U << 19,	/* embedded in a struct lvs_shifted */
+	LVS_CONN_YOUNG = 1U << 20,	/* not synchronised until established for a second */
+	LVS_CONN_DEAD = 1U << 24,	/* being destroyed */
 	LVS_CONN_MUTE = 1U << 25,	/* behind NAT, without an entry for answers */
 	LVS_CONN_ASSURED = 1U << 26,	/* a template whose client completed a connection */
 	LVS_CONN_ACTIVE = 1U << 27,	/* counted in dest->server.active */
@@ -48,8 +49,9 @@ enum {
 };
 
 /*
- * The first cache line is all that an established request reads, and nothing in
- * it is written while the state stays.  IPv6 addresses follow the struct.
+ * A request of an established connection reads only the first cache line.  While the
+ * state is unchanged, only lastuse and packets are written, a few times a second at
+ * most.  IPv6 addresses follow the struct.
  */
 struct lvs_conn {
 	union {
@@ -68,19 +70,19 @@ struct lvs_conn {
 	u32 flags;			/* IP_VS_CONN_F_*, LVS_CONN_*; under lock */
 	u8 state;			/* READ_ONCE; written under lock */
 	u8 daf;				/* family of the server */
-	u16 packets;			/* refreshes, saturating; not every packet.
-					 * Template: connections that began */
+	u16 packets;			/* updates of lastuse, saturating.
+					 * Template: connections started */
 	u32 lastuse;			/* low half of jiffies, written now and then */
 	u32 timeout;			/* jiffies of idleness allowed */
 	struct lvs_delta in;		/* request side: virtual to real */
 	spinlock_t lock;
 	/* second line */
 	struct lvs_node answer;		/* by client, server and protocol */
-	struct lvs_due_node due;	/* lazy: lastuse is looked at when it comes up */
-	struct lvs_conn *control;	/* the template above, or see LVS_CONN_RELATED */
-	atomic_t n_control;		/* connections below */
-	u8 is_fast;			/* the fast path may know it */
-	u16 told;			/* to other directors, when: lvs_sync.c */
+	struct lvs_due_node due;	/* lazy: lastuse is checked when the node is due */
+	struct lvs_conn *control;	/* its template, or see LVS_CONN_RELATED */
+	atomic_t n_control;		/* connections that this one controls */
+	u8 is_fast;			/* the fast path may hold a lease for it */
+	u16 told;			/* when it was last synchronised: lvs_sync.c */
 	struct lvs_netns *ns;
 };
 
@@ -96,13 +98,13 @@ static __always_inline bool lvs_same_addr(u8 af, const __be32 *a, const __be32 *
 	return !((a[0] ^ b[0]) | (a[1] ^ b[1]) | (a[2] ^ b[2]) | (a[3] ^ b[3]));
 }
 
-/* A few connections and templates have more to remember. */
+/* A connection with a helper, or a template of a persistence engine. */
 struct lvs_extra {
 	struct lvs_conn6 c;
 	void *data;		/* kfree()d with it.  A helper has a struct lvs_talk, or NULL.
 				 * A template has engine and key, as listings show them */
-	u32 salt;		/* of a template: see struct lvs_call */
-	u8 port;		/* of a helper's connection: which of its ports */
+	u32 salt;		/* template: the hash of its struct lvs_call */
+	u8 port;		/* with a helper: index into the helper's ports */
 };
 
 static __always_inline struct lvs_extra *lvs_extra(const struct lvs_conn *cp)
@@ -115,7 +117,7 @@ static __always_inline bool lvs_conn_has_helper(const struct lvs_conn *cp)
 	return (READ_ONCE(cp->flags) & (LVS_CONN_EXTRA | IP_VS_CONN_F_TEMPLATE)) == LVS_CONN_EXTRA;
 }
 
-/* A connection that was bound late.  With IPv4 it ends with the struct lvs_conn. */
+/* A connection that was bound late.  With IPv4, the allocation ends after the struct lvs_conn. */
 struct lvs_shifted {
 	struct lvs_shift shift;
 	struct lvs_conn6 c;
@@ -128,8 +130,8 @@ static __always_inline struct lvs_shift *lvs_conn_shift(const struct lvs_conn *c
 
 enum lvs_end { LVS_CLIENT, LVS_VIRTUAL, LVS_REAL };
 
-/* One word (IPv4) or four (IPv6).  A server of the other family: see daf, the
- * address is dest->server.addr then. */
+/* One word (IPv4) or four (IPv6).  If the server has the other family (daf != af), its address is
+ * in dest->server.addr instead. */
 static __always_inline const __be32 *lvs_end_addr(const struct lvs_conn *cp, u8 af,
 						  enum lvs_end end)
 {
@@ -155,8 +157,8 @@ static __always_inline bool lvs_conn_grows_up(const struct lvs_conn *cp)
 
 /* Decides whether a connection can make room for another one. */
 enum lvs_due_kind lvs_conn_kind(const struct lvs_conn *cp);
-/* It is in use, but was used little and is idle for long (@now: jiffies).  Such a connection
- * makes room before a new one is refused. */
+/* Was the connection little used, and has it long been idle (@now: jiffies)?  Such a connection is
+ * evicted before a new one is refused. */
 bool lvs_conn_is_idle(const struct lvs_conn *cp, u32 now);
 
 /* The key that a persistence engine has found in a packet. */
@@ -164,8 +166,8 @@ struct lvs_call {
 	const char *engine;
 	const char *text;	/* in the packet */
 	u32 len;
-	u32 hash;		/* changes that of the template.  Two calls of one client with the
-				 * same hash share a server, no more */
+	u32 hash;		/* XORed into the template's hash.  A collision between two
+				 * calls of one client only gives them the same server */
 };
 
 /* The arguments for a new connection or template. */
@@ -177,9 +179,9 @@ struct lvs_conn_spec {
 	u32 flags;			/* IP_VS_CONN_F_* */
 	u32 timeout;			/* jiffies */
 	struct lvs_conn *control;	/* n_control is raised already */
-	u8 helper;			/* from 1 on: its port with a helper */
-	const struct lvs_call *call;	/* of a template, or NULL */
-	const struct lvs_shift *shift;	/* of late binding, or NULL */
+	u8 helper;			/* 1 + index into the helper's ports; 0: no helper */
+	const struct lvs_call *call;	/* for a template, or NULL */
+	const struct lvs_shift *shift;	/* for late binding, or NULL */
 };
 
 enum { LVS_ANSWER_PORTS = 4096 };
@@ -207,7 +209,7 @@ static __always_inline bool lvs_conns_may_answer(const struct lvs_conns *t, __be
 
 enum { LVS_HASH_ANSWER = 1U << 31 };
 
-/* Everything between a client and another end. */
+/* Hashes the protocol, the client's end, and the virtual or real end. */
 static __always_inline u32 lvs_conns_hash(const struct lvs_conns *t, u8 af, u8 proto,
 					  const __be32 *caddr, __be16 cport, const __be32 *addr,
 					  __be16 port)
@@ -228,20 +230,20 @@ static __always_inline u32 lvs_conns_hash(const struct lvs_conns *t, u8 af, u8 p
 	return lvs_hash_words(&t->key, w, 5) & ~LVS_HASH_ANSWER;
 }
 
-/* All of these under rcu_read_lock().  The connection of a packet on its way to the
- * server, whose hash goes to *@hash... */
+/* All of these must be called under rcu_read_lock().  Finds the connection of a packet on its way
+ * to the server, and stores its hash in *@hash. */
 struct lvs_conn *lvs_conns_request(const struct lvs_conns *t, u8 af, u8 proto, const __be32 *saddr,
 				   __be16 sport, const __be32 *daddr, __be16 dport, u32 *hash);
-/* ...and of one on its way back. */
+/* Finds the connection of a packet on its way back to the client. */
 struct lvs_conn *lvs_conns_answer(const struct lvs_conns *t, u8 af, u8 proto, const __be32 *saddr,
 				  __be16 sport, const __be32 *daddr, __be16 dport);
 struct lvs_conn *lvs_conns_find(const struct lvs_conns *t, const struct lvs_conn_spec *s);
-/* Into the table, unless one with the same ends is there: that is returned then. */
+/* Inserts @cp and returns NULL.  If an entry with the same key exists, returns that entry instead. */
 struct lvs_conn *lvs_conns_add(struct lvs_conns *t, struct lvs_conn *cp, u32 hash);
 /* Gives @cp, which is in the table, the entry for answers.  If another connection has it, that one
  * keeps it, unless @anyhow is true. */
 void lvs_conns_hear(struct lvs_conns *t, struct lvs_conn *cp, bool anyhow);
-/* No new connection finds @tmpl any more.  The ports are what listings show of such a template. */
+/* Hides @tmpl from new connections.  Listings then show its virtual and real port as 65535. */
 void lvs_conns_invalidate(struct lvs_conns *t, struct lvs_conn *tmpl);
 /* Must be called by the one that set LVS_CONN_DEAD. */
 void lvs_conns_remove(struct lvs_conns *t, struct lvs_conn *cp);

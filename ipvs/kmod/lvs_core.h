@@ -1,24 +1,24 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The objects of the module and who may touch them.
+ * The objects of the module, with their locking and lifetime.
  *
  *   lvs_netns --owns--> lvs_service --owns--> lvs_dest <--holds-- lvs_conn
  *                                                ^-- trash (no service left)
  *
  * Locking.  Packets run under rcu_read_lock() alone and write nothing shared
- * while a connection's state stays what it is.  All configuration of a
+ * while a connection's state is unchanged.  All configuration of a
  * namespace is serialised by ns->lock, a mutex; namespaces never share a lock.
  * Functions below are in three groups, marked in front of each:
  *   [config]  Must be called with ns->lock held; may sleep.
  *   [rcu]     Must be called under rcu_read_lock() or with ns->lock held.
  *   [packet]  Must be called under rcu_read_lock() with bottom halves off.
  *
- * Lifetime.  A service is freed a grace period after it left the table.  A
- * dest taken out of its service goes to the trash, from where adding the same
- * server again takes it back; it is freed from there when its connection
- * counts (which are the references) were 0 for two minutes.  A connection has no
- * reference count: whoever sets LVS_CONN_DEAD under its lock, once, takes it
- * down, and RCU frees it.
+ * Lifetime.  A service is freed an RCU grace period after it left the table.  A dest
+ * removed from its service goes to the trash.  Adding the same server again takes it
+ * back from there.  Its connection counts are its references: it is freed when they
+ * have been 0 for two minutes.  A connection has no reference count.  The caller
+ * that sets LVS_CONN_DEAD under its lock destroys it, and it is freed after a grace
+ * period.
  */
 #ifndef LVS_CORE_H
 #define LVS_CORE_H
@@ -74,14 +74,14 @@ enum lvs_event {
 	LVS_EV_DEST_ADDED, LVS_EV_DEST_CHANGED, LVS_EV_DEST_REMOVED,
 	LVS_EV_CONFIG_CHANGED, LVS_EV_ZEROED,
 };
-/* [config] Hears of a change after it was made and numbered; @svc and @dest are
- * NULL where they mean nothing. */
+/* [config] Called after each change, with ns->genid already incremented.  @svc and @dest are NULL
+ * if they do not apply. */
 typedef void lvs_changed_fn(struct lvs_netns *ns, enum lvs_event what,
 			    const struct lvs_service *svc, const struct lvs_dest *dest);
 
 /* Why a server has failed a connection. */
 enum lvs_failure { LVS_REFUSED, LVS_UNANSWERED, LVS_UNREACHABLE };
-/* [packet] Hears that a server has failed, within the limits of ns->health. */
+/* [packet] Called when a server has failed, rate-limited by ns->health. */
 typedef void lvs_failed_fn(const struct lvs_dest *dest, enum lvs_failure why);
 
 /* ------------------------------------------------------------ namespace -- */
@@ -89,7 +89,7 @@ typedef void lvs_failed_fn(const struct lvs_dest *dest, enum lvs_failure why);
 /* net.ipv4.vs.*; written by lvs_sysctl.c, read with READ_ONCE anywhere. */
 struct lvs_sysctl {
 	int amemthresh, am_droprate;
-	int conn_max, conn_max_hard;	/* 0: no limit; what the owner of a part may ask for */
+	int conn_max, conn_max_hard;	/* conn_max 0: only the hard limit applies */
 	int drop_entry, drop_packet, secure_tcp;	/* 0..3; see lvs_defense */
 	int conntrack, snat_reroute;
 	int sync_version, sync_ports, sync_persist_mode;
@@ -118,20 +118,20 @@ struct lvs_defense {
 /* Counters of the limit and of floods, since the namespace began. */
 struct lvs_pressure {
 	atomic_long_t refused;		/* new connections, for want of room or memory */
-	atomic_long_t displaced;	/* others that made room */
-	atomic_long_t cut_short;	/* those of them that were half-open */
-	atomic_long_t delayed;		/* openings that must come again, in a flood */
+	atomic_long_t displaced;	/* connections evicted */
+	atomic_long_t cut_short;	/* half-open connections evicted */
+	atomic_long_t delayed;		/* SYNs and INITs dropped by the flood guard */
 };
 
 enum lvs_sync_role { LVS_SYNC_BACKUP, LVS_SYNC_MASTER, LVS_SYNC_ROLES };
 
 /* Counters of the synchronisation daemons, since the namespace began. */
 struct lvs_synced {
-	atomic_long_t told, lost;	/* records of ours; for want of room, or of a way */
-	atomic_long_t heard;		/* records that a connection here has now */
-	atomic_long_t unknown;		/* others: of no server here, or of no use */
-	atomic_long_t foreign, broken;	/* datagrams: for others; malformed */
-	atomic_long_t forged, old;	/* datagrams: not of a peer; heard before */
+	atomic_long_t told, lost;	/* our records: sent; could not be sent */
+	atomic_long_t heard;		/* records received and applied */
+	atomic_long_t unknown;		/* records received but unusable: e.g. unknown server */
+	atomic_long_t foreign, broken;	/* datagrams: another id or version; malformed */
+	atomic_long_t forged, old;	/* datagrams: not from a peer; duplicate */
 };
 
 enum lvs_family { LVS_V4, LVS_V6, LVS_FAMILIES };
@@ -144,8 +144,8 @@ struct lvs_netns {
 	struct lvs_conns conns;
 	struct lvs_tab services;
 	struct lvs_hash_key key;
-	u32 n_services[LVS_FAMILIES];	/* hooks are in while it is not 0 */
-	u32 n_fwmark, n_port0, n_ftp;	/* service kinds: probes worth making */
+	u32 n_services[LVS_FAMILIES];	/* hooks are registered while it is not 0 */
+	u32 n_fwmark, n_port0, n_ftp;	/* services of these kinds; 0 saves a lookup */
 	u32 n_pe;			/* with a persistence engine */
 	u32 timeout[LVS_ROWS][LVS_MAX_STATES];	/* jiffies */
 	struct lvs_sysctl sysctl;
@@ -159,7 +159,7 @@ struct lvs_netns {
 	/* lvs_age.c */
 	atomic_t n_conns;		/* in the table or about to be; templates, too */
 	u32 next_victim;
-	bool ageing;			/* age_work is on its way */
+	bool ageing;			/* age_work is queued or running */
 	u8 due_bits;
 	struct lvs_due *due;		/* 1 << due_bits of them, from the first service or daemon on */
 	struct lvs_guard __rcu *guard;	/* while there is a flood; lvs_guard.h */
@@ -170,7 +170,7 @@ struct lvs_netns {
 	struct lvs_chances *chances;	/* from the first service on */
 	struct lvs_health_limits health;
 
-	struct mutex sync_lock;		/* daemons begin and end; before RTNL, which is before @lock */
+	struct mutex sync_lock;		/* daemon start and stop; order: sync_lock, RTNL, @lock */
 	struct lvs_synced synced;
 	struct mutex lock;		/* all configuration */
 	u32 n_daemons;
@@ -183,7 +183,7 @@ struct lvs_netns {
 	u32 next_service_id;
 	struct lvs_tab dests;		/* every dest in a service, by service and key */
 	struct lvs_tab real;		/* the same dests by address, for replies */
-	struct lvs_tab trash_keys;	/* those without a service, by what they were */
+	struct lvs_tab trash_keys;	/* dests in the trash, by former service and key */
 	struct list_head trash;
 	struct lvs_counts zero;		/* totals at the last ZERO */
 	struct delayed_work trash_work;
@@ -192,15 +192,15 @@ struct lvs_netns {
 	struct delayed_work second_work;	/* defence and scheduler ticks */
 	unsigned long next_tick;
 	struct nf_hook_ops hooks[LVS_FAMILIES][LVS_HOOKS];	/* by lvs_hooks_init() */
-	nf_hookfn *fast_hook, *fast_post;	/* of the fast path; likewise */
+	nf_hookfn *fast_hook, *fast_post;	/* hooks of the fast path; likewise */
 	bool nfct[LVS_FAMILIES];	/* conntrack is held for this family */
-	atomic_t no_cport_conns;	/* that a helper expects */
+	atomic_t no_cport_conns;	/* connections that a helper expects */
 	atomic_t helped[LVS_HELPER_PORTS];	/* connections with a helper, by its port */
-	void *genl_priv, *sysctl_priv;	/* of the control plane's files */
+	void *genl_priv, *sysctl_priv;	/* private to lvs_event.c and lvs_sysctl.c */
 };
 
 extern unsigned int lvs_netns_id;
-extern unsigned int lvs_conn_tab_bits;	/* of the largest table */
+extern unsigned int lvs_conn_tab_bits;	/* log2 of the most buckets in a connection table */
 
 static inline struct lvs_netns *lvs_netns(const struct net *net)
 {
@@ -230,30 +230,29 @@ struct lvs_service {
 	struct lvs_netns *ns;
 	u32 id;
 	u32 next_dest_id;
-	struct lvs_counts retained;	/* of dests that left; modular arithmetic */
+	struct lvs_counts retained;	/* counters of removed dests; modular arithmetic */
 	struct lvs_counts zero;
-	struct lvs_stats_block *cells;	/* for dests that are about to come... */
-	u32 coming;			/* ...so many */
-	struct lvs_sched_inst *ending;	/* while the service goes away */
+	struct lvs_stats_block *cells;	/* counters for dests that are about to be added */
+	u32 coming;			/* the number of these dests */
+	struct lvs_sched_inst *ending;	/* the scheduler, while the service is being freed */
 	struct rcu_work free_work;
 };
 
 /* [rcu] NULL when absent. */
 struct lvs_service *lvs_service_find(struct lvs_netns *ns, const struct lvs_svc_key *key);
-/* [config] -EEXIST, -ENOENT (scheduler, PE), -EINVAL (IPv6 prefix), -ENOMEM,
- * -ENOPROTOOPT (the module is going away: a service holds it), or what the
- * scheduler says. */
+/* [config] Errors: -EEXIST, -ENOENT (scheduler, PE), -EINVAL (IPv6 prefix), -ENOMEM, -ENOPROTOOPT
+ * (the module is being unloaded), or an error of the scheduler. */
 int lvs_service_add(struct lvs_netns *ns, const struct lvs_svc_key *key,
 		    const struct lvs_svc_cfg *cfg, struct lvs_service **out);
-/* [config] same errors but -EEXIST; the service is untouched by a failure. */
+/* [config] The same errors except -EEXIST.  A failure leaves the service unchanged. */
 int lvs_service_edit(struct lvs_service *svc, const struct lvs_svc_cfg *cfg);
 /* [config] Its persistence engine; "" if it has none. */
 const char *lvs_service_pe(const struct lvs_service *svc);
-/* [config] What add and edit say before they do anything. */
+/* [config] Validates @cfg as add and edit do, and changes nothing. */
 int lvs_service_would(u16 af, const struct lvs_svc_cfg *cfg);
 /* [config] @svc must not be used afterwards. */
 void lvs_service_del(struct lvs_service *svc);
-/* [config] All of them. */
+/* [config] Deletes all services. */
 void lvs_flush(struct lvs_netns *ns);
 /* [rcu] The first service with an id >= *id, in order of creation; *id becomes
  * the id to go on with.  Survives any change in between.  NULL at the end. */
@@ -266,7 +265,7 @@ struct lvs_route {
 	struct dst_entry *dst;
 	u32 cookie;
 	u32 mtu;			/* IPv4: dst_mtu(), as long as dst_check() agrees */
-	union nf_inet_addr saddr;	/* ours, for tunnels */
+	union nf_inet_addr saddr;	/* our source address, for tunnels */
 	struct rcu_head rcu;
 };
 
@@ -274,9 +273,9 @@ struct lvs_route {
 struct lvs_health {
 	atomic_t refused, unanswered, moved;	/* since it was added for the first time */
 	atomic_t streak;		/* failures since it last answered */
-	u32 heard;			/* these are jiffies: when it last answered... */
-	u32 looked, asked;		/* ...see lvs_dest_is_silent()... */
-	u32 told;			/* ...and when ns->failed was called; 0: never */
+	u32 heard;			/* jiffies when it last answered */
+	u32 looked, asked;		/* jiffies; see lvs_dest_is_silent() */
+	u32 told;			/* jiffies when ns->failed was called; 0: never */
 };
 
 struct lvs_dest {
@@ -288,24 +287,24 @@ struct lvs_dest {
 	u32 conn_flags;			/* IP_VS_CONN_F_*: method, NOOUTPUT; READ_ONCE */
 	u32 u_threshold, l_threshold;
 	u8 tun_type;
-	u8 proto;			/* of the service */
+	u8 proto;			/* the service's protocol */
 	bool in_real;
 	__be16 tun_port;
 	u16 tun_flags;
-	atomic_t persistent;		/* templates; with server.total: who holds us */
+	atomic_t persistent;		/* templates; with server.total, the reference count */
 	spinlock_t route_lock;
 	struct lvs_node node;		/* ns->dests, or ns->trash_keys */
 	struct lvs_node real;		/* ns->real */
 	struct lvs_counts zero;
 	struct lvs_health health;
-	struct lvs_stats_block *cells;	/* that stats is one of */
+	struct lvs_stats_block *cells;	/* the block that contains @stats */
 	struct lvs_svc_key svc_key;	/* to recognise it in the trash */
 	u32 svc_id;
 	unsigned long idle_since;	/* jiffies; 0 while connections hold it */
-	unsigned long left;		/* grace period state when it left */
+	unsigned long left;		/* RCU grace period state when it was removed */
 	union {
 		struct list_head trash;
-		struct rcu_head rcu;	/* out of the trash, too */
+		struct rcu_head rcu;	/* after it has left the trash */
 	};
 };
 
@@ -324,17 +323,17 @@ int lvs_dest_add(struct lvs_service *svc, const struct lvs_dest_key *key,
 /* [config] the same checks, -ENOENT instead of -EEXIST. */
 int lvs_dest_edit(struct lvs_service *svc, const struct lvs_dest_key *key,
 		  const struct lvs_dest_cfg *cfg);
-/* [config] What adding it to @svc (NULL: one of family @svc_af that is yet to be
- * made), or editing it if it is there, says before anything is done. */
+/* [config] Returns the error that adding or editing the dest would give, and changes nothing.
+ * @svc is NULL if the service, of family @svc_af, does not exist yet. */
 int lvs_dest_validate(struct lvs_netns *ns, struct lvs_service *svc, u16 svc_af,
 		   const struct lvs_dest_key *key, const struct lvs_dest_cfg *cfg);
-/* [config] Adds what lvs_dest_validate() lets in and lvs_dest_find() does not find. */
+/* [config] Adds a dest that has passed lvs_dest_validate() and is not in @svc yet. */
 int lvs_dest_add_new(struct lvs_service *svc, const struct lvs_dest_key *key,
 		     const struct lvs_dest_cfg *cfg);
-/* [config] So many are about to be added to @svc; 0: no more are. */
+/* [config] Announces that @n dests are about to be added to @svc.  0 ends the announcement. */
 void lvs_dests_coming(struct lvs_service *svc, u32 n);
-/* [config] So many of them, so many behind NAT, are about to be there: room for all
- * at once.  Nothing but 0: no more are expected. */
+/* [config] Sizes the tables at once for this many services, dests and NAT dests.  All 0: no more
+ * are expected. */
 void lvs_expect(struct lvs_netns *ns, u32 services, u32 dests, u32 nat);
 /* [config] -ENOENT. */
 int lvs_dest_del(struct lvs_service *svc, const struct lvs_dest_key *key);
@@ -377,8 +376,8 @@ struct lvs_timeouts {
 int lvs_timeouts_set(struct lvs_netns *ns, const struct lvs_timeouts *t);
 void lvs_timeouts_get(struct lvs_netns *ns, struct lvs_timeouts *t);
 
-/* [config] drop_entry, drop_packet, secure_tcp, amemthresh or am_droprate was
- * written: make it hold now.  Flips modes 1 and 2 in ns->sysctl itself. */
+/* [config] Applies a new value of drop_entry, drop_packet, secure_tcp, amemthresh or am_droprate
+ * at once.  Switches between modes 1 and 2 in ns->sysctl. */
 void lvs_defense_update(struct lvs_netns *ns);
 /* [config] conn_lfactor or svc_lfactor was written. */
 void lvs_lfactor_update(struct lvs_netns *ns);
@@ -387,14 +386,14 @@ void lvs_nfct_update(struct lvs_netns *ns);
 
 /* -------------------------------------------------------- synchronisation -- */
 
-/* These may sleep, and must be called without ns->lock.  Start completes *@cfg.  -ENODEV: no such
- * interface; -EEXIST; -EINVAL: there is a server of another family than its service. */
+/* These may sleep, and must be called without ns->lock.  Start fills in the defaults of *@cfg.
+ * -ENODEV: no such interface; -EEXIST; -EINVAL: a server has another family than its service. */
 int lvs_sync_start(struct lvs_netns *ns, enum lvs_sync_role role, struct lvs_sync_cfg *cfg);
 /* -ESRCH: it does not run. */
 int lvs_sync_stop(struct lvs_netns *ns, enum lvs_sync_role role);
 /* False: it does not run. */
 bool lvs_sync_get(struct lvs_netns *ns, enum lvs_sync_role role, struct lvs_sync_cfg *cfg);
-/* -ESRCH: not both daemons run; errors of bind(2).  The peers end with either daemon. */
+/* -ESRCH: a daemon is not running; errors of bind(2).  Stopping either daemon removes the peers. */
 int lvs_peers_set(struct lvs_netns *ns, const struct lvs_peers_cfg *cfg);
 void lvs_peers_get(struct lvs_netns *ns, struct lvs_peers_cfg *cfg);
 
@@ -406,29 +405,29 @@ struct lvsd_ipvs_verdict;
 typedef int lvs_ask_fn(struct lvs_netns *ns, u32 port, const struct lvsd_ipvs_question *q, const u8 *data, u32 len);
 /* [config] -ENOSPC, -ENOMEM. */
 int lvs_late_join(struct lvs_netns *ns, u32 port, lvs_ask_fn *ask);
-/* These two must be called without ns->lock, and with any port. */
+/* These two must be called without ns->lock.  @port need not belong to a worker. */
 void lvs_late_leave(struct lvs_netns *ns, u32 port);
 int lvs_late_verdict(struct lvs_netns *ns, u32 port, const struct lvsd_ipvs_verdict *v);
 
 /* ---------------------------------------------- connection: lvs_conns.h -- */
 
-/* For listings, [rcu]: the whole address of one end, its family returned. */
+/* For listings, [rcu]: copies the address of one end to *@addr and returns its family. */
 u16 lvs_conn_end(const struct lvs_conn *cp, enum lvs_end end, union nf_inet_addr *addr);
 /* Engine and key of a template that a persistence engine has made; else NULL. */
 const char *lvs_conn_call(const struct lvs_conn *cp);
 /* Seconds until it expires if nothing more comes. */
 u32 lvs_conn_expires(const struct lvs_conn *cp);
-/* Under rcu_read_lock(), which it may drop in between, in a context that may sleep: walk for
- * listings.  Zero the cursor first. */
+/* Returns the next connection of a listing.  Zero the cursor first.  Must be called under
+ * rcu_read_lock() in a context that may sleep: it may drop the lock to reschedule. */
 struct lvs_conn *lvs_conn_walk(struct lvs_netns *ns, struct lvs_tab_cursor *at);
 
 /* Buckets of the table of connections; 0 while there is no service and none is left. */
 u32 lvs_conn_buckets(struct lvs_netns *ns);
-/* Sleepable; for listings, with no bucket while that is said of the table. */
+/* For listings; may sleep.  The shape is all 0 while the table is unused. */
 void lvs_conns_shape(struct lvs_netns *ns, struct lvs_tab_shape *shape);
 void lvs_services_shape(struct lvs_netns *ns, struct lvs_tab_shape *shape);
 
-/* For listings, [rcu]: the @n-th port with a helper and who uses it.  False: there are fewer. */
+/* For listings, [rcu]: the helper's @n-th port and its connection count.  False: no such port. */
 struct lvs_helper_row {
 	const char *name;
 	u16 port;

@@ -68,7 +68,8 @@ void lvs_defense_update(struct lvs_netns *ns)
 		mod_delayed_work(lvs_wq, &ns->second_work, HZ);
 }
 
-/* In use, but idle and never busy.  The busier one was, the likelier it stays. */
+/* Picks established connections that are idle and little used, at random.  The more often one was
+ * used, the likelier it stays. */
 static bool lvs_is_idle(const struct lvs_conn *cp)
 {
 	u32 idle = (u32)jiffies - READ_ONCE(cp->lastuse);
@@ -83,7 +84,7 @@ static bool lvs_is_idle(const struct lvs_conn *cp)
 	       !get_random_u32_below(packets);
 }
 
-/* In one go: what is taken down still leads to its neighbour. */
+/* One pass under RCU is enough: a removed node keeps its next pointer. */
 static void lvs_drop_bucket(struct lvs_netns *ns, u32 bucket)
 {
 	const struct lvs_buckets *b;
@@ -116,8 +117,8 @@ static void lvs_drop_idle(struct lvs_netns *ns)
 	}
 }
 
-/* Half of what is closed or half-open, the oldest, every second: whatever a flood
- * brings, twice what comes in a second is left of it. */
+/* Runs every second, and drops the older half of the closed and half-open connections.  So at most
+ * two seconds' worth of a flood is in the table. */
 static void lvs_drop_entries(struct lvs_netns *ns)
 {
 	u32 n = (lvs_age_spare(ns) + 1) / 2, some;

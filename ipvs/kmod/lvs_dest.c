@@ -124,7 +124,7 @@ struct lvs_dest *lvs_real_of_engine(struct lvs_netns *ns, u16 af, u8 proto, cons
 	return lvs_real_find(ns, af, proto, addr, port, true);
 }
 
-/* Only NAT'ed servers answer through us. */
+/* Only servers behind NAT send their replies through the director. */
 static void lvs_real_set(struct lvs_dest *dest, bool in)
 {
 	const struct lvs_server *s = &dest->server;
@@ -314,10 +314,10 @@ void lvs_dest_cache_exit(void)
 	kmem_cache_destroy(lvs_dest_cache);
 }
 
-/* Counters of dests that came together: memory on every CPU is costly to ask for. */
+/* The per-CPU counters of dests that were added together: per-CPU allocations are expensive. */
 struct lvs_stats_block {
 	struct lvs_cpu_stats __percpu *stats;
-	refcount_t users;		/* dests, and the service while more come */
+	refcount_t users;		/* dests, and the service while it adds more */
 	u32 n, taken;
 };
 
@@ -355,7 +355,7 @@ void lvs_dests_coming(struct lvs_service *svc, u32 n)
 	svc->cells = NULL;
 }
 
-/* One for @dest, of those of its service or of its own. */
+/* Gives @dest the next counters of the service's block, or of a new block. */
 static bool lvs_stats_block_take(struct lvs_service *svc, struct lvs_dest *dest)
 {
 	struct lvs_stats_block *c = svc->cells;
@@ -438,7 +438,7 @@ static void lvs_trash_remove(struct lvs_dest *dest)
 	list_del_init(&dest->trash);
 }
 
-/* The dest that was this server of this service, out of the trash. */
+/* Takes the former dest of this server and service out of the trash.  NULL: there is none. */
 static struct lvs_dest *lvs_trash_take(struct lvs_service *svc, const struct lvs_dest_key *key)
 {
 	struct lvs_netns *ns = svc->ns;
@@ -460,7 +460,7 @@ static struct lvs_dest *lvs_trash_take(struct lvs_service *svc, const struct lvs
 	if (!found)
 		return NULL;
 	lvs_trash_remove(found);
-	/* Picks may still walk through it in the list it was in. */
+	/* A scheduler may still be walking its old list under RCU. */
 	cond_synchronize_rcu(found->left);
 	lvs_sched_server_free(&found->server);
 	return found;
@@ -518,7 +518,7 @@ void lvs_trash_flush(struct lvs_netns *ns)
 	}
 }
 
-/* ------------------------------------------------------- in and out of it -- */
+/* -------------------------------------------------------- link and unlink -- */
 
 static void lvs_dest_link(struct lvs_service *svc, struct lvs_dest *dest)
 {
@@ -547,8 +547,8 @@ void lvs_dest_unlink(struct lvs_service *svc, struct lvs_dest *dest, bool tell)
 
 	list_del_rcu(&dest->server.list);
 	WRITE_ONCE(svc->pool.n_servers, svc->pool.n_servers - 1);
-	/* First nobody is sent to it any more, then it takes nobody: the other way
-	 * round there would be connections for which there is no server. */
+	/* Remove it from the scheduler before marking it unavailable.  In the opposite order, the
+	 * scheduler could pick an unavailable server. */
 	if (tell)
 		lvs_sched_server_removed(&svc->pool, &dest->server);
 	lvs_server_flag(&dest->server, LVS_SERVER_AVAILABLE, false);

@@ -5,7 +5,7 @@
  * one cost the same with any number of nodes.  Nothing runs by itself: the owner
  * takes the nodes that are due, as many at a time as it wants.  If a node ends
  * later than the wheel reaches, it is filed in the last list.  The owner files it
- * again when it comes up.
+ * again when that list is due.
  *
  * There are three kinds of nodes, and each kind has its own lists.  So the owner can
  * take the next node of one kind before its time.
@@ -24,7 +24,7 @@ enum lvs_due_kind {
 
 enum { LVS_DUE_SLOTS = 256 };		/* a power of two */
 
-/* Part of each object of the owner.  All bytes are 0 until it is filed first. */
+/* Embedded in each of the owner's objects.  Must be zeroed before it is first filed. */
 struct lvs_due_node {
 	struct list_head list;
 	u32 at;				/* the tick it is filed under */
@@ -39,14 +39,14 @@ struct lvs_due_list {
 
 struct lvs_due {
 	spinlock_t lock;
-	u32 now;			/* all nodes that were due before this tick are out */
+	u32 now;			/* no node is filed under an earlier tick */
 	u32 count;
 	struct lvs_due_list of[LVS_DUE_KINDS];
 };
 
 void lvs_due_init(struct lvs_due *d, u32 now);
-/* All of these from any context.  File @n, wherever it was before, as ending at @tick;
- * @now is the present one. */
+/* All of these may be called from any context.  Files or refiles @n to expire at @tick.  @now is
+ * the current tick. */
 void lvs_due_file(struct lvs_due *d, struct lvs_due_node *n, u32 now, u32 tick,
 		  enum lvs_due_kind kind);
 /* Nothing happens if it is not filed. */

@@ -25,7 +25,7 @@ static __always_inline u32 lvs_l4_header(u8 proto)
 	}
 }
 
-/* Mostly it is, and the question is not worth a call. */
+/* skb_ensure_writable(), with the common case inline. */
 static __always_inline bool lvs_writable(struct sk_buff *skb, u32 need)
 {
 	if (likely(need <= skb_headlen(skb) &&
@@ -34,7 +34,8 @@ static __always_inline bool lvs_writable(struct sk_buff *skb, u32 need)
 	return !skb_ensure_writable(skb, need);
 }
 
-/* The TCP header at @l4, of a connection with LVS_CONN_LATE.  False: it is not whole. */
+/* Applies the shift of an LVS_CONN_LATE connection to the TCP header at @l4.  False: the header is
+ * truncated, or memory is short. */
 static inline bool lvs_shift_skb(struct sk_buff *skb, u32 l4, const struct lvs_conn *cp, bool reply)
 {
 	u32 size;
@@ -48,7 +49,7 @@ static inline bool lvs_shift_skb(struct sk_buff *skb, u32 l4, const struct lvs_c
 	return true;
 }
 
-/* With the sum left to the device the field holds the pseudo header's alone. */
+/* With checksum offload, the field holds only the sum of the pseudo header. */
 static __always_inline void lvs_move_l4_sum(struct sk_buff *skb, __sum16 *field, struct lvs_delta d,
 					    bool udp)
 {
@@ -59,11 +60,11 @@ static __always_inline void lvs_move_l4_sum(struct sk_buff *skb, __sum16 *field,
 	if (udp && !*field)
 		return;
 	*field = lvs_sum_move(*field, d.l4, udp);
-	/* The device's sum was over what is no longer there. */
+	/* The receiving device's checksum covers the old bytes. */
 	skb_forward_csum(skb);
 }
 
-/* SCTP's checksum covers ports but no addresses, and cannot be moved. */
+/* SCTP's checksum covers ports but no addresses, and cannot be updated incrementally. */
 static inline void lvs_sctp_sum(struct sk_buff *skb, u32 off)
 {
 	struct sctphdr *h = (struct sctphdr *)(skb->data + off);
@@ -89,7 +90,7 @@ static __always_inline void lvs_rewrite_l4(struct sk_buff *skb, const struct lvs
 	}
 }
 
-/* The headers must be writable: the IP header, and with ports all of the next one. */
+/* The IP header must be writable.  If the packet has ports, so must the transport header. */
 static __always_inline void lvs_rewrite_headers(struct sk_buff *skb, const struct lvs_pkt *pkt, u8 af,
 						const __be32 *addr, __be16 port, struct lvs_delta delta,
 						bool source)

@@ -51,7 +51,7 @@ static int lvs_fill_event(struct sk_buff *skb, struct lvs_netns *ns, enum lvs_ev
 	return 0;
 }
 
-/* Whoever listens must learn that it missed something. */
+/* Tells the listeners that they have missed an event. */
 static void lvs_event_lost(struct lvs_netns *ns)
 {
 	genl_set_err(&lvs_event_family, ns->net, 0, LVS_GROUP_EVENTS, ENOBUFS);
@@ -104,7 +104,7 @@ void lvs_events_release(struct lvs_netns *ns, bool send)
 
 	ns->genl_priv = NULL;
 	if (!send) {
-		/* Nobody saw what was done and undone. */
+		/* The changes were undone, and no listener saw them. */
 		ns->genid = held->genid;
 		__skb_queue_purge(&held->queue);
 		return;
@@ -207,7 +207,7 @@ static const struct nla_policy lvs_event_policy[LVSD_IPVS_ATTR_END] = {
 	[LVSD_IPVS_ATTR_PAUSE] = { .type = NLA_U32 },
 };
 
-/* The nests of a batch are those of IPVS and as liberal. */
+/* A batch has the same nested attributes as IPVS, and they are validated as leniently. */
 static const struct genl_small_ops lvs_event_ops[] = {
 	{ .cmd = LVSD_IPVS_CMD_GET_GENERATION, .flags = GENL_ADMIN_PERM,
 	  .doit = lvs_event_generation },

@@ -12,13 +12,13 @@
 /* Events of a batch wait here, in ns->genl_priv, until it is known to succeed. */
 struct lvs_held_events {
 	struct sk_buff_head queue;
-	u64 genid;			/* before it began */
+	u64 genid;			/* ns->genid before the batch */
 	bool lost;			/* no memory for one of them */
 };
 
 extern struct genl_family lvs_event_family;
 enum { LVS_GROUP_EVENTS, LVS_GROUP_HEALTH };
-/* Any context.  False, too, while the family is not there. */
+/* Any context.  Also false while the family is not registered. */
 bool lvs_event_has_listeners(struct net *net, unsigned int group);
 
 /* [config] */

@@ -30,7 +30,7 @@ struct lvs_undo {
 	};
 };
 
-/* ----------------------------------------- what is there, and what is wrong */
+/* ------------------------------------------------- comparing and validating */
 
 static void lvs_svc_cfg_of(const struct lvs_service *svc, struct lvs_svc_cfg *cfg)
 {
@@ -80,7 +80,7 @@ static int lvs_check_service(struct lvs_batch *b, struct lvs_step *s)
 	return s->svc ? 0 : -ESRCH;
 }
 
-/* Whatever does not depend on memory. */
+/* Finds every error except lack of memory, before anything is changed. */
 static int lvs_batch_check(struct lvs_batch *b)
 {
 	u32 n, i;
@@ -104,7 +104,7 @@ static int lvs_batch_check(struct lvs_batch *b)
 	return 0;
 }
 
-/* ---------------------------------------------- what can fail for want of memory */
+/* -------------------------------------------------- adding and editing: can fail */
 
 static int lvs_apply_service(struct lvs_batch *b, struct lvs_step *s)
 {
@@ -200,7 +200,7 @@ static int lvs_batch_apply(struct lvs_batch *b)
 	return 0;
 }
 
-/* ------------------------------------------------------- what cannot fail any more */
+/* ----------------------------------------------------------- removing: cannot fail */
 
 static void lvs_drop_others(struct lvs_batch *b, const struct lvs_step *s)
 {
@@ -232,8 +232,8 @@ static void lvs_batch_remove(struct lvs_batch *b)
 	}
 }
 
-/* Going back to another scheduler takes memory; there is no other way than to
- * wait for it, and it was there a moment ago. */
+/* Restoring the old scheduler needs memory.  An undo has no alternative, so it retries for two
+ * seconds. */
 static void lvs_undo_svc_edit(struct lvs_service *svc, const struct lvs_svc_cfg *cfg)
 {
 	unsigned int tries;
@@ -341,7 +341,7 @@ int lvs_event_batch(struct sk_buff *skb, struct genl_info *info)
 	}
 	if (b.bad)
 		NL_SET_BAD_ATTR(info->extack, b.bad);
-	/* Done is done: an answer that cannot be sent does not make it a failure. */
+	/* A batch that was applied has succeeded, even if the reply cannot be sent. */
 	if (!err || b.bad)
 		lvs_batch_answer(info, &b, genid, err);
 	kvfree(b.undo);

@@ -102,7 +102,8 @@ static int lvs_dump_one(struct sk_buff *skb, struct netlink_callback *cb, const 
 	return 0;
 }
 
-/* cb->args: the id of the service to go on with, and of its last server, less one. */
+/* cb->args[0]: the id of the service to continue with; args[1]: the id of its last listed server,
+ * or 0. */
 int lvs_event_dump_health(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	struct lvs_netns *ns = lvs_netns(sock_net(skb->sk));

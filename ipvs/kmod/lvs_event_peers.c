@@ -8,7 +8,7 @@ static int lvs_peers_addr_len(u16 af)
 	return af == AF_INET ? sizeof(struct in_addr) : sizeof(struct in6_addr);
 }
 
-/* False: it is not the address of one machine of that family. */
+/* False: @attr is not a unicast address of family @af. */
 static bool lvs_peers_parse_addr(const struct nlattr *attr, u16 af, union nf_inet_addr *addr)
 {
 	if (nla_len(attr) != lvs_peers_addr_len(af))

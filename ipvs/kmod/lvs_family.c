@@ -12,7 +12,7 @@
 
 static const u8 lvs_nfproto[LVS_FAMILIES] = { NFPROTO_IPV4, NFPROTO_IPV6 };
 
-/* Tracking is held on for a family while it has services and the sysctl says so. */
+/* Keeps conntrack enabled for a family while it has services and the sysctl conntrack is set. */
 void lvs_nfct_update(struct lvs_netns *ns)
 {
 	enum lvs_family f;
@@ -48,7 +48,7 @@ int lvs_family_get(struct lvs_netns *ns, enum lvs_family family)
 		ns->n_services[family]++;
 		return 0;
 	}
-	/* IPv6 fragments are put together before anybody looks. */
+	/* IPv6 fragments must be reassembled before our hooks see them. */
 	err = family == LVS_V6 ? lvs_defrag6(ns->net, true) : 0;
 	if (err)
 		return err;

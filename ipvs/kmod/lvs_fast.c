@@ -12,7 +12,7 @@
 
 /* ----------------------------------------------------------------- sending -- */
 
-/* /proc/net/snmp, as the IP layer would have counted. */
+/* Updates /proc/net/snmp as the IP layer would have. */
 static __always_inline void lvs_ip_received(struct net *net, const struct sk_buff *skb, u8 af)
 {
 	u32 pieces = max_t(u32, 1, skb_shinfo(skb)->gso_segs);
@@ -65,7 +65,7 @@ static __always_inline struct neighbour *lvs_next_hop(struct dst_entry *dst, con
 	return NULL;
 }
 
-/* To a neighbour that is new, or of the other family. */
+/* Sends to a next hop that has no neighbour entry yet, or is of the other family. */
 static noinline unsigned int lvs_fast_send_rare(struct sk_buff *skb, struct dst_entry *dst, u8 af)
 {
 	struct neighbour *n = ERR_PTR(-EAFNOSUPPORT);
@@ -84,7 +84,7 @@ static noinline unsigned int lvs_fast_send_rare(struct sk_buff *skb, struct dst_
 	return NF_STOLEN;
 }
 
-/* From here on the packet is changed: what goes wrong is a packet lost, as in the slow path. */
+/* The packet is already modified, so an error drops it, as in the slow path. */
 static __always_inline unsigned int lvs_fast_send(struct sk_buff *skb, struct dst_entry *dst, u8 af,
 						  u32 hash)
 {
@@ -97,7 +97,7 @@ static __always_inline unsigned int lvs_fast_send(struct sk_buff *skb, struct ds
 	skb_forward_csum(skb);
 	skb_orphan(skb);
 	skb_clear_tstamp(skb);
-	/* Spares the queue a hash of its own. */
+	/* Saves the queueing layer from computing a flow hash. */
 	if (!skb->hash && hash)
 		__skb_set_sw_hash(skb, hash, true);
 	skb->dev = dev;
@@ -147,7 +147,7 @@ static __always_inline bool lvs_lease_is_over(union lvs_lease lease)
 	return (u16)(lvs_lease_now() - lease.begin) >= LVS_LEASE_TICKS;
 }
 
-/* The path of a lease that holds, if it is not over; NULL: none. */
+/* The path of an unexpired lease.  NULL: the packet must take the slow path. */
 static __always_inline const struct lvs_fast_path *
 lvs_lease_path(const struct lvs_netns *ns, const struct lvs_conn *cp, union lvs_lease lease, u8 af, bool reply)
 {
@@ -171,7 +171,7 @@ static __always_inline bool lvs_fast_fits(const struct sk_buff *skb, u32 len, u3
 {
 	if (likely(len <= mtu))
 		return true;
-	/* The device cuts the packets that GRO has joined. */
+	/* GSO segments the packets that GRO has merged. */
 	return skb_is_gso(skb) && skb_shinfo(skb)->gso_type && skb_gso_validate_network_len(skb, mtu);
 }
 
@@ -188,8 +188,8 @@ static __always_inline bool lvs_fast_parse(struct sk_buff *skb, u8 af, u8 proto,
 	return likely(p->proto == proto && p->end >= both);
 }
 
-/* For the functions of the slow path.  The packet is parsed again: a struct lvs_pkt whose
- * address is passed on would have to be in memory, cleared and filled, for every packet. */
+/* Builds the context for functions of the slow path.  It parses the packet again: passing the
+ * address of the caller's struct lvs_pkt would force that struct into memory for every packet. */
 static __always_inline void lvs_fast_ctx(struct lvs_ctx *x, struct sk_buff *skb, const struct lvs_conn *cp)
 {
 	*x = (struct lvs_ctx){ .ns = cp->ns, .skb = skb, .hook = NF_INET_LOCAL_IN, .fast = true };
@@ -204,7 +204,7 @@ static noinline void lvs_fast_renew(struct sk_buff *skb, struct lvs_conn *cp, bo
 	lvs_conn_packet(&x, cp, reply ? LVS_DIR_OUT : LVS_DIR_IN);
 }
 
-/* lvs_conn_packet() without what it need not do for every packet. */
+/* Calls lvs_conn_packet() only when lastuse needs an update. */
 static __always_inline void lvs_fast_touch(struct sk_buff *skb, struct lvs_conn *cp, bool reply)
 {
 	if (unlikely((u32)jiffies - READ_ONCE(cp->lastuse) >= LVS_LASTUSE_STEP))
@@ -219,7 +219,7 @@ static __always_inline void lvs_fast_decrement_ttl(struct sk_buff *skb, u8 af)
 		((struct ipv6hdr *)skb->data)->hop_limit--;
 }
 
-/* All is decided: change the packet and send it by @dst. */
+/* All checks have passed: rewrites the packet and sends it by @dst. */
 static __always_inline unsigned int lvs_fast_forward(struct lvs_netns *ns, struct sk_buff *skb,
 						     const struct lvs_pkt *p, struct lvs_conn *cp, u8 af,
 						     struct dst_entry *dst, bool reply, u32 hash)
@@ -253,7 +253,7 @@ static __always_inline unsigned int lvs_fast_forward(struct lvs_netns *ns, struc
 	return lvs_fast_send(skb, dst, af, hash);
 }
 
-/* The same with a header around it. */
+/* Like lvs_fast_forward(), but encapsulates the packet. */
 static noinline unsigned int lvs_fast_tunnel(struct sk_buff *skb, struct lvs_conn *cp)
 {
 	struct lvs_ctx x;
@@ -278,7 +278,7 @@ unsigned int lvs_fast_output(struct sk_buff *skb, struct dst_entry *dst, u8 af)
 	return lvs_fast_send(skb, dst, AF_INET6, skb->hash);
 }
 
-/* A mark may choose another route, and metadata of a tunnel is a route. */
+/* A mark may select another route.  Tunnel metadata is attached as a dst. */
 static __always_inline bool lvs_fast_usual_skb(const struct sk_buff *skb)
 {
 	return likely(skb->pkt_type == PACKET_HOST && !skb->mark && !skb_dst(skb) && !skb_nfct(skb) &&
@@ -388,7 +388,7 @@ static __always_inline unsigned int lvs_fast(const struct lvs_fast_device *d, st
 		return lvs_fast_other(d);
 	lease.all = READ_ONCE(flow->lease.all);
 	smp_rmb();	/* pairs with lvs_flow_write() */
-	/* Now, because a flow with few packets comes here with each. */
+	/* Check the expiry early: every packet of a slow flow finds its lease expired. */
 	if (unlikely(READ_ONCE(flow->cp) != cp || lvs_lease_is_over(lease)))
 		return lvs_fast_other(d);
 	this_cpu_inc(d->tally->leased);

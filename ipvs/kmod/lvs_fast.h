@@ -7,32 +7,32 @@
  * A flow (one direction of a connection) may do so with a lease.  A packet that went
  * through the whole stack grants its flow a lease for at most one second; then one
  * packet goes through the whole stack again.  So new rules, routes and sysctls take
- * effect within a second, though nobody tells us about them.  Changed routes and, in
- * mode AUTO, new netfilter hooks take effect with the next packet.
+ * effect within a second, without any notification.  Changed routes and, in mode
+ * AUTO, new netfilter hooks take effect with the next packet.
  *
  * Rules:
  *  - The fast path sends exactly the bytes that the slow path would have sent, to the
  *    same device.
  *  - It decides nothing.  In any doubt it returns NF_ACCEPT before it has changed a
  *    byte, and the packet takes the slow path.
- *  - It writes nothing to the connection but lastuse, and takes no lock and no
- *    reference.
- *  - Only devices that packets of IPVS come from have our ingress hook, and only
- *    while flows get leases.  The hook costs every other packet of the device something.
- *    So it leaves a device for a while if it has cost more there than it has saved.
+ *  - It takes no reference.  It writes to the connection only through
+ *    lvs_conn_packet(), a few times a second at most.
+ *  - Our ingress hook is only on devices that receive packets for IPVS, and only
+ *    while flows get leases.  The hook slows down every other packet of the device.
+ *    So it is removed for a while from a device where it costs more than it saves.
  *
  * Modes, of the namespace (net.ipv4.vs.fast_path) or of one service (its flags):
  *  - NEVER
- *  - AUTO: only while no netfilter hook of others could see the packet.  A base chain
+ *  - AUTO: only while no foreign netfilter hook could see the packet.  A base chain
  *    of nftables is such a hook, even if it is empty.
  *  - ALWAYS: also while there are such hooks.  They see one packet a second.
  *
- * Leases are in a table with one place for each hash.  A flow that finds its place
- * taken replaces the other, which then takes the slow path until it has a lease again.
- * So the hash can be cheap, and nobody gains anything by finding equal ones.
+ * Leases are in a direct-mapped table.  A flow whose slot is taken evicts the other
+ * flow, which takes the slow path until it has a lease again.  So the hash can be
+ * cheap: an attacker gains nothing from collisions.
  *
- * lvs_fast.c handles packets, and lvs_fast_lease.c decides who gets a lease.  lvs_flows.c
- * has the table, and lvs_fast_watch.c finds hooks of others and registers ours.
+ * lvs_fast.c handles packets, and lvs_fast_lease.c decides which flows get a lease.  lvs_flows.c
+ * has the table, and lvs_fast_watch.c finds foreign hooks and registers ours.
  */
 #ifndef LVS_FAST_H
 #define LVS_FAST_H
@@ -42,12 +42,12 @@
 
 enum {
 	LVS_FAST_PATHS = 256,		/* number 0 means none */
-	LVS_FAST_REUSE = 2 * HZ,	/* no lease names a path that long after it is gone */
-	LVS_FAST_UNUSED = 4 * HZ,	/* without a new lease: the hooks go */
-	LVS_FAST_RENEW = 3600 * HZ,	/* a new table, before the time of an old lease comes round again */
-	LVS_FAST_WORTH = 12,		/* a packet with a lease saves what so many others pay */
-	LVS_FAST_FEW = 1024,		/* other packets in LVS_FAST_UNUSED: not worth a thought */
-	LVS_FAST_REST = 28 * HZ,	/* a hook that did not pay stays away so long */
+	LVS_FAST_REUSE = 2 * HZ,	/* a freed path number is reused after this time */
+	LVS_FAST_UNUSED = 4 * HZ,	/* this long without a new lease removes the hooks */
+	LVS_FAST_RENEW = 3600 * HZ,	/* replace the table before lease.begin wraps around */
+	LVS_FAST_WORTH = 12,		/* a leased packet saves the hook's cost for this many others */
+	LVS_FAST_FEW = 1024,		/* fewer other packets in LVS_FAST_UNUSED are negligible */
+	LVS_FAST_REST = 28 * HZ,	/* a hook that cost too much is removed for this long */
 	LVS_FAST_NAME = 64,
 	LVS_FLOW_BITS_MIN = 10,
 	LVS_FLOW_BITS_MAX = 20,
@@ -56,7 +56,7 @@ enum {
 	LVS_FAST_NOT = IP_VS_CONN_F_ONE_PACKET | IP_VS_CONN_F_NFCT | LVS_CONN_MUTE | LVS_CONN_REFUSED | LVS_CONN_EXTRA,
 	/* The first answer changes the connection. */
 	LVS_FAST_NOT_REPLY = LVS_FAST_NOT | LVS_CONN_UNSURE,
-	/* A lease counts time in an eighth to a quarter of a second. */
+	/* A lease tick lasts an eighth to a quarter of a second. */
 	LVS_LEASE_SHIFT = HZ >= 512 ? 7 : HZ >= 256 ? 6 : HZ >= 128 ? 5 : 4,
 	LVS_LEASE_TICKS = HZ >> LVS_LEASE_SHIFT,	/* at most a second */
 };
@@ -74,12 +74,12 @@ union lvs_lease {
 
 struct lvs_flow {
 	struct lvs_conn *cp;		/* or NULL, or LVS_FLOW_BUSY */
-	u32 tag;			/* of the hash */
+	u32 tag;			/* the low half of the hash */
 	union lvs_lease lease;
 };
 
 struct lvs_flows {
-	u32 shift;			/* 64 - log2 of the places */
+	u32 shift;			/* 64 - log2 of the number of slots */
 	unsigned long made;		/* jiffies */
 	struct rcu_head rcu;
 	struct lvs_flow at[];
@@ -100,18 +100,18 @@ struct lvs_fast {
 	u64 key;
 	struct lvs_netns *ns;
 	struct lvs_flows __rcu *flows;
-	u32 clear[LVS_FAMILIES];	/* lvs_hook_seq() while no hook of others is there; 0: one is */
+	u32 clear[LVS_FAMILIES];	/* lvs_hook_seq() if there is no foreign hook; else 0 */
 	struct lvs_fast_path __rcu *path[LVS_FAST_PATHS];
 
 	u32 looked;			/* lvs_hook_seq() when hooks were last looked at */
-	atomic_t replaced;		/* leases that ended because another flow took their place */
+	atomic_t replaced;		/* leases evicted by another flow */
 	spinlock_t lock;		/* writes to path, gone, full */
 	unsigned long full;		/* jiffies when no path could be added */
 	unsigned long gone[LVS_FAST_PATHS];	/* jiffies when the path was removed; 0: never */
-	char blocker[LVS_FAMILIES][LVS_FAST_NAME];	/* under ns->lock: who is in the way */
+	char blocker[LVS_FAMILIES][LVS_FAST_NAME];	/* under ns->lock: the first foreign hook */
 	struct list_head devices;	/* with our ingress hook; under RTNL */
 	bool stopped;			/* there is no service */
-	bool has_hooks;			/* at devices, or @post; for @watch alone */
+	bool has_hooks;			/* device hooks or @post are registered; only @watch uses it */
 	unsigned long granted;		/* jiffies of the last lease or attempt at one, up to a second earlier */
 	struct nf_hook_ops post[LVS_FAMILIES];	/* at the end of the stack, for mode ALWAYS */
 	bool wants_post[LVS_FAMILIES];	/* set by packets */
@@ -130,21 +130,21 @@ struct lvs_fast_device {
 	struct lvs_fast *fast;
 	struct lvs_fast_tally __percpu *tally;
 	struct lvs_fast_tally before;	/* the sums at @since */
-	unsigned long since;		/* jiffies when it was last judged */
+	unsigned long since;		/* jiffies when the hook's benefit was last evaluated */
 	bool rests;			/* @ops is not registered */
 	struct list_head list;
 	struct nf_hook_ops ops;
 	struct rcu_head rcu;
 };
 
-/* Changes with every netfilter hook of the namespace that comes or goes; never 0. */
+/* Changes whenever a netfilter hook of the namespace is added or removed; never 0. */
 static __always_inline u32 lvs_hook_seq(const struct net *net)
 {
 #ifdef LVS_HAVE_HOOK_SEQ
 	return READ_ONCE(net->nf.hook_base_seq);
 #else
-	/* A hook that comes makes a new array.  A later one may have the address of an earlier one, so
-	 * lvs_fast_watch.c also looks every half second. */
+	/* Adding a hook allocates a new array.  It may reuse the address of an earlier one, so
+	 * lvs_fast_watch.c also checks every half second. */
 	unsigned long sum = 0;
 	unsigned int h;
 
@@ -201,13 +201,13 @@ unsigned int lvs_fast_hook(void *priv, struct sk_buff *skb, const struct nf_hook
 
 /* -------- lvs_flows.c */
 enum lvsd_ipvs_fast lvs_fast_mode(const struct lvs_service *svc);
-/* [packet] A lease for the flow of @pkt, as it came from device @iif, by @dst.  @always: its
- * packets passed hooks of others. */
+/* [packet] Grants a lease to the flow of @pkt, which came from device @iif and leaves by @dst.
+ * @always: the packet has passed foreign hooks. */
 void lvs_fast_grant(struct lvs_netns *ns, struct lvs_conn *cp, const struct lvs_pkt *pkt, int iif,
 		    enum lvs_dir dir, struct dst_entry *dst, bool always);
 
 /* -------- lvs_fast_lease.c */
-/* The last hook of POST_ROUTING: a packet that earns a lease in mode ALWAYS has arrived. */
+/* The last hook of POST_ROUTING.  In mode ALWAYS, it grants the lease if the packet is unchanged. */
 unsigned int lvs_fast_post(void *priv, struct sk_buff *skb, const struct nf_hook_state *state);
 
 /* -------- lvs_fast_watch.c */

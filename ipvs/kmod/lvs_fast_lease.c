@@ -4,16 +4,17 @@
 
 #include "lvs_fast.h"
 
-/* ------------------------------------- leases beside the hooks of others -- */
+/* ------------------------------------------ leases despite foreign hooks -- */
 
-/* A packet that is on its way through hooks of others, and what we expect to leave. */
+/* A packet on its way through foreign hooks, with the headers and route it must still have after
+ * them. */
 struct lvs_fast_traveller {
 	const struct sk_buff *skb;
 	const struct dst_entry *dst;
 	struct lvs_pkt pkt;		/* as it came */
 	int iif;
 	enum lvs_dir dir;
-	u32 size;			/* of @head */
+	u32 size;			/* bytes used in @head */
 	u8 head[sizeof(struct lvs_usual6)];
 };
 
@@ -24,7 +25,7 @@ static u32 lvs_usual_size(u16 af)
 	return af == AF_INET ? sizeof(struct lvs_usual4) : sizeof(struct lvs_usual6);
 }
 
-/* The hook stays while packets ask for it, also if none of them earns a lease. */
+/* The POST_ROUTING hook stays registered while packets ask for it, even if none earns a lease. */
 static void lvs_fast_want_post(struct lvs_fast *f, enum lvs_family family)
 {
 	lvs_fast_note_use(f);
@@ -59,13 +60,14 @@ void lvs_fast_wrapped(const struct sk_buff *skb, u32 size)
 	memcpy(t->head, skb->data, size);
 }
 
-/* If a rule has dropped it, another flow's packet may have the same address and the same outer header. */
+/* Forgets the packet.  If a rule has dropped it, another flow's packet may reuse its skb and have
+ * the same outer header. */
 void lvs_fast_sent(void)
 {
 	this_cpu_write(lvs_fast_travellers.skb, NULL);
 }
 
-/* Nobody has changed what the fast path would send. */
+/* Have the foreign hooks left the headers, the mark and the route unchanged? */
 static bool lvs_fast_has_arrived(const struct lvs_fast_traveller *t, const struct sk_buff *skb)
 {
 	u8 copy[sizeof(t->head)];
@@ -106,7 +108,7 @@ unsigned int lvs_fast_post(void *priv, struct sk_buff *skb, const struct nf_hook
 
 /* ----------------------------------------------------------- earning leases -- */
 
-/* Is the whole stack, from here on, nothing but the IP layer? */
+/* Is this family free of foreign netfilter hooks? */
 static bool lvs_fast_is_clear(struct lvs_netns *ns, enum lvs_family family)
 {
 	struct lvs_fast *f = ns->fast;
@@ -117,7 +119,7 @@ static bool lvs_fast_is_clear(struct lvs_netns *ns, enum lvs_family family)
 	return READ_ONCE(f->clear[family]) == seq;
 }
 
-/* Nothing in the packet may have chosen a route that the next one would not take. */
+/* False if the route of this packet may not be valid for the next packet of the flow. */
 static bool lvs_fast_is_usual(const struct lvs_ctx *x, const struct dst_entry *dst)
 {
 	const struct sk_buff *skb = x->skb;
@@ -133,7 +135,8 @@ static bool lvs_fast_is_usual(const struct lvs_ctx *x, const struct dst_entry *d
 }
 
 /*
- * Other flows gain nothing: a datagram and its answer, or less than a packet a second.
+ * A lease does not help a single datagram and its answer, or less than a packet a
+ * second.
  * x->idle is the time since the packet before this one.
  */
 static bool lvs_fast_pays(const struct lvs_ctx *x, const struct lvs_conn *cp, enum lvs_dir dir)

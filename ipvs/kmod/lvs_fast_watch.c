@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The control side of the fast path: finds netfilter hooks of others, and gives the
- * devices that packets of IPVS come from our ingress hook.
+ * The control side of the fast path.  It finds foreign netfilter hooks, and registers
+ * our ingress hook on each device that receives IPVS packets.
  *
- * Packets never wait for this.  They ask for a look by queueing f->watch, and take the
- * slow path until it is done.
+ * Packets never wait for this.  They queue the work item f->watch, and take the slow
+ * path until it has run.
  */
 #include <linux/kallsyms.h>
 #include <linux/rtnetlink.h>
@@ -12,7 +12,7 @@
 
 #include "lvs_fast.h"
 
-/* These leave the packets of IPVS as they are:
+/* These hooks do not change IPVS packets, so they do not block the fast path:
  *  - AppArmor's hook looks only at packets that a SECMARK rule has marked.
  *  - Defragmentation looks only at fragments.
  *  - br_netfilter's hook looks only at bridged packets.
@@ -34,7 +34,7 @@ void lvs_fast_watch_soon(struct lvs_fast *f)
 
 /* ------------------------------------------------------- hooks of others -- */
 
-/* Writes the function's name to @name.  An unknown function is not idle. */
+/* Returns whether @hook is listed in lvs_idle_hooks.  Writes the name of its function to @name. */
 static bool lvs_hook_is_idle(nf_hookfn *hook, char *name)
 {
 	unsigned int i;
@@ -47,7 +47,7 @@ static bool lvs_hook_is_idle(nf_hookfn *hook, char *name)
 	return false;
 }
 
-/* Must be called under RCU, which keeps a chain of nftables and its name. */
+/* Must be called under RCU, so that the nftables chain and its name are not freed. */
 static void lvs_name_hook(const struct nf_hook_entry *e, const char *function, unsigned int hooknum,
 			  char *blocker)
 {
@@ -58,7 +58,7 @@ static void lvs_name_hook(const struct nf_hook_entry *e, const char *function, u
 		scnprintf(blocker + len, LVS_FAST_NAME - len, ": %s", READ_ONCE(chain->name));
 }
 
-/* Writes who is in the way to @blocker; nobody: "". */
+/* Writes the name of the first hook that blocks the fast path to @blocker, or "" if there is none. */
 static void lvs_fast_find_blocker(struct lvs_netns *ns, enum lvs_family family, char *blocker)
 {
 	struct nf_hook_entries __rcu **heads = ns->net->nf.hooks_ipv4;
@@ -156,7 +156,7 @@ static struct lvs_fast_device *lvs_fast_device_of(struct lvs_fast *f, const stru
 	return NULL;
 }
 
-/* A device without the hook only costs speed. */
+/* Ignores errors: without the hook, the packets of the device take the slow path. */
 static void lvs_fast_device_add(struct lvs_fast *f, int iif)
 {
 	struct net_device *dev = __dev_get_by_index(f->ns->net, iif);
@@ -174,7 +174,7 @@ static void lvs_fast_device_add(struct lvs_fast *f, int iif)
 	d->ops.priv = d;
 	d->ops.pf = NFPROTO_NETDEV;
 	d->ops.hooknum = NF_NETDEV_INGRESS;
-	d->ops.priority = INT_MAX;	/* rules at this hook see every packet */
+	d->ops.priority = INT_MAX;	/* run last, so ingress rules see every packet */
 	d->ops.dev = dev;
 	if (!d->tally || nf_register_net_hook(f->ns->net, &d->ops))
 		lvs_fast_device_free(&d->rcu);
@@ -251,8 +251,8 @@ static struct lvs_flows *lvs_flows_make(u32 bits)
 	return flows;
 }
 
-/* If many flows lose their place to others, there must be more places.  The new table is
- * empty: every flow has its lease again after its next packet. */
+/* Enlarges the table if hash collisions have evicted many leases.  Also replaces the table after
+ * LVS_FAST_RENEW.  The new table is empty: each flow gets a new lease with its next packet. */
 static void lvs_flows_update(struct lvs_fast *f)
 {
 	struct lvs_flows *old = rcu_dereference_protected(f->flows, true);
@@ -299,7 +299,7 @@ void lvs_fast_report(struct lvs_service *svc, struct lvs_fast_report *out)
 	struct lvs_server *s;
 	int cpu;
 
-	/* Without packets nobody has looked since the rules changed. */
+	/* Packets trigger the scan for foreign hooks.  Without traffic its result may be stale. */
 	if (f && READ_ONCE(f->looked) != lvs_hook_seq(svc->ns->net))
 		lvs_fast_look(f);
 	out->mode = lvs_fast_mode(svc);
@@ -377,7 +377,7 @@ void lvs_fast_end(struct lvs_netns *ns)
 	rtnl_lock();
 	lvs_fast_devices_clear(f);
 	rtnl_unlock();
-	lvs_fast_post_update(f);	/* the namespace is dying: none is wanted */
+	lvs_fast_post_update(f);	/* unregisters the hooks, because ns->dying is set */
 	lvs_fast_forget(ns, NULL);
 }
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Where packets find the leases of the fast path, and the routes that these name.
- * lvs_fast.h explains them. */
+/* The fast path's tables of leases and of paths.  lvs_fast.h explains them. */
 #include "lvs_fast.h"
 
 /* ------------------------------------------------------------------- flows -- */
@@ -14,7 +13,7 @@ static u64 lvs_flow_hash_of(const struct lvs_fast *f, const struct lvs_pkt *p)
 	return lvs_flow_hash(f, (u8)p->af, p->saddr.ip6, p->daddr.ip6, both);
 }
 
-/* Many such flows need a larger table. */
+/* Counts an evicted lease.  Many evictions call for a larger table. */
 static void lvs_flow_replaced(struct lvs_fast *f, const struct lvs_flows *flows)
 {
 	if (atomic_inc_return(&f->replaced) == 1 << (64 - flows->shift) >> 3)
@@ -152,9 +151,10 @@ static u8 lvs_fast_path_get(struct lvs_fast *f, int iif, struct dst_entry *dst, 
 		if (path && path->iif == iif && path->dst == dst && !lvs_fast_path_is_stale(path))
 			return (u8)i;
 		if (!path && !f->gone[i])
-			break;		/* none behind it was ever used */
+			break;		/* no later slot was ever used */
 	}
-	/* The search for room is long, and all CPUs would wait for it. */
+	/* The search for a free slot is long and holds the lock: if the table is full, try once a
+	 * second. */
 	if (i == LVS_FAST_PATHS && jiffies - READ_ONCE(f->full) < HZ)
 		return 0;
 	spin_lock_bh(&f->lock);

@@ -15,8 +15,8 @@
 
 enum { LVS_FREE_RUN = 32 };	/* pages; half of the kernel's smallest batch */
 
-/* Should be called after each object that may be the last one in its page, with its number.
- * The last object of all should have the number 0. */
+/* Call it after freeing each object that may be the last one in its page.  @nth numbers the
+ * objects; pass 0 for the final one. */
 static inline void lvs_freed(size_t nth)
 {
 	if (nth % LVS_FREE_RUN)
@@ -25,8 +25,8 @@ static inline void lvs_freed(size_t nth)
 	cond_resched();
 }
 
-/* Pages that kvmalloc() has mapped at @p, if they are many; else 0.  It may have mapped more
- * than it was asked for.  Behind the last page there is always a hole. */
+/* The number of pages that kvmalloc() has mapped at @p, if they are many; else 0.  It may have
+ * mapped more than it was asked for.  An unmapped guard page always follows them. */
 static inline size_t lvs_many_pages(const void *p)
 {
 	size_t n = 0;
@@ -36,7 +36,8 @@ static inline size_t lvs_many_pages(const void *p)
 	return n > LVS_FREE_RUN ? n : 0;
 }
 
-/* kvfree().  vfree() would free all pages in one run, so we hold them longer. */
+/* Like kvfree().  vfree() would free all pages in one run, so we hold references and drop them in
+ * small runs. */
 static inline void lvs_free_array(void *p)
 {
 	size_t n = lvs_many_pages(p), i;

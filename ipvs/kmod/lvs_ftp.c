@@ -8,7 +8,7 @@ static bool lvs_is_digit(char c)
 	return c >= '0' && c <= '9';
 }
 
-/* Up to @max digits at *@i.  False: there is none, or the number is too large. */
+/* Parses a decimal number at *@i.  False: there is no digit, or the number exceeds @max. */
 static bool lvs_ftp_number(const char *line, u32 len, u32 *i, u32 max, u32 *value)
 {
 	u32 from = *i;
@@ -19,7 +19,7 @@ static bool lvs_ftp_number(const char *line, u32 len, u32 *i, u32 max, u32 *valu
 	return *i > from && *value <= max;
 }
 
-/* h1,h2,h3,h4,p1,p2 at @i, and behind it something that is no digit. */
+/* Parses h1,h2,h3,h4,p1,p2 at @i.  It is complete only if a non-digit follows. */
 static enum lvs_offer_kind lvs_ftp_six(const char *line, u32 len, u32 i, struct lvs_offer *o)
 {
 	u32 n[6], k, from = i;
@@ -123,7 +123,7 @@ static enum lvs_offer_kind lvs_ftp_eprt(const char *line, u32 len, u32 i, struct
 	return LVS_OFFER_WHOLE;
 }
 
-/* The four letters in any case, then spaces; the place behind them, or 0. */
+/* Matches the four-letter @verb in any case, and spaces.  Returns the offset after them, or 0. */
 static u32 lvs_ftp_verb(const char *line, u32 len, const char *verb)
 {
 	u32 i;
@@ -170,7 +170,7 @@ static u32 lvs_ftp_put(char *to, u32 at, u32 number)
 	return at;
 }
 
-/* With a comma behind each number. */
+/* Writes "h1,h2,h3,h4," and returns its length. */
 static u32 lvs_ftp_put_addr(char *to, __be32 addr)
 {
 	u32 ip = ntohl(addr), at = 0, k;
@@ -192,10 +192,10 @@ static bool lvs_ftp_begins(const char *seen, u32 n, __be32 addr)
 }
 
 /*
- * The client has some of the address already, or the rest is still to come.  As long as it
- * could be the virtual address there is nothing to do.  Later it is taken for the server's
- * own, and the replacement is the virtual address: so far they were the same.  The comma behind
- * it brings what is longer.
+ * Handles an address that is split across segments.  While the characters seen match the
+ * virtual address, nothing changes.  Once they differ, and match the server's address or
+ * 0.0.0.0, the virtual address replaces it.  The characters already sent are the same in both.
+ * The splice includes the comma after the address, which carries any extra characters.
  */
 static bool lvs_ftp_replace_part(const char *line, const struct lvs_offer *o,
 				 const struct lvs_offer_ends *e, struct lvs_splice *splice)
@@ -228,7 +228,7 @@ bool lvs_ftp_replace(const char *line, const struct lvs_offer *o,
 	if (!o->port || e->passed > o->at)
 		return false;
 	if (o->af == AF_INET) {
-		/* Another address was chosen by somebody who knows what the client sees. */
+		/* Keep any other address: the administrator has configured it for the clients. */
 		if (e->af == AF_INET && (addr == *e->server || !addr))
 			addr = *e->virt;
 		n = lvs_ftp_put_addr(splice->text, addr);

@@ -18,10 +18,10 @@ struct netlink_callback;
 
 /* -------- lvs_genl_parse.c: pure, also built in user space */
 
-/* The top level of a request; also what the family announces. */
+/* The policy for the top level of a request.  The family also announces it. */
 extern const struct nla_policy lvs_cmd_policy[IPVS_CMD_ATTR_MAX + 1];
 
-/* -EINVAL or -EAFNOSUPPORT.  @cfg NULL: the key is all that is wanted. */
+/* -EINVAL or -EAFNOSUPPORT.  If @cfg is NULL, only the key is parsed. */
 int lvs_parse_service(const struct nlattr *nest, struct lvs_svc_key *key,
 		      struct lvs_svc_cfg *cfg);
 /* @af is the service's; key->af is never 0 afterwards. */
@@ -34,7 +34,7 @@ struct lvs_daemon {
 	struct lvs_sync_cfg cfg;
 };
 int lvs_parse_daemon(const struct nlattr *nest, struct lvs_daemon *d);
-/* Is IPv6 there?  The kernel answers, or the test. */
+/* Defined by lvs_genl.c in the kernel, and by the test in user space. */
 bool lvs_ipv6_enabled(void);
 
 #ifdef __KERNEL__

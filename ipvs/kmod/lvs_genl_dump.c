@@ -212,9 +212,9 @@ static bool lvs_dump_dest(struct sk_buff *skb, struct netlink_callback *cb, stru
 	return true;
 }
 
-/* args[0]: the id to go on with; args[1]: one more than the id that the next
- * service got when the listing began, so that one who adds services as fast as
- * this is read does not make it endless. */
+/* args[0]: the id to continue with; args[1]: ns->next_service_id + 1 at the start of the dump.
+ * Newer services are left out, so that a client that keeps adding services cannot make the dump
+ * endless. */
 int lvs_genl_dump_services(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	struct lvs_netns *ns = lvs_netns(sock_net(skb->sk));
@@ -245,8 +245,8 @@ static struct lvs_service *lvs_dump_whose(struct lvs_netns *ns, struct netlink_c
 	return lvs_service_find(ns, &key);
 }
 
-/* args[0]: 0 at the beginning, then the id that was told last; args[1]: one
- * more than the id of the service, which another may have replaced since. */
+/* args[0]: the id of the last dest listed, or 0; args[1]: the id of the service + 1, to detect
+ * that the service was replaced. */
 int lvs_genl_dump_dests(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	struct lvs_netns *ns = lvs_netns(sock_net(skb->sk));
@@ -294,7 +294,7 @@ static int lvs_fill_daemon(struct sk_buff *skb, u32 state, const struct lvs_sync
 	return 0;
 }
 
-/* args[0]: how many of the two were looked at. */
+/* args[0]: the index of the next daemon. */
 int lvs_genl_dump_daemons(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	static const struct {

@@ -64,8 +64,7 @@ static bool lvs_family_known(u16 af)
 	return af == AF_INET || (af == AF_INET6 && lvs_ipv6_enabled());
 }
 
-/* Short ones are filled up with zeros; what an IPv4 address does not need of a
- * long one is not looked at. */
+/* Pads a short address with zeros.  For IPv4, ignores all but the first four bytes. */
 static void lvs_get_addr(const struct nlattr *attr, u16 af, union nf_inet_addr *addr)
 {
 	memset(addr, 0, sizeof(*addr));

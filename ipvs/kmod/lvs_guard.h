@@ -19,7 +19,7 @@ enum {
 	LVS_GUARD_BITS_MIN = 21,		/* 4 MiB, for 500,000 packets a second */
 	LVS_GUARD_BITS_MAX = 24,
 	LVS_GUARD_TIMES = 64,			/* half seconds that can be told apart */
-	LVS_GUARD_OLD = 16,			/* so many later it is forgotten */
+	LVS_GUARD_OLD = 16,			/* half seconds after which an entry expires */
 };
 
 struct lvs_guard {

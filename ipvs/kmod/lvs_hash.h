@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Keyed hashing for the tables: SipHash-1-3, the variant the kernel itself
- * recommends for hash tables, over whole 64-bit words and inlined, because an
- * IPv4 flow is exactly one word and the call would cost more than the rounds.
- * The key is random per namespace, so that nobody outside can aim at a bucket.
+ * recommends for hash tables, over whole 64-bit words.  It is inline, because an
+ * IPv4 key is only one or two words and the call would cost more than the rounds.
+ * The key of the hash is random per namespace, so that an attacker cannot aim at a
+ * bucket.
  */
 #ifndef LVS_HASH_H
 #define LVS_HASH_H
@@ -59,7 +60,7 @@ static __always_inline u64 lvs_pair64(u32 hi, u32 lo)
 	return ((u64)hi << 32) | lo;
 }
 
-/* Hash of an address and a word of everything else that is in the key. */
+/* Hashes an address and @rest, which holds the other fields of the key. */
 static __always_inline u32 lvs_hash_addr(const struct lvs_hash_key *key, int af,
 					 const u32 *addr, u32 rest)
 {

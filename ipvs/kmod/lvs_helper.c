@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Connections that open others, as FTP's do.  The helper (lvs_helper.h) reads the lines of
- * the control connection.  Here segments become lines, replacements are written into them,
- * and the data connection is expected.
+ * Control connections that open data connections, as in FTP.  The helper (lvs_helper.h)
+ * parses the lines of the control connection.  This file passes it the segments, writes
+ * the replacements into them, and sets up the expected data connection.
  *
  * An expected connection is in the table, with port 0 where it is not known yet
- * (IP_VS_CONN_F_NO_CPORT), and ends by itself.  The packet that opens it gets a connection of
- * its own in its place.  Both go to the server of the control connection, whatever weight it
- * has now, and keep that connection from expiring.
+ * (IP_VS_CONN_F_NO_CPORT), and expires if unused.  The packet that opens it replaces it with
+ * a real connection.  Both use the server of the control connection, regardless of its
+ * current weight, and keep the control connection from expiring.
  *
- * A control connection's packets take a lock.  Nobody else's do.
+ * Only packets of control connections take a lock.
  */
 #include <linux/module.h>
 #include <net/ip6_checksum.h>
@@ -106,7 +106,7 @@ static struct lvs_conn *lvs_expect_one(struct lvs_conn *control, __be16 cport, _
 	return lvs_template_publish(cp) == cp ? cp : NULL;
 }
 
-/* One at a time: a new command takes the place of the last. */
+/* Cancels the expected connection.  A control connection has only one at a time. */
 static void lvs_expect_no_more(struct lvs_conn *control)
 {
 	struct lvs_talk *t = lvs_talk_with(control);
@@ -126,7 +126,8 @@ static void lvs_expect_no_more(struct lvs_conn *control)
 	t->vport = 0;
 }
 
-/* If another port is needed it is one of the next: these, too, the firewall lets in. */
+/* Expects a connection to @port, and returns its virtual port or 0.  If @port is taken and @may is
+ * true, tries the next ports, which the firewall is likely to allow too. */
 static u16 lvs_server_waits(void *arg, u16 port, bool may)
 {
 	struct lvs_conn *control = arg;
@@ -145,7 +146,7 @@ static u16 lvs_server_waits(void *arg, u16 port, bool may)
 	return 0;
 }
 
-/* The server may come from any port of its own. */
+/* The server may connect from any source port. */
 static void lvs_client_waits(void *arg, u16 port)
 {
 	struct lvs_conn *control = arg;
@@ -168,7 +169,7 @@ static void lvs_talk_ends(struct lvs_conn *cp, struct lvs_talk_ends *e)
 
 struct lvs_conn *lvs_helper_expected(struct lvs_ctx *x, enum lvs_dir dir)
 {
-	enum { OPENS = 0x17 };		/* of SYN, ACK, RST and FIN only SYN */
+	enum { OPENS = 0x17 };		/* FIN, SYN, RST and ACK */
 	const struct lvs_pkt *p = &x->pkt;
 	struct lvs_conn *expected, *cp, *old;
 	struct lvs_conn_spec s = { .af = p->af, .proto = p->proto, .timeout = 3 * HZ };
@@ -201,7 +202,7 @@ struct lvs_conn *lvs_helper_expected(struct lvs_ctx *x, enum lvs_dir dir)
 		return NULL;
 	}
 	lvs_count_conn(cp->dest);
-	/* The client waits at this port again, and another server was there before. */
+	/* The client reuses this port, and an old connection to another server may remain. */
 	old = lvs_conns_find(&x->ns->conns, &s);
 	if (old)
 		lvs_conn_kill(old);
@@ -212,7 +213,7 @@ struct lvs_conn *lvs_helper_expected(struct lvs_ctx *x, enum lvs_dir dir)
 
 /* ----------------------------------------------------------------- segments -- */
 
-/* Makes it if it is @needed.  NULL: there is none, so nothing was replaced yet either. */
+/* Creates the struct lvs_talk if @needed.  NULL: there is none, so nothing was replaced yet. */
 static struct lvs_talk *lvs_talk_of(struct lvs_conn *cp, bool needed)
 {
 	struct lvs_extra *e = lvs_extra(cp);
@@ -247,7 +248,7 @@ void lvs_helper_hear(struct lvs_conn *cp, const struct lvs_seq *sum)
 
 /* ---------------------------------------------------------------- rewriting -- */
 
-/* The checksum moves with the bytes under it, so that it still shows what was damaged before. */
+/* Updates the checksum incrementally, so that a corrupt segment still fails the check. */
 static void lvs_tcp_sum(struct sk_buff *skb, struct tcphdr *h, __wsum before, __wsum after)
 {
 	if (skb->ip_summed != CHECKSUM_PARTIAL)
@@ -262,7 +263,7 @@ static bool lvs_payload_replace(struct lvs_ctx *x, const struct lvs_seg *s,
 	struct tcphdr *h;
 	__wsum before;
 
-	/* The stack has cut off what is behind the packet. */
+	/* The IP layer has already trimmed any padding. */
 	if (skb->len != x->pkt.end || skb_ensure_writable(skb, skb->len))
 		return false;
 	if (grow > skb_tailroom(skb) && pskb_expand_head(skb, 0, grow, GFP_ATOMIC))
@@ -290,7 +291,7 @@ static bool lvs_payload_replace(struct lvs_ctx *x, const struct lvs_seg *s,
 	return true;
 }
 
-/* Sequence number or acknowledgements, and the checksum over them. */
+/* Adjusts the sequence number (replies) or the acknowledgements (requests), and the checksum. */
 static bool lvs_numbers_replace(struct lvs_ctx *x, const struct lvs_seg *s,
 				struct lvs_splices *splices, enum lvs_dir dir)
 {

@@ -13,14 +13,14 @@ enum { LVS_HELPER_PORTS = 8 };
 
 enum lvs_offer_kind {
 	LVS_OFFER_NONE,
-	LVS_OFFER_PART,		/* the line is not complete, and shows some of an address */
+	LVS_OFFER_PART,		/* the line is incomplete and has part of an address */
 	LVS_OFFER_WHOLE,
 };
 
-/* Where somebody waits for a connection. */
+/* The address and port on which the client or the server listens for a data connection. */
 struct lvs_offer {
 	u8 af;			/* 0: no address is named */
-	u8 at, cut;		/* the characters that say so; of a part: that are there */
+	u8 at, cut;		/* offset and length of their text in the line, so far */
 	u16 port;
 	union nf_inet_addr addr;
 };
@@ -35,12 +35,12 @@ struct lvs_helper {
 	const char *name;
 	u32 n_ports;
 	u16 ports[LVS_HELPER_PORTS];
-	/* A line, perhaps without its end, of the server... */
+	/* Parses a line from the server.  The line may be incomplete. */
 	enum lvs_offer_kind (*reply)(const char *line, u32 len, struct lvs_offer *o);
-	/* ...and of the client. */
+	/* The same for a line from the client. */
 	enum lvs_offer_kind (*command)(const char *line, u32 len, struct lvs_offer *o);
-	/* The text that has to stand in the server's line instead (splice->at: in the line), if the
-	 * client is to connect to @port of the virtual address.  False: nothing else. */
+	/* Fills @splice with the text that makes the client connect to @port of the virtual
+	 * address.  splice->at is an offset in @line.  False: the line needs no change. */
 	bool (*replace)(const char *line, const struct lvs_offer *o,
 			const struct lvs_offer_ends *e, u16 port, struct lvs_splice *splice);
 };

@@ -4,9 +4,9 @@
  * Each function looks for the packet's connection in both directions: the packet
  * can be a request, a reply, or the first packet of a new connection.
  *
- * The hooks have the same positions as in the kernel's own IPVS.  Where that has
- * a reply hook directly before a request hook, we have one hook at the position
- * of the first.
+ * The hooks have the same priorities as in the kernel's own IPVS.  Where it has a
+ * reply hook directly before a request hook, we have one hook with the priority of
+ * the reply hook.
  */
 #include <linux/netfilter_ipv4.h>
 #include <linux/netfilter_ipv6.h>
@@ -53,7 +53,7 @@ static bool lvs_is_reusable(const struct lvs_conn *cp, int mode)
 {
 	u8 state = READ_ONCE(cp->state);
 
-	/* A worker must see the new one. */
+	/* Late binding: a worker must see the new connection. */
 	if (READ_ONCE(cp->flags) & LVS_CONN_LATE)
 		mode = 1;
 	if (!mode || (cp->control && !(READ_ONCE(cp->flags) & LVS_CONN_RELATED)))
@@ -72,7 +72,7 @@ static enum lvs_keep lvs_conn_outlived(struct lvs_ctx *x, const struct lvs_conn 
 {
 	const struct lvs_sysctl *c = &x->ns->sysctl;
 	const struct lvs_dest *dest = cp->dest;
-	/* The connection that it belongs to has chosen the server. */
+	/* Its control connection has chosen the server. */
 	bool related = READ_ONCE(cp->flags) & LVS_CONN_RELATED;
 
 	if (dest && !(READ_ONCE(dest->server.flags) & LVS_SERVER_AVAILABLE)) {
@@ -101,8 +101,8 @@ static noinline enum lvs_keep lvs_conn_reconsider(struct lvs_ctx *x, struct lvs_
 		if (keep != LVS_RENEW)
 			return keep;
 	}
-	/* With a confirmed conntrack entry the client must come again, or the
-	 * new flow would run on the old one's translation. */
+	/* If the conntrack entry is confirmed, drop the packet and let the client retransmit.
+	 * Otherwise the new flow would use the old flow's translation. */
 	if (lvs_nfct_is_old(x->skb, cp)) {
 		if (!atomic_read(&cp->n_control))
 			lvs_conn_kill(cp);
@@ -110,12 +110,12 @@ static noinline enum lvs_keep lvs_conn_reconsider(struct lvs_ctx *x, struct lvs_
 	}
 	if (lvs_conn_kill(cp))
 		return LVS_RENEW;
-	/* Somebody else takes it down, or it has others under it. */
+	/* Another CPU is destroying it, or it still controls other connections. */
 	return READ_ONCE(cp->flags) & LVS_CONN_DEAD ? LVS_RENEW : LVS_KEEP;
 }
 
 /* Decides whether to use the connection found, to make a new one, or to drop the packet.
- * LVS_TAKEN: the packet comes in again. */
+ * LVS_TAKEN: the packet was reinjected. */
 static __always_inline enum lvs_keep lvs_conn_reuse_check(struct lvs_ctx *x, struct lvs_conn *cp)
 {
 	enum { WELL = LVS_SERVER_AVAILABLE, UNWELL = LVS_SERVER_SILENT };
@@ -157,7 +157,7 @@ static __always_inline bool lvs_more_is_known(const struct lvs_netns *ns)
 	return unlikely(atomic_read(&ns->no_cport_conns) || READ_ONCE(ns->n_pe) || READ_ONCE(ns->late));
 }
 
-/* Is it one of these?  Then *@verdict says what becomes of it. */
+/* Does a helper, a persistence engine or late binding take the packet?  If so, sets *@verdict. */
 static noinline bool lvs_is_expected(struct lvs_ctx *x, unsigned int *verdict)
 {
 	struct lvs_conn *cp;
@@ -210,7 +210,7 @@ static unsigned int lvs_in_or_reply(struct lvs_ctx *x)
 	return cp ? lvs_forward(x, cp) : verdict;
 }
 
-/* A packet that wants no answer: RST, or SCTP's ABORT. */
+/* A packet that must not be answered: RST, or SCTP's ABORT. */
 static bool lvs_is_ending(const struct lvs_ctx *x)
 {
 	enum lvs_sctp_event ev;
@@ -224,7 +224,7 @@ static bool lvs_is_ending(const struct lvs_ctx *x)
 	       ev == LVS_SCTP_EV_ABORT;
 }
 
-/* An answer from a server of ours to nobody we know. */
+/* With nat_icmp_send: is this a packet from a NAT server that belongs to no connection? */
 static bool lvs_is_stray(struct lvs_ctx *x)
 {
 	struct lvs_pkt *p = &x->pkt;
@@ -254,8 +254,8 @@ static unsigned int lvs_only_reply(struct lvs_ctx *x)
 	return NF_ACCEPT;
 }
 
-/* Replies in pieces are put together before they are looked up.  NF_STOLEN: it
- * waits for the others. */
+/* Reassembles IPv4 fragments before the lookup.  NF_STOLEN: the fragment is queued until the
+ * others arrive. */
 static unsigned int lvs_gather(struct lvs_ctx *x)
 {
 	u32 user = x->hook == NF_INET_FORWARD ? IP_DEFRAG_VS_FWD : IP_DEFRAG_VS_OUT;
@@ -269,7 +269,7 @@ static unsigned int lvs_gather(struct lvs_ctx *x)
 	local_bh_enable();
 	if (err)
 		return NF_STOLEN;
-	/* Pieces that had DF give a whole that has it, and leave as they came. */
+	/* If the fragments had DF, so has the reassembled packet.  Allow fragmenting it again. */
 	x->skb->ignore_df = 1;
 	ip_send_check(ip_hdr(x->skb));
 	return lvs_parse_ip(x->skb, 0, AF_INET, &x->pkt) ? NF_DROP : NF_ACCEPT;
@@ -280,7 +280,8 @@ static unsigned int lvs_flow(struct lvs_ctx *x)
 	return x->hook == NF_INET_FORWARD ? lvs_only_reply(x) : lvs_in_or_reply(x);
 }
 
-/* Options, extensions, pieces, no ports, or broken. */
+/* Handles packets with IP options or extension headers, fragments, packets without ports, and
+ * malformed packets. */
 static noinline unsigned int lvs_unusual(struct lvs_ctx *x, u32 off, u8 af)
 {
 	unsigned int verdict;
@@ -326,8 +327,8 @@ static __always_inline unsigned int lvs_hook(void *priv, struct sk_buff *skb,
 	x.moved = false;
 	if (likely(in_softirq()))
 		return lvs_packet(&x, af);
-	/* Locally made packets come in process context, and at any hook those that
-	 * NFQUEUE gives back. */
+	/* Locally generated packets arrive in process context.  So do packets that NFQUEUE
+	 * reinjects, at any hook. */
 	local_bh_disable();
 	verdict = lvs_packet(&x, af);
 	local_bh_enable();

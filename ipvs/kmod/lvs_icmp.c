@@ -63,8 +63,8 @@ static void lvs_put_addr(struct sk_buff *skb, const struct lvs_pkt *at, const __
 	}
 }
 
-/* @real: towards the server.  The outer end and the quoted one that is the
- * same host are both replaced. */
+/* Replaces the address of the same host in the outer and in the quoted header.  @real: the error goes
+ * to the server. */
 static bool lvs_icmp_rewrite(struct lvs_ctx *x, const struct lvs_quote *q,
 			     const struct lvs_conn *cp, bool real)
 {
@@ -96,7 +96,7 @@ static bool lvs_is_unreachable(const struct lvs_ctx *x, const struct lvs_quote *
 static unsigned int lvs_icmp_back(struct lvs_ctx *x, const struct lvs_quote *q,
 				  struct lvs_conn *cp)
 {
-	/* Once: the kernel keeps a bad sum in the packet, and would take it for a good one then. */
+	/* Check only once: the kernel stores a bad checksum in the skb, and a second check would pass. */
 	bool sum_ok = lvs_icmp_sum_ok(x);
 
 	if (sum_ok && lvs_is_unreachable(x, q) && lvs_retry_unreachable(x, q, cp))
@@ -181,7 +181,7 @@ static bool lvs_is_too_big_error(const struct lvs_ctx *x, const struct lvs_quote
 	return q->type == ICMPV6_PKT_TOOBIG;
 }
 
-/* The stack learns the path's MTU; returned is what it makes of it. */
+/* Updates the kernel's path MTU, and returns the MTU that the route has then. */
 static u32 lvs_learn_mtu(struct lvs_ctx *x, const struct lvs_quote *q, struct lvs_conn *cp,
 			 u32 mtu)
 {
@@ -193,7 +193,7 @@ static u32 lvs_learn_mtu(struct lvs_ctx *x, const struct lvs_quote *q, struct lv
 
 	if (!pskb_may_pull(skb, q->outer_l3 + header))
 		return mtu;
-	/* The stack reads where the packet was going from what is at skb->data. */
+	/* The kernel reads the destination from the header at skb->data. */
 	__skb_pull(skb, q->outer_l3);
 	if (v4)
 		ipv4_update_pmtu(skb, net, mtu, 0, 0);
@@ -207,7 +207,7 @@ static u32 lvs_learn_mtu(struct lvs_ctx *x, const struct lvs_quote *q, struct lv
 	return dst ? dst_mtu(dst) : mtu;
 }
 
-/* Has the client of the quoted packet asked to be told? */
+/* Does the client expect a path MTU error?  It does with IPv6, or if it has set DF. */
 static bool lvs_wants_mtu(const struct lvs_ctx *x, const struct lvs_quote *q)
 {
 	u8 copy;
@@ -216,7 +216,7 @@ static bool lvs_wants_mtu(const struct lvs_ctx *x, const struct lvs_quote *q)
 	return q->pkt.af == AF_INET6 || (frag && *frag & 0x40);
 }
 
-/* Strip everything in front of the client's own packet and answer that. */
+/* Strips all headers in front of the client's packet, and sends the client an error about it. */
 static void lvs_tell_client(struct lvs_ctx *x, const struct lvs_quote *q, bool too_big, u32 mtu)
 {
 	struct sk_buff *skb = x->skb;
@@ -280,7 +280,7 @@ static unsigned int lvs_icmp_tunnel(struct lvs_ctx *x, struct lvs_quote *q)
 	if (!lvs_icmp_sum_ok(x))
 		return NF_DROP;
 	too_big = lvs_is_too_big_error(x, q);
-	/* The path of an IPv6 tunnel is a matter between its ends but for its MTU. */
+	/* From an IPv6 tunnel, only "packet too big" is passed on to the client. */
 	if (!too_big && x->pkt.af == AF_INET6)
 		return NF_DROP;
 	if (too_big) {
@@ -299,7 +299,7 @@ static unsigned int lvs_icmp_tunnel(struct lvs_ctx *x, struct lvs_quote *q)
 	return NF_DROP;
 }
 
-/* schedule_icmp: the quoted reply, turned round, may begin a connection. */
+/* With schedule_icmp, the quoted reply may create a connection; source and destination are swapped. */
 static struct lvs_conn *lvs_icmp_schedule(struct lvs_ctx *x, const struct lvs_pkt *p,
 					  unsigned int *verdict)
 {
@@ -338,7 +338,7 @@ unsigned int lvs_icmp(struct lvs_ctx *x)
 			       p->sport);
 	if (cp)
 		return lvs_icmp_back(x, &q, cp);
-	/* Only from another host: ours may come while lvs_late.c holds its lock. */
+	/* Only errors from other hosts: a local error may arrive while lvs_late.c holds its lock. */
 	if (READ_ONCE(x->ns->late) && x->hook == NF_INET_FORWARD && lvs_is_unreachable(x, &q) && lvs_late_unreachable(x, p))
 		return NF_DROP;
 	cp = lvs_conn_find_in(x->ns, p->af, p->proto, p->daddr.ip6, p->dport, p->saddr.ip6,

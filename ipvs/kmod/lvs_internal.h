@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The only header a pure core file includes besides the core's own.
+ * The only header that a file of the pure core includes, apart from the core's own.
  *
- * Pure core (lvs_tab, lvs_state, lvs_rewrite, lvs_parse, lvs_rate, lvs_hash,
- * lvs_sched and every lvs_sched_*.c) is built twice from the same text: here
- * with the kernel's headers, and in user space with tests/kmod/lvs_internal.h,
- * which has the same guard and is included first.  Whatever a core file needs
- * from the kernel is therefore in both.
+ * The pure core (see the table in README.md) is built twice from the same source: here with the
+ * kernel's headers, and in user space with tests/kmod/lvs_internal.h, which has the same include
+ * guard and is included first.  So both headers must provide everything that the core needs from
+ * the kernel.
  */
 #ifndef LVS_INTERNAL_H
 #define LVS_INTERNAL_H
@@ -50,10 +49,10 @@
 
 #include "lvs_free.h"
 
-/* Counts work in tests that say how it may grow. */
+/* Tests count these steps to check the complexity of an algorithm. */
 #define LVS_STEP() do { } while (0)
 
-/* The buffer that a parser reads; in user space a plain one with a length. */
+/* The buffer that a parser reads.  In user space it is a plain buffer with a length. */
 #define lvs_buf sk_buff
 
 static inline const void *lvs_peek(const struct lvs_buf *buf, u32 off, u32 len,

@@ -8,7 +8,7 @@
 
 #include "lvs_internal.h"
 
-/* fwmark != 0: (af, fwmark) is the key and the rest is 0; otherwise the rest. */
+/* With a fwmark, the key is (af, fwmark) and the other fields are 0. */
 struct lvs_svc_key {
 	u16 af;
 	u16 proto;
@@ -44,10 +44,10 @@ struct lvs_dest_cfg {
 struct lvs_sync_cfg {
 	char ifname[IP_VS_IFNAME_MAXLEN];
 	u32 id;
-	u16 maxlen;			/* of a datagram, without headers */
+	u16 maxlen;			/* datagram size, without headers */
 	u16 group_af;
 	union nf_inet_addr group;
-	u16 port;			/* the first of them */
+	u16 port;			/* the first of sync_ports ports */
 	u8 ttl;
 };
 
@@ -55,18 +55,18 @@ enum { LVS_PEERS_MAX = 16, LVS_PEERS_KEY = 16 };
 
 struct lvs_peer_state {
 	union nf_inet_addr addr;	/* unused bytes zero */
-	/* Only a listing has these. */
+	/* Only a dump fills in the rest. */
 	bool is_up, is_whole;
-	u32 there, here;		/* connections in use in its last sweep; those with a server here */
+	u32 there, here;		/* connections in use in the peer's last sweep; how many have a server here */
 	u64 repeats;
 };
 
-/* The directors that are told by unicast. */
+/* The directors that get connection records by unicast. */
 struct lvs_peers_cfg {
 	u16 af;				/* 0: there is no unicast */
-	bool multicast;			/* goes on beside it */
+	bool multicast;			/* multicast stays on as well */
 	bool has_key;
-	u8 key[LVS_PEERS_KEY];		/* zeros without one, and in a listing */
+	u8 key[LVS_PEERS_KEY];		/* all zeros without a key, and in a dump */
 	union nf_inet_addr own;
 	u32 n;
 	struct lvs_peer_state of[LVS_PEERS_MAX];

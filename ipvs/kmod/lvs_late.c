@@ -3,12 +3,14 @@
  * Late binding: the module answers the client's SYN, and a worker chooses the server by the first
  * bytes.  lvs_wait.h has the steps, and uapi/lvsd_ipvs.h the messages.
  *
- * Until its server has answered, a connection is a waiter in a table of its own.  The key is the
- * client's end, so that the server's SYN-ACK finds it, too.  Then it becomes a connection with NAT
- * and a shift (lvs_segment.h).  A packet that belongs to neither goes to the socket that listens on
- * the virtual address.  So that socket serves all clients while there is no worker, or no room.
+ * Until its server has answered, a connection is a waiter in a separate table.  The key is the client's
+ * address and port, so the server's SYN-ACK finds the waiter, too.  Then the waiter becomes a
+ * connection with NAT and a shift (lvs_segment.h).  A packet that has neither a waiter nor a connection
+ * goes to the socket that listens on the virtual address.  So that socket serves all clients while
+ * there is no worker or the table is full.
  *
- * Packets are made under the lock of the bucket and sent after it, for a firewall may answer at once.
+ * Packets are built under the bucket's lock and sent after unlocking, because a firewall may answer at
+ * once.
  */
 #include <linux/netfilter_ipv4.h>
 #include <linux/netfilter_ipv6.h>
@@ -22,8 +24,8 @@
 enum {
 	LVS_LATE_BUCKETS = 4096,
 	LVS_LATE_WAITERS = 16384,
-	LVS_LATE_GREETED = 2048,	/* of them; then there are cookies */
-	LVS_LATE_LIFE = 30 * HZ,	/* of a waiter, and a period of cookies */
+	LVS_LATE_GREETED = 2048,	/* half-open waiters; beyond that, SYN cookies are used */
+	LVS_LATE_LIFE = 30 * HZ,	/* lifetime of a waiter, and period of the cookies */
 	LVS_LATE_WORKERS = 64,
 	LVS_LATE_HOPS = 64,
 };
@@ -33,7 +35,7 @@ struct lvs_waiter {
 	u32 born;			/* jiffies */
 	bool is_greeted;		/* counted in late->greeted */
 	struct lvsd_ipvs_question q;	/* has both ends */
-	struct lvsd_ipvs_end server;	/* that is being called; mine: the virtual end */
+	struct lvsd_ipvs_end server;	/* the chosen server; with wait.is_mine, the virtual address */
 	struct lvs_wait wait;
 };
 
@@ -54,7 +56,7 @@ struct lvs_late {
 	struct lvs_late_bucket buckets[LVS_LATE_BUCKETS];
 };
 
-/* One turn with a bucket locked. */
+/* The state of one operation on a locked bucket. */
 struct lvs_turn {
 	struct lvs_late *late;
 	struct lvs_late_bucket *bucket;
@@ -103,7 +105,7 @@ static void lvs_turn_end(struct lvs_turn *t)
 	struct sk_buff *skb;
 
 	spin_unlock(&t->bucket->lock);
-	/* Other directors hear of it before the server can answer. */
+	/* Synchronise the connection to other directors before the server can answer. */
 	if (t->bound && lvs_sync_wants(t->late->ns))
 		lvs_sync_changed(t->bound, LVS_TCP_SYN_RECV, LVS_TCP_ESTABLISHED);
 	while ((skb = __skb_dequeue(&t->out))) {
@@ -116,8 +118,8 @@ static void lvs_turn_end(struct lvs_turn *t)
 	dst_release(t->routes[1]);
 }
 
-/* @other is the virtual end, or with @is_server the server that is being called.  A client has at most one
- * waiter for each late service and port, so it cannot make a chain long. */
+/* @other is the virtual address and port, or with @is_server the chosen server.  A client has at most
+ * one waiter for each late service and port, so it cannot make a chain long. */
 static struct lvs_waiter *lvs_waiter_find(const struct lvs_turn *t, const struct lvsd_ipvs_end *client,
 					  const struct lvsd_ipvs_end *other, bool is_server)
 {
@@ -131,7 +133,7 @@ static struct lvs_waiter *lvs_waiter_find(const struct lvs_turn *t, const struct
 	return NULL;
 }
 
-/* A copy of @draft in the table; NULL without room. */
+/* Inserts a copy of @draft.  NULL: the table is full, or there is no memory. */
 static struct lvs_waiter *lvs_waiter_add(struct lvs_turn *t, const struct lvs_waiter *draft)
 {
 	struct lvs_late *late = t->late;
@@ -224,7 +226,7 @@ static void lvs_late_wrap(struct sk_buff *skb, u8 af, const __be32 *from, const 
 	skb_reset_network_header(skb);
 }
 
-/* A segment that cannot be made is one more that the network has lost.  Returns the size of the packet. */
+/* Returns the size of the packet, or 0 without a route or memory; that is treated like packet loss. */
 static u32 lvs_late_send(struct lvs_turn *t, struct dst_entry *dst, const struct lvsd_ipvs_end *from,
 			 const struct lvsd_ipvs_end *to, const struct lvs_segment *s, const u8 *data)
 {
@@ -248,7 +250,7 @@ static u32 lvs_late_send(struct lvs_turn *t, struct dst_entry *dst, const struct
 	return skb->len;
 }
 
-/* The route from the virtual address to the client or to itself; NULL: none.  It holds for this turn. */
+/* The route from the virtual address to the client or to itself; NULL: none.  It is valid until lvs_turn_end(). */
 static struct dst_entry *lvs_late_route(struct lvs_turn *t, const struct lvs_waiter *w, bool is_local)
 {
 	const struct lvsd_ipvs_end *to = is_local ? &w->q.service : &w->q.client;
@@ -296,7 +298,7 @@ static struct lvs_service *lvs_late_service(struct lvs_netns *ns, u8 af, const s
 	return svc && READ_ONCE(svc->flags) & LVSD_IPVS_SVC_F_LATE ? svc : NULL;
 }
 
-/* The server that is being called; NULL: it is mine, or the service has no such server with NAT. */
+/* The chosen server.  NULL: it is the local socket, or the service has no such server with NAT. */
 static struct lvs_dest *lvs_late_dest(const struct lvs_turn *t, const struct lvs_waiter *w)
 {
 	struct lvs_service *svc = w->wait.is_mine ? NULL : lvs_late_service(t->late->ns, t->af, &w->q.service);
@@ -341,7 +343,7 @@ static void lvs_late_mine(struct lvs_turn *t, struct lvs_waiter *w)
 	lvs_late_call(t, w);
 }
 
-/* A repetition asks the next worker. */
+/* Each retransmission goes to the next worker. */
 static void lvs_late_ask(struct lvs_turn *t, struct lvs_waiter *w)
 {
 	struct lvs_late *late = t->late;
@@ -405,7 +407,7 @@ static struct lvs_conn *lvs_late_conn(struct lvs_turn *t, const struct lvs_waite
 	return cp;
 }
 
-/* The held data is the last step of the server's handshake. */
+/* Creates the connection and sends the held data, which also completes the server's handshake. */
 static void lvs_late_bind(struct lvs_turn *t, struct lvs_waiter *w, const struct lvs_segment *answer)
 {
 	struct lvs_shift shift = lvs_wait_shift(&w->wait, answer);
@@ -436,7 +438,7 @@ static void lvs_late_bind(struct lvs_turn *t, struct lvs_waiter *w, const struct
 	lvs_waiter_free(t->late, w);
 }
 
-/* @s is the segment that has led to it. */
+/* @s is the segment that caused @step. */
 static void lvs_late_step(struct lvs_turn *t, struct lvs_waiter *w, enum lvs_wait_step step, const struct lvs_segment *s)
 {
 	switch (step) {
@@ -520,7 +522,7 @@ static bool lvs_late_client(struct lvs_turn *t, struct lvs_ctx *x, struct lvs_wa
 	struct lvs_late *late = t->late;
 	enum lvs_wait_step step;
 
-	/* Another CPU may have bound it just now.  The socket would answer with a reset. */
+	/* Another CPU may just have created the connection.  The socket would answer with a reset. */
 	if (!w && lvs_conn_find_in(x->ns, p->af, p->proto, p->saddr.ip6, p->sport, p->daddr.ip6, p->dport))
 		return true;
 	if (!w && get_jiffies_64() < READ_ONCE(late->cookies_until))
@@ -542,7 +544,7 @@ static bool lvs_late_client(struct lvs_turn *t, struct lvs_ctx *x, struct lvs_wa
 	return cookie != LVS_COOKIE_BAD;
 }
 
-/* We copy from it, and give the copy a new checksum. */
+/* Also verifies the checksum, because we copy the data and give the copy a new checksum. */
 static bool lvs_late_read(struct lvs_ctx *x, struct lvs_segment *s)
 {
 	if (!lvs_segment_read(x->skb, x->pkt.l4, x->pkt.end, s))
@@ -552,8 +554,8 @@ static bool lvs_late_read(struct lvs_ctx *x, struct lvs_segment *s)
 	return !(x->pkt.af == AF_INET ? nf_ip_checksum : nf_ip6_checksum)(x->skb, x->hook, x->pkt.l4, IPPROTO_TCP);
 }
 
-/* This host's own packets need no detour.  Our answers would find no way to a link-local client or into a VRF, and
- * they would not be translated back after DNAT. */
+/* Does late binding apply?  Local clients do not need it.  Our answers could not be routed to a
+ * link-local client or into a VRF, and they would not be translated back after DNAT. */
 static bool lvs_late_is_far(const struct lvs_ctx *x)
 {
 	enum ip_conntrack_info info;
@@ -589,7 +591,7 @@ static bool lvs_late_answer(struct lvs_late *late, struct lvs_ctx *x)
 
 	lvs_turn_begin(&t, late, x->pkt.af, &client);
 	w = lvs_waiter_find(&t, &client, &server, true);
-	/* Only a packet from this host is of the socket. */
+	/* A local packet must come from the local socket, and any other from a real server. */
 	if (w && w->wait.is_mine == (x->hook == NF_INET_LOCAL_OUT) && lvs_late_read(x, &s))
 		lvs_late_step(&t, w, lvs_wait_server(&w->wait, &s), &s);
 	lvs_turn_end(&t);
@@ -631,9 +633,9 @@ bool lvs_late_unreachable(struct lvs_ctx *x, const struct lvs_pkt *quoted)
 	return w;
 }
 
-/* A SYN-ACK comes again if the held data was lost; the client will repeat that.  One that answers
- * another SYN shows that the server has forgotten this connection.  Then the client's next SYN
- * begins a new one, which a worker must see. */
+/* The server repeats its SYN-ACK if the held data was lost.  Drop it: the client retransmits the data.
+ * A SYN-ACK for another SYN shows that the server has forgotten this connection.  Then remove the
+ * connection, so that a worker sees the client's new one. */
 bool lvs_late_reply(struct lvs_ctx *x, struct lvs_conn *cp)
 {
 	struct lvs_segment s;
@@ -657,7 +659,8 @@ static bool lvs_late_is_worker(const struct lvs_late *late, u32 port)
 	return false;
 }
 
-/* The client has another connection from its port to this server, which would get the answer. */
+/* Does the client have another connection from this port to this server?  That one would get the
+ * SYN-ACK.  A closed one is removed. */
 static bool lvs_late_collides(const struct lvs_turn *t, const struct lvs_waiter *w)
 {
 	struct lvs_conn *cp = lvs_conn_find_out(t->late->ns, t->af, IPPROTO_TCP, lvs_end_words(&w->server), w->server.port,

@@ -34,7 +34,7 @@ static int __init lvs_init(void)
 	err = lvs_route_init();
 	if (err)
 		goto free_netns;
-	/* Last: from here on somebody may ask for something. */
+	/* Netlink comes last, because requests can arrive from here on. */
 	err = lvs_genl_init();
 	if (err)
 		goto free_route;
@@ -66,7 +66,7 @@ static void __exit lvs_exit(void)
 	lvs_genl_exit();
 	lvs_route_exit();
 	lvs_netns_unregister();
-	/* Services end in work queued by RCU, conns and dests in RCU itself. */
+	/* RCU callbacks free connections and servers, and queue the work that frees services. */
 	rcu_barrier();
 	lvs_conn_rcu_batches_exit();
 	destroy_workqueue(lvs_wq);

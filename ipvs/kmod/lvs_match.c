@@ -9,8 +9,8 @@
 
 #include "lvs_private.h"
 
-/* Rules are about what goes to a server, as it leaves for there: a packet that
- * would be answered by one of the connection.  Replies match no rule, as ever. */
+/* Rules match packets on their way to a server.  So swap source and destination, and look the
+ * packet up as a reply.  Replies match no rule, as in stock IPVS. */
 static struct lvs_conn *lvs_conn_of(struct lvs_netns *ns, const struct lvs_pkt *p)
 {
 	return lvs_conn_find_out(ns, p->af, p->proto, p->daddr.ip6, p->dport, p->saddr.ip6,
@@ -36,7 +36,7 @@ static bool lvs_is_reply(const struct sk_buff *skb, bool *known)
 	return *known && info >= IP_CT_IS_REPLY;
 }
 
-/* One question: asked at all, and answered the other way round than wanted? */
+/* True if the rule has the condition @bit and the packet fails it. */
 static bool lvs_differs(const struct xt_ipvs_mtinfo *m, u8 bit, bool is)
 {
 	return m->bitmask & bit && is == !!(m->invert & bit);
@@ -49,7 +49,7 @@ static bool lvs_conn_matches(const struct lvs_conn *cp, const struct sk_buff *sk
 
 	if (m->bitmask & XT_IPVS_DIR) {
 		reply = lvs_is_reply(skb, &known);
-		/* Original direction is what is asked for; inverted, replies. */
+		/* The rule matches the original direction, or replies if it is inverted. */
 		if (!known || reply != !!(m->invert & XT_IPVS_DIR))
 			return false;
 	}
@@ -69,7 +69,7 @@ bool lvs_match(struct net *net, const struct sk_buff *skb, u8 af, const void *in
 
 	if (m->bitmask == XT_IPVS_IPVS_PROPERTY)
 		return skb->ipvs_property ^ !!(m->invert & XT_IPVS_IPVS_PROPERTY);
-	/* All other questions are about packets of ours. */
+	/* All other conditions match only packets that IPVS has handled. */
 	if (!skb->ipvs_property)
 		return false;
 	if (lvs_parse_ip(skb, (u32)skb_network_offset(skb), af, &pkt) ||

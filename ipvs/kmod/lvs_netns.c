@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A namespace's share of the module, from its first moment to its last. */
+/* Creates and destroys the module's state of a network namespace. */
 #include "lvs_private.h"
 
 unsigned int lvs_netns_id __read_mostly;
@@ -89,7 +89,8 @@ free_tables:
 	return err;
 }
 
-/* Configuration ends and the hooks go; a grace period follows before exit. */
+/* Removes the configuration and the hooks.  An RCU grace period passes before
+ * lvs_net_exit_batch(). */
 static void __net_exit lvs_net_pre_exit(struct net *net)
 {
 	struct lvs_netns *ns = lvs_netns(net);
@@ -103,8 +104,8 @@ static void __net_exit lvs_net_pre_exit(struct net *net)
 	mutex_unlock(&ns->lock);
 }
 
-/* Ends what still runs and all connections.  False: there was never a service or a daemon, so
- * there is nothing that RCU could still hold. */
+/* Stops all work items and removes all connections.  False: the namespace never had a service or a
+ * sync daemon, so no RCU callback is pending. */
 static bool __net_exit lvs_net_stop(struct lvs_netns *ns)
 {
 	cancel_delayed_work_sync(&ns->age_work);	/* it queues resize_work */
@@ -123,8 +124,8 @@ static bool __net_exit lvs_net_stop(struct lvs_netns *ns)
 	return true;
 }
 
-/* Namespaces that end together wait together, and those that never had a service or a daemon
- * do not wait. */
+/* All namespaces of a batch share one wait for RCU.  There is no wait if none of them ever had a
+ * service or a sync daemon. */
 static void __net_exit lvs_net_exit_batch(struct list_head *nets)
 {
 	bool wait = false;
@@ -133,8 +134,7 @@ static void __net_exit lvs_net_exit_batch(struct list_head *nets)
 	list_for_each_entry(net, nets, exit_list)
 		wait |= lvs_net_stop(lvs_netns(net));
 	if (wait) {
-		/* A timer may still be in the callback that took the last
-		 * connection down; services are freed by work that RCU queues. */
+		/* Wait for RCU readers and callbacks, and for the work that frees services. */
 		synchronize_rcu();
 		rcu_barrier();
 		flush_workqueue(lvs_wq);

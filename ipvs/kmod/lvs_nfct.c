@@ -26,7 +26,7 @@ bool lvs_nfct_is_old(const struct sk_buff *skb, const struct lvs_conn *cp)
 	return ct && nf_ct_is_confirmed(ct);
 }
 
-/* The entry that this packet begins, if the connection wants one. */
+/* The unconfirmed conntrack entry that this packet has created, if the connection is tracked. */
 static struct nf_conn *lvs_nfct_new(const struct sk_buff *skb, const struct lvs_conn *cp)
 {
 	enum ip_conntrack_info info;
@@ -55,7 +55,7 @@ void lvs_nfct_alter(struct sk_buff *skb, const struct lvs_conn *cp)
 	nf_conntrack_alter_reply(ct, &reply);
 }
 
-/* The server has begun: a data connection, or tracking has forgotten the entry. */
+/* The server sent the first packet: this is a data connection, or conntrack has lost the entry. */
 void lvs_nfct_alter_reply(struct sk_buff *skb, const struct lvs_conn *cp)
 {
 	struct nf_conn *ct = lvs_nfct_new(skb, cp);

@@ -48,7 +48,7 @@ static int lvs_parse_ip4(const struct lvs_buf *buf, u32 off, struct lvs_pkt *pkt
 	return 0;
 }
 
-/* One extension header behind pkt->l4; false: it is not one, or the end. */
+/* Skips one extension header at pkt->l4.  False: stop parsing. */
 static bool lvs_skip_ext(const struct lvs_buf *buf, struct lvs_pkt *pkt, int *err)
 {
 	u8 copy[8];
@@ -90,7 +90,7 @@ static bool lvs_skip_ext(const struct lvs_buf *buf, struct lvs_pkt *pkt, int *er
 	pkt->proto = h[0];
 	pkt->l4 += len;
 	pkt->flags |= LVS_PKT_OPTIONS;
-	/* Behind a fragment header with an offset there is no header at all. */
+	/* A non-first fragment has no further headers. */
 	return !(pkt->flags & LVS_PKT_FRAG);
 }
 
@@ -107,7 +107,7 @@ static int lvs_parse_ip6(const struct lvs_buf *buf, u32 off, struct lvs_pkt *pkt
 	len = ntohs(ip->payload_len);
 	pkt->l3 = off;
 	pkt->l4 = off + LVS_IP6_HEADER;
-	/* A payload length of 0 is a jumbogram or a bigger packet of GRO. */
+	/* The payload length is 0 in a jumbogram and in a GRO packet above 64 KiB. */
 	pkt->end = lvs_clamp_end(buf, off, len ? len + LVS_IP6_HEADER : 0);
 	pkt->af = AF_INET6;
 	pkt->proto = ip->nexthdr;
@@ -176,7 +176,7 @@ enum lvs_icmp_kind lvs_parse_icmp(const struct lvs_buf *buf, const struct lvs_pk
 	return LVS_ICMP_ERROR;
 }
 
-/* Where the inner packet begins behind @q's outer one, and its family. */
+/* Finds the offset and the family of the packet inside @outer. */
 static bool lvs_tunnel_inner(const struct lvs_buf *buf, const struct lvs_pkt *outer, u32 *off,
 			     u8 *af)
 {

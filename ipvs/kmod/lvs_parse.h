@@ -11,15 +11,15 @@
 #include "lvs_internal.h"
 
 enum {
-	LVS_PKT_FRAG = 1U << 0,		/* a fragment but the first: no ports */
-	LVS_PKT_FIRST_FRAG = 1U << 1,	/* the first of several */
+	LVS_PKT_FRAG = 1U << 0,		/* a non-first fragment: no ports */
+	LVS_PKT_FIRST_FRAG = 1U << 1,	/* the first of several fragments */
 	LVS_PKT_PORTS = 1U << 2,	/* sport and dport are valid */
 	LVS_PKT_OPTIONS = 1U << 3,	/* IPv4 options or IPv6 extensions */
 };
 
 struct lvs_pkt {
 	u8 af;
-	u8 proto;		/* of what is at @l4 */
+	u8 proto;		/* the protocol at @l4 */
 	u8 flags;		/* LVS_PKT_* */
 	u8 ttl;
 	u32 l3;			/* offset of the IP header */
@@ -41,7 +41,7 @@ struct lvs_quote {
 	union nf_inet_addr tun_daddr;
 };
 
-/* 0, or -EINVAL for what is no whole header of @af at @off. */
+/* Returns 0, or -EINVAL if there is no complete header of @af at @off. */
 int lvs_parse_ip(const struct lvs_buf *buf, u32 off, u8 af, struct lvs_pkt *pkt);
 /* Ports of TCP, UDP and SCTP; false when there are none. */
 bool lvs_parse_ports(const struct lvs_buf *buf, struct lvs_pkt *pkt);
@@ -49,8 +49,8 @@ bool lvs_parse_ports(const struct lvs_buf *buf, struct lvs_pkt *pkt);
 enum lvs_icmp_kind {
 	LVS_ICMP_OTHER,		/* not an error, or not one IPVS follows */
 	LVS_ICMP_ERROR,		/* @q is filled in; ports too if quoted */
-	LVS_ICMP_BAD,		/* what it quotes is truncated or nonsense */
-	LVS_ICMP_SHORT,		/* not even a whole header */
+	LVS_ICMP_BAD,		/* the quoted packet is truncated or invalid */
+	LVS_ICMP_SHORT,		/* the ICMP header is truncated */
 };
 enum lvs_icmp_kind lvs_parse_icmp(const struct lvs_buf *buf, const struct lvs_pkt *pkt,
 				  struct lvs_quote *q);
@@ -79,7 +79,7 @@ struct lvs_usual6 {
 
 enum {
 	LVS_USUAL4 = 0x45,		/* version 4, no options */
-	LVS_FRAG4_BITS = 0x3fff,	/* more to come, or an offset */
+	LVS_FRAG4_BITS = 0x3fff,	/* MF flag and fragment offset */
 };
 
 /* @h is at @off, and @room bytes of the packet are there from @off on. */
@@ -151,9 +151,9 @@ static __always_inline bool lvs_parse_usual6(const struct lvs_buf *buf, u32 off,
 	return likely(h) && lvs_parse_head6(h, off, lvs_buf_len(buf) - off, pkt);
 }
 
-/* The packet everybody sends: no options or extensions, in one piece, with
- * ports.  The result is that of lvs_parse_ip() and lvs_parse_ports(); false
- * says nothing but that these must be asked. */
+/* Fast parser for the common packet: no options or extension headers, not a fragment, with ports.
+ * It gives the same result as lvs_parse_ip() and lvs_parse_ports().  False: call these two
+ * instead. */
 static __always_inline bool lvs_parse_usual(const struct lvs_buf *buf, u32 off, u8 af,
 					    struct lvs_pkt *pkt)
 {

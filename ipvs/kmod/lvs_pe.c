@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Which persistence engine there is; a service that has it holds its module. */
+/* The registered persistence engine.  A service that uses it holds a reference to its module. */
 #include <linux/kmod.h>
 #include <linux/module.h>
 

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Persistence engines: a module finds in a datagram what the packets of one call have in
- * common (ip_vs_pe_sip.ko: the Call-ID).  They go to the same server, whatever client ports
- * they come from.
+ * Persistence engines: a module extracts a key from a datagram (ip_vs_pe_sip.ko: the Call-ID).
+ * Packets with the same key go to the same server, even from different client ports.
  */
 #ifndef LVS_PE_H
 #define LVS_PE_H

@@ -18,14 +18,14 @@ int lvs_netns_register(void);
 void lvs_netns_unregister(void);
 extern struct workqueue_struct *lvs_wq;
 
-/* -------- lvs_hooks.c: what lvs_family_get() registers */
+/* -------- lvs_hooks.c: the hooks that lvs_family_get() registers */
 void lvs_hooks_init(struct lvs_netns *ns);
 
 /* -------- lvs_family.c; [config] One more service of @family, or one less. */
 int lvs_family_get(struct lvs_netns *ns, enum lvs_family family);
 void lvs_family_put(struct lvs_netns *ns, enum lvs_family family);
 
-/* [config] Number a change that was made, and tell it. */
+/* [config] Counts a change of the configuration, and reports it. */
 static inline void lvs_changed(struct lvs_netns *ns, enum lvs_event what,
 			       const struct lvs_service *svc, const struct lvs_dest *dest)
 {
@@ -39,21 +39,21 @@ static inline void lvs_changed(struct lvs_netns *ns, enum lvs_event what,
 struct lvs_service *lvs_service_for(struct lvs_netns *ns, u16 af, u32 fwmark, u16 proto,
 				    const __be32 *addr, __be16 port);	/* [packet] */
 
-/* [config] Before the first connection: the lists by which they end. */
+/* [config] Allocates the expiry lists; call it before the first connection. */
 int lvs_due_begin(struct lvs_netns *ns);
 /* [config] Is there a server of another family than its service? */
 bool lvs_any_mixed(struct lvs_netns *ns);
 
-/* -------- lvs_pe.c; [config] It may be a module that is loaded now.  NULL: there is none. */
+/* -------- lvs_pe.c; [config] May load the engine's module.  NULL: there is no such engine. */
 const struct lvs_pe *lvs_pe_get(const char *name);
-void lvs_pe_put(const struct lvs_pe *pe);	/* NULL, too */
+void lvs_pe_put(const struct lvs_pe *pe);	/* accepts NULL */
 
 /* -------- lvs_dest.c */
 int lvs_dest_cache_init(void);
 void lvs_dest_cache_exit(void);
 int lvs_dest_tables_init(struct lvs_netns *ns);
 void lvs_dest_tables_free(struct lvs_netns *ns);
-/* [config] Out of @svc, into the trash; the scheduler is told if @tell. */
+/* [config] Moves @dest from @svc to the trash.  With @tell, notifies the scheduler. */
 void lvs_dest_unlink(struct lvs_service *svc, struct lvs_dest *dest, bool tell);
 void lvs_trash_run(struct work_struct *work);
 void lvs_trash_flush(struct lvs_netns *ns);	/* when no connection is left */
@@ -61,9 +61,9 @@ void lvs_trash_flush(struct lvs_netns *ns);	/* when no connection is left */
 bool lvs_real_exists(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr, __be16 port);
 /* Set or clear one of LVS_SERVER_*; true when it changed.  Any context. */
 bool lvs_server_flag(struct lvs_server *s, u32 flag, bool on);
-/* [packet] A connection has failed: count it, and tell who wants to know. */
+/* [packet] Counts a failed connection, and reports it to listeners. */
 void lvs_dest_failed(struct lvs_dest *dest, enum lvs_failure why);
-/* [packet] It has answered a client. */
+/* [packet] @dest has answered a client. */
 static inline void lvs_dest_answers(struct lvs_dest *dest)
 {
 	WRITE_ONCE(dest->health.heard, (u32)jiffies);
@@ -73,10 +73,10 @@ static inline void lvs_dest_answers(struct lvs_dest *dest)
 		lvs_server_flag(&dest->server, LVS_SERVER_SILENT, false);
 }
 
-/* [rcu] The same, if its service has a persistence engine; else NULL. */
+/* [rcu] Like lvs_real_exists(), but returns the server, and only if its service has a persistence engine. */
 struct lvs_dest *lvs_real_of_engine(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr,
 				    __be16 port);
-/* [packet] After total or active of @dest moved: thresholds and scheduler. */
+/* [packet] Updates the thresholds and the scheduler after a connection count of @dest has changed. */
 void lvs_dest_counts(struct lvs_dest *dest, bool active, bool total);
 
 /* -------- lvs_stats.c */
@@ -84,11 +84,11 @@ static inline u32 lvs_epoch(void)
 {
 	return (u32)(jiffies / (LVS_EPOCH_SECONDS * HZ));
 }
-/* [config] Before the first service: the namespace's own counters.  -ENOMEM. */
+/* [config] Allocates the namespace's counters before the first service.  May return -ENOMEM. */
 int lvs_stats_begin(struct lvs_netns *ns);
 void lvs_raw_dest(const struct lvs_dest *dest, struct lvs_counts *sum);
 
-/* The block of this CPU, brought to the present.  [packet] */
+/* [packet] The counters of this CPU, advanced to @epoch. */
 static __always_inline struct lvs_counts *lvs_counts_here(struct lvs_cpu_stats __percpu *stats,
 							  u32 epoch)
 {
@@ -104,7 +104,7 @@ static __always_inline bool lvs_dest_counts_packets(const struct lvs_dest *dest)
 	return dest && (READ_ONCE(dest->server.flags) & LVS_SERVER_AVAILABLE);
 }
 
-/* Everything counts twice: with its dest and with the namespace. */
+/* Each event is counted for its server and for the namespace. */
 static __always_inline void lvs_count_conn(struct lvs_dest *dest)
 {
 	u32 epoch = lvs_epoch();
@@ -153,8 +153,7 @@ void lvs_conn_caches_exit(void);
 int lvs_conn_net_init(struct lvs_netns *ns);
 void lvs_conn_net_exit(struct lvs_netns *ns);
 
-/* [packet] The connection of a packet on its way to the server, whose hash
- * goes to *@hash... */
+/* [packet] Finds the connection of a request, and stores the hash in *@hash. */
 static __always_inline struct lvs_conn *
 lvs_conn_find_hash(struct lvs_netns *ns, u8 af, u8 proto, const __be32 *saddr, __be16 sport,
 		   const __be32 *daddr, __be16 dport, u32 *hash)
@@ -171,7 +170,7 @@ static inline struct lvs_conn *lvs_conn_find_in(struct lvs_netns *ns, u8 af, u8 
 	return lvs_conn_find_hash(ns, af, proto, saddr, sport, daddr, dport, &hash);
 }
 
-/* ...and of one on its way back. */
+/* Finds the connection of a reply. */
 static __always_inline struct lvs_conn *
 lvs_conn_find_out(struct lvs_netns *ns, u8 af, u8 proto, const __be32 *saddr, __be16 sport,
 		  const __be32 *daddr, __be16 dport)
@@ -181,31 +180,31 @@ lvs_conn_find_out(struct lvs_netns *ns, u8 af, u8 proto, const __be32 *saddr, __
 	return lvs_conns_answer(&ns->conns, af, proto, saddr, sport, daddr, dport);
 }
 
-/* [packet] Make one, not in the table yet; NULL without room or memory. */
+/* [packet] Allocates a connection that is not in the table yet.  NULL: conn_max is reached, or there is
+ * no memory. */
 struct lvs_conn *lvs_conn_new(struct lvs_netns *ns, const struct lvs_conn_spec *s);
-/* [packet] Into the table (@hash: lvs_conns_hash()).  If the same is there already, made by
- * another CPU, @cp is taken down and that one returned. */
+/* [packet] Inserts @cp into the table (@hash: lvs_conns_hash()).  If another CPU has inserted the same
+ * connection, destroys @cp and returns that one. */
 struct lvs_conn *lvs_conn_publish(struct lvs_conn *cp, u32 hash);
 struct lvs_conn *lvs_template_publish(struct lvs_conn *tmpl);
-/* [packet] Take it down now; false when somebody else does.  Nothing must be
- * under its control. */
+/* [packet] Removes @cp now.  False: another caller is removing it.  @cp must not control other connections. */
 bool lvs_conn_kill(struct lvs_conn *cp);
-/* [packet] The end of a connection that was never published. */
+/* [packet] Destroys a connection that was never published. */
 void lvs_conn_discard(struct lvs_conn *cp);
-/* [packet] One more connection under @tmpl; false when it is going away. */
+/* [packet] Adds a controlled connection to @tmpl.  False: @tmpl is being removed. */
 bool lvs_control_get(struct lvs_conn *tmpl, u32 timeout);
 void lvs_control_put(struct lvs_conn *tmpl);
 enum { LVS_LASTUSE_STEP = HZ / 8 };	/* lastuse is written no more often */
-/* [packet] State machine and idle clock, for a packet of @cp. */
+/* [packet] Updates the state and lastuse of @cp for a packet. */
 struct lvs_ctx;
 void lvs_conn_packet(const struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir dir);
-/* [packet] Another director says so; @timeout: jiffies from @lastuse on. */
+/* [packet] Applies the state from another director's record.  @timeout: jiffies from @lastuse on. */
 void lvs_conn_heard(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastuse);
 void lvs_nodest_run(struct work_struct *work);
 
-/* -------- lvs_sync.c; [packet] While there is a master: its state has changed, or... */
+/* -------- lvs_sync.c; [packet] Only while a master daemon runs.  The state of @cp has changed. */
 void lvs_sync_changed(struct lvs_conn *cp, u8 old, u8 state);
-/* ...it is in use: at most a few times a second. */
+/* @cp is in use.  Called at most a few times a second. */
 void lvs_sync_used(struct lvs_conn *cp);
 /* A helper has changed the length of a reply, which has not left yet. */
 void lvs_sync_spliced(struct lvs_conn *cp);
@@ -219,42 +218,42 @@ void lvs_sync_net_exit(struct lvs_netns *ns);
 
 /* -------- lvs_conn.c for lvs_age.c */
 void lvs_conn_free(struct lvs_conn *cp);
-/* [packet] @cp came up in the wheel: its time may be over... */
+/* [packet] The expiry time of @cp has come: removes it, unless it was used meanwhile. */
 void lvs_conn_age(struct lvs_conn *cp);
-/* ...or it could make room for another: true if it did. */
+/* Evicts @cp, if possible, to make room for another connection.  True: it was evicted. */
 bool lvs_conn_yield(struct lvs_conn *cp);
 
 /* -------- lvs_age.c */
-void lvs_age_end(struct lvs_netns *ns);		/* after the last */
+void lvs_age_end(struct lvs_netns *ns);		/* after the last connection */
 void lvs_age_run(struct work_struct *work);
-/* Room for one more; false: refused, and counted as such.  [packet] */
+/* [packet] Reserves room for one connection.  False: it is refused, and the refusal is counted. */
 bool lvs_room_get(struct lvs_netns *ns);
 static inline void lvs_room_put(struct lvs_netns *ns)
 {
 	atomic_dec(&ns->n_conns);
 }
-/* Must be called with cp->lock held.  File it by when it ends; where it is already, only
- * if it ends sooner than that or is of another kind now. */
+/* Must be called with cp->lock held.  The first puts @cp into the list for its expiry time.  The second
+ * moves it, but only if it now expires sooner or is of another kind. */
 void lvs_age_file(struct lvs_conn *cp);
 void lvs_age_refile(struct lvs_conn *cp);
 /* Must be called with cp->lock held: was it used since it was filed? */
 bool lvs_age_is_late(const struct lvs_conn *cp);
 void lvs_age_remove(struct lvs_conn *cp);
-/* How many could go: closed and half-open ones. */
+/* The number of connections that can be evicted: closed and half-open ones. */
 u32 lvs_age_spare(const struct lvs_netns *ns);
-/* [packet] So many that could go, go.  False: there are no more. */
+/* [packet] Evicts @n such connections.  False: there are no more. */
 bool lvs_age_shed(struct lvs_netns *ns, u32 n);
-/* [packet] An opening that must come again, because there is a flood? */
+/* [packet] True: there is a flood, so drop this SYN; the client must send it again. */
 bool lvs_guard_stops(struct lvs_netns *ns, u32 hash);
-/* [packet] lvs_conn_free(), when no reader is left. */
+/* [packet] Calls lvs_conn_free() after an RCU grace period. */
 void lvs_conn_free_rcu(struct lvs_conn *cp);
 void lvs_conn_rcu_batches_init(void);
 void lvs_conn_rcu_batches_exit(void);	/* when no namespace is left */
 
 /* -------- lvs_route.c; [packet] */
 void lvs_dest_forget_route(struct lvs_dest *dest);	/* any context */
-/* The route to @dest; no reference is taken.  NULL: none.  *@saddr, if asked
- * for, is the address of ours that goes with it. */
+/* The route to @dest; no reference is taken.  NULL: none.  If @saddr is not NULL, it gets the source
+ * address of the route. */
 struct dst_entry *lvs_route_ask(struct lvs_dest *dest, union nf_inet_addr *saddr);
 static __always_inline struct dst_entry *lvs_route_dest(struct lvs_dest *dest,
 							union nf_inet_addr *saddr)
@@ -268,8 +267,8 @@ static __always_inline struct dst_entry *lvs_route_dest(struct lvs_dest *dest,
 	return rt->dst;
 }
 
-/* Is the link address of @dest, or of the router before it, without reply?  If it has not
- * answered a client for a while, this asks for the address, at most twice a second. */
+/* Checks whether ARP or neighbour discovery fails for @dest or its gateway.  If @dest has not answered
+ * a client for a while, this probes the neighbour, at most twice a second. */
 void lvs_dest_look(struct lvs_dest *dest);
 static __always_inline bool lvs_dest_is_silent(struct lvs_dest *dest)
 {
@@ -281,7 +280,7 @@ static __always_inline bool lvs_dest_is_silent(struct lvs_dest *dest)
 /* A route to anywhere, with a reference; NULL: none. */
 struct dst_entry *lvs_route_to(struct net *net, u16 af, const union nf_inet_addr *daddr,
 			       union nf_inet_addr *saddr);
-/* Does the way @skb is routed depend on its destination alone, rules apart? */
+/* Does the route of @skb depend only on its destination (no multipath)?  Ignores policy rules. */
 bool lvs_has_one_path(struct net *net, struct sk_buff *skb, const struct lvs_pkt *pkt);
 static __always_inline bool lvs_dst_is_local(const struct dst_entry *dst, u16 af)
 {
@@ -305,30 +304,30 @@ struct lvs_ctx {
 	struct lvs_netns *ns;
 	struct sk_buff *skb;
 	unsigned int hook;
-	bool quoted;		/* pkt is what an ICMP error quotes, turned round */
-	bool begun;		/* the connection's state is that after this packet */
-	bool fast;		/* by the fast path: no IP layer after us */
-	bool travels;		/* through a tunnel: it earns a lease if it arrives unchanged */
-	u32 idle;		/* jiffies since the connection's last packet, about */
+	bool quoted;		/* pkt is the packet quoted in an ICMP error, with its ends swapped */
+	bool begun;		/* the connection's state already reflects this packet */
+	bool fast;		/* on the fast path: the packet skips the IP layer */
+	bool travels;		/* tunnelled: it earns a lease if the stack leaves it unchanged */
+	u32 idle;		/* approximate jiffies since the connection's last packet */
 	bool moved;		/* the connection needs another server; see lvs_retry_tried() */
-	u32 hash;		/* of the packet as a request; not if quoted */
+	u32 hash;		/* hash of the packet as a request; not set if quoted */
 	struct lvs_pkt pkt;
 };
 
-/* -------- lvs_schedule.c; [packet] NULL: *@verdict says what becomes of it */
+/* -------- lvs_schedule.c; [packet] NULL: no connection, and *@verdict is the packet's verdict */
 struct lvs_conn *lvs_schedule(struct lvs_ctx *x, unsigned int *verdict);
 u32 lvs_conn_flags(const struct lvs_service *svc, const struct lvs_dest *dest, u8 proto);
 void lvs_mask(union nf_inet_addr *to, const union nf_inet_addr *from, u16 af, u32 netmask);
 
-/* -------- lvs_call.c; [packet] What @pe finds in this datagram; false: nothing. */
+/* -------- lvs_call.c; [packet] Lets @pe find the key of this datagram.  False: there is none. */
 bool lvs_call_find(struct lvs_ctx *x, const struct lvs_pe *pe, struct lvs_call *call);
-/* Where the template of a call is. */
+/* The hash of a call's template. */
 u32 lvs_call_hash(const struct lvs_netns *ns, const char *text, u32 len);
-/* A server begins.  True: *@verdict says what becomes of the packet. */
+/* A server sends the first packet of a flow.  True: *@verdict is the packet's verdict. */
 bool lvs_call_reply(struct lvs_ctx *x, unsigned int *verdict);
 
 /* -------- lvs_retry.c; [packet] */
-/* Does second chance apply to @svc?  NULL: to the service of a removed server. */
+/* Does second chance apply to @svc?  @svc is NULL for a removed server. */
 static inline bool lvs_retries(const struct lvs_netns *ns, const struct lvs_service *svc)
 {
 	return READ_ONCE(ns->sysctl.conn_retry) &&
@@ -337,25 +336,25 @@ static inline bool lvs_retries(const struct lvs_netns *ns, const struct lvs_serv
 
 /* Keep the SYN in @x for another server. */
 void lvs_retry_keep(const struct lvs_ctx *x);
-/* Another packet from the client of @cp, which may be one too many. */
+/* The client of @cp has sent another packet.  Must the connection go to another server? */
 enum lvs_retry {
 	LVS_RETRY_NO,
 	LVS_RETRY_YES,		/* another server gets it: x->moved */
-	LVS_RETRY_LATER,	/* the packet is taken, and comes in anew */
+	LVS_RETRY_LATER,	/* the packet was consumed, and will be received again */
 };
 enum lvs_retry lvs_retry(struct lvs_ctx *x, struct lvs_conn *cp);
-/* The servers that have failed the connection of @x's packet before; most often none. */
+/* Lists the servers that have already failed the connection of @x's packet; usually none. */
 void lvs_retry_tried(const struct lvs_ctx *x, struct lvs_tried *tried);
 /* A packet from the server of @cp, which has not answered before.  True: it is a refusal,
  * and the client must not get it, because another server gets the connection. */
 bool lvs_retry_reset(struct lvs_ctx *x, struct lvs_conn *cp);
-/* The same of an ICMP error "unreachable" about a packet of @cp. */
+/* The same for an ICMP error "unreachable" about a packet of @cp. */
 bool lvs_retry_unreachable(struct lvs_ctx *x, const struct lvs_quote *q, struct lvs_conn *cp);
 
 /* -------- lvs_late.c */
-/* [packet] A packet without a connection.  True: it was of late binding, and is gone. */
+/* [packet] A packet without a connection.  True: late binding has consumed it. */
 bool lvs_late_takes(struct lvs_ctx *x);
-/* [packet] An ICMP error "unreachable" without a connection.  True: it is about our call of a server; drop it. */
+/* [packet] An ICMP error "unreachable" without a connection.  True: it is about our SYN to a server; drop it. */
 bool lvs_late_unreachable(struct lvs_ctx *x, const struct lvs_pkt *quoted);
 /* [packet] Shifts a reply of a connection with LVS_CONN_LATE.  False: drop it. */
 bool lvs_late_reply(struct lvs_ctx *x, struct lvs_conn *cp);
@@ -364,7 +363,7 @@ void lvs_late_end(struct lvs_netns *ns);	/* when no packet is left */
 /* -------- lvs_xmit.c, lvs_tunnel.c; [packet] a verdict */
 unsigned int lvs_xmit(struct lvs_ctx *x, struct lvs_conn *cp);
 unsigned int lvs_xmit_tunnel(struct lvs_ctx *x, struct lvs_conn *cp);
-/* The way back of a NAT'ed connection: rewrite in place, a verdict. */
+/* Rewrites a reply of a NAT'ed connection in place.  Returns a verdict. */
 unsigned int lvs_reply(struct lvs_ctx *x, struct lvs_conn *cp);
 void lvs_icmp_unreach(struct lvs_ctx *x);
 unsigned int lvs_no_route(struct lvs_ctx *x);
@@ -372,9 +371,9 @@ unsigned int lvs_no_route(struct lvs_ctx *x);
 bool lvs_reroute(struct lvs_ctx *x);
 /* The size of the largest packet that fits into a tunnel to @dest, or 0. */
 u32 lvs_tunnel_mtu(const struct lvs_dest *dest, u32 path_mtu);
-/* Hop limit, checked and taken; false: answered, drop it. */
+/* Decrements the TTL or hop limit.  False: drop the packet; if the limit ran out, an ICMP error was sent. */
 bool lvs_decrement_ttl(struct lvs_ctx *x);
-/* Too big for @mtu?  True: answered, drop it. */
+/* True: the packet is too big for @mtu.  An ICMP error was sent; drop the packet. */
 bool lvs_too_big_slow(struct lvs_ctx *x, u32 mtu, bool df_matters);
 static __always_inline bool lvs_too_big(struct lvs_ctx *x, u32 mtu, bool df_matters)
 {
@@ -393,17 +392,17 @@ void lvs_fast_stop(struct lvs_netns *ns);
 /* When the namespace ends; free() a grace period later. */
 void lvs_fast_end(struct lvs_netns *ns);
 void lvs_fast_free(struct lvs_netns *ns);
-/* No path through @dev (NULL: none at all) is used any more.  Any context. */
+/* Invalidates all fast paths through @dev, or all of them if @dev is NULL.  Any context. */
 void lvs_fast_forget(struct lvs_netns *ns, const struct net_device *dev);
 /* [packet] @cp is LVS_CONN_DEAD: no packet finds it by the fast path any more. */
 void lvs_fast_forget_conn(struct lvs_conn *cp);
 /* Under RTNL: @dev leaves the namespace. */
 void lvs_fast_device_gone(struct lvs_netns *ns, const struct net_device *dev);
-/* [packet] A finished packet to the next hop of @dst, past the IP layer; a verdict. */
+/* [packet] Sends a finished packet to the next hop of @dst, bypassing the IP layer.  Returns a verdict. */
 unsigned int lvs_fast_output(struct sk_buff *skb, struct dst_entry *dst, u8 af);
 /* [packet] A packet has passed the whole stack and leaves by @dst. */
 void lvs_fast_passed(struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir dir, struct dst_entry *dst);
-/* [packet] Around the way of a packet through the stack, if it has got a tunnel's header of @size octets. */
+/* [packet] Call these before and after the stack sends a packet with a tunnel header of @size octets. */
 void lvs_fast_wrapped(const struct sk_buff *skb, u32 size);
 void lvs_fast_sent(void);
 
@@ -413,7 +412,7 @@ unsigned int lvs_icmp(struct lvs_ctx *x);
 unsigned int lvs_other_proto(struct lvs_ctx *x);
 
 /* -------- lvs_helper.c; [packet] */
-/* From 1 on: the port with a helper that a new connection to @dest has; 0: none. */
+/* lvs_helper_port(): the number, from 1 on, of the helper port that a new connection to @dest uses; 0: none. */
 extern const struct lvs_helper __rcu *lvs_helper;
 u8 lvs_helper_port(const struct lvs_pkt *pkt, const struct lvs_dest *dest);
 static __always_inline u8 lvs_helper_wants(const struct lvs_pkt *pkt, const struct lvs_dest *dest)
@@ -424,7 +423,7 @@ static __always_inline u8 lvs_helper_wants(const struct lvs_pkt *pkt, const stru
  * replies after their source was replaced. */
 bool lvs_helper_request(struct lvs_ctx *x, struct lvs_conn *cp);
 bool lvs_helper_reply(struct lvs_ctx *x, struct lvs_conn *cp);
-/* @cp has a helper.  NULL: it has read nothing yet. */
+/* The helper's state of @cp, which must have a helper.  NULL: the helper has read nothing yet. */
 static inline struct lvs_talk *lvs_talk_with(const struct lvs_conn *cp)
 {
 	return smp_load_acquire((struct lvs_talk **)&lvs_extra(cp)->data);
@@ -445,7 +444,7 @@ void lvs_nfct_forget(struct lvs_conn *cp);	/* the connection is over */
 void lvs_nfct_alter(struct sk_buff *skb, const struct lvs_conn *cp);
 /* The same for a packet from the server, whose source is the virtual address now. */
 void lvs_nfct_alter_reply(struct sk_buff *skb, const struct lvs_conn *cp);
-/* Its sequence numbers are not those that tracking has seen. */
+/* Turns off conntrack's TCP window check, because we change the sequence numbers. */
 void lvs_nfct_loosen(struct sk_buff *skb);
 
 /* -------- lvs_defense.c */

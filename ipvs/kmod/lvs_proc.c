@@ -23,9 +23,9 @@ struct lvs_table_iter {
 	struct seq_net_private p;
 	struct lvs_service *svc;	/* valid from start to stop only */
 	struct lvs_dest *dest;		/* NULL: the record is the service itself */
-	u32 svc_id, dest_id;		/* of the record; what lasts longer */
-	u32 end;			/* services from here on came later */
-	loff_t at;			/* its number; 0 is the head */
+	u32 svc_id, dest_id;		/* ids of the record; they stay valid after stop */
+	u32 end;			/* services from this id on were added after reading began */
+	loff_t at;			/* number of the record; 0 is the heading */
 };
 
 static struct lvs_netns *lvs_seq_ns(struct seq_file *m)
@@ -72,7 +72,7 @@ static void *lvs_table_next(struct seq_file *m, void *v, loff_t *pos)
 	return lvs_table_service(m, it->svc_id + 1);
 }
 
-/* The record that was next, or what came after it if it is gone. */
+/* Finds the record at which reading stopped, or its successor if it is gone. */
 static void *lvs_table_again(struct seq_file *m)
 {
 	struct lvs_table_iter *it = m->private;
@@ -86,7 +86,7 @@ static void *lvs_table_again(struct seq_file *m)
 	return dest ? lvs_table_dest(it, dest) : lvs_table_service(m, svc_id + 1);
 }
 
-/* Under RCU alone: any user may read this, and nobody who configures waits for it. */
+/* Uses only RCU: any user may read this file, and must not block changes of the configuration. */
 static void *lvs_table_start(struct seq_file *m, loff_t *pos)
 	__acquires(RCU)
 {
@@ -167,7 +167,7 @@ static const struct seq_operations lvs_table_ops = {
 
 struct lvs_conn_iter {
 	struct seq_net_private p;
-	struct lvs_tab_cursor before, after;	/* of the record */
+	struct lvs_tab_cursor before, after;	/* cursors before and after the record */
 	loff_t at;
 };
 
@@ -351,8 +351,8 @@ static int lvs_app_show(struct seq_file *m, void *v)
 	return 0;
 }
 
-/* The rest is what the kernel's own IPVS tells while its estimator rests: here there
- * is none. */
+/* The "Stats" lines are constants.  Stock IPVS prints them while its estimator is idle, and this module
+ * has no estimator. */
 static int lvs_status_show(struct seq_file *m, void *v)
 {
 	struct lvs_netns *ns = lvs_netns(seq_file_single_net(m));

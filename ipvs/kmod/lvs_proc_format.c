@@ -3,7 +3,7 @@
 
 enum { LVS_ADDR_TEXT = 40, LVS_PROTO_TEXT = 12 };
 
-/* A service can be of any protocol, and of numbers that are none. */
+/* A service can have any protocol number, even an unassigned one. */
 static void lvs_proto_text(char *text, u16 proto)
 {
 	static const struct {
@@ -41,7 +41,7 @@ static void lvs_addr_text(char *text, u16 af, const union nf_inet_addr *addr)
 	}
 }
 
-/* Address and port where an IPv6 address wants brackets. */
+/* Writes address and port; an IPv6 address gets brackets. */
 static int lvs_end_text(char *line, u16 af, const union nf_inet_addr *addr, __be16 port)
 {
 	char text[LVS_ADDR_TEXT];

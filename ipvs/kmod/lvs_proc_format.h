@@ -16,7 +16,7 @@ struct lvs_proc_service {
 	const struct lvs_svc_key *key;
 	const char *sched;
 	u32 flags;		/* IP_VS_SVC_F_* */
-	u32 timeout;		/* jiffies: this file never spoke of seconds */
+	u32 timeout;		/* jiffies, as stock IPVS prints it */
 	u32 netmask;
 };
 
@@ -37,17 +37,17 @@ struct lvs_proc_conn {
 	const char *state;
 	struct lvs_proc_end client, virtual, real;
 	u32 expires;
-	bool synced;		/* another director told it */
+	bool synced;		/* received from another director */
 };
 
-/* Each writes one line without its end and returns its length. */
+/* Each writes one line without a newline, and returns its length. */
 int lvs_proc_service(char *line, const struct lvs_proc_service *s);
 int lvs_proc_dest(char *line, const struct lvs_proc_dest *d);
 int lvs_proc_conn(char *line, const struct lvs_proc_conn *c);
-/* With where it came from. */
+/* Also prints the origin: LOCAL or SYNC. */
 int lvs_proc_conn_sync(char *line, const struct lvs_proc_conn *c);
-/* One table of ip_vs_status, several lines with their ends, for @what is "Conn" or
- * "Service"; at most LVS_STATUS characters. */
+/* Writes the lines of ip_vs_status for one table, with newlines; at most LVS_STATUS characters.
+ * @what is "Conn" or "Service". */
 int lvs_proc_table_status(char *text, const char *what, const struct lvs_tab_shape *s);
 /* Five numbers; @head, of at most 15 characters, is put in front. */
 int lvs_proc_counts(char *line, const char *head, const struct lvs_counts *c);

@@ -7,7 +7,7 @@ static __always_inline u64 lvs_epoch_rate(u64 now, u64 mark, unsigned int shift)
 	return (now - mark) * ((1U << shift) / LVS_EPOCH_SECONDS);
 }
 
-/* A quarter of the sample; towards zero from both sides. */
+/* Moves @avg a quarter of the way to @sample, rounding down. */
 static __always_inline u64 lvs_blend(u64 avg, u64 sample)
 {
 	if (sample >= avg)
@@ -25,7 +25,7 @@ static const u32 lvs_leaves[32] = {
 	0x00315195, 0x0024fd30, 0x001bbde4, 0x0014ce6b, 0x000f9ad0, 0x000bb41c, 0x0008c715, 0x0006954f,
 };
 
-/* @r after @idle epochs of nothing. */
+/* Decays @r for @idle epochs without packets. */
 static __always_inline void lvs_sleep(struct lvs_rates *r, u32 idle)
 {
 	u32 n;
@@ -65,7 +65,7 @@ static __always_inline void lvs_rate_at(const struct lvs_cpu_stats *st, u32 epoc
 	r->inpps = lvs_blend(avg->inpps, lvs_epoch_rate(n->inpkts, m->inpkts, LVS_RATE_PKT_SHIFT));
 	r->inbps = lvs_blend(avg->inbps,
 			     lvs_epoch_rate(n->inbytes, m->inbytes, LVS_RATE_BYTE_SHIFT));
-	/* Nothing comes back of what is routed directly. */
+	/* With direct routing there are no replies, so skip the computation. */
 	if (n->outpkts != m->outpkts || avg->outpps | avg->outbps) {
 		r->outpps = lvs_blend(avg->outpps,
 				      lvs_epoch_rate(n->outpkts, m->outpkts, LVS_RATE_PKT_SHIFT));

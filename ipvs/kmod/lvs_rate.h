@@ -22,7 +22,7 @@ enum {
 	LVS_EPOCH_SECONDS = 2,
 	LVS_RATE_PKT_SHIFT = 10,	/* scale of cps and pps */
 	LVS_RATE_BYTE_SHIFT = 5,	/* scale of bps */
-	LVS_RATE_FORGET = 128,		/* epochs after which nothing is left */
+	LVS_RATE_FORGET = 128,		/* idle epochs after which a rate is 0 */
 };
 
 struct lvs_counts {
@@ -38,7 +38,7 @@ struct lvs_cpu_stats {
 	struct lvs_counts now;		/* since creation, never reset */
 	struct lvs_counts mark;		/* @now at the beginning of @epoch */
 	struct lvs_rates avg;		/* at the beginning of @epoch */
-	u32 epoch;			/* serial number of the current one */
+	u32 epoch;			/* number of the current epoch */
 	u32 fast;			/* packets of both directions by the fast path */
 };
 

@@ -36,7 +36,7 @@ void lvs_retry_keep(const struct lvs_ctx *x)
 	const struct tcphdr *tcp;
 	struct lvs_syn syn;
 
-	/* A local client has no device to come in by. */
+	/* A packet of a local client has no input device. */
 	if (x->quoted || x->hook != NF_INET_LOCAL_IN || len > LVS_CHANCE_PACKET ||
 	    p->flags & (LVS_PKT_FRAG | LVS_PKT_FIRST_FRAG) ||
 	    p->l4 + sizeof(*tcp) > p->end || !pskb_may_pull(x->skb, p->end))
@@ -66,7 +66,7 @@ static struct sk_buff *lvs_skb_of(u32 len)
 	return skb;
 }
 
-/* @skb, which begins with its IP header, comes in by @dev. */
+/* Injects @skb, which begins with its IP header, as if @dev had received it. */
 static void lvs_receive(struct sk_buff *skb, struct net_device *dev, u8 af)
 {
 	struct ethhdr *eth;
@@ -75,7 +75,7 @@ static void lvs_receive(struct sk_buff *skb, struct net_device *dev, u8 af)
 	skb->protocol = htons(af == AF_INET ? ETH_P_IP : ETH_P_IPV6);
 	skb->dev = dev;
 	skb_reset_mac_header(skb);
-	/* For those who capture packets. */
+	/* Add an Ethernet header for packet capture. */
 	if (dev->type == ARPHRD_ETHER) {
 		eth = skb_push(skb, sizeof(*eth));
 		ether_addr_copy(eth->h_dest, dev->dev_addr);
@@ -102,7 +102,7 @@ static bool lvs_receive_syn(struct lvs_netns *ns, const struct lvs_opening *o, u
 	return true;
 }
 
-/* The packet itself comes in again, for connection tracking to see it as a new one. */
+/* Receives the same packet again, so that conntrack sees it as a new one. */
 static void lvs_receive_again(struct lvs_ctx *x)
 {
 	struct sk_buff *skb = x->skb;
@@ -115,7 +115,7 @@ static void lvs_receive_again(struct lvs_ctx *x)
 
 /* ------------------------------------------------------------------- deciding -- */
 
-/* The TCP states of a connection from which nothing but SYNs has come. */
+/* Is @cp a TCP connection whose client has sent only SYNs? */
 static bool lvs_is_begun(const struct lvs_conn *cp)
 {
 	u8 state = READ_ONCE(cp->state);
@@ -123,12 +123,12 @@ static bool lvs_is_begun(const struct lvs_conn *cp)
 	return cp->proto == IPPROTO_TCP && (state == LVS_TCP_SYN_RECV || state == LVS_TCP_SYNACK);
 }
 
-/* Can another server than @cp's, and than those before it, have the connection? */
+/* Is there a server that has not failed this connection yet? */
 static bool lvs_has_other(struct lvs_conn *cp, u32 seq, struct lvs_tried *tried)
 {
 	struct lvs_service *svc = rcu_dereference(cp->dest->svc);
 
-	/* The other connection of a related one has chosen the server. */
+	/* A related connection must use the server of its control connection. */
 	return !(READ_ONCE(cp->flags) & LVS_CONN_RELATED) && lvs_retries(cp->ns, svc) &&
 	       lvs_chance_next(cp->ns->chances, cp->node.hash, seq, (u32)jiffies,
 			       cp->dest->server.id, tried) &&
@@ -240,8 +240,8 @@ bool lvs_retry_reset(struct lvs_ctx *x, struct lvs_conn *cp)
 	return lvs_retry_syn(cp, &o);
 }
 
-/* Does the error quote the whole datagram?  It may end early, or go on with extensions, which
- * are not a part of the quote (RFC 4884). */
+/* Does the error quote the whole datagram?  The quote may be truncated, or be followed by ICMP
+ * extensions (RFC 4884). */
 static bool lvs_quotes_all(const struct lvs_ctx *x, const struct lvs_quote *q)
 {
 	const struct lvs_pkt *p = &q->pkt;
@@ -258,7 +258,7 @@ static bool lvs_quotes_all(const struct lvs_ctx *x, const struct lvs_quote *q)
 	       (!quoted || p->end - p->l3 <= quoted);
 }
 
-/* The datagram that the error quotes, if it does so in full, as the client has sent it. */
+/* Rebuilds the client's datagram from the quote in the error.  NULL if the quote is incomplete. */
 static struct sk_buff *lvs_quoted_datagram(struct lvs_ctx *x, const struct lvs_quote *q,
 					   const struct lvs_conn *cp)
 {
@@ -280,8 +280,9 @@ static struct sk_buff *lvs_quoted_datagram(struct lvs_ctx *x, const struct lvs_q
 	    !lvs_rewrite_skb(skb, &p, lvs_conn_addr(cp, LVS_VIRTUAL), cp->vport,
 			     lvs_delta_invert(cp->in), false))
 		goto fail;
-	/* The server has checked the sum, or it would not have answered, and the error has its
-	 * own.  The quoted field may be one that a network device was to complete. */
+	/* Compute the checksum again: the quoted field may be incomplete because of checksum offload.
+	 * This is safe, because the server has verified the datagram, and the error has its own
+	 * checksum. */
 	udp = (struct udphdr *)(skb->data + p.l4);
 	if (p.af == AF_INET) {
 		struct iphdr *ip = (struct iphdr *)skb->data;
@@ -301,7 +302,7 @@ fail:
 	return NULL;
 }
 
-/* By the device that leads to the client. */
+/* Injects the quoted datagram on the device that leads to the client. */
 static bool lvs_receive_datagram(struct lvs_ctx *x, const struct lvs_quote *q, struct lvs_conn *cp)
 {
 	struct dst_entry *dst = lvs_route_to(x->ns->net, cp->af, &q->pkt.saddr, NULL);
@@ -317,7 +318,7 @@ static bool lvs_receive_datagram(struct lvs_ctx *x, const struct lvs_quote *q, s
 	return skb;
 }
 
-/* Anybody can send an error.  For a client that has had answers, only its server counts. */
+/* Anybody can send an error.  Once a client has had replies, only errors from its server count. */
 static bool lvs_is_from_server(const struct lvs_ctx *x, const struct lvs_conn *cp)
 {
 	const union nf_inet_addr *server = &cp->dest->server.addr;
@@ -352,8 +353,8 @@ bool lvs_retry_unreachable(struct lvs_ctx *x, const struct lvs_quote *q, struct 
 	    !lvs_chance_get(x->ns->chances, cp->node.hash, (u32)jiffies, &o) ||
 	    lvs_seq(x->skb, q->pkt.l4) != o.syn.seq)
 		return false;
-	/* Without NAT, the packet does not tell which server it was sent to.  If the present one
-	 * is there, this is about one that had the connection before. */
+	/* Without NAT, the quoted packet does not show which server it was sent to.  If the current
+	 * server is reachable, the error is about an earlier server of the connection. */
 	if (ours && lvs_conn_fwd(cp) != IP_VS_CONN_F_MASQ &&
 	    lvs_retries(cp->ns, rcu_dereference(cp->dest->svc)) && !lvs_dest_is_silent(cp->dest))
 		return true;

@@ -21,8 +21,8 @@ static u64 lvs_sum_words(const __be32 *addr, unsigned int n)
 }
 
 /*
- * RFC 1624: HC' = ~(~HC + ~m + m').  The delta kept is ~m + m', folded; all
- * arithmetic is on the bytes as they lie, which one's complement permits.
+ * RFC 1624: HC' = ~(~HC + ~m + m').  The delta is ~m + m', folded.  One's complement sums do not
+ * depend on byte order, so nothing is swapped.
  */
 struct lvs_delta lvs_delta_make(int af, const __be32 *oa, __be16 op,
 				const __be32 *na, __be16 np)

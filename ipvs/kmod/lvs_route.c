@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Routes to servers.  Each dest keeps the last one; packets borrow it without
- * a reference under RCU and look again when the stack says it is stale.
+ * Routes to servers.  Each dest caches its route.  Packets use it under RCU without a reference,
+ * and look it up again when dst_check() says that it is stale.
  */
 #include <linux/inetdevice.h>
 #include <net/addrconf.h>
@@ -123,7 +123,7 @@ static enum lvs_link lvs_link_of(const struct neighbour *n)
 	return state & (NUD_PROBE | NUD_INCOMPLETE) ? LVS_LINK_ASKED : LVS_LINK_FINE;
 }
 
-/* The kernel asks again by itself only after half a minute, or never. */
+/* Probes the neighbour.  The kernel would do that only after half a minute, or never. */
 static void lvs_link_ask(struct lvs_dest *dest, struct neighbour *n, enum lvs_link link, u32 asked)
 {
 	u32 now = (u32)jiffies;
@@ -139,7 +139,7 @@ static void lvs_link_ask(struct lvs_dest *dest, struct neighbour *n, enum lvs_li
 	}
 	if (link == LVS_LINK_FAILED)
 		neigh_event_send(n, NULL);
-	/* One question may have been lost. */
+	/* Wait a second before reporting a failure: one probe may have been lost. */
 	if (link == LVS_LINK_FAILED || asked >= HZ)
 		lvs_dest_failed(dest, LVS_UNREACHABLE);
 }
@@ -181,7 +181,7 @@ u32 lvs_dst_cookie(struct dst_entry *dst, u16 af)
 	return 0;
 }
 
-/* Ask again, and remember the answer unless its device is going down. */
+/* Looks the route up, and caches it unless its device is going down. */
 struct dst_entry *lvs_route_ask(struct lvs_dest *dest, union nf_inet_addr *saddr)
 {
 	union nf_inet_addr own = {};
@@ -197,7 +197,7 @@ struct dst_entry *lvs_route_ask(struct lvs_dest *dest, union nf_inet_addr *saddr
 		*saddr = own;
 	rt = kmalloc(sizeof(*rt), GFP_ATOMIC);
 	if (!rt) {
-		/* Nothing holds it for us; RCU keeps it for this packet. */
+		/* The route cannot be cached.  RCU keeps it valid for this packet. */
 		dst_release(dst);
 		return dst;
 	}
@@ -206,8 +206,8 @@ struct dst_entry *lvs_route_ask(struct lvs_dest *dest, union nf_inet_addr *saddr
 	rt->mtu = dst_mtu(dst);
 	rt->saddr = own;
 	lvs_route_swap(dest, rt);
-	/* The device may have gone down, or the dest out of its service, before
-	 * the route was there to be forgotten. */
+	/* The device may have gone down, or the dest may have been removed, before the route was
+	 * cached. */
 	smp_mb();
 	if (unlikely(!netif_running(dst->dev) ||
 		     !(READ_ONCE(dest->server.flags) & LVS_SERVER_AVAILABLE)))
@@ -216,9 +216,9 @@ struct dst_entry *lvs_route_ask(struct lvs_dest *dest, union nf_inet_addr *saddr
 }
 
 /*
- * A device must not wait for a server without traffic to let go of it.  Routes
- * that are stale go too: what IPv6 has already taken off the device may still
- * hold it by where it was made from.
+ * Drops the cached routes through @dev, or an idle server would keep the device from being
+ * unregistered.  Also drops stale routes: a route that IPv6 has detached from the device may still
+ * hold it through its parent route.
  */
 static void lvs_forget_device(struct lvs_netns *ns, const struct net_device *dev)
 {

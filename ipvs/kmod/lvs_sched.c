@@ -55,7 +55,7 @@ static void lvs_node_free(struct lvs_server *s, unsigned int slot)
 	kfree(node);
 }
 
-/* Must be called when nobody can pick from @inst any more. */
+/* Must be called when no CPU can pick from @inst any more. */
 static void lvs_inst_end(struct lvs_sched_inst *inst)
 {
 	struct lvs_server *s;
@@ -108,8 +108,8 @@ int lvs_sched_bind(struct lvs_pool *pool, const struct lvs_sched_ops *ops)
 			return err;
 	}
 	rcu_assign_pointer(pool->inst, inst);
-	/* After this nobody picks from the old one, and every count that moved
-	 * without the new one hearing of it is visible here. */
+	/* After the grace period, no CPU picks from the old instance, and all changes of counts
+	 * that the new one has missed are visible here. */
 	if (old || !list_empty(&pool->servers))
 		synchronize_rcu();
 	if (inst && ops->counts_changed) {

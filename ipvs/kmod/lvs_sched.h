@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The scheduler interface: pure core, no packet and no namespace in sight.
+ * The scheduler interface.  It is part of the pure core, and knows neither packets nor namespaces.
  *
  * A pool is the scheduling view of a service, a server that of a destination;
  * an instance is one scheduler at work on one pool.  When the scheduler of a
@@ -16,9 +16,9 @@
  * A scheduler that keeps an ordered structure locks it with inst->lock (bh is
  * off already in pick and counts_changed; the sleepable calls use _bh).
  *
- * counts_changed must be idempotent: it reads the counters and puts the server
- * where it belongs.  After an instance is published it is called once for every
- * server, since counts may have moved while start ran.
+ * counts_changed must be idempotent: it reads the counters and updates the server's position.
+ * After an instance is published it is called once for every server, since counts may have changed
+ * while start ran.
  */
 #ifndef LVS_SCHED_H
 #define LVS_SCHED_H
@@ -58,26 +58,25 @@ struct lvs_pool {
 	struct list_head servers;	/* newest first */
 	u32 n_servers;
 	u32 flags;			/* IP_VS_SVC_F_*; READ_ONCE */
-	u32 removals;			/* of servers, so far; READ_ONCE */
+	u32 removals;			/* number of servers removed so far; READ_ONCE */
 	u16 af;
 	struct lvs_sched_inst __rcu *inst;	/* NULL: scheduler "none" */
 	const struct lvs_sched_env *env;
 };
 
-/* The new connection a server is wanted for. */
+/* The new connection that needs a server. */
 struct lvs_pick {
 	u16 af;
 	u16 proto;
 	__be16 sport, dport;		/* client's and virtual; 0 without ports */
-	union nf_inet_addr saddr, daddr;/* client and virtual address; persistent:
-					 * @saddr is masked already */
+	union nf_inet_addr saddr, daddr;/* client and virtual address */
 	u32 flags;			/* LVS_PICK_* */
 	unsigned long now;		/* jiffies */
 };
 
 enum {
-	/* From what an ICMP error quotes; the ends are turned round already, so
-	 * that saddr is the client as ever. */
+	/* From the packet quoted in an ICMP error.  The ends are already swapped, so saddr is the
+	 * client. */
 	LVS_PICK_INVERSE = 1U << 0,
 	LVS_PICK_TEMPLATE = 1U << 1,	/* for a persistence template */
 };
@@ -93,10 +92,11 @@ struct lvs_sched_ops {
 	void (*stop)(struct lvs_sched_inst *inst);
 	/* @s is in the list already.  An error takes it out again. */
 	int (*server_added)(struct lvs_sched_inst *inst, struct lvs_server *s);
-	/* @s has left the list and is still AVAILABLE, but not for long; picks may
-	 * see it for a grace period, its node is freed after that. */
+	/* @s has left the list, and loses AVAILABLE after this call.  Picks may see it for an RCU
+	 * grace period; then its node is freed. */
 	void (*server_removed)(struct lvs_sched_inst *inst, struct lvs_server *s);
-	/* Weight or OVERLOAD by edit; the service's flags (then @s is NULL). */
+	/* An edit has changed the weight or OVERLOAD of @s, or, if @s is NULL, the service's
+	 * flags. */
 	void (*server_edited)(struct lvs_sched_inst *inst, struct lvs_server *s);
 	void (*counts_changed)(struct lvs_sched_inst *inst, struct lvs_server *s);
 	struct lvs_server *(*pick)(struct lvs_sched_inst *inst, const struct lvs_pick *p);
@@ -123,7 +123,7 @@ static inline void *lvs_sched_priv(struct lvs_sched_inst *inst)
 static inline void *lvs_sched_node(const struct lvs_sched_inst *inst,
 				   const struct lvs_server *s)
 {
-	/* Published by lvs_node_alloc(); NULL between a server's arrival and that. */
+	/* Published by lvs_node_alloc().  NULL for a new server until then. */
 	return smp_load_acquire(&s->node[inst->slot]);
 }
 
@@ -161,17 +161,15 @@ static __always_inline bool lvs_load_less(u64 a, u32 wa, u64 b, u32 wb)
 /* NULL when there is none of that name. */
 const struct lvs_sched_ops *lvs_sched_find(const char *name);
 
-/* For the pool's owner; Must be called with the namespace's mutex held.  In
- * lvs_sched.c.  A bind with NULL leaves the pool without a scheduler; when it
- * fails the old one goes on. */
+/* For the pool's owner.  Must be called with the namespace's mutex held.  A bind with NULL leaves
+ * the pool without a scheduler.  If a bind fails, the old scheduler stays. */
 int lvs_sched_bind(struct lvs_pool *pool, const struct lvs_sched_ops *ops);
 int lvs_sched_server_added(struct lvs_pool *pool, struct lvs_server *s);
 void lvs_sched_server_removed(struct lvs_pool *pool, struct lvs_server *s);
 /* After a grace period since the removal (or before @s was ever in a list). */
 void lvs_sched_server_free(struct lvs_server *s);
-/* The service goes away: nobody picks any more, its servers are not told one by
- * one; what is returned goes to lvs_sched_end() after a grace period (anywhere
- * sleepable, without the mutex). */
+/* Stops all picks when the service is removed; server_removed is not called.  After an RCU grace
+ * period, pass the result to lvs_sched_end(), which may sleep and needs no mutex. */
 struct lvs_sched_inst *lvs_sched_detach(struct lvs_pool *pool);
 void lvs_sched_end(struct lvs_sched_inst *inst);
 void lvs_sched_edited(struct lvs_pool *pool, struct lvs_server *s);
@@ -179,12 +177,12 @@ void lvs_sched_tick(struct lvs_pool *pool, unsigned long now);
 u32 lvs_sched_checksum(struct lvs_pool *pool);	/* 0: the scheduler has none */
 const char *lvs_sched_name(const struct lvs_pool *pool);
 
-/* Once more, while servers went since there were @removals. */
+/* Repeats the pick as long as pool->removals keeps changing from @removals. */
 struct lvs_server *lvs_sched_pick_again(struct lvs_pool *pool, const struct lvs_pick *p,
 					u32 removals);
 
-/* A pick may find one that was there when it began to look and is not any more,
- * though others have come long since: NULL only counts if nobody went meanwhile. */
+/* A pick can fail because the server that it found was removed meanwhile, although other servers
+ * exist.  So NULL is final only if no server was removed during the pick. */
 static inline struct lvs_server *lvs_sched_pick(struct lvs_pool *pool,
 						const struct lvs_pick *p)
 {
@@ -206,7 +204,7 @@ bool lvs_was_tried(const struct lvs_tried *tried, const struct lvs_server *s);
  * Called as pick is. */
 struct lvs_server *lvs_sched_other(struct lvs_pool *pool, const struct lvs_pick *p,
 				   const struct lvs_tried *tried);
-/* Is there one? */
+/* Would lvs_sched_other() find a server? */
 bool lvs_sched_has_other(const struct lvs_pool *pool, const struct lvs_tried *tried);
 
 /* Must be called under rcu_read_lock() with bh disabled, after the atomics of

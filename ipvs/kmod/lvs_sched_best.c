@@ -4,14 +4,14 @@
 enum { LVS_BEST_TRIES = 8 };
 
 /*
- * Behind the seats: a bit each: noted; then a load each, then the matches.  Match
- * 1 is the final, match i is between the winners of 2i and 2i + 1, from cap / 2
- * on between seats 2i - cap and 2i - cap + 1.  A match knows its loser, and 0 has
- * lost to nobody: so every seat is in exactly one of those on its way up, and an
- * outcome that stays need not be written.
+ * Layout behind the seats: a bitmap of noted seats, a load for each seat, and the matches.  Match 1
+ * is the final.  Match i is between the winners of matches 2i and 2i + 1; from cap / 2 on, it is
+ * between seats 2i - cap and 2i - cap + 1.  A match stores its loser, and entry 0 stores the
+ * champion.  So every seat is stored in exactly one entry on its path to the root, and an unchanged
+ * result needs no write.
  */
 
-/* More than a bit, so that four seats have a word. */
+/* One bit would do, but with two bytes the minimum of four seats fills a word. */
 enum { LVS_BEST_NOTE_BYTES = 2 };
 enum { LVS_BEST_PER_SEAT =
 	LVS_BEST_NOTE_BYTES + sizeof(struct lvs_load) + sizeof(u64) + sizeof(u32) };
@@ -38,9 +38,9 @@ static struct lvs_seats *lvs_best_seats_held(struct lvs_sched_inst *inst)
 	return rcu_dereference_protected(best->seats, 1);
 }
 
-/* -------- who beats whom */
+/* -------- comparing seats */
 
-/* Seat @a or @b; a draw is the newer one's. */
+/* Does seat @a beat seat @b?  In a draw, the newer server wins. */
 static bool lvs_seat_beats(const struct lvs_load *load, u32 a, u32 b)
 {
 	const struct lvs_load *l = &load[a], *r = &load[b];
@@ -50,21 +50,20 @@ static bool lvs_seat_beats(const struct lvs_load *load, u32 a, u32 b)
 	return a > b && !lvs_load_less(r->load, r->weight, l->load, l->weight);
 }
 
-/* More than a key has room for; then nobody looks at keys. */
+/* Is the load too large for a key?  Then keys are not used. */
 static inline bool lvs_load_wide(const struct lvs_load *l)
 {
 	return (l->load | (u64)l->weight << 16) > U32_MAX;
 }
 
-/* The load for the weight in units of 2^-32, rounded down, which is as good as
- * the fraction: with weights below 2^16, two that differ do so by more than that. */
+/* Load per weight in units of 2^-32, rounded down.  Keys compare like the exact fractions: with
+ * weights below 2^16, two different fractions differ by more than one unit. */
 static inline u64 lvs_load_key(const struct lvs_load *l)
 {
 	return likely(l->weight) ? div_u64(l->load << 32, l->weight) : U64_MAX - 1;
 }
 
-/* -------- the matches; called with inst->lock held, as everything up to
- * lvs_best_noted() */
+/* -------- the matches; all functions up to lvs_best_noted() need inst->lock */
 
 /* @seat has lost match @at, which is between @half seats and the next @half.
  * A seat from the other side wins the match if its key is below the bar. */
@@ -82,9 +81,9 @@ static inline void lvs_best_crown(struct lvs_best *best, const struct lvs_seats 
 }
 
 /*
- * The champion is worse off: all the way up, whoever beats the one who comes up
- * goes on instead.  Every connection pays this as many times as the servers can
- * be halved, so it looks at one number for each.  Nobody gets over the bar of 0.
+ * The champion's load has grown: replays its matches up to the root, and the winner of each moves
+ * on.  Every new connection costs log2(seats) of these steps, so a step compares only one number.
+ * The bar of entry 0 is 0, which ends the loop.
  */
 static noinline void lvs_best_yield(struct lvs_best *best, const struct lvs_seats *t, u32 seat)
 {
@@ -109,7 +108,7 @@ static noinline void lvs_best_yield(struct lvs_best *best, const struct lvs_seat
 	lvs_best_crown(best, t, seat);
 }
 
-/* @seat is worse off, champion or not: the same up to the match it had lost. */
+/* The load of any @seat has grown: replays its matches up to the one that it had lost. */
 static noinline void lvs_best_sink(struct lvs_best *best, const struct lvs_seats *t, u32 seat)
 {
 	const struct lvs_matches m = best->match;
@@ -193,8 +192,8 @@ static void lvs_best_noted(struct lvs_best *best, struct lvs_seats *t)
 	}
 }
 
-/* After the lock was let go: what was noted meanwhile is ours to play, unless
- * somebody else has the lock, who then looks after this too. */
+/* Called after unlocking: plays the seats that were noted meanwhile.  If another CPU has the lock,
+ * that CPU plays them. */
 static noinline void lvs_best_rest(struct lvs_sched_inst *inst)
 {
 	struct lvs_best *best = lvs_sched_priv(inst);
@@ -204,7 +203,8 @@ static noinline void lvs_best_rest(struct lvs_sched_inst *inst)
 			return;
 		lvs_best_noted(best, lvs_best_seats_held(inst));
 		spin_unlock(&inst->lock);
-		/* Unlocked before looking: who notes after this finds it free. */
+		/* Unlock before reading postponed: a CPU that notes a seat later finds the lock
+		 * free. */
 		smp_mb();
 	} while (READ_ONCE(best->postponed));
 }
@@ -218,8 +218,8 @@ static __always_inline void lvs_best_finish(struct lvs_sched_inst *inst)
 		lvs_best_rest(inst);
 }
 
-/* A new array may come while we note; it is filled from the counters after it
- * was published, so what matters is a note on one that stays. */
+/* Notes the seat of @s for the CPU that has the lock.  Repeats that if the array was replaced
+ * meanwhile.  An array that is published later is filled from the counters, and needs no note. */
 static noinline void lvs_best_note(struct lvs_sched_inst *inst, const struct lvs_server *s)
 {
 	struct lvs_best *best = lvs_sched_priv(inst);
@@ -244,7 +244,7 @@ void lvs_best_counts(struct lvs_sched_inst *inst, struct lvs_server *s)
 	struct lvs_seats *t;
 	u32 seat;
 
-	/* Between the change that brought us here and the reads. */
+	/* Orders the caller's change of the counters before the reads below. */
 	smp_mb__after_atomic();
 	if (!spin_trylock(&inst->lock)) {
 		lvs_best_note(inst, s);
@@ -258,7 +258,8 @@ void lvs_best_counts(struct lvs_sched_inst *inst, struct lvs_server *s)
 	lvs_best_finish(inst);
 }
 
-/* The champion is at its threshold or leaving and nobody said so yet. */
+/* The champion has reached its threshold or is being removed, and the tournament is not updated
+ * yet. */
 static noinline struct lvs_server *lvs_best_again(struct lvs_sched_inst *inst)
 {
 	struct lvs_best *best = lvs_sched_priv(inst);
@@ -305,7 +306,7 @@ static void lvs_best_end(struct lvs_sched_inst *inst) __releases(&inst->lock)
 	local_bh_enable();
 }
 
-/* Every seat's load from the counters as they are. */
+/* Computes the load of every seat from the current counters. */
 static void lvs_best_enter(struct lvs_best *best, const struct lvs_seats *t)
 {
 	struct lvs_load *load = best->match.load;
@@ -320,7 +321,8 @@ static void lvs_best_enter(struct lvs_best *best, const struct lvs_seats *t)
 	WRITE_ONCE(best->roomy, roomy);
 }
 
-/* All matches: first who wins each, then, from the final down, the other one. */
+/* Plays all matches: first computes the winners, then replaces them with the losers, from the final
+ * down. */
 static void lvs_best_season(struct lvs_best *best, const struct lvs_seats *t)
 {
 	const struct lvs_matches m = lvs_best_matches(t);

@@ -30,15 +30,15 @@ struct lvs_load {
 	u32 roomy;			/* 1: counted in lvs_best.roomy */
 };
 
-/* Loses against everybody; an empty seat, a server that must not be picked. */
+/* Loses every match.  For an empty seat, or a server that must not be picked. */
 #define LVS_LOAD_NONE ((struct lvs_load){ .load = 1 })
 
 typedef struct lvs_load (*lvs_load_fn)(const struct lvs_server *s);
 
 /* Behind the seats of lvs_best.seats. */
 struct lvs_matches {
-	struct lvs_load *load;		/* of each seat */
-	u64 *bar;			/* the least key that loses, too, in each match */
+	struct lvs_load *load;		/* one for each seat */
+	u64 *bar;			/* for each match, the smallest key that loses it */
 	u32 *loser;			/* seat */
 };
 
@@ -46,11 +46,11 @@ struct lvs_matches {
 struct lvs_best {
 	struct lvs_seats __rcu *seats;
 	lvs_load_fn load;
-	struct lvs_server *champion;	/* READ_ONCE; NULL: nobody eligible */
+	struct lvs_server *champion;	/* READ_ONCE; NULL: no server is eligible */
 	u32 roomy;			/* READ_ONCE */
 	u32 postponed;			/* some seats are noted */
-	bool wide;			/* there are loads that a bar cannot tell apart */
-	struct lvs_matches match;	/* with the lock held, as wide */
+	bool wide;			/* some load is too large for a key */
+	struct lvs_matches match;	/* inst->lock protects this and @wide */
 };
 
 int lvs_best_start(struct lvs_sched_inst *inst, lvs_load_fn load);
@@ -61,14 +61,15 @@ void lvs_best_edited(struct lvs_sched_inst *inst, struct lvs_server *s);
 void lvs_best_counts(struct lvs_sched_inst *inst, struct lvs_server *s);
 struct lvs_server *lvs_best_pick(struct lvs_sched_inst *inst, const struct lvs_pick *p);
 
-/* Half of its weight is more than its active connections, and it is below its upper threshold. */
+/* Does @s have fewer active connections than half its weight, and is it below its upper
+ * threshold? */
 static inline u32 lvs_server_roomy(const struct lvs_server *s)
 {
 	return (s64)atomic_read(&s->active) * 2 < READ_ONCE(s->weight) &&
 	       !(READ_ONCE(s->flags) & LVS_SERVER_OVERLOAD);
 }
 
-/* wlc, which is also what the caches fall back to. */
+/* The load for wlc.  lblc and lblcr use it after a cache miss. */
 static inline struct lvs_load lvs_load_wlc(const struct lvs_server *s)
 {
 	struct lvs_load l = LVS_LOAD_NONE;

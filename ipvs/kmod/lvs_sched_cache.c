@@ -45,7 +45,7 @@ struct lvs_entry *lvs_cache_find(struct lvs_cache *c, const struct lvs_pick *p, 
 	return NULL;
 }
 
-/* The one with @tag, or an empty one, or the one idle for longest. */
+/* The entry to overwrite: the one with @tag, an empty one, or the least recently used. */
 static struct lvs_entry *lvs_cache_victim(struct lvs_cache *c, u32 set, u32 tag, u32 now)
 {
 	struct lvs_entry *e, *victim = NULL;

@@ -43,13 +43,13 @@ struct lvs_local {
 int lvs_local_start(struct lvs_sched_inst *inst, u32 members);
 void lvs_local_stop(struct lvs_sched_inst *inst);
 
-/* Negative when another CPU's clock, read after @now, set @then. */
+/* Negative if another CPU read the clock after @now and stored it in @then. */
 static inline s32 lvs_cache_age(u32 then, u32 now)
 {
 	return (s32)(now - then);
 }
 
-/* wlc, and who is roomy. */
+/* The load for wlc, with @roomy filled in. */
 struct lvs_load lvs_load_local(const struct lvs_server *s);
 
 /* More active connections than its weight, while another has room. */
@@ -67,10 +67,10 @@ static inline struct lvs_server *lvs_local_server(struct lvs_sched_inst *inst, u
 	return id ? lvs_seats_find(rcu_dereference(l->best.seats), id) : NULL;
 }
 
-/* The entry of @p's destination, marked as seen; NULL: none not older than
+/* The entry of @p's destination, marked as seen.  NULL: there is none, or it is older than
  * @expiration. */
 struct lvs_entry *lvs_cache_find(struct lvs_cache *c, const struct lvs_pick *p, int expiration);
-/* @p's destination goes to @id alone.  Bottom halves are off. */
+/* Makes @id the only server for @p's destination.  Bottom halves must be disabled. */
 void lvs_cache_set(struct lvs_cache *c, const struct lvs_pick *p, u32 id);
 void lvs_cache_expire(struct lvs_cache *c, unsigned long now, int expiration);
 

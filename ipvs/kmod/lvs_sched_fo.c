@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Failover: the heaviest, which is the least of one load per weight. */
+/* Failover: the server with the highest weight.  All have load 1, so it has the least load per
+ * weight. */
 #include "lvs_sched_best.h"
 
 static struct lvs_load fo_load(const struct lvs_server *s)

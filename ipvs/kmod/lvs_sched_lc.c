@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Least connections, an active one counting as 256 inactive; weight only says yes or no. */
+/* Least connections.  An active connection counts as 256 inactive ones.  All weights above 0 are
+ * equal. */
 #include "lvs_sched_best.h"
 
 static struct lvs_load lc_load(const struct lvs_server *s)

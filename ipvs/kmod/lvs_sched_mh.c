@@ -44,7 +44,7 @@ struct lvs_mh_node {
 	bool counted;			/* in lvs_mh.eligible */
 };
 
-/* A server's index stays its own while it is in the service. */
+/* A server keeps its index while it is in the service. */
 struct lvs_mh_servers {
 	struct rcu_head rcu;
 	u32 cap;
@@ -56,11 +56,11 @@ struct lvs_mh {
 	u16 *slot;			/* an index each; READ_ONCE */
 	u32 n_slots;
 	u32 eligible;			/* READ_ONCE; under inst->lock */
-	u32 checksum;			/* of the table; 0: not computed yet */
+	u32 checksum;			/* 0: not computed yet */
 	bool stale;			/* no memory for a new table: try again */
 };
 
-/* A server while the table is worked out. */
+/* The state of a server while the table is computed. */
 struct lvs_mh_turn {
 	struct lvs_server *s;
 	u32 share, quota, credit;
@@ -127,7 +127,8 @@ static int mh_turns(struct lvs_sched_inst *inst, struct lvs_mh_turn **out)
 	return (int)i;
 }
 
-/* One slot each, the others by weight; the greatest quota is returned. */
+/* Each server gets one slot, and the other slots are shared by weight.  Returns the greatest
+ * quota. */
 static u32 mh_quotas(const struct lvs_mh *mh, struct lvs_mh_turn *turns, u32 n)
 {
 	u64 sum = 0, spare = mh->n_slots - n;
@@ -168,8 +169,8 @@ static void mh_take(struct lvs_mh_draft *d, struct lvs_mh_turn *turn)
 	turn->next = at;
 }
 
-/* As many rounds as the greatest quota, so that each gives a slot or none; but
- * where one server outweighs thousands, fewer rounds with several. */
+/* Uses as many rounds as the greatest quota, so a server takes at most one slot in a round.  If one
+ * server outweighs thousands of others, there are fewer rounds, with several slots each. */
 static void mh_fill(struct lvs_mh_draft *d, struct lvs_mh_turn *turns, u32 n, u32 most)
 {
 	u32 round, rounds = 1, i;
@@ -225,7 +226,7 @@ static int mh_rebuild(struct lvs_sched_inst *inst)
 	if (n)
 		mh_fill(&d, turns, (u32)n, mh_quotas(mh, turns, (u32)n));
 	for (i = 0; i < mh->n_slots; i++)
-		/* Release: the array has the server by then. */
+		/* Release: a reader that sees the index also sees the server in the array. */
 		if (mh->slot[i] != d.slot[i])
 			smp_store_release(&mh->slot[i], d.slot[i]);
 	mh->stale = false;
@@ -270,8 +271,8 @@ static int mh_index(struct lvs_mh *mh, u32 *index)
 	return 0;
 }
 
-/* Weight or OVERLOAD moved, or it came or goes.  Looks again after writing, as others look at what
- * is written without the lock. */
+/* Updates the number of eligible servers after @s was added, removed or changed.  Checks again after
+ * writing, because mh_counts() reads node->counted without the lock. */
 static void mh_count(struct lvs_sched_inst *inst, struct lvs_server *s)
 {
 	struct lvs_mh *mh = lvs_sched_priv(inst);
@@ -449,7 +450,7 @@ static u32 mh_client_slot(const struct lvs_mh *mh, const struct lvs_pick *p, u32
 	return (u32)(((u64)hash * mh->n_slots) >> 32);
 }
 
-/* Whoever has slot @at; NULL if just nobody. */
+/* The server that has slot @at, or NULL. */
 static struct lvs_server *mh_owner(const struct lvs_mh *mh, u32 at)
 {
 	u32 index = smp_load_acquire(&mh->slot[at]);
@@ -466,7 +467,7 @@ static struct lvs_server *mh_pick(struct lvs_sched_inst *inst, const struct lvs_
 	u32 at = mh_client_slot(mh, p, flags), i;
 	struct lvs_server *s;
 
-	/* Nobody at all: spare us the walk. */
+	/* No server is eligible: do not walk the table. */
 	if (!READ_ONCE(mh->eligible))
 		return NULL;
 	for (i = 0; i < mh->n_slots; i++) {
@@ -487,7 +488,7 @@ const struct lvs_sched_ops lvs_sched_mh = {
 	.name = "mh",
 	.inst_size = sizeof(struct lvs_mh),
 	.node_size = sizeof(struct lvs_mh_node),
-	.wants_active = true,		/* with it, OVERLOAD */
+	.wants_active = true,		/* OVERLOAD changes with the active count */
 	.start = mh_start,
 	.stop = mh_stop,
 	.server_added = mh_added,

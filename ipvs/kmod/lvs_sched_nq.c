@@ -9,7 +9,7 @@ static struct lvs_load nq_load(const struct lvs_server *s)
 	if (!lvs_server_eligible(s))
 		return l;
 	l.load = lvs_server_active_load(s);
-	/* No load at all beats every other and draws with its like. */
+	/* An idle server beats every busy one, and draws with other idle ones. */
 	l.weight = l.load ? (u32)READ_ONCE(s->weight) : 1;
 	l.load += l.load != 0;
 	return l;

@@ -8,7 +8,7 @@
 #include "lvs_hash.h"
 #include "lvs_sched_best.h"
 
-enum { LVS_OTHER_SCAN = 256 };		/* the newest ones */
+enum { LVS_OTHER_SCAN = 256 };		/* only this many of the newest servers are scanned */
 
 /* 65,536 times the logarithm of @n to base 2, nearly. */
 static u32 lvs_log2(u32 n)
@@ -18,7 +18,7 @@ static u32 lvs_log2(u32 n)
 	return bit << 16 | ((n << (31 - bit)) & 0x7fffffff) >> 15;
 }
 
-/* Rendezvous hashing: the greatest hash wins, and its share is that of its weight. */
+/* Weighted rendezvous hashing: the greatest hash wins, and a server's share follows its weight. */
 static struct lvs_load lvs_load_hash(const struct lvs_server *s, u16 af, const union nf_inet_addr *end)
 {
 	const struct lvs_hash_key key = {};
@@ -44,7 +44,7 @@ bool lvs_was_tried(const struct lvs_tried *tried, const struct lvs_server *s)
 	return false;
 }
 
-/* Would the scheduler, if it has a measure, give it anything? */
+/* Can @s take the connection?  A scheduler that compares loads must accept it, too. */
 static bool lvs_is_other(struct lvs_sched_inst *inst, const struct lvs_tried *tried,
 			 const struct lvs_server *s)
 {

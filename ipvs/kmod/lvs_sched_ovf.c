@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Overflow: the heaviest that does not have more active connections than its weight. */
+/* Overflow: the server with the highest weight that has no more active connections than its
+ * weight. */
 #include "lvs_sched_best.h"
 
 static struct lvs_load ovf_load(const struct lvs_server *s)

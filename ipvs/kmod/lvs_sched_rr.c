@@ -42,7 +42,7 @@ static int rr_added(struct lvs_sched_inst *inst, struct lvs_server *s)
 	struct lvs_server *last = rr_newer(lvs_tree_seats_held(inst), was);
 	int err = lvs_tree_added(inst, s);
 
-	/* It may sit elsewhere now. */
+	/* The last server may have another seat now. */
 	if (!err)
 		cmpxchg(&rr->last, was, last ? lvs_seat_of(inst, last) : LVS_NO_SEAT);
 	return err;
@@ -86,7 +86,7 @@ static struct lvs_server *rr_pick(struct lvs_sched_inst *inst, const struct lvs_
 			seat = lvs_tree_below(t, LVS_NO_SEAT, 1);
 		if (seat == LVS_NO_SEAT)
 			return NULL;
-		/* Lost to other CPUs again and again: share their server. */
+		/* On the last try, accept the server even if another CPU has taken it, too. */
 		if (cmpxchg(&rr->last, last, seat) != last && tries < LVS_RR_TRIES - 1)
 			continue;
 		s = READ_ONCE(t->at[seat]);
@@ -100,7 +100,7 @@ const struct lvs_sched_ops lvs_sched_rr = {
 	.name = "rr",
 	.inst_size = sizeof(struct lvs_rr),
 	.node_size = sizeof(struct lvs_seat),
-	.wants_active = true,		/* with it, OVERLOAD */
+	.wants_active = true,		/* OVERLOAD changes with the active count */
 	.start = rr_start,
 	.stop = lvs_tree_stop,
 	.server_added = rr_added,

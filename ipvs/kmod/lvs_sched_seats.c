@@ -32,7 +32,7 @@ static void lvs_seat_set(struct lvs_sched_inst *inst, const struct lvs_server *s
 {
 	struct lvs_seat *seat = lvs_sched_node(inst, s);
 
-	/* None: memory ran out when it came. */
+	/* NULL: the allocation failed when the server was added. */
 	if (seat)
 		WRITE_ONCE(seat->no, no);
 }

@@ -25,8 +25,8 @@ struct lvs_seats {
 	struct rcu_head rcu;
 	u32 cap;			/* a power of two */
 	u32 end;			/* the first seat never given */
-	u32 *id;			/* server->id, also of those who left; ascending */
-	struct lvs_server *at[];	/* NULL: left; READ_ONCE */
+	u32 *id;			/* server->id, also of removed servers; ascending */
+	struct lvs_server *at[];	/* NULL: removed; READ_ONCE */
 };
 
 static inline void *lvs_seats_extra(const struct lvs_seats *t)
@@ -42,14 +42,14 @@ static inline u32 lvs_seat_of(const struct lvs_sched_inst *inst, const struct lv
 	return seat ? READ_ONCE(seat->no) - 1 : LVS_NO_SEAT;
 }
 
-/* The pool's servers in a new array, with room for more; NULL without memory.
- * Nobody's node says so yet. */
+/* Puts the pool's servers into a new array, with room for more; NULL without memory.  Their nodes
+ * are not updated yet. */
 struct lvs_seats *lvs_seats_make(const struct lvs_pool *pool, size_t extra_per_seat);
-/* Tell the servers where they sit now. */
+/* Stores each server's seat in its node. */
 void lvs_seats_tell(struct lvs_sched_inst *inst, const struct lvs_seats *t);
 /* Is there no seat left, or far too many of them? */
 bool lvs_seats_unfit(const struct lvs_seats *t, const struct lvs_pool *pool);
-/* The next one; it must fit. */
+/* Gives @s the next seat.  There must be a free one. */
 u32 lvs_seats_give(struct lvs_sched_inst *inst, struct lvs_seats *t, struct lvs_server *s);
 /* Returns the seat that got free. */
 u32 lvs_seats_leave(struct lvs_sched_inst *inst, struct lvs_seats *t, struct lvs_server *s);

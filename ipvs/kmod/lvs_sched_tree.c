@@ -32,8 +32,8 @@ static u64 lvs_tree_worth(const struct lvs_tree *tree, const struct lvs_seats *t
 	return s ? tree->value(s) : 0;
 }
 
-/* Must be called with inst->lock held.  Looks again after writing: somebody may
- * have changed the flags and found that the old value suited them. */
+/* Must be called with inst->lock held.  Checks again after writing: another CPU may have changed
+ * the flags and skipped its update, because the old value matched. */
 static void lvs_tree_settle(const struct lvs_tree *tree, struct lvs_seats *t, u32 seat)
 {
 	u64 *leaf = &lvs_tree_nodes(t)[t->cap + seat];
@@ -149,7 +149,8 @@ void lvs_tree_refresh(struct lvs_sched_inst *inst, struct lvs_server *s)
 	spin_unlock_bh(&inst->lock);
 }
 
-/* The highest leaf below node @i; 0 if somebody just took it away. */
+/* The highest leaf under node @i with a value of at least @least.  0 if another CPU has just
+ * lowered it. */
 static u32 lvs_tree_descend(const u64 *v, u32 cap, u32 i, u64 least)
 {
 	while (i < cap) {

@@ -31,11 +31,11 @@ int lvs_tree_start(struct lvs_sched_inst *inst, enum lvs_tree_kind kind, lvs_val
 void lvs_tree_stop(struct lvs_sched_inst *inst);
 int lvs_tree_added(struct lvs_sched_inst *inst, struct lvs_server *s);
 void lvs_tree_removed(struct lvs_sched_inst *inst, struct lvs_server *s);
-/* Put @s' value right, whatever it was. */
+/* Recomputes the value of @s. */
 void lvs_tree_refresh(struct lvs_sched_inst *inst, struct lvs_server *s);
 
-/* Node 1 is the root, the children of i are 2i and 2i + 1, leaves start at cap.
- * In 0 is what no value has exceeded since the array was made. */
+/* Node 1 is the root, the children of i are 2i and 2i + 1, leaves start at cap.  Node 0 holds the
+ * greatest value that any leaf has had in this array. */
 static inline u64 *lvs_tree_nodes(const struct lvs_seats *t)
 {
 	return lvs_seats_extra(t);
@@ -56,14 +56,14 @@ static inline struct lvs_seats *lvs_tree_seats_held(struct lvs_sched_inst *inst)
 	return rcu_dereference_protected(tree->seats, 1);
 }
 
-/* counts_changed: most often nothing did. */
+/* For counts_changed.  Usually the value has not changed, and no lock is taken. */
 static __always_inline void lvs_tree_counts(struct lvs_sched_inst *inst, struct lvs_server *s,
 					    lvs_value_fn value)
 {
 	const struct lvs_seats *t;
 	u32 seat;
 
-	/* Between the change that brought us here and the reads. */
+	/* Orders the caller's change of the counters before the reads below. */
 	smp_mb__after_atomic();
 	t = lvs_tree_seats(inst);
 	seat = lvs_seat_of(inst, s);
@@ -72,8 +72,8 @@ static __always_inline void lvs_tree_counts(struct lvs_sched_inst *inst, struct 
 	lvs_tree_refresh(inst, s);
 }
 
-/* The highest seat below @seat, or at all if @seat is none, worth @least or
- * more; LVS_NO_SEAT without any.  LVS_TREE_MAX only. */
+/* The highest seat below @seat whose value is at least @least, or LVS_NO_SEAT.  If @seat is
+ * LVS_NO_SEAT, all seats are searched.  LVS_TREE_MAX only. */
 u32 lvs_tree_below(const struct lvs_seats *t, u32 seat, u64 least);
 
 #endif

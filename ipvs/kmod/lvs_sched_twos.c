@@ -39,7 +39,7 @@ static u64 twos_random(u64 below)
 	return r - div64_u64(r, below) * below;
 }
 
-/* The seat at @r of the whole. */
+/* The seat at offset @r in the sum of all weights. */
 static u32 twos_at(const struct lvs_seats *t, u64 r)
 {
 	const u64 *v = lvs_tree_nodes(t);
@@ -59,9 +59,9 @@ static u32 twos_at(const struct lvs_seats *t, u64 r)
 }
 
 /*
- * While servers weigh much the same, nearly every seat is as good as another: one
- * of all, which stands with the chance of its weight to the greatest.  A second
- * draw is from all seats again, so the shares are exact.
+ * A shortcut for similar weights (rejection sampling): draws any seat, and accepts it with the
+ * probability weight / greatest weight.  After a rejection the caller draws from the tree, so the
+ * shares are exact.
  */
 static u32 twos_guess(const struct lvs_seats *t, u64 sum)
 {
@@ -69,7 +69,7 @@ static u32 twos_guess(const struct lvs_seats *t, u64 sum)
 	u64 most = READ_ONCE(v[0]), all = most * READ_ONCE(t->end);
 	u32 r, seat;
 
-	/* Nothing yet is no offer either. */
+	/* Give up if there is no weight yet, or if rejections would be frequent. */
 	if (!all || all > U32_MAX || all / 2 > sum)
 		return LVS_NO_SEAT;
 	r = lvs_random_below((u32)all);
@@ -92,7 +92,8 @@ static struct lvs_server *twos_draw(const struct lvs_seats *t)
 	return s && lvs_server_eligible(s) ? s : NULL;
 }
 
-/* Missing only nobody: or a value that climbs just now. */
+/* A draw fails if no server is eligible, or while the tree is being updated.  So try several
+ * times. */
 static struct lvs_server *twos_draw_surely(const struct lvs_seats *t)
 {
 	struct lvs_server *s = NULL;

@@ -16,7 +16,7 @@ struct lvs_wrr {
 	struct lvs_tree tree;
 	atomic64_t at;			/* level << 32 | seat */
 	u32 step;			/* gcd of the weights; READ_ONCE */
-	u32 top;			/* the highest level; 0: all weights are */
+	u32 top;			/* the highest level; 0 if all weights are 0 */
 };
 
 static u64 wrr_value(const struct lvs_server *s)
@@ -41,7 +41,7 @@ static u32 wrr_gcd(u32 a, u32 b)
 	return a;
 }
 
-/* All that count, whether at their threshold or not. */
+/* Computes step and top from all servers, including those at their threshold. */
 static void wrr_measure(struct lvs_sched_inst *inst)
 {
 	struct lvs_wrr *wrr = lvs_sched_priv(inst);
@@ -113,8 +113,8 @@ static void wrr_counts(struct lvs_sched_inst *inst, struct lvs_server *s)
 	lvs_tree_counts(inst, s, wrr_value);
 }
 
-/* The level after @level that somebody eligible, @most being the heaviest,
- * reaches. */
+/* The next level after @level that an eligible server reaches.  @most is the greatest eligible
+ * weight. */
 static u32 wrr_next_level(const struct lvs_wrr *wrr, u32 level, u32 most)
 {
 	u32 step = READ_ONCE(wrr->step), top = READ_ONCE(wrr->top);
@@ -122,11 +122,11 @@ static u32 wrr_next_level(const struct lvs_wrr *wrr, u32 level, u32 most)
 	level = level > step ? level - step : top;
 	if (level > most)
 		level -= (level - most + step - 1) / step * step;
-	/* Nonsense only while weights change under us. */
+	/* The level is out of range only while weights change concurrently. */
 	return level && level <= most ? level : 1;
 }
 
-/* Where the one after @old is; @old itself if nobody is eligible. */
+/* The position after @old, or @old if no server is eligible. */
 static s64 wrr_next(const struct lvs_wrr *wrr, const struct lvs_seats *t, s64 old)
 {
 	u32 level = (u32)((u64)old >> 32), seat;

@@ -8,7 +8,8 @@ enum { LVS_TEMPLATE_TRIES = 3 };
 
 /* ------------------------------------------------------ may it begin a flow -- */
 
-/* 1: yes; 0: it is somebody else's; negative: broken, for nobody. */
+/* 1: the packet may begin a connection.  0: leave it to the stack.  Negative: it is malformed; drop
+ * it. */
 static int lvs_may_begin(const struct lvs_ctx *x)
 {
 	const struct lvs_pkt *pkt = &x->pkt;
@@ -36,7 +37,7 @@ static int lvs_may_begin(const struct lvs_ctx *x)
 	}
 }
 
-/* drop_packet: one in defense.drop_rate goes, before any work. */
+/* drop_packet: drops one in defense.drop_rate of the packets that would begin a connection. */
 static bool lvs_drop_new(struct lvs_netns *ns)
 {
 	u32 rate = READ_ONCE(ns->defense.drop_rate);
@@ -44,7 +45,7 @@ static bool lvs_drop_new(struct lvs_netns *ns)
 	return rate && (u32)(atomic_inc_return(&ns->defense.drop_count) - 1) % rate == 0;
 }
 
-/* -------------------------------------------------------- who gets it: plain -- */
+/* ------------------------------------------------------- without persistence -- */
 
 static void lvs_pick_of(const struct lvs_ctx *x, struct lvs_pick *p)
 {
@@ -62,7 +63,7 @@ static void lvs_pick_of(const struct lvs_ctx *x, struct lvs_pick *p)
 	p->now = jiffies;
 }
 
-/* Another one than @first, which has failed this connection already, or looks dead. */
+/* Replaces @first if it has already failed this connection or looks dead. */
 static noinline struct lvs_server *lvs_choose_other(const struct lvs_ctx *x,
 						    struct lvs_service *svc,
 						    const struct lvs_pick *p,
@@ -117,7 +118,7 @@ static u32 lvs_hash_here(const struct lvs_ctx *x)
 			      x->pkt.sport, x->pkt.daddr.ip6, x->pkt.dport);
 }
 
-/* Where another CPU was faster, its connection has yet to see this packet. */
+/* If another CPU has inserted the connection first, this packet must still update its state. */
 static struct lvs_conn *lvs_publish_here(struct lvs_ctx *x, struct lvs_conn *cp)
 {
 	struct lvs_conn *there = lvs_conn_publish(cp, lvs_hash_here(x));
@@ -126,8 +127,8 @@ static struct lvs_conn *lvs_publish_here(struct lvs_ctx *x, struct lvs_conn *cp)
 	return there;
 }
 
-/* The connection of @x's packet to @dest, its first state set, in the table; or an
- * error.  As everywhere below, NULL: there is no server to give it to. */
+/* Creates the connection of @x's packet to @dest, sets its first state and inserts it; or returns an
+ * error.  In the functions below, NULL means that there is no server. */
 static struct lvs_conn *lvs_begin(struct lvs_ctx *x, struct lvs_service *svc,
 				  struct lvs_dest *dest, __be16 dport, struct lvs_conn *control)
 {
@@ -141,10 +142,10 @@ static struct lvs_conn *lvs_begin(struct lvs_ctx *x, struct lvs_service *svc,
 	};
 	struct lvs_conn *cp;
 
-	/* No hash finds the server of a second chance. */
+	/* After a second chance, other directors cannot find the server by hashing. */
 	if (unlikely(x->moved))
 		s.flags &= ~LVS_CONN_YOUNG;
-	/* UDP has but one state. */
+	/* UDP has only one state. */
 	if (x->pkt.proto == IPPROTO_UDP && !x->quoted)
 		s.timeout = READ_ONCE(x->ns->timeout[LVS_ROW_UDP][LVS_UDP_NORMAL]);
 	cp = lvs_conn_new(x->ns, &s);
@@ -180,7 +181,7 @@ static struct lvs_conn *lvs_schedule_plain(struct lvs_ctx *x, struct lvs_service
 	return lvs_begin(x, svc, lvs_dest_of(s), s->port ?: x->pkt.dport, NULL);
 }
 
-/* --------------------------------------------------- who gets it: persistent -- */
+/* ---------------------------------------------------------- with persistence -- */
 
 void lvs_mask(union nf_inet_addr *to, const union nf_inet_addr *from, u16 af, u32 netmask)
 {
@@ -202,7 +203,8 @@ static bool lvs_template_usable(const struct lvs_ctx *x, const struct lvs_servic
 
 	if (!dest || !(READ_ONCE(dest->server.flags) & LVS_SERVER_AVAILABLE))
 		return false;
-	/* The client's connections stay together, with the server that takes the next one. */
+	/* If the server has failed, replace the template, so that the client's connections move
+	 * together. */
 	if (lvs_retries(ns, svc) && unlikely(x->moved || lvs_dest_is_silent(dest))) {
 		lvs_retry_tried(x, &tried);
 		if (lvs_was_tried(&tried, &dest->server) || lvs_dest_is_silent(dest))
@@ -266,13 +268,13 @@ static struct lvs_conn *lvs_template_get(struct lvs_ctx *x, struct lvs_service *
 	struct lvs_call call;
 	unsigned int tries;
 
-	/* TCP chooses its server before anybody has said anything: by address. */
+	/* With TCP the server is chosen before any data arrives, so persistence goes by address. */
 	if (x->pkt.proto != IPPROTO_UDP)
 		pe = NULL;
 	if (unlikely(pe) && !lvs_call_find(x, pe, &call))
 		return ERR_PTR(-EINVAL);
 
-	/* One that is just being taken down is passed over for a new one. */
+	/* If the template is just being removed, try again with a new one. */
 	for (tries = 0; tries < LVS_TEMPLATE_TRIES; tries++) {
 		lvs_template_spec(x, svc, &spec, &client, &virt);
 		spec.call = pe ? &call : NULL;
@@ -298,14 +300,14 @@ static struct lvs_conn *lvs_schedule_persistent(struct lvs_ctx *x, struct lvs_se
 	if (IS_ERR_OR_NULL(tmpl))
 		return tmpl;
 	dest = tmpl->dest;
-	/* A template for all ports: the server's own port is not in it. */
+	/* A template for all ports does not store the server's port. */
 	dport = x->pkt.dport;
 	if (dport == svc->key.port && dest->server.port)
 		dport = dest->server.port;
 	return lvs_begin(x, svc, dest, dport, tmpl);
 }
 
-/* --------------------------------------------------------- nobody to give to -- */
+/* ----------------------------------------------------------------- no server -- */
 
 static bool lvs_may_bypass(const struct lvs_ctx *x, const struct lvs_service *svc)
 {
@@ -344,7 +346,7 @@ static struct lvs_conn *lvs_leave(struct lvs_ctx *x, struct lvs_service *svc,
 		return NULL;
 	if (lvs_may_bypass(x, svc))
 		return lvs_begin_bypass(x, svc);
-	/* FTP's other ports are somebody else's when no server takes them. */
+	/* Without a server, an FTP service leaves packets for its other ports to the stack. */
 	if (svc->key.port == htons(21) && x->pkt.dport != htons(21)) {
 		*verdict = NF_ACCEPT;
 		return NULL;
@@ -371,14 +373,14 @@ struct lvs_conn *lvs_schedule(struct lvs_ctx *x, unsigned int *verdict)
 		*verdict = NF_DROP;
 		return NULL;
 	}
-	/* Data connections an FTP client's server opened are never scheduled. */
+	/* Do not schedule a data connection that an FTP server has opened from port 20. */
 	if (x->pkt.sport == htons(20) && svc->key.port == htons(21))
 		return NULL;
 	if (READ_ONCE(svc->flags) & IP_VS_SVC_F_PERSISTENT)
 		cp = lvs_schedule_persistent(x, svc);
 	else
 		cp = lvs_schedule_plain(x, svc);
-	/* There is a server: the client hears nothing and tries again. */
+	/* A server exists, so drop the packet without an ICMP error.  The client will try again. */
 	if (IS_ERR(cp)) {
 		*verdict = NF_DROP;
 		return NULL;

@@ -4,7 +4,7 @@
 enum { LVS_OPT_END, LVS_OPT_NOP, LVS_OPT_MSS, LVS_OPT_SCALE, LVS_OPT_SACK_OK, LVS_OPT_SACK, LVS_OPT_TS = 8 };
 enum { LVS_AT_SEQ = 4, LVS_AT_ACK = 8, LVS_AT_SIZE = 12, LVS_AT_WINDOW = 14, LVS_AT_SUM = 16 };
 
-/* The length of the next option from *@at on, which moves to its beginning.  0: there is none. */
+/* Moves *@at to the next option, and returns its length.  0: there is none. */
 static __always_inline u32 lvs_option(const u8 *tcp, u32 size, u32 *at)
 {
 	while (*at < size && tcp[*at] == LVS_OPT_NOP)
@@ -109,8 +109,8 @@ bool lvs_shift_get(struct lvs_shift *s, const u8 *from)
 	return s->down >= -LVS_SCALE_MAX && s->down <= LVS_SCALE_MAX && s->up <= LVS_SCALE_MAX;
 }
 
-/* Adds @by to the number at @at, and returns the change of the sum (RFC 1624).  An option may
- * begin at an odd place. */
+/* Adds @by to the number at @at, and returns the change of the checksum (RFC 1624).  An option may
+ * begin at an odd offset. */
 static __always_inline u64 lvs_shift_number(u8 *tcp, u32 at, u32 by)
 {
 	u32 old = lvs_get32(tcp + at);
@@ -148,7 +148,7 @@ void lvs_shift_header(const struct lvs_shift *s, u8 *tcp, u32 size, bool reply, 
 	int window = reply ? s->down : s->up;
 	u64 sum;
 
-	/* The client's SYN and its reset name nothing of the server's. */
+	/* Without ACK, a segment of the client has none of the server's numbers. */
 	if (!reply && !(tcp[LVS_TCP_FLAGS] & LVS_TCP_ACK))
 		return;
 	sum = reply ? lvs_shift_number(tcp, LVS_AT_SEQ, s->seq) : lvs_shift_number(tcp, LVS_AT_ACK, -s->seq);

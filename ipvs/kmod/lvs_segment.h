@@ -44,12 +44,12 @@ u32 lvs_segment_write(u8 *to, const struct lvs_segment *s);
 
 struct lvs_shift {
 	u32 seq, ts;
-	u32 isn;			/* the client's: it tells this connection from a later one */
+	u32 isn;			/* the client's; it distinguishes this connection from a later one */
 	s8 down;			/* -LVS_SCALE_MAX to LVS_SCALE_MAX */
 	u8 up;				/* not 0 if the server does not scale windows */
 };
 
-enum { LVS_SHIFT_SIZE = 16 };		/* as directors tell it */
+enum { LVS_SHIFT_SIZE = 16 };		/* octets in a sync record */
 void lvs_shift_put(u8 *to, const struct lvs_shift *s);
 /* False: it is out of range. */
 bool lvs_shift_get(struct lvs_shift *s, const u8 *from);
@@ -59,8 +59,8 @@ static inline bool lvs_shift_same(const struct lvs_shift *a, const struct lvs_sh
 	return a->seq == b->seq && a->ts == b->ts && a->isn == b->isn && a->down == b->down && a->up == b->up;
 }
 
-/* @tcp has a header of @size octets, at least LVS_TCP_HEADER.  @sums: its checksum is complete,
- * and must follow. */
+/* @tcp has a header of @size octets, at least LVS_TCP_HEADER.  @sums: its checksum is complete, and
+ * must be updated. */
 void lvs_shift_header(const struct lvs_shift *s, u8 *tcp, u32 size, bool reply, bool sums);
 
 #endif

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Services: the table packets look in, and what configuration does to it. */
+/* Services: the lookup for packets, and the functions that add, edit and remove services. */
 #include <linux/module.h>
 
 #include "lvs_private.h"
@@ -116,8 +116,8 @@ static void lvs_svc_count_kind(struct lvs_netns *ns, const struct lvs_svc_key *k
 		WRITE_ONCE(ns->n_ftp, ns->n_ftp + by);
 }
 
-/* The scheduler and the persistence engine asked for; checks what stock checks, in its order.
- * The caller gives *@pe back if this succeeds. */
+/* Looks up the scheduler and the persistence engine.  Makes the same checks as stock IPVS, in the
+ * same order.  On success, the caller must release *@pe. */
 static int lvs_svc_check(u16 af, const struct lvs_svc_cfg *cfg,
 			 const struct lvs_sched_ops **ops, const struct lvs_pe **pe)
 {
@@ -163,7 +163,8 @@ const char *lvs_service_pe(const struct lvs_service *svc)
 	return pe ? pe->name : "";
 }
 
-/* Takes over the reference to @pe.  Its module waits for packets before it goes. */
+/* Takes over the reference to @pe.  lvs_pe_unregister() waits for packets that use the old
+ * engine. */
 static void lvs_svc_set_pe(struct lvs_service *svc, const struct lvs_pe *pe)
 {
 	const struct lvs_pe *old = lvs_svc_pe(svc);
@@ -241,7 +242,7 @@ bool lvs_any_mixed(struct lvs_netns *ns)
 
 static int lvs_chances_begin(struct lvs_netns *ns)
 {
-	/* For 2,048 openings, and an eighth of that in a container. */
+	/* Room for 2,048 SYNs, or 256 in other namespaces than the initial one. */
 	if (!ns->chances)
 		ns->chances = lvs_chances_make(net_eq(ns->net, &init_net) ? 512 : 64);
 	return ns->chances ? 0 : -ENOMEM;
@@ -285,7 +286,7 @@ int lvs_service_add(struct lvs_netns *ns, const struct lvs_svc_key *key,
 	err = lvs_svc_check(key->af, cfg, &ops, &pe);
 	if (err)
 		return err;
-	/* lvs_service_del() gives it back: rmmod is refused while there is a service. */
+	/* rmmod is refused while there is a service.  lvs_service_del() drops this reference. */
 	if (!try_module_get(THIS_MODULE)) {
 		lvs_pe_put(pe);
 		return -ENOPROTOOPT;

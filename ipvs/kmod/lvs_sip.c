@@ -15,7 +15,8 @@ static bool lvs_is_blank(char c)
 	return c == ' ' || c == '\t';
 }
 
-/* Behind "Call-ID:" or its short form "i:", in any case; 0: it is another header. */
+/* The offset of the value after "Call-ID:" or its short form "i:", ignoring case.  0: this is another
+ * header. */
 static u32 lvs_sip_value(const char *line, u32 len)
 {
 	static const char name[] = "call-id";
@@ -44,7 +45,7 @@ u32 lvs_sip_call_id(const char *msg, u32 len, const char **id)
 
 	for (at = 0; at < len; at += n) {
 		n = lvs_line_length(msg + at, len - at);
-		/* The headers end with an empty line, and every line has an end. */
+		/* An empty line ends the headers.  A line without a line ending is incomplete. */
 		if (!n || at + n == len)
 			return 0;
 		value = lvs_sip_value(msg + at, n);

@@ -56,8 +56,8 @@ u32 lvs_line_read(struct lvs_line *l, const u8 *data, u32 len)
 
 /* ----------------------------------------------------------------- splices -- */
 
-/* How much of the replacement stands for the first @i characters.  A segment may end
- * between them; the last one always brings something. */
+/* The length of the part of the replacement that stands for the first @i original characters.  A
+ * segment may end between them.  The last character always gets at least one byte. */
 static u32 lvs_splice_part(const struct lvs_splice *p, u32 i)
 {
 	return i < p->cut ? min(i, (u32)p->len - 1) : p->len;
@@ -80,7 +80,7 @@ bool lvs_splice_add(struct lvs_splices *s, const struct lvs_splice *new)
 	}
 	if (!s->n)
 		s->acked = new->at;
-	/* The server repeats the reply that the other director has changed last. */
+	/* The server retransmits the last reply that the other director has changed. */
 	if (!s->n && s->is_heard && (s32)(new->at - s->heard.init) <= 0) {
 		s->base = s->heard.before;
 		s->is_heard = false;
@@ -118,7 +118,7 @@ static u32 lvs_splice_passed(const struct lvs_splice *p, u32 seq, u32 len)
 	return in <= 0 ? 0 : in < p->cut ? (u32)in : p->cut;
 }
 
-/* Only replacements in the segment count.  The numbers of other directors have no part in it. */
+/* Only replacements in this segment count.  Offsets from other directors do not change its length. */
 u32 lvs_splice_length(const struct lvs_splices *s, u32 seq, u32 len)
 {
 	u32 now = len, from, to, i;
@@ -158,7 +158,7 @@ u32 lvs_splice_segment(const struct lvs_splices *s, u32 seq, u8 *data, u32 len)
 	u32 now = len, i, part, till;
 	s32 from, to;
 
-	/* From the last to the first: what is in front stays where it is. */
+	/* Go from the last to the first, so that earlier offsets stay valid. */
 	for (i = s->n; i-- > 0;) {
 		const struct lvs_splice *p = &s->of[i];
 

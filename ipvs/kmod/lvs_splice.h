@@ -20,18 +20,18 @@
 enum {
 	LVS_LINE_ROOM = 128,	/* longer lines are skipped */
 	LVS_SPLICE_ROOM = 24,
-	LVS_SPLICES = 4,	/* that the receiver may not have acknowledged */
+	LVS_SPLICES = 4,	/* unacknowledged replacements at most */
 };
 
 struct lvs_line {
-	u32 next;		/* of the byte that is read next */
-	u32 at;			/* of text[0] */
+	u32 next;		/* sequence number of the next byte to read */
+	u32 at;			/* sequence number of text[0] */
 	u8 len;
 	bool begun;		/* @next is valid */
 	bool ended;		/* the text ends with '\n' */
 	bool skip;		/* too long, or no text */
 	bool binary;
-	bool done;		/* the owner's: nothing more is expected of this line */
+	bool done;		/* set by the owner: ignore the rest of this line */
 	char text[LVS_LINE_ROOM];
 };
 
@@ -48,13 +48,14 @@ struct lvs_splice {
 	char text[LVS_SPLICE_ROOM];
 };
 
-/* All replacements, as directors tell them: numbers behind @init move by @delta, the others by @before. */
+/* The sum of all replacements, as in sync records: numbers after @init move by @delta, the others by
+ * @before. */
 struct lvs_seq {
 	u32 init, delta, before;
 };
 
 struct lvs_splices {
-	u32 base;		/* how far everything before the first moves */
+	u32 base;		/* offset of the numbers before the first replacement */
 	u32 sent;		/* here: behind the last byte that passed */
 	u32 acked;		/* here */
 	struct lvs_seq heard;	/* the replacements of another director, if @is_heard */
@@ -63,16 +64,16 @@ struct lvs_splices {
 	struct lvs_splice of[LVS_SPLICES];
 };
 
-/* Does anything move? */
+/* Are any sequence numbers shifted? */
 static inline bool lvs_splices_used(const struct lvs_splices *s)
 {
 	return s->n || s->base || s->is_heard;
 }
 
-/* False: there are too many, or it does not lie behind the others. */
+/* False: there are too many replacements, or @new does not come after the others. */
 bool lvs_splice_add(struct lvs_splices *s, const struct lvs_splice *new);
 u32 lvs_splice_there(const struct lvs_splices *s, u32 here);
-/* The greatest acknowledgement here that promises no more than @there does. */
+/* Translates an acknowledgement back to the sender's numbers, never acknowledging more than @there does. */
 u32 lvs_splice_here(const struct lvs_splices *s, u32 there);
 /* The length that lvs_splice_segment() gives a segment. */
 u32 lvs_splice_length(const struct lvs_splices *s, u32 seq, u32 len);
@@ -82,7 +83,7 @@ u32 lvs_splice_segment(const struct lvs_splices *s, u32 seq, u8 *data, u32 len);
 void lvs_splice_acks(struct lvs_splices *s, u8 *header, u32 len);
 /* False: nothing was replaced. */
 bool lvs_splice_sum(const struct lvs_splices *s, struct lvs_seq *sum);
-/* Forgets its own replacements, and goes on behind those of another director. */
+/* Discards our own replacements, and continues from the sum of another director. */
 void lvs_splice_hear(struct lvs_splices *s, const struct lvs_seq *sum);
 
 #endif

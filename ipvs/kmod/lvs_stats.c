@@ -14,8 +14,8 @@ int lvs_stats_begin(struct lvs_netns *ns)
 	return ns->stats ? 0 : -ENOMEM;
 }
 
-/* 64-bit loads: a counter is never seen torn.  (32-bit hosts could; IPVS there
- * is not supported by this module.) */
+/* These 64-bit loads are never torn.  On 32-bit hosts they could be, but this module does not
+ * support them. */
 static void lvs_add_cpu(const struct lvs_cpu_stats *st, struct lvs_counts *sum)
 {
 	sum->conns += READ_ONCE(st->now.conns);
@@ -39,14 +39,14 @@ static void lvs_add_rates(const struct lvs_cpu_stats __percpu *stats, struct lvs
 	int cpu;
 
 	for_each_possible_cpu(cpu) {
-		/* A fold on the other CPU in the middle of this copy costs one
-		 * reading one sample of accuracy. */
+		/* If the other CPU runs lvs_rate_fold() during this copy, this reading is off by
+		 * one sample. */
 		copy = *per_cpu_ptr(stats, cpu);
 		lvs_rate_add(&copy, lvs_epoch(), sum);
 	}
 }
 
-/* The count starts at @zero, and the rates start over. */
+/* Stores the current counters in @zero, and resets the rates. */
 static void lvs_zero_block(struct lvs_cpu_stats __percpu *stats, struct lvs_counts *zero)
 {
 	int cpu;

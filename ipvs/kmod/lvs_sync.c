@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A master tells its connections; lvs_sync.h explains when. */
+/* The master daemon sends records of its connections; lvs_sync.h explains when. */
 #include <linux/net.h>
 #include <net/sock.h>
 
@@ -8,7 +8,7 @@
 
 enum {
 	LVS_TOLD_SHIFT = 8,	/* cp->told counts 256 jiffies, and 0 means never */
-	LVS_TOLD_TWICE = 16,	/* packets: again, for a datagram may have been lost */
+	LVS_TOLD_TWICE = 16,	/* after this many packets, resend the record in case it was lost */
 };
 
 /* ----------------------------------------------------------------- records -- */
@@ -26,7 +26,7 @@ static void lvs_record_call(struct lvs_sync_record *r, const struct lvs_conn *cp
 	r->key_len = (u8)strlen(key + 1);
 }
 
-/* The kernel's own IPVS moves the numbers only with the flag. */
+/* Stock IPVS adjusts sequence numbers only if the record has IP_VS_CONN_F_OUT_SEQ. */
 static void lvs_record_seq(struct lvs_sync_record *r, const struct lvs_conn *cp)
 {
 	struct lvs_talk *t = lvs_talk_with(cp);
@@ -138,7 +138,7 @@ static __always_inline void lvs_sync_tell(struct lvs_sync *s, struct lvs_conn *c
 		lvs_sync_put(s, cp);
 }
 
-/* A connection, and before it its template if that is due. */
+/* Sends the record of @cp, and before it that of its template if that is due. */
 static __always_inline void lvs_sync_tell_both(struct lvs_netns *ns, struct lvs_conn *cp, bool is_new)
 {
 	struct lvs_sync *s = rcu_dereference(ns->sync[LVS_SYNC_MASTER]);
@@ -182,7 +182,7 @@ void lvs_sync_used(struct lvs_conn *cp)
 
 void lvs_sync_spliced(struct lvs_conn *cp)
 {
-	/* So the records that have left before are older than this one. */
+	/* This makes all earlier records older than this one. */
 	WRITE_ONCE(cp->lastuse, (u32)jiffies);
 	lvs_sync_tell_both(cp->ns, cp, true);
 }

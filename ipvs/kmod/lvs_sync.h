@@ -1,25 +1,26 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The synchronisation daemon: a master tells its connections to a multicast group, and a backup
- * makes connections from what it hears there.  A namespace may be both at once.
+ * The synchronisation daemon: a master sends records of its connections to a multicast group, and a
+ * backup creates connections from them.  A namespace may be both at once.  In names, "tell" means to
+ * send a record, and "hear" means to receive one.
  *
- * Telling.  A connection is told when its client has completed the handshake, when it is no longer
- * in use, and in between now and then while packets come.  lvs_conn.c calls the functions below at
- * these times; no other packet does anything for it.  The first record leaves at once.  Records
- * that come while a datagram of the same tick has left go together with the next tick.
+ * Sending.  A record is sent when the client has completed the handshake, when the connection is no
+ * longer in use, and periodically in between while it has packets.  lvs_conn.c calls lvs_sync.c at
+ * these times; other packets cost nothing.  The first record leaves at once.  If a datagram has already
+ * left in this tick, further records wait for the next tick.
  *
  * There are no threads.  Work items send and receive, one for each port (sync_ports).
  *
- * Peers.  Directors that have our module can be named as peers.  Each gets a stream of its own by
- * unicast, which is authenticated and repairs what is lost (lvs_sync_stream.h).  While new
- * connections are few, a record of each leaves before its SYN, and one before the packet that
- * completed its handshake.  Other records leave when a parcel is full, or with the next tick.  The packet path and a timer
- * send; a work item receives, and tells all connections to a peer that needs them.  All this goes
- * on without the program that has named the peers.
+ * Peers.  Directors that have our module can be configured as peers.  Each gets its own unicast stream,
+ * which is authenticated and retransmits lost data (lvs_sync_stream.h).  While there are few new
+ * connections, one record leaves before the SYN is forwarded, and one before the packet that completes
+ * the handshake.  Other records leave when a parcel is full, or with the next tick.  The packet path
+ * and a timer send.  A work item receives, and sends all connections to a peer that needs them.  All
+ * this continues without the program that has configured the peers.
  *
- * lvs_sync_wire.h has the datagrams of multicast.  lvs_sync.c tells, lvs_sync_hear.c hears, and
- * lvs_sync_daemon.c starts and stops both.  lvs_sync_send.c sends to peers, and lvs_sync_peers.c
- * keeps them and receives.
+ * lvs_sync_wire.h has the format of the multicast datagrams.  lvs_sync.c sends them, lvs_sync_hear.c
+ * receives them, and lvs_sync_daemon.c starts and stops both.  lvs_sync_send.c sends to peers, and
+ * lvs_sync_peers.c manages the peers and receives from them.
  */
 #ifndef LVS_SYNC_H
 #define LVS_SYNC_H
@@ -32,9 +33,9 @@ struct socket;
 
 enum {
 	LVS_SYNC_PORT = 8848,
-	LVS_SYNC_RCVBUF = 4 << 20,	/* a master may tell thousands in a tick */
-	LVS_HEAR_BATCH = 64,		/* datagrams, before others have their turn */
-	LVS_TOLD_PARTS = 8,		/* of its timeout: so often a connection in use is told */
+	LVS_SYNC_RCVBUF = 4 << 20,	/* a master may send thousands of records in a tick */
+	LVS_HEAR_BATCH = 64,		/* datagrams in one run of the work item */
+	LVS_TOLD_PARTS = 8,		/* a connection in use is sent this often per timeout */
 };
 
 struct lvs_sync_buf {
@@ -50,7 +51,7 @@ struct lvs_sync_lane {
 	struct delayed_work work;
 	/* Only a master has these. */
 	spinlock_t lock;
-	bool armed;			/* the work will look */
+	bool armed;			/* the work item is queued */
 	u32 n_full;
 	struct lvs_sync_buf *filling;	/* or NULL */
 	struct list_head full;
@@ -70,17 +71,17 @@ struct lvs_sync {
 
 struct lvs_peer {
 	union nf_inet_addr addr;
-	struct lvs_tab_cursor at;	/* of our sweep */
-	u32 there, here;		/* of its sweep; see struct lvs_peer_state */
+	struct lvs_tab_cursor at;	/* position of our sweep */
+	u32 there, here;		/* counts from the peer's sweep; see struct lvs_peer_state */
 	struct lvs_stream stream;
 };
 
 struct lvs_peers {
-	spinlock_t lock;		/* the streams, and all up to @ns */
+	spinlock_t lock;		/* protects the streams, and the fields before @ns */
 	struct lvs_parcel *filling;	/* or NULL */
 	unsigned long hurry_since;	/* jiffies */
-	u32 begun, opened;		/* connections and SYNs since then */
-	bool is_busy;			/* there were many before that */
+	u32 begun, opened;		/* connections and SYNs since @hurry_since */
+	bool is_busy;			/* the previous interval had many connections */
 	bool multicast, closing;
 	u32 n;
 	struct lvs_peer *of[LVS_PEERS_MAX];	/* changed with @busy held, too */
@@ -92,7 +93,7 @@ struct lvs_peers {
 	u8 key[LVS_PEERS_KEY];
 	struct lvs_stream_keys keys;	/* to seal parcels */
 	struct socket *sock;		/* NULL: it could not be bound, and there are no peers */
-	struct mutex busy;		/* held by the work; after ns->sync_lock */
+	struct mutex busy;		/* held by the work item; nests inside ns->sync_lock */
 	struct timer_list timer;
 	struct work_struct work;
 };
@@ -117,7 +118,7 @@ static __always_inline bool lvs_conn_is_told(const struct lvs_conn *cp)
 	return cp->dest && !(READ_ONCE(cp->flags) & NOT) && cp->daf == cp->af;
 }
 
-/* This director has forwarded packets of it. */
+/* Has this director forwarded packets of @cp? */
 static __always_inline bool lvs_conn_is_own(const struct lvs_conn *cp)
 {
 	return !(READ_ONCE(cp->flags) & IP_VS_CONN_F_SYNC) || READ_ONCE(cp->told);
@@ -143,7 +144,7 @@ static __always_inline void lvs_record_fill_short(struct lvs_sync_record *r, con
 	r->vport = cp->vport;
 	r->dport = cp->dport;
 	r->fwmark = cp->dest->svc_key.fwmark;
-	/* Until it is told again. */
+	/* The margin covers the time until the next record. */
 	r->timeout = (timeout + timeout / LVS_TOLD_PARTS) / HZ + 1;
 	r->idle = 0;
 	r->caddr.ip = cp->caddr;
@@ -152,7 +153,7 @@ static __always_inline void lvs_record_fill_short(struct lvs_sync_record *r, con
 }
 
 void lvs_sync_send_run(struct work_struct *work);
-/* Both return the length of the address.  The second is where the datagrams of @lane go. */
+/* Both return the length of the address.  lvs_sync_addr() gives the multicast address of @lane. */
 int lvs_sync_sockaddr(struct sockaddr_storage *to, u16 af, const union nf_inet_addr *addr, u16 port, int ifindex);
 int lvs_sync_addr(const struct lvs_sync_lane *lane, struct sockaddr_storage *to);
 
@@ -162,7 +163,7 @@ void lvs_peers_tell(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new)
 void lvs_peers_tell_opening(struct lvs_peers *g, const struct lvs_conn *cp);
 /* Must be called with g->lock held.  The streams get the parcel that is being filled. */
 void lvs_peers_flush(struct lvs_peers *g);
-/* In place of spin_unlock_bh(&g->lock): also sends what is due. */
+/* Replaces spin_unlock_bh(&g->lock), and also sends the datagrams that are due. */
 void lvs_peers_unlock(struct lvs_peers *g) __releases(&g->lock);
 void lvs_peers_tick(struct timer_list *timer);
 /* Must be called with g->busy held.  One more parcel of a sweep; false: none is wanted now. */
@@ -175,7 +176,7 @@ struct lvs_hearing {
 	u32 now;			/* jiffies */
 	u32 heard, unknown;		/* as in struct lvs_synced */
 	u32 there, here;		/* as in struct lvs_peer_state */
-	struct lvs_dest *dests[32];	/* found before, under the same rcu_read_lock() */
+	struct lvs_dest *dests[32];	/* cache of servers; valid within one rcu_read_lock() */
 };
 
 void lvs_sync_hear_run(struct work_struct *work);
@@ -183,11 +184,11 @@ void lvs_sync_hear_run(struct work_struct *work);
 void lvs_sync_hear_parcel(struct lvs_hearing *h, const struct lvs_parcel *p, u32 age);
 void lvs_sync_source(const struct sockaddr_storage *from, union nf_inet_addr *addr);
 
-/* -------- lvs_sync_daemon.c; @ready gets the socket with @data as its sk_user_data.  NULL: no longer. */
+/* -------- lvs_sync_daemon.c; sets the socket's sk_data_ready and sk_user_data.  NULL stops the callbacks. */
 void lvs_sync_listen(struct socket *sock, void (*ready)(struct sock *), void *data);
 
 /* -------- lvs_sync_peers.c */
-/* Is a datagram that @source has sent by multicast to be heard? */
+/* Should a multicast datagram from @source be accepted? */
 bool lvs_peers_let_in(struct lvs_netns *ns, u16 af, const union nf_inet_addr *source);
 /* Must be called with ns->sync_lock held. */
 void lvs_peers_stop(struct lvs_netns *ns);

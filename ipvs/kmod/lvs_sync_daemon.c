@@ -21,7 +21,7 @@ static int lvs_sock_set(struct socket *sock, int level, int name, void *value, i
 	return sock->ops->setsockopt(sock, level, name, KERNEL_SOCKPTR(value), len);
 }
 
-/* Datagrams leave by the interface, and not to ourselves. */
+/* Datagrams leave by the configured interface, and are not looped back. */
 static int lvs_sync_open_master(struct lvs_sync_lane *lane)
 {
 	const struct lvs_sync *s = lane->sync;
@@ -59,7 +59,7 @@ void lvs_sync_listen(struct socket *sock, void (*ready)(struct sock *), void *da
 	write_unlock_bh(&sk->sk_callback_lock);
 }
 
-/* Bound to the group: what is sent to an address of ours is not for us. */
+/* Binds to the group address, so that the socket gets no unicast datagrams. */
 static int lvs_sync_open_backup(struct lvs_sync_lane *lane)
 {
 	const struct lvs_sync *s = lane->sync;
@@ -108,7 +108,7 @@ static void lvs_sync_close(struct lvs_sync *s)
 		if (lane->data)
 			lvs_sync_listen(lane->sock, NULL, NULL);
 		cancel_delayed_work_sync(&lane->work);
-		/* A master's last records. */
+		/* Send the master's remaining records. */
 		if (!lane->data)
 			lvs_sync_send_run(&lane->work.work);
 		sock_release(lane->sock);
@@ -193,8 +193,8 @@ static int lvs_sync_begin_role(struct lvs_netns *ns, enum lvs_sync_role role, st
 	return 0;
 }
 
-/* The namespace has one daemon more, or one less.  With a daemon there can be no server of
- * another family than its service: a record has no room for it. */
+/* Adds @by to the number of daemons.  A daemon cannot run while a server has another family than its
+ * service, because a record has only one family. */
 static int lvs_sync_count(struct lvs_netns *ns, int by)
 {
 	int err = 0;

@@ -2,9 +2,9 @@
 /*
  * A backup makes connections from the records of a master.
  *
- * Anybody on the network can send by multicast.  lvs_sync_wire.c checks that.  A record can only
- * name a server that a service here has, and is forwarded as that server is.  conn_max counts
- * these connections, too.  Records for servers that are not there are counted and forgotten.
+ * Anybody on the network can send multicast, so lvs_sync_wire.c validates each datagram.  A record can
+ * only name a server of a local service, and gets the forwarding method of that server.  conn_max
+ * counts these connections, too.  Records for unknown servers are counted and dropped.
  */
 #include <linux/net.h>
 #include <net/sock.h>
@@ -13,13 +13,13 @@
 
 enum {
 	LVS_HEAR_RECORDS = 16,		/* while bottom halves are off */
-	LVS_HEAR_DELAY = 2 * HZ,	/* so long a record of version 1 may have waited */
+	LVS_HEAR_DELAY = 2 * HZ,	/* the longest assumed delay of a record of version 1 */
 	LVS_HEARD_TIMEOUT = 180,	/* s, if the record has none */
 };
 
 /* ------------------------------------------------------------------ servers -- */
 
-/* The server's own port is not in a template for all ports. */
+/* A template for all ports does not store the server's port. */
 static struct lvs_dest *lvs_heard_dest_by_addr(struct lvs_service *svc, const struct lvs_sync_record *r)
 {
 	struct lvs_server *s;
@@ -30,7 +30,7 @@ static struct lvs_dest *lvs_heard_dest_by_addr(struct lvs_service *svc, const st
 	return NULL;
 }
 
-/* A server with port 0 has that of the service. */
+/* A server with port 0 uses the port of the service. */
 static struct lvs_dest *lvs_heard_dest_of(struct lvs_service *svc, const struct lvs_sync_record *r)
 {
 	struct lvs_dest_key key = { .af = r->af, .port = r->dport, .addr = r->daddr };
@@ -75,8 +75,8 @@ static __always_inline bool lvs_heard_is_there(const struct lvs_dest *dest)
 	return dest && READ_ONCE(dest->server.flags) & LVS_SERVER_AVAILABLE;
 }
 
-/* The records of a datagram name few servers.  NULL: its service has no such server; an error: there is
- * no such service. */
+/* Finds the server of @r.  A small cache helps, because the records of a datagram name few servers.
+ * NULL: the service has no such server; an error: there is no such service. */
 static __always_inline struct lvs_dest *lvs_heard_dest(struct lvs_hearing *h, const struct lvs_sync_record *r)
 {
 	u32 mix = ntohl(r->daddr.ip ^ r->daddr.ip6[3]) + ntohs(r->dport) + 11 * ntohl(r->vaddr.ip ^ r->vaddr.ip6[3]);
@@ -89,7 +89,7 @@ static __always_inline struct lvs_dest *lvs_heard_dest(struct lvs_hearing *h, co
 			return ERR_PTR(-ENOENT);
 		*known = lvs_heard_dest_of(svc, r);
 	}
-	/* Only NAT brings the server's sequence numbers here. */
+	/* A shift needs NAT, because the server's replies must pass through here. */
 	if (unlikely(r->has_shift) && *known && READ_ONCE((*known)->conn_flags) != IP_VS_CONN_F_MASQ)
 		return NULL;
 	return lvs_heard_is_there(*known) ? *known : NULL;
@@ -97,15 +97,16 @@ static __always_inline struct lvs_dest *lvs_heard_dest(struct lvs_hearing *h, co
 
 /* -------------------------------------------------------------- connections -- */
 
-/* This director has just forwarded packets of it, so a record may know less. */
+/* Has this director just forwarded packets of @cp?  Then a record may be out of date. */
 static bool lvs_heard_is_busy(const struct lvs_conn *cp, u32 idle)
 {
 	return lvs_conn_is_own(cp) && idle < LVS_HEAR_DELAY && lvs_conn_kind(cp) != LVS_DUE_CLOSED;
 }
 
 /*
- * Sequence numbers that are @late by a little still count: the client's acknowledgement may have come here first.
- * A record without them ends ours only if a new connection has begun from the same port.
+ * Accepts sequence offsets that are slightly @late, because the client's acknowledgement may have
+ * arrived here first.  A record without offsets clears ours only if a new connection has begun from the
+ * same port.
  */
 static noinline void lvs_heard_seq(struct lvs_conn *cp, const struct lvs_sync_record *r, u32 idle, u32 late)
 {
@@ -123,7 +124,7 @@ static bool lvs_heard_replaces(const struct lvs_conn *cp, const struct lvs_sync_
 {
 	if (lvs_heard_is_busy(cp, idle))
 		return false;
-	/* It may be about a connection that others have replaced here: then the news of its end is late. */
+	/* An inactive record may report the end of an earlier connection that was already replaced here. */
 	return !(r->flags & IP_VS_CONN_F_INACTIVE) || r->flags & IP_VS_CONN_F_TEMPLATE || r->proto == IPPROTO_UDP;
 }
 
@@ -141,7 +142,7 @@ static __always_inline struct lvs_conn_spec lvs_heard_spec(const struct lvs_sync
 	};
 }
 
-/* Makes the connection of @r, in its state before anybody finds it. */
+/* Creates the connection of @r, and sets its state before it is published. */
 static __always_inline struct lvs_conn *lvs_heard_new(struct lvs_netns *ns, const struct lvs_sync_record *r,
 						      const struct lvs_conn_spec *s, u32 lastuse)
 {
@@ -191,7 +192,7 @@ static __always_inline struct lvs_conn *lvs_heard_make(struct lvs_netns *ns, con
 	return cp ? lvs_conn_publish(cp, hash) : NULL;
 }
 
-/* Takes @cp out of the way of another one with the same ends. */
+/* Removes @cp, so that a connection with the same addresses and ports can replace it. */
 static bool lvs_heard_remove(struct lvs_conn *cp)
 {
 	if (!(READ_ONCE(cp->flags) & IP_VS_CONN_F_TEMPLATE))
@@ -212,7 +213,7 @@ static __always_inline bool lvs_heard_is_same(const struct lvs_conn *cp, const s
 	       lvs_same_addr(r->af, lvs_end_addr(cp, r->af, LVS_REAL), r->daddr.ip6);
 }
 
-/* [packet] Follows a record that is @age jiffies old, or has LVS_NO_AGE. */
+/* [packet] Applies a record.  @age is in jiffies, or LVS_NO_AGE. */
 static __always_inline enum lvs_heard lvs_heard(struct lvs_hearing *h, const struct lvs_sync_record *r, u32 age)
 {
 	u32 hash = 0, idle = 0, lastuse = h->now - (age == LVS_NO_AGE ? 0 : age);
@@ -238,7 +239,7 @@ static __always_inline enum lvs_heard lvs_heard(struct lvs_hearing *h, const str
 	dest = lvs_heard_dest(h, r);
 	if (IS_ERR(dest))
 		return LVS_HEARD_NO_SERVICE;
-	/* With an age: better no server than that of an earlier connection. */
+	/* A record with an age removes the earlier connection even if its own server is unknown here. */
 	if (unlikely(cp) && ((age == LVS_NO_AGE && (!dest || !lvs_heard_replaces(cp, r, idle))) || !lvs_heard_remove(cp)))
 		return dest ? LVS_HEARD : LVS_HEARD_NO_SERVER;
 	if (unlikely(!dest))
@@ -268,7 +269,7 @@ static __always_inline void lvs_hearing_count(struct lvs_hearing *h, enum lvs_he
 	local_bh_disable();
 }
 
-/* @more: the last answer of the reader. */
+/* @more: the last return value of the parser. */
 static void lvs_hearing_end(const struct lvs_hearing *h, int more)
 	__releases(RCU)
 {
@@ -297,7 +298,7 @@ static __always_inline void lvs_hearing_parcel(struct lvs_hearing *h, const stru
 	}
 }
 
-/* So that the sum of two fits what lastuse can be behind. */
+/* Limits the result, so that the sum of two fits in an s32. */
 static u32 lvs_hearing_ticks(u32 ms)
 {
 	return (u32)min_t(unsigned long, msecs_to_jiffies(ms), S32_MAX / 2);

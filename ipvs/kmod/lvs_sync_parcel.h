@@ -14,9 +14,9 @@
  *   with 16                 the shift of late binding (16) follows the addresses
  *   with 32                 the sequence numbers of replies (12, as in version 1) and 4 zeros follow that
  *
- * The age of a record is that of its parcel plus its idle time: so long ago the connection last
- * had a packet.  A client can use a port again, and get another server.  The ages tell which of
- * two such connections is the later one, whoever tells them and however late.
+ * The age of a record is the age of its parcel plus its idle time: the time since the connection's last
+ * packet.  A client can reuse a port and get another server.  The ages show which of two such
+ * connections is the later one, no matter which director sends the records or how late they arrive.
  */
 #ifndef LVS_SYNC_PARCEL_H
 #define LVS_SYNC_PARCEL_H
@@ -30,17 +30,17 @@ enum {
 	LVS_PARCEL_BODY = 1376,		/* with all headers of IPv6, 1,496 octets */
 };
 
-/* A sweep tells every connection of a director, in any number of parcels. */
+/* A sweep sends all connections of a director, in any number of parcels. */
 enum { LVS_PARCEL_SWEEP = 1, LVS_PARCEL_FIRST = 2, LVS_PARCEL_LAST = 4 };
 
 struct lvs_parcel {
 	u32 refs;			/* under the lock of the streams that have it */
 	u32 made;			/* ms: when its first record was written, or earlier */
 	u32 len, count;			/* octets of the body, and records */
-	u8 kind;			/* LVS_PARCEL_*; 0: news */
+	u8 kind;			/* LVS_PARCEL_*; 0: ordinary updates */
 	u16 sweep;			/* the request that a sweep answers */
-	u64 digest;			/* of the body */
-	/* As a datagram has them. */
+	u64 digest;			/* hash of the body */
+	/* These two are the datagram. */
 	__le64 head[LVS_PARCEL_HEAD / 8];
 	u8 body[LVS_PARCEL_BODY];
 };
@@ -49,9 +49,9 @@ struct lvs_parcel {
 struct lvs_parcel *lvs_parcel_new(u32 now);
 void lvs_parcel_put(struct lvs_parcel *p);
 /*
- * Is a record of this @age older than what a director knows of the connection, which was @idle
- * for so long?  Both in ticks.  Ages are exact to a tick.  Within that, the record wins, unless
- * it would take a connection that the director forwards itself to another server (@own).
+ * Is a record of this @age older than the local connection, which has been @idle for so long?  Both are
+ * in ticks, and exact to one tick.  Within that error the record wins, unless it would give another
+ * server to a connection that this director forwards (@own).
  */
 static inline bool lvs_sync_is_stale(u32 age, u32 idle, bool own)
 {
@@ -100,7 +100,7 @@ static __always_inline bool lvs_parcel_add_short(struct lvs_parcel *p, const str
 	return true;
 }
 
-/* Reads what lvs_record_begin() has written, but for the kind. */
+/* Reads the fields that lvs_record_begin() has written, except the kind. */
 static __always_inline void lvs_record_get_begin(struct lvs_sync_record *r, const u8 *from)
 {
 	__be32 word;

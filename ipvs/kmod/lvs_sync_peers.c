@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The peers of a director: who they are, and what they send.  See lvs_sync.h. */
+/* Manages the peers of a director, and receives their datagrams.  See lvs_sync.h. */
 #include <crypto/algapi.h>
 #include <linux/net.h>
 #include <net/sock.h>
@@ -59,7 +59,7 @@ static void lvs_peers_count(struct lvs_synced *n, enum lvs_stream_got got)
 	}
 }
 
-/* Hears @p, and follows the records of all parcels that are in order then. */
+/* Gives @p to the stream, and applies the records of all parcels that are now in order. */
 static void lvs_peer_hear(struct lvs_peers *g, struct lvs_peer *peer, struct lvs_parcel *p)
 {
 	u32 servers = smp_load_acquire(&g->ns->servers_added);
@@ -162,7 +162,7 @@ static void lvs_peer_free(struct lvs_peer *peer)
 	kvfree_sensitive(peer, sizeof(*peer));
 }
 
-/* No packet finds @g any more. */
+/* Must be called when no packet can find @g any more. */
 static void lvs_peers_close(struct lvs_peers *g)
 {
 	u32 i;
@@ -184,7 +184,7 @@ static void lvs_peers_close(struct lvs_peers *g)
 	kfree_sensitive(g);
 }
 
-/* @new takes the place of the present ones. */
+/* Replaces the current peers with @new. */
 static void lvs_peers_replace(struct lvs_netns *ns, struct lvs_peers *new)
 {
 	struct lvs_peers *old = lvs_peers_of(ns);
@@ -296,7 +296,8 @@ static bool lvs_peers_stay(const struct lvs_peers *g, const struct lvs_peers_cfg
 	       g->keys.is_secret == cfg->has_key && !crypto_memneq(g->key, cfg->key, sizeof(g->key));
 }
 
-/* Must be called with ns->sync_lock held.  After a failure, multicast is not let in by mistake. */
+/* Must be called with ns->sync_lock held.  If binding fails, the new setting of multicast still
+ * applies. */
 static int lvs_peers_apply(struct lvs_netns *ns, const struct lvs_peers_cfg *cfg, int ifindex)
 {
 	struct lvs_peers *g = lvs_peers_of(ns);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A director tells its connections to its peers: lvs_sync.h. */
+/* Sends connection records to the peers.  See lvs_sync.h. */
 #include <net/ip.h>
 #include <net/ip6_checksum.h>
 #include <net/ip6_route.h>
@@ -10,14 +10,14 @@
 enum {
 	LVS_SEND_BURST = 16,		/* datagrams to one peer, while bottom halves are off */
 	LVS_SEND_HOPS = 64,
-	LVS_HURRY_SPAN = HZ / 8,	/* in this time... */
-	LVS_HURRY_MOST = 128,		/* ...so many connections get a datagram each */
+	LVS_HURRY_SPAN = HZ / 8,	/* in each interval of this length... */
+	LVS_HURRY_MOST = 128,		/* ...this many new connections get their own datagram */
 	LVS_SWEEP_STEPS = 256,		/* through the table, while bottom halves are off */
 };
 
 /* ---------------------------------------------------------------- datagrams -- */
 
-/* A socket could sleep, and the packet path cannot.  So the headers are written here. */
+/* Sending on a socket may sleep, and the packet path must not.  So we build the headers ourselves. */
 static void lvs_send_udp(struct sk_buff *skb)
 {
 	struct udphdr *udp = skb_push(skb, sizeof(*udp));
@@ -73,7 +73,7 @@ static void lvs_send6(const struct lvs_peers *g, struct sk_buff *skb, const stru
 	kfree_skb(skb);
 }
 
-/* A datagram that cannot be made or sent is one more that the network has lost. */
+/* A datagram that cannot be built or sent is treated like packet loss. */
 static void lvs_send_queue(struct sk_buff_head *out, const struct lvs_peer *peer, const __le64 *head,
 			   const struct lvs_parcel *p)
 {
@@ -177,7 +177,8 @@ void lvs_peers_tick(struct timer_list *timer)
 	lvs_peers_unlock(g);
 }
 
-/* Must be called with g->lock held, for each new connection, with g->begun or g->opened.  Are they few? */
+/* Counts a new connection in @count: g->begun or g->opened.  True: there are few, so send its record at
+ * once.  Must be called with g->lock held. */
 static __always_inline bool lvs_send_hurries(struct lvs_peers *g, u32 *count)
 {
 	unsigned long passed = jiffies - g->hurry_since;
@@ -190,7 +191,8 @@ static __always_inline bool lvs_send_hurries(struct lvs_peers *g, u32 *count)
 	return ++*count <= LVS_HURRY_MOST && !g->is_busy;
 }
 
-/* Must be called with g->lock held.  Any record, also the first of a parcel.  True: a parcel was full. */
+/* Must be called with g->lock held.  Adds a record of any kind, to a new parcel if needed.  True: a
+ * parcel was full. */
 static noinline bool lvs_send_add(struct lvs_peers *g, const struct lvs_conn *cp)
 {
 	bool was_full = g->filling;
@@ -204,7 +206,7 @@ static noinline bool lvs_send_add(struct lvs_peers *g, const struct lvs_conn *cp
 	g->filling = lvs_parcel_new(lvs_peers_now(get_jiffies_64()));
 	if (g->filling) {
 		lvs_parcel_add(g->filling, &r);
-		/* The kernel adds a tick. */
+		/* A timer with no delay fires at the next tick. */
 		lvs_send_arm(g, 0);
 		return was_full;
 	}
@@ -238,8 +240,8 @@ void lvs_peers_tell(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new)
 	lvs_peers_unlock(g);
 }
 
-/* So a handshake can begin here and end at a peer.  A SYN flood causes no more datagrams than few
- * connections do. */
+/* Sends a record for a SYN, so that the handshake can complete at a peer.  The rate is limited, so a
+ * SYN flood causes few datagrams. */
 void lvs_peers_tell_opening(struct lvs_peers *g, const struct lvs_conn *cp)
 {
 	spin_lock_bh(&g->lock);
@@ -254,7 +256,7 @@ void lvs_peers_tell_opening(struct lvs_peers *g, const struct lvs_conn *cp)
 
 /* ------------------------------------------------------------------- sweeps -- */
 
-/* Also one that has ended: the peer may have missed that.  False: there is no room for it. */
+/* Also adds closed connections, because the peer may have missed their end.  False: the parcel is full. */
 static bool lvs_sweep_add(struct lvs_parcel *p, const struct lvs_conn *cp, u32 now)
 {
 	u32 flags = READ_ONCE(cp->flags);
@@ -266,7 +268,7 @@ static bool lvs_sweep_add(struct lvs_parcel *p, const struct lvs_conn *cp, u32 n
 		return true;
 	lvs_record_fill(&r, cp);
 	r.idle = jiffies_to_msecs((u32)max(idle, 0));
-	/* Its timeout has the margin of the director that told it. */
+	/* The timeout already includes the margin of the director that sent the record. */
 	if (!lvs_conn_is_own(cp))
 		r.timeout = READ_ONCE(cp->timeout) / HZ;
 	/* A template lives as long as its connections, which the peer does not link to it. */

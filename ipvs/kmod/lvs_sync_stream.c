@@ -13,7 +13,7 @@ static u64 lvs_head_word(const struct lvs_parcel *p, unsigned int word)
 	return __le64_to_cpu(p->head[word]);
 }
 
-/* Milliseconds until @when; 0: it has come. */
+/* Milliseconds until @when; 0 if it has passed. */
 static u32 lvs_until(u32 now, u32 when)
 {
 	return (s32)(when - now) > 0 ? when - now : 0;
@@ -147,7 +147,7 @@ int lvs_stream_push(struct lvs_stream *s, struct lvs_parcel *p, u32 most)
 	return 0;
 }
 
-/* A sweep takes only room that news leave, and is never begun anew before its end. */
+/* A sweep uses only the part of the window that updates leave free.  It never restarts before its end. */
 u8 lvs_stream_sweep(const struct lvs_stream *s)
 {
 	const struct lvs_stream_out *o = &s->out;
@@ -182,7 +182,7 @@ static u64 lvs_stream_repair(struct lvs_stream *s, u32 now)
 	return 0;
 }
 
-/* The other end has the session, too, when it asks for the first sweep. */
+/* The peer's first request for a sweep shows that it has the session, too. */
 static bool lvs_stream_may_send(const struct lvs_stream_out *o)
 {
 	return o->asked && o->sent < o->queued && o->sent - o->acked < LVS_STREAM_WINDOW;
@@ -204,7 +204,7 @@ static u64 lvs_stream_pick(struct lvs_stream *s, u32 now)
 	return n;
 }
 
-/* With an offer: a hello, or the answer to one.  It says nothing of a session. */
+/* Writes a hello, or the answer to one.  It has our offer, and no state of a session. */
 static void lvs_stream_greet(struct lvs_stream *s, u32 now, __le64 *head, u64 to)
 {
 	memset(head, 0, LVS_PARCEL_HEAD);
@@ -302,7 +302,7 @@ static void lvs_stream_clock(struct lvs_stream_in *in, u32 now, u32 ahead)
 		in->ahead = ahead;
 }
 
-/* The head of a datagram that is later than all before it. */
+/* Processes the head of the newest datagram so far. */
 static void lvs_stream_latest(struct lvs_stream *s, u32 now, const struct lvs_parcel *p)
 {
 	u64 taken = lvs_head_word(p, LVS_HEAD_TAKEN);
@@ -320,7 +320,7 @@ static void lvs_stream_latest(struct lvs_stream *s, u32 now, const struct lvs_pa
 		o->repair_at = now;
 }
 
-/* False: it was here before.  The sender hears at once of that, and of a gap. */
+/* False: the parcel is a duplicate or outside the window.  That, or a gap, is acknowledged at once. */
 static bool lvs_stream_keep(struct lvs_stream *s, u32 now, struct lvs_parcel *p, u64 n)
 {
 	u64 place = n - s->in.taken - 1, kind = lvs_head_word(p, LVS_HEAD_KIND);
@@ -381,7 +381,7 @@ struct lvs_parcel *lvs_stream_take(struct lvs_stream *s, u32 now)
 	s->early[in->taken % LVS_STREAM_WINDOW] = NULL;
 	if (lvs_until(now, p->made))
 		p->made = now;
-	/* It was not made before the last one, whatever the sender knew of our clock. */
+	/* A parcel is never older than the previous one, even if the sender misjudged our clock. */
 	if (in->taken > 1 && now - in->made < now - p->made)
 		p->made = in->made;
 	in->made = p->made;

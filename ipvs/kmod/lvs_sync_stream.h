@@ -5,19 +5,19 @@
  * repeats or delays.  Pure: also built in user space.  Times are milliseconds of a clock that
  * only this director has.  The owner serialises all calls but lvs_stream_check().
  *
- * Sessions.  Each end offers a random number.  A session begins for an end when a datagram
- * returns its offer, and it never makes that offer again.  So a recording begins no session, and
- * belongs to none after the one in which it was made.  Within a session, parcels and datagrams
- * have numbers that count once.  After LVS_STREAM_SILENCE without a datagram the session is over.
+ * Sessions.  Each end offers a random number.  An end begins a session when a datagram returns its
+ * offer, and it never makes that offer again.  So a replayed datagram cannot begin a session, and is
+ * invalid in later sessions.  Within a session, parcels and datagrams have sequence numbers, and each
+ * is accepted once.  After LVS_STREAM_SILENCE without a datagram the session is over.
  *
- * Repair.  The receiver keeps parcels that come early, and tells which ones it has.  The sender
- * repeats the others.  Anything worse is repaired by a sweep, in which the sender tells all its
- * connections: at the beginning of a session, after its queue was full, and when the receiver
- * asks, because it has got a server that records named before.
+ * Repair.  The receiver keeps parcels that come early, and reports which ones it has.  The sender
+ * retransmits the others.  In a sweep, the sender sends all its connections.  A sweep happens at the
+ * beginning of a session, after the sender's queue was full, and on request.  The receiver requests one
+ * if it had records for unknown servers and has got new servers since.
  *
- * Time.  Each datagram has the clock of its sender.  The receiver knows from it what that clock
- * shows at least, and dates its own parcels by it.  So a parcel never looks younger than it is.  It
- * looks older by the time that the fastest datagram of the last seconds took.
+ * Time.  Each datagram has the clock of its sender.  This gives the receiver a lower bound for that
+ * clock, and the receiver dates its own parcels by this bound.  So a parcel never looks younger than it
+ * is.  It looks older by the shortest network delay of the last seconds.
  *
  * A datagram is a head of nine words of 64 bits, little-endian, and the body of a parcel or nothing:
  *
@@ -44,9 +44,9 @@
 
 enum {
 	LVS_STREAM_WINDOW = 64,		/* parcels on their way */
-	LVS_STREAM_QUEUE = 1024,	/* parcels, with those that wait */
+	LVS_STREAM_QUEUE = 1024,	/* parcels, including unsent ones */
 	/* Milliseconds. */
-	LVS_STREAM_ACK = 10,		/* an acknowledgement may wait */
+	LVS_STREAM_ACK = 10,		/* longest delay of an acknowledgement */
 	LVS_STREAM_HOLE = 8,		/* before a parcel is repeated that a later one has overtaken */
 	LVS_STREAM_REPEAT = 40,		/* before any other one is repeated */
 	LVS_STREAM_ALIVE = 250,		/* between two datagrams at most */
@@ -62,21 +62,21 @@ struct lvs_stream_keys {
 struct lvs_stream_out {
 	u64 acked, sent, queued;	/* numbers of parcels */
 	u64 kept;			/* by the receiver, as word 6 */
-	u32 repair_at;			/* no parcel is repeated before */
+	u32 repair_at;			/* earliest time of the next retransmission */
 	u16 asked, served;		/* sweeps */
 	bool sweeping, overflowed;
 };
 
 struct lvs_stream_in {
-	u64 count;			/* of the latest datagram */
+	u64 count;			/* number of the latest datagram */
 	u64 taken, kept;		/* words 5 and 6 */
 	u32 heard_at;
-	u32 ahead;			/* the other clock is ahead of ours, at least... */
-	u32 lately, since;		/* ...and the same by the datagrams since then */
-	u32 made;			/* of the last parcel taken */
+	u32 ahead;			/* lower bound of the peer's clock minus ours */
+	u32 lately, since;		/* the same bound, from the datagrams after @since */
+	u32 made;			/* time at which the last parcel taken was made */
 	u32 unacked;
 	u32 asked_at;
-	u32 servers;			/* when the first record was missed */
+	u32 servers;			/* count of added servers when the first record was missed */
 	u16 asks;
 	bool missed, whole;
 };
@@ -102,22 +102,22 @@ void lvs_stream_keys(struct lvs_stream_keys *k, const u8 *secret, const union nf
 		     const union nf_inet_addr *other);
 /* @s is all zeros.  @dice is random. */
 void lvs_stream_init(struct lvs_stream *s, const struct lvs_stream_keys *k, const siphash_key_t *dice, u32 now);
-/* Ends the session and lets all parcels go. */
+/* Ends the session and releases all parcels. */
 void lvs_stream_end(struct lvs_stream *s);
 
 /* -------- sending */
-/* @p is complete.  The keys of any stream will do. */
+/* Computes the digest of the complete parcel @p.  The keys of any stream give the same result. */
 void lvs_stream_seal(const struct lvs_stream_keys *k, struct lvs_parcel *p);
-/* Queues a sealed parcel.  -ENOTCONN: there is no session; -ENOBUFS: the queue has @most, which is
- * LVS_STREAM_QUEUE at most.  A sweep will make up for both. */
+/* Queues a sealed parcel.  -ENOTCONN: there is no session; -ENOBUFS: the queue already has @most
+ * parcels (at most LVS_STREAM_QUEUE).  In both cases a later sweep sends the records. */
 int lvs_stream_push(struct lvs_stream *s, struct lvs_parcel *p, u32 most);
-/* A record could not be told. */
+/* A record could not be queued, so a sweep is needed. */
 void lvs_stream_lost(struct lvs_stream *s);
 /* The kind of the parcel of a sweep that the stream wants now, or 0.  The owner adds
  * LVS_PARCEL_LAST when it has no more. */
 u8 lvs_stream_sweep(const struct lvs_stream *s);
-/* True: send @head, with the body of *@p unless that is NULL.  Call it until it says no: after
- * each other call, and when lvs_stream_wait() has passed. */
+/* True: send @head, with the body of *@p unless that is NULL.  Call this until it returns false, after
+ * every other call and when the time from lvs_stream_wait() has passed. */
 bool lvs_stream_next(struct lvs_stream *s, u32 now, __le64 *head, const struct lvs_parcel **p);
 u32 lvs_stream_wait(const struct lvs_stream *s, u32 now);
 
@@ -125,21 +125,21 @@ u32 lvs_stream_wait(const struct lvs_stream *s, u32 now);
 enum lvs_stream_got {
 	LVS_STREAM_GOOD,
 	LVS_STREAM_BROKEN,
-	LVS_STREAM_FOREIGN,		/* of another version */
+	LVS_STREAM_FOREIGN,		/* another protocol version */
 	LVS_STREAM_FORGED,		/* with another key, or for other addresses */
-	LVS_STREAM_OLD,			/* heard before, or of another session */
+	LVS_STREAM_OLD,			/* a duplicate, or from another session */
 };
-/* A datagram of @len octets was received into @p->head and on. */
+/* Checks the datagram of @len octets that starts at @p->head. */
 enum lvs_stream_got lvs_stream_check(const struct lvs_stream_keys *k, struct lvs_parcel *p, u32 len);
-/* The same, if it was good.  The stream gets the caller's reference. */
+/* Processes a datagram that has passed the check.  Takes over the caller's reference. */
 enum lvs_stream_got lvs_stream_hear(struct lvs_stream *s, u32 now, struct lvs_parcel *p);
 /* The next parcel in order, with a reference, or NULL.  Its @made is by our clock, and not after @now. */
 struct lvs_parcel *lvs_stream_take(struct lvs_stream *s, u32 now);
-/* @servers counts the servers that were ever added here.  A record named one that is not here... */
+/* Notes that a record named an unknown server.  @servers counts the servers that were ever added here. */
 void lvs_stream_missed(struct lvs_stream *s, u32 servers);
-/* ...and may be now.  Call it now and then. */
+/* Requests a sweep if servers were added since then.  Call it periodically. */
 void lvs_stream_look(struct lvs_stream *s, u32 now, u32 servers);
-/* A sweep has come to its end, and another one would bring no more. */
+/* Has a sweep finished, and would another one add nothing? */
 bool lvs_stream_is_whole(const struct lvs_stream *s, u32 servers);
 
 #endif

@@ -151,7 +151,7 @@ bool lvs_is_word(const u8 *text, u32 len)
 	return true;
 }
 
-/* 1: go on.  0: the record means nothing to us.  -EINVAL: the datagram is broken. */
+/* 1: go on.  0: skip the record.  -EINVAL: the datagram is malformed. */
 static int lvs_read_option(struct lvs_sync_record *r, u8 kind, const u8 *data, u8 len)
 {
 	switch (kind & ~LVS_SYNC_OPTIONAL) {
@@ -246,7 +246,7 @@ static int lvs_read_record(struct lvs_sync_record *r, const u8 *p, u32 len, bool
 		return -EINVAL;
 	size = lvs_get16(p + 2);
 	fixed = p[0] ? LVS_SYNC_V6 : LVS_SYNC_V4;
-	/* A greater size has one of the upper bits: another version. */
+	/* The upper bits of the size field are set only in other versions. */
 	if (p[0] > LVS_SYNC_IPV6 || size > LVS_SYNC_SIZE || size < fixed || size > len)
 		return -EINVAL;
 	lvs_read_fixed(r, p);
@@ -281,8 +281,8 @@ int lvs_sync_next(struct lvs_sync_reader *in, struct lvs_sync_record *r)
 /* ------------------------------------------------------------ when to tell -- */
 
 /*
- * Once when the client has answered the server, and once when it is no longer in use.  The steps
- * after that only shorten what is left of it, to less than two minutes.
+ * A record is sent when a connection enters the state ESTABLISHED, and when it leaves it.  Later
+ * states only shorten the remaining timeout, which is then at most two minutes.
  */
 bool lvs_sync_tells(u8 proto, u8 old, u8 state)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The datagrams in which directors tell each other their connections: version 1 of the kernel's
- * own IPVS.  Pure: also built in user space.  Numbers are in network order.
+ * The multicast datagrams of connection synchronisation: version 1 of the protocol of the kernel's own
+ * IPVS.  Pure: also built in user space.  Numbers are in network order.
  *
  *   header   8 octets: 0, id, size of the datagram (2), number of records, version 1, word (2)
  *   record   begins at a multiple of 4.  36 octets with IPv4 addresses, 72 with IPv6 ones:
@@ -11,8 +11,8 @@
  *   option   kind, length, so many octets.  Kinds with the bit 0x40 may be skipped.  Kind 0x20 is ours:
  *              the shift of late binding.  So the kernel's own IPVS skips such a record.
  *
- * The word is 0 in a datagram with records.  The kernel's own IPVS takes one with another word for
- * version 0 with no connections, so that it ignores it.
+ * The word is 0 in a datagram with records.  If it is not 0, the kernel's own IPVS reads the datagram
+ * as version 0 without connections, and ignores it.
  */
 #ifndef LVS_SYNC_WIRE_H
 #define LVS_SYNC_WIRE_H
@@ -42,15 +42,15 @@ struct lvs_sync_record {
 	u32 timeout;			/* seconds */
 	u32 idle;			/* milliseconds; only a parcel has it */
 	union nf_inet_addr caddr, vaddr, daddr;
-	struct lvs_seq in, out;		/* of requests and of replies; no helper changes requests */
+	struct lvs_seq in, out;		/* for requests and replies; no helper changes requests */
 	struct lvs_shift shift;
-	const char *key, *engine;	/* of a template: the engine's */
+	const char *key, *engine;	/* only in a template with a persistence engine */
 };
 
-/* Both take half of LVS_SYNC_SEQ; the first returns its end. */
+/* Both handle LVS_SYNC_SEQ / 2 octets.  lvs_put_seq() returns the end of its output. */
 u8 *lvs_put_seq(u8 *to, const struct lvs_seq *s);
 void lvs_get_seq(struct lvs_seq *s, const u8 *from);
-/* Is @text one word, as listings show it? */
+/* Does @text have only printable characters and no spaces? */
 bool lvs_is_word(const u8 *text, u32 len);
 /* Could @r, in @state, be a connection of ours? */
 bool lvs_record_makes_sense(const struct lvs_sync_record *r, u32 state);
@@ -74,7 +74,7 @@ struct lvs_sync_reader {
 	const u8 *data;
 	u32 len, at;
 	u32 left;			/* records */
-	u32 skipped;			/* records that mean nothing to us */
+	u32 skipped;			/* unsupported or invalid records */
 	u16 word;
 };
 
@@ -86,7 +86,7 @@ enum lvs_sync_got lvs_sync_open(struct lvs_sync_reader *in, const u8 *data, u32 
 int lvs_sync_next(struct lvs_sync_reader *in, struct lvs_sync_record *r);
 
 /* -------- when to tell */
-/* Has the step of a connection from state @old to @state to be told? */
+/* Does the change from state @old to @state need a record? */
 bool lvs_sync_tells(u8 proto, u8 old, u8 state);
 
 #endif

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * net.ipv4.vs.*: every namespace has its own table from its creation on.  In a
- * namespace that belongs to another user namespace, the table is the same as with
- * the kernel's own IPVS.  If that has no est_* entries, there is no table.
- * Otherwise the table is complete, but entries that affect other namespaces are
- * read-only.
+ * net.ipv4.vs.*: every network namespace gets its own sysctl table when it is created.
+ *
+ * For an unprivileged namespace (one that the initial user namespace does not own), we
+ * follow the kernel's own IPVS.  On kernels whose IPVS has no est_* sysctls, such a
+ * namespace gets no table.  On other kernels it gets the whole table, but entries that
+ * affect other namespaces are read-only.
  */
 #include <linux/capability.h>
 #include <linux/cpumask.h>
@@ -27,9 +28,9 @@ struct lvs_knob {
 	const char *name;
 	u16 offset;			/* in struct lvs_sysctl */
 	u16 size;
-	bool shared;			/* read-only for those who own only a part */
+	bool shared;			/* read-only in an unprivileged namespace */
 	proc_handler *handler;
-	int min, max;			/* of lvs_do_range and what calls it */
+	int min, max;			/* limits for lvs_do_range() and its callers */
 };
 
 static const struct lvs_knob *lvs_knob_of(const struct ctl_table *t)
@@ -60,8 +61,8 @@ static int lvs_do_range(lvs_ctl_const struct ctl_table *t, int write, void *buf,
 }
 
 /*
- * The host's administrator sets what others may ask for as well; who owns only a part
- * of it stays below.  0: no limit but that.
+ * A writer with CAP_NET_ADMIN on the host also sets the hard limit, conn_max_hard.  Other
+ * writers cannot exceed the hard limit.  With conn_max 0, only the hard limit applies.
  */
 static int lvs_do_conn_max(lvs_ctl_const struct ctl_table *t, int write, void *buf, size_t *len,
 			   loff_t *pos)
@@ -97,7 +98,7 @@ static int lvs_do_ports(lvs_ctl_const struct ctl_table *t, int write, void *buf,
 	return 0;
 }
 
-/* How many packets before the first message, and between two. */
+/* sync_threshold has two values: a threshold and a period, in packets.  They are checked but have no effect. */
 static int lvs_do_threshold(lvs_ctl_const struct ctl_table *t, int write, void *buf,
 			    size_t *len, loff_t *pos)
 {
@@ -163,7 +164,7 @@ static int lvs_do_conntrack(lvs_ctl_const struct ctl_table *t, int write, void *
 }
 
 #ifdef LVS_HAVE_IPVS_EST_SYSCTL
-/* Kept for whoever sets it: rates here cost no thread that could be placed. */
+/* est_cpulist is stored for compatibility.  It has no effect, because this module has no estimator thread. */
 static int lvs_do_cpulist(lvs_ctl_const struct ctl_table *t, int write, void *buf, size_t *len,
 			  loff_t *pos)
 {
@@ -244,7 +245,8 @@ static const struct lvs_knob lvs_knobs[] = {
 
 enum { LVS_KNOBS = ARRAY_SIZE(lvs_knobs) };
 
-/* An eighth of the memory, at 256 octets for each; a new namespace has what the host has. */
+/* Connections may use an eighth of the memory, at 256 bytes each.  A new namespace inherits the
+ * limit of the initial namespace. */
 static int lvs_default_conn_max(const struct net *net)
 {
 	const struct lvs_sysctl *host = &lvs_netns(&init_net)->sysctl;
@@ -288,7 +290,7 @@ static void lvs_sysctl_entry(struct lvs_netns *ns, const struct lvs_knob *k, boo
 	t->maxlen = k->size;
 	t->mode = owned && k->shared ? 0444 : 0644;
 	t->proc_handler = k->handler;
-	/* The kernel's own handlers take these two for limits. */
+	/* proc_doulongvec_minmax() would read extra1 and extra2 as minimum and maximum. */
 	if (k->handler == proc_doulongvec_minmax)
 		return;
 	t->extra1 = ns;
@@ -300,7 +302,7 @@ static int lvs_sysctl_register(struct lvs_netns *ns, bool owned)
 	struct lvs_sysctl_priv *priv;
 	unsigned int i;
 
-	/* One entry more than there are: empty, for kernels that look for it. */
+	/* Older kernels expect an empty entry at the end of the table. */
 	priv = kzalloc(struct_size(priv, table, LVS_KNOBS + 1), GFP_KERNEL_ACCOUNT);
 	if (!priv)
 		return -ENOMEM;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "lvs_tab.h"
 
-/* Two buckets are locked at once while the table is being resized and one when
- * it is not, which sparse cannot follow: for it these two do nothing. */
+/* A resize needs two buckets locked at once, and otherwise one is locked.  sparse cannot follow
+ * that, so these two functions hide the lock from it. */
 static void lvs_lock_slot(unsigned long *slot)
 {
 	bit_spin_lock(LVS_TAB_LOCK_BIT, slot);
@@ -15,7 +15,7 @@ static void lvs_unlock_slot(unsigned long *slot)
 	bit_spin_unlock(LVS_TAB_LOCK_BIT, slot);
 }
 
-/* Must be called with the slot locked: the bit stays. */
+/* Must be called with the slot locked.  Keeps the lock bit set. */
 static void lvs_set_head(unsigned long *slot, struct lvs_node *n)
 {
 	smp_store_release(slot, (unsigned long)n | (1UL << LVS_TAB_LOCK_BIT));
@@ -86,7 +86,7 @@ struct lvs_node *lvs_tab_insert(struct lvs_tab *tab, struct lvs_node *node, u32 
 	b = rcu_dereference(tab->cur);
 	slot = to = &b->head[hash & b->mask];
 	lvs_lock_slot(slot);
-	/* Read under the lock: the mover has published it before it locks. */
+	/* Read under the lock: lvs_tab_resize() sets future before it locks a bucket. */
 	future = rcu_dereference(b->future);
 	if (future) {
 		slot2 = to = &future->head[hash & future->mask];
@@ -160,7 +160,8 @@ static u8 lvs_tab_bits(const struct lvs_buckets *b)
 	return (u8)fls(b->mask);
 }
 
-/* Grow at one entry per bucket to a quarter, shrink below an eighth. */
+/* Resizes above one entry per bucket, or below one per 16 buckets.  The new size has two to four
+ * buckets per entry. */
 static u8 lvs_tab_good_bits(const struct lvs_tab *tab, u32 buckets)
 {
 	u32 count = lvs_tab_load(tab);
@@ -185,7 +186,7 @@ bool lvs_tab_wants_resize_now(const struct lvs_tab *tab)
 	return wants;
 }
 
-/* Move @n, the last of the chain at @slot and behind @prev, if there is one. */
+/* Moves @n, the last entry of the chain at @slot.  @prev is its predecessor, or NULL. */
 static void lvs_move(unsigned long *slot, struct lvs_node *prev, struct lvs_node *n,
 		     struct lvs_buckets *to)
 {
@@ -194,7 +195,7 @@ static void lvs_move(unsigned long *slot, struct lvs_node *prev, struct lvs_node
 	lvs_lock_slot(slot2);
 	rcu_assign_pointer(n->next, lvs_head(slot2));
 	lvs_set_head(slot2, n);
-	/* In the new array before out of the old: see lvs_tab_scan(). */
+	/* Link into the new array before unlinking from the old one: see lvs_tab_scan(). */
 	smp_wmb();
 	if (prev)
 		RCU_INIT_POINTER(prev->next, NULL);
@@ -206,9 +207,9 @@ static void lvs_move(unsigned long *slot, struct lvs_node *prev, struct lvs_node
 enum { LVS_MOVE = 32 };
 
 /*
- * Move the last entries of a chain, the very last first: a reader standing on one
- * goes on into the new chain, which is harmless, and no reader in front of it
- * loses sight of the ones between.  False when the chain is empty afterwards.
+ * Moves the last entries of a chain, from the tail on.  A reader at a moved entry continues in the
+ * new chain, which is harmless.  A reader at an earlier entry misses none.  False: the chain is
+ * empty now.
  */
 static bool lvs_move_last(unsigned long *slot, struct lvs_buckets *to)
 {
@@ -236,8 +237,8 @@ int lvs_tab_resize(struct lvs_tab *tab)
 	b = lvs_buckets_alloc(bits, old->nth + 1 ?: 1);
 	if (!b)
 		return -ENOMEM;
-	/* A writer that still holds the array before @old would put its entry
-	 * into @old, behind the mover. */
+	/* A writer that still uses the array before @old could insert into a bucket of @old that
+	 * was already moved. */
 	cond_synchronize_rcu(tab->moved);
 	rcu_assign_pointer(old->future, b);
 	for (i = 0; i <= old->mask; i++) {
@@ -289,9 +290,9 @@ static struct lvs_node *lvs_walk_one(const struct lvs_buckets *b, u32 base,
 }
 
 /*
- * The table was resized since the last call.  If the walk was in what is the new
- * array now it goes on there.  Otherwise it begins anew: what was in front of it
- * may be behind it, for it passed over buckets that had been moved already.
+ * The table was resized since the last call.  If the walk had already reached the new array, it
+ * continues there.  Otherwise it restarts, because entries may have moved to buckets that it has
+ * passed.
  */
 static void lvs_walk_moved(const struct lvs_buckets *b, struct lvs_tab_cursor *at)
 {

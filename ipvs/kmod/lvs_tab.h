@@ -9,13 +9,12 @@
  * looks in the new one, and an entry is linked into the new array before it
  * leaves the old, so a reader never misses one that was there all the time.
  *
- * Chains are short as long as keys are different and the hash covers all of them:
- * that is the owner's part.  Entries of one hash are one chain in a table of any
- * size, and removing them one after the other takes the square of their number.
+ * The owner must keep chains short: keys must differ, and the hash must cover the whole key.
+ * Entries with the same hash share a chain at any table size, and removing them all takes quadratic
+ * time.
  *
- * Context of the calls: lookups under rcu_read_lock(); insert and remove from any
- * context with bottom halves disabled by themselves; resize from one sleepable
- * context at a time (the table's owner serialises).
+ * Context of the calls: lookups run under rcu_read_lock().  Insert and remove disable bottom halves
+ * themselves.  A resize may sleep, and the table's owner must serialise resizes.
  */
 #ifndef LVS_TAB_H
 #define LVS_TAB_H
@@ -25,13 +24,13 @@
 struct lvs_node {
 	struct lvs_node __rcu *next;
 	u32 hash;
-	u32 tag;	/* the owner's: a second word next to the hash */
+	u32 tag;	/* free for the owner's use */
 };
 
 struct lvs_buckets {
 	u32 mask;
-	u32 nth;				/* array of this table, from 1 on */
-	struct lvs_buckets __rcu *future;	/* being filled from here */
+	u32 nth;				/* generation of the array, from 1 on */
+	struct lvs_buckets __rcu *future;	/* the new array during a resize */
 	struct rcu_head rcu;
 	unsigned long head[];
 };
@@ -39,8 +38,8 @@ struct lvs_buckets {
 struct lvs_tab {
 	struct lvs_buckets __rcu *cur;
 	atomic_t count;
-	u32 expected;		/* entries there will be soon; its size is right for so many */
-	unsigned long moved;	/* RCU's state when @cur took the place of another */
+	u32 expected;		/* the table is sized for at least this many entries */
+	unsigned long moved;	/* RCU state at the last replacement of @cur */
 	u8 min_bits, max_bits;
 	s8 lfactor;		/* see lvs_tab_set_lfactor() */
 };
@@ -52,9 +51,9 @@ int lvs_tab_init(struct lvs_tab *tab, u8 min_bits, u8 max_bits);
 void lvs_tab_free(struct lvs_tab *tab);
 
 /*
- * Link @node under @hash unless an entry of the same hash for which
- * @same(entry, arg) holds is there already; returns that entry, or NULL when
- * @node went in.  @same NULL inserts always.  ERR_PTR-free: never fails.
+ * Inserts @node under @hash and returns NULL.  If there is already an entry with this hash for
+ * which @same(entry, arg) is true, returns that entry instead.  If @same is NULL, always inserts.
+ * Never fails.
  */
 struct lvs_node *lvs_tab_insert(struct lvs_tab *tab, struct lvs_node *node, u32 hash,
 				bool (*same)(const struct lvs_node *, const void *),
@@ -65,7 +64,7 @@ bool lvs_tab_remove(struct lvs_tab *tab, struct lvs_node *node);
 /* A new array has 2^-@lfactor buckets for each entry, rounded down to a power of two;
  * it is made when there are four times too few or too many. */
 void lvs_tab_set_lfactor(struct lvs_tab *tab, int lfactor);
-/* The number of entries which at LVS_TAB_LFACTOR needs as many buckets. */
+/* The number of entries, scaled so that sizing can assume the default LVS_TAB_LFACTOR. */
 static __always_inline u32 lvs_tab_load(const struct lvs_tab *tab)
 {
 	u32 count = max((u32)max(atomic_read(&tab->count), 0), tab->expected);
@@ -92,8 +91,8 @@ static __always_inline bool lvs_tab_wants_resize(const struct lvs_tab *tab)
 /* Sleepable; -ENOMEM leaves the table as it was.  Waits for a grace period only
  * if the one that began with the last resize is not over, or the old array is large. */
 int lvs_tab_resize(struct lvs_tab *tab);
-/* Sleepable.  So many entries are about to be there: room for all of them at
- * once, if there is memory.  0: no more are expected. */
+/* Sleepable.  Grows the table for @entries in one step, if there is memory.  0: no more are
+ * expected. */
 void lvs_tab_expect(struct lvs_tab *tab, u32 entries);
 
 static __always_inline struct lvs_node *lvs_head(const unsigned long *slot)
@@ -139,20 +138,19 @@ lvs_tab_next(const struct lvs_node *n, u32 hash, const struct lvs_buckets **b)
 
 /*
  * Walk of everything, resumable: start from a zeroed cursor, under
- * rcu_read_lock(); the lock may be dropped between calls.  An entry present
- * during the whole walk is seen, more than once perhaps if others come or the
- * table is resized meanwhile: then the walk may begin anew, once for each time.
- * The place in a chain is a number, though: who removes the entry it was given
- * last takes one off @skip, and where somebody else removes one that the walk is
- * past, it misses the next.
+ * A resumable walk over all entries.  Start with a zeroed cursor.  Call under rcu_read_lock(); the
+ * lock may be dropped between calls.  The walk returns every entry that is present all the time.
+ * It may return one again after an insert, and may restart after each resize.  The position in a
+ * chain is an index.  So a caller that removes the last returned entry must decrement @skip.  If
+ * another CPU removes an earlier entry of the chain, the walk misses one entry.
  *
- * NULL is the end, unless @more says that there were many empty buckets and the
- * walk goes on behind them: a chance for the caller to let others run.
+ * NULL is the end, unless @more is set.  Then the walk has paused after many empty buckets, so that
+ * the caller can let other tasks run.
  */
 struct lvs_tab_cursor {
 	u32 bucket;
 	u32 skip;
-	u32 mask, nth;		/* of the array that @bucket counts from */
+	u32 mask, nth;		/* identify the array that @bucket refers to */
 	bool more;
 };
 struct lvs_node *lvs_tab_walk(const struct lvs_tab *tab, struct lvs_tab_cursor *at);
@@ -163,7 +161,7 @@ enum { LVS_TAB_LENGTHS = 64 };
 struct lvs_tab_shape {
 	u32 entries, buckets;
 	int lfactor;
-	u32 chains[LVS_TAB_LENGTHS];	/* of each length, the last: or longer */
+	u32 chains[LVS_TAB_LENGTHS];	/* number of chains by length; the last includes longer ones */
 };
 /* Sleepable.  Looks at every bucket; chains that move meanwhile may be missed. */
 void lvs_tab_shape(const struct lvs_tab *tab, struct lvs_tab_shape *shape);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* How full a table is, and how full it is to be. */
+/* The load factor of a table, and statistics of its chains. */
 #include "lvs_tab.h"
 
-enum { LVS_SHAPE_STEP = 1024 };		/* buckets between two rests */
+enum { LVS_SHAPE_STEP = 1024 };		/* buckets between two calls of cond_resched() */
 
 void lvs_tab_set_lfactor(struct lvs_tab *tab, int lfactor)
 {
@@ -29,7 +29,7 @@ void lvs_tab_shape(const struct lvs_tab *tab, struct lvs_tab_shape *shape)
 		rcu_read_lock();
 		b = rcu_dereference(tab->cur);
 		if (b->nth != nth) {
-			/* It begins, or the array was replaced. */
+			/* First pass, or the array was replaced: start over. */
 			memset(shape, 0, sizeof(*shape));
 			nth = b->nth;
 			i = 0;

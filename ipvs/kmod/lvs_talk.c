@@ -4,8 +4,8 @@
 
 enum {
 	LVS_READ = 256,			/* bytes at a time */
-	LVS_REORDERED = 1 << 20,	/* bytes; a sum that is further behind is of a new connection */
-	LVS_LEAST_PORT = 1024,		/* of a server's data connections */
+	LVS_REORDERED = 1 << 20,	/* bytes; a sum that is further behind belongs to a new connection */
+	LVS_LEAST_PORT = 1024,		/* lowest port for a server's data connection */
 };
 
 bool lvs_seg_parse(const struct lvs_buf *buf, const struct lvs_pkt *pkt, struct lvs_seg *s)
@@ -48,7 +48,7 @@ void lvs_talk_hear(struct lvs_talk *t, const struct lvs_seq *sum)
 typedef void lvs_talk_line(struct lvs_talk *t, const struct lvs_helper *h,
 			   const struct lvs_talk_ends *e, const struct lvs_seg *s);
 
-/* Every line that ends in this segment, then what there is of the next. */
+/* Calls @line for every line that ends in this segment, and for the incomplete line after them. */
 static void lvs_talk_read(struct lvs_talk *t, struct lvs_line *l, const struct lvs_helper *h,
 			  const struct lvs_talk_ends *e, const struct lvs_buf *buf,
 			  struct lvs_seg *s, lvs_talk_line *line)
@@ -78,7 +78,7 @@ static void lvs_command_line(struct lvs_talk *t, const struct lvs_helper *h,
 	if (h->command(t->command.text, t->command.len, &o) != LVS_OFFER_WHOLE || !o.port)
 		return;
 	t->command.done = true;
-	/* The server reaches another host as it reaches any. */
+	/* A connection to another host than the client needs no translation. */
 	if (o.af == e->af && !memcmp(&o.addr, e->client, size))
 		e->client_waits(e->arg, o.port);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Both directions of a control connection with a helper: segments in, expected connections
- * and replacements out.  Pure: also built in user space.
+ * Reads both directions of a control connection that has a helper.  It takes TCP segments, and produces
+ * expected connections and replacements.  Pure: also built in user space.
  */
 #ifndef LVS_TALK_H
 #define LVS_TALK_H
@@ -10,30 +10,30 @@
 #include "lvs_parse.h"
 
 struct lvs_talk {
-	spinlock_t lock;		/* the owner's */
+	spinlock_t lock;		/* for the owner's use */
 	struct lvs_line command, reply;
 	struct lvs_splices splices;	/* in replies */
-	__be16 cport, vport;		/* the owner's: of the connection that is expected */
+	__be16 cport, vport;		/* for the owner's use: ports of the expected connection */
 };
 
 /* A TCP segment. */
 struct lvs_seg {
-	u32 seq;			/* of the first byte */
-	u32 fresh;			/* of the first byte that was not read before */
+	u32 seq;			/* sequence number of the first byte */
+	u32 fresh;			/* the same for the first byte that was not read before */
 	u32 header;			/* length */
 	u32 data, len;			/* offset and length of the bytes */
 	u8 flags;
 };
 
-/* The ends of the control connection, and who is told of data connections. */
+/* The addresses of the control connection, and callbacks for data connections. */
 struct lvs_talk_ends {
 	u8 af;
 	const __be32 *client, *server, *virt;
 	void *arg;
-	/* The server waits at @port.  Returns the port of the virtual address that leads there:
-	 * the same, or another if it @may differ; 0: none. */
+	/* The server listens on @port.  Returns the virtual port that leads there, or 0.  It differs
+	 * from @port only if @may is true. */
 	u16 (*server_waits)(void *arg, u16 port, bool may);
-	/* The client waits at @port for the server. */
+	/* The client listens on @port for the server. */
 	void (*client_waits)(void *arg, u16 port);
 };
 
@@ -41,7 +41,8 @@ struct lvs_talk_ends {
 bool lvs_seg_parse(const struct lvs_buf *buf, const struct lvs_pkt *pkt, struct lvs_seg *s);
 /* The client uses its port for a new connection. */
 void lvs_talk_reset(struct lvs_talk *t);
-/* Another director tells its replacements; NULL: it has made none.  An earlier sum than ours is ignored. */
+/* Takes over the replacements of another director; NULL: it has made none.  Ignores a sum older than
+ * ours. */
 void lvs_talk_hear(struct lvs_talk *t, const struct lvs_seq *sum);
 /* Read a segment of the client... */
 void lvs_talk_command(struct lvs_talk *t, const struct lvs_helper *h, const struct lvs_talk_ends *e,

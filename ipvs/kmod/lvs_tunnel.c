@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Sending a packet on inside another: IPIP, GUE and GRE over IPv4 and IPv6,
- * carrying either. */
+/* Encapsulation: IPIP, GUE and GRE.  The outer and the inner packet can each be IPv4 or IPv6. */
 #include <net/gre.h>
 #include <net/gue.h>
 #include <net/inet_ecn.h>
@@ -50,8 +49,8 @@ static u32 lvs_tunnel_overhead(const struct lvs_outer *o)
 	       (o->af == AF_INET ? sizeof(struct iphdr) : sizeof(struct ipv6hdr));
 }
 
-/* GUE's remote checksum offload covers what an outer sum would; a packet whose
- * sum is complete has nothing to leave to the other end, and the sum stays. */
+/* Does the tunnel header get a checksum?  With GUE's remote checksum offload (REMCSUM) we send an
+ * ordinary outer checksum, and offload nothing to the server. */
 static bool lvs_tunnel_sums(const struct lvs_dest *dest)
 {
 	u16 flags = READ_ONCE(dest->tun_flags);
@@ -77,7 +76,7 @@ static int lvs_gso_type(const struct lvs_outer *o)
 
 	switch (o->type) {
 	case IP_VS_CONN_F_TUNNEL_TYPE_GUE:
-		/* A packet inside a packet, to those who cut what UDP carries. */
+		/* GSO needs the IP-in-IP type as well to segment the payload of UDP. */
 		return inside | (o->csum ? SKB_GSO_UDP_TUNNEL_CSUM : SKB_GSO_UDP_TUNNEL);
 	case IP_VS_CONN_F_TUNNEL_TYPE_GRE:
 		return o->csum ? SKB_GSO_GRE_CSUM : SKB_GSO_GRE;
@@ -122,7 +121,7 @@ static void lvs_push_gre(struct sk_buff *skb, const struct lvs_outer *o)
 	if (!o->csum)
 		return;
 	h[0] = htons(LVS_GRE_CSUM_FLAG);
-	/* The sums of a GSO packet are made when it is cut. */
+	/* GSO computes the checksums when it segments the packet. */
 	if (skb_is_gso(skb))
 		return;
 	if (skb->ip_summed == CHECKSUM_PARTIAL)
@@ -178,8 +177,8 @@ static unsigned int lvs_push_ip4(struct lvs_ctx *x, const struct lvs_outer *o, u
 
 	skb_reset_network_header(skb);
 	skb->protocol = htons(ETH_P_IP);
-	/* A packet that came in fragments is sent in fragments.  The fast path has none, and no
-	 * use for the IP layer's notes. */
+	/* A packet that came in fragments is sent in fragments.  The fast path has no fragments,
+	 * and does not use IPCB. */
 	if (!x->fast) {
 		pieces = o->inner_proto == IPPROTO_IPIP ? IPCB(skb)->frag_max_size : 0;
 		memset(IPCB(skb), 0, sizeof(*IPCB(skb)));
@@ -194,7 +193,7 @@ static unsigned int lvs_push_ip4(struct lvs_ctx *x, const struct lvs_outer *o, u
 	ip->protocol = proto;
 	ip->saddr = o->saddr.ip;
 	ip->daddr = o->daddr.ip;
-	/* With the sender's DF there is nothing to identify. */
+	/* With DF, the kernel sets the ID to 0.  That needs ignore_df to be still clear. */
 	ip_select_ident(net, skb, NULL);
 	skb->ignore_df = 1;
 	if (x->fast || x->travels) {
@@ -267,8 +266,8 @@ static unsigned int lvs_encapsulate(struct lvs_ctx *x, struct dst_entry *dst, st
 	return lvs_push_ip4(x, o, proto);
 }
 
-/* Inner packets are kept whole as far as the sender asked for it.  Over an IPv6
- * path too narrow for the least IPv6 packet the outer one goes in pieces (RFC 2473). */
+/* Checks the size of the inner packet.  If an IPv6 tunnel is too narrow for the minimum MTU of
+ * IPv6, the outer packet is fragmented (RFC 2473). */
 static bool lvs_tunnel_fits(struct lvs_ctx *x, u16 outer_af, u32 mtu)
 {
 	bool v4 = x->pkt.af == AF_INET;
@@ -302,12 +301,12 @@ unsigned int lvs_xmit_tunnel(struct lvs_ctx *x, struct lvs_conn *cp)
 	o.port = READ_ONCE(dest->tun_port);
 	o.csum = lvs_tunnel_sums(dest);
 	o.daddr = dest->server.addr;
-	/* The fast path has looked at the size. */
+	/* The fast path has already checked the size. */
 	if (!lvs_decrement_ttl(x) ||
 	    (!x->fast && !lvs_tunnel_fits(x, o.af, lvs_tunnel_mtu(dest, dst_mtu(dst)))))
 		return NF_DROP;
 	lvs_outer_from_inner(x, &o);
-	/* The outer packet is a flow of its own, tracked like any. */
+	/* Conntrack tracks the outer packet as a separate flow. */
 	if (READ_ONCE(cp->flags) & IP_VS_CONN_F_NFCT &&
 	    nf_conntrack_confirm(x->skb) != NF_ACCEPT)
 		return NF_DROP;

@@ -50,8 +50,9 @@ static bool lvs_wait_grow(struct lvs_wait *w, u32 need, atomic_t *held)
 	return true;
 }
 
-/* Holds the octets from @from to @to, which are at @data.  Octets that a worker may have seen stay as they
- * are.  A second piece behind a gap is left for the client to repeat.  False: there is no memory. */
+/* Stores the octets from @from to @to, which are at @data.  Octets that a worker may have seen are not
+ * overwritten.  Only one out-of-order range is kept; the client must retransmit others.  False: there
+ * is no memory. */
 static bool lvs_wait_hold(struct lvs_wait *w, u32 from, u32 to, const struct lvs_buf *buf, u32 data, atomic_t *held)
 {
 	u32 first = max(from, w->have);

@@ -13,8 +13,8 @@
  *                     the held data          ---------------------->
  *
  * Rules:
- *  - The module never acknowledges data.  So the client repeats it, and each repetition repeats
- *    the pending step.  No timer sends anything.
+ *  - The module never acknowledges data.  So the client retransmits it, and each retransmission
+ *    repeats the pending step.  No timer sends anything.
  *  - The module does not read the data.  The server gets the bytes that the worker has seen.
  *  - The SYN for the server has only the options that the client was granted: no ECN, no
  *    Multipath TCP, no Fast Open.
@@ -30,9 +30,9 @@ enum {
 	LVS_HOLD = 16384,		/* octets, of one connection... */
 	LVS_HOLD_ALL = 32 << 20,	/* ...and of a namespace */
 	LVS_WAIT_ASKS = 32,		/* questions about one connection */
-	LVS_WAIT_VERDICT = HZ,		/* then it is mine */
-	LVS_WAIT_SERVER = HZ / 2,	/* and two repetitions: then the server has failed */
-	LVS_OUR_SCALE = 7,		/* that of most servers, whose windows then need no shift */
+	LVS_WAIT_VERDICT = HZ,		/* after this time, the local socket gets the connection */
+	LVS_WAIT_SERVER = HZ / 2,	/* a server fails after this time and two retransmissions */
+	LVS_OUR_SCALE = 7,		/* the scale of most servers, whose windows then need no shift */
 };
 
 enum lvs_stage { LVS_GREETED, LVS_OPEN, LVS_CALLING };
@@ -44,8 +44,8 @@ struct lvs_wait {
 	u16 window;			/* the client's latest */
 	u8 stage;
 	u8 asks, repeats;
-	bool is_mine, was_reset;	/* of this call */
-	bool fin;			/* it follows the held data */
+	bool is_mine, was_reset;	/* about the current server */
+	bool fin;			/* a FIN follows the held data */
 	/* The data: @have octets from the beginning, and one more piece behind a gap. */
 	u32 have, from, to, room;
 	u8 *bytes;
@@ -53,12 +53,12 @@ struct lvs_wait {
 
 enum lvs_wait_step {
 	LVS_DO_NONE,
-	LVS_DO_PASS,			/* the segment is not of this connection */
-	LVS_DO_RENEW,			/* a SYN begins another one */
+	LVS_DO_PASS,			/* the segment belongs to another connection */
+	LVS_DO_RENEW,			/* a SYN begins a new connection */
 	LVS_DO_END,			/* the client has reset it */
 	LVS_DO_GREET,			/* send lvs_wait_greeting() */
 	LVS_DO_ASK,			/* show the data to a worker */
-	LVS_DO_MINE,			/* call the socket on this host */
+	LVS_DO_MINE,			/* connect to the local socket */
 	LVS_DO_CALL,			/* send lvs_wait_call() */
 	LVS_DO_UNANSWERED, LVS_DO_REFUSED,
 	LVS_DO_RESET,			/* the server has an older connection with these ports: reset it, and call */
@@ -66,14 +66,14 @@ enum lvs_wait_step {
 };
 
 void lvs_wait_begin(struct lvs_wait *w, const struct lvs_segment *syn, u32 isn, u32 tsval);
-/* @held counts the memory of all. */
+/* @held counts the held bytes of all waiters. */
 void lvs_wait_end(struct lvs_wait *w, atomic_t *held);
 /* A segment of the client, whose data is at @data of @buf. */
 enum lvs_wait_step lvs_wait_client(struct lvs_wait *w, const struct lvs_segment *s, const struct lvs_buf *buf, u32 data,
 			      u32 now, atomic_t *held);
 /* A segment of the server that is being called. */
 enum lvs_wait_step lvs_wait_server(struct lvs_wait *w, const struct lvs_segment *s);
-/* The next step is a question, or a call. */
+/* These set the stage: LVS_OPEN to ask a worker, and LVS_CALLING to connect to a server. */
 void lvs_wait_open(struct lvs_wait *w, u32 now);
 void lvs_wait_choose(struct lvs_wait *w, bool is_mine, u32 now);
 
@@ -85,9 +85,10 @@ struct lvs_shift lvs_wait_shift(const struct lvs_wait *w, const struct lvs_segme
 struct lvs_segment lvs_wait_data(const struct lvs_wait *w, const struct lvs_segment *answer, u32 at, u32 mss);
 
 /*
- * In a flood, a SYN leaves nothing behind (RFC 4987).  Our sequence number is a keyed hash, and names
- * one of four MSS values.  Our timestamp has window scale and SACK, so other clients get neither.
- * @flow is a keyed hash of addresses and ports; a cookie holds for two values of @period.
+ * SYN cookies (RFC 4987): in a flood, a SYN creates no state.  Our sequence number is a keyed hash, and
+ * encodes one of four MSS values.  Our timestamp encodes window scale and SACK, so clients without
+ * timestamps get neither.  @flow is a keyed hash of addresses and ports.  A cookie is valid for two
+ * values of @period.
  */
 void lvs_cookie_make(struct lvs_wait *w, const struct lvs_segment *syn, const struct lvs_hash_key *key, u32 flow,
 		     u32 period);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Sending a packet on: NAT, direct routing, bypass, the local node; and the way
- * back of NAT. */
+/* Forwards requests by NAT, direct routing or bypass, or to the local node, and translates NAT
+ * replies. */
 #include <linux/icmpv6.h>
 #include <linux/netfilter_ipv4.h>
 #include <linux/netfilter_ipv6.h>
@@ -89,7 +89,7 @@ static __always_inline bool lvs_decrement_ttl_here(struct lvs_ctx *x)
 		if (unlikely(!lvs_writable(skb, x->pkt.l4)))
 			return false;
 		ip_decrease_ttl((struct iphdr *)(skb->data + x->pkt.l3));
-		/* The stack has filled options in and left the sum for later. */
+		/* The stack has updated the options but not the checksum. */
 		if (unlikely(x->pkt.flags & LVS_PKT_OPTIONS))
 			ip_send_check((struct iphdr *)(skb->data + x->pkt.l3));
 	} else {
@@ -111,7 +111,7 @@ static bool lvs_fits(const struct sk_buff *skb, u8 af, u32 mtu)
 
 	if (likely(skb->len <= mtu))
 		return true;
-	/* It came in pieces and goes out in pieces of the same size. */
+	/* A reassembled packet leaves in fragments of the original size. */
 	piece = af == AF_INET ? IPCB(skb)->frag_max_size : IP6CB(skb)->frag_max_size;
 	if (piece)
 		return piece <= mtu;
@@ -138,7 +138,7 @@ bool lvs_too_big_slow(struct lvs_ctx *x, u32 mtu, bool df_matters)
 	return true;
 }
 
-/* Out through @dst: LOCAL_OUT for others (we are marked), then the stack. */
+/* Sends the packet by @dst through the LOCAL_OUT hook.  ipvs_property makes our own hook skip it. */
 unsigned int lvs_send(struct lvs_ctx *x, struct dst_entry *dst)
 {
 	struct sk_buff *skb = x->skb;
@@ -147,12 +147,12 @@ unsigned int lvs_send(struct lvs_ctx *x, struct dst_entry *dst)
 	skb_dst_set_noref(skb, dst);
 	skb->ipvs_property = 1;
 	if (x->hook == NF_INET_LOCAL_IN) {
-		/* A socket found by early demux is not this packet's. */
+		/* Drop the socket that early demux has attached. */
 		skb_orphan(skb);
 		skb_clear_tstamp(skb);
 	}
 	skb_forward_csum(skb);
-	/* Two calls, for with a constant family there is a branch patched out. */
+	/* Two calls: with a constant family, NF_HOOK() can use a static key. */
 	if (x->pkt.af == AF_INET)
 		NF_HOOK(NFPROTO_IPV4, NF_INET_LOCAL_OUT, x->ns->net, NULL, skb, NULL, dst->dev,
 			dst_output);
@@ -180,7 +180,7 @@ static bool lvs_crosses_boundary(const struct lvs_ctx *x, const struct lvs_conn 
 	return ipv6_addr_loopback(&x->pkt.saddr.in6);
 }
 
-/* The server is this host: up the stack, or out through loopback. */
+/* The server is this host: the packet goes up the stack, or out through loopback. */
 static unsigned int lvs_deliver_local(struct lvs_ctx *x, struct lvs_conn *cp,
 				      struct dst_entry *dst)
 {
@@ -249,7 +249,7 @@ static unsigned int lvs_xmit_bypass(struct lvs_ctx *x, struct lvs_conn *cp)
 	return verdict;
 }
 
-/* By no route of a server, or by one with a header around it. */
+/* Handles the local node, tunnels, bypass, and connections without a server. */
 static noinline unsigned int lvs_xmit_other(struct lvs_ctx *x, struct lvs_conn *cp)
 {
 	switch (lvs_conn_fwd(cp)) {
@@ -264,12 +264,12 @@ static noinline unsigned int lvs_xmit_other(struct lvs_ctx *x, struct lvs_conn *
 	case IP_VS_CONN_F_BYPASS:
 		return lvs_xmit_bypass(x, cp);
 	default:
-		/* A number that is no method: nobody sends it on. */
+		/* An unknown forwarding method: leave the packet to the stack. */
 		return NF_ACCEPT;
 	}
 }
 
-/* As for any packet whose next hop cannot be had. */
+/* Sends the client an ICMP error, as a router does when the next hop is unreachable. */
 noinline unsigned int lvs_no_route(struct lvs_ctx *x)
 {
 	if (x->pkt.af == AF_INET)
@@ -297,8 +297,8 @@ unsigned int lvs_xmit(struct lvs_ctx *x, struct lvs_conn *cp)
 /* ---------------------------------------------------------------- the reply -- */
 
 /*
- * The packet's source is now the virtual address, and rules, or the choice among
- * several paths, may send that another way.  Other routes do not depend on it.
+ * The packet's source is now the virtual address.  Policy rules or multipath may then choose another
+ * route.  Without them the route does not depend on the source, so it is kept.
  */
 bool lvs_reroute(struct lvs_ctx *x)
 {

@@ -34,7 +34,8 @@ model::Config with_balancing(const model::Config& config, bool yields) {
     return out;
 }
 
-// The interfaces decide, and "all" is the last value that was written to all of them. In IPv6 "all" decides.
+// IPv4 forwarding is a setting of each interface; "all" only holds the last value written to all of them. For IPv6,
+// "all" decides.
 bool forwards(Family family) {
     if (family == Family::ipv6) return is_on("/proc/sys/net/ipv6/conf/all/forwarding");
     if (is_on("/proc/sys/net/ipv4/ip_forward")) return true;

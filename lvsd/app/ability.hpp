@@ -31,17 +31,17 @@ public:
         bool forwards4 = true, forwards6 = true;
     };
 
-    // From now on what this configuration needs counts. Without services nothing is needed.
+    // Records which features this configuration needs. A configuration without services needs none.
     void configure(const model::Config& config);
     [[nodiscard]] bool needs_anything() const { return needs_ipvs_; }
     [[nodiscard]] bool needs_forwarding(Family family) const {
         return family == Family::ipv4 ? needs_forwarding4_ : needs_forwarding6_;
     }
 
-    // Returns whether why() changed. The first look decides at once. Later a fault counts when it has lasted: the
-    // kernel may refuse something once, and the checker may be started again.
+    // Returns true if the director became able or unable. The first call decides at once. Later a fault counts only
+    // after a delay, because the kernel may refuse a single command and the checker may be restarting.
     [[nodiscard]] bool look(Time now, const Means& means);
-    [[nodiscard]] const std::string& why() const { return why_; }  // this director cannot; empty: it can
+    [[nodiscard]] const std::string& why() const { return why_; }  // empty: it can balance traffic
 
 private:
     static constexpr std::size_t kFaults = 4;

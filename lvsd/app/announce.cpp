@@ -22,7 +22,7 @@ std::string_view word_of(Preference preference) {
     return {};
 }
 
-// An address is absent while a service of it has no results and it never had a level.
+// The result omits an address that never had a level, while one of its services has no check results.
 Announcements::Wanted Announcements::wanted(const std::vector<Offer>& offers, Preference limit) {
     struct Range {
         Preference worst = Preference::full, best = Preference::withdrawn;
@@ -60,7 +60,7 @@ Preference Announcements::judge(Time now, Past& past, Preference wanted) const {
     for (std::size_t i = 0; i < kBetter.size(); ++i) {
         const auto level = kBetter.at(i);
         auto& below = past.below.at(i);
-        if (wanted < level || past.wanted < level) below = now;  // until now it deserved what it did at the last look
+        if (wanted < level || past.wanted < level) below = now;  // past.wanted was valid until now
         if (wanted >= level && (!below || now - *below >= hold_down_)) out = level;
     }
     past.wanted = wanted;

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Which addresses of virtual services deserve traffic, for a routing daemon that announces them. Pure. Private to
-// lvs_app; signal_routes.hpp carries it out.
+// Decides which addresses of virtual services a routing daemon should announce. Pure. Private to lvs_app;
+// signal_routes.hpp writes the routes.
 //
 // Each address has one of three levels. An address with several services has the highest level if they all have it, and
-// the lowest only if none of them serves anybody: one failed service does not take the others with it.
+// the lowest only if none of them works. So one failed service does not withdraw the address of the others.
 //
-// An address has no level until the checks of its services have results. The first results count at once. Later an
-// address gets worse at once, and better when it has deserved that for the whole hold-down.
+// An address has no level until the checks of its services have results. The first results count at once. Later a level
+// drops at once, but rises only after the address has qualified for the whole hold-down time.
 #pragma once
 
 #include <array>
@@ -30,10 +30,10 @@ enum class Preference : std::uint8_t {
 };
 [[nodiscard]] std::string_view word_of(Preference preference);
 
-struct Offer {  // of one service
+struct Offer {  // the state of one service
     std::string service;
     std::vector<IpAddress> addresses;
-    bool has_results = false;  // of the checks of all its servers
+    bool has_results = false;  // every server has a check result
     Preference preference = Preference::withdrawn;
 };
 
@@ -45,17 +45,18 @@ struct Announced {  // a change
 
 class Announcements {
 public:
-    // `limit`: no address gets a higher level, whatever the services say. `cap`: the same, but no hold-down follows it.
+    // `limit` and `cap` both bound the level of every address. The hold-down applies when `limit` rises, but not when
+    // `cap` rises.
     [[nodiscard]] std::vector<Announced> look(Time now, Duration hold_down, const std::vector<Offer>& offers,
                                               Preference limit = Preference::full, Preference cap = Preference::full);
-    // When to look again although nothing happened.
+    // When to call look() again if nothing else happens.
     [[nodiscard]] std::optional<Time> deadline() const;
     [[nodiscard]] const std::map<IpAddress, Preference>& levels() const { return levels_; }
 
 private:
     struct Past {
         Preference wanted = Preference::withdrawn;
-        // When the address last deserved less than `others_first`, and less than `full`. Absent: never.
+        // When the address last qualified for less than `others_first`, and less than `full`. Absent: never.
         std::array<std::optional<Time>, 2> below;
     };
     using Wanted = std::map<IpAddress, Preference>;

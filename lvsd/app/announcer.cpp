@@ -128,7 +128,7 @@ void Announcer::leave_table() {
     table_.reset();
 }
 
-// Also without a deadline, to repair changes by others.
+// The timer also runs without a deadline, to repair routes that other programs have changed.
 void Announcer::arm(Duration interval) {
     const auto now = monotonic_now();
     const auto due = std::min(

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Keeps the routes of addresses that a routing daemon announces: asks Announcements, changes the table, and tells. Without
-// a table in the configuration it does nothing. Owner: the daemon. Thread: the loop. Private to lvs_app.
+// Maintains the routes that a routing daemon announces: gets the levels from Announcements, updates the routing table
+// and emits events. Without a table in the configuration it does nothing. Owner: the daemon. Thread: the loop. Private
+// to lvs_app.
 #pragma once
 
 #include <cstdint>
@@ -18,10 +19,10 @@
 
 namespace lvs::app {
 
-// Pure: what the services with `announce` say of their addresses.
+// Pure: one Offer for each service with `announce`.
 [[nodiscard]] std::vector<Offer> offers_of(const std::vector<const engine::ServiceStatus*>& services);
 inline constexpr std::string_view kNothingAnnounced = "nothing";
-// Pure: the addresses for people, or their number if they are many.
+// Pure: the addresses as text, or their number if there are many.
 [[nodiscard]] std::string summary_of(const std::map<IpAddress, Preference>& levels);
 // Pure: whether IPVS is to take over TCP connections that it does not know (net.ipv4.vs.sloppy_tcp).
 [[nodiscard]] bool adopts_connections(const model::Config& config);
@@ -34,8 +35,8 @@ public:
     };
     Announcer(asio::io_context& loop, Callbacks callbacks);
 
-    // Servers, the configuration or the ability of this director may have changed. A director that cannot balance
-    // traffic leaves it to others.
+    // Call this when the servers, the configuration or `is_able` may have changed. A director that cannot balance
+    // traffic announces at most Preference::others_first.
     void look(const engine::Engine& engine, bool is_able);
 
     // See Departure. The next look() changes the routes.
@@ -67,7 +68,7 @@ private:
     asio::steady_timer timer_;
     Announcements announcements_;
     Departure departure_;
-    std::optional<std::uint32_t> table_;  // that has our routes
+    std::optional<std::uint32_t> table_;  // the routing table that holds our routes
     std::string trouble_;
 };
 

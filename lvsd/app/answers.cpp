@@ -13,7 +13,7 @@ namespace json = boost::json;
 using dbus::Answer;
 
 std::string text_of(const std::vector<config::Diagnostic>& diagnostics) {
-    constexpr std::size_t kMost = 50;  // a D-Bus error is for reading
+    constexpr std::size_t kMost = 50;  // keeps the D-Bus error readable
     std::string out;
     for (std::size_t i = 0; i < std::min(diagnostics.size(), kMost); ++i)
         out += (i == 0 ? "" : "\n") + config::to_string(diagnostics[i]);

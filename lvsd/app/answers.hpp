@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Answers to callers, as lvsd/dbus/api.md describes them, and the servers and overrides their commands name. Pure.
+// Builds the answers to D-Bus callers (lvsd/dbus/api.md), and parses the servers and overrides in their commands. Pure.
 // Private to lvs_app.
 #pragma once
 
@@ -23,13 +23,13 @@ namespace lvs::app {
 [[nodiscard]] dbus::Answer router_answer(const std::string& router, const std::string& action, bool is_stored);
 [[nodiscard]] dbus::Answer member_answer(const std::string& action, bool is_stored);
 
-// "SERVICE/SERVER" or "SERVER", which is that server of every service; without a port: whatever its port. An override
-// whose server is gone is found as well, so that it can be dropped.
+// `target` is "SERVICE/SERVER", or "SERVER" for that server in every service. Without a port, every port matches. A
+// removed server that still has an override is found too, so that the override can be dropped.
 [[nodiscard]] std::vector<engine::ServerId> servers_named(const engine::Engine& engine, const std::string& target);
 
 // The change that an action on a server asks for.
 struct OverrideOrder {
-    bool is_weight = false;  // which of the two; absent: the override is dropped
+    bool is_weight = false;  // selects `weight` or `admin`; if that one is empty, the override is dropped
     std::optional<engine::AdminOverride> admin;
     std::optional<engine::WeightOverride> weight;
 };

@@ -41,8 +41,8 @@ std::string_view header_of(std::string_view text) {
     return text.starts_with('[') ? text.substr(0, text.find(']') + 1) : std::string_view();
 }
 
-// A message about an object begins with the header of its table: finds the first line that has it. Reads each file once,
-// because there can be a message for every service.
+// Adds file and line to each warning that begins with a TOML table header. Reads each file only once, because there can
+// be a warning for every service.
 void locate(std::vector<config::Diagnostic>& doubts, const config::Sources& sources) {
     std::unordered_multimap<std::string_view, config::Diagnostic*> open;
     for (auto& doubt : doubts)

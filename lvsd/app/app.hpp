@@ -8,26 +8,26 @@
 //   VRRP events     ─┘                                        └► snapshot ─► D-Bus, private socket, status line
 //
 // Order of starting: checker, IPVS, VRRP. The virtual routers wait until the table is in the kernel, every server has
-// its first verdict, and then until the master has told its connections: each time at most kRouterHold. So a director
-// that comes back does not take an address that it cannot serve.
-// Order of stopping: announced traffic leaves, then VRRP (the peer takes over at once), then the IPVS entries, then the
-// rest. After SIGUSR2 the addresses and the entries stay for the next lvsd (handover.hpp).
+// its first check result, and then until the master has synchronised its connections. Each wait lasts at most
+// kRouterHold. So a director that comes back does not take an address that it cannot serve. Order of stopping:
+// announced traffic leaves, then VRRP (the peer takes over at once), then the IPVS entries, then the rest. After
+// SIGUSR2 the addresses and the entries stay for the next lvsd (handover.hpp).
 //
 // Files:
 //   app.cpp                                  loads the configuration, runs the daemon
-//   daemon.cpp, control.cpp, commands.cpp    the wiring; daemon.hpp says which has what
-//   phase.cpp                                from start to stop
+//   daemon.cpp, control.cpp, commands.cpp    the wiring; daemon.hpp describes each file
+//   phase.cpp                                the daemon's phases from start to stop
 //   loop_watch.cpp                           the watchdog, and how late the loop is
 //   show.cpp, snapshot.cpp, display.cpp      the state as one value, and when it is shown
 //   traffic.cpp                              recent rates, and the share of the fast path
-//   event_of.cpp, change_backlog.cpp         what happened as events, in order
-//   notifier.cpp                             programs that are told of events
-//   answers.cpp                              what callers are answered
-//   directors.cpp, cluster_status.cpp        what this director and the others tell each other
-//   share.cpp                                connections between directors
+//   event_of.cpp, change_backlog.cpp         makes events and emits them in order
+//   notifier.cpp                             runs the notify programs
+//   answers.cpp                              answers to D-Bus callers
+//   directors.cpp, cluster_status.cpp        the reports that directors exchange
+//   share.cpp                                connection synchronisation between directors
 //   overrides.cpp, orders.cpp                the operator's orders and their file
-//   convert.cpp                              from the configuration to what the parts want
-//   routers.cpp, trackers.cpp, ability.cpp   the VRRP service, and what routers depend on
+//   convert.cpp                              converts values between the parts
+//   routers.cpp, trackers.cpp, ability.cpp   the VRRP service, and the trackers of its routers
 //   announce.cpp, announcer.cpp, signal_routes.cpp    addresses that a routing daemon announces
 //   warden.cpp                               the process that outlives lvsd for the lease
 //   handover.cpp, stand_in.cpp, restart.cpp  a restart that moves no address
@@ -70,11 +70,11 @@ inline constexpr Duration kRouterHold = std::chrono::seconds(10);
 [[nodiscard]] config::Loaded load(const std::string& path);
 
 // Warnings about things outside of the configuration that keep it from working, such as programs that cannot run. For
-// `lvsd --check` only: it reads the file system and the users' data, and runs nft(8). `loaded` has a configuration.
+// `lvsd --check` only: it reads the file system and the user database, and runs nft(8). `loaded` has a configuration.
 [[nodiscard]] std::vector<config::Diagnostic> doubts(const config::Loaded& loaded, const std::string& path);
 
 // Runs until SIGTERM, SIGINT or SIGUSR2. Returns the exit status of the process.
-[[nodiscard]] int run(const Options& options, config::Loaded loaded);  // which has a configuration
+[[nodiscard]] int run(const Options& options, config::Loaded loaded);  // `loaded` must have a configuration
 
 // Removes the virtual addresses that a killed lvsd left in this network namespace, and the devices, routes and rules
 // that belong to them. Returns the exit status. While an lvsd is running, it changes nothing and returns 1. While

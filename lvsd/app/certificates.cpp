@@ -70,7 +70,7 @@ CertificateFiles::News CertificateFiles::look(std::int64_t wall_ns) {
     News news;
     for (const auto& pattern : patterns_) {
         auto& paths = found_[pattern] = matching(pattern);
-        if (paths.empty() && found.contains(pattern)) paths = found[pattern];  // all files are gone: as unusable
+        if (paths.empty() && found.contains(pattern)) paths = found[pattern];  // all files are gone: keep their texts
         if (paths.empty()) faults_.insert(fmt::format("certificate {}: there is no such file", pattern));
         news.has_changed |= !found.contains(pattern) || found[pattern] != paths;
         for (const auto& path : paths) {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The files that `certificates` of services name. lvsd reads them at a reload, and looks every few seconds whether one has
-// changed. A file that becomes unusable keeps the text it had. Private to lvs_app.
+// The certificate files of the services. lvsd reads them at a reload, and checks them for changes every few seconds. If
+// a file becomes unusable, lvsd keeps its last usable text. Private to lvs_app.
 //
-// Owner: Daemon; `lvsd --check` for a look.
+// Owner: Daemon. `lvsd --check` uses a temporary instance.
 #pragma once
 
 #include <map>
@@ -18,12 +18,12 @@ namespace lvs::app {
 
 class CertificateFiles {
 public:
-    // Takes the patterns of these services.
+    // Takes the file patterns from `certificates` of all services.
     void configure(const model::Config& config);
     [[nodiscard]] bool is_empty() const { return patterns_.empty(); }
     struct News {
         bool has_changed = false;
-        std::vector<std::string> faults;  // each is told once: "certificate PATH: ..."
+        std::vector<std::string> faults;  // new faults only: "certificate PATH: ..."
     };
     // Finds and reads the files. This blocks, so the daemon polls with a copy of this object on another thread.
     [[nodiscard]] News look(std::int64_t wall_ns);
@@ -34,9 +34,9 @@ public:
 
 private:
     struct File {
-        std::int64_t changed_ns = 0;  // when it was read
-        std::string text;             // the last that was usable
-        std::int64_t expires = 0;     // that one, in seconds since 1970
+        std::int64_t changed_ns = 0;  // the file's ctime at the last read
+        std::string text;             // the last usable content
+        std::int64_t expires = 0;     // expiry of `text`, in seconds since 1970
         std::string fault;            // why the file is not usable now
     };
     static void read(const std::string& path, File& file);

@@ -17,7 +17,7 @@ class CheckerStatus {
 public:
     [[nodiscard]] bool is_started() const { return status_.state != state::WorkerState::off; }
     void on_start(state::WallTime now);
-    // One process runs or was lost; `all_run`: now all of them do.
+    // A worker has started (`up`) or was lost. `all_run`: all workers are running now.
     void on_worker(bool up, bool all_run, state::WallTime now);
     void on_heartbeat(std::size_t worker, std::size_t workers, const checkers::wire::Heartbeat& heartbeat,
                       metrics::Stats& stats);

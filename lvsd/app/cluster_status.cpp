@@ -16,7 +16,7 @@ using peers::Notice;
 using state::Peer;
 using state::PeerState;
 
-// The same on every director: the order of the addresses may differ.
+// Uses the lowest address, so the id is the same on directors that list the addresses in another order.
 std::uint64_t id_of(const state::Router& router, const state::RouterInstance& instance) {
     const auto lowest = std::ranges::min_element(instance.addresses, {}, &Prefix::address);
     return peers::router_id(static_cast<std::uint8_t>(router.vrid),
@@ -127,7 +127,7 @@ Peer peer_of(const peers::Member& member, const ClusterView& view) {
     out.ready = out.state == PeerState::present && said.obstacle.empty();
     out.servers_up = said.servers_up;
     out.servers_total = said.servers_total;
-    out.same_config = said.config == 0 || said.config == view.own.config;  // 0: it does not say
+    out.same_config = said.config == 0 || said.config == view.own.config;  // 0: not reported
     out.membership = to_string(said.announcing.membership);
     out.announces = said.announcing.addresses;
     const auto tables = std::minmax(said.announcing.tables, view.own.announcing.tables);
@@ -166,7 +166,7 @@ std::string other_config(const Peer& peer) {
                        peer.difference.empty() ? "" : ": ", peer.difference);
 }
 
-// The same whatever the order of the services.
+// A checksum of the Maglev tables. It does not depend on the order of the services.
 std::uint32_t tables_of(const state::Snapshot& snapshot) {
     std::uint64_t sum = 0;
     for (const auto& service : snapshot.services)

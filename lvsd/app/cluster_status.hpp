@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The directors' channel in the terms of the state, and the state in the terms of the channel. All sentences about other
-// directors are made here, so that lvsctl, D-Bus and the log say the same. Pure. Private to lvs_app.
+// Converts between the reports on the directors' channel and the state snapshot. All sentences about other directors
+// are made here, so that lvsctl, D-Bus and the log say the same. Pure. Private to lvs_app.
 #pragma once
 
 #include <string>
@@ -14,13 +14,13 @@
 
 namespace lvs::app {
 
-// Fills in what the snapshot knows: roles, servers, and why this director could not take over.
+// Copies from the snapshot: roles, servers, and why this director could not take over.
 void fill_report(peers::Report& report, const state::Snapshot& snapshot);
 [[nodiscard]] std::vector<IpAddress> heard_by_vrrp(const state::Snapshot& snapshot);
 // The interfaces of the routers and of their addresses.
 [[nodiscard]] std::vector<peers::Link> links_of(const model::Config& config);
 
-struct ClusterView {  // what the sentences need beside the channel
+struct ClusterView {  // local facts for the sentences
     Time now{};
     std::int64_t wall_offset_ns = 0;
     const peers::Report& own;
@@ -31,7 +31,7 @@ struct ClusterView {  // what the sentences need beside the channel
 // "TWO MASTERS: lb-a and lb-b hear each other on eth1 but not on eth0", "lb-b has another configuration ..."
 [[nodiscard]] std::vector<std::string> warnings_of(const std::vector<state::Peer>& peers, const ClusterView& view);
 
-// `peer`: as it is now. Nothing for Notice::Kind::changed.
+// `peer` is the peer's current state. Returns nothing for Notice::Kind::changed.
 [[nodiscard]] std::optional<events::Event> event_of(peers::Notice::Kind kind, const state::Peer& peer,
                                                     const ClusterView& view);
 

@@ -16,13 +16,13 @@ namespace lvs::app {
 void Daemon::on_command(const dbus::Command& command, dbus::Reply reply) {
     using enum dbus::Command::Verb;
     if (!life_.is_running()) return reply(refuse("NotReady", "lvsd is starting or stopping"));
-    if (command.verb != plan) display_.expire();  // the next caller sees what this one did
+    if (command.verb != plan) display_.expire();  // the next caller gets a new snapshot
     if (command.verb == server) return override_servers(command, reply);
     if (command.verb == router && command.action == "failover" && is_master_of(command.target))
         return tell_connections([this, command, reply] { command_router(command, reply); });
     if (command.verb == router) return command_router(command, reply);
     if (command.verb == member) return command_member(command, reply);
-    // Every user may plan, so plans leave room for reloads.
+    // Every user may ask for a plan, so plans have a lower limit and cannot crowd out reloads.
     if (reader_.waiting() >= (command.verb == plan ? 8U : 64U))
         return reply(refuse("NotReady", "too many plans and reloads wait for their files; try again"));
     const auto path = command.target.empty() ? options_.config_path : command.target;
@@ -58,7 +58,7 @@ dbus::Answer Daemon::plan_or_apply(const dbus::Command& command, const std::stri
     for (const auto& warning : loaded.warnings)
         log(Level::warning, ev::reload, config::to_string(warning));
     take_over(std::move(reading));
-    plan.is_guarded = false;  // it was forced, if need be
+    plan.is_guarded = false;  // the guard did not apply, or was overridden
     return plan_answer(plan);
 }
 

@@ -14,7 +14,7 @@ namespace {
 constexpr Duration kAskEvery = std::chrono::seconds(5);
 constexpr std::size_t kAskAtOnce = 64;                     // addresses
 constexpr Duration kSettled = std::chrono::seconds(3);     // until then the last master may still have the addresses
-constexpr Duration kTellAgain = std::chrono::minutes(10);  // of one host and address
+constexpr Duration kTellAgain = std::chrono::minutes(10);  // between warnings about one host and address
 constexpr std::size_t kMostTold = 1024;                    // a host can claim with any number of MAC addresses
 constexpr std::size_t kClaimsAtOnce = 64;
 
@@ -59,7 +59,7 @@ bool Conflicts::is_held(const Address& address) const {
     return master != masters_.end() && monotonic_now() - master->second >= kSettled;
 }
 
-// In turns, so that ten thousand addresses cause no flood.
+// Probes the addresses in batches, so that ten thousand addresses cause no ARP flood.
 void Conflicts::ask() {
     auto next = asked_ ? addresses_.upper_bound(*asked_) : addresses_.begin();
     for (std::size_t i = 0; i < std::min(kAskAtOnce, addresses_.size()); ++i, ++next) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Other hosts that answer ARP requests for the virtual addresses of a master. It asks from time to time, as no host
-// says so by itself. Private to lvs_app. Thread: the loop.
+// Detects other hosts that use a virtual address of this master. It sends ARP requests periodically, because such a
+// host may otherwise stay silent. Private to lvs_app. Thread: the loop.
 #pragma once
 
 #include <functional>
@@ -29,7 +29,7 @@ public:
 private:
     struct Address {
         std::string router, interface;
-        vrrp::Mac mac{};  // the virtual one of the router
+        vrrp::Mac mac{};  // the router's virtual MAC address
     };
 
     void ask();
@@ -41,7 +41,7 @@ private:
     std::map<IpAddress, Address> addresses_;
     std::map<std::string, Time> masters_;  // by router: since when
     std::map<std::pair<IpAddress, vrrp::Mac>, Time> told_;
-    std::optional<IpAddress> asked_;  // the last one
+    std::optional<IpAddress> asked_;  // the address that was probed last
     vrrp::ClaimSocket socket_;
     asio::posix::stream_descriptor readable_;
     asio::steady_timer timer_;

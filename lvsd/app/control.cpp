@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Carries the engine's decisions to the reconciler, the event stream and the timers, and tells it time, roles and the
-// kernel's table.
+// Passes the engine's decisions to the reconciler, the event stream and the timers. Gives the engine the time, the VRRP
+// roles and the kernel's table.
 #include <algorithm>
 
 #include "lvsd/app/daemon.hpp"
@@ -11,7 +11,7 @@
 namespace lvs::app {
 namespace {
 
-constexpr Duration kDrainLook = std::chrono::seconds(1);  // between looks at the connections of servers that drain
+constexpr Duration kDrainLook = std::chrono::seconds(1);  // polls the connections of draining servers
 constexpr Duration kCertificateLook = std::chrono::seconds(5);
 constexpr Duration kAbilityLook = std::chrono::seconds(1);
 
@@ -29,7 +29,7 @@ void Daemon::after_engine(const engine::Changes& changes) {
     watch_drains();
 }
 
-// Once for everything that happens in one turn of the loop: a thousand verdicts make one batch.
+// Runs at most once per turn of the loop, so a thousand check results make one batch.
 void Daemon::push_desired() {
     if (push_scheduled_) return;
     push_scheduled_ = true;
@@ -57,7 +57,8 @@ void Daemon::configure_proxy() {
     if (proxy_.configure(proxied_services(engine_, files_.certificates))) give_estate();
 }
 
-// Before a configuration comes into force, or a restart would take the bound connections out of the kernel.
+// Call this before a configuration is applied. Otherwise a restart would remove the late-bound connections from the
+// kernel.
 void Daemon::look_at_late_binding(const model::Config& config, engine::Changes& changes) {
     auto& late = facts_.late_binding;
     if (late.look(config, engine_.binds_late())) proxy_.join_late_binding();
@@ -113,7 +114,7 @@ void Daemon::on_table() {
 
 // ---- certificates -----------------------------------------------------------------------------------------
 
-// Looks again every few seconds, while there are any.
+// Polls the certificate files every few seconds, if any are configured.
 void Daemon::on_certificates(const CertificateFiles::News& news) {
     for (const auto& fault : news.faults)
         tell(daemon_event(ev::certificate_failed, Level::error, fault));
@@ -130,7 +131,7 @@ void Daemon::on_certificates(const CertificateFiles::News& news) {
             return std::pair(std::move(copy), std::move(found));
         };
         certificates_aside_.run(std::move(look), [this, due = certificates_timer_.expiry()](auto result) {
-            if (life_.is_ending() || certificates_timer_.expiry() != due) return;  // a reload has looked meanwhile
+            if (life_.is_ending() || certificates_timer_.expiry() != due) return;  // a reload has read them since
             files_.certificates = std::move(result.first);
             on_certificates(result.second);
         });
@@ -148,7 +149,7 @@ void Daemon::on_role(const std::string& router, Family family, bool is_master) {
 
 // ---- ability ----------------------------------------------------------------------------------------------
 
-// Nobody tells of a changed sysctl, so this looks every second while there are services.
+// The kernel does not report sysctl changes, so this polls every second while there are services.
 void Daemon::watch_ability() {
     look_at_ability();
     const auto before = facts_.late_binding;

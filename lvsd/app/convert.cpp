@@ -9,7 +9,7 @@
 namespace lvs::app {
 namespace {
 
-// Advice about adverts that this router refuses, beside the name of the reason.
+// Advice on how to fix the cause of discarded adverts. The caller prints it after the name of the reason.
 std::string describe_refusal(const vrrp::Event& event, const model::VirtualRouter& router) {
     const auto here = fmt::format("[virtual_router.{}]", router.name);
     switch (event.discard) {

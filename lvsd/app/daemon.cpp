@@ -23,7 +23,7 @@ namespace lvs::app {
 namespace {
 
 constexpr Duration kStopLimit = std::chrono::seconds(5);
-constexpr Duration kScriptsLimit = std::chrono::seconds(3);  // for scripts that are told of the stop
+constexpr Duration kScriptsLimit = std::chrono::seconds(3);  // for the notify scripts at a stop
 constexpr Duration kScriptsPoll = std::chrono::milliseconds(20);
 
 std::string host_name() {
@@ -47,7 +47,7 @@ ipvs::WantedSettings settings_of(const model::Config& config) {
             .sloppy_tcp = adopts_connections(config)};
 }
 
-// Only then is the module loaded for a service with routes.
+// A service with routes makes lvsd load the IPVS module only if this is true.
 bool asks_for_late_binding(const model::Config& config) {
     return std::ranges::count(config.services, model::Decide::once, &model::VirtualService::decide) != 0;
 }
@@ -131,12 +131,12 @@ Result<void> Daemon::start(config::Loaded loaded) {
     if (auto open = handover_.open(options_.socket_path); !open) return open;
     if (!handover_.is_pending()) {
         if (config.routers.empty())
-            (void)vrrp::clear_leftovers();  // of an lvsd with routers; while another one runs they are its own
+            (void)vrrp::clear_leftovers();  // from an earlier lvsd; does nothing while another lvsd runs
         else if (auto started = routers_.start(handover_.roles()); !started)
             return started;
     }
     loop_watch_.start();
-    state::Snapshot first;  // the objects of a connection have the properties that its beginning says
+    state::Snapshot first;  // a D-Bus connection keeps the set of properties that it started with
     first.server_traffic = facts_.server_traffic = config.metrics.server_traffic;
     bus_->update(std::make_shared<const state::Snapshot>(std::move(first)));
     bus_->use_system_bus();
@@ -152,7 +152,7 @@ Result<void> Daemon::start(config::Loaded loaded) {
     engine::Changes none;
     look_at_late_binding(config, none);
     if (!config.needs_ipvs() && !facts_.late_binding.is_there() &&
-        !asks_for_late_binding(config)) {  // perhaps a kernel without IPVS: do not ask for it
+        !asks_for_late_binding(config)) {  // the kernel may lack IPVS: do not query it
         start_machines(std::move(loaded));
         return {};
     }
@@ -236,9 +236,9 @@ void Daemon::make_checkers(const model::Global& global) {
                         wanted != nullptr && wanted->via_mark && wanted->via_mark->forward == model::Forward::nat;
                     return via_sockets_.refuse(monotonic_now(), spec, reconciler_->table(), is_nat);
                 }});
-    // Apart from those of notify programs and trackers: a script that hangs holds up nobody else. No process
-    // runs before the first script or file. Scripts that were under way when it is lost say nothing of their
-    // servers, and files are watched anew: health stands.
+    // Checks have their own runner, so a hanging check script delays no notify program or tracker. Its process starts
+    // with the first script or file. If that process is lost, running scripts give no result, files are watched anew,
+    // and servers keep their health.
     check_runner_ = std::make_unique<runner::Runner>(loop_, runner::Runner::Options{.program = options_.runner_path},
                                                      [this](bool up, const std::string& reason) {
                                                          if (!life_.is_ending()) tell(runner_event(up, reason));
@@ -266,7 +266,7 @@ void Daemon::start_routers_if_ready() {
     if (handover_.resumes() ? !waits : (catch_up_.has_begun() || !waits) && !waits_for_connections()) start_routers();
 }
 
-// For its table, while there is hope: a kernel that cannot is not waited for.
+// Whether the IPVS table is still being written. After an IPVS error, lvsd stops waiting for it.
 bool Daemon::waits_for_kernel() const {
     return uses_ipvs() && !reconciler_->is_settled() && !kernel_status_.has_failed();
 }
@@ -284,7 +284,7 @@ void Daemon::start_routers() {
     touch();
 }
 
-// ---- another configuration ----------------------------------------------------------------------------------
+// ---- reload -------------------------------------------------------------------------------------------------
 
 void Daemon::reload() {
     if (!life_.is_running()) return;
@@ -313,7 +313,7 @@ void Daemon::put_in_force(Reading reading) {
     facts_.config.loaded = facts_.config.last_attempt = wall_now();
     facts_.config.last_ok = true;
     facts_.config.last_error.clear();
-    // A place that cannot be listened on is no reason to refuse a configuration: nobody's traffic depends on it.
+    // A metrics address that cannot be bound does not fail the reload, because no client traffic depends on it.
     if (const auto listening = metrics_.listen(engine_.config().metrics.listen); !listening)
         tell(daemon_event(ev::metrics_failed, Level::error, to_string(listening.error())));
     warden_.keep(charge_of(engine_.config()));
@@ -324,8 +324,8 @@ void Daemon::put_in_force(Reading reading) {
     directors_.configure(engine_.config(), files_.changed_ns, files_.key);
     disk_watch_.configure(files_.sources);
     reconciler_->set_interval(global.reconcile_interval);
-    if (other_settings && uses_ipvs()) reconciler_->look_now();  // then they are kept
-    // Before the servers: the kernel refuses one of another IP family while a daemon runs.
+    if (other_settings && uses_ipvs()) reconciler_->look_now();  // on_ipvs() then sets the sysctls
+    // Do this before adding servers: while a sync daemon runs, the kernel refuses a server of another IP family.
     if (reconciler_->is_settled()) keep_sync();
     on_certificates(reading.news);
     after_engine(changes);
@@ -367,14 +367,14 @@ void Daemon::apply_routers() {
     if (auto applied = routers_.apply(engine_, orders_.held()); !applied) tell(router_trouble(applied.error()));
 }
 
-// ---- what the parts report ----------------------------------------------------------------------------------
+// ---- reports of the parts -----------------------------------------------------------------------------------
 
 void Daemon::on_verdict(const checkers::Transition& transition) {
     if (transition.state == model::Health::unknown || life_.is_ending()) return;
     if (auto told = named_checks_.on_transition(transition)) tell(std::move(*told));
     const auto id = engine_id(transition.id);
-    // A check through its service that fails may say that somebody removed its entry: look, and not only at the
-    // next interval.
+    // A check with `via` may have failed because another program removed its IPVS entry. Verify the entry now, not at
+    // the next interval.
     const auto* wanted = engine_.check(id);
     if (wanted != nullptr && wanted->via_mark && transition.state == model::Health::down)
         reconciler_->look_at({ipvs::FwmarkKey{wanted->target.address.family(), wanted->via_mark->mark}});
@@ -390,7 +390,7 @@ void Daemon::on_verdict(const checkers::Transition& transition) {
     touch();
 }
 
-// Shown when asked. The engine needs it for servers that are suspects.
+// The result of one check run. By itself it triggers no snapshot. The engine needs it for suspect servers.
 void Daemon::on_status(const checkers::Status& status) {
     if (const auto* kind = named_checks_.kind(status.id)) stats_.check_duration[*kind].observe(status.latency);
     if (status.outcome == checkers::Outcome::unchecked || life_.is_ending()) return;
@@ -426,7 +426,7 @@ void Daemon::on_worker(bool up, const std::string& reason) {
 }
 
 void Daemon::on_ipvs(const ipvs::ReconcileEvent& event) {
-    // Without services IPVS is there for something else, or not at all.
+    // If no service needs IPVS, leave its settings alone: another program may use it, or it may be missing.
     if (shows_ipvs(event) && !life_.is_ending() && uses_ipvs()) {
         for (const auto& kept : ipvs_settings_.keep(settings_of(engine_.config())))
             tell(event_of(kept));
@@ -457,7 +457,7 @@ void Daemon::keep_helper() {
     if (is_wanted) ipvs_helper_.keep(ports, [this](const std::string& trouble) { tell(helper_event(trouble)); });
 }
 
-// Which IPVS this is: ours says so in its version, stock has none.
+// Finds out whether lvsd's module or the stock module is loaded, and its version.
 void Daemon::ask_ipvs_version() {
     kernel_->info([this](Result<ipvs::codec::Info> info) {
         if (!info) return;
@@ -468,7 +468,7 @@ void Daemon::ask_ipvs_version() {
     });
 }
 
-// With every look at the table. Clients that are refused get no answer, so nobody else tells.
+// Runs with every read of the table. Refused clients get no answer, so only these counters reveal the refusals.
 void Daemon::ask_ipvs_limits() {
     kernel_->limits([this](const Result<std::optional<ipvs::Limits>>& limits) {
         if (!limits || !*limits) return;
@@ -497,7 +497,7 @@ void Daemon::on_router_event(const vrrp::Event& event) {
     touch();
 }
 
-// The queue of events has overflowed. The present roles count, whatever events were lost.
+// The queue of VRRP events has overflowed. Read the current roles instead of the lost events.
 void Daemon::on_router_events_lost(std::uint64_t count) {
     tell(router_trouble({std::make_error_code(std::errc::no_buffer_space),
                          fmt::format("{} events were lost, reading who is master", count)}));
@@ -527,7 +527,7 @@ void Daemon::stop(bool restarts) {
     tell(daemon_event(ev::stop, Level::notice, restarts ? "stopping for a restart" : "stopping"));
     hold_timer_.cancel();
     hands_over ? hand_over() : handover_.end_lease();
-    routers_.stop();  // the peer takes over now; everything below is without hurry
+    routers_.stop();  // the peer takes over now; the remaining steps are not urgent
     announcer_.stop(warden_.table());
     warden_.dismiss();
     directors_.stop();
@@ -548,13 +548,13 @@ void Daemon::stop(bool restarts) {
     if (!keep) ipvs_settings_.restore();
     if (!keep) sync_keeper_->stop();
     if (!reconciler_ || (!uses_ipvs() && reconciler_->owned().empty())) {
-        finish();  // perhaps a kernel without IPVS: there is nothing to ask of it
+        finish();  // nothing to remove, and the kernel may lack IPVS
         return;
     }
     reconciler_->stop(keep ? ipvs::AtStop::keep : ipvs::AtStop::remove, [this] { finish(); });
 }
 
-// Everything that matters to others is done; now there is time to tell of it, to scripts and on the bus.
+// The addresses and the IPVS table are dealt with. Now the notify scripts and D-Bus get time to report the stop.
 void Daemon::finish() {
     if (!life_.enter(Phase::finishing)) return;
     stop_timer_.cancel();

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The running daemon: it owns the parts and carries what one says to the others; see app.hpp. Private to lvs_app.
+// The running daemon: it owns the parts and passes messages between them; see app.hpp. Private to lvs_app.
 //
-// Files: daemon.cpp (start, reload, stop, reports of the parts), control.cpp (carries out what the engine decides),
+// Files: daemon.cpp (start, reload, stop, reports of the parts), control.cpp (carries out the engine's decisions),
 // commands.cpp (commands of callers), show.cpp (the state), share.cpp (connections between directors), restart.cpp
 // (from one lvsd to the next), membership.cpp (one of several active directors).
 #pragma once
@@ -70,7 +70,7 @@ private:
     void start_routers();
     [[nodiscard]] bool waits_for_kernel() const;
 
-    // Another configuration.
+    // Reload.
     void reload();
     void put_in_force(Reading reading);
     void follow_names();
@@ -91,18 +91,18 @@ private:
     void on_router_events_lost(std::uint64_t count);
     void read_roles();
 
-    // Everything that happens passes here: an event gets its number, and every reader gets the event.
+    // Every event passes through here. It gets a sequence number and goes to the log, D-Bus and the notifier.
     void tell(events::Event event) { tell(std::move(event), monotonic_now()); }
     void tell(events::Event event, Time when);
 
-    // The state, for all who show it: show.cpp.
+    // The state snapshot: show.cpp.
     void touch();    // something changed: show it soon
-    void refresh();  // somebody asks: show it now
+    void refresh();  // a caller asks: show it now
     void count_for_screen();
     void ask_fast_paths();
     [[nodiscard]] Display::Snapshot show();
 
-    // Connections between directors: share.cpp.
+    // Connection synchronisation: share.cpp.
     void keep_sync();
     void keep_peers();
     [[nodiscard]] bool waits_for_connections();
@@ -167,7 +167,7 @@ private:
     asio::steady_timer hold_timer_;  // the routers wait no longer than this
     asio::steady_timer stop_timer_;
 
-    // The configuration as it was read: that in force has addresses instead of host names.
+    // The configuration as it was read, with host names. The engine's copy has addresses instead.
     [[nodiscard]] const model::Config& written() const { return written_ ? *written_ : engine_.config(); }
 
     Files files_;
@@ -181,7 +181,7 @@ private:
     bool push_scheduled_ = false;
     LastingOrders orders_;
 
-    std::unique_ptr<runner::Runner> check_runner_;  // of scripts and files; outlives checkers_
+    std::unique_ptr<runner::Runner> check_runner_;  // for script and file checks; outlives checkers_
     std::optional<checkers::WorkerClient> checkers_;
     CheckerStatus checker_status_;
     NamedChecks named_checks_;
@@ -210,7 +210,7 @@ private:
                     .on_lapse = [this] { announce(); },
                     .on_ready = [this] { start_routers_if_ready(); }}};
     bool stops_after_leaving_ = false;
-    unsigned maglev_wishes_ = 0;  // since the question that is under way
+    unsigned maglev_wishes_ = 0;  // calls of ask_maglev() since the pending query began
     Directors directors_;
     peers::CatchUp catch_up_{static_cast<std::uint64_t>(wall_clock_ns())};
     asio::steady_timer catch_up_timer_{loop_};
@@ -224,7 +224,7 @@ private:
     metrics::Server metrics_;
     Display display_;
     RecentRates recent_rates_;
-    std::string last_status_;  // as systemd shows it; empty: something else may be there
+    std::string last_status_;  // the status line last sent to systemd; empty: send it again
 };
 
 }  // namespace lvs::app

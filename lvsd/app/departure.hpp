@@ -22,14 +22,14 @@ public:
     static constexpr Duration kQuiet = std::chrono::milliseconds(2500);
     static constexpr Duration kLook = std::chrono::milliseconds(250);
 
-    // `patience`: with traffic that does not leave. A second call can only shorten it.
+    // `patience`: the longest wait for the traffic to leave. A second call can only shorten it.
     void leave(Time now, Duration patience);
     void leave_at_once();  // nothing is announced, so there is nothing to wait for
     void join() { *this = {}; }
 
     // When to call on_traffic(). Absent unless it is leaving.
     [[nodiscard]] std::optional<Time> deadline() const;
-    // `bytes`: a counter of all that clients have sent to the announced services.
+    // `bytes`: the total that clients have sent to the announced services.
     void on_traffic(Time now, std::uint64_t bytes);
 
     [[nodiscard]] peers::Membership membership() const { return membership_; }

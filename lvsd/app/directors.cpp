@@ -115,7 +115,8 @@ ipvs::Others Directors::others() const {
     return out;
 }
 
-// A report with daemons and without unicast asks for multicast. So when the daemons end, look() sends both changes.
+// A report with running sync daemons and no unicast address asks for multicast. So when the daemons stop, this sends
+// nothing, and look() sends both changes together.
 void Directors::hear_at(const std::optional<IpAddress>& unicast, bool is_on) {
     if (std::exchange(report_.unicast, unicast) != unicast && is_on && driver_.is_running()) say();
 }

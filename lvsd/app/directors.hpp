@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// This director on the directors' channel: what it says, and what it knows of the others. Private to lvs_app. Thread: the
-// loop.
+// This director's end of the directors' channel: its own report, and the reports of the others. Private to lvs_app.
+// Thread: the loop.
 #pragma once
 
 #include <functional>
@@ -33,7 +33,7 @@ public:
     [[nodiscard]] state::Cluster status(std::int64_t wall_offset_ns) const;
     // Gives `catch_up` the reports of the other directors, and sends them its request or answer.
     [[nodiscard]] peers::CatchUp::Job look(peers::CatchUp& catch_up, bool is_on);
-    // How the others want to be told connections, and how this one does.
+    // others(): how the other directors want to receive synchronised connections. hear_at(): how this director does.
     [[nodiscard]] ipvs::Others others() const;
     void hear_at(const std::optional<IpAddress>& unicast, bool is_on);
     void stop() { driver_.stop(); }
@@ -46,7 +46,7 @@ private:
     std::string place_, hostname_;
     Callbacks callbacks_;
     model::Cluster config_;
-    std::string trouble_;  // with the key
+    std::string trouble_;  // why the key is unusable
     std::string sync_key_;
     Time started_{}, config_since_{};
     peers::Report report_;

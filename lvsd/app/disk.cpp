@@ -83,7 +83,7 @@ void DiskWatch::listen() {
     });
 }
 
-// Once for all files that an editor writes, renames and removes.
+// Waits briefly, so that an editor's writes, renames and removals cause only one check.
 void DiskWatch::look_soon() {
     if (!in_force_ || std::exchange(is_planned_, true)) return;
     timer_.expires_after(kSettle);
@@ -93,7 +93,7 @@ void DiskWatch::look_soon() {
     });
 }
 
-// Also asks the kernel to tell of changes in the folders.
+// Also adds inotify watches for the folders.
 DiskWatch::Marks DiskWatch::marks_of(const Question& about, const Compared* compared) {
     constexpr std::uint32_t kFileReplaced = IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE;
     Marks out;
@@ -132,7 +132,7 @@ DiskWatch::Seen DiskWatch::look_at(Question about) {
 void DiskWatch::look() {
     aside_.run([about = Question{path_, in_force_, kernel_, seen_}] { return look_at(about); },
                [this, in_force = in_force_](Seen seen) {
-                   if (in_force != in_force_) return;  // a reload came between
+                   if (in_force != in_force_) return;  // a reload happened meanwhile
                    seen_ = std::move(seen);
                    if (seen_.compared->found == found_) return;
                    found_ = seen_.compared->found;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Whether the files on disk are the configuration in force, and whether lvsd would start with them. The kernel says when
-// something changes in their folders (inotify). Then a thread of its own looks at the files, and reads them if they have
-// changed. Private to lvs_app. Thread: the loop.
+// Whether the files on disk are the configuration in force, and whether lvsd would start with them. inotify reports
+// changes in their folders. Then a separate thread checks the files, and reads them if they have changed. Private to
+// lvs_app. Thread: the loop.
 #pragma once
 
 #include <cstdint>
@@ -43,7 +43,7 @@ public:
     void stop();
 
 private:
-    // Path, time of change, size and number of each file; so a file that is written or replaced is noticed.
+    // Path, mtime, size and inode number of each file. They reveal a file that was written or replaced.
     using Marks = std::vector<std::tuple<std::string, std::int64_t, std::int64_t, std::uint64_t>>;
     struct Seen {
         Marks marks;

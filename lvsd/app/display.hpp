@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// When the state is shown: soon after a change, and at once to those who ask. Private to lvs_app. Thread: the loop.
+// Decides when to publish a state snapshot: soon after a change, and at once when a caller asks. Private to lvs_app.
+// Thread: the loop.
 #pragma once
 
 #include <functional>
@@ -13,20 +14,21 @@
 
 namespace lvs::app {
 
-// Decides when. Pure.
+// The timing rules. Pure.
 class ShowTimes {
 public:
     static constexpr Duration kSoon = std::chrono::milliseconds(20);  // a burst of changes is shown once
     static constexpr Duration kFirst = std::chrono::seconds(5);       // at the start the kernel's table comes first
-    static constexpr Duration kFreshFor = std::chrono::milliseconds(100);  // who asks again sooner gets the same
+    static constexpr Duration kFreshFor = std::chrono::milliseconds(100);  // longest reuse of a snapshot
 
-    // Something changed: show it after this time. Absent: an earlier change is about to be shown, this one with it.
+    // Call this after a change. Returns the delay until the next snapshot, or nothing if one is already scheduled.
     // `waits_for_kernel`: the kernel's table is not written yet.
     [[nodiscard]] std::optional<Duration> on_change(bool waits_for_kernel);
-    // A snapshot is fresh for ten times as long as it took, but at most kFreshFor. So a small one is never out of date.
+    // A snapshot stays fresh for ten times its build time, but at most kFreshFor. So a small one is rebuilt for almost
+    // every caller.
     void on_shown(Time now, Duration took = kFreshFor);
     [[nodiscard]] bool is_fresh(Time now) const { return now < fresh_until_; }
-    void expire() { fresh_until_ = {}; }  // what was shown is not fresh any more
+    void expire() { fresh_until_ = {}; }  // the last snapshot is stale now
 
 private:
     enum class Planned : std::uint8_t { no, first, soon };
@@ -38,7 +40,7 @@ private:
 class Display {
 public:
     using Snapshot = std::shared_ptr<const state::Snapshot>;
-    using Show = std::function<Snapshot()>;  // makes a snapshot and hands it to all who show it
+    using Show = std::function<Snapshot()>;  // builds a snapshot and publishes it
     Display(asio::io_context& loop, Show show);
 
     void on_change(bool waits_for_kernel);
@@ -52,7 +54,7 @@ private:
     asio::steady_timer timer_;
     Show show_;
     ShowTimes times_;
-    Duration took_{};  // the last snapshot
+    Duration took_{};  // time to build the last snapshot
     Snapshot shown_;
 };
 

@@ -35,12 +35,12 @@ using ViaLabel = std::function<const std::string*(const ipvs::ServiceKey&)>;
 // One event for each entry, up to a limit.
 [[nodiscard]] std::vector<events::Event> events_of(const ipvs::Drifted& drifted, const ViaLabel& via_of = {});
 [[nodiscard]] events::Event event_of(const ipvs::Recovered& recovered);
-// One for each service, within reason.
+// One event for each service, up to a limit.
 [[nodiscard]] std::vector<events::Event> events_of(const ipvs::TookOver& taken);
 [[nodiscard]] events::Event event_of(const ipvs::NotStored& unstored);
 [[nodiscard]] events::Event event_of(const ipvs::SettingKept& kept);
 [[nodiscard]] events::Event helper_event(const std::string& trouble);
-// An empty trouble: it is over.
+// An empty `trouble` means that synchronisation works again.
 [[nodiscard]] events::Event sync_event(const std::string& trouble);
 // `count` new connections were refused.
 [[nodiscard]] events::Event refused_connections(std::uint64_t count, const ipvs::Limits& limits);
@@ -48,7 +48,7 @@ using ViaLabel = std::function<const std::string*(const ipvs::ServiceKey&)>;
 [[nodiscard]] std::vector<events::Event> events_of(const ipvs::Troubled& troubled);
 [[nodiscard]] std::string describe(const ipvs::Troubled& troubled);
 
-// So many services have `passive`, and the kernel's module does not support it.
+// `services` is the number of services with `passive`, which the stock IPVS module does not support.
 [[nodiscard]] events::Event passive_event(std::size_t services);
 
 [[nodiscard]] events::Event worker_event(bool up, const std::string& reason);
@@ -65,6 +65,6 @@ using ViaLabel = std::function<const std::string*(const ipvs::ServiceKey&)>;
 // About lvsd as a whole.
 [[nodiscard]] events::Event daemon_event(const EventId& id, Level level, std::string message,
                                          events::Details details = {});
-[[nodiscard]] events::Event router_trouble(const Error& error);  // of the VRRP service as a whole
+[[nodiscard]] events::Event router_trouble(const Error& error);  // concerns the whole VRRP service
 
 }  // namespace lvs::app

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // `lvsd --exabgp TABLE`: the process that ExaBGP starts. ExaBGP cannot read a routing table, so this does, and prints
-// ExaBGP's commands for every change. It needs no privileges and no running lvsd, so it follows the warden, too.
+// ExaBGP's commands for every change. It needs no privileges and no running lvsd, so it also sees when the warden
+// removes routes.
 #include <fmt/core.h>
 #include <linux/netlink.h>
 #include <linux/rtnetlink.h>
@@ -20,7 +21,7 @@
 namespace lvs::app {
 namespace {
 
-// A new metric is a removal and an addition. Both have come after this time.
+// A change of metric is a removal and an addition. Wait this long to see both.
 constexpr int kSettleMilliseconds = 2;
 
 using Metrics = std::map<IpAddress, std::uint32_t>;
@@ -46,7 +47,7 @@ Result<void> print_changes(std::uint32_t table, Metrics& told) {
     return {};
 }
 
-// False: ExaBGP has closed our input. Its answers there say nothing new.
+// Returns false if ExaBGP has closed our standard input. Its acknowledgements on that input are discarded.
 bool await_route_change(int routes) {
     std::array<char, 4096> ignored{};
     std::array<pollfd, 2> both{pollfd{STDIN_FILENO, POLLIN, 0}, pollfd{routes, POLLIN, 0}};

@@ -9,7 +9,7 @@ namespace {
 
 using Words = std::vector<std::string_view>;
 
-// Separated by blanks; a text in quotes is one word, without them.
+// Splits at blanks. A quoted text is one word, without its quotes.
 Words words_in(std::string_view line) {
     Words out;
     for (std::size_t at = line.find_first_not_of(" \t"); at < line.size(); at = line.find_first_not_of(" \t", at)) {
@@ -87,7 +87,7 @@ class Rule {
 public:
     Rule(const Words& words, const Packet& packet) : words_(words), packet_(packet) {}
 
-    // Up to the verdict, which at() then is.
+    // Evaluates the rule up to its verdict. Unless the result is Match::no, at() is then the index of the verdict.
     Match match() {
         auto out = Match::yes;
         while (at_ < words_.size() && !is_verdict(words_[at_]) && out != Match::no)
@@ -125,7 +125,7 @@ private:
         return Match::yes;
     }
 
-    // Connection tracking does not know the packet.
+    // The packet belongs to no tracked connection.
     Match state() {
         ++at_;
         if (is_map()) return yes_if(std::ranges::find(words_, "new") != words_.end());
@@ -211,7 +211,7 @@ Firewall::Fate Firewall::follow(const Table& table, const Chain& chain, const Pa
     for (const auto& words : chain.rules) {
         Rule rule(words, packet);
         const auto match = rule.match();
-        if (match == Match::no || rule.at() >= words.size()) continue;  // without a verdict it only counts
+        if (match == Match::no || rule.at() >= words.size()) continue;  // a rule without a verdict decides nothing
         const auto verdict = words[rule.at()];
         if (verdict == "drop" || verdict == "reject") {
             if (match == Match::yes) return Fate::dropped;

@@ -20,14 +20,14 @@ struct Packet {
     Family family = Family::ipv4;
     std::string protocol;      // "vrrp", "tcp", "udp", "sctp"
     std::uint16_t port = 0;    // destination
-    std::string interface {};  // it comes in here; empty: through any interface but lo
+    std::string interface {};  // incoming interface; empty: any except lo
     std::optional<IpAddress> destination{};
-    bool is_invalid = false;  // for connection tracking; it does not open a connection then
+    bool is_invalid = false;  // conntrack state "invalid" instead of "new"
 };
 
 class Firewall {
 public:
-    explicit Firewall(std::string_view ruleset);  // which must outlive it
+    explicit Firewall(std::string_view ruleset);  // `ruleset` must outlive this object
 
     // The chain of the hook "input" that drops the packet: "inet filter input". Nothing if none surely does.
     [[nodiscard]] std::optional<std::string> dropping_chain(const Packet& packet) const;
@@ -35,8 +35,8 @@ public:
 private:
     using Words = std::vector<std::string_view>;
     struct Chain {
-        bool is_input = false;  // it has the hook
-        bool drops = false;     // its policy
+        bool is_input = false;  // attached to the hook "input"
+        bool drops = false;     // its policy is "drop"
         std::vector<Words> rules;
     };
     struct Table {

@@ -19,7 +19,7 @@ bool has_message(const Fd& link) {
     return ::poll(&waiter, 1, milliseconds_of(kWardenPatience)) > 0;
 }
 
-// Empty: the warden did not give all of it.
+// Returns an empty estate if the warden did not send all of it.
 Estate fetch_estate(const Fd& link) {
     Estate estate;
     std::array<std::uint8_t, 1> message{kWantEstate};

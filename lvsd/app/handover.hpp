@@ -6,8 +6,8 @@
 //   gives the estate     ------>  keeps it
 //   ends                          StandIn: runs the virtual routers
 //                                 gives the estate              ------>  open(): checks, sockets and IPVS get ready
-//                                 ends without a goodbye        <------  take_over(): the routers resume their roles
-//   or nobody comes:              says goodbye when the lease is over, and removes the addresses
+//                                 ends without priority 0       <------  take_over(): the routers resume their roles
+//   or nobody comes:              sends priority 0 when the lease ends, and removes the addresses
 //
 // The estate is a list of descriptors: the socket on which the warden accepts (lvsd/runtime/warden_link.hpp), the roles of
 // the routers and the results of the checks as shared memory, the routers as TOML, and the listening sockets of
@@ -51,7 +51,7 @@ public:
     [[nodiscard]] bool is_pending() const { return static_cast<bool>(former_); }  // that warden still runs the routers
     [[nodiscard]] bool resumes() const { return is_pending() && !roles_->records().empty(); }
     [[nodiscard]] bool was_master(const model::VirtualRouter& router, Family family) const;
-    // Both return when that warden's routers have ended. After end_lease() they have said goodbye.
+    // Both return when that warden's routers have ended. After end_lease() they have sent adverts with priority 0.
     void take_over() { tell_former(resumes() ? kYield : kEndLease); }
     void end_lease() { tell_former(kEndLease); }
 
@@ -78,14 +78,14 @@ public:
     void take(std::uint8_t kind, std::vector<Fd> fds);  // a piece of the estate
     void begin(Duration lease);                         // lvsd has ended
     [[nodiscard]] bool is_active() const { return !estate_.empty(); }
-    void serve(Duration most);  // waits for callers, and ends when it is time
+    void serve(Duration most);  // serves callers; ends the stand-in when the lease is over
 
 private:
     [[nodiscard]] Result<void> start_routers(Duration lease);
     void accept();
-    [[nodiscard]] bool listen_to(const Fd& caller);  // false: it has gone
+    [[nodiscard]] bool listen_to(const Fd& caller);  // false: the caller has disconnected
     void log_events();
-    [[nodiscard]] bool is_master() const;  // of any router
+    [[nodiscard]] bool is_master() const;  // true if any router is master
     [[nodiscard]] std::string sentence() const;
 
     Estate estate_, pieces_;
@@ -93,9 +93,9 @@ private:
     std::optional<vrrp::Roles> roles_;
     ipvs::Heartbeat heartbeat_;
     std::optional<vrrp::VrrpService> vrrp_;
-    std::vector<Fd> callers_;  // of our own user
+    std::vector<Fd> callers_;  // only our own user and root
     Time end_{};
-    std::optional<std::pair<int, Time>> heir_;  // the caller that has the estate, and how long it may take
+    std::optional<std::pair<int, Time>> heir_;  // the caller that took the estate, and its deadline
 };
 
 }  // namespace lvs::app

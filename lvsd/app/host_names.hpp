@@ -27,7 +27,7 @@ using HostAddresses = std::map<HostKey, IpAddress>;
 // The configuration with addresses instead of names. A server whose name has none is left out, and so is one that has
 // the address of another server.
 [[nodiscard]] model::Config with_addresses(model::Config config, const HostAddresses& known);
-// The names, each with the most that one of its servers asks for.
+// The host names, each with the highest `resolve` setting among its servers.
 [[nodiscard]] std::map<HostKey, model::Resolve> host_names_in(const model::Config& config);
 // From the output of `getent ahosts`.
 [[nodiscard]] std::optional<IpAddress> choose_address(std::string_view output, Family family,
@@ -45,7 +45,7 @@ public:
     void configure(const model::Config& config, runner::Runner& runner);
     [[nodiscard]] bool empty() const { return names_.empty(); }
     [[nodiscard]] const HostAddresses& known() const { return known_; }
-    // A name was never looked up to the end.
+    // True while the first lookup of some name has not finished.
     [[nodiscard]] bool is_waiting() const;
     void stop();
 
@@ -53,7 +53,7 @@ private:
     struct Name {
         model::Resolve resolve = model::Resolve::start;
         bool was_asked = false;
-        bool has_failed = false;  // and that was told
+        bool has_failed = false;  // the failure was logged
     };
     void ask(const HostKey& key);
     void on_answer(const HostKey& key, const runner::CommandEnd& end);

@@ -52,7 +52,7 @@ std::vector<events::Event> KernelStatus::on_event(const ipvs::ReconcileEvent& ev
     if (const auto* recovered = std::get_if<ipvs::Recovered>(&event)) {
         status_.last_error.clear();
         told_troubles_.clear();
-        status_.module.clear();  // it may be another one now
+        status_.module.clear();  // another module may be loaded now
         return {event_of(*recovered)};
     }
     if (const auto* taken = std::get_if<ipvs::TookOver>(&event)) return events_of(*taken);
@@ -60,7 +60,7 @@ std::vector<events::Event> KernelStatus::on_event(const ipvs::ReconcileEvent& ev
     return {};
 }
 
-// The reconciler reports a trouble with every attempt. The log has it once, and then its end.
+// The reconciler repeats an error with every attempt. Log the error only once.
 std::vector<events::Event> KernelStatus::not_told_yet(std::vector<events::Event> troubles) {
     const auto before = std::exchange(told_troubles_, {});
     std::erase_if(troubles, [&](const events::Event& each) {
@@ -70,7 +70,7 @@ std::vector<events::Event> KernelStatus::not_told_yet(std::vector<events::Event>
 }
 
 bool KernelStatus::begin_counting(Time now) {
-    constexpr int kShare = 20;  // screens may cost this part of the time
+    constexpr int kShare = 20;  // spend at most 1/20 of the time on reading counters
     if (has_failed() || now - counting_at_ < std::max(state::kRateStep, kShare * reading_takes_)) return false;
     counting_at_ = now;
     return true;
@@ -97,7 +97,7 @@ std::optional<events::Event> KernelStatus::on_limits(const ipvs::Limits& limits,
     limit.refused = limits.refused;
     limit.displaced = limits.displaced;
     limit.delayed = limits.delayed;
-    if (!told_refused_) told_refused_ = limits.refused;      // before lvsd began to ask
+    if (!told_refused_) told_refused_ = limits.refused;      // ignore refusals before the first read
     if (limits.refused < *told_refused_) told_refused_ = 0;  // the module was loaded anew
     if (limits.refused == *told_refused_ || (told_at_ && now - *told_at_ < kPause)) return std::nullopt;
     told_at_ = now;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The kernel's IPVS as the reconciler reports it: its state for the snapshot, durations for the metrics, events to
-// tell. Pure. Private to lvs_app.
+// emit. Pure. Private to lvs_app.
 #pragma once
 
 #include <optional>
@@ -16,21 +16,21 @@
 
 namespace lvs::app {
 
-// IPVS is there: it answered a question about all of it. One is asked every interval, in one way or another.
+// Whether the event proves that IPVS is available. The reconciler causes such an event in every interval.
 [[nodiscard]] bool shows_ipvs(const ipvs::ReconcileEvent& event);
-// The table was looked at, and that is all.
+// Whether the event only reports a read or a query, without a change.
 [[nodiscard]] bool is_look(const ipvs::ReconcileEvent& event);
 
 class KernelStatus {
 public:
     [[nodiscard]] std::vector<events::Event> on_event(const ipvs::ReconcileEvent& event, state::WallTime now,
                                                       const ViaLabel& via_of, metrics::Stats& stats);
-    // After this event somebody should ask which IPVS answers: nobody did yet, or it was away since.
+    // Whether to query the module's version after this event: it is not known yet, or IPVS has failed since.
     [[nodiscard]] bool wants_version(const ipvs::ReconcileEvent& event) const;
     void on_version(bool is_ours, std::uint32_t version);
     // An event if connections were refused since the last one, at most one in ten minutes.
     [[nodiscard]] std::optional<events::Event> on_limits(const ipvs::Limits& limits, Time now, state::WallTime wall);
-    // Somebody looks at a screen. True: it is time to read the counters again.
+    // Call this when lvsctl shows the counters. Returns true if it is time to read them again.
     [[nodiscard]] bool begin_counting(Time now);
     [[nodiscard]] bool has_failed() const { return !status_.last_error.empty(); }
     [[nodiscard]] const state::IpvsStatus& status() const { return status_; }
@@ -42,7 +42,7 @@ private:
     Time counting_at_{};
     Duration reading_takes_{};
     state::IpvsStatus status_;
-    std::optional<std::uint64_t> told_refused_;  // how many of limit.refused were told; absent: not asked yet
+    std::optional<std::uint64_t> told_refused_;  // limit.refused at the last event; absent: not read yet
     std::optional<Time> told_at_;
 };
 

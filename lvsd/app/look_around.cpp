@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Reads what doubt_surroundings() judges.
+// Collects the facts about this machine for doubt_surroundings().
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <netinet/in.h>
@@ -62,7 +62,7 @@ void read_interfaces(Surroundings& out) {
         out.local.insert(address);
 }
 
-// A route of type "local" makes a whole network addresses of this machine.
+// A route of type "local" makes every address of a network local to this machine.
 void add_local(const IpAddress& address, std::set<IpAddress>& local) {
     if (!local.contains(address) && is_local_address(address)) local.insert(address);
 }

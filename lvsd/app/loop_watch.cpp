@@ -28,7 +28,7 @@ void LoopWatch::answer_watchdog() {
     });
 }
 
-// A timer that is served late says that the loop was busy, or the machine.
+// A late timer shows that the loop or the machine was busy.
 void LoopWatch::measure_delay() {
     const auto due = monotonic_now() + kProbeInterval;
     probe_.expires_after(kProbeInterval);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Whether the main loop lives: it answers systemd's watchdog, and measures how late it serves a timer. Private to
+// Monitors the main loop: sends keep-alives to systemd's watchdog, and measures how late a timer fires. Private to
 // lvs_app. Thread: the loop.
 #pragma once
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// This director as one of several active ones: what it announces, how it leaves and joins, and its Maglev tables.
+// This director as one of several active ones: its announcements, leaving and joining, and its Maglev tables.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -15,7 +15,7 @@ namespace {
 
 using peers::Membership;
 
-// With the other limits of a stop, less than TimeoutStopSec= of the unit.
+// Together with the other timeouts of a stop, this stays below TimeoutStopSec= of the systemd unit.
 constexpr Duration kLongestLeaveAtStop = std::chrono::seconds(5);
 
 bool is_only_one(const state::Cluster& cluster) {
@@ -28,7 +28,7 @@ bool is_only_one(const state::Cluster& cluster) {
 
 }  // namespace
 
-// Not before IPVS is filled: routers would send traffic at once.
+// Announces nothing until the IPVS table is written, because routers would send traffic at once.
 void Daemon::announce() {
     if (life_.phase() != Phase::serving) return;
     if (announcer_.wants_traffic()) count_announced_traffic();
@@ -37,7 +37,7 @@ void Daemon::announce() {
     if (stops_after_leaving_ && announcer_.membership() != Membership::leaving) asio::post(loop_, [this] { stop(); });
 }
 
-// The kernel's counters are those that the last call has asked for.
+// Uses the kernel's counters that the previous call requested, and requests new ones.
 void Daemon::count_announced_traffic() {
     std::uint64_t bytes = 0;
     std::set<ipvs::ServiceKey> keys;
@@ -82,7 +82,7 @@ void Daemon::command_member(const dbus::Command& command, const dbus::Reply& rep
     store_orders([action = command.action, reply](bool is_stored) { reply(member_answer(action, is_stored)); });
 }
 
-// After every change of the table, but with one question at a time.
+// Reads the Maglev checksums after every change of the table. Only one query runs at a time.
 void Daemon::ask_maglev() {
     if (!engine_.config().announcing.table || ++maglev_wishes_ > 1) return;
     kernel_->fast_paths([this](const Result<std::optional<ipvs::FastPaths>>& paths) {

@@ -16,16 +16,16 @@ namespace lvs::app {
 
 class NamedChecks {
 public:
-    // All checks there are; a check that was there before keeps its state.
+    // Replaces the set of checks. A check that existed before keeps its state.
     void configure(const std::vector<engine::CheckWanted>& checks);
     [[nodiscard]] const std::string* kind(checkers::CheckId id) const;  // null: there is no such check
-    // The event that tells of the transition. Absent: the check is gone, or its state is the one told last.
+    // The event for the transition. Absent: the check is gone, or this state was already reported.
     [[nodiscard]] std::optional<events::Event> on_transition(const checkers::Transition& transition);
 
 private:
     struct Check {
         std::string kind, target;
-        model::Health state = model::Health::unknown;  // as last told
+        model::Health state = model::Health::unknown;  // as last reported
     };
     std::unordered_map<checkers::CheckId, Check> checks_;
 };

@@ -17,7 +17,7 @@ using events::Event;
 using events::Subject;
 using runner::CommandEnd;
 
-// The name of a detail as part of a variable's: "retry_in" -> RETRY_IN.
+// Turns the name of a detail into part of a variable name: "retry_in" -> RETRY_IN.
 std::string upper(std::string_view name) {
     std::string out;
     for (const char c : name)
@@ -49,7 +49,7 @@ std::string or_nobody(const std::string& name) {
     return name + ",nobody";
 }
 
-// ---- what is to be run ------------------------------------------------------------------------------------
+// ---- selecting commands -----------------------------------------------------------------------------------
 
 NotifyPlan::NotifyPlan(const model::Config& config, std::string user)
     : events_(config.notify.events.begin(), config.notify.events.end()),
@@ -89,7 +89,7 @@ std::vector<std::string> notify_environment(const Event& event) {
     std::vector<std::string> out;
     const auto add = [&out](std::string_view name, std::string_view value) {
         std::string text(value);
-        std::erase(text, '\0');  // a variable ends there
+        std::erase(text, '\0');  // a NUL would truncate the variable
         out.push_back(fmt::format("LVSD_{}={}", name, text));
     };
     const auto us = std::chrono::duration_cast<std::chrono::microseconds>(event.time.time_since_epoch()).count();
@@ -112,7 +112,7 @@ std::string notify_key(const Event& event) {
     return fmt::format("notify {} {}", events::to_string(event.subject), event.object);
 }
 
-// ---- running it -------------------------------------------------------------------------------------------
+// ---- running commands -------------------------------------------------------------------------------------
 
 Notifier::Notifier(asio::io_context& loop, std::string runner_path, metrics::Stats::Notify& stats, Tell tell,
                    std::size_t max_waiting)
@@ -158,7 +158,7 @@ void Notifier::on_end(std::uint64_t sequence, const std::string& program, const 
     tell_(std::move(told));
 }
 
-// The first is told at once, how many there were when the queue is empty again: not one line for each.
+// Logs only the first dropped run. on_end() logs the total when the queue is empty again.
 void Notifier::on_lost() {
     ++stats_.dropped;
     if (lost_since_told_++ == 0)

@@ -28,7 +28,7 @@ namespace lvs::app {
 // The user of a command (runner::Command::user) that runs as `name`, or as nobody if there is no such user.
 [[nodiscard]] std::string or_nobody(const std::string& name);
 
-// The commands a configuration wants run for an event, and their environment. Pure.
+// Selects the configured commands for an event, and builds their environment. Pure.
 class NotifyPlan {
 public:
     NotifyPlan() = default;
@@ -61,10 +61,10 @@ public:
     Notifier(asio::io_context& loop, std::string runner_path, metrics::Stats::Notify& stats, Tell tell,
              std::size_t max_waiting = kMaxWaiting);
 
-    void configure(const model::Config& config);  // from now on; what waits is run as it was meant
+    void configure(const model::Config& config);  // queued commands keep their old settings
     void on_event(const events::Event& event);
     [[nodiscard]] bool is_idle() const { return under_way_ == 0; }
-    void stop();  // kills what runs, forgets what waits
+    void stop();  // kills running programs and drops queued ones
 
 private:
     void run(const events::Event& event, runner::Command command);

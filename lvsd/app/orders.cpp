@@ -36,7 +36,7 @@ Result<void> LastingOrders::load(engine::Engine& engine) {
     return {};
 }
 
-// The timer always gives the result. The end of the write only makes it ring early.
+// Only the timer's handler calls `done`. A finished write cancels the timer, so the handler runs early.
 void LastingOrders::store(const engine::Engine& engine, std::function<void(const Result<void>&)> done) {
     const auto timer = std::make_shared<asio::steady_timer>(loop_, kPatience);
     const auto result = std::make_shared<Result<void>>(fail(std::errc::timed_out, "write " + path_));

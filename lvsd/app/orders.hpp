@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The operator's orders that last: overrides of servers, which the engine holds, and held virtual routers, which are
-// held here. Both are in one file of the state directory (overrides.hpp). Private to lvs_app.
+// The operator's persistent orders: overrides of servers (kept by the engine) and held virtual routers (kept by this
+// class). Both are stored in one file of the state directory (overrides.hpp). Private to lvs_app.
 #pragma once
 
 #include <set>
@@ -24,7 +24,7 @@ public:
 
     // Virtual routers that are not to be master here.
     [[nodiscard]] const std::set<std::string>& held() const { return held_; }
-    // Both concern the members of the router's sync group as well. True: that changed what is held.
+    // Both also apply to the other routers of the sync group. They return true if held() changed.
     bool hold(const model::Config& config, const std::string& router);
     bool release(const model::Config& config, const std::string& router);
 

@@ -11,11 +11,11 @@
 namespace lvs::app {
 
 enum class Phase : std::uint8_t {
-    reading,    // the kernel's IPVS table, for the first time; callers are refused
+    reading,    // first read of the kernel's IPVS table; commands are refused
     preparing,  // servers are checked and IPVS is filled; the virtual routers are held back
     serving,    // this director may be master
     stopping,   // the virtual routers have stopped; the IPVS entries are removed
-    finishing,  // notify programs end
+    finishing,  // lvsd waits for the notify programs
 };
 
 class Life {

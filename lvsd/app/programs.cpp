@@ -23,7 +23,7 @@ struct User {
     std::vector<gid_t> groups;
 };
 
-// The one that programs run as: nobody, if there is no user of this name.
+// The user that programs run as. Falls back to "nobody" if `name` does not exist.
 User find_user(const std::string& name) {
     const auto* entry = ::getpwnam(name.c_str());
     if (entry == nullptr) entry = ::getpwnam("nobody");
@@ -35,7 +35,7 @@ User find_user(const std::string& name) {
     return out;
 }
 
-// By the permission bits; access control lists are left out.
+// Checks only the permission bits, not access control lists.
 bool has_execute_bit(const struct stat& info, const User& user) {
     const auto mode = info.st_mode;
     if (user.id == 0) return S_ISDIR(mode) || (mode & 0111U) != 0;
@@ -44,7 +44,7 @@ bool has_execute_bit(const struct stat& info, const User& user) {
     return (mode & S_IXOTH) != 0;
 }
 
-// Empty: it can run, or whoever asks may not see that.
+// Why the program cannot run. Empty if it can, or if the caller lacks the permission to find out.
 std::string trouble_with(const std::string& program, const User& user) {
     std::filesystem::path part;
     for (const auto& name : std::filesystem::path(program)) {
@@ -75,7 +75,7 @@ std::vector<std::string> words_of(std::string_view command) {
     return out;
 }
 
-// Its arguments, or its text if it is a script.
+// The text of the program if it is a script, otherwise its command line.
 std::string text_of(const std::vector<std::string>& argv) {
     constexpr std::uintmax_t kMost = 65536;
     std::error_code error;

@@ -39,7 +39,7 @@ proxy::Match match_of(const model::HttpRoute& route) {
     return {route.sni.empty() ? route.host : route.sni, route.path};
 }
 
-// With late binding, the kernel's counts are there already.
+// Adds the proxy's counters. With late binding, `out` already has the kernel's counters.
 void add_traffic(state::Traffic& out, const proxy::Ledger::Total& total) {
     out.connections += total.flow.opened;
     out.in_bytes += total.flow.in_bytes;
@@ -118,7 +118,8 @@ void show_routes(const model::VirtualService& config, const proxy::Proxy& proxy,
 bool LateBinding::look(const model::Config& config, bool has_entries) {
     const bool is_wanted = has_entries || std::ranges::any_of(config.services, &model::VirtualService::is_proxied);
     const auto found = is_wanted ? ipvs::find_extension() : std::uint16_t{0};
-    // A lack of descriptors must not end the bound connections. The kernel's own module has no version.
+    // The lookup can fail for lack of file descriptors, and that must not end the bound connections. Only our module
+    // has this version file.
     if (is_wanted && found == 0 && is_known_ && ::access("/sys/module/ip_vs/version", F_OK) == 0) return false;
     const bool is_new = std::exchange(extension_, found) != found || !is_known_;
     if (is_new) is_known_ = found != 0 && ipvs::join_late_binding(found);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The services with routes, as lvsd-proxy must know them now: the engine says which servers are used. Private to lvs_app.
+// Describes the services with routes for lvsd-proxy, with the servers that the engine currently uses. Private to
+// lvs_app.
 #pragma once
 
 #include <array>
@@ -21,7 +22,8 @@ void show_routes(const model::VirtualService& config, const proxy::Proxy& proxy,
 // Finds out whether the kernel can bind connections late.
 class LateBinding {
 public:
-    // Never loads the module. `has_entries`: the engine uses it now. True: the workers need new sockets.
+    // Never loads the module. `has_entries`: the engine uses late binding now. Returns true if the proxy's workers need
+    // new sockets.
     bool look(const model::Config& config, bool has_entries);
     [[nodiscard]] engine::LateMeans means(Family family) const;
     [[nodiscard]] bool is_there() const { return is_known_; }
@@ -31,7 +33,7 @@ public:
 
 private:
     std::uint16_t extension_ = 0;     // the netlink family of our module
-    bool is_known_ = false;           // to that module
+    bool is_known_ = false;           // the module supports late binding
     std::array<bool, 2> forwards_{};  // IPv4 and IPv6
     bool is_tracked_ = false;         // connection tracking has had an entry
 };

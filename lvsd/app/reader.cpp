@@ -29,7 +29,8 @@ Reading with_fresh_files(Reading out) {
     return out;
 }
 
-// The sources do not have the channel's key: load() says what is wrong with it.
+// Skips parsing if the sources are unchanged. The channel's key file is not among the sources, so it is checked
+// separately; load() reports its errors.
 Reading read_all(const std::string& path, const Files& before) {
     const auto& sources = *before.sources;
     if (!sources.files.empty() && sources.files.front().path == path && config::is_current(sources) &&

@@ -14,7 +14,7 @@ namespace lvs::app {
 // The files of a configuration in force.
 struct Files {
     std::shared_ptr<const config::Sources> sources = std::make_shared<const config::Sources>();
-    std::int64_t changed_ns = 0;  // of the newest source
+    std::int64_t changed_ns = 0;  // mtime of the newest source
     model::Cluster cluster;       // names the file of `key`
     Result<std::string> key;
     CertificateFiles certificates;
@@ -36,7 +36,8 @@ public:
     using Done = std::function<void(Reading)>;
     ConfigReader(asio::io_context& loop, const Files& in_force) : loop_(loop), in_force_(in_force), timer_(loop) {}
 
-    // Each read begins after `done` of the one before. After kPatience it ends with a diagnostic.
+    // Reads are queued: each begins after `done` of the previous one. A read times out after kPatience with a
+    // diagnostic.
     void read(std::string path, Done done);
     [[nodiscard]] std::size_t waiting() const { return queue_.size(); }
 
@@ -49,7 +50,7 @@ private:
     std::deque<std::pair<std::string, Done>> queue_;
     asio::steady_timer timer_;
     std::optional<Aside> aside_;
-    std::shared_ptr<int> threads_ = std::make_shared<int>();  // each thread that reads owns it, too
+    std::shared_ptr<int> threads_ = std::make_shared<int>();  // use_count() counts the reader threads
 };
 
 }  // namespace lvs::app

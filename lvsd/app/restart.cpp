@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The daemon's wiring for handover.hpp: what it takes from the former lvsd, and leaves to the next.
+// The daemon's wiring for handover.hpp: takes state from the former lvsd, and leaves state to the next.
 #include "lvsd/app/daemon.hpp"
 #include "lvsd/app/event_of.hpp"
 #include "lvsd/base/messages.hpp"
 
 namespace lvs::app {
 
-// Before the first configuration. Otherwise services that follow a router would leave the kernel for a moment.
+// Call this before the first configuration is applied. Otherwise services that follow a router would be removed from
+// the kernel for a moment.
 void Daemon::inherit(const model::Config& config) {
     checkers_->use_memory(handover_.results());
     for (auto& listener : handover_.take_listeners())

@@ -34,7 +34,7 @@ Question question_about(const IpAddress& address) {
     out.head.nlmsg_flags = NLM_F_REQUEST;
     out.route.rtm_family = address.is_v4() ? AF_INET : AF_INET6;
     out.route.rtm_dst_len = static_cast<std::uint8_t>(8 * size);
-    // The entry of the table: the route made from it names `lo` for every address of this host.
+    // Ask for the FIB entry. The resolved route would name `lo` for every address of this host.
     out.route.rtm_flags = RTM_F_FIB_MATCH;
     out.about.rta_type = RTA_DST;
     out.about.rta_len = static_cast<std::uint16_t>(RTA_LENGTH(size));

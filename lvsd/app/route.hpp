@@ -23,9 +23,9 @@ struct Route {
 // Whether an interface has the address, or a route of type "local" covers it. IPv4 and IPv6.
 [[nodiscard]] bool is_local_address(const IpAddress& address);
 
-// Whether the interface accepts packets whose source is an address of this host (accept_local).
+// The result of accept_local(): the sysctl was set already, is set now, or cannot be set.
 enum class Accepting { already, now, no };
-// Makes the interface accept such packets: it already did, it does now, or it cannot.
+// Makes the interface accept packets whose source is an address of this host (sysctl accept_local).
 [[nodiscard]] Accepting accept_local(const std::string& interface);
 // Whether the interface accepts a packet only if the route to its source uses the same interface (rp_filter 1).
 [[nodiscard]] bool is_strict(const std::string& interface);

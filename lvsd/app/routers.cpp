@@ -109,11 +109,11 @@ void Routers::make_trackers() {
 
 void Routers::on_finding(const model::Tracker& tracker, const Finding& finding) {
     vrrp_->set_tracker(tracker.name, finding.good);
-    const auto [told, is_new] = told_.try_emplace(tracker.name, !tracker.invert);  // good news is no news at first
+    const auto [told, is_new] = told_.try_emplace(tracker.name, !tracker.invert);  // no event if it starts as up
     if (std::exchange(told->second, finding.good) != finding.good) callbacks_.on_tracker(tracker, finding);
 }
 
-// A reload cancels nothing: the end of a run that nobody waits for any more is passed over.
+// A reload does not cancel a running script. If its tracker is gone by then, the result is ignored.
 void Routers::run_script(const model::Tracker& tracker, TrackerSources::Done done) {
     if (!runner_) runner_ = std::make_unique<runner::Runner>(loop_, runner::Runner::Options{.program = runner_path_});
     const auto& user = tracker.user.empty() ? script_user_ : tracker.user;
@@ -128,8 +128,8 @@ void Routers::run_script(const model::Tracker& tracker, TrackerSources::Done don
                  });
 }
 
-// The quorum is what counts, whoever serves meanwhile: a sorry server is no reason to hold an address. A
-// service that came with a reload is reported only after its servers were checked.
+// Only the quorum counts: a sorry server is no reason to keep an address. A service that a reload has added is reported
+// only when it has its quorum or all its servers were checked.
 void Routers::tell_services(const engine::Engine& engine) {
     const auto is_service = [](const auto& tracker) { return tracker.kind == model::Tracker::Kind::service; };
     if (!trackers_ || std::ranges::none_of(engine.config().trackers, is_service)) return;

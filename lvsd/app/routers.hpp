@@ -23,8 +23,8 @@ class Routers {
 public:
     struct Callbacks {
         std::function<void(const vrrp::Event&)> on_event;
-        std::function<void(std::uint64_t count)> on_events_lost;  // only the snapshot knows what they told
-        // A tracker is good or bad now, and was not before.
+        std::function<void(std::uint64_t count)> on_events_lost;  // read the roles from the snapshot
+        // A tracker has changed between good and bad.
         std::function<void(const model::Tracker&, const Finding&)> on_tracker;
     };
     Routers(asio::io_context& loop, std::string runner_path, Callbacks callbacks);
@@ -34,14 +34,14 @@ public:
 
     // Brings routers and trackers in line with the engine's configuration. Does nothing before start().
     [[nodiscard]] Result<void> apply(const engine::Engine& engine, const std::set<std::string>& held);
-    // Whether this director can balance traffic (ability.hpp); `why`: it cannot. Routers that do not preempt would
-    // leave a master alone whatever its priority, so they hand over.
+    // `why` says why this director cannot balance traffic (ability.hpp); empty: it can. Routers without preemption fail
+    // over explicitly, because their backups ignore a lower priority.
     void set_unable(const std::string& why);
     // The last finding about each tracker that is not an interface or a router.
     [[nodiscard]] std::map<std::string, Finding> findings() const;
-    // Tells the trackers of services which of them have their quorum.
+    // Tells the service trackers which services have their quorum.
     void tell_services(const engine::Engine& engine);
-    // The operator's order, started routers only. False: there is no such action.
+    // Carries out "hold", "release" or "failover". Call it only after start(). Returns false for any other action.
     [[nodiscard]] bool steer(const std::string& router, const std::string& action);
     // The peer takes over now. Events of the stop are reported before this returns.
     void stop();

@@ -10,7 +10,7 @@
 
 namespace lvs::app {
 
-// Only while IPVS is there: asking for it would load the module.
+// Call this only while IPVS is loaded, because a query would load the module.
 void Daemon::keep_sync() {
     sync_keeper_->keep(ipvs::desired_sync(engine_.config(), engine_.binds_late()));
     const auto compares = [](const state::Peer& peer) { return peer.connections.has_value(); };
@@ -73,7 +73,8 @@ ipvs::Table Daemon::shared_table() const {
     return table;
 }
 
-// Before a planned failover. The kernel's own module may not have told young and idle connections.
+// Sends all connections to the backup before a planned failover. The stock IPVS module may not have synchronised new
+// and idle ones.
 void Daemon::tell_connections(std::function<void()> done) {
     const auto& daemons = sync_keeper_->running();
     if (daemons.size() != 2 || (peer_keeper_ && peer_keeper_->reaches_all())) return done();
@@ -104,7 +105,7 @@ void Daemon::share_connections() {
     connections_aside_.run([table = shared_table(), to]() mutable { return ipvs::sync_all(std::move(table), to); },
                            [this, job](const Result<std::uint32_t>& count) {
                                if (!count) tell(sync_event("cannot " + to_string(count.error())));
-                               // After a failure, the joiner must not assume that it has all connections.
+                               // After a failure, the joining director must not assume that it has all connections.
                                catch_up_.on_done(count.value_or(job == Job::tell ? peers::CatchUp::kFailed : 0));
                                share_connections();
                            });

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Gathers the state from the parts, and hands it to all who show it.
+// Gathers the state from the parts, and publishes it as a snapshot.
 #include "lvsd/app/daemon.hpp"
 
 namespace lvs::app {
@@ -9,19 +9,19 @@ void Daemon::touch() {
     if (life_.is_running()) display_.on_change(waits_for_kernel());
 }
 
-// Counters move all the time and are worth no signal of their own.
+// Counters change constantly and trigger no snapshot, so a caller's request triggers one.
 void Daemon::refresh() {
     if (!life_.is_running() || display_.is_fresh()) return;
     reconciler_->want_counters();
     display_.show();
 }
 
-// A screen gets the counters as they are, with their age, and new ones when it asks again.
+// lvsctl gets the last counters and their age at once. This starts a new read for its next request.
 void Daemon::count_for_screen() {
     if (life_.is_running() && uses_ipvs() && kernel_status_.begin_counting(monotonic_now())) reconciler_->look_now();
 }
 
-// The next snapshot shows it.
+// The result appears in the next snapshot.
 void Daemon::ask_fast_paths() {
     kernel_->fast_paths([this](const Result<std::optional<ipvs::FastPaths>>& paths) {
         if (paths) facts_.fast_shares.on_read(paths->value_or(ipvs::FastPaths{}), reconciler_->table());

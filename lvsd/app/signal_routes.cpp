@@ -62,7 +62,7 @@ public:
         return out;
     }
 
-    // All in one message to the kernel: the routes to one address.
+    // Sends all steps for one address to the kernel in one message.
     Result<void> change(const std::vector<Step>& steps) {
         std::vector<std::uint8_t> request;
         const auto first = serial_ + 1;

@@ -25,7 +25,7 @@ struct SignalRoute {  // to one address; a blackhole, because it leads nowhere
 
 [[nodiscard]] Result<std::set<SignalRoute>> read_signal_routes(std::uint32_t table);  // needs no privileges
 
-// Reads the routes of ours, removes and adds what differs, and reads them again. An error says what is still different.
+// Makes our routes in `table` equal to `desired`, and reads them back to verify. Returns an error if they still differ.
 //
 // If the metric of an address changes, the old route is removed before the new one is added: FRR 8.4 would drop both in the
 // other order. The kernel gets both in one message, so a routing daemon learns of both at once and withdraws nothing.

@@ -13,7 +13,7 @@
 namespace lvs::app {
 namespace {
 
-// Makes wall-clock times of ours, always the same of the same.
+// Converts monotonic times to wall-clock times with a fixed offset.
 struct Wall {
     std::int64_t offset = 0;  // nanoseconds
     state::WallTime operator()(Time time) const {
@@ -42,7 +42,8 @@ state::NamedCounters discards(const std::array<std::uint64_t, vrrp::kDiscards>& 
     return out;
 }
 
-// Why a router is as it is: what it waits for, the trackers that are down in a fault, else what moved it last.
+// The reason for a router's state: the thing it waits for (in a fault, with the trackers that are down), or else the
+// cause of its last transition.
 std::string reason(const vrrp::RouterStatus& status) {
     if (status.waiting == vrrp::Waiting::none) {
         const auto why = status.since == Time{} ? std::string_view() : vrrp::to_string(status.reason);
@@ -60,7 +61,7 @@ std::string reason(const vrrp::RouterStatus& status) {
     return out;
 }
 
-// The same for people.
+// The same reason as a sentence.
 std::string explanation(const model::VirtualRouter& router, const vrrp::RouterStatus& status,
                         const std::vector<state::RouterTracker>& trackers) {
     for (const auto& [name, health, weight, why] : trackers)
@@ -309,7 +310,7 @@ private:
 }  // namespace
 
 std::int64_t steady_offset(std::int64_t before_ns, std::int64_t measured_ns) {
-    constexpr std::int64_t kSet = 100'000'000;  // less is drift
+    constexpr std::int64_t kSet = 100'000'000;  // a smaller difference is clock drift
     return std::abs(measured_ns - before_ns) < kSet ? before_ns : measured_ns;
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The state as one value, from what the parts know. Private to lvs_app.
+// Builds the state snapshot from the parts. Private to lvs_app.
 #pragma once
 
 #include <map>
@@ -17,7 +17,7 @@
 
 namespace lvs::app {
 
-// The snapshot shows these as well; no part has them.
+// Further inputs of the snapshot, which the daemon itself keeps.
 struct Facts {
     std::string hostname;
     std::int64_t started_ns = 0;
@@ -27,8 +27,8 @@ struct Facts {
     state::IpvsStatus ipvs;
     bool server_traffic = true;                    // as in state::Snapshot
     std::string unable;                            // as in state::Daemon
-    std::map<std::string, std::string> faults;     // by tracker: why it is bad, or what its last run said
-    std::map<std::string, std::string> announced;  // by service: how
+    std::map<std::string, std::string> faults;     // by tracker: the reason of its last finding
+    std::map<std::string, std::string> announced;  // by service: the state of its announcement
     state::Cluster cluster;
     UnheldAddresses unheld;
     FastShares fast_shares;
@@ -37,8 +37,8 @@ struct Facts {
     state::Troubles troubles;
 };
 
-// The offset to show times by: the one used before, unless the wall clock was set. Measured anew for each snapshot it
-// would differ a little each time, and every time of every object with it.
+// Returns the previous clock offset, unless the wall clock was set. A newly measured offset differs slightly each time,
+// and would change every timestamp in every snapshot.
 [[nodiscard]] std::int64_t steady_offset(std::int64_t before_ns, std::int64_t measured_ns);
 
 [[nodiscard]] state::Snapshot build_snapshot(const Facts& facts, const engine::Engine& engine,

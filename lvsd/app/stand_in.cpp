@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The warden runs the virtual routers between two lvsd; see handover.hpp.
+// The warden runs the virtual routers from the end of one lvsd to the start of the next; see handover.hpp.
 #include <fmt/core.h>
 #include <poll.h>
 

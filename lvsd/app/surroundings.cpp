@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::uint16_t kFtp = 21;
 
-// lvsd-proxy connects to the servers of a service with routes.
+// A service with routes does not count, because lvsd-proxy connects to its servers.
 bool uses_nat(const model::VirtualService& service) {
     const auto is_nat = [](const model::RealServer& server) { return server.forward == model::Forward::nat; };
     return !service.is_proxied() && std::ranges::any_of(service.servers, is_nat);
@@ -97,7 +97,7 @@ private:
     }
 
     void check_addresses() {
-        std::map<IpAddress, std::pair<std::string, std::size_t>> missing;  // and the services that have it
+        std::map<IpAddress, std::pair<std::string, std::size_t>> missing;  // first service, and count
         for (const auto& service : config_.services)
             for (const auto& at : addresses_of(service))
                 if (!holders_.contains(at.address) && !around_.local.contains(at.address))
@@ -109,7 +109,7 @@ private:
                 services.first, to_string(address), several("this service", services.second)));
     }
 
-    // A strict filter is right where the default route is, and does no harm while it drops nothing.
+    // A strict rp_filter is harmless on the interface of the default route, and while it has dropped no packet.
     void check_filter() {
         if (around_.filtered == 0 || around_.default_routes.empty()) return;
         std::set<std::string> told;
@@ -129,8 +129,8 @@ private:
             }
     }
 
-    // With equal MTUs a server can make room for the tunnel's header by its MSS, as tun.md shows. A narrower way than
-    // that of the clients is a mistake.
+    // Warns if the MTU towards the servers is smaller than the MTU towards the clients. With equal MTUs a server can
+    // lower its MSS to make room for the tunnel header; see tun.md.
     void check_tunnels() {
         constexpr std::uint64_t kHeader = 20;
         std::set<std::string> told;
@@ -173,7 +173,7 @@ private:
             }
     }
 
-    // Messages from outside are accepted from certain hosts at most, so any accepting rule is enough.
+    // A firewall may accept these messages only from certain hosts, so any rule that could accept them is enough.
     void check_channel() {
         if (!config_.cluster.channel || config_.routers.empty()) return;
         const auto& interface = config_.routers.front().interface;
@@ -217,12 +217,12 @@ private:
                "among them";
     }
 
-    // Tracking cannot follow a connection whose answers do not pass here, nor one whose beginning it has not seen.
+    // Conntrack cannot follow a connection if the replies bypass this director, or if it has missed the handshake.
     void check_invalid() {
         const bool misses_beginning = !around_.picks_up && !sync_daemons().empty();
         for (const auto& service : config_.services) {
             const auto is_direct = [](const auto& server) { return server.forward != model::Forward::nat; };
-            const bool is_late = service.decide == model::Decide::once;  // also beside a firewall
+            const bool is_late = service.decide == model::Decide::once;  // binds late even with a firewall
             const bool misses_answers = std::ranges::any_of(service.servers, is_direct);
             const auto all = addresses_of(service);
             if (all.empty() || (service.is_proxied() && !is_late) || service.protocol != model::Protocol::tcp) continue;
@@ -243,7 +243,7 @@ private:
 
     void check_clients() {
         struct Dropped {
-            std::string service, command;  // of the first
+            std::string service, command;  // for the first such service
             std::size_t count = 0;
         };
         std::map<std::string, Dropped> by_chain;

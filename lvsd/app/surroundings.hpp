@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Whether this machine lets a valid configuration work: its interfaces, its sysctls, its firewall. `lvsd --check` warns
-// of it, and `lvsctl doctor` shows the same. Private to lvs_app.
+// Whether this machine lets a valid configuration work: its interfaces, its sysctls, its firewall. `lvsd --check` and
+// `lvsctl doctor` report the obstacles. Private to lvs_app.
 #pragma once
 
 #include <map>
@@ -19,20 +19,20 @@ struct Surroundings {
     bool conntrack = false;  // net.ipv4.vs.conntrack
     // By interface: whether it accepts a packet only if the route to its source uses the same interface (rp_filter 1).
     std::map<std::string, bool> interfaces{};  // empty: not known
-    std::set<std::string> default_routes{};    // interfaces that have an IPv4 one
+    std::set<std::string> default_routes{};    // interfaces with an IPv4 default route
     std::uint64_t filtered = 0;                // packets that rp_filter has dropped
-    std::set<IpAddress> local{};               // addresses of this machine, and those of services that it takes as such
+    std::set<IpAddress> local{};               // interface addresses, and service addresses with a local route
     bool picks_up = true;                      // net.netfilter.nf_conntrack_tcp_loose
     bool forwards4 = true, forwards6 = true;
     std::map<std::string, std::uint64_t> mtus{};  // by interface
     std::map<IpAddress, std::string> tunnels{};   // by server behind a tunnel: the interface that leads there
 };
 
-[[nodiscard]] std::set<std::string> interface_names();  // of this machine
+[[nodiscard]] std::set<std::string> interface_names();
 
 // The virtual addresses, and their interfaces.
 [[nodiscard]] std::map<IpAddress, std::string> holders_of(const model::Config& config);
-// An address of the interface that is not a virtual one; of IPv4 if it has one.
+// A non-virtual address of the interface. IPv4 is preferred.
 [[nodiscard]] std::optional<IpAddress> own_address(const model::Config& config, const std::string& interface);
 
 // Runs nft(8) and reads /proc. Takes up to a few seconds, so the running daemon does not call this.
@@ -47,8 +47,8 @@ struct Surroundings {
 class UnheldAddresses {
 public:
     void configure(const model::Config& config);
-    // Asks about some addresses in turn, so that thousands cost no more than a few. True: show the result now. Beyond
-    // the first few addresses that is not worth a new snapshot every second.
+    // Checks the next batch of addresses, so the cost per call is bounded. Returns true if the result has changed and
+    // deserves a new snapshot. With many unheld addresses it returns false, to avoid a snapshot every second.
     bool look(bool (*is_local)(const IpAddress&));
     [[nodiscard]] std::optional<IpAddress> of(const model::VirtualService& service) const;
 

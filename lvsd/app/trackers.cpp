@@ -141,7 +141,7 @@ void TrackerSources::tell(const model::Tracker& tracker, Finding finding) {
 
 // ---- files ------------------------------------------------------------------------------------------------
 
-// One look at a time: of a file system that does not answer no more is asked.
+// Only one read runs at a time, so a hanging file system gets no further requests.
 void TrackerSources::look_at_files() {
     std::set<std::string> paths;
     for (const auto& tracker : trackers_)
@@ -231,7 +231,7 @@ void TrackerSources::look_again(const ProcessPtr& process, Duration after) {
     });
 }
 
-// It may have ended between being found and being opened, and its number may be another's by now: look again.
+// If pidfd_open() fails, the process has probably ended since the search. Then search again soon.
 void TrackerSources::await_end(const ProcessPtr& process, int pid) {
     const auto fd = static_cast<int>(::syscall(SYS_pidfd_open, pid, 0U));
     if (fd < 0)
@@ -249,7 +249,7 @@ void TrackerSources::await_end(const ProcessPtr& process, int pid) {
 
 // ---- scripts ----------------------------------------------------------------------------------------------
 
-// A run that has not ended when the next is due is waited for: it is late, not wrong.
+// If the previous run has not ended, this run is skipped. That does not count as a failure.
 void TrackerSources::run_script(const ScriptPtr& script) {
     script->timer.expires_after(script->tracker.interval);
     script->timer.async_wait([this, weak = std::weak_ptr(script)](error_code error) {
@@ -262,7 +262,7 @@ void TrackerSources::run_script(const ScriptPtr& script) {
     });
 }
 
-// The first result decides at once. A run of which nothing is known changes nothing.
+// The first result decides at once. A run without a result changes nothing.
 void TrackerSources::on_script(Script& script, std::optional<Finding> result) {
     script.is_running = false;
     if (!result) return;

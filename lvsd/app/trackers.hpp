@@ -25,32 +25,32 @@
 
 namespace lvs::app {
 
-// How it is with the thing that a tracker watches, before `invert` and the delays.
+// The state of a tracker's target, before `invert` and the delays are applied.
 struct Finding {
     bool good = false;
     std::string why{};     // "exited with status 7"; one clause, may be empty
-    std::string output{};  // of a script: the ends of its stdout and stderr
-    Duration took{};       // a script
+    std::string output{};  // the tails of a script's stdout and stderr
+    Duration took{};       // a script's run time
     friend bool operator==(const Finding&, const Finding&) = default;
 };
 
-// "0", "down" or nothing there at all is bad news. May wait for the file system.
+// The finding is bad if the file cannot be opened, or says "0" or "down". May block on the file system.
 [[nodiscard]] Finding look_at_file(const std::string& path);
-// A running process of that name, or of that program when it has a slash; 0: none.
+// Returns the PID of a running process with this name, or 0. A name with a slash is the path of the executable.
 [[nodiscard]] int find_process(const std::string& name);
 
 class TrackerSources {
 public:
     using Tell = std::function<void(const model::Tracker& tracker, const Finding& finding)>;
-    // How a script ended; nothing: that is not known, by no fault of its own.
+    // Receives the result of a script. It is empty if the run failed through no fault of the script.
     using Done = std::function<void(std::optional<Finding> finding)>;
     // Runs the script of a tracker once, without privileges and within its timeout; `done` comes later, or
     // never.
     using Run = std::function<void(const model::Tracker& tracker, Done done)>;
     TrackerSources(asio::io_context& loop, Tell tell, Run run);
 
-    // Replaces the trackers, and tells each state that is known. An unchanged tracker is not
-    // disturbed: a script that runs goes on, and its results so far count.
+    // Replaces the trackers, and reports every known state again. An unchanged tracker keeps its running script and its
+    // results.
     void configure(const std::vector<model::Tracker>& trackers);
     // Whether a virtual service has its quorum.
     void set_service(const std::string& service, bool good);
@@ -74,11 +74,11 @@ private:
         Script(asio::io_context& loop, model::Tracker which) : tracker(std::move(which)), timer(loop) {}
         bool is_running = false;
         std::optional<Finding> told = std::nullopt;
-        bool last = false;  // the results so far, and how many in a row
+        bool last = false;  // the last result; `streak` counts how often in a row
         std::uint32_t streak = 0;
     };
 
-    // Handlers hold these weakly: what is no longer watched is gone for them.
+    // Handlers hold weak pointers, so they do nothing after the tracker is removed.
     using ProcessPtr = std::shared_ptr<Process>;
     using ScriptPtr = std::shared_ptr<Script>;
 
@@ -108,7 +108,7 @@ private:
     std::map<std::string, Finding> findings_;  // by tracker
     Aside file_thread_, process_thread_;
     bool is_looking_at_files_ = false, must_look_again_ = false;
-    std::uint64_t generation_ = 0;  // of configure(): what waits for files since an earlier one does nothing
+    std::uint64_t generation_ = 0;  // counts configure(); older file handlers do nothing
     std::map<std::string, bool> services_;
 };
 

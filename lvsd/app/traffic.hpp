@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The recent past of the kernel's counters: the rates of the last minute, and the share of packets on the fast path.
-// Also the checksums of Maglev tables, which the kernel tells with them. Pure. Private to lvs_app.
+// Also the checksums of Maglev tables, which the kernel reports with them. Pure. Private to lvs_app.
 #pragma once
 
 #include <map>
@@ -13,8 +13,8 @@
 
 namespace lvs::app {
 
-// lvsd reads the counters every state::kRateStep while somebody looks at a screen, and less often otherwise. The steps
-// between two readings get the mean rate.
+// lvsd reads the counters every state::kRateStep while lvsctl shows them, and less often otherwise. The steps between
+// two readings get the mean rate.
 class RecentRates {
 public:
     // Sets `recent_rates` of the services, whose counters were read at `counted`.
@@ -26,7 +26,7 @@ private:
         std::vector<std::uint64_t> rates;
     };
     state::WallTime counted_{};
-    std::map<std::string, Past> past_;  // of services that ever had a connection
+    std::map<std::string, Past> past_;  // only services that ever had a connection
 };
 
 class FastShares {

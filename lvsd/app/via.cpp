@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The packets of a check through its service start here, so IPVS takes them in LOCAL_OUT: on the director that
-// holds the service's address and on a backup alike, for which routing only has to know some way to that address.
-// Without the entry in the kernel they would go to whoever holds the address, and the verdict would be about
-// somebody else; so there is no socket without it.
+// The packets of a check with `via` originate on this host, so IPVS handles them in LOCAL_OUT. This also works on a
+// backup, which only needs some route to the service's address. Without the IPVS entry the packets would go to the
+// holder of that address and test the wrong server. So the check gets no socket until the entry exists.
 //
-// Where this host holds the address, answers of DR and TUN come from an address of its own, and IPv4 drops
-// such packets unless `accept_local` is set for the interface they come in by. That is set here, before the
-// first such check and on a backup as well: a role changes between two checks, and the second must not fail
-// of it.
+// If this host holds the address, DR and TUN replies have a local source address. IPv4 drops such packets unless
+// `accept_local` is set on the incoming interface. This file sets it before the first such check. It does so on a
+// backup too, because a backup can become master between two checks.
 #include "lvsd/app/via.hpp"
 
 #include <fmt/format.h>
@@ -24,7 +22,7 @@
 namespace lvs::app {
 namespace {
 
-constexpr Duration kReadyFor = std::chrono::seconds(5);  // somebody may change the settings, or the routes
+constexpr Duration kReadyFor = std::chrono::seconds(5);  // sysctls and routes can change
 constexpr std::size_t kMostReady = 65'536;
 
 bool has_entry(const ipvs::Table& table, const checkers::CheckSpec& spec) {
@@ -48,8 +46,8 @@ int ViaSockets::refuse(Time now, const checkers::CheckSpec& spec, const ipvs::Ta
     return 0;
 }
 
-// For how long it is certain that answers are let in; absent: they are not. They come from the service's
-// address, by an interface that leads to the server.
+// Returns how long the kernel is known to accept the replies, or nothing if it drops them. The replies come from the
+// service's address, through an interface that leads to the server.
 std::optional<Duration> ViaSockets::let_answers_in(const checkers::CheckSpec& spec) {
     const auto there = route_to(*spec.via_server);
     const auto back = route_to(spec.target.address);
@@ -66,7 +64,7 @@ std::optional<Duration> ViaSockets::let_answers_in(const checkers::CheckSpec& sp
                 {{"interface", interface}}));
         if (accepting != Accepting::no) continue;
         if (back->is_local) return std::nullopt;
-        lasts = {};  // until this host becomes master
+        lasts = {};  // works only while this host is not master
     }
     return lasts;
 }

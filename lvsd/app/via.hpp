@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Checks with `via = "service"`: before a socket is made for one, its IPVS entry must be there and its answers must be
-// let in. Private to lvs_app.
+// Checks with `via = "service"`: before a socket is made for one, its IPVS entry must be there and the kernel must
+// accept the server's replies. Private to lvs_app.
 #pragma once
 
 #include <functional>
@@ -21,15 +21,15 @@ public:
     using Tell = std::function<void(events::Event)>;
     explicit ViaSockets(Tell tell) : tell_(std::move(tell)) {}
 
-    // 0, or why there shall be no socket: EAGAIN, the kernel's table has no entry for the check yet; ENETUNREACH, no
-    // route; kAnswersAreRefused.
+    // Returns 0 if the check may have a socket. Otherwise EAGAIN (the kernel's table has no entry for the check yet),
+    // ENETUNREACH (no route) or kAnswersAreRefused.
     [[nodiscard]] int refuse(Time now, const checkers::CheckSpec& spec, const ipvs::Table& table, bool is_nat);
 
 private:
     [[nodiscard]] std::optional<Duration> let_answers_in(const checkers::CheckSpec& spec);
 
     Tell tell_;
-    std::map<std::pair<IpAddress, IpAddress>, Time> ready_;  // service and server: answers are let in, until then
+    std::map<std::pair<IpAddress, IpAddress>, Time> ready_;  // by service and server: verified until then
 };
 
 }  // namespace lvs::app

@@ -23,11 +23,11 @@ namespace lvs::app {
 namespace {
 
 constexpr int kLinkToLvsd = 3;                               // see Supervisor
-constexpr Duration kShortestHang = std::chrono::seconds(5);  // a busy lvsd is not taken for one that hangs
+constexpr Duration kShortestHang = std::chrono::seconds(5);  // a busy lvsd must not count as hanging
 constexpr Duration kSuccessorLook = std::chrono::milliseconds(50);
 constexpr std::uint8_t kAlive = 'a', kLapsed = 'l';  // the messages
 
-// Only routes are withdrawn when lvsd hangs. Without them both processes may sleep.
+// If lvsd hangs, the warden only withdraws routes. Without a routing table, keep-alives can be rare.
 Duration longest_silence(const Charge& charge) {
     return charge.table != 0 ? kShortestHang : Duration(std::chrono::hours(1));
 }
@@ -104,7 +104,7 @@ void detach() {
     (void)std::signal(SIGHUP, SIG_IGN);
     // The reader of a pipe would wait for this process, too.
     if (struct stat errors{}; ::fstat(STDERR_FILENO, &errors) == 0 && S_ISFIFO(errors.st_mode))
-        ::dup2(STDOUT_FILENO, STDERR_FILENO);  // which is /dev/null
+        ::dup2(STDOUT_FILENO, STDERR_FILENO);  // stdout is /dev/null
 }
 
 }  // namespace
@@ -152,7 +152,7 @@ void Warden::keep(const std::optional<Charge>& charge) {
     process_.reset();
     if (!charge_) return;
     start();
-    claim();  // only now: the warden of the last lvsd ends when it sees this
+    claim();  // after start(), because the previous warden stops guarding the routes when it sees the claim
     renew();
 }
 

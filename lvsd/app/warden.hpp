@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The warden: a small process that outlives lvsd, and takes away what draws traffic to this director if lvsd does not
-// come back within the lease. It is the program lvsd, started with the hidden option --warden. Private to lvs_app.
+// The warden: a small process that outlives lvsd, and removes the virtual addresses and announced routes if lvsd does
+// not come back within the lease. It is the program lvsd, started with the hidden option --warden. Private to lvs_app.
 //
 //   lvsd                                    warden
 //   runs, and renews the lease              waits
@@ -11,9 +11,9 @@
 //                                           in its charge, and ends
 //     and another lvsd starts meanwhile     ends without touching anything
 //
-// A running lvsd listens on an abstract socket that is named after its charge. Such names belong to the network namespace.
-// The warden believes only a listener of its own user. A successor with another routing table has another name, so the
-// routes in the old table still go.
+// A running lvsd listens on an abstract socket that is named after its charge. Such names belong to the network
+// namespace. The warden trusts only a listener of its own user. A successor with another routing table has another
+// name, so the routes in the old table are still removed.
 //
 // Owner: the daemon. Thread: the loop.
 #pragma once
@@ -30,9 +30,9 @@
 
 namespace lvs::app {
 
-struct Charge {  // what a warden guards
+struct Charge {  // the settings of a warden
     Duration lease{};
-    std::uint32_t table = 0;  // that has the routes of announced addresses; 0: none
+    std::uint32_t table = 0;  // the routing table of announced addresses; 0: none
     friend bool operator==(const Charge&, const Charge&) = default;
 };
 // Absent: there is nothing to guard, and no warden runs.

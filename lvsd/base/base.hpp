@@ -54,7 +54,7 @@ using Time = Clock::time_point;
 
 struct Error {
     std::error_code code;
-    std::string context;  // what was tried, outermost first: "ipvs: add server 10.0.0.7:80"
+    std::string context;  // the failed operation, outermost first: "ipvs: add server 10.0.0.7:80"
 };
 
 template <class T>
@@ -62,7 +62,7 @@ using Result = std::expected<T, Error>;
 
 [[nodiscard]] std::unexpected<Error> fail(std::errc code, std::string context);
 [[nodiscard]] std::unexpected<Error> fail_errno(int error_number, std::string context);
-// Prepends what the caller was doing.
+// Prepends the caller's operation to the context of `inner`.
 [[nodiscard]] std::unexpected<Error> fail_in(std::string_view context, const Error& inner);
 [[nodiscard]] std::string to_string(const Error& error);  // "context: No such file or directory"
 
@@ -140,7 +140,7 @@ struct Endpoint {
 [[nodiscard]] std::optional<Endpoint> parse_endpoint(std::string_view text);
 [[nodiscard]] std::string to_string(const Endpoint& endpoint);
 
-// A whole unsigned number with nothing before or behind it.
+// Parses an unsigned decimal number. The text must contain nothing else.
 [[nodiscard]] std::optional<std::uint64_t> parse_number(std::string_view text);
 
 // ---- small integers that cannot leave their range -----------------------------------------------------------

@@ -28,7 +28,7 @@ struct Histogram {
             buckets[i] += more.buckets[i];
         seconds += more.seconds;
     }
-    // How many were at most kBounds[i].
+    // The number of durations that were at most kBounds[i].
     [[nodiscard]] std::uint64_t at_most(std::size_t i) const {
         return std::accumulate(buckets.begin(), buckets.begin() + i + 1, std::uint64_t{0});
     }

@@ -46,8 +46,8 @@ void log(Level level, const EventId& id, std::string_view message, std::span<con
 [[nodiscard]] std::string format_line(Level level, const EventId& id, std::string_view message,
                                       std::span<const Field> fields);
 
-// The message as one sentence for people, with the fields that say where and why, unless it has their words already:
-// "10.0.0.7:80 is down (service www): connection refused".
+// The message as one sentence for people. Appends the fields that say where and why, unless the message already
+// contains their values: "10.0.0.7:80 is down (service www): connection refused".
 [[nodiscard]] std::string sentence(std::string_view message, std::span<const Field> fields);
 
 }  // namespace lvs

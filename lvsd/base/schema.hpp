@@ -18,7 +18,7 @@
 namespace lvs {
 
 enum class ValueType {
-    string,  // min..max bytes, of `chars`
+    string,  // min..max bytes, only characters from `chars`
     boolean,
     integer,    // min..max
     duration,   // string with unit; min..max in nanoseconds, a multiple of `step`
@@ -27,10 +27,10 @@ enum class ValueType {
     host,       // IpAddress, or Endpoint where a port is given
     prefix,     // address with optional /length
     choice,     // one of `choices`
-    strings,    // list of min..max strings; with `choices`: each one of them, none twice
+    strings,    // list of min..max strings; with `choices`: only these, and none twice
     prefixes,   // list of min..max prefixes
     file,       // an absolute path; the file's text is read with the configuration
-    durations,  // list of min..max durations; their value is the strings
+    durations,  // list of min..max durations, stored as strings
     ranges,     // status ranges: 200, "200-299", or a list of them; always within 100..599
     // Structure, known to lvs_config alone; not for checker kinds:
     server,   // a host, or a table of section "server"
@@ -57,8 +57,8 @@ struct KeySpec {
     std::string_view items = {};    // items: the section of their tables
     // Describes a default that is not a fixed value: "the setting of the service".
     std::string_view otherwise = {};
-    std::string_view former = {};  // the name it had before: understood, with a warning
-    // For keys of checks: the default is the value of the service's key with the same name, if that is one of `choices`.
+    std::string_view former = {};  // the old name of the key: accepted with a warning
+    // For keys of checks: the default is the value of the service's key with the same name, if it is in `choices`.
     bool follows_service = false;
 };
 
@@ -95,10 +95,10 @@ template <class T>
     return found == params.end() ? nullptr : std::get_if<T>(&found->second);
 }
 
-// How a server takes the connections of checks: an entry of the manual's list CHECKS AND SERVERS.
+// How a server program reacts to the connections of checks: an entry of the manual's list CHECKS AND SERVERS.
 struct ServerNote {
     std::string_view server;
-    std::string_view connect;  // what a connection costs that only opens and closes
+    std::string_view connect;  // the effect of a connection that only opens and closes
     std::string_view remedy;   // a check that costs less, or a setting of the server; empty: none is needed
 };
 
@@ -114,10 +114,10 @@ struct KindSpec {
     // The protocol of its packets, "tcp" or "udp"; null: this kind cannot check through a virtual service.
     std::string_view (*speaks)(const Params& params) = nullptr;
     std::span<const ServerNote> servers = {};
-    // Servers on this port stand only few connections without a login. That concerns checks of the kind tcp, too.
+    // Servers on this port tolerate only a few connections without a login. This also applies to tcp checks.
     std::uint16_t port = 0;
-    Duration gentlest{};              // all checks of a server together connect at most once in this time; 0 = any
-    std::string_view too_often = {};  // why, and what to do; for a warning
+    Duration gentlest{};              // minimum time between connections of all checks to one server; 0 = any
+    std::string_view too_often = {};  // for the warning about `gentlest`: the reason and the remedy
     std::string_view not_tcp = {};    // why a check of the kind tcp harms such a server
 };
 

@@ -13,7 +13,7 @@ struct Unit {
     std::string_view name;
     std::int64_t nanoseconds;
 };
-// Largest first: to_string() takes the first that divides what is left.
+// Largest first: to_string() prints the units in this order.
 constexpr std::array kUnits{
     Unit{"d", 86'400'000'000'000},
     Unit{"h", 3'600'000'000'000},

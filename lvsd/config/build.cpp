@@ -114,7 +114,7 @@ private:
                 params.try_emplace(std::string(key.key), std::string(protocol_));
     }
 
-    // The error of a kind begins with the name of the key.
+    // The error from KindSpec::validate begins with the name of the key.
     static Place place_of_fault(const Fields& fields, std::string_view complaint) {
         const auto word = complaint.substr(0, complaint.find_first_not_of("abcdefghijklmnopqrstuvwxyz_"));
         return fields.given(word) ? fields.place_of(word) : fields.place;
@@ -123,7 +123,7 @@ private:
     std::optional<std::size_t> find_kind(const Value& value) {
         const auto* entry = find(std::get<Table>(value.data), "kind");
         const auto* text = entry ? std::get_if<std::string>(&entry->value.data) : nullptr;
-        if (!text) return std::nullopt;  // read_fields() complains
+        if (!text) return std::nullopt;  // read_fields() reports the error
         const auto found = std::ranges::find(names_, *text);
         if (found != names_.end()) return static_cast<std::size_t>(found - names_.begin());
         report_.add(entry->value.place, fmt::format("unknown kind of check {}, expected one of {}{}", in_quotes(*text),
@@ -171,7 +171,7 @@ private:
     NamedFiles files_;
     Report& report_;
     std::vector<std::string_view> names_;
-    std::vector<Params> defaults_;  // of each kind's own keys
+    std::vector<Params> defaults_;  // the defaults of each kind's own keys
     std::string_view protocol_;
 };
 
@@ -255,7 +255,7 @@ private:
         out.service.family = family && *family == "ipv6" ? Family::ipv6 : Family::ipv4;
     }
 
-    // Other tunnels have no port.
+    // Only gue tunnels have a port.
     static void settle(Tunnel& tunnel) {
         if (tunnel.type != TunnelType::gue) tunnel.port = 0;
     }
@@ -360,7 +360,7 @@ private:
         return text != nullptr && parse_host_name(*text) ? text : nullptr;
     }
 
-    // Reads it with 0.0.0.0 or :: in place of the name.
+    // Reads a server that has a host name, with 0.0.0.0 or :: in place of the name.
     std::optional<ServerDraft> read_named(const Value& value, const std::string& text, const ServiceDraft& service) {
         const auto host = *parse_host_name(text);
         const auto nowhere = service.service.family == Family::ipv4 ? IpAddress() : *IpAddress::parse("::");

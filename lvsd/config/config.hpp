@@ -31,8 +31,8 @@ struct Diagnostic {
     std::string file;
     std::uint32_t line = 0;  // from 1; 0 = the file as a whole
     std::uint32_t column = 0;
-    std::string message;    // what is wrong, what is expected or what to do
-    std::string command{};  // that mends it, if there is one
+    std::string message;    // the error, and the expected value or the remedy
+    std::string command{};  // a shell command that fixes the error; may be empty
     friend auto operator<=>(const Diagnostic&, const Diagnostic&) = default;
 };
 [[nodiscard]] std::string to_string(const Diagnostic& diagnostic);  // "file:line:column: message"
@@ -52,8 +52,8 @@ struct Sources {
 struct Loaded {
     std::optional<Config> config;         // absent exactly when there are diagnostics
     std::vector<Diagnostic> diagnostics;  // by line, then column
-    std::vector<Diagnostic> warnings;     // what is understood and should be changed all the same
-    Sources sources;                      // of load()
+    std::vector<Diagnostic> warnings;     // settings that are valid but should be changed
+    Sources sources;                      // set only by load()
 };
 
 // Reads a file that the configuration names, such as a certificate. The error's context says why it cannot be read.
@@ -71,12 +71,12 @@ using ReadFile = std::function<Result<std::string>(const std::string& path)>;
 // The effective configuration as TOML, every default written out. parse(print_effective(c)) == c.
 [[nodiscard]] std::string print_effective(const Config& config, std::span<const KindSpec> kinds);
 
-// A comment for print_brief(). It stands above the key; above the table if the key is empty or not printed; at the
-// beginning if the table is empty or not printed.
+// A comment for print_brief(). It is printed above its key. If the key is empty or not printed, it goes above the
+// table. If the table is empty or not printed, it goes at the top of the file.
 struct Comment {
     std::string table;  // "virtual_router.web", without the quotes that TOML wants for some names
     std::string key;
-    std::string text;  // is wrapped
+    std::string text;  // print_brief() wraps it
 };
 // The configuration as a person would write it: without defaults, and in the short forms. parse(print_brief(c)) == c.
 [[nodiscard]] std::string print_brief(const Config& config, std::span<const KindSpec> kinds,
@@ -107,8 +107,8 @@ struct Changes {
 using Settings = std::vector<std::pair<std::string_view, std::string>>;
 [[nodiscard]] Settings settings_of(const VirtualRouter& router);
 // Calls take(object, key, text) for every setting that should be the same on all directors of a cluster and is not the
-// default: ("service www", "scheduler", "\"mh\""). Each object with a name comes once with an empty key, and each server
-// with the keys of its service. `key` points to a literal.
+// default: ("service www", "scheduler", "\"mh\""). It also calls take() once with an empty key for each named object.
+// The settings of a server have its service as `object`. `key` points to a literal.
 using TakeSetting = std::function<void(std::string_view object, std::string_view key, std::string_view text)>;
 void each_shared_setting(const Config& config, std::span<const KindSpec> kinds, const TakeSetting& take);
 [[nodiscard]] Changes diff(const Config& before, const Config& after);

@@ -34,7 +34,7 @@ NameChanges diff_named(const std::vector<T>& before, const std::vector<T>& after
     return out;
 }
 
-constexpr std::size_t kMaxNamed = 20;  // a log line is for reading
+constexpr std::size_t kMaxNamed = 20;  // keeps the log line readable
 
 void append(std::string& out, std::string_view what, const NameChanges& changes) {
     if (changes.empty()) return;

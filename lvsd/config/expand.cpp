@@ -168,7 +168,7 @@ private:
         List servers;
         for (const auto& item : names) {
             const auto* name = std::get_if<std::string>(&item.data);
-            if (name == nullptr) continue;  // build() complains
+            if (name == nullptr) continue;  // build() reports the error
             const auto found = groups_.find(*name);
             if (found == groups_.end()) {
                 report_.add(item.place, fmt::format("there is no [server_group.{}]", *name));

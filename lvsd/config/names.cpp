@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Keys that had another name before (KeySpec::former) work under it.
+// Accepts the old names of keys (KeySpec::former), and parses the host names of servers.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -19,7 +19,7 @@ void rename_keys(Value& value, std::span<const KeySpec> keys, Report& report) {
         if (find(*table, key->key) != nullptr) {
             report.add(entry.place, fmt::format("`{}` is the former name of `{}`, and both are set; remove `{}`",
                                                 entry.key, key->key, entry.key));
-            entry.key = key->key;  // one complaint is enough
+            entry.key = key->key;  // avoids a second error about an unknown key
             continue;
         }
         report.warn(entry.place, fmt::format("`{}` is called `{}` now; rename it", entry.key, key->key));

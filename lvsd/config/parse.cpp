@@ -14,7 +14,7 @@
 #define TOML_MAX_NESTED_VALUES 32
 #include <cstdint>
 
-#if __has_include(<toml++/toml.hpp>)  // since 3.4 its headers end so
+#if __has_include(<toml++/toml.hpp>)  // since toml++ 3.4 its headers end in .hpp
 #include <toml++/impl/preprocessor.hpp>
 #else
 #include <toml++/impl/preprocessor.h>

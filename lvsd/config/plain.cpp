@@ -34,7 +34,7 @@ public:
     }
 
 private:
-    // To the next character that is neither blank nor part of a comment, over ends of lines; false: there is none.
+    // Skips blanks, comments and line ends. Returns false at the end of the text or after an error.
     bool skip_lines() {
         for (; at_ != end_; ++at_) {
             if (*at_ == '#') skip_comment();
@@ -149,7 +149,7 @@ private:
         return std::string(text);
     }
 
-    // true, false, or a number without a sign of anything more than digits.
+    // Reads true, false, or a decimal integer: digits with an optional minus sign and no leading zero.
     void read_word(Value& out) {
         const char* const begin = at_;
         while (at_ != end_ && (is_key_char(*at_) || *at_ == '.' || *at_ == ':' || *at_ == '+'))

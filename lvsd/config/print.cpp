@@ -83,7 +83,7 @@ std::string none(std::string_view /*key*/) {
     return {};
 }
 
-// The settings that differ from `defaults`, without those that each director has for itself.
+// Calls `take` for the settings that differ from `defaults`, except the local ones (Access::local).
 void each_shared(std::string_view name, const Members& members, const void* object, const void* defaults,
                  const Plain& plain, const TakeSetting& take) {
     for (const auto& key : members.keys()) {
@@ -178,7 +178,7 @@ std::string target_of(const Tracker& tracker, std::string_view key) {
 
 // ---- the whole --------------------------------------------------------------------------------------------
 
-constexpr std::size_t kWidth = 100;  // of comments and of lists of servers
+constexpr std::size_t kWidth = 100;  // line width for comments and lists of servers
 
 std::string comment_lines(std::string_view text) {
     std::string out;
@@ -274,7 +274,7 @@ private:
     };
     [[nodiscard]] bool is_brief() const { return style_ == Style::brief; }
 
-    // The comments of this key; `key` empty: those that no key of the table takes.
+    // Prints the comments of `key`. With an empty `key`, prints the table's comments that belong to no printed key.
     void comment(std::string_view table, std::string_view key, const Settings& settings) {
         for (std::size_t i = 0; i < comments_.size(); ++i) {
             const auto& [of, at, text] = comments_[i];
@@ -425,7 +425,7 @@ private:
     std::vector<bool> told_;  // comments that are printed
     std::string out_;
     bool templates_expire_ = false;
-    bool is_shared_ = false;  // leaves out what each director has for itself
+    bool is_shared_ = false;  // leaves out local settings (Access::local)
 };
 
 }  // namespace

@@ -35,8 +35,8 @@ std::size_t edit_distance(std::string_view a, std::string_view b) {
     return rows.at(a.size() % 3).at(b.size());
 }
 
-// Each service with a value from [service_defaults] finds the same mistake there. These messages differ only in the
-// name of the service, and in the keys that would be right.
+// Returns the part of a message that identifies duplicates. An error in [service_defaults] is found once for each
+// service. These messages differ only in the name of the service and in the list of expected keys.
 std::string essence(std::string_view message) {
     const auto begin = message.find('[');
     const auto name = begin == 0 || (begin != std::string_view::npos && message.substr(0, begin).ends_with(" in "));

@@ -52,7 +52,7 @@ bool is_same(const ServerDraft& a, const ServerDraft& b) {
 constexpr std::array<std::string_view, 7> kFraming{"connection", "content-length",    "keep-alive", "proxy-connection",
                                                    "te",         "transfer-encoding", "upgrade"};
 
-// The fault of one item of a header rule, or nothing.
+// The error in one item of a header rule; empty: the item is valid.
 std::string_view header_fault(std::string_view text, bool has_value, bool may_be_host) {
     constexpr std::size_t kMaxHeader = 2048;
     std::string name(text.substr(0, text.find(':')));

@@ -114,7 +114,7 @@ std::string type_of(const KeySpec& key) {
     return "";
 }
 
-// As a value of the file.
+// The default of the key, as a JSON value.
 std::string fallback(const KeySpec& key) {
     if (key.type == ValueType::boolean || key.type == ValueType::integer) return std::string(key.fallback);
     if (key.type == ValueType::strings || key.type == ValueType::prefixes || key.type == ValueType::durations ||
@@ -151,7 +151,7 @@ std::string named(std::string_view doc, std::span<const KeySpec> keys) {
         kNameChars, kMaxName, object(doc, keys));
 }
 
-// A check of one kind: the common keys, with only this `kind`, and its own.
+// The schema of one kind of check: the common keys, with `kind` fixed, and the kind's own keys.
 std::string check_of(const KindSpec& kind) {
     std::vector<KeySpec> keys(model::check_members().keys().begin(), model::check_members().keys().end());
     if (!kind.has_socket)

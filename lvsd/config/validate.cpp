@@ -154,8 +154,8 @@ private:
                                                flag));
     }
 
-    // Warns of settings that leave clients with a failed server. A firewall mark can be on TCP alone, so nothing is said
-    // of it.
+    // Warns of settings that leave clients with a failed server. A service with a firewall mark gets no UDP warnings,
+    // because it may carry only TCP.
     void check_on_failure(const ServiceDraft& draft) {
         const auto& service = draft.service;
         const bool is_udp = std::holds_alternative<Endpoint>(service.match) && has_flows(service);
@@ -354,7 +354,7 @@ void check_followers(const Draft& draft, Report& report) {
     }
 }
 
-// The addresses of a service are announced by a table, and must be there.
+// `announce` needs a service with addresses, and `table` in [announce].
 void check_announced(const Draft& draft, Report& report) {
     for (const auto& each : draft.services) {
         if (each.service.announce == Announce::never || !each.match_known) continue;

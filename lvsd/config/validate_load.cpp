@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Warns of checks that harm the servers they check: too many connections without a login from one address, over all
-// services. KindSpec says how many a server stands.
+// services. KindSpec says how many a server tolerates.
 #include <fmt/core.h>
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Checks through the service (`via = "service"`): which of them can work, and the firewall marks they need.
+// Validates health checks with `via = "service"`. Rejects services that use a firewall mark reserved for such checks.
 #include <fmt/core.h>
 
 #include <algorithm>

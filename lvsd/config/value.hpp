@@ -23,7 +23,7 @@ namespace lvs::config {
 struct Place {  // from 1; line 0 = the file as a whole
     std::uint32_t line = 0;
     std::uint32_t column = 0;
-    std::uint32_t file = 0;  // 0 = the main file, then those it includes, in their order
+    std::uint32_t file = 0;  // 0 = the main file, then the included files in their order
     friend auto operator<=>(const Place&, const Place&) = default;
 };
 
@@ -43,7 +43,7 @@ struct Value {
 
 struct Entry {
     std::string key;
-    Place place;  // of the key
+    Place place;
     Value value;
 };
 
@@ -62,7 +62,7 @@ class Report {
 public:
     static constexpr std::size_t kMaxDiagnostics = 1000;
     explicit Report(std::string_view file) : files_{std::string(file)} {}
-    // The place of `file` in places.
+    // Registers a file. Returns its number for Place::file.
     std::uint32_t add_file(std::string_view file);
     // "line 7", or "line 7 of FILE" when `from` is in another file.
     [[nodiscard]] std::string where(Place place, Place from) const;
@@ -105,8 +105,8 @@ inline constexpr std::size_t kMaxNestedValues = 32;
 
 // The values of a table that belong to no member of the model.
 struct Fields {
-    const Table* table = nullptr;         // null: the file has a string instead ("10.0.0.1:80")
-    Place place;                          // of the table
+    const Table* table = nullptr;  // null: the file has a string instead ("10.0.0.1:80")
+    Place place;
     Params values;                        // keys without a member, with defaults; a key with an error is absent
     std::vector<std::string_view> wrong;  // keys whose values could not be read
 
@@ -121,16 +121,16 @@ struct Fields {
     }
     [[nodiscard]] bool given(std::string_view key) const { return table && find(*table, key); }
     [[nodiscard]] bool is_wrong(std::string_view key) const;
-    [[nodiscard]] Place place_of(std::string_view key) const;  // of its value; else of the table
+    [[nodiscard]] Place place_of(std::string_view key) const;  // the place of the key's value, or else of the table
 };
 
-// The defaults of those keys that have one.
+// The default values of all keys that have one.
 [[nodiscard]] Params defaults_of(std::span<const KeySpec> keys);
 // `where` names the table in messages: "[virtual_router.web]". Structural keys are accepted but not read.
 [[nodiscard]] Fields read_fields(const Value& value, std::string_view where, std::span<const KeySpec> keys,
                                  Report& report);
-// The same, and keys with a member set it in `object`, whose type must be that of `members`. `more`: keys without
-// members, and their defaults.
+// Like read_fields(), but stores the value of a key with a member in `object`. `object` must have the type that
+// `members` describes. `more`: further keys without members, and their defaults.
 struct MoreKeys {
     std::span<const KeySpec> keys;
     const Params* defaults = nullptr;
@@ -139,13 +139,13 @@ struct MoreKeys {
                                  Report& report, MoreKeys more = {});
 // Reads one value by the rules of its key, which must not be structural. Returns nothing after reporting an error.
 [[nodiscard]] std::optional<ParamValue> read_value(const KeySpec& key, const Value& value, Report& report);
-// An item in a list of ValueType::items is a table or a string. The string has the value of the main key, then names
-// of other keys and their values ("198.51.100.0/24 via 192.0.2.1 table 100").
+// An item in a list of ValueType::items is a table or a string. The string has the value of the main key, then further
+// keys with their values ("198.51.100.0/24 via 192.0.2.1 table 100").
 struct ItemSpec {
     std::string_view section;
     std::string_view main;     // the key a string begins with; empty: none
     std::string_view noun;     // "routes such as ...": for messages and the manual
-    std::string_view pattern;  // of the string, for the JSON Schema
+    std::string_view pattern;  // regular expression of the string, for the JSON Schema
     const Members& (*members)();
     [[nodiscard]] std::span<const KeySpec> keys() const { return members().keys(); }
 };
@@ -178,22 +178,22 @@ struct CheckDraft {
 };
 struct ServerDraft {
     RealServer server;
-    Place place;                                    // of its address
-    std::optional<std::vector<CheckDraft>> checks;  // its own; absent: those of the service
+    Place place;                                    // the place of its address
+    std::optional<std::vector<CheckDraft>> checks;  // absent: the server uses the checks of the service
     bool address_known = false;                     // false: it could not be read, so no rule uses it
     bool forward_known = false;
 };
 struct RoutePlace {
     Place place;
-    bool has_servers = false;  // perhaps an empty list
+    bool has_servers = false;  // true also for an empty list
 };
 struct ServiceDraft {
     VirtualService service;  // without servers
     Fields fields;
     bool match_known = false;
     std::vector<CheckDraft> checks;                 // for servers without their own
-    std::vector<RoutePlace> routes;                 // of those of `service`
-    std::map<Endpoint, std::size_t> route_servers;  // of `servers`
+    std::vector<RoutePlace> routes;                 // parallel to service.routes
+    std::map<Endpoint, std::size_t> route_servers;  // indices into `servers`
     std::vector<ServerDraft> servers;
     std::optional<ServerDraft> sorry_server;
 };
@@ -235,7 +235,7 @@ void validate_routers(const Draft& draft, Report& report);
 void validate_via(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
 // routes.cpp: the rules for a service with routes
 void validate_routes(const ServiceDraft& draft, Report& report);
-// The servers of a route are servers of the service, each once.
+// Adds a server to a route, and to the service unless another route has already added it.
 void add_server(ServiceDraft& service, HttpRoute& route, ServerDraft&& server, Report& report);
 // validate_load.cpp
 void validate_load(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
@@ -249,14 +249,14 @@ template <class T>
 [[nodiscard]] std::string translate(std::string_view word);
 // The same for a value of a key with these choices: ", did you mean "nat"?" for "masq".
 [[nodiscard]] std::string translate_value(std::string_view word, std::span<const std::string_view> choices);
-// Keys that have another name now get it, with a warning.
+// Replaces old key names (KeySpec::former) with the current ones, and warns.
 void use_present_names(Value& file, Report& report);
 // Merges the files into one value, and puts templates, groups and defaults into the servers and services that use them.
 // The main file comes first.
 [[nodiscard]] Value expand(std::vector<Value> files, Report& report);
 // "192.0.2.10-192.0.2.13:80", "[2001:db8::1]:80-82". Nothing if the text is invalid or has more than `most` endpoints.
 [[nodiscard]] std::optional<std::vector<Endpoint>> parse_endpoint_range(std::string_view text, std::size_t most);
-inline constexpr std::size_t kMaxAddresses = 4096;  // of one service
+inline constexpr std::size_t kMaxAddresses = 4096;  // per service
 // "web-1.example.org:80" or the name alone. Its last part has a letter, so it is no mistyped IPv4 address.
 struct HostName {
     std::string name;
@@ -264,7 +264,7 @@ struct HostName {
 };
 [[nodiscard]] std::optional<HostName> parse_host_name(std::string_view text);
 [[nodiscard]] std::string written_address(const RealServer& server);  // as the file has it: "10.0.0.1:80", "web-1:80"
-// The argv of a program: its first item is an absolute path.
+// Checks the argv of a program: the first item must be an absolute path.
 void check_command(const Fields& fields, std::string_view key, const std::vector<std::string>& command, Report& report);
 
 [[nodiscard]] Draft build(const Value& root, std::span<const KindSpec> kinds, const ReadFile& read_file,
@@ -273,11 +273,11 @@ void find_routers(Draft& draft);
 void choose_on_failure(Draft& draft);
 [[nodiscard]] Metrics build_metrics(const Value& value, Report& report);
 void validate(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
-[[nodiscard]] Config finish(Draft&& draft);  // of a draft without diagnostics
+[[nodiscard]] Config finish(Draft&& draft);  // the draft must have no errors
 
 // ---- files that the file names (files.cpp) ----------------------------------------------------------------
 
-inline constexpr std::size_t kMaxNamedFile = 32768;  // what fits into one message to a checker
+inline constexpr std::size_t kMaxNamedFile = 32768;  // the text must fit into one message to a checker
 
 // Fills in the texts of FileText values, each file read once.
 class NamedFiles {
@@ -286,7 +286,7 @@ public:
     void read(Fields& fields, Report& report);
 
 private:
-    using Text = std::shared_ptr<const std::string>;  // owners: the values
+    using Text = std::shared_ptr<const std::string>;  // shared by the FileText values
     [[nodiscard]] Result<Text> load(const std::string& path);
     const ReadFile& read_file_;
     std::map<std::string, Result<Text>> known_;
@@ -295,7 +295,7 @@ private:
 // Reads a file. If the file is too large, it stops soon after kMaxFileSize bytes.
 [[nodiscard]] Result<std::string> read_text(const std::string& path);
 [[nodiscard]] std::vector<std::string> files_matching(const std::string& pattern);  // sorted
-// As ReadFile.
+// The ReadFile that load() uses.
 [[nodiscard]] Result<std::string> read_named_file(const std::string& path);
 
 }  // namespace lvs::config

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Words of keepalived, ldirectord and ipvsadm, and ours for the same thing. People write them by habit.
+// Maps keywords of keepalived, ldirectord and ipvsadm to ours, for hints in error messages.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -78,7 +78,7 @@ constexpr std::array kWords{
     Word{"FILE_CHECK", "`check = { kind = \"file\" }`"},
 };
 
-// Values, in small letters.
+// Values, in lower case.
 constexpr std::array kValues{
     Word{"masq", "nat"}, Word{"masquerade", "nat"}, Word{"masquerading", "nat"}, Word{"gate", "dr"},
     Word{"route", "dr"}, Word{"droute", "dr"},      Word{"tunnel", "tun"},       Word{"ipip", "tun"},

@@ -19,7 +19,7 @@
 namespace lvs::ctl {
 namespace {
 
-constexpr std::uint32_t kHeaderBytes = 128;  // two IPv6 headers with GUE between them, and that of TCP
+constexpr std::uint32_t kHeaderBytes = 128;  // two IPv6 headers with GUE between them, and the TCP header
 
 // Accepts a packet that has the last four bytes of the address anywhere in its headers: also inside a tunnel.
 std::vector<sock_filter> filter_for(const IpAddress& address) {

@@ -225,7 +225,7 @@ struct Release : RouterCommand {
 
 // ---- this director among active ones ----------------------------------------------------------------------
 
-// Gives the order, and shows the membership until it no longer changes by itself. It must then be `goal`.
+// Sends the order, and prints the membership until it is stable. Fails if it is then not `goal`.
 int change_membership(const Context& context, const Question& order, std::string_view goal) {
     const auto answer = ask(context.source, order);
     if (!answer) return complain(answer.error());

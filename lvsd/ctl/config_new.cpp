@@ -53,7 +53,7 @@ bool ask_all(Answers& answers) {
     return true;
 }
 
-// Never through a file that is there: a name of its own, checked, then renamed.
+// Writes a new temporary file, checks it with lvsd, and then moves it to `path`. Never writes into an existing file.
 int write_checked(const std::string& path, const std::string& text, bool replaces) {
     const auto fresh = fmt::format("{}.new.{}", path, ::getpid());
     const int fd = ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);

@@ -11,7 +11,7 @@
 //   status        the screens of `lvsctl status`                                pure
 //   top           the screen and the keys of `lvsctl top`                       pure
 //   packets       where the packets of a client end                             pure
-//   doctor        facts about a director, and what is wrong with it             pure
+//   doctor        finds faults in the facts about a director                    pure
 //   trace         which server a client gets, and why                           pure
 //   lists         one kind of object, filtered, as a table or JSON              pure
 //   watch_line    an event as a line                                            pure
@@ -78,13 +78,13 @@ struct Column {
 
 class Table {
 public:
-    // A last column with the title REASON has sentences. `minor` names the columns that a narrow terminal does
-    // without, in the order in which they go.
+    // A last column with the title REASON holds sentences. `minor` names the columns that may be dropped on a narrow
+    // terminal, in the order of dropping.
     explicit Table(std::vector<Column> columns, std::vector<std::string_view> minor = {})
         : columns_(std::move(columns)), minor_(std::move(minor)) {}
     void add(std::vector<Cell> row);  // one cell per column
-    // Every column is as wide as its widest cell. If that is wider than `width`, sentences go below their rows, then the
-    // minor columns go, and then the widest ones are cut. With `one_line_each`, sentences are cut instead.
+    // Every column is as wide as its widest cell. If that is wider than `width`, sentences go below their rows, then
+    // the minor columns are dropped, and then the widest ones are cut. With `one_line_each`, sentences are cut instead.
     [[nodiscard]] Lines lines(std::size_t width, bool one_line_each = false) const;
     [[nodiscard]] std::string render(bool color, std::size_t width = kAnyWidth) const;
 
@@ -115,7 +115,7 @@ void wrap(Lines& out, const Cell& text, std::size_t width, std::string_view lead
 struct View {
     bool color = false;
     state::WallTime now;            // the SINCE column shows the time from an event until now
-    std::size_t width = kAnyWidth;  // of the terminal
+    std::size_t width = kAnyWidth;  // the terminal's width
 };
 
 // This director, the others, the concerns, the totals, and the services of the overview.

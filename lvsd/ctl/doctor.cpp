@@ -42,7 +42,7 @@ private:
         out_.push_back({std::move(what), std::move(evidence), std::move(command)});
     }
 
-    // Whether a warning of `lvsd --check` has these words: then it says more than we would.
+    // Whether a warning of `lvsd --check` contains these words. That warning is more precise than our own finding.
     [[nodiscard]] bool is_warned(std::string_view words) const {
         return std::ranges::any_of(facts_.file.warnings,
                                    [words](const auto& remark) { return remark.message.contains(words); });
@@ -83,7 +83,7 @@ private:
         return nullptr;
     }
 
-    // Adverts that this router has discarded since the earlier look.
+    // Adverts that this router has discarded since the earlier snapshot.
     void check_adverts(const Router& router, const RouterInstance& instance, const std::string& name) {
         const auto* before = earlier(router, instance.family);
         if (before == nullptr) return;
@@ -123,7 +123,7 @@ private:
                                            to_string(way.address), router.name, peer.name));
     }
 
-    // Told every ten minutes as long as it lasts.
+    // lvsd repeats the event every ten minutes while the conflict lasts.
     void check_conflicts() {
         std::map<std::string, const events::Event*> last;  // by address
         for (const auto& each : facts_.events)

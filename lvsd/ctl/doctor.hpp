@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsctl doctor: what is wrong with this director, how that shows, and the command that mends it. The symptoms are those
-// of etc/doc/troubleshooting.md: the concerns of the state, and what only a look at the machine or a second look shows.
-// Pure; doctor_command.cpp gathers the facts. Private to lvs_ctl.
+// lvsctl doctor: lists the faults of this director, each with its evidence and a command that fixes it. It covers the
+// symptoms in etc/doc/troubleshooting.md, using the concerns in the state, a check of the machine, and a comparison of
+// two snapshots. Pure; doctor_command.cpp gathers the facts. Private to lvs_ctl.
 #pragma once
 
 #include <optional>
@@ -26,7 +26,7 @@ struct CheckedFile {  // as `lvsd --check --json` judges it
 
 struct Facts {
     std::string unreachable;                 // why lvsd did not answer; then there is no state
-    std::optional<state::Snapshot> earlier;  // a short time ago: counters that have grown since show what goes on now
+    std::optional<state::Snapshot> earlier;  // a slightly older snapshot, to find growing counters
     std::optional<state::Snapshot> now;
     CheckedFile file;
     std::vector<WatchedEvent> events;  // the last ones

@@ -42,7 +42,7 @@ Result<std::string> refused(const CallFailure& failure) {
 
 }  // namespace
 
-// Another way is never tried: another lvsd could answer there.
+// Never falls back from the socket to the system bus or the reverse, because another lvsd could answer there.
 Result<std::string> ask(const Source& source, const Question& question) {
     auto answer = ask_at(source, question);
     if (answer) return std::move(*answer);

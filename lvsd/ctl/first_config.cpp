@@ -67,7 +67,7 @@ std::string take_last(Answers& answers, std::string_view text) {
     return {};
 }
 
-// Directors of different pairs on one network need different numbers; addresses differ already.
+// Pairs of directors on one network need different VRIDs. Their addresses differ, so use the last byte.
 unsigned vrid_of(const IpAddress& address) {
     const unsigned last = address.bytes().back();
     return last == 0 ? 51 : last;

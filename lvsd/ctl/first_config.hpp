@@ -18,10 +18,11 @@ struct Answers {
     std::string process;               // without servers; may be empty
 };
 
-// The mistake in an answer; empty: nothing. `number` is that of the question, from 1.
+// Stores an answer. Returns an error message, or an empty string if the answer is valid. `number` counts the questions
+// from 1.
 [[nodiscard]] std::string take_answer(Answers& answers, int number, std::string_view text);
 [[nodiscard]] std::string question(const Answers& answers, int number);
-// The answer to an empty line; empty: there is none.
+// The default answer; empty if there is none.
 [[nodiscard]] std::string usual_answer(const Answers& answers, int number);
 inline constexpr int kQuestions = 5;
 

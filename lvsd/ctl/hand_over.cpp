@@ -13,7 +13,7 @@ namespace lvs::ctl {
 namespace {
 
 constexpr int kAlone = 3;
-constexpr std::uint64_t kTellingUs = 120'000'000;  // lvsd tells the other director all connections first
+constexpr std::uint64_t kTellingUs = 120'000'000;  // lvsd first synchronises all connections
 
 std::vector<std::string> mastered_in(const state::Snapshot& snapshot) {
     std::vector<std::string> out;
@@ -23,7 +23,7 @@ std::vector<std::string> mastered_in(const state::Snapshot& snapshot) {
     return out;
 }
 
-// Why the others would not take over without harm; empty: they would.
+// Why no other director can take over safely. Empty if one can.
 std::string obstacle_in(const state::Snapshot& snapshot) {
     const auto& peers = snapshot.cluster.peers;
     const auto ready = std::ranges::find_if(peers, &state::Peer::ready);

@@ -240,7 +240,7 @@ Tone tone_of_tracker(std::string_view state) {
     return state == "down" ? Tone::bad : Tone::warn;
 }
 
-// The trackers of the routers that were asked for by name. Both families of a router have the same.
+// The trackers of the routers that were asked for by name. Both IP families of a router have the same trackers.
 std::string trackers_table(const Snapshot& snapshot, const Filter& filter, const View& view) {
     if (filter.routers.empty()) return "";
     Table table({{"ROUTER"}, {"TRACKER"}, {"STATE"}, {"WEIGHT", true}, {"REASON"}});

@@ -22,7 +22,7 @@ Bytes skip(Bytes bytes, std::size_t count) {
     return bytes.subspan(std::min(count, bytes.size()));
 }
 
-// Nothing: no IP, too short, or a later fragment.
+// Returns nothing if the packet is not IP, is too short, or is a non-first IPv4 fragment.
 std::optional<Headers> read_headers(Bytes bytes) {
     if (bytes.empty()) return std::nullopt;
     const bool is_v4 = bytes[0] >> 4U == 4;

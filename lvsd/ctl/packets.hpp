@@ -37,14 +37,14 @@ private:
 
     Client client_;
     state::Service service_;
-    std::map<std::pair<Leg, std::string>, std::uint64_t> counts_;  // by leg and its words
+    std::map<std::pair<Leg, std::string>, std::uint64_t> counts_;  // by leg and description
     bool has_opened_ = false, has_gone_on_ = false;                // TCP: the client sent a SYN, and something else
     std::set<std::uint16_t> balanced_;                             // ports of the client that were seen leaving
     bool was_reset_ = false, is_nat_ = false;
 };
 
-// Hands over the headers of all packets that have this address, for this time. It needs CAP_NET_RAW to begin, and gives up
-// root for good before it reads a packet. In capture.cpp.
+// For the duration `time`, calls `each` with the headers of every packet that contains `address`. Needs CAP_NET_RAW to
+// start, and drops root permanently before it reads a packet. In capture.cpp.
 [[nodiscard]] Result<void> capture(const IpAddress& address, Duration time,
                                    const std::function<void(const Sighting&)>& each);
 

@@ -42,7 +42,7 @@ private:
     static constexpr std::uint32_t kServices = 8;
 
     int show_named(const Context& context) const {
-        constexpr std::uint64_t kEvents = 1000;  // of all objects
+        constexpr std::uint64_t kEvents = 1000;  // counted over all objects
         const auto overview = fetch_overview(context.source, {name_, state::Order::name, 0, UINT32_MAX, true});
         if (!overview) return complain(overview.error());
         const auto view = view_of_terminal(kWidth);

@@ -37,7 +37,7 @@ std::size_t bytes_of(std::string_view utf8, std::size_t count) {
     return utf8.size();
 }
 
-// With the gap behind each column that is shown.
+// The total width, including the gap after each visible column.
 std::size_t total_of(const std::vector<std::size_t>& widths) {
     std::size_t sum = 0;
     for (const auto width : widths)
@@ -138,7 +138,7 @@ Lines Table::lines(std::size_t width, bool one_line_each) const {
     Lines out;
     const auto append = [&](const std::vector<Cell>& row, bool may_wrap) {
         auto& line = out.emplace_back();
-        std::size_t spaces = 0;  // owed before the next piece
+        std::size_t spaces = 0;  // padding before the next piece
         for (std::size_t i = 0; i < shown.size(); ++i) {
             if (shown[i] == 0) continue;
             auto text = shorten(row[i].text, shown[i]);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsctl top: keys and answers of lvsd in, the screen and orders out. Pure; top_command.cpp has the terminal. Private to
-// lvs_ctl.
+// lvsctl top: turns key presses and lvsd's answers into screen contents and orders. Pure; top_command.cpp drives the
+// terminal. Private to lvs_ctl.
 //
 // lvsd selects and sorts the services, and sends only those that fit on the screen. If it does not answer, the last
 // screen stays, dimmed and with its age.
@@ -38,7 +38,7 @@ public:
 
 private:
     struct Cursor {
-        std::size_t first = 0, at = 0;  // of all rows: the first on the screen, and the selected one
+        std::size_t first = 0, at = 0;  // row indexes: the first visible row, and the selected row
     };
     struct Pending {  // an order; it names its server, so rows may move while the operator reads the question
         std::string action, server;
@@ -58,11 +58,11 @@ private:
     bool is_utf8_;
     std::size_t width_ = 80, height_ = 24;
     state::Overview shown_;
-    std::string failure_;  // of the last call; empty: lvsd answered
+    std::string failure_;  // the error of the last call; empty: lvsd answered
     state::Order order_ = state::Order::connections;
     std::string filter_;
     bool is_typing_ = false, has_ended_ = false;
-    std::string service_;  // that is open; empty: the list is shown
+    std::string service_;  // the open service; empty: the list is shown
     Cursor cursor_, list_cursor_;
     std::optional<Pending> pending_;
     Cell note_;  // the result of the last order, until the next key

@@ -37,7 +37,7 @@ std::optional<std::uint8_t> persistence_of(const std::vector<std::string_view>& 
     const auto word = std::ranges::find(fields, "persistent");
     if (fields.end() - word < 3) return std::nullopt;
     const auto mask = from_hex<std::uint32_t>(word[2]).value_or(0);
-    // With IPv6 the kernel keeps the length itself, and turns its bytes round like those of a mask.
+    // For IPv6 the field is the prefix length, which the kernel prints byte-swapped like an IPv4 mask.
     return family == Family::ipv6 ? static_cast<std::uint8_t>(htonl(mask))
                                   : static_cast<std::uint8_t>(std::popcount(mask));
 }
@@ -51,14 +51,14 @@ std::optional<Entry::Server> server_of(const std::vector<std::string_view>& fiel
     return Entry::Server{*address, *weight, *active, *inactive};
 }
 
-// The table does not tell the family of a firewall mark: that of its servers does.
+// The table does not show the IP family of an fwmark service, so use the family of its servers.
 bool is_family(const Entry& entry, const Service& service) {
     return service.address || entry.servers.empty() || entry.servers.front().address.address.family() == service.family;
 }
 
 // ---- the decision -----------------------------------------------------------------------------------------
 
-// A row of persistence that is for all ports has port 0 for the server, too.
+// In a persistence template for all ports, the server's port is 0 too.
 const Entry::Server* find(const Entry& entry, const Endpoint& address) {
     const auto found = std::ranges::find_if(entry.servers, [&address](const Entry::Server& server) {
         return server.address == address || (address.port == 0 && server.address.address == address.address);
@@ -66,7 +66,7 @@ const Entry::Server* find(const Entry& entry, const Endpoint& address) {
     return found == entry.servers.end() ? nullptr : &*found;
 }
 
-// A row of persistence has the firewall mark in place of an address, and port 0 if it is for all ports.
+// A persistence template has port 0 if it is for all ports. For an fwmark service it has the mark as its address.
 bool is_persistence_of(const ConnectionRow& row, const Service& service) {
     if (row.client.port != 0) return false;
     if (!service.address)
@@ -77,7 +77,7 @@ bool is_persistence_of(const ConnectionRow& row, const Service& service) {
            row.service.port == (service.address->port == kFtp ? 0 : service.address->port);
 }
 
-// The kernel does not tell the firewall mark of a connection: its server must do.
+// The kernel does not show the firewall mark of a connection, so match by its server.
 bool is_connection_to(const ConnectionRow& row, const Service& service, const Entry& entry) {
     if (row.client.port == 0) return false;
     if (!service.address) return find(entry, row.server) != nullptr;
@@ -88,7 +88,7 @@ bool is_connection_to(const ConnectionRow& row, const Service& service, const En
 struct Rule {
     std::string_view scheduler;
     std::string_view text;
-    double (*load)(const Entry::Server& server);  // the least is taken; null: the choice cannot be foretold
+    double (*load)(const Entry::Server& server);  // the lowest load wins; null: the choice cannot be predicted
 };
 
 double overhead(const Entry::Server& server) {

@@ -3,7 +3,7 @@
 // lvsctl trace: which server a client gets, and why. Reads the lines of the kernel's /proc/net/ip_vs and
 // /proc/net/ip_vs_conn, which both IPVS modules write. Pure; trace_command.cpp reads the files. Private to lvs_ctl.
 //
-// The kernel asks in this order: a connection with the client's port, persistence, the scheduler.
+// The kernel decides in this order: an existing connection with the client's port, persistence, the scheduler.
 #pragma once
 
 #include <optional>
@@ -19,21 +19,21 @@ namespace lvs::ctl {
 using ipvs::proc::ConnectionRow;
 using ipvs::proc::parse_connection;
 
-struct Entry {  // of a service in the kernel's table
+struct Entry {  // a service in the kernel's table
     struct Server {
         Endpoint address;
         std::uint64_t weight = 0, active = 0, inactive = 0;
     };
     std::string scheduler;
-    std::optional<std::uint8_t> persistence;  // the length of the network whose clients share a server
-    std::vector<Server> servers;              // of equally loaded ones, the first gets the connection
+    std::optional<std::uint8_t> persistence;  // prefix length; clients in one such network share a server
+    std::vector<Server> servers;              // with equal load, the first server gets the connection
 };
 // Absent: the service is not in the table.
 [[nodiscard]] std::optional<Entry> parse_entry(std::string_view table, const state::Service& service);
 
 struct Tables {
     std::optional<Entry> entry;
-    std::vector<ConnectionRow> connections;   // those of other clients and services do no harm
+    std::vector<ConnectionRow> connections;   // may include other clients and services
     bool expires_quiescent_template = false;  // the sysctl: persistence ends at a server with weight 0
 };
 
@@ -45,7 +45,7 @@ struct Client {
 
 struct Traced {
     std::vector<ConnectionRow> open;  // connections of this client to the service
-    bool is_open = false;             // the client's port has one, and the rest is about it, not about a new connection
+    bool is_open = false;             // the client's port has a connection; the members below describe it
     std::optional<Endpoint> server;   // absent: none, or the kernel decides when the connection comes
     std::string why;
     std::vector<std::pair<Endpoint, std::string>> others;  // servers that were not chosen, and why

@@ -115,7 +115,7 @@ private:
         return value != 0;
     }
 
-    // The table can have millions of rows: only those of this client and those of persistence are kept.
+    // The table can have millions of rows: only this client's rows and the persistence templates are kept.
     static std::vector<ConnectionRow> read_connections(const Client& client) {
         std::vector<ConnectionRow> out;
         std::ifstream rows("/proc/net/ip_vs_conn");

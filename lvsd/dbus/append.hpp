@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// How values of the state travel over D-Bus: for each C++ type its D-Bus signature and how it is appended to
-// a message. api.md, "Types used below". Private to lvs_dbus.
+// The D-Bus signature of each C++ type of the state, and the function that appends it to a message. See api.md, "Types
+// used below". Private to lvs_dbus.
 #pragma once
 
 #include <systemd/sd-bus.h>

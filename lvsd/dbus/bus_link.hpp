@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Our place on the system bus: connects, asks for the name, comes back after a loss. Private to lvs_dbus.
+// The connection to the system bus: connects, requests the bus name, and reconnects after a loss. Private to lvs_dbus.
 #pragma once
 
 #include "lvsd/dbus/link.hpp"
@@ -34,10 +34,10 @@ private:
     Shown& shown_;
     asio::steady_timer retry_;
     Duration retry_delay_ = kRetryFirst;
-    std::shared_ptr<Link> link_;         // handlers in flight lock it for the time they run
+    std::shared_ptr<Link> link_;         // a running handler also holds a reference
     std::shared_ptr<const bool> alive_;  // null when stopped: a retry in flight does nothing
     bool has_name_ = false;
-    bool complained_ = false;  // the present outage is in the log
+    bool complained_ = false;  // the current outage has been logged
 };
 
 }  // namespace lvs::dbus

@@ -26,7 +26,7 @@ struct Command {
 };
 
 struct Answer {
-    std::string text;        // what the method returns: JSON
+    std::string text;        // the result of the method, as JSON
     std::string error_name;  // last part of the error's name, "InvalidConfig"; empty: done
     std::string error_text;
 };

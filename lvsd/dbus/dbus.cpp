@@ -10,7 +10,7 @@ struct BusServer::Impl {
     explicit Impl(asio::io_context& loop) : bus(loop, shown), listener(loop, shown) {
         shown.objects = std::make_unique<const Objects>(std::make_shared<const state::Snapshot>(), nullptr);
     }
-    Shown shown;  // before those that refer to it
+    Shown shown;  // declared first: `bus` and `listener` refer to it
     BusLink bus;
     Listener listener;
 };

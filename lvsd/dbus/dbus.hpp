@@ -6,15 +6,15 @@
 //   main --update(snapshot)--> BusServer --signals, replies--> dbus-daemon
 //                                        `--signals, replies--> clients of the private socket
 //
-//   objects        which objects a snapshot has, and what differs between two        pure
-//   properties     one table per interface: name, value, whether changes are told     sd-bus vtables from it
+//   objects        which objects a snapshot has, and differences between two          pure
+//   properties     one table per interface: name, value, whether changes signal       sd-bus vtables from it
 //   outbox         signals a receiver has not been sent yet, merged                   pure
-//   frame_guard    bounds what a client of the private socket may send                pure
+//   frame_guard    limits the messages of a private socket's client                   pure
 //   link           one sd_bus on the loop, with its outbox
 //   polkit         asks whether a sender may change something
 //   interface_xml  introspection as files
-//   link_events    the event stream on a link: signals from where its reader is, ReadEvents()
-//   bus_link       the link to the bus: connect, own the name, come back after loss
+//   link_events    the event stream on a link: the signal Event, ReadEvents()
+//   bus_link       the link to the bus: connect, own the name, reconnect after loss
 //   listener       the private socket and its clients
 //
 // Everything runs on the loop of the given io_context and never blocks it. If a receiver does not read, its signals are
@@ -53,8 +53,8 @@ public:
     // kBusName there. A missing bus is no error: it is logged once and tried again with back-off.
     void use_system_bus();
 
-    // Serves the same objects on a Unix socket, mode 0666. The directory must exist. A stale socket file is
-    // taken over; one that somebody answers on is an error (a second lvsd).
+    // Serves the same objects on a Unix socket, mode 0666. The directory must exist. A stale socket file is replaced.
+    // If another process (a second lvsd) listens on it, that is an error.
     [[nodiscard]] Result<void> listen(const std::string& path);
 
     // Replaces the snapshot that clients see, and sends signals for the differences. O(n); never null.
@@ -62,7 +62,7 @@ public:
 
     // Sets the event stream for Manager.ReadEvents() and the signal Event. The stream must outlive this object.
     void show_events(const events::Stream& stream);
-    // The stream has new events: announces them to whoever subscribed.
+    // Sends the new events of the stream to the subscribers.
     void on_event();
 
     // Called before a client's call is answered, so that main can update the counters with update(). Clients decide how
@@ -72,7 +72,8 @@ public:
     // Answers calls that plan or change something. Called on the loop, from inside a call; it may call update().
     void on_command(CommandHandler handler);
 
-    // Closes every connection; pending handlers end. Call before the io_context is to run empty.
+    // Closes every connection and cancels pending handlers. Call it before waiting for the io_context to run out of
+    // work.
     void stop();
 
     // For tests and status: whether the name is owned, and how many clients the private socket has.

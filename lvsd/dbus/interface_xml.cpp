@@ -31,7 +31,7 @@ std::vector<std::string> types_in(std::string_view signature) {
     return out;
 }
 
-// Names come one after the other, each with its NUL, those of the results after those of the arguments.
+// `names` has the argument names and then the result names, each ended by NUL.
 std::string arguments(const char* signature, const char*& names, const char* direction) {
     std::string out;
     for (const auto& type : types_in(signature)) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// An interface as D-Bus introspection XML, for those who generate code or documentation from it: installed as
-// /usr/share/dbus-1/interfaces/NAME.xml. Made from the vtable that serves the calls, so it cannot differ. Private to
-// lvs_dbus.
+// An interface as D-Bus introspection XML, for generators of code or documentation. It is installed as
+// /usr/share/dbus-1/interfaces/NAME.xml. It is made from the vtable that serves the calls, so the two cannot differ.
+// Private to lvs_dbus.
 //
 // D-Bus Specification 0.43, "Introspection Data Format".
 #pragma once

@@ -12,7 +12,7 @@
 namespace lvs::dbus {
 namespace {
 
-constexpr int kTurn = 64;              // messages per turn of the loop, so that nobody else waits long
+constexpr int kTurn = 64;              // messages per turn of the loop, so that other handlers do not wait long
 constexpr std::size_t kChunk = 16384;  // bytes read from a client at once
 constexpr auto kNoTimeout = UINT64_MAX;
 
@@ -117,8 +117,7 @@ int Link::process() {
     return 1;
 }
 
-// A client gets its next request served when it has read the answer to the last one: whatever it asks, we
-// hold one answer for it.
+// Serves a client's next request only after the previous answer is sent. So lvsd holds at most one answer per client.
 int Link::process_requests() {
     for (int i = 0; i < kTurn; ++i) {
         int r = sd_bus_process(bus_.get(), nullptr);
@@ -139,7 +138,7 @@ int Link::hand_over() {
     const auto count = guard_.take(inbox_);
     if (!count) return -EPROTO;
     const auto written = ::send(feed_.get(), inbox_.data(), *count, MSG_DONTWAIT | MSG_NOSIGNAL);
-    if (written != static_cast<ssize_t>(*count)) return -ENOBUFS;  // sd-bus read all before: there is room
+    if (written != static_cast<ssize_t>(*count)) return -ENOBUFS;  // cannot happen: sd-bus has emptied `feed_`
     inbox_.erase(inbox_.begin(), inbox_.begin() + written);
     return 1;
 }
@@ -163,7 +162,7 @@ int Link::send_signals() {
     return 1;
 }
 
-// A receiver that does not read finds out by the numbers what it missed.
+// A slow receiver can miss events. It sees that as a gap in the sequence numbers.
 int Link::send_events() {
     if (!subscribed_ || shown_.events == nullptr) return 0;
     for (int i = 0; i < kTurn; ++i) {

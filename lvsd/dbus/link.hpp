@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// One sd_bus on the Asio loop: file descriptor, events and timeout in, objects and signals out. The
-// connection to the bus and every client of the private socket are Links. Private to lvs_dbus.
+// Runs one sd_bus connection on the Asio loop: it serves the objects and sends the signals. The connection to the bus
+// and every client of the private socket are Links. Private to lvs_dbus.
 //
-// Owner: the bus link or the listener. Handlers in flight hold weak pointers only, so a Link can be dropped
-// at any time but from inside on_closed, which is called from the loop and never from inside a member of the
-// Link.
+// Owner: the bus link or the listener. Pending handlers hold only weak pointers, so the owner can destroy a Link at any
+// time. on_closed is called from the loop, never from inside a member function of the Link.
 #pragma once
 
 #include <systemd/sd-bus.h>
@@ -38,24 +37,24 @@ struct Shown {
     const events::Stream* events = nullptr;  // null: there are none
     std::size_t subscribers = 0;
     CommandHandler on_command;
-    std::function<void(bool)> before_answer;  // a call arrived: the last moment to bring `objects` up to date
+    std::function<void(bool)> before_answer;  // runs before a call is answered, to update `objects`
 };
 
 class Link : public std::enable_shared_from_this<Link> {
 public:
     enum class Role : std::uint8_t {
-        bus,     // our connection to a bus daemon, which polices its clients
-        client,  // a client of the private socket, which we police ourselves
+        bus,     // our connection to a bus daemon, which limits its clients
+        client,  // a client of the private socket; lvsd enforces the limits
     };
     static constexpr std::size_t kSubscribersMax = 16;
     static constexpr std::uint64_t kQueueMax = 64;           // bus: unsent messages before signals wait
-    static constexpr std::size_t kBusReplyMax = 30U << 20U;  // a dbus-daemon disconnects who sends more than 32 MiB
-    static constexpr std::chrono::seconds kStallMax{10};     // client: no progress in reading for so long
+    static constexpr std::size_t kBusReplyMax = 30U << 20U;  // dbus-daemon disconnects above 32 MiB
+    static constexpr std::chrono::seconds kStallMax{10};     // client: closed if it reads nothing for this time
 
     using Closed = std::function<void(const std::string& why)>;
 
-    // `socket` is a descriptor of the connection, waited on (and for clients read from) beside sd-bus's own.
-    // `feed` is where a client's bytes go to reach sd-bus; not set for the bus.
+    // `socket` is a second descriptor of sd-bus's connection. The Link waits on it, and reads a client's bytes from it.
+    // It passes these bytes to sd-bus through `feed`, which is not set for the bus.
     Link(asio::io_context& loop, Shown& shown, Role role, BusPtr bus, Fd socket, Fd feed, Closed on_closed);
     ~Link();
     Link(const Link&) = delete;
@@ -73,20 +72,20 @@ public:
     // On the bus, its policy has decided. On the private socket, the client's user and groups decide.
     [[nodiscard]] bool may_change() const { return role_ == Role::bus || may_change_; }
     void allow_changes(bool allowed) { may_change_ = allowed; }
-    [[nodiscard]] Polkit& polkit() { return polkit_; }  // of the bus; nobody is asked about clients
+    [[nodiscard]] Polkit& polkit() { return polkit_; }  // used only for Role::bus
     [[nodiscard]] bool subscribe();                     // false: too many already
     [[nodiscard]] std::uint64_t unsent() const;
-    // Keeps `call` until the result is called, and then calls `send` if the link is still open. Meanwhile a client's next
-    // request waits.
+    // Keeps `call` until the returned function is called. That function calls `send` if the link is still open.
+    // Meanwhile a client's next request waits.
     [[nodiscard]] Reply defer(sd_bus_message* call, int (*send)(const Link&, sd_bus_message*, const Answer&));
 
 private:
     void pump();
-    int process();           // sd-bus until it has nothing to do; < 0 = lost
+    int process();           // runs sd-bus for one turn; 0: idle, < 0: connection lost
     int process_requests();  // clients: hand over one message at a time
     int send_signals();
     int send_events();
-    void begin_events();  // from now on: what happened before is for ReadEvents()
+    void begin_events();  // skips earlier events; ReadEvents() still returns them
     int emit(const Outbox::Item& item);
     int read_client();
     int hand_over();  // > 0: bytes were handed to sd-bus
@@ -131,10 +130,10 @@ inline constexpr const char* kEventSignature = "ttssssssssa{ss}";
 inline constexpr const char* kEventNames =
     "sequence\0time\0name\0severity\0subject\0object\0message\0from\0to\0reason\0details\0";
 
-// The Link a message came by. Only from inside a callback of an object of publish_objects().
+// The Link that received a message. Call it only inside a callback of an object of publish_objects().
 [[nodiscard]] Link& link_of(sd_bus_message* m);
 
-// link_objects.cpp: adds the object tree to a bus. `link` is what Subscribe() speaks to.
+// link_objects.cpp: adds the object tree to the bus of `link`.
 [[nodiscard]] int publish_objects(Link& link);
 
 }  // namespace lvs::dbus

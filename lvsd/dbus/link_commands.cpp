@@ -69,7 +69,7 @@ int carry_out(sd_bus_message* m, const Command& command) {
 }
 
 Duration from_us(std::uint64_t us) {
-    constexpr std::uint64_t kYears = 100ULL * 365 * 86'400 * 1'000'000;  // longer is for ever
+    constexpr std::uint64_t kYears = 100ULL * 365 * 86'400 * 1'000'000;  // a longer time means no limit
     return us > kYears ? Duration{} : Duration(std::chrono::microseconds(us));
 }
 
@@ -201,7 +201,7 @@ sd_bus_vtable method_row(const char* name, const char* arguments, const char* re
                          sd_bus_message_handler_t handler) {
     sd_bus_vtable row{};
     row.type = _SD_BUS_VTABLE_METHOD;
-    row.flags = SD_BUS_VTABLE_UNPRIVILEGED;  // who may is decided in carry_out()
+    row.flags = SD_BUS_VTABLE_UNPRIVILEGED;  // carry_out() checks the permission
     row.x.method.member = name;
     row.x.method.signature = arguments;
     row.x.method.result = result;

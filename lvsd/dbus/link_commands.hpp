@@ -9,7 +9,7 @@
 
 namespace lvs::dbus {
 
-// A row for a method; `names` has those of arguments and results, each with its NUL.
+// A row for a method. `names` has the names of the arguments and results, each ended by NUL.
 [[nodiscard]] sd_bus_vtable method_row(const char* name, const char* arguments, const char* result, const char* names,
                                        sd_bus_message_handler_t handler);
 

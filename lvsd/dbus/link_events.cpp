@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::uint32_t kReadMax = 1000;  // events in one answer
 
-std::string safe(std::string_view text) {  // sd-bus refuses what is not UTF-8
+std::string safe(std::string_view text) {  // sd-bus refuses invalid UTF-8
     return state::to_utf8(text);
 }
 

@@ -17,7 +17,7 @@ namespace lvs::dbus {
 namespace {
 
 constexpr auto kAcceptPause = std::chrono::milliseconds(200);
-constexpr mode_t kSocketMode = 0666;  // reading is for everybody
+constexpr mode_t kSocketMode = 0666;  // every user may read the state
 
 Result<sockaddr_un> socket_address(const std::string& path) {
     sockaddr_un address{};
@@ -92,7 +92,7 @@ Result<void> Listener::listen(const std::string& path) {
     ErrorCode error;
     acceptor_.assign(asio::local::stream_protocol(), fd->get(), error);
     if (error) return fail_errno(error.value(), "listen on " + path);
-    static_cast<void>(fd->release());  // the acceptor's now
+    static_cast<void>(fd->release());  // the acceptor owns it now
     path_ = path;
     group_ = find_our_group();
     alive_ = std::make_shared<const bool>(true);
@@ -177,7 +177,7 @@ Result<std::shared_ptr<Link>> Listener::make_link(Fd socket, std::uint64_t id) {
     int r = sd_id128_randomize(&server);
     if (r >= 0) r = sd_bus_set_fd(raw, input.get(), socket.get());
     if (r < 0) return fail_errno(-r, "client");
-    static_cast<void>(input.release());  // sd-bus's now
+    static_cast<void>(input.release());  // sd-bus owns both now
     static_cast<void>(socket.release());
     r = sd_bus_set_server(raw, 1, server);
     if (r >= 0) r = sd_bus_negotiate_fds(raw, 0);

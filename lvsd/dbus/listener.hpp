@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The private socket: lvsctl works without a bus daemon. Local users are not trusted: clients in all, clients
-// of one user, size of a request, answers held and time to read them are bounded (api.md, "The private
-// socket"). Private to lvs_dbus.
+// The private socket, with which lvsctl works without a bus daemon. Local users are not trusted, so there are limits on
+// the number of clients (in total and per user), the size of a request, the queued answers and the time to read them
+// (api.md, "The private socket"). Private to lvs_dbus.
 #pragma once
 
 #include <map>
@@ -29,7 +29,7 @@ public:
 
 private:
     struct Client {
-        std::shared_ptr<Link> link;  // handlers in flight lock it for the time they run
+        std::shared_ptr<Link> link;  // a running handler also holds a reference
         uid_t user = 0;
     };
     void accept();

@@ -39,8 +39,8 @@ bool same_shape(const Snapshot& a, const Snapshot& b) {
            std::ranges::equal(a.services, b.services, [](const auto& x, const auto& y) { return same_identity(x, y); });
 }
 
-// The order of views and of paths is the same: manager, routers, services each followed by its servers, and each of
-// those by its checks.
+// Views and paths have the same order: the manager, the routers, the services. Each service is followed by its servers,
+// and each server by its checks.
 std::vector<View> make_views(const Snapshot& s) {
     std::vector<View> views{{.snapshot = &s}};
     for (const auto& router : s.routers)
@@ -97,7 +97,7 @@ std::shared_ptr<const Layout> make_layout(const Snapshot& snapshot) {
     return layout;
 }
 
-// Appends what differs between two objects at the same path.
+// Appends a Change if two objects at the same path differ.
 void compare(const View& before, const View& after, std::string_view path, std::vector<Change>& changes) {
     const auto properties = changed_properties(before, after);
     if (properties != 0) changes.push_back({Event::changed, after.kind, path, properties});

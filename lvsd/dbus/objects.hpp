@@ -36,12 +36,12 @@ struct View {
 
 struct Layout {
     std::vector<std::string> paths;      // one for each view, in the order of the snapshot
-    std::vector<std::uint32_t> by_path;  // indices, sorted by path, doubles left out
+    std::vector<std::uint32_t> by_path;  // indices, sorted by path, without duplicates
 };
 
 class Objects {
 public:
-    // `previous` may be null; its paths are taken over when the shape is the same.
+    // `previous` may be null. Its paths are reused if the shape is the same.
     Objects(std::shared_ptr<const state::Snapshot> snapshot, const Objects* previous);
 
     [[nodiscard]] const View* find(std::string_view path) const;

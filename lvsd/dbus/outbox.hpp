@@ -18,13 +18,13 @@ public:
     struct Item {
         std::string path;
         Kind kind = Kind::manager;
-        bool removed = false;          // announce first that it went...
-        bool added = false;            // ...then that it came
-        std::uint64_t properties = 0;  // when neither: what changed
+        bool removed = false;          // send InterfacesRemoved first
+        bool added = false;            // then send InterfacesAdded
+        std::uint64_t properties = 0;  // if neither is set: the changed properties, as in Change
     };
 
     void put(const Change& change);
-    // The next item, round and round in the order of paths: a busy object cannot starve the others.
+    // Takes the next item, round robin in the order of paths, so a busy object cannot starve the others.
     [[nodiscard]] std::optional<Item> take();
     [[nodiscard]] bool empty() const { return pending_.empty(); }
     [[nodiscard]] std::size_t size() const { return pending_.size(); }

@@ -73,7 +73,7 @@ bool Polkit::ask(sd_bus_message* call, const Question& question, Done done) {
 
 int Polkit::on_answer(sd_bus_message* answer, void* userdata, sd_bus_error* /*error*/) {
     auto* entry = static_cast<Waiting*>(userdata);
-    const auto node = entry->owner->waiting_.extract(entry->number);  // done() may ask again, or end it all
+    const auto node = entry->owner->waiting_.extract(entry->number);  // done() may call ask() or forget()
     node.mapped().done(node.mapped().call.get(), refusal_of(answer));
     return 1;
 }

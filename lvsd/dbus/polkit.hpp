@@ -31,7 +31,7 @@ public:
 
     struct Question {
         const char* action = kMayApply;
-        std::string verb, target;  // for rules that want to know: action.lookup("verb")
+        std::string verb, target;  // for polkit rules: action.lookup("verb")
     };
     struct Refusal {
         std::string error, text;  // full name of the D-Bus error; both empty: go ahead
@@ -40,7 +40,8 @@ public:
 
     ~Polkit() { forget(); }
 
-    // `call` is kept until `done` was called with it; it is never called from inside ask(). False: too many wait.
+    // Keeps `call` and later passes it to `done`, never from inside ask(). False: too many calls wait, or sending
+    // failed.
     [[nodiscard]] bool ask(sd_bus_message* call, const Question& question, Done done);
     // Drops all waiting calls without an answer. Call it before the bus is closed, because the calls hold references to
     // the bus.
@@ -57,7 +58,7 @@ private:
         std::uint64_t number = 0;
         std::unique_ptr<sd_bus_message, Unref> call;
         Done done;
-        std::unique_ptr<sd_bus_slot, Unref> slot;  // gone: the answer is not delivered
+        std::unique_ptr<sd_bus_slot, Unref> slot;  // releasing it cancels the callback
     };
     static int on_answer(sd_bus_message* answer, void* userdata, sd_bus_error* error);
 

@@ -30,7 +30,7 @@ constexpr Property row(const char* name, std::uint64_t flags) {
 }
 
 // The objects a table row reads from; `of<part>` names a member of such an object.
-namespace part {  // of what is shown
+namespace part {
 
 constexpr auto daemon = [](const View& v) -> auto& {
     return v.snapshot->daemon;

@@ -45,7 +45,7 @@ ipvs::ServiceSettings service_settings(const model::VirtualService& service) {
     out.scheduler = service.scheduler;
     out.flags = scheduler_flags(service.scheduler_flags);
     if (service.fallback && model::has_fallback_flag(service)) out.flags |= ipvs::kSched1;
-    // Active directors need the same table, whatever each has seen before.
+    // All active directors must compute the same Maglev table, regardless of earlier changes of servers.
     if (service.fallback && service.scheduler == "mh" && service.announce != model::Announce::never)
         out.flags |= ipvs::kSched3 | (service.persistence ? 0 : ipvs::kSyncLasting);
     if (service.one_packet) out.flags |= ipvs::kOnePacket;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// From configuration to the words of ipvs(4). Part of lvs_engine.
+// Converts the configuration to IPVS keys and settings. Part of lvs_engine.
 #pragma once
 
 #include <vector>
@@ -10,7 +10,7 @@
 
 namespace lvs::engine {
 
-// One for each address, the first first.
+// One key for each address, in the order of the configuration.
 [[nodiscard]] std::vector<ipvs::ServiceKey> service_keys(const model::VirtualService& service);
 [[nodiscard]] ipvs::ServiceSettings service_settings(const model::VirtualService& service);
 [[nodiscard]] ipvs::DestSettings dest_settings(const model::RealServer& server, std::int32_t weight);

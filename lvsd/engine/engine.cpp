@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The inputs that are not reloads, and what is told.
+// Verdicts, router roles, and the public functions of Engine.
 #include "lvsd/engine/engine.hpp"
 
 #include <utility>
@@ -45,7 +45,7 @@ void Engine::Impl::on_role(Time now, std::string_view router, Family family, boo
     }
 }
 
-// ---- the door ---------------------------------------------------------------------------------------------
+// ---- the public interface ---------------------------------------------------------------------------------
 
 Engine::Engine() : impl_(std::make_unique<Impl>()) {}
 Engine::~Engine() = default;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvs_engine: what should be in the kernel. A machine without clock or I/O.
+// lvs_engine: computes the desired IPVS table. A state machine without clock or I/O.
 //
 //   configuration ─┐
 //   verdicts      ─┤
@@ -8,53 +8,54 @@
 //   router roles  ─┤
 //   kernel table  ─┘
 //
-// The life of a server
+// The states of a server
 //   starting     no verdict yet. It gets no traffic, unless the kernel's table showed it in use when lvsd
 //                started (kernel_seen): a restart of lvsd never takes a working server out.
-//   up           its checks pass, all or any of them; without checks from the beginning. After having been out
+//   up           its checks pass, all or any of them; without checks it is always up. After an outage
 //                it gets its weight in steps over `slow_start`, unless the whole service comes back.
 //   down         its checks fail (weight 0, or out of the table, as on_failure says), or it was disabled or
 //                drained.
 //   draining     takes no new connections; leaves the table when the old ones are gone or at the deadline.
-//                Servers and services that a reload removes go this way, and servers that the operator drains.
+//                Servers drain when a reload removes them or their service, or when the operator drains them.
 //   maintenance  taken out by the operator; counts neither for nor against its service.
 //   standby      healthy, but of a tier that is not needed; or the sorry server while it is not needed.
 //   sorry        the sorry server, serving because there is no quorum.
 // Where weight 0 harms clients, a server without new connections leaves the table at once
 // (lvsd/model/weight_zero.hpp).
-// The first verdict of a check decides at once; later ones come after rise and fall (the checker's business).
+// The first verdict of a check counts at once. For later verdicts the checker applies rise and fall.
 //
-// The servers in use: those that are ready (up, or in use before the first verdict) of as many tiers, from 0
-// on, as make the quorum; the quorum is counted by weight. Without quorum the sorry server serves instead, if
-// there is one. With fewer healthy servers than panic_threshold all are used, whatever their checks say.
+// A server is ready if it is up, or was in use before its first verdict. The engine uses the ready servers of tier 0,
+// and adds further tiers until their weights reach the quorum. Without quorum the sorry server serves instead, if there
+// is one. With fewer healthy servers than panic_threshold all servers are used, even if their checks fail.
 // The quorum does not depend on the kernel's table, because a router can follow the quorum of a service that itself
 // follows a router.
 //
-// A service with routes is served by lvsd-proxy. It has the same health, weights and states, but no entry in desired(): its
-// weights are those of service_list(). With late binding it has an entry as well. If a reload ends its late binding, the
-// entry stays for the connections that it has.
+// lvsd-proxy serves a service with routes. Such a service has health, weights and states like any other, but no entry
+// in desired(); service_list() gives its weights. With late binding it has an entry too. If a reload ends its late
+// binding, the entry stays for the existing connections.
 //
-// A check through its service (`via = "service"`) has a via entry of its own: in desired(), an IPVS service for a
-// firewall mark, with the one server, forwarded as the service does; via.hpp. Via entries are there whether the
-// service is active or not, so a backup knows the health of the servers when it takes over.
+// A check with `via = "service"` has a via entry in desired(): an IPVS service for a firewall mark, with only the
+// checked server and the forwarding method of that server (via.hpp). Via entries also exist while the service is not
+// active, so a backup knows the health of the servers when it takes over.
 //
 // Suspects. Our kernel module reports servers that refuse connections or do not answer them (on_failure). The engine
-// says which checks are to run at once. In a service with `passive`, a server that refused a connection or cannot be
-// reached is a suspect: it gets no new connections until all of its checks (with require = any: one) have passed in runs
-// that began later, or until they make it down. Suspects count for the quorum, and are used if nobody else serves. A
-// report that a check has disproved protects the server from becoming a suspect again for kDoubt.
+// returns the checks to run at once. In a service with `passive`, a server that refused a connection or cannot be
+// reached is a suspect. It gets no new connections until all of its checks (with require = any: one) have passed in
+// runs that began later, or until they mark it down. Suspects count for the quorum, and are used if no other server can
+// serve. After a check has disproved a report, the server does not become a suspect again for kDoubt.
 //
-// Checks are told apart by what they do: the same check of the same target runs once and serves every server
-// that asks for it. A check keeps its id as long as somebody wants it, over any number of reloads, and a
-// server keeps its state and history over a reload as long as its address in its service stays.
+// Equal checks of the same target run only once, and all servers that have this check share the result. A check keeps
+// its id across reloads as long as a server uses it. A server keeps its state and history across a reload as long as
+// its service still has its address.
 //
-// Everything is found by key: a verdict costs the servers that use the check, a reload a look at every
-// service and the work on those that changed, O(n log n) at most. preview() runs configure() on a
-// copy, so a plan shows exactly what a reload does.
+// All lookups use keys. A verdict updates only the servers that use the check. A reload compares every service and
+// rebuilds only the changed ones, in O(n log n) at most. preview() runs configure() on a copy, so a plan always matches
+// the reload.
 //
-// Files: engine.cpp (verdicts, roles, what is known), reload.cpp (another configuration), preview.cpp and plan.cpp
-// (what one would change), via.cpp (via entries), judge.cpp (one service: who serves), life.cpp (drains, ramps, time),
-// overrides.cpp (the operator), suspects.cpp (failed connections), convert.cpp (words of ipvs).
+// Files: engine.cpp (verdicts, roles, queries), reload.cpp (a new configuration), preview.cpp and plan.cpp (the changes
+// that a reload would make), via.cpp (via entries), judge.cpp (chooses the servers of one service), life.cpp (drains,
+// slow start, timers), overrides.cpp (overrides by the operator), suspects.cpp (failed connections), convert.cpp (IPVS
+// keys and settings).
 //
 // Owner: main. Thread: the loop.
 #pragma once
@@ -80,7 +81,7 @@ namespace lvs::engine {
 using model::CheckId;
 using model::Health;
 
-// How a check with `via = "service"` comes to its server: `target` is the service's address, and packets with
+// How a check with `via = "service"` reaches its server: `target` is the service's address, and packets with
 // this mark go to this server alone.
 struct ViaMark {
     std::uint32_t mark = 0;
@@ -109,7 +110,7 @@ enum class Admin : std::uint8_t { disabled, draining, maintenance };
 struct AdminOverride {
     Admin mode = Admin::disabled;
     std::string reason;
-    std::optional<Time> expires;   // back to normal by itself
+    std::optional<Time> expires;   // the override ends at this time
     std::optional<Time> deadline;  // draining, maintenance: connections left then are cut
 };
 struct WeightOverride {
@@ -123,7 +124,7 @@ struct Overrides {
     [[nodiscard]] bool empty() const { return !admin && !weight; }
 };
 
-// ---- what changed -----------------------------------------------------------------------------------------
+// ---- changes ----------------------------------------------------------------------------------------------
 
 // Changes for the log and D-Bus, in the order in which they happened.
 struct ServerChanged {
@@ -145,7 +146,7 @@ struct QuorumChanged {
     bool held = false;
     std::string reason;  // "weight 1 of 2"
 };
-struct PanicChanged {  // the servers that fail their checks are used, too; or no longer
+struct PanicChanged {  // the service starts or stops using servers that fail their checks
     std::string service;
     bool panics = false;
     std::string reason;
@@ -154,7 +155,7 @@ struct OverrideEnded {  // it expired
     ServerId server;
     std::string what;  // "weight", "maintenance"
 };
-struct ServerFailed {  // connections of clients; once, until there were no such reports for a while
+struct ServerFailed {  // client connections failed; sent again only after a time without reports
     std::string service;
     Endpoint server;
     std::string reason;  // "refused a connection"
@@ -162,12 +163,12 @@ struct ServerFailed {  // connections of clients; once, until there were no such
 using Change = std::variant<ServerChanged, ServiceChanged, QuorumChanged, PanicChanged, OverrideEnded, ServerFailed>;
 using Changes = std::vector<Change>;
 
-// ---- what is known ----------------------------------------------------------------------------------------
+// ---- status -----------------------------------------------------------------------------------------------
 
 struct DrainStatus {
     Time since{};
     std::optional<Time> deadline;
-    std::optional<std::uint32_t> connections;  // left, as the kernel last said
+    std::optional<std::uint32_t> connections;  // remaining connections, as last counted
 };
 struct ServerStatus {
     Endpoint address;
@@ -180,16 +181,17 @@ struct ServerStatus {
     std::int32_t weight = 1;            // configured
     std::int32_t effective_weight = 0;  // desired in the kernel; 0 also when out of the table
     model::Forward forward = model::Forward::nat;
-    bool follows_port = false;  // its port is that of the service's address, whichever of several
+    bool follows_port = false;  // uses the port that the client connected to
     std::vector<CheckId> checks;
-    std::optional<std::uint16_t> asked_percent;  // what its checks ask for
+    std::optional<std::uint16_t> asked_percent;  // the percentage of its weight that its checks request
     std::optional<DrainStatus> drain;
     Overrides overrides;
 };
-// Where the kernel's table has it, in the entry of that key.
+// The key of the server in the IPVS service `key`.
 [[nodiscard]] ipvs::DestKey dest_key(const ipvs::ServiceKey& key, const ServerStatus& server);
 enum class Late : std::uint8_t { no, open, closed };  // closed: lvsd-proxy gets all new connections
-// The kernel can do nothing; keep bound connections; bind those of services with `decide = "once"`; or of all.
+// The kernel's support for late binding. none: no support. keeps: it only keeps bound connections. when_asked: it binds
+// for services with `decide = "once"`. all: it binds for every service that allows it.
 enum class LateMeans : std::uint8_t { none, keeps, when_asked, all };
 struct ServiceStatus {
     const model::VirtualService* config = nullptr;  // valid until the next configure()
@@ -204,18 +206,18 @@ struct ServiceStatus {
     bool is_leaving = false;  // no longer in the configuration
     Late late = Late::no;
     std::uint32_t servers_up = 0;
-    std::vector<ServerStatus> servers;  // in file order, then the sorry server, then those that leave
+    std::vector<ServerStatus> servers;  // in file order, then the sorry server, then removed servers that drain
     [[nodiscard]] bool uses_ipvs() const { return !config->is_proxied() || late != Late::no; }
 };
 
 struct Verdict {
     bool up = false;
     std::string_view reason;
-    std::optional<std::uint16_t> weight_percent = std::nullopt;  // of its weight the server asks for
-    bool is_assumed = false;                                     // what the configuration says until the check has run
+    std::optional<std::uint16_t> weight_percent = std::nullopt;  // the share of its weight that the server requests
+    bool is_assumed = false;  // from `start` in the configuration: the check has not run yet
 };
 
-struct Run {  // of a check
+struct Run {  // one run of a check
     Time began{};
     bool passed = false;
 };
@@ -224,11 +226,10 @@ struct Run {  // of a check
 using Patch = std::map<ipvs::ServiceKey, std::optional<ipvs::Service>>;
 struct Preview {
     Patch patch;
-    std::map<ipvs::ServiceKey, std::string>
-        vias;                              // those keys of it that are the via entries of checks, as via() names them
-    std::vector<ServerId> added, removed;  // servers; not those of services that go or come as a whole
-    std::size_t servers_before = 0;        // of the configuration in force
-    std::size_t servers_removed = 0;       // with those of whole services
+    std::map<ipvs::ServiceKey, std::string> vias;  // the via entries in `patch`, with their names from via()
+    std::vector<ServerId> added, removed;          // without the servers of added or removed services
+    std::size_t servers_before = 0;                // servers in the current configuration
+    std::size_t servers_removed = 0;               // including the servers of removed services
 };
 
 class Engine {
@@ -238,18 +239,19 @@ public:
     Engine(Engine&&) noexcept;
     Engine& operator=(Engine&&) noexcept;
 
-    // Replaces the configuration. Health of what stays is kept.
+    // Replaces the configuration. Servers and checks that stay keep their health.
     void configure(Time now, model::Config config, Changes& out);
     // The changes that configure() would make to the desired table.
     [[nodiscard]] Preview preview(Time now, const model::Config& config) const;
     // The kernel's table before this process changed it. Call this before the first configure(), or never.
     void kernel_seen(const ipvs::Table& table);
-    // The kernel's table was read: connections of servers that drain.
+    // Takes the connection counts of draining servers from the kernel's table.
     void on_kernel(Time now, const ipvs::Table& table, Changes& out);
-    // The same for services with routes: their requests under way, up to a second old. False: none of their servers drains.
+    // The same for services with routes. `requests` counts a server's requests in progress, and may be a second old.
+    // Returns false if no server of such a service drains.
     using Requests = std::function<std::uint32_t(const std::string& service, const Endpoint& server)>;
     bool on_proxy(Time now, const Requests& requests, Changes& out);
-    // Unknown ids are ignored: a verdict may cross a reload.
+    // Unknown ids are ignored: a verdict can arrive after a reload has removed its check.
     void on_verdict(Time now, CheckId id, const Verdict& verdict, Changes& out);
     void on_verdict(Time now, CheckId id, bool up, std::string_view reason, Changes& out) {
         on_verdict(now, id, Verdict{up, reason}, out);
@@ -263,7 +265,7 @@ public:
     // A virtual router became master of a family, or ceased to be.
     void on_role(Time now, std::string_view router, Family family, bool is_master, Changes& out);
     void on_late_binding(Time now, Family family, LateMeans means, Changes& out);
-    // An override for a server that does not exist waits for it. Absent: dropped.
+    // An override for an unknown server takes effect when the server appears. An absent `value` removes the override.
     void set_admin(Time now, const ServerId& server, std::optional<AdminOverride> value, Changes& out);
     void set_weight(Time now, const ServerId& server, std::optional<WeightOverride> value, Changes& out);
 
@@ -273,7 +275,7 @@ public:
     [[nodiscard]] const ipvs::Table& desired() const;
     // The keys of desired() that changed since the last call.
     [[nodiscard]] std::set<ipvs::ServiceKey> take_touched();
-    // Services whose connections on_kernel() should be told about, soon.
+    // The services with draining servers. The caller should read them from the kernel soon and call on_kernel().
     [[nodiscard]] std::set<ipvs::ServiceKey> draining() const;
     [[nodiscard]] std::vector<CheckWanted> checks() const;  // by id
     [[nodiscard]] const CheckWanted* check(CheckId id) const;
@@ -290,7 +292,7 @@ public:
     [[nodiscard]] const std::map<ServerId, Overrides>& overrides() const;
     [[nodiscard]] bool has_server(const ServerId& server) const;
 
-    [[nodiscard]] std::vector<ServiceStatus> services() const;             // in file order, then those that leave
+    [[nodiscard]] std::vector<ServiceStatus> services() const;  // in file order, then removed services that drain
     [[nodiscard]] std::vector<const ServiceStatus*> service_list() const;  // valid until anything changes
 
 private:

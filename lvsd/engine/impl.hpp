@@ -3,9 +3,9 @@
 // The engine's data about a service and its servers, and the Judge that decides which servers are used. Private to
 // lvs_engine.
 //
-// The Judge works in two steps, so that a verdict costs little in a service with many servers. Judge::server() looks at
+// The Judge works in two steps, so that a verdict costs little in a service with many servers. Judge::one() looks at
 // one server and updates the sums of its service. Judge::whole() uses the sums to choose the servers in use (Mode). It
-// updates all servers of the service only if the mode has changed.
+// updates all servers of the service only if the mode has changed or removed servers still drain.
 #pragma once
 
 #include <array>
@@ -26,11 +26,11 @@ inline constexpr Duration kQuietTime = std::chrono::seconds(3);
 inline constexpr Duration kDoubt = std::chrono::seconds(30);
 // A check that runs because of reports runs at most this often.
 inline constexpr Duration kUrgentPause = std::chrono::seconds(1);
-// After this time without reports, the next one is news.
+// After this time without reports, the next report causes a new ServerFailed.
 inline constexpr Duration kCalm = std::chrono::seconds(10);
 
 enum class Standing : std::uint8_t {
-    out,      // of no concern: leaving, or taken out by the operator
+    out,      // not counted: leaving, or taken out by the operator
     unknown,  // no verdict yet
     ready,
     down,
@@ -42,22 +42,22 @@ struct Suspicion {
     bool is_proved = false;     // one of them has failed since
 };
 
-struct Failures {  // of connections, as the kernel's module reports them
+struct Failures {  // failed connections, as our kernel module reports them
     std::optional<Suspicion> suspicion;
     std::string reason;    // "refused 12 connections in 40ms"
-    Time first{}, last{};  // report of the current streak
+    Time first{}, last{};  // times of the first and the last report of the current streak
     std::uint32_t streak = 0;
     std::optional<Time> doubted;  // when a check disproved a report
 };
 
 struct Server {
     ipvs::DestSettings dest;  // all but the weight
-    bool needs_any = false;   // of its checks; else all
+    bool needs_any = false;   // one passing check is enough; false: all must pass
     bool in_use = false;      // served by the kernel when lvsd started
-    bool is_first = false;    // of the first configuration, and has not served yet: no slow start
+    bool is_first = false;    // in the first configuration, and has not served yet: no slow start
     Standing standing = Standing::unknown;
     Health health = Health::unknown;
-    std::string reason;  // of its checks
+    std::string reason;  // the reason from the deciding check
     bool serves = false;
     bool drained = false;
     std::optional<Time> quiet_since;  // draining, and no established connections
@@ -68,11 +68,11 @@ struct Server {
 
 struct Sums {
     std::size_t total = 0;    // neither sorry nor out
-    std::size_t unknown = 0;  // standing of these
+    std::size_t unknown = 0;  // Standing::unknown
     std::size_t ready = 0;
     std::size_t up = 0;  // passed their checks
     std::size_t serving = 0;
-    std::size_t suspects = 0;  // of the ready ones
+    std::size_t suspects = 0;  // ready servers with a suspicion
     std::array<std::int64_t, kTiers> ready_weight{};
 };
 
@@ -81,23 +81,23 @@ struct Mode {
     bool panic = false;
     bool sorry = false;
     std::size_t last_tier = 0;
-    bool avoids_suspects = false;  // somebody else serves
+    bool avoids_suspects = false;  // a server that is not a suspect can serve
     friend bool operator==(const Mode&, const Mode&) = default;
 };
 
 struct Service {
-    std::uint64_t serial = 0;  // an order that does not depend on memory
+    std::uint64_t serial = 0;  // orders services independently of their memory addresses
     ServiceStatus status;
     std::vector<Server> servers;  // parallel to status.servers
     std::optional<std::size_t> sorry;
-    std::size_t configured = 0;  // servers[0, configured) are plain ones of the configuration
+    std::size_t configured = 0;  // servers[0, configured) are the configured ones, without the sorry server
     Sums sums;
     Mode mode;
     bool judged = false;
     std::optional<Time> revived;                           // when the first server came back after an outage
-    std::optional<Time> due;                               // when something happens by itself
-    std::shared_ptr<const model::VirtualService> leaving;  // of a service that left the configuration: what it was
-    std::map<Endpoint, std::size_t> index;                 // of all but those that leave
+    std::optional<Time> due;                               // the time of the next drain timeout or slow start step
+    std::shared_ptr<const model::VirtualService> leaving;  // the last configuration of a removed service
+    std::map<Endpoint, std::size_t> index;                 // positions in `servers`, without leaving servers
 
     [[nodiscard]] bool has_leaving() const { return servers.size() > configured + (sorry ? 1 : 0); }
 };
@@ -110,10 +110,10 @@ struct CheckSlot {
     CheckWanted wanted;
     std::optional<ViaKey> via;
     Health state = Health::unknown;
-    bool is_assumed = false;  // the state: the check has not run yet
+    bool is_assumed = false;  // `state` is assumed: the check has not run yet
     std::string reason;
     std::optional<std::uint16_t> percent;
-    std::optional<Time> hurried;                                      // when it last had to run at once
+    std::optional<Time> hurried;                                      // when a failure report last made it run at once
     std::map<std::pair<std::uint64_t, std::size_t>, Service*> users;  // by serial and index
 };
 using Slots = std::map<CheckId, CheckSlot>;
@@ -125,7 +125,7 @@ struct ByCheck {
     }
 };
 
-// Keeps what is derived of a service up to date: standing, sums, mode, states, desired entries.
+// Updates the derived data of a service: standing, sums, mode, states, desired entries.
 class Judge {
 public:
     Judge(const Slots& slots, ipvs::Table& desired, std::set<ipvs::ServiceKey>* touched)
@@ -165,7 +165,7 @@ void end_drain(ServerStatus& status, Server& server);
 [[nodiscard]] std::int32_t ramped(Time now, const Server& server, Duration over, std::int32_t weight);
 [[nodiscard]] std::optional<Time> next_due(Time now, const Service& service);
 [[nodiscard]] std::string connections_left(const ServerStatus& status);  // ", 3 connections left" or nothing
-// Configured, or what the operator says.
+// The weight of the operator's override, or else the configured weight.
 [[nodiscard]] std::int32_t wanted_weight(const ServerStatus& status);
 
 // The state of the engine, with pointers to the services.
@@ -175,7 +175,7 @@ struct Knowledge {
     model::Config config;
     std::map<std::string, Service*, std::less<>> by_name;
     Slots slots;
-    std::set<const CheckSlot*, ByCheck> by_check;  // of `slots`
+    std::set<const CheckSlot*, ByCheck> by_check;  // points into `slots`
     ViaEntries vias;
     std::uint32_t next_id = 1;
     std::uint64_t next_serial = 1;
@@ -194,17 +194,17 @@ struct Knowledge {
 
 struct Engine::Impl : Knowledge {
     Impl() = default;
-    // Another engine that knows the same and goes its own way.
+    // A deep copy, for preview().
     Impl(const Impl& other);
     Impl& operator=(const Impl&) = delete;
 
-    // For a check that may be new; without id.
+    // Makes a slot without an id, to look a check up or to add it.
     [[nodiscard]] static CheckSlot slot_for(const model::RealServer& server, const model::Check& check,
                                             const std::optional<ViaEntry>& via);
     using Services = std::vector<std::unique_ptr<Service>>;
-    struct Former {  // what a reload finds; positions in `services`
+    struct Former {  // the services before a reload, as positions in `services`
         std::map<std::string_view, std::size_t> by_name;
-        std::map<ipvs::ServiceKey, std::size_t> by_key;  // of those whose name is not configured any more
+        std::map<ipvs::ServiceKey, std::size_t> by_key;  // only services whose name is no longer configured
     };
 
     void configure(Time now, model::Config config, Changes& out);
@@ -239,7 +239,7 @@ struct Engine::Impl : Knowledge {
     void intern_checks(Service& service);
     void drop_checks(Service& service);
     void purge_checks();
-    void settle(Time now, Service& service);  // timers and lists, after anything happened to it
+    void settle(Time now, Service& service);  // updates `timers` and `draining`; call it after a service has changed
     void forget(Service& service);
     void judge_again(Time now, Service& service, Changes& out);
     void finish_drains(Time now, Service& service, Changes& out);
@@ -248,12 +248,12 @@ struct Engine::Impl : Knowledge {
     void apply_overrides(Time now, const ServerId& id, Changes& out);
 
     Services services;
-    Services leaving;  // no longer in the configuration, their connections run out
+    Services leaving;  // removed from the configuration, and still draining
     // An index of `services`; made when the first report comes after a reload.
     std::map<ipvs::ServiceKey, Service*> by_key;
 };
 
-// How an override looks to a server, at build time and when it changes.
+// Applies overrides to a server, when the server is built and when they change.
 void take_overrides(Time now, ServerStatus& status, Server& server, const Overrides& value);
 [[nodiscard]] Standing standing_of(const ServerStatus& status, const Server& server);
 

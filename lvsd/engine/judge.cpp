@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// One service: how each of its servers stands, and who serves.
+// Judges one service: computes the standing of each server, and chooses the servers that get connections.
 #include <fmt/format.h>
 
 #include "lvsd/engine/convert.hpp"
@@ -37,7 +37,7 @@ std::int64_t weight_of(const Sums& sums) {
     return out;
 }
 
-// keepalived takes 0 for 1, too.
+// A quorum of 0 means 1, as in keepalived.
 std::int64_t quorum_of(const model::VirtualService& config) {
     return std::max<std::int64_t>(config.quorum, 1);
 }
@@ -49,7 +49,7 @@ bool has_quorum(const Service& service) {
     return weight_of(service.sums) >= needed;
 }
 
-// Whatever is suspected of it.
+// Whether `mode` selects this server. Ignores whether the server is a suspect.
 bool is_chosen(const Service& service, const Mode& mode, std::size_t index) {
     const auto& status = service.status.servers[index];
     const auto standing = service.servers[index].standing;
@@ -92,7 +92,7 @@ bool should_serve(const Service& service, std::size_t index) {
     return is_chosen(service, service.mode, index) && !is_avoided(service, index);
 }
 
-// A server that fails or is suspected to: with weight 0 it would keep the clients without connections.
+// Whether a failed or suspected server must leave the table, because with weight 0 it would keep its UDP flows.
 bool strands_flows(const Service& service, std::size_t index) {
     const auto& config = *service.status.config;
     const bool fails = service.servers[index].health == Health::down || is_avoided(service, index);
@@ -100,7 +100,7 @@ bool strands_flows(const Service& service, std::size_t index) {
            model::has_flows(config);
 }
 
-// Is it in the kernel's table although it gets no new connections: with weight 0, so that its connections go on?
+// Whether a server that gets no new connections stays in the kernel's table with weight 0, to keep its connections.
 bool stays(const Service& service, std::size_t index) {
     const auto& status = service.status.servers[index];
     const auto& server = service.servers[index];
@@ -181,8 +181,8 @@ Standing standing_of(const ServerStatus& status, const Server& server) {
     return Standing::unknown;
 }
 
-// A server stays as it was until its checks have spoken. Where all must pass, one that fails decides at once;
-// where any will do, one that passes.
+// A server keeps its health until its checks have results. If all checks must pass, one failed check decides at once.
+// If any check is enough, one passed check decides at once.
 void Judge::look_at_checks(ServerStatus& status, Server& server) const {
     bool waiting = false;
     const CheckSlot* passing = nullptr;
@@ -238,7 +238,7 @@ void Judge::show_server(Time now, const Service& service, std::size_t index, Cha
     status.since = now;
 }
 
-// Serving or not, with which weight; then what is shown and written.
+// Decides whether the server serves and with which weight, then updates its state and reason.
 void Judge::update(Time now, Service& service, std::size_t index, bool others, Changes& out) {
     auto& status = service.status.servers[index];
     auto& server = service.servers[index];
@@ -356,7 +356,7 @@ void Judge::remove(const ipvs::ServiceKey& key) {
     if (desired_.erase(key) != 0) touch(key);
 }
 
-// One server of an entry; true: that changed it.
+// Writes one server into a desired entry. Returns true if that changed the entry.
 bool Judge::write_server(const ipvs::ServiceKey& key, ipvs::Service& entry, const Service& service, std::size_t index) {
     const auto& status = service.status.servers[index];
     const auto& server = service.servers[index];

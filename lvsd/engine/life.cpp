@@ -14,7 +14,7 @@ void sooner(std::optional<Time>& due, Time time) {
     due = due ? std::min(*due, time) : time;
 }
 
-// TCP and SCTP: connections the kernel calls inactive are closing ones, they need nobody any more.
+// With TCP and SCTP, a drain need not wait for inactive connections: they are closing.
 bool is_connection_oriented(const Service& service) {
     const auto* key = std::get_if<ipvs::AddressKey>(&service.status.key);
     return key != nullptr && key->protocol != ipvs::Protocol::udp;
@@ -102,7 +102,7 @@ std::optional<Time> next_due(Time now, const Service& service) {
     return due;
 }
 
-// ---- the kernel's view of those that drain ----------------------------------------------------------------
+// ---- connection counts of draining servers ----------------------------------------------------------------
 
 void Engine::Impl::on_kernel(Time now, const ipvs::Table& table, Changes& out) {
     const std::vector<Service*> services_now(draining.begin(), draining.end());
@@ -151,7 +151,7 @@ void Engine::Impl::advance(Time now, Changes& out) {
         judge_again(now, *timers.begin()->second, out);
 }
 
-// After this the service may be gone.
+// This can destroy `service`.
 void Engine::Impl::judge_again(Time now, Service& service, Changes& out) {
     finish_drains(now, service, out);
     Judge(slots, desired, &touched).all(now, service, out);
@@ -163,7 +163,7 @@ void Engine::Impl::judge_again(Time now, Service& service, Changes& out) {
     std::erase_if(leaving, [&service](const auto& each) { return each.get() == &service; });
 }
 
-// Drained servers that left the configuration are forgotten. They stand last, so no index changes.
+// Erases removed servers that have drained. They are at the end of the list, so configured servers keep their indices.
 void Engine::Impl::finish_drains(Time now, Service& service, Changes& out) {
     auto& statuses = service.status.servers;
     for (std::size_t i = service.servers.size(); i-- > 0;) {

@@ -17,7 +17,7 @@ std::string_view to_string(Admin mode) {
     return "?";
 }
 
-// A drain that runs goes on when it is only given another deadline or another name.
+// A running drain continues if only its deadline changes, or its mode between draining and maintenance.
 void take_overrides(Time now, ServerStatus& status, Server& server, const Overrides& value) {
     const auto mode_of = [](const Overrides& o) { return o.admin ? std::optional(o.admin->mode) : std::nullopt; };
     const auto drains = [&mode_of](const Overrides& o) {

@@ -47,7 +47,7 @@ std::vector<RouterPlan> plan_routers(const model::Config& before, const model::C
     return out;
 }
 
-// Only what the patch touches: the rest is as it was, and kept so by the reconciler.
+// Compares only the services in the patch. The others do not change, and the reconciler keeps them correct.
 std::vector<ipvs::Command> plan_kernel(const Patch& patch, const ipvs::Table& kernel, const ipvs::Owned& owned) {
     ipvs::Table wanted, held;
     ipvs::Owned ours;
@@ -93,7 +93,7 @@ void each_address(const model::Config& config, Take take) {
                 take(router, each.address, each.device.empty() ? router.interface : each.device);
 }
 
-// Why the address is still needed although nobody would have it; empty: it is not.
+// Why `next` still needs an address that no router would have; empty: it does not.
 std::string need_of(const IpAddress& address, const model::Config& next) {
     const auto is_meant = [&address](const Endpoint& at) { return at.address == address; };
     for (const auto& service : next.services) {

@@ -15,7 +15,7 @@
 namespace lvs::engine {
 
 struct RouterPlan {
-    char sign = '~';  // '+' comes, '-' goes, '~' changes
+    char sign = '~';  // '+' added, '-' removed, '~' changed
     std::string name;
     std::vector<std::string> details;  // "priority: 100 -> 150"
 };
@@ -28,25 +28,26 @@ struct AddressLoss {  // a virtual address that this director has as master, and
 
 struct Plan {
     std::vector<ipvs::Command> kernel;             // in the order in which they would be carried out
-    std::map<ipvs::ServiceKey, std::string> vias;  // what of it is for checks through their service
+    std::map<ipvs::ServiceKey, std::string> vias;  // the names of the via entries in `kernel`
     std::vector<RouterPlan> routers;
-    config::NameChanges services;  // also those that differ in ways the kernel does not see: checks, quorum
+    config::NameChanges services;  // includes changes that the kernel does not see: checks, quorum
     bool global = false;
-    std::vector<ServerId> servers_added, servers_removed;  // of services that stay
-    std::size_t removed = 0, before = 0;                   // servers, with those of services that go
+    std::vector<ServerId> servers_added, servers_removed;  // only in services that stay
+    std::size_t removed = 0, before = 0;                   // numbers of servers, including removed services
     std::vector<AddressLoss> addresses_removed;
-    std::size_t addresses_before = 0;  // that it has as master
+    std::size_t addresses_before = 0;  // virtual addresses that this director has as master
     bool is_guarded = false;           // needs to be forced
     std::string notice;                // a sentence: what clients would notice
     [[nodiscard]] bool empty() const { return kernel.empty() && routers.empty() && services.empty() && !global; }
 };
 
-// `kernel`: as last read; `owned`: what is ours in it; `interfaces`: those of this machine, empty if not known.
+// `kernel`: the table as last read. `owned`: lvsd's entries in it. `interfaces`: the interfaces of this machine, empty
+// if not known.
 [[nodiscard]] Plan make_plan(Time now, const Engine& engine, const model::Config& next, const ipvs::Table& kernel,
                              const ipvs::Owned& owned, const std::set<std::string>& interfaces = {});
 
-// Whether a reload that removes so many of so many servers has to be forced.
-inline constexpr std::size_t kGuardFree = 3;  // so few may always go
+// Whether a reload that removes `removed` of `before` servers has to be forced.
+inline constexpr std::size_t kGuardFree = 3;  // removing up to this many never needs force
 [[nodiscard]] bool guards(std::uint8_t percent, std::size_t removed, std::size_t before);
 // Why a plan has to be forced; empty: it need not be.
 [[nodiscard]] std::string reason_to_guard(std::uint8_t percent, const Plan& plan);

@@ -29,7 +29,7 @@ Engine::Impl::Impl(const Impl& other) : Knowledge(other) {
         for (const auto& service : *from) {
             auto& twin = to->emplace_back(std::make_unique<Service>(*service));
             twins.emplace(service.get(), twin.get());
-            if (!service->leaving)  // its configuration is part of the whole one
+            if (!service->leaving)  // status.config must point into the copied Config
                 twin->status.config =
                     &config.services[static_cast<std::size_t>(service->status.config - other.config.services.data())];
         }

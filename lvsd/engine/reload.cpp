@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// One configuration after another. Services that are configured as before are not touched.
+// Applies a new configuration. Unchanged services are not touched.
 #include <algorithm>
 #include <utility>
 
@@ -41,7 +41,8 @@ Duration drain_time(const ServiceStatus& before, const ServiceStatus& after) {
     return before.uses_ipvs() && after.uses_ipvs() ? after.config->drain_timeout : Duration{};
 }
 
-// Servers in the kernel's entry that the configuration does not have. The former lvsd may have drained them.
+// Drains servers that are in the kernel's entry but not in the configuration. The previous lvsd may have been draining
+// them.
 void drain_remains(Time now, Service& service, const ipvs::Table& kernel) {
     const auto& status = service.status;
     const auto entry = kernel.find(status.key), last = kernel.find(status.keys.back());
@@ -76,14 +77,14 @@ std::set<ipvs::ServiceKey> keys_of(const model::Config& config) {
     return out;
 }
 
-// Marks are no setting of a service, but its checks may have some.
+// `check_mark` is a global setting, but changing it changes every service that has via checks.
 bool is_unchanged(const model::VirtualService& before, const model::VirtualService& after, bool same_marks) {
     return before == after && (same_marks || !has_via(after));
 }
 
 }  // namespace
 
-// ---- finding what was -------------------------------------------------------------------------------------
+// ---- finding the previous services ------------------------------------------------------------------------
 
 Engine::Impl::Former Engine::Impl::former(const model::Config& next) const {
     if (services.empty()) return {};
@@ -120,7 +121,7 @@ Late Engine::Impl::late_of(const model::VirtualService& of, Late before) const {
     if (!of.is_proxied() || means == late_means.end() || means->second == LateMeans::none) return Late::no;
     const auto needed = of.decide == model::Decide::once ? LateMeans::when_asked : LateMeans::all;
     if (means->second >= needed && model::may_bind_late(of)) return Late::open;
-    const auto left = seen.find(service_keys(of).front());  // by the former lvsd
+    const auto left = seen.find(service_keys(of).front());  // the entry that the previous lvsd left
     const bool was_late =
         before != Late::no || (left != seen.end() && (left->second.settings.flags & ipvs::kLate) != 0);
     return was_late ? Late::closed : Late::no;
@@ -200,7 +201,7 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
         auto& status = service.status.servers[found->second];
         auto& server = service.servers[found->second];
         auto fresh = std::exchange(server, before.servers[i]);
-        server.failures.suspicion.reset();  // its checks can be others now
+        server.failures.suspicion.reset();  // the reload may have changed its checks
         server.dest = fresh.dest;
         server.needs_any = fresh.needs_any;
         status.state = old_status.state;
@@ -237,7 +238,7 @@ std::unique_ptr<Service> Engine::Impl::leave(Time now, const Service& before, co
 
 // ---- checks -----------------------------------------------------------------------------------------------
 
-// Two checks of one target are the same, whichever of them has its address or port from the server.
+// Moves address and port into `target`, so checks compare equal whether they set these or take them from the server.
 CheckSlot Engine::Impl::slot_for(const model::RealServer& server, const model::Check& check,
                                  const std::optional<ViaEntry>& via) {
     CheckSlot out;
@@ -267,7 +268,7 @@ CheckId Engine::Impl::intern(const model::VirtualService& of, const model::RealS
     return id;
 }
 
-// The way is in the table, as the server is forwarded now.
+// Adds the via entry to the desired table, or updates it to the server's current forwarding settings.
 ViaMark Engine::Impl::enter(const ViaEntry& via) {
     const auto& known = vias.find_or_add(via, desired);
     auto& entry = desired[known.mark];
@@ -303,7 +304,7 @@ void Engine::Impl::drop_checks(Service& service) {
             slots.at(id).users.erase({service.serial, i});
 }
 
-// Checks nobody wants any more are forgotten; the others keep id and state.
+// Removes the checks that no server uses. The others keep their id and state.
 void Engine::Impl::purge_checks() {
     std::erase_if(by_check, [](const auto* slot) { return slot->users.empty(); });
     std::erase_if(slots, [this](const auto& entry) {
@@ -325,7 +326,7 @@ void Engine::Impl::replace(Time now, std::unique_ptr<Service> service, Changes& 
 }
 
 void Engine::Impl::configure(Time now, model::Config next, Changes& out) {
-    const auto before = std::exchange(config, std::move(next));  // until the end: services point into it
+    const auto before = std::exchange(config, std::move(next));  // kept until the end: old services point into it
     const bool same_marks = before.global.check_mark == config.global.check_mark;
     const auto known = former(config);
     const auto live = keys_of(config);
@@ -368,7 +369,7 @@ void Engine::Impl::configure(Time now, model::Config next, Changes& out) {
         by_name.emplace(service->status.config->name, service.get());
     is_first = false;
     by_key.clear();
-    seen.clear();  // what the kernel held when we started concerns the first configuration only
+    seen.clear();  // the kernel's initial table matters only for the first configuration
 }
 
 void Engine::Impl::leave_all(Time now, const Services& gone, const Keys& live, Changes& out) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Connections of clients that failed, as the kernel's module reports them; engine.hpp says what follows.
+// Handles our kernel module's reports of failed client connections. engine.hpp has the rules, under "Suspects".
 #include <fmt/format.h>
 
 #include <algorithm>

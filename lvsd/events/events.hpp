@@ -37,7 +37,7 @@ using Details = std::vector<std::pair<std::string, std::string>>;
 struct Event {
     std::uint64_t sequence = 0;   // append() writes it
     state::WallTime time;         // when it happened
-    const EventId* id = nullptr;  // of messages.hpp; never null in a Stream
+    const EventId* id = nullptr;  // from messages.hpp; never null in a Stream
     Level level = Level::notice;
     Subject subject = Subject::daemon;
     std::string object;   // "web"; of a server "web 10.0.0.7:80"; empty: lvsd as a whole
@@ -45,12 +45,12 @@ struct Event {
     std::string from;     // state before and after, where there is one
     std::string to;
     std::string reason;
-    Details details;  // what else there is to know: {"family", "ipv4"}
+    Details details;  // further fields: {"family", "ipv4"}
 
     [[nodiscard]] std::string_view name() const { return id->name; }
 };
 
-// Longest text of an event and most details; what is longer is cut.
+// The limits on each text of an event and on the number of details. append() cuts off the excess.
 inline constexpr std::size_t kMaxText = 1000;
 inline constexpr std::size_t kMaxDetails = 16;
 
@@ -64,7 +64,7 @@ public:
     const Event& append(Event event);
 
     [[nodiscard]] std::uint64_t newest() const { return newest_; }  // 0: none yet
-    [[nodiscard]] std::uint64_t oldest() const;                     // of those kept; newest() + 1: none
+    [[nodiscard]] std::uint64_t oldest() const;                     // the oldest event still kept; newest() + 1: none
     // The first event after `sequence` that is kept; null: there is none yet.
     [[nodiscard]] const Event* first_after(std::uint64_t sequence) const;
     [[nodiscard]] std::size_t size() const { return kept_.size(); }

@@ -11,7 +11,7 @@
 namespace lvs::import_from {
 namespace {
 
-constexpr std::size_t kMaxBytes = 32U << 20U;  // of all lines after their parameters were replaced
+constexpr std::size_t kMaxBytes = 32U << 20U;  // total size of all lines after parameter substitution
 
 struct Token {
     enum class Kind { word, open, close } kind = Kind::word;
@@ -39,7 +39,7 @@ std::string_view without_comment(std::string_view line) {
     return line;
 }
 
-// Braces count outside of quotes, also without blanks around them. "${NAME}" is no brace.
+// A brace outside quotes is a token, even without blanks around it. The braces of "${NAME}" are not.
 std::vector<Token> tokens_of(std::string_view line) {
     std::vector<Token> out;
     bool in_word = false;
@@ -93,7 +93,7 @@ private:
         const auto folder = slash == std::string::npos ? std::string() : file.path.substr(0, slash + 1);
         const auto outer = std::exchange(folder_, folder);
         std::uint32_t line = 0;
-        std::string definition;  // of several lines
+        std::string definition;  // a parameter definition that spans several lines
         for (const auto text : lines_of(file.text)) {
             ++line;
             const auto part = trim(without_comment(text));
@@ -111,7 +111,7 @@ private:
         folder_ = outer;
     }
 
-    // `depth` counts files in files and parameters in parameters.
+    // `depth` counts nested includes and nested parameter substitutions.
     void take(std::string_view line, Place place, std::size_t depth) {
         line = trim(line);
         if (line.empty() || has_stopped_) return;
@@ -190,7 +190,7 @@ private:
         return out;
     }
 
-    // With `include`, keepalived goes on without files that are missing.
+    // Handles an include line; false: the line is something else. As in keepalived, a missing file is skipped.
     bool include(std::string_view line, Place place, std::size_t depth) {
         constexpr std::array<std::string_view, 6> kWords{"include",  "includer", "includem",
                                                          "includew", "includeb", "includea"};
@@ -239,7 +239,7 @@ private:
     std::vector<std::vector<Statement>*> open_;  // the innermost last
     bool is_in_statement_ = false;
     std::map<std::string, std::string, std::less<>> parameters_;
-    std::string folder_;  // of the file that is read
+    std::string folder_;  // the folder of the current file
     std::size_t statements_ = 0, bytes_ = 0, files_ = 0;
     bool has_stopped_ = false;
 };

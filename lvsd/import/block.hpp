@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Private to lvs_import: a keepalived.conf as statements. It does what keepalived does before it looks at keywords:
-// comments, quotes, `include`, lines for one host (@host), parameters ($NAME).
+// Private to lvs_import: parses a keepalived.conf into statements. Like keepalived, it first handles comments, quotes,
+// `include`, lines for one host (@host) and parameters ($NAME).
 #pragma once
 
 #include <string>

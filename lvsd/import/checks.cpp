@@ -18,7 +18,7 @@ constexpr Duration kDay = std::chrono::hours(24);
 struct Defaults {
     std::string_view word, kind;
     std::int64_t retry = 1;
-    Duration delay = std::chrono::seconds(1);  // before a retry; 0: that of the loop
+    Duration delay = std::chrono::seconds(1);  // before a retry; 0: use delay_loop
 };
 constexpr std::array<Defaults, 10> kKinds{{{"TCP_CHECK", "tcp"},
                                            {"HTTP_GET", "http", 1, std::chrono::seconds(3)},

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Private to lvs_import: the configuration under construction, and what is to be said about it.
+// Private to lvs_import: the configuration under construction, and the remarks about it.
 #pragma once
 
 #include <map>
@@ -33,14 +33,14 @@ public:
     std::uint32_t add_file(const std::string& path);
     [[nodiscard]] const std::string& file(std::uint32_t number) const { return files_.at(number); }
 
-    // Says what is different in form alone.
+    // Adds a remark about a difference that does not change the behaviour.
     void note(Place place, const Target& target, std::string text) { add(place, target, false, std::move(text)); }
-    // Says what the result does otherwise than the original, or not at all.
+    // Adds a remark that the result behaves differently from the original, or lacks a feature.
     void warn(Place place, const Target& target, std::string text) { add(place, target, true, std::move(text)); }
 
     // A valid name like `wanted` that no other object of the section has.
     [[nodiscard]] std::string name(std::string_view section, std::string_view wanted);
-    [[nodiscard]] std::string service_name(const model::VirtualService& service);  // as its port suggests
+    [[nodiscard]] std::string service_name(const model::VirtualService& service);  // named after its port
 
     [[nodiscard]] const std::vector<Remark>& remarks() const { return remarks_; }
     [[nodiscard]] const std::vector<config::Comment>& comments() const { return comments_; }

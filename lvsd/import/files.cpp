@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Reads the file to import, and those it includes.
+// Reads the file to import, and the files that it includes.
 #include <glob.h>
 
 #include <cerrno>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Private to lvs_import: each format into a draft.
+// Private to lvs_import: one function for each format. Each fills a Draft.
 #pragma once
 
 #include <optional>
@@ -14,7 +14,7 @@ void import_keepalived(const SourceFile& file, const Options& options, Draft& dr
 void import_ldirectord(const SourceFile& file, Draft& draft);
 void import_ipvsadm(const SourceFile& file, Draft& draft);
 
-// "192.0.2.1:80", also with a name for the port or without one, which is port 0.
+// Parses "192.0.2.1:80". The port may be a service name. A missing port becomes 0.
 [[nodiscard]] std::optional<Endpoint> endpoint_in(std::string_view text);
 
 }  // namespace lvs::import_from

@@ -10,7 +10,7 @@
 namespace lvs::import_from {
 namespace {
 
-// The errors and warnings of lvsd itself about the text.
+// Adds lvsd's own errors and warnings about the result, as remarks and as comments at the top.
 void add_complaints(const std::vector<config::Diagnostic>& diagnostics, Imported& out) {
     constexpr std::size_t kMost = 20;
     std::string head;

@@ -7,10 +7,11 @@
 //   ipvsadm -S         --ipvsadm.cpp--------------------------------------------------'   (Config, remarks)
 //
 // A Draft is a model::Config under construction. config::print_brief() writes it, and config::parse() reads the result
-// again as `lvsd --check` does. So the text is valid, or it says at its beginning what lvsd refuses.
+// again as `lvsd --check` does. If lvsd refuses the result, comments at its top list the errors.
 //
-// The original counts, not its author's intention: where keepalived ignores a line, the result ignores it too and says
-// so. The behaviour of keepalived 2.2 was tried with `keepalived --config-test` and `--dump-conf`.
+// The import follows the behaviour of the original, not its author's intention. If keepalived ignores a line, the
+// import ignores it too and adds a remark. The behaviour of keepalived 2.2 was tested with `keepalived --config-test`
+// and `--dump-conf`.
 //
 // Everything here is pure: texts and included files go in, text and remarks come out. Hostile input costs bounded time
 // and memory: kMaxStatements, kMaxNesting, kMaxFiles. files.cpp alone reads files.
@@ -41,14 +42,14 @@ struct SourceFile {
 using ReadFiles = std::function<std::vector<SourceFile>(const std::string& pattern)>;
 
 struct Options {
-    std::string host;  // what lines that begin with @ are compared with, as keepalived --config-id
+    std::string host;  // selects the lines that begin with @NAME, like keepalived --config-id
     ReadFiles read_files = {};
 };
 
 struct Remark {
     std::string file;
     std::uint32_t line = 0;  // 0: the file as a whole
-    bool matters = false;    // the result does something else than the original, or less
+    bool matters = false;    // the result behaves differently from the original, or lacks a feature
     std::string text;
     friend bool operator==(const Remark&, const Remark&) = default;
 };
@@ -64,7 +65,7 @@ struct Imported {
 [[nodiscard]] Imported import_text(Format format, const SourceFile& file, std::span<const KindSpec> kinds,
                                    const Options& options);
 
-// Reads the file and what it includes.
+// Reads and imports the file and the files that it includes.
 [[nodiscard]] Result<Imported> import_file(const std::string& path, std::span<const KindSpec> kinds, std::string host);
 
 }  // namespace lvs::import_from

@@ -17,7 +17,7 @@ using model::VirtualService;
 struct Line {
     Words words;
     Place place;
-    std::size_t at = 0;  // of the option that is read
+    std::size_t at = 0;  // the index of the current option
 
     // The argument of the option.
     std::string next() { return at + 1 < words.size() ? words[++at] : std::string(); }
@@ -36,7 +36,7 @@ public:
     }
 
 private:
-    // "-t 192.0.2.1:80", "-u ...", "-f 7", and "-6" behind it. False: the option is another one.
+    // Reads "-t 192.0.2.1:80", "-u ...", "-f 7" or "-6". False: the current option is none of these.
     bool read_match(Line& line, VirtualService& out) {
         const auto& option = line.words[line.at];
         const auto is = [&](std::string_view brief, std::string_view full) {
@@ -172,7 +172,7 @@ private:
     }
 
     Draft& draft_;
-    bool is_known_ = false;  // the address of the service in this line
+    bool is_known_ = false;  // the current line has a valid service address or mark
 };
 
 }  // namespace

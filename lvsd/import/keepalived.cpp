@@ -13,7 +13,7 @@ namespace {
 struct KnownWord {
     std::string_view word;
     bool matters = false;
-    std::string_view text = {};  // empty: lvsd does without it
+    std::string_view text = {};  // the remark; empty: the word is dropped silently
 };
 
 // Words of keepalived 2.2 that no handler takes.

@@ -24,19 +24,20 @@ struct Globals {
     std::string interface = "eth0";
     std::string script_user = "root";
     std::optional<Duration> garp_delay, garp_refresh;
-    bool has_mail = false;  // somebody gets mail alerts
+    bool has_mail = false;  // the value of smtp_alert
     Place mail;
 };
 
-// Calls the function of each keyword. Other words get the remark that known_word() has, or count as misspelt.
+// Calls the handler of each keyword. Other words get their remark from kKnownWords, or count as misspelt.
 using Handlers = std::map<std::string_view, std::function<void(const Statement&)>>;
 void each_statement(const Statement& of, const Handlers& handlers, const Target& target, Draft& draft);
 
-// A number within the limits. Otherwise a remark, and nothing: keepalived ignores the line.
+// Returns the value if it is within the limits. Otherwise adds a remark and returns nullopt, as keepalived ignores such
+// a line.
 [[nodiscard]] std::optional<std::int64_t> number_in(const Statement& statement, std::int64_t least, std::int64_t most,
                                                     const Target& target, Draft& draft);
 [[nodiscard]] std::optional<Duration> seconds_in(const Statement& statement, const Target& target, Draft& draft);
-// A program as keepalived starts it: "/path argument 'another one'". One without a path is found by env(1).
+// Splits a command as keepalived does: "/path argument 'another one'". env(1) finds a program without a path.
 [[nodiscard]] Words program_in(std::string_view text);
 
 // ---- notify programs
@@ -45,8 +46,8 @@ struct Programs {
     struct Program {
         std::string when;  // "master", "backup", "fault", "stop", "any"; "up", "down"; "quorum-up", "quorum-down"
         Words argv;
-        std::string user;    // empty: that of all scripts
-        std::string server;  // "up" and "down": its address
+        std::string user;    // empty: the global script_user
+        std::string server;  // for "up" and "down": the server's address
     };
     std::vector<Program> list;
     [[nodiscard]] bool empty() const { return list.empty(); }
@@ -54,12 +55,12 @@ struct Programs {
 // Takes "notify_master PROGRAM [USER [GROUP]]".
 void add_program(Programs& programs, std::string when, const Statement& statement, std::string server = {});
 
-// The source of the arguments of a program for any state: TYPE NAME STATE PRIORITY.
+// TYPE and NAME for the generic `notify` program, which gets the arguments TYPE NAME STATE PRIORITY.
 struct NotifyName {
     std::string type;  // "INSTANCE", "GROUP"
     std::string name;
 };
-// The lines of sh that run them.
+// These return a shell script that runs the programs.
 [[nodiscard]] std::string router_script(const Programs& programs, const NotifyName& name, const Globals& globals);
 [[nodiscard]] std::string service_script(const Programs& programs, const Globals& globals);
 void use_notify(Draft& draft, const Globals& globals, std::initializer_list<std::string_view> events);
@@ -97,7 +98,7 @@ private:
 void import_routers(const std::vector<Statement>& statements, const Globals& globals, Draft& draft);
 void import_services(const std::vector<Statement>& statements, const Globals& globals, Draft& draft);
 
-// Settings of a check, of its server or of its virtual server: the innermost counts.
+// Check settings from a check, its real server or its virtual server. The innermost block wins.
 struct CheckTimes {
     std::optional<Duration> interval, timeout, retry_delay;
     std::optional<std::int64_t> retry;

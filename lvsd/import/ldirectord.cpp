@@ -27,7 +27,7 @@ struct Virtual {
     std::vector<Setting> servers;
 };
 
-// Settings that say nothing about balancing or checks.
+// Known settings besides kUsed. They cause no warning, and the import reads some of them.
 constexpr std::array<std::string_view, 21> kIgnored{"autoreload",     "logfile",        "supervised",
                                                     "fork",           "cleanstop",      "readdquiescent",
                                                     "service",        "checktype",      "negotiatetimeout",
@@ -39,7 +39,7 @@ constexpr std::array<std::string_view, 13> kUsed{"scheduler", "persistent", "net
                                                  "receive",   "httpmethod", "checkport", "virtualhost", "checkcommand",
                                                  "database",  "secret",     "ops"};
 
-// The kinds of check for the services that ldirectord talks to; empty: a TCP connection is what is left.
+// Maps a `service` of ldirectord to a kind of check. Other services get a TCP check.
 constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kServices{{{"http", "http"},
                                                                                   {"https", "https"},
                                                                                   {"smtp", "smtp"},
@@ -228,10 +228,10 @@ private:
 
     struct Read {
         std::vector<model::RealServer> servers;
-        Words rest;  // behind the way of forwarding
+        Words rest;  // the words after the forwarding method
     };
 
-    // "10.0.0.1->10.0.0.4:80 gate 2": a range has the same port.
+    // Parses "10.0.0.1->10.0.0.4:80 gate 2". All servers of a range have the same port.
     std::optional<Read> read_servers(const Setting& setting) {
         Read out;
         auto words = split_command(setting.value);

@@ -18,7 +18,7 @@ using model::Forward;
 using model::RealServer;
 using model::VirtualService;
 
-constexpr std::size_t kMostAddresses = 4096;  // of one service
+constexpr std::size_t kMostAddresses = 4096;  // per service
 
 struct Group {
     std::vector<Endpoint> endpoints;
@@ -68,7 +68,7 @@ public:
         service_.protocol = model::Protocol::udp;
     }
 
-    // Several services for a group with firewall marks.
+    // A group with firewall marks becomes several services.
     void run(const std::map<std::string, Group>& groups) {
         Group matches;
         const auto& word = statement_.value();
@@ -132,7 +132,7 @@ private:
         if (!sorry_.words.empty()) add_sorry();
     }
 
-    // ---- what keepalived makes of settings that contradict each other
+    // ---- contradictory settings, resolved as keepalived does
 
     void settle_persistence() {
         const auto* endpoint = std::get_if<Endpoint>(&service_.match);
@@ -335,8 +335,8 @@ private:
         draft_.config.trackers.push_back(std::move(tracker));
     }
 
-    // "ip addr add PREFIX dev INTERFACE" for a quorum, and "del" without: a router without peers does that, also when
-    // lvsd stops.
+    // If quorum_up is "ip addr add PREFIX dev INTERFACE" and quorum_down is the matching "del", a virtual router
+    // without peers replaces both commands. It also removes the address when lvsd stops.
     bool add_quorum_router() {
         const auto address_of = [this](std::string_view when,
                                        std::string_view verb) -> std::optional<model::VirtualAddress> {

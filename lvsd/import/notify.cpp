@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Notify programs. lvsd runs one program for all events and describes them in its environment; keepalived has one
-// program for each state, and one for all of them, which finds the state in its arguments. A line of sh turns one into
-// the other.
+// Notify programs. lvsd runs one program for all events and describes the event in environment variables. keepalived
+// has one program for each state, and a generic one that gets the state as an argument. The import generates a shell
+// script that calls keepalived's programs from lvsd's events.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -14,9 +14,9 @@ namespace lvs::import_from {
 namespace {
 
 struct State {
-    std::string_view pattern;  // of $LVSD_TO.$LVSD_REASON
+    std::string_view pattern;  // matches $LVSD_TO.$LVSD_REASON
     std::string_view when;
-    std::string_view word;  // the third argument of a program for any state
+    std::string_view word;  // the third argument of the generic `notify` program
 };
 constexpr std::array<State, 4> kStates{{{"master.*", "master", "MASTER"},
                                         {"backup.*", "backup", "BACKUP"},
@@ -68,7 +68,7 @@ std::string router_script(const Programs& programs, const NotifyName& name, cons
         branches.emplace_back(pattern, commands + any);
     }
     const bool has_fault = !branches[3].second.empty();
-    if (has_fault && branches[2].second.empty()) branches[2].second = ":";  // to stop is no fault
+    if (has_fault && branches[2].second.empty()) branches[2].second = ":";  // a stop must not run notify_fault
     return case_of("$LVSD_TO.$LVSD_REASON", branches);
 }
 

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::string_view kBlanks = " \t\r\v\f";
 
-// The length of the UTF-8 character at the beginning, without its check for overlong forms; 0: it is none.
+// The length of the first UTF-8 character, or 0 if it is invalid. Overlong forms and surrogates are invalid.
 std::size_t character_length(std::string_view text) {
     const auto first = static_cast<unsigned char>(text.front());
     const std::size_t length = first < 0x80 ? 1 : first >= 0xc2 && first < 0xe0 ? 2 : first >> 4U == 0xe ? 3 : 4;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Private to lvs_import: words, numbers and commands in foreign texts.
+// Private to lvs_import: helpers that parse words, numbers and commands in the imported files.
 #pragma once
 
 #include <optional>
@@ -20,18 +20,18 @@ using Words = std::vector<std::string>;
 
 // Splits at blanks as a shell does: quotes join, a backslash takes the next character as it is.
 [[nodiscard]] Words split_command(std::string_view text);
-// The word for sh, in quotes where it needs them.
+// Quotes the word for sh if necessary.
 [[nodiscard]] std::string shell_word(std::string_view word);
 [[nodiscard]] std::string shell_command(const Words& words);
 
 [[nodiscard]] std::optional<std::int64_t> parse_integer(std::string_view text);  // with a sign
 [[nodiscard]] std::optional<Duration> parse_seconds(std::string_view text);      // "2", "0.25"; at most a year
 [[nodiscard]] std::optional<bool> parse_bool(std::string_view text);             // "on", "no"; empty: true
-// The number of a port, also by the names that are common in such files: "http".
+// Parses a port number, or a common service name such as "http".
 [[nodiscard]] std::optional<std::uint16_t> parse_port(std::string_view text);
-// "255.255.255.0" -> 24; a number stays.
+// "255.255.255.0" -> 24; a prefix length is returned unchanged.
 [[nodiscard]] std::optional<std::uint8_t> parse_mask(std::string_view text);
 [[nodiscard]] bool is_utf8(std::string_view text);
-[[nodiscard]] std::string as_utf8(std::string_view text);  // bytes that are none become '?'
+[[nodiscard]] std::string as_utf8(std::string_view text);  // invalid bytes become '?'
 
 }  // namespace lvs::import_from

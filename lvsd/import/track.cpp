@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Trackers. Most scripts of real files only look for a process. As a script of lvsd they would need the right to signal
-// it, so they become trackers of the process.
+// Trackers. In real configurations, most scripts only test whether a process runs. Under lvsd such a script would need
+// the permission to signal that process, so the import turns it into a process tracker.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -35,7 +35,7 @@ std::string process_of(const Words& command) {
             at += is_zero ? 0 : 1;
             has_signal = true;
         } else if (word == "-q" || word == "-x" || word == "-s" || word == "-e" || word == "-c") {
-            continue;  // do not change whether there is one
+            continue;  // these options do not affect whether the process is found
         } else if (word.starts_with('-') || !name.empty()) {
             return {};
         } else {
@@ -154,8 +154,8 @@ void Trackers::add_process(const Statement& statement) {
     known_.insert_or_assign({"process", statement.value()}, std::move(known));
 }
 
-// The number in the file, multiplied by the weight, changes the priority. Without weight, a number other than 0 is a
-// fault.
+// In keepalived, the number in the file is multiplied by the weight and changes the priority. With weight 0, a number
+// other than 0 is a fault.
 void Trackers::add_file(const Statement& statement) {
     Known known;
     known.weight = 1;

@@ -16,7 +16,7 @@ using model::VirtualRouter;
 
 struct Instance {
     VirtualRouter router;
-    std::string first_name;  // as keepalived.conf has it
+    std::string first_name;  // the original name in keepalived.conf
     Place place;
     bool is_master_first = false;  // state MASTER
     bool has_priority = false;
@@ -36,7 +36,8 @@ bool is_master(const Statement& statement) {
     return lower(statement.value()) == "master";
 }
 
-// The first eight bytes, as keepalived takes them. Bytes that no TOML can hold are written as hexadecimal digits.
+// Like keepalived, uses the first eight bytes. Writes them in hexadecimal if they have control characters or are not
+// UTF-8.
 std::string password_text(std::string_view password) {
     const auto part = password.substr(0, std::tuple_size_v<model::Password>);
     const bool has_control = std::ranges::any_of(part, [](char c) { return static_cast<unsigned char>(c) < 0x20; });
@@ -223,7 +224,7 @@ private:
 
     // ---- addresses
 
-    // keepalived compares the TTL only where it is asked to. lvsd wants 255, which a router on the way lowers.
+    // keepalived checks the TTL only if configured to. lvsd requires 255 by default, which a routed peer cannot meet.
     void add_peer(Instance& out, const Statement& line) {
         const auto address = IpAddress::parse(line.keyword());
         if (!address)
@@ -272,7 +273,7 @@ private:
         }
     }
 
-    // ---- routes and rules, as ip(8) has them
+    // ---- routes and rules, in the syntax of ip(8)
 
     static std::optional<std::uint32_t> table_number(const std::string& text) {
         if (text == "main") return 254;
@@ -361,7 +362,7 @@ private:
         return out;
     }
 
-    // ---- what the settings of an instance mean together
+    // ---- settings of an instance that depend on each other
 
     void settle(Instance& out) {
         auto& router = out.router;
@@ -401,7 +402,7 @@ private:
         if (!others.empty()) add_companion(out, std::move(others));
     }
 
-    // The excluded addresses of the other family, as a router that follows this one.
+    // Puts the excluded addresses of the other family into a second router that tracks this one.
     void add_companion(const Instance& of, std::vector<VirtualAddress> addresses) {
         const auto family = addresses.front().address.family();
         model::Tracker tracker;
@@ -510,7 +511,7 @@ private:
         for (const auto member : members) {
             auto& router = instances_[member].router;
             group.routers.push_back(router.name);
-            for (const auto& track : tracks)  // weights of members add up, so one member has them
+            for (const auto& track : tracks)  // the members' weights add up, so only the first gets a weighted track
                 if (std::ranges::find(router.track, track.tracker, &model::Track::tracker) == router.track.end() &&
                     (track.weight == 0 || member == members.front()))
                     router.track.push_back(track);
@@ -542,10 +543,10 @@ private:
     Trackers trackers_;
     std::vector<Instance> instances_;
     std::map<std::string, VirtualRouter> companions_;  // by the name of the router they follow
-    std::map<std::string, std::size_t> names_;         // of instances, as the file has them
+    std::map<std::string, std::size_t> names_;         // the index in instances_, by the original name
     std::set<std::string> grouped_, in_group_;
     std::map<std::size_t, std::string> group_scripts_;  // by the first member
-    std::uint32_t next_rule_ = 16384;                   // as keepalived counts
+    std::uint32_t next_rule_ = 16384;                   // keepalived's first default rule priority
 };
 
 }  // namespace

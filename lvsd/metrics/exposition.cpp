@@ -82,7 +82,7 @@ private:
     std::string (*make_labels_)(const Row&) = nullptr;
     std::size_t family_ = 0;
     std::size_t row_ = 0;
-    bool headed_ = false;  // of the family
+    bool headed_ = false;  // HELP and TYPE of the current family are written
 };
 
 std::string no_labels(const DaemonRow& /*row*/) {
@@ -174,7 +174,7 @@ std::string_view content_type(Format format) {
                                           : "text/plain; version=0.0.4; charset=utf-8";
 }
 
-// A scraper that knows OpenMetrics prefers it; quality values are not worth a parser.
+// Uses OpenMetrics whenever the scraper accepts it. Quality values (q=) are ignored.
 Format format_for(std::string_view accept) {
     return accept.contains("application/openmetrics-text") ? Format::open_metrics : Format::text;
 }

@@ -20,7 +20,7 @@ std::string state_label(E value) {
     return label("state", state::to_string(value));
 }
 
-// Nothing when the module tells none.
+// Writes no sample if the module reports no limit.
 void add_limit(Samples& out, const DaemonRow& row, std::uint64_t state::LimitStatus::*field) {
     const auto& limit = row.snapshot.daemon.ipvs.limit;
     if (limit.most != 0) out.add(limit.*field);

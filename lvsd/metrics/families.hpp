@@ -18,7 +18,7 @@ class Samples {
 public:
     Samples(std::string& out, std::string_view family, Type type) : out_(out), family_(family), type_(type) {}
 
-    void labels(std::string_view labels) { labels_ = labels; }  // of the row: `service="web"`; may be empty
+    void labels(std::string_view labels) { labels_ = labels; }  // the row's labels: `service="web"`; may be empty
 
     // `extra` are more labels: `reason="ttl"`.
     void add(double value, std::string_view extra = {});
@@ -27,7 +27,7 @@ public:
         integer(static_cast<std::uint64_t>(value), extra);
     }
     void add(Duration seconds, std::string_view extra = {});
-    void add(state::WallTime time, std::string_view extra = {});  // never: no sample
+    void add(state::WallTime time, std::string_view extra = {});  // time zero writes no sample
     void add(const Histogram& histogram, std::string_view extra = {});
 
 private:
@@ -68,7 +68,7 @@ struct CheckRow {
     const state::Service& service;
     const state::Server& server;
     const state::Check& check;
-    std::size_t number;  // of the server's checks, from 1: two may have one kind and target
+    std::size_t number;  // position among the server's checks, from 1: two may have the same kind and target
 };
 
 template <class Row>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A listening socket of either kind. Private to lvs_metrics_io.
+// Opens a listening TCP or Unix socket. Private to lvs_metrics_io.
 #pragma once
 
 #include <string>
@@ -11,7 +11,7 @@
 namespace lvs::metrics {
 
 [[nodiscard]] Result<Fd> listen_on(const Endpoint& endpoint);
-// A socket nobody answers on is taken over; any other file there is an error.
+// Replaces a stale socket file. Any other file at `path` is an error.
 [[nodiscard]] Result<Fd> listen_on(const std::string& path);
 
 }  // namespace lvs::metrics

@@ -2,7 +2,7 @@
 //
 // lvs_metrics: what lvsd measures, as text for Prometheus.
 //
-//   Snapshot (lvsd/state) --+--> Exposition --slices--> Server (server.hpp) --HTTP--> whoever scrapes
+//   Snapshot (lvsd/state) --+--> Exposition --slices--> Server (server.hpp) --HTTP--> the scraper
 //   Stats (here)          --+
 //
 // Stats holds measurements that are not part of the state: histograms of durations, and counters. Main owns the only
@@ -12,7 +12,7 @@
 // Exposition writes slices, because a scrape of 10,000 servers has more than 10 MB and must not block the loop. It
 // keeps its snapshot, so all slices show the same moment.
 //
-// Two forms, told apart by what the scraper accepts: OpenMetrics 1.0 and the older text format 0.0.4. Units
+// The scraper's Accept header chooses the format: OpenMetrics 1.0 and the older text format 0.0.4. Units
 // are base units (seconds, bytes); counters end in _total. Pure: no clock, no I/O. Standards:
 // OpenMetrics 1.0.0; Prometheus exposition formats, text format 0.0.4.
 #pragma once
@@ -29,9 +29,9 @@
 
 namespace lvs::metrics {
 
-// ---- what is measured -----------------------------------------------------------------------------------
+// ---- measurements ---------------------------------------------------------------------------------------
 
-// A counter or histogram for each of few names; a name too many is counted under "other".
+// A counter or histogram per name. After kMax names, further ones are counted under "other".
 template <class T>
 class ByName {
 public:
@@ -55,14 +55,14 @@ struct Stats {
         std::uint32_t running = 0;
     } check_lag;
     std::uint64_t checks_started = 0;
-    std::uint64_t checks_unchecked = 0;  // not carried out: a fault on our side
+    std::uint64_t checks_unchecked = 0;  // checks that could not run because of a local fault
     Histogram plan_duration;             // engine and difference, without the kernel
     Histogram apply_duration;            // from the first request to the kernel to the last answer
     Histogram read_duration;             // reading the kernel's whole table
     Histogram read_part_duration;        // reading some services of it
     std::uint64_t commands = 0;          // to the kernel
     std::uint64_t apply_failures = 0;
-    ByName<std::uint64_t> failure_reports;  // of servers, by our IPVS module: refused, unanswered, unreachable
+    ByName<std::uint64_t> failure_reports;  // from our IPVS module: refused, unanswered, unreachable
     Histogram loop_delay;                   // how late the main loop serves a timer
     struct Notify {
         ByName<std::uint64_t> runs;  // by result: ok, failed, timeout, not-started

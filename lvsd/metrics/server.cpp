@@ -137,7 +137,7 @@ private:
 
     Socket socket_;
     asio::steady_timer timer_;
-    const Server::Provide& provide_;  // of the server, which outlives its connections or drops them
+    const Server::Provide& provide_;  // belongs to the server, which drops its connections before it is destroyed
     Done done_;
     boost::beast::flat_buffer buffer_{Server::kRequestMax};
     Request request_;
@@ -159,7 +159,7 @@ struct Server::Impl : public std::enable_shared_from_this<Server::Impl> {
                             });
     }
 
-    // Nobody waits in the queue for long: whom we cannot serve is closed at once.
+    // Accepts every connection, and closes it at once if there are too many. So no client waits long in the backlog.
     void on_ready() {
         constexpr auto kPause = std::chrono::milliseconds(200);
         const int fd = ::accept4(acceptor.native_handle(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
@@ -181,7 +181,7 @@ struct Server::Impl : public std::enable_shared_from_this<Server::Impl> {
         Socket socket(loop);
         socket.assign({family, 0}, fd.get(), error);
         if (error) return;
-        static_cast<void>(fd.release());  // the socket's now
+        static_cast<void>(fd.release());  // `socket` owns it now
         const auto id = next_id++;
         const auto connection =
             std::make_shared<Connection>(loop, std::move(socket), provide, [weak = weak_from_this(), id] {
@@ -211,7 +211,7 @@ struct Server::Impl : public std::enable_shared_from_this<Server::Impl> {
     Listen where;
     std::map<std::uint64_t, std::shared_ptr<Connection>> connections;
     std::uint64_t next_id = 0;
-    std::uint64_t generation = 0;  // of the acceptor: handlers of a former one do nothing
+    std::uint64_t generation = 0;  // counts acceptors; handlers of an earlier one do nothing
 };
 
 Server::Server(asio::io_context& loop, Provide provide) : impl_(std::make_shared<Impl>(loop, std::move(provide))) {}

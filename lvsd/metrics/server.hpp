@@ -5,10 +5,10 @@
 //   GET /metrics --> provide(): the state of this moment --> Exposition --a slice per turn of the loop--> the
 //   scraper
 //
-// Anybody may connect, so everything is bounded: the number of connections (further ones are closed at once), the size
-// of a request, and the time to send a request and to read the answer. The server writes an answer in slices of kSlice
-// and makes the next slice when the last one is written. So the loop can do other work in between, and a slow reader
-// costs only one slice of memory and the snapshot.
+// Anybody may connect, so there are limits on the number of connections (further ones are closed at once), the request
+// size, and the time to send a request and to read the answer. The server writes an answer in slices of kSlice and
+// makes the next slice when the last one is written. So the loop can do other work in between, and a slow reader costs
+// only one slice of memory and the snapshot.
 //
 // Owner: main. Thread: the loop. The server does not log: main sees errors in the results.
 #pragma once
@@ -40,9 +40,9 @@ public:
     Server(const Server&) = delete;
     Server& operator=(const Server&) = delete;
 
-    // Listens here from now on, and nowhere else. The same place again changes nothing. After an error it
-    // listens nowhere. A unix socket left behind is taken over; its mode is 0666: reading is for everybody
-    // who reaches it.
+    // Listens on `where` and closes the previous socket. The same place again changes nothing. After an error the
+    // server does not listen at all. A stale Unix socket file is replaced. The socket has mode 0666, so every user who
+    // can reach its path can read the metrics.
     [[nodiscard]] Result<void> listen(const Listen& where);
     // Closes everything; pending handlers end.
     void stop();
@@ -50,7 +50,7 @@ public:
 
 private:
     struct Impl;
-    std::shared_ptr<Impl> impl_;  // owners: this, and the connections for the time a handler runs
+    std::shared_ptr<Impl> impl_;  // a running handler also holds a reference
 };
 
 }  // namespace lvs::metrics

@@ -25,7 +25,8 @@ inline constexpr std::size_t kMaxBeatSize = 8192;  // bytes
 class Heartbeat {
 public:
     virtual ~Heartbeat() = default;
-    // These IP packets have just left. `mac`: their source, or empty for that of the interface. Returns 0 or an errno.
+    // lvsd has just sent these IP packets. `mac`: their source MAC address; empty: the interface's. Returns 0 or an
+    // errno.
     [[nodiscard]] virtual int renew(const BeatKey& key, std::span<const std::uint8_t> packets,
                                     std::span<const std::uint8_t> mac, Duration interval) = 0;
     virtual void end(const BeatKey& key) = 0;

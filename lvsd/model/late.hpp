@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Late binding: our kernel module answers the client, lvsd-proxy chooses a server by the first bytes, and the rest of the
-// connection is NAT. These functions say which services with routes allow that.
+// Late binding: our kernel module answers the client, lvsd-proxy chooses a server by the first bytes, and the module
+// forwards the rest of the connection with NAT. These functions say which services with routes allow that.
 #pragma once
 
 #include <string_view>
@@ -10,7 +10,7 @@
 
 namespace lvs::model {
 
-// Its first bytes decide for a whole connection.
+// Whether the first bytes of a connection choose the server for the whole connection.
 [[nodiscard]] bool decides_once(const VirtualService& service);
 // The setting that keeps every connection in lvsd-proxy, such as "`proxy_protocol`". Empty: there is none.
 [[nodiscard]] std::string_view late_obstacle(const VirtualService& service);

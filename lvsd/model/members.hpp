@@ -219,7 +219,7 @@ public:
 private:
     std::vector<KeySpec> keys_;
     std::vector<Access> access_;
-    std::deque<std::string> texts_;  // of defaults
+    std::deque<std::string> texts_;  // owns the texts of KeySpec::fallback
     const void* defaults_;
 };
 

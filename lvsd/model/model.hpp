@@ -25,7 +25,7 @@ namespace lvs::model {
 
 // ---- checks -----------------------------------------------------------------------------------------------
 
-enum class CheckId : std::uint32_t {};  // chosen by whoever asks for the check
+enum class CheckId : std::uint32_t {};  // chosen by the code that requests the check
 
 struct Check {
     std::string kind{};  // "tcp", "http"; one of the KindSpecs the checkers publish
@@ -38,9 +38,9 @@ struct Check {
     Duration fast_interval{};                    // while results contradict the state; 0 = interval
     Duration jitter{};                           // each run starts up to this much later
     Health start = Health::unknown;              // until there are results; unknown: the first one decides
-    std::optional<IpAddress> source{};           // of the packets
-    std::string interface {};                    // they leave and come back by this one only; empty = any
-    std::optional<Fwmark> fwmark{};              // of the packets
+    std::optional<IpAddress> source{};           // source address of the check's packets
+    std::string interface {};                    // the check uses only this interface; empty = any
+    std::optional<Fwmark> fwmark{};              // firewall mark of the check's packets
     Via via = Via::server;
     Params params{};  // the kind's own keys
     friend std::strong_ordering operator<=>(const Check&, const Check&) = default;
@@ -53,7 +53,7 @@ inline constexpr std::uint32_t kMaxVia = kCheckMarks / 2;
 
 // ---- services ---------------------------------------------------------------------------------------------
 
-struct Tunnel {  // how packets are wrapped, with forward "tun"
+struct Tunnel {  // the encapsulation, with forward "tun"
     TunnelType type = TunnelType::ipip;
     std::uint16_t port = 0;  // gue
     TunnelChecksum checksum = TunnelChecksum::none;
@@ -62,7 +62,7 @@ struct Tunnel {  // how packets are wrapped, with forward "tun"
 
 struct RealServer {
     Endpoint address;  // with `host`: 0.0.0.0 or :: until the name was looked up, and the port
-    std::string host;  // the name the file has instead of an address; empty: none
+    std::string host;  // the host name, if the file has one instead of an address
     Resolve resolve = Resolve::never;
     Weight weight = Weight::of(1);
     Forward forward = Forward::nat;
@@ -70,7 +70,7 @@ struct RealServer {
     std::uint32_t upper_threshold = 0;  // connections; no new ones above this; 0 = no limit
     std::uint32_t lower_threshold = 0;  // new ones again below this; 0 = three quarters of the upper
     std::uint8_t tier = 0;              // serves while the tiers below it do not reach the quorum
-    bool follows_port = false;          // its port is that of the service, whichever of several
+    bool follows_port = false;          // uses the port that the client connected to
     std::vector<Check> checks;          // empty = always up
     Require require = Require::all;     // how many of them must pass
     friend bool operator==(const RealServer&, const RealServer&) = default;
@@ -78,12 +78,12 @@ struct RealServer {
 
 // Which requests of a service go to which of its servers.
 struct HttpRoute {
-    std::string host;  // as plain_pattern() has it; empty: any
-    std::string path;  // ends with a slash: every path that begins so; empty: any
+    std::string host;  // normalised by plain_pattern(); empty: any
+    std::string path;  // a prefix if it ends with a slash; empty: any
     std::string sni;   // the same as `host`, for TLS that is passed through
     Redirect redirect = Redirect::none;
     RouteSettings settings;
-    std::vector<Endpoint> servers;  // of those of the service
+    std::vector<Endpoint> servers;  // each is also in VirtualService::servers
     friend bool operator==(const HttpRoute&, const HttpRoute&) = default;
 };
 
@@ -92,7 +92,7 @@ struct VirtualService {
     std::variant<Endpoint, Fwmark> match = Endpoint{};  // the virtual address, or packets with a firewall mark
     std::vector<Endpoint> more;                         // further virtual addresses with the same servers, same family
     Protocol protocol = Protocol::tcp;                  // unused with a firewall mark
-    Family family = Family::ipv4;                       // of the address; with a firewall mark: of its servers
+    Family family = Family::ipv4;                       // family of the address; with a firewall mark: of the servers
     std::string scheduler = "wlc";
     std::vector<std::string> scheduler_flags;  // "flag-1", "sh-port", "sh-fallback", "mh-port", "mh-fallback"
     bool fallback = true;                      // sh, mh, dh: another server for clients whose server has weight 0
@@ -100,7 +100,7 @@ struct VirtualService {
     OnFailure on_failure = OnFailure::weight0;
     bool retry = true;                                 // our module: a connection that fails goes to another server
     bool passive = false;                              // our module: a server that refuses connections is taken out
-    FastPath fast_path = FastPath::automatic;          // our module: past the kernel's IP layer
+    FastPath fast_path = FastPath::automatic;          // our module: packets bypass the kernel's IP layer
     std::optional<Duration> persistence;               // whole seconds
     std::uint8_t persistence_prefix = 32;              // client addresses with this many equal bits share a server
     std::string persistence_engine;                    // "sip"; empty = by address
@@ -110,9 +110,9 @@ struct VirtualService {
     Require require = Require::all;                    // default of its servers
     Resolve resolve = Resolve::never;                  // default of its servers
     Active active = Active::always;                    // master: in the kernel only while `router` is master here
-    std::string router;                                // of `active`
-    Announce announce = Announce::never;               // its addresses, to a routing daemon
-    std::uint32_t quorum = 1;                          // the sum of weights of servers that are up that makes a quorum
+    std::string router;                                // the virtual router for Active::master
+    Announce announce = Announce::never;               // when a routing daemon announces its addresses
+    std::uint32_t quorum = 1;                          // the total weight of servers that must be up
     std::uint32_t quorum_hysteresis = 0;               // reached at quorum + this, lost below quorum - this
     std::uint8_t panic_threshold = 0;                  // percent: with fewer healthy servers all are used; 0 = never
     Duration slow_start{};                             // a server that comes back gets its weight over this time
@@ -121,8 +121,8 @@ struct VirtualService {
     Decide decide = Decide::automatic;                 // with routes: late.hpp
     ProxySettings proxy;                               // with routes
     std::vector<HttpRoute> routes;                     // not empty: lvsd-proxy serves it, not IPVS
-    std::vector<RealServer> servers;                   // with routes: those of all routes, each once
-    std::optional<RealServer> sorry_server;            // serves while no other server is up
+    std::vector<RealServer> servers;                   // with routes: the servers of all routes, each once
+    std::optional<RealServer> sorry_server;            // serves while the service has no quorum
     std::vector<std::string> notify;                   // argv of a program run for its events; empty: none
     [[nodiscard]] bool is_proxied() const { return !routes.empty(); }
     friend bool operator==(const VirtualService&, const VirtualService&) = default;
@@ -131,18 +131,18 @@ struct VirtualService {
 // ---- the configuration ------------------------------------------------------------------------------------
 
 struct Global {
-    OnStop on_stop = OnStop::remove;                         // what happens to our IPVS entries when the daemon stops
+    OnStop on_stop = OnStop::remove;                         // whether our IPVS entries stay when the daemon stops
     Duration reconcile_interval = std::chrono::seconds(10);  // how often the kernel's table is compared
     std::string checker_user = "lvsd-check";                 // the worker drops to this user; nobody if absent
     std::uint32_t checker_workers = 1;                       // processes that share the checks
-    std::uint32_t garp_rate = 200'000;                       // announcements per second and interface
-    std::uint32_t garp_burst = 2'000;                        // of them at once
-    std::uint32_t check_mark = 0x1000000;                    // the first firewall mark of checks through services
+    std::uint32_t garp_rate = 200'000;     // gratuitous ARPs and neighbour adverts per second and interface
+    std::uint32_t garp_burst = 2'000;      // the most of these packets in one burst
+    std::uint32_t check_mark = 0x1000000;  // the first firewall mark of checks through services
     std::uint8_t guard = 50;         // percent: a reload that removes a larger share of the servers must be forced
     bool yield_if_unable = true;     // a director that cannot balance leaves the addresses to one that can
-    bool expire_nodest_conn = true;  // a sysctl of IPVS, kept so
-    bool expire_quiescent_template = true;              // a sysctl of IPVS, kept so
-    Duration restart_lease = std::chrono::seconds(10);  // so long the kernel's state waits for the next lvsd
+    bool expire_nodest_conn = true;  // lvsd keeps the IPVS sysctl at this value
+    bool expire_quiescent_template = true;              // lvsd keeps the IPVS sysctl at this value
+    Duration restart_lease = std::chrono::seconds(10);  // how long the kernel's state waits for the next lvsd
     friend bool operator==(const Global&, const Global&) = default;
 };
 
@@ -153,7 +153,7 @@ struct Notify {
         "start",        "stop",          "reload",           "reload-refused", "vrrp-state",
         "vrrp-trouble", "service-state", "server-state",     "worker-lost",    "worker-ready",
         "ipvs-failed",  "ipvs-drift",    "override-changed", "service-quorum", "service-panic",
-        "peer-state",   "two-masters",   "peer-config"};  // of etc/messages.md
+        "peer-state",   "two-masters",   "peer-config"};  // see etc/messages.md
     std::string user = "lvsd-notify";                     // nobody if absent
     Duration timeout = std::chrono::seconds(10);
     friend bool operator==(const Notify&, const Notify&) = default;
@@ -169,8 +169,8 @@ struct Metrics {
 // Addresses of services that a routing daemon announces (lvsd/app/announce.hpp).
 struct Announcing {
     std::optional<std::uint32_t> table;                 // the routing table that the daemon reads; absent: none
-    Duration hold_down = std::chrono::seconds(10);      // an address that got worse gets better after this time
-    Duration leave_timeout = std::chrono::seconds(30);  // a director that leaves waits so long for the traffic to go
+    Duration hold_down = std::chrono::seconds(10);      // delay before an announcement improves again
+    Duration leave_timeout = std::chrono::seconds(30);  // how long a leaving director waits for traffic to end
     bool sloppy_tcp = true;                             // a sysctl of IPVS, set for announced services with mh
     friend bool operator==(const Announcing&, const Announcing&) = default;
 };

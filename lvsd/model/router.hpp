@@ -83,7 +83,7 @@ struct VirtualRouter {
     std::vector<Route> routes;
     std::vector<Rule> rules;
     std::vector<Track> track;  // in a sync group, every router gets the sum of all weights
-    std::vector<Peer> peers;   // of either family; a family without peers uses multicast
+    std::vector<Peer> peers;   // IPv4 or IPv6; a family without peers uses multicast
     std::string password;      // version 2; as written, see password_of(); empty: none
     AdvertChecksum checksum = AdvertChecksum::automatic;
     std::vector<Duration> garp_repeat{std::chrono::milliseconds(100), std::chrono::seconds(1), std::chrono::seconds(5)};
@@ -93,11 +93,12 @@ struct VirtualRouter {
     friend bool operator==(const VirtualRouter&, const VirtualRouter&) = default;
 };
 
-// Whether the router has an election of this family: with addresses, that of each; else that of its source address or
-// its peers, or IPv4.
+// Whether the router has an election for this family. A router with addresses has one for each family of its addresses.
+// A router without addresses has only one: for the family of its source address, else of its first peer, else IPv4.
 [[nodiscard]] bool has_election(const VirtualRouter& router, Family family);
 
-// The eight bytes of the adverts: the text, or "0x" and sixteen hexadecimal digits. Nothing if it is neither.
+// The eight password bytes in the adverts. `text` has at most eight bytes, or is "0x" and sixteen hexadecimal digits.
+// password_of() returns nothing for any other text.
 using Password = std::array<std::uint8_t, 8>;
 [[nodiscard]] std::optional<Password> password_of(std::string_view text);
 
@@ -127,7 +128,7 @@ struct Tracker {
 // The channel on which the directors of one cluster tell each other their state (lvsd/peers).
 struct Cluster {
     bool channel = true;
-    std::string name;                // of this director; empty: the host name
+    std::string name;                // this director's name; empty: the host name
     std::vector<std::string> peers;  // addresses of the other directors
     std::uint16_t port = 8849;
     std::string key_file;  // absolute path; empty: the channel is not authenticated

@@ -14,7 +14,7 @@ enum class ServerState : std::uint8_t {
     draining,     // takes no new connections, old ones run out
     maintenance,  // taken out by the operator
     standby,      // the sorry server or one of a higher tier, not needed now
-    sorry,        // the sorry server, serving because no other server is up
+    sorry,        // the sorry server, serving because there is no quorum
 };
 inline constexpr std::array kServerStates{Word{ServerState::starting, "starting"},
                                           Word{ServerState::up, "up"},
@@ -29,8 +29,8 @@ constexpr auto& words(ServerState) {
 
 enum class ServiceState : std::uint8_t {
     up,        // all its servers are up
-    degraded,  // some are
-    sorry,     // none is, the sorry server serves
+    degraded,  // some servers serve, but not all are up
+    sorry,     // no quorum: the sorry server serves
     down,      // nothing serves
 };
 inline constexpr std::array kServiceStates{Word{ServiceState::up, "up"}, Word{ServiceState::degraded, "degraded"},

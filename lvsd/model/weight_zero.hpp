@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Weight 0 tells IPVS to give a server no new connections and to leave it those it has. Some services must not use it,
-// because it harms their clients. The parser chooses the default of `on_failure` by these rules, `lvsd --check` warns by
-// them, and the engine takes servers out of the kernel's table by them. All functions are pure.
+// With weight 0, a server gets no new connections from IPVS but keeps the existing ones. Some services must not use
+// weight 0, because it harms their clients. These rules decide the default of `on_failure`, the warnings of `lvsd
+// --check`, and when the engine removes a server from the kernel's table. All functions are pure.
 //
 //   scheduler         a client whose server has weight 0
 //   dh                is refused

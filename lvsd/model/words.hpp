@@ -55,7 +55,7 @@ constexpr auto& words(Protocol) {
     return kProtocols;
 }
 
-// The answer to requests of a route instead of a server's.
+// The redirect with which a route answers requests itself, without a server.
 enum class Redirect : std::uint8_t { none, https };
 inline constexpr std::array kRedirects{Word{Redirect::none, "none"}, Word{Redirect::https, "https"}};
 constexpr auto& words(Redirect) {
@@ -93,7 +93,7 @@ constexpr auto& words(Forward) {
     return kForwards;
 }
 
-// Which packets our IPVS module may send past the kernel's IP layer.
+// Whether lvsd-proxy chooses the server once per connection (late.hpp) or serves the whole connection.
 enum class Decide : std::uint8_t { automatic, once, proxy };
 inline constexpr std::array kDecides{Word{Decide::automatic, "auto"}, Word{Decide::once, "once"},
                                      Word{Decide::proxy, "proxy"}};
@@ -101,6 +101,7 @@ constexpr auto& words(Decide) {
     return kDecides;
 }
 
+// When our IPVS module may send packets past the kernel's IP layer.
 enum class FastPath : std::uint8_t { automatic, always, never };
 inline constexpr std::array kFastPaths{Word{FastPath::automatic, "auto"}, Word{FastPath::always, "always"},
                                        Word{FastPath::never, "never"}};
@@ -126,7 +127,7 @@ constexpr auto& words(Active) {
     return kActives;
 }
 
-// Which servers of a service must be up for its addresses to be announced without reserve.
+// Which servers of a service must be up for its addresses to be announced with full preference.
 enum class Announce : std::uint8_t { never, quorum, any, all };
 inline constexpr std::array kAnnounces{Word{Announce::never, "never"}, Word{Announce::quorum, "quorum"},
                                        Word{Announce::any, "any"}, Word{Announce::all, "all"}};
@@ -165,8 +166,8 @@ constexpr auto& words(RuleAction) {
     return kRuleActions;
 }
 
-// The checksum of a version 3 IPv4 advert. Automatic: that of RFC 9568 until an advert of another router of ours
-// was heard, then its convention; many implementations still insist on the pseudo-header of RFC 5798.
+// The checksum of a version 3 IPv4 advert. Automatic: as in RFC 9568 until an advert of another director arrives, then
+// as in that advert. Many implementations still require the pseudo-header of RFC 5798.
 enum class AdvertChecksum : std::uint8_t { automatic, message, pseudo_header };
 inline constexpr std::array kAdvertChecksums{Word{AdvertChecksum::automatic, "automatic"},
                                              Word{AdvertChecksum::message, "message"},

@@ -36,7 +36,7 @@ CatchUp::Job CatchUp::join(Time now, const std::vector<Member>& others) {
     return Job::none;
 }
 
-// The next one is served when the last one has seen its answer.
+// The master serves the next joiner only after the previous joiner has seen its answer.
 CatchUp::Job CatchUp::serve(const std::vector<Member>& others) {
     serving_ = 0;
     for (const auto& other : others) {

@@ -8,10 +8,11 @@
 //   counts its own     <----- report -------      told = N, count
 //   too few: wants = N + 1, at most kTries times
 //
-// Reports repeat, so a lost one does no harm. Only a master tells, because a backup can have connections that have ended.
-// The joiner waits for nobody but a master that is heard and synchronises. The daemon limits the whole time.
+// Reports repeat, so a lost one does no harm. Only a master sends its connections, because a backup can hold stale
+// ones. The joiner waits only for a master that is present and has synchronisation on. The daemon limits the total
+// time.
 //
-// Among active directors (Membership) every one counts as a master: all tell, and the joiner waits for the first.
+// In an active-active cluster (Membership), every director acts as a master. The joiner waits for the first of them.
 #pragma once
 
 #include "lvsd/peers/peers.hpp"
@@ -20,15 +21,15 @@ namespace lvs::peers {
 
 class CatchUp {
 public:
-    static constexpr Duration kListen = std::chrono::milliseconds(500);  // for a master
+    static constexpr Duration kListen = std::chrono::milliseconds(500);  // how long a joiner looks for a master
     static constexpr unsigned kTries = 3;
-    static constexpr std::uint32_t kFailed = UINT32_MAX;  // in place of a count: the master could not tell them
+    static constexpr std::uint32_t kFailed = UINT32_MAX;  // as a count: the master did not send its connections
 
     // `number` is not 0, and differs from that of every other start.
     explicit CatchUp(std::uint64_t number) : number_(number) {}
 
-    bool begin(Time now);  // the IPVS table is filled: records would find their servers; false: not the first call
-    void end();            // the virtual routers run
+    bool begin(Time now);  // call it when the IPVS table has its servers; false: not the first call
+    void end();            // ends the wait, so that the virtual routers can run
     [[nodiscard]] bool has_begun() const { return begun_.has_value(); }
     [[nodiscard]] bool has_ended() const { return has_ended_; }
 
@@ -36,16 +37,16 @@ public:
     enum class Job : std::uint8_t { none, tell, count };
     [[nodiscard]] Job look(Time now, bool is_on, bool is_master, const std::vector<Member>& others);
     void on_done(std::uint32_t connections);
-    // Between two directors with our module, that tells all connections and repairs losses by itself. The master answers
-    // kFailed at once, and the joiner's count ends with this, when its module has got them.
+    // If both directors use our kernel module, the module sends all connections and repairs losses itself. The master
+    // then answers kFailed at once. The joiner ends its count job with this call when its module has all connections.
     void on_whole(std::uint32_t there, std::uint32_t here);
 
     [[nodiscard]] const Sharing& said() const { return said_; }
     struct Outcome {
         std::string master;
-        std::optional<std::uint32_t> there;  // absent: it has not answered
+        std::optional<std::uint32_t> there;  // the master's count; absent: it has not answered
         std::uint32_t here = 0;
-        // Connections end while they are told.
+        // 0.1% may be missing, because connections end during the transfer.
         [[nodiscard]] bool is_whole() const { return there && here >= *there - *there / 1000; }
     };
     [[nodiscard]] const std::optional<Outcome>& outcome() const { return outcome_; }  // absent: there was no master

@@ -6,12 +6,13 @@
 namespace lvs::peers {
 namespace {
 
-// A director that has never heard another one wakes less often. A newcomer sends hellos itself.
+// A director that has heard no other director slows down after kEagerTicks. A newcomer is still found at once, because
+// it sends its own hellos.
 constexpr std::uint64_t kEagerTicks = 5;
 constexpr Duration kLonelyInterval = std::chrono::seconds(2);
-constexpr std::uint8_t kHops = 255;                         // no router has forwarded it
-constexpr Duration kHaste = std::chrono::milliseconds(50);  // between two reports of changes, and two challenges
-constexpr Duration kPatience = std::chrono::seconds(5);     // for the answer to a challenge
+constexpr std::uint8_t kHops = 255;                         // proves that no router forwarded the packet
+constexpr Duration kHaste = std::chrono::milliseconds(50);  // minimum gap between reports, or between challenges
+constexpr Duration kPatience = std::chrono::seconds(5);     // timeout for the answer to a challenge
 constexpr Duration kWrongKeyShown = std::chrono::seconds(10);
 constexpr std::size_t kMaxCandidates = 16;
 
@@ -128,7 +129,7 @@ bool Channel::trusts(const Arrival& arrival) const {
                                      std::ranges::find(settings_.peers, arrival.source) != settings_.peers.end());
 }
 
-// A session that is not known is told nothing and believed nothing before it has returned our number.
+// An unknown session is not trusted until it has returned the nonce of our challenge.
 void Channel::on_stranger(Time now, const Arrival& arrival, const Message& message, Effects& out) {
     const bool is_for_us = message.to == session_;
     auto candidate = std::ranges::find(candidates_, message.from, &Candidate::session);
@@ -137,8 +138,7 @@ void Channel::on_stranger(Time now, const Arrival& arrival, const Message& messa
         if (admit(now, arrival, message, out))
             candidates_.erase(candidate);
         else
-            candidate->challenged =
-                now + kPatience;  // or two directors without room would challenge each other forever
+            candidate->challenged = now + kPatience;  // otherwise two full directors would challenge each other forever
         return;
     }
     if (message.kind == Kind::bye) return;
@@ -158,7 +158,7 @@ void Channel::on_stranger(Time now, const Arrival& arrival, const Message& messa
     send(challenge, arrival.source, arrival.interface, out);
 }
 
-// A recorded challenge must not make us send reports to whatever address it seems to come from.
+// Detects a replayed challenge, which could otherwise make us send reports to a spoofed address.
 bool Channel::is_repeated(const Message& challenge) {
     const std::pair which{challenge.from, challenge.counter};
     if (std::ranges::find(challenges_, which) != challenges_.end()) return true;
@@ -174,7 +174,7 @@ bool Channel::admit(Time now, const Arrival& arrival, const Message& message, Ef
         return false;
     }
     const bool is_new = known->member.ways.empty() || known->member.state != Member::State::present;
-    // The answer of its last session may have been on the way while the present one began. That was challenged later.
+    // Reject a delayed answer from an earlier session of this director. A later session has a higher nonce.
     if (message.nonce < known->nonce) {
         ignore(Ignored::session);
         return false;
@@ -193,8 +193,8 @@ bool Channel::admit(Time now, const Arrival& arrival, const Message& message, Ef
     return true;
 }
 
-// A director that was started again has a new session and its old place. One that was installed anew has another id, but
-// an address that was heard before.
+// A restarted director has a new session but the same id, and keeps its entry. A reinstalled director has a new id, and
+// is recognised by its address.
 Known* Channel::place_for(const IpAddress& address, std::uint64_t id) {
     const auto has_address = [&address](const Known& known) {
         return known.member.state != Member::State::present &&
@@ -254,7 +254,7 @@ void Channel::judge(Time now, Known& known, Effects& out) const {
 
 // ---- two configurations -----------------------------------------------------------------------------------
 
-// Begins to look for the difference when one of the hashes is new. Asks again what was not answered.
+// Starts the search for the difference when either hash has changed. Repeats an unanswered question.
 void Channel::compare(Time now, Known& with, Effects& out) {
     const auto ours = report_.config, theirs = with.member.said.config;
     if (ours == 0 || theirs == 0 || with.member.state != Member::State::present) return;
@@ -269,7 +269,7 @@ void Channel::compare(Time now, Known& with, Effects& out) {
         if (ours == theirs && with.is_told) out.tell.push_back({Notice::Kind::agrees, with.member});
         if (ours == theirs) with.is_told = false;
     }
-    if (with.is_searching && !with.is_told && now - with.searched > kSilence) {  // perhaps it cannot answer
+    if (with.is_searching && !with.is_told && now - with.searched > kSilence) {  // the peer may be unable to answer
         with.is_told = true;
         out.tell.push_back({Notice::Kind::differs, with.member});
     }
@@ -283,7 +283,7 @@ void Channel::compare(Time now, Known& with, Effects& out) {
 
 void Channel::on_answer(Time now, const Message& message, Known& from, Effects& out) {
     if (!from.is_searching || !outline_ || message.branch != from.branch) return;
-    // The answer can be about a configuration that no report has told yet. An earlier version sends no hash.
+    // The answer can describe a configuration that no report has announced yet. An earlier version sends no hash.
     if (message.report.config != 0 && message.report.config != from.theirs) return;
     const auto next = outline_->compare(from.branch, message.sums);
     if (const auto* branch = std::get_if<Branch>(&next)) {
@@ -292,7 +292,7 @@ void Channel::on_answer(Time now, const Message& message, Known& from, Effects& 
         return compare(now, from, out);
     }
     const auto* found = std::get_if<Difference>(&next);
-    if (found == nullptr) {  // it changed while we were looking
+    if (found == nullptr) {  // a configuration changed during the search
         from.branch = {};
         return;
     }
@@ -363,7 +363,7 @@ void Channel::send_hellos(Time now, Effects& out) {
     }
 }
 
-// ---- what is shown ----------------------------------------------------------------------------------------
+// ---- status -----------------------------------------------------------------------------------------------
 
 std::vector<Member> Channel::members() const {
     std::vector<Member> out;

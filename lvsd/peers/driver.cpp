@@ -12,8 +12,8 @@
 namespace lvs::peers {
 namespace {
 
-constexpr std::size_t kAtOnce = 64;     // datagrams, before the loop does other things
-constexpr std::size_t kBacklog = 1024;  // after a pause: who has spoken meanwhile is not gone
+constexpr std::size_t kAtOnce = 64;     // datagrams to read before returning to the loop
+constexpr std::size_t kBacklog = 1024;  // datagrams to read before a tick, so a stall makes no peer seem gone
 
 std::uint64_t new_session() {
     std::uint64_t out = 0;
@@ -68,7 +68,7 @@ void Driver::stop() {
     ports_.clear();
 }
 
-// Opened when it is first needed: a machine may have no IPv6.
+// Opens the socket on first use, because a machine may have no IPv6.
 Driver::Port* Driver::port_for(Family family) {
     const auto found = std::ranges::find(ports_, family, [](const auto& port) { return port->family; });
     if (found != ports_.end()) return found->get();
@@ -124,7 +124,7 @@ void Driver::arm() {
 
 void Driver::on_timer() {
     if (!is_running_) return;
-    for (const auto& link : settings_.links)  // again and again: an interface can be made anew
+    for (const auto& link : settings_.links)  // join on every tick: an interface may have been recreated
         if (auto* port = port_for(link.family))
             if (const auto index = if_nametoindex(link.interface.c_str()); index != 0) port->socket.join(index);
     for (std::size_t i = 0; i < ports_.size(); ++i)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Carries the datagrams of a Channel, and calls it in time. One thread: the loop.
+// Sends and receives the datagrams of a Channel, and runs its timer. Thread: the loop's.
 #pragma once
 
 #include <functional>
@@ -22,15 +22,15 @@ public:
     Driver(asio::io_context& loop, Tell tell);
     ~Driver();
 
-    // Opens the sockets and starts, or changes what is there. The members stay.
+    // Starts the channel, or applies new settings to a running one. The known members are kept.
     void configure(Settings settings, std::uint16_t port);
     void set_outline(std::shared_ptr<const Outline> outline) { channel_.set_outline(std::move(outline)); }
     void say(Report report, std::vector<IpAddress> heard);
-    void stop();  // says goodbye; configure() starts it again
+    void stop();  // sends a bye; configure() starts the channel again
 
     [[nodiscard]] bool is_running() const { return is_running_; }
     [[nodiscard]] const Channel& channel() const { return channel_; }
-    [[nodiscard]] const std::string& trouble() const { return trouble_; }  // a port that cannot be opened; empty: none
+    [[nodiscard]] const std::string& trouble() const { return trouble_; }  // why a port cannot be opened, or empty
 
 private:
     struct Port;

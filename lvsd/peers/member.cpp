@@ -6,7 +6,7 @@
 namespace lvs::peers {
 namespace {
 
-constexpr Duration kForget = std::chrono::minutes(1);  // ways and roles that were not heard for so long
+constexpr Duration kForget = std::chrono::minutes(1);  // ways and roles expire after this much silence
 
 }  // namespace
 

@@ -11,8 +11,8 @@
 
 namespace lvs::peers {
 
-// Lets every counter of a session pass once. Messages that travel on two networks overtake each other, so a counter
-// that is up to 63 lower than the highest one may still come.
+// The anti-replay window: it accepts each counter of a session once. Messages on two networks can arrive out of order,
+// so it also accepts a counter that is up to 63 below the highest one.
 class Window {
 public:
     [[nodiscard]] bool accept(std::uint64_t counter);
@@ -33,27 +33,28 @@ struct Known {
         Time since{};
     };
 
-    std::uint64_t session = 0;  // 0: it has stopped
-    std::uint64_t nonce = 0;    // that the session has returned
+    std::uint64_t session = 0;  // 0: the director has stopped
+    std::uint64_t nonce = 0;    // the nonce that this session returned
     Window window;
     Member member;
     std::vector<HeardRole> roles;  // by router
     std::vector<Contest> contests;
-    bool is_contested = false;  // for longer than kContest, and told
+    bool is_contested = false;  // both are masters for longer than kContest, and the notice was sent
 
-    // The search for the difference of two configurations: both hashes, where it is, when it last asked and when it began.
+    // The search for the setting that differs: both hashes, the current branch, the times of the last question and of
+    // the start.
     std::uint64_t ours = 0, theirs = 0;
     Branch branch;
     Time asked{}, searched{};
     bool is_searching = false;
-    bool is_told = false;  // that they differ
+    bool is_told = false;  // the notice `differs` was sent
 
-    void begin(std::uint64_t with_session, std::uint64_t with_nonce);  // forgets what the last session said
+    void begin(std::uint64_t with_session, std::uint64_t with_nonce);  // forgets the previous session's state
     void hear(Time now, const Arrival& arrival, bool is_answer);
-    bool learn(Time now, const Report& report);  // true: it says something new
+    bool learn(Time now, const Report& report);  // true: the report has changed
     void forget_old(Time now);
-    [[nodiscard]] const Way& best_way() const;  // heard last
-    // Brings `contests` up to date. True: one of them is older than kContest and was confirmed since.
+    [[nodiscard]] const Way& best_way() const;  // the way that was heard most recently
+    // Updates `contests`. True: a report has confirmed one of them at least kContest after it began.
     [[nodiscard]] bool contest(Time now, std::span<const std::uint64_t> mastered);
 };
 

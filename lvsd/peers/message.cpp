@@ -34,14 +34,14 @@ enum class Field : std::uint8_t {
     concern = 14,
     config_time = 15,
     sharing = 16,
-    unicast = 17,  // for version 2 of the datagrams; another version needs another field
+    unicast = 17,  // for version 2 of the sync datagrams; another version needs another field
     announcing = 24,
     announced = 25,
 };
 
 using Tag = std::array<std::uint8_t, kTagSize>;
 
-// The tag of the message as if its tag were zero.
+// The HMAC of the message, computed with the tag field set to zero.
 Tag tag_of(std::span<const std::uint8_t> bytes, std::string_view key) {
     LVS_ASSERT(bytes.size() >= kTag + kTagSize);
     std::vector<std::uint8_t> copy(bytes.begin(), bytes.end());
@@ -126,7 +126,7 @@ void write_report(FieldWriter& to, const Report& report) {
             out.number(static_cast<std::uint8_t>(report.announcing.membership));
             out.number(report.announcing.tables);
         });
-    // In the room of the roles. All messages of one report decide alike.
+    // The addresses use space that the roles leave free. The condition is the same for all messages of one report.
     if (std::max<std::size_t>(report.routers, report.roles.size()) <= kRolesPerMessage / 2)
         to.text(Field::announced, report.announcing.addresses, kMaxAnnounced);
     to.field(Field::roles, [&](WireWriter& out) {
@@ -157,7 +157,7 @@ void write_sums(FieldWriter& to, const Sums& sums) {
 
 // ---- reading ----------------------------------------------------------------------------------------------
 
-// Control characters have no place in a name: it is shown in terminals and logs.
+// Replaces control characters, because the text is shown in terminals and logs.
 std::string text_of(std::span<const std::uint8_t> value, std::size_t most) {
     std::string out(value.begin(), value.begin() + static_cast<std::ptrdiff_t>(std::min(value.size(), most)));
     std::ranges::replace_if(
@@ -260,7 +260,7 @@ bool read_field(std::uint8_t type, std::span<const std::uint8_t> value, Message&
             out.hears = from.number<std::uint8_t>() != 0;
             return from.ok();
     }
-    return true;  // of a later version
+    return true;  // an unknown field from a later version
 }
 
 bool read_fields(std::span<const std::uint8_t> rest, Message& out) {
@@ -284,7 +284,7 @@ void seal(std::span<std::uint8_t> bytes, std::string_view key) {
     if (!key.empty()) std::ranges::copy(tag_of(bytes, key), bytes.begin() + kTag);
 }
 
-// No message begins like this text.
+// The hashed text starts with zeros and no message does, so a derived key is never the HMAC of a message.
 std::string derive_key(std::string_view key, std::string_view use) {
     std::vector<std::uint8_t> text(kHeader + use.size());
     std::ranges::copy(use, text.begin() + kHeader);

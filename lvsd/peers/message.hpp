@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The bytes of the messages between directors. Part of lvs_peers. Pure.
+// The wire format of the messages between directors. Part of lvs_peers. Pure.
 //
 //   offset  size
 //        0     4  "LVSp"
@@ -34,12 +34,12 @@ inline constexpr std::size_t kMaxMessage = 1232;  // fits into one packet on eve
 inline constexpr std::size_t kRolesPerMessage = 64;
 
 enum class Kind : std::uint8_t {
-    hello = 1,      // I am here
-    challenge = 2,  // to a session that is not known: return this number, so that I know it is not a recording
-    report = 3,     // what I am doing
-    ask = 4,        // for the sums of `branch`
+    hello = 1,      // announces the sender
+    challenge = 2,  // asks an unknown session to return a nonce, to rule out a replay
+    report = 3,     // the sender's state
+    ask = 4,        // requests the sums of `branch`
     answer = 5,     // the sums of `branch`
-    bye = 6,        // lvsd stops here
+    bye = 6,        // the sender's lvsd stops
 };
 
 struct Message {
@@ -48,8 +48,8 @@ struct Message {
     std::uint64_t counter = 0;
     std::uint64_t to = 0;
     std::uint64_t nonce = 0;
-    bool hears = false;  // of a report: the sender hears the receiver on this way
-    Report report;       // of a report; its `roles` are at most kRolesPerMessage of those the director has
+    bool hears = false;  // in a report: the sender hears the receiver on this way
+    Report report;       // in a report; holds at most kRolesPerMessage of the director's roles
     Branch branch;
     Sums sums;
     friend bool operator==(const Message&, const Message&) = default;

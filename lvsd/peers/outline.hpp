@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The hashes of a configuration, as a tree, so that two directors find the first setting in which theirs differ without
-// sending their files. Part of lvs_peers. Pure.
+// A hash tree of a configuration. With it, two directors find the first setting that differs without sending their
+// files. Part of lvs_peers. Pure.
 //
 // Every setting has a number: 32 bits from the name of its object ("service www"), 32 bits from its key ("weight"). The
 // tree has 16 branches at each level, by the digits of these numbers. A director sends the sums of the 16 branches below
-// one of its branches, a few hundred bytes. The other one goes on with the first branch whose sum differs. One in a
-// hundred thousand settings is found in about ten steps.
+// one of its branches, a few hundred bytes. The other director descends into the first branch whose sum differs. It
+// takes about ten steps to find one setting among a hundred thousand.
 #pragma once
 
 #include <array>
@@ -32,14 +32,14 @@ struct SettingName {
     friend bool operator==(const SettingName&, const SettingName&) = default;
 };
 
-struct Sums {  // of the 16 branches below one branch
+struct Sums {  // the sums of the 16 branches below one branch
     struct Sum {
-        std::uint32_t count = 0;  // of settings
+        std::uint32_t count = 0;  // number of settings
         std::uint64_t hash = 0;
         friend bool operator==(const Sum&, const Sum&) = default;
     };
     std::array<Sum, 16> below;
-    SettingName first;  // of the branch; empty when it has no settings
+    SettingName first;  // the first setting in the branch; empty if there is none
     friend bool operator==(const Sums&, const Sums&) = default;
 };
 
@@ -59,7 +59,7 @@ public:
 
     [[nodiscard]] std::uint64_t hash() const { return hash_; }  // equal for equal settings; never 0 after finish()
     [[nodiscard]] Sums sums(Branch branch) const;
-    // Where to go on, or the first difference; monostate: this branch is the same on both.
+    // Returns the next branch to compare, or the first difference, or monostate if both directors agree on this branch.
     [[nodiscard]] std::variant<std::monostate, Branch, Difference> compare(Branch branch, const Sums& theirs) const;
 
 private:

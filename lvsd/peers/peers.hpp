@@ -7,19 +7,20 @@
 //
 // In VRRP a backup is silent, so a master does not know whether anybody would take over. On this channel every director
 // tells its name, version, roles, readiness, servers, and the hash of its configuration: 2.5 times a second, and at once
-// after a change. The channel decides nothing that VRRP decides. Without it, only the status knows less.
+// after a change. The channel does not affect the VRRP election. Without it, the status shows less.
 //
 // Finding each other. A director sends a hello by multicast on the interfaces of its virtual routers, and by unicast to
-// the configured peers and to those it hears by VRRP. Everything else is unicast, on every network on which two directors
+// the configured peers and to the senders of VRRP adverts. All else is unicast, on every network on which two directors
 // hear each other.
 //
 // Trust.
 //   - With a key, every message has an HMAC, which is checked before anything else is read.
-//   - Without a key, lvsd trusts the same senders as VRRP does: those on the link of a virtual router, which the hop limit
+//   - Without a key, lvsd trusts the same senders as VRRP does: hosts on the link of a virtual router, which the hop
+// limit
 //     255 proves. The status says that the channel is not authenticated.
-//   - Recorded messages are useless. A session that is not known must return a new number (challenge) before it is
-//     believed. Within a session every counter is accepted once. Nothing depends on the clock of another machine: times
-//     travel as ages.
+//   - Replayed messages have no effect. An unknown session must return a fresh nonce (challenge) before it is
+//     trusted. Within a session every counter is accepted once. Nothing depends on the clock of another machine: times
+//     are sent as ages.
 //   - A director needs memory for at most kMaxMembers others, with kMaxWays addresses and kMaxRoles roles each.
 //
 // Files: channel.cpp (the machine), member.cpp (what is known of one director), message.cpp (its bytes), outline.cpp
@@ -44,8 +45,8 @@
 namespace lvs::peers {
 
 inline constexpr Duration kInterval = std::chrono::milliseconds(400);  // between two reports
-inline constexpr Duration kSilence = std::chrono::milliseconds(1300);  // after this time a director is gone
-// Two directors are masters of one router for a moment whenever the master changes. After this time it is a fault.
+inline constexpr Duration kSilence = std::chrono::milliseconds(1300);  // a director this long silent counts as gone
+// During a failover, two directors are briefly masters of the same router. If it lasts this long, it is a fault.
 inline constexpr Duration kContest = std::chrono::milliseconds(800);
 inline constexpr std::size_t kMaxMembers = 16;
 inline constexpr std::size_t kMaxWays = 8;
@@ -59,46 +60,46 @@ struct Role {
     RouterRole role = RouterRole::unable;
     friend bool operator==(const Role&, const Role&) = default;
 };
-// The same on both directors, whatever they call the router and its interface. `address`: the lowest virtual address.
+// Identifies a router on all directors, whatever its name and interface. `address`: the lowest virtual address.
 [[nodiscard]] std::uint64_t router_id(std::uint8_t vrid, const IpAddress& address);
 
-struct Sharing {              // of connections; catch_up.hpp uses it
+struct Sharing {              // the state of connection synchronisation; catch_up.hpp uses it
     bool is_on = false;       // its synchronisation daemons run
     std::uint64_t wants = 0;  // the number of its request for all connections; 0: none
     std::uint64_t told = 0;   // the last request of another director that it has served
-    std::uint32_t count = 0;  // of the connections that it told then
+    std::uint32_t count = 0;  // how many connections it sent for that request
     friend bool operator==(const Sharing&, const Sharing&) = default;
 };
 
-// Among directors that are all active, behind routers. `none`: it announces no addresses at all.
+// A director's state in an active-active cluster behind routers. `none`: it announces no addresses at all.
 enum class Membership : std::uint8_t { none, starting, joined, leaving, left };
 [[nodiscard]] std::string_view to_string(Membership membership);  // empty for `none`
 
 inline constexpr std::size_t kMaxAnnounced = 160;
 struct Announcing {
     Membership membership = Membership::none;
-    std::string addresses;     // for people, at most kMaxAnnounced bytes; not told beside many virtual routers
+    std::string addresses;     // for display, at most kMaxAnnounced bytes; not sent if there are many virtual routers
     std::uint32_t tables = 0;  // a checksum of the Maglev tables of these addresses; 0: not known
     friend bool operator==(const Announcing&, const Announcing&) = default;
 };
 
-struct Report {            // what a director says of itself
+struct Report {            // the state that a director sends to the others
     std::uint64_t id = 0;  // the same after a restart, and different on every director
     std::string name;
     std::string version;
     std::uint64_t config = 0;  // Outline::hash(); 0: not known
-    Duration config_age{};     // since its files were changed
+    Duration config_age{};     // the time since its files were changed
     std::uint32_t servers_up = 0, servers_total = 0;
-    std::uint32_t routers = 0, masters = 0;  // how many it has, and is master of
+    std::uint32_t routers = 0, masters = 0;  // its virtual routers, and how many of them are master
     std::string obstacle;                    // why it could not take over; empty: it is ready
-    std::string concern{};                   // something that needs an operator there
+    std::string concern{};                   // a problem that needs an operator
     Duration config_time{};                  // when its files were changed, since 1970 by its own clock; 0: not known
     Sharing sharing{};
-    std::optional<IpAddress> unicast{};  // its synchronisation daemons hear unicast there; absent: only multicast
-    std::uint64_t connections = 0;       // active ones
+    std::optional<IpAddress> unicast{};  // the unicast address of its sync daemons; absent: only multicast
+    std::uint64_t connections = 0;       // active connections
     std::vector<Role> roles;
     Announcing announcing{};
-    // It has the connections that a director which starts must get.
+    // True if this director holds connections that a starting director must get.
     [[nodiscard]] bool has_connections() const { return masters != 0 || announcing.membership > Membership::starting; }
     friend bool operator==(const Report&, const Report&) = default;
 };
@@ -107,16 +108,16 @@ struct Way {  // how a director is reached
     IpAddress address;
     std::string interface;
     Time heard{};
-    Time answered{};  // it last said that it hears us on this way, too
+    Time answered{};  // when the director last confirmed that it hears us on this way
     friend bool operator==(const Way&, const Way&) = default;
 };
 
 struct Member {  // another director
     enum class State : std::uint8_t { present, gone, stopped };
     State state = State::present;
-    Time since{};  // of `state`
+    Time since{};  // when `state` last changed
     Time heard{};
-    Report said;          // its last report; `roles` by router
+    Report said;          // its last report, without `roles` and `config_age`
     Time config_since{};  // when its files were changed, by our clock
     std::vector<Way> ways;
     std::vector<std::uint64_t> contested;  // routers of which both are master, for longer than kContest
@@ -126,7 +127,7 @@ struct Member {  // another director
 // Why a datagram was not used.
 enum class Ignored : std::uint8_t {
     malformed,       // not a message of this channel
-    format,          // of a format that this version does not know
+    format,          // a format that this version does not know
     authentication,  // wrong key, or a key on one side only
     stranger,        // without a key: not from the link of a virtual router
     replay,          // a counter that was used before
@@ -144,12 +145,12 @@ struct Link {  // an interface to send hellos on
 
 struct Settings {
     std::string key;               // empty: not authenticated
-    std::vector<Link> links;       // of the virtual routers
+    std::vector<Link> links;       // the interfaces of the virtual routers
     std::vector<IpAddress> peers;  // configured
     friend bool operator==(const Settings&, const Settings&) = default;
 };
 
-// 32 bytes for another use than the channel, which tell nothing of `key`.
+// Derives a 32-byte key for a use other than the channel. The result reveals nothing about `key`.
 [[nodiscard]] std::string derive_key(std::string_view key, std::string_view use);
 
 struct Datagram {
@@ -157,16 +158,16 @@ struct Datagram {
     std::string interface;  // empty: by the routing table
     std::vector<std::uint8_t> bytes;
 };
-[[nodiscard]] IpAddress group_of(Family family);  // that of VRRP, which every switch lets pass where VRRP works
+[[nodiscard]] IpAddress group_of(Family family);  // the VRRP multicast group, which passes wherever VRRP works
 
-struct Notice {  // something that people want to know
+struct Notice {  // an event that concerns another director
     enum class Kind : std::uint8_t {
-        changed,    // another report
+        changed,    // its report has changed
         present,    // heard for the first time, or again
         gone,       // silent for kSilence
-        stopped,    // it said goodbye
+        stopped,    // it sent a bye
         contested,  // both are masters of a router
-        settled,    // no longer
+        settled,    // the two are no longer both masters
         differs,    // it has another configuration; `difference` names a setting if one was found
         agrees,     // it has the same configuration again
     };
@@ -200,10 +201,10 @@ public:
     void configure(Settings settings);
     // `outline` belongs to the configuration of the next report.
     void set_outline(std::shared_ptr<const Outline> outline);
-    // Something may have changed. `heard`: addresses that VRRP hears.
+    // Sets this director's report, and sends it if it has changed. `heard`: the senders of VRRP adverts.
     void say(Time now, Report report, std::vector<IpAddress> heard, Effects& out);
     void receive(Time now, const Arrival& arrival, std::span<const std::uint8_t> bytes, Effects& out);
-    // When next() has come, after all datagrams that have arrived.
+    // Call it at next(), after passing all pending datagrams to receive().
     void tick(Time now, Effects& out);
     [[nodiscard]] Time next() const { return next_; }
     void leave(Time now, Effects& out);
@@ -241,11 +242,11 @@ private:
     Report report_;
     Time config_since_{};
     std::vector<std::uint64_t> mastered_;  // routers of which this director is master, sorted
-    std::vector<IpAddress> heard_;         // by VRRP
+    std::vector<IpAddress> heard_;         // the senders of VRRP adverts
     std::vector<Known> known_;
     std::vector<Candidate> candidates_;
     std::vector<IpAddress> answered_;                                  // configured peers that have answered
-    std::vector<std::pair<std::uint64_t, std::uint64_t>> challenges_;  // session and counter of the last ones
+    std::vector<std::pair<std::uint64_t, std::uint64_t>> challenges_;  // session and counter of recent challenges
     std::array<std::uint64_t, kIgnored> ignored_{};
     std::optional<std::pair<IpAddress, Time>> wrong_key_;
     Time next_{}, sent_{};

@@ -166,7 +166,7 @@ std::optional<Socket::Received> Socket::receive() {
         message.msg_controllen = control.bytes.size();
         const auto size = ::recvmsg(fd_.get(), &message, MSG_DONTWAIT);
         if (size < 0 && (errno == EAGAIN || errno == EBADF)) return std::nullopt;
-        if (size < 0) continue;  // an ICMP error about something that was sent
+        if (size < 0) continue;  // an ICMP error for an earlier datagram
         Received out{address_from(from), 0, 0, {buffer_.data(), static_cast<std::size_t>(size)}};
         read_control(message, out);
         return out;

@@ -17,7 +17,7 @@ public:
     // All packets have the hop limit 255.
     [[nodiscard]] static Result<Socket> open(Family family, std::uint16_t port);
 
-    void join(unsigned interface);  // the group of the family; no error if that is done or impossible
+    void join(unsigned interface);  // joins the multicast group_of() the family, and ignores errors
     // `interface` 0: by the routing table. A datagram that cannot be sent is lost: the next report follows soon.
     void send(const IpAddress& to, unsigned interface, std::span<const std::uint8_t> bytes);
 
@@ -25,9 +25,9 @@ public:
         IpAddress source;
         unsigned interface = 0;
         std::uint8_t hops = 0;
-        std::span<const std::uint8_t> bytes;  // until the next call; a longer datagram is cut to kMaxMessage + 1
+        std::span<const std::uint8_t> bytes;  // valid until the next call; truncated to kMaxMessage + 1
     };
-    [[nodiscard]] std::optional<Received> receive();  // nothing: there is none now
+    [[nodiscard]] std::optional<Received> receive();  // nullopt: no datagram is waiting
 
     [[nodiscard]] int fd() const { return fd_.get(); }
 

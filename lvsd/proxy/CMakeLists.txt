@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# The pure part; the process; the daemon's end of it.
+# The pure libraries, the lvsd-proxy executable, and the library with which lvsd controls it.
 lvs_library(lvs_proxy_router router.cpp)  # lvsctl trace needs only this
 target_link_libraries(lvs_proxy_router PUBLIC lvs_base)
 lvs_library(lvs_proxy access_log.cpp counts.cpp hello.cpp http.cpp http2.cpp late.cpp proxy_protocol.cpp session.cpp site.cpp

@@ -14,15 +14,15 @@ namespace lvs::proxy {
 using model::AccessLog;
 
 struct Access {
-    std::string method, host, target;  // empty: no log, or no request that could be read
+    std::string method, host, target;  // empty if the log is off or the request was unreadable
     int status = 0;                    // 0: the client got no answer, or TLS was passed through
-    std::uint64_t bytes = 0;           // to the client, without heads
+    std::uint64_t bytes = 0;           // sent to the client, without the response head
     Time since{};
-    std::string server;       // empty: lvsd-proxy has answered itself
-    std::uint64_t route = 0;  // as part_of() has it; 0: none matched
+    std::string server;       // empty: lvsd-proxy answered the request itself
+    std::uint64_t route = 0;  // part_of() the route; 0: no route matched
 };
 
-// With the end of the line.
+// The result ends with a newline.
 [[nodiscard]] std::string access_line(AccessLog format, std::string_view service, std::string_view client,
                                       const Access& access, Time now);
 

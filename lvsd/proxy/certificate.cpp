@@ -15,7 +15,7 @@ using KeyPtr = std::unique_ptr<EVP_PKEY, SslFree<EVP_PKEY_free>>;
 using BioPtr = std::unique_ptr<BIO, SslFree<BIO_free_all>>;
 using NamesPtr = std::unique_ptr<GENERAL_NAMES, SslFree<GENERAL_NAMES_free>>;
 
-// Nobody can type a passphrase.
+// Keeps OpenSSL from asking for a passphrase on the terminal. Reading an encrypted key then fails.
 int no_passphrase(char* /*buffer*/, int /*size*/, int /*writing*/, void* /*data*/) {
     return -1;
 }
@@ -38,7 +38,7 @@ int choose_protocol(SSL* /*connection*/, const unsigned char** chosen, unsigned 
 }
 
 TlsContext new_context() {
-    // Without OpenSSL's configuration file, because the sandbox cannot open files.
+    // Do not load OpenSSL's configuration file: a process in the sandbox cannot open files.
     static const bool is_ready = OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr) == 1;
     TlsContext context(is_ready ? SSL_CTX_new(TLS_server_method()) : nullptr);
     LVS_ASSERT(context);

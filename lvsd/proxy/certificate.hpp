@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Certificates with their keys, and the TLS of clients that ends here. OpenSSL.
+// Certificates with their private keys, and TLS termination for clients. Uses OpenSSL.
 //
 // A file has the certificate, the rest of the chain, and the private key, all as PEM. lvsd reads the files and checks them;
 // lvsd-proxy gets the texts.
 //
-// Files: certificate.cpp. Owner: the worker; lvsd for a look at a file. No state of the process but OpenSSL's own.
+// Files: certificate.cpp. Owner: the worker; lvsd uses it to validate a file. Only OpenSSL has global state.
 #pragma once
 
 #include <openssl/ssl.h>
@@ -32,7 +32,7 @@ using TlsConnection = std::unique_ptr<SSL, SslFree<SSL_free>>;
 
 struct Certificate {
     TlsContext context;
-    std::vector<std::string> names;  // as plain_pattern() has them
+    std::vector<std::string> names;  // normalised by plain_pattern()
     std::int64_t expires = 0;        // seconds since 1970
 };
 // An error says what is wrong with the file.
@@ -40,10 +40,10 @@ struct Certificate {
 
 class Certificates {
 public:
-    // Texts that cannot be used are left out: lvsd has said so.
+    // Skips unusable texts; lvsd has already reported them.
     explicit Certificates(const std::vector<std::string>& texts);
     [[nodiscard]] bool empty() const { return all_.empty(); }
-    // The socket stays the caller's. This object must live until the handshake is done.
+    // The caller still owns the socket. This object must live until the handshake is done.
     [[nodiscard]] TlsConnection accept(int socket) const;
 
 private:

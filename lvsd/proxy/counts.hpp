@@ -12,20 +12,20 @@
 namespace lvs::proxy {
 
 struct Flow {
-    std::uint64_t opened = 0, closed = 0;       // of a service: connections of clients; of a server: requests
-    std::uint64_t in_bytes = 0, out_bytes = 0;  // from and to clients, inside TLS where it ends here
+    std::uint64_t opened = 0, closed = 0;       // client connections for a service, requests for a server
+    std::uint64_t in_bytes = 0, out_bytes = 0;  // from and to clients; plaintext bytes if TLS is terminated
     void add(const Flow& more);
     friend bool operator==(const Flow&, const Flow&) = default;
 };
 
 struct Counts {
-    Flow flow;                               // of a service or a server
-    std::array<std::uint64_t, 6> answers{};  // of a route: by the first digit of the status; 0: no status
-    Histogram duration{};                    // of a route: from the first byte of a request to the last of its answer
+    Flow flow;                               // for a service or a server
+    std::array<std::uint64_t, 6> answers{};  // for a route, by the first digit of the status; 0: no status
+    Histogram duration{};                    // for a route: first request byte to last response byte
     friend bool operator==(const Counts&, const Counts&) = default;
 };
 
-inline constexpr std::uint64_t kWholeService = 0;  // other parts are as part_of() has them
+inline constexpr std::uint64_t kWholeService = 0;  // the key of a route or a server is its part_of()
 
 // The sums of one service.
 class Ledger {
@@ -34,10 +34,10 @@ public:
         std::uint64_t active = 0;
         Flow rate;  // per second
     };
-    // The routes and servers that exist. Counts of other parts are dropped.
+    // Sets the routes and servers that exist. Counts for other parts are dropped.
     void keep(const std::set<std::uint64_t>& parts);
     void add(Time now, unsigned worker, std::uint64_t part, const Counts& counts);
-    void on_lost(unsigned worker);  // with its connections
+    void on_lost(unsigned worker);  // the worker has died, so its connections are no longer active
     [[nodiscard]] Total total(Time now, std::uint64_t part) const;
 
 private:

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The files that lvsd opens for lvsd-proxy. Both functions can wait for a disk. lvsd is root and others may own these
-// folders, so they follow no symbolic link.
+// The files that lvsd opens for lvsd-proxy. Both functions can block on the disk. They follow no symbolic link, because
+// lvsd runs as root and other users may own these folders.
 #pragma once
 
 #include "lvsd/proxy/wire.hpp"
@@ -9,7 +9,7 @@
 
 namespace lvs::proxy {
 
-// Appends the small files that everybody may read. `folder` ends with a slash. A missing folder is an empty one.
+// Appends the small, world-readable files. `folder` ends with a slash. A missing folder counts as empty.
 [[nodiscard]] Result<void> read_folder(const std::string& folder, wire::Files& out);
 
 struct LogFile {

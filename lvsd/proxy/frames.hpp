@@ -16,7 +16,7 @@ inline std::string_view as_text(const std::uint8_t* bytes, std::size_t size) {
     return {reinterpret_cast<const char*>(bytes), size};
 }
 
-// nghttp2 copies both, and writes the name in lower case.
+// nghttp2 copies the name and the value, and converts the name to lower case.
 inline nghttp2_nv as_field(std::string_view name, std::string_view value) {
     const auto bytes = [](std::string_view text) {
         return reinterpret_cast<std::uint8_t*>(const_cast<char*>(text.data()));
@@ -37,7 +37,7 @@ inline void add_fields(std::vector<nghttp2_nv>& out, const http::Head& head) {
             out.push_back(as_field(name, value));
 }
 
-// The work of a read callback. `is_all`: nothing follows `content`.
+// Implements the read callback of nghttp2. `is_all`: nothing follows `content`.
 inline ssize_t give_content(Output& content, bool is_all, std::uint8_t* to, std::size_t room, std::uint32_t* flags) {
     if (content.is_empty() && !is_all) return NGHTTP2_ERR_DEFERRED;
     const auto size = content.rest().copy(reinterpret_cast<char*>(to), room);
@@ -46,7 +46,7 @@ inline ssize_t give_content(Output& content, bool is_all, std::uint8_t* to, std:
     return static_cast<ssize_t>(size);
 }
 
-// Appends frames up to kMaxFrames. False: the connection has failed.
+// Appends frames until `out` holds kMaxFrames bytes. False: the connection has failed.
 inline bool write_frames(nghttp2_session* session, Output& out) {
     while (out.rest().size() < kMaxFrames) {
         const std::uint8_t* bytes = nullptr;

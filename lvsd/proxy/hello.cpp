@@ -19,7 +19,7 @@ constexpr std::size_t kRecordHeader = 5;
 constexpr std::size_t kMessageHeader = 4;
 constexpr std::size_t kMaxRecord = 16384;
 
-// Takes big-endian numbers and vectors from the front. After a fault everything is empty.
+// Reads big-endian numbers and vectors. After a read past the end, every result is empty or 0.
 class Reader {
 public:
     explicit Reader(Bytes bytes) : rest_(bytes) {}
@@ -52,7 +52,7 @@ Hello refused() {
     return {Hello::State::refused, {}};
 }
 
-// The extension server_name: a list with at most one name of a host.
+// Parses the server_name extension, which must list exactly one host name.
 std::optional<std::string> name_in(Bytes extension) {
     Reader outer(extension);
     Reader list(outer.vector(2));
@@ -90,7 +90,7 @@ Hello read_message(Bytes message) {
 }  // namespace
 
 Hello read_hello(Bytes bytes) {
-    std::vector<std::uint8_t> joined;  // only where the message has several records
+    std::vector<std::uint8_t> joined;  // used only if the message spans several records
     Bytes message;
     for (auto rest = bytes;;) {
         if (!rest.empty() && rest[0] != kHandshake) return refused();

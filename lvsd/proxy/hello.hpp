@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Reads the name of the server from the first message of a TLS connection (RFC 8446 4.1.2, RFC 6066 3). The message may
-// come in any number of segments and records. Half of the browsers' connections have the name in the second segment, so
-// the reader waits for the whole message. It expects no order of extensions.
+// Reads the server name (SNI) from a TLS ClientHello (RFC 8446 4.1.2, RFC 6066 3). The message may come in any number
+// of segments and records. Half of the browsers' connections have the name in the second segment, so the reader waits
+// for the whole message. The extensions may be in any order.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@ inline constexpr std::size_t kMaxHello = 16384 + 5;
 struct Hello {
     enum class State : std::uint8_t {
         more,     // incomplete
-        named,    // `name` is the server, as plain_host() has it
+        named,    // `name` is the server name, normalised by plain_host()
         unnamed,  // complete, without a valid name
         refused,  // no TLS, or too long
     };

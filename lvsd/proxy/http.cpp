@@ -153,7 +153,7 @@ Outcome read_fields(Lines& lines, Head& out, Seen& seen) {
     out.framing = seen.has_coding ? Framing::chunked : seen.has_length ? Framing::length : Framing::none;
     out.upgrades = out.upgrades && !out.upgrade.empty();
     each_word(out.upgrade, [&out](std::string_view word) {
-        if (is_same(word, "h2c")) out.upgrades = false;  // no route would see the requests in HTTP/2
+        if (is_same(word, "h2c")) out.upgrades = false;  // HTTP/2 requests in a tunnel would bypass the routes
     });
     return Outcome::done;
 }
@@ -231,7 +231,7 @@ int read_request(std::string_view bytes, Request& out) {
     if (!host) return 400;
     if (out.authority.empty()) {
         out.authority = seen.host;
-    } else if (host = plain_host(out.authority); !host) {  // the target counts: RFC 9112 3.2.2
+    } else if (host = plain_host(out.authority); !host) {  // the target overrides Host: RFC 9112 3.2.2
         return 400;
     }
     out.host = *std::move(host);

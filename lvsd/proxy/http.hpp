@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// HTTP/1.1 as RFC 9112 has it, for a proxy: the heads of requests and responses, and the end of a body.
+// An HTTP/1.1 parser (RFC 9112) for a proxy. It reads the heads of requests and responses, and finds the end of a body.
 //
-// The reader is stricter than most servers, because two programs that read a request differently can be made to see
-// different requests in it. It refuses a length beside a transfer coding, a repeated or signed length, white space before a
-// colon, folded lines, a CR or LF alone, control characters, two hosts, and chunk sizes with signs or more than 16
-// digits. The proxy writes every head anew and never passes one on.
+// The parser is stricter than most servers, to prevent request smuggling. It refuses Content-Length together with
+// Transfer-Encoding, a repeated or signed length, white space before a colon, folded lines, a bare CR or LF, control
+// characters, two Host fields, and chunk sizes with signs or more than 16 digits. The proxy generates every head that
+// it sends and never forwards the original bytes.
 //
 // Debian 12 and 13 have no parser in common that refuses all of this: llhttp is in neither, http-parser (12) has no
-// maintainer any more, and Boost.Beast joins folded lines. So this is one of our own, with a fuzz target.
+// maintainer any more, and Boost.Beast joins folded lines. So lvsd has its own parser, with a fuzz target.
 //
 // Pure. Views point into the bytes that were read.
 #pragma once
@@ -35,12 +35,12 @@ enum class Framing : std::uint8_t { none, length, chunked, until_close };
 struct Head {
     std::array<Field, kMaxFields> all;
     std::size_t count = 0;
-    std::size_t size = 0;  // of the head, with its empty line
+    std::size_t size = 0;  // bytes of the head, including the final empty line
     std::uint8_t minor = 1;
     Framing framing = Framing::none;
     std::uint64_t length = 0;
-    bool keeps_open = true;     // the sender wants to go on with this connection
-    bool closes = false;        // it says `close`
+    bool keeps_open = true;     // the sender wants a persistent connection (keep-alive)
+    bool closes = false;        // `Connection: close`
     bool upgrades = false;      // `Connection: upgrade`, with `Upgrade`
     bool names_fields = false;  // `Connection` has names of other fields
     std::string_view upgrade;
@@ -56,7 +56,7 @@ struct Head {
 struct Request : Head {
     std::string_view method;
     std::string_view target;     // "/path?query" or "*"
-    std::string host;            // as plain_host() has it
+    std::string host;            // normalised by plain_host()
     std::string_view authority;  // the host as the client wrote it
     [[nodiscard]] std::string_view path() const { return target.substr(0, target.find('?')); }
 };
@@ -66,30 +66,30 @@ struct Response : Head {
     std::string_view reason;
 };
 
-// 0: incomplete. 200: `out` is the head. Otherwise the status of the answer to this request.
+// Returns 0 if the head is incomplete, 200 if `out` holds it, and otherwise the error status for the client.
 [[nodiscard]] int read_request(std::string_view bytes, Request& out);
-// The same. 502: this is no valid response. `method` is that of the request, which decides whether there is a body.
+// Like read_request(); 502 means an invalid response. The request's `method` decides whether there is a body.
 [[nodiscard]] int read_response(std::string_view bytes, std::string_view method, Response& out);
 
-// Names of fields, methods and codings.
+// Compares field names or tokens, ignoring case.
 [[nodiscard]] bool is_same(std::string_view a, std::string_view b);
 
-// True: the field concerns only the connection it came on (RFC 9110 7.6.1), or the proxy writes it itself.
+// True: the field is hop-by-hop (RFC 9110 7.6.1), or the proxy generates it.
 [[nodiscard]] bool is_of_connection(const Head& head, std::string_view name);
 
 // The value of the first cookie with this name; empty: there is none.
 [[nodiscard]] std::string_view cookie_of(const Head& head, std::string_view name);
 
-// Finds the end of a body, and checks how chunks are written. The bytes themselves pass unchanged.
+// Finds the end of a body, and validates the chunked encoding. The bytes themselves pass unchanged.
 class Body {
 public:
     Body() = default;
     explicit Body(const Head& head) : framing_(head.framing), left_(head.length), size_(head.length) {}
 
-    // How many of these bytes belong to the body. After a fault: fewer, and is_bad(). `content` gets them without
-    // the framing of chunks, and `trailers` the lines after the last chunk.
+    // Returns how many of `bytes` belong to the body. A syntax error stops it early and sets is_bad(). `content`
+    // receives the bytes without the chunk framing, and `trailers` receives the lines after the last chunk.
     std::size_t take(std::string_view bytes, std::string* content = nullptr, std::string* trailers = nullptr);
-    [[nodiscard]] std::uint64_t size() const { return size_; }  // of the content: as announced, or of the chunks so far
+    [[nodiscard]] std::uint64_t size() const { return size_; }  // Content-Length, or the sum of the chunks so far
     [[nodiscard]] bool is_done() const;
     [[nodiscard]] bool is_bad() const { return at_ == At::fault; }
     [[nodiscard]] bool ends_with_connection() const { return framing_ == Framing::until_close; }
@@ -116,7 +116,7 @@ private:
     Framing framing_ = Framing::none;
     At at_ = At::size;
     std::uint64_t left_ = 0, size_ = 0;
-    std::uint32_t digits_ = 0;  // of the size; then bytes of extensions and trailers
+    std::uint32_t digits_ = 0;  // digits of the current chunk size
     std::uint32_t extra_ = 0;
 };
 

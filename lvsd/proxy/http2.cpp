@@ -133,7 +133,7 @@ void Http2::on_client(Time now, std::string_view bytes) {
                                                           bytes.size()) < 0;
 }
 
-// The first call says goodbye. The second ends a client that does not even read that.
+// The first call after the timeout sends GOAWAY. The next call drops a client that has not read the GOAWAY.
 void Http2::on_time(Time now) {
     if (now < due_ || has_failed_) return;
     has_failed_ = std::exchange(is_late_, true);
@@ -205,11 +205,11 @@ void Http2::answer(Id id, Stream& stream, const http::Response& response) {
     std::vector fields{as_field(":status", status)};
     add_fields(fields, response);
     if (response.status < 200) {
-        if (nghttp2_session_get_outbound_queue_size(session_) < kMaxStreams)  // a server can send any number of these
+        if (nghttp2_session_get_outbound_queue_size(session_) < kMaxStreams)  // a server can flood us with 1xx
             nghttp2_submit_headers(session_, NGHTTP2_FLAG_NONE, id, nullptr, fields.data(), fields.size(), nullptr);
         return;
     }
-    // Each successful answer allows the client one more reset. Errors do not, because they may need no server.
+    // Each successful response allows the client one more stream reset. An error does not: it may involve no server.
     unanswered_ -= std::min(unanswered_, response.status < 400 ? 2U : 1U);
     const nghttp2_data_provider content{.source = {}, .read_callback = Callbacks::read_content};
     nghttp2_submit_response(session_, id, fields.data(), fields.size(),

@@ -6,11 +6,12 @@
 //
 // Limits:
 //   - kMaxStreams at a time. A head has at most http::kMaxHead bytes.
-//   - The client may send more of a body only when its Session has taken the earlier part.
-//   - A client that resets kMaxUnanswered more streams than it lets the servers answer loses the connection.
-//   - So does a client without any request or body for `patience`. PING does not count.
+//   - Flow control lets the client send more of a body only after the stream's Session has taken the earlier part.
+//   - The connection ends if the client's stream resets exceed the successful responses by kMaxUnanswered.
+//   - It also ends after `patience` without headers or body data. PING does not count.
 //
-// Trailers of answers pass; those of requests are dropped. CONNECT is refused, so browsers open WebSockets with HTTP/1.1.
+// Response trailers are forwarded; request trailers are dropped. CONNECT is refused, so browsers open WebSockets with
+// HTTP/1.1.
 #pragma once
 
 #include <map>
@@ -34,7 +35,7 @@ public:
 
     // ---- the connection
     void on_client(Time now, std::string_view bytes);
-    void on_time(Time now);  // only while no stream has a Session, which has its own timeouts
+    void on_time(Time now);  // call it only while no stream has a Session; a Session has its own timeouts
     void take_no_more();     // sends GOAWAY; the open streams go on
     bool write(Time now);    // fills `to_client`; false: there was nothing to write, or no room
     Output to_client;
@@ -42,13 +43,13 @@ public:
     [[nodiscard]] bool is_over() const;
     [[nodiscard]] Time due() const { return due_; }
 
-    // ---- the streams; all but the first two need one that is open
+    // ---- the streams; except for the first two functions, the stream must be open
     [[nodiscard]] std::vector<Id> take_opened() { return std::exchange(opened_, {}); }
     [[nodiscard]] bool is_open(Id id) const { return streams_.contains(id); }
-    [[nodiscard]] std::string take_request(Id id);  // its next bytes
+    [[nodiscard]] std::string take_request(Id id);  // the next bytes of the request
     [[nodiscard]] bool wants_answer(Id id) const { return streams_.at(id).content.is_empty(); }
-    void on_answer(Id id, std::string_view bytes);  // as a Session writes it: heads are whole
-    void refuse(Id id);                             // the client may ask again
+    void on_answer(Id id, std::string_view bytes);  // the output of a Session; a head is never split
+    void refuse(Id id);                             // sends REFUSED_STREAM, so the client may retry
     void on_answer_end(Id id);                      // resets the stream if the answer is not complete
 
 private:
@@ -58,7 +59,7 @@ private:
         std::size_t head_size = 0;
         std::size_t owed = 0;  // bytes of the body in `request`, for flow control
         bool has_length = false, is_chunked = false;
-        std::optional<http::Body> body;  // of the answer; absent: its head has not come
+        std::optional<http::Body> body;  // the response body; absent until the response head arrives
         Output content;
         std::string trailers;
         bool has_ended = false;  // `content` is the rest of the answer

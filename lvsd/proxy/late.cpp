@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::uint16_t kInet = 2, kInet6 = 10;  // AF_INET, AF_INET6
 
-// Both messages begin so. In a question, the attribute DATA follows.
+// The common start of a question and a verdict. In a question, the attribute DATA follows.
 template <class Body>
 struct LateMessage {
     nlmsghdr head;
@@ -65,7 +65,7 @@ FirstBytes read_first_request(const Site& site, std::string_view bytes, Access& 
     return {.route = site.router.find(request.host, request.path())};
 }
 
-// lvsd-proxy would pass its requests on as they are.
+// True if the route only forwards requests, so that its connections can bypass lvsd-proxy.
 bool is_plain(const Route& route) {
     return !route.redirects &&
            route.settings ==
@@ -117,7 +117,7 @@ std::string verdict_message(const Question& question, const std::optional<Endpoi
     return {reinterpret_cast<const char*>(&out), sizeof out};
 }
 
-// A server that fails again soon after its rest gets twice as long.
+// Exponential backoff: the rest doubles if the server fails again soon after the previous rest.
 void Binder::rest(Time now, const Endpoint& server) {
     auto& [until, length] = rests_[server];
     if (now < until) return;

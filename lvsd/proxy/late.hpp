@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The worker's part of late binding. Our kernel module shows the first bytes of a connection, and the worker names its server.
-// The connection then never reaches lvsd-proxy. ipvs/kmod/uapi/lvsd_ipvs.h describes the messages.
+// The worker's part of late binding. Our kernel module sends the first bytes of a connection (a question), and the
+// worker replies with a server (a verdict). The connection then never reaches lvsd-proxy. ipvs/kmod/uapi/lvsd_ipvs.h
+// describes the messages.
 //
-// The verdict "mine" gives the connection to the listening socket. So lvsd-proxy serves all that needs more than a choice: an
-// unknown name, a malformed request, a redirect, a route that changes headers, or a route without a server that answers.
+// The verdict "mine" gives the connection to the listening socket. lvsd-proxy uses it when choosing a server is not
+// enough: for an unknown name, a malformed request, a redirect, a route that changes headers, or a route without a
+// server that answers.
 //
-// A server that does not answer may be well, but send its packets past the director. It rests: for a while it gets no
-// connection by late binding. Pure. Owner: the worker.
+// A server that seems not to answer may be healthy, but its replies may bypass the director. Such a server rests: for a
+// while it gets no connection by late binding. Pure. Owner: the worker.
 #pragma once
 
 #include <map>
@@ -23,12 +25,12 @@ struct Question {
     std::uint32_t serial = 0;
     Endpoint client, service;
     std::vector<Endpoint> failed;
-    bool was_unanswered = false;  // the last of them
-    std::string_view bytes;       // in the message
+    bool was_unanswered = false;  // the last server in `failed` did not answer
+    std::string_view bytes;       // points into the message
 };
-// Nothing: it is another message.
+// Returns nullopt if the message is not a valid question.
 [[nodiscard]] std::optional<Question> read_question(std::string_view message);
-// Without a server: "mine".
+// Without a server, the verdict is "mine".
 [[nodiscard]] std::string verdict_message(const Question& question, const std::optional<Endpoint>& server);
 
 class Binder {
@@ -38,9 +40,9 @@ public:
     struct Verdict {
         std::optional<Endpoint> server{};  // absent: "mine"
         Access access{};
-        bool is_repeated = false;  // the kernel had more bytes before it had the verdict; `access` is empty
+        bool is_repeated = false;  // the kernel asked again before it got the verdict; `access` is empty
     };
-    // Nothing: more bytes must come.
+    // Returns nullopt if the decision needs more bytes.
     [[nodiscard]] std::optional<Verdict> decide(Time now, Site& site, const Question& question);
 
 private:

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// `upper_threshold` of servers, across all workers. The workers share one table in memory. Each writes only its own row, so
-// lvsd can clear the row of a worker that has died.
+// Enforces each server's `upper_threshold` across all workers. The workers share one table in memory, with a row for
+// each worker and a column (slot) for each server. A worker writes only its own row, so lvsd can clear the row of a
+// worker that has died.
 //
-// A worker counts its request first and then adds up the column. If two do that at once, both may step back; the limit is
-// never exceeded. A free place goes to the request that has waited longest, whichever worker has it.
+// A worker counts its request first and then adds up the column. If two workers do that at once, both may back off, but
+// the limit is never exceeded. Free capacity goes to the request that has waited longest, in any worker.
 #pragma once
 
 #include <atomic>
@@ -19,14 +20,14 @@ class Limits {
 public:
     struct Cell {
         std::atomic<std::uint32_t> requests;
-        std::atomic<Duration::rep> waiting;  // since this time; 0: nobody
+        std::atomic<Duration::rep> waiting;  // arrival time of the oldest waiting request; 0: none waits
     };
     static constexpr std::size_t kSlots = 65536, kRowBytes = kSlots * sizeof(Cell);
 
     Limits() = default;
     Limits(std::span<Cell> table, std::size_t worker) : table_(table), own_(table.subspan(worker * kSlots, kSlots)) {}
 
-    // For a request that came at `since`. False: it must wait.
+    // Counts a request that arrived at `since` against the server's limit. False: the request must wait.
     [[nodiscard]] bool take(const Member& server, Time since) {
         ++own_[server.slot].requests;
         std::uint64_t all = 0;
@@ -42,7 +43,7 @@ public:
     }
     void give_back(std::uint16_t slot) { --own_[slot].requests; }
 
-    // Call these in the order of arrival.
+    // Call wait() for the waiting requests in their order of arrival.
     void wait(std::uint16_t slot, Time since) {
         if (own_[slot].waiting != 0) return;
         own_[slot].waiting = since.time_since_epoch().count();

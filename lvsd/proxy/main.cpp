@@ -24,7 +24,8 @@ using namespace lvs;
 constexpr int kLink = 3;
 constexpr std::uint32_t kWantedFiles = 262'144;
 
-// Nobody may read the log, and clients must not wait for that. A pipe is opened anew, because lvsd writes to it, too.
+// Makes standard error non-blocking if it is a pipe, so that a stalled log reader cannot delay clients. The pipe is
+// reopened, because O_NONBLOCK on the inherited descriptor would also affect lvsd.
 void log_without_waiting() {
     struct stat about {};
     if (::fstat(STDERR_FILENO, &about) != 0 || !S_ISFIFO(about.st_mode)) return;

@@ -108,7 +108,7 @@ void Proxy::stop() {
     listeners_.clear();
 }
 
-// Appends the addresses that are listened on.
+// Opens the missing listening sockets, and appends each address that has one to `out`.
 void Proxy::listen(const Service& service, std::vector<Endpoint>& out) {
     for (const auto& address : service.addresses) {
         if (!listeners_.contains(address)) {
@@ -171,7 +171,7 @@ bool Proxy::configure(std::vector<Service> services) {
 }
 
 void Proxy::send(Supervisor& worker, const Known& known, bool with_sockets) const {
-    if (!worker.is_ready() || known.order.empty()) return;  // it gets everything when it is
+    if (!worker.is_ready() || known.order.empty()) return;  // send_all() runs when the worker becomes ready
     std::vector<Fd> sockets;
     if (with_sockets)
         for (const auto& address : known.addresses)
@@ -231,7 +231,7 @@ Ledger::Total Proxy::total(const std::string& service, std::uint64_t part) const
 
 // ---- files and sockets for the workers ----------------------------------------------------------------------
 
-// A server keeps its slot for as long as lvsd runs, because requests under way give their places back there.
+// A server keeps its slot in Limits for as long as lvsd runs, because running requests still decrement that slot.
 void Proxy::note_needs(std::vector<Service>& services) {
     const auto logs = std::exchange(log_paths_, {}), folders = std::exchange(folders_, {});
     is_transparent_ = false;
@@ -260,7 +260,7 @@ std::string Proxy::trouble() const {
 
 void Proxy::give_sockets(Supervisor& worker, bool is_v6) {
     constexpr std::size_t kAtOnce = 64;
-    if (!is_transparent_ || worker.unsent() != 0) return;  // it asks again
+    if (!is_transparent_ || worker.unsent() != 0) return;  // the worker will ask again
     std::vector<Fd> sockets;
     socket_error_.clear();
     for (const int on = 1; sockets.size() < kAtOnce && socket_error_.empty();) {

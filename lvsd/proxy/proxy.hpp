@@ -3,9 +3,9 @@
 // Layer 7: lvsd-proxy serves the virtual services that have routes. It reads HTTP or the first message of TLS and chooses
 // a server by host, path or server name.
 //
-//   lvsd (this class)      makes the listening sockets, says which servers there are and with which weight
+//   lvsd (this class)      opens the listening sockets, and sends the servers and their weights to the workers
 //         │  wire.hpp
-//   lvsd-proxy × CPUs      worker.cpp: sockets. session.cpp: one connection. http.cpp, hello.cpp: bytes of strangers.
+//   lvsd-proxy × CPUs      worker.cpp: sockets. session.cpp: one connection. http.cpp, hello.cpp: untrusted input.
 //                          router.cpp: which route, which server. http2.cpp: streams as requests.
 //                          upstream.cpp: HTTP/2 to servers. late.cpp: the choice for late binding
 //
@@ -38,8 +38,8 @@ struct Service {
     std::vector<Endpoint> addresses;
     Mode mode = Mode::http;
     model::ProxySettings settings;
-    std::set<std::uint64_t> parts{kWholeService};  // and part_of() each route and server, also of those that are down
-    bool is_encrypted = false;                     // TLS ends here; without a certificate, nobody listens
+    std::set<std::uint64_t> parts{kWholeService};  // counter keys: also part_of() of each route and server, up or down
+    bool is_encrypted = false;                     // terminates TLS; lvsd listens only if there is a certificate
     std::vector<std::string> certificates;
     std::vector<Route> routes;
     bool is_starting = false;  // no check of its servers has run: new clients wait
@@ -50,13 +50,13 @@ class Proxy {
 public:
     struct Options {
         std::string program = "/usr/libexec/lvsd/lvsd-proxy";
-        std::string user = "lvsd-proxy";  // nobody, if there is no such user
+        std::string user = "lvsd-proxy";  // falls back to the user "nobody" if this user does not exist
         unsigned workers = 1;
     };
     struct Callbacks {
         std::function<void(bool up, const std::string& reason)> on_worker;
-        std::function<void(const std::string& service, const Error& why)>
-            on_refused;                           // an address; once for each reason
+        // lvsd cannot listen on an address of the service. Called again only if the error changes.
+        std::function<void(const std::string& service, const Error& why)> on_refused;
         std::function<Fd()> join_late_binding{};  // a socket for one worker, or none
     };
 
@@ -65,9 +65,10 @@ public:
     Proxy(const Proxy&) = delete;
     Proxy& operator=(const Proxy&) = delete;
 
-    // All services. Sends the differences. Processes start with the first service. True: listeners() has changed.
+    // Takes the complete list of services and sends the changes to the workers. The first service starts the workers.
+    // Returns whether listeners() has changed.
     bool configure(std::vector<Service> services);
-    // Gives each worker a new socket for late binding. Call it when the kernel module has come.
+    // Gives each worker a new socket for late binding. Call it when the kernel module has been loaded.
     void join_late_binding() const;
     // The error of an address that cannot be listened on, or empty. configure() tries again.
     [[nodiscard]] std::string refusal() const { return refused_.empty() ? "" : refused_.begin()->second; }
@@ -77,7 +78,7 @@ public:
     [[nodiscard]] std::string trouble() const;
     [[nodiscard]] Ledger::Total total(const std::string& service, std::uint64_t part) const;
     [[nodiscard]] const std::map<Endpoint, Fd>& listeners() const { return listeners_; }
-    // Before the first configure(): a listening socket of the former lvsd, with the clients that wait there.
+    // Takes over a listening socket and its accept queue from the previous lvsd. Call it before the first configure().
     void adopt(Fd listener);
     void hand_over();  // the processes take no more clients, and end when their connections have ended
     void stop();
@@ -85,8 +86,8 @@ public:
 private:
     struct Known {
         std::uint32_t id = 0;
-        std::vector<Endpoint> addresses;  // those that are listened on
-        wire::Bytes order;                // as sent last
+        std::vector<Endpoint> addresses;  // the addresses that have a listening socket
+        wire::Bytes order;                // the last wire::Put that was sent to the workers
     };
     void start();
     void listen(const Service& service, std::vector<Endpoint>& out);
@@ -106,11 +107,11 @@ private:
     std::vector<std::unique_ptr<Supervisor>> workers_;
     std::map<std::string, Known> services_;
     std::map<Endpoint, Fd> listeners_;
-    std::map<Endpoint, std::string> refused_;  // and why
+    std::map<Endpoint, std::string> refused_;  // addresses that lvsd cannot listen on, each with its error
     std::uint32_t next_id_ = 1;
     std::map<std::uint32_t, Ledger> ledgers_;                          // by id
     Fd limits_;                                                        // the memory that the workers share
-    std::map<std::pair<std::string, Endpoint>, std::uint16_t> slots_;  // in it, by service and server
+    std::map<std::pair<std::string, Endpoint>, std::uint16_t> slots_;  // slots in limits_, by service and server
     std::set<std::string> folders_, log_paths_;
     std::map<std::string, LogFile> logs_;
     std::set<unsigned> reading_;  // workers that wait for files

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The PROXY protocol, versions 1 and 2: a few bytes before everything else tell a server who the client is.
+// The PROXY protocol, versions 1 and 2: a header at the start of a connection tells the server the client's address.
 #pragma once
 
 #include <string>
@@ -12,7 +12,7 @@ namespace lvs::proxy {
 
 using model::ProxyProtocol;
 
-// `to`: the address that the client has connected to. With `off`: nothing.
+// `to`: the address that the client has connected to. Returns an empty string for `off`.
 [[nodiscard]] std::string proxy_header(ProxyProtocol version, const Endpoint& from, const Endpoint& to);
 
 inline constexpr std::size_t kMaxProxyHeader = 4096;
@@ -21,7 +21,7 @@ struct ProxyHeader {
     enum class State : std::uint8_t { more, done, refused };
     State state = State::refused;
     std::size_t size = 0;
-    std::optional<std::pair<Endpoint, Endpoint>> ends{};  // from and to; absent: the balancer speaks for itself
+    std::optional<std::pair<Endpoint, Endpoint>> ends{};  // source and destination; absent: LOCAL or UNKNOWN
 };
 // Reads either version from the first bytes of a connection. Extensions (TLVs) are skipped.
 [[nodiscard]] ProxyHeader read_proxy_header(std::string_view bytes);

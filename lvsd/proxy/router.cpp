@@ -66,7 +66,8 @@ Pool::Pool(std::vector<Member> members) : members_(std::move(members)) {
     credit_.assign(members_.size(), 0);
 }
 
-// Each choice gives every server its weight as credit; the one with the most credit is chosen and pays for all.
+// Smooth weighted round robin. Each server gains its weight as credit. The server with the most credit is chosen and
+// loses the sum of the weights.
 const Member* Pool::choose(const std::vector<Endpoint>& avoided) {
     std::optional<std::size_t> best;
     std::int64_t total = 0;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Where a request goes: the most specific route that matches it, whatever the order of the routes.
+// A Router finds the most specific route that matches a request. The order of the routes does not matter.
 //
-//   host   a name counts before "*.example.org", that before "*.org", that before a route without a host
-//   path   "/login" is this path alone; "/api/" is every path that begins so. The whole path counts first, then the
-//          longest beginning, then a route without a path
+//   host   an exact name wins, then "*.example.org", then "*.org", then a route without a host
+//   path   "/login" matches only this path; "/api/" matches every path with this prefix. An exact path wins, then the
+//          longest prefix, then a route without a path
 //
-// If no route of a name has the path, the next less specific host decides. Paths are compared as the client wrote them.
+// If no route of a host matches the path, the next less specific host is tried. Paths are not normalised or decoded.
 // In a service that passes TLS through, only the name counts.
 //
 // A Pool chooses one of the servers of a route. In any series of choices, each server gets its share by weight.
@@ -26,7 +26,7 @@
 namespace lvs::proxy {
 
 struct Match {
-    std::string host;  // as plain_pattern() has it; empty: any
+    std::string host;  // normalised by plain_pattern(); empty: any
     std::string path;  // empty: any
     friend bool operator==(const Match&, const Match&) = default;
 };
@@ -35,7 +35,7 @@ class Router {
 public:
     Router() = default;
     explicit Router(const std::vector<Match>& routes);
-    // The number of the route; nothing: none matches. `host`: as plain_host() has it.
+    // Returns the index of the route, or nullopt if none matches. `host` must be normalised by plain_host().
     [[nodiscard]] std::optional<std::uint32_t> find(std::string_view host, std::string_view path) const;
 
 private:
@@ -46,7 +46,7 @@ private:
         std::string path;
         std::uint32_t route;
     };
-    using Entries = std::vector<Entry>;  // of one host, the most specific first
+    using Entries = std::vector<Entry>;  // the routes of one host, the most specific first
     [[nodiscard]] std::optional<std::uint32_t> find_path(std::string_view pattern, std::string_view path) const;
     std::unordered_map<std::string, Entries, Hash, std::equal_to<>> hosts_;
 };
@@ -55,11 +55,11 @@ struct Member {
     Endpoint address;
     std::uint32_t weight = 1;  // 0: no new requests
     std::uint32_t limit = 0;   // requests at a time; 0: any number
-    std::uint16_t slot = 0;    // with a limit: its number in Limits
+    std::uint16_t slot = 0;    // the server's column in Limits, if it has a limit
     friend bool operator==(const Member&, const Member&) = default;
 };
 
-// Numbers that name a route or a server on every director: in counters and in sticky cookies.
+// A hash that identifies a route or a server in counters and sticky cookies. It is the same on every director.
 [[nodiscard]] std::uint64_t part_of(const Match& route);
 [[nodiscard]] std::uint64_t part_of(const Endpoint& server);
 
@@ -67,12 +67,12 @@ class Pool {
 public:
     Pool() = default;
     explicit Pool(std::vector<Member> members);
-    // `avoided`: servers that failed for this request. Null: nobody is left.
+    // `avoided`: servers that failed for this request. Returns null if no server is left.
     [[nodiscard]] const Member* choose(const std::vector<Endpoint>& avoided = {});
     [[nodiscard]] const Member* find(std::uint64_t part) const;  // null: no such server takes requests
 
 private:
-    std::vector<Member> members_;  // with a weight
+    std::vector<Member> members_;  // only servers with a weight above 0
     std::vector<std::int64_t> credit_;
 };
 

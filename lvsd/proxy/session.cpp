@@ -15,8 +15,8 @@ namespace {
 
 using std::chrono::seconds;
 
-constexpr Duration kLinger = seconds(2);  // for the client to read an answer that came before its request ended
-constexpr std::size_t kSmall = 512;       // a buffer that an idle connection may keep
+constexpr Duration kLinger = seconds(2);  // lets a client that is still sending read an early response
+constexpr std::size_t kSmall = 512;       // the largest buffer that an idle connection keeps
 
 std::string_view reason_of(int status) {
     switch (status) {
@@ -112,7 +112,7 @@ bool Session::wants_client() const {
 }
 
 void Session::end() {
-    if (phase_ != Phase::tunnel) {  // what the client sent last still goes to the server
+    if (phase_ != Phase::tunnel) {  // a tunnel still delivers the client's last bytes to the server
         to_server.clear();
         server_ = Use::spent;
     }
@@ -170,7 +170,7 @@ void Session::read_heads(Time now, const Site& site) {
     if (in_.empty() && in_.capacity() > kSmall) in_.shrink_to_fit();
 }
 
-// How many bytes it used.
+// Returns the number of bytes consumed.
 std::size_t Session::begin(Time now, std::string_view bytes, const Site& site) {
     if (bytes.empty()) return 0;
     if (!access_) access_.emplace().since = now;
@@ -300,7 +300,7 @@ void Session::on_client_end(Time now) {
 
 void Session::on_client_took(Time now, std::size_t size) {
     to_client.on_sent(size);
-    if (size != 0 && !to_client.is_empty()) due_ = std::max(due_, now + silence_);  // slow, but it reads
+    if (size != 0 && !to_client.is_empty()) due_ = std::max(due_, now + silence_);  // the client is slow but alive
 }
 
 // ---- the server ---------------------------------------------------------------------------------------------
@@ -308,7 +308,7 @@ void Session::on_client_took(Time now, std::size_t size) {
 void Session::on_server_chosen(std::uint64_t part) {
     chosen_ = part;
     phase_ = phase_after_choice_;
-    if (phase_ == Phase::tunnel) to_server.bytes.append(std::exchange(in_, {}));  // it came while the driver connected
+    if (phase_ == Phase::tunnel) to_server.bytes.append(std::exchange(in_, {}));  // received while connecting
 }
 
 bool Session::can_repeat() const {
@@ -345,7 +345,7 @@ void Session::on_server(Time now, std::string_view bytes) {
     if (reads_answer_ && response_body_.is_done()) end_exchange(size == bytes.size());
 }
 
-// Takes one head from the front. False: nothing more can be done with these bytes.
+// Consumes one response head from `bytes`. False: the head is incomplete or invalid.
 bool Session::take_response_head(std::string_view& bytes) {
     static thread_local http::Response response;
     const auto before = server_in_.size();
@@ -387,7 +387,7 @@ void Session::write_response(const http::Response& response) {
     auto& out = to_client.bytes;
     add(out, {"HTTP/1.1 ", fmt::format_int(response.status).c_str(), " ", response.reason, "\r\n"});
     for (const auto& field : response.fields()) {
-        const bool is_length = http::is_same(field.name, "content-length");  // also of an answer without its body
+        const bool is_length = http::is_same(field.name, "content-length");  // kept even in a response to HEAD
         if ((!is_length && http::is_of_connection(response, field.name)) || current().response.drops(field.name))
             continue;
         add(out, {field.name, ": ", field.value, "\r\n"});
@@ -465,14 +465,14 @@ void Session::answer(int status, std::string_view extra) {
     answer(status, extra, "text/plain", fmt::format("{} {}\n", status, reason_of(status)));
 }
 
-// An answer that is not the end of the connection leaves the phase `head`.
+// If the connection stays open after this response, the session returns to the phase `head`.
 void Session::answer(int status, std::string_view extra, std::string_view type, std::string_view text) {
     if (access_) {
         access_->status = status;
         access_->bytes = is_head_ ? 0 : text.size();
     }
     lingers_ = !request_body_.is_done() || phase_ == Phase::head;
-    // The last condition stops a client that sends many requests ahead and reads no answer.
+    // The last condition stops a client that pipelines many requests and reads no response.
     keeps_open_ = keeps_open_ && request_body_.is_done() && !client_ended_ && wants_server();
     fmt::format_to(
         std::back_inserter(to_client.bytes), "HTTP/1.1 {} {}\r\nContent-Type: {}\r\nContent-Length: {}\r\n{}{}\r\n{}",

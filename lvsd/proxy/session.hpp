@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// One connection of a client, as a machine without socket or clock. It gets bytes of the client and of the server, and
-// says what to write to whom, and when it needs a server.
+// The state machine of one client connection. It uses no socket and no clock. It takes bytes from the client and from
+// the server, fills the output buffers for both, and says when it needs a server.
 //
-//   HTTP  reads a head, finds its route, asks for a server, writes the head anew, passes both bodies on, and begins again.
+//   HTTP  reads the request head, finds its route, asks for a server, rewrites the head, and forwards the request and
+//         the response. Then it reads the next request.
 //         A connection that was upgraded (WebSocket) passes every byte on until one side ends.
-//   TLS   reads the name in the first message, finds its route, and passes every byte on unchanged.
+//   TLS   reads the server name (SNI) in the ClientHello, finds its route, and passes every byte on unchanged.
 //
 // The driver (worker.cpp) chooses the server, connects, and calls begin_next() when it has taken the server back. A
 // request without a body stays in `to_server` until the first byte of the answer, so it can be sent again to another
@@ -26,7 +27,7 @@
 
 namespace lvs::proxy {
 
-// Bytes to be written. Written bytes stay while `keeps` is set.
+// An output buffer. While `keeps` is set, it retains the sent bytes, so that they can be sent again.
 class Output {
 public:
     std::string bytes;
@@ -53,17 +54,17 @@ private:
 
 class Session {
 public:
-    // The site of the latest call must stay alive. It may change only between requests.
+    // The session keeps a pointer to the Site that was passed last. Pass another Site only between requests.
     Session(const Site& site, const IpAddress& client, bool is_encrypted, Time now);
 
     // ---- what happened
     void on_client(Time now, std::string_view bytes, const Site& site);
     void on_client_end(Time now);
-    void on_client_took(Time now, std::size_t size);  // of `to_client`
+    void on_client_took(Time now, std::size_t size);  // the driver has sent `size` bytes of `to_client`
     void on_server(Time now, std::string_view bytes);
-    void on_server_end(Time now);   // it will send nothing more
-    void on_server_lost(Time now);  // nor receive
-    void on_no_server(Time now);    // for this request: none is left, or all failed
+    void on_server_end(Time now);   // the server will send nothing more
+    void on_server_lost(Time now);  // the server can neither send nor receive
+    void on_no_server(Time now);    // no server is available for this request, or all have failed
     void on_time(Time now);         // at or after due()
     // The driver has taken the server back: look for the next request in what the client has sent already.
     void begin_next(Time now, const Site& site);
@@ -75,19 +76,21 @@ public:
     [[nodiscard]] bool needs_server() const { return phase_ == Phase::asking; }
     [[nodiscard]] std::uint64_t sticky() const { return sticky_; }  // part_of() the server in the cookie, or 0
     void on_server_chosen(std::uint64_t part = 0);
-    [[nodiscard]] const std::string& file() const {
-        return file_;
-    }                                       // not empty: it needs this file instead of a server
+    // If not empty, the request is answered from this file and not by a server.
+    [[nodiscard]] const std::string& file() const { return file_; }
     void on_file(const std::string* text);  // null: there is no such file
     [[nodiscard]] std::uint32_t route() const { return route_; }
-    [[nodiscard]] bool can_repeat() const;  // with another server
-    void repeat();                          // asks for one
+    [[nodiscard]] bool can_repeat() const;  // the request can be retried on another server
+    void repeat();                          // rewinds the request and asks for another server
     enum class Use : std::uint8_t { busy, free, spent };
-    [[nodiscard]] Use server() const { return server_; }             // free: can serve another request; spent: close it
-    [[nodiscard]] bool ends_client() const { return ends_client_; }  // when `to_client` is written: no more will come
+    // The state of the server connection. free: it can serve another request. spent: the driver must close it.
+    [[nodiscard]] Use server() const { return server_; }
+    // The driver must shut down writing to the client, or to the server, when it has sent that output buffer.
+    [[nodiscard]] bool ends_client() const { return ends_client_; }
     [[nodiscard]] bool ends_server() const { return ends_server_; }
-    [[nodiscard]] bool is_over() const;                      // close both
-    [[nodiscard]] bool lingers() const { return lingers_; }  // the client first after it has closed, or soon
+    [[nodiscard]] bool is_over() const;  // the driver must close both connections
+    // Lingering close: the driver keeps the client connection open until the client closes it, or until due().
+    [[nodiscard]] bool lingers() const { return lingers_; }
     [[nodiscard]] bool wants_client() const;
     [[nodiscard]] bool wants_server() const { return to_client.rest().size() < kMaxWaiting; }
     [[nodiscard]] Time due() const { return due_; }
@@ -121,29 +124,29 @@ private:
     Mode mode_;
     Use server_ = Use::busy;
     bool is_encrypted_;
-    bool keeps_open_ = true;  // the client's connection, after this answer
+    bool keeps_open_ = true;  // the client connection stays open after this response
     bool is_last_ = false;
     bool is_head_ = false;  // the method HEAD
     bool is_old_ = false;   // HTTP/1.0
     bool upgrades_ = false;
     bool repeats_ = false;       // the method allows to send the request again
-    bool server_stays_ = true;   // open, after this answer
-    bool has_answer_ = false;    // bytes of the server came
-    bool reads_answer_ = false;  // its head is read
+    bool server_stays_ = true;   // the server connection stays open after this response
+    bool has_answer_ = false;    // the server has sent bytes for this request
+    bool reads_answer_ = false;  // the head of the final response has been parsed
     bool client_ended_ = false;
     bool ends_client_ = false;
     bool ends_server_ = false;
-    bool lingers_ = false;  // the client may still send what nobody wants
+    bool lingers_ = false;  // the client may still send bytes; they are discarded
     std::uint32_t route_ = 0;
     std::string client_;
     http::Body request_body_, response_body_;
-    std::string in_;         // of the client, not yet read
+    std::string in_;         // bytes from the client that are not parsed yet
     std::string server_in_;  // an incomplete head of the server
     std::string file_;
     std::uint64_t sticky_ = 0, chosen_ = 0;
     std::optional<Access> access_;
     const Site* site_;
-    Duration silence_ = model::RouteSettings{}.timeout;  // of the latest route
+    Duration silence_ = model::RouteSettings{}.timeout;  // the inactivity timeout of the latest route
     Time due_;
 };
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// One virtual service as its connections see it. A change makes a new Site; a request that is under way keeps the one it
-// began with.
+// The routes and settings of one virtual service in a worker. A change creates a new Site; a running request keeps the
+// Site that it began with.
 #pragma once
 
 #include <vector>

@@ -14,7 +14,7 @@ struct Upstream::Callbacks {
     static int on_field(nghttp2_session* /*session*/, const nghttp2_frame* frame, const std::uint8_t* name_bytes,
                         std::size_t name_size, const std::uint8_t* value_bytes, std::size_t value_size,
                         std::uint8_t /*flags*/, void* self) {
-        constexpr std::size_t kMaxUnpacked = 1U << 20U;  // of one read: HPACK can make much of little
+        constexpr std::size_t kMaxUnpacked = 1U << 20U;  // per read; HPACK can expand a few bytes greatly
         auto& call = of(self).call_;
         const auto name = as_text(name_bytes, name_size), value = as_text(value_bytes, value_size);
         if (frame->hd.type != NGHTTP2_HEADERS || call.fields.size() > http::kMaxHead ||
@@ -114,7 +114,7 @@ std::string Upstream::on_server(std::string_view bytes) {
     return std::exchange(answer_, {});
 }
 
-// Only chunks can carry trailers, and gRPC needs them more than a length.
+// A gRPC response is chunked even if it has a length, because gRPC needs trailers and only chunks can carry them.
 void Upstream::end_head(bool has_body) {
     call_.has_head = !call_.status.starts_with('1');
     const bool needs_end = call_.has_head && !call_.is_head && call_.status != "204" && call_.status != "304";

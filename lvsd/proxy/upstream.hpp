@@ -34,9 +34,9 @@ public:
 private:
     struct Call {
         std::int32_t id = 0;  // 0: no request yet
-        http::Body body;      // of the request
+        http::Body body;      // the request body
         Output content;
-        std::string status, length, fields;  // of the block of headers that is being read
+        std::string status, length, fields;  // from the current header block
         bool is_old = false, is_head = false, is_grpc = false;
         bool has_head = false, is_chunked = false, is_answered = false, is_closed = false;
     };

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The language between lvsd and its proxy: datagrams on a SOCK_SEQPACKET pair.
+// The protocol between lvsd and lvsd-proxy: datagrams on a SOCK_SEQPACKET pair.
 //
-//   lvsd -> proxy   Orders in pieces: Put (a virtual service: its routes, servers and weights) and Drop (it). The pieces
-//                   of the first Put of a service bring its listening sockets.
-//                   Share, Logs, Sockets, Files and Questions bring things that a process without privileges cannot make.
-//   proxy -> lvsd   Hello (first message), Alive (once a second, with its counts), WantSockets and WantFiles. No byte of
-//                   a client is in any of them.
+//   lvsd -> proxy   Orders, split into pieces. Put sets a virtual service with its routes, servers and weights; Drop
+//                   removes it. The pieces of the first Put of a service carry its listening sockets.
+//                   Share, Logs, Sockets, Files and Questions carry resources that the unprivileged worker cannot open.
+//   proxy -> lvsd   Hello (first message), Alive (once a second, with its counts), WantSockets and WantFiles. These
+//                   messages contain no data from a client.
 //
 // A later Put replaces routes, servers and weights. Connections and requests that are under way are not touched.
 #pragma once
@@ -37,24 +37,24 @@ struct Put {
     std::string name;
     Mode mode = Mode::http;
     model::ProxySettings settings;
-    std::vector<std::string> certificates;  // texts of files; not empty: TLS ends here
+    std::vector<std::string> certificates;  // PEM texts; if there are any, the proxy terminates TLS
     std::vector<Route> routes;
-    std::vector<Endpoint> late{};  // its addresses, if the worker binds its connections late
+    std::vector<Endpoint> late{};  // the addresses of the service, if it uses late binding
     friend bool operator==(const Put&, const Put&) = default;
 };
 struct Drop {
     std::uint32_t service = 0;
     friend bool operator==(const Drop&, const Drop&) = default;
 };
-struct Share {  // the first order; it comes with the memory of Limits
+struct Share {  // the first order; carries the shared memory of Limits
     std::uint32_t worker = 0, workers = 0;
     friend bool operator==(const Share&, const Share&) = default;
 };
-struct Logs {  // all files of access logs; it comes with a descriptor for each
+struct Logs {  // all access log files; carries a descriptor for each
     std::vector<std::string> paths;
     friend bool operator==(const Logs&, const Logs&) = default;
 };
-struct Sockets {  // it comes with TCP sockets that may bind to any address
+struct Sockets {  // carries TCP sockets that may bind to any address
     bool is_v6 = false;
     friend bool operator==(const Sockets&, const Sockets&) = default;
 };
@@ -62,7 +62,7 @@ struct Files {                                               // all files of rou
     std::vector<std::pair<std::string, std::string>> texts;  // path and text
     friend bool operator==(const Files&, const Files&) = default;
 };
-struct Questions {  // it comes with the netlink socket of late binding
+struct Questions {  // carries the netlink socket of late binding
     friend bool operator==(const Questions&, const Questions&) = default;
 };
 using Order = std::variant<Put, Drop, Share, Logs, Sockets, Files, Questions>;
@@ -78,7 +78,7 @@ struct Counted {  // since the last report of this part
     friend bool operator==(const Counted&, const Counted&) = default;
 };
 inline constexpr std::size_t kMaxCounted = 256;
-struct Alive {  // several follow each other if one has no room for all counts
+struct Alive {  // the worker sends several if the counts do not fit into one
     std::vector<Counted> counted;
     friend bool operator==(const Alive&, const Alive&) = default;
 };
@@ -86,7 +86,7 @@ struct WantSockets {  // lvsd answers with Sockets
     bool is_v6 = false;
     friend bool operator==(const WantSockets&, const WantSockets&) = default;
 };
-struct WantFiles {  // lvsd reads them anew, and answers with Files
+struct WantFiles {  // lvsd reads the folders again and answers with Files
     friend bool operator==(const WantFiles&, const WantFiles&) = default;
 };
 using Report = std::variant<Hello, Alive, WantSockets, WantFiles>;
@@ -98,7 +98,7 @@ using Report = std::variant<Hello, Alive, WantSockets, WantFiles>;
 
 // The datagrams of an encoded order, each at most kPiece + 1 bytes.
 [[nodiscard]] std::vector<Bytes> pieces(std::span<const std::uint8_t> order);
-// Goes before the others, with sockets for which a datagram has no room.
+// A piece without data. It precedes an order and carries descriptors that do not fit into the order's first piece.
 [[nodiscard]] inline Bytes empty_piece() {
     return {0};
 }

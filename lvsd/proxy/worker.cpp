@@ -19,11 +19,11 @@ using std::chrono::seconds;
 constexpr Duration kIdleServer = seconds(4);  // common servers close after 5 s
 constexpr std::size_t kMaxTlsWrite = std::size_t{1} << 20U;
 constexpr int kAcceptsPerTurn = 64;
-constexpr int kRoundsPerTurn = 16;  // of one client, each with at most a buffer of bytes; then it is the others' turn
+constexpr int kRoundsPerTurn = 16;  // per client, for fairness; a round moves at most one buffer
 constexpr std::size_t kMaxStreamsOfAll = 10000;
 
-// The result of SSL_read() and SSL_write() as that of a system call. SSL_get_error() needs an empty queue of
-// errors, so every call of OpenSSL that can fail clears it afterwards.
+// Converts the result of SSL_read() or SSL_write() to that of a system call. SSL_get_error() needs an empty error
+// queue, so the worker clears the queue after every OpenSSL call that can fail.
 ssize_t tls_result(const SSL* connection, int result) {
     const int error = SSL_get_error(connection, result);
     ERR_clear_error();
@@ -48,7 +48,7 @@ Worker::~Worker() = default;
 // ---- the loop -----------------------------------------------------------------------------------------------
 
 Result<void> Worker::open(std::uint32_t max_files) {
-    // Most clients of a crowd are idle and need no server, so clients may have two thirds of the descriptors.
+    // Most clients are idle and need no server connection, so clients may use two thirds of the descriptors.
     max_clients_ = max_files > 400 ? (max_files - 300) / 3 * 2 : 50;
     epoll_ = Fd(epoll_create1(EPOLL_CLOEXEC));
     if (!epoll_) return fail_errno(errno, "proxy: epoll_create1");
@@ -93,7 +93,7 @@ void Worker::poll() {
         if ((event.events & (EPOLLOUT | EPOLLHUP | EPOLLERR)) != 0) source.can_write = true;
         if ((event.events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) source.has_ended = true;
         if (source.kind == Source::Kind::client && static_cast<Client&>(source).tls)
-            source.can_read = source.can_write = true;  // a handshake reads in order to write, and the other way round
+            source.can_read = source.can_write = true;  // in TLS, a read may need a write and vice versa
         if (source.kind == Source::Kind::listener) {
             accept(static_cast<Listener&>(source));
         } else if (source.kind == Source::Kind::client) {
@@ -120,7 +120,7 @@ void Worker::poll() {
 void Worker::on_second(Time now) {
     next_second_ = now + seconds(1);
     for (auto& stock : stocks_)
-        stock.is_ordered = false;  // if lvsd could make none, ask again
+        stock.is_ordered = false;  // ask again if lvsd could not create sockets
     for (auto* listener : std::exchange(paused_, {}))
         if (const auto watched = watch(*listener, kAccept); !watched) error_ = watched.error();
     for (std::size_t i = 0; i < sources_.size(); ++i) {
@@ -187,7 +187,7 @@ void Worker::accept(Listener& listener) {
     }
 }
 
-// Clients wait in the socket's queue until there is room.
+// New clients wait in the accept queue. on_second() resumes the listener.
 void Worker::pause(Listener& listener) {
     static_cast<void>(epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, listener.fd.get(), nullptr));
     paused_.push_back(&listener);
@@ -213,7 +213,7 @@ void Worker::work_later(Client& client) {
     if (std::ranges::count(unfinished_, &client) == 0) unfinished_.push_back(&client);
 }
 
-// Moves bytes until nothing more can be done now, or others must have their turn.
+// Moves bytes until no progress is possible, or for at most kRoundsPerTurn rounds.
 void Worker::work(Client& client) {
     int rounds = 0;
     for (bool again = true; again;) {
@@ -309,11 +309,11 @@ ssize_t Worker::send(Client& client, std::string_view bytes) {
     const int size = SSL_write(client.tls.get(), bytes.data(), static_cast<int>(std::min(bytes.size(), kMaxTlsWrite)));
     if (size > 0) return size;
     if (const auto result = tls_result(client.tls.get(), size); result != 0) return result;
-    errno = ECONNRESET;  // OpenSSL calls it an orderly end if the client had said goodbye before
+    errno = ECONNRESET;  // OpenSSL reports a clean shutdown if the client had sent close_notify
     return -1;
 }
 
-// Tells the client that no more comes.
+// Half-closes the connection to the client.
 void Worker::shut(Client& client) {
     if (std::exchange(client.is_shut, true)) return;
     if (client.tls) static_cast<void>(SSL_shutdown(client.tls.get()));
@@ -321,7 +321,7 @@ void Worker::shut(Client& client) {
     ::shutdown(client.fd.get(), SHUT_WR);
 }
 
-// Takes only the header from the socket, because OpenSSL reads the rest itself.
+// Consumes only the PROXY protocol header, because OpenSSL reads the rest from the socket itself.
 bool Worker::read_header(Client& client) {
     const auto size = ::recv(client.fd.get(), buffer_.data(), kMaxProxyHeader, MSG_PEEK);
     const auto header = read_proxy_header({buffer_.data(), static_cast<std::size_t>(std::max<ssize_t>(size, 0))});

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The process that serves the clients of layer 7: sockets and epoll around Session, which decides. It never blocks.
+// The layer 7 worker process. It drives each Session with sockets and epoll, and never blocks. The Session decides.
 //
 //   Client     a connection of a client
 //   Exchange   a Session and its server: one for each connection, or with HTTP/2 one for each stream
@@ -10,12 +10,12 @@
 // small request costs two reads, two writes and two waits.
 //
 // A request waits in one queue if its servers are at their limit, or if it needs a socket or a file from lvsd. While any waits,
-// the worker looks at them every millisecond, because other workers do not tell when they free a place.
+// the worker retries the queue every millisecond, because other workers do not signal when a server has capacity again.
 //
-// A Put of lvsd replaces the Site of a service. Requests under way keep the old one.
+// A Put from lvsd replaces the Site of a service. Running requests keep the old Site.
 //
-// When lvsd has ended, the process takes no more clients and tells those it has to connect again after their next answer.
-// It ends with the last one, or after kLastCall.
+// When lvsd has ended, the process accepts no more clients and closes each connection after its next response. The
+// process exits when the last connection has ended, or after kLastCall.
 #pragma once
 
 #include <array>
@@ -41,9 +41,9 @@ public:
     ~Worker();
     Worker(const Worker&) = delete;
     Worker& operator=(const Worker&) = delete;
-    // Before the sandbox closes. `max_files`: how many descriptors this process may have.
+    // Call it before close_sandbox(). `max_files`: how many descriptors this process may have.
     [[nodiscard]] Result<void> open(std::uint32_t max_files);
-    // Until lvsd and the last client are gone, which is no error.
+    // Runs until lvsd and the last client are gone, and then returns success.
     [[nodiscard]] Result<void> run();
 
 private:
@@ -56,9 +56,9 @@ private:
     using Idle = std::vector<Server*>;
     struct Log {
         Fd file;
-        std::string lines{};  // of this turn
+        std::string lines{};  // written at the end of this turn
     };
-    struct Stock {  // of sockets for `transparent`
+    struct Stock {  // spare sockets for `transparent`
         std::vector<Fd> sockets;
         bool is_ordered = false;
     };
@@ -69,7 +69,7 @@ private:
     void on_second(Time now);
     template <class T>
     T& keep(std::unique_ptr<T> source);
-    void release(Source& source);  // its memory, at the end of this turn
+    void release(Source& source);  // closes the descriptor now, and frees the memory at the end of this turn
 
     void on_link();
     void begin_last_call();
@@ -127,27 +127,27 @@ private:
     Time next_second_{};
     std::size_t max_clients_ = 0;
     std::size_t clients_ = 0;
-    std::size_t streams_ = 0;  // of all clients with HTTP/2
+    std::size_t streams_ = 0;  // HTTP/2 streams of all clients
     bool is_over_ = false;
-    std::optional<Time> end_;  // lvsd is gone
+    std::optional<Time> end_;  // the exit deadline; set when lvsd is gone
     std::optional<Error> error_;
     wire::Joiner joiner_;
-    std::vector<Fd> sockets_;                                     // that came with its pieces
+    std::vector<Fd> sockets_;                                     // descriptors received with the current order
     std::map<std::uint32_t, std::shared_ptr<Service>> services_;  // owners: this map and the connections
     std::vector<std::unique_ptr<Source>> sources_;                // by descriptor
     std::vector<std::unique_ptr<Source>> released_;
     std::vector<Listener*> paused_;                 // until the next second
-    std::vector<Client*> unfinished_;               // they go on in the next turn
+    std::vector<Client*> unfinished_;               // clients to continue in the next turn
     std::unordered_map<std::uint64_t, Idle> idle_;  // by part_of() the server
     std::vector<Exchange*> queue_;                  // the oldest first
     std::vector<wire::Counted> unreported_;
-    Source* questions_ = nullptr;  // of late binding
+    Source* questions_ = nullptr;  // the netlink socket of late binding
     std::map<Endpoint, Service*> late_;
     Binder binder_;
     Limits limits_;
     std::array<Stock, 2> stocks_;  // IPv4 and IPv6
     std::map<std::string, std::string> files_;
-    Time files_time_{}, files_ordered_{};  // when `files_` and the next ones were asked for
+    Time files_time_{}, files_ordered_{};  // the request times of `files_` and of the next Files
     std::map<std::string, Log> logs_;      // by path
     std::string log_;                      // for standard error
     std::array<char, 65536> buffer_;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The orders that a Worker gets from lvsd, the questions of the kernel, and its reports and logs.
+// A Worker's orders from lvsd, late binding questions from the kernel, reports to lvsd, and access logs.
 #include <openssl/err.h>
 #include <sys/mman.h>
 
@@ -47,7 +47,7 @@ void Worker::obey(wire::Put& order) {
     auto& service = services_[order.service];
     if (!service) service = std::make_shared<Service>();
     service->name = std::move(order.name);
-    if (order.certificates != service->texts) {  // new ones forget the sessions that clients could resume
+    if (order.certificates != service->texts) {  // new Certificates invalidate the resumable TLS sessions
         service->texts = std::move(order.certificates);
         service->certificates = service->texts.empty() ? nullptr : std::make_shared<const Certificates>(service->texts);
         ERR_clear_error();
@@ -147,7 +147,7 @@ void Worker::count(Server& server) {
         server.exchange->owner.service->counts[server.part].flow.add(std::exchange(server.flow, {}));
 }
 
-// Counts that find no room stay for the next report. They come first then.
+// If the link is full, the remaining counts wait for the next report and are sent before newer counts.
 void Worker::report() {
     if (unreported_.empty())
         for (const auto& [id, service] : services_)
@@ -183,8 +183,8 @@ void Worker::log(const Service& service, const Site& site, std::string_view clie
     if (lines.size() > buffer_.size()) write_log();
 }
 
-// Standard error is the journal's socket, or a file. It also gets the lines that their own file does not take. A journal that
-// does not keep up loses lines; clients never wait for it.
+// Standard error is the journal's socket, or a file. It also gets the lines that could not be written to their log
+// file. If the journal is too slow, lines are dropped, so that clients never wait for it.
 void Worker::write_log() {
     for (auto& [path, log] : logs_) {
         if (log.lines.empty()) continue;

@@ -11,7 +11,7 @@ constexpr std::size_t kMaxTries = 3;        // servers for one request
 constexpr std::size_t kStreamRead = 16384;  // a client can have a hundred streams, and read none
 constexpr std::size_t kMaxQueue = 2048;
 constexpr std::size_t kLowStock = 32;
-constexpr Duration kFilesPause = std::chrono::milliseconds(100);  // clients cannot make lvsd read more often
+constexpr Duration kFilesPause = std::chrono::milliseconds(100);  // rate limit for asking lvsd to read files
 
 Endpoint local_end_of(int socket) {
     sockaddr_storage address{};
@@ -26,7 +26,7 @@ Endpoint local_end_of(int socket) {
 
 void Worker::connect(Exchange& exchange) {
     if (exchange.queued || serve(exchange)) return;
-    // Requests for files leave room for the others.
+    // Requests for files are queued only while the queue is less than half full.
     if (queue_.size() >= (exchange.session.file().empty() ? kMaxQueue : kMaxQueue / 2))
         return exchange.session.on_no_server(now_);
     exchange.queued = now_;
@@ -197,7 +197,7 @@ bool Worker::write_server(Exchange& exchange) {
         http2->write(server->own);
     }
     const bool is_well = flush(*server, server->own) && (http2 != nullptr || flush(*server, output));
-    // A server that has closed may have answered before.
+    // After a failed write, read first: the server may have sent a response before it closed.
     if ((!is_well && !server->can_read) || (http2 != nullptr && http2->has_ended())) {
         lose_server(exchange);
         return true;
@@ -207,7 +207,8 @@ bool Worker::write_server(Exchange& exchange) {
     return server->flow.in_bytes != written || output.rest().size() != waiting;
 }
 
-// With HTTP/2 a server can send a PING at any time. Otherwise it closes, or misbehaves.
+// Handles input on an idle connection. An HTTP/2 server may send a PING at any time. Input from any other server means
+// that it has closed the connection or violates the protocol.
 void Worker::on_idle(Server& server) {
     if (!std::exchange(server.can_read, false)) return;
     if (!server.http2 || server.has_ended) return close(server);

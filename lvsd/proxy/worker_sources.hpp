@@ -32,7 +32,7 @@ inline void send_at_once(int fd) {
 struct Worker::Service {
     std::string name;
     std::unordered_map<std::uint64_t, Counts> counts;  // by part; not yet reported
-    std::vector<std::string> texts;                    // of `certificates`
+    std::vector<std::string> texts;                    // the PEM texts of `certificates`
     std::shared_ptr<const Certificates> certificates;  // owners: this service and handshakes; null: no TLS ends here
     std::shared_ptr<Site> site;                        // owners: this service and requests under way
     std::vector<Listener*> listeners;
@@ -58,11 +58,11 @@ struct Worker::Listener : Source {
 
 struct Worker::Exchange {
     Client& owner;
-    std::shared_ptr<Site> site;  // of this request
+    std::shared_ptr<Site> site;  // the Site of the current request
     Session session;
     Server* server = nullptr;
-    std::vector<Endpoint> failed{};  // for this request
-    std::optional<Time> queued{};    // since when it is in the queue
+    std::vector<Endpoint> failed{};  // servers that failed for this request
+    std::optional<Time> queued{};    // when the request entered the queue
 };
 
 struct Worker::Client : Source, Exchange {
@@ -73,15 +73,15 @@ struct Worker::Client : Source, Exchange {
           from(peer) {}
     std::shared_ptr<Service> service;
     Endpoint from;
-    std::optional<Endpoint> to;  // as a balancer in front has told it
-    Idle idle;                   // connections that carry this client's address, so that nobody else can use them
-    bool owes_header = false;    // of the PROXY protocol
+    std::optional<Endpoint> to;  // the destination address from the PROXY protocol header
+    Idle idle;                   // idle server connections that only this client may reuse
+    bool owes_header = false;    // the PROXY protocol header has not arrived yet
     bool has_spoken = false;
-    std::unique_ptr<Http2> http2;  // with it, `streams` take the place of the client's own Exchange
+    std::unique_ptr<Http2> http2;  // if set, `streams` replace the client's own Exchange
     std::map<Http2::Id, Exchange> streams;
     std::shared_ptr<const Certificates> certificates;
     TlsConnection tls;
-    bool is_shut = false;  // the client was told that no more comes
+    bool is_shut = false;  // the connection is shut down for writing
 };
 
 struct Worker::Server : Source {
@@ -89,12 +89,12 @@ struct Worker::Server : Source {
         : Source(Kind::server, std::move(socket)), address(to), part(part_of(to)), since(now) {}
     Endpoint address;
     std::uint64_t part;
-    Idle* home = nullptr;               // it waits there while it is idle
-    std::optional<std::uint16_t> slot;  // its request counts in Limits
+    Idle* home = nullptr;               // the list that holds this connection while it is idle
+    std::optional<std::uint16_t> slot;  // the slot in Limits that counts the current request
     std::unique_ptr<Upstream> http2;
-    Output own;                    // the header of the PROXY protocol, and frames
+    Output own;                    // the PROXY protocol header and HTTP/2 frames to send
     Exchange* exchange = nullptr;  // null: idle
-    Time since;                    // connecting or idle
+    Time since;                    // when it began to connect or became idle
     bool is_connected = false;
     bool is_shut = false;
     bool is_reused = false;  // it has answered an earlier request

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A program to be run, and how that went. Values; the running is done by runner.hpp.
+// A program to run, and its result. These are plain values; runner.hpp runs the program.
 #pragma once
 
 #include <string>
@@ -27,7 +27,7 @@ struct CommandEnd {
         signalled,    // number: the signal
         timed_out,    // killed at its deadline
         not_started,  // number: an errno
-        lost,         // the runner was; whether the program went on is not known
+        lost,         // the runner process died; the program's result is not known
     };
     // Bytes kept of each output, from its end.
     static constexpr std::size_t kMaxTail = 1024;
@@ -38,15 +38,14 @@ struct CommandEnd {
     std::string output{};
     std::string errors{};
     [[nodiscard]] bool is_success() const { return how == How::exited && number == 0; }
-    // The runner was lost, or no process, descriptor or memory was left: what the command would have found
-    // out is not known.
+    // The runner was lost, or no process, descriptor or memory was left. So the command has no result.
     [[nodiscard]] bool is_own_fault() const;
     friend bool operator==(const CommandEnd&, const CommandEnd&) = default;
 };
 // "exited with status 1", "was killed after 5 s", "could not be started: No such file or directory".
 [[nodiscard]] std::string to_string(const CommandEnd& end);
 
-// A small file as the runner read it. Text that does not end within kMaxFile bytes is an error (EFBIG).
+// A small file as the runner read it. A file of more than kMaxFile bytes is an error (EFBIG).
 struct WatchedFile {
     static constexpr std::size_t kMaxFile = 4096;
     int error = 0;  // errno; ENOENT: there is no such file

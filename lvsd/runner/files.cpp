@@ -14,9 +14,9 @@ namespace lvs::runner {
 
 namespace {
 
-// The folder is watched, not the file: so a file that is replaced by another one (rename) stays in sight. It
-// is the one the path leads to through all links; that these lead elsewhere is seen by look_again().
-// IN_MODIFY is left out: half of a text is no news.
+// inotify watches the folder, not the file, so it also reports when a rename replaces the file. The folder is found by
+// resolving all symbolic links; look_again() notices when a link changes. IN_MODIFY is left out, so that a write in
+// progress is not reported.
 constexpr std::uint32_t kEvents = IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_CREATE | IN_DELETE | IN_ATTRIB |
                                   IN_DELETE_SELF | IN_MOVE_SELF | IN_ONLYDIR;
 
@@ -62,7 +62,7 @@ void Files::look(std::uint32_t id, Entry& entry) {
     tell(id, entry);
 }
 
-// One watch per folder, whoever asks for it: the kernel gives the same number again.
+// Files in the same folder share one watch: inotify returns the same watch descriptor again.
 void Files::follow(Entry& entry) {
     std::error_code missing;
     auto real = std::filesystem::canonical(entry.path, missing);
@@ -82,7 +82,7 @@ void Files::unwatch(std::uint32_t id) {
     leave(folder_watch);
 }
 
-// Unless another file is in that folder.
+// Removes the watch, unless another watched file is in that folder.
 void Files::leave(int folder_watch) {
     for (const auto& [other, entry] : entries_)
         if (entry.folder_watch == folder_watch) return;
@@ -113,7 +113,8 @@ void Files::on_readable() {
     }
 }
 
-// Not at what the file holds: somebody may be writing it, and its end is an event.
+// Compares only inode numbers, not the content: a process may be writing the file, and inotify reports when it closes
+// it.
 void Files::look_again() {
     for (auto& [id, entry] : entries_)
         if (entry.folder_watch < 0 || entry.number != number_of(entry.path)) look(id, entry);

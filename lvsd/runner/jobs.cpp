@@ -22,10 +22,10 @@ namespace lvs::runner {
 
 namespace {
 
-// A program that does not die of SIGKILL is stuck in the kernel: its end is reported without it.
+// A program that survives SIGKILL for this time is stuck in the kernel. It is reported as timed out anyway.
 constexpr Duration kUnkillable = std::chrono::seconds(1);
 constexpr rlim_t kUsualFiles = 1024;
-constexpr int kMaxReads = 64;  // of 4 KiB at a time, then others have their turn
+constexpr int kMaxReads = 64;  // reads of 4 KiB per turn, so that one program cannot starve the others
 
 struct Pipe {
     Fd read;
@@ -46,7 +46,7 @@ struct ChildFiles {
     int input;
     int output;
     int errors;
-    int trouble;  // takes the errno of what went wrong
+    int trouble;  // the child writes its errno here if it cannot exec
 };
 
 // The first of these names that exists; otherwise null and errno.
@@ -82,7 +82,7 @@ bool prepare(const Command& command, const ChildFiles& files, pid_t runner) {
         static_cast<void>(setrlimit(RLIMIT_NOFILE, &limit));
     }
     umask(022);
-    // The parent's death is asked for after the change of user, which forgets it.
+    // PR_SET_PDEATHSIG comes after the change of user, which resets it.
     return sigprocmask(SIG_SETMASK, &none, nullptr) == 0 && dup2(files.input, 0) == 0 && dup2(files.output, 1) == 1 &&
            dup2(files.errors, 2) == 2 && chdir("/") == 0 && become(command.user) &&
            prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == runner &&
@@ -129,7 +129,7 @@ struct Jobs::Job {
     Time started{};
     Time deadline{};
     bool is_killed = false;    // at its deadline
-    bool is_reported = false;  // only its end is waited for
+    bool is_reported = false;  // the result is sent; the process still has to be reaped
     CommandEnd end{};
 };
 
@@ -188,7 +188,7 @@ void Jobs::kill(std::uint32_t id) {
     for (const auto& [pid, job] : jobs_) {
         if (job->id != id) continue;
         ::kill(-pid, SIGKILL);
-        ::kill(pid, SIGKILL);  // where it has no group of its own yet
+        ::kill(pid, SIGKILL);  // in case it has not called setsid() yet
     }
 }
 
@@ -203,14 +203,14 @@ void Jobs::look(Time now) {
     reap(now);
 }
 
-// Also what programs left behind and this process inherited.
+// Also reaps the orphans that this process inherited from the programs.
 void Jobs::reap(Time now) {
     for (;;) {
         siginfo_t info{};
         if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid == 0) return;
         const auto found = jobs_.find(info.si_pid);
         if (found != jobs_.end()) {
-            // Its number is its group's, and taken for as long as it is not reaped.
+            // The pid is also the id of the process group. It cannot be reused before the process is reaped.
             ::kill(-info.si_pid, SIGKILL);
             auto job = std::move(found->second);
             jobs_.erase(found);

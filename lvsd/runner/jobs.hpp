@@ -27,7 +27,7 @@ public:
 
     void start(std::uint32_t job, const Command& command, Time now);
     void kill(std::uint32_t job);
-    // Something was readable: outputs, or a program's end.
+    // Reads the output of the programs, and reaps the programs that have ended.
     void look(Time now);
     void on_deadlines(Time now);
     [[nodiscard]] std::optional<Time> next_deadline() const;
@@ -56,13 +56,13 @@ public:
     void watch(std::uint32_t id, const std::string& path);
     void unwatch(std::uint32_t id);
     void on_readable();
-    // For what events do not tell: a folder that was missing is there, a link on the path leads elsewhere.
+    // Finds changes that inotify does not report: a missing folder has appeared, or a symbolic link has a new target.
     void look_again();
 
 private:
     struct Entry {
         std::string path{};
-        // Where the path leads, through all links.
+        // The file after resolving all symbolic links.
         int folder_watch = -1;
         std::string name{};
         FileNumber number{};

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // lvsd-runner: the process that runs check scripts, trackers and notify scripts and watches files for lvsd.
-// Started by lvsd, with its link as file descriptor 3; of no use by itself. The end of the link is its end,
-// and that of everything it runs.
+// lvsd starts it with the link as file descriptor 3; it is of no use by itself. When the link closes, it kills its
+// programs and exits.
 //
 //   lvsd-runner --parent PID
 #include <fcntl.h>

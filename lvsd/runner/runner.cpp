@@ -90,7 +90,7 @@ void Runner::cancel(std::string_view key) {
     if (found == lines_.end()) return;
     waiting_ -= found->second.tasks.size();
     lines_.erase(found);
-    // A job that was running stays in running_ until it has ended, so that it counts; nobody is told.
+    // A killed job stays in running_ until it has ended, so it counts towards max_running. Its `done` is not called.
     for (auto& [job, running] : running_) {
         if (running.key != key || !running.done) continue;
         running.done = {};
@@ -119,7 +119,7 @@ void Runner::stop() {
     watches_.clear();
     waiting_ = 0;
     is_started_ = false;
-    self_ = std::make_shared<Runner*>(this);  // what was to be told is forgotten
+    self_ = std::make_shared<Runner*>(this);  // cancels the callbacks that end_later() has posted
 }
 
 Result<void> Runner::on_message(std::span<const std::uint8_t> bytes) {
@@ -130,7 +130,7 @@ Result<void> Runner::on_message(std::span<const std::uint8_t> bytes) {
     } else if (const auto* read = std::get_if<wire::FileRead>(&*message)) {
         const auto found = watches_.find(WatchId{read->watch});
         if (found == watches_.end()) return {};
-        const auto changed = found->second.changed;  // it may unwatch
+        const auto changed = found->second.changed;  // a copy: the callback may call unwatch()
         changed(read->file);
     }
     return {};
@@ -141,7 +141,7 @@ void Runner::on_ended(std::uint32_t job, const CommandEnd& end) {
     if (found == running_.end()) return;
     const auto running = std::move(found->second);
     running_.erase(found);
-    if (running.done) {  // else cancelled, and the line may be another one by now
+    if (running.done) {  // otherwise it was cancelled, and the key may have a new Line
         if (const auto line = lines_.find(running.key); line != lines_.end()) {
             line->second.is_running = false;
             queue_turn(line->first, line->second);

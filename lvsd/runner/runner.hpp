@@ -20,9 +20,9 @@
 //     `lost`. Its replacement runs the waiting commands and watches the files again.
 //   - At most Options::max_waiting commands wait; beyond that a command ends as not_started (ENOBUFS) at once.
 //
-//   watch(path, changed)      `changed` is told what the file holds, first soon, then whenever it was written
+//   watch(path, changed)      `changed` gets the file's content soon, and again whenever the file is written
 //                             and closed, replaced, made or removed; within a second when a link on the path
-//                             leads elsewhere. Local files only: reading one that hangs holds up all scripts
+//                             gets a new target. Local files only: a read that hangs blocks all scripts
 //                             until the runner is replaced.
 //
 // Owner: main. Thread: the loop's. Callbacks may call back into this object but not destroy it.
@@ -53,7 +53,7 @@ public:
     using Changed = std::function<void(const WatchedFile&)>;
     enum class WatchId : std::uint32_t {};
 
-    // on_process may be empty: the runner process runs, or is gone and why.
+    // on_process is called when the runner process is ready, or is lost (with the reason). It may be empty.
     Runner(asio::io_context& io, Options options,
            std::function<void(bool up, const std::string& reason)> on_process = {});
     ~Runner();
@@ -61,7 +61,7 @@ public:
     Runner& operator=(const Runner&) = delete;
 
     void run(std::string_view key, Command command, Done done);
-    // Forgets what waits under this key and kills what runs. Their `done` is not called.
+    // Drops the waiting commands of this key and kills the running one. Their `done` is not called.
     void cancel(std::string_view key);
 
     [[nodiscard]] WatchId watch(std::string path, Changed changed);
@@ -79,7 +79,7 @@ private:
         Command command;
         Done done;
     };
-    struct Line {  // of one key
+    struct Line {  // the queue of one key
         std::deque<Task> tasks;
         bool is_running = false;  // a task of it is in running_
         bool is_queued = false;   // it is in turns_
@@ -113,7 +113,7 @@ private:
     std::uint32_t next_job_ = 1;
     std::uint32_t next_watch_ = 1;
     bool is_started_ = false;
-    bool was_ready_ = false;         // this process
+    bool was_ready_ = false;         // the current runner process has been ready
     std::shared_ptr<Runner*> self_;  // handlers in flight hold it weakly
     Supervisor process_;
 };

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A thread for calls that can wait: for a disk, a network file system or a name service. The loop goes on meanwhile.
+// A thread for calls that can block on a disk, a network file system or a name service. The loop goes on meanwhile.
 //
 //   aside.run([path] { return read_file(path); }, [](Result<std::string> text) { ... });
 //

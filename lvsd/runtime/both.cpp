@@ -6,7 +6,7 @@
 namespace lvs {
 
 void do_both(const std::function<void()>& one, const std::function<void()>& other) {
-    auto beside = std::async(other);  // where no thread is to be had: in get()
+    auto beside = std::async(other);  // if no thread can be started, get() runs it
     one();
     beside.get();
 }

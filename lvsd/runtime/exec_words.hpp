@@ -8,7 +8,7 @@
 
 namespace lvs {
 
-// Good as long as the words are. Not const only because C's interface says so: nothing changes them.
+// The pointers are valid as long as `words` is. They are not const only because the C interface requires it.
 [[nodiscard]] inline std::vector<char*> exec_words(const std::vector<std::string>& words) {
     std::vector<char*> out;
     out.reserve(words.size() + 1);

@@ -45,7 +45,7 @@ inline constexpr std::size_t kMaxFdsPerMessage = 253;  // SCM_MAX_FD
     return sendmsg(link, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-// As recv(2). Descriptors that came along are appended to `fds`, whatever the message turns out to be.
+// As recv(2). Received descriptors are appended to `fds`, even if the message is invalid.
 [[nodiscard]] inline ssize_t receive_message(int link, std::span<std::uint8_t> buffer, std::vector<Fd>& fds) {
     alignas(cmsghdr) std::array<char, CMSG_SPACE(kMaxFdsPerMessage * sizeof(int))> control{};
     iovec part{.iov_base = buffer.data(), .iov_len = buffer.size()};

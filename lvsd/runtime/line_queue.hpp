@@ -21,13 +21,13 @@ public:
     using Line = std::vector<std::string>;  // its fields, "NAME=value"
     static constexpr std::size_t kMost = 4096;
 
-    // `take` may block; `lost` makes the line that tells of so many.
+    // `take` writes a line and may block. `lost` makes the line that reports the number of dropped lines.
     LineQueue(std::function<void(Line)> take, std::function<Line(std::size_t)> lost);
     LineQueue(const LineQueue&) = delete;
     LineQueue& operator=(const LineQueue&) = delete;
 
     void add(Line line);
-    bool flush(Duration patience);  // true: all was taken
+    bool flush(Duration patience);  // true: all lines were written
 
 private:
     ~LineQueue() = default;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvs_runtime: what touches the operating system on behalf of every part: clocks, owned file descriptors, the
-// service manager, log sinks, whole-file reads and writes. No policy and no protocol lives here.
+// lvs_runtime: access to the operating system for every part of lvsd: clocks, owned file descriptors, the service
+// manager, log sinks, whole-file reads and writes. It contains no policy and no protocol.
 //
 //   clock.hpp            monotonic_now(), the only place where lvs::Time comes from
 //   fd.hpp, fd_link.hpp  file descriptors with one owner, and messages that carry them
@@ -13,7 +13,7 @@
 //   use_stderr_log(),
 //   use_journal_log()    log sinks; main picks one before any thread starts.
 //
-// lvsd/runtime/asio.hpp is the one door to Boost.Asio.
+// Only lvsd/runtime/asio.hpp includes Boost.Asio.
 #pragma once
 
 #include <functional>
@@ -26,12 +26,12 @@
 
 namespace lvs {
 
-// Nanoseconds since 1970 UTC, for what people read. Never used for timing.
+// Nanoseconds since 1970 UTC, for display. Never used for timing.
 [[nodiscard]] std::int64_t wall_clock_ns();
-// The wall-clock time at which monotonic time `then` was, seen from now.
+// Converts the monotonic time `then` to wall-clock time, with the current offset between the two clocks.
 [[nodiscard]] std::int64_t wall_clock_ns_of(Time then);
 
-// Both at once, `other` in a thread of its own, which is gone when this returns. They must not touch the same things.
+// Runs both functions in parallel, `other` in its own thread, and waits for both. They must not share mutable data.
 void do_both(const std::function<void()>& one, const std::function<void()>& other);
 
 class ServiceManager {

@@ -99,7 +99,7 @@ constexpr std::array kAllowed{
     // memory, time, entropy
     SCMP_SYS(brk), SCMP_SYS(munmap), SCMP_SYS(mremap), SCMP_SYS(madvise), SCMP_SYS(futex), SCMP_SYS(clock_gettime),
     SCMP_SYS(gettimeofday), SCMP_SYS(time), SCMP_SYS(getrandom), SCMP_SYS(sched_yield), SCMP_SYS(restart_syscall),
-    SCMP_SYS(sysinfo),  // the last one is glibc's qsort asking for memory
+    SCMP_SYS(sysinfo),  // glibc's qsort calls sysinfo for the size of the memory
     // the end, orderly or by abort()
     SCMP_SYS(exit), SCMP_SYS(exit_group), SCMP_SYS(rt_sigreturn), SCMP_SYS(rt_sigprocmask), SCMP_SYS(rt_sigaction),
     SCMP_SYS(sigaltstack), SCMP_SYS(getpid), SCMP_SYS(gettid), SCMP_SYS(tgkill)};

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Limits what an attacker can do who controls a worker: no privileges, no files, no processes. In the order of use:
+// Confines a worker in case an attacker controls it: no privileges, no files, no processes. In the order of use:
 //
 //   raise_file_limit()   needs privileges
 //   drop_privileges()    changes to another user without groups and capabilities, which cannot get new ones; turns core
@@ -17,7 +17,7 @@
 
 namespace lvs {
 
-// As many open files as allowed, at most `wanted`. Returns the limit.
+// Raises the limit on open files as far as allowed, at most to `wanted`. Returns the limit.
 [[nodiscard]] std::uint32_t raise_file_limit(std::uint32_t wanted);
 
 struct Identity {
@@ -34,7 +34,7 @@ struct WorkerArguments {
 // An unprivileged process does only the steps that need no privileges.
 [[nodiscard]] Result<void> drop_privileges(const Identity& identity, pid_t parent);
 
-// `accepts`: connections, too, on sockets that lvsd has handed over.
+// `accepts`: also allows accept4(2), for the listening sockets that lvsd hands over.
 [[nodiscard]] Result<void> close_sandbox(bool accepts = false);
 
 }  // namespace lvs

@@ -44,7 +44,8 @@ LineQueue::Line journal_line(Level level, const EventId& id, std::string_view me
     return entries;
 }
 
-// The journal takes nothing while its disk hangs or its queue is full: the watchdog would end us.
+// Writing to the journal blocks while its disk hangs or its queue is full. Without this queue, systemd's watchdog would
+// then kill lvsd.
 LineQueue& journal() {
     static auto& queue = *new LineQueue(
         [](const LineQueue::Line& line) {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A table of plain records in memory that outlives its process: whoever has the descriptor can map it. Writing a record
-// is no system call and no allocation, and the last write before a crash is there. Unused records cost no memory.
+// A table of plain records in shared memory that outlives its process: any process with the descriptor can map it.
+// Writing a record needs no system call and no allocation, and every write survives a crash. Unused records cost no
+// memory.
 //
 // A Record has `static constexpr std::uint64_t kFormat`, which changes with its layout, and kCapacity. One process uses
 // the table at a time.
@@ -25,7 +26,7 @@ namespace lvs {
 template <class Record>
 class SharedTable {
 public:
-    // The table in `file` if it has this format, or else an empty one.
+    // Maps the table in `file` if it has this format. Otherwise makes an empty table.
     [[nodiscard]] static Result<SharedTable> open(Fd file = {}) {
         static_assert(std::is_trivially_copyable_v<Record>);
         if (auto table = map(std::move(file)); table && table->layout_->format == kFormat) return table;
@@ -41,7 +42,7 @@ public:
         return {layout_->records.data(), std::min(layout_->size, Record::kCapacity)};
     }
     void clear() { layout_->size = 0; }
-    // The table grows to this record. Null: it is beyond the capacity.
+    // Returns the record, and grows the table to include it. Null: the index is beyond the capacity.
     [[nodiscard]] Record* at(std::size_t index) {
         if (index >= Record::kCapacity) return nullptr;
         for (; layout_->size <= index; ++layout_->size)

@@ -25,15 +25,15 @@ namespace lvs {
 namespace {
 
 constexpr int kLinkInChild = 3;
-constexpr Duration kOldAge = std::chrono::seconds(10);     // a worker that lived this long did not die young
-constexpr Duration kUsualDeath = std::chrono::seconds(1);  // what stop() waits for the end of what it killed
+constexpr Duration kOldAge = std::chrono::seconds(10);     // after this lifetime the restart delay is reset
+constexpr Duration kUsualDeath = std::chrono::seconds(1);  // how long stop() waits for a killed process
 constexpr Duration kMostPatience = std::chrono::minutes(1);
 constexpr int kLooksPerSilence = 4;
 constexpr std::size_t kMaxDying = 4;
 constexpr int kMessagesPerTurn = 64;
 constexpr std::size_t kMaxHelperMessage = std::size_t{96} * 1024;
 
-// posix_spawn's two objects with their ends.
+// Owns the file actions and the attributes of posix_spawn.
 struct SpawnPlan {
     posix_spawn_file_actions_t actions{};
     posix_spawnattr_t attributes{};
@@ -45,7 +45,7 @@ struct SpawnPlan {
     SpawnPlan(const SpawnPlan&) = delete;
     SpawnPlan& operator=(const SpawnPlan&) = delete;
 
-    // No input, no output but errors, the link as 3, nothing else.
+    // stdin and stdout are /dev/null, stderr is inherited, the link is descriptor 3. All others are closed.
     int give_files(int link) {
         int failed = posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0);
         failed |= posix_spawn_file_actions_addopen(&actions, 1, "/dev/null", O_WRONLY, 0);
@@ -71,8 +71,7 @@ struct SpawnPlan {
     }
 };
 
-// A TLS handshake takes and gives back hundreds of pieces of memory; the C library has seven of each size at hand unless
-// told otherwise.
+// A TLS handshake allocates and frees hundreds of blocks. By default, glibc's malloc caches only seven of each size.
 constexpr std::string_view kTunables = "GLIBC_TUNABLES=";
 constexpr std::string_view kMorePieces = "glibc.malloc.tcache_count=127";
 
@@ -138,7 +137,7 @@ Supervisor::~Supervisor() {
     anchor_->owner = nullptr;
 }
 
-// Asio may call a handler with success although its object was closed meanwhile: the guard drops those.
+// Asio may call a handler with success although its object was closed meanwhile. The guard drops such calls.
 template <class Handler>
 auto Supervisor::guarded(Handler handler) {
     return [anchor = anchor_, generation = generation_, handler](error_code ec) {
@@ -209,7 +208,7 @@ void Supervisor::let_go() {
     stop();
 }
 
-// A helper that has something to put away does so at the end of its link, in no time unless it hangs.
+// A helper cleans up and exits when its link closes. That is quick unless the helper hangs.
 void Supervisor::wait_for_grace() {
     if (pid_ == 0 || program_.grace == Duration::zero()) return;
     error_code ignored;
@@ -240,9 +239,8 @@ void Supervisor::kill_and_reap(Duration patience) {
     reap();
 }
 
-// Never waits: a process that sleeps in the kernel, over a disk that hangs, does not die before it wakes, and
-// one that may not be killed (without CAP_KILL) not before it reads the end of its link. Tried again with all
-// that happens.
+// Never waits. A process in uninterruptible sleep, as on a hung disk, dies only when it wakes. A process that lvsd may
+// not kill (without CAP_KILL) exits only when it sees its link closed. So every drain() tries again.
 void Supervisor::reap() {
     std::erase_if(dying_, [](pid_t pid) { return waitpid(pid, nullptr, WNOHANG) != 0; });
 }
@@ -282,8 +280,7 @@ void Supervisor::arm_watchdog() {
     watchdog_.async_wait(guarded([due = monotonic_now() + pause](Supervisor& self) { self.on_watchdog(due); }));
 }
 
-// The silence may be ours: after a pause of the whole machine or of this process the worker gets its time
-// again.
+// If this timer is late, the whole machine or this process was paused. Then the worker's timeout starts again.
 void Supervisor::on_watchdog(Time due) {
     const auto generation = generation_;
     drain();
@@ -323,13 +320,13 @@ void Supervisor::drain() {
     is_heard_since_ = is_heard_since_ || count > 0;
 }
 
-// False when there is nothing more to read now, or the worker was lost over it.
+// Returns false if there is nothing more to read now, or if the message caused the loss of the worker.
 bool Supervisor::receive_one() {
     static std::array<std::uint8_t, kMaxHelperMessage + 1> buffer;
     const auto size = recv(link_.native_handle(), buffer.data(), buffer.size(), MSG_DONTWAIT);
     if (size < 0 && (errno == EAGAIN || errno == EINTR)) return false;
     if (size <= 0) {
-        // The end of the link is followed by the end of the process, which tells more.
+        // The link has closed. wait_for_end() reports the loss, because it knows the exit status.
         link_ended_ = true;
         ::kill(pid_, SIGKILL);
         return false;
@@ -364,7 +361,7 @@ void Supervisor::flush() {
         } else if (errno == EAGAIN || errno == ENOBUFS) {
             wait_for_room();
         } else if (errno == ETOOMANYREFS || errno == EMFILE || errno == ENOMEM) {
-            unsent_.pop_front();  // more descriptors on their way than allowed: these are lost
+            unsent_.pop_front();  // too many descriptors in flight: the message is dropped
         } else {
             return;  // the worker is gone; its pidfd will say so
         }

@@ -4,8 +4,8 @@
 // (pidfd) or is silent for too long. The first replacement starts at once. If a process ends soon after its start, the
 // next one starts after a delay: 100 ms at first, doubled each time up to 5 s.
 //
-// A process that is silent because others have the processor keeps running, up to a minute. Each replacement of a silent
-// process gets twice the time, up to a minute as well.
+// A process that is silent because it gets too little CPU time is kept for up to a minute. Each replacement of a silent
+// process gets twice the timeout, also up to a minute.
 //
 // The daemon and the helper exchange datagrams over a SOCK_SEQPACKET pair, file descriptor 3 of the helper. The owner
 // defines the messages.
@@ -36,14 +36,15 @@ public:
     struct Program {
         std::string path;
         std::vector<std::string> arguments{};        // after --parent PID
-        std::string name = "worker";                 // in reasons
-        Duration silence = std::chrono::seconds(3);  // without a message, after which it is replaced the first time
-        Duration grace{};                            // at stop(), from the end of the link until it is killed
+        std::string name = "worker";                 // for the reason of on_lost
+        Duration silence = std::chrono::seconds(3);  // initial timeout: a process without a message is replaced
+        Duration grace{};                            // how long stop() waits between closing the link and SIGKILL
     };
     struct Callbacks {
-        // The first message. An error, here and below, is told as the reason of the loss.
+        // Gets the first message. If on_hello or on_message returns an error, the process is replaced, and on_lost gets
+        // the error as its reason.
         std::function<Result<void>(std::span<const std::uint8_t>)> on_hello;
-        std::function<void()> on_ready;  // a fresh process that knows nothing
+        std::function<void()> on_ready;  // a new process is ready; it has no state yet
         std::function<Result<void>(std::span<const std::uint8_t>)> on_message;
         std::function<void(const std::string& reason)> on_lost;
     };
@@ -56,7 +57,7 @@ public:
     void start();
     void stop();
     void let_go();  // as stop(), but the process lives on; it sees the end of its link
-    // Dropped while no process is ready: on_ready tells when to send all. The descriptors go along.
+    // Sends a message with its descriptors. Drops it while no process is ready; send the whole state in on_ready.
     void send(std::vector<std::uint8_t> message, std::vector<Fd> fds = {});
     [[nodiscard]] std::size_t unsent() const { return unsent_.size(); }  // messages
     [[nodiscard]] bool is_ready() const { return ready_; }
@@ -67,8 +68,7 @@ private:
         std::vector<std::uint8_t> bytes;
         std::vector<Fd> fds;
     };
-    // Outlives the supervisor in handlers that Asio has yet to call; owners: the supervisor and those
-    // handlers.
+    // Shared by the supervisor and its pending Asio handlers, which can outlive it. `owner` is then null.
     struct Anchor {
         Supervisor* owner;
     };
@@ -97,7 +97,7 @@ private:
     Program program_;
     Callbacks callbacks_;
     std::shared_ptr<Anchor> anchor_;
-    std::uint64_t generation_ = 0;  // of the process; handlers of an earlier one do nothing
+    std::uint64_t generation_ = 0;  // counts processes; handlers of an earlier one do nothing
     asio::posix::stream_descriptor link_;
     asio::posix::stream_descriptor process_;  // pidfd
     asio::steady_timer watchdog_;
@@ -107,9 +107,9 @@ private:
     std::vector<pid_t> dying_;  // killed and not yet reaped
     Time spawned_{};
     Time heard_{};                 // the last message, or the start
-    Duration patience_;            // with the silence of this process
-    Duration worked_before_{};     // its processor time at the first look after `heard_`
-    bool is_heard_since_ = false;  // since the last look
+    Duration patience_;            // how long the current process may be silent
+    Duration worked_before_{};     // its CPU time at the first watchdog tick after `heard_`
+    bool is_heard_since_ = false;  // a message has arrived since the last watchdog tick
     unsigned early_deaths_ = 0;
     bool ready_ = false;
     bool waiting_for_room_ = false;

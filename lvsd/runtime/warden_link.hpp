@@ -2,8 +2,8 @@
 //
 // How others reach the warden of an lvsd that has ended (lvsd/app/handover.hpp). Header-only, for lvsctl.
 //
-// The warden accepts connections on an abstract SOCK_SEQPACKET socket, whose name follows from the path of lvsd's private
-// socket. Its first message is a sentence for people. While lvsd runs, nobody accepts.
+// The warden accepts connections on an abstract SOCK_SEQPACKET socket, whose name follows from the path of lvsd's
+// private socket. Its first message is a sentence for people. While lvsd runs, nobody accepts.
 #pragma once
 
 #include <string>
@@ -19,11 +19,11 @@ namespace lvs {
 }
 
 struct WardenCall {
-    Fd link;  // each call on it waits at most the patience of call_warden()
+    Fd link;  // send and receive time out after `patience` of call_warden()
     std::string sentence;
 };
 
-// Absent: no warden answers. Anybody can bind an abstract name, so only root and our own user are believed.
+// Absent: no warden answers. Anybody can bind an abstract name, so only root and our own user are trusted.
 [[nodiscard]] inline std::optional<WardenCall> call_warden(const std::string& private_socket,
                                                            std::chrono::seconds patience) {
     Fd link(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0));

@@ -12,7 +12,7 @@ namespace {
 struct ConcernKind {
     std::string_view word;
     bool is_urgent;
-    // For kinds that can have thousands: the words after the number of the rest, and the command that lists them.
+    // For kinds that can have thousands of concerns: the text after "N more", and the command that lists them all.
     std::string_view rest{}, list{};
 };
 
@@ -30,7 +30,7 @@ constexpr ConcernKind kServerDown{"server-down", false, "servers are down", "lvs
 constexpr ConcernKind kNoAnswers{"no-answers", true, "servers do not answer through this director", "lvsctl servers"};
 constexpr ConcernKind kCertificate{"certificate", false, "certificates expire soon", "lvsctl status --all"};
 
-// A command that does what the failed check did.
+// A shell command that repeats the failed check.
 std::string command_to_try(const Server& server) {
     const auto failed = std::ranges::find(server.checks, CheckState::down, &Check::state);
     if (failed == server.checks.end()) return "lvsctl checks --down";
@@ -106,7 +106,7 @@ private:
                 "systemctl start lvsd  # on the other director; both firewalls must accept the UDP port of [cluster]");
     }
 
-    // Whether adverts of this director still come, although its lvsd has fallen silent.
+    // Whether the peer's adverts still arrive, although its lvsd is silent.
     [[nodiscard]] bool is_stood_in_for(const Peer& peer) const {
         for (const auto& router : snapshot_.routers)
             for (const auto& instance : router.instances)

@@ -3,19 +3,19 @@
 // Finds in the state everything that needs an operator. lvsctl status, top and doctor, the Cockpit page, D-Bus and the
 // metrics all show this one list, so no screen is green while another one is red. Pure.
 //
-// A concern has no age in its texts, so it stays equal as long as it lasts. lvsd/dbus/api.md lists the kinds.
+// The texts of a concern contain no age, so it compares equal as long as it lasts. lvsd/dbus/api.md lists the kinds.
 #pragma once
 
 #include "lvsd/state/state.hpp"
 
 namespace lvs::state {
 
-inline constexpr std::size_t kMostOfAKind = 8;  // one more concern counts the rest
+inline constexpr std::size_t kMostOfAKind = 8;  // further concerns of a kind are summed up in one
 
 // The urgent ones first.
 [[nodiscard]] std::vector<Concern> concerns_of(const Snapshot& snapshot, const Troubles& troubles);
 
-// Whether the other directors learn of it only if this one tells them.
+// Whether the other directors cannot see this concern themselves, so this director must tell them.
 [[nodiscard]] bool is_local(const Concern& concern);
 
 }  // namespace lvs::state

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Written straight into one string: a tree of 10,000 servers would cost several times the text in memory, in
-// a daemon that is to stay small.
+// Writes JSON directly into one string. A JSON tree of 10,000 servers would need several times as much memory.
 #include <fmt/format.h>
 
 #include <iterator>

@@ -7,7 +7,7 @@
 
 namespace lvs::state {
 
-// The word the JSON and D-Bus use: to_string(Family) of lvs_base is the one for people.
+// The name in JSON and on D-Bus. to_string(Family) of lvs_base gives the name for people.
 [[nodiscard]] inline std::string_view word(Family family) {
     return family == Family::ipv4 ? "ipv4" : "ipv6";
 }

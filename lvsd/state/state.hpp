@@ -5,8 +5,8 @@
 //   main (facts from VRRP, checks, IPVS) --> Snapshot --> D-Bus objects, private socket, lvsctl
 //
 // A Snapshot is a copy of the whole state at one moment. After a change, main makes a new one and hands it out as
-// shared_ptr<const Snapshot>. Nobody changes it afterwards, so readers need no lock. It has only types of base and model, so
-// D-Bus, lvsctl and the metrics, which show it, depend on no other part.
+// shared_ptr<const Snapshot>. Nobody changes it afterwards, so readers need no lock. It uses only types from base and
+// model, so D-Bus, lvsctl and the metrics, which show it, depend on no other part.
 //
 // fields.hpp lists the fields once; to_json() and parse_json() are made from that list, and
 // parse_json(to_json(s)) is s again with times cut to microseconds. lvsd/dbus/api.md describes every field,
@@ -46,7 +46,7 @@ enum class WorkerState : std::uint8_t {
     off,       // no checks configured, no worker needed
     starting,  // started, has not reported yet
     running,
-    lost,  // died, to be started again; the last known health stands
+    lost,  // died and will be restarted; servers keep their last known health
 };
 
 struct ConfigStatus {
@@ -64,20 +64,20 @@ struct ConfigStatus {
 struct WorkerStatus {
     WorkerState state = WorkerState::off;
     WallTime since;
-    std::uint32_t pid = 0;         // of the first; 0 = not running
+    std::uint32_t pid = 0;         // pid of the first worker; 0 = not running
     std::uint64_t restarts = 0;    // since lvsd started
     std::uint32_t configured = 0;  // how many processes share the checks
-    std::uint32_t running = 0;     // of these
+    std::uint32_t running = 0;     // how many of them run
     std::uint64_t memory = 0;      // bytes they use, together
     friend bool operator==(const WorkerStatus&, const WorkerStatus&) = default;
 };
 
-// The limit on connections, as our kernel module tells it. All 0 with the kernel's own.
+// The limit on connections, as our kernel module reports it. All 0 with the stock module.
 struct LimitStatus {
     std::uint64_t connections = 0;  // now, persistence templates included
     std::uint64_t most = 0;         // net.ipv4.vs.conn_max
     std::uint64_t refused = 0;      // new connections without room or memory, since the network namespace began
-    std::uint64_t displaced = 0;    // old connections that made room
+    std::uint64_t displaced = 0;    // old connections removed to make room for new ones
     std::uint64_t delayed = 0;      // SYNs that clients had to send again, in a flood
     WallTime last_refused;          // when lvsd last saw `refused` grow
     friend bool operator==(const LimitStatus&, const LimitStatus&) = default;
@@ -86,16 +86,16 @@ struct LimitStatus {
 struct IpvsStatus {
     bool available = false;
     std::string module;          // "stock", "lvsd"; empty when not available
-    std::string version;         // of the kernel's IPVS, "1.2.1"
-    std::string last_error;      // of the last exchange with the kernel; empty = it went well
+    std::string version;         // version of the kernel's IPVS, "1.2.1"
+    std::string last_error;      // error of the last exchange with the kernel; empty = success
     WallTime last_applied;       // the last time the kernel's table was written or found right
     WallTime counted;            // the last time its counters were read
     std::uint64_t services = 0;  // entries of ours in the kernel
     std::uint64_t servers = 0;
-    std::uint64_t check_ways = 0;  // further entries, each the way of checks through a service to one server
-    std::uint64_t refused = 0;     // services with something the kernel refuses, tried again and again
-    std::uint64_t repairs = 0;     // entries put right after somebody else changed them
-    std::string sync;              // where connections are told to other directors, "eth1"; empty: nowhere
+    std::uint64_t check_ways = 0;  // via entries: each leads checks through a service to one server
+    std::uint64_t refused = 0;     // services with an entry that the kernel refuses; lvsd keeps trying
+    std::uint64_t repairs = 0;     // entries repaired after another program changed them
+    std::string sync;              // the interface for connection synchronisation, "eth1"; empty: none
     LimitStatus limit;
     friend bool operator==(const IpvsStatus&, const IpvsStatus&) = default;
 };
@@ -105,7 +105,7 @@ struct VrrpStatus {
     bool realtime = false;       // with real-time priority
     bool memory_locked = false;  // it cannot be swapped out
     std::uint64_t wakeups = 0;
-    std::uint64_t late_wakeups = 0;  // more than 5 ms after the time
+    std::uint64_t late_wakeups = 0;  // more than 5 ms late
     Duration worst_lateness{};
     std::uint64_t events_lost = 0;
     NamedCounters ignored;  // packets that belong to no virtual router of ours, by reason
@@ -116,19 +116,19 @@ struct VrrpStatus {
 struct Concern {
     std::string what;
     std::string evidence;
-    std::string command;     // mends it, or shows more where only a person can decide
+    std::string command;     // fixes the problem, or shows details if a person must decide
     std::string kind{};      // a word for programs: "two-masters"
     bool is_urgent = false;  // clients notice it, or would after a failover or restart
     WallTime since{};        // zero: not known
     friend bool operator==(const Concern&, const Concern&) = default;
 };
 
-struct Totals {  // of all services
+struct Totals {  // sums over all services
     std::uint64_t services = 0, services_up = 0, servers = 0, servers_up = 0;
     std::uint64_t overrides = 0;
     std::uint64_t active_connections = 0;
     std::uint64_t connection_rate = 0, in_byte_rate = 0, out_byte_rate = 0;  // per second
-    std::uint64_t proxied_connections = 0;                                   // of the active ones
+    std::uint64_t proxied_connections = 0;  // the part of active_connections that is in lvsd-proxy
     [[nodiscard]] std::uint64_t ipvs_connections() const { return active_connections - proxied_connections; }
     friend bool operator==(const Totals&, const Totals&) = default;
 };
@@ -154,26 +154,26 @@ enum class RouterState : std::uint8_t {
     initialize,  // started, no usable interface or address yet
     backup,
     master,
-    waiting,  // something it needs is missing (interface down, tracked thing failed)
-    stopped,  // said goodbye
+    waiting,  // cannot be master: its interface or a tracker is down
+    stopped,  // shut down
 };
 
 struct RouterTracker {  // something a router depends on
     std::string name;
     std::string state;        // "up", "down", "unknown"
-    std::int32_t weight = 0;  // added to the priority while it is up, or below 0 while it is not; 0: a fault
+    std::int32_t weight = 0;  // > 0: added to the priority while up; < 0: added while not up; 0: fault while down
     std::string reason{};     // why it is down: "the script exited with status 7"
     friend bool operator==(const RouterTracker&, const RouterTracker&) = default;
 };
 
-struct RouterPeer {  // another director's router of the same number
+struct RouterPeer {  // another director's router with the same VRID
     IpAddress address;
-    std::uint32_t priority = 0;  // as it last said; 0: it stopped
+    std::uint32_t priority = 0;  // from its last advert; 0: it stopped
     WallTime heard;
     friend bool operator==(const RouterPeer&, const RouterPeer&) = default;
 };
 
-// The election of one address family (RFC 9568: each is its own).
+// The election of one address family. RFC 9568 has a separate election for each family.
 struct RouterInstance {
     Family family = Family::ipv4;
     RouterState state = RouterState::initialize;
@@ -181,9 +181,9 @@ struct RouterInstance {
     std::string explanation;  // and for people: "took over: 192.0.2.3 was silent for 330 ms"
     WallTime since;
     std::uint32_t priority = 0;            // configured
-    std::uint32_t effective_priority = 0;  // what is advertised now
+    std::uint32_t effective_priority = 0;  // the priority in the adverts now
     Duration advert_interval{};            // ours
-    Duration master_interval{};            // the current master's; ours when we are it
+    Duration master_interval{};            // the current master's interval; ours while we are master
     std::optional<IpAddress> master;       // its primary address; absent = unknown
     std::vector<Prefix> addresses;         // the virtual addresses of this family
     std::uint64_t transitions = 0;         // times it became master
@@ -193,10 +193,10 @@ struct RouterInstance {
     bool yields = false;                 // since a failover by the operator: does not preempt
     std::vector<RouterTracker> trackers;
     std::vector<RouterPeer> peers;
-    std::uint64_t late_adverts = 0;  // of ours, more than 5 ms late
-    Duration worst_lateness{};       // of an advert of ours
-    std::uint64_t stalls = 0;        // times it ran so late that it asked before it spoke
-    std::uint64_t contests = 0;      // adverts of a second, lower master heard while master
+    std::uint64_t late_adverts = 0;  // our adverts that were more than 5 ms late
+    Duration worst_lateness{};       // the longest delay of one of our adverts
+    std::uint64_t stalls = 0;        // times it ran so late that it listened for another master before sending
+    std::uint64_t contests = 0;      // adverts received as master from a second master with a lower priority
     NamedCounters ignored;           // received and not used, by reason: "checksum", "ttl", ...
     friend bool operator==(const RouterInstance&, const RouterInstance&) = default;
 };
@@ -217,14 +217,14 @@ struct PeerWay {  // an address at which a director is heard
     IpAddress address;
     std::string interface;  // ours
     WallTime heard;
-    bool is_mutual = false;  // now: both hear each other this way
+    bool is_mutual = false;  // both directors currently hear each other at this address
     friend bool operator==(const PeerWay&, const PeerWay&) = default;
 };
 
-struct Peer {  // another director of this cluster, by what it says on the directors' channel
+struct Peer {  // another director of this cluster, as it reports itself on the directors' channel
     std::string name;
     PeerState state = PeerState::present;
-    WallTime since;  // of `state`
+    WallTime since;  // the last change of `state`
     WallTime heard;
     std::string summary;  // "lb-b standby, ready, same configuration"
     std::string version;
@@ -239,16 +239,16 @@ struct Peer {  // another director of this cluster, by what it says on the direc
     std::string difference;                    // "weight of www differs"; empty: none, or not found yet
     std::vector<std::string> contested;        // names of our routers of which both are master
     std::string concern;                       // the first of its concerns that only it can see; empty: none
-    Duration clock_ahead{};                    // of ours, in whole seconds; negative: behind
+    Duration clock_ahead{};                    // how far its clock is ahead of ours, in whole seconds; negative: behind
     std::optional<std::uint64_t> connections;  // its active ones; absent: it does not synchronise them
     std::vector<PeerWay> ways;
     std::string membership, announces;  // as in Cluster
-    bool same_tables = true;            // the Maglev tables of its announced services, as far as both know them
+    bool same_tables = true;            // the known Maglev tables of its announced services equal ours
     friend bool operator==(const Peer&, const Peer&) = default;
 };
 
 struct Cluster {
-    std::string name;                   // of this director, as the others show it
+    std::string name;                   // this director's name, as the others show it
     bool channel = false;               // it is on
     bool authenticated = false;         // with a key
     std::vector<std::string> warnings;  // sentences: two masters, another configuration, another key
@@ -265,10 +265,10 @@ struct Cluster {
 
 enum class CheckState : std::uint8_t { starting, up, down };
 
-struct CheckChange {  // of a check's state, or of the weight it asks for
+struct CheckChange {  // a change of a check's state, or of the weight that it requests
     WallTime at;
     CheckState state = CheckState::starting;
-    Duration latency{};  // of the run that decided
+    Duration latency{};  // duration of the run that caused the change
     std::string reason;
     friend bool operator==(const CheckChange&, const CheckChange&) = default;
 };
@@ -277,17 +277,17 @@ struct Check {
     std::string kind;    // "tcp", "http"
     std::string target;  // "192.0.2.7:80", "http://192.0.2.7/health"
     CheckState state = CheckState::starting;
-    std::string reason;  // of the last result: "200 OK", "connection refused"
-    Duration latency{};  // of the last result
+    std::string reason;  // from the last run: "200 OK", "connection refused"
+    Duration latency{};  // duration of the last run
     Duration lag{};      // how late the last run started
-    WallTime since;      // of state
+    WallTime since;      // the last change of `state`
     WallTime last_run;   // end of the last run
     std::uint64_t runs = 0;
     std::uint64_t failures = 0;
-    // Until the server's certificate expires; negative: it has. Absent without TLS.
+    // Days until the server's certificate expires; negative: it has expired. Absent without TLS.
     std::optional<std::int32_t> certificate_days = std::nullopt;
-    std::optional<std::uint32_t> weight_percent = std::nullopt;  // of its weight the server asks for
-    std::string output;                // of a script's last run: the ends of its stdout and stderr
+    std::optional<std::uint32_t> weight_percent = std::nullopt;  // the share of its weight that the server requests
+    std::string output;                // the tails of stdout and stderr of a script's last run
     std::vector<CheckChange> history;  // the last changes, oldest first
     friend bool operator==(const Check&, const Check&) = default;
 };
@@ -302,11 +302,11 @@ struct Traffic {  // from the kernel or lvsd-proxy: cumulative, and current rate
 
 enum class OverrideKind : std::uint8_t { disabled, draining, maintenance, weight };
 
-struct Override {  // an operator's word about a server
+struct Override {  // an operator's override for a server
     OverrideKind kind = OverrideKind::disabled;
-    std::uint32_t weight = 0;  // of kind weight: in place of the configured one
+    std::uint32_t weight = 0;  // for OverrideKind::weight: replaces the configured weight
     std::string reason;
-    WallTime expires;   // ends by itself then; zero: when it is dropped
+    WallTime expires;   // the override ends at this time; zero: never
     WallTime deadline;  // draining, maintenance: connections left then are cut
     friend bool operator==(const Override&, const Override&) = default;
 };
@@ -331,8 +331,8 @@ struct Server {
 
 using model::ServiceState;
 
-struct FastPath {                          // of our kernel module
-    std::optional<std::uint32_t> percent;  // of the latest packets took it; absent: there were none
+struct FastPath {                          // the fast path of our kernel module
+    std::optional<std::uint32_t> percent;  // the share of recent packets on the fast path; absent: no packets
     std::string obstacle;                  // why it is not used; empty: it can be
     friend bool operator==(const FastPath&, const FastPath&) = default;
 };
@@ -404,18 +404,18 @@ struct Overview : Snapshot {     // `services` has the selected ones
 };
 [[nodiscard]] Overview overview_of(const Snapshot& snapshot, const Selection& selection);
 
-// Errors that last and show in the state only as concerns. Empty: there is none.
+// Persistent errors that appear in the state only as concerns. An empty string means no error.
 struct Troubles {
-    std::string listen;         // on the address of a service with routes
-    std::string sync;           // of connections
-    std::string certificate{};  // that cannot be used, or expires soon
-    std::string proxy{};        // of a file or socket for lvsd-proxy
+    std::string listen;         // lvsd cannot listen on the address of a service with routes
+    std::string sync;           // connection synchronisation fails
+    std::string certificate{};  // a certificate cannot be used, or expires soon
+    std::string proxy{};        // lvsd-proxy lacks a file or a socket
     bool is_resuming = false;   // the warden of the former lvsd still runs the virtual routers
 };
 // Computes `totals` and `concerns` of the daemon.
 void sum_up(Snapshot& snapshot, const Troubles& troubles = {});
 
-// After the name of a director: "announces 192.0.2.10", "has left".
+// The text that follows the name of a director: "announces 192.0.2.10", "has left".
 [[nodiscard]] std::string membership_text(std::string_view membership, std::string_view announces);
 
 [[nodiscard]] std::string_view to_string(Order value);
@@ -426,8 +426,8 @@ void sum_up(Snapshot& snapshot, const Troubles& troubles = {});
 [[nodiscard]] std::string_view to_string(OverrideKind value);
 using model::to_string;
 
-// One JSON object on one line. Texts that are not UTF-8 get U+FFFD in place of what is wrong, so the result
-// always is. Integers never exceed 2^53 for times: they are whole microseconds.
+// One JSON object on one line. Invalid UTF-8 bytes become U+FFFD. Times are whole microseconds, so they never exceed
+// 2^53.
 [[nodiscard]] std::string to_json(const Snapshot& snapshot);
 [[nodiscard]] std::string to_json(const Overview& overview);
 // The same for a part.
@@ -438,8 +438,8 @@ using model::to_string;
 // A text as a JSON string, with its quotes.
 [[nodiscard]] std::string json_text(std::string_view text);
 
-// For lvsctl. Unknown members are passed over and missing ones keep their defaults: a newer or older lvsd can
-// be asked too. A member of the wrong type is an error.
+// For lvsctl. Unknown members are skipped and missing ones keep their defaults, so lvsctl also works with a newer or
+// older lvsd. A member of the wrong type is an error.
 [[nodiscard]] Result<Snapshot> parse_json(std::string_view text);
 [[nodiscard]] Result<Overview> parse_overview(std::string_view text);
 

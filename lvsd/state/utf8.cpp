@@ -10,7 +10,7 @@ namespace {
 constexpr std::string_view kReplacement = "\xEF\xBF\xBD";
 
 struct Lead {
-    std::size_t length;  // of the whole sequence; 0 = not a lead byte
+    std::size_t length;  // bytes in the whole sequence; 0 = not a lead byte
     unsigned char low;   // bounds of the second byte: no overlong forms, no surrogates, nothing past U+10FFFF
     unsigned char high;
 };

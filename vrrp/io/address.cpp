@@ -47,7 +47,8 @@ Addr make_address(int index, const model::VirtualAddress& prefix) {
     rtnl_addr_set_ifindex(address.get(), index);
     rtnl_addr_set_local(address.get(), local.get());
     if (family == AF_INET6) {
-        // No duplicate detection: the old master may still hold it. Deprecated: never picked as a source.
+        // No duplicate address detection, because the old master may still have the address. The address is deprecated,
+        // so that the kernel does not choose it as a source.
         if (!prefix.dad) rtnl_addr_set_flags(address.get(), IFA_F_NODAD);
         rtnl_addr_set_preferred_lifetime(address.get(), 0);
         rtnl_addr_set_valid_lifetime(address.get(), 0xffffffff);
@@ -113,7 +114,7 @@ AddressSet::AddressSet(int index, Plan plan, std::shared_ptr<Device> device)
         routes_id_ += hash_of({reinterpret_cast<const char*>(route.add.data()), route.add.size()});
 }
 
-// The messages were written before the device had a number.
+// Sets the interface index in the messages, which were built before the device existed.
 void AddressSet::move_to(int index) {
     if (index == index_) return;
     index_ = index;
@@ -131,7 +132,7 @@ Result<void> AddressWriter::open() {
     netlink_ = open_netlink();
     if (!netlink_) return fail_errno(errno, "vrrp: open a netlink socket");
     sockaddr_nl local{};
-    local.nl_family = AF_NETLINK;  // a port of the kernel's choice, now
+    local.nl_family = AF_NETLINK;  // the kernel assigns the port id now, for port()
     if (::bind(netlink_.get(), reinterpret_cast<sockaddr*>(&local), sizeof local) != 0)
         return fail_errno(errno, "vrrp: bind a netlink socket");
     return devices_.open();
@@ -198,7 +199,7 @@ void AddressWriter::run() {
         }
         if (job.kind == AddressJob::Kind::quit) return;
         const auto result = carry_out(job);
-        while (!results_.push(result) && !stopping_) {  // the VRRP service takes them, and never waits for us
+        while (!results_.push(result) && !stopping_) {  // the VRRP thread will empty the ring
             results_ready_.notify();
             std::this_thread::sleep_for(std::chrono::milliseconds(1));
         }
@@ -270,7 +271,7 @@ void AddressWriter::inherit(AddressSet& set, AddressSet& old_set) {
         set.ours_[i] = old_set.ours_[found->second];
         old_set.ours_[found->second] = false;
     }
-    const auto same = [](const RouteMessages& a, const RouteMessages& b) {  // but for the sequence number
+    const auto same = [](const RouteMessages& a, const RouteMessages& b) {  // ignores the sequence number
         return std::ranges::equal(a.add | std::views::drop(sizeof(nlmsghdr)),
                                   b.add | std::views::drop(sizeof(nlmsghdr)));
     };
@@ -303,8 +304,8 @@ void AddressWriter::add(AddressSet& set, AddressResult& result) {
     result.complete = set.wanted.load();
 }
 
-// If another program already has the same route, this is an error. If it has the same rule, this is none: the rule has
-// the effect we want.
+// If another program already has the same route, this is an error. The same rule is not an error, because it has the
+// effect we want.
 void AddressWriter::add_routes(AddressSet& set, AddressResult& result) {
     Messages one(1);
     std::vector<int> errors;
@@ -314,7 +315,8 @@ void AddressWriter::add_routes(AddressSet& set, AddressResult& result) {
         const bool is_rule = reinterpret_cast<const nlmsghdr*>(one[0].data())->nlmsg_type == RTM_NEWRULE;
         const bool again = errors[0] == 0 && set.our_routes_[i];
         if (again && !result.restored) result.restored = set.plan_.routes[i].about;
-        // A former lvsd has added it. If it is another program's, the removal fails, because that names our mark.
+        // With EEXIST, assume that a former lvsd added it. The removal names our mark, so it cannot remove another
+        // program's.
         if (errors[0] == 0 || (errors[0] == EEXIST && leftovers_)) set.our_routes_[i] = true;
         const bool there = errors[0] == EEXIST && (is_rule || set.our_routes_[i]);
         if (errors[0] == 0 || there || result.route_error != 0) continue;

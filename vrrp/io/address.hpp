@@ -7,7 +7,7 @@
 // its acknowledgement. It never removes an address or a route that it or a former lvsd did not add.
 //
 // Leftovers are the addresses and devices that a former lvsd has left. Until the sweep, a set that finds its address
-// among them takes it as its own. The sweep removes the rest.
+// among them adopts it. The sweep removes the rest.
 #pragma once
 
 #include <atomic>
@@ -85,11 +85,11 @@ struct AddressResult {
     int device_error = 0;
     std::uint32_t held = 0;  // addresses of the set that we added and did not remove
     bool complete = false;   // additions: false if `wanted` stopped it
-    int error = 0;           // of the first address that failed
+    int error = 0;           // the errno for the first address that failed
     std::optional<IpAddress> failed = std::nullopt;
     int route_error = 0;
     std::optional<IpAddress> failed_route = std::nullopt;
-    std::optional<IpAddress> restored = std::nullopt;  // the first that others had removed and we added again
+    std::optional<IpAddress> restored = std::nullopt;  // the first entry that was missing and added again
 };
 
 class AddressWriter {
@@ -102,10 +102,10 @@ public:
     [[nodiscard]] Result<void> open();
     [[nodiscard]] Result<void> start(int realtime_priority);
     void stop();  // finishes all jobs first
-    // Before start(): the leftovers, with the index of each address's interface.
+    // Sets the leftovers, with the interface index of each address. Call it before start().
     void find(std::set<std::pair<int, Prefix>> addresses, std::vector<MarkedDevice> devices);
     void sweep();  // before start(); afterwards it is a job
-    // Our netlink port, by which the kernel's notifications show who made a change. Valid after open().
+    // Our netlink port id. The kernel's notifications name the port that made a change. Valid after open().
     [[nodiscard]] std::uint32_t port() const;
     // VrrpService thread.
     void post(AddressJob job);

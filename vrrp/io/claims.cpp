@@ -18,7 +18,7 @@ namespace lvs::vrrp {
 
 namespace {
 
-constexpr int kMostStrangeFrames = 256;  // in one turn
+constexpr int kMostStrangeFrames = 256;  // frames without a claim that one call of next() skips
 
 // Hardware, protocol and lengths as in parse_claim(), and a request or a reply.
 bool filter(int fd) {
@@ -36,7 +36,7 @@ bool filter(int fd) {
 
 }  // namespace
 
-// The socket gets no packets before it is bound, so none passes that the filter did not see.
+// The socket gets no packets before it is bound, so every packet goes through the filter.
 Result<void> ClaimSocket::open() {
     fd_ = Fd(::socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     if (!fd_ || !filter(fd_.get())) return fail_errno(errno, "open a socket for ARP");

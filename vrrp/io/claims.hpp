@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Finds other hosts that answer ARP requests for an address of this one. Part of lvs_vrrp_io, but not of the VRRP
-// service: it belongs to the owner's loop, and the VRRP thread knows nothing of it.
+// Finds other hosts that answer ARP requests for an address of this host. Part of lvs_vrrp_io, but not of the VRRP
+// service: it runs on the owner's loop, not on the VRRP thread.
 #pragma once
 
 #include <optional>
@@ -16,13 +16,13 @@ class ClaimSocket {
 public:
     struct Heard {
         Claim claim;
-        int interface = 0;  // its number
+        int interface = 0;  // the interface index
     };
 
     // A socket filter lets only ARP packets for Ethernet and IPv4 pass.
     [[nodiscard]] Result<void> open();
     [[nodiscard]] int fd() const { return fd_.get(); }
-    // Asks the hosts on this interface who has the address. Does nothing if there is no such interface.
+    // Sends an ARP probe for the address on this interface. Does nothing if there is no such interface.
     void ask(const std::string& interface, const IpAddress& address) const;
     // Returns the next claim of another host, or nothing when none is waiting.
     [[nodiscard]] std::optional<Heard> next() const;

@@ -12,7 +12,7 @@ namespace lvs::vrrp::io {
     return Time(Duration(read_clock_ns(CLOCK_BOOTTIME)));
 }
 
-// For everybody outside the VRRP thread: the same moment by CLOCK_MONOTONIC. Time{} means never and stays so.
+// Converts a time to CLOCK_MONOTONIC, for use outside the VRRP thread. Time{} means never and is not changed.
 [[nodiscard]] inline lvs::Time to_monotonic(Time time) {
     if (time == Time{}) return {};
     return monotonic_now() - (boottime_now() - time);

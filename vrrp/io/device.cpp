@@ -34,14 +34,14 @@ Message make_message(int type, int flags, int index) {
     return message;
 }
 
-// Names have 15 characters; the number of an interface is rarely long.
+// An interface name has at most 15 characters. A large interface index needs the short form.
 std::string device_name(Family family, Vrid vrid, int parent) {
     const int digit = family == Family::ipv4 ? 4 : 6;
     auto name = fmt::format("vrrp{}.{}.{}", digit, vrid.value(), parent);
     return name.size() < IFNAMSIZ ? name : fmt::format("v{}.{}.{:x}", digit, vrid.value(), parent);
 }
 
-// The sysctls of IPv6 have no other interface. 0 or an errno.
+// IPv6 sysctls cannot be set by netlink. Returns 0 or an errno.
 int write_sysctl(const std::string& path, const std::string& value) {
     const Fd file(::open(path.c_str(), O_WRONLY | O_CLOEXEC));
     if (!file) return errno;
@@ -55,7 +55,8 @@ std::string read_sysctl(const std::string& path, const std::string& otherwise) {
     return size > 0 ? std::string(text, static_cast<std::size_t>(size)) : otherwise;
 }
 
-// As strict as the interface below, except that answers leave by another interface than requests came in by.
+// Returns the parent's rp_filter, but loose instead of strict: requests arrive on the device, and answers leave by the
+// parent.
 std::uint32_t reverse_path_filter(std::uint32_t parent) {
     const auto all = static_cast<std::uint32_t>(
         std::strtoul(read_sysctl("/proc/sys/net/ipv4/conf/all/rp_filter", "1").c_str(), nullptr, 10));
@@ -87,7 +88,7 @@ std::optional<ArpSettings> from_alias(const std::string& alias) {
     return found == 2 ? std::optional(settings) : std::nullopt;
 }
 
-// ---- what the rest of the address thread asks for ---------------------------------------------------------
+// ---- the public functions ---------------------------------------------------------------------------------
 
 Result<void> DeviceKeeper::open() {
     netlink_ = Fd(::socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_ROUTE));
@@ -103,7 +104,7 @@ int DeviceKeeper::ensure(Device& device) {
     int error = take_parent(device, settings);
     const auto alias =
         device.family == Family::ipv4 ? to_alias(parents_[device.parent].before) : std::string("lvsd vrrp");
-    // The alias first: from here on a crash can be cleaned up after.
+    // Set the alias first, so that the next lvsd can restore the parent's settings after a crash.
     const int configured = configure(device, alias, reverse_path_filter(setting(settings, IPV4_DEVCONF_RP_FILTER)),
                                      setting(settings, IPV4_DEVCONF_FORWARDING), vrf_of(device.parent));
     if (error == 0) error = configured;
@@ -187,8 +188,8 @@ int DeviceKeeper::configure(const Device& device, const std::string& alias, std:
     return transact(m);
 }
 
-// No address of its own making, no router advertisements; none of IPv6 at all on a device of IPv4. A kernel
-// without IPv6 has none of these files.
+// Turns off address generation and router advertisements, and all of IPv6 on a device for IPv4. A kernel without IPv6
+// has none of these files.
 int DeviceKeeper::configure_ipv6(const Device& device) {
     const std::string all = "/proc/sys/net/ipv6/conf/";
     const auto directory = all + device.name + "/";
@@ -230,7 +231,7 @@ void DeviceKeeper::leave_parent(const Device& device) {
     parents_.erase(found);
 }
 
-// Puts back only what is still as we made it.
+// Restores only the settings that still have the values that lvsd set.
 void DeviceKeeper::restore(int parent, const ArpSettings& before) {
     std::vector<std::uint32_t> settings;
     if (read_settings(parent, settings) != 0) return;
@@ -257,8 +258,8 @@ int DeviceKeeper::read_settings(int index, std::vector<std::uint32_t>& settings)
     return 0;
 }
 
-// The VRF that an interface belongs to; 0: none. Its addresses are looked up in the table of that VRF, and so must be
-// those of the device above it.
+// Returns the index of the interface's VRF, or 0. The device must join the same VRF, so that the kernel looks up its
+// addresses in the same table.
 std::uint32_t DeviceKeeper::vrf_of(int index) {
     const auto attribute = [this](int of, int which) -> nlattr* {
         const auto message = make_message(RTM_GETLINK, 0, of);
@@ -290,7 +291,7 @@ int DeviceKeeper::write_settings(int index, const ArpSettings& settings) {
     return transact(m);
 }
 
-// Sends one request and waits for its end; an answer that came before it stays in answer_.
+// Sends one request and waits for its acknowledgement. A reply that comes before it stays in answer_.
 int DeviceKeeper::transact(nl_msg* message) {
     auto* request = nlmsg_hdr(message);
     request->nlmsg_seq = ++seq_;
@@ -309,7 +310,7 @@ int DeviceKeeper::transact(nl_msg* message) {
              answer = nlmsg_next(answer, &left)) {
             if (answer->nlmsg_seq != seq_) continue;
             if (answer->nlmsg_type == NLMSG_ERROR) return -static_cast<const nlmsgerr*>(nlmsg_data(answer))->error;
-            into = rest;  // the answer is kept
+            into = rest;  // do not overwrite the reply in answer_
         }
     }
 }

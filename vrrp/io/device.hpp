@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Private to lvs_vrrp_io: the macvlan device that holds a virtual MAC and the virtual addresses of one router
-// and family. Address thread only, but for the constants of a Device.
+// and family. Only the address thread uses it, except for the const members of Device.
 //
 //   - lvsd makes the device when the router starts. The device is up only while the router is master. A device that is
 //     down sends nothing, so a switch does not learn the virtual MAC from a backup. It also lets the master's adverts,
@@ -33,8 +33,8 @@ struct Device {
     const std::string parent_name;
     const Family family;
     const Vrid vrid;
-    const std::string name;  // "vrrp4.51.2": family, VRID, number of the interface below
-    int index = 0;           // 0: not there
+    const std::string name;  // "vrrp4.51.2": family, VRID, index of the parent interface
+    int index = 0;           // 0: the device does not exist
 };
 
 // A device with our mark, found at start.
@@ -56,12 +56,13 @@ class DeviceKeeper {
 public:
     [[nodiscard]] Result<void> open();
     // Each returns 0 or an errno.
-    int ensure(Device& device);  // makes it, down
+    int ensure(Device& device);  // creates the device if needed, in state down
     int set_up(const Device& device, bool up);
     void destroy(Device& device);
-    // At start: the devices of a former lvsd. ensure() takes one of them rather than make it anew.
+    // Sets the devices that a former lvsd has left. ensure() reuses one of them instead of creating a new one.
     void find(std::vector<MarkedDevice> devices) { left_ = std::move(devices); }
-    // Removes the devices that nobody took, and restores the settings of their interfaces. Devices of backups go down.
+    // Removes the leftover devices that no router uses, and restores the settings of their parents. Sets the devices of
+    // backups down.
     void sweep();
 
 private:
@@ -75,7 +76,7 @@ private:
     void restore(int parent, const ArpSettings& settings);
     int remove(int index);
     int set_up(int index, bool up);
-    int read_settings(int index, std::vector<std::uint32_t>& settings);  // IPV4_DEVCONF_* less one
+    int read_settings(int index, std::vector<std::uint32_t>& settings);  // indexed by IPV4_DEVCONF_* - 1
     int write_settings(int index, const ArpSettings& settings);
     int transact(nl_msg* message);
     struct Parent {

@@ -23,7 +23,7 @@ constexpr std::uint32_t kAnnounceSlice = 64;    // tokens worth waking up for
 constexpr Duration kLate = std::chrono::milliseconds(5);
 constexpr Duration kReread = std::chrono::milliseconds(100);
 
-// Memory locked as it is touched: resident size stays what is used. Memory mapped later is not covered.
+// Locks pages when they are first touched, so the resident size does not grow. Later mappings are not locked.
 bool lock_memory() {
     return ::mlockall(MCL_CURRENT | MCL_ONFAULT) == 0;
 }
@@ -98,8 +98,8 @@ void Engine::become_realtime() {
     }
 }
 
-// Between two steps of a turn, never within one: a step goes through several machines, some of them more than
-// once (a group moves together), and for none of them may time run backwards.
+// Call it between two steps, never within one. A step can call a machine several times (when a sync group changes
+// state), and time must not run backwards for any machine.
 Time Engine::look_at_clock() {
     now_ = boottime_now();
     // No master has overslept unless a timer is two intervals late.
@@ -109,7 +109,7 @@ Time Engine::look_at_clock() {
     return now_;
 }
 
-// Sleeps until something happened or the next timer is due, and hands over what was received.
+// Sleeps until an event arrives or the next timer is due, and handles the events.
 void Engine::wait() {
     std::array<epoll_event, 64> events;
     timespec timeout{};
@@ -136,7 +136,7 @@ void Engine::dispatch(void* who) {
     if (who == &links_) return on_links();
     if (who == &routes_) return on_routes();
     if (who == &addresses_) return on_results();
-    // A wire may have been closed by an earlier event of the same turn.
+    // An earlier event of the same turn may have closed the port.
     const auto known = std::find_if(ports_.begin(), ports_.end(), [&](const auto& w) { return w.second.get() == who; });
     if (known != ports_.end()) receive(*known->second);
 }
@@ -147,8 +147,8 @@ void Engine::run_timers() {
     if (first == nullptr || *first->heap_time > now) return;
     const Duration late = now - *first->heap_time;
     lateness_.add(late);
-    if (late > kLate) receive_all();  // a machine may only decide after it heard everything
-    // Each once, and some again: whatever a timer does, commands and packets get their turn.
+    if (late > kLate) receive_all();  // read all waiting adverts before a timer decides
+    // The number of rounds is limited, so that timers cannot starve commands and packets.
     for (auto left = 2 * instances_.size(); left > 0; --left) {
         auto* due = timers_.first();
         if (due == nullptr || *due->heap_time > now) break;
@@ -170,7 +170,7 @@ void Engine::after(Instance& instance) {
     moving_ = false;
 }
 
-// A slice for every router that has something to announce; adverts go out between two slices.
+// Sends one batch of announcements for each router that has some pending. Adverts go out between the batches.
 void Engine::announce() {
     if (announcing_.empty()) return;
     const Time now = look_at_clock();
@@ -201,7 +201,7 @@ std::optional<Time> Engine::next_announcement() {
 
 // ---- sync groups ------------------------------------------------------------------------------------------
 
-// After a change of the configuration: who belongs together.
+// Rebuilds the sync groups after a change of the configuration.
 void Engine::regroup() {
     groups_.clear();
     for (auto& [key, instance] : instances_)
@@ -318,8 +318,8 @@ void Engine::on_links() {
     for (auto& [key, instance] : instances_) {
         const auto* link = links_.find(instance->router().interface);
         if (changed) instance->update(now, link);
-        // That an address vanished may be what was lost; and a route that the kernel takes away it does not
-        // tell of.
+        // A lost notification may have reported a removed address. And the kernel does not report the routes that it
+        // removes itself.
         if (reread || (changed && instance->depends_on_any_link())) instance->restore(now);
         for (const auto& gone : links_.removed())
             instance->on_address_removed(now, gone);
@@ -412,7 +412,7 @@ void Engine::carry_out(Command& command) {
 
 void Engine::apply(Command& command) {
     const auto& routers = command.routers;
-    groups_.clear();  // nobody moves while the members change
+    groups_.clear();  // no group changes state while its members change
     take_trackers(now_, command.trackers, command.known);
     drop_missing(routers);
     order_.clear();

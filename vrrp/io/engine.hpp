@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Private to lvs_vrrp_io: the VRRP thread's loop. The owner's thread makes it and reaches it through
-// Shared only.
+// Private to lvs_vrrp_io: the VRRP thread's loop. The owner's thread creates the Engine and then communicates with it
+// only through Shared.
 #pragma once
 
 #include <atomic>
@@ -103,7 +103,7 @@ private:
     struct Watched {
         model::Tracker config;
         Tracker tracker;
-        bool late = false;  // came with a reload
+        bool late = false;  // added by a reload
     };
     void take_trackers(Time now, std::vector<model::Tracker>& configs, const std::map<std::string, bool>& known);
     void resolve(Instance& instance) const;
@@ -126,7 +126,7 @@ private:
 
     VrrpServiceOptions options_;
     Shared& shared_;
-    Time now_{};  // of this step
+    Time now_{};  // the time of the current step
     Fd epoll_;
     LinkTable links_;
     FrameSocket frames_;
@@ -134,7 +134,7 @@ private:
     RouteWatch routes_;
     std::map<std::pair<int, Family>, std::unique_ptr<AdvertPort>> ports_;
     std::map<Key, std::unique_ptr<Instance>> instances_;
-    std::vector<Key> order_;  // of apply(), for snapshots
+    std::vector<Key> order_;  // the order of apply(), for snapshots
     TimerHeap timers_;
     std::vector<Instance*> announcing_;
     std::map<int, Pacer> pacers_;  // by interface
@@ -143,14 +143,14 @@ private:
     std::vector<Remembered> former_;  // until the first apply()
     std::vector<Watched> trackers_;
     std::vector<Weighed> weighed_;  // scratch
-    bool roles_changed_ = false;    // since the router trackers looked
+    bool roles_changed_ = false;    // since the router trackers were last updated
     bool moving_ = false;
     bool quit_ = false;
     bool realtime_ = false, memory_locked_ = false;
     std::uint64_t seq_ = 0, wakeups_ = 0, overruns_ = 0, dumps_ = 0;
-    std::optional<Time> reread_;  // the interfaces could not be read
+    std::optional<Time> reread_;  // when to retry reading the interfaces
     Lateness lateness_;
-    Pacer telling_{1, 16};  // events that strangers cause
+    Pacer telling_{1, 16};  // limits the rate of events that other hosts or programs cause
     std::array<std::uint64_t, kDiscards> discarded_{};
 };
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Lets the routers outlive a stall or the end of this process: the heartbeat of our kernel module, and the roles that the
-// next process resumes. io.hpp describes both.
+// Lets the routers survive a stall or the end of this process, by the heartbeat of our kernel module and by the roles
+// that the next process resumes. io.hpp describes both.
 #include <algorithm>
 #include <cerrno>
 
@@ -33,7 +33,7 @@ void Instance::renew_beat(Time now, const Advert& advert) {
         add(peer.address);
     const auto mac = std::span(mac_).first(router_.virtual_mac ? mac_.size() : 0);
     if (error == 0) error = heartbeat->renew(beat_key(), {packets.data(), size}, mac, advert.interval);
-    if (error != 0) end_beat();  // an older advert must not go on
+    if (error != 0) end_beat();  // the module must not keep repeating an older advert
     if (std::exchange(beat_error_, error) == 0 && error != 0) trouble(now, Trouble::heartbeat, error);
 }
 
@@ -41,7 +41,7 @@ void Instance::end_beat() {
     if (auto* heartbeat = host_.heartbeat()) heartbeat->end(beat_key());
 }
 
-// When the module sent the last advert of this router, or else `own`.
+// Returns the time of this router's last advert: the module's last one or `own`, whichever is later.
 Time Instance::last_advert(Time now, Time own) const {
     auto* heartbeat = host_.heartbeat();
     const auto silence = heartbeat == nullptr ? std::nullopt : heartbeat->silence(beat_key());
@@ -107,7 +107,7 @@ void Engine::find_former(Instance& instance) const {
     instance.former_verdict = found->verdict;
 }
 
-// After the first configuration: removes what the former process had and no master of this one has.
+// Runs after the first configuration. Removes the leftovers of the former process that no master uses.
 void Engine::end_resuming() {
     if (former_.empty()) return;
     bool has_routes = false, has_all_routes = true;
@@ -124,7 +124,7 @@ void Engine::end_resuming() {
     }
     for (auto& [key, instance] : instances_)
         instance->former.reset();
-    // If the routes differ, all of them go. The masters then add theirs again.
+    // If the routes differ, remove all of them. The masters then add theirs again.
     post({.kind = has_routes && has_all_routes ? AddressJob::Kind::sweep : AddressJob::Kind::sweep_with_routes});
 }
 

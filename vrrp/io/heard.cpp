@@ -7,7 +7,7 @@
 
 namespace lvs::vrrp::io {
 
-// The oldest entry makes room.
+// A new peer replaces the oldest entry.
 void Instance::note_peer(Time now, const IpAddress& source, std::uint8_t priority) {
     const auto known = std::find_if(peers_.begin(), peers_.end(), [&](const HeardPeer& peer) {
         return peer.heard != Time{} && peer.address == source;

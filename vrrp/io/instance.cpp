@@ -67,7 +67,7 @@ void Instance::take_routes(const Router& router) {
         if (rule.family == family_) rules_.push_back(rule);
 }
 
-// ---- other interfaces than its own ------------------------------------------------------------------------
+// ---- other interfaces that addresses and routes name ------------------------------------------------------
 
 void Instance::name_devices() {
     others_.clear();
@@ -132,7 +132,7 @@ bool Instance::depends_on_any_link() const {
     return std::ranges::any_of(routes_, [](const model::Route& route) { return route.device.empty() && route.via; });
 }
 
-// -1 is the number of no interface: what is to go there cannot.
+// Returns the interface index, or -1 for a missing interface. The kernel then refuses the address or route.
 int Instance::number_of(const std::string& device) const {
     if (device == router_.interface) return index_;
     const auto* link = host_.link(device);
@@ -210,7 +210,7 @@ void Instance::update(Time now, const Link* link) {
     if (machine_.running() && devices_moved()) follow_devices(now);
     strays_at_ = {};
     auto [were_down, renamed] = find_devices();
-    were_down = std::exchange(ups_, link->ups) != link->ups || were_down;  // and up again before we looked
+    were_down = std::exchange(ups_, link->ups) != link->ups || were_down;  // it went down and up since the last update
     const auto& mac = router_.virtual_mac ? virtual_mac(family_, router_.vrid) : link->mac;
     renamed = std::exchange(mac_, mac) != mac || renamed;
     if (!machine_.running()) return begin(now, *link, source);
@@ -252,7 +252,7 @@ void Instance::begin(Time now, const Link& link, const IpAddress& source) {
     if (!resume(now, source)) steer(now, Start{source});
 }
 
-// A router that was interrupted keeps its device.
+// A router that starts again on the same interface keeps its device.
 void Instance::make_set(const Link& link) {
     auto device = set_ ? set_->device() : nullptr;
     if (device && device->parent != link.index) {
@@ -281,7 +281,7 @@ void Instance::retire(Time now) {
 }
 
 void Instance::stop(Time now, Reason reason) {
-    link_lost_ = reason == Reason::interface;  // a goodbye that cannot leave is no trouble
+    link_lost_ = reason == Reason::interface;  // do not report that the advert of priority 0 cannot be sent
     machine_.handle(now, Stop{reason}, effects_);
     perform(now);
     if (port_ != nullptr) host_.leave(*this, *port_);
@@ -290,7 +290,7 @@ void Instance::stop(Time now, Reason reason) {
     link_lost_ = false;
 }
 
-// ---- what happens to the machine --------------------------------------------------------------------------
+// ---- inputs to the machine --------------------------------------------------------------------------------
 
 void Instance::receive(Time now, const Advert& advert, const Envelope& envelope) {
     if (const auto why = vrrp::refuse(policy_, envelope, advert)) return refuse(now, *why, envelope.source, &advert);
@@ -311,7 +311,7 @@ void Instance::refuse(Time now, Discard discard, const IpAddress& source, const 
     tell(now, discard, source, advert);
 }
 
-// Anybody on the network can make us refuse adverts, at any rate.
+// Reports a discarded advert. The reports are rate-limited, because any host on the network can cause them.
 void Instance::tell(Time now, Discard discard, const IpAddress& source, const Advert* advert) {
     auto& last = told_[static_cast<std::size_t>(discard)];
     if (last && now - *last < kTellAgain) return;
@@ -328,7 +328,7 @@ void Instance::tell(Time now, Discard discard, const IpAddress& source, const Ad
                 .heard_interval = advert == nullptr ? Duration{} : advert->interval});
 }
 
-// RFC 9568 7.1: another list is a misconfiguration to report, not a reason to drop the packet.
+// RFC 9568 7.1: a different address list is a misconfiguration to report, not a reason to drop the packet.
 void Instance::check_list(Time now, const Advert& advert) {
     if (advert.priority == 0) return;
     const bool differs =
@@ -359,7 +359,8 @@ void Instance::set_priority(Time now, Priority priority) {
     perform(now);
 }
 
-// A fault stops it before its priority changes, and the other way round: it says one thing, not two.
+// On a fault, the router stops before its priority changes. On recovery, the priority changes before it starts. So it
+// sends no advert with an intermediate priority.
 void Instance::track(Time now, const Verdict& verdict, const Link* link) {
     if (verdict == verdict_) return;
     verdict_ = verdict;
@@ -406,7 +407,7 @@ bool Instance::absorb(Time now, const Router& router) {
     router_ = router;
     take_policy(router);
     machine_.configure(now, machine_config(router), effects_);
-    perform(now);  // an advert of now tells the interval of from now on
+    perform(now);  // an advert sent here already has the new interval
     if (same_addresses) return true;
 
     const auto old_set = set_;
@@ -445,7 +446,7 @@ void Instance::on(Time now, const SendAdvert& effect) {
                   .addresses = wire_list_};
     advert.authenticated = policy_.password.has_value();
     if (policy_.password) advert.password = *policy_.password;
-    if (effect.priority == 0) end_beat();  // first, so that no advert of the module follows the goodbye
+    if (effect.priority == 0) end_beat();  // first, so that no advert of the module follows this one
     int error = policy_.peers.empty() ? transmit(advert, group_address(family_)) : 0;
     for (const auto& peer : policy_.peers)
         if (const int failed = transmit(advert, peer.address); failed != 0) error = failed;
@@ -503,7 +504,7 @@ void Instance::on(Time now, const StateChanged& effect) {
                 .other = other_});
 }
 
-// How many addresses from `first` on live on the same interface.
+// Counts the consecutive addresses from `first` on that are on the same interface.
 std::size_t Instance::same_place(std::size_t first, std::size_t most) const {
     std::size_t count = 1;
     while (count < most && place_[first + count] == place_[first])
@@ -541,7 +542,7 @@ bool Instance::announce(Pacer& pacer, Time now, std::uint32_t budget) {
         if (!sent && (sent.error() == ENOBUFS || sent.error() == EAGAIN)) announces_after_ = now + kQueueDrains;
         pacer.give_back(allowed - static_cast<std::uint32_t>(sent.value_or(0)));
         if (now < announces_after_) break;
-        next_announcement_ += sent.value_or(left);  // a place that is down is announced when it is back
+        next_announcement_ += sent.value_or(left);  // skip an interface that is down; announce when it is up again
         budget -= std::min(budget, static_cast<std::uint32_t>(sent.value_or(1)));
     }
     return announcing();

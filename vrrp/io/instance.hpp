@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Private to lvs_vrrp_io: one machine, the interface it lives on, and its effects carried out. Owned by the
-// engine, VRRP thread only.
+// Private to lvs_vrrp_io: an Instance runs one Machine on its interface and carries out its effects. The engine owns
+// it. VRRP thread only.
 #pragma once
 
 #include <expected>
@@ -38,7 +38,7 @@ struct RawEvent {
 
 class Instance;
 
-// The socket of one interface and family, and who listens there.
+// The socket of one interface and family, and the instances that use it.
 struct AdvertPort {
     AdvertSocket socket;
     int index = 0;
@@ -52,19 +52,19 @@ class Host {
 public:
     virtual ~Host() = default;
     virtual void emit(RawEvent event) = 0;
-    // nullptr and errno when the socket cannot be had.
+    // Returns nullptr and sets `error` if the socket cannot be opened.
     virtual AdvertPort* join(Instance& instance, const Link& link, int& error) = 0;
     virtual void leave(Instance& instance, AdvertPort& port) = 0;
     virtual void post(AddressJob job) = 0;
     [[nodiscard]] virtual const Link* link(const std::string& name) const = 0;
     virtual std::expected<std::size_t, int> send_frames(int index, std::span<const FrameSocket::Frame> frames) = 0;
-    // Whether what a stranger causes may be told now.
+    // Rate limit for events that other hosts or programs cause. True if one may be reported now.
     [[nodiscard]] virtual bool may_tell(Time now) = 0;
     virtual int send_frame(int index, std::span<const std::uint8_t> frame) = 0;
     [[nodiscard]] virtual model::Heartbeat* heartbeat() const = 0;  // null: there is none
 };
 
-// When to try again what failed: after a second, and less and less often.
+// Exponential back-off for retries, from 1 s to 30 s.
 class Retry {
 public:
     [[nodiscard]] Time next(Time now);
@@ -103,7 +103,7 @@ public:
     // Takes over a new configuration; false: this change needs a new instance.
     [[nodiscard]] bool absorb(Time now, const Router& router);
     void on_result(Time now, const AddressResult& result);
-    void restore(Time now);  // puts back what may be missing, now or soon
+    void restore(Time now);  // adds missing addresses, routes and rules again; rate-limited
     void on_address_removed(Time now, const PlacedAddress& address);
     void on_duplicate(Time now, const PlacedAddress& address);
     [[nodiscard]] bool has_routes() const { return !routes_.empty() || !rules_.empty(); }
@@ -120,9 +120,9 @@ public:
     [[nodiscard]] int index() const { return index_; }
     [[nodiscard]] bool announcing() const { return !adding_ && next_announcement_ < addresses_.size(); }
     [[nodiscard]] Time announces_after() const { return announces_after_; }
-    // The first interface that an address or a route names and that does not exist; null: all do.
+    // The first missing interface that an address or a route names, or null if all exist.
     [[nodiscard]] const std::string* missing_device() const;
-    // It has routes whose interface the kernel finds: any that changes may have taken them away.
+    // True if the kernel chooses the interface of some route. A change of any interface may then remove that route.
     [[nodiscard]] bool depends_on_any_link() const;
     [[nodiscard]] RouterStatus status() const;
 
@@ -133,14 +133,14 @@ public:
     [[nodiscard]] std::uint64_t routes_id() const { return set_ ? set_->routes_id() : 0; }
     Remembered* memory = nullptr;           // where remember() writes
     std::optional<Remembered> former;       // the first update() resumes it
-    std::optional<Verdict> former_verdict;  // it counts until all trackers have reported
+    std::optional<Verdict> former_verdict;  // used until all trackers have reported
     Verdict own_verdict;                    // without the other routers of its group
 
-    // Kept by the engine: places in its list of trackers, with their weights.
+    // Kept by the engine: indexes into its list of trackers, with their weights.
     std::vector<std::pair<std::size_t, std::int32_t>> tracks;
-    bool lacked_device = false;  // when the engine looked last
+    bool lacked_device = false;  // at the engine's last check
     bool ran_before = false;     // it was running when the last reload came
-    Verdict next_verdict;        // scratch: what track() is to be told
+    Verdict next_verdict;        // scratch: the argument for the next track()
 
     std::size_t heap_place = SIZE_MAX;  // kept by the engine's timer heap
     std::optional<Time> heap_time;
@@ -175,8 +175,8 @@ private:
     [[nodiscard]] bool devices_moved() const;
     void follow_devices(Time now);
     struct Found {
-        bool were_down = false;  // one of them, meanwhile: the kernel took addresses and routes away from it
-        bool renamed = false;    // neighbours know another address of the hardware
+        bool were_down = false;  // an interface was down in between, so the kernel removed its addresses and routes
+        bool renamed = false;    // the MAC address of an interface changed
     };
     Found find_devices();
     void tell_failures(Time now, const AddressResult& result);
@@ -200,10 +200,10 @@ private:
     Family family_;
     Router router_;
     // The router's addresses, routes and rules of this family:
-    std::vector<model::VirtualAddress> addresses_;  // those of the advert first
+    std::vector<model::VirtualAddress> addresses_;  // the advertised addresses come first
     std::vector<model::Route> routes_;
     std::vector<model::Rule> rules_;
-    // The other interfaces they name, and what was there when the router started.
+    // The other interfaces that these entries name, with their last known state.
     struct Other {
         std::string name;
         int index = 0;  // -1: there is none of this name
@@ -211,7 +211,7 @@ private:
         std::uint32_t ups = 0;
     };
     std::vector<Other> others_;
-    std::vector<std::size_t> place_;       // for each address its place in others_; SIZE_MAX: none named
+    std::vector<std::size_t> place_;       // for each address, its index in others_; SIZE_MAX: none named
     std::vector<IpAddress> sorted_;        // the addresses
     std::vector<std::uint8_t> wire_list_;  // as an advert lists them
     Policy policy_;
@@ -222,21 +222,21 @@ private:
     Mac mac_{};
     AdvertPort* port_ = nullptr;
     std::shared_ptr<AddressSet> set_;
-    int device_ = 0;  // the number of the set's device, once it is known
+    int device_ = 0;  // the interface index of the set's device, once it is known
     std::uint32_t held_ = 0;
     bool adding_ = false;
-    bool missed_ = false;  // something went while it was added: once more
-    Time strays_at_{};     // when a backup looks for virtual addresses of its own next
+    bool missed_ = false;  // an entry was removed during an addition, so add all again
+    Time strays_at_{};     // when a backup next checks whether it has a virtual address
     std::optional<Time> restore_at_;
-    Retry restoring_again_;               // what could not be added
-    std::array<int, 3> told_failures_{};  // of the last addition: device, address, route
+    Retry restoring_again_;               // back-off for failed additions
+    std::array<int, 3> told_failures_{};  // the errors of the last addition: device, address, route
     std::optional<Time> join_at_;
     Retry joining_again_;
     int join_error_ = 0;
     Pacer restoring_{10, 10};
-    std::uint32_t ups_ = 0;  // of the interface
+    std::uint32_t ups_ = 0;  // how often the interface came up
     bool fault_ = false;
-    Verdict verdict_;  // of the trackers, its own and those of its group
+    Verdict verdict_;  // from its own trackers and the trackers of its group
     struct HeardPeer {
         IpAddress address;
         std::uint8_t priority = 0;

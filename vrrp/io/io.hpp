@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvs_vrrp_io: carries out what the machines of vrrp.hpp decide. One VrrpService runs all virtual routers of a
+// lvs_vrrp_io: carries out the effects of the machines in vrrp.hpp. One VrrpService runs all virtual routers of a
 // network namespace.
 //
 // Threads
@@ -17,7 +17,7 @@
 //   reader.
 //
 // Guarantees
-//   - apply() absorbs a new configuration: a router whose configuration did not change keeps its state and its timers.
+//   - apply() takes a new configuration. A router whose configuration did not change keeps its state and its timers.
 //   - If the interface of a router is missing, down or without address, the router waits. This is not the fault state:
 //     the router starts by itself when the interface is ready.
 //   - If an address or a route names another interface and that is missing, the router goes on with the others. Its
@@ -30,22 +30,22 @@
 //     the router uses it and leaves it when it stops.
 //   - If a backup follows a master and has a virtual address from another program, such as a killed keepalived, it
 //     removes the address and reports this. If other addresses depend on it, it only reports it.
-//   - The same holds for the devices of routers with a virtual MAC (device.hpp): their mark is kDeviceMark. The sysctls
-//     of the interface below are restored, too.
+//   - start() also removes a killed lvsd's devices for virtual MACs (device.hpp), which have the mark kDeviceMark. It
+//     restores the sysctls of their parent interfaces.
 //   - stop() sends an advert of priority 0, removes the addresses and joins the threads.
-//   - hand_over() ends the threads and leaves everything in the kernel. So does a crash. If the next VrrpService gets the
-//     same `roles`, the routers of its first apply() resume them, and it removes only what no master has any more. A
-//     router keeps the priority that its trackers gave it until all of them have reported again.
+//   - hand_over() ends the threads and leaves everything in the kernel, as a crash does. If the next VrrpService gets
+//     the same `roles`, the routers of its first apply() resume them. It removes only the leftovers that no master
+//     uses. A router keeps the priority that its trackers gave it until all of them have reported again.
 //   - With a `heartbeat`, our kernel module repeats a master's advert while this process sends none. After a stall or a
 //     restart a master stays master if the module's adverts had no gap.
 //   - A second VrrpService in the same network namespace is refused.
 //
 // Files: service.cpp (the owner's side), router.cpp (the configuration of a router for its machine), engine.cpp (the
-// loop), timers.cpp (its timers), instance.cpp (one machine and its effects), restore.cpp (what others take from it),
-// link.cpp (interfaces and addresses by rtnetlink), socket.cpp (adverts and announcements), address.cpp (addresses,
-// routes and rules in the kernel), route.cpp (messages for routes and rules), route_watch.cpp (who removes them),
-// device.cpp (virtual MAC), track.cpp (trackers, the operator's hand), claims.cpp (other hosts with our addresses),
-// heard.cpp (the other routers), handover.cpp (heartbeat and restart).
+// loop), timers.cpp (its timers), instance.cpp (one machine and its effects), restore.cpp (undoes changes by other
+// programs), link.cpp (interfaces and addresses by rtnetlink), socket.cpp (adverts and announcements), address.cpp
+// (addresses, routes and rules in the kernel), route.cpp (messages for routes and rules), route_watch.cpp (detects
+// their removal), device.cpp (virtual MAC), track.cpp (trackers and the operator's commands), claims.cpp (other hosts
+// with our addresses), heard.cpp (the other routers), handover.cpp (heartbeat and restart).
 #pragma once
 
 #include <map>
@@ -78,18 +78,18 @@ enum class Trouble : std::uint8_t {
     send,            // adverts cannot be sent; reported once until it works again
     address_add,     // `address` could not be added
     address_remove,  // `address` could not be removed
-    virtual_mac,     // the device of the virtual MAC could not be made or set up; like all additions
-                     // of a master tried again after 1 s, up to 30 s
-    misconfigured,   // the master announces other addresses, or another router has priority 255
+    virtual_mac,     // the device for the virtual MAC could not be created or set up; a master
+                     // retries this, like every addition, after 1 s, up to 30 s
+    misconfigured,   // another router's adverts list different addresses
     not_owner,       // priority 255, but the interface has none of the addresses as its own
     route_add,       // a route or rule could not be added
     route_remove,    // a route or rule could not be removed
-    restored,        // `address`, or a route or rule about it, was removed by somebody else and put back
-    netlink,         // interface changes were lost and read again
-    discarded,      // adverts of `address` are refused, for the reason `discard`; told once a minute per reason at most
-    stray_removed,  // `address` was on this backup as well, by other means than ours; it was removed
-    stray_left,     // the same, but removing it could harm; told once a minute at most
-    heartbeat,      // our kernel module does not take the adverts, so it cannot send them during a stall
+    restored,        // another program removed `address`, or a route or rule for it; lvsd added it again
+    netlink,         // netlink notifications were lost, so all interfaces were read again
+    discarded,       // adverts from `address` are discarded because of `discard`; at most once a minute per reason
+    stray_removed,   // another program had added `address` to this backup; lvsd removed it
+    stray_left,      // the same, but removing it is unsafe; reported at most once a minute
+    heartbeat,       // our kernel module refuses the adverts, so it cannot send them during a stall
 };
 [[nodiscard]] std::string_view to_string(Trouble trouble);  // "address-add"
 
@@ -101,7 +101,7 @@ struct LastHeard {
     bool is_discarded = false;  // its last advert did not restart the master-down timer
 };
 
-// Everything that happens, in one order.
+// An event of the VRRP service. All events form one sequence.
 struct Event {
     enum class Kind : std::uint8_t { state, waiting, trouble };
     Kind kind = Kind::state;
@@ -117,8 +117,8 @@ struct Event {
     int error = 0;  // trouble: errno
     Discard discard = Discard::truncated;
     std::optional<IpAddress> address = std::nullopt;
-    std::uint8_t heard_version = 0;                 // discarded: of the advert; 0: not known
-    Duration heard_interval{};                      // the same
+    std::uint8_t heard_version = 0;                 // discarded: the advert's version; 0: not known
+    Duration heard_interval{};                      // discarded: the advert's interval
     std::optional<LastHeard> other = std::nullopt;  // state
 };
 inline constexpr std::size_t kEventCapacity = 4096;
@@ -131,7 +131,7 @@ struct TrackStatus {
 
 struct PeerStatus {  // another router of the same VRID
     IpAddress address;
-    std::uint8_t priority = 0;  // as it last said
+    std::uint8_t priority = 0;  // from its last advert
     lvs::Time heard{};
 };
 
@@ -141,32 +141,32 @@ struct RouterStatus {
     std::string interface;
     Vrid vrid = Vrid::of(1);
     State state = State::initialize;
-    Reason reason = Reason::started;  // of the last state change
-    std::optional<LastHeard> other;   // the same
+    Reason reason = Reason::started;  // the reason for the last state change
+    std::optional<LastHeard> other;   // the router heard last before that change
     Waiting waiting = Waiting::none;
     Priority priority = Priority::of(100);    // effective
     Duration interval{};                      // the master's, as learned
-    lvs::Time since{};                        // of the last state change
-    std::optional<IpAddress> source, master;  // ours; the one we follow
+    lvs::Time since{};                        // the time of the last state change
+    std::optional<IpAddress> source, master;  // our address; the address of the master we follow
     std::uint32_t addresses = 0;              // virtual addresses held now
-    std::string missing_device;               // an interface that an address or a route names; empty: all exist
+    std::string missing_device;               // a missing interface that an address or a route names, or empty
     bool held = false, yields = false;        // by the operator: hold(), failover()
     std::vector<TrackStatus> tracks;
-    std::vector<PeerStatus> peers;   // heard within the last 255 intervals, at most kMaxPeers
-    Duration latest_advert{};        // the worst lateness of an advert of ours
+    std::vector<PeerStatus> peers;   // the routers heard most recently, at most kMaxPeers
+    Duration latest_advert{};        // the longest delay of one of our adverts
     std::uint64_t late_adverts = 0;  // more than 5 ms late
     std::uint64_t address_list_mismatches = 0;
     Counters counters;
 };
 
 inline constexpr std::size_t kMaxPeers = 16;
-// How late the timers of the VRRP thread were, by the clock that also counts what the machine slept.
+// A histogram of how late the timers of the VRRP thread ran. It uses CLOCK_BOOTTIME, so a suspend counts.
 struct Lateness {
     static constexpr std::array<Duration, 7> kBounds{std::chrono::microseconds(100), std::chrono::milliseconds(1),
                                                      std::chrono::milliseconds(5),   std::chrono::milliseconds(10),
                                                      std::chrono::milliseconds(100), std::chrono::seconds(1),
                                                      std::chrono::seconds(10)};
-    std::array<std::uint64_t, kBounds.size() + 1> classes{};  // up to each bound, and later
+    std::array<std::uint64_t, kBounds.size() + 1> classes{};  // one bucket per bound, and one for the rest
     Duration sum{}, worst{};
     void add(Duration late);
     [[nodiscard]] std::uint64_t count() const;
@@ -192,7 +192,7 @@ struct Remembered {
     model::BeatKey key{};
     Role role{};
     Time since{};
-    Verdict verdict{};         // of its own trackers
+    Verdict verdict{};         // from its own trackers
     std::uint64_t routes = 0;  // a hash of its routes and rules; 0: it has none
     Checksum checksum = Checksum::message;
     bool held = false;
@@ -219,18 +219,17 @@ public:
     VrrpService(const VrrpService&) = delete;
     VrrpService& operator=(const VrrpService&) = delete;
 
-    // Starts the threads and clears leftovers of a killed run. Returns when that is done.
+    // Removes the leftovers of a killed lvsd and starts the threads.
     [[nodiscard]] Result<void> start();
-    // Says goodbye, removes the addresses, joins. Events of the stop can be drained afterwards.
+    // Sends adverts of priority 0, removes the addresses and joins the threads. drain() still returns the last events.
     void stop();
-    // Joins without a goodbye. The addresses stay for the process that gets `roles`.
+    // Joins the threads without an advert of priority 0. The addresses stay for the process that gets `roles`.
     void hand_over();
 
     // Replaces the routers, sync groups and trackers by those of `config`. An invalid set (two routers with one
-    // name, or with one VRID on the same interface and family, or without addresses, or with unknown trackers)
-    // changes nothing. A tracker that stays keeps its health. The operator holds the routers in `held` from
-    // their first moment; routers that are there already stay as they are. `known`: whether new trackers are good,
-    // where that is known already. So a router begins with its right priority.
+    // name, or with one VRID on the same interface and family, or with unknown trackers) changes nothing. A tracker
+    // that stays keeps its health. New routers in `held` start as held; existing routers are not affected. `known` has
+    // the first results of new trackers, where available, so that a router starts with the right priority.
     [[nodiscard]] Result<void> apply(const model::Config& config, const std::set<std::string>& held = {},
                                      std::map<std::string, bool> known = {});
     void set_garp_rate(std::uint32_t per_second, std::uint32_t burst);
@@ -239,19 +238,20 @@ public:
     // For trackers that the VRRP service does not watch itself: all but those of interfaces and routers.
     void set_tracker(const std::string& tracker, bool good);
 
-    // The operator's hand, on a router and the members of its group. hold(): not master until release().
-    // failover(): a master hands over and lets the next one be, until that falls silent or release().
+    // The operator's commands. Each applies to a router and its sync group. hold(): stay backup until release().
+    // failover(): a master steps down and does not preempt the next master until release(). It takes over if that
+    // master fails.
     void hold(const std::string& router);
     void release(const std::string& router);
     void failover(const std::string& router);
 
-    // Without trackers: for who decides elsewhere.
+    // For callers that compute priority and fault themselves, without trackers.
     void set_priority(const std::string& router, Priority priority);
     void set_fault(const std::string& router, bool fault);
 
     [[nodiscard]] int event_fd() const;  // readable while there is something to drain
     [[nodiscard]] std::vector<Event> drain();
-    // How many there was no room for: of what they told only the snapshot knows.
+    // The number of events dropped because the queue was full. Use snapshot() to get the current state.
     [[nodiscard]] std::uint64_t events_lost() const;
     [[nodiscard]] Snapshot snapshot() const;
 
@@ -260,7 +260,7 @@ private:
     std::unique_ptr<Impl> impl_;
 };
 
-// Removes what a killed lvsd left behind, without starting a VrrpService. Fails if one runs in this network namespace.
+// Removes the leftovers of a killed lvsd. Fails if a VrrpService runs in this network namespace.
 [[nodiscard]] Result<void> clear_leftovers();
 
 }  // namespace lvs::vrrp

@@ -20,7 +20,7 @@ namespace {
 
 constexpr int kLinkBuffer = 1 << 20;
 constexpr int kMaxDumps = 16;
-constexpr int kMaxDrained = 8192;  // more than have room
+constexpr int kMaxDrained = 8192;  // more messages than the socket can hold
 
 Mac read_mac(nlattr* attr) {
     Mac mac{};
@@ -35,7 +35,7 @@ std::optional<IpAddress> read_ip(nlattr* attr, int family) {
     return IpAddress::from_bytes({static_cast<const std::uint8_t*>(nla_data(attr)), size});
 }
 
-// All three: the group alone might be somebody else's.
+// Checks the group, the MAC address and the kind, because another program might use the same group.
 bool is_ours(nlattr* const* attrs) {
     if (attrs[IFLA_GROUP] == nullptr || nla_get_u32(attrs[IFLA_GROUP]) != kDeviceMark) return false;
     const auto mac = read_mac(attrs[IFLA_ADDRESS]);
@@ -62,8 +62,8 @@ Result<void> LinkTable::open() {
     return dump();
 }
 
-// Once it has lost something the kernel keeps nothing more until the socket is empty, and does not say so:
-// what changes behind the dump and before that would never be heard of. True: it is empty.
+// Empties the socket before a dump. After an overrun the kernel silently drops notifications until the socket is empty,
+// so changes during the dump would be missed. Returns true if the socket is empty.
 bool LinkTable::drain() {
     for (int rounds = 0; rounds < kMaxDrained; ++rounds) {
         const auto size = ::recv(fd_.get(), buffer_.data(), buffer_.size(), 0);
@@ -75,7 +75,7 @@ bool LinkTable::drain() {
     return false;
 }
 
-// Repeats until no event was lost meanwhile. An entry that cannot be read keeps its last known state.
+// Repeats the dump until no notification was lost during it. If the dump fails, the last known state stays.
 Result<void> LinkTable::dump() {
     auto links = links_;
     auto devices = devices_;
@@ -124,8 +124,7 @@ Result<void> LinkTable::request(int type, int family) {
     return {};
 }
 
-// Waits for the end of a dump: at start and after an overrun only. The kernel answers without waiting for
-// anybody.
+// Waits for the end of a dump. This happens only at start and after an overrun, and the kernel answers at once.
 Result<void> LinkTable::await_dump() {
     for (bool done = false; !done;) {
         pollfd waiter{.fd = fd_.get(), .events = POLLIN, .revents = 0};
@@ -146,7 +145,7 @@ bool LinkTable::read_buffer(std::size_t size, bool& done) {
     int left = static_cast<int>(size);
     for (auto* message = reinterpret_cast<nlmsghdr*>(buffer_.data()); nlmsg_ok(message, left);
          message = nlmsg_next(message, &left)) {
-        if ((message->nlmsg_flags & NLM_F_DUMP_INTR) != 0) lost_ = true;  // something changed under the dump
+        if ((message->nlmsg_flags & NLM_F_DUMP_INTR) != 0) lost_ = true;  // something changed during the dump
         if (message->nlmsg_type == NLMSG_DONE || message->nlmsg_type == NLMSG_ERROR) {
             if (message->nlmsg_seq == seq_) done = true;
             continue;

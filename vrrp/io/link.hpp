@@ -42,20 +42,20 @@ public:
     [[nodiscard]] Result<void> open();
     [[nodiscard]] int fd() const { return fd_.get(); }
 
-    // Reads what is waiting. True when links or unmarked addresses changed.
+    // Reads the pending notifications. Returns true if links or unmarked addresses changed.
     bool read();
-    // All could not be read, or not in one piece: the next read() tries again. Nothing need ever be waiting.
+    // True if the last dump failed or was inconsistent. Call read() to retry, even if the socket is not readable.
     [[nodiscard]] bool is_stale() const { return stale_; }
     [[nodiscard]] const Link* find(const std::string& name) const;
     [[nodiscard]] std::uint64_t overruns() const { return overruns_; }
     [[nodiscard]] std::uint64_t dumps() const { return dumps_; }  // how often everything was read
-    void forget();  // what was removed, found twice or taken down: the engine has seen it
+    void forget();  // clears the lists of removed, duplicate and downed entries after the engine has handled them
     // Marked addresses found by the first dump, and all addresses deleted since the last call.
     [[nodiscard]] std::vector<PlacedAddress>& leftovers() { return leftovers_; }
     [[nodiscard]] std::vector<PlacedAddress>& removed() { return removed_; }
     // Virtual addresses for which duplicate address detection found another host.
     [[nodiscard]] std::vector<PlacedAddress>& duplicates() { return duplicates_; }
-    // The same for devices of ours. They are no links: nobody runs a router on them.
+    // Our own devices. They are not listed as links, because no router runs on them.
     [[nodiscard]] const std::map<int, MarkedDevice>& devices() const { return devices_; }
     [[nodiscard]] std::vector<int>& removed_devices() { return removed_devices_; }
     [[nodiscard]] std::vector<int>& downed_devices() { return downed_devices_; }
@@ -79,7 +79,7 @@ private:
     std::map<int, MarkedDevice> devices_;
     std::vector<int> removed_devices_, downed_devices_;
     bool dumping_ = false;
-    bool lost_ = false;  // while dumping: notifications, or the dump's own consistency
+    bool lost_ = false;  // notifications were lost during the dump, or the dump was inconsistent
     bool stale_ = false;
     std::uint64_t overruns_ = 0, dumps_ = 0;
     std::uint32_t seq_ = 0;

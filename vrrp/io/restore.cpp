@@ -47,7 +47,7 @@ void Instance::on_result(Time now, const AddressResult& result) {
         restore_at_ = restoring_again_.next(now);
 }
 
-// Each once, however often it is tried again.
+// Reports each error once, not at every retry.
 void Instance::tell_failures(Time now, const AddressResult& result) {
     const auto& before = told_failures_;
     if (result.device_error != 0 && result.device_error != before[0])
@@ -58,7 +58,7 @@ void Instance::tell_failures(Time now, const AddressResult& result) {
     told_failures_ = {result.device_error, result.error, result.route_error};
 }
 
-// At once, but for somebody who takes them away again and again.
+// Adds the addresses again at once, but limits the rate in case another program keeps removing them.
 void Instance::restore(Time now) {
     if (machine_.state() != State::master || !set_) return;
     if (adding_) {
@@ -87,7 +87,7 @@ bool Instance::has(const PlacedAddress& address) const {
     return address.index == (place != SIZE_MAX ? others_[place].index : set_->device() ? device_ : index_);
 }
 
-// Somebody took an address of ours away, or one that was there before us: put it back.
+// Adds a virtual address again that another program removed, even if lvsd had not added it.
 void Instance::on_address_removed(Time now, const PlacedAddress& address) {
     if (machine_.state() != State::master || missed_ || !set_) return;
     if (has(address)) restore(now);
@@ -95,7 +95,8 @@ void Instance::on_address_removed(Time now, const PlacedAddress& address) {
 
 // ---- a backup with an address of the master -----------------------------------------------------------------
 
-// The links have no addresses of ours, so these are from the network settings, or from a keepalived that was killed.
+// Link::addresses omits the addresses with our mark. So a virtual address in it comes from the network configuration,
+// or from a keepalived that was killed.
 void Instance::look_for_strays(Time now) {
     const bool follows = machine_.state() == State::backup && machine_.master() && router_.priority.value() != kOwner;
     if (!follows || !set_) return;
@@ -111,8 +112,8 @@ void Instance::look_for_strays(Time now) {
         look(other.name);
 }
 
-// Left alone: an address with a lifetime (DHCP renews it), the one our adverts come from, and an IPv4 address that would
-// take others of its network along.
+// Does not remove an address with a lifetime (DHCP renews it), the source address of our adverts, or a primary IPv4
+// address with secondaries, which the kernel would remove with it.
 void Instance::remove_stray(Time now, const Link& link, const LinkAddress& stray) {
     const bool is_first = stray.prefix.address.is_v4() && (stray.flags & IFA_F_SECONDARY) == 0;
     const bool has_others =
@@ -130,18 +131,18 @@ void Instance::remove_stray(Time now, const Link& link, const LinkAddress& stray
                 .stray = stray.prefix});
 }
 
-// Another host holds it, so ours does not work. Only for those with `dad`.
+// Duplicate address detection found another host with this address, so ours does not work. Only with `dad`.
 void Instance::on_duplicate(Time now, const PlacedAddress& address) {
     if (machine_.state() == State::master && set_ && has(address))
         trouble(now, Trouble::address_add, EADDRINUSE, address.prefix.address);
 }
 
-// Adding the addresses again takes it up first.
+// restore() sets the device up before it adds the addresses.
 void Instance::on_device_down(Time now, int device) {
     if (set_ && set_->device() && device == device_) restore(now);
 }
 
-// The same for the device: it begins anew, and with another number.
+// If another program removes the device, the router restarts and creates a new one.
 void Instance::on_device_removed(Time now, int device, const Link* link) {
     if (device != device_ || !set_ || !set_->device()) return;
     stop(now, Reason::interface);

@@ -152,7 +152,7 @@ public:
         const timeval limit{.tv_sec = 5, .tv_usec = 0};
         const int on = 1;
         ::setsockopt(fd_.get(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
-        // Lets the kernel pick the routes of our protocol; one that does not know it lists all.
+        // Lets the kernel filter the dump by our protocol. A kernel without this option lists all routes.
         ::setsockopt(fd_.get(), SOL_NETLINK, NETLINK_GET_STRICT_CHK, &on, sizeof on);
         return {};
     }
@@ -168,7 +168,7 @@ public:
             message->nlmsg_type = message->nlmsg_type == RTM_NEWROUTE ? RTM_DELROUTE : RTM_DELRULE;
             message->nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK;
             std::vector<std::vector<std::uint8_t>> none;
-            (void)exchange(bytes, none);  // one that cannot be removed keeps nobody from starting
+            (void)exchange(bytes, none);  // a failed removal does not prevent the start
         }
         return {};
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Private to lvs_vrrp_io: routes and rules as netlink messages, what a killed run left of them, and what
-// others remove.
+// Private to lvs_vrrp_io: builds netlink messages for routes and rules, removes the leftovers of a killed lvsd, and
+// detects removals by other programs.
 #pragma once
 
 #include <vector>
@@ -14,17 +14,17 @@ namespace lvs::vrrp::io {
 // The messages that add a route or rule and remove it. Both have our mark, so others' routes are never removed.
 struct RouteMessages {
     std::vector<std::uint8_t> add, remove;
-    IpAddress about;  // for reports: its destination, or what a rule is from
+    IpAddress about;  // for reports: the destination of a route, or the source of a rule
 };
-// `device`: the number of the interface it leads to; 0: the kernel finds it.
+// `device`: the index of the output interface; 0: the kernel chooses it.
 [[nodiscard]] RouteMessages route_messages(const model::Route& route, int device);
 [[nodiscard]] RouteMessages rule_messages(const model::Rule& rule);
 
 // Removes every route and rule with our mark, waiting for each. Not for the VRRP thread.
 [[nodiscard]] Result<void> clear_routes();
 
-// Hears when somebody else removes a route or rule with our mark; all other changes stay in the kernel. What
-// goes silently, with an interface or an address, is not heard of here. VrrpService thread only.
+// Detects when another program removes a route or rule with our mark. A socket filter drops other route changes. The
+// kernel does not report routes that it removes together with an interface or an address. VrrpService thread only.
 class RouteWatch {
 public:
     // `ours`: the netlink port that our own removals come from.
@@ -34,14 +34,14 @@ public:
         bool ipv4 = false, ipv6 = false;
         [[nodiscard]] bool of(Family family) const { return family == Family::ipv4 ? ipv4 : ipv6; }
     };
-    // Reads what is waiting. After an overrun it may be anything, and once more when all that waited is read:
-    // the kernel keeps nothing until then.
+    // Reads the pending notifications. After an overrun it reports both families, and again when the queue is empty,
+    // because the kernel drops all notifications until then.
     [[nodiscard]] Gone read();
 
 private:
     Fd fd_;
     std::uint32_t ours_ = 0;
-    bool missed_ = false;  // and what waited is not read yet
+    bool missed_ = false;  // the queue overflowed and has not been emptied since
     std::vector<std::uint8_t> buffer_;
 };
 

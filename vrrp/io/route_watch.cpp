@@ -20,12 +20,12 @@ namespace {
 
 constexpr int kRounds = 256;  // messages of one turn
 
-// A filter reads in network order what netlink writes in the machine's.
+// A socket filter reads in network byte order, but netlink headers are in host byte order.
 constexpr std::uint32_t as_read(std::uint16_t value) {
     return std::endian::native == std::endian::little ? static_cast<std::uint16_t>(value << 8U | value >> 8U) : value;
 }
 
-// Every change of every route passes here: a router with a full table must not wake us for each.
+// Filters in the kernel, so that the route changes on a host with a full routing table do not wake the VRRP thread.
 bool only_removals(int fd) {
     constexpr auto type_at = offsetof(nlmsghdr, nlmsg_type);
     constexpr auto protocol_at = NLMSG_HDRLEN + offsetof(rtmsg, rtm_protocol);

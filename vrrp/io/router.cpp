@@ -61,8 +61,8 @@ bool has_both_families(const model::VirtualRouter& router) {
 
 }  // namespace
 
-// Two families that go together are a group like any other. No name contains "/", so no group of the
-// configuration has such a name.
+// A router whose two families change state together gets a sync group of its own. Configured names cannot contain "/",
+// so the group's name is unique.
 Result<std::vector<Router>> routers_of(const model::Config& config) {
     if (auto fine = check(config.routers); !fine) return std::unexpected(fine.error());
     if (auto fine = check_trackers(config); !fine) return std::unexpected(fine.error());

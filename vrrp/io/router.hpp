@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Private to lvs_vrrp_io: the virtual routers of the configuration, checked, each with the group it moves with.
+// Private to lvs_vrrp_io: validates the virtual routers of the configuration and assigns each its sync group.
 #pragma once
 
 #include <string>
@@ -12,7 +12,7 @@
 namespace lvs::vrrp::io {
 
 struct Router : model::VirtualRouter {
-    std::string group;  // routers with the same group move together; empty: it moves alone
+    std::string group;  // routers of one group change state together; empty: no group
     friend bool operator==(const Router&, const Router&) = default;
 };
 

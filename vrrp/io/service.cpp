@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The owner's side of the VrrpService: checks, names and numbers, starting and stopping. No machine is touched
-// here.
+// The owner's side of the VrrpService: validates the configuration, maps router names to ids, and starts and stops the
+// threads. It never accesses a machine.
 #include <pthread.h>
 #include <sys/socket.h>
 
@@ -30,7 +30,7 @@ struct VrrpService::Impl {
     std::map<std::string, std::uint32_t> ids;
     std::map<std::uint32_t, std::string> names;  // never shrinks: late events keep their name
     std::uint32_t last_id = 0;
-    Snapshot last;  // what was true when the thread stopped
+    Snapshot last;  // the state just before the thread stopped
 
     [[nodiscard]] bool running() const { return thread.joinable(); }
     void send(std::unique_ptr<Command> command) {

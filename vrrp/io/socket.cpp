@@ -136,8 +136,8 @@ int AdvertSocket::join() {
     return ::setsockopt(fd_.get(), IPPROTO_IPV6, IPV6_ADD_MEMBERSHIP, &request, sizeof request);
 }
 
-// An IPv4 raw socket sees the IP header, an IPv6 one does not. Without the filter everything still works,
-// only the counting of foreign VRIDs costs a wakeup each; so a failure is ignored.
+// An IPv4 raw socket sees the IP header, an IPv6 one does not. Errors are ignored: without the filter, each advert for
+// another VRID only costs a wakeup.
 void AdvertSocket::only(std::span<const std::uint8_t> vrids) {
     std::array<sock_filter, 260> code{};
     unsigned short size = 0;

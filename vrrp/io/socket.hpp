@@ -27,7 +27,7 @@ public:
 
     // 0 or an errno.
     int send(const IpAddress& source, const IpAddress& destination, std::span<const std::uint8_t> message);
-    // False when nothing is waiting. A packet that is not even an IP packet yields its reason.
+    // Returns false if no packet is waiting. For a malformed IP packet, `out` has the reason to discard it.
     [[nodiscard]] bool receive(std::expected<Datagram, Discard>& out);
 
 private:

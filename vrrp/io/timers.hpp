@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Private to lvs_vrrp_io: finds the instance that is due next. This is a binary heap. Each entry knows its place, so
+// Private to lvs_vrrp_io: finds the instance that is due next. This is a binary heap. Each entry stores its index, so
 // moving a timer takes O(log n). Once the heap has grown, it allocates no memory.
 #pragma once
 
@@ -13,7 +13,7 @@ namespace lvs::vrrp::io {
 class TimerHeap {
 public:
     [[nodiscard]] Instance* first() const { return heap_.empty() ? nullptr : heap_.front(); }
-    void set(Instance& instance, std::optional<Time> time);  // nullopt: takes it out
+    void set(Instance& instance, std::optional<Time> time);  // nullopt removes the instance
 
 private:
     void up(std::size_t at);

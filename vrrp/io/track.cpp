@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The engine's trackers and the operator's commands: who is told when something a router depends on changes.
+// Passes the results of trackers and the operator's commands to the routers.
 #include <algorithm>
 #include <utility>
 
@@ -12,9 +12,9 @@ namespace {
 
 using model::TrackerKind;
 
-constexpr int kMaxRounds = 16;  // routers that depend on routers that depend on routers
+constexpr int kMaxRounds = 16;  // limits chains of routers that track other routers
 
-// The owner says how it is.
+// True if the owner reports the tracker's state, by set_tracker().
 bool is_external(const model::Tracker& tracker) {
     return tracker.kind != TrackerKind::interface && tracker.kind != TrackerKind::router;
 }
@@ -26,8 +26,8 @@ bool watches_the_same(const model::Tracker& a, const model::Tracker& b) {
 
 }  // namespace
 
-// A tracker that watches the same thing as before keeps its health, with other delays, too: a reload must not
-// cause a fault.
+// A tracker that watches the same thing as before keeps its health, even if its delays changed. A reload must not cause
+// a fault.
 void Engine::take_trackers(Time now, std::vector<model::Tracker>& configs, const std::map<std::string, bool>& known) {
     const auto before = std::exchange(trackers_, {});
     for (auto& config : configs) {
@@ -53,12 +53,12 @@ void Engine::resolve(Instance& instance) const {
     for (const auto& track : instance.router().track) {
         const auto found = std::find_if(trackers_.begin(), trackers_.end(),
                                         [&](const Watched& watched) { return watched.config.name == track.tracker; });
-        LVS_ASSERT(found != trackers_.end());  // apply() saw to it
+        LVS_ASSERT(found != trackers_.end());  // apply() has checked this
         instance.tracks.emplace_back(static_cast<std::size_t>(found - trackers_.begin()), track.weight);
     }
 }
 
-// ---- what the trackers hear -------------------------------------------------------------------------------
+// ---- inputs to the trackers -------------------------------------------------------------------------------
 
 void Engine::hear(Time now, const std::string& tracker, bool good) {
     bool changed = false;
@@ -117,7 +117,7 @@ void Engine::run_trackers() {
     }
 }
 
-// ---- what the routers make of it --------------------------------------------------------------------------
+// ---- effects on the routers -------------------------------------------------------------------------------
 
 Verdict Engine::verdict(Instance& instance) {
     const auto is_silent = [this](const auto& track) {
@@ -130,7 +130,7 @@ Verdict Engine::verdict(Instance& instance) {
     for (const auto& [place, weight] : instance.tracks) {
         const auto& watched = trackers_[place];
         const auto health = watched.tracker.health();
-        // It has not spoken yet: a router that ran before it was asked for goes on without it until then.
+        // A router that ran before the reload ignores a new tracker until its first report.
         if (health == Health::unknown && watched.late && instance.ran_before) continue;
         weighed_.push_back({health, weight});
     }
@@ -140,14 +140,14 @@ Verdict Engine::verdict(Instance& instance) {
     return instance.own_verdict = out;
 }
 
-// In a group the weights of all routers count for every member: their elections must come out alike. A fault
-// is of the router alone, the group follows because it moves together.
+// In a sync group the weights of all routers count for every member, so that all elections have the same result. A
+// fault applies to one router only; the group then steps down with it.
 void Engine::retrack(Time now) {
     for (auto& [key, instance] : instances_)
         instance->next_verdict = verdict(*instance);
     for (auto& [name, group] : groups_) {
         std::int32_t sum = 0, of_router = 0;
-        std::uint32_t last = 0;  // both families of a router stand side by side: the lower one counts
+        std::uint32_t last = 0;  // a router's two families are adjacent; the lower adjustment counts
         for (const auto* member : group) {
             const auto adjust = member->next_verdict.adjust;
             const bool is_same = std::exchange(last, member->id()) == member->id();
@@ -166,7 +166,7 @@ void Engine::retrack(Time now) {
 
 // ---- the operator -----------------------------------------------------------------------------------------
 
-// A router moves with both its families and with its group.
+// Applies the input to both families of the router and to all members of its sync group.
 void Engine::steer(Time now, std::uint32_t router, const Input& input) {
     const auto is_meant = [&](const Instance& instance) { return instance.id() == router; };
     const auto moves_along = [&](const Instance& instance) {
@@ -174,7 +174,7 @@ void Engine::steer(Time now, std::uint32_t router, const Input& input) {
         return group != groups_.end() && std::any_of(group->second.begin(), group->second.end(),
                                                      [&](const auto* member) { return is_meant(*member); });
     };
-    moving_ = true;  // all of them first, then the group may decide
+    moving_ = true;  // the group decides only after all members have the input
     for (auto& [key, instance] : instances_) {
         if (!is_meant(*instance) && !moves_along(*instance)) continue;
         instance->steer(now, input);

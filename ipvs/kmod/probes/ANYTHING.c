@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Every kernel has these: where this does not compile, the compiler does not fit
- * the headers. */
+/* This compiles on every kernel.  If it fails, the compiler does not match the headers. */
 #include <linux/module.h>
 #include <net/sock.h>
 int probe;

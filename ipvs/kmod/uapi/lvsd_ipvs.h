@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 WITH Linux-syscall-note */
 /*
- * LVSD_IPVS: what lvsd's ip_vs.ko offers beside the generic netlink family IPVS.
- * That family is on the kernel's own module too; this one only on ours, so that
- * resolving its name tells whether any of the following can be used.
+ * LVSD_IPVS: the generic netlink family that lvsd's ip_vs.ko offers in addition to
+ * IPVS.  The kernel's own module has only IPVS.  So a program can use the features
+ * below if it can resolve the name LVSD_IPVS.
  *
- * Generation.  Each network namespace counts its changes, whoever makes them
- * (either family, the end of a namespace excepted).  GET_GENERATION tells the
- * number.
+ * Generation.  Each network namespace counts the changes made through either family.
+ * Destroying the namespace does not count.  GET_GENERATION returns the number.
  *
  * Events.  Members of the group "events" get one EVENT message for every change,
  * in order, each with the generation it made.  A gap in the generations, or
@@ -20,31 +19,32 @@
  * all at the top level of the message, in order, because a nest could not hold
  * more than 64 KiB.  (A message may be as long as the socket's send buffer.)
  *
- *   SERVICE_SET       full; is made, or changed to be so; servers stay
- *   SERVICE_REPLACE   full; the same, and its servers will be those that follow
- *   SERVICE_SERVERS   key; must exist; its servers will be those that follow
- *   SERVICE_DEL       key; must exist; goes, with its servers
+ *   SERVICE_SET       whole service; creates or updates it; keeps its servers
+ *   SERVICE_REPLACE   the same, but the servers that follow replace its servers
+ *   SERVICE_SERVERS   key of an existing service; the servers that follow replace its servers
+ *   SERVICE_DEL       key of an existing service; deletes it with its servers
  *
- * At most one step per service, and each server once in a step: else EINVAL.
- * Servers that stay keep their counters, connections and place; what is the same
- * already is left alone.  New ones come in front in the order given, as with one
- * NEW_DEST after the other; what has to go goes last.  With EXPECT the request is
- * only done while that is the generation, else ESTALE.  Packets never see a batch
- * that is wrong, nor a service without servers that has some before and after.
+ * A batch may have one step per service, and a step may name a server once: else
+ * EINVAL.  Servers that stay keep their counters, connections and position.
+ * Unchanged objects are not touched.  New servers are inserted at the front in the
+ * order given, as by a series of NEW_DEST.  Removals come last.  With EXPECT, the
+ * request fails with ESTALE unless EXPECT is the current generation.  Packets never
+ * see an invalid batch.  A service that has servers before and after the batch also
+ * has some during it.
  *
- * Success answers with one BATCH message with GENERATION.  A failure in a step
- * answers with one BATCH message with ERROR (positive errno), STEP and, if it was
- * one of the servers, SERVER_INDEX, both counted from 0 (the server within its
- * step), before the usual NLMSG_ERROR with the errno the same request would get
- * from IPVS; NLMSGERR_ATTR_OFFS there is the offset of the attribute at fault.
- * No event tells of a batch that failed, and it leaves the generation alone.
+ * On success, the reply is one BATCH message with GENERATION.  If a step fails, the
+ * reply is one BATCH message with ERROR (positive errno), STEP and, if a server is
+ * at fault, SERVER_INDEX within that step.  Both count from 0.  The usual
+ * NLMSG_ERROR follows, with the errno that IPVS would return for the same request.
+ * Its NLMSGERR_ATTR_OFFS is the offset of the attribute at fault.  A failed batch
+ * sends no event and does not change the generation.
  *
- * Limits.  GET_LIMITS tells how many connections there are (CONNECTIONS, templates
- * included) and may be (CONN_MAX), and what the limit and floods have cost since the
- * namespace began: REFUSED new connections, because all there were were in use or for
- * want of memory; DISPLACED closed, half-open and idle ones, which made room for new ones
- * or went by drop_entry; DELAYED openings, which a client has to send again while there is a
- * flood.  REFUSED growing means that clients get no service.
+ * Limits.  GET_LIMITS returns the number of connections (CONNECTIONS, templates included),
+ * their limit (CONN_MAX), and three counters since the namespace was created:
+ *   REFUSED    new connections refused because the table was full of connections in use, or
+ *              memory was short.  If it grows, clients get no service.
+ *   DISPLACED  closed, half-open and idle connections evicted for new ones or by drop_entry
+ *   DELAYED    SYN and INIT packets dropped during a flood, which the client must repeat
  *
  * Second chance.  A connection that its server refuses or does not answer goes to another
  * server (README.md of the module says when).  The flag LVSD_IPVS_SVC_F_NO_RETRY in
@@ -56,9 +56,9 @@
  *   SERVER_REFUSED     connections it refused: a TCP reset, or an ICMP error "unreachable",
  *                      came instead of an answer.  Seen with NAT only.
  *   SERVER_UNANSWERED  connections whose client had to repeat its SYN, because no answer
- *                      was seen.  Any client can cause this, by not going on.
- *   SERVER_MOVED       of both, connections that another server got
- *   STREAK             failures of both kinds since it last answered a connection
+ *                      was seen.  Any client can cause this by not completing the handshake.
+ *   SERVER_MOVED       failed connections that were moved to another server
+ *   STREAK             consecutive failures since the server last answered a connection
  * The counters begin at 0 when the server is added for the first time; ZERO leaves them alone.
  *
  * Members of the group "health" get a HEALTH message when a server fails: with SERVICE (its
@@ -74,31 +74,40 @@
  *
  * Fast path.  Packets of established connections can skip the IP layer; net.ipv4.vs.fast_path
  * and the flags FAST_* of a service say when.  GET_FAST answers with one message for each
- * service: SERVICE with its key, FAST_MODE, FAST_PACKETS (how many packets of both directions
- * have taken the fast path; the number begins again after 2^32) and, if netfilter hooks of
- * others prevent it in mode AUTO, FAST_BLOCKER with the first of them, such as
- * "nft_do_chain_ipv4 in FORWARD: NAME".  Only a chain of nftables has the colon and a name.
+ * service: SERVICE with its key, FAST_MODE and FAST_PACKETS (packets of both directions that
+ * took the fast path, modulo 2^32).  If a foreign netfilter hook blocks the fast path in mode
+ * AUTO, FAST_BLOCKER names the first such hook, for example "nft_do_chain_ipv4 in FORWARD:
+ * NAME".  Only an nftables chain has the colon and a name.
  * A service with the scheduler mh also has CHECKSUM, which is equal for equal tables.
  *
- * Synchronisation.  GET_SYNC tells what the synchronisation daemons have done since the namespace
- * began.  In records, one for each connection: SYNC_TOLD to other directors; SYNC_LOST, which did
- * not leave; SYNC_HEARD, which a connection here has followed; SYNC_UNKNOWN, which name no server
- * of this director.  In datagrams, which are dropped: SYNC_FOREIGN, with another id or version;
- * SYNC_BROKEN, malformed; SYNC_FORGED, with another key, from a stranger, or by multicast while
- * that is off; SYNC_OLD, heard before or of an earlier session.
+ * Synchronisation.  GET_SYNC returns the counters of the sync daemons since the namespace was
+ * created.  Four count records, each of which describes one connection:
+ *   SYNC_TOLD     sent to other directors
+ *   SYNC_LOST     could not be sent
+ *   SYNC_HEARD    received and applied to a connection
+ *   SYNC_UNKNOWN  received, but they name no server of this director
+ * Four count dropped datagrams:
+ *   SYNC_FOREIGN  with another sync id or version
+ *   SYNC_BROKEN   malformed
+ *   SYNC_FORGED   with a wrong key, from an unknown sender, or by multicast while that is off
+ *   SYNC_OLD      duplicates, or from an earlier session
  *
- * Peers.  SET_PEERS makes the daemons tell and hear by unicast, on UDP port 8848 and the interface
- * of the backup.  It replaces all settings: OWN_ADDRESS (4 or 16 octets); up to 16 times
- * PEER_ADDRESS, of the same family; KEY (16 octets), without which nothing is authenticated; and
- * the flag MULTICAST, with which version 1 goes on beside, for directors that are no peers.  An
- * empty request ends unicast, and so does the end of either daemon.  While OWN_ADDRESS and KEY
- * stay, peers that stay keep their sessions.  EINVAL, E2BIG and ESRCH (not both daemons run)
- * change nothing.  After an error of bind(2) the settings are in force without peers.
+ * Peers.  SET_PEERS makes the daemons send and receive by unicast, on UDP port 8848 and the
+ * interface of the backup daemon.  It replaces all settings: OWN_ADDRESS (4 or 16 octets); up to
+ * 16 times PEER_ADDRESS, of the same family; KEY (16 octets), without which nothing is
+ * authenticated; and the flag MULTICAST, which keeps protocol version 1 running for directors that
+ * are not peers.  An empty request ends unicast, and so does stopping either daemon.  If
+ * OWN_ADDRESS and KEY are unchanged, the remaining peers keep their sessions.  EINVAL, E2BIG and
+ * ESRCH (a daemon is not running) change nothing.  After an error of bind(2) the settings are in
+ * force without peers.
  *
  * GET_SYNC shows OWN_ADDRESS, the flags HAS_KEY and MULTICAST, and a nest PEER for each peer:
- * PEER_ADDRESS; the flag PEER_UP, there is a session; the flag PEER_WHOLE, it has told all its
- * connections; PEER_THERE, so many of these were in use, of services that are here; PEER_HERE, so
- * many of those have their server here; PEER_REPEATS, datagrams that were sent to it again.
+ *   PEER_ADDRESS
+ *   PEER_UP       flag: a session with the peer exists
+ *   PEER_WHOLE    flag: the peer has sent all its connections
+ *   PEER_THERE    how many of them were in use and belong to a service of this director
+ *   PEER_HERE     how many of PEER_THERE have their server on this director, too
+ *   PEER_REPEATS  datagrams retransmitted to the peer
  *
  * Heartbeat.  The module sends the VRRP adverts of a master whose daemon stalls or has ended.  The
  * three commands name a virtual router by BEAT_IFINDEX and BEAT_ROUTER.
@@ -135,7 +144,7 @@
 #define LVSD_IPVS_GROUP_EVENTS "events"
 #define LVSD_IPVS_GROUP_HEALTH "health"
 
-/* In IPVS_SVC_ATTR_FLAGS: a connection stays with its first server, whatever that does. */
+/* In IPVS_SVC_ATTR_FLAGS: a connection stays with its first server, even if that server fails. */
 #define LVSD_IPVS_SVC_F_NO_RETRY 0x01000000
 
 enum lvsd_ipvs_cmd {
@@ -231,15 +240,16 @@ enum lvsd_ipvs_fast {			/* values of net.ipv4.vs.fast_path */
 	LVSD_IPVS_FAST_ALWAYS,
 };
 
-/* Flags of a service, in struct ip_vs_flags; the kernel's own module keeps and ignores them.
- * The fast path, instead of what net.ipv4.vs.fast_path says. */
+/* Flags of a service, in struct ip_vs_flags; the kernel's own module stores and ignores them.  The
+ * first two override net.ipv4.vs.fast_path. */
 #define LVSD_IPVS_SVC_F_FAST_NEVER 0x02000000
 #define LVSD_IPVS_SVC_F_FAST_ALWAYS 0x04000000
 /* Late binding.  The kernel's own module would use the scheduler instead, so give the service none. */
 #define LVSD_IPVS_SVC_F_LATE 0x08000000
 #define LVSD_IPVS_SVC_F_LATE_CLOSED 0x10000000
-/* Other directors can find the server of a new connection by its hash.  So a TCP connection without NAT is told
- * only when it has lasted a second.  This needs net.ipv4.vs.sloppy_tcp, and has no effect without it. */
+/* Other directors can find the server of a new connection by its hash.  So a TCP connection
+ * without NAT is synchronised only after it has lasted a second.  This has no effect without
+ * net.ipv4.vs.sloppy_tcp. */
 #define LVSD_IPVS_SVC_F_SYNC_LASTING 0x20000000
 
 #define LVSD_IPVS_LATE_FAILED 3
@@ -247,7 +257,7 @@ enum lvsd_ipvs_fast {			/* values of net.ipv4.vs.fast_path */
 struct lvsd_ipvs_end {
 	__u32 addr[4];			/* in network order; IPv4 has the first word */
 	__be16 port;
-	__u16 reason;			/* of a failed server: enum lvsd_ipvs_reason */
+	__u16 reason;			/* why a server failed: enum lvsd_ipvs_reason */
 };
 
 struct lvsd_ipvs_question {
@@ -257,7 +267,7 @@ struct lvsd_ipvs_question {
 	struct lvsd_ipvs_end client, service, failed[LVSD_IPVS_LATE_FAILED];
 };
 
-struct lvsd_ipvs_verdict {		/* all but the server as in the question */
+struct lvsd_ipvs_verdict {		/* all fields but the server are copied from the question */
 	__u32 serial;
 	__u16 af;
 	__u16 pad;
@@ -272,11 +282,11 @@ enum lvsd_ipvs_event {
 	LVSD_IPVS_EVENT_SERVER_CHANGED,
 	LVSD_IPVS_EVENT_SERVER_REMOVED,
 	LVSD_IPVS_EVENT_CONFIG_CHANGED,	/* timeouts; no nest */
-	LVSD_IPVS_EVENT_ZEROED,		/* SERVICE: that one; none: everything */
+	LVSD_IPVS_EVENT_ZEROED,		/* with SERVICE: that service; without: all counters */
 };
 
 enum lvsd_ipvs_reason {
-	LVSD_IPVS_REASON_REFUSED = 1,	/* the server, or a router in front of it, said no */
+	LVSD_IPVS_REASON_REFUSED = 1,	/* the server, or a router in front of it, refused */
 	LVSD_IPVS_REASON_UNANSWERED,	/* a client repeated its SYN */
 	LVSD_IPVS_REASON_UNREACHABLE,	/* the server's address is not resolved (ARP, ND) */
 };
