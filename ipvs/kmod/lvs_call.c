@@ -68,6 +68,16 @@ static struct lvs_conn *lvs_call_template(struct lvs_ctx *x, struct lvs_service 
 	return tmpl && lvs_control_get(tmpl, s.timeout) ? tmpl : NULL;
 }
 
+/* The client's port may have a connection to another server.  The new one replaces it. */
+static struct lvs_conn *lvs_call_publish(struct lvs_conn *cp, const struct lvs_conn_spec *s)
+{
+	struct lvs_conn *old = lvs_conns_find(&cp->ns->conns, s);
+
+	if (old)
+		lvs_conn_kill(old);
+	return lvs_template_publish(cp);
+}
+
 bool lvs_call_reply(struct lvs_ctx *x, unsigned int *verdict)
 {
 	struct lvs_conn_spec s = {
@@ -99,8 +109,9 @@ bool lvs_call_reply(struct lvs_ctx *x, unsigned int *verdict)
 	}
 	lvs_count_conn(s.dest);
 	if (!(s.flags & IP_VS_CONN_F_ONE_PACKET))
-		cp = lvs_template_publish(cp);
-	*verdict = lvs_reply(x, cp);
+		cp = lvs_call_publish(cp, &s);
+	/* Another CPU may just have given the port to another server. */
+	*verdict = cp->dest == s.dest ? lvs_reply(x, cp) : NF_DROP;
 	if (s.flags & IP_VS_CONN_F_ONE_PACKET)
 		lvs_conn_discard(cp);
 	return true;

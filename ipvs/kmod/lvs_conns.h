@@ -41,7 +41,6 @@ enum {
 	LVS_CONN_YOUNG = 1U << 20,	/* not synchronised until established for a second */
 	LVS_CONN_DEAD = 1U << 24,	/* being destroyed */
 	LVS_CONN_MUTE = 1U << 25,	/* behind NAT, without an entry for answers */
-	LVS_CONN_ASSURED = 1U << 26,	/* a template whose client completed a connection */
 	LVS_CONN_ACTIVE = 1U << 27,	/* counted in dest->server.active */
 	LVS_CONN_COUNTED = 1U << 28,	/* counted in dest->server.total */
 	LVS_CONN_UNSURE = 1U << 29,	/* TCP or UDP, not answered yet */

@@ -84,7 +84,8 @@ int lvs_event_set_health(struct sk_buff *skb, struct genl_info *info)
 
 static bool lvs_has_failed(const struct lvs_health *h)
 {
-	return atomic_read(&h->refused) || atomic_read(&h->unanswered) || atomic_read(&h->streak);
+	return atomic_read(&h->refused) || atomic_read(&h->unanswered) || atomic_read(&h->moved) ||
+	       atomic_read(&h->streak);
 }
 
 static int lvs_dump_one(struct sk_buff *skb, struct netlink_callback *cb, const struct lvs_dest *dest)

@@ -78,6 +78,10 @@ static enum lvs_keep lvs_conn_outlived(struct lvs_ctx *x, const struct lvs_conn 
 	if (dest && !(READ_ONCE(dest->server.flags) & LVS_SERVER_AVAILABLE)) {
 		if (READ_ONCE(c->expire_nodest_conn))
 			return LVS_RENEW;
+		/* A closed connection does not keep a new one from its port. */
+		if (lvs_is_opening(x) && !atomic_read(&cp->n_control) &&
+		    lvs_is_reusable(cp, READ_ONCE(c->conn_reuse_mode)))
+			return LVS_RENEW;
 		return related ? LVS_KEEP : LVS_DROP;
 	}
 	if (!lvs_is_opening(x))

@@ -216,6 +216,19 @@ static bool lvs_wants_mtu(const struct lvs_ctx *x, const struct lvs_quote *q)
 	return q->pkt.af == AF_INET6 || (frag && *frag & 0x40);
 }
 
+/* The error came over IPv6, and icmp_send() would read its route as one of IPv4. */
+static bool lvs_route_as_ipv4(struct net *net, struct sk_buff *skb)
+{
+	struct flowi4 fl4 = { .daddr = ip_hdr(skb)->daddr };
+	struct rtable *rt = ip_route_output_key(net, &fl4);
+
+	if (IS_ERR(rt))
+		return false;
+	skb_dst_drop(skb);
+	skb_dst_set(skb, &rt->dst);
+	return true;
+}
+
 /* Strips all headers in front of the client's packet, and sends the client an error about it. */
 static void lvs_tell_client(struct lvs_ctx *x, const struct lvs_quote *q, bool too_big, u32 mtu)
 {
@@ -235,7 +248,12 @@ static void lvs_tell_client(struct lvs_ctx *x, const struct lvs_quote *q, bool t
 		    !pskb_may_pull(skb, ip_hdrlen(skb)))
 			return;
 		skb_set_transport_header(skb, (int)ip_hdrlen(skb));
-		icmp_send(skb, q->type, q->code, too_big ? htonl(mtu) : rest);
+		if (x->pkt.af == AF_INET6 && !lvs_route_as_ipv4(x->ns->net, skb))
+			return;
+		if (too_big)
+			icmp_send(skb, ICMP_DEST_UNREACH, ICMP_FRAG_NEEDED, htonl(mtu));
+		else
+			icmp_send(skb, q->type, q->code, rest);
 		return;
 	}
 #if IS_ENABLED(CONFIG_IPV6)
@@ -243,6 +261,9 @@ static void lvs_tell_client(struct lvs_ctx *x, const struct lvs_quote *q, bool t
 	skb->protocol = htons(ETH_P_IPV6);
 	if (!pskb_may_pull(skb, sizeof(struct ipv6hdr)))
 		return;
+	/* icmpv6_send() needs no route, and would read one of IPv4 as one of IPv6. */
+	if (x->pkt.af == AF_INET)
+		skb_dst_drop(skb);
 	if (too_big)
 		icmpv6_send(skb, ICMPV6_PKT_TOOBIG, 0, mtu);
 	else

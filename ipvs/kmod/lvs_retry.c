@@ -102,11 +102,14 @@ static bool lvs_receive_syn(struct lvs_netns *ns, const struct lvs_opening *o, u
 	return true;
 }
 
-/* Receives the same packet again, so that conntrack sees it as a new one. */
+/* Receives the same packet again, so that conntrack sees it as a new one.  It must have an entry. */
 static void lvs_receive_again(struct lvs_ctx *x)
 {
 	struct sk_buff *skb = x->skb;
+	enum ip_conntrack_info info;
 
+	/* lvs_nfct_forget() finds no entry in another zone.  The packet would come back here for ever. */
+	nf_ct_kill(nf_ct_get(skb, &info));
 	nf_reset_ct(skb);
 	skb_dst_drop(skb);
 	skb_orphan(skb);

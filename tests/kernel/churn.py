@@ -35,7 +35,7 @@ COMPLAINT = re.compile(r"WARNING:|BUG:|Call Trace|general protection|Oops|KASAN|
 SCHEDULERS = "rr wrr lc wlc lblc lblcr dh sh sed nq fo ovf mh".split()
 KEYS = [("tcp", VIP, 80), ("udp", VIP, 80), ("udp", VIP6, 80), ("tcp", VIP6, 80), ("udp", VIP, 0)]
 LEAST_ROUNDS = 3  # fewer say nothing about a leak
-SLACK = 0.10  # of the slab memory after the first round, for what the rest of the kernel does meanwhile
+SLACK = 0.10  # a share of the slab memory after the first round; the rest of the kernel may use it
 
 
 def main() -> int:

@@ -13,7 +13,7 @@ import struct
 import nl
 import wire
 
-GUE_PORTS = (6080, 6081, 6666)  # of our servers
+GUE_PORTS = (6080, 6081, 6666)  # our servers listen on these
 
 
 def text_address(packed: bytes) -> str:

@@ -27,7 +27,7 @@ from stage import CLIENTS, SERVERS, SERVERS6  # noqa: E402
 from wire import SYN, ip, tcp  # noqa: E402
 
 SCHEDULERS = "rr wrr lc wlc lblc lblcr dh sh sed nq fo ovf mh twos".split()
-GENERATION, BATCH = 1, 2  # of LVSD_IPVS; attributes below
+GENERATION, BATCH = 1, 2  # commands of LVSD_IPVS; attributes below
 SERVER, SERVICE_SET, SERVICE_REPLACE, SERVICE_SERVERS, SERVICE_DEL = 5, 6, 7, 8, 9
 WEB, WEB6, OTHER = ("tcp", VIP, 80), ("tcp", VIP6, 80), ("udp", VIP, 53)
 MOST = 400  # allocations of one request

@@ -23,7 +23,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kernel"))
 
 import nl  # noqa: E402  (the path comes first)
 import stage  # noqa: E402
-from case import DROUTE, MASQ, PERSISTENT, TUNNEL, VIP, VIP6, Case, service_nest  # noqa: E402
+from case import DROUTE, MASQ, PERSISTENT, SERVICE, SET_SERVICE, TUNNEL, VIP, VIP6, Case, service_nest  # noqa: E402
 from stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6  # noqa: E402
 from wire import ACK, RST, SYN, VNET_HEADER, icmp4, icmp6, ip4, ip6, tcp, udp  # noqa: E402
 
@@ -205,6 +205,40 @@ def test_an_unanswered_syn_with_nat(world, conntrack):
     assert field.health() == {first: [0, 1, 1, 1]}
 
 
+def test_an_unanswered_syn_in_a_conntrack_zone(world):
+    field = Field(world)
+    field.sysctl("conntrack", 1)
+    field.command("nft", "-f", "-", text="table ip z {\nchain p {\ntype filter hook prerouting priority -300\nct zone set 1\n}\n}\n")
+    [(first, _)] = field.ask(tcp(1000, 80, SYN))
+    time.sleep(0.3)
+    [(second, _)] = field.ask(tcp(1000, 80, SYN))
+    assert second != first
+
+
+def test_a_closed_connection_of_a_removed_server_frees_its_port(world):
+    field = Field(world)
+    field.sysctl("expire_nodest_conn", 0)
+    [(first, _)] = field.ask(tcp(1000, 80, SYN))
+    field.answer(first, tcp(80, 1000, SYN | ACK, seq=5, ack=1001))
+    field.ask(tcp(1000, 80, ACK, seq=1001, ack=6))
+    field.ask(tcp(1000, 80, RST, seq=1001))
+    assert field.drop_dest(field.key, first, 80) == 0
+    [(second, _)] = field.ask(tcp(1000, 80, SYN, seq=9000))
+    assert second != first
+
+
+def test_a_sip_server_calls_the_client_of_another_server(world):
+    field = Field(world, protocol="udp")
+    with_engine = service_nest(field.key, flags=PERSISTENT, timeout=60) + [(11, b"sip\0")]
+    assert field.genl(SET_SERVICE, [(SERVICE, with_engine)])[0] == 0
+    one, two = (b"INVITE sip:a@b SIP/2.0\r\nCall-ID: %d\r\n\r\n" % number for number in (1, 2))
+    [(first, _)] = field.ask(udp(1000, 80, one))
+    second = next(server for server in field.servers if server != first)
+    [(_, packet)] = field.answer(second, udp(80, 1000, two))
+    assert packet == ip4(VIP, field.client, udp(80, 1000, two), ttl=63)
+    assert [to for to, _ in field.ask(udp(1000, 80, two))] == [second]
+
+
 @pytest.mark.parametrize("method", [DROUTE, TUNNEL], ids=["dr", "tun"])
 def test_an_unanswered_syn_without_nat(world, method):
     """The director cannot see whether the server has answered. It gives it up after three failures, or a third SYN."""
@@ -222,6 +256,26 @@ def test_an_unanswered_syn_without_nat(world, method):
     time.sleep(0.3)
     assert server_of(1000) != first
     assert list(field.health().values()) == [[0, 1, 1, 1]]
+
+
+def test_a_client_of_ipv4_learns_the_mtu_of_a_tunnel_over_ipv6(world):
+    field = Field(world, protocol="udp", method=TUNNEL)
+    key = ("udp", VIP, 81)
+    field.cluster(key, SERVERS6[:1], method=TUNNEL)
+    field.service(("udp", VIP6, 81))  # the module sees IPv6 only while there is such a service
+    [tunnelled] = field.send(ip4(field.client, VIP, udp(4000, 81, b"d" * 200)))
+    [(to, error)] = field.seen(field.reply(ip6("2001:db8:1::18", "2001:db8:1::1", icmp6(2, 0, tunnelled, rest=1400))))
+    kind, code, _, mtu = struct.unpack_from("!BBHI", field.l4(error))
+    assert (to, kind, code) == (field.client, 3, 4) and 1400 - 48 <= mtu <= 1400 - 40
+
+
+def test_a_local_error_about_a_link_local_client_in_a_tunnel_over_ipv4(world):
+    """The director reports failed ARP to itself. KASAN sees it if icmpv6_send() gets the route of that error."""
+    field = Field(world, protocol="udp", method=TUNNEL)
+    field.cluster(("udp", VIP6, 81), SERVERS[:1], method=TUNNEL)
+    [tunnelled] = field.send(ip6("fe80::10", VIP6, udp(4000, 81)))
+    field.local(ip4("10.0.1.1", "10.0.1.1", icmp4(3, 1, tunnelled)))
+    assert field.health()[SERVERS[0]][0] == 1
 
 
 # ---------------------------------------------------------------------------------------------- reports

@@ -77,6 +77,12 @@ def test_the_fast_path_while_its_surroundings_change():
 
 
 @pytest.mark.limit(600)
+def test_tunnels_over_the_other_family():
+    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_bundled_chance.py"), "-k", "a_tunnel_over")
+    assert not kernel_complaints()
+
+
+@pytest.mark.limit(600)
 def test_the_heartbeat():
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_heartbeat.py"), "-k",
         "test_commands or falls_silent")
