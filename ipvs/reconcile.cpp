@@ -101,6 +101,7 @@ std::set<ServiceKey> Reconcile::services_changed(const std::map<ServiceKey, std:
 void Reconcile::take_up(Time now, Scope scope, Effects& out) {
     if (scope && scope->empty()) return;  // nothing changes
     settled_ = false;
+    if (scope) postponed_ = next_look_;  // frequent changes must not keep the whole table from being checked
     if (scope && at_ && changed_.empty()) return begin_known(now, std::move(scope), out);
     if (scope) scope->merge(changed_);
     begin(now, std::move(scope), out);
@@ -374,6 +375,7 @@ void Reconcile::finish_cycle(Time now, Effects& out) {
     next_look_ = std::min(usual, std::exchange(postponed_, std::nullopt).value_or(usual));
     if (stopping_ == AtStop::remove && !std::exchange(removing_, true)) {
         dirty_ = false;
+        refused_.clear();  // these services must go too, and there is no later attempt
         return begin(now, owned_, out);
     }
     if (stopping_) {

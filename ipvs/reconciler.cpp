@@ -112,16 +112,16 @@ void Reconciler::carry_out(Effect& effect) {
 }
 
 void Reconciler::read(const StartRead& effect) {
-    kernel_.read(effect.scope, [weak = std::weak_ptr(self_), begun = monotonic_now(), whole = !effect.scope](
+    kernel_.read(effect.scope, [weak = std::weak_ptr(self_), begun = monotonic_now(), scope = effect.scope](
                                    Result<Table> table, std::optional<Generation> generation) {
         const auto self = weak.lock();
         if (!self) return;
-        if (table) (*self)->events_(WasRead{monotonic_now() - begun, whole});
+        if (table) (*self)->events_(WasRead{monotonic_now() - begun, !scope});
         Effects effects;
         const bool good = table.has_value();
         (*self)->machine_.on_read(monotonic_now(), std::move(table), generation, effects);
         (*self)->perform(std::move(effects));
-        if (good && (*self)->on_table_) (*self)->on_table_();
+        if (good && (*self)->on_table_) (*self)->on_table_(scope);
     });
 }
 

@@ -47,8 +47,8 @@ public:
     void look_now();
     void want_counters() { machine_.want_counters(monotonic_now()); }
     void look_at(std::set<ServiceKey> keys);
-    // Called whenever (part of) the kernel's table was read; table() is up to date then.
-    void on_table(std::function<void()> handler) { on_table_ = std::move(handler); }
+    // Called whenever (part of) the kernel's table was read; the counters of table() are current only in that scope.
+    void on_table(std::function<void(const Scope&)> handler) { on_table_ = std::move(handler); }
     // Calls `done` after the attempt to remove our services, or at once if they are kept.
     void stop(AtStop what, std::function<void()> done);
 
@@ -77,7 +77,7 @@ private:
     Reconcile machine_;
     asio::steady_timer timer_;
     std::function<void()> stopped_;
-    std::function<void()> on_table_;
+    std::function<void(const Scope&)> on_table_;
     std::deque<Effect> effects_;  // to be carried out, in order
     bool is_carrying_out_ = false;
     // Changes to the kernel wait until the list of our services is on disk, but at most for kPatience.

@@ -20,7 +20,7 @@ void Engine::Impl::on_verdict(Time now, CheckId id, const Verdict& verdict, Chan
     slot.percent = verdict.weight_percent;
     for (const auto& [user, service] : slot.users) {
         Judge(slots, desired, &touched).one(now, *service, user.second, out);
-        if (service->status.config->slow_start > Duration{}) settle(now, *service);
+        time_ramps(now, *service);
     }
 }
 
@@ -42,6 +42,7 @@ void Engine::Impl::on_role(Time now, std::string_view router, Family family, boo
         if (of.active != model::Active::master || of.router != router || of.family != family) continue;
         service->status.is_active = is_master;
         Judge(slots, desired, &touched).all(now, *service, out);
+        time_ramps(now, *service);
     }
 }
 
@@ -61,8 +62,8 @@ Preview Engine::preview(Time now, const model::Config& config) const {
 void Engine::kernel_seen(const ipvs::Table& table) {
     impl_->seen = table;
 }
-void Engine::on_kernel(Time now, const ipvs::Table& table, Changes& out) {
-    impl_->on_kernel(now, table, out);
+void Engine::on_kernel(Time now, const ipvs::Table& table, Changes& out, const Fresh& fresh) {
+    impl_->on_kernel(now, table, out, fresh);
 }
 void Engine::on_verdict(Time now, CheckId id, const Verdict& verdict, Changes& out) {
     impl_->on_verdict(now, id, verdict, out);

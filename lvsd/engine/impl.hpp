@@ -54,6 +54,7 @@ struct Server {
     ipvs::DestSettings dest;  // all but the weight
     bool needs_any = false;   // one passing check is enough; false: all must pass
     bool in_use = false;      // served by the kernel when lvsd started
+    bool is_back = false;     // was still in the table when a reload added it, and has no verdict yet
     bool is_first = false;    // in the first configuration, and has not served yet: no slow start
     Standing standing = Standing::unknown;
     Health health = Health::unknown;
@@ -214,7 +215,7 @@ struct Engine::Impl : Knowledge {
     [[nodiscard]] std::vector<CheckId> on_failure(Time now, const ipvs::FailureReport& report, Changes& out);
     void on_run(Time now, CheckId id, const Run& run, Changes& out);
     [[nodiscard]] std::pair<Service*, std::size_t> find_server(const ipvs::ServiceKey& key, const ipvs::DestKey& dest);
-    void on_kernel(Time now, const ipvs::Table& table, Changes& out);
+    void on_kernel(Time now, const ipvs::Table& table, Changes& out, const Fresh& fresh);
     void on_role(Time now, std::string_view router, Family family, bool is_master, Changes& out);
     void set_overrides(Time now, const ServerId& server, Overrides value, Changes& out);
     void advance(Time now, Changes& out);
@@ -235,11 +236,12 @@ struct Engine::Impl : Knowledge {
     [[nodiscard]] CheckId intern(const model::VirtualService& service, const model::RealServer& server,
                                  const model::Check& check);
     ViaMark enter(const ViaEntry& via);
-    void leave_via(const ViaKey& key);
+    void leave_via(const ViaKey& key, const Keys& live);
     void intern_checks(Service& service);
     void drop_checks(Service& service);
-    void purge_checks();
+    void purge_checks(const Keys& live);
     void settle(Time now, Service& service);  // updates `timers` and `draining`; call it after a service has changed
+    void time_ramps(Time now, Service& service);  // settle() after a judgement that can only begin a slow start
     void forget(Service& service);
     void judge_again(Time now, Service& service, Changes& out);
     void finish_drains(Time now, Service& service, Changes& out);

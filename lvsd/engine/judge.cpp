@@ -108,7 +108,8 @@ bool stays(const Service& service, std::size_t index) {
     if (strands_flows(service, index)) return false;
     if (!server.serves && !is_draining(status, server)) {
         if (server.standing == Standing::out || status.is_sorry) return false;
-        if (server.standing != Standing::ready) return config.on_failure == model::OnFailure::weight0;
+        if (server.standing != Standing::ready && !server.is_back)
+            return config.on_failure == model::OnFailure::weight0;
     }
     return !model::refuses_at_zero(config);
 }
@@ -191,8 +192,9 @@ void Judge::look_at_checks(ServerStatus& status, Server& server) const {
     for (const auto id : status.checks) {
         const auto found = slots_.find(id);
         const bool is_known = found != slots_.end() && found->second.state != Health::unknown;
-        // A server that was in use stays in use until its checks have results.
-        if (!is_known || (server.in_use && found->second.is_assumed && found->second.state == Health::down)) {
+        // A server that was in use stays in use until its checks have results. One that is back keeps its connections.
+        if (!is_known ||
+            ((server.in_use || server.is_back) && found->second.is_assumed && found->second.state == Health::down)) {
             waiting = true;
             continue;
         }
@@ -209,6 +211,7 @@ void Judge::look_at_checks(ServerStatus& status, Server& server) const {
     server.reason = decides == nullptr ? "not checked" : reason_of(*decides);
     server.health = decides == nullptr ? Health::up : decides->state;
     if (server.health == Health::up) server.in_use = false;
+    server.is_back = false;
 }
 
 void Judge::look(Service& service, std::size_t index) {
@@ -255,6 +258,7 @@ void Judge::update(Time now, Service& service, std::size_t index, bool others, C
         server.ramp_since = ramps ? std::optional(now) : std::nullopt;
         server.is_first = server.is_first && !serve;
     }
+    if (server.ramp_since && now - *server.ramp_since >= config.slow_start) server.ramp_since.reset();
     std::int64_t weight = serve && service.status.is_active ? wanted_weight(status) : 0;
     if (status.asked_percent && weight != 0)
         weight = *status.asked_percent == 0 ? 0 : std::max<std::int64_t>(1, weight * *status.asked_percent / 100);

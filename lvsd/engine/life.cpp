@@ -104,10 +104,11 @@ std::optional<Time> next_due(Time now, const Service& service) {
 
 // ---- connection counts of draining servers ----------------------------------------------------------------
 
-void Engine::Impl::on_kernel(Time now, const ipvs::Table& table, Changes& out) {
+void Engine::Impl::on_kernel(Time now, const ipvs::Table& table, Changes& out, const Fresh& fresh) {
+    const auto is_fresh = [&fresh](const ipvs::ServiceKey& each) { return !fresh || fresh->contains(each); };
     const std::vector<Service*> services_now(draining.begin(), draining.end());
     for (auto* service : services_now) {
-        if (!service->status.uses_ipvs()) continue;
+        if (!service->status.uses_ipvs() || !std::ranges::all_of(service->status.keys, is_fresh)) continue;
         for (std::size_t i = 0; i < service->servers.size(); ++i) {
             auto& status = service->status.servers[i];
             auto& server = service->servers[i];
@@ -115,7 +116,8 @@ void Engine::Impl::on_kernel(Time now, const ipvs::Table& table, Changes& out) {
             Count count;
             for (const auto& key : service->status.keys)
                 add_count(count, table, key, status);
-            if (!count.is_quiet) continue;  // read before the weight was written
+            if (!count.is_quiet) continue;                                  // read before the weight was written
+            if (!service->status.config->is_proxied()) server.proxied = 0;  // a reload may have removed the routes
             status.drain->connections = count.all + server.proxied;
             const bool quiet = is_connection_oriented(*service) && count.active + server.proxied == 0;
             if (!quiet) server.quiet_since.reset();
@@ -186,6 +188,11 @@ void Engine::Impl::settle(Time now, Service& service) {
     for (std::size_t i = 0; i < service.servers.size(); ++i)
         any = any || is_draining(service.status.servers[i], service.servers[i]);
     any ? (void)draining.insert(&service) : (void)draining.erase(&service);
+}
+
+void Engine::Impl::time_ramps(Time now, Service& service) {
+    if (service.due && *service.due <= now) return;  // advance() must still take this step for the other servers
+    if (service.status.config->slow_start > Duration{}) settle(now, service);
 }
 
 void Engine::Impl::forget(Service& service) {

@@ -15,9 +15,18 @@ Endpoint check_target(const model::Check& check, const Endpoint& server) {
     return {check.address.value_or(server.address), check.port.value_or(server.port)};
 }
 
-// A removed server with traffic stays in the table until it has drained.
+// A removed server with traffic stays in the table until it has drained. A ready server that does not serve, such as a
+// suspect or one of a tier that is no longer needed, can still have connections.
 bool has_traffic(const ServerStatus& status, const Server& server) {
-    return server.serves || is_draining(status, server);
+    if (server.is_back && server.standing == Standing::unknown) return true;
+    return server.serves || is_draining(status, server) || (server.standing == Standing::ready && !status.is_sorry);
+}
+
+bool is_in_table(const ipvs::Table& table, const ServiceStatus& service, const ServerStatus& server) {
+    return std::ranges::any_of(service.keys, [&](const ipvs::ServiceKey& key) {
+        const auto entry = table.find(key);
+        return entry != table.end() && entry->second.dests.contains(dest_key(key, server));
+    });
 }
 
 void add_leaving(Time now, Service& service, const ServerStatus& status, const Server& server, Duration timeout) {
@@ -151,6 +160,7 @@ void Engine::Impl::add_server(Time now, Service& service, const model::RealServe
     server.needs_any = of.require == model::Require::any;
     server.is_first = is_first;
     server.in_use = !is_sorry && was_in_use(service.status.key, of.address);
+    server.is_back = !is_sorry && is_in_table(desired, service.status, status);
     const auto position = service.servers.size();
     service.index.emplace(of.address, position);
     service.servers.push_back(std::move(server));
@@ -186,7 +196,8 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
     service.status.since = before.status.since;
     service.mode = before.mode;
     service.revived = before.revived;
-    const bool same_key = service.status.key == before.status.key;
+    const auto& keys = service.status.keys;
+    const bool shares_key = std::ranges::find_first_of(keys, before.status.keys) != keys.end();
     for (std::size_t i = 0; i < before.servers.size(); ++i) {
         const auto& old_status = before.status.servers[i];
         const auto found = service.index.find(old_status.address);
@@ -194,7 +205,7 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
                            service.status.servers[found->second].is_sorry == old_status.is_sorry;
         if (!stays) {
             const bool back = found != service.index.end();
-            if (same_key && !back && timeout > Duration{} && has_traffic(old_status, before.servers[i]))
+            if (shares_key && !back && timeout > Duration{} && has_traffic(old_status, before.servers[i]))
                 add_leaving(now, service, old_status, before.servers[i], timeout);
             continue;
         }
@@ -225,7 +236,7 @@ std::unique_ptr<Service> Engine::Impl::leave(Time now, const Service& before, co
     service->status.is_active = before.status.is_active;
     service->status.late = before.status.late == Late::no ? Late::no : Late::closed;
     for (const auto& key : before.status.keys)
-        if (!live.contains(key)) service->status.keys.push_back(key);
+        if (!live.contains(key) && vias.label(key) == nullptr) service->status.keys.push_back(key);
     if (service->status.keys.empty()) return nullptr;
     service->status.key = service->status.keys.front();
     const auto timeout = drain_time(before.status, service->status);
@@ -279,9 +290,9 @@ ViaMark Engine::Impl::enter(const ViaEntry& via) {
     return {known.mark.mark, via.key.server.address, via.forward};
 }
 
-void Engine::Impl::leave_via(const ViaKey& key) {
+void Engine::Impl::leave_via(const ViaKey& key, const Keys& live) {
     const auto mark = vias.leave(key);
-    if (!mark) return;
+    if (!mark || live.contains(*mark)) return;  // after a change of `check_mark`, a service can have this mark
     desired.erase(*mark);
     touched.insert(*mark);
 }
@@ -305,12 +316,12 @@ void Engine::Impl::drop_checks(Service& service) {
 }
 
 // Removes the checks that no server uses. The others keep their id and state.
-void Engine::Impl::purge_checks() {
+void Engine::Impl::purge_checks(const Keys& live) {
     std::erase_if(by_check, [](const auto* slot) { return slot->users.empty(); });
-    std::erase_if(slots, [this](const auto& entry) {
+    std::erase_if(slots, [this, &live](const auto& entry) {
         const bool goes = entry.second.users.empty();
         if (goes && entry.second.state == Health::unknown) --unknown_checks;
-        if (goes && entry.second.via) leave_via(*entry.second.via);
+        if (goes && entry.second.via) leave_via(*entry.second.via, live);
         return goes;
     });
 }
@@ -387,7 +398,7 @@ void Engine::Impl::leave_all(Time now, const Services& gone, const Keys& live, C
         settle(now, *left);
         leaving.push_back(std::move(left));
     }
-    if (!gone.empty()) purge_checks();
+    if (!gone.empty()) purge_checks(live);
 }
 
 }  // namespace lvs::engine

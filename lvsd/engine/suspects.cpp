@@ -70,6 +70,7 @@ std::vector<CheckId> Engine::Impl::on_failure(Time now, const ipvs::FailureRepor
         Judge(slots, desired, &touched).suspect(now, *service, index, Suspicion{now, status.checks, false}, out);
     else if (server.failures.suspicion)
         Judge(slots, desired, &touched).one(now, *service, index, out);  // shows the new reason
+    time_ramps(now, *service);
     std::vector<CheckId> urgent;
     for (const auto id : status.checks) {
         auto& slot = slots.at(id);
@@ -96,6 +97,7 @@ void Engine::Impl::on_run(Time now, CheckId id, const Run& run, Changes& out) {
             server.is_first = true;  // it was not really out, so it needs no slow start
         }
         Judge(slots, desired, &touched).suspect(now, *service, user.second, std::nullopt, out);
+        time_ramps(now, *service);
     }
 }
 

@@ -268,6 +268,62 @@ TEST(Engine, AReloadKeepsWhatStays) {
     EXPECT_TRUE(engine.is_waiting_for_verdicts());
 }
 
+// Both servers are up. Failed servers leave the table.
+Engine two_that_serve() {
+    auto engine = two_servers(model::OnFailure::remove);
+    verdict(engine, "10.0.0.1:80", true);
+    verdict(engine, "10.0.0.2:80", true);
+    return engine;
+}
+
+// Returns the servers of kVip after the reload.
+std::string reloaded(Engine& engine, std::vector<model::VirtualService> services) {
+    Changes changes;
+    engine.configure(at(1s), config_of(std::move(services)), changes);
+    return dests(engine, kVip);
+}
+
+TEST(Engine, AReadOfAnotherServiceEndsNoDrain) {
+    auto engine = two_that_serve();
+    auto one = engine.config().services.at(0);
+    one.servers.pop_back();
+    reloaded(engine, {one});
+    const auto kernel = engine.desired();  // weight 0, and no connections
+    const std::set<ipvs::ServiceKey> other{ipvs::FwmarkKey{Family::ipv4, 7}};
+    Changes changes;
+    engine.on_kernel(at(2s), kernel, changes, other);
+    EXPECT_EQ(dests(engine, kVip), "10.0.0.1:80=3 10.0.0.2:80=0");
+    engine.on_kernel(at(2s), kernel, changes, engine.draining());
+    EXPECT_EQ(dests(engine, kVip), "10.0.0.1:80=3");
+}
+
+TEST(Engine, AServerThatComesBackWhileItDrainsStaysInTheTableUntilItsVerdict) {
+    auto engine = two_that_serve();
+    const auto both = engine.config().services.at(0);
+    auto one = both;
+    one.servers.pop_back();
+    for (const auto& next : {one, both, one, both})
+        EXPECT_EQ(reloaded(engine, {next}), "10.0.0.1:80=3 10.0.0.2:80=0");
+    Changes changes;
+    engine.on_verdict(at(1s), check_of(engine, "10.0.0.2:80"), {.up = false, .reason = "", .is_assumed = true},
+                      changes);
+    EXPECT_EQ(dests(engine, kVip), "10.0.0.1:80=3 10.0.0.2:80=0");
+    verdict(engine, "10.0.0.2:80", false);
+    EXPECT_EQ(dests(engine, kVip), "10.0.0.1:80=3");
+    EXPECT_EQ(reloaded(engine, {}), "10.0.0.1:80=0");
+    EXPECT_EQ(reloaded(engine, {both}), "10.0.0.1:80=0") << "the whole service comes back";
+}
+
+TEST(Engine, ASorryServerThatBecomesAServerKeepsItsConnections) {
+    auto engine = two_servers(model::OnFailure::remove);
+    auto next = engine.config().services.at(0);
+    next.sorry_server = server("10.0.0.99:80", 1, {});
+    EXPECT_EQ(reloaded(engine, {next}), "10.0.0.99:80=1");
+    next.sorry_server.reset();
+    next.servers.push_back(server("10.0.0.99:80"));
+    EXPECT_EQ(reloaded(engine, {next}), "10.0.0.99:80=0");
+}
+
 TEST(Engine, AnIdIsNeverGivenTwice) {
     auto engine = two_servers();
     const auto id = check_of(engine, "10.0.0.2:80");

@@ -18,7 +18,7 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t kServers = 5;
 constexpr std::uint8_t kModelTiers = 3;
-constexpr int kSteps = 10;  // of a slow start
+constexpr int kSteps = 10;  // a slow start has so many steps
 
 struct ModelServer {
     std::optional<bool> healthy;
@@ -151,7 +151,7 @@ public:
             compare();
         }
     }
-    std::map<std::string, int> seen;  // what the histories came across
+    std::map<std::string, int> seen;  // counts the situations that the histories reached
 
 private:
     int pick(int below) { return static_cast<int>(random_() % static_cast<unsigned>(below)); }

@@ -269,6 +269,15 @@ TEST(EngineDrain, AnAddressTheServiceLeavesDrains) {
     EXPECT_EQ(story.table(), "absent");
 }
 
+TEST(EngineDrain, GoesOnWhenTheServiceGetsAnotherFirstAddress) {
+    Story story({web(unchecked(2))});
+    story.reload({web(unchecked(1))});
+    auto both = service("web", "192.0.2.9:80", unchecked(1));
+    both.more = {*parse_endpoint(kVip)};
+    story.reload({both});
+    EXPECT_EQ(story.table(), "10.0.0.1:80=1 10.0.0.2:80=0");
+}
+
 TEST(EngineDrain, OneAddressOfALeavingServiceIsTakenAndTheOtherDrainsOn) {
     auto both = web(unchecked(1));
     both.more = {*parse_endpoint("192.0.2.11:80")};
@@ -304,6 +313,35 @@ TEST(EngineSlowStart, AServerThatComesBackGetsItsWeightInSteps) {
     story.wait(5s);
     EXPECT_EQ(story.table(), "10.0.0.1:80=100 10.0.0.2:80=100");
     EXPECT_EQ(story.engine.deadline(), std::nullopt);
+}
+
+TEST(EngineSlowStart, AReloadEndsARampAndNeverResumesOne) {
+    auto of = web({server("10.0.0.1:80", 100), server("10.0.0.2:80", 100)});
+    for (const auto& [waited, next] : {std::pair(1s, 0s), std::pair(11s, 0s), std::pair(11s, 3600s)}) {
+        of.slow_start = 10s;
+        Story story({of});
+        story.verdict("10.0.0.1:80", true);
+        for (const bool up : {true, false, true})
+            story.verdict("10.0.0.2:80", up);
+        story.wait(waited);
+        of.slow_start = next;
+        story.reload({of});
+        EXPECT_EQ(story.table(), "10.0.0.1:80=100 10.0.0.2:80=100") << waited.count() << " " << next.count();
+    }
+}
+
+TEST(EngineSlowStart, AVerdictJustBeforeTheTimerDoesNotCancelTheLastStep) {
+    auto of = web({server("10.0.0.1:80", 100), server("10.0.0.2:80", 100)});
+    of.slow_start = 10s;
+    Story story({of});
+    story.verdict("10.0.0.1:80", true);
+    for (const bool up : {true, false, true})
+        story.verdict("10.0.0.2:80", up);
+    story.wait(9500ms);
+    story.now += 501ms;
+    story.verdict("10.0.0.1:80", true);
+    story.wait(0s);
+    EXPECT_EQ(story.table(), "10.0.0.1:80=100 10.0.0.2:80=100");
 }
 
 TEST(EngineSlowStart, AloneAServerGetsAllAtOnce) {

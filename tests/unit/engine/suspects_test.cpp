@@ -69,6 +69,21 @@ TEST(Suspects, AreOutUntilACheckHasPassed) {
     EXPECT_EQ(cluster.status(0).state, ServerState::up);
 }
 
+TEST(Suspects, FinishTheirSlowStart) {
+    Cluster cluster(2);
+    cluster.of.slow_start = 10s;
+    cluster.of.servers.at(0).weight = Weight::of(100);
+    cluster.configure();
+    cluster.fails(0);
+    cluster.now += 5ms;
+    cluster.runs(0, false);
+    cluster.runs(0, true);
+    EXPECT_EQ(cluster.table(), "10.0.0.1:80=10 10.0.0.2:80=1");
+    while (const auto due = cluster.engine.deadline())
+        cluster.engine.advance(cluster.now = *due, cluster.changes);
+    EXPECT_EQ(cluster.table(), "10.0.0.1:80=100 10.0.0.2:80=1");
+}
+
 TEST(Suspects, GoDownWithTheirChecks) {
     Cluster cluster(2);
     cluster.fails(0);
@@ -79,6 +94,18 @@ TEST(Suspects, GoDownWithTheirChecks) {
     EXPECT_EQ(cluster.status(0).reason, "tcp: refused");
     cluster.verdict(0, true);
     EXPECT_EQ(cluster.table(), "10.0.0.1:80=1 10.0.0.2:80=1");
+}
+
+TEST(Suspects, DrainWhenAReloadRemovesThemAndSoDoStandbyServers) {
+    Cluster cluster(3);
+    cluster.of.servers.at(2).tier = 1;
+    cluster.configure();
+    cluster.fails(1);
+    cluster.of.servers.resize(1);
+    cluster.configure();
+    EXPECT_EQ(cluster.table(), "10.0.0.1:80=1 10.0.0.2:80=0 10.0.0.3:80=0");
+    cluster.engine.advance(cluster.now + cluster.of.drain_timeout, cluster.changes);
+    EXPECT_EQ(cluster.table(), "10.0.0.1:80=1");
 }
 
 // Any client can repeat its SYN without need.

@@ -140,6 +140,20 @@ TEST_F(ThroughTest, AnotherBaseMovesEveryMark) {
     EXPECT_THAT(vias(), ElementsAre("FWM 500 IPv4 10.0.0.1:80 0"));
 }
 
+TEST_F(ThroughTest, AServiceAndAViaEntryCanExchangeAMarkInOneReload) {
+    const auto checked = service("web", kVip, {far_server("10.0.0.1:80")});
+    auto marked = service("marked", kVip, {server("10.0.0.2:80", 1, {})});
+    marked.match = Fwmark::of(500);
+    configure({checked}, 500);
+    configure({checked, marked});
+    EXPECT_TRUE(engine.desired().contains(ipvs::FwmarkKey{Family::ipv4, 500}));
+    marked.active = model::Active::master;  // on a backup, its mark is not in the table
+    marked.router = "front";
+    configure({checked, marked});
+    configure({checked}, 500);
+    EXPECT_THAT(vias(), ElementsAre("FWM 500 IPv4 10.0.0.1:80 0"));
+}
+
 TEST_F(ThroughTest, AWayIsThereOnABackup) {
     auto web = service("web", kVip, {far_server("10.0.0.1:80")});
     web.active = model::Active::master;

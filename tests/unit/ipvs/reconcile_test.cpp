@@ -140,6 +140,16 @@ TEST_F(ReconcileTest, ReportsAndRepairsWhatSomebodyElseChanged) {
     EXPECT_EQ(read(one(kWeb)), "") << "a look that finds all well says nothing";
 }
 
+TEST_F(ReconcileTest, AChangeDoesNotDelayTheCheckOfTheWholeTable) {
+    settle(one(kWeb));
+    EXPECT_EQ(at(6s), "");
+    want(one(kWeb, 2));
+    read(one(kWeb));
+    applied();
+    EXPECT_EQ(read(one(kWeb, 2)), "applied");
+    EXPECT_EQ(at(4s), "read-all");
+}
+
 TEST_F(ReconcileTest, SaysWhatItTakesFromOthers) {
     EXPECT_EQ(want(one(kWeb)), "read-all");
     EXPECT_EQ(read(one(kWeb, 7)), "took-over store apply");
@@ -272,6 +282,21 @@ TEST_F(ReconcileTest, StopRemovesWhatIsOursOrKeepsIt) {
     settle(one(kWeb));
     EXPECT_EQ(stop(AtStop::keep), "stopped");
     EXPECT_EQ(machine_.owned(), Owned{kWeb}) << "the next run knows that it is ours";
+}
+
+TEST_F(ReconcileTest, StopRemovesAServiceWithARefusedServer) {
+    want(one(kWeb));
+    read(Table{});
+    ApplyReport report;
+    report.errors.push_back(
+        {last<StartApply>().job.commands[1], {std::make_error_code(std::errc::invalid_argument), "x"}});
+    applied(report);
+    auto kernel = one(kWeb);
+    kernel[kWeb].dests.clear();
+    EXPECT_EQ(read(kernel), "troubled");
+    EXPECT_EQ(stop(AtStop::remove), "read-some");
+    ASSERT_EQ(read(kernel), "apply");
+    EXPECT_EQ(to_string(last<StartApply>().job.commands.at(0)), "delete service TCP 192.0.2.10:80");
 }
 
 TEST_F(ReconcileTest, StopWaitsForTheRunningCycleAndGivesUpAfterOneTry) {
@@ -424,8 +449,8 @@ private:
     test::RandomTables random_;
     Time now_{1000s};
     Table kernel_, desired_;
-    Owned notes_;    // what is on disk
-    Owned foreign_;  // what the machine must not touch
+    Owned notes_;    // the entries that the file on disk lists
+    Owned foreign_;  // the machine must not touch these entries
     std::optional<Reconcile> machine_;
     std::vector<Effect> pending_;
     bool module_present_ = true;

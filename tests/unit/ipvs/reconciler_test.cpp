@@ -195,6 +195,17 @@ TEST_F(OurModule, ALookAtAnUnchangedTableIsOneQuestion) {
     EXPECT_TRUE(wait([&reads] { return reads > 0; }));
 }
 
+TEST_F(OurModule, TellsWhichServicesWereRead) {
+    const auto desired = test::RandomTables(5).table(40);
+    begin(desired);
+    const std::set<ServiceKey> keys{desired.begin()->first};
+    std::vector<Scope> scopes;
+    reconciler_->on_table([&scopes](const Scope& scope) { scopes.push_back(scope); });
+    reconciler_->look_at(keys);
+    ASSERT_TRUE(wait([&scopes] { return !scopes.empty(); }));
+    EXPECT_TRUE(scopes.front() == Scope(keys));
+}
+
 TEST_F(OurModule, ALostEventIsFoundByTheNumber) {
     const auto desired = test::RandomTables(5).table(40);
     begin(desired, 20ms);
