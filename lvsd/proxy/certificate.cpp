@@ -85,9 +85,12 @@ Result<Certificate> read_certificate(std::string_view pem) {
     if (SSL_CTX_use_certificate(context, first.get()) != 1) return wrong("the certificate cannot be used");
     while (const X509Ptr next{PEM_read_bio_X509(chain.get(), nullptr, no_passphrase, nullptr)})
         if (SSL_CTX_add1_chain_cert(context, next.get()) != 1) return wrong("the chain cannot be used");
+    if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
+        return wrong("a certificate of the chain is damaged");
     const KeyPtr key(PEM_read_bio_PrivateKey(memory(pem).get(), nullptr, no_passphrase, nullptr));
     if (!key) return wrong("no private key in PEM format is in the file, or it has a passphrase");
-    if (SSL_CTX_use_PrivateKey(context, key.get()) != 1)
+    // SSL_CTX_use_PrivateKey() compares the key only with a certificate of the same algorithm.
+    if (X509_check_private_key(first.get(), key.get()) != 1 || SSL_CTX_use_PrivateKey(context, key.get()) != 1)
         return wrong("the private key does not belong to the first certificate");
     ERR_clear_error();
     out.names = names_of(first.get());

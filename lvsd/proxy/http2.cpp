@@ -220,9 +220,9 @@ void Http2::refuse(Id id) {
     nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, id, NGHTTP2_REFUSED_STREAM);
 }
 
-void Http2::on_answer_end(Id id) {
+void Http2::on_answer_end(Id id, bool is_cut) {
     auto& stream = streams_.at(id);
-    stream.has_ended |= stream.body && stream.body->ends_with_connection();
+    stream.has_ended |= !is_cut && stream.body && stream.body->ends_with_connection();
     if (stream.has_ended)
         nghttp2_session_resume_data(session_, id);
     else

@@ -48,9 +48,9 @@ public:
     [[nodiscard]] bool is_open(Id id) const { return streams_.contains(id); }
     [[nodiscard]] std::string take_request(Id id);  // the next bytes of the request
     [[nodiscard]] bool wants_answer(Id id) const { return streams_.at(id).content.is_empty(); }
-    void on_answer(Id id, std::string_view bytes);  // the output of a Session; a head is never split
-    void refuse(Id id);                             // sends REFUSED_STREAM, so the client may retry
-    void on_answer_end(Id id);                      // resets the stream if the answer is not complete
+    void on_answer(Id id, std::string_view bytes);   // the output of a Session; a head is never split
+    void refuse(Id id);                              // sends REFUSED_STREAM, so the client may retry
+    void on_answer_end(Id id, bool is_cut = false);  // resets the stream if the answer is not complete
 
 private:
     struct Stream {

@@ -155,6 +155,7 @@ void Session::on_client(Time now, std::string_view bytes, const Site& site) {
 void Session::check_request_body() {
     const auto most = current().settings.max_body;
     if (!request_body_.is_bad() && (most == 0 || request_body_.size() <= most)) return;
+    is_cut_ = reads_answer_;
     reads_answer_ ? end() : answer(request_body_.is_bad() ? 400 : 413);
 }
 
@@ -270,6 +271,7 @@ void Session::write_request(const http::Request& request) {
     repeats_ = request_body_.is_done() && std::ranges::find(safe, request.method) != safe.end();
     to_server.keeps = request_body_.is_done();
     has_answer_ = reads_answer_ = false;
+    server_in_.clear();  // the previous server may have failed in the middle of a head
     server_stays_ = true;
 }
 
@@ -378,6 +380,7 @@ bool Session::take_response_head(std::string_view& bytes) {
     if (response.status >= 200 || !is_old_) write_response(response);
     if (response.status == 101) {
         phase_ = Phase::tunnel;
+        ends_server_ = client_ended_;
         to_server.bytes.append(std::exchange(in_, {}));
     }
     return true;
@@ -411,7 +414,8 @@ void Session::write_response(const http::Response& response) {
 
 void Session::on_server_lost(Time now) {
     to_server.clear();
-    phase_ == Phase::tunnel ? end() : on_server_end(now);
+    is_cut_ = phase_ == Phase::busy && reads_answer_;
+    phase_ == Phase::tunnel || is_cut_ ? end() : on_server_end(now);
 }
 
 void Session::on_server_end(Time now) {
@@ -503,6 +507,7 @@ void Session::on_time(Time now) {
         due_ = now + silence_;
         return answer(request_body_.is_done() ? 504 : 408);
     }
+    is_cut_ |= phase_ == Phase::busy && reads_answer_;
     end();
     lingers_ = false;
     to_server.clear();

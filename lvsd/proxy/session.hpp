@@ -91,6 +91,7 @@ public:
     [[nodiscard]] bool is_over() const;  // the driver must close both connections
     // Lingering close: the driver keeps the client connection open until the client closes it, or until due().
     [[nodiscard]] bool lingers() const { return lingers_; }
+    [[nodiscard]] bool is_cut() const { return is_cut_; }  // the session ended in the middle of the response
     [[nodiscard]] bool wants_client() const;
     [[nodiscard]] bool wants_server() const { return to_client.rest().size() < kMaxWaiting; }
     [[nodiscard]] Time due() const { return due_; }
@@ -133,6 +134,7 @@ private:
     bool server_stays_ = true;   // the server connection stays open after this response
     bool has_answer_ = false;    // the server has sent bytes for this request
     bool reads_answer_ = false;  // the head of the final response has been parsed
+    bool is_cut_ = false;
     bool client_ended_ = false;
     bool ends_client_ = false;
     bool ends_server_ = false;

@@ -54,16 +54,18 @@ auto fields(Either<Route> auto& s) {
 auto fields(Either<Member> auto& s) {
     return std::tie(s.address, s.weight, s.limit, s.slot);
 }
+// The model's structs are taken apart whole: a new member that is missing here does not compile.
 auto fields(Either<model::HeaderRules> auto& s) {
-    return std::tie(s.set, s.add, s.remove);
+    auto& [set, add, remove] = s;
+    return std::tie(set, add, remove);
 }
 auto fields(Either<model::RouteSettings> auto& s) {
-    return std::tie(s.server_protocol, s.timeout, s.max_body, s.sticky_cookie, s.folder, s.request, s.response);
+    auto& [protocol, timeout, max_body, cookie, folder, request, response] = s;
+    return std::tie(protocol, timeout, max_body, cookie, folder, request, response);
 }
 auto fields(Either<model::ProxySettings> auto& s) {
-    return std::tie(s.access_log, s.access_log_file, s.proxy_protocol, s.proxy_protocol_from, s.forwarded,
-                    s.transparent, s.head_timeout, s.idle_timeout, s.server_timeout, s.queue_timeout, s.stream_timeout,
-                    s.maintenance_page);
+    auto& [log, log_file, protocol, from, forwarded, transparent, head, idle, server, queue, stream, page] = s;
+    return std::tie(log, log_file, protocol, from, forwarded, transparent, head, idle, server, queue, stream, page);
 }
 auto fields(Either<std::pair<std::string, std::string>> auto& s) {
     return std::tie(s.first, s.second);

@@ -153,8 +153,9 @@ void Worker::on_time(Client& client) {
     if (client.streams.empty()) client.http2 ? look(*client.http2) : look(client.session);
     for (auto& [id, stream] : client.streams)
         look(stream.session);
-    if (end_) client.http2 ? client.http2->take_no_more() : client.session.take_no_more();
-    if (is_due || (end_ && client.http2)) work(client);
+    const bool must_end = end_ || client.is_outdated();
+    if (must_end) client.http2 ? client.http2->take_no_more() : client.session.take_no_more();
+    if (is_due || (must_end && client.http2)) work(client);
 }
 
 void Worker::release(Source& source) {
@@ -234,7 +235,7 @@ bool Worker::work_session(Client& client) {
     const bool reads_next = session.server() != Session::Use::busy && client.can_read;
     while (session.server() != Session::Use::busy) {
         give_back(client);
-        client.site = client.service->site;
+        client.renew_site();
         session.begin_next(now_, *client.site);
     }
     if (session.needs_server() && client.server == nullptr) connect(client);
@@ -244,7 +245,7 @@ bool Worker::work_session(Client& client) {
 
 bool Worker::work_streams(Client& client) {
     auto& http2 = *client.http2;
-    if (client.service->site->mode == Mode::http) client.site = client.service->site;
+    client.renew_site();
     for (const auto id : http2.take_opened()) {
         if (!http2.is_open(id)) continue;
         // Each stream needs a socket to a server. max_clients_ reserves only one such socket for two clients.
@@ -263,7 +264,7 @@ bool Worker::work_streams(Client& client) {
         if (http2.is_open(id)) {
             again |= work_stream(http2, id, stream);
             if (!stream.session.is_over()) continue;
-            http2.on_answer_end(id);
+            http2.on_answer_end(id, stream.session.is_cut());
         }
         give_back(stream);
         client.streams.erase(each);
@@ -354,7 +355,7 @@ bool Worker::read_client(Client& client) {
             client.http2->on_client(now_, bytes);
             return true;
         }
-        if (client.session.is_between()) client.site = client.service->site;  // it may have changed since
+        if (client.session.is_between()) client.renew_site();  // it may have changed since
         client.session.on_client(now_, bytes, *client.site);
         return true;
     }

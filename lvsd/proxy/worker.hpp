@@ -12,7 +12,8 @@
 // A request waits in one queue if its servers are at their limit, or if it needs a socket or a file from lvsd. While any waits,
 // the worker retries the queue every millisecond, because other workers do not signal when a server has capacity again.
 //
-// A Put from lvsd replaces the Site of a service. Running requests keep the old Site.
+// A Put from lvsd replaces the Site of a service. Running requests keep the old Site. If the service is
+// dropped or changes its mode, each of its connections keeps the old Site and closes after its next response.
 //
 // When lvsd has ended, the process accepts no more clients and closes each connection after its next response. The
 // process exits when the last connection has ended, or after kLastCall.

@@ -67,6 +67,7 @@ void Worker::obey(wire::Put& order) {
 void Worker::obey(wire::Drop& order) {
     const auto service = services_.extract(order.service);
     if (!service) return;
+    service.mapped()->is_dropped = true;
     stop_listening(*service.mapped());
     std::erase_if(late_, [&service](const auto& entry) { return entry.second == service.mapped().get(); });
 }

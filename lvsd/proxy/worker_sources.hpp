@@ -36,6 +36,7 @@ struct Worker::Service {
     std::shared_ptr<const Certificates> certificates;  // owners: this service and handshakes; null: no TLS ends here
     std::shared_ptr<Site> site;                        // owners: this service and requests under way
     std::vector<Listener*> listeners;
+    bool is_dropped = false;
 };
 
 struct Worker::Source {
@@ -71,6 +72,11 @@ struct Worker::Client : Source, Exchange {
           Exchange{*this, of->site, Session(*of->site, peer.address, of->certificates != nullptr, now)},
           service(of),
           from(peer) {}
+    // True if the service is gone or has another mode.
+    [[nodiscard]] bool is_outdated() const { return service->is_dropped || service->site->mode != site->mode; }
+    void renew_site() {
+        if (service->site->mode == site->mode) site = service->site;  // a Session cannot change its mode
+    }
     std::shared_ptr<Service> service;
     Endpoint from;
     std::optional<Endpoint> to;  // the destination address from the PROXY protocol header

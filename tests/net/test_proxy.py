@@ -215,6 +215,23 @@ def test_a_reload_counts_for_open_connections(cluster):
     assert ask() == "s2 "
 
 
+@pytest.mark.parametrize("config", [TWO.replace(".site]", ".other]"), service([f'{{ sni = "www.example.org", servers = ["{S1}:443"] }}'])],
+                         ids=["renamed", "sni"])
+def test_a_connection_that_gets_no_more_reloads_closes_after_an_answer(cluster, config):
+    director = started(cluster, TWO)
+    answers = []
+    with cluster["c1"].in_namespace(lambda: socket.create_connection((VIP, 80), timeout=20)) as client:
+        def ask():
+            client.sendall(b"GET / HTTP/1.1\r\nHost: www.example.org\r\n\r\n")
+            answers.append(client.recv(4096))
+            return b"Connection: close" in answers[-1]
+
+        assert not ask()
+        director.accept(config)
+        wait_for(ask, 20, "the connection closes")
+    assert all(answer.startswith(b"HTTP/1.1 200 ") for answer in answers), answers
+
+
 def test_tls_is_passed_through_by_name(cluster):
     director = started(cluster, TWO + service([f'{{ sni = "a.example.org", servers = ["{S1}:443"] }}', f'{{ sni = "*.example.org", servers = ["{S2}:443"] }}'],
                                    name="tls", port=443))

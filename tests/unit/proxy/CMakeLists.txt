@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-lvs_test(unit_proxy LIBS lvs_proxy SOURCES counts_test.cpp
+lvs_apart(../checkers/tls_server.cpp)
+lvs_test(unit_proxy LIBS lvs_proxy lvs_proxy_tls SOURCES certificate_test.cpp ../checkers/tls_server.cpp counts_test.cpp
     hello_test.cpp http_test.cpp http2_test.cpp late_test.cpp router_test.cpp session_test.cpp wire_test.cpp)
 target_compile_definitions(unit_proxy PRIVATE HELLO_DIR="${CMAKE_CURRENT_SOURCE_DIR}/hello")

@@ -158,7 +158,7 @@ Bytes in_records(const Bytes& message, std::size_t size, std::uint8_t version = 
 
 // The name stands at `at`, and the whole has `size` bytes.
 Bytes message_of(std::size_t size, std::size_t at) {
-    const auto start = 5 + message({}).size() + 9;  // of the name, if its extension is the first
+    const auto start = 5 + message({}).size() + 9;  // the name begins here, if its extension is the first
     Bytes extensions;
     put_filler(extensions, at - start);
     put_name(extensions, kName);

@@ -71,6 +71,13 @@ TEST_F(Streams, AnAnswerThatWasCutDoesNotLookWhole) {
     EXPECT_EQ(got(kReset), std::string("\0\0\0\2", 4));
 }
 
+TEST_F(Streams, NorDoesOneWithoutALength) {
+    open(1, kEnd);
+    http2_.on_answer(1, "HTTP/1.1 200 OK\r\n\r\na");
+    http2_.on_answer_end(1, true);
+    EXPECT_EQ(got(kReset), std::string("\0\0\0\2", 4));
+}
+
 TEST_F(Streams, MalformedOnesBecomeNoRequest) {
     open(1, kEnd, {{"note", "two\nlines"}});
     open(3, kEnd, {{"connection", "close"}});

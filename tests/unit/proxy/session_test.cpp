@@ -216,6 +216,40 @@ TEST_F(HttpSession, cuts_a_cut_answer) {
     EXPECT_EQ(take(session.to_client), "");
 }
 
+TEST_F(HttpSession, knows_that_a_reset_has_cut_an_answer_without_length) {
+    request(kGet);
+    respond("HTTP/1.1 200 OK\r\n\r\nabc");
+    session.on_server_lost(now);
+    EXPECT_TRUE(session.is_over());
+    EXPECT_TRUE(session.is_cut());
+}
+
+TEST_F(HttpSession, knows_that_a_timeout_has_cut_an_answer_without_length) {
+    request(kGet);
+    respond("HTTP/1.1 200 OK\r\n\r\nabc");
+    session.on_time(now + 60s);
+    EXPECT_TRUE(session.is_over());
+    EXPECT_TRUE(session.is_cut());
+}
+
+TEST_F(HttpSession, knows_that_a_large_body_has_cut_an_answer_without_length) {
+    request("PUT / HTTP/1.1\r\nHost: rules.org\r\nTransfer-Encoding: chunked\r\n\r\n");
+    respond("HTTP/1.1 200 OK\r\n\r\nabc");
+    request("5\r\nabcde\r\n");
+    EXPECT_TRUE(session.is_over());
+    EXPECT_TRUE(session.is_cut());
+}
+
+TEST_F(HttpSession, forgets_the_incomplete_head_of_a_failed_server) {
+    request(kGet);
+    respond("HTTP/1.1 404 Not Found\r\nServer: ");
+    session.on_server_end(now);
+    EXPECT_THAT(take(session.to_client), StartsWith("HTTP/1.1 502 "));
+    session.begin_next(now, kSite);
+    request(kGet);
+    EXPECT_EQ(respond(kOk), kOk);
+}
+
 TEST_F(HttpSession, passes_interim_answers_on) {
     EXPECT_THAT(request("POST / HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 3\r\n\r\n"),
                 HasSubstr("Expect: 100-continue\r\n"));
@@ -258,6 +292,15 @@ TEST_F(HttpSession, becomes_a_tunnel_for_a_websocket) {
     EXPECT_TRUE(session.ends_client());
     EXPECT_FALSE(session.is_over());
     session.on_client_end(now);
+    EXPECT_TRUE(session.is_over());
+}
+
+TEST_F(HttpSession, tells_the_server_that_the_client_left_before_the_upgrade) {
+    request("GET /ws HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n");
+    session.on_client_end(now);
+    respond("HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n");
+    EXPECT_TRUE(session.ends_server());
+    session.on_server_end(now);
     EXPECT_TRUE(session.is_over());
 }
 
