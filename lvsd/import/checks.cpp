@@ -43,8 +43,8 @@ std::string text_of_hex(std::string_view text) {
 
 class CheckImporter {
 public:
-    CheckImporter(const Defaults& defaults, std::uint16_t port, const Target& target, Draft& draft)
-        : defaults_(defaults), port_(port), target_(target), draft_(draft) {}
+    CheckImporter(const Defaults& defaults, const Target& target, Draft& draft)
+        : defaults_(defaults), target_(target), draft_(draft) {}
 
     std::vector<model::Check> read(const Statement& statement, const CheckTimes& outer) {
         check_.kind = defaults_.kind;
@@ -76,7 +76,7 @@ private:
         };
         const auto port = [this](const Statement& s) {
             const auto number = number_in(s, 1, 65535, target_, draft_);
-            if (number && *number != port_) check_.port = static_cast<std::uint16_t>(*number);
+            if (number) check_.port = static_cast<std::uint16_t>(*number);
         };
         return {{"connect_ip", address(check_.address)},
                 {"connect_port", port},
@@ -214,7 +214,6 @@ private:
     }
 
     const Defaults& defaults_;
-    std::uint16_t port_;
     const Target& target_;
     Draft& draft_;
     model::Check check_;
@@ -243,8 +242,8 @@ Handlers time_handlers(CheckTimes& times, const Target& target, Draft& draft) {
             {"virtualhost", [&](const Statement& s) { times.host = as_utf8(s.value()); }}};
 }
 
-std::vector<model::Check> checks_in(const Statement& server, const CheckTimes& times, std::uint16_t port,
-                                    const Target& target, Draft& draft) {
+std::vector<model::Check> checks_in(const Statement& server, const CheckTimes& times, const Target& target,
+                                    Draft& draft) {
     std::vector<model::Check> out;
     for (const auto& statement : server.block) {
         const auto defaults = std::ranges::find(kKinds, statement.keyword(), &Defaults::word);
@@ -253,7 +252,7 @@ std::vector<model::Check> checks_in(const Statement& server, const CheckTimes& t
             draft.warn(statement.place, target, fmt::format("{} has no counterpart and is left out", defaults->word));
             continue;
         }
-        for (auto& check : CheckImporter(*defaults, port, target, draft).read(statement, times))
+        for (auto& check : CheckImporter(*defaults, target, draft).read(statement, times))
             if (std::ranges::find(out, check) == out.end()) out.push_back(std::move(check));
     }
     return out;

@@ -244,7 +244,7 @@ Globals read_globals(const std::vector<Statement>& statements, Draft& draft) {
         {"script_user", [&](const Statement& s) { out.script_user = s.value(); }},
         {"vrrp_garp_master_delay", [&](const Statement& s) { out.garp_delay = seconds_in(s, {}, draft); }},
         {"vrrp_garp_master_refresh", [&](const Statement& s) { out.garp_refresh = seconds_in(s, {}, draft); }},
-        {"smtp_alert", [&](const Statement& s) { out.has_mail = parse_bool(s.value()).value_or(true); }},
+        {"smtp_alert", [](const Statement&) {}},
         {"notification_email",
          [&](const Statement& s) {
              has_address = !s.block.empty();

@@ -24,7 +24,6 @@ struct Globals {
     std::string interface = "eth0";
     std::string script_user = "root";
     std::optional<Duration> garp_delay, garp_refresh;
-    bool has_mail = false;  // the value of smtp_alert
     Place mail;
 };
 
@@ -108,7 +107,7 @@ struct CheckTimes {
 };
 [[nodiscard]] Handlers time_handlers(CheckTimes& times, const Target& target, Draft& draft);
 // The checks of a real_server block; `port` is the server's.
-[[nodiscard]] std::vector<model::Check> checks_in(const Statement& server, const CheckTimes& times, std::uint16_t port,
+[[nodiscard]] std::vector<model::Check> checks_in(const Statement& server, const CheckTimes& times,
                                                   const Target& target, Draft& draft);
 [[nodiscard]] bool is_check(std::string_view keyword);  // "TCP_CHECK"
 

@@ -25,6 +25,7 @@ struct Virtual {
     Setting address;
     Settings own;
     std::vector<Setting> servers;
+    Family family = Family::ipv4;  // says which family a firewall mark is for
 };
 
 // Known settings besides kUsed. They cause no warning, and the import reads some of them.
@@ -35,9 +36,9 @@ constexpr std::array<std::string_view, 21> kIgnored{"autoreload",     "logfile",
                                                     "failurecount",   "quiescent",      "fallback",
                                                     "emailalertfrom", "emailalertfreq", "emailalertstatus",
                                                     "smtp",           "login",          "passwd"};
-constexpr std::array<std::string_view, 13> kUsed{"scheduler", "persistent", "netmask",   "protocol",    "request",
+constexpr std::array<std::string_view, 14> kUsed{"scheduler", "persistent", "netmask",   "protocol",    "request",
                                                  "receive",   "httpmethod", "checkport", "virtualhost", "checkcommand",
-                                                 "database",  "secret",     "ops"};
+                                                 "database",  "secret",     "ops",       "fallback6"};
 
 // Maps a `service` of ldirectord to a kind of check. Other services get a TCP check.
 constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kServices{{{"http", "http"},
@@ -121,6 +122,7 @@ private:
         if (const auto mark = parse_number(address)) {
             const auto valid = Fwmark::make(static_cast<std::int64_t>(std::min<std::uint64_t>(*mark, 0xffffffffff)));
             if (valid) service_.match = *valid;
+            service_.family = source_.family;
             return valid.has_value();
         }
         const auto endpoint = endpoint_in(address);
@@ -298,7 +300,8 @@ private:
     }
 
     void add_fallback() {
-        const auto fallback = text("fallback");
+        const auto fallback =
+            text(service_.family == Family::ipv6 && !text("fallback6").empty() ? "fallback6" : "fallback");
         if (fallback.empty()) return;
         auto read = read_servers({fallback, {}});
         const auto is_same = [&](const model::RealServer& other) {
@@ -335,8 +338,8 @@ void import_ldirectord(const SourceFile& file, Draft& draft) {
         const auto value = equals == std::string_view::npos ? "" : std::string(trim(content.substr(equals + 1)));
         const bool is_indented = text.starts_with(' ') || text.starts_with('\t');
         if (key == "virtual" || key == "virtual6") {
-            services.push_back({{value, place}, {}, {}});
-        } else if (key == "real" && !services.empty()) {
+            services.push_back({{value, place}, {}, {}, key == "virtual6" ? Family::ipv6 : Family::ipv4});
+        } else if ((key == "real" || key == "real6") && !services.empty()) {
             services.back().servers.push_back({value, place});
         } else {
             (is_indented && !services.empty() ? services.back().own : common)

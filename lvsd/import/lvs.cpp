@@ -95,7 +95,7 @@ public:
         service_.name = draft_.service_name(service_);
         target_ = at("");
         read();
-        if (!matches.endpoints.empty()) add(service_);
+        if (!matches.endpoints.empty()) add(with_prefix(service_));
         for (const auto& [mark, family] : matches.marks) {
             auto marked = service_;
             marked.match = mark;
@@ -105,7 +105,7 @@ public:
             marked.family = family_                  ? *family_
                             : marked.servers.empty() ? family
                                                      : marked.servers.front().address.address.family();
-            add(std::move(marked));
+            add(with_prefix(std::move(marked)));
         }
     }
 
@@ -139,8 +139,13 @@ private:
         const bool needs_it = endpoint != nullptr && endpoint->port == 0;
         if ((is_persistent_ || needs_it) && !service_.persistence) service_.persistence = std::chrono::minutes(6);
         if (!service_.persistence) service_.persistence_engine.clear();
-        const std::uint8_t longest = service_.family == Family::ipv4 ? 32 : 128;
-        service_.persistence_prefix = mask_ && service_.persistence ? std::min(*mask_, longest) : longest;
+    }
+
+    // The family of a service for a firewall mark is known last.
+    [[nodiscard]] VirtualService with_prefix(VirtualService service) const {
+        const std::uint8_t longest = service.family == Family::ipv4 ? 32 : 128;
+        service.persistence_prefix = mask_ && service.persistence ? std::min(*mask_, longest) : longest;
+        return service;
     }
 
     void settle_scheduler() {
@@ -293,10 +298,12 @@ private:
         each_statement(s, handlers, target_, draft_);
         if (server->lower_threshold > server->upper_threshold) server->lower_threshold = 0;
         inhibited_ += inhibits ? 1U : 0U;
-        server->checks = checks_in(s, times.over(times_), server->address.port, target_, draft_);
+        server->checks = checks_in(s, times.over(times_), target_, draft_);
         const auto port = parse_port(s.word(2)).value_or(0);
-        for (auto& check : server->checks)
-            if (forward != Forward::nat && port != 0 && port != server->address.port && !check.port) check.port = port;
+        for (auto& check : server->checks) {
+            if (!check.port && port != 0) check.port = port;
+            if (check.port == server->address.port) check.port.reset();
+        }
         service_.servers.push_back(std::move(*server));
     }
 

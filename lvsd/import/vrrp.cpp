@@ -84,6 +84,8 @@ private:
             draft_.note({}, out.at("version"),
                         "what keepalived speaks unless told otherwise; keep it while a director runs keepalived");
         const bool is_grouped = grouped_.contains(first_name);
+        for (const auto& line : statement.block)  // addresses need it, and may stand before it
+            if (line.keyword() == "interface") router.interface = line.value();
         auto handlers = plain_handlers(out);
         handlers.merge(address_handlers(out));
         handlers.merge(notify_handlers(out.programs));
@@ -107,7 +109,7 @@ private:
         };
         return {
             {"state", [&](const Statement& s) { out.is_master_first = is_master(s); }},
-            {"interface", [&](const Statement& s) { router.interface = s.value(); }},
+            {"interface", [](const Statement&) {}},
             {"virtual_router_id", [&](const Statement& s) { out.vrid = number_in(s, 1, 255, {}, draft_); }},
             {"version",
              [&](const Statement& s) {

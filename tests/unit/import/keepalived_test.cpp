@@ -31,6 +31,13 @@ TEST(ImportText, CommentsQuotesAndBraces) {
     EXPECT_EQ(router("authentication {\nauth_type PASS\nauth_pass a!b#c\n}\n").password, "a");
 }
 
+TEST(ImportText, AddressesMayStandBeforeTheInterface) {
+    const auto config = config_of(import(
+        "vrrp_instance VI {\nvirtual_router_id 51\nvirtual_ipaddress {\n192.0.2.1 dev eth0\n}\ninterface eth1\n}\n"));
+    EXPECT_EQ(config.routers.at(0).interface, "eth1");
+    EXPECT_EQ(config.routers.at(0).addresses.at(0).device, "eth0");
+}
+
 TEST(ImportText, ParametersHostsAndIncludes) {
     const test::Files files{
         {"/etc/keepalived/conf.d/*.conf", "$LAST=7\ninclude more\n"},

@@ -35,6 +35,20 @@ TEST(ImportService, Defaults) {
     EXPECT_THAT(import("virtual_server 192.0.2.10 53 {\n}\n").toml, HasSubstr("keepalived takes UDP"));
 }
 
+TEST(ImportService, AMarkForIpv6HasAPrefixOfIpv6) {
+    const auto marked = [](const std::string& more) {
+        return service("virtual_server fwmark 1 {\npersistence_timeout 60\n" + more +
+                       "real_server 2001:db8::1 {\n}\n}\n");
+    };
+    EXPECT_EQ(marked("").persistence_prefix, 128);
+    EXPECT_EQ(marked("persistence_granularity 64\n").persistence_prefix, 64);
+}
+
+TEST(ImportService, ACheckKeepsThePortOfTheService) {
+    const auto one = service(server("lb_kind DR\nreal_server 10.0.0.1 8080 {\nTCP_CHECK {\nconnect_port 80\n}\n}"));
+    EXPECT_EQ(one.servers.at(0).checks.at(0).port.value_or(one.servers.at(0).address.port), 80);
+}
+
 TEST(ImportService, Settings) {
     const auto one = service(server(
         "lb_algo sh\nsh-port\nlb_kind DR\npersistence_timeout 60\npersistence_granularity 255.255.255.0\nquorum 0\n"

@@ -47,6 +47,18 @@ TEST(ImportLdirectord, ChecksAndServers) {
     EXPECT_EQ(config.services[1].servers.at(0).checks.at(0).kind, "tcp");
 }
 
+TEST(ImportLdirectord, KeysForIpv6) {
+    const auto imported = import(
+        "virtual6=7\n\treal6=[2001:db8::1]:80 gate\n\tfallback6=[2001:db8::9]:80 gate\n"
+        "\tchecktype=ping\n\tpersistent=60\n",
+        Format::ldirectord);
+    const auto service = config_of(imported).services.at(0);
+    EXPECT_EQ(service.family, Family::ipv6);
+    EXPECT_EQ(service.persistence_prefix, 128);
+    EXPECT_EQ(to_string(service.servers.at(0).address.address), "2001:db8::1");
+    EXPECT_TRUE(service.sorry_server.has_value());
+}
+
 TEST(ImportLdirectord, WhatItLeavesOut) {
     EXPECT_THAT(complaints(import("virtual=www:80\n\treal=10.0.0.1:80 gate\n", Format::ldirectord)),
                 HasSubstr("`www:80` is left out"));
