@@ -70,7 +70,8 @@ constexpr std::array kPop3Rules{Rule{0, "+OK", is_healthy, "QUIT\r\n"}};
 constexpr Dialog kPop3{.rules = kPop3Rules, .healthy = "greeted"};
 
 // A greeting can have several lines. Only the last one has a space after the code.
-constexpr std::array kFtpRules{Rule{0, "220 ", is_healthy, "QUIT\r\n"}, Rule{0, "220", wait}, Rule{0, " ", wait}};
+constexpr std::array kFtpRules{Rule{0, "220 ", is_healthy, "QUIT\r\n"}, Rule{0, "220", go_on},
+                               Rule{1, "220 ", is_healthy, "QUIT\r\n"}, Rule{1, "", wait}};
 constexpr Dialog kFtp{.rules = kFtpRules, .healthy = "greeted"};
 
 // ---- their keys -------------------------------------------------------------------------------------------

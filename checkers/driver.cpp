@@ -56,7 +56,7 @@ bool has_no_socket(Transport transport) {
 std::string no_socket(int error_number) {
     if (is_shortage(error_number)) return connect_error(error_number);
     if (error_number == ENODEV) return "not checked: there is no such interface";
-    if (error_number == EAGAIN) return "not checked: the way through IPVS is not in the kernel yet";
+    if (error_number == EAGAIN) return "not checked: the IPVS entry for `via` is not in the kernel yet";
     if (error_number == ENETUNREACH) return "not checked: this host has no route to the service's address";
     if (error_number == kAnswersAreRefused)
         return "not checked: this host refuses answers from the service's address by the interface of the "

@@ -3,6 +3,7 @@
 // smtp: waits for the greeting, sends EHLO and quits (RFC 5321). A server that refuses EHLO gets HELO (3.2). With
 // STARTTLS (RFC 3207), the check sends EHLO again inside TLS.
 #include <fmt/core.h>
+#include <strings.h>
 
 #include <array>
 #include <vector>
@@ -30,7 +31,7 @@ SmtpReplies::Result SmtpReplies::add(std::string_view bytes) {
     lines_.add(bytes);
     while (const auto line = lines_.next()) {
         if (!has_code(*line)) return refuse("expected an SMTP reply, got " + excerpt(*line));
-        if (line->size() > 4 && std::string_view(*line).substr(4).starts_with("STARTTLS")) offers_tls_ = true;
+        if (line->size() > 4 && ::strncasecmp(line->c_str() + 4, "STARTTLS", 8) == 0) offers_tls_ = true;
         if (line->size() > 3 && (*line)[3] == '-') continue;
         last_ = *line;
         return Result::complete;

@@ -25,8 +25,8 @@ constexpr std::array kTcpServers{
 constexpr std::array kTcpKeys{
     KeySpec{.key = "send", .doc = "Bytes to send after connecting.", .example = "\"PING\\r\\n\""},
     KeySpec{.key = "expect",
-            .doc = "Text that must occur in the first 16 KiB that the server sends. Without it, the server only has "
-                   "to accept the connection.",
+            .doc = "Text that must occur in the first 16 KiB that the server sends. Without it, the server has "
+                   "to accept the connection, and to answer anything if there is `send`.",
             .example = "\"+PONG\""},
     KeySpec{.key = "close",
             .type = ValueType::choice,

@@ -77,7 +77,8 @@ Result<void> show_certificate(SSL_CTX* context, const std::string& chain, const 
     const Key key(PEM_read_bio_PrivateKey(memory(key_text).get(), nullptr, no_passphrase, nullptr));
     ERR_clear_error();
     if (!key) return wrong("key must be a PEM file with a private key, without a passphrase");
-    bool fits = SSL_CTX_use_certificate(context, certificates.front().get()) == 1 &&
+    bool fits = X509_check_private_key(certificates.front().get(), key.get()) == 1 &&
+                SSL_CTX_use_certificate(context, certificates.front().get()) == 1 &&
                 SSL_CTX_use_PrivateKey(context, key.get()) == 1;
     for (std::size_t i = 1; fits && i < certificates.size(); ++i)
         fits = SSL_CTX_add1_chain_cert(context, certificates[i].get()) == 1;

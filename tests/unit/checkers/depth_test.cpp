@@ -98,7 +98,7 @@ protected:
 TEST_F(StartTls, GoesOnInside) {
     for (const std::size_t piece : {std::string::npos, std::size_t{1}}) {
         ProbeRun run("smtp", params());
-        run.connect().say("220 mx\r\n", piece).say("250-mx\r\n250-STARTTLS\r\n250 SIZE\r\n", piece);
+        run.connect().say("220 mx\r\n", piece).say("250-mx\r\n250-StartTLS\r\n250 SIZE\r\n", piece);
         EXPECT_EQ(run.sent(), "EHLO lvsd\r\nSTARTTLS\r\n");
         TlsServer server(good(), "");
         server.respond([](std::string_view said) -> std::string {

@@ -107,6 +107,7 @@ TEST(Dialog, KindsOfText) {
              Row{"imap", "* BYE busy\r\n", "failed: expected '* OK', got '* BYE busy'", ""},
              Row{"pop3", "+OK ready.\r\n", "ok: greeted", "QUIT\r\n"},
              Row{"ftp", "220-Welcome\r\n to this\r\n220 server\r\n", "ok: greeted", "QUIT\r\n"},
+             Row{"ftp", "220-Welcome\r\nto this\r\n220 server\r\n", "ok: greeted", "QUIT\r\n"},
              Row{"ftp", "421 busy\r\n", "failed: expected '220', got '421 busy'", ""},
          }) {
         const auto heard = talk(row.kind, {row.answer});

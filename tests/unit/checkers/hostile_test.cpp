@@ -30,7 +30,7 @@ struct Kind {
     const char* name;
     Params params;
     std::string polite;   // how an honest server would begin
-    std::string endless;  // what can be said over and over after it
+    std::string endless;  // the server repeats this for ever after it
 };
 
 std::vector<Kind> kinds_over_tcp() {

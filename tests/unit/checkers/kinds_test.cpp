@@ -45,7 +45,7 @@ TEST(Udp, WaitsForTheExpectedAnswer) {
 
 // ---- dns ----
 
-const std::string kId{"\x12\x34", 2};  // of the helper's seed
+const std::string kId{"\x12\x34", 2};  // the id that the helper's seed gives
 std::string bytes(std::initializer_list<unsigned> values) {
     std::string out;
     for (const auto value : values)

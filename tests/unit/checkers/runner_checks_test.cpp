@@ -53,7 +53,7 @@ protected:
     }
     CheckSpec file(std::uint32_t id, const std::string& missing = "down") const {
         return {{.kind = "file",
-                 .interval = 1h,  // what is seen sooner is seen because the file changed
+                 .interval = 1h,  // so only a change of the file explains an earlier result
                  .rise = 5,
                  .fall = 5,
                  .params = {{"path", path()}, {"missing", missing}}},

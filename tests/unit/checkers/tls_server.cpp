@@ -101,6 +101,14 @@ Pem make_chain(const Pem& root, int issuer_days) {
     return out;
 }
 
+std::string make_ed25519_key() {
+    EVP_PKEY* key = EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519");
+    BIO* text = BIO_new(BIO_s_mem());
+    PEM_write_bio_PrivateKey(text, key, nullptr, nullptr, 0, nullptr, nullptr);
+    EVP_PKEY_free(key);
+    return text_of(text);
+}
+
 STACK_OF(X509) * read_chain(const std::string& pem) {
     auto* out = sk_X509_new_null();
     BIO* bio = BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size()));

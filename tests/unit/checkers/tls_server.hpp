@@ -22,6 +22,7 @@ struct Pem {
 [[nodiscard]] Pem make_authority(const std::string& name, int to_days);
 // A certificate as above for 30 days, followed by that of its issuer. `root` signed the issuer's for `issuer_days`.
 [[nodiscard]] Pem make_chain(const Pem& root, int issuer_days);
+[[nodiscard]] std::string make_ed25519_key();                       // the keys above are P-256
 [[nodiscard]] STACK_OF(X509) * read_chain(const std::string& pem);  // the caller frees the list and its certificates
 
 class TlsServer {
@@ -49,7 +50,7 @@ public:
     void respond(std::function<std::string(std::string_view)> respond) { respond_ = std::move(respond); }
     // Bytes from the client; returns those for it.
     [[nodiscard]] std::string exchange(std::string_view bytes);
-    [[nodiscard]] const std::string& plain() const { return plain_; }  // what the client said
+    [[nodiscard]] const std::string& plain() const { return plain_; }  // the bytes that the client sent
     [[nodiscard]] std::string server_name() const;
     [[nodiscard]] std::string close();  // close_notify
 

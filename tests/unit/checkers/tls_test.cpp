@@ -405,6 +405,7 @@ TEST_F(Tls, RefusesBrokenKeys) {
     EXPECT_TRUE(refused({{"certificate", good().certificate}}));
     EXPECT_TRUE(refused({{"key", good().key}}));
     EXPECT_TRUE(refused({{"certificate", good().certificate}, {"key", make_certificate(-1, 1).key}}));
+    EXPECT_TRUE(refused({{"certificate", good().certificate}, {"key", make_ed25519_key()}}));
     EXPECT_TRUE(refused({{"server_name", std::string("a\nb")}}));
     EXPECT_TRUE(refused({{"alpn", std::vector<std::string>{""}}}));
     EXPECT_FALSE(refused({{"alpn", std::vector<std::string>{"h2", "http/1.1"}}}));
