@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A Debian with nothing of ours in it, to install packages into.
 
-    CACHE/cleanroot/RELEASE-HASH/        what debootstrap makes, with the kernels of the lab and their headers
+    CACHE/cleanroot/RELEASE-HASH/        a minimal Debian, with the kernels of the lab and their headers
 
 It is made once; who uses it works on an overlay, which is a directory like any other to the machine that boots it.
 """

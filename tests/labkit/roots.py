@@ -49,25 +49,28 @@ def bootstrap(release: str, included, work: Path) -> None:
     packages.ensure("root")
     say(f"making a Debian {release} in {work} (once)")
     shutil.rmtree(work, ignore_errors=True)
-    work.mkdir(parents=True)
-    command = ["debootstrap", "--variant=minbase", f"--include={','.join(included)}", release, work, releases.mirror()]
+    work.parent.mkdir(parents=True, exist_ok=True)
+    # Both kinds of option stay in the root. dpkg need not wait for the disk: a root that is lost is made again.
+    command = ["mmdebstrap", "--mode=root", "--variant=minbase", f"--include=apt,{','.join(included)}",
+               "--dpkgopt=force-unsafe-io", *(f"--aptopt={line}" for line in _settings_of_apt()), release, work,
+               f"deb [signed-by={releases.KEYRING}] {releases.mirror()} {release} main"]
+    said = []
     with reading(command, env=dict(os.environ, LC_ALL="C")) as made:
         for line in made.stdout:
-            if line.startswith(("I: Retrieving Release", "I: Unpacking the base", "I: Configuring systemd", "E:", "W:")):
+            said.append(line)
+            if line.startswith(("I: downloading", "I: installing", "E:", "W:")):
                 say("  " + line.rstrip())
     if made.returncode != 0:
-        raise LabError(f"debootstrap failed; its log is {work}/debootstrap/debootstrap.log")
-    _set_up_apt(release, work)
+        raise LabError("mmdebstrap failed:\n" + tail("".join(said)))
+    (work / "etc/apt/sources.list").write_text(releases.sources(release))
+    shutil.copy("/etc/resolv.conf", work / "etc/resolv.conf")
     chroot(work, "apt-get", "-q", "-q", "update")
 
 
-def _set_up_apt(release: str, root: Path) -> None:
-    (root / "etc/apt/sources.list").write_text(releases.sources(release))
+def _settings_of_apt() -> list[str]:
     settings = subprocess.run(["apt-config", "dump", "Acquire"], stdout=subprocess.PIPE, text=True).stdout
     kept = [line for line in settings.splitlines() if "Proxy" in line or "Verify" in line or "Retries" in line]
-    (root / "etc/apt/apt.conf.d/90lab").write_text("\n".join(kept) + "\nAPT::Sandbox::User \"root\";\n")
-    (root / "etc/dpkg/dpkg.cfg.d/90lab").write_text("force-unsafe-io\n")  # what is lost is made again
-    shutil.copy("/etc/resolv.conf", root / "etc/resolv.conf")
+    return [*kept, 'APT::Sandbox::User "root";']
 
 
 @contextmanager

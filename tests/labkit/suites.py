@@ -16,7 +16,7 @@ from .paths import LOGS, ROOT
 MARK = "@lab "  # begins a message of pytest_lab.py, which this module must not import: pytest may not be there yet
 SKIPPED_STATUS = 77
 WHEN = ("quick", "whole", "long")  # the kinds of run; each includes the tests of those before it
-MAX_PATTERN = 60_000  # of one command line argument; the kernel's limit is 128 KiB
+MAX_PATTERN = 60_000  # bytes in one command line argument; the kernel's limit is 128 KiB
 
 
 def _result(suite: str, name: str, outcome: str, seconds: float, text: str = ""):

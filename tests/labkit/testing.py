@@ -128,11 +128,9 @@ def run(quick: bool, long: bool, pattern: str) -> int:
     tally = Tally()
     when = "quick" if quick else "long" if long or pattern.startswith("vm-debug") else "whole"
     suites = [suite for suite in (QUICK if quick else (*SUITES, "debug")) if _may_match(pattern, suite)]
-    packages.ensure("build", "sanitized", "cluster", "test", *(FOR_ALL if set(suites) - set(QUICK) else ()),
-                    *(["clients"] if long and "vm" in suites else ()))
+    _prepare("sanitized", "cluster", "test", *(FOR_ALL if set(suites) - set(QUICK) else ()),
+             *(["clients"] if long and "vm" in suites else ()))
     with ahead.making(_environment(), long) if not quick and not pattern else nullcontext() as ahead_of_it:
-        if build.has_sources():
-            build.build("release", *build.WHAT_RUNS, "lvsd-test-tools")
 
         def work_off(*some: str, **options) -> None:
             for suite in some:
@@ -166,6 +164,16 @@ def run(quick: bool, long: bool, pattern: str) -> int:
             if "debug" in suites:
                 _debug(tally, wanted, when, ahead_of_it)
     return tally.finish(time.monotonic() - started)
+
+
+def _prepare(*groups: str) -> None:
+    """Builds the release while apt installs the packages of the groups."""
+    def compile_release() -> None:
+        if build.has_sources():
+            build.build("release", *build.WHAT_RUNS, "lvsd-test-tools")
+
+    packages.ensure("build")
+    side_by_side(compile_release, lambda: packages.ensure(*groups))
 
 
 def _may_match(pattern: str, suite: str) -> bool:

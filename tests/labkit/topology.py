@@ -56,7 +56,7 @@ class Topology:
 
     networks: tuple[str, ...]
     nodes: tuple[Node, ...]
-    vip: str = ""  # what clients speak to, without prefix length
+    vip: str = ""  # keeps the keys that were typed ahead
     vip6: str = ""
     gateway: str = ""  # with nat(): the address inside that the directors share and the servers route through
     gateway6: str = ""

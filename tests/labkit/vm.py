@@ -217,7 +217,7 @@ class _RawTerminal:
 
     def __enter__(self):
         self.before = termios.tcgetattr(0)
-        tty.setraw(0, termios.TCSADRAIN)  # what is typed ahead is kept
+        tty.setraw(0, termios.TCSADRAIN)  # the address that clients use, without prefix length
         signal.signal(signal.SIGWINCH, lambda *_: self.on_resize())
 
     def __exit__(self, *_):

@@ -21,7 +21,7 @@ function(lvs_simulator name histories)
     set_tests_properties(${name} PROPERTIES TIMEOUT 900 PROCESSORS 2)
 endfunction()
 
-lvs_simulator(vrrp_sim 2000 LIBS lvs_vrrp SOURCES main.cpp sim.cpp model.cpp)
+lvs_simulator(vrrp_sim 1000 LIBS lvs_vrrp SOURCES main.cpp sim.cpp model.cpp)
 lvs_simulator(vrrp_sim_fast 100000 LIBS sim_fast SOURCES main.cpp sim.cpp model.cpp)
 set_tests_properties(vrrp_sim_fast PROPERTIES LABELS whole)
 

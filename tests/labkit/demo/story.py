@@ -194,7 +194,7 @@ class Story:
                 f"{1000 * self.streams.longest_pause_s:.0f} ms; {self.load.failed_between(self.trials_began, time.time())} requests failed")
 
     def _calm(self) -> None:
-        self._go_on(Load.TIMEOUT_S)  # what was under way at the last change has ended
+        self._go_on(Load.TIMEOUT_S)  # all requests from before the last change have ended
         start = self._event(f"everything is back; {CALM_S:g} s of calm")
         self._go_on(CALM_S)
         end = time.time()

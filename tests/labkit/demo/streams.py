@@ -10,7 +10,7 @@ from dataclasses import dataclass
 PORT = 81
 EACH = 10  # downloads, and sessions
 DOWNLOAD_S, TICK_S = 60.0, 0.25
-PIECE = bytes(range(256)) * 4  # of a download, in each tick
+PIECE = bytes(range(256)) * 4  # a download gets this in each tick
 PIECES = int(DOWNLOAD_S / TICK_S)
 PATIENCE_S = 20.0  # without a byte that is due; then the connection counts as broken
 
