@@ -24,7 +24,7 @@
 //   notifier.cpp                             runs the notify programs
 //   answers.cpp                              answers to D-Bus callers
 //   directors.cpp, cluster_status.cpp        the reports that directors exchange
-//   share.cpp                                connection synchronisation between directors
+//   sharing.cpp                              connection synchronisation between directors
 //   overrides.cpp, orders.cpp                the operator's orders and their file
 //   convert.cpp                              converts values between the parts
 //   routers.cpp, trackers.cpp, ability.cpp   the VRRP service, and the trackers of its routers

@@ -112,7 +112,7 @@ Peer peer_of(const peers::Member& member, const ClusterView& view) {
     const auto& said = member.said;
     Peer out;
     out.name = said.name;
-    out.state = static_cast<PeerState>(member.state);
+    out.state = member.state;
     out.since = wall(member.since);
     out.heard = wall(member.heard);
     out.version = said.version;

@@ -19,7 +19,7 @@ void Daemon::on_command(const dbus::Command& command, dbus::Reply reply) {
     if (command.verb != plan) display_.expire();  // the next caller gets a new snapshot
     if (command.verb == server) return override_servers(command, reply);
     if (command.verb == router && command.action == "failover" && is_master_of(command.target))
-        return tell_connections([this, command, reply] { command_router(command, reply); });
+        return sharing_->send_all([this, command, reply] { command_router(command, reply); });
     if (command.verb == router) return command_router(command, reply);
     if (command.verb == member) return command_member(command, reply);
     // Every user may ask for a plan, so plans have a lower limit and cannot crowd out reloads.

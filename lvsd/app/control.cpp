@@ -103,12 +103,12 @@ void Daemon::watch_drains() {
     });
 }
 
-void Daemon::on_table() {
+void Daemon::on_table(const ipvs::Scope& scope) {
     if (life_.is_ending()) return;
     touch();  // counters and rates are new
     if (engine_.draining().empty()) return;
     engine::Changes changes;
-    engine_.on_kernel(monotonic_now(), reconciler_->table(), changes);
+    engine_.on_kernel(monotonic_now(), reconciler_->table(), changes, scope);
     after_engine(changes);
 }
 
@@ -182,6 +182,31 @@ void Daemon::look_at_ability() {
     routers_.set_unable(ability_.why());
     if (changed) announce();
     if (changed) touch();
+}
+
+void Daemon::follow_names() {
+    if (!life_.is_running() || !written_) return;
+    engine::Changes changes;
+    engine_.configure(monotonic_now(), with_addresses(*written_, host_names_.known()), changes);
+    ability_.configure(engine_.config());
+    routers_.set_resolving(host_names_.is_waiting());
+    routers_.tell_services(engine_);  // also after a failed lookup, which changes nothing in the engine
+    after_engine(changes);
+    configure_checks();
+    give_estate();
+    start_routers_if_ready();
+    touch();
+}
+
+void Daemon::keep_sync() {
+    sharing_->keep_daemons();
+    const auto compares = [](const state::Peer& peer) { return peer.connections.has_value(); };
+    if (std::ranges::any_of(facts_.cluster.peers, compares)) reconciler_->want_counters();
+    const auto is_persistent = [](const model::VirtualService& service) { return service.persistence.has_value(); };
+    if (!sharing_->runs_a_daemon() || kernel_status_.status().module != "stock" ||
+        std::ranges::none_of(engine_.config().services, is_persistent))
+        return;
+    if (const auto kept = ipvs_settings_.calm_templates()) tell(event_of(*kept));
 }
 
 }  // namespace lvs::app

@@ -143,12 +143,9 @@ Result<void> Daemon::start(config::Loaded loaded) {
     warden_.keep(charge_of(config));
     kernel_.emplace(loop_);
     kernel_->watch_failures([this](const std::vector<ipvs::FailureReport>& reports) { on_failures(reports); });
-    sync_keeper_.emplace(*kernel_, [this](const std::string& trouble) {
-        facts_.troubles.sync = trouble;
-        tell(sync_event(trouble));
-        touch();
-    });
-    sync_keeper_->on_change([this] { touch(); });
+    sharing_.emplace(loop_, *kernel_, engine_, directors_, life_,
+                     Sharing::Callbacks{.tell = [this](events::Event event) { tell(std::move(event)); },
+                                        .on_change = [this] { touch(); }});
     engine::Changes none;
     look_at_late_binding(config, none);
     if (!config.needs_ipvs() && !facts_.late_binding.is_there() &&
@@ -198,7 +195,7 @@ void Daemon::start_machines(config::Loaded loaded) {
     store_ = std::make_unique<ipvs::FileStore>(options_.state_dir + "/owned", boot.value_or("unknown"));
     reconciler_.emplace(loop_, *kernel_, *store_, ipvs::ReconcileOptions{.interval = config.global.reconcile_interval},
                         [this](const ipvs::ReconcileEvent& event) { on_ipvs(event); });
-    reconciler_->on_table([this] { on_table(); });
+    reconciler_->on_table([this](const ipvs::Scope& scope) { on_table(scope); });
     make_checkers(config.global);
     inherit(config);
     if (const auto known = orders_.load(engine_); !known)
@@ -250,7 +247,7 @@ void Daemon::limit_hold() {
     hold_timer_.expires_after(kRouterHold);
     hold_timer_.async_wait([this](error_code error) {
         if (error || life_.phase() != Phase::preparing) return;
-        if (handover_.resumes() || !catch_up_.begin(monotonic_now())) return start_routers();
+        if (handover_.resumes() || !sharing_->begin_catch_up()) return start_routers();
         limit_hold();
         start_routers_if_ready();
     });
@@ -263,7 +260,15 @@ void Daemon::start_routers_if_ready() {
     const bool waits = engine_.is_waiting_for_verdicts() || host_names_.is_waiting() || waits_for_kernel() ||
                        (handover_.is_pending() && lacks_children);
     // A director that resumes has its connections already.
-    if (handover_.resumes() ? !waits : (catch_up_.has_begun() || !waits) && !waits_for_connections()) start_routers();
+    if (handover_.resumes() ? !waits : (sharing_->has_begun_catch_up() || !waits) && !waits_for_connections())
+        start_routers();
+}
+
+// The first call begins the wait.
+bool Daemon::waits_for_connections() {
+    if (kernel_status_.has_failed() || !sharing_->is_wanted()) return false;
+    if (!push_scheduled_ && sharing_->begin_catch_up()) limit_hold();
+    return sharing_->is_catching_up([this] { start_routers_if_ready(); });
 }
 
 // Whether the IPVS table is still being written. After an IPVS error, lvsd stops waiting for it.
@@ -274,7 +279,7 @@ bool Daemon::waits_for_kernel() const {
 void Daemon::start_routers() {
     if (!life_.enter(Phase::serving)) return;
     hold_timer_.cancel();
-    end_catch_up();
+    sharing_->end_catch_up();
     watch_ability();
     announce();
     take_over_routers();
@@ -303,6 +308,7 @@ void Daemon::put_in_force(Reading reading) {
     look_at_late_binding(config, changes);
     if (life_.has_served() && asks_for_late_binding(config) && !facts_.late_binding.is_there()) ask_ipvs_version();
     host_names_.configure(config, *check_runner_);
+    routers_.set_resolving(host_names_.is_waiting());
     if (!reading.is_same) {
         written_ = host_names_.empty() ? std::nullopt : reading.loaded.config;
         engine_.configure(monotonic_now(), with_addresses(std::move(*reading.loaded.config), host_names_.known()),
@@ -316,12 +322,12 @@ void Daemon::put_in_force(Reading reading) {
     // A metrics address that cannot be bound does not fail the reload, because no client traffic depends on it.
     if (const auto listening = metrics_.listen(engine_.config().metrics.listen); !listening)
         tell(daemon_event(ev::metrics_failed, Level::error, to_string(listening.error())));
-    warden_.keep(charge_of(engine_.config()));
+    warden_.keep(charge_of(written()));
     notifier_.configure(engine_.config());
     ability_.configure(engine_.config());
     facts_.unheld.configure(engine_.config());
     conflicts_.configure(engine_.config());
-    directors_.configure(engine_.config(), files_.changed_ns, files_.key);
+    directors_.configure(written(), files_.changed_ns, files_.key);
     disk_watch_.configure(files_.sources);
     reconciler_->set_interval(global.reconcile_interval);
     if (other_settings && uses_ipvs()) reconciler_->look_now();  // on_ipvs() then sets the sysctls
@@ -335,16 +341,6 @@ void Daemon::put_in_force(Reading reading) {
     watch_ability();
     apply_routers();
     give_estate();
-}
-
-void Daemon::follow_names() {
-    if (!life_.is_running() || !written_) return;
-    engine::Changes changes;
-    engine_.configure(monotonic_now(), with_addresses(*written_, host_names_.known()), changes);
-    after_engine(changes);
-    configure_checks();
-    start_routers_if_ready();
-    touch();
 }
 
 void Daemon::configure_checks() {
@@ -522,7 +518,7 @@ void Daemon::tell(events::Event event, Time when) {
 
 void Daemon::stop(bool restarts) {
     const bool hands_over = restarts && can_hand_over();
-    if ((!hands_over && leaves_before_stop()) || !life_.enter(Phase::stopping)) return;
+    if ((!hands_over && leaves_before_stop(restarts)) || !life_.enter(Phase::stopping)) return;
     manager_.stopping();
     tell(daemon_event(ev::stop, Level::notice, restarts ? "stopping for a restart" : "stopping"));
     hold_timer_.cancel();
@@ -546,7 +542,7 @@ void Daemon::stop(bool restarts) {
     });
     const bool keep = restarts || engine_.config().global.on_stop == model::OnStop::keep;
     if (!keep) ipvs_settings_.restore();
-    if (!keep) sync_keeper_->stop();
+    if (!keep) sharing_->stop_daemons();
     if (!reconciler_ || (!uses_ipvs() && reconciler_->owned().empty())) {
         finish();  // nothing to remove, and the kernel may lack IPVS
         return;

@@ -3,8 +3,8 @@
 // The running daemon: it owns the parts and passes messages between them; see app.hpp. Private to lvs_app.
 //
 // Files: daemon.cpp (start, reload, stop, reports of the parts), control.cpp (carries out the engine's decisions),
-// commands.cpp (commands of callers), show.cpp (the state), share.cpp (connections between directors), restart.cpp
-// (from one lvsd to the next), membership.cpp (one of several active directors).
+// commands.cpp (commands of callers), show.cpp (the state), restart.cpp (from one lvsd to the next), membership.cpp
+// (one of several active directors).
 #pragma once
 
 #include <memory>
@@ -15,10 +15,8 @@
 #include "checkers/client.hpp"
 #include "ipvs/helper.hpp"
 #include "ipvs/netlink.hpp"
-#include "ipvs/peer_keeper.hpp"
 #include "ipvs/reconciler.hpp"
 #include "ipvs/settings.hpp"
-#include "ipvs/sync_keeper.hpp"
 #include "lvsd/app/ability.hpp"
 #include "lvsd/app/announcer.hpp"
 #include "lvsd/app/app.hpp"
@@ -39,6 +37,7 @@
 #include "lvsd/app/phase.hpp"
 #include "lvsd/app/reader.hpp"
 #include "lvsd/app/routers.hpp"
+#include "lvsd/app/sharing.hpp"
 #include "lvsd/app/snapshot.hpp"
 #include "lvsd/app/via.hpp"
 #include "lvsd/app/warden.hpp"
@@ -69,11 +68,11 @@ private:
     void start_routers_if_ready();
     void start_routers();
     [[nodiscard]] bool waits_for_kernel() const;
+    [[nodiscard]] bool waits_for_connections();
 
     // Reload.
     void reload();
     void put_in_force(Reading reading);
-    void follow_names();
     void configure_checks();
     void apply_routers();
 
@@ -102,15 +101,6 @@ private:
     void ask_fast_paths();
     [[nodiscard]] Display::Snapshot show();
 
-    // Connection synchronisation: share.cpp.
-    void keep_sync();
-    void keep_peers();
-    [[nodiscard]] bool waits_for_connections();
-    void share_connections();
-    void end_catch_up();
-    [[nodiscard]] ipvs::Table shared_table() const;
-    void tell_connections(std::function<void()> done);
-
     // From one lvsd to the next: restart.cpp.
     void inherit(const model::Config& config);
     void take_over_routers();
@@ -121,7 +111,7 @@ private:
     // One of several active directors: membership.cpp.
     void announce();
     void count_announced_traffic();
-    [[nodiscard]] bool leaves_before_stop();  // true: stop() is called again when the traffic has left
+    [[nodiscard]] bool leaves_before_stop(bool restarts);  // true: stop() is called again when the traffic has left
     void command_member(const dbus::Command& command, const dbus::Reply& reply);
     void ask_maglev();
 
@@ -134,13 +124,15 @@ private:
     // The engine: control.cpp.
     void after_engine(const engine::Changes& changes);
     void push_desired();
+    void follow_names();
+    void keep_sync();
     void configure_proxy();
     void look_at_late_binding(const model::Config& config, engine::Changes& changes);
     [[nodiscard]] bool uses_ipvs() const { return engine_.config().needs_ipvs() || engine_.binds_late(); }
     void arm_engine();
     void watch_drains();
     void on_certificates(const CertificateFiles::News& news);
-    void on_table();
+    void on_table(const ipvs::Scope& scope);
     void on_role(const std::string& router, Family family, bool is_master);
     void look_at_ability();
     void watch_ability();
@@ -196,8 +188,6 @@ private:
     std::optional<ipvs::Reconciler> reconciler_;
     ipvs::Settings ipvs_settings_;
     ipvs::Helper ipvs_helper_;
-    std::optional<ipvs::SyncKeeper> sync_keeper_;
-    std::optional<ipvs::PeerKeeper> peer_keeper_;
     KernelStatus kernel_status_;
 
     Routers routers_;
@@ -209,12 +199,10 @@ private:
                    {.tell = [this](events::Event event) { tell(std::move(event)); },
                     .on_lapse = [this] { announce(); },
                     .on_ready = [this] { start_routers_if_ready(); }}};
-    bool stops_after_leaving_ = false;
-    unsigned maglev_wishes_ = 0;  // calls of ask_maglev() since the pending query began
+    std::function<void()> stop_after_leaving_;  // set by the first stop() of a director that announces addresses
+    unsigned maglev_wishes_ = 0;                // calls of ask_maglev() since the pending query began
     Directors directors_;
-    peers::CatchUp catch_up_{static_cast<std::uint64_t>(wall_clock_ns())};
-    asio::steady_timer catch_up_timer_{loop_};
-    Aside connections_aside_{loop_};
+    std::optional<Sharing> sharing_;  // exists together with kernel_
     DiskWatch disk_watch_;
 
     events::Stream stream_;

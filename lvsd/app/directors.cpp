@@ -108,7 +108,7 @@ ipvs::Others Directors::others() const {
     for (const auto& member : driver_.channel().members()) {
         const auto& unicast = member.said.unicast;
         if (unicast) out.unicast.insert(*unicast);
-        if (unicast && member.state == peers::Member::State::present) out.present.insert(*unicast);
+        if (unicast && member.state == peers::PeerState::present) out.present.insert(*unicast);
         out.has_multicast |= member.said.sharing.is_on && !unicast;
         out.is_complete &= member.said.sharing.is_on;
     }

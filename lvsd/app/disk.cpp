@@ -123,9 +123,11 @@ DiskWatch::Marks DiskWatch::marks_of(const Question& about, const Compared* comp
 DiskWatch::Seen DiskWatch::look_at(Question about) {
     auto& seen = about.seen;
     if (seen.compared && marks_of(about, seen.compared.get()) == seen.marks) return seen;
-    (void)marks_of(about, nullptr);  // before reading, so that no later change is missed
+    const auto before = marks_of(about, nullptr);  // before reading, so that no later change is missed
     seen.compared = std::make_shared<const Compared>(compare_disk(about.path, *about.in_force));
     seen.marks = marks_of(about, seen.compared.get());
+    if (!std::equal(before.begin(), before.end(), seen.marks.begin()))
+        seen.marks.clear();  // saved meanwhile: read again
     return seen;
 }
 

@@ -23,6 +23,10 @@ Words words_in(std::string_view line) {
 
 // ---- one rule ---------------------------------------------------------------------------------------------
 
+std::string_view without_comma(std::string_view word) {
+    return word.substr(0, word.find(','));
+}
+
 enum class Match : std::uint8_t { no, perhaps, yes };
 
 // The right side of a comparison: [!=] VALUE, or several between braces.
@@ -100,7 +104,7 @@ private:
     static bool is_verdict(std::string_view word) {
         constexpr std::array<std::string_view, 8> kVerdicts{"accept", "drop", "reject", "return",
                                                             "jump",   "goto", "queue",  "vmap"};
-        return std::ranges::find(kVerdicts, word) != kVerdicts.end();
+        return std::ranges::find(kVerdicts, without_comma(word)) != kVerdicts.end();
     }
 
     Match next() {
@@ -128,7 +132,12 @@ private:
     // The packet belongs to no tracked connection.
     Match state() {
         ++at_;
-        if (is_map()) return yes_if(std::ranges::find(words_, "new") != words_.end());
+        if (is_map()) {
+            const auto key = std::ranges::find(words_, packet_.is_invalid ? "invalid" : "new");
+            if (words_.end() - key < 3) return Match::no;
+            if (key[1] == ":" && key[2].starts_with("drop")) at_ = static_cast<std::size_t>(key + 2 - words_.begin());
+            return Match::yes;
+        }
         return compare(take_values(words_, at_), [this](std::string_view value) {
             return yes_if(packet_.is_invalid ? value == "invalid" : value == "new" || value == "untracked");
         });
@@ -212,7 +221,7 @@ Firewall::Fate Firewall::follow(const Table& table, const Chain& chain, const Pa
         Rule rule(words, packet);
         const auto match = rule.match();
         if (match == Match::no || rule.at() >= words.size()) continue;  // a rule without a verdict decides nothing
-        const auto verdict = words[rule.at()];
+        const auto verdict = without_comma(words[rule.at()]);
         if (verdict == "drop" || verdict == "reject") {
             if (match == Match::yes) return Fate::dropped;
             continue;

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/app/handover.hpp"
 
+#include <fmt/core.h>
 #include <poll.h>
 
 #include <algorithm>
 
 #include "lvsd/config/config.hpp"
 #include "lvsd/runtime/fd_link.hpp"
+#include "lvsd/runtime/runtime.hpp"
 #include "lvsd/runtime/warden_link.hpp"
 
 namespace lvs::app {
@@ -75,6 +77,8 @@ Result<void> Handover::open(const std::string& private_socket) {
     roles_ = *std::move(roles);
     results_ = *std::move(results);
     door_ = std::move(estate[kDoor]);
+    if (estate[kRouters])
+        hosts_ = parse_addresses(read_file(fmt::format("/proc/self/fd/{}", estate[kRouters].get())).value_or(""));
     std::move(estate.begin() + kFirstListener, estate.end(), std::back_inserter(listeners_));
     return {};
 }
@@ -91,13 +95,14 @@ void Handover::tell_former(std::uint8_t message) {
         (void)has_message(link);
 }
 
-Result<Estate> Handover::estate(const model::Config& config, const std::map<Endpoint, Fd>& listeners) {
+Result<Estate> Handover::estate(const model::Config& config, const std::map<Endpoint, Fd>& listeners,
+                                const HostAddresses& hosts) {
     if (!door_) {
         auto door = open_door(private_socket_);
         if (!door) return std::unexpected(door.error());
         door_ = *std::move(door);
     }
-    auto text = file_with(config::print_brief(routers_of(config), {}));
+    auto text = file_with(print_addresses(hosts) + config::print_brief(routers_of(config), {}));
     if (!text) return std::unexpected(text.error());
     Estate estate(kFirstListener);
     estate[kDoor] = copy_of(door_);

@@ -14,6 +14,7 @@ namespace {
 
 constexpr Duration kAskAgain = std::chrono::seconds(30);
 constexpr Duration kTimeout = std::chrono::seconds(10);
+constexpr std::string_view kHostLine = "# host ";
 
 template <class Do>
 void each_server(auto& config, Do&& act) {
@@ -42,7 +43,8 @@ model::Config with_addresses(model::Config config, const HostAddresses& known) {
             server.address.address = found->second;
             return !taken.insert(server.address).second;
         };
-        std::erase_if(service.servers, is_unusable);
+        for (auto& server : std::exchange(service.servers, {}))
+            if (!is_unusable(server)) service.servers.push_back(std::move(server));
         if (service.sorry_server && is_unusable(*service.sorry_server)) service.sorry_server.reset();
     }
     return config;
@@ -69,6 +71,28 @@ std::optional<IpAddress> choose_address(std::string_view output, Family family,
     }
     if (current && found.contains(*current)) return current;
     return found.empty() ? std::nullopt : std::optional(*found.begin());
+}
+
+std::string print_addresses(const HostAddresses& known) {
+    std::string out;
+    for (const auto& [key, address] : known)
+        out += fmt::format("{}{} {}\n", kHostLine, key.first, to_string(address));
+    return out;
+}
+
+HostAddresses parse_addresses(std::string_view text) {
+    HostAddresses out;
+    while (!text.empty()) {
+        auto line = text.substr(0, text.find('\n'));
+        text.remove_prefix(std::min(line.size() + 1, text.size()));
+        if (!line.starts_with(kHostLine)) continue;
+        line.remove_prefix(kHostLine.size());
+        const auto space = line.find(' ');
+        if (space == std::string_view::npos) continue;
+        if (const auto address = IpAddress::parse(line.substr(space + 1)))
+            out.emplace(HostKey{std::string(line.substr(0, space)), address->family()}, *address);
+    }
+    return out;
 }
 
 void HostNames::configure(const model::Config& config, runner::Runner& runner) {
@@ -114,7 +138,7 @@ void HostNames::on_answer(const HostKey& key, const runner::CommandEnd& end) {
     };
     if (!address && !std::exchange(name->second.has_failed, true))
         tell(Level::warning, fmt::format("{} cannot be looked up, {}", key.first,
-                                         current ? "keeping " + to_string(*current) : "doing without this server"));
+                                         current ? "keeping " + to_string(*current) : "the server is not used"));
     if (address) name->second.has_failed = false;
     const bool is_new = address && address != current;
     if (is_new) {
@@ -130,7 +154,7 @@ void HostNames::ask_later() {
     timer_.async_wait([this](error_code error) {
         if (error) return;
         for (const auto& [key, name] : names_)
-            if (name.resolve == model::Resolve::follow || !known_.contains(key)) ask(key);
+            if (name.resolve == model::Resolve::follow || name.has_failed || !known_.contains(key)) ask(key);
         ask_later();
     });
 }

@@ -32,6 +32,10 @@ using HostAddresses = std::map<HostKey, IpAddress>;
 // From the output of `getent ahosts`.
 [[nodiscard]] std::optional<IpAddress> choose_address(std::string_view output, Family family,
                                                       const std::optional<IpAddress>& current);
+// For the next lvsd: one line "# host NAME ADDRESS" per address. To a TOML parser these lines are comments.
+[[nodiscard]] std::string print_addresses(const HostAddresses& known);
+// Ignores all other lines.
+[[nodiscard]] HostAddresses parse_addresses(std::string_view text);
 
 class HostNames {
 public:
@@ -41,6 +45,8 @@ public:
     };
     HostNames(asio::io_context& loop, Callbacks callbacks) : callbacks_(std::move(callbacks)), timer_(loop) {}
 
+    // Takes the addresses of the former lvsd. Call it before the first configure().
+    void inherit(HostAddresses known) { known_ = std::move(known); }
     // Looks all names up, also those with a known address. `runner` outlives this object, or stop() is called first.
     void configure(const model::Config& config, runner::Runner& runner);
     [[nodiscard]] bool empty() const { return names_.empty(); }

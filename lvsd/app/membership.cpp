@@ -34,7 +34,7 @@ void Daemon::announce() {
     if (announcer_.wants_traffic()) count_announced_traffic();
     announcer_.look(engine_, ability_.why().empty());
     if (engine_.config().announcing.table) touch();
-    if (stops_after_leaving_ && announcer_.membership() != Membership::leaving) asio::post(loop_, [this] { stop(); });
+    if (stop_after_leaving_ && announcer_.membership() != Membership::leaving) asio::post(loop_, stop_after_leaving_);
 }
 
 // Uses the kernel's counters that the previous call requested, and requests new ones.
@@ -54,8 +54,9 @@ void Daemon::count_announced_traffic() {
     announcer_.on_traffic(bytes);
 }
 
-bool Daemon::leaves_before_stop() {
-    if (life_.phase() != Phase::serving || std::exchange(stops_after_leaving_, true)) return false;
+bool Daemon::leaves_before_stop(bool restarts) {
+    if (life_.phase() != Phase::serving || stop_after_leaving_) return false;
+    stop_after_leaving_ = [this, restarts] { stop(restarts); };
     if (announcer_.membership() == Membership::none) return false;
     announcer_.leave(std::min(engine_.config().announcing.leave_timeout, kLongestLeaveAtStop));
     announce();
@@ -67,7 +68,7 @@ void Daemon::command_member(const dbus::Command& command, const dbus::Reply& rep
     const auto& announcing = engine_.config().announcing;
     if (!announcing.table && (leaves || !orders_.has_left()))
         return reply(refuse("InvalidArgument", "this director announces nothing: there is no `table` in [announce]"));
-    if (stops_after_leaving_) return reply(refuse("NotReady", "lvsd is stopping"));
+    if (stop_after_leaving_) return reply(refuse("NotReady", "lvsd is stopping"));
     const bool serves = announcer_.membership() == Membership::joined && announcer_.summary() != kNothingAnnounced;
     if (leaves && serves && !command.force && is_only_one(directors_.status(facts_.wall_offset_ns)))
         return reply(refuse("Guarded",

@@ -7,10 +7,11 @@
 
 namespace lvs::app {
 
-// Call this before the first configuration is applied. Otherwise services that follow a router would be removed from
-// the kernel for a moment.
+// Call this before the first configuration is applied. Otherwise services that follow a router, and servers with host
+// names, would be removed from the kernel for a moment.
 void Daemon::inherit(const model::Config& config) {
     checkers_->use_memory(handover_.results());
+    host_names_.inherit(handover_.take_hosts());
     for (auto& listener : handover_.take_listeners())
         proxy_.adopt(std::move(listener));
     engine::Changes none;
@@ -30,7 +31,7 @@ void Daemon::take_over_routers() {
 
 void Daemon::give_estate() {
     if (life_.phase() != Phase::serving) return;
-    auto estate = handover_.estate(engine_.config(), proxy_.listeners());
+    auto estate = handover_.estate(engine_.config(), proxy_.listeners(), host_names_.known());
     if (!estate)
         tell(daemon_event(ev::start, Level::warning,
                           "cannot " + to_string(estate.error()) + ", so a restart of lvsd will move the addresses"));

@@ -129,17 +129,22 @@ void Routers::run_script(const model::Tracker& tracker, TrackerSources::Done don
 }
 
 // Only the quorum counts: a sorry server is no reason to keep an address. A service that a reload has added is reported
-// only when it has its quorum or all its servers were checked.
+// only when it has its quorum or all its servers were looked up and checked.
 void Routers::tell_services(const engine::Engine& engine) {
     const auto is_service = [](const auto& tracker) { return tracker.kind == model::Tracker::Kind::service; };
-    if (!trackers_ || std::ranges::none_of(engine.config().trackers, is_service)) return;
+    if (!trackers_) return;
+    if (std::ranges::none_of(engine.config().trackers, is_service)) return trackers_->forget_services({});
+    std::set<std::string_view> kept;
     const auto is_starting = [](const auto& server) { return server.state == engine::ServerState::starting; };
     for (const auto* service : engine.service_list()) {
         if (service->is_leaving) continue;
         const auto& name = service->config->name;
-        const bool is_new = !trackers_->knows_service(name) && std::ranges::any_of(service->servers, is_starting);
+        const bool is_new =
+            !trackers_->knows_service(name) && (is_resolving_ || std::ranges::any_of(service->servers, is_starting));
         if (service->has_quorum || !is_new) trackers_->set_service(name, service->has_quorum);
+        kept.insert(name);
     }
+    trackers_->forget_services(kept);
 }
 
 }  // namespace lvs::app

@@ -41,6 +41,8 @@ public:
     [[nodiscard]] std::map<std::string, Finding> findings() const;
     // Tells the service trackers which services have their quorum.
     void tell_services(const engine::Engine& engine);
+    // True while host names have their first lookup. Their servers are not in the engine yet.
+    void set_resolving(bool is_resolving) { is_resolving_ = is_resolving; }
     // Carries out "hold", "release" or "failover". Call it only after start(). Returns false for any other action.
     [[nodiscard]] bool steer(const std::string& router, const std::string& action);
     // The peer takes over now. Events of the stop are reported before this returns.
@@ -66,6 +68,7 @@ private:
     std::string script_user_;
     std::map<std::string, bool> told_;  // by tracker: good
     std::string unable_;
+    bool is_resolving_ = false;
     std::vector<std::string> patient_;  // routers that do not preempt
 };
 

@@ -33,8 +33,8 @@ Display::Snapshot Daemon::show() {
     facts_.wall_offset_ns = steady_offset(facts_.wall_offset_ns, wall_offset_ns());
     facts_.ipvs = kernel_status_.status();
     facts_.ipvs.refused = reconciler_->refused().size();
-    const auto& shared = sync_keeper_->running();
-    facts_.ipvs.sync = shared.size() == 2 ? shared.begin()->second.interface : "";
+    facts_.ipvs.sync = sharing_->interface();
+    facts_.troubles.sync = sharing_->trouble();
     const auto& config = engine_.config();
     facts_.ipvs.available =
         uses_ipvs() ? !kernel_status_.has_failed() && reconciler_->is_settled() : !config.services.empty();
@@ -59,7 +59,7 @@ Display::Snapshot Daemon::show() {
     }
     bus_->update(snapshot);
     directors_.show(*snapshot, facts_.wall_offset_ns);
-    share_connections();
+    sharing_->look();
     return snapshot;
 }
 

@@ -330,7 +330,7 @@ state::Snapshot build_snapshot(const Facts& facts, const engine::Engine& engine,
     out.daemon.ipvs = facts.ipvs;
     out.cluster = facts.cluster;
     out.daemon.ipvs.services = engine.desired().size() - engine.vias();
-    out.daemon.ipvs.check_ways = engine.vias();
+    out.daemon.ipvs.via_entries = engine.vias();
     for (const auto& [key, service] : engine.desired())
         if (engine.via(key) == nullptr) out.daemon.ipvs.servers += service.dests.size();
     if (vrrp != nullptr) {

@@ -284,6 +284,10 @@ void TrackerSources::set_service(const std::string& service, bool good) {
         if (tracker.kind == Kind::service && tracker.target == service) tell_service(tracker);
 }
 
+void TrackerSources::forget_services(const std::set<std::string_view>& but) {
+    std::erase_if(services_, [&but](const auto& entry) { return !but.contains(entry.first); });
+}
+
 void TrackerSources::tell_service(const model::Tracker& tracker) {
     const auto known = services_.find(tracker.target);
     if (known == services_.end()) return;

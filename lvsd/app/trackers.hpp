@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -54,6 +55,7 @@ public:
     void configure(const std::vector<model::Tracker>& trackers);
     // Whether a virtual service has its quorum.
     void set_service(const std::string& service, bool good);
+    void forget_services(const std::set<std::string_view>& but);
     [[nodiscard]] bool knows_service(const std::string& service) const { return services_.contains(service); }
     // The last finding about each tracker. For a script it is that of its last run, also while `rise` or `fall` is not
     // reached.

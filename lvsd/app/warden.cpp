@@ -12,6 +12,7 @@
 
 #include "lvsd/app/app.hpp"
 #include "lvsd/app/event_of.hpp"
+#include "lvsd/app/host_names.hpp"
 #include "lvsd/app/signal_routes.hpp"
 #include "lvsd/base/log.hpp"
 #include "lvsd/base/messages.hpp"
@@ -138,7 +139,8 @@ int run_warden(const std::vector<std::string>& words) {
 
 std::optional<Charge> charge_of(const model::Config& config) {
     const bool has_proxy = std::ranges::any_of(config.services, &model::VirtualService::is_proxied);
-    if (config.routers.empty() && !config.announcing.table && !has_proxy && !has_checks(config)) return std::nullopt;
+    const bool has_findings = has_checks(config) || !host_names_in(config).empty();  // the next lvsd needs them
+    if (config.routers.empty() && !config.announcing.table && !has_proxy && !has_findings) return std::nullopt;
     return Charge{.lease = config.global.restart_lease, .table = config.announcing.table.value_or(0)};
 }
 

@@ -13,10 +13,10 @@
 namespace lvs::config {
 namespace {
 
-constexpr std::array<std::string_view, 14> kTopLevel{
-    "global",         "notify",           "metrics",         "cluster", "sync",
-    "virtual_router", "virtual_service",  "sync_group",      "tracker", "server_template",
-    "server_group",   "service_defaults", "server_defaults", "include"};
+constexpr std::array<std::string_view, 15> kTopLevel{
+    "global",          "notify",         "metrics",          "cluster",         "sync",
+    "announce",        "virtual_router", "virtual_service",  "sync_group",      "tracker",
+    "server_template", "server_group",   "service_defaults", "server_defaults", "include"};
 
 const KeySpec& spec_of(std::span<const KeySpec> keys, std::string_view name) {
     return *std::ranges::find(keys, name, &KeySpec::key);

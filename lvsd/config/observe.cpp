@@ -19,8 +19,7 @@ void check_command(const Fields& fields, std::string_view key, const std::vector
 
 Metrics build_metrics(const Value& value, Report& report) {
     Metrics out;
-    const auto fields = read_fields(value, "[metrics]", metrics_keys(), report);
-    out.server_traffic = fields.get_or("server_traffic", true);
+    const auto fields = read_object(&out, model::metrics_members(), value, "[metrics]", report);
     const auto* listen = fields.get<std::string>("listen");
     if (listen == nullptr) return out;
     if (const auto endpoint = parse_endpoint(*listen); endpoint && endpoint->port != 0)

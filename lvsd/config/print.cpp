@@ -201,7 +201,8 @@ public:
         templates_expire_ = config.global.expire_quiescent_template;
         section({"global", ""}, model::global_members(), &config.global);
         section({"notify", ""}, model::notify_members(), &config.notify);
-        section({"metrics", ""}, settings_of(config.metrics));
+        section({"metrics", ""}, model::metrics_members(), &config.metrics,
+                [&config](std::string_view /*key*/) { return listen_of(config.metrics); });
         section({"cluster", ""}, model::cluster_members(), &config.cluster);
         section({"sync", ""}, model::sync_members(), &config.sync);
         if (config.announcing.table) section({"announce", ""}, model::announce_members(), &config.announcing);
@@ -249,7 +250,7 @@ private:
     void each_server(const std::string& name, const VirtualService& service, const TakeSetting& take) {
         const bool shared = share_checks(service);
         for (const auto& server : service.servers) {
-            const auto address = to_string(server.address);
+            const auto address = server.host.empty() ? to_string(server.address) : written_address(server);
             take(name, "servers", address);
             RealServer defaults;
             defaults.forward = service.forward;
@@ -301,14 +302,10 @@ private:
         section(header, values_of(members, object, members.defaults(), plain, style_));
     }
 
-    [[nodiscard]] Settings settings_of(const Metrics& metrics) const {
-        Settings out;
-        if (const auto* endpoint = std::get_if<Endpoint>(&metrics.listen))
-            out.emplace_back("listen", toml_text_of(*endpoint));
-        if (const auto* path = std::get_if<std::string>(&metrics.listen)) out.emplace_back("listen", toml_text(*path));
-        if (!is_brief() || !metrics.server_traffic)
-            out.emplace_back("server_traffic", metrics.server_traffic ? "true" : "false");
-        return out;
+    static std::string listen_of(const Metrics& metrics) {
+        if (const auto* endpoint = std::get_if<Endpoint>(&metrics.listen)) return toml_text_of(*endpoint);
+        const auto* path = std::get_if<std::string>(&metrics.listen);
+        return path != nullptr ? toml_text(*path) : "";
     }
 
     void print(const VirtualService& service) {

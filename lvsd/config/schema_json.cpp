@@ -192,7 +192,8 @@ std::string json_schema(std::span<const KindSpec> kinds) {
         "\"$defs\": {{\n{},\n  \"server\": {{\"anyOf\": [{{{}}}, {{{}}}]}},\n"
         "  \"check\": {{\"anyOf\": [{{\"enum\": [{}]}},\n{}\n  ]}}\n}}\n}}\n",
         joined(top_keys(), property), object(doc_of("global"), model::global_members().keys()),
-        object(doc_of("notify"), model::notify_members().keys()), object(doc_of("metrics"), metrics_keys()),
+        object(doc_of("notify"), model::notify_members().keys()),
+        object(doc_of("metrics"), model::metrics_members().keys()),
         object(doc_of("cluster"), model::cluster_members().keys()),
         object(doc_of("sync"), model::sync_members().keys()),
         object(doc_of("announce"), model::announce_members().keys()),

@@ -8,26 +8,6 @@
 namespace lvs::config {
 namespace {
 
-constexpr std::size_t kMaxSocketPath = 107;  // unix(7)
-
-constexpr std::array kMetrics{
-    KeySpec{.key = "listen",
-            .type = ValueType::string,
-            .min = 1,
-            .max = kMaxSocketPath,
-            .doc = "Where lvsd serves metrics for Prometheus, over HTTP at /metrics: an address with a port, or the "
-                   "absolute path of a unix socket. For a scraper on another machine use an address that stays on this "
-                   "director. Everybody who can connect can read the metrics. Default: off.",
-            .example = R"("127.0.0.1:9107")"},
-    KeySpec{.key = "server_traffic",
-            .type = ValueType::boolean,
-            .fallback = "true",
-            .doc = "Whether the metrics and the D-Bus objects have the packets, bytes and connections of each real "
-                   "server. With thousands of servers, `false` makes them much smaller. The traffic of the virtual "
-                   "services is always there. A change takes effect at the next start of lvsd.",
-            .example = "false"},
-};
-
 constexpr std::array kGroup{
     KeySpec{.key = "servers",
             .type = ValueType::servers,
@@ -83,9 +63,6 @@ std::span<const KeySpec> template_keys() {
     }();
     return keys;
 }
-std::span<const KeySpec> metrics_keys() {
-    return kMetrics;
-}
 std::span<const KeySpec> group_keys() {
     return kGroup;
 }
@@ -125,9 +102,9 @@ std::span<const Section> sections() {
                 "Programs that lvsd runs for events. For each router, service and server they run one after the other, "
                 "in the order of the events.",
                 model::notify_members().keys()},
-        Section{"metrics", "Metrics for Prometheus.", metrics_keys()},
+        Section{"metrics", "Metrics for Prometheus.", model::metrics_members().keys()},
         Section{"cluster", kClusterDoc, model::cluster_members().keys()},
-        Section{"sync", "What the directors do for connections to continue after a failover.",
+        Section{"sync", "Connection synchronisation, which lets connections continue after a failover.",
                 model::sync_members().keys()},
         Section{"announce", kAnnounceDoc, model::announce_members().keys()},
         Section{"server_template.NAME",

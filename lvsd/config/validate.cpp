@@ -57,13 +57,9 @@ private:
         if (!draft.match_known) return;
         const auto* endpoint = std::get_if<Endpoint>(&service.match);
         const auto place = draft.fields.place_of(endpoint ? "address" : "fwmark");
-        if (endpoint && (endpoint->address.is_unspecified() || endpoint->address.is_multicast()))
-            report_.add(place, fmt::format("{} cannot be the address of a service, expected a unicast address",
-                                           to_string(endpoint->address)));
-        if (endpoint && endpoint->port == 0 && !draft.fields.given("persistence"))
-            report_.add(
-                place,
-                "port 0 means every port and needs `persistence`; add `persistence` or choose a port from 1 to 65535");
+        if (endpoint) check_address(draft, *endpoint, place);
+        for (const auto& address : service.more)
+            check_address(draft, address, draft.fields.place_of("addresses"));
         if (draft.fields.is_wrong("protocol")) return;
         check_unique(draft, service, place);
         for (const auto& address : service.more) {
@@ -73,6 +69,16 @@ private:
             other.family = service.family;
             check_unique(draft, other, draft.fields.place_of("addresses"));
         }
+    }
+
+    void check_address(const ServiceDraft& draft, const Endpoint& endpoint, Place place) {
+        if (endpoint.address.is_unspecified() || endpoint.address.is_multicast())
+            report_.add(place, fmt::format("{} cannot be the address of a service, expected a unicast address",
+                                           to_string(endpoint.address)));
+        if (endpoint.port == 0 && !draft.fields.given("persistence"))
+            report_.add(
+                place,
+                "port 0 means every port and needs `persistence`; add `persistence` or choose a port from 1 to 65535");
     }
 
     void check_unique(const ServiceDraft& draft, const VirtualService& service, Place place) {

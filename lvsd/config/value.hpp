@@ -163,7 +163,6 @@ void each_item(const Fields& owner, const KeySpec& key, std::string_view where, 
 
 // ---- the key tables (sections.cpp); most are those of lvsd/model/members.hpp ------------------------------
 
-[[nodiscard]] std::span<const KeySpec> metrics_keys();
 [[nodiscard]] std::span<const KeySpec> template_keys();  // a server's keys without `address` and `template`
 // Keys of a check that work only with kinds that use a socket.
 inline constexpr std::array<std::string_view, 3> kSocketKeys{"source", "interface", "fwmark"};

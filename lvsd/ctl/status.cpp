@@ -16,7 +16,7 @@ std::string ipvs_text(const IpvsStatus& ipvs, bool has_services) {
     if (!ipvs.available && ipvs.refused == 0) return "IPVS: not available";
     auto out =
         fmt::format("IPVS: {} {}, {} services, {} servers", ipvs.module, ipvs.version, ipvs.services, ipvs.servers);
-    if (ipvs.check_ways != 0) out += fmt::format(", {} entries for checks with `via`", ipvs.check_ways);
+    if (ipvs.via_entries != 0) out += fmt::format(", {} entries for checks with `via`", ipvs.via_entries);
     if (ipvs.refused != 0) out += fmt::format(", {} refused by the kernel (lvsd tries again)", ipvs.refused);
     if (!ipvs.sync.empty()) out += fmt::format(", connections shared on {}", ipvs.sync);
     return out;

@@ -123,7 +123,7 @@ constexpr Property kManager[] = {
     of<part::ipvs, &IpvsStatus::last_applied>("IpvsApplied", kQuiet),
     of<part::ipvs, &IpvsStatus::services>("IpvsServices", kSignal),
     of<part::ipvs, &IpvsStatus::servers>("IpvsServers", kSignal),
-    of<part::ipvs, &IpvsStatus::check_ways>("IpvsCheckWays", kSignal),
+    of<part::ipvs, &IpvsStatus::via_entries>("IpvsCheckWays", kSignal),
     of<part::ipvs, &IpvsStatus::refused>("IpvsRefused", kSignal),
     of<part::ipvs, &IpvsStatus::repairs>("IpvsRepairs", kSignal),
     of<part::ipvs, &IpvsStatus::sync>("IpvsSync", kSignal),

@@ -275,11 +275,12 @@ constexpr std::array kService{
                        [](Samples& out, const ServiceRow& row) { out.add(row.service.servers_total); }},
     Family<ServiceRow>{"lvsd_service_servers_up", kGauge, "Its servers that are up.",
                        [](Samples& out, const ServiceRow& row) { out.add(row.service.servers_up); }},
-    Family<ServiceRow>{"lvsd_service_maglev_checksum", kGauge,
-                       "Of the table of the scheduler mh. Directors with the same number choose the same servers.",
-                       [](Samples& out, const ServiceRow& row) {
-                           if (row.service.maglev) out.add(*row.service.maglev);
-                       }},
+    Family<ServiceRow>{
+        "lvsd_service_maglev_checksum", kGauge,
+        "Checksum of the table of the scheduler mh. With equal checksums directors choose the same servers.",
+        [](Samples& out, const ServiceRow& row) {
+            if (row.service.maglev) out.add(*row.service.maglev);
+        }},
     Family<ServiceRow>{"lvsd_service_active_connections", kGauge, "Active connections now.",
                        [](Samples& out, const ServiceRow& row) { out.add(row.service.active_connections); }},
     Family<ServiceRow>{"lvsd_service_inactive_connections", kGauge, "Inactive connections now.",

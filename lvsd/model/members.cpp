@@ -72,8 +72,9 @@ bool is_persistent(const VirtualService& service) {
 constexpr std::array kGlobal{
     member<&Global::on_stop>(
         {.key = "on_stop",
-         .doc = "What lvsd does with its IPVS entries when it stops. With `keep` the kernel goes on balancing over the "
-                "servers that were up last, and lvsd takes the entries over at its next start.",
+         .doc =
+             "Whether lvsd removes its IPVS entries when it stops. With `keep` the kernel goes on balancing over the "
+             "servers that were up last, and lvsd takes the entries over at its next start.",
          .example = R"("keep")"}),
     member<&Global::reconcile_interval>(
         {.key = "reconcile_interval",
@@ -170,7 +171,7 @@ constexpr std::array kNotify{
     member<&Notify::events>(
         {.key = "events",
          .min = 1,
-         .max = 21,
+         .max = kEvents.size(),
          .choices = kEvents,
          .doc = "The events that run programs. This also applies to `notify` of routers and services.",
          .example = R"(["vrrp-state", "service-state"])"}),
@@ -248,8 +249,9 @@ constexpr std::array kService{
         "false; `weight0` everywhere else",
         member<&VirtualService::on_failure>(
             {.key = "on_failure",
-             .doc = "What happens to a server whose checks fail. With `weight0` it keeps its connections and gets no "
-                    "new ones. With `remove` lvsd removes it from the kernel's table, and its connections end.",
+             .doc =
+                 "How lvsd takes out a server whose checks fail. With `weight0` it keeps its connections and gets no "
+                 "new ones. With `remove` lvsd removes it from the kernel's table, and its connections end.",
              .example = R"("remove")"})),
     member<&VirtualService::retry>(
         {.key = "retry",
@@ -546,10 +548,33 @@ constexpr std::array kCheck{
          .example = R"("service")"})),
 };
 
+constexpr std::size_t kMaxSocketPath = 107;  // unix(7)
+
+constexpr std::array kMetrics{
+    plain_key({.key = "listen",
+               .type = ValueType::string,
+               .min = 1,
+               .max = kMaxSocketPath,
+               .doc =
+                   "Where lvsd serves metrics for Prometheus, over HTTP at /metrics: an address with a port, or the "
+                   "absolute path of a unix socket. For a scraper on another machine use an address that stays on this "
+                   "director. Everybody who can connect can read the metrics. Default: off.",
+               .example = R"("127.0.0.1:9107")"}),
+    member<&Metrics::server_traffic>(
+        {.key = "server_traffic",
+         .doc = "Whether the metrics and the D-Bus objects have the packets, bytes and connections of each real "
+                "server. With thousands of servers, `false` makes them much smaller. The traffic of the virtual "
+                "services is always there. A change takes effect at the next start of lvsd.",
+         .example = "false"}),
+};
+
 }  // namespace
 
 const Members& global_members() {
     return members_of<Global, kGlobal>();
+}
+const Members& metrics_members() {
+    return members_of<Metrics, kMetrics>();
 }
 const Members& notify_members() {
     return members_of<Notify, kNotify>();

@@ -6,7 +6,7 @@
 //   member<&Global::guard>({.key = "guard", .min = 0, .max = 100, .doc = "...", .example = "20"})
 //
 // The row has no type, choices or default: they come from the struct's member. To add a key, write a member in the
-// struct, a row in members.cpp or members_router.cpp, a line in etc/lvsd.toml, and the code that uses it.
+// struct, a row in one of the files members*.cpp, a line in etc/lvsd.toml, and the code that uses it.
 //
 // A row without a member (plain_key) is for a key that needs code to read it, such as a list of servers. That code is
 // in lvsd/config. All functions are pure. Each list is made at its first use.
@@ -236,6 +236,7 @@ template <class S, const auto& Rows>
 [[nodiscard]] const Members& global_members();
 [[nodiscard]] const Members& notify_members();
 [[nodiscard]] const Members& cluster_members();
+[[nodiscard]] const Members& metrics_members();
 [[nodiscard]] const Members& sync_members();
 [[nodiscard]] const Members& announce_members();
 [[nodiscard]] const Members& service_members();

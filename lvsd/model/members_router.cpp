@@ -285,7 +285,8 @@ constexpr std::array kRule{
          .max = 32765,
          .doc = "The priority of the rule. The kernel tries rules from the lowest number to the highest.",
          .example = "1000"}),
-    member<&Rule::action>({.key = "action", .doc = "What to do with the packets.", .example = R"("prohibit")"}),
+    member<&Rule::action>(
+        {.key = "action", .doc = "The action for the packets that match.", .example = R"("prohibit")"}),
     plain_key({.key = "family",
                .type = ValueType::choice,
                .choices = kIpFamilies,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The states of servers and services. The engine decides them, and the status shows them.
+// The states of servers, services and other directors. The engine and the channel decide them, the status shows them.
 #pragma once
 
 #include "lvsd/model/words.hpp"
@@ -37,6 +37,17 @@ inline constexpr std::array kServiceStates{Word{ServiceState::up, "up"}, Word{Se
                                            Word{ServiceState::sorry, "sorry"}, Word{ServiceState::down, "down"}};
 constexpr auto& words(ServiceState) {
     return kServiceStates;
+}
+
+enum class PeerState : std::uint8_t {
+    present,
+    gone,     // silent for too long
+    stopped,  // its lvsd has said goodbye
+};
+inline constexpr std::array kPeerStates{Word{PeerState::present, "present"}, Word{PeerState::gone, "gone"},
+                                        Word{PeerState::stopped, "stopped"}};
+constexpr auto& words(PeerState) {
+    return kPeerStates;
 }
 
 }  // namespace lvs::model

@@ -25,7 +25,7 @@ CatchUp::Job CatchUp::look(Time now, bool is_on, bool is_master, const std::vect
 CatchUp::Job CatchUp::join(Time now, const std::vector<Member>& others) {
     for (const auto& other : others) {
         const auto& theirs = other.said.sharing;
-        if (other.state != Member::State::present || !other.said.has_connections() || !theirs.is_on) continue;
+        if (other.state != PeerState::present || !other.said.has_connections() || !theirs.is_on) continue;
         if (!outcome_) outcome_ = {other.said.name, {}};
         said_.wants = said_.is_on ? number_ + tries_ : 0;
         if (theirs.told != number_ + tries_) return Job::none;
@@ -41,7 +41,7 @@ CatchUp::Job CatchUp::serve(const std::vector<Member>& others) {
     serving_ = 0;
     for (const auto& other : others) {
         const auto wants = other.said.sharing.wants;
-        if (other.state != Member::State::present || wants == 0) continue;
+        if (other.state != PeerState::present || wants == 0) continue;
         if (wants == said_.told) return Job::none;
         serving_ = wants;
     }

@@ -79,8 +79,8 @@ void Channel::tick(Time now, Effects& out) {
     if (now < next_) return;
     for (auto& known : known_) {
         auto& member = known.member;
-        if (member.state == Member::State::present && now - member.heard > kSilence) {
-            member.state = Member::State::gone;
+        if (member.state == PeerState::present && now - member.heard > kSilence) {
+            member.state = PeerState::gone;
             member.since = now;
             out.tell.push_back({Notice::Kind::gone, member});
         }
@@ -173,14 +173,14 @@ bool Channel::admit(Time now, const Arrival& arrival, const Message& message, Ef
         ignore(Ignored::full);
         return false;
     }
-    const bool is_new = known->member.ways.empty() || known->member.state != Member::State::present;
+    const bool is_new = known->member.ways.empty() || known->member.state != PeerState::present;
     // Reject a delayed answer from an earlier session of this director. A later session has a higher nonce.
     if (message.nonce < known->nonce) {
         ignore(Ignored::session);
         return false;
     }
     known->begin(message.from, message.nonce);
-    known->member.state = Member::State::present;
+    known->member.state = PeerState::present;
     if (is_new) known->member.since = now;
     (void)known->window.accept(message.counter);
     known->hear(now, arrival, message.hears);
@@ -197,7 +197,7 @@ bool Channel::admit(Time now, const Arrival& arrival, const Message& message, Ef
 // is recognised by its address.
 Known* Channel::place_for(const IpAddress& address, std::uint64_t id) {
     const auto has_address = [&address](const Known& known) {
-        return known.member.state != Member::State::present &&
+        return known.member.state != PeerState::present &&
                std::ranges::find(known.member.ways, address, &Way::address) != known.member.ways.end();
     };
     const auto same = std::ranges::find(known_, id, [](const Known& known) { return known.member.said.id; });
@@ -208,7 +208,7 @@ Known* Channel::place_for(const IpAddress& address, std::uint64_t id) {
     }
     if (known_.size() < kMaxMembers) return &known_.emplace_back();
     const auto silent = std::ranges::min_element(known_, {}, [](const Known& known) { return known.member.heard; });
-    if (silent->member.state == Member::State::present) return nullptr;
+    if (silent->member.state == PeerState::present) return nullptr;
     *silent = Known{};
     return &*silent;
 }
@@ -220,11 +220,11 @@ void Channel::on_member(Time now, const Arrival& arrival, const Message& message
         out.tell.push_back({Notice::Kind::changed, member});
     if (message.kind == Kind::bye) {
         from.session = 0;
-        member.state = Member::State::stopped;
+        member.state = PeerState::stopped;
         member.since = now;
         out.tell.push_back({Notice::Kind::stopped, member});
-    } else if (member.state != Member::State::present) {
-        member.state = Member::State::present;
+    } else if (member.state != PeerState::present) {
+        member.state = PeerState::present;
         member.since = now;
         out.tell.push_back({Notice::Kind::present, member});
     }
@@ -257,7 +257,7 @@ void Channel::judge(Time now, Known& known, Effects& out) const {
 // Starts the search for the difference when either hash has changed. Repeats an unanswered question.
 void Channel::compare(Time now, Known& with, Effects& out) {
     const auto ours = report_.config, theirs = with.member.said.config;
-    if (ours == 0 || theirs == 0 || with.member.state != Member::State::present) return;
+    if (ours == 0 || theirs == 0 || with.member.state != PeerState::present) return;
     if (ours != with.ours || theirs != with.theirs) {
         with.ours = ours;
         with.theirs = theirs;

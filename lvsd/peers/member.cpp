@@ -78,8 +78,7 @@ bool Known::contest(Time now, std::span<const std::uint64_t> mastered) {
     std::vector<Contest> found;
     member.contested.clear();
     for (const auto& [role, heard] : roles) {
-        if (role.role != RouterRole::master || now - heard > kSilence || member.state != Member::State::present)
-            continue;
+        if (role.role != RouterRole::master || now - heard > kSilence || member.state != PeerState::present) continue;
         if (!std::ranges::binary_search(mastered, role.router)) continue;
         const auto before = std::ranges::find(contests, role.router, &Contest::router);
         found.push_back(before != contests.end() ? *before : Contest{role.router, now});

@@ -40,6 +40,7 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/model/states.hpp"
 #include "lvsd/peers/outline.hpp"
 
 namespace lvs::peers {
@@ -112,9 +113,10 @@ struct Way {  // how a director is reached
     friend bool operator==(const Way&, const Way&) = default;
 };
 
+using model::PeerState;
+
 struct Member {  // another director
-    enum class State : std::uint8_t { present, gone, stopped };
-    State state = State::present;
+    PeerState state = PeerState::present;
     Time since{};  // when `state` last changed
     Time heard{};
     Report said;          // its last report, without `roles` and `config_age`

@@ -89,6 +89,7 @@ void Runner::cancel(std::string_view key) {
     const auto found = lines_.find(key);
     if (found == lines_.end()) return;
     waiting_ -= found->second.tasks.size();
+    if (found->second.is_queued) std::erase(turns_, key);
     lines_.erase(found);
     // A killed job stays in running_ until it has ended, so it counts towards max_running. Its `done` is not called.
     for (auto& [job, running] : running_) {

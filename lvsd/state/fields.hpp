@@ -60,7 +60,7 @@ void fields(V& visit, S& s) {
     visit("counted_us", s.counted);
     visit("services", s.services);
     visit("servers", s.servers);
-    visit("check_ways", s.check_ways);
+    visit("check_ways", s.via_entries);
     visit("refused", s.refused);
     visit("repairs", s.repairs);
     visit("sync", s.sync);

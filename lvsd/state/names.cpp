@@ -33,18 +33,6 @@ std::string_view to_string(RouterState value) {
     return {};
 }
 
-std::string_view to_string(PeerState value) {
-    switch (value) {
-        case PeerState::present:
-            return "present";
-        case PeerState::gone:
-            return "gone";
-        case PeerState::stopped:
-            return "stopped";
-    }
-    return {};
-}
-
 std::string_view to_string(CheckState value) {
     switch (value) {
         case CheckState::starting:

@@ -92,10 +92,10 @@ struct IpvsStatus {
     WallTime counted;            // the last time its counters were read
     std::uint64_t services = 0;  // entries of ours in the kernel
     std::uint64_t servers = 0;
-    std::uint64_t check_ways = 0;  // via entries: each leads checks through a service to one server
-    std::uint64_t refused = 0;     // services with an entry that the kernel refuses; lvsd keeps trying
-    std::uint64_t repairs = 0;     // entries repaired after another program changed them
-    std::string sync;              // the interface for connection synchronisation, "eth1"; empty: none
+    std::uint64_t via_entries = 0;  // each leads checks through a service to one server
+    std::uint64_t refused = 0;      // services with an entry that the kernel refuses; lvsd keeps trying
+    std::uint64_t repairs = 0;      // entries repaired after another program changed them
+    std::string sync;               // the interface for connection synchronisation, "eth1"; empty: none
     LimitStatus limit;
     friend bool operator==(const IpvsStatus&, const IpvsStatus&) = default;
 };
@@ -211,7 +211,7 @@ struct Router {
 
 // ---- the other directors ----------------------------------------------------------------------------------
 
-enum class PeerState : std::uint8_t { present, gone, stopped };
+using model::PeerState;
 
 struct PeerWay {  // an address at which a director is heard
     IpAddress address;
@@ -263,6 +263,7 @@ struct Cluster {
 
 // ---- services ---------------------------------------------------------------------------------------------
 
+// model::Health, with the word that JSON and D-Bus have for a check without a result.
 enum class CheckState : std::uint8_t { starting, up, down };
 
 struct CheckChange {  // a change of a check's state, or of the weight that it requests
@@ -421,7 +422,6 @@ void sum_up(Snapshot& snapshot, const Troubles& troubles = {});
 [[nodiscard]] std::string_view to_string(Order value);
 [[nodiscard]] std::string_view to_string(WorkerState value);
 [[nodiscard]] std::string_view to_string(RouterState value);
-[[nodiscard]] std::string_view to_string(PeerState value);
 [[nodiscard]] std::string_view to_string(CheckState value);
 [[nodiscard]] std::string_view to_string(OverrideKind value);
 using model::to_string;

@@ -33,7 +33,7 @@ struct client {
 	u32 n_got, got[64];		/* servers that got the SYN, in order */
 	u32 data_for;			/* servers that got data, as bits */
 	u32 answers;			/* servers whose answer passed the director or was sent */
-	int accepted;			/* whose answer the client has taken */
+	int accepted;			/* the server whose answer the client has taken */
 	/* The connection as the director has it. */
 	int server;			/* -1: none */
 	bool answered, marked, established;

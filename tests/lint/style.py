@@ -20,6 +20,7 @@ LICENCE_OF_MODULE = re.compile(r"SPDX-License-Identifier: (\(?GPL-2\.0\b|GPL-2\.
 NOT_CODE = re.compile(r'//[^\n]*|/\*.*?\*/|R"([^(\s]*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])+\'', re.S)
 PREPROCESSOR = re.compile(r"^[ \t]*#(?:[^\n\\]|\\.|\\\n)*", re.M)
 VAGUE = re.compile(r'\s*(?://|/?\*|#|""") ?(?:.*\. +)?(What|Who|Those|Of) (?!happens:)')  # findings have the heading "What happens:"
+VAGUE_BEHIND_CODE = re.compile(r"\s*[^\s/#*].*(?:  #|\s//|\s/\*) (what|who|whose|whoever|those|of) ", re.I)
 CONTAINER = re.compile(r"\s*(\[\[[^\]]*\]\]\s*)*(inline\s+)?(template\s*<.*>\s*)?(namespace|class|struct|union|enum|extern)\b", re.S)
 
 
@@ -97,7 +98,7 @@ def check_text(path: Path, text: str) -> list[str]:
     problems = [f"{path}:{number}: there is a blank at the end of the line"
                 for number, line in enumerate(text.splitlines(), 1) if line != line.rstrip()]
     problems += [f"{path}:{number}: a sentence of the comment begins with {found[1]}; name the thing (CONTRIBUTING.md)"
-                 for number, line in enumerate(text.splitlines(), 1) if (found := VAGUE.match(line))]
+                 for number, line in enumerate(text.splitlines(), 1) if (found := VAGUE.match(line) or VAGUE_BEHIND_CODE.match(line))]
     if text and not text.endswith("\n"):
         problems.append(f"{path}: the last line does not end")
     return problems
@@ -136,6 +137,7 @@ def self_test() -> int:
     expect("blank", check(cpp, spdx + "int a; \n"), "blank at the end")
     expect("last line", check(cpp, spdx + "int a;"), "does not end")
     expect("vague", check(cpp, spdx + "// What is left.\n"), "name the thing")
+    expect("vague behind code", check(cpp, spdx + "int a;  //" + " what is left\n"), "name the thing")
     expect("vague later", check(cpp, spdx + "// It ends. What is left stays.\n"), "name the thing")
     expect("tab", check(cpp, spdx + "\tint a;\n"), "tab")
     print("every planted problem was found")

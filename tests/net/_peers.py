@@ -62,7 +62,7 @@ def hostile(words):
                 if manner:
                     meet(key.fileobj, manner, said, endless)
                 else:
-                    key.fileobj.send(said)  # what is left over begins anew: it is no more than noise
+                    key.fileobj.send(said)  # a short write does no harm: the bytes are only noise
             except BlockingIOError:
                 pass
             except OSError:

@@ -121,7 +121,7 @@ def test_the_table_has_only_routes_of_ours_changed(cluster):
         node.run(["ip", "route", "add", "blackhole", *route, "table", "112", "metric", "5"])
     others = signals(node)
     assert len(others) == 2
-    node.run(["ip", "route", "add", "blackhole", "198.51.100.9", "table", "112", "proto", "109", "metric", "100"])  # of a crash
+    node.run(["ip", "route", "add", "blackhole", "198.51.100.9", "table", "112", "proto", "109", "metric", "100"])  # left by a crash
     web6 = SERVICE.format(name="web6", address=f"[{VIP6}]:80", rule="any", servers=f'"[{S1_6}]:80"')
     director = Director(node, ANNOUNCE + WEB + web6).start()
     wait_for(lambda: signals(node) == others | {VIP: (100, 109)}, 30, "one route is there, and the one of the crash is not")
@@ -168,6 +168,13 @@ def test_a_crash_withdraws_after_the_lease(cluster, lease):
     assert time.monotonic() - killed >= lease
     wait_for(lambda: not wardens(node), 10, "the warden has ended")
     assert "did not start again within" in director.log()
+
+
+def test_a_restart_without_a_lease_leaves_first_and_stays_a_restart(cluster):
+    director = leased(cluster["d1"], "0s")
+    director.process.send(signal.SIGUSR2)
+    wait_for(lambda: "stopping" in director.log(), 30, "it has left")
+    assert "stopping for a restart" in director.log()
 
 
 def test_a_restart_within_the_lease_keeps_the_routes(cluster):

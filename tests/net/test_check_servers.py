@@ -16,7 +16,7 @@ from labkit.director import Director
 from labkit.waiting import wait_for
 
 ONE_OF_EACH = topology.dr(directors=1, servers=1, clients=0)
-RUNS = 5  # of each check, before the logs are read
+RUNS = 5  # each check runs so often before the logs are read
 SAYS = {"ssh": "greeted", "mysql": "logged in", "postgres": "logged in", "redis": "answered PING", "memcached": "answered version",
         "ldap": "answered a bind", "mqtt": "accepted the connection", "imap": "greeted", "pop3": "greeted", "ftp": "greeted",
         "smtp": "greeted and answered EHLO"}

@@ -13,7 +13,7 @@ LAB = {"when": "whole"}
 
 SMALL = topology.dr(directors=1, servers=1, clients=0)
 PEERS = Path(__file__).with_name("_peers.py")
-TIMEOUT = 0.5  # of a check; longer than its interval, as in many files of keepalived
+TIMEOUT = 0.5  # a check's timeout; longer than its interval, as in many files of keepalived
 SILENCE = 3  # after so many seconds lvsd ends a checker that hangs
 
 

@@ -18,7 +18,7 @@ from labkit.waiting import wait_for
 
 POLKITD = Path("/usr/lib/polkit-1/polkitd")
 MONA, ULF, GROUP = 64_801, 64_802, 64_803
-THROUGH = "lvsd is starting"  # what the demo answers to whoever may change something
+THROUGH = "lvsd is starting"  # the demo's answer to a caller who may change something
 
 # A machine's own word: members of the group may weigh, but not drain; and nobody moves routers.
 STRICTER = """

@@ -124,7 +124,7 @@ def test_the_hook_of_git(repository):
     assert typed(repository, "git", "commit", "-q", "-m", "good")[0] == 0
     (repository / "lvsd-b.toml").write_text(WRONG)
     typed(repository, "git", "add", "-A")
-    (repository / "lvsd-b.toml").write_text(GOOD)  # what counts is what is staged
+    (repository / "lvsd-b.toml").write_text(GOOD)  # only the staged file counts
     status, said = typed(repository, "git", "commit", "-q", "-m", "wrong")
     assert status == 1 and re.search(r"^lvsd-b\.toml:1:1: .*did you mean `virtual_router`", said, re.M), said
     typed(repository, "git", "add", "-A")

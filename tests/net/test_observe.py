@@ -271,7 +271,7 @@ def test_notify_scripts_run_in_order_as_nobody(node, shared):
     wait_for(lambda: sum("reload" in line for line in lines(shared / "all")) == 3, DEADLINE, "all reloads were told")
     assert director.stop() == 0
     assert any(" stop" in line for line in lines(shared / "all")), "the stop is told too"
-    for wanted in ("vrrp-state", "reload"):  # of one object: in order
+    for wanted in ("vrrp-state", "reload"):  # the events of one object come in order
         numbers = [int(line.split()[0]) for line in lines(shared / "all") if f" {wanted}" in line]
         assert numbers == sorted(numbers) and len(numbers) >= 2
 

@@ -107,6 +107,14 @@ def test_another_configuration_is_named_on_both(cluster):
     assert "peer-config: lb-b has another configuration" in first.log()
 
 
+def test_a_reload_with_host_names_keeps_the_same_configuration(cluster):
+    service = f'[virtual_service.s]\naddress = "{VIP}:80"\nresolve = "start"\nservers = ["localhost:80"]\n'
+    first, second = start_pair(cluster, more=service)
+    second.wait_servers("s", {"127.0.0.1:80": "up"})
+    second.accept(named("lb-c", 100, more=service))
+    says(first, "lb-c ", "same configuration", deadline=20)
+
+
 def test_only_the_right_key_is_heard(cluster, tmp_path):
     keys = {}
     for name in ("a", "b"):

@@ -162,6 +162,13 @@ def test_a_killed_warden_is_replaced(cluster):
     wait_resumed(first.start())
 
 
+def test_checks_of_servers_with_host_names_have_a_warden(cluster):
+    first = Director(cluster["d1"], f'[virtual_service.s]\naddress = "{VIP}:80"\nresolve = "start"\n'
+                     'servers = ["localhost:9"]\ncheck = "tcp"\n').start()
+    first.wait_servers("s", {"127.0.0.1:9": "down"})
+    wait_for(lambda: first.children("lvsd-warden"), 10, "there is a warden")
+
+
 def test_hand_over_waits_for_the_other_director(cluster):
     def hand_over(director):
         return director.node.run(["lvsctl", "--socket", director.socket, "hand-over"], check=False)
@@ -215,6 +222,46 @@ def test_the_checks_go_on_with_the_health_they_had(site, end):
     runs = lambda: [server["checks"][0]["runs"] for each in director.status().get("services", []) for server in each["servers"]]  # noqa: E731
     wait_for(lambda: min(runs(), default=0) >= 2, 20, "both checks have run twice")
     assert director.servers("site") == before
+
+
+NAMED = f'[virtual_service.site]\naddress = "{SITE.vip}:80"\nresolve = "start"\nservers = ["web.invalid:80"]\n'
+
+
+def start_with_hosts(director, text: str) -> Director:
+    """lvsd gets an /etc/hosts of its own."""
+    hosts = director.node.directory / "hosts"
+    hosts.write_text(text)
+    director.process = director.node.start("lvsd", [
+        "unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts,
+        "lvsd", "--config", director.config, "--socket", director.socket, "--state-dir", director.state])
+    return director
+
+
+def restart_without_the_name(director, end, address: str) -> None:
+    wait_for(lambda: director.children("lvsd-warden"), 10, "there is a warden")
+    director.wait_servers("site", {f"{address}:80": "up"})
+    end(director)
+    start_with_hosts(director, "")
+    wait_for(lambda: f"web.invalid cannot be looked up, keeping {address}" in director.log(), 30, "the lookup has failed")
+    assert director.servers("site") == {f"{address}:80": "up"}
+
+
+@either_end
+def test_a_server_with_a_host_name_keeps_its_address_and_health(site, end):
+    check = 'check = { kind = "tcp", interval = "200ms", fall = 1000 }'
+    director = start_with_hosts(Director(site["d1"], NAMED + check), f"{S1} web.invalid\n")
+    director.wait_servers("site", {f"{S1}:80": "up"})
+    site["s1"].kill_all()  # only the inherited result says "up"
+    restart_without_the_name(director, end, S1)
+
+
+def test_the_next_lvsd_gets_the_latest_address_of_a_host_name(site):
+    """Without checks and routers, only the name needs a warden."""
+    director = start_with_hosts(Director(site["d1"], NAMED), f"{S1} web.invalid\n")
+    director.wait_servers("site", {f"{S1}:80": "up"})
+    (site["d1"].directory / "hosts").write_text(f"{S2} web.invalid\n")
+    director.accept(NAMED)
+    restart_without_the_name(director, ENDS["restart"], S2)
 
 
 @either_end

@@ -242,6 +242,35 @@ def test_a_tracker_that_comes_with_a_reload_moves_nothing_before_it_speaks(clust
     wait_master(d2, d1)
 
 
+SLOW_SERVICE = f"""
+[tracker.web]
+service = "web"
+[virtual_service.web]
+address = "{VIP}:8080"
+routes = [{{ servers = ["127.0.0.1:81"] }}]
+check = {{ kind = "script", command = ["/bin/sleep", "1"], interval = "5s", timeout = "4s" }}
+"""
+
+
+def test_a_service_that_comes_back_with_a_reload_moves_nothing_while_it_is_checked(cluster):
+    first = Director(cluster["d1"], config(150)).start()
+    first.wait_routers("master")
+    for _ in range(2):
+        first.accept(config(150, extra='track = ["web"]', more=SLOW_SERVICE))
+        wait_for(lambda: tracker(first) == "up" and first.status()["services"][0]["state"] == "up", 20, "it is checked")
+        first.accept(config(150))
+    assert instance(first)["transitions"] == 1
+
+
+def test_a_service_that_comes_with_a_reload_moves_nothing_while_its_names_are_looked_up(cluster):
+    first = Director(cluster["d1"], config(150)).start()
+    first.wait_routers("master")
+    service = f'[virtual_service.web]\naddress = "{VIP}:80"\nresolve = "start"\nservers = ["localhost:80"]\n'
+    first.accept(config(150, extra='track = ["web"]', more='[tracker.web]\nservice = "web"\n' + service))
+    wait_for(lambda: tracker(first) == "up", 20, "the service has its server")
+    assert instance(first)["transitions"] == 1
+
+
 def test_a_tracker_that_has_not_spoken_keeps_a_router_from_starting(cluster, shared):
     d1 = cluster["d1"]
     say(shared, 0)

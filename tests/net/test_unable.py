@@ -45,6 +45,17 @@ def test_another_director_takes_over(cluster, preempt):
     assert first.status()["daemon"]["unable"] == ""
 
 
+def test_a_server_with_a_host_name_needs_forwarding_too(cluster):
+    d1 = cluster["d1"]
+    hosts = d1.directory / "hosts"
+    hosts.write_text("10.77.0.201 web.invalid\n")
+    first = Director(d1, config(150, more=SERVICE.replace("10.77.0.201", "web.invalid") + 'resolve = "start"\n'))
+    first.process = d1.start("lvsd", ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts,
+                                      "lvsd", "--config", first.config, "--socket", first.socket, "--state-dir", first.state])
+    first.wait_servers("web", {"10.77.0.201:80": "up"})
+    wait_for(lambda: "net.ipv4.ip_forward is 0" in first.status()["daemon"]["unable"], 20, "the status says why")
+
+
 def test_it_starts_as_backup(cluster):
     d1, d2 = cluster["d1"], cluster["d2"]
     Director(d2, config(100)).start()

@@ -28,7 +28,7 @@ namespace {
 using namespace std::chrono_literals;
 using peers::Effects;
 using peers::Notice;
-using State = peers::Member::State;
+using State = peers::PeerState;
 
 constexpr Duration kFaults = 6s, kCalm = 4s;
 constexpr int kServices = 6;

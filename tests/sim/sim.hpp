@@ -26,8 +26,8 @@ struct Node {
     Config config;
     IpAddress address;
     std::int64_t drift_ppm = 0;
-    Duration offset{};                 // of its clock: pauses of the whole machine and steps add up here
-    std::optional<Time> frozen_at;     // what its clock showed when the whole machine was paused
+    Duration offset{};                 // its clock is ahead by this: pauses of the whole machine and steps add up here
+    std::optional<Time> frozen_at;     // the time on its clock when the whole machine was paused
     int adjust = 0;                    // by trackers
     std::unique_ptr<Machine> machine;  // null: crashed
     Model model;
@@ -51,9 +51,9 @@ struct Happening {
         crash,
         restart,
         stop,
-        pause,  // of the process: its clock goes on
+        pause,  // the process stops, and its clock goes on
         resume,
-        freeze,  // of the whole machine: its clock stands still
+        freeze,  // the whole machine stops, and so does its clock
         thaw,
         step,  // its clock jumps ahead
         cut,   // one way, between two nodes or to all

@@ -234,7 +234,7 @@ int measure(const Request& request, std::uint16_t port) {
     run_until(io, 10s, [&totals] { return totals.beats > 0; });
     if (client.pids().empty()) return std::fprintf(stderr, "check-bench: %s\n", trouble.c_str()), 1;
     const auto pid = client.pids().front();        // a worker that is replaced meanwhile spoils the figures
-    client.configure(specs_of(request, port, 1));  // what every kind needs once: a TLS library's tables
+    client.configure(specs_of(request, port, 1));  // every kind has a first cost, such as the tables of a TLS library
     run_until(io, 10s, [&up] { return up == 1; });
     const auto first_mib = anonymous_mib(pid);
     client.configure(specs_of(request, port, request.count));

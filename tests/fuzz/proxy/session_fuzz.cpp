@@ -18,7 +18,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     Time now{};
     Session session(kSite, IpAddress(), false, now);
     bool has_server = false;
-    std::string head;  // what the server got first
+    std::string head;  // the first bytes that the server got
     while (!rest.empty() && !session.is_over()) {
         const auto order = static_cast<std::uint8_t>(rest[0]);
         const auto piece = rest.substr(1, order >> 1U);

@@ -65,7 +65,7 @@ TEST_F(ClusterStatus, WhatIsDifferentIsSaid) {
     EXPECT_EQ(
         peer().summary,
         "lb-b standby, NOT READY: web waits for its link, same configuration, sees 1 of 4 servers up (here 4), lvsd 2");
-    member.state = peers::Member::State::gone;
+    member.state = peers::PeerState::gone;
     EXPECT_EQ(peer().summary, "lb-b is gone");
     EXPECT_FALSE(peer().ready);
 }

@@ -270,6 +270,13 @@ TEST(Rules, ThatDropAdverts) {
     EXPECT_FALSE(drops("meta l4proto 112 accept", advert, "drop"));
 }
 
+TEST(Rules, ThatDropInvalidPacketsByAMap) {
+    const Packet invalid{.protocol = "tcp", .is_invalid = true};
+    EXPECT_TRUE(drops("ct state vmap { invalid : drop, established : accept }", invalid));
+    EXPECT_TRUE(drops("ct state vmap { established : accept, invalid : drop }", invalid));
+    EXPECT_FALSE(drops("ct state vmap { invalid : accept, new : drop }\n\t\tdrop", invalid));
+}
+
 TEST(Rules, ThatDropClients) {
     const Packet client{.protocol = "tcp", .port = 80, .destination = IpAddress::parse("192.0.2.10")};
     EXPECT_TRUE(drops("iif \"lo\" accept\n\t\ttcp dport { 22, 443 } accept", client, "drop"));

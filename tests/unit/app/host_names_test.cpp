@@ -53,5 +53,17 @@ TEST(HostNames, TheCurrentAddressStaysWhileItIsAmongTheAnswers) {
     EXPECT_EQ(choose_address("", Family::ipv4, current), std::nullopt);
 }
 
+// The text is fixed, because another version of lvsd reads it.
+TEST(HostNames, AddressesReachTheNextLvsdAsComments) {
+    const HostAddresses known{{{"web", Family::ipv4}, *IpAddress::parse("10.0.0.2")},
+                              {{"web", Family::ipv6}, *IpAddress::parse("2001:db8::1")}};
+    const std::string text = "# host web 10.0.0.2\n# host web 2001:db8::1\n";
+    const std::string routers = "# a comment\n[virtual_router.web]\nvrid = 7\n";
+    EXPECT_EQ(print_addresses(known), text);
+    EXPECT_TRUE(parse_addresses(text + routers) == known);
+    EXPECT_TRUE(parse_addresses(routers).empty());  // from a version without these lines
+    EXPECT_TRUE(parse_addresses("# host \n# host 10.0.0.2\n# host web nonsense\n# host web ").empty());
+}
+
 }  // namespace
 }  // namespace lvs::app

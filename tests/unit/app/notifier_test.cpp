@@ -199,7 +199,7 @@ TEST_F(NotifierTest, RunsTooManyAreLeftOutAndToldTwice) {
     EXPECT_GT(stats_.dropped, 0U);
     ASSERT_EQ(told_.size(), 1U) << "the first one is told at once";
     EXPECT_EQ(told_[0].id, &ev::notify_lost);
-    configure("true");  // what waits is run as it was meant
+    configure("true");  // a waiting program runs with its old command
     std::ofstream(gate).close();
     ASSERT_TRUE(idle());
     ASSERT_EQ(told_.size(), 2U) << "how many there were is told when the queue is empty";

@@ -91,6 +91,20 @@ TEST_F(Proxied, AreNotInTheTableOfTheKernel) {
     EXPECT_EQ(engine_.services().size(), 1U);
 }
 
+TEST_F(Proxied, RequestsDoNotHoldUpADrainAfterTheRoutesHaveGone) {
+    say(kOne, true);
+    say(kTwo, true);
+    engine_.set_admin(now_, {"site", kTwo}, engine::AdminOverride{engine::Admin::draining, "", {}, {}}, changes_);
+    const auto requests = [](const std::string&, const Endpoint&) { return 5U; };
+    EXPECT_TRUE(engine_.on_proxy(now_, requests, changes_));
+    auto config = engine_.config();
+    config.services[0].routes.clear();
+    engine_.configure(now_, config, changes_);
+    const auto kernel = engine_.desired();
+    engine_.on_kernel(now_, kernel, changes_);
+    EXPECT_EQ(engine::dests(engine_, engine::kVip), "10.0.0.1:80=3");
+}
+
 TEST_F(Proxied, late_binding_puts_the_service_into_the_kernel_and_no_reload_takes_it_out) {
     const ipvs::AddressKey key{model::Protocol::tcp, *parse_endpoint(engine::kVip)};
     auto config = engine_.config();

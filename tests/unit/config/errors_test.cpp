@@ -42,6 +42,18 @@ TEST(Errors, SyntaxWithItsPlace) {
     EXPECT_THAT(errors_of("[global\n"), HasSubstr("1:8: not valid TOML: table header: expected ']'"));
 }
 
+TEST(Errors, InEveryAddressOfAService) {
+    EXPECT_THAT(in_service("addresses = ['192.0.2.1:80', '224.0.0.1:80']"), HasSubstr("expected a unicast address"));
+    EXPECT_THAT(in_service("addresses = ['192.0.2.1:80', '192.0.2.2:0']"), HasSubstr("port 0 means every port"));
+}
+
+TEST(Errors, NoneInAListOfAllEvents) {
+    std::string all;
+    for (const auto word : std::ranges::find(model::notify_members().keys(), "events", &KeySpec::key)->choices)
+        all += fmt::format("'{}', ", word);
+    EXPECT_EQ(errors_of("[notify]\nevents = [" + all + "]\n"), "");
+}
+
 // Input that toml++ has assertions about.
 TEST(Errors, BrokenTableHeaders) {
     EXPECT_EQ(errors_of("[[[x]]]\n"),
@@ -70,11 +82,13 @@ TEST(Errors, DuplicateKeysAndTables) {
 TEST(Errors, UnknownSection) {
     EXPECT_EQ(errors_of("[virtual_servise.web]\n"),
               "1:2: unknown section or key \"virtual_servise\", expected one of `global`, `notify`, `metrics`, "
-              "`cluster`, `sync`, `virtual_router`, `virtual_service`, `sync_group`, `tracker`, `server_template`, "
+              "`cluster`, `sync`, `announce`, `virtual_router`, `virtual_service`, `sync_group`, `tracker`, "
+              "`server_template`, "
               "`server_group`, "
               "`service_defaults`, `server_defaults`, `include`, did you mean `virtual_service`?\n");
     EXPECT_EQ(errors_of("x = 1\n"),
               "1:1: unknown section or key \"x\", expected one of `global`, `notify`, `metrics`, `cluster`, `sync`, "
+              "`announce`, "
               "`virtual_router`, "
               "`virtual_service`, `sync_group`, `tracker`, `server_template`, `server_group`, `service_defaults`, "
               "`server_defaults`, "

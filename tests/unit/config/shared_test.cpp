@@ -62,6 +62,11 @@ TEST(SharedSettings, NameWhatDiffers) {
     EXPECT_FALSE(difference(plain, shared_of(with(kText, "\"tcp\"", "{ kind = \"tcp\", interval = \"9s\" }"))).empty());
 }
 
+TEST(SharedSettings, HaveTheHostNamesOfServers) {
+    const auto named = with(with(kText, "10.0.0.1:80", "web-1:80"), "check = ", "resolve = \"start\"\ncheck = ");
+    EXPECT_TRUE(shared_of(named).contains("service www: servers = web-1:80"));
+}
+
 // Two versions of lvsd agree as long as nobody uses what only the later one knows.
 TEST(SharedSettings, DefaultsAreNotAmongThem) {
     EXPECT_EQ(shared_of(kText), shared_of(with(kText, "vrid = 51", "vrid = 51\npreempt = true\nversion = 3")));

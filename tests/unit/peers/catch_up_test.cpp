@@ -21,7 +21,7 @@ public:
     void run() {
         for (unsigned step = 0; step < kSteps; ++step)
             for (std::size_t i = step < dies_at_ ? 0 : 1; i < nodes_.size(); ++i) {
-                if (step >= dies_at_) nodes_[i].others[0].state = Member::State::gone;
+                if (step >= dies_at_) nodes_[i].others[0].state = PeerState::gone;
                 turn(i, step);
             }
         for (const auto& node : std::span(nodes_).subspan(1)) {

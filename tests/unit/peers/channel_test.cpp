@@ -12,7 +12,7 @@
 namespace lvs::peers {
 namespace {
 
-using State = Member::State;
+using State = PeerState;
 using NoticeKind = Notice::Kind;
 constexpr std::uint64_t kRouter = 51;
 

@@ -210,6 +210,16 @@ TEST_F(RunnerTest, CancelKillsAndForgets) {
     EXPECT_EQ(runner_->running(), 0U);
 }
 
+TEST_F(RunnerTest, AKeyThatWasCancelledWhileItWaitedRunsOneCommandAtATime) {
+    make();
+    run("a", shell("true"));  // waits, because the process is not ready yet
+    runner_->cancel("a");
+    for (int i = 0; i < 2; ++i)
+        run("a", shell("exec sleep 600", 600s));
+    ASSERT_TRUE(eventually([this] { return runner_->running() > 0; }));
+    EXPECT_EQ(runner_->running(), 1U);
+}
+
 TEST_F(RunnerTest, AShortageIsNamedAndPasses) {
     make();
     ASSERT_TRUE(result(shell("true")).is_success());

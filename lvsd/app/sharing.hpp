@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Shares the connections with the other directors. It runs the kernel's synchronisation daemons, tells our module its
+// peers, and does the jobs of peers::CatchUp while a director joins. Private to lvs_app.
+//
+// Owner: the daemon. Thread: the loop; the table of connections is read in another thread.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "ipvs/peer_keeper.hpp"
+#include "ipvs/sync_keeper.hpp"
+#include "lvsd/app/directors.hpp"
+#include "lvsd/app/phase.hpp"
+#include "lvsd/engine/engine.hpp"
+#include "lvsd/events/events.hpp"
+#include "lvsd/runtime/aside.hpp"
+
+namespace lvs::app {
+
+class Sharing {
+public:
+    struct Callbacks {
+        std::function<void(events::Event)> tell;
+        std::function<void()> on_change;  // the status has changed
+    };
+    Sharing(asio::io_context& loop, ipvs::Kernel& kernel, const engine::Engine& engine, Directors& directors,
+            const Life& life, Callbacks callbacks);
+
+    // Starts and stops the daemons as the configuration asks. Call it only while IPVS is loaded: it would load IPVS.
+    void keep_daemons();
+    void stop_daemons() { sync_keeper_.stop(); }
+    [[nodiscard]] bool is_wanted() const;
+    [[nodiscard]] bool runs_a_daemon() const { return !sync_keeper_.running().empty(); }
+    [[nodiscard]] std::string interface() const;  // empty unless the daemons of both roles run
+    [[nodiscard]] const std::string& trouble() const { return trouble_; }
+
+    // Updates the module's peers, and starts the next job for a director that joins, this one or another.
+    void look();
+
+    // This director joins. It waits for the connections of the master before it starts its virtual routers.
+    [[nodiscard]] bool begin_catch_up();  // false: it has begun before
+    [[nodiscard]] bool has_begun_catch_up() const { return catch_up_.has_begun(); }
+    [[nodiscard]] bool is_catching_up(std::function<void()> ask_again);  // true: ask_again() is called soon
+    void end_catch_up();
+
+    // Sends all connections before a planned failover. The kernel's own module may have left out young and idle ones.
+    void send_all(std::function<void()> done);
+
+private:
+    void keep_peers();
+    void on_trouble(const std::string& trouble);
+    [[nodiscard]] ipvs::Table shared_table() const;
+
+    asio::io_context& loop_;
+    ipvs::Kernel& kernel_;
+    const engine::Engine& engine_;
+    Directors& directors_;
+    const Life& life_;
+    Callbacks callbacks_;
+    std::string trouble_;
+    ipvs::SyncKeeper sync_keeper_;
+    std::optional<ipvs::PeerKeeper> peer_keeper_;
+    peers::CatchUp catch_up_;
+    asio::steady_timer catch_up_timer_{loop_};
+    Aside aside_{loop_};
+};
+
+}  // namespace lvs::app
