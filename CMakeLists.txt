@@ -39,7 +39,8 @@ target_compile_options(lvs_options INTERFACE
     $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>) # std::stable_sort of libstdc++ 12 under clang 19
 target_compile_definitions(lvs_options INTERFACE LVSD_VERSION="${PROJECT_VERSION}")
 if(CMAKE_UNITY_BUILD)
-    target_compile_options(lvs_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>) # own types are in an "included" file
+    # g++ takes the joined files for headers, and warns of their private types.
+    target_compile_options(lvs_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 endif()
 if(LVSD_PCH)
     target_compile_options(lvs_options INTERFACE -Wno-error=invalid-pch) # the compiler then reads the headers

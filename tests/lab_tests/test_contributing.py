@@ -47,7 +47,7 @@ class Contributor:
     def add_a_kind_of_check(self) -> None:
         self.copy("banner.cpp", "checkers/banner.cpp")
         self.edit("checkers/kind.hpp", (r"^(extern const Kind kFile;)$", r"\1\nextern const Kind kBanner;"))
-        self.edit("checkers/kinds.cpp", (r"(kAll\{[^;]*)\};", r"\1, &kBanner};"))
+        self.edit("checkers/kinds.cpp", (r"(&kScript, &kFile)\}", r"\1, &kBanner}"))
         self.edit("checkers/CMakeLists.txt", (r"(lvs_library\(lvs_checkers )", r"\1banner.cpp "))
 
     def add_a_key(self) -> None:
@@ -77,7 +77,7 @@ class Contributor:
                   (r'^(\tif \(!strcmp\(name, "nq"\) && !s->active)',
                    r'\tif (!strcmp(name, "newest"))\n\t\tf->num = f->den = 1;\n\1'))
         self.edit("tests/kmod/sched_test.c", (r'("lblc", "lblcr") \};', r'\1, "newest" };'),
-                  (r'(expect_picks\(&w, "11"\);)(\n\tworld_end\(&w\);\n\}\n\n/\* While)',
+                  (r'(1, 1\);\n\texpect_picks\(&w, "11"\);)(\n\tworld_end)',
                    r'\1\n\tworld_bind(&w, "newest");\n\texpect_picks(&w, "444");\n\tedit_weight(&w, s, 0);\n\texpect_picks(&w, "222");\2'))
 
 

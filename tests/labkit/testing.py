@@ -7,8 +7,8 @@
     vm     pytest in tests/vm, inside virtual machines. A file may say what it needs, as a literal:
            LAB = {"kernels": ["6.1"], "systemd": True, "ipvs": "bundled", "cpus": 1, "memory": 2048, "icount": True,
            "timeout": 900}; "new" is the newest kernel of Debian's backports, and files that do not name kernels run on 6.1
-           and 6.12; 6.12 is booted with --long or a pattern only; files that need the same share a machine, and its time is the sum of
-           theirs. Files for {"kernels": ["debug"]} come last
+           and 6.12; 6.12 is booted with --long or a pattern only; files that need the same share a machine, and
+           its time is the sum of theirs. Files for {"kernels": ["debug"]} come last
     lab    pytest in tests/lab_tests: tests of the lab itself that boot machines
 
 A file of pytest that says LAB = {"when": "long"} takes many minutes and is run with --long only; one of net that says

@@ -72,8 +72,8 @@ class Builder:
     def compile_mutant(self, mutant):
         source, target = self.mutate(mutant), self.out / f"{mutant.name}.o"
         command = [word for word in self.compile[mutant.source] if not word.startswith("-fsanitize=")]
-        if "-include" in command:  # the precompiled headers are made for the sanitizers
-            del command[command.index("-include"):command.index("-include") + 2]
+        if "-Winvalid-pch" in command:  # begins the options of the precompiled headers, which are made for the sanitizers
+            del command[command.index("-Winvalid-pch"):command.index("-o")]
         command[command.index("-o") + 1] = str(target)
         command[-1] = str(source)
         command += ["-O1", "-Wno-error", "-w"]
