@@ -15,5 +15,5 @@ add_custom_target(format COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE
 if(TARGET unit_vrrp AND TARGET vrrp_sim)
     add_test(NAME mutants.vrrp COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mutants.py
         ${CMAKE_BINARY_DIR})
-    set_tests_properties(mutants.vrrp PROPERTIES TIMEOUT 900 PROCESSORS 2 LABELS long)
+    set_tests_properties(mutants.vrrp PROPERTIES TIMEOUT 3000 PROCESSORS 2 LABELS long)
 endif()

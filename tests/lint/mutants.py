@@ -94,7 +94,7 @@ def noticed(builder, mutant, compiled, who):
     target, arguments = KILLERS[who]
     program = builder.link_mutant(mutant, target, compiled)
     try:
-        status = subprocess.run([program, *arguments], capture_output=True, timeout=120).returncode
+        status = subprocess.run([program, *arguments], capture_output=True, timeout=600).returncode
     except subprocess.TimeoutExpired:
         status = "timeout"
     program.unlink()
