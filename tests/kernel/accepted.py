@@ -25,8 +25,8 @@ def _sum_left_out(stock, ours) -> bool:
 
 
 def _told_too_big(stock, ours) -> bool:
-    """Nothing there, one ICMPv6 Packet Too Big or ICMP Fragmentation Needed here."""
-    return stock == [] and [(one.get("proto"), one.get("type"), one.get("code")) for one in ours] in ([(58, 2, 0)], [(1, 3, 4)])
+    """Nothing there, one ICMPv6 Packet Too Big here."""
+    return stock == [] and len(ours) == 1 and (ours[0].get("proto"), ours[0].get("type")) == (58, 2)
 
 
 def _less(stock, ours) -> bool:
@@ -74,11 +74,11 @@ RULES: tuple[Rule, ...] = (
     Rule("*", "*/no_checksum", "the same", _sum_left_out),
     Rule("tunnel_*", "[0-9]/send:sa/out/0/rest", "a client behind a tunnel is told the new MTU of the path, "
          "which stock reads from a route that does not have it yet", _less),
-    Rule("tunnel_path_*_6over?", "*/send:sa/out/count", "so is one behind a tunnel over IPv6, whom stock tells nothing",
+    Rule("tunnel_path_*_6over6", "*/send:sa/out/count", "so is one behind a tunnel over IPv6, whom stock tells nothing",
          _told_too_big),
     Rule("random_packets_*", "*/send:*/out/0/rest", "a client behind a tunnel is told the new MTU at once", _less),
-    Rule("tunnel_path_*_6over?", "*/proc:ip_vs_stats*", "the same: those errors count"),
-    Rule("tunnel_path_*_6over?", "*/genl:[48]/*", "the same"),
+    Rule("tunnel_path_*_6over6", "*/proc:ip_vs_stats*", "the same: those errors count"),
+    Rule("tunnel_path_*_6over6", "*/genl:[48]/*", "the same"),
     Rule("tunnel_narrow_gue*", "*", "6.12 learns the path of UDP over IPv6 by itself, and stock there sends nothing more while "
          "it leaves less than 1,280 octets, whatever is inside; ours goes on, in pieces where need be"),
     Rule("random_packets_057", "1[1-9]?/*", "the same: step 112 tells of a path of 1,280 octets for the whole datagram"),
