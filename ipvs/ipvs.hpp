@@ -110,6 +110,7 @@ struct Service {
 };
 
 using Table = std::map<ServiceKey, Service>;
+using Scope = std::optional<std::set<ServiceKey>>;  // some services; absent: the whole table
 
 // Our kernel module numbers all changes of a table, also those by other programs, and reports each one.
 using Generation = std::uint64_t;

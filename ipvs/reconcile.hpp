@@ -45,8 +45,6 @@ namespace lvs::ipvs {
 
 // ---- interfaces -----------------------------------------------------------------------------------------
 
-using Scope = std::optional<std::set<ServiceKey>>;  // nothing: the whole table
-
 struct CommandError {
     Command command;
     Error error;

@@ -62,7 +62,7 @@ Preview Engine::preview(Time now, const model::Config& config) const {
 void Engine::kernel_seen(const ipvs::Table& table) {
     impl_->seen = table;
 }
-void Engine::on_kernel(Time now, const ipvs::Table& table, Changes& out, const Fresh& fresh) {
+void Engine::on_kernel(Time now, const ipvs::Table& table, Changes& out, const ipvs::Scope& fresh) {
     impl_->on_kernel(now, table, out, fresh);
 }
 void Engine::on_verdict(Time now, CheckId id, const Verdict& verdict, Changes& out) {

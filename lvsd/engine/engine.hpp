@@ -247,8 +247,7 @@ public:
     void kernel_seen(const ipvs::Table& table);
     // Takes the connection counts of draining servers from the kernel's table. `fresh`: the services that were just
     // read; absent: all. The counts of other services can be older than the drain.
-    using Fresh = std::optional<std::set<ipvs::ServiceKey>>;
-    void on_kernel(Time now, const ipvs::Table& table, Changes& out, const Fresh& fresh = std::nullopt);
+    void on_kernel(Time now, const ipvs::Table& table, Changes& out, const ipvs::Scope& fresh = std::nullopt);
     // The same for services with routes. `requests` counts a server's requests in progress, and may be a second old.
     // Returns false if no server of such a service drains.
     using Requests = std::function<std::uint32_t(const std::string& service, const Endpoint& server)>;

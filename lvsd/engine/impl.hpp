@@ -215,7 +215,7 @@ struct Engine::Impl : Knowledge {
     [[nodiscard]] std::vector<CheckId> on_failure(Time now, const ipvs::FailureReport& report, Changes& out);
     void on_run(Time now, CheckId id, const Run& run, Changes& out);
     [[nodiscard]] std::pair<Service*, std::size_t> find_server(const ipvs::ServiceKey& key, const ipvs::DestKey& dest);
-    void on_kernel(Time now, const ipvs::Table& table, Changes& out, const Fresh& fresh);
+    void on_kernel(Time now, const ipvs::Table& table, Changes& out, const ipvs::Scope& fresh);
     void on_role(Time now, std::string_view router, Family family, bool is_master, Changes& out);
     void set_overrides(Time now, const ServerId& server, Overrides value, Changes& out);
     void advance(Time now, Changes& out);
@@ -241,7 +241,7 @@ struct Engine::Impl : Knowledge {
     void drop_checks(Service& service);
     void purge_checks(const Keys& live);
     void settle(Time now, Service& service);  // updates `timers` and `draining`; call it after a service has changed
-    void time_ramps(Time now, Service& service);  // settle() after a judgement that can only begin a slow start
+    void time_ramps(Time now, Service& service);  // sets the timer for the next step of a slow start
     void forget(Service& service);
     void judge_again(Time now, Service& service, Changes& out);
     void finish_drains(Time now, Service& service, Changes& out);

@@ -104,7 +104,7 @@ std::optional<Time> next_due(Time now, const Service& service) {
 
 // ---- connection counts of draining servers ----------------------------------------------------------------
 
-void Engine::Impl::on_kernel(Time now, const ipvs::Table& table, Changes& out, const Fresh& fresh) {
+void Engine::Impl::on_kernel(Time now, const ipvs::Table& table, Changes& out, const ipvs::Scope& fresh) {
     const auto is_fresh = [&fresh](const ipvs::ServiceKey& each) { return !fresh || fresh->contains(each); };
     const std::vector<Service*> services_now(draining.begin(), draining.end());
     for (auto* service : services_now) {

@@ -141,7 +141,7 @@ private:
         if (!service_.persistence) service_.persistence_engine.clear();
     }
 
-    // The family of a service for a firewall mark is known last.
+    // Call it last: a service for a firewall mark gets its family from its servers.
     [[nodiscard]] VirtualService with_prefix(VirtualService service) const {
         const std::uint8_t longest = service.family == Family::ipv4 ? 32 : 128;
         service.persistence_prefix = mask_ && service.persistence ? std::min(*mask_, longest) : longest;

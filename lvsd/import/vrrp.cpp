@@ -84,7 +84,7 @@ private:
             draft_.note({}, out.at("version"),
                         "what keepalived speaks unless told otherwise; keep it while a director runs keepalived");
         const bool is_grouped = grouped_.contains(first_name);
-        for (const auto& line : statement.block)  // addresses need it, and may stand before it
+        for (const auto& line : statement.block)  // `interface` can come after the addresses that need it
             if (line.keyword() == "interface") router.interface = line.value();
         auto handlers = plain_handlers(out);
         handlers.merge(address_handlers(out));

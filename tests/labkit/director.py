@@ -18,11 +18,16 @@ class Director:
         self.config = node.directory / "lvsd.toml"
         self.config.write_text(config)
         self.state = node.directory / "state"
+        self.hosts = node.directory / "hosts"
         self.process = None
 
-    def start(self, *options) -> "Director":
-        self.process = self.node.start("lvsd", ["lvsd", "--config", self.config, "--socket", self.socket,
-                                                "--state-dir", self.state, *options])
+    def start(self, *options, hosts: str | None = None) -> "Director":
+        """With `hosts`, lvsd gets its own /etc/hosts with that text. The test can change it in the file self.hosts."""
+        command = ["lvsd", "--config", self.config, "--socket", self.socket, "--state-dir", self.state, *options]
+        if hosts is not None:
+            self.hosts.write_text(hosts)
+            command = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', self.hosts, *command]
+        self.process = self.node.start("lvsd", command)
         return self
 
     def stop(self) -> int:

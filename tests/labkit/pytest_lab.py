@@ -37,7 +37,7 @@ def pytest_addoption(parser):
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", "long(unless): only `lab test --long` runs the test, but for these variants")
+    config.addinivalue_line("markers", "long(unless): only `lab test --long` runs the test; the variants in `unless` always run")
     config.addinivalue_line("markers", "limit(seconds): end the test after so many seconds instead of 120")
     # A shell gives what it runs in the background SIGINT ignored, and everybody started from there inherits it: a test
     # that interrupts somebody would wait in vain.

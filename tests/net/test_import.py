@@ -208,18 +208,13 @@ def test_a_server_with_a_host_name(cluster):
 def test_a_host_name_keeps_its_last_good_answer(cluster):
     """lvsd gets a file of hosts of its own. A reload asks at once; otherwise lvsd asks every 30 s."""
     d1 = cluster["d1"]
-    hosts = d1.directory / "hosts"
-    hosts.write_text("127.0.0.2 web.invalid\n")
     text = f'[virtual_service.s]\naddress = "{VIP}:80"\nresolve = "follow"\nservers = ["web.invalid:9"]\ncheck = "tcp"\n'
-    director = Director(d1, text)
-    director.process = d1.start("lvsd", ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts,
-                                         "lvsd", "--config", director.config, "--socket", director.socket,
-                                         "--state-dir", director.state])
+    director = Director(d1, text).start(hosts="127.0.0.2 web.invalid\n")
     director.wait_servers("s", {"127.0.0.2:9": "down"})
-    hosts.write_text("127.0.0.3 web.invalid\n")
+    director.hosts.write_text("127.0.0.3 web.invalid\n")
     director.accept(text)
     director.wait_servers("s", {"127.0.0.3:9": "down"})
-    hosts.write_text("")
+    director.hosts.write_text("")
     director.accept(text)
     wait_for(lambda: "web.invalid cannot be looked up, keeping 127.0.0.3" in director.log(), 30, "the failure is reported")
     assert director.servers("s") == {"127.0.0.3:9": "down"}

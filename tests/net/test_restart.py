@@ -227,21 +227,11 @@ def test_the_checks_go_on_with_the_health_they_had(site, end):
 NAMED = f'[virtual_service.site]\naddress = "{SITE.vip}:80"\nresolve = "start"\ndrain_timeout = "0s"\nservers = ["web.invalid:80"]\n'
 
 
-def start_with_hosts(director, text: str) -> Director:
-    """lvsd gets an /etc/hosts of its own."""
-    hosts = director.node.directory / "hosts"
-    hosts.write_text(text)
-    director.process = director.node.start("lvsd", [
-        "unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts,
-        "lvsd", "--config", director.config, "--socket", director.socket, "--state-dir", director.state])
-    return director
-
-
 def restart_without_the_name(director, end, address: str) -> None:
     wait_for(lambda: director.children("lvsd-warden"), 10, "there is a warden")
     director.wait_servers("site", {f"{address}:80": "up"})
     end(director)
-    start_with_hosts(director, "")
+    director.start(hosts="")
     wait_for(lambda: f"web.invalid cannot be looked up, keeping {address}" in director.log(), 30, "the lookup has failed")
     assert director.servers("site") == {f"{address}:80": "up"}
 
@@ -249,7 +239,7 @@ def restart_without_the_name(director, end, address: str) -> None:
 @either_end
 def test_a_server_with_a_host_name_keeps_its_address_and_health(site, end):
     check = 'check = { kind = "tcp", interval = "200ms", fall = 1000 }'
-    director = start_with_hosts(Director(site["d1"], NAMED + check), f"{S1} web.invalid\n")
+    director = Director(site["d1"], NAMED + check).start(hosts=f"{S1} web.invalid\n")
     director.wait_servers("site", {f"{S1}:80": "up"})
     site["s1"].kill_all()  # only the inherited result says "up"
     restart_without_the_name(director, end, S1)
@@ -257,9 +247,9 @@ def test_a_server_with_a_host_name_keeps_its_address_and_health(site, end):
 
 def test_the_next_lvsd_gets_the_latest_address_of_a_host_name(site):
     """Without checks and routers, only the name needs a warden."""
-    director = start_with_hosts(Director(site["d1"], NAMED), f"{S1} web.invalid\n")
+    director = Director(site["d1"], NAMED).start(hosts=f"{S1} web.invalid\n")
     director.wait_servers("site", {f"{S1}:80": "up"})
-    (site["d1"].directory / "hosts").write_text(f"{S2} web.invalid\n")
+    director.hosts.write_text(f"{S2} web.invalid\n")
     director.accept(NAMED)
     restart_without_the_name(director, ENDS["restart"], S2)
 

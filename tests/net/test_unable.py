@@ -46,12 +46,8 @@ def test_another_director_takes_over(cluster, preempt):
 
 
 def test_a_server_with_a_host_name_needs_forwarding_too(cluster):
-    d1 = cluster["d1"]
-    hosts = d1.directory / "hosts"
-    hosts.write_text("10.77.0.201 web.invalid\n")
-    first = Director(d1, config(150, more=SERVICE.replace("10.77.0.201", "web.invalid") + 'resolve = "start"\n'))
-    first.process = d1.start("lvsd", ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts,
-                                      "lvsd", "--config", first.config, "--socket", first.socket, "--state-dir", first.state])
+    named = SERVICE.replace("10.77.0.201", "web.invalid") + 'resolve = "start"\n'
+    first = Director(cluster["d1"], config(150, more=named)).start(hosts="10.77.0.201 web.invalid\n")
     first.wait_servers("web", {"10.77.0.201:80": "up"})
     wait_for(lambda: "net.ipv4.ip_forward is 0" in first.status()["daemon"]["unable"], 20, "the status says why")
 
