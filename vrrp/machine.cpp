@@ -162,6 +162,8 @@ Duration Machine::regroup_delay() const {
 void Machine::configure(Time now, const Config& config, Effects& out) {
     LVS_ASSERT(config.version == config_.version);
     const bool interval_changed = config.interval != config_.interval;
+    const bool has_repeated = announce_step_ > config_.garp_repeat.count;
+    const bool refresh_changed = config.refresh_interval != config_.refresh_interval;
     if (overslept(now)) ask_first(now, out);
     const auto before = priority_;
     config_ = config;
@@ -171,6 +173,7 @@ void Machine::configure(Time now, const Config& config, Effects& out) {
         master_interval_ = config_.interval;
         timer_ = std::min(*timer_, now + config_.interval);
     }
+    if (refresh_changed && has_repeated && state_ == State::master) start_announcing(now, config.garp_repeat.count + 1);
     if (priority_changed && state_ == State::master) send(now, priority_.value(), out);
     if (ready_ && !config_.grouped) become_master(now, down_reason_, out);  // the router has left its sync group
 }

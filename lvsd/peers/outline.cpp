@@ -87,7 +87,7 @@ std::variant<std::monostate, Branch, Difference> Outline::compare(Branch branch,
         if (branch.digits >= 15) return Difference{ours.first, Where::both};
         const auto below = branch_below(branch, digit);
         if (our.count == 1 && their.count == 1) return Difference{name_of(within(items_, below).front()), Where::both};
-        if (their.count == 0) return Difference{name_of(within(items_, below).front()), Where::here};
+        if (our.count != 0 && their.count == 0) return Difference{name_of(within(items_, below).front()), Where::here};
         return below;
     }
     return {};

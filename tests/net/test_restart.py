@@ -68,6 +68,17 @@ def test_addresses_routes_and_devices_stay(cluster, end):
     assert not wardens(node)
 
 
+def test_a_router_that_tracks_another_one_stays_master(cluster):
+    node = cluster["d1"]
+    other = (f'[virtual_router.other]\ninterface = "eth0"\nvrid = 52\nadvert_interval = "{INTERVAL}"\n'
+             'addresses = ["10.77.0.201/24"]\ntrack = ["web"]\n[tracker.web]\nrouter = "web"\n')
+    director = Director(node, config(150, interval=INTERVAL, more=other)).start()
+    wait_for(lambda: holds(node, "10.77.0.201"), 20, "both routers are master")
+    changes = Changes(node)
+    wait_resumed(director.restart(), "other")
+    assert holds(node, "10.77.0.201") and changes.removed() == []
+
+
 def test_a_restart_applies_another_file(cluster):
     node = cluster["d1"]
     side(node)

@@ -231,7 +231,7 @@ AddressResult AddressWriter::carry_out(const AddressJob& job) {
         if (set.device_ && set.device_->index != 0) (void)devices_.set_up(*set.device_, false);
     } else {
         if (job.old_set) inherit(set, *job.old_set);
-        if (ready(set, true, result)) add(set, result);
+        if (ready(set, true, result)) add(set, job.old_set.get(), result);
         if (job.old_set) remove(*job.old_set, result);
     }
     result.held = static_cast<std::uint32_t>(std::count(job.set->ours_.begin(), job.set->ours_.end(), true));
@@ -284,7 +284,7 @@ void AddressWriter::inherit(AddressSet& set, AddressSet& old_set) {
         }
 }
 
-void AddressWriter::add(AddressSet& set, AddressResult& result) {
+void AddressWriter::add(AddressSet& set, AddressSet* old_set, AddressResult& result) {
     std::vector<int> errors;
     for (std::size_t from = 0; from < set.add_.size() && set.wanted.load(); from += kChunk) {
         const auto to = std::min(from + kChunk, set.add_.size());
@@ -300,6 +300,9 @@ void AddressWriter::add(AddressSet& set, AddressResult& result) {
             result.failed = set.plan_.addresses[i].address;
         }
     }
+    // The old routes go first: the kernel refuses a second route with the same destination and metric, and a removal
+    // without a metric could hit the new route.
+    if (old_set != nullptr) remove_routes(*old_set, result);
     add_routes(set, result);
     result.complete = set.wanted.load();
 }

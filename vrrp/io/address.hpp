@@ -118,7 +118,7 @@ private:
     void run();
     [[nodiscard]] AddressResult carry_out(const AddressJob& job);
     [[nodiscard]] bool ready(AddressSet& set, bool up, AddressResult& result);
-    void add(AddressSet& set, AddressResult& result);
+    void add(AddressSet& set, AddressSet* old_set, AddressResult& result);  // `old_set`: null if none is replaced
     void remove(AddressSet& set, AddressResult& result);
     void add_routes(AddressSet& set, AddressResult& result);
     void remove_routes(AddressSet& set, AddressResult& result);

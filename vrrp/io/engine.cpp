@@ -421,6 +421,7 @@ void Engine::apply(Command& command) {
             if (has_election(router, family)) apply_one(id, family, router, command.held.contains(id));
     }
     regroup();
+    (void)watch_routers(now_);
     retrack(now_);
     for (auto& [name, group] : groups_)
         move_group(group);

@@ -27,7 +27,7 @@ struct RouteMessages {
 // kernel does not report routes that it removes together with an interface or an address. VrrpService thread only.
 class RouteWatch {
 public:
-    // `ours`: the netlink port that our own removals come from.
+    // `ours`: the netlink port that our own removals come from. Its removals of routes are not reported.
     [[nodiscard]] Result<void> open(std::uint32_t ours);
     [[nodiscard]] int fd() const { return fd_.get(); }
     struct Gone {

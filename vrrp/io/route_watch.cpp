@@ -78,7 +78,9 @@ RouteWatch::Gone RouteWatch::read() {
         int left = static_cast<int>(size);
         for (auto* message = reinterpret_cast<nlmsghdr*>(buffer_.data()); nlmsg_ok(message, left);
              message = nlmsg_next(message, &left)) {
-            if (message->nlmsg_pid == ours_ || nlmsg_datalen(message) < 1) continue;
+            // Our own removal of a rule counts, because another master may have the same rule.
+            if (message->nlmsg_pid == ours_ && message->nlmsg_type != RTM_DELRULE) continue;
+            if (nlmsg_datalen(message) < 1) continue;
             if (message->nlmsg_type == RTM_DELRULE && !is_our_rule(message)) continue;
             const auto family = *static_cast<const std::uint8_t*>(nlmsg_data(message));  // first in both headers
             gone.ipv4 = gone.ipv4 || family == AF_INET;

@@ -45,7 +45,7 @@ void Engine::take_trackers(Time now, std::vector<model::Tracker>& configs, const
     }
     weighed_.reserve(trackers_.size());
     (void)watch_interfaces(now);
-    (void)watch_routers(now);
+    if (former_.empty()) (void)watch_routers(now);  // after a restart, apply() does this when the routers have resumed
 }
 
 void Engine::resolve(Instance& instance) const {

@@ -119,5 +119,15 @@ TEST(Outline, SumsOfAnotherWorldEndTheSearch) {
     EXPECT_LE(steps, 16);
 }
 
+TEST(Outline, AHashForABranchWithoutSettingsNamesNoneOfOurs) {
+    const auto ours = outline_of(large(1));
+    for (std::size_t digit = 0; digit < 16; ++digit) {
+        auto wrong = ours.sums({});
+        if (wrong.below.at(digit).count != 0) continue;
+        wrong.below.at(digit).hash = 1;
+        EXPECT_FALSE(std::holds_alternative<Difference>(ours.compare({}, wrong))) << digit;
+    }
+}
+
 }  // namespace
 }  // namespace lvs::peers

@@ -248,5 +248,19 @@ TEST(Repeats, MayBeNoneAtAll) {
     EXPECT_EQ(count_announcements(bench.pass(1s)), 1) << "again after a contest";
 }
 
+TEST(Repeats, AReloadStartsAndEndsTheRefresh) {
+    Config config;
+    config.refresh_interval = Duration(0);
+    Bench bench(config);
+    bench.make_master();
+    Effects effects;
+    config.refresh_interval = 10s;
+    bench.machine.configure(bench.now, config, effects);
+    EXPECT_EQ(count_announcements(bench.pass(35s)), 3);
+    config.refresh_interval = Duration(0);
+    bench.machine.configure(bench.now, config, effects);
+    EXPECT_EQ(count_announcements(bench.pass(35s)), 0);
+}
+
 }  // namespace
 }  // namespace lvs::vrrp

@@ -106,6 +106,22 @@ protected:
     void added() {
         instance->on_result(now, {.kind = AddressJob::Kind::add, .router = 1, .device = 9, .complete = true});
     }
+    static std::shared_ptr<AddressSet> set_with(RouteMessages route) {
+        Plan plan;
+        plan.routes.push_back(std::move(route));
+        auto set = std::make_shared<AddressSet>(1, std::move(plan), nullptr);
+        set->wanted = true;
+        return set;
+    }
+    // Carries out the jobs in the kernel, and expects that no route or rule fails.
+    static void work_off(AddressWriter& writer, const std::vector<AddressJob>& jobs) {
+        ASSERT_TRUE(writer.start(0));
+        for (const auto& job : jobs)
+            writer.post(job);
+        writer.stop();
+        for (AddressResult result; writer.next(result);)
+            EXPECT_EQ(result.route_error, 0);
+    }
     FakeHost host;
     std::optional<Instance> instance;
     Time now = kBegin;
@@ -283,6 +299,33 @@ TEST_F(InstanceTest, OneOfSeveralPeersThatCannotBeReachedIsToldOnce) {
     for (int adverts = 0; adverts < 10; ++adverts)
         go_on();
     EXPECT_EQ(host.troubles(Trouble::send), 1U);
+}
+
+TEST_F(InstanceTest, AReloadReplacesARouteToTheSameDestinationAtOnce) {
+    model::Route route;
+    route.to = *parse_prefix("203.0.113.0/24");
+    route.type = model::RouteType::blackhole;
+    const auto before = set_with(route_messages(route, 0));
+    route.type = model::RouteType::prohibit;
+    const auto after = set_with(route_messages(route, 0));
+    AddressWriter writer;
+    ASSERT_TRUE(writer.open());
+    work_off(writer, {{.kind = AddressJob::Kind::add, .set = before},
+                      {.kind = AddressJob::Kind::replace, .set = after, .old_set = before}});
+    EXPECT_EQ(std::system("ip route | grep -q 'prohibit 203.0.113.0/24'"), 0);
+    EXPECT_TRUE(clear_routes());
+}
+
+TEST_F(InstanceTest, TheOtherMastersLearnThatARouterHasRemovedItsRule) {
+    model::Rule rule;
+    rule.from = *parse_prefix("203.0.113.0/24");
+    const auto set = set_with(rule_messages(rule));
+    AddressWriter writer;
+    ASSERT_TRUE(writer.open());
+    RouteWatch watch;
+    ASSERT_TRUE(watch.open(writer.port()));
+    work_off(writer, {{.kind = AddressJob::Kind::add, .set = set}, {.kind = AddressJob::Kind::remove, .set = set}});
+    EXPECT_TRUE(watch.read().ipv4) << "they may have the same rule";
 }
 
 }  // namespace
