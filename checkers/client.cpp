@@ -18,6 +18,7 @@ struct WorkerClient::Slot {
     PlanPtr plan;  // made at its first use
     std::optional<runner::Runner::WatchId> watch;
     std::optional<runner::WatchedFile> file;  // the file's last content
+    bool has_command = false;                 // its command runs, or waits in the runner
     Remembered* memory = nullptr;
     Time since{};  // earlier results belong to another check that had this slot
 
@@ -343,15 +344,17 @@ std::string key_of(const CheckSpec& spec) {
 
 }  // namespace
 
-// Runs the command of a check. If one is still running for a worker that has died, the new one waits for its end.
+// Runs the command of a check. A worker that is new, or has waited too long, asks again while the earlier command still
+// waits or runs. It then gets the result of that command, so that commands do not pile up in the runner.
 void WorkerClient::run_command(std::uint32_t number, Slot& slot) {
-    if (!runner_) return;
+    if (!runner_ || std::exchange(slot.has_command, true)) return;
     auto command = slot.plan->command(slot.spec.target);
     command.timeout = slot.spec.timeout;
     auto done = [self = std::weak_ptr(self_), this, number, since = slot.since](const runner::CommandEnd& end) {
         if (self.expired() || number >= slots_.size()) return;
         auto* known = slots_[number].get();
         if (!known || known->since != since) return;
+        known->has_command = false;
         known->info.output = end.output + end.errors;
         const auto workers = static_cast<std::uint32_t>(workers_.size());
         workers_[number % workers]->send(wire::encode(wire::CommandDone{CheckId{number / workers}, end}));

@@ -49,7 +49,8 @@ public:
     }
 
     Verdict on_error(int error_number, const Progress& progress) override {
-        if (error_number == EACCES || error_number == EPERM)
+        // After the request, EACCES is the ICMPv6 error "administratively prohibited" from the network.
+        if (!progress.connected && (error_number == EACCES || error_number == EPERM))
             return Verdict::skipped("not checked: no permission to send an echo request");
         if (is_shortage(error_number)) return Probe::on_error(error_number, progress);
         return Verdict::bad(connect_error(error_number));

@@ -37,6 +37,13 @@ bool open_icmp_ears(int fd, Family family) {
     return setsockopt(fd, IPPROTO_ICMPV6, ICMP6_FILTER, &filter, sizeof filter) == 0;
 }
 
+// Without this option a UDP socket reports a closed port, but not a host or network that is unreachable.
+bool hear_all_errors(int fd, Family family) {
+    const int on = 1;
+    if (family == Family::ipv4) return setsockopt(fd, IPPROTO_IP, IP_RECVERR, &on, sizeof on) == 0;
+    return setsockopt(fd, IPPROTO_IPV6, IPV6_RECVERR, &on, sizeof on) == 0;
+}
+
 int pending_error(int fd) {
     int error_number = 0;
     socklen_t size = sizeof error_number;
@@ -59,6 +66,7 @@ std::optional<Verdict> Run::open(const Endpoint& target, const Binding* binding,
     const linger abort_on_close{.l_onoff = 1, .l_linger = 0};
     if (type == SOCK_STREAM && plan_->closes_by_reset())
         setsockopt(fd(), SOL_SOCKET, SO_LINGER, &abort_on_close, sizeof abort_on_close);
+    if (transport == Transport::udp && !hear_all_errors(fd(), target.address.family())) return failed(errno);
     if (binding && binding->source && !bind_source(fd(), *binding->source))
         return Verdict::skipped("not checked: cannot bind to the source: " + std::generic_category().message(errno));
     const bool is_icmp = transport == Transport::icmp;

@@ -53,7 +53,8 @@ TlsContext new_context() {
     SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
     SSL_CTX_set_mode(context.get(), SSL_MODE_RELEASE_BUFFERS);
     // Prefer SHA-256: processors have instructions for it. This saves a tenth of the cost of a resumed handshake.
-    LVS_ASSERT(SSL_CTX_set_cipher_list(context.get(), "ECDHE+AES128+AESGCM:DEFAULT") == 1);
+    // The other default ciphers follow. OpenSSL ignores the word DEFAULT unless it is the first in the list.
+    LVS_ASSERT(SSL_CTX_set_cipher_list(context.get(), "ECDHE+AES128+AESGCM:ALL:!COMPLEMENTOFDEFAULT:!eNULL") == 1);
     LVS_ASSERT(SSL_CTX_set_ciphersuites(context.get(),
                                         "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:"
                                         "TLS_CHACHA20_POLY1305_SHA256") == 1);

@@ -184,6 +184,14 @@ TEST(Icmp, AnErrorAboutItIsHeard) {
     EXPECT_EQ(ProbeRun("icmp", {}).connect().deadline().result(), "failed: no answer in 500 ms");
 }
 
+TEST(Icmp, AFirewallThatRejectsItIsAFailure) {
+    const auto target = *parse_endpoint("[2001:db8::1]:1");
+    EXPECT_EQ(ProbeRun("icmp", {}, target).connect().error(EACCES).result(),
+              "failed: connect failed: Permission denied");
+    EXPECT_EQ(ProbeRun("icmp", {}, target).error(EACCES).result(),
+              "unchecked: not checked: no permission to send an echo request");
+}
+
 TEST(Icmp, TheChecksumIsRight) {
     for (const std::size_t size : {8U, 9U, 56U, 1400U}) {
         const auto message = icmp::encode_echo(Family::ipv4, 0xfedcba9876543210, size);

@@ -5,9 +5,11 @@
 #include "lvsd/runtime/clock.hpp"
 
 #include <gtest/gtest.h>
+#include <netinet/in.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 
 #include <map>
 #include <thread>
@@ -80,6 +82,17 @@ TEST_F(DriverTest, AServerWhoseQueueIsFullGivesNoConnection) {
     auto check = spec(listener.endpoint(), "tcp");
     check.timeout = 200ms;
     EXPECT_EQ(result_of(check).reason, "no connection in 200 ms");
+}
+
+// To send such an error needs a raw socket, so the test only reads the option.
+TEST_F(DriverTest, AUdpSocketHearsThatItsHostIsUnreachable) {
+    const auto target = *parse_endpoint("127.0.0.1:9");
+    checkers::Run run(*make_plan("udp", {}), target, 0);
+    ASSERT_FALSE(run.open(target, nullptr));
+    int on = 0;
+    socklen_t size = sizeof on;
+    ASSERT_EQ(getsockopt(run.fd(), IPPROTO_IP, IP_RECVERR, &on, &size), 0);
+    EXPECT_EQ(on, 1);
 }
 
 TEST_F(DriverTest, SpeaksHttp) {

@@ -152,6 +152,17 @@ TEST_F(RunnerChecksTest, ScriptsGoOnAfterTheRunnerAndTheWorkerDied) {
     EXPECT_EQ(changes_.size(), 1U);  // nothing flapped
 }
 
+TEST_F(RunnerChecksTest, AWorkerThatAsksAgainQueuesNoSecondScript) {
+    auto slow = script(1, "exec sleep 600");
+    slow.timeout = 600s;
+    client_.configure({slow, script(2, "echo fine")});
+    static_cast<void>(says(2, "fine"));
+    ASSERT_EQ(kill(client_.pids().at(0), SIGKILL), 0);
+    const auto at = monotonic_now();
+    ASSERT_TRUE(eventually([&] { return status(2).at > at; }));  // the new worker has asked for both
+    EXPECT_EQ(runner_.waiting(), 0U);
+}
+
 TEST_F(RunnerChecksTest, AFilesWordCountsAtOnce) {
     client_.configure({file(1), file(2, "up"), file(3, "unchecked")});
     EXPECT_EQ(says(1, "no such file").state, Health::down);

@@ -67,6 +67,18 @@ TEST_F(Tls, TheHandshakeAloneIsACheckToo) {
               "ok: TLSv1.3 handshake done");
 }
 
+TEST_F(Tls, AServerNeedNotHaveThePreferredCipher) {
+    for (const auto* const cipher : {"ECDHE-ECDSA-AES256-GCM-SHA384", "ECDHE-ECDSA-CHACHA20-POLY1305"}) {
+        const TlsServer first(good(), kOk);
+        ASSERT_EQ(SSL_CTX_set_cipher_list(first.context(), cipher), 1);
+        TlsServer server(first, kOk);
+        server.use_tls_1_2();
+        ProbeRun run("https", trusting(good()));
+        talk(run, server);
+        EXPECT_EQ(run.result(), "ok: got 200") << cipher;
+    }
+}
+
 TEST_F(Tls, VerifiesByDefault) {
     EXPECT_EQ(judge(good(), {}), "failed: certificate not trusted: self-signed certificate");
     EXPECT_EQ(judge(good(), {{"verify", false}}), "ok: got 200");
