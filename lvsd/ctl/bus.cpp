@@ -12,6 +12,7 @@ namespace {
 constexpr const char* kName = "org.linuxvirtualserver.Lvsd1";
 constexpr const char* kPath = "/org/linuxvirtualserver/Lvsd1";
 constexpr const char* kManager = "org.linuxvirtualserver.Lvsd1.Manager";
+constexpr const char* kBus = "org.freedesktop.DBus";
 constexpr std::string_view kErrors = "org.linuxvirtualserver.Lvsd1.Error.";
 
 // D-Bus Specification, "Server Addresses": every byte outside the optionally-escaped set becomes %xx.
@@ -89,7 +90,10 @@ Result<void> Connection::subscribe(const char* signal) {
         return done ? Result<void>() : std::unexpected(done.error());
     }
     const auto ignore = [](sd_bus_message*, void*, sd_bus_error*) { return 0; };  // wait_signal() reads it
-    const int r = sd_bus_match_signal(bus_.get(), nullptr, destination_, kPath, kManager, signal, ignore, nullptr);
+    // The connection to the bus outlives lvsd, so the bus must tell when lvsd loses its name.
+    const auto gone = fmt::format("type='signal',sender='{}',member='NameOwnerChanged',arg0='{}'", kBus, kName);
+    int r = sd_bus_add_match(bus_.get(), nullptr, gone.c_str(), ignore, nullptr);
+    if (r >= 0) r = sd_bus_match_signal(bus_.get(), nullptr, destination_, kPath, kManager, signal, ignore, nullptr);
     if (r < 0) return fail_errno(-r, where_);
     return {};
 }
@@ -101,6 +105,8 @@ Result<MessagePtr> Connection::wait_signal() {
         MessagePtr message(raw);
         if (r < 0) return fail_errno(-r, where_);
         if (message && sd_bus_message_is_signal(message.get(), kManager, signal_.c_str()) > 0) return message;
+        if (message && sd_bus_message_is_signal(message.get(), kBus, "NameOwnerChanged") > 0)
+            return fail_errno(ECONNRESET, where_);
         if (r == 0) r = sd_bus_wait(bus_.get(), UINT64_MAX);
         if (r < 0 && r != -EINTR) return fail_errno(-r, where_);
     }

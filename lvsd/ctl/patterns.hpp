@@ -11,10 +11,11 @@
 
 namespace lvs::ctl {
 
-// True if the name matches one of the patterns, or if there are none.
+// True if the name matches one of the patterns, or if there are none. A name also matches itself: as a pattern,
+// the brackets of [2001:db8::7]:80 stand for one character.
 [[nodiscard]] inline bool matches(const std::vector<std::string>& patterns, const std::string& name) {
     return patterns.empty() || std::ranges::any_of(patterns, [&name](const std::string& pattern) {
-               return ::fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
+               return pattern == name || ::fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
            });
 }
 

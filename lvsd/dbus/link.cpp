@@ -135,6 +135,8 @@ int Link::hand_over() {
         const int r = read_client();
         if (r <= 0) return r;
     }
+    // sd-bus refuses a BEGIN without authentication. It would then find other messages in the bytes than the guard.
+    if (guard_.has_begun() && sd_bus_is_ready(bus_.get()) <= 0) return -EPROTO;
     const auto count = guard_.take(inbox_);
     if (!count) return -EPROTO;
     const auto written = ::send(feed_.get(), inbox_.data(), *count, MSG_DONTWAIT | MSG_NOSIGNAL);

@@ -180,6 +180,8 @@ Result<std::shared_ptr<Link>> Listener::make_link(Fd socket, std::uint64_t id) {
     static_cast<void>(input.release());  // sd-bus owns both now
     static_cast<void>(socket.release());
     r = sd_bus_set_server(raw, 1, server);
+    // sd-bus would compare the client's user with that of the socket pair, which is ours. serve() checks the user.
+    if (r >= 0) r = sd_bus_set_anonymous(raw, 1);
     if (r >= 0) r = sd_bus_negotiate_fds(raw, 0);
     if (r >= 0) r = sd_bus_start(raw);
     if (r < 0) return fail_errno(-r, "client");

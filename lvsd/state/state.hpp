@@ -443,8 +443,8 @@ using model::to_string;
 [[nodiscard]] Result<Snapshot> parse_json(std::string_view text);
 [[nodiscard]] Result<Overview> parse_overview(std::string_view text);
 
-// `text` with every byte that is not part of well-formed UTF-8 replaced by U+FFFD, and NUL by U+FFFD (D-Bus
-// strings can hold neither).
+// `text` with U+FFFD in place of every byte that is not part of well-formed UTF-8, of NUL, and of Unicode's
+// noncharacters. sd-bus sends none of them.
 [[nodiscard]] std::string to_utf8(std::string_view text);
 
 }  // namespace lvs::state

@@ -39,6 +39,15 @@ std::size_t sequence_length(std::string_view text) {
     return lead.length;
 }
 
+// U+FDD0 to U+FDEF, and the last two code points of each plane. They are well-formed, but sd-bus refuses them.
+bool is_noncharacter(std::string_view sequence) {
+    if (sequence.size() < 3) return false;
+    std::uint32_t point = static_cast<unsigned char>(sequence[0]) & (sequence.size() == 3 ? 0x0FU : 0x07U);
+    for (const char c : sequence.substr(1))
+        point = point << 6U | (static_cast<unsigned char>(c) & 0x3FU);
+    return (point >= 0xFDD0 && point <= 0xFDEF) || (point & 0xFFFEU) == 0xFFFEU;
+}
+
 }  // namespace
 
 std::string to_utf8(std::string_view text) {
@@ -46,7 +55,8 @@ std::string to_utf8(std::string_view text) {
     out.reserve(text.size());
     while (!text.empty()) {
         const auto length = sequence_length(text);
-        out += length == 0 ? kReplacement : text.substr(0, length);
+        const auto sequence = text.substr(0, length);
+        out += length == 0 || is_noncharacter(sequence) ? kReplacement : sequence;
         text.remove_prefix(length == 0 ? 1 : length);
     }
     return out;

@@ -221,6 +221,22 @@ def test_lvsctl_says_how_when_nobody_answers(start_demo, bus, directory):
         assert "cannot reach lvsd" in done.stderr and "systemctl status lvsd" in done.stderr, done.stderr
 
 
+def test_lvsctl_watch_on_the_bus_ends_with_lvsd(start_demo):
+    demo = start_demo()
+    watch = subprocess.Popen([program("lvsctl"), "--system", "watch"], env=demo.environment)
+    try:
+        rules = ("call", "org.freedesktop.DBus", "/org/freedesktop/DBus", "org.freedesktop.DBus.Debug.Stats",
+                 "GetAllMatchRules")
+        wait_for(lambda: "Event" in demo.busctl(*rules), DEADLINE, "watch has subscribed")
+        demo.tell("router backup")
+        assert watch.poll() is None
+        demo.process.kill()
+        assert watch.wait(timeout=DEADLINE) == 1
+    finally:
+        watch.kill()
+        watch.wait()
+
+
 def test_lvsctl_usage_errors_are_status_2(start_demo):
     demo = start_demo()
     for wrong in ([], ["dance"], ["status", "--wrong"], ["--system", "--socket", "x", "status"]):

@@ -52,6 +52,12 @@ TEST(CtlLists, FiltersAreThoseOfTheShellAndAddUp) {
     EXPECT_EQ(lines(routers_table(snapshot, {.routers = {"we*"}}, kView)), 3U + 4U) << "and two trackers";
 }
 
+TEST(CtlLists, AnIpv6ServerIsFoundByItsAddress) {
+    auto snapshot = state::large_sample(2, 5);
+    snapshot.services[0].servers[0].address = parse_endpoint("[2001:db8::7]:80").value();
+    EXPECT_EQ(lines(servers_table(snapshot, {.servers = {"[2001:db8::7]:80"}}, kView)), 2U);
+}
+
 TEST(CtlLists, ALimitSaysHowMuchItLeftOut) {
     const auto snapshot = state::large_sample(2000, 5);
     const Filter filter{.limit = 10};

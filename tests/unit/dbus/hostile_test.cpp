@@ -46,9 +46,9 @@ protected:
         EXPECT_EQ(::connect(fd.get(), endpoint.data(), static_cast<socklen_t>(endpoint.size())), 0);
         return fd;
     }
-    static std::string hello() {
+    static std::string hello(uid_t user = ::getuid()) {
         std::string uid;
-        for (const char c : std::to_string(::getuid()))
+        for (const char c : std::to_string(user))
             uid += fmt::format("{:02x}", static_cast<unsigned>(c));
         return std::string(1, '\0') + "AUTH EXTERNAL " + uid + "\r\nBEGIN\r\n";
     }
@@ -75,6 +75,22 @@ TEST_F(DbusHostile, NoiseAndOversizedRequestsAreDisconnected) {
     }
     EXPECT_TRUE(still_serves());
     EXPECT_TRUE(until([&] { return server_.client_count() <= 1; }));
+}
+
+TEST_F(DbusHostile, ARequestWithoutAuthenticationIsDisconnected) {
+    const auto header = std::string("l\1\0\1\0\1\0\0\1\0\0\0\0\0\0\0", 16);  // says: 256 bytes to come
+    const auto fd = connect_raw();
+    send_text(fd, std::string(1, '\0') + "AUTH\r\nBEGIN\r\n" + header);
+    EXPECT_TRUE(until([&] { return closed(fd); }));
+}
+
+// Some libraries name their user in the authentication, and that need not be the user of lvsd.
+TEST_F(DbusHostile, AClientMayNameAnotherUserThanOurs) {
+    const auto fd = connect_raw();
+    send_text(fd, hello(::getuid() + 1));
+    std::string answer(3, ' ');
+    ASSERT_TRUE(until([&] { return ::recv(fd.get(), answer.data(), answer.size(), MSG_DONTWAIT) > 0; }));
+    EXPECT_EQ(answer, "OK ");
 }
 
 TEST_F(DbusHostile, WhoSaysNothingIsHeldWithoutHarm) {

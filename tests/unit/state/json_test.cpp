@@ -78,6 +78,14 @@ TEST(StateJson, Utf8ReplacesOnlyWhatIsWrong) {
     EXPECT_EQ(to_utf8(std::string_view("\0x", 2)), "\xEF\xBF\xBDx");
 }
 
+TEST(StateJson, Utf8ReplacesNoncharacters) {
+    for (const std::string text :
+         {"\xEF\xB7\x90", "\xEF\xB7\xAF", "\xEF\xBF\xBE", "\xEF\xBF\xBF", "\xF0\x9F\xBF\xBE", "\xF4\x8F\xBF\xBF"})
+        EXPECT_EQ(to_utf8(text + "x"), "\xEF\xBF\xBDx");
+    for (const std::string text : {"\xEF\xB7\x8F", "\xEF\xB7\xB0", "\xEF\xBF\xBC", "\xE4\xBF\xBF", "\xF0\x9E\xBF\xBF"})
+        EXPECT_EQ(to_utf8(text), text) << "a neighbour of a noncharacter";
+}
+
 TEST(StateJson, UnknownMembersArePassedOverMissingOnesKeepDefaults) {
     const auto back = parse_json(R"({"daemon":{"version":"9","novelty":[1,2]},"future":{"a":1}})");
     ASSERT_TRUE(back) << to_string(back.error());
