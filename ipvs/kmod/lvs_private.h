@@ -206,6 +206,8 @@ void lvs_nodest_run(struct work_struct *work);
 void lvs_sync_changed(struct lvs_conn *cp, u8 old, u8 state);
 /* @cp is in use.  Called at most a few times a second. */
 void lvs_sync_used(struct lvs_conn *cp);
+/* @tmpl is in use.  Sends its record if the last one is old enough. */
+void lvs_sync_template_used(struct lvs_conn *tmpl);
 /* A helper has changed the length of a reply, which has not left yet. */
 void lvs_sync_spliced(struct lvs_conn *cp);
 static __always_inline bool lvs_sync_wants(const struct lvs_netns *ns)

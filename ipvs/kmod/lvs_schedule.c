@@ -299,6 +299,9 @@ static struct lvs_conn *lvs_schedule_persistent(struct lvs_ctx *x, struct lvs_se
 
 	if (IS_ERR_OR_NULL(tmpl))
 		return tmpl;
+	/* Short UDP flows and one-packet scheduling cause no records that the template could go with. */
+	if (lvs_sync_wants(x->ns) && x->pkt.proto == IPPROTO_UDP && READ_ONCE(tmpl->packets) > 1)
+		lvs_sync_template_used(tmpl);
 	dest = tmpl->dest;
 	/* A template for all ports does not store the server's port. */
 	dport = x->pkt.dport;

@@ -173,11 +173,23 @@ void lvs_sync_changed(struct lvs_conn *cp, u8 old, u8 state)
 		lvs_sync_tell_opening(cp);
 }
 
+void lvs_sync_template_used(struct lvs_conn *tmpl)
+{
+	struct lvs_sync *s = rcu_dereference(tmpl->ns->sync[LVS_SYNC_MASTER]);
+
+	if (s && lvs_told_is_old(tmpl->ns, tmpl))
+		lvs_sync_tell(s, tmpl, false);
+}
+
+/* A template may have a shorter timeout than its connection, and then needs more records. */
 void lvs_sync_used(struct lvs_conn *cp)
 {
-	if (lvs_conn_kind(cp) == LVS_DUE_IN_USE &&
-	    (READ_ONCE(cp->packets) == LVS_TOLD_TWICE || lvs_told_is_old(cp->ns, cp)))
+	if (lvs_conn_kind(cp) != LVS_DUE_IN_USE)
+		return;
+	if (READ_ONCE(cp->packets) == LVS_TOLD_TWICE || lvs_told_is_old(cp->ns, cp))
 		lvs_sync_tell_both(cp->ns, cp, false);
+	else if (unlikely(lvs_is_template(cp->control)))
+		lvs_sync_template_used(cp->control);
 }
 
 void lvs_sync_spliced(struct lvs_conn *cp)

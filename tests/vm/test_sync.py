@@ -172,12 +172,29 @@ def test_a_backup_takes_them_over(director, sender):
     assert reached == {stage.mac_of(server) for server in (SERVER, SERVER6, OTHER)}
 
 
-def test_a_call_of_sip_keeps_its_server_at_the_backup(director):
+def test_a_template_is_told_more_often_than_a_connection_with_a_longer_timeout(director):
+    if not is_ours():
+        pytest.skip("the kernel's own module counts packets")
+    director.ipvsadm(f"-E -t {VIP}:81 -s rr -p 4")
+    director.ipvsadm("--start-daemon master --mcast-interface sa --syncid 7")
+    director.open()
+
+    def template_records() -> int:
+        director.talk()
+        director.harvest()
+        return sum(bool(record.flags & sync_wire.TEMPLATE) for datagram in director.heard for record in sync_wire.decode(datagram))
+
+    # The connection itself is told twice in its first 112 seconds.
+    wait_for(lambda: template_records() > 2, 30, "the template is told a third time", 0.2)
+
+
+@pytest.mark.parametrize("option", ["", "-o"], ids=["flows", "one_packet"])
+def test_a_call_of_sip_keeps_its_server_at_the_backup(director, option):
     invite = b"INVITE sip:b@example.org SIP/2.0\r\nCall-ID: one-call@example.org\r\nContent-Length: 0\r\n\r\n"
     backup = Director()
     try:
         for one, role in ((director, "master"), (backup, "backup")):
-            one.ipvsadm(f"-A -u {VIP}:5060 -s rr -p 300 --pe sip")
+            one.ipvsadm(f"-A -u {VIP}:5060 -s rr -p 300 --pe sip {option}")
             one.ipvsadm(f"-a -u {VIP}:5060 -r {SERVER}:5060 -m")
             one.ipvsadm(f"--start-daemon {role} --mcast-interface sa --syncid 7")
 
