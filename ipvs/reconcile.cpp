@@ -30,6 +30,17 @@ Owned keys_of(const Table& table) {
     return out;
 }
 
+// True if `table` has `service` under `key` already. An absent service: true if `table` lacks the key.
+bool has_already(const Table& table, const ServiceKey& key, const std::optional<Service>& service) {
+    const auto found = table.find(key);
+    if (found == table.end()) return !service;
+    const auto same_dest = [](const auto& a, const auto& b) {
+        return a.first == b.first && a.second.settings == b.second.settings;
+    };
+    return service && service->settings == found->second.settings &&
+           std::ranges::equal(service->dests, found->second.dests, same_dest);
+}
+
 std::string head_line(std::string_view boot_id) {
     return fmt::format("lvsd owned 1 {}\n", boot_id);
 }
@@ -73,9 +84,13 @@ void Reconcile::set_desired(Time now, Table desired, Effects& out) {
 }
 
 void Reconcile::change_desired(Time now, std::map<ServiceKey, std::optional<Service>> changes, Effects& out) {
+    // A draining service comes again after every read. That must not end the delay of a refused service.
+    std::erase_if(changes, [this](const auto& change) { return has_already(desired_, change.first, change.second); });
     if (stopping_ || (changes.empty() && has_desired_)) return;
-    for (const auto& [key, service] : changes)
+    for (const auto& [key, service] : changes) {
         refused_.erase(key);  // the service has changed, so try it again at once
+        if (state_ != State::idle) renewed_.insert(key);
+    }
     has_desired_ = true;
     auto scope = state_ == State::idle && is_known() ? Scope(services_changed(changes)) : Scope();
     for (auto& [key, service] : changes)
@@ -289,6 +304,7 @@ void Reconcile::merge(Table table) {
 
 void Reconcile::decide(Time now, Effects& out) {
     dirty_ = false;  // this cycle uses the newest desired table
+    renewed_.clear();
     auto commands = diff(desired_, known_, owned_);
     if (now < retry_at_) drop_refused(commands);
     if (std::exchange(settled_, false)) {
@@ -327,7 +343,7 @@ void Reconcile::drop_refused(std::vector<Command>& commands) const {
 
 void Reconcile::verify(Time now, Effects& out) {
     for (const auto& error : errors_)
-        refused_.insert(error.command.service);
+        if (!renewed_.contains(error.command.service)) refused_.insert(error.command.service);
     if (dirty_ && errors_.empty()) {
         out.emplace_back(Applied{std::exchange(commands_, 0), now - began_});
         return finish_cycle(now, out);

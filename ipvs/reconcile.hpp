@@ -237,7 +237,8 @@ private:
     std::vector<CommandError> errors_;  // the commands that the kernel refused in it
     Duration retry_{};                  // the last back-off; 0 = none
     std::set<ServiceKey> refused_;
-    Time retry_at_{};  // when refused_ is tried again
+    std::set<ServiceKey> renewed_;  // changed after the running cycle decided, so a refusal concerns their old form
+    Time retry_at_{};               // when refused_ is tried again
     // The generation of known_, except for the services in changed_, which must be read again. Absent: unknown.
     std::optional<Generation> at_;
     std::set<ServiceKey> changed_;

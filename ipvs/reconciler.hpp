@@ -53,6 +53,7 @@ public:
     void stop(AtStop what, std::function<void()> done);
 
     [[nodiscard]] const Table& table() const { return machine_.table(); }  // the kernel's, as last read
+    [[nodiscard]] const Table& desired() const { return machine_.desired(); }
     [[nodiscard]] const Owned& owned() const { return machine_.owned(); }
     [[nodiscard]] bool is_settled() const { return machine_.is_settled(); }
     [[nodiscard]] const std::set<ServiceKey>& refused() const { return machine_.refused(); }

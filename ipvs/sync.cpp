@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "ipvs/sync.hpp"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 namespace lvs::ipvs {
@@ -17,6 +19,10 @@ bool is_mixed(const model::VirtualService& service) {
 std::optional<SyncDaemon> found(const SyncDaemons& daemons, SyncRole role) {
     const auto at = daemons.find(role);
     return at == daemons.end() ? std::nullopt : std::optional(at->second);
+}
+
+std::string_view daemon_prefix(SyncRole role) {
+    return role == SyncRole::master ? "# sync master " : "# sync backup ";
 }
 
 }  // namespace
@@ -41,6 +47,29 @@ SyncDaemons desired_sync(const model::Config& config, bool binds_late) {
     const SyncDaemon daemon{.interface = sync.interface.empty() ? router->interface : sync.interface,
                             .id = sync.id != 0 ? sync.id : usual_id};
     return {{SyncRole::master, daemon}, {SyncRole::backup, daemon}};
+}
+
+std::string print_daemons(const SyncDaemons& daemons) {
+    std::string out;
+    for (const auto& [role, daemon] : daemons)
+        out += fmt::format("{}{} {}\n", daemon_prefix(role), daemon.id, daemon.interface);
+    return out;
+}
+
+SyncDaemons parse_daemons(std::string_view text) {
+    SyncDaemons out;
+    for (const auto role : {SyncRole::master, SyncRole::backup}) {
+        const auto prefix = daemon_prefix(role);
+        const auto at = text.find(prefix);
+        if (at == std::string_view::npos || (at != 0 && text[at - 1] != '\n')) continue;
+        auto line = text.substr(at + prefix.size());
+        line = line.substr(0, line.find('\n'));
+        const auto space = line.find(' ');
+        if (space == std::string_view::npos) continue;
+        if (const auto id = parse_number(line.substr(0, space)))
+            out[role] = {.interface = std::string(line.substr(space + 1)), .id = static_cast<std::uint32_t>(*id)};
+    }
+    return out;
 }
 
 SyncPlan plan_sync(const SyncDaemons& desired, const SyncDaemons& actual, const SyncDaemons& ours) {

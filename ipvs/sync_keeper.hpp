@@ -23,6 +23,8 @@ public:
     SyncKeeper(const SyncKeeper&) = delete;
     SyncKeeper& operator=(const SyncKeeper&) = delete;
 
+    // The daemons of the former lvsd. Call it before the first keep().
+    void inherit(SyncDaemons daemons) { ours_ = std::move(daemons); }
     // Call it when the configuration has changed, and again from time to time.
     void keep(SyncDaemons desired);
     // Called when running() has changed.

@@ -19,10 +19,11 @@ constexpr Duration kAbilityLook = std::chrono::seconds(1);
 
 void Daemon::after_engine(const engine::Changes& changes) {
     backlog_.add(monotonic_now(), changes);
-    const auto ended = [](const engine::Change& change) {
-        return std::holds_alternative<engine::OverrideEnded>(change);
+    const auto is_of_override = [](const engine::Change& change) {
+        return std::holds_alternative<engine::OverrideEnded>(change) ||
+               std::holds_alternative<engine::OverrideMoved>(change);
     };
-    if (std::ranges::any_of(changes, ended)) store_orders();
+    if (std::ranges::any_of(changes, is_of_override)) store_orders();
     if (!changes.empty()) routers_.tell_services(engine_);
     push_desired();
     arm_engine();
@@ -38,7 +39,8 @@ void Daemon::push_desired() {
         if (life_.is_ending() || !reconciler_) return;
         announce();
         configure_proxy();
-        const bool concerned = uses_ipvs() || !reconciler_->owned().empty();
+        // While IPVS is missing, the reconciler has desired services that it does not own yet.
+        const bool concerned = uses_ipvs() || !reconciler_->owned().empty() || !reconciler_->desired().empty();
         if (!concerned) return;
         const auto begin = monotonic_now();
         engine::Patch patch;

@@ -145,7 +145,8 @@ Result<void> Daemon::start(config::Loaded loaded) {
     kernel_->watch_failures([this](const std::vector<ipvs::FailureReport>& reports) { on_failures(reports); });
     sharing_.emplace(loop_, *kernel_, engine_, directors_, life_,
                      Sharing::Callbacks{.tell = [this](events::Event event) { tell(std::move(event)); },
-                                        .on_change = [this] { touch(); }});
+                                        .on_change = [this] { touch(); },
+                                        .on_daemons = [this] { give_estate(); }});
     engine::Changes none;
     look_at_late_binding(config, none);
     if (!config.needs_ipvs() && !facts_.late_binding.is_there() &&
@@ -427,8 +428,8 @@ void Daemon::on_ipvs(const ipvs::ReconcileEvent& event) {
         for (const auto& kept : ipvs_settings_.keep(settings_of(engine_.config())))
             tell(event_of(kept));
         keep_helper();
-        keep_sync();
     }
+    if (shows_ipvs(event) && !life_.is_ending()) keep_sync();  // the former lvsd may have left daemons
     const auto via_of = [this](const ipvs::ServiceKey& key) { return engine_.via(key); };
     for (auto& told : kernel_status_.on_event(event, wall_now(), via_of, stats_))
         tell(std::move(told));

@@ -125,6 +125,10 @@ Event event_of(const engine::OverrideEnded& change) {
     return out;
 }
 
+Event event_of(const engine::OverrideMoved& change) {
+    return override_event(change.server, "keep", "the service was called " + change.former);
+}
+
 Event event_of(const vrrp::Event& event, const model::VirtualRouter* router) {
     Event out;
     switch (event.kind) {

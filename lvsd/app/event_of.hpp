@@ -22,6 +22,7 @@ namespace lvs::app {
 [[nodiscard]] events::Event event_of(const engine::QuorumChanged& change);
 [[nodiscard]] events::Event event_of(const engine::PanicChanged& change);
 [[nodiscard]] events::Event event_of(const engine::OverrideEnded& change);
+[[nodiscard]] events::Event event_of(const engine::OverrideMoved& change);
 [[nodiscard]] events::Event event_of(const engine::ServerFailed& change);
 [[nodiscard]] events::Event override_event(const engine::ServerId& which, const std::string& action,
                                            const std::string& reason);

@@ -77,8 +77,11 @@ Result<void> Handover::open(const std::string& private_socket) {
     roles_ = *std::move(roles);
     results_ = *std::move(results);
     door_ = std::move(estate[kDoor]);
-    if (estate[kRouters])
-        hosts_ = parse_addresses(read_file(fmt::format("/proc/self/fd/{}", estate[kRouters].get())).value_or(""));
+    if (estate[kRouters]) {
+        const auto text = read_file(fmt::format("/proc/self/fd/{}", estate[kRouters].get())).value_or("");
+        hosts_ = parse_addresses(text);
+        daemons_ = ipvs::parse_daemons(text);
+    }
     std::move(estate.begin() + kFirstListener, estate.end(), std::back_inserter(listeners_));
     return {};
 }
@@ -96,13 +99,14 @@ void Handover::tell_former(std::uint8_t message) {
 }
 
 Result<Estate> Handover::estate(const model::Config& config, const std::map<Endpoint, Fd>& listeners,
-                                const HostAddresses& hosts) {
+                                const HostAddresses& hosts, const ipvs::SyncDaemons& daemons) {
     if (!door_) {
         auto door = open_door(private_socket_);
         if (!door) return std::unexpected(door.error());
         door_ = *std::move(door);
     }
-    auto text = file_with(print_addresses(hosts) + config::print_brief(routers_of(config), {}));
+    auto text =
+        file_with(print_addresses(hosts) + ipvs::print_daemons(daemons) + config::print_brief(routers_of(config), {}));
     if (!text) return std::unexpected(text.error());
     Estate estate(kFirstListener);
     estate[kDoor] = copy_of(door_);

@@ -12,7 +12,8 @@
 // The estate is a list of descriptors: the socket on which the warden accepts (lvsd/runtime/warden_link.hpp), the roles of
 // the routers and the results of the checks as shared memory, the routers as TOML, and the listening sockets of
 // lvsd-proxy. IPVS stays in the kernel. Two versions of lvsd must agree on this order and on the messages below.
-// The TOML begins with the addresses of host names. They are comments, so a version that does not know them skips them.
+// The TOML begins with the addresses of host names and with our synchronisation daemons. They are comments, so a
+// version that does not know them skips them.
 //
 // Files: handover.cpp (lvsd's side), stand_in.cpp (the warden's side).
 #pragma once
@@ -25,6 +26,7 @@
 
 #include "checkers/client.hpp"
 #include "ipvs/heartbeat.hpp"
+#include "ipvs/sync.hpp"
 #include "lvsd/app/host_names.hpp"
 #include "lvsd/runtime/fd.hpp"
 #include "vrrp/io/io.hpp"
@@ -61,10 +63,11 @@ public:
     [[nodiscard]] checkers::Results& results() { return *results_; }
     [[nodiscard]] std::vector<Fd> take_listeners() { return std::exchange(listeners_, {}); }
     [[nodiscard]] HostAddresses take_hosts() { return std::exchange(hosts_, {}); }
+    [[nodiscard]] ipvs::SyncDaemons take_daemons() { return std::exchange(daemons_, {}); }
 
     // For our own warden.
     [[nodiscard]] Result<Estate> estate(const model::Config& config, const std::map<Endpoint, Fd>& listeners,
-                                        const HostAddresses& hosts);
+                                        const HostAddresses& hosts, const ipvs::SyncDaemons& daemons);
 
 private:
     void tell_former(std::uint8_t message);
@@ -75,6 +78,7 @@ private:
     std::optional<checkers::Results> results_;
     std::vector<Fd> listeners_;
     HostAddresses hosts_;
+    ipvs::SyncDaemons daemons_;
 };
 
 // The warden's part.

@@ -12,6 +12,7 @@ namespace lvs::app {
 void Daemon::inherit(const model::Config& config) {
     checkers_->use_memory(handover_.results());
     host_names_.inherit(handover_.take_hosts());
+    sharing_->inherit(handover_.take_daemons());
     for (auto& listener : handover_.take_listeners())
         proxy_.adopt(std::move(listener));
     engine::Changes none;
@@ -31,7 +32,7 @@ void Daemon::take_over_routers() {
 
 void Daemon::give_estate() {
     if (life_.phase() != Phase::serving) return;
-    auto estate = handover_.estate(engine_.config(), proxy_.listeners(), host_names_.known());
+    auto estate = handover_.estate(engine_.config(), proxy_.listeners(), host_names_.known(), sharing_->own_daemons());
     if (!estate)
         tell(daemon_event(ev::start, Level::warning,
                           "cannot " + to_string(estate.error()) + ", so a restart of lvsd will move the addresses"));

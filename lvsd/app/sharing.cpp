@@ -20,7 +20,10 @@ Sharing::Sharing(asio::io_context& loop, ipvs::Kernel& kernel, const engine::Eng
       callbacks_(std::move(callbacks)),
       sync_keeper_(kernel, [this](const std::string& trouble) { on_trouble(trouble); }),
       catch_up_(static_cast<std::uint64_t>(wall_clock_ns())) {
-    sync_keeper_.on_change(callbacks_.on_change);
+    sync_keeper_.on_change([this] {
+        callbacks_.on_daemons();
+        callbacks_.on_change();
+    });
 }
 
 void Sharing::on_trouble(const std::string& trouble) {

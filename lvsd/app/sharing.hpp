@@ -24,7 +24,8 @@ class Sharing {
 public:
     struct Callbacks {
         std::function<void(events::Event)> tell;
-        std::function<void()> on_change;  // the status has changed
+        std::function<void()> on_change;   // the status has changed
+        std::function<void()> on_daemons;  // own_daemons() has changed
     };
     Sharing(asio::io_context& loop, ipvs::Kernel& kernel, const engine::Engine& engine, Directors& directors,
             const Life& life, Callbacks callbacks);
@@ -32,6 +33,8 @@ public:
     // Starts and stops the daemons as the configuration asks. Call it only while IPVS is loaded: it would load IPVS.
     void keep_daemons();
     void stop_daemons() { sync_keeper_.stop(); }
+    void inherit(ipvs::SyncDaemons former) { sync_keeper_.inherit(std::move(former)); }
+    [[nodiscard]] const ipvs::SyncDaemons& own_daemons() const { return sync_keeper_.running(); }
     [[nodiscard]] bool is_wanted() const;
     [[nodiscard]] bool runs_a_daemon() const { return !sync_keeper_.running().empty(); }
     [[nodiscard]] std::string interface() const;  // empty unless the daemons of both roles run

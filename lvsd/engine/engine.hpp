@@ -155,12 +155,17 @@ struct OverrideEnded {  // it expired
     ServerId server;
     std::string what;  // "weight", "maintenance"
 };
+struct OverrideMoved {  // a reload has renamed the service
+    ServerId server;
+    std::string former;  // the former name of the service
+};
 struct ServerFailed {  // client connections failed; sent again only after a time without reports
     std::string service;
     Endpoint server;
     std::string reason;  // "refused a connection"
 };
-using Change = std::variant<ServerChanged, ServiceChanged, QuorumChanged, PanicChanged, OverrideEnded, ServerFailed>;
+using Change = std::variant<ServerChanged, ServiceChanged, QuorumChanged, PanicChanged, OverrideEnded, OverrideMoved,
+                            ServerFailed>;
 using Changes = std::vector<Change>;
 
 // ---- status -----------------------------------------------------------------------------------------------

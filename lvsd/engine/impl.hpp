@@ -247,6 +247,8 @@ struct Engine::Impl : Knowledge {
     void finish_drains(Time now, Service& service, Changes& out);
     void expire_overrides(Time now, Changes& out);
     void note_expiry(const ServerId& server, const Overrides& value, bool is_there);
+    void note_overrides(const ServerId& server, Overrides value);  // does not apply them
+    void move_overrides(const std::string& from, const std::string& to, Changes& out);
     void apply_overrides(Time now, const ServerId& id, Changes& out);
 
     Services services;

@@ -404,8 +404,11 @@ void Judge::write_servers(const ipvs::ServiceKey& key, ipvs::Service& entry, con
     const auto configured = service.configured + (service.sorry ? 1 : 0);
     for (std::size_t i = configured; i < service.servers.size(); ++i)
         write_server(key, entry, service, i);
-    for (std::size_t i = 0; i < configured; ++i)
-        if (service.servers[i].serves || !service.sorry || i != *service.sorry) write_server(key, entry, service, i);
+    for (std::size_t i = 0; i < configured; ++i) {
+        const auto& server = service.servers[i];
+        if (service.sorry != i || server.serves || is_draining(service.status.servers[i], server))
+            write_server(key, entry, service, i);
+    }
 }
 
 }  // namespace lvs::engine

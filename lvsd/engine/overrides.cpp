@@ -26,6 +26,7 @@ void take_overrides(Time now, ServerStatus& status, Server& server, const Overri
     };
     const bool drained_before = drains(status.overrides) && status.drain;
     status.overrides = value;
+    if (!value.admin && !drained_before) return;  // a reload can drain the sorry server without an override
     if (!drains(value))
         end_drain(status, server);
     else if (!drained_before)
@@ -43,14 +44,31 @@ void Engine::Impl::note_expiry(const ServerId& server, const Overrides& value, b
     note(value.weight);
 }
 
-void Engine::Impl::set_overrides(Time now, const ServerId& server, Overrides value, Changes& out) {
+void Engine::Impl::note_overrides(const ServerId& server, Overrides value) {
     if (const auto old = overrides.find(server); old != overrides.end()) {
         note_expiry(server, old->second, false);
         overrides.erase(old);
     }
     note_expiry(server, value, true);
     if (!value.empty()) overrides.emplace(server, std::move(value));
+}
+
+void Engine::Impl::set_overrides(Time now, const ServerId& server, Overrides value, Changes& out) {
+    note_overrides(server, std::move(value));
     apply_overrides(now, server, out);
+}
+
+// Call this before the renamed service is built: its servers then take their overrides.
+void Engine::Impl::move_overrides(const std::string& from, const std::string& to, Changes& out) {
+    std::vector<Endpoint> addresses;
+    for (const auto& entry : overrides)
+        if (entry.first.first == from) addresses.push_back(entry.first.second);
+    for (const auto& address : addresses) {
+        const ServerId old_id{from, address}, new_id{to, address};
+        note_overrides(new_id, overrides.at(old_id));
+        note_overrides(old_id, Overrides{});
+        out.emplace_back(OverrideMoved{new_id, from});
+    }
 }
 
 void Engine::Impl::apply_overrides(Time now, const ServerId& id, Changes& out) {

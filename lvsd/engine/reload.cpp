@@ -45,6 +45,12 @@ void add_leaving(Time now, Service& service, const ServerStatus& status, const S
     service.status.servers.push_back(std::move(left));
 }
 
+// A server that becomes the sorry server keeps its connections as long as a removed one. An override has priority.
+void drain_sorry(Time now, Service& service, Duration timeout) {
+    auto& status = service.status.servers[*service.sorry];
+    if (!status.overrides.admin) begin_drain(now, status, service.servers[*service.sorry], now + timeout);
+}
+
 // lvsd-proxy keeps the connections of removed servers by itself.
 Duration drain_time(const ServiceStatus& before, const ServiceStatus& after) {
     return before.uses_ipvs() && after.uses_ipvs() ? after.config->drain_timeout : Duration{};
@@ -58,6 +64,10 @@ void drain_remains(Time now, Service& service, const ipvs::Table& kernel) {
     const auto timeout = drain_time(status, status);
     if (entry == kernel.end() || timeout == Duration{}) return;
     auto remains = entry->second.dests;
+    if (service.sorry) {
+        const auto sorry = remains.find(dest_key(status.key, status.servers[*service.sorry]));
+        if (sorry != remains.end() && sorry->second.settings.weight == 0) drain_sorry(now, service, timeout);
+    }
     for (const auto& server : status.servers)
         remains.erase(dest_key(status.key, server));
     for (const auto& [key, dest] : remains) {
@@ -204,9 +214,11 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
         const bool stays = found != service.index.end() && !old_status.is_leaving &&
                            service.status.servers[found->second].is_sorry == old_status.is_sorry;
         if (!stays) {
-            const bool back = found != service.index.end();
-            if (shares_key && !back && timeout > Duration{} && has_traffic(old_status, before.servers[i]))
+            if (!shares_key || timeout <= Duration{} || !has_traffic(old_status, before.servers[i])) continue;
+            if (found == service.index.end())
                 add_leaving(now, service, old_status, before.servers[i], timeout);
+            else if (service.sorry == found->second)
+                drain_sorry(now, service, timeout);
             continue;
         }
         auto& status = service.status.servers[found->second];
@@ -363,6 +375,8 @@ void Engine::Impl::configure(Time now, model::Config next, Changes& out) {
             services.push_back(std::move(old[*position]));
             continue;
         }
+        if (former_service != nullptr && former_service->status.config->name != of.name)
+            move_overrides(former_service->status.config->name, of.name, out);
         replace(now, build(now, of, former_service), out);
         if (former_service != nullptr) {
             forget(*former_service);

@@ -354,7 +354,13 @@ def test_no_ipvs_in_the_kernel_is_said_clearly_and_overcome(cluster):
         wait_for(lambda: "the kernel has no IPVS" in director.log(), 20, "the trouble is in the log")
         assert "modprobe ip_vs" in director.log()
         wait_for(lambda: "no IPVS" in director.status()["daemon"]["ipvs"]["last_error"], 20, "and in the status")
+        emptied = Director(cluster["c1"], '[virtual_service.gone]\naddress = "198.51.100.7:80"\nservers = ["198.51.100.8:80"]\n')
+        emptied.start()
+        wait_for(lambda: "the kernel has no IPVS" in emptied.log(), 20, "another lvsd has the same trouble")
+        emptied.accept("")
     finally:
         os.unlink(forbidden)
     subprocess.run(["modprobe", "ip_vs"], check=True)
     wait_table(d1, up(cluster, "s1", "s2"), "the table is written as soon as there is one", timeout=60)
+    wait_for(lambda: not emptied.status()["daemon"]["ipvs"]["last_error"], 60, "the other lvsd has found IPVS")
+    assert table(cluster["c1"]) == {}, "a service that a reload has removed is not written"

@@ -106,6 +106,14 @@ def test_they_follow_the_configuration_and_end_with_lvsd(cluster):
     wait_for(lambda: not daemons(node), 20, "none runs")
     director.accept(config(cluster, 150))
     wait_for(lambda: daemons(node) == BOTH, 20, "both run again")
+    wait_for(lambda: director.status()["daemon"]["ipvs"]["sync"] == "eth0", 20, "lvsd has seen them")
+    director.wait_routers("master")
+    director.config.write_text(config(cluster, 150, "[sync]\nconnections = false\n"))
+    director.restart()
+    wait_for(lambda: not daemons(node), 20, "the next lvsd stops them")
+    director.wait_routers("master")
+    director.accept(config(cluster, 150))
+    wait_for(lambda: daemons(node) == BOTH, 20, "the next lvsd starts its own")
     assert director.stop() == 0
     assert not daemons(node)
 

@@ -324,6 +324,58 @@ TEST(Engine, ASorryServerThatBecomesAServerKeepsItsConnections) {
     EXPECT_EQ(reloaded(engine, {next}), "10.0.0.99:80=0");
 }
 
+TEST(Engine, ADrainedSorryServerKeepsItsConnections) {
+    auto engine = two_servers(model::OnFailure::remove);
+    auto next = engine.config().services.at(0);
+    next.sorry_server = server("10.0.0.99:80", 1, {});
+    EXPECT_EQ(reloaded(engine, {next}), "10.0.0.99:80=1");
+    Changes changes;
+    const ServerId sorry{"web", next.sorry_server->address};
+    engine.set_admin(at(2s), sorry, AdminOverride{Admin::draining, "", {}, at(30s)}, changes);
+    EXPECT_EQ(dests(engine, kVip), "10.0.0.99:80=0");
+    engine.advance(at(30s), changes);
+    EXPECT_EQ(dests(engine, kVip), "");
+}
+
+TEST(Engine, AServerThatBecomesTheSorryServerDrains) {
+    auto engine = two_that_serve();
+    auto next = engine.config().services.at(0);
+    next.sorry_server = next.servers.back();
+    next.servers.pop_back();
+    const std::string drains = "10.0.0.1:80=3 10.0.0.2:80=0";
+    EXPECT_EQ(reloaded(engine, {next}), drains);
+    EXPECT_EQ(engine.services().at(0).servers.size(), 2U);
+    Changes changes;
+    const ServerId sorry{"web", next.sorry_server->address};
+    engine.set_weight(at(1s), sorry, WeightOverride{Weight::of(2), "", {}}, changes);
+    EXPECT_EQ(dests(engine, kVip), drains);
+
+    Engine restarted;
+    restarted.kernel_seen(engine.desired());
+    EXPECT_EQ(reloaded(restarted, {next}), drains);
+
+    engine.advance(at(1s + next.drain_timeout), changes);
+    EXPECT_EQ(dests(engine, kVip), "10.0.0.1:80=3");
+}
+
+TEST(Engine, OverridesFollowARenamedService) {
+    auto engine = two_that_serve();
+    auto next = engine.config().services.at(0);
+    const ServerId before{"web", next.servers.at(1).address}, after{"www", next.servers.at(1).address};
+    Changes changes;
+    engine.set_admin(at(1s), before, AdminOverride{Admin::draining, "", at(30s), {}}, changes);
+    changes.clear();
+    next.name = "www";
+    engine.configure(at(2s), config_of({next}), changes);
+    EXPECT_EQ(dests(engine, kVip), "10.0.0.1:80=3 10.0.0.2:80=0");
+    EXPECT_FALSE(engine.overrides().contains(before));
+    EXPECT_TRUE(engine.overrides().contains(after));
+    ASSERT_EQ(changes.size(), 1U);
+    EXPECT_TRUE(std::holds_alternative<OverrideMoved>(changes.front())) << "so the daemon writes its file";
+    engine.advance(at(30s), changes);
+    EXPECT_EQ(dests(engine, kVip), "10.0.0.1:80=3 10.0.0.2:80=1");
+}
+
 TEST(Engine, AnIdIsNeverGivenTwice) {
     auto engine = two_servers();
     const auto id = check_of(engine, "10.0.0.2:80");

@@ -54,6 +54,11 @@ protected:
     std::string want(const Table& table) {
         return after([&](Effects& out) { machine_.set_desired(now_, table, out); });
     }
+    std::string change(const ServiceKey& key, int weight) {
+        std::map<ServiceKey, std::optional<Service>> changes;
+        changes[key] = one(key, weight).at(key);
+        return after([&](Effects& out) { machine_.change_desired(now_, changes, out); });
+    }
     std::string read(Result<Table> table) {
         return after([&](Effects& out) { machine_.on_read(now_, std::move(table), out); });
     }
@@ -241,6 +246,33 @@ TEST_F(ReconcileTest, ARefusedCommandIsTroubleAndTheRestStands) {
     EXPECT_EQ(read(Table{}), "troubled");
     EXPECT_EQ(last<Troubled>().errors.size(), 1U);
     EXPECT_EQ(at(1s), "read-all") << "after trouble the whole table is read";
+}
+
+TEST_F(ReconcileTest, AChangeDuringARefusedCycleIsTriedAtOnce) {
+    want(one(kWeb));
+    read(Table{});
+    ApplyReport report;
+    report.errors.push_back(
+        {last<StartApply>().job.commands[0], {std::make_error_code(std::errc::invalid_argument), "x"}});
+    EXPECT_EQ(change(kWeb, 5), "");
+    applied(report);
+    ASSERT_EQ(read(Table{}), "troubled read-all");
+    ASSERT_EQ(read(Table{}), "apply");
+    applied();
+    EXPECT_EQ(read(one(kWeb, 5)), "applied recovered");
+}
+
+TEST_F(ReconcileTest, ARefusedServiceThatHasNotChangedWaits) {
+    want(one(kWeb));
+    read(Table{});
+    ApplyReport report;
+    report.errors.push_back(
+        {last<StartApply>().job.commands[0], {std::make_error_code(std::errc::invalid_argument), "x"}});
+    EXPECT_EQ(change(kWeb, 1), "");
+    applied(report);
+    EXPECT_EQ(read(Table{}), "troubled");
+    EXPECT_EQ(change(kWeb, 1), "");
+    EXPECT_EQ(machine_.deadline(), now_ + 1s);
 }
 
 TEST_F(ReconcileTest, WhatTheKernelDoesNotShowIsTrouble) {
