@@ -16,13 +16,6 @@ namespace {
 
 constexpr unsigned kMaxInterim = 8;
 
-struct OptionFree {
-    void operator()(nghttp2_option* option) const { nghttp2_option_del(option); }
-};
-struct CallbacksFree {
-    void operator()(nghttp2_session_callbacks* callbacks) const { nghttp2_session_callbacks_del(callbacks); }
-};
-
 std::string_view text_of(const std::uint8_t* bytes, std::size_t size) {
     return {reinterpret_cast<const char*>(bytes), size};
 }
@@ -97,7 +90,7 @@ struct Http2Exchange::Callbacks {
 
     // All exchanges share one table of callbacks.
     static nghttp2_session_callbacks* table() {
-        static const std::unique_ptr<nghttp2_session_callbacks, CallbacksFree> made = [] {
+        static const std::unique_ptr<nghttp2_session_callbacks, Freer<nghttp2_session_callbacks_del>> made = [] {
             nghttp2_session_callbacks* out = nullptr;
             LVS_ASSERT(nghttp2_session_callbacks_new(&out) == 0);
             nghttp2_session_callbacks_set_on_header_callback(out, on_header);
@@ -106,19 +99,19 @@ struct Http2Exchange::Callbacks {
             nghttp2_session_callbacks_set_on_stream_close_callback(out, on_close);
             nghttp2_session_callbacks_set_on_invalid_frame_recv_callback(out, on_invalid);
             nghttp2_session_callbacks_set_error_callback2(out, on_trouble);
-            return std::unique_ptr<nghttp2_session_callbacks, CallbacksFree>(out);
+            return std::unique_ptr<nghttp2_session_callbacks, Freer<nghttp2_session_callbacks_del>>(out);
         }();
         return made.get();
     }
 
     static nghttp2_option* options() {
-        static const std::unique_ptr<nghttp2_option, OptionFree> made = [] {
+        static const std::unique_ptr<nghttp2_option, Freer<nghttp2_option_del>> made = [] {
             nghttp2_option* out = nullptr;
             LVS_ASSERT(nghttp2_option_new(&out) == 0);
             nghttp2_option_set_no_closed_streams(out, 1);
             nghttp2_option_set_max_outbound_ack(out, 64);
             nghttp2_option_set_max_deflate_dynamic_table_size(out, 0);
-            return std::unique_ptr<nghttp2_option, OptionFree>(out);
+            return std::unique_ptr<nghttp2_option, Freer<nghttp2_option_del>>(out);
         }();
         return made.get();
     }

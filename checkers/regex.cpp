@@ -17,12 +17,6 @@ constexpr std::uint32_t kMaxDepth = 2'000;
 constexpr std::uint32_t kMaxHeapKib = 1024;
 constexpr std::uint32_t kMaxNesting = 50;
 
-struct ContextFree {
-    void operator()(pcre2_compile_context* context) const { pcre2_compile_context_free(context); }
-    void operator()(pcre2_match_context* context) const { pcre2_match_context_free(context); }
-    void operator()(pcre2_match_data* data) const { pcre2_match_data_free(data); }
-};
-
 PCRE2_SPTR units(std::string_view text) {
     return reinterpret_cast<PCRE2_SPTR>(text.data());
 }
@@ -32,13 +26,13 @@ const pcre2_code* as_code(const void* code) {
 }
 
 pcre2_match_context* limits() {
-    static const std::unique_ptr<pcre2_match_context, ContextFree> made = [] {
+    static const std::unique_ptr<pcre2_match_context, Freer<pcre2_match_context_free>> made = [] {
         auto* out = pcre2_match_context_create(nullptr);
         LVS_ASSERT(out);
         pcre2_set_match_limit(out, kMaxSteps);
         pcre2_set_depth_limit(out, kMaxDepth);
         pcre2_set_heap_limit(out, kMaxHeapKib);
-        return std::unique_ptr<pcre2_match_context, ContextFree>(out);
+        return std::unique_ptr<pcre2_match_context, Freer<pcre2_match_context_free>>(out);
     }();
     return made.get();
 }
@@ -52,7 +46,8 @@ void Regex::Free::operator()(void* code) const {
 Result<Regex> Regex::compile(std::string_view pattern) {
     if (pattern.size() > kMaxPattern)
         return fail(std::errc::invalid_argument, fmt::format("has at most {} bytes", kMaxPattern));
-    const std::unique_ptr<pcre2_compile_context, ContextFree> context(pcre2_compile_context_create(nullptr));
+    const std::unique_ptr<pcre2_compile_context, Freer<pcre2_compile_context_free>> context(
+        pcre2_compile_context_create(nullptr));
     LVS_ASSERT(context);
     pcre2_set_parens_nest_limit(context.get(), kMaxNesting);
     int error = 0;
@@ -67,7 +62,7 @@ Result<Regex> Regex::compile(std::string_view pattern) {
 }
 
 Regex::Found Regex::search(std::string_view text) const {
-    const std::unique_ptr<pcre2_match_data, ContextFree> data(pcre2_match_data_create(1, nullptr));
+    const std::unique_ptr<pcre2_match_data, Freer<pcre2_match_data_free>> data(pcre2_match_data_create(1, nullptr));
     LVS_ASSERT(data);
     const int found = pcre2_match(as_code(code_.get()), units(text), text.size(), 0, 0, data.get(), limits());
     if (found >= 0) return Found::yes;

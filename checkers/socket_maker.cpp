@@ -10,15 +10,11 @@
 #include <cerrno>
 
 #include "lvsd/runtime/socket_address.hpp"
+#include "lvsd/runtime/socket_options.hpp"
 
 namespace lvs::checkers {
 
 namespace {
-
-template <class T>
-bool set_option(int fd, int level, int name, const T& value) {
-    return setsockopt(fd, level, name, &value, sizeof value) == 0;
-}
 
 Fd open_socket(Family family, Transport transport) {
     const bool v4 = family == Family::ipv4;

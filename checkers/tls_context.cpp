@@ -2,7 +2,6 @@
 #include "checkers/tls_context.hpp"
 
 #include <openssl/err.h>
-#include <openssl/pem.h>
 
 #include "checkers/tls.hpp"
 
@@ -10,9 +9,7 @@ namespace lvs::checkers {
 
 namespace {
 
-using Store = std::unique_ptr<X509_STORE, TlsFreer<X509_STORE_free>>;
-using Key = std::unique_ptr<EVP_PKEY, TlsFreer<EVP_PKEY_free>>;
-using Bio = std::unique_ptr<BIO, TlsFreer<BIO_free_all>>;
+using Store = std::unique_ptr<X509_STORE, Freer<X509_STORE_free>>;
 
 constexpr std::size_t kMaxPem = std::size_t{44} * 1024;  // ca, certificate and key share one message to the worker
 
@@ -21,24 +18,11 @@ std::function<std::string()>& system_reader() {
     return reader;
 }
 
-// Refuses encrypted keys: nobody can type a passphrase.
-int no_passphrase(char* /*buffer*/, int /*size*/, int /*writing*/, void* /*data*/) {
-    return -1;
-}
-
-Bio memory(std::string_view text) {
-    return Bio(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
-}
-
-std::vector<TlsCertificate> read_certificates(std::string_view pem) {
-    std::vector<TlsCertificate> out;
-    const auto bio = memory(pem);
-    while (auto* certificate = PEM_read_bio_X509(bio.get(), nullptr, no_passphrase, nullptr))
-        out.emplace_back(certificate);
-    const bool at_end = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
-    ERR_clear_error();
-    if (!at_end) out.clear();  // one of them is broken
-    return out;
+// Returns none if one of them is damaged.
+std::vector<TlsCertificate> read_certificates(std::string_view text) {
+    auto chain = pem::read_chain(text);
+    if (chain.is_damaged) return {};
+    return std::move(chain.certificates);
 }
 
 std::unexpected<Error> wrong(std::string text) {
@@ -75,12 +59,10 @@ Result<void> show_certificate(SSL_CTX* context, const std::string& chain, const 
     const auto certificates = read_certificates(chain);
     if (certificates.empty()) return wrong("certificate must be a PEM file with certificates");
     if (key_text.empty()) return wrong("certificate needs a key");
-    const Key key(PEM_read_bio_PrivateKey(memory(key_text).get(), nullptr, no_passphrase, nullptr));
-    ERR_clear_error();
+    const auto key = pem::read_key(key_text);
     if (!key) return wrong("key must be a PEM file with a private key, without a passphrase");
-    bool fits = X509_check_private_key(certificates.front().get(), key.get()) == 1 &&
-                SSL_CTX_use_certificate(context, certificates.front().get()) == 1 &&
-                SSL_CTX_use_PrivateKey(context, key.get()) == 1;
+    bool fits = SSL_CTX_use_certificate(context, certificates.front().get()) == 1 &&
+                pem::use_key(context, certificates.front(), key);
     for (std::size_t i = 1; fits && i < certificates.size(); ++i)
         fits = SSL_CTX_add1_chain_cert(context, certificates[i].get()) == 1;
     ERR_clear_error();

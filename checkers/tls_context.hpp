@@ -10,20 +10,11 @@
 #include <vector>
 
 #include "checkers/kind.hpp"
+#include "lvsd/base/pem.hpp"
 
 namespace lvs::checkers {
 
-template <auto Free>
-struct TlsFreer {
-    template <class T>
-    void operator()(T* object) const {
-        Free(object);
-    }
-};
-using TlsContext = std::unique_ptr<SSL_CTX, TlsFreer<SSL_CTX_free>>;
-using TlsConnection = std::unique_ptr<SSL, TlsFreer<SSL_free>>;
-using TlsCertificate = std::unique_ptr<X509, TlsFreer<X509_free>>;
-using TlsSession = std::unique_ptr<SSL_SESSION, TlsFreer<SSL_SESSION_free>>;
+using TlsSession = std::unique_ptr<SSL_SESSION, Freer<SSL_SESSION_free>>;
 
 // Makes the context from the keys `ca`, `certificate` and `key`. `alpn`: protocols to offer.
 [[nodiscard]] Result<TlsContext> make_tls_context(const Params& params, const std::vector<std::string>& alpn);

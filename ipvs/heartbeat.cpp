@@ -9,18 +9,11 @@
 #include "ipvs/writer.hpp"
 
 namespace lvs::ipvs {
-namespace {
 
 static_assert(model::kMaxBeatSize == LVSD_IPVS_BEAT_MAX_SIZE);
 
-std::uint32_t in_milliseconds(Duration span) {
-    return static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(span).count());
-}
-
-}  // namespace
-
 void Heartbeat::look(Duration lease) {
-    lease_ms_ = in_milliseconds(lease);
+    lease_ms_ = static_cast<std::uint32_t>(milliseconds_of(lease));
     const auto family = find_extension();
     if (family != 0 && !socket_) {
         socket_ = open_plain_socket();
@@ -55,7 +48,7 @@ int Heartbeat::renew(const model::BeatKey& key, std::span<const std::uint8_t> pa
     const auto write = [&](codec::Writer& out) {
         out.bytes(LVSD_IPVS_ATTR_BEAT_PACKETS, packets.data(), packets.size());
         if (!mac.empty()) out.bytes(LVSD_IPVS_ATTR_BEAT_MAC, mac.data(), mac.size());
-        out.u32(LVSD_IPVS_ATTR_BEAT_INTERVAL, in_milliseconds(interval));
+        out.u32(LVSD_IPVS_ATTR_BEAT_INTERVAL, static_cast<std::uint32_t>(milliseconds_of(interval)));
         out.u32(LVSD_IPVS_ATTR_BEAT_LEASE, lease_ms_);
     };
     return ask(LVSD_IPVS_CMD_SET_BEAT, key, write).error;

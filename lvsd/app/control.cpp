@@ -191,7 +191,6 @@ void Daemon::follow_names() {
     engine::Changes changes;
     engine_.configure(monotonic_now(), with_addresses(*written_, host_names_.known()), changes);
     ability_.configure(engine_.config());
-    routers_.set_resolving(host_names_.is_waiting());
     routers_.tell_services(engine_);  // also after a failed lookup, which changes nothing in the engine
     after_engine(changes);
     configure_checks();

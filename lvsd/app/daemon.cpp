@@ -85,7 +85,7 @@ Daemon::Daemon(asio::io_context& loop, const Options& options)
                   },
               .join_late_binding = [this] { return facts_.late_binding.join(); }}),
       ipvs_helper_(loop),
-      routers_(loop, options.runner_path,
+      routers_(loop, host_names_, options.runner_path,
                {.on_event = [this](const vrrp::Event& event) { on_router_event(event); },
                 .on_events_lost = [this](std::uint64_t count) { on_router_events_lost(count); },
                 .on_tracker =
@@ -309,7 +309,6 @@ void Daemon::put_in_force(Reading reading) {
     look_at_late_binding(config, changes);
     if (life_.has_served() && asks_for_late_binding(config) && !facts_.late_binding.is_there()) ask_ipvs_version();
     host_names_.configure(config, *check_runner_);
-    routers_.set_resolving(host_names_.is_waiting());
     if (!reading.is_same) {
         written_ = host_names_.empty() ? std::nullopt : reading.loaded.config;
         engine_.configure(monotonic_now(), with_addresses(std::move(*reading.loaded.config), host_names_.known()),

@@ -192,9 +192,7 @@ private:
 Firewall::Firewall(std::string_view ruleset) {
     Table* table = nullptr;
     Chain* chain = nullptr;
-    while (!ruleset.empty()) {
-        const auto line = ruleset.substr(0, ruleset.find('\n'));
-        ruleset.remove_prefix(std::min(line.size() + 1, ruleset.size()));
+    for (const auto line : lines_of(ruleset)) {
         auto words = words_in(line);
         if (words.size() == 4 && words[0] == "table") {
             const auto* name = words[1].data();

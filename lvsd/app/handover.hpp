@@ -44,10 +44,6 @@ void send_estate(const Estate& estate, const std::function<void(std::uint8_t kin
 // The warden waits this long for a new lvsd that has taken the estate, even beyond the lease.
 inline constexpr Duration kPreparation = std::chrono::seconds(30);
 
-[[nodiscard]] inline int milliseconds_of(Duration span) {
-    return static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(span).count());
-}
-
 class Handover {
 public:
     // Takes the estate of the former lvsd, if a warden has one. Otherwise it begins a new one.

@@ -63,9 +63,7 @@ std::map<HostKey, model::Resolve> host_names_in(const model::Config& config) {
 std::optional<IpAddress> choose_address(std::string_view output, Family family,
                                         const std::optional<IpAddress>& current) {
     std::set<IpAddress> found;
-    while (!output.empty()) {
-        const auto line = output.substr(0, output.find('\n'));
-        output.remove_prefix(std::min(line.size() + 1, output.size()));
+    for (const auto line : lines_of(output)) {
         const auto address = IpAddress::parse(line.substr(0, line.find(' ')));
         if (address && address->family() == family) found.insert(*address);
     }
@@ -82,9 +80,7 @@ std::string print_addresses(const HostAddresses& known) {
 
 HostAddresses parse_addresses(std::string_view text) {
     HostAddresses out;
-    while (!text.empty()) {
-        auto line = text.substr(0, text.find('\n'));
-        text.remove_prefix(std::min(line.size() + 1, text.size()));
+    for (auto line : lines_of(text)) {
         if (!line.starts_with(kHostLine)) continue;
         line.remove_prefix(kHostLine.size());
         const auto space = line.find(' ');

@@ -12,8 +12,8 @@
 
 namespace lvs::app {
 
-Routers::Routers(asio::io_context& loop, std::string runner_path, Callbacks callbacks)
-    : loop_(loop), runner_path_(std::move(runner_path)), callbacks_(std::move(callbacks)) {}
+Routers::Routers(asio::io_context& loop, const HostNames& host_names, std::string runner_path, Callbacks callbacks)
+    : loop_(loop), host_names_(host_names), runner_path_(std::move(runner_path)), callbacks_(std::move(callbacks)) {}
 
 Result<void> Routers::start(vrrp::Roles& roles) {
     vrrp_.emplace(vrrp::VrrpServiceOptions{.roles = &roles, .heartbeat = &heartbeat_});
@@ -135,12 +135,13 @@ void Routers::tell_services(const engine::Engine& engine) {
     if (!trackers_) return;
     if (std::ranges::none_of(engine.config().trackers, is_service)) return trackers_->forget_services({});
     std::set<std::string_view> kept;
+    const bool is_resolving = host_names_.is_waiting();  // then some servers are not in the engine yet
     const auto is_starting = [](const auto& server) { return server.state == engine::ServerState::starting; };
     for (const auto* service : engine.service_list()) {
         if (service->is_leaving) continue;
         const auto& name = service->config->name;
         const bool is_new =
-            !trackers_->knows_service(name) && (is_resolving_ || std::ranges::any_of(service->servers, is_starting));
+            !trackers_->knows_service(name) && (is_resolving || std::ranges::any_of(service->servers, is_starting));
         if (service->has_quorum || !is_new) trackers_->set_service(name, service->has_quorum);
         kept.insert(name);
     }

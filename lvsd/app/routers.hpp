@@ -11,6 +11,7 @@
 #include <string>
 
 #include "ipvs/heartbeat.hpp"
+#include "lvsd/app/host_names.hpp"
 #include "lvsd/app/trackers.hpp"
 #include "lvsd/engine/engine.hpp"
 #include "lvsd/runner/runner.hpp"
@@ -27,7 +28,8 @@ public:
         // A tracker has changed between good and bad.
         std::function<void(const model::Tracker&, const Finding&)> on_tracker;
     };
-    Routers(asio::io_context& loop, std::string runner_path, Callbacks callbacks);
+    // `host_names` outlives this object.
+    Routers(asio::io_context& loop, const HostNames& host_names, std::string runner_path, Callbacks callbacks);
 
     [[nodiscard]] Result<void> start(vrrp::Roles& roles);
     [[nodiscard]] const vrrp::VrrpService* service() const { return vrrp_ ? &*vrrp_ : nullptr; }  // null: not started
@@ -41,8 +43,6 @@ public:
     [[nodiscard]] std::map<std::string, Finding> findings() const;
     // Tells the service trackers which services have their quorum.
     void tell_services(const engine::Engine& engine);
-    // True while host names have their first lookup. Their servers are not in the engine yet.
-    void set_resolving(bool is_resolving) { is_resolving_ = is_resolving; }
     // Carries out "hold", "release" or "failover". Call it only after start(). Returns false for any other action.
     [[nodiscard]] bool steer(const std::string& router, const std::string& action);
     // The peer takes over now. Events of the stop are reported before this returns.
@@ -57,6 +57,7 @@ private:
     void on_finding(const model::Tracker& tracker, const Finding& finding);
 
     asio::io_context& loop_;
+    const HostNames& host_names_;
     std::string runner_path_;
     Callbacks callbacks_;
     ipvs::Heartbeat heartbeat_;
@@ -68,7 +69,6 @@ private:
     std::string script_user_;
     std::map<std::string, bool> told_;  // by tracker: good
     std::string unable_;
-    bool is_resolving_ = false;
     std::vector<std::string> patient_;  // routers that do not preempt
 };
 

@@ -20,10 +20,7 @@
 namespace lvs::app {
 namespace {
 
-struct MessageFree {
-    void operator()(nl_msg* message) const { nlmsg_free(message); }
-};
-using Message = std::unique_ptr<nl_msg, MessageFree>;
+using Message = std::unique_ptr<nl_msg, Freer<nlmsg_free>>;
 
 struct Step {
     SignalRoute route;

@@ -32,9 +32,7 @@ std::vector<Endpoint> addresses_of(const model::VirtualService& service) {
 // drop }") is on one line, too.
 bool drops_invalid(std::string_view ruleset) {
     bool is_forward = false;
-    while (!ruleset.empty()) {
-        const auto line = ruleset.substr(0, ruleset.find('\n'));
-        ruleset.remove_prefix(std::min(line.size() + 1, ruleset.size()));
+    for (const auto line : lines_of(ruleset)) {
         if (line.contains("chain ") && line.ends_with('{')) is_forward = false;
         if (line.contains("hook ")) is_forward = line.contains("hook forward");
         const auto state = line.find("ct state");
@@ -210,9 +208,15 @@ private:
                 fmt::format("nft insert rule {} udp dport {} accept", *chain, ipvs::kSyncPort));
     }
 
-    static std::string_view invalid_packets(bool is_late, bool misses_answers) {
-        if (is_late) return "With late binding, ordinary packets of clients are among them";
-        if (misses_answers) return "With \"dr\" and \"tun\", ordinary packets of clients are among them";
+    // Says which good packets of the service conntrack calls invalid. Empty: none.
+    static std::string_view invalid_packets(const model::VirtualService& service, bool misses_beginning) {
+        const auto is_direct = [](const auto& server) { return server.forward != model::Forward::nat; };
+        if (service.decide == model::Decide::once)  // binds late even with a firewall
+            return "With late binding, ordinary packets of clients are among them";
+        if (service.is_proxied()) return {};
+        if (std::ranges::any_of(service.servers, is_direct))
+            return "With \"dr\" and \"tun\", ordinary packets of clients are among them";
+        if (!misses_beginning) return {};
         return "While net.netfilter.nf_conntrack_tcp_loose is 0, the connections that began at another director are "
                "among them";
     }
@@ -221,14 +225,11 @@ private:
     void check_invalid() {
         const bool misses_beginning = !around_.picks_up && !sync_daemons().empty();
         for (const auto& service : config_.services) {
-            const auto is_direct = [](const auto& server) { return server.forward != model::Forward::nat; };
-            const bool is_late = service.decide == model::Decide::once;  // binds late even with a firewall
-            const bool misses_answers = std::ranges::any_of(service.servers, is_direct);
+            const auto which = invalid_packets(service, misses_beginning);
             const auto all = addresses_of(service);
-            if (all.empty() || (service.is_proxied() && !is_late) || service.protocol != model::Protocol::tcp) continue;
+            if (all.empty() || which.empty() || service.protocol != model::Protocol::tcp) continue;
             Packet packet{
                 .family = service.family, .protocol = "tcp", .port = all[0].port, .destination = all[0].address};
-            if (!is_late && !misses_answers && !misses_beginning) continue;
             if (packet.port == 0 || firewall_.dropping_chain(packet)) continue;
             packet.is_invalid = true;
             const auto chain = firewall_.dropping_chain(packet);
@@ -236,7 +237,7 @@ private:
             return add(
                 fmt::format("[virtual_service.{}]: the firewall drops packets with `ct state invalid` (chain {}). {}; "
                             "accept the packets of virtual services before that rule",
-                            service.name, *chain, invalid_packets(is_late, misses_answers)),
+                            service.name, *chain, which),
                 fmt::format("nft insert rule {} tcp dport {} accept", *chain, packet.port));
         }
     }

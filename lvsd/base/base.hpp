@@ -12,7 +12,7 @@
 //   Bounded<...>        small integers that cannot leave their range (Vrid, Priority, Weight, Fwmark).
 //
 // All types are plain values, without locks or global state. Nothing here does I/O.
-// Log events are in log.hpp, configuration key tables in schema.hpp.
+// Log events are in log.hpp, configuration key tables in schema.hpp, certificates and keys in pem.hpp.
 #pragma once
 
 #include <endian.h>
@@ -20,6 +20,7 @@
 #include <array>
 #include <chrono>
 #include <compare>
+#include <concepts>
 #include <cstdint>
 #include <cstring>
 #include <expected>
@@ -28,6 +29,8 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <type_traits>
+#include <vector>
 
 namespace lvs {
 
@@ -49,6 +52,10 @@ using Time = Clock::time_point;
 [[nodiscard]] std::string to_string(Duration value);
 // For sentences: "500 ms", "1.5 s", "2 s".
 [[nodiscard]] std::string in_words(Duration value);
+// Rounds up, so that a wait does not end early.
+[[nodiscard]] inline int milliseconds_of(Duration span) {
+    return static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(span).count());
+}
 
 // ---- errors -------------------------------------------------------------------------------------------------
 
@@ -140,8 +147,26 @@ struct Endpoint {
 [[nodiscard]] std::optional<Endpoint> parse_endpoint(std::string_view text);
 [[nodiscard]] std::string to_string(const Endpoint& endpoint);
 
+// ---- text ---------------------------------------------------------------------------------------------------
+
 // Parses an unsigned decimal number. The text must contain nothing else.
 [[nodiscard]] std::optional<std::uint64_t> parse_number(std::string_view text);
+// The lines without their line feeds. The last line needs none.
+[[nodiscard]] std::vector<std::string_view> lines_of(std::string_view text);
+
+// ---- templates ----------------------------------------------------------------------------------------------
+
+template <class T, class U>
+concept Either = std::same_as<std::remove_const_t<T>, U>;  // U or const U
+
+// The deleter for an object of a C library: std::unique_ptr<SSL, Freer<SSL_free>>.
+template <auto Free>
+struct Freer {
+    template <class T>
+    void operator()(T* object) const {
+        Free(object);
+    }
+};
 
 // ---- small integers that cannot leave their range -----------------------------------------------------------
 

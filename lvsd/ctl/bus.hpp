@@ -15,14 +15,8 @@
 
 namespace lvs::ctl {
 
-struct BusDeleter {
-    void operator()(sd_bus* bus) const { sd_bus_close_unref(bus); }
-};
-struct MessageDeleter {
-    void operator()(sd_bus_message* message) const { sd_bus_message_unref(message); }
-};
-using BusPtr = std::unique_ptr<sd_bus, BusDeleter>;
-using MessagePtr = std::unique_ptr<sd_bus_message, MessageDeleter>;
+using BusPtr = std::unique_ptr<sd_bus, Freer<sd_bus_close_unref>>;
+using MessagePtr = std::unique_ptr<sd_bus_message, Freer<sd_bus_message_unref>>;
 
 struct CallFailure {
     Error error;          // names the socket or bus

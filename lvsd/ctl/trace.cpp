@@ -216,9 +216,7 @@ void share_out(Traced& out, const HttpRoute& route, const Service& service) {
 
 std::optional<Entry> parse_entry(std::string_view table, const Service& service) {
     std::optional<Entry> out;
-    while (!table.empty()) {
-        const auto line = table.substr(0, table.find('\n'));
-        table.remove_prefix(std::min(line.size() + 1, table.size()));
+    for (const auto line : lines_of(table)) {
         const auto fields = fields_of(line);
         if (auto server = server_of(fields); server && out) {
             out->servers.push_back(*server);

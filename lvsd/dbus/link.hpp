@@ -26,10 +26,7 @@
 
 namespace lvs::dbus {
 
-struct BusDeleter {
-    void operator()(sd_bus* bus) const { sd_bus_close_unref(bus); }
-};
-using BusPtr = std::unique_ptr<sd_bus, BusDeleter>;
+using BusPtr = std::unique_ptr<sd_bus, Freer<sd_bus_close_unref>>;
 
 // The current objects, which all Links share. Owned by BusServer, outlives every Link.
 struct Shown {

@@ -55,7 +55,7 @@ bool Polkit::ask(sd_bus_message* call, const Question& question, Done done) {
     int r =
         sd_bus_message_new_method_call(bus, &raw, "org.freedesktop.PolicyKit1", "/org/freedesktop/PolicyKit1/Authority",
                                        "org.freedesktop.PolicyKit1.Authority", "CheckAuthorization");
-    const std::unique_ptr<sd_bus_message, Unref> asked(raw);
+    const std::unique_ptr<sd_bus_message, Freer<sd_bus_message_unref>> asked(raw);
     if (r >= 0) r = append_question(raw, call, question);
     if (r < 0) return false;
     const auto number = ++next_;

@@ -17,6 +17,8 @@
 #include <memory>
 #include <string>
 
+#include "lvsd/base/base.hpp"
+
 namespace lvs::dbus {
 
 // Actions, in etc/polkit-1/org.linuxvirtualserver.lvsd.policy.
@@ -49,16 +51,12 @@ public:
     [[nodiscard]] std::size_t waiting() const { return waiting_.size(); }
 
 private:
-    struct Unref {
-        void operator()(sd_bus_message* m) const { sd_bus_message_unref(m); }
-        void operator()(sd_bus_slot* s) const { sd_bus_slot_unref(s); }
-    };
     struct Waiting {
         Polkit* owner = nullptr;
         std::uint64_t number = 0;
-        std::unique_ptr<sd_bus_message, Unref> call;
+        std::unique_ptr<sd_bus_message, Freer<sd_bus_message_unref>> call;
         Done done;
-        std::unique_ptr<sd_bus_slot, Unref> slot;  // releasing it cancels the callback
+        std::unique_ptr<sd_bus_slot, Freer<sd_bus_slot_unref>> slot;  // releasing it cancels the callback
     };
     static int on_answer(sd_bus_message* answer, void* userdata, sd_bus_error* error);
 

@@ -16,7 +16,6 @@ using Words = std::vector<std::string>;
 
 [[nodiscard]] std::string_view trim(std::string_view text);
 [[nodiscard]] std::string lower(std::string_view text);
-[[nodiscard]] std::vector<std::string_view> lines_of(std::string_view text);
 
 // Splits at blanks as a shell does: quotes join, a backslash takes the next character as it is.
 [[nodiscard]] Words split_command(std::string_view text);

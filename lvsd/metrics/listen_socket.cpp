@@ -10,6 +10,8 @@
 #include <cerrno>
 #include <cstring>
 
+#include "lvsd/runtime/socket_address.hpp"
+
 namespace lvs::metrics {
 namespace {
 
@@ -44,20 +46,9 @@ Result<void> make_room(const sockaddr_un& address, const std::string& path) {
 }  // namespace
 
 Result<Fd> listen_on(const Endpoint& endpoint) {
-    const auto bytes = endpoint.address.bytes();
+    const auto address = socket_address(endpoint);
     const auto what = to_string(endpoint);
-    if (endpoint.address.is_v4()) {
-        sockaddr_in address{};
-        address.sin_family = AF_INET;
-        address.sin_port = htons(endpoint.port);
-        std::memcpy(&address.sin_addr, bytes.data(), bytes.size());
-        return listening(bound(AF_INET, reinterpret_cast<const sockaddr*>(&address), sizeof(address), what), what);
-    }
-    sockaddr_in6 address{};
-    address.sin6_family = AF_INET6;
-    address.sin6_port = htons(endpoint.port);
-    std::memcpy(&address.sin6_addr, bytes.data(), bytes.size());
-    return listening(bound(AF_INET6, reinterpret_cast<const sockaddr*>(&address), sizeof(address), what), what);
+    return listening(bound(address.storage.ss_family, address.get(), address.size, what), what);
 }
 
 Result<Fd> listen_on(const std::string& path) {

@@ -2,7 +2,6 @@
 #include "lvsd/proxy/certificate.hpp"
 
 #include <openssl/err.h>
-#include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
 #include "lvsd/base/host.hpp"
@@ -10,19 +9,7 @@
 namespace lvs::proxy {
 namespace {
 
-using X509Ptr = std::unique_ptr<X509, SslFree<X509_free>>;
-using KeyPtr = std::unique_ptr<EVP_PKEY, SslFree<EVP_PKEY_free>>;
-using BioPtr = std::unique_ptr<BIO, SslFree<BIO_free_all>>;
-using NamesPtr = std::unique_ptr<GENERAL_NAMES, SslFree<GENERAL_NAMES_free>>;
-
-// Keeps OpenSSL from asking for a passphrase on the terminal. Reading an encrypted key then fails.
-int no_passphrase(char* /*buffer*/, int /*size*/, int /*writing*/, void* /*data*/) {
-    return -1;
-}
-
-BioPtr memory(std::string_view text) {
-    return BioPtr(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
-}
+using NamesPtr = std::unique_ptr<GENERAL_NAMES, Freer<GENERAL_NAMES_free>>;
 
 std::unexpected<Error> wrong(std::string why) {
     ERR_clear_error();
@@ -69,29 +56,26 @@ std::vector<std::string> names_of(X509* certificate) {
 
 std::int64_t expiry_of(X509* certificate) {
     int days = 0, seconds = 0;
-    const std::unique_ptr<ASN1_TIME, SslFree<ASN1_TIME_free>> start(ASN1_TIME_set(nullptr, 0));
+    const std::unique_ptr<ASN1_TIME, Freer<ASN1_TIME_free>> start(ASN1_TIME_set(nullptr, 0));
     if (ASN1_TIME_diff(&days, &seconds, start.get(), X509_get0_notAfter(certificate)) != 1) return 0;
     return std::int64_t{days} * 86400 + seconds;
 }
 
 }  // namespace
 
-Result<Certificate> read_certificate(std::string_view pem) {
+Result<Certificate> read_certificate(std::string_view text) {
     Certificate out{new_context(), {}, 0};
     auto* context = out.context.get();
-    const auto chain = memory(pem);
-    const X509Ptr first(PEM_read_bio_X509(chain.get(), nullptr, no_passphrase, nullptr));
-    if (!first) return wrong("no certificate in PEM format is in the file");
+    const auto [chain, is_damaged] = pem::read_chain(text);
+    if (chain.empty()) return wrong("no certificate in PEM format is in the file");
+    const auto& first = chain.front();
     if (SSL_CTX_use_certificate(context, first.get()) != 1) return wrong("the certificate cannot be used");
-    while (const X509Ptr next{PEM_read_bio_X509(chain.get(), nullptr, no_passphrase, nullptr)})
-        if (SSL_CTX_add1_chain_cert(context, next.get()) != 1) return wrong("the chain cannot be used");
-    if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
-        return wrong("a certificate of the chain is damaged");
-    const KeyPtr key(PEM_read_bio_PrivateKey(memory(pem).get(), nullptr, no_passphrase, nullptr));
+    for (std::size_t i = 1; i < chain.size(); ++i)
+        if (SSL_CTX_add1_chain_cert(context, chain[i].get()) != 1) return wrong("the chain cannot be used");
+    if (is_damaged) return wrong("a certificate of the chain is damaged");
+    const auto key = pem::read_key(text);
     if (!key) return wrong("no private key in PEM format is in the file, or it has a passphrase");
-    // SSL_CTX_use_PrivateKey() compares the key only with a certificate of the same algorithm.
-    if (X509_check_private_key(first.get(), key.get()) != 1 || SSL_CTX_use_PrivateKey(context, key.get()) != 1)
-        return wrong("the private key does not belong to the first certificate");
+    if (!pem::use_key(context, first, key)) return wrong("the private key does not belong to the first certificate");
     ERR_clear_error();
     out.names = names_of(first.get());
     out.expires = expiry_of(first.get());

@@ -17,18 +17,9 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/base/pem.hpp"
 
 namespace lvs::proxy {
-
-template <auto Free>
-struct SslFree {
-    template <class T>
-    void operator()(T* object) const {
-        Free(object);
-    }
-};
-using TlsContext = std::unique_ptr<SSL_CTX, SslFree<SSL_CTX_free>>;
-using TlsConnection = std::unique_ptr<SSL, SslFree<SSL_free>>;
 
 struct Certificate {
     TlsContext context;
@@ -36,7 +27,7 @@ struct Certificate {
     std::int64_t expires = 0;        // seconds since 1970
 };
 // An error says what is wrong with the file.
-[[nodiscard]] Result<Certificate> read_certificate(std::string_view pem);
+[[nodiscard]] Result<Certificate> read_certificate(std::string_view text);
 
 class Certificates {
 public:

@@ -264,6 +264,11 @@ int read_response(std::string_view bytes, std::string_view method, Response& out
     return 200;
 }
 
+bool exceeds_limits(std::string_view head) {
+    const auto lines = static_cast<std::size_t>(std::ranges::count(head, '\n'));
+    return head.size() > kMaxHead || lines > kMaxFields + 2;  // the first and the last line are no fields
+}
+
 bool is_of_connection(const Head& head, std::string_view name) {
     const auto is = [name](std::string_view known) { return is_same(name, known); };
     switch (name.size()) {

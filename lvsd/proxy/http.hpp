@@ -70,6 +70,8 @@ struct Response : Head {
 [[nodiscard]] int read_request(std::string_view bytes, Request& out);
 // Like read_request(); 502 means an invalid response. The request's `method` decides whether there is a body.
 [[nodiscard]] int read_response(std::string_view bytes, std::string_view method, Response& out);
+// True: this complete head has more bytes or more fields than read_request() accepts.
+[[nodiscard]] bool exceeds_limits(std::string_view head);
 
 // Compares field names or tokens, ignoring case.
 [[nodiscard]] bool is_same(std::string_view a, std::string_view b);

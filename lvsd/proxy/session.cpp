@@ -218,6 +218,12 @@ std::size_t Session::begin_request(std::string_view bytes, const Site& site) {
         std::from_chars(value.begin(), value.end(), sticky_, 16);
     }
     write_request(request);
+    // Upstream parses this head again, with the fields that the proxy has added.
+    if (settings.server_protocol == model::ServerProtocol::http2 && file_.empty() &&
+        http::exceeds_limits(to_server.bytes)) {
+        answer(431);
+        return request.size;
+    }
     const auto rest = bytes.substr(request.size);
     const auto size = request_body_.take(rest);
     to_server.bytes.append(rest.substr(0, size));

@@ -10,9 +10,6 @@
 namespace lvs::proxy::wire {
 namespace {
 
-template <class S, class T>
-concept Either = std::same_as<std::remove_const_t<S>, T>;
-
 // The members of each struct, for writing and for reading.
 auto fields(Either<Put> auto& s) {
     return std::tie(s.service, s.name, s.mode, s.settings, s.certificates, s.routes, s.late);

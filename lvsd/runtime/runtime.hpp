@@ -5,6 +5,8 @@
 //
 //   clock.hpp            monotonic_now(), the only place where lvs::Time comes from
 //   fd.hpp, fd_link.hpp  file descriptors with one owner, and messages that carry them
+//   socket_address.hpp,
+//   socket_options.hpp   addresses, options and control messages of sockets
 //   supervisor.hpp       keeps a helper process alive and talks to it
 //   shared_table.hpp     records in memory that outlives the process
 //   warden_link.hpp      the socket of the warden, which outlives lvsd

@@ -84,10 +84,6 @@ Result<void> drop_privileges(const Identity& identity, pid_t parent) {
 
 namespace {
 
-struct FilterDeleter {
-    void operator()(void* filter) const { seccomp_release(filter); }
-};
-
 // The allowed system calls; any other one kills the process. Memory cannot become executable, and only internet sockets
 // are allowed.
 constexpr std::array kAllowed{
@@ -127,7 +123,7 @@ int add_rules(scmp_filter_ctx filter, bool accepts) {
 }  // namespace
 
 Result<void> close_sandbox(bool accepts) {
-    const std::unique_ptr<void, FilterDeleter> filter(seccomp_init(SCMP_ACT_KILL_PROCESS));
+    const std::unique_ptr<void, Freer<seccomp_release>> filter(seccomp_init(SCMP_ACT_KILL_PROCESS));
     if (!filter) return fail(std::errc::not_enough_memory, "sandbox: seccomp_init");
     if (const int error = add_rules(filter.get(), accepts); error != 0)
         return fail(std::errc::invalid_argument, "sandbox: seccomp rules");

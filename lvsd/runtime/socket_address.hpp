@@ -20,7 +20,8 @@ struct SocketAddress {
     [[nodiscard]] const sockaddr* get() const { return reinterpret_cast<const sockaddr*>(&storage); }
 };
 
-[[nodiscard]] inline SocketAddress socket_address(const Endpoint& endpoint) {
+// `interface` is the scope of an IPv6 address that is link-local or multicast.
+[[nodiscard]] inline SocketAddress socket_address(const Endpoint& endpoint, unsigned interface = 0) {
     SocketAddress out;
     const auto bytes = endpoint.address.bytes();
     if (endpoint.address.is_v4()) {
@@ -34,6 +35,7 @@ struct SocketAddress {
         address.sin6_family = AF_INET6;
         address.sin6_port = htons(endpoint.port);
         std::memcpy(&address.sin6_addr, bytes.data(), bytes.size());
+        if (endpoint.address.is_link_local() || endpoint.address.is_multicast()) address.sin6_scope_id = interface;
         std::memcpy(&out.storage, &address, out.size = sizeof address);
     }
     return out;

@@ -7,15 +7,11 @@
 // spans `..._us` (microseconds). lvsd/dbus/api.md explains each.
 #pragma once
 
-#include <concepts>
 #include <type_traits>
 
 #include "lvsd/state/state.hpp"
 
 namespace lvs::state {
-
-template <class T, class U>
-concept Either = std::same_as<std::remove_const_t<T>, U>;  // U or const U
 
 template <class V, Either<ConfigStatus> S>
 void fields(V& visit, S& s) {

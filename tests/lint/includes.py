@@ -97,6 +97,7 @@ IMPURE = re.compile(
 # (files, includes) that are allowed all the same.
 EXCEPTIONS = [
     ("checkers/*", re.compile(r"boost/beast/(http|core)\b|boost/asio/buffer\.hpp")),  # the HTTP parser, bytes in and out
+    ("lvsd/base/pem.hpp", re.compile(r"openssl/")),  # parses text in memory
     ("lvsd/peers/message.cpp", re.compile(r"openssl/")),  # HMAC over bytes in memory
     ("checkers/tls*", re.compile(r"openssl/|ctime$")),  # TLS over memory buffers; its certificates have dates
 ]

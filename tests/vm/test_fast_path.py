@@ -9,6 +9,7 @@ import struct
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 from contextlib import closing, suppress
 from pathlib import Path
 
@@ -78,13 +79,14 @@ class Flow:
         assert self.requests(5) == 5
         return self.fast() > before
 
-    def for_a_lease(self) -> None:
-        lease_ends = time.monotonic() + LEASE
-        while time.monotonic() < lease_ends:
-            self.requests()
-
     def until_fast(self) -> None:
         wait_for(self.is_fast, 10, "the flow takes the fast path", interval=0.02)
+
+
+def for_a_lease(send: Callable[[], int]) -> None:
+    lease_ends = time.monotonic() + LEASE
+    while time.monotonic() < lease_ends:
+        send()
 
 
 @pytest.fixture
@@ -230,7 +232,7 @@ def test_always_works_beside_rules_that_change_nothing(director, six, method):
     flow.run(ALWAYS, "nft 'table inet t { chain c { type filter hook postrouting priority 0; }; }'")
     flow.until_fast()
     flow.run(f"nft add rule inet t c {'ip6' if six else 'ip'} dscp set 5")
-    flow.for_a_lease()
+    for_a_lease(flow.requests)
     before = flow.fast()
     assert flow.requests(30) == 30 and flow.fast() == before
 
@@ -243,7 +245,7 @@ def test_a_ban_ends_a_flow_that_is_always_fast(director, hook):
                      f"chain c {{ type filter hook {hook} priority 0; meta l4proto udp ip saddr @banned drop; }}; }}'")
     flow.until_fast()
     flow.run(f"nft add element inet t banned '{{ {flow.client} }}'")
-    flow.for_a_lease()
+    for_a_lease(flow.requests)
     assert flow.requests(20) == 0
 
 
@@ -291,9 +293,7 @@ def test_answers_stop_when_the_stack_would_stop_them(director, change):
     fast = flow.fast()
     wait_for(lambda: answers(5) == 5 and flow.fast() > fast, 10, "the answers take it, too")
     flow.run(change)
-    lease_ends = time.monotonic() + LEASE
-    while time.monotonic() < lease_ends:
-        answers(1)
+    for_a_lease(lambda: answers(1))
     assert answers(20) == 0
 
 

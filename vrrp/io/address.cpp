@@ -28,14 +28,8 @@ constexpr std::size_t kChunk = 64;
 // The kernel adds a route for each address on our device. With this metric it prefers the route of the interface below.
 constexpr std::uint32_t kRouteMetric = 4096;
 
-struct AddrPut {
-    void operator()(rtnl_addr* addr) const { rtnl_addr_put(addr); }
-};
-struct NlAddrPut {
-    void operator()(nl_addr* addr) const { nl_addr_put(addr); }
-};
-using Addr = std::unique_ptr<rtnl_addr, AddrPut>;
-using NlAddr = std::unique_ptr<nl_addr, NlAddrPut>;
+using Addr = std::unique_ptr<rtnl_addr, Freer<rtnl_addr_put>>;
+using NlAddr = std::unique_ptr<nl_addr, Freer<nl_addr_put>>;
 
 Addr make_address(int index, const model::VirtualAddress& prefix) {
     const auto bytes = prefix.address.bytes();

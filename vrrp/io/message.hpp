@@ -7,11 +7,10 @@
 
 #include <memory>
 
+#include "lvsd/base/base.hpp"
+
 namespace lvs::vrrp::io {
 
-struct MessageFree {
-    void operator()(nl_msg* message) const { nlmsg_free(message); }
-};
-using Message = std::unique_ptr<nl_msg, MessageFree>;
+using Message = std::unique_ptr<nl_msg, Freer<nlmsg_free>>;
 
 }  // namespace lvs::vrrp::io

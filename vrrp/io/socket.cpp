@@ -12,6 +12,9 @@
 #include <cerrno>
 #include <cstring>
 
+#include "lvsd/runtime/socket_address.hpp"
+#include "lvsd/runtime/socket_options.hpp"
+
 namespace lvs::vrrp::io {
 
 namespace {
@@ -20,10 +23,6 @@ constexpr int kReceiveBuffer = 128 * 1024;
 constexpr int kPriority = 7;         // TC_PRIO_CONTROL
 constexpr int kTrafficClass = 0xc0;  // CS6, network control
 constexpr std::size_t kBufferSize = 60 + kMaxAdvertSize + 64;
-
-bool set(int fd, int level, int option, int value) {
-    return ::setsockopt(fd, level, option, &value, sizeof value) == 0;
-}
 
 in_addr to_in(const IpAddress& address) {
     return {.s_addr = htonl(address.v4())};
@@ -35,67 +34,31 @@ in6_addr to_in6(const IpAddress& address) {
     return result;
 }
 
-sockaddr_storage to_sockaddr(const IpAddress& address, int index) {
-    sockaddr_storage storage{};
-    if (address.is_v4()) {
-        auto& v4 = reinterpret_cast<sockaddr_in&>(storage);
-        v4.sin_family = AF_INET;
-        v4.sin_addr = to_in(address);
-    } else {
-        auto& v6 = reinterpret_cast<sockaddr_in6&>(storage);
-        v6.sin6_family = AF_INET6;
-        v6.sin6_addr = to_in6(address);
-        v6.sin6_scope_id = address.is_link_local() || address.is_multicast() ? static_cast<std::uint32_t>(index) : 0;
-    }
-    return storage;
-}
-
 IpAddress from_in6(const in6_addr& address) {
     return IpAddress::from_bytes({address.s6_addr, 16});
-}
-
-// Room for one control message of either kind we send or receive.
-union Control {
-    std::array<std::uint8_t, 128> bytes;
-    cmsghdr align;
-};
-
-template <class T>
-void put_control(msghdr& message, Control& control, int level, int type, const T& value) {
-    message.msg_control = control.bytes.data();
-    message.msg_controllen = CMSG_SPACE(sizeof value);
-    auto* header = CMSG_FIRSTHDR(&message);
-    header->cmsg_level = level;
-    header->cmsg_type = type;
-    header->cmsg_len = CMSG_LEN(sizeof value);
-    std::memcpy(CMSG_DATA(header), &value, sizeof value);
 }
 
 void read_control(msghdr& message, Envelope& envelope) {
     for (auto* header = CMSG_FIRSTHDR(&message); header != nullptr; header = CMSG_NXTHDR(&message, header)) {
         if (header->cmsg_level != IPPROTO_IPV6) continue;
-        if (header->cmsg_type == IPV6_HOPLIMIT) {
-            int hops = 0;
-            std::memcpy(&hops, CMSG_DATA(header), sizeof hops);
-            envelope.ttl = static_cast<std::uint8_t>(hops);
-        } else if (header->cmsg_type == IPV6_PKTINFO) {
-            in6_pktinfo info{};
-            std::memcpy(&info, CMSG_DATA(header), sizeof info);
-            envelope.destination = from_in6(info.ipi6_addr);
-        }
+        if (header->cmsg_type == IPV6_HOPLIMIT) envelope.ttl = static_cast<std::uint8_t>(control_value<int>(header));
+        if (header->cmsg_type == IPV6_PKTINFO)
+            envelope.destination = from_in6(control_value<in6_pktinfo>(header).ipi6_addr);
     }
 }
 
 bool set_up_v4(int fd) {
-    return set(fd, IPPROTO_IP, IP_MULTICAST_TTL, kTtl) && set(fd, IPPROTO_IP, IP_TTL, kTtl) &&
-           set(fd, IPPROTO_IP, IP_MULTICAST_LOOP, 0) && set(fd, IPPROTO_IP, IP_MULTICAST_ALL, 0) &&
-           set(fd, IPPROTO_IP, IP_TOS, kTrafficClass);
+    return set_option(fd, IPPROTO_IP, IP_MULTICAST_TTL, int{kTtl}) && set_option(fd, IPPROTO_IP, IP_TTL, int{kTtl}) &&
+           set_option(fd, IPPROTO_IP, IP_MULTICAST_LOOP, 0) && set_option(fd, IPPROTO_IP, IP_MULTICAST_ALL, 0) &&
+           set_option(fd, IPPROTO_IP, IP_TOS, kTrafficClass);
 }
 
 bool set_up_v6(int fd) {
-    return set(fd, IPPROTO_IPV6, IPV6_MULTICAST_HOPS, kTtl) && set(fd, IPPROTO_IPV6, IPV6_UNICAST_HOPS, kTtl) &&
-           set(fd, IPPROTO_IPV6, IPV6_MULTICAST_LOOP, 0) && set(fd, IPPROTO_IPV6, IPV6_RECVHOPLIMIT, 1) &&
-           set(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO, 1) && set(fd, IPPROTO_IPV6, IPV6_TCLASS, kTrafficClass);
+    return set_option(fd, IPPROTO_IPV6, IPV6_MULTICAST_HOPS, int{kTtl}) &&
+           set_option(fd, IPPROTO_IPV6, IPV6_UNICAST_HOPS, int{kTtl}) &&
+           set_option(fd, IPPROTO_IPV6, IPV6_MULTICAST_LOOP, 0) && set_option(fd, IPPROTO_IPV6, IPV6_RECVHOPLIMIT, 1) &&
+           set_option(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO, 1) &&
+           set_option(fd, IPPROTO_IPV6, IPV6_TCLASS, kTrafficClass);
 }
 
 }  // namespace
@@ -116,7 +79,8 @@ Result<void> AdvertSocket::set_up(const std::string& interface) {
     const int fd = fd_.get();
     const bool common = ::setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, interface.c_str(),
                                      static_cast<socklen_t>(interface.size() + 1)) == 0 &&
-                        set(fd, SOL_SOCKET, SO_RCVBUF, kReceiveBuffer) && set(fd, SOL_SOCKET, SO_PRIORITY, kPriority);
+                        set_option(fd, SOL_SOCKET, SO_RCVBUF, kReceiveBuffer) &&
+                        set_option(fd, SOL_SOCKET, SO_PRIORITY, kPriority);
     if (!common) return fail_errno(errno, "vrrp: set up the raw socket on " + interface);
     if (!(family_ == Family::ipv4 ? set_up_v4(fd) : set_up_v6(fd)))
         return fail_errno(errno, "vrrp: set up the raw socket on " + interface);
@@ -131,7 +95,7 @@ int AdvertSocket::join() {
         if (::setsockopt(fd_.get(), IPPROTO_IP, IP_MULTICAST_IF, &request, sizeof request) != 0) return -1;
         return ::setsockopt(fd_.get(), IPPROTO_IP, IP_ADD_MEMBERSHIP, &request, sizeof request);
     }
-    if (!set(fd_.get(), IPPROTO_IPV6, IPV6_MULTICAST_IF, index_)) return -1;
+    if (!set_option(fd_.get(), IPPROTO_IPV6, IPV6_MULTICAST_IF, index_)) return -1;
     const ipv6_mreq request{.ipv6mr_multiaddr = to_in6(group), .ipv6mr_interface = static_cast<unsigned>(index_)};
     return ::setsockopt(fd_.get(), IPPROTO_IPV6, IPV6_ADD_MEMBERSHIP, &request, sizeof request);
 }
@@ -156,12 +120,12 @@ void AdvertSocket::only(std::span<const std::uint8_t> vrids) {
 }
 
 int AdvertSocket::send(const IpAddress& source, const IpAddress& destination, std::span<const std::uint8_t> message) {
-    auto to = to_sockaddr(destination, index_);
+    auto to = socket_address({destination, 0}, static_cast<unsigned>(index_));
     iovec part{.iov_base = const_cast<std::uint8_t*>(message.data()), .iov_len = message.size()};
-    Control control{};
+    ControlBuffer control{};
     msghdr header{};
-    header.msg_name = &to;
-    header.msg_namelen = destination.is_v4() ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
+    header.msg_name = &to.storage;
+    header.msg_namelen = to.size;
     header.msg_iov = &part;
     header.msg_iovlen = 1;
     if (source.is_v4())
@@ -176,7 +140,7 @@ int AdvertSocket::send(const IpAddress& source, const IpAddress& destination, st
 bool AdvertSocket::receive(std::expected<Datagram, Discard>& out) {
     sockaddr_in6 from{};
     iovec part{.iov_base = buffer_.data(), .iov_len = buffer_.size()};
-    Control control{};
+    ControlBuffer control{};
     msghdr header{};
     header.msg_name = &from;
     header.msg_namelen = sizeof from;
@@ -205,7 +169,7 @@ Result<void> FrameSocket::open() {
     fd_ = Fd(::socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     if (!fd_) return fail_errno(errno, "vrrp: open a packet socket");
     const int size = 4 << 20;
-    set(fd_.get(), SOL_SOCKET, SO_PRIORITY, kPriority);
+    set_option(fd_.get(), SOL_SOCKET, SO_PRIORITY, kPriority);
     ::setsockopt(fd_.get(), SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof size);
     return {};
 }

@@ -211,8 +211,8 @@ TEST(TlsSessions, AreSmallAndEnd) {
     TlsSession session(SSL_SESSION_new());
     SSL_SESSION_set_protocol_version(session.get(), TLS1_2_VERSION);
     const std::array<std::uint8_t, 2> suite{0xc0, 0x2f};
-    const std::unique_ptr<SSL_CTX, TlsFreer<SSL_CTX_free>> context(SSL_CTX_new(TLS_client_method()));
-    const std::unique_ptr<SSL, TlsFreer<SSL_free>> connection(SSL_new(context.get()));
+    const std::unique_ptr<SSL_CTX, Freer<SSL_CTX_free>> context(SSL_CTX_new(TLS_client_method()));
+    const std::unique_ptr<SSL, Freer<SSL_free>> connection(SSL_new(context.get()));
     SSL_SESSION_set_cipher(session.get(), SSL_CIPHER_find(connection.get(), suite.data()));
     TlsSessions sessions;
     sessions.put_new(kTarget, session.get(), 5000, 1000, 7);

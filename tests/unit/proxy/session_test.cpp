@@ -7,6 +7,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "lvsd/proxy/upstream.hpp"
+
 namespace lvs::proxy {
 namespace {
 
@@ -87,6 +89,32 @@ TEST_F(HttpSession, sets_the_cookie_only_if_the_server_is_another) {
         EXPECT_EQ(respond(kOk).contains(fmt::format("Set-Cookie: to={:x};", chosen)), chosen != 0xab);
         session.begin_next(now, kSite);
     }
+}
+
+TEST_F(HttpSession, refuses_a_head_that_its_own_fields_make_too_large_for_http2) {
+    Route route{{"", ""}, false, {{kServer, 1}}};
+    route.settings.server_protocol = model::ServerProtocol::http2;
+    const Site site(Mode::http, std::vector<Route>{route});
+    const std::string start = "GET / HTTP/1.1\r\nHost: b.org\r\n";
+    const auto added = "X-Forwarded-For: 192.0.2.7\r\nX-Forwarded-Proto: http\r\n"s;
+    auto most_fields = start;
+    for (std::size_t fields = 3; fields < http::kMaxFields; ++fields)  // Host and the added ones are 3
+        most_fields += "A: 1\r\n";
+    const auto most_bytes = start + "A: " + std::string(http::kMaxHead - start.size() - added.size() - 7, 'a') + "\r\n";
+    for (const auto& head : {most_fields, most_bytes}) {
+        Session fits(site, kClient, false, now);
+        fits.on_client(now, head + "\r\n", site);
+        ASSERT_TRUE(fits.needs_server());
+        Upstream upstream;
+        upstream.on_request(fits.to_server.rest());
+        EXPECT_FALSE(upstream.has_ended());
+
+        Session too_large(site, kClient, false, now);
+        too_large.on_client(now, head + "B: 1\r\n\r\n", site);
+        EXPECT_FALSE(too_large.needs_server());
+        EXPECT_THAT(take(too_large.to_client), StartsWith("HTTP/1.1 431 "));
+    }
+    EXPECT_THAT(request(most_fields + "B: 1\r\n\r\n"), HasSubstr("B: 1")) << "a server with HTTP/1.1 decides itself";
 }
 
 TEST_F(HttpSession, counts_the_chunks_of_a_body_against_the_limit) {
