@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// One HTTP request and its answer, independent of the version. The result is a status and the beginning of the body.
+// One HTTP request and its answer, independent of the HTTP version. The result is a status and the beginning of the body.
 // http1.hpp and http2.hpp implement the versions; http.cpp and grpc.cpp judge the answer.
 //
 // Both versions accept a header of at most 16 KiB, keep the first 64 KiB of the body, and skip interim (1xx) answers.
@@ -21,7 +21,7 @@ using HeaderFields = std::vector<std::pair<std::string, std::string>>;
 struct HttpRequest {
     std::string method = "GET";
     std::string path = "/";
-    HeaderFields fields;  // in addition to the standard fields
+    HeaderFields fields;  // extra header fields, sent with the standard ones
     std::string body;
 };
 

@@ -23,13 +23,13 @@ public:
     void add(const CheckSpec& spec, const Transition& last, bool goes) {
         const auto found_out = last.is_assumed ? Transition{} : last;
         note(by_question_, question_of(spec), found_out);
-        if (goes) note(by_way_, way_of(spec), found_out);
+        if (goes) note(by_target_, target_of(spec), found_out);
     }
     // Returns the result that a new check starts with. Its state is `unknown` if there is none.
     [[nodiscard]] Transition find(const CheckSpec& spec) const {
         if (const auto same = by_question_.find(question_of(spec)); same != by_question_.end()) return same->second;
-        const auto other = by_way_.find(way_of(spec));
-        return other == by_way_.end() ? Transition{} : other->second;
+        const auto other = by_target_.find(target_of(spec));
+        return other == by_target_.end() ? Transition{} : other->second;
     }
 
 private:
@@ -41,7 +41,7 @@ private:
         out.via_server = spec.via_server;
         return out;
     }
-    static wire::Bytes way_of(const CheckSpec& spec) { return wire::encode_spec(without_question(spec)); }
+    static wire::Bytes target_of(const CheckSpec& spec) { return wire::encode_spec(without_question(spec)); }
     static wire::Bytes question_of(const CheckSpec& spec) {
         auto out = without_question(spec);
         out.source = spec.source;
@@ -55,7 +55,7 @@ private:
     }
 
     Known by_question_;
-    Known by_way_;
+    Known by_target_;
 };
 
 }  // namespace lvs::checkers

@@ -233,8 +233,12 @@ CheckSpec without_name(CheckSpec spec) {
 
 bool same_check(const CheckSpec& a, const CheckSpec& b) {
     const auto key = [](const CheckSpec& s) {
-        return std::tie(s.kind, s.target, s.interval, s.timeout, s.fast_interval, s.jitter, s.rise, s.fall, s.source,
-                        s.interface, s.fwmark, s.via_server, s.params);
+        // A new member of model::Check does not compile here. Compare it, and add it to put_settings() and get_entry().
+        // `address`, `port` and `via` are left out: `target` and `via_server` are computed from them.
+        const auto& [kind, interval, timeout, rise, fall, address, port, fast_interval, jitter, start, source,
+                     interface, fwmark, via, params] = static_cast<const model::Check&>(s);
+        return std::tie(kind, s.target, interval, timeout, fast_interval, jitter, rise, fall, source, interface, fwmark,
+                        s.via_server, params);
     };
     return key(a) == key(b);
 }

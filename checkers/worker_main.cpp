@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // lvsd-checker: the worker process that runs health checks. lvsd starts it, with the link to lvsd as file descriptor 3.
-// It does not work alone.
+// It cannot be run by hand.
 //
 //   lvsd-checker --parent PID [--user NAME]
 #include <fcntl.h>
@@ -31,8 +31,8 @@ bool is_link(int fd) {
     return getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &size) == 0 && type == SOCK_SEQPACKET;
 }
 
-// The system's certificate authorities, where Debian's ca-certificates installs them. The file is opened before the
-// sandbox closes. The first check that needs it reads it.
+// Opens the system's CA bundle from Debian's package ca-certificates, because the sandbox forbids open(2) later. The
+// first check that needs the bundle reads it.
 void find_authorities() {
     const int file = open("/etc/ssl/certs/ca-certificates.crt", O_RDONLY | O_CLOEXEC);
     if (file < 0) return;
@@ -52,7 +52,7 @@ Result<void> serve(const WorkerArguments& arguments) {
     if (auto dropped = drop_privileges(arguments.identity, arguments.parent); !dropped) return dropped;
     Worker worker{Fd(kLink)};
     if (auto opened = worker.open(max_files); !opened) return opened;
-    // The C library would open the time zone's file when the first certificate's dates are read.
+    // Set the time zone now. Otherwise the C library opens its file inside the sandbox, for the dates of a certificate.
     setenv("TZ", "UTC0", 1);
     tzset();
     if (auto closed = close_sandbox(); !closed) return closed;

@@ -30,6 +30,7 @@
 namespace lvs::ipvs {
 
 using model::Forward;
+using model::OnStop;
 using model::Protocol;
 
 struct AddressKey {

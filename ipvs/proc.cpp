@@ -14,6 +14,7 @@ std::optional<IpAddress> address_of(std::string_view text) {
     return number ? std::optional(IpAddress::from_v4(*number)) : std::nullopt;
 }
 
+// Makes an endpoint from an address and a port, both in hexadecimal.
 std::optional<Endpoint> joined(std::string_view address, std::string_view port) {
     const auto host = address_of(address);
     const auto number = from_hex<std::uint16_t>(port);
@@ -38,6 +39,8 @@ std::optional<Endpoint> endpoint_of(std::string_view text) {
     return colon == std::string_view::npos ? std::nullopt : joined(text.substr(0, colon), text.substr(colon + 1));
 }
 
+// The columns are: protocol; address and port of client, service and server; state; seconds until expiry. Further
+// columns are the data of a persistence engine.
 std::optional<ConnectionRow> parse_connection(std::string_view line) {
     const auto fields = fields_of(line);
     if (fields.size() < 9) return std::nullopt;

@@ -142,10 +142,10 @@ void Reconcile::look_now(Time now, Effects& out) {
         look_again_ = true;
 }
 
-void Reconcile::stop(Time now, AtStop what, Effects& out) {
+void Reconcile::stop(Time now, OnStop what, Effects& out) {
     if (stopping_) return;
     stopping_ = what;
-    if (what == AtStop::remove) desired_.clear();
+    if (what == OnStop::remove) desired_.clear();
     settled_ = false;
     if (state_ == State::idle) finish_cycle(now, out);
 }
@@ -389,7 +389,7 @@ void Reconcile::finish_cycle(Time now, Effects& out) {
     auto usual = now + (troubled_ && refused_.empty() ? retry_ : options_.interval);
     if (!refused_.empty()) usual = std::min(usual, std::max(now, retry_at_));
     next_look_ = std::min(usual, std::exchange(postponed_, std::nullopt).value_or(usual));
-    if (stopping_ == AtStop::remove && !std::exchange(removing_, true)) {
+    if (stopping_ == OnStop::remove && !std::exchange(removing_, true)) {
         dirty_ = false;
         refused_.clear();  // these services must go too, and there is no later attempt
         return begin(now, owned_, out);

@@ -109,8 +109,6 @@ public:
 
 // ---- the machine ----------------------------------------------------------------------------------------
 
-enum class AtStop : std::uint8_t { remove, keep };  // remove or keep our services when lvsd stops
-
 // Effects that request an action. The driver must carry them out in order.
 struct StoreOwned {
     Owned owned;
@@ -167,7 +165,7 @@ public:
     // For the next minute, every periodic check reads the table, so that the counters are current.
     void want_counters(Time now) { counters_wanted_ = now; }
     // Ends with Stopped after one attempt, successful or not.
-    void stop(Time now, AtStop what, Effects& out);
+    void stop(Time now, OnStop what, Effects& out);
 
     void on_read(Time now, Result<Table> table, std::optional<Generation> generation,
                  Effects& out);  // answers StartRead
@@ -229,7 +227,7 @@ private:
     bool settled_ = false;      // the kernel matches desired_, except for refused_
     bool troubled_ = false;
     bool store_failed_ = false;
-    std::optional<AtStop> stopping_;
+    std::optional<OnStop> stopping_;
     bool removing_ = false;             // the final cycle, which removes our services, has begun
     Scope scope_;                       // the scope of the running read
     Time began_{};                      // when the running cycle began

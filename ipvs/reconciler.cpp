@@ -72,7 +72,7 @@ void Reconciler::look_now() {
     perform(std::move(effects));
 }
 
-void Reconciler::stop(AtStop what, std::function<void()> done) {
+void Reconciler::stop(OnStop what, std::function<void()> done) {
     stopped_ = std::move(done);
     Effects effects;
     machine_.stop(monotonic_now(), what, effects);

@@ -50,7 +50,7 @@ public:
     // Called whenever (part of) the kernel's table was read; the counters of table() are current only in that scope.
     void on_table(std::function<void(const Scope&)> handler) { on_table_ = std::move(handler); }
     // Calls `done` after the attempt to remove our services, or at once if they are kept.
-    void stop(AtStop what, std::function<void()> done);
+    void stop(OnStop what, std::function<void()> done);
 
     [[nodiscard]] const Table& table() const { return machine_.table(); }  // the kernel's, as last read
     [[nodiscard]] const Table& desired() const { return machine_.desired(); }

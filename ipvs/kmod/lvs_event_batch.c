@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The request BATCH of LVSD_IPVS does all of its steps or none.  It works in this
- * order:
+ * The command BATCH of the netlink family LVSD_IPVS is atomic: it applies all of
+ * its steps or none.  It works in this order:
  *  - Parse (lvs_batch.c) and check everything.
  *  - Add and change services and servers.  This can fail when memory is short, so
- *    a record says how to undo it.
+ *    each change gets an undo record.
  *  - Remove services and servers.  This cannot fail.
  *
  * So packets never see an invalid batch, and undoing never has to restore a
@@ -43,6 +43,7 @@ static void lvs_svc_cfg_of(const struct lvs_service *svc, struct lvs_svc_cfg *cf
 	strscpy(cfg->pe, lvs_service_pe(svc), sizeof(cfg->pe));
 }
 
+/* True if @svc already has the settings @cfg. */
 static bool lvs_svc_is_so(const struct lvs_service *svc, const struct lvs_svc_cfg *cfg)
 {
 	u32 flags = (svc->flags & ~cfg->flags_mask) | (cfg->flags & cfg->flags_mask);
@@ -64,6 +65,7 @@ static void lvs_dest_cfg_of(const struct lvs_dest *d, struct lvs_dest_cfg *cfg)
 	cfg->tun_flags = d->tun_flags;
 }
 
+/* True if @a and @b are the same settings. */
 static bool lvs_dest_is_so(const struct lvs_dest_cfg *a, const struct lvs_dest_cfg *b)
 {
 	return (a->fwd & IP_VS_CONN_F_FWD_MASK) == (b->fwd & IP_VS_CONN_F_FWD_MASK) &&
@@ -76,7 +78,7 @@ static int lvs_check_service(struct lvs_batch *b, struct lvs_step *s)
 {
 	s->svc = lvs_service_find(b->ns, &s->key);
 	if (lvs_is_full(s))
-		return lvs_service_would(s->key.af, &s->cfg);
+		return lvs_service_validate(s->key.af, &s->cfg);
 	return s->svc ? 0 : -ESRCH;
 }
 
@@ -154,6 +156,7 @@ static int lvs_apply_server(struct lvs_batch *b, struct lvs_service *svc, const 
 	return 0;
 }
 
+/* Sizes the hash tables for the services and servers of the batch. */
 static void lvs_batch_expect(struct lvs_batch *b)
 {
 	u32 i, nat = 0;
@@ -202,6 +205,7 @@ static int lvs_batch_apply(struct lvs_batch *b)
 
 /* ----------------------------------------------------------- removing: cannot fail */
 
+/* Removes the servers of the service that step @s does not list. */
 static void lvs_drop_others(struct lvs_batch *b, const struct lvs_step *s)
 {
 	const struct lvs_want **sorted = b->sorted + s->first;
@@ -232,7 +236,7 @@ static void lvs_batch_remove(struct lvs_batch *b)
 	}
 }
 
-/* Restoring the old scheduler needs memory.  An undo has no alternative, so it retries for two
+/* Restoring the old scheduler needs memory.  If there is none, this retries for two
  * seconds. */
 static void lvs_undo_svc_edit(struct lvs_service *svc, const struct lvs_svc_cfg *cfg)
 {
@@ -245,7 +249,7 @@ static void lvs_undo_svc_edit(struct lvs_service *svc, const struct lvs_svc_cfg 
 		err = lvs_service_edit(svc, cfg);
 	}
 	if (err)
-		pr_err("IPVS: no memory to take a change of scheduler back\n");
+		pr_err("IPVS: no memory to restore the previous scheduler\n");
 }
 
 static void lvs_batch_undo(struct lvs_batch *b)

@@ -140,7 +140,7 @@ static int lvs_svc_check(u16 af, const struct lvs_svc_cfg *cfg,
 	return 0;
 }
 
-int lvs_service_would(u16 af, const struct lvs_svc_cfg *cfg)
+int lvs_service_validate(u16 af, const struct lvs_svc_cfg *cfg)
 {
 	const struct lvs_sched_ops *ops;
 	const struct lvs_pe *pe;

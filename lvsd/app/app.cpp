@@ -26,7 +26,7 @@ void validate_checks(const model::Config& config, const std::string& path, std::
     if (!has_checks(config)) return;
     engine::Engine engine;
     engine::Changes changes;
-    HostAddresses some;  // any address will do for servers that are looked up later
+    HostAddresses some;  // placeholders: host names are looked up later
     for (const auto& [key, resolve] : host_names_in(config))
         some.emplace(key, *IpAddress::parse(key.second == Family::ipv4 ? "192.0.2.1" : "2001:db8::1"));
     engine.configure(Time{}, with_addresses(config, some), changes);
@@ -41,8 +41,8 @@ std::string_view header_of(std::string_view text) {
     return text.starts_with('[') ? text.substr(0, text.find(']') + 1) : std::string_view();
 }
 
-// Adds file and line to each warning that begins with a TOML table header. Reads each file only once, because there can
-// be a warning for every service.
+// A warning can begin with a TOML table header. This function gives it the file and the line of that header. It scans
+// each file only once, because there can be a warning for every service.
 void locate(std::vector<config::Diagnostic>& doubts, const config::Sources& sources) {
     std::unordered_multimap<std::string_view, config::Diagnostic*> open;
     for (auto& doubt : doubts)
@@ -106,6 +106,7 @@ int run(const Options& options, config::Loaded loaded) {
 }
 
 int clean_up(const Options& options) {
+    // If a warden answers, it removes the leftovers itself.
     if (call_warden(options.socket_path, std::chrono::seconds(2))) return 0;
     const auto cleared = vrrp::clear_leftovers();
     if (!cleared) log(Level::error, ev::start, to_string(cleared.error()));

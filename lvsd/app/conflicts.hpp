@@ -23,7 +23,7 @@ public:
     Conflicts(asio::io_context& loop, Tell tell);
 
     void configure(const model::Config& config);
-    void on_role(const std::string& router, bool is_master);  // for IPv4
+    void on_role(const std::string& router, bool is_master);  // the role of the router's IPv4 instance
     void stop();
 
 private:
@@ -32,16 +32,16 @@ private:
         vrrp::Mac mac{};  // the router's virtual MAC address
     };
 
-    void ask();
+    void ask();  // sends ARP requests for the next batch of addresses
     void listen();
     void on_claim(const vrrp::ClaimSocket::Heard& heard);
-    [[nodiscard]] bool is_held(const Address& address) const;
+    [[nodiscard]] bool is_held(const Address& address) const;  // its router has been master for kSettled
 
     Tell tell_;
     std::map<IpAddress, Address> addresses_;
-    std::map<std::string, Time> masters_;  // by router: since when
-    std::map<std::pair<IpAddress, vrrp::Mac>, Time> told_;
-    std::optional<IpAddress> asked_;  // the address that was probed last
+    std::map<std::string, Time> masters_;                   // when each router became master
+    std::map<std::pair<IpAddress, vrrp::Mac>, Time> told_;  // when each conflict was last reported
+    std::optional<IpAddress> asked_;                        // the address that was probed last
     vrrp::ClaimSocket socket_;
     asio::posix::stream_descriptor readable_;
     asio::steady_timer timer_;

@@ -547,7 +547,7 @@ void Daemon::stop(bool restarts) {
         finish();  // nothing to remove, and the kernel may lack IPVS
         return;
     }
-    reconciler_->stop(keep ? ipvs::AtStop::keep : ipvs::AtStop::remove, [this] { finish(); });
+    reconciler_->stop(keep ? model::OnStop::keep : model::OnStop::remove, [this] { finish(); });
 }
 
 // The addresses and the IPVS table are dealt with. Now the notify scripts and D-Bus get time to report the stop.

@@ -28,6 +28,7 @@ std::optional<Time> Departure::deadline() const {
     return std::min(end_, looked_ + kLook);
 }
 
+// The director has left when `bytes` has not changed for kQuiet, or when the time is up.
 void Departure::on_traffic(Time now, std::uint64_t bytes) {
     if (membership_ != Membership::leaving) return;
     const auto seconds_since = [now](Time then) { return (now - then) / std::chrono::seconds(1); };

@@ -263,10 +263,7 @@ private:
     void read_servers(ServiceDraft& out) {
         short_server_ = {};
         auto& defaults = short_server_.server;
-        defaults.forward = out.service.forward;
-        defaults.require = out.service.require;
-        defaults.resolve = out.service.resolve;
-        defaults.tunnel = out.service.tunnel;
+        defaults = inherited_from(out.service);
         defaults.upper_threshold = static_cast<std::uint32_t>(out.fields.get_or("upper_threshold", std::int64_t{0}));
         defaults.lower_threshold = static_cast<std::uint32_t>(out.fields.get_or("lower_threshold", std::int64_t{0}));
         short_server_.forward_known = !out.fields.is_wrong("forward");
@@ -463,6 +460,15 @@ void each_named(const Entry& section, Report& report, BuildOne build_one) {
 }
 
 }  // namespace
+
+RealServer inherited_from(const VirtualService& service) {
+    RealServer out;
+    out.forward = service.forward;
+    out.require = service.require;
+    out.resolve = service.resolve;
+    out.tunnel = service.tunnel;
+    return out;
+}
 
 Draft build(const Value& root, std::span<const KindSpec> kinds, const ReadFile& read_file, Report& report) {
     Draft out;

@@ -252,10 +252,8 @@ private:
         for (const auto& server : service.servers) {
             const auto address = server.host.empty() ? to_string(server.address) : written_address(server);
             take(name, "servers", address);
-            RealServer defaults;
-            defaults.forward = service.forward;
-            defaults.require = service.require;
-            defaults.tunnel = service.tunnel;
+            auto defaults = inherited_from(service);
+            defaults.resolve = Resolve::never;  // the directors compare `resolve` of each server, even if inherited
             each_shared(
                 name, model::server_members(), &server, &defaults,
                 [&](std::string_view key) {
@@ -376,11 +374,7 @@ private:
     }
 
     std::string server(const VirtualService& service, const RealServer& server, bool with_checks) {
-        RealServer defaults;
-        defaults.require = service.require;
-        defaults.resolve = service.resolve;
-        defaults.tunnel = service.tunnel;
-        if (is_brief()) defaults.forward = service.forward;
+        const auto defaults = inherited_from(service);
         const auto plain = [&](std::string_view key) -> std::string {
             if (key == "address" && is_brief() && server.address.port == 0 && server.host.empty())
                 return toml_text_of(server.address.address);

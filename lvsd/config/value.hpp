@@ -266,6 +266,8 @@ struct HostName {
 // Checks the argv of a program: the first item must be an absolute path.
 void check_command(const Fields& fields, std::string_view key, const std::vector<std::string>& command, Report& report);
 
+// A server with the settings that it inherits from its service. The thresholds are missing: a service does not keep them.
+[[nodiscard]] RealServer inherited_from(const VirtualService& service);
 [[nodiscard]] Draft build(const Value& root, std::span<const KindSpec> kinds, const ReadFile& read_file,
                           Report& report);
 void find_routers(Draft& draft);

@@ -270,7 +270,7 @@ constexpr std::array kService{
          .doc = "Only with lvsd's IPVS module, which can send the packets of established connections past the kernel's "
                 "IP layer and its firewall. `auto`: as long as there are no firewall rules. `always`: beside firewall "
                 "rules, too; they then see one packet a second of each connection, so a rule can end a connection, but "
-                "not count or limit its packets. `never`: every packet takes the whole way.",
+                "not count or limit its packets. `never`: all packets pass the IP layer.",
          .example = R"("always")"}),
     member<&VirtualService::persistence>(
         {.key = "persistence",
@@ -541,7 +541,7 @@ constexpr std::array kCheck{
     brief(member<&Check::via>(
         {.key = "via",
          .doc =
-             "The way of the check. `server`: directly to the server. `service`: to the address of the service and "
+             "Where the check connects. `server`: directly to the server. `service`: to the address of the service and "
              "through IPVS to this server, like connections of clients. That also finds a wrong tunnel, an address "
              "that is missing on the server, or a firewall in between. `service` needs a kind of check that uses the "
              "protocol of the service, and a service with an `address`. With `addresses` the check uses the first.",

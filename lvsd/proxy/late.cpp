@@ -42,8 +42,8 @@ lvsd_ipvs_end for_kernel(const Endpoint& endpoint) {
 }
 
 struct FirstBytes {
-    bool is_whole = true;
-    std::optional<std::uint32_t> route{};
+    bool is_whole = true;                  // false: the decision needs more bytes
+    std::optional<std::uint32_t> route{};  // absent: the bytes are invalid, or no route matches
 };
 
 FirstBytes read_first_hello(const Site& site, std::string_view bytes, Access& access) {
@@ -117,7 +117,7 @@ std::string verdict_message(const Question& question, const std::optional<Endpoi
     return {reinterpret_cast<const char*>(&out), sizeof out};
 }
 
-// Exponential backoff: the rest doubles if the server fails again soon after the previous rest.
+// Excludes a server from late binding for a while. The time doubles if the server fails again soon after it is back.
 void Binder::rest(Time now, const Endpoint& server) {
     auto& [until, length] = rests_[server];
     if (now < until) return;
@@ -125,6 +125,7 @@ void Binder::rest(Time now, const Endpoint& server) {
     until = now + length;
 }
 
+// Returns the servers to skip: the ones that failed for this connection, and the ones that rest() has excluded.
 std::vector<Endpoint> Binder::avoided(Time now, const Question& question) {
     std::erase_if(rests_, [now](const auto& entry) { return now >= entry.second.until + entry.second.length; });
     if (question.was_unanswered) rest(now, question.failed.back());

@@ -12,11 +12,11 @@
 
 namespace lvs::proxy {
 
-enum class Mode : std::uint8_t { http, tls };  // tls: passed through
+enum class Mode : std::uint8_t { http, tls };  // tls: lvsd-proxy passes TLS through and does not decrypt it
 
 struct Route {
     Match match;
-    bool redirects = false;  // to https
+    bool redirects = false;  // answers with a redirect to https
     std::vector<Member> servers;
     model::RouteSettings settings{};
     friend bool operator==(const Route&, const Route&) = default;
@@ -30,7 +30,7 @@ public:
     [[nodiscard]] bool drops(std::string_view name) const {
         return sets(name) || (!removed_.empty() && has(removed_, name));
     }
-    [[nodiscard]] const std::string& lines() const { return lines_; }  // the new headers
+    [[nodiscard]] const std::string& lines() const { return lines_; }  // the header lines to set or add, each with CRLF
 
 private:
     [[nodiscard]] static bool has(const std::vector<std::string>& names, std::string_view name);
@@ -39,8 +39,8 @@ private:
 };
 
 struct Site {
-    struct Ready : Route {  // a route, prepared for requests
-        std::uint64_t part;
+    struct Ready : Route {   // a route, prepared for requests
+        std::uint64_t part;  // the route's key in the counters: part_of(match)
         Pool pool;
         Rewrite request, response;
     };

@@ -102,7 +102,7 @@ private:
             });
         } else if (word == "stop") {
             line >> word;
-            reconciler_.stop(word == "keep" ? AtStop::keep : AtStop::remove, [] {
+            reconciler_.stop(word == "keep" ? OnStop::keep : OnStop::remove, [] {
                 say("stopped");
                 _exit(0);
             });

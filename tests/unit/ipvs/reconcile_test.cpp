@@ -69,7 +69,7 @@ protected:
         now_ += later;
         return after([&](Effects& out) { machine_.advance(now_, out); });
     }
-    std::string stop(AtStop what) {
+    std::string stop(OnStop what) {
         return after([&](Effects& out) { machine_.stop(now_, what, out); });
     }
     template <class T>
@@ -302,7 +302,7 @@ TEST_F(ReconcileTest, NotesThatCouldNotBeWrittenAreWrittenLater) {
 
 TEST_F(ReconcileTest, StopRemovesWhatIsOursOrKeepsIt) {
     settle(one(kWeb));
-    EXPECT_EQ(stop(AtStop::remove), "read-some");
+    EXPECT_EQ(stop(OnStop::remove), "read-some");
     EXPECT_EQ(read(one(kWeb)), "apply");
     EXPECT_EQ(applied(), "read-some");
     EXPECT_EQ(read(Table{}), "applied store stopped");
@@ -312,7 +312,7 @@ TEST_F(ReconcileTest, StopRemovesWhatIsOursOrKeepsIt) {
 
     machine_ = Reconcile({}, {});
     settle(one(kWeb));
-    EXPECT_EQ(stop(AtStop::keep), "stopped");
+    EXPECT_EQ(stop(OnStop::keep), "stopped");
     EXPECT_EQ(machine_.owned(), Owned{kWeb}) << "the next run knows that it is ours";
 }
 
@@ -326,14 +326,14 @@ TEST_F(ReconcileTest, StopRemovesAServiceWithARefusedServer) {
     auto kernel = one(kWeb);
     kernel[kWeb].dests.clear();
     EXPECT_EQ(read(kernel), "troubled");
-    EXPECT_EQ(stop(AtStop::remove), "read-some");
+    EXPECT_EQ(stop(OnStop::remove), "read-some");
     ASSERT_EQ(read(kernel), "apply");
     EXPECT_EQ(to_string(last<StartApply>().job.commands.at(0)), "delete service TCP 192.0.2.10:80");
 }
 
 TEST_F(ReconcileTest, StopWaitsForTheRunningCycleAndGivesUpAfterOneTry) {
     want(one(kWeb));
-    EXPECT_EQ(stop(AtStop::remove), "");
+    EXPECT_EQ(stop(OnStop::remove), "");
     EXPECT_EQ(read(one(kWeb)), "read-some") << "not ours yet, so nothing to write, only to remove";
     EXPECT_EQ(read(fail(std::errc::io_error, "x")), "troubled stopped");
 }

@@ -105,7 +105,7 @@ TEST_F(ReconcilerTest, StopRemovesOursAndForgetsThem) {
     reconciler_->set_desired(test::RandomTables(5).table(40));
     ASSERT_TRUE(settle());
     bool stopped = false;
-    reconciler_->stop(AtStop::remove, [&stopped] { stopped = true; });
+    reconciler_->stop(OnStop::remove, [&stopped] { stopped = true; });
     ASSERT_TRUE(wait([&stopped] { return stopped; }));
     EXPECT_EQ(fake_.table.size(), 1U);
     EXPECT_EQ(store_.load(), Owned{});
