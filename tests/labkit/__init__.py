@@ -15,6 +15,7 @@ Only Python's standard library is used.
         qemu.py, stdin.py     its command line, and its input
         kernels.py, debug_kernel.py, modules.py, ipvs_modules.py   kernels and their modules
         initramfs.py          how it starts
+        bytecode.py           compiles its Python beforehand
         cleanroot.py          a Debian with nothing of ours in it
         releases.py, roots.py, workshop.py      other releases of Debian, and building in them
     A cluster, natively or in the machine

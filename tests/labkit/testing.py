@@ -268,7 +268,7 @@ def _debug(tally: Tally, wanted, when: str, ahead_of_it) -> None:
 
 
 def _in_machine(tally: Tally, wanted, when: str, machine: tuple, files: list[Path]) -> None:
-    # Python compiles the files here. The machine would take ten times as long, and forget the result.
+    # pytest keeps its own compiled form of the test files; see bytecode.py.
     subprocess.run(_python_command(["--collect-only", *files]), cwd=ROOT, env=_environment(), stdout=subprocess.DEVNULL)
     timeout = sum(needs_of(file).get("timeout", TIMEOUT) for file in files)
     options = ["--kernel", machine[0], *_machine_options(dict(machine[1:])), "--timeout", str(timeout)]
@@ -325,4 +325,4 @@ def _python_command(arguments: list[str]) -> list[str]:
 
 def _environment() -> dict[str, str]:
     path = f"{bin_dir()}:/usr/sbin:/usr/bin:/sbin:/bin:{os.environ.get('PATH', '')}"
-    return dict(os.environ, PYTHONPATH=str(TESTS), PYTHONPYCACHEPREFIX=str(CACHE / "pycache"), PATH=path)
+    return dict(os.environ, PYTHONPATH=str(TESTS), PATH=path)

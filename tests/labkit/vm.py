@@ -20,7 +20,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 
-from . import initramfs, kernels, modules, qemu, stdin
+from . import bytecode, initramfs, kernels, modules, qemu, stdin
 from .paths import bin_dir
 from .say import TIMED_OUT, LabError, say, tail
 
@@ -50,6 +50,7 @@ class Options:
 
 def run(options: Options, command: list[str], environment=None, preset: str = "release") -> int:
     """Boots a machine, runs the command in it, and returns its exit status."""
+    bytecode.prepare()
     machine = Machine(options, command, os.environ if environment is None else environment, preset)
     return machine.run()
 

@@ -13,7 +13,7 @@
 import sys
 
 from .. import build, packages, vm
-from ..paths import BUILD, CACHE, TESTS, bin_dir
+from ..paths import BUILD, TESTS, bin_dir
 from ..say import LabError, say
 
 TIMEOUT = 1200.0
@@ -30,6 +30,5 @@ def run(kernel: str, ipvs: str, keep: bool, director: str, forward: str, icount:
         raise LabError(f"the build made no {program.relative_to(BUILD.parent)}: this tree has no daemon to show yet")
     say(f"booting the cluster in a virtual machine (Linux {kernel}, {ipvs} IPVS)")
     options = vm.Options(kernel=kernel, ipvs=ipvs, terminal=terminal, icount=icount, timeout=TIMEOUT if not keep else 1e8)
-    command = ["/usr/bin/python3", "-X", f"pycache_prefix={CACHE}/pycache", str(TESTS / "labkit/demo/__main__.py"),
-               director, forward, *(["--keep"] if keep else [])]
+    command = ["/usr/bin/python3", str(TESTS / "labkit/demo/__main__.py"), director, forward, *(["--keep"] if keep else [])]
     return vm.run(options, command)
