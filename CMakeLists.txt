@@ -36,6 +36,7 @@ target_include_directories(lvs_options INTERFACE ${PROJECT_SOURCE_DIR})
 target_compile_options(lvs_options INTERFACE
     -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror -fno-strict-aliasing -fstack-protector-strong
     $<$<CXX_COMPILER_ID:GNU>:-fno-coroutines> # g++ 12.2 miscompiles co_await: make its use an error
+    $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288> # KiB; g++ collects its garbage less often
     $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>) # std::stable_sort of libstdc++ 12 under clang 19
 target_compile_definitions(lvs_options INTERFACE LVSD_VERSION="${PROJECT_VERSION}")
 if(CMAKE_UNITY_BUILD)
@@ -73,8 +74,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GRE
     list(APPEND LVSD_COLD_OPTIONS -Wno-free-nonheap-object) # at -O1 it also misreads the end of a std::vector
 endif()
 
-# lvs_precompile(NAME LIBS lib... OPTIONS flag... HEADERS header...): the standard library and the headers, for targets
-# that are compiled with the same flags. It saves each of them two seconds.
+# lvs_precompile(NAME LIBS lib... OPTIONS flag... HEADERS header...): the standard library, the model and the
+# headers, for targets that are compiled with the same flags. It saves each of them three seconds.
 function(lvs_precompile name)
     cmake_parse_arguments(PARSE_ARGV 1 P "" "" "LIBS;OPTIONS;HEADERS")
     add_library(${name} STATIC EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/tests/precompiled.cpp)
@@ -82,7 +83,8 @@ function(lvs_precompile name)
     target_compile_options(${name} PRIVATE ${P_OPTIONS} $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>
         "$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>") # both let ccache keep the result
     target_precompile_headers(${name} PRIVATE ${P_HEADERS} <algorithm> <array> <chrono> <deque> <expected> <functional>
-        <map> <memory> <optional> <set> <span> <string> <system_error> <unordered_map> <variant> <vector>)
+        <map> <memory> <optional> <set> <span> <string> <system_error> <unordered_map> <variant> <vector>
+        <lvsd/model/model.hpp>)
 endfunction()
 if(LVSD_PCH)
     lvs_precompile(lvs_pch LIBS fmt::fmt HEADERS <fmt/core.h>)

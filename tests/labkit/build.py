@@ -39,7 +39,8 @@ def build(preset: str, *targets: str, beside: bool = False) -> None:
 
 
 def _build(preset: str, targets: tuple, beside: bool) -> None:
-    environment = dict(os.environ, CCACHE_BASEDIR=str(ROOT), CCACHE_NOHASHDIR="1", NINJA_STATUS="[%f/%t] ")
+    environment = dict(os.environ, CCACHE_BASEDIR=str(ROOT), CCACHE_NOHASHDIR="1", NINJA_STATUS="[%f/%t] ",
+                       GLIBC_TUNABLES="glibc.malloc.hugetlb=1")  # transparent huge pages make clang faster
     if not (BUILD / preset / "build.ninja").exists():
         say(f"configuring build/{preset}")
         _run(["cmake", "--preset", preset, "-S", str(ROOT)], environment, preset)
