@@ -55,7 +55,7 @@ Result<void> serve(const WorkerArguments& arguments) {
     // Set the time zone now. Otherwise the C library opens its file inside the sandbox, for the dates of a certificate.
     setenv("TZ", "UTC0", 1);
     tzset();
-    if (auto closed = close_sandbox(); !closed) return closed;
+    if (auto installed = install_seccomp(); !installed) return installed;
     return worker.run();
 }
 

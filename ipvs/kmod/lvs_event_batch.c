@@ -44,7 +44,7 @@ static void lvs_svc_cfg_of(const struct lvs_service *svc, struct lvs_svc_cfg *cf
 }
 
 /* True if @svc already has the settings @cfg. */
-static bool lvs_svc_is_so(const struct lvs_service *svc, const struct lvs_svc_cfg *cfg)
+static bool lvs_svc_has_cfg(const struct lvs_service *svc, const struct lvs_svc_cfg *cfg)
 {
 	u32 flags = (svc->flags & ~cfg->flags_mask) | (cfg->flags & cfg->flags_mask);
 
@@ -66,7 +66,7 @@ static void lvs_dest_cfg_of(const struct lvs_dest *d, struct lvs_dest_cfg *cfg)
 }
 
 /* True if @a and @b are the same settings. */
-static bool lvs_dest_is_so(const struct lvs_dest_cfg *a, const struct lvs_dest_cfg *b)
+static bool lvs_dest_cfg_equal(const struct lvs_dest_cfg *a, const struct lvs_dest_cfg *b)
 {
 	return (a->fwd & IP_VS_CONN_F_FWD_MASK) == (b->fwd & IP_VS_CONN_F_FWD_MASK) &&
 	       a->weight == b->weight && a->u_threshold == b->u_threshold &&
@@ -118,7 +118,7 @@ static int lvs_apply_service(struct lvs_batch *b, struct lvs_step *s)
 	if (!s->svc) {
 		undo->op = LVS_UNDO_SVC_ADD;
 		err = lvs_service_add(b->ns, &s->key, &s->cfg, &s->svc);
-	} else if (!lvs_svc_is_so(s->svc, &s->cfg)) {
+	} else if (!lvs_svc_has_cfg(s->svc, &s->cfg)) {
 		undo->op = LVS_UNDO_SVC_EDIT;
 		lvs_svc_cfg_of(s->svc, &undo->svc_cfg);
 		err = lvs_service_edit(s->svc, &s->cfg);
@@ -144,7 +144,7 @@ static int lvs_apply_server(struct lvs_batch *b, struct lvs_service *svc, const 
 	} else {
 		undo->op = LVS_UNDO_DEST_EDIT;
 		lvs_dest_cfg_of(dest, &undo->dest_cfg);
-		if (lvs_dest_is_so(&undo->dest_cfg, &w->cfg))
+		if (lvs_dest_cfg_equal(&undo->dest_cfg, &w->cfg))
 			return 0;
 		err = lvs_dest_edit(svc, &w->key, &w->cfg);
 	}

@@ -19,7 +19,7 @@ static __always_inline u64 lvs_blend(u64 avg, u64 sample)
 /* Decay factors.  After k epochs without packets, (3/4)^k of an average is left.
  * Entry k - 1 holds that factor in units of 2^-32.  So the first packet after a
  * long pause decays the average by up to 32 epochs in one step. */
-static const u32 lvs_leaves[32] = {
+static const u32 lvs_decay_factors[32] = {
 	0xc0000000, 0x90000000, 0x6c000000, 0x51000000, 0x3cc00000, 0x2d900000, 0x222c0000, 0x19a10000,
 	0x1338c000, 0x0e6a9000, 0x0acfec00, 0x081bf100, 0x0614f4c0, 0x048fb790, 0x036bc9ac, 0x0290d741,
 	0x01eca170, 0x01717914, 0x01151acf, 0x00cfd41b, 0x009bdf14, 0x0074e74f, 0x0057ad7b, 0x0041c21c,
@@ -27,22 +27,22 @@ static const u32 lvs_leaves[32] = {
 };
 
 /* Decays @r for @idle epochs without packets. */
-static __always_inline void lvs_sleep(struct lvs_rates *r, u32 idle)
+static __always_inline void lvs_rate_decay(struct lvs_rates *r, u32 idle)
 {
 	u32 n;
 
 	for (; idle; idle -= n) {
-		u32 leaves;
+		u32 factor;
 
-		n = min_t(u32, idle, ARRAY_SIZE(lvs_leaves));
-		leaves = lvs_leaves[n - 1];
-		r->cps = mul_u64_u32_shr(r->cps, leaves, 32);
-		r->inpps = mul_u64_u32_shr(r->inpps, leaves, 32);
-		r->inbps = mul_u64_u32_shr(r->inbps, leaves, 32);
+		n = min_t(u32, idle, ARRAY_SIZE(lvs_decay_factors));
+		factor = lvs_decay_factors[n - 1];
+		r->cps = mul_u64_u32_shr(r->cps, factor, 32);
+		r->inpps = mul_u64_u32_shr(r->inpps, factor, 32);
+		r->inbps = mul_u64_u32_shr(r->inbps, factor, 32);
 		if (likely(!(r->outpps | r->outbps)))
 			continue;
-		r->outpps = mul_u64_u32_shr(r->outpps, leaves, 32);
-		r->outbps = mul_u64_u32_shr(r->outbps, leaves, 32);
+		r->outpps = mul_u64_u32_shr(r->outpps, factor, 32);
+		r->outbps = mul_u64_u32_shr(r->outbps, factor, 32);
 	}
 }
 
@@ -75,7 +75,7 @@ static __always_inline void lvs_rate_at(const struct lvs_cpu_stats *st, u32 epoc
 	} else {
 		r->outpps = r->outbps = 0;
 	}
-	lvs_sleep(r, age - 1);
+	lvs_rate_decay(r, age - 1);
 }
 
 void lvs_rate_fold(struct lvs_cpu_stats *st, u32 epoch)

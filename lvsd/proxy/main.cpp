@@ -45,7 +45,7 @@ Result<void> serve(const WorkerArguments& arguments) {
     // The C library would open the time zone's file when the first certificate's dates are read.
     setenv("TZ", "UTC0", 1);
     tzset();
-    if (auto closed = close_sandbox(true); !closed) return closed;
+    if (auto installed = install_seccomp(true); !installed) return installed;
     return worker.run();
 }
 

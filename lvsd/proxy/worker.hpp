@@ -42,7 +42,7 @@ public:
     ~Worker();
     Worker(const Worker&) = delete;
     Worker& operator=(const Worker&) = delete;
-    // Call it before close_sandbox(). `max_files`: how many descriptors this process may have.
+    // Call it before install_seccomp(). `max_files`: how many descriptors this process may have.
     [[nodiscard]] Result<void> open(std::uint32_t max_files);
     // Runs until lvsd and the last client are gone, and then returns success.
     [[nodiscard]] Result<void> run();

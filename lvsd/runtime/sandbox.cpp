@@ -122,7 +122,7 @@ int add_rules(scmp_filter_ctx filter, bool accepts) {
 
 }  // namespace
 
-Result<void> close_sandbox(bool accepts) {
+Result<void> install_seccomp(bool accepts) {
     const std::unique_ptr<void, Freer<seccomp_release>> filter(seccomp_init(SCMP_ACT_KILL_PROCESS));
     if (!filter) return fail(std::errc::not_enough_memory, "sandbox: seccomp_init");
     if (const int error = add_rules(filter.get(), accepts); error != 0)

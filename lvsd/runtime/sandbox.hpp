@@ -5,7 +5,7 @@
 //   raise_file_limit()   needs privileges
 //   drop_privileges()    changes to another user without groups and capabilities, which cannot get new ones; turns core
 //                        dumps off; makes the worker die with its parent
-//   close_sandbox()      installs a seccomp filter that allows sockets, epoll, memory and clocks; any other system call
+//   install_seccomp()    installs a seccomp filter that allows sockets, epoll, memory and clocks; any other system call
 //                        kills the process
 //
 // The library lvs_sandbox has nothing else, so a worker links no part of lvsd that it does not need.
@@ -35,6 +35,6 @@ struct WorkerArguments {
 [[nodiscard]] Result<void> drop_privileges(const Identity& identity, pid_t parent);
 
 // `accepts`: also allows accept4(2), for the listening sockets that lvsd hands over.
-[[nodiscard]] Result<void> close_sandbox(bool accepts = false);
+[[nodiscard]] Result<void> install_seccomp(bool accepts = false);
 
 }  // namespace lvs

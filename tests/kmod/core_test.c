@@ -751,7 +751,7 @@ static void test_rate_sleep(void)
 			struct lvs_rates all = { avg, avg, avg, avg, avg };
 			u64 at_once;
 
-			lvs_sleep(&all, idle);
+			lvs_rate_decay(&all, idle);
 			at_once = all.cps;
 			CHECK(all.inpps == at_once && all.outpps == at_once);
 			CHECK(all.inbps == at_once && all.outbps == at_once);
@@ -759,8 +759,8 @@ static void test_rate_sleep(void)
 			step = lvs_blend(step, 0);
 		}
 	}
-	for (i = 1; i < ARRAY_SIZE(lvs_leaves); i++)
-		CHECK(lvs_leaves[i] - (lvs_leaves[i - 1] * 3ULL) / 4 <= 1);
+	for (i = 1; i < ARRAY_SIZE(lvs_decay_factors); i++)
+		CHECK(lvs_decay_factors[i] - (lvs_decay_factors[i - 1] * 3ULL) / 4 <= 1);
 }
 
 int main(void)

@@ -21,7 +21,7 @@ namespace {
 // Runs `attempt` in a sandboxed child; what comes after it must never be reached.
 template <class Attempt>
 [[noreturn]] void try_in_sandbox(Attempt attempt) {
-    if (!drop_privileges({}, getppid()) || !close_sandbox()) _exit(2);
+    if (!drop_privileges({}, getppid()) || !install_seccomp()) _exit(2);
     attempt();
     _exit(0);
 }
