@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // CheckSpec on the wire, its identity and equality.
+#include <tuple>
+#include <type_traits>
+
 #include "checkers/hash.hpp"
 #include "checkers/wire.hpp"
 #include "checkers/wire_entry.hpp"
@@ -166,22 +169,47 @@ bool is_encodable(const CheckSpec& spec) {
 
 namespace {
 
+// The members that decide whether two checks are the same, in their order on the wire. A new lvsd finds the results of
+// the old one by identity(), so an upgrade that changes these bytes loses the results.
+template <class Spec>
+auto settings_of(Spec& spec) {
+    std::conditional_t<std::is_const_v<Spec>, const model::Check, model::Check>& check = spec;
+    // A new member of model::Check does not compile here. `start` is only the initial state. `address`, `port` and
+    // `via` are left out because `target` and `via_server` are computed from them.
+    auto& [kind, interval, timeout, rise, fall, address, port, fast_interval, jitter, start, source, interface, fwmark,
+           via, params] = check;
+    return std::tie(kind, spec.target, interval, timeout, fast_interval, jitter, rise, fall, source, interface, fwmark,
+                    spec.via_server, params);
+}
+
+struct SettingWriter : ValueWriter {
+    using ValueWriter::operator();
+    void operator()(std::uint32_t value) const { out.number(value); }
+    void operator()(const std::optional<Fwmark>& value) const { out.number(value ? value->value() : std::uint32_t{0}); }
+    void operator()(const Params& value) const { put_params(out, value); }
+    void operator()(const std::optional<IpAddress>& value) const {
+        out.boolean(value.has_value());
+        if (value) out.address(*value);
+    }
+};
+
+struct SettingReader {
+    WireReader& in;
+    void operator()(std::string& value) const { value = in.text(kMaxText); }
+    void operator()(Endpoint& value) const { value = in.endpoint(); }
+    void operator()(Duration& value) const { value = in.duration(); }
+    void operator()(std::uint32_t& value) const { value = in.number<std::uint32_t>(); }
+    void operator()(std::optional<Fwmark>& value) const { value = Fwmark::make(in.number<std::uint32_t>()); }
+    void operator()(Params& value) const { value = get_params(in); }
+    void operator()(std::optional<IpAddress>& value) const {
+        if (in.boolean()) value = in.address();
+    }
+};
+
 void put_settings(WireWriter& out, const CheckSpec& spec) {
     out.number(static_cast<std::uint32_t>(spec.id));
     out.number(static_cast<std::uint8_t>(spec.start));
-    out.text(spec.kind);
-    out.endpoint(spec.target);
-    for (const auto value : {spec.interval, spec.timeout, spec.fast_interval, spec.jitter})
-        out.duration(value);
-    out.number(spec.rise);
-    out.number(spec.fall);
-    out.boolean(spec.source.has_value());
-    if (spec.source) out.address(*spec.source);
-    out.text(spec.interface);
-    out.number(spec.fwmark ? spec.fwmark->value() : std::uint32_t{0});
-    out.boolean(spec.via_server.has_value());
-    if (spec.via_server) out.address(*spec.via_server);
-    put_params(out, spec.params);
+    std::apply([&out](const auto&... each) { (SettingWriter{{out}}(each), ...); }, settings_of(spec));
 }
 
 }  // namespace
@@ -195,17 +223,8 @@ void put_entry(WireWriter& out, const CheckSpec& spec) {
 void get_entry(WireReader& in, CheckSpec& spec) {
     spec.id = get_id(in);
     spec.start = in.choice<Health>(2);
-    spec.kind = in.text(kMaxKind);
-    spec.target = in.endpoint();
-    for (auto* value : {&spec.interval, &spec.timeout, &spec.fast_interval, &spec.jitter})
-        *value = in.duration();
-    spec.rise = in.number<std::uint32_t>();
-    spec.fall = in.number<std::uint32_t>();
-    if (in.boolean()) spec.source = in.address();
-    spec.interface = in.text(kMaxInterface);
-    spec.fwmark = Fwmark::make(in.number<std::uint32_t>());
-    if (in.boolean()) spec.via_server = in.address();
-    spec.params = get_params(in);
+    std::apply([&in](auto&... each) { (SettingReader{in}(each), ...); }, settings_of(spec));
+    if (spec.kind.size() > kMaxKind || spec.interface.size() > kMaxInterface) in.refuse();
     spec.initial_weight_percent = get_optional<std::uint16_t>(in);
     spec.initial_advice = in.choice<Advice>(2);
 }
@@ -232,15 +251,7 @@ CheckSpec without_name(CheckSpec spec) {
 }  // namespace
 
 bool same_check(const CheckSpec& a, const CheckSpec& b) {
-    const auto key = [](const CheckSpec& s) {
-        // A new member of model::Check does not compile here. Compare it, and add it to put_settings() and get_entry().
-        // `address`, `port` and `via` are left out: `target` and `via_server` are computed from them.
-        const auto& [kind, interval, timeout, rise, fall, address, port, fast_interval, jitter, start, source,
-                     interface, fwmark, via, params] = static_cast<const model::Check&>(s);
-        return std::tie(kind, s.target, interval, timeout, fast_interval, jitter, rise, fall, source, interface, fwmark,
-                        s.via_server, params);
-    };
-    return key(a) == key(b);
+    return wire::settings_of(a) == wire::settings_of(b);
 }
 
 std::uint64_t identity(const CheckSpec& spec) {

@@ -5,18 +5,12 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <array>
 
 #include "lvsd/base/host.hpp"
 #include "lvsd/config/value.hpp"
 
 namespace lvs::config {
 namespace {
-
-constexpr std::array<std::string_view, 15> kTopLevel{
-    "global",          "notify",         "metrics",          "cluster",         "sync",
-    "announce",        "virtual_router", "virtual_service",  "sync_group",      "tracker",
-    "server_template", "server_group",   "service_defaults", "server_defaults", "include"};
 
 const KeySpec& spec_of(std::span<const KeySpec> keys, std::string_view name) {
     return *std::ranges::find(keys, name, &KeySpec::key);
@@ -396,9 +390,15 @@ private:
 
 // ---- routers and the whole --------------------------------------------------------------------------------
 
-Cluster build_cluster(const Value& value, Report& report) {
-    Cluster out;
-    const auto fields = read_object(&out, model::cluster_members(), value, "[cluster]", report);
+// settle_section() checks the rules that the rows of a section cannot express. These sections have none.
+void settle_section(Global& /*out*/, const Fields& /*fields*/, Report& /*report*/) {}
+void settle_section(Sync& /*out*/, const Fields& /*fields*/, Report& /*report*/) {}
+
+void settle_section(Notify& out, const Fields& fields, Report& report) {
+    check_command(fields, "command", out.command, report);
+}
+
+void settle_section(Cluster& out, const Fields& fields, Report& report) {
     for (const auto& peer : out.peers)
         if (!IpAddress::parse(peer))
             report.add(fields.place_of("peers"),
@@ -406,42 +406,37 @@ Cluster build_cluster(const Value& value, Report& report) {
     if (!out.key_file.empty() && !out.key_file.starts_with('/'))
         report.add(fields.place_of("key_file"),
                    fmt::format("`key_file` is {}, expected the absolute path of a file", in_quotes(out.key_file)));
-    return out;
 }
 
-void build_announcing(Announcing& out, const Value& value, Report& report) {
-    const auto fields = read_object(&out, model::announce_members(), value, "[announce]", report);
+void settle_section(Announcing& out, const Fields& fields, Report& report) {
     constexpr std::uint32_t kDefault = 253, kLocal = 255;  // RT_TABLE_DEFAULT, RT_TABLE_MAIN, RT_TABLE_LOCAL
     if (out.table && *out.table >= kDefault && *out.table <= kLocal)
         report.add(fields.place_of("table"),
                    fmt::format("`table` is {}, a table that the kernel uses; choose another such as 112", *out.table));
 }
 
-// Reads [global], [notify], [metrics], [cluster], [sync] and [announce]. False: this is another section.
-bool build_singleton(const Entry& entry, Draft& out, Report& report) {
-    constexpr std::array<std::string_view, 6> kSingletons{"global", "notify", "metrics", "cluster", "sync", "announce"};
-    if (std::ranges::find(kSingletons, std::string_view(entry.key)) == kSingletons.end()) return false;
-    if (!std::holds_alternative<Table>(entry.value.data))
-        report.add(entry.value.place, fmt::format("`{}` is {}, expected a table", entry.key, show(entry.value)));
-    else if (entry.key == "global")
-        (void)read_object(&out.global, model::global_members(), entry.value, "[global]", report);
-    else if (entry.key == "notify")
-        check_command(read_object(&out.notify, model::notify_members(), entry.value, "[notify]", report), "command",
-                      out.notify.command, report);
-    else if (entry.key == "cluster")
-        out.cluster = build_cluster(entry.value, report);
-    else if (entry.key == "sync")
-        (void)read_object(&out.sync, model::sync_members(), entry.value, "[sync]", report);
-    else if (entry.key == "announce")
-        build_announcing(out.announcing, entry.value, report);
-    else
-        out.metrics = build_metrics(entry.value, report);
-    return true;
+// Reads a section of each_singleton(), and reports an unknown one.
+void build_singleton(const Entry& entry, Config& out, Report& report) {
+    std::vector<std::string_view> known;
+    each_singleton([&](std::string_view name, const Members& members, auto member) {
+        known.push_back(name);
+        if (name != entry.key) return;
+        if (!std::holds_alternative<Table>(entry.value.data))
+            return report.add(entry.value.place, fmt::format("`{}` is {}, expected a table", name, show(entry.value)));
+        const auto fields = read_object(&(out.*member), members, entry.value, fmt::format("[{}]", name), report);
+        settle_section(out.*member, fields, report);
+    });
+    known.insert(known.end(), {"virtual_router", "virtual_service", "sync_group", "tracker", "server_template",
+                               "server_group", "service_defaults", "server_defaults", "include"});
+    if (std::ranges::find(known, std::string_view(entry.key)) != known.end()) return;
+    auto hint = translate(entry.key);
+    if (hint.empty()) hint = fmt::format(", expected one of {}{}", listed(known, '`'), suggest(entry.key, known, '`'));
+    report.add(entry.place, fmt::format("unknown section or key {}{}", in_quotes(entry.key), hint));
 }
 
-// Calls build_one(name, table) for each [section.NAME].
-template <class BuildOne>
-void each_named(const Entry& section, Report& report, BuildOne build_one) {
+// Appends build_one(name, table, report) to `out` for each [section.NAME].
+template <class T, class BuildOne>
+void build_named(const Entry& section, std::vector<T>& out, Report& report, BuildOne build_one) {
     const auto* objects = std::get_if<Table>(&section.value.data);
     if (objects == nullptr)
         return report.add(section.value.place, fmt::format("`{}` is {}, expected tables [{}.NAME]", section.key,
@@ -452,7 +447,7 @@ void each_named(const Entry& section, Report& report, BuildOne build_one) {
             report.add(entry.place, fmt::format("{} is not a valid name, expected 1 to {} characters from [{}]",
                                                 in_quotes(entry.key), kMaxName, kNameChars));
         if (std::holds_alternative<Table>(entry.value.data))
-            build_one(entry.key, entry.value);
+            out.push_back(build_one(entry.key, entry.value, report));
         else
             report.add(entry.value.place, fmt::format("`{}` is {}, expected a table [{}.NAME]", entry.key,
                                                       show(entry.value), section.key));
@@ -474,30 +469,18 @@ Draft build(const Value& root, std::span<const KindSpec> kinds, const ReadFile& 
     Draft out;
     for (const auto& entry : std::get<Table>(root.data)) {
         if (entry.key == "virtual_router") {
-            each_named(entry, report, [&](const std::string& name, const Value& value) {
-                out.routers.push_back(build_router(name, value, report));
-            });
+            build_named(entry, out.routers, report, build_router);
         } else if (entry.key == "virtual_service") {
             ServiceBuilder builder(kinds, read_file, report);
-            each_named(entry, report, [&](const std::string& name, const Value& value) {
-                out.services.push_back(builder.build(name, value));
+            build_named(entry, out.services, report, [&builder](const std::string& name, const Value& value, Report&) {
+                return builder.build(name, value);
             });
         } else if (entry.key == "sync_group") {
-            each_named(entry, report, [&](const std::string& name, const Value& value) {
-                out.sync_groups.push_back(build_sync_group(name, value, report));
-            });
+            build_named(entry, out.sync_groups, report, build_sync_group);
         } else if (entry.key == "tracker") {
-            each_named(entry, report, [&](const std::string& name, const Value& value) {
-                out.trackers.push_back(build_tracker(name, value, report));
-            });
-        } else if (!build_singleton(entry, out, report) &&
-                   std::ranges::find(kTopLevel, std::string_view(entry.key)) == kTopLevel.end()) {
-            const auto ours = translate(entry.key);
-            report.add(entry.place,
-                       fmt::format("unknown section or key {}{}", in_quotes(entry.key),
-                                   ours.empty() ? fmt::format(", expected one of {}{}", listed(kTopLevel, '`'),
-                                                              suggest(entry.key, kTopLevel, '`'))
-                                                : ours));
+            build_named(entry, out.trackers, report, build_tracker);
+        } else {
+            build_singleton(entry, out.config, report);
         }
     }
     return out;
@@ -531,13 +514,7 @@ VirtualService plain(ServiceDraft&& draft) {
 }  // namespace
 
 Config finish(Draft&& draft) {
-    Config out;
-    out.global = std::move(draft.global);
-    out.notify = std::move(draft.notify);
-    out.metrics = std::move(draft.metrics);
-    out.cluster = std::move(draft.cluster);
-    out.sync = std::move(draft.sync);
-    out.announcing = draft.announcing;
+    Config out = std::move(draft.config);
     for (auto& router : draft.routers)
         out.routers.push_back(std::move(router.router));
     for (auto& group : draft.sync_groups)

@@ -3,7 +3,7 @@
 
 #include <unordered_map>
 
-#include "lvsd/config/config.hpp"
+#include "lvsd/config/value.hpp"
 
 namespace lvs::config {
 namespace {
@@ -53,9 +53,8 @@ void append(std::string& out, std::string_view what, const NameChanges& changes)
 }  // namespace
 
 Changes diff(const Config& before, const Config& after) {
-    const bool global = before.global != after.global || before.notify != after.notify ||
-                        before.metrics != after.metrics || before.cluster != after.cluster ||
-                        before.sync != after.sync || before.announcing != after.announcing;
+    bool global = false;
+    each_singleton([&](std::string_view, const Members&, auto member) { global |= before.*member != after.*member; });
     return {global, diff_named(before.routers, after.routers), diff_named(before.services, after.services),
             diff_named(before.sync_groups, after.sync_groups), diff_named(before.trackers, after.trackers)};
 }

@@ -17,11 +17,9 @@ void check_command(const Fields& fields, std::string_view key, const std::vector
             report.add(fields.place_of(key), fmt::format("`{}` contains a NUL character; remove it", key));
 }
 
-Metrics build_metrics(const Value& value, Report& report) {
-    Metrics out;
-    const auto fields = read_object(&out, model::metrics_members(), value, "[metrics]", report);
+void settle_section(Metrics& out, const Fields& fields, Report& report) {
     const auto* listen = fields.get<std::string>("listen");
-    if (listen == nullptr) return out;
+    if (listen == nullptr) return;
     if (const auto endpoint = parse_endpoint(*listen); endpoint && endpoint->port != 0)
         out.listen = *endpoint;
     else if (listen->starts_with('/') && listen->find('\0') == std::string::npos)
@@ -30,7 +28,6 @@ Metrics build_metrics(const Value& value, Report& report) {
         report.add(fields.place_of("listen"),
                    fmt::format("`listen` is {}, expected an address with a port or the absolute path of a socket",
                                in_quotes(*listen)));
-    return out;
 }
 
 }  // namespace lvs::config

@@ -199,13 +199,11 @@ public:
 
     std::string print(const Config& config) {
         templates_expire_ = config.global.expire_quiescent_template;
-        section({"global", ""}, model::global_members(), &config.global);
-        section({"notify", ""}, model::notify_members(), &config.notify);
-        section({"metrics", ""}, model::metrics_members(), &config.metrics,
-                [&config](std::string_view /*key*/) { return listen_of(config.metrics); });
-        section({"cluster", ""}, model::cluster_members(), &config.cluster);
-        section({"sync", ""}, model::sync_members(), &config.sync);
-        if (config.announcing.table) section({"announce", ""}, model::announce_members(), &config.announcing);
+        const Plain listen = [&config](std::string_view /*key*/) { return listen_of(config.metrics); };
+        each_singleton([&](std::string_view name, const Members& members, auto member) {
+            if (name == "announce" && !config.announcing.table) return;
+            section({name, ""}, members, &(config.*member), name == "metrics" ? listen : Plain(none));
+        });
         for (const auto& router : config.routers)
             section({"virtual_router", router.name}, settings_in(router, style_));
         for (const auto& group : config.sync_groups)

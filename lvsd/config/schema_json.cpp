@@ -180,24 +180,21 @@ std::string item_schema(const ItemSpec& spec) {
 }  // namespace
 
 std::string json_schema(std::span<const KindSpec> kinds) {
+    std::string singletons;
+    each_singleton([&singletons](std::string_view name, const Members& members, auto /*member*/) {
+        singletons += fmt::format("  \"{}\": {{{}}},\n", name, object(doc_of(name), members.keys()));
+    });
     return fmt::format(
         "{{\n\"$schema\": \"https://json-schema.org/draft/2020-12/schema\",\n\"title\": \"lvsd.toml\",\n"
         "\"type\": \"object\", \"additionalProperties\": false,\n\"properties\": {{\n"
-        "  {},\n  \"global\": {{{}}},\n  \"notify\": {{{}}},\n  \"metrics\": {{{}}},\n  \"cluster\": {{{}}},\n  "
-        "\"sync\": {{{}}},\n  \"announce\": {{{}}},\n"
+        "  {},\n{}"
         "  \"virtual_router\": {},\n  \"virtual_service\": {},\n"
         "  \"server_template\": {},\n  \"server_group\": {},\n"
         "  \"service_defaults\": {{{}}},\n  \"server_defaults\": {{{}}},\n"
         "  \"sync_group\": {},\n  \"tracker\": {}\n}},\n"
         "\"$defs\": {{\n{},\n  \"server\": {{\"anyOf\": [{{{}}}, {{{}}}]}},\n"
         "  \"check\": {{\"anyOf\": [{{\"enum\": [{}]}},\n{}\n  ]}}\n}}\n}}\n",
-        joined(top_keys(), property), object(doc_of("global"), model::global_members().keys()),
-        object(doc_of("notify"), model::notify_members().keys()),
-        object(doc_of("metrics"), model::metrics_members().keys()),
-        object(doc_of("cluster"), model::cluster_members().keys()),
-        object(doc_of("sync"), model::sync_members().keys()),
-        object(doc_of("announce"), model::announce_members().keys()),
-        named(doc_of("virtual_router.NAME"), model::router_members().keys()),
+        joined(top_keys(), property), singletons, named(doc_of("virtual_router.NAME"), model::router_members().keys()),
         named(doc_of("virtual_service.NAME"), model::service_members().keys()),
         named(doc_of("server_template.NAME"), template_keys()), named(doc_of("server_group.NAME"), group_keys()),
         object(doc_of("service_defaults"), model::service_members().keys()),

@@ -367,7 +367,7 @@ void check_announced(const Draft& draft, Report& report) {
         const auto place = each.fields.place_of("announce");
         if (std::holds_alternative<Fwmark>(each.service.match))
             report.add(place, "`announce` needs a service with `address` or `addresses`; this one has `fwmark`");
-        else if (!draft.announcing.table)
+        else if (!draft.config.announcing.table)
             report.add(place, "`announce` needs `table` in [announce], such as `table = 112`");
     }
 }
@@ -393,13 +393,13 @@ void find_routers(Draft& draft) {
 void choose_on_failure(Draft& draft) {
     for (auto& each : draft.services) {
         if (each.fields.given("on_failure")) continue;
-        each.service.on_failure = usual_on_failure(each.service, draft.global.expire_quiescent_template);
+        each.service.on_failure = usual_on_failure(each.service, draft.config.global.expire_quiescent_template);
     }
 }
 
 void validate(const Draft& draft, std::span<const KindSpec> kinds, Report& report) {
     validate_routers(draft, report);
-    ServiceRules services(kinds, draft.global, report);
+    ServiceRules services(kinds, draft.config.global, report);
     for (const auto& service : draft.services)
         services.check(service);
     check_followers(draft, report);

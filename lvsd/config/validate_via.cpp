@@ -78,7 +78,7 @@ private:
     }
 
     void check_marks() {
-        const std::uint64_t from = draft_.global.check_mark;
+        const std::uint64_t from = draft_.config.global.check_mark;
         for (const auto& service : draft_.services) {
             const auto* mark = std::get_if<Fwmark>(&service.service.match);
             if (mark == nullptr || mark->value() < from || mark->value() >= from + kCheckMarks) continue;

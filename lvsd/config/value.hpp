@@ -169,6 +169,17 @@ inline constexpr std::array<std::string_view, 3> kSocketKeys{"source", "interfac
 [[nodiscard]] std::span<const KeySpec> group_keys();
 [[nodiscard]] std::span<const KeySpec> top_keys();  // keys outside of tables
 
+// Calls visit(name, members, pointer to the member of Config) for each section that a file has only once. The reader,
+// the printer, the JSON schema and diff() use this list, in this order.
+void each_singleton(auto visit) {
+    visit("global", model::global_members(), &Config::global);
+    visit("notify", model::notify_members(), &Config::notify);
+    visit("metrics", model::metrics_members(), &Config::metrics);
+    visit("cluster", model::cluster_members(), &Config::cluster);
+    visit("sync", model::sync_members(), &Config::sync);
+    visit("announce", model::announce_members(), &Config::announcing);
+}
+
 // ---- the file as objects, before the rules of validate.cpp ------------------------------------------------
 
 struct CheckDraft {
@@ -213,12 +224,7 @@ struct TrackerDraft {
     bool kind_known = false;
 };
 struct Draft {
-    Global global;
-    Notify notify;
-    Metrics metrics;
-    Cluster cluster;
-    Sync sync;
-    Announcing announcing;
+    Config config;  // only the sections of each_singleton(); finish() adds the lists below
     std::vector<RouterDraft> routers;
     std::vector<SyncGroupDraft> sync_groups;
     std::vector<TrackerDraft> trackers;
@@ -272,7 +278,7 @@ void check_command(const Fields& fields, std::string_view key, const std::vector
                           Report& report);
 void find_routers(Draft& draft);
 void choose_on_failure(Draft& draft);
-[[nodiscard]] Metrics build_metrics(const Value& value, Report& report);
+void settle_section(Metrics& out, const Fields& fields, Report& report);  // reads `listen`
 void validate(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
 [[nodiscard]] Config finish(Draft&& draft);  // the draft must have no errors
 

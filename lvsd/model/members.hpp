@@ -140,11 +140,6 @@ constexpr auto& place(auto& object) {
         return place<Rest...>(object.*First);
 }
 
-template <class T>
-constexpr bool is_optional = false;
-template <class T>
-constexpr bool is_optional<std::optional<T>> = true;
-
 // The type inside of an optional; its choices and its range apply to the optional too.
 template <class T>
 struct Inner {
@@ -176,10 +171,10 @@ constexpr Member member(KeySpec key) {
                            },
                        .get = [](const void* object) -> std::optional<ParamValue> {
                            const auto& member = detail::place<First, Rest...>(*static_cast<const Owner*>(object));
-                           if constexpr (detail::is_optional<T>)
-                               return member ? std::optional(Written<Value>::get(*member)) : std::nullopt;
-                           else
+                           if constexpr (std::same_as<T, Value>)
                                return Written<T>::get(member);
+                           else
+                               return member ? std::optional(Written<Value>::get(*member)) : std::nullopt;
                        }}};
 }
 
@@ -229,9 +224,6 @@ template <class S, const auto& Rows>
     static const Members members(Rows, &defaults);
     return members;
 }
-
-// "1m", "true", "100ms, 1s": as KeySpec::fallback has it.
-[[nodiscard]] std::string plain_text(const ParamValue& value);
 
 [[nodiscard]] const Members& global_members();
 [[nodiscard]] const Members& notify_members();

@@ -6,6 +6,7 @@
 namespace lvs::model {
 namespace {
 
+// "1m", "true", "100ms, 1s": as KeySpec::fallback has it.
 struct PlainText {
     std::string operator()(const std::string& value) const { return value; }
     std::string operator()(bool value) const { return value ? "true" : "false"; }
@@ -30,15 +31,12 @@ struct PlainText {
 
 }  // namespace
 
-std::string plain_text(const ParamValue& value) {
-    return std::visit(PlainText{}, value);
-}
-
 Members::Members(std::span<const Member> rows, const void* defaults) : defaults_(defaults) {
     for (const auto& row : rows) {
         auto key = row.key;
         const auto value = row.access.get != nullptr ? row.access.get(defaults) : std::nullopt;
-        if (value && !key.required && key.otherwise.empty()) key.fallback = texts_.emplace_back(plain_text(*value));
+        if (value && !key.required && key.otherwise.empty())
+            key.fallback = texts_.emplace_back(std::visit(PlainText{}, *value));
         keys_.push_back(key);
         access_.push_back(row.access);
     }

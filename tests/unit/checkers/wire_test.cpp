@@ -149,6 +149,18 @@ TEST(Wire, RefusesWhatAWorkerMayNotSay) {
     EXPECT_TRUE(refused([](Transition& t) { t.state = static_cast<Health>(3); }));
 }
 
+TEST(Wire, RefusesAKindOrAnInterfaceThatIsTooLong) {
+    const auto arrives = [](std::size_t kind, std::size_t interface) {
+        auto spec = full_spec();
+        spec.kind.assign(kind, 'x');
+        spec.interface.assign(interface, 'x');
+        return wire::decode_to_worker(wire::encode(wire::ToWorker{wire::Put{{spec}}})).has_value();
+    };
+    EXPECT_TRUE(arrives(32, 15));
+    EXPECT_FALSE(arrives(33, 15));
+    EXPECT_FALSE(arrives(32, 16));
+}
+
 TEST(Wire, AFullBatchTakesNoMoreAndEveryMessageStaysBelowTheLimit) {
     wire::Batch<CheckSpec> batch;
     EXPECT_TRUE(batch.is_empty());
@@ -199,6 +211,9 @@ TEST(Identity, LeavesOutTheNameAndTheStartState) {
 TEST(Identity, IsTheSameInEveryBuild) {
     const CheckSpec spec{{.kind = "tcp"}, CheckId{}, *parse_endpoint("192.0.2.1:80")};
     EXPECT_EQ(identity(spec), 13044907370816206844U);  // phases, and so the times of checks, hang on it
+    auto full = full_spec();
+    full.params = {{"path", std::string("/")}};
+    EXPECT_EQ(identity(full), 12596233030921556108U);  // an upgrade finds the results of checks by it
 }
 
 }  // namespace
