@@ -144,11 +144,20 @@ void Announcer::leave(Duration patience) {
     departure_.leave(monotonic_now(), patience);
 }
 
-bool Announcer::wants_traffic() const {
-    return departure_.deadline().value_or(Time::max()) <= monotonic_now();
-}
-
-void Announcer::on_traffic(std::uint64_t bytes) {
+void Announcer::count_traffic(const engine::Engine& engine, const proxy::Proxy& proxy, ipvs::Reconciler& reconciler) {
+    if (departure_.deadline().value_or(Time::max()) > monotonic_now()) return;
+    std::uint64_t bytes = 0;
+    std::set<ipvs::ServiceKey> keys;
+    for (const auto* service : engine.service_list()) {
+        const auto& config = *service->config;
+        if (config.announce == model::Announce::never) continue;
+        if (config.is_proxied()) bytes += proxy.total(config.name, proxy::kWholeService).flow.in_bytes;
+        if (service->uses_ipvs()) keys.insert(service->keys.begin(), service->keys.end());
+    }
+    for (const auto& key : keys)
+        if (const auto found = reconciler.table().find(key); found != reconciler.table().end())
+            bytes += found->second.counters.in_bytes;
+    if (!keys.empty()) reconciler.look_at(std::move(keys));
     departure_.on_traffic(monotonic_now(), bytes);
     if (departure_.membership() == peers::Membership::left)
         callbacks_.tell(daemon_event(ev::announcement, Level::notice, "this director leaves: " + departure_.reason()));

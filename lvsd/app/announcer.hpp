@@ -11,10 +11,12 @@
 #include <optional>
 #include <string>
 
+#include "ipvs/reconciler.hpp"
 #include "lvsd/app/announce.hpp"
 #include "lvsd/app/departure.hpp"
 #include "lvsd/engine/engine.hpp"
 #include "lvsd/events/events.hpp"
+#include "lvsd/proxy/proxy.hpp"
 #include "lvsd/runtime/asio.hpp"
 
 namespace lvs::app {
@@ -42,8 +44,9 @@ public:
     // See Departure. The next look() changes the routes.
     void leave(Duration patience);
     void join() { departure_.join(); }
-    [[nodiscard]] bool wants_traffic() const;
-    void on_traffic(std::uint64_t bytes);
+    // Counts the traffic of the announced services, if a departure asks for that now. Uses the kernel's counters that
+    // the previous count requested, and requests new ones.
+    void count_traffic(const engine::Engine& engine, const proxy::Proxy& proxy, ipvs::Reconciler& reconciler);
     // `none` until the first look() with a table.
     [[nodiscard]] peers::Membership membership() const {
         return table_ ? departure_.membership() : peers::Membership::none;

@@ -36,6 +36,7 @@
 //   conflicts.cpp                            other hosts with the virtual addresses
 //   programs.cpp                             warnings about programs that cannot run
 //   look_around.cpp, surroundings.cpp, firewall.cpp   warnings about this machine
+//   checks.cpp                               runs the checks, and gives the engine their results
 //   checker_status.cpp, named_checks.cpp     the processes that run checks, and their results
 //   via.cpp, route.cpp                       checks through their service
 //   reader.cpp                               the files of a reload, read on another thread
@@ -43,7 +44,7 @@
 //   proxied.cpp                              what lvsd-proxy must know of services with routes
 //   disk.cpp                                 whether the files on disk are the configuration in force
 //   host_names.cpp                           the addresses of servers that are written as names
-//   kernel_status.cpp                        the kernel's IPVS
+//   kernel_watch.cpp, kernel_status.cpp      the kernel's IPVS: its settings, queries to it, and its state
 #pragma once
 
 #include <string>

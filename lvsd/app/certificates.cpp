@@ -20,6 +20,7 @@ namespace {
 constexpr std::int64_t kSecond = 1'000'000'000;  // in nanoseconds
 constexpr std::int64_t kDay = 86400;             // in seconds
 constexpr std::int64_t kWarnDays = 14;
+constexpr Duration kCertificateLook = std::chrono::seconds(5);
 
 std::vector<std::string> matching(const std::string& pattern) {
     glob_t found{};
@@ -102,6 +103,23 @@ std::vector<std::string> CertificateFiles::texts(const model::VirtualService& se
             if (const auto& text = files_.at(path).text; !text.empty()) out.push_back(text);
     }
     return out;
+}
+
+void CertificateWatch::arm() {
+    timer_.expires_after(kCertificateLook);
+    if (files_.is_empty()) return;
+    timer_.async_wait([this](error_code error) {
+        if (error) return;
+        auto look = [copy = files_]() mutable {
+            auto found = copy.look(wall_clock_ns());
+            return std::pair(std::move(copy), std::move(found));
+        };
+        aside_.run(std::move(look), [this, due = timer_.expiry()](auto result) {
+            if (life_.is_ending() || timer_.expiry() != due) return;  // a reload has read them since
+            files_ = std::move(result.first);
+            on_look_(result.second);
+        });
+    });
 }
 
 std::vector<config::Diagnostic> doubt_certificates(const model::Config& config, const std::string& path) {

@@ -6,12 +6,15 @@
 // Owner: Daemon. `lvsd --check` uses a temporary instance.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "lvsd/app/phase.hpp"
 #include "lvsd/config/config.hpp"
+#include "lvsd/runtime/aside.hpp"
 #include "lvsd/state/state.hpp"
 
 namespace lvs::app {
@@ -25,7 +28,7 @@ public:
         bool has_changed = false;
         std::vector<std::string> faults;  // new faults only: "certificate PATH: ..."
     };
-    // Finds and reads the files. This blocks, so the daemon polls with a copy of this object on another thread.
+    // Finds and reads the files. This blocks, so CertificateWatch uses a copy of this object on another thread.
     [[nodiscard]] News look(std::int64_t wall_ns);
     // The usable texts of a service, in the order of its patterns and then by name.
     [[nodiscard]] std::vector<std::string> texts(const model::VirtualService& service) const;
@@ -44,6 +47,25 @@ private:
     std::set<std::string> patterns_, faults_;
     std::map<std::string, File> files_;
     std::map<std::string, std::vector<std::string>> found_;  // by pattern
+};
+
+// Polls the certificate files in force. Thread: the loop.
+class CertificateWatch {
+public:
+    using OnLook = std::function<void(const CertificateFiles::News&)>;
+    CertificateWatch(asio::io_context& loop, CertificateFiles& files, const Life& life, OnLook on_look)
+        : files_(files), life_(life), on_look_(std::move(on_look)), aside_(loop), timer_(loop) {}
+
+    // Looks once, in a few seconds, if any files are configured. The result of a look that has already begun is dropped.
+    void arm();
+    void stop() { timer_.cancel(); }
+
+private:
+    CertificateFiles& files_;
+    const Life& life_;
+    OnLook on_look_;
+    Aside aside_;
+    asio::steady_timer timer_;
 };
 
 // The faults of all files, for `lvsd --check`.

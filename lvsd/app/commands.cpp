@@ -12,13 +12,20 @@
 #include "lvsd/base/messages.hpp"
 
 namespace lvs::app {
+namespace {
+
+bool is_master_of(const engine::Engine& engine, const std::string& router) {
+    return engine.is_master(router, Family::ipv4) || engine.is_master(router, Family::ipv6);
+}
+
+}  // namespace
 
 void Daemon::on_command(const dbus::Command& command, dbus::Reply reply) {
     using enum dbus::Command::Verb;
     if (!life_.is_running()) return reply(refuse("NotReady", "lvsd is starting or stopping"));
     if (command.verb != plan) display_.expire();  // the next caller gets a new snapshot
     if (command.verb == server) return override_servers(command, reply);
-    if (command.verb == router && command.action == "failover" && is_master_of(command.target))
+    if (command.verb == router && command.action == "failover" && is_master_of(engine_, command.target))
         return sharing_->send_all([this, command, reply] { command_router(command, reply); });
     if (command.verb == router) return command_router(command, reply);
     if (command.verb == member) return command_member(command, reply);
@@ -118,10 +125,6 @@ void Daemon::store_orders(std::function<void(bool is_stored)> done) {
 }
 
 // ---- virtual routers --------------------------------------------------------------------------------------
-
-bool Daemon::is_master_of(const std::string& router) const {
-    return engine_.is_master(router, Family::ipv4) || engine_.is_master(router, Family::ipv6);
-}
 
 void Daemon::command_router(const dbus::Command& command, const dbus::Reply& reply) {
     const auto& [router, action] = std::tie(command.target, command.action);

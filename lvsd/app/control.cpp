@@ -12,7 +12,6 @@ namespace lvs::app {
 namespace {
 
 constexpr Duration kDrainLook = std::chrono::seconds(1);  // polls the connections of draining servers
-constexpr Duration kCertificateLook = std::chrono::seconds(5);
 constexpr Duration kAbilityLook = std::chrono::seconds(1);
 
 }  // namespace
@@ -116,7 +115,6 @@ void Daemon::on_table(const ipvs::Scope& scope) {
 
 // ---- certificates -----------------------------------------------------------------------------------------
 
-// Polls the certificate files every few seconds, if any are configured.
 void Daemon::on_certificates(const CertificateFiles::News& news) {
     for (const auto& fault : news.faults)
         tell(daemon_event(ev::certificate_failed, Level::error, fault));
@@ -124,20 +122,7 @@ void Daemon::on_certificates(const CertificateFiles::News& news) {
     stats_.certificates = files_.certificates.expiries();
     const auto fault = files_.certificates.faults().empty() ? "" : *files_.certificates.faults().begin();
     if (std::exchange(facts_.troubles.certificate, fault) != fault) touch();
-    certificates_timer_.expires_after(kCertificateLook);
-    if (files_.certificates.is_empty()) return;
-    certificates_timer_.async_wait([this](error_code error) {
-        if (error) return;
-        auto look = [copy = files_.certificates]() mutable {
-            auto found = copy.look(wall_clock_ns());
-            return std::pair(std::move(copy), std::move(found));
-        };
-        certificates_aside_.run(std::move(look), [this, due = certificates_timer_.expiry()](auto result) {
-            if (life_.is_ending() || certificates_timer_.expiry() != due) return;  // a reload has read them since
-            files_.certificates = std::move(result.first);
-            on_certificates(result.second);
-        });
-    });
+    certificate_watch_.arm();
 }
 
 // ---- roles ------------------------------------------------------------------------------------------------
@@ -175,8 +160,8 @@ void Daemon::watch_ability() {
 
 void Daemon::look_at_ability() {
     Ability::Means means;
-    means.ipvs_error = kernel_status_.status().last_error;
-    means.checks_run = !checker_status_.is_started() || checkers_->ready() != 0;
+    means.ipvs_error = kernel_watch_->status().last_error;
+    means.checks_run = !checks_->lacks_workers();
     means.forwards4 = !ability_.needs_forwarding(Family::ipv4) || forwards(Family::ipv4);
     means.forwards6 = !ability_.needs_forwarding(Family::ipv6) || forwards(Family::ipv6);
     const bool changed = ability_.look(monotonic_now(), means);
@@ -193,7 +178,7 @@ void Daemon::follow_names() {
     ability_.configure(engine_.config());
     routers_.tell_services(engine_);  // also after a failed lookup, which changes nothing in the engine
     after_engine(changes);
-    configure_checks();
+    checks_->configure();
     give_estate();
     start_routers_if_ready();
     touch();
@@ -203,11 +188,7 @@ void Daemon::keep_sync() {
     sharing_->keep_daemons();
     const auto compares = [](const state::Peer& peer) { return peer.connections.has_value(); };
     if (std::ranges::any_of(facts_.cluster.peers, compares)) reconciler_->want_counters();
-    const auto is_persistent = [](const model::VirtualService& service) { return service.persistence.has_value(); };
-    if (!sharing_->runs_a_daemon() || kernel_status_.status().module != "stock" ||
-        std::ranges::none_of(engine_.config().services, is_persistent))
-        return;
-    if (const auto kept = ipvs_settings_.calm_templates()) tell(event_of(*kept));
+    if (sharing_->runs_a_daemon()) kernel_watch_->calm_templates();
 }
 
 }  // namespace lvs::app

@@ -6,6 +6,8 @@
 #include <cerrno>
 #include <cstring>
 
+#include "lvsd/runtime/runtime.hpp"
+
 namespace lvs::app {
 namespace {
 
@@ -140,6 +142,10 @@ std::string describe(const vrrp::Event& event, const model::VirtualRouter* route
             return describe_trouble(event, router);
     }
     return "?";
+}
+
+state::WallTime wall_now() {
+    return state::WallTime(Duration(wall_clock_ns()));
 }
 
 }  // namespace lvs::app

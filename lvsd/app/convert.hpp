@@ -10,9 +10,12 @@
 #include "checkers/checkers.hpp"
 #include "lvsd/engine/engine.hpp"
 #include "lvsd/model/model.hpp"
+#include "lvsd/state/state.hpp"
 #include "vrrp/io/io.hpp"
 
 namespace lvs::app {
+
+[[nodiscard]] state::WallTime wall_now();
 
 [[nodiscard]] checkers::CheckSpec check_spec(const engine::CheckWanted& wanted);
 

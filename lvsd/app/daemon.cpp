@@ -12,7 +12,6 @@
 #include <filesystem>
 #include <thread>
 
-#include "ipvs/direct.hpp"
 #include "lvsd/app/convert.hpp"
 #include "lvsd/app/event_of.hpp"
 #include "lvsd/app/overrides.hpp"
@@ -24,7 +23,6 @@ namespace {
 
 constexpr Duration kStopLimit = std::chrono::seconds(5);
 constexpr Duration kScriptsLimit = std::chrono::seconds(3);  // for the notify scripts at a stop
-constexpr Duration kScriptsPoll = std::chrono::milliseconds(20);
 
 std::string host_name() {
     std::array<char, 256> name{};
@@ -32,28 +30,14 @@ std::string host_name() {
     return name.data();
 }
 
-state::WallTime wall_now() {
-    return state::WallTime(Duration(wall_clock_ns()));
-}
-
 Result<void> make_folder(const std::string& path, mode_t mode) {
     if (path.empty() || ::mkdir(path.c_str(), mode) == 0 || errno == EEXIST) return {};
     return fail_errno(errno, fmt::format("create {}", path));
 }
 
-ipvs::WantedSettings settings_of(const model::Config& config) {
-    return {.expire_nodest_conn = config.global.expire_nodest_conn,
-            .expire_quiescent_template = config.global.expire_quiescent_template,
-            .sloppy_tcp = adopts_connections(config)};
-}
-
 // A service with routes makes lvsd load the IPVS module only if this is true.
 bool asks_for_late_binding(const model::Config& config) {
     return std::ranges::count(config.services, model::Decide::once, &model::VirtualService::decide) != 0;
-}
-
-engine::CheckId engine_id(checkers::CheckId id) {
-    return engine::CheckId{static_cast<std::uint32_t>(id)};
 }
 
 }  // namespace
@@ -70,9 +54,8 @@ Daemon::Daemon(asio::io_context& loop, const Options& options)
       engine_timer_(loop),
       drain_timer_(loop),
       orders_(loop, options.state_dir + "/overrides"),
-      via_sockets_([this](events::Event event) { tell(std::move(event)); }),
-      certificates_aside_(loop),
-      certificates_timer_(loop),
+      certificate_watch_(loop, files_.certificates, life_,
+                         [this](const CertificateFiles::News& news) { on_certificates(news); }),
       proxy_(loop, {.program = options.proxy_path, .workers = std::clamp(std::thread::hardware_concurrency(), 1U, 16U)},
              {.on_worker =
                   [this](bool up, const std::string& reason) {
@@ -84,7 +67,6 @@ Daemon::Daemon(asio::io_context& loop, const Options& options)
                                         fmt::format("virtual service {}: {}", service, to_string(why))));
                   },
               .join_late_binding = [this] { return facts_.late_binding.join(); }}),
-      ipvs_helper_(loop),
       routers_(loop, host_names_, options.runner_path,
                {.on_event = [this](const vrrp::Event& event) { on_router_event(event); },
                 .on_events_lost = [this](std::uint64_t count) { on_router_events_lost(count); },
@@ -142,7 +124,15 @@ Result<void> Daemon::start(config::Loaded loaded) {
     bus_->use_system_bus();
     warden_.keep(charge_of(config));
     kernel_.emplace(loop_);
-    kernel_->watch_failures([this](const std::vector<ipvs::FailureReport>& reports) { on_failures(reports); });
+    kernel_->watch_failures([this](const std::vector<ipvs::FailureReport>& reports) {
+        if (life_.is_running()) checks_->on_failures(reports);
+    });
+    kernel_watch_.emplace(
+        loop_, *kernel_, reconciler_, engine_, life_, facts_,
+        KernelWatch::Callbacks{
+            .tell = [this](events::Event event) { tell(std::move(event)); },
+            .on_change = [this] { touch(); },
+            .on_module = [this] { routers_.look_for_module(engine_.config().global.restart_lease); }});
     sharing_.emplace(loop_, *kernel_, engine_, directors_, life_,
                      Sharing::Callbacks{.tell = [this](events::Event event) { tell(std::move(event)); },
                                         .on_change = [this] { touch(); },
@@ -197,7 +187,7 @@ void Daemon::start_machines(config::Loaded loaded) {
     reconciler_.emplace(loop_, *kernel_, *store_, ipvs::ReconcileOptions{.interval = config.global.reconcile_interval},
                         [this](const ipvs::ReconcileEvent& event) { on_ipvs(event); });
     reconciler_->on_table([this](const ipvs::Scope& scope) { on_table(scope); });
-    make_checkers(config.global);
+    make_checks(config.global);
     inherit(config);
     if (const auto known = orders_.load(engine_); !known)
         tell(daemon_event(ev::override_lost, Level::error, to_string(known.error()) + ", ignoring the file"));
@@ -213,35 +203,25 @@ void Daemon::start_machines(config::Loaded loaded) {
     start_routers_if_ready();
 }
 
-void Daemon::make_checkers(const model::Global& global) {
-    checkers_.emplace(
-        loop_,
-        checkers::WorkerClient::Options{
-            .program = options_.checker_path, .user = global.checker_user, .workers = global.checker_workers},
-        checkers::WorkerClient::Callbacks{
-            .on_transition = [this](const checkers::Transition& transition) { on_verdict(transition); },
-            .on_status = [this](const checkers::Status& status) { on_status(status); },
-            .on_worker = [this](bool up, const std::string& reason) { on_worker(up, reason); },
-            .on_heartbeat = {},
-            .on_beat_of =
-                [this](std::size_t worker, const checkers::wire::Heartbeat& heartbeat) {
-                    checker_status_.on_heartbeat(worker, checkers_->workers(), heartbeat, stats_);
-                },
-            .refuse_socket =
-                [this](const checkers::CheckSpec& spec) {
-                    const auto* wanted = engine_.check(engine_id(spec.id));
-                    const bool is_nat =
-                        wanted != nullptr && wanted->via_mark && wanted->via_mark->forward == model::Forward::nat;
-                    return via_sockets_.refuse(monotonic_now(), spec, reconciler_->table(), is_nat);
-                }});
-    // Checks have their own runner, so a hanging check script delays no notify program or tracker. Its process starts
-    // with the first script or file. If that process is lost, running scripts give no result, files are watched anew,
-    // and servers keep their health.
-    check_runner_ = std::make_unique<runner::Runner>(loop_, runner::Runner::Options{.program = options_.runner_path},
-                                                     [this](bool up, const std::string& reason) {
-                                                         if (!life_.is_ending()) tell(runner_event(up, reason));
-                                                     });
-    checkers_->use_runner(check_runner_.get());
+void Daemon::make_checks(const model::Global& global) {
+    const auto on_verdict = [this](const engine::Changes& changes) {
+        after_engine(changes);
+        start_routers_if_ready();
+        touch();
+    };
+    const auto on_changes = [this](const engine::Changes& changes) {
+        after_engine(changes);
+        touch();
+    };
+    const auto on_worker = [this] {
+        if (handover_.is_pending()) start_routers_if_ready();
+        touch();
+    };
+    checks_.emplace(loop_, options_, global, engine_, *reconciler_, life_, stats_,
+                    Checks::Callbacks{.tell = [this](events::Event event) { tell(std::move(event)); },
+                                      .on_verdict = on_verdict,
+                                      .on_changes = on_changes,
+                                      .on_worker = on_worker});
 }
 
 void Daemon::limit_hold() {
@@ -257,7 +237,7 @@ void Daemon::limit_hold() {
 void Daemon::start_routers_if_ready() {
     if (life_.phase() != Phase::preparing) return;
     // The former warden stays until ours can replace it: the next restart may come at once.
-    const bool lacks_children = warden_.is_starting() || (checker_status_.is_started() && checkers_->ready() == 0);
+    const bool lacks_children = warden_.is_starting() || checks_->lacks_workers();
     const bool waits = engine_.is_waiting_for_verdicts() || host_names_.is_waiting() || waits_for_kernel() ||
                        (handover_.is_pending() && lacks_children);
     // A director that resumes has its connections already.
@@ -267,14 +247,14 @@ void Daemon::start_routers_if_ready() {
 
 // The first call begins the wait.
 bool Daemon::waits_for_connections() {
-    if (kernel_status_.has_failed() || !sharing_->is_wanted()) return false;
+    if (kernel_watch_->has_failed() || !sharing_->is_wanted()) return false;
     if (!push_scheduled_ && sharing_->begin_catch_up()) limit_hold();
     return sharing_->is_catching_up([this] { start_routers_if_ready(); });
 }
 
 // Whether the IPVS table is still being written. After an IPVS error, lvsd stops waiting for it.
 bool Daemon::waits_for_kernel() const {
-    return uses_ipvs() && !reconciler_->is_settled() && !kernel_status_.has_failed();
+    return uses_ipvs() && !reconciler_->is_settled() && !kernel_watch_->has_failed();
 }
 
 void Daemon::start_routers() {
@@ -307,8 +287,9 @@ void Daemon::put_in_force(Reading reading) {
     engine::Changes changes;
     const bool other_settings = settings_of(config) != settings_of(engine_.config());
     look_at_late_binding(config, changes);
-    if (life_.has_served() && asks_for_late_binding(config) && !facts_.late_binding.is_there()) ask_ipvs_version();
-    host_names_.configure(config, *check_runner_);
+    if (life_.has_served() && asks_for_late_binding(config) && !facts_.late_binding.is_there())
+        kernel_watch_->ask_version();
+    host_names_.configure(config, checks_->check_runner());
     if (!reading.is_same) {
         written_ = host_names_.empty() ? std::nullopt : reading.loaded.config;
         engine_.configure(monotonic_now(), with_addresses(std::move(*reading.loaded.config), host_names_.known()),
@@ -335,26 +316,12 @@ void Daemon::put_in_force(Reading reading) {
     if (reconciler_->is_settled()) keep_sync();
     on_certificates(reading.news);
     after_engine(changes);
-    configure_checks();
-    warn_of_passive();
+    checks_->configure();
+    kernel_watch_->warn_of_passive();
     if (life_.phase() != Phase::serving) return;
     watch_ability();
     apply_routers();
     give_estate();
-}
-
-void Daemon::configure_checks() {
-    std::vector<checkers::CheckSpec> specs;
-    const auto checks = engine_.checks();
-    for (const auto& wanted : checks)
-        specs.push_back(check_spec(wanted));
-    named_checks_.configure(checks);
-    if (!checker_status_.is_started() && !specs.empty()) {
-        checker_status_.on_start(wall_now());
-        checkers_->start();
-    }
-    checkers_->set_workers(engine_.config().global.checker_workers);
-    checkers_->configure(specs);
 }
 
 void Daemon::apply_routers() {
@@ -365,121 +332,16 @@ void Daemon::apply_routers() {
 
 // ---- reports of the parts -----------------------------------------------------------------------------------
 
-void Daemon::on_verdict(const checkers::Transition& transition) {
-    if (transition.state == model::Health::unknown || life_.is_ending()) return;
-    if (auto told = named_checks_.on_transition(transition)) tell(std::move(*told));
-    const auto id = engine_id(transition.id);
-    // A check with `via` may have failed because another program removed its IPVS entry. Verify the entry now, not at
-    // the next interval.
-    const auto* wanted = engine_.check(id);
-    if (wanted != nullptr && wanted->via_mark && transition.state == model::Health::down)
-        reconciler_->look_at({ipvs::FwmarkKey{wanted->target.address.family(), wanted->via_mark->mark}});
-    engine::Changes changes;
-    engine_.on_verdict(monotonic_now(), id,
-                       {.up = transition.state == model::Health::up,
-                        .reason = transition.reason,
-                        .weight_percent = transition.weight_percent,
-                        .is_assumed = transition.is_assumed},
-                       changes);
-    after_engine(changes);
-    start_routers_if_ready();
-    touch();
-}
-
-// The result of one check run. By itself it triggers no snapshot. The engine needs it for suspect servers.
-void Daemon::on_status(const checkers::Status& status) {
-    if (const auto* kind = named_checks_.kind(status.id)) stats_.check_duration[*kind].observe(status.latency);
-    if (status.outcome == checkers::Outcome::unchecked || life_.is_ending()) return;
-    if (status.against == 0) engine_.on_reason(engine_id(status.id), status.state == model::Health::up, status.reason);
-    engine::Changes changes;
-    engine_.on_run(monotonic_now(), engine_id(status.id),
-                   {.began = status.at - status.latency, .passed = status.outcome == checkers::Outcome::ok}, changes);
-    if (changes.empty()) return;
-    after_engine(changes);
-    touch();
-}
-
-// Clients could not connect to these servers.
-void Daemon::on_failures(const std::vector<ipvs::FailureReport>& reports) {
-    if (!life_.is_running() || !checkers_) return;
-    engine::Changes changes;
-    std::vector<checkers::CheckId> urgent;
-    for (const auto& report : reports) {
-        ++stats_.failure_reports[ipvs::to_string(report.failure)];
-        for (const auto id : engine_.on_failure(monotonic_now(), report, changes))
-            urgent.push_back(checkers::CheckId{static_cast<std::uint32_t>(id)});
-    }
-    if (!urgent.empty()) checkers_->run_now(urgent);
-    after_engine(changes);
-    touch();
-}
-
-void Daemon::on_worker(bool up, const std::string& reason) {
-    checker_status_.on_worker(up, checkers_->ready() == checkers_->workers(), wall_now());
-    tell(worker_event(up, reason));
-    if (handover_.is_pending()) start_routers_if_ready();
-    touch();
-}
-
 void Daemon::on_ipvs(const ipvs::ReconcileEvent& event) {
-    // If no service needs IPVS, leave its settings alone: another program may use it, or it may be missing.
-    if (shows_ipvs(event) && !life_.is_ending() && uses_ipvs()) {
-        for (const auto& kept : ipvs_settings_.keep(settings_of(engine_.config())))
-            tell(event_of(kept));
-        keep_helper();
+    if (shows_ipvs(event) && !life_.is_ending()) {
+        // If no service needs IPVS, leave its settings alone: another program may use it, or it may be missing.
+        if (uses_ipvs()) kernel_watch_->keep_settings();
+        keep_sync();  // the former lvsd may have left daemons
     }
-    if (shows_ipvs(event) && !life_.is_ending()) keep_sync();  // the former lvsd may have left daemons
-    const auto via_of = [this](const ipvs::ServiceKey& key) { return engine_.via(key); };
-    for (auto& told : kernel_status_.on_event(event, wall_now(), via_of, stats_))
-        tell(std::move(told));
-    if (const auto* read = std::get_if<ipvs::WasRead>(&event); read != nullptr && read->whole) ask_fast_paths();
-    if (std::holds_alternative<ipvs::Applied>(event)) ask_maglev();
-    if (kernel_status_.wants_version(event)) ask_ipvs_version();
-    if (is_look(event)) return ask_ipvs_limits();
+    kernel_watch_->on_event(event, stats_);
+    if (is_look(event)) return;
     start_routers_if_ready();
     touch();
-}
-
-void Daemon::keep_helper() {
-    std::vector<std::uint16_t> ports;
-    bool is_wanted = false;
-    for (const auto& service : engine_.config().services) {
-        if (service.helper.empty()) continue;
-        is_wanted = true;
-        if (const auto* address = std::get_if<Endpoint>(&service.match)) ports.push_back(address->port);
-        for (const auto& address : service.more)
-            ports.push_back(address.port);
-    }
-    if (is_wanted) ipvs_helper_.keep(ports, [this](const std::string& trouble) { tell(helper_event(trouble)); });
-}
-
-// Finds out whether lvsd's module or the stock module is loaded, and its version.
-void Daemon::ask_ipvs_version() {
-    kernel_->info([this](Result<ipvs::codec::Info> info) {
-        if (!info) return;
-        kernel_status_.on_version(ipvs::is_our_module(), info->version);
-        routers_.look_for_module(engine_.config().global.restart_lease);
-        warn_of_passive();
-        touch();
-    });
-}
-
-// Runs with every read of the table. Refused clients get no answer, so only these counters reveal the refusals.
-void Daemon::ask_ipvs_limits() {
-    kernel_->limits([this](const Result<std::optional<ipvs::Limits>>& limits) {
-        if (!limits || !*limits) return;
-        if (auto told = kernel_status_.on_limits(**limits, monotonic_now(), wall_now())) {
-            tell(std::move(*told));
-            touch();
-        }
-    });
-}
-
-// Only our module reports servers that fail connections.
-void Daemon::warn_of_passive() {
-    if (kernel_status_.status().module != "stock") return;
-    const auto count = std::ranges::count_if(engine_.config().services, &model::VirtualService::passive);
-    if (count != 0) tell(passive_event(static_cast<std::size_t>(count)));
 }
 
 void Daemon::on_router_event(const vrrp::Event& event) {
@@ -531,8 +393,7 @@ void Daemon::stop(bool restarts) {
     backlog_.tell_all();
     host_names_.stop();
     proxy_.stop();
-    if (checkers_) checkers_->stop();
-    if (check_runner_) check_runner_->stop();
+    if (checks_) checks_->stop();
     stop_timer_.expires_after(kStopLimit);
     stop_timer_.async_wait([this](error_code error) {
         if (error) return;
@@ -541,7 +402,7 @@ void Daemon::stop(bool restarts) {
         finish();
     });
     const bool keep = restarts || engine_.config().global.on_stop == model::OnStop::keep;
-    if (!keep) ipvs_settings_.restore();
+    if (!keep) kernel_watch_->restore_settings();
     if (!keep) sharing_->stop_daemons();
     if (!reconciler_ || (!uses_ipvs() && reconciler_->owned().empty())) {
         finish();  // nothing to remove, and the kernel may lack IPVS
@@ -554,23 +415,14 @@ void Daemon::stop(bool restarts) {
 void Daemon::finish() {
     if (!life_.enter(Phase::finishing)) return;
     stop_timer_.cancel();
-    wait_for_scripts(monotonic_now() + kScriptsLimit);
-}
-
-void Daemon::wait_for_scripts(Time limit) {
-    stop_timer_.expires_after(kScriptsPoll);
-    stop_timer_.async_wait([this, limit](error_code error) {
-        if (error) return;
-        if (notifier_.is_idle() || monotonic_now() >= limit) return end_loop();
-        wait_for_scripts(limit);
-    });
+    notifier_.when_idle(monotonic_now() + kScriptsLimit, [this] { end_loop(); });
 }
 
 void Daemon::end_loop() {
     notifier_.stop();
     engine_timer_.cancel();
     drain_timer_.cancel();
-    certificates_timer_.cancel();
+    certificate_watch_.stop();
     ability_timer_.cancel();
     conflicts_.stop();
     display_.stop();

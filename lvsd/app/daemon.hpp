@@ -12,26 +12,22 @@
 #include <string>
 #include <vector>
 
-#include "checkers/client.hpp"
-#include "ipvs/helper.hpp"
 #include "ipvs/netlink.hpp"
 #include "ipvs/reconciler.hpp"
-#include "ipvs/settings.hpp"
 #include "lvsd/app/ability.hpp"
 #include "lvsd/app/announcer.hpp"
 #include "lvsd/app/app.hpp"
 #include "lvsd/app/certificates.hpp"
 #include "lvsd/app/change_backlog.hpp"
-#include "lvsd/app/checker_status.hpp"
+#include "lvsd/app/checks.hpp"
 #include "lvsd/app/conflicts.hpp"
 #include "lvsd/app/directors.hpp"
 #include "lvsd/app/disk.hpp"
 #include "lvsd/app/display.hpp"
 #include "lvsd/app/handover.hpp"
 #include "lvsd/app/host_names.hpp"
-#include "lvsd/app/kernel_status.hpp"
+#include "lvsd/app/kernel_watch.hpp"
 #include "lvsd/app/loop_watch.hpp"
-#include "lvsd/app/named_checks.hpp"
 #include "lvsd/app/notifier.hpp"
 #include "lvsd/app/orders.hpp"
 #include "lvsd/app/phase.hpp"
@@ -39,14 +35,12 @@
 #include "lvsd/app/routers.hpp"
 #include "lvsd/app/sharing.hpp"
 #include "lvsd/app/snapshot.hpp"
-#include "lvsd/app/via.hpp"
 #include "lvsd/app/warden.hpp"
 #include "lvsd/dbus/dbus.hpp"
 #include "lvsd/engine/engine.hpp"
 #include "lvsd/events/events.hpp"
 #include "lvsd/metrics/server.hpp"
 #include "lvsd/proxy/proxy.hpp"
-#include "lvsd/runner/runner.hpp"
 #include "lvsd/runtime/asio.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
@@ -63,7 +57,7 @@ private:
     [[nodiscard]] Result<void> open_bus();
     void watch_signals();
     void start_machines(config::Loaded loaded);
-    void make_checkers(const model::Global& global);
+    void make_checks(const model::Global& global);
     void limit_hold();
     void start_routers_if_ready();
     void start_routers();
@@ -73,19 +67,10 @@ private:
     // Reload.
     void reload();
     void put_in_force(Reading reading);
-    void configure_checks();
     void apply_routers();
 
     // Reports of the parts.
-    void on_verdict(const checkers::Transition& transition);
-    void on_status(const checkers::Status& status);
-    void on_failures(const std::vector<ipvs::FailureReport>& reports);
-    void on_worker(bool up, const std::string& reason);
     void on_ipvs(const ipvs::ReconcileEvent& event);
-    void keep_helper();
-    void ask_ipvs_version();
-    void ask_ipvs_limits();
-    void warn_of_passive();
     void on_router_event(const vrrp::Event& event);
     void on_router_events_lost(std::uint64_t count);
     void read_roles();
@@ -98,7 +83,6 @@ private:
     void touch();    // something changed: show it soon
     void refresh();  // a caller asks: show it now
     void count_for_screen();
-    void ask_fast_paths();
     [[nodiscard]] Display::Snapshot show();
 
     // From one lvsd to the next: restart.cpp.
@@ -110,15 +94,12 @@ private:
 
     // One of several active directors: membership.cpp.
     void announce();
-    void count_announced_traffic();
     [[nodiscard]] bool leaves_before_stop(bool restarts);  // true: stop() is called again when the traffic has left
     void command_member(const dbus::Command& command, const dbus::Reply& reply);
-    void ask_maglev();
 
     // Stop.
     void stop(bool restarts = false);
     void finish();
-    void wait_for_scripts(Time limit);
     void end_loop();
 
     // The engine: control.cpp.
@@ -143,7 +124,6 @@ private:
     void note_refusal(const std::vector<config::Diagnostic>& why);
     void take_over(Reading reading);
     void override_servers(const dbus::Command& command, const dbus::Reply& reply);
-    [[nodiscard]] bool is_master_of(const std::string& router) const;
     void command_router(const dbus::Command& command, const dbus::Reply& reply);
     void store_orders(std::function<void(bool is_stored)> done = {});
 
@@ -173,22 +153,15 @@ private:
     bool push_scheduled_ = false;
     LastingOrders orders_;
 
-    std::unique_ptr<runner::Runner> check_runner_;  // for script and file checks; outlives checkers_
-    std::optional<checkers::WorkerClient> checkers_;
-    CheckerStatus checker_status_;
-    NamedChecks named_checks_;
-    ViaSockets via_sockets_;
+    std::optional<Checks> checks_;  // exists together with reconciler_
 
-    Aside certificates_aside_;
-    asio::steady_timer certificates_timer_;
+    CertificateWatch certificate_watch_;
     proxy::Proxy proxy_;
 
     std::optional<ipvs::Kernel> kernel_;
     std::unique_ptr<ipvs::FileStore> store_;
     std::optional<ipvs::Reconciler> reconciler_;
-    ipvs::Settings ipvs_settings_;
-    ipvs::Helper ipvs_helper_;
-    KernelStatus kernel_status_;
+    std::optional<KernelWatch> kernel_watch_;  // exists together with kernel_
 
     Routers routers_;
     Conflicts conflicts_;
@@ -200,7 +173,6 @@ private:
                     .on_lapse = [this] { announce(); },
                     .on_ready = [this] { start_routers_if_ready(); }}};
     std::function<void()> stop_after_leaving_;  // set by the first stop() of a director that announces addresses
-    unsigned maglev_wishes_ = 0;                // calls of ask_maglev() since the pending query began
     Directors directors_;
     std::optional<Sharing> sharing_;  // exists together with kernel_
     DiskWatch disk_watch_;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// This director as one of several active ones: its announcements, leaving and joining, and its Maglev tables.
+// This director as one of several active ones: its announcements, leaving and joining.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -31,27 +31,10 @@ bool is_only_one(const state::Cluster& cluster) {
 // Announces nothing until the IPVS table is written, because routers would send traffic at once.
 void Daemon::announce() {
     if (life_.phase() != Phase::serving) return;
-    if (announcer_.wants_traffic()) count_announced_traffic();
+    announcer_.count_traffic(engine_, proxy_, *reconciler_);
     announcer_.look(engine_, ability_.why().empty());
     if (engine_.config().announcing.table) touch();
     if (stop_after_leaving_ && announcer_.membership() != Membership::leaving) asio::post(loop_, stop_after_leaving_);
-}
-
-// Uses the kernel's counters that the previous call requested, and requests new ones.
-void Daemon::count_announced_traffic() {
-    std::uint64_t bytes = 0;
-    std::set<ipvs::ServiceKey> keys;
-    for (const auto* service : engine_.service_list()) {
-        const auto& config = *service->config;
-        if (config.announce == model::Announce::never) continue;
-        if (config.is_proxied()) bytes += proxy_.total(config.name, proxy::kWholeService).flow.in_bytes;
-        if (service->uses_ipvs()) keys.insert(service->keys.begin(), service->keys.end());
-    }
-    for (const auto& key : keys)
-        if (const auto found = reconciler_->table().find(key); found != reconciler_->table().end())
-            bytes += found->second.counters.in_bytes;
-    if (!keys.empty()) reconciler_->look_at(std::move(keys));
-    announcer_.on_traffic(bytes);
 }
 
 bool Daemon::leaves_before_stop(bool restarts) {
@@ -81,16 +64,6 @@ void Daemon::command_member(const dbus::Command& command, const dbus::Reply& rep
     announce();
     touch();
     store_orders([action = command.action, reply](bool is_stored) { reply(member_answer(action, is_stored)); });
-}
-
-// Reads the Maglev checksums after every change of the table. Only one query runs at a time.
-void Daemon::ask_maglev() {
-    if (!engine_.config().announcing.table || ++maglev_wishes_ > 1) return;
-    kernel_->fast_paths([this](const Result<std::optional<ipvs::FastPaths>>& paths) {
-        if (paths) facts_.maglev.on_read(paths->value_or(ipvs::FastPaths{}));
-        touch();
-        if (std::exchange(maglev_wishes_, 0) > 1 && !life_.is_ending()) ask_maglev();
-    });
 }
 
 }  // namespace lvs::app

@@ -9,6 +9,7 @@
 
 #include "lvsd/app/event_of.hpp"
 #include "lvsd/base/messages.hpp"
+#include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::app {
 namespace {
@@ -16,6 +17,8 @@ namespace {
 using events::Event;
 using events::Subject;
 using runner::CommandEnd;
+
+constexpr Duration kScriptsPoll = std::chrono::milliseconds(20);
 
 // Turns the name of a detail into part of a variable name: "retry_in" -> RETRY_IN.
 std::string upper(std::string_view name) {
@@ -164,6 +167,15 @@ void Notifier::on_lost() {
     if (lost_since_told_++ == 0)
         tell_(daemon_event(ev::notify_lost, Level::warning, "notify programs are too slow, runs are left out",
                            {{"waiting", fmt::format("{}", stats_.waiting)}}));
+}
+
+void Notifier::when_idle(Time limit, std::function<void()> done) {
+    idle_timer_.expires_after(kScriptsPoll);
+    idle_timer_.async_wait([this, limit, done = std::move(done)](error_code error) {
+        if (error) return;
+        if (is_idle() || monotonic_now() >= limit) return done();
+        when_idle(limit, done);
+    });
 }
 
 void Notifier::stop() {

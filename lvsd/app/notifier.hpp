@@ -22,6 +22,7 @@
 #include "lvsd/metrics/metrics.hpp"
 #include "lvsd/model/model.hpp"
 #include "lvsd/runner/runner.hpp"
+#include "lvsd/runtime/asio.hpp"
 
 namespace lvs::app {
 
@@ -64,6 +65,8 @@ public:
     void configure(const model::Config& config);  // queued commands keep their old settings
     void on_event(const events::Event& event);
     [[nodiscard]] bool is_idle() const { return under_way_ == 0; }
+    // Calls `done` from the loop when no program runs or waits, or at `limit`.
+    void when_idle(Time limit, std::function<void()> done);
     void stop();  // kills running programs and drops queued ones
 
 private:
@@ -80,6 +83,7 @@ private:
     std::unique_ptr<runner::Runner> runner_;  // made when first needed
     std::size_t under_way_ = 0;               // given to the runner, not ended
     std::uint64_t lost_since_told_ = 0;
+    asio::steady_timer idle_timer_{loop_};
 };
 
 }  // namespace lvs::app

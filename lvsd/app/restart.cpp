@@ -10,7 +10,7 @@ namespace lvs::app {
 // Call this before the first configuration is applied. Otherwise services that follow a router, and servers with host
 // names, would be removed from the kernel for a moment.
 void Daemon::inherit(const model::Config& config) {
-    checkers_->use_memory(handover_.results());
+    checks_->workers().use_memory(handover_.results());
     host_names_.inherit(handover_.take_hosts());
     sharing_->inherit(handover_.take_daemons());
     for (auto& listener : handover_.take_listeners())
@@ -26,7 +26,7 @@ void Daemon::take_over_routers() {
     engine_.config().routers.empty() ? handover_.end_lease() : handover_.take_over();
     apply_routers();
     if (is_pending && routers_.service() != nullptr) read_roles();
-    checkers_->forget_former();
+    checks_->workers().forget_former();
     give_estate();
 }
 

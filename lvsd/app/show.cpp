@@ -18,26 +18,18 @@ void Daemon::refresh() {
 
 // lvsctl gets the last counters and their age at once. This starts a new read for its next request.
 void Daemon::count_for_screen() {
-    if (life_.is_running() && uses_ipvs() && kernel_status_.begin_counting(monotonic_now())) reconciler_->look_now();
-}
-
-// The result appears in the next snapshot.
-void Daemon::ask_fast_paths() {
-    kernel_->fast_paths([this](const Result<std::optional<ipvs::FastPaths>>& paths) {
-        if (paths) facts_.fast_shares.on_read(paths->value_or(ipvs::FastPaths{}), reconciler_->table());
-        if (paths) facts_.maglev.on_read(paths->value_or(ipvs::FastPaths{}));
-    });
+    if (life_.is_running() && uses_ipvs() && kernel_watch_->begin_counting()) reconciler_->look_now();
 }
 
 Display::Snapshot Daemon::show() {
     facts_.wall_offset_ns = steady_offset(facts_.wall_offset_ns, wall_offset_ns());
-    facts_.ipvs = kernel_status_.status();
+    facts_.ipvs = kernel_watch_->status();
     facts_.ipvs.refused = reconciler_->refused().size();
     facts_.ipvs.sync = sharing_->interface();
     facts_.troubles.sync = sharing_->trouble();
     const auto& config = engine_.config();
     facts_.ipvs.available =
-        uses_ipvs() ? !kernel_status_.has_failed() && reconciler_->is_settled() : !config.services.empty();
+        uses_ipvs() ? !kernel_watch_->has_failed() && reconciler_->is_settled() : !config.services.empty();
     if (!uses_ipvs() && !config.services.empty())  // the counts of lvsd-proxy are always fresh
         facts_.ipvs.counted = state::WallTime(Duration(wall_clock_ns()));
     facts_.unable = ability_.why();
@@ -48,9 +40,9 @@ Display::Snapshot Daemon::show() {
         facts_.faults.emplace(tracker, finding.why);
     facts_.cluster = directors_.status(facts_.wall_offset_ns);
     announcer_.describe(config, facts_.cluster);
-    facts_.worker = checker_status_.measure(checkers_->workers(), checkers_->ready(), checkers_->pids());
+    facts_.worker = checks_->measure();
     auto snapshot =
-        std::make_shared<state::Snapshot>(build_snapshot(facts_, engine_, &*checkers_, &reconciler_->table(),
+        std::make_shared<state::Snapshot>(build_snapshot(facts_, engine_, &checks_->workers(), &reconciler_->table(),
                                                          life_.has_served() ? routers_.service() : nullptr, &proxy_));
     recent_rates_.fill(facts_.ipvs.counted, snapshot->services);
     if (auto line = status_line(*snapshot); life_.has_served() && line != last_status_) {
