@@ -24,7 +24,8 @@ struct Http2::Callbacks {
         if (!is_request(frame)) return 0;
         if (++of(self).unanswered_ > kMaxUnanswered)
             return nghttp2_session_terminate_session(session, NGHTTP2_ENHANCE_YOUR_CALM);
-        of(self).streams_[frame->hd.stream_id];
+        // The GOAWAY may still wait for room. It tells the client that no server has seen this request.
+        if (!of(self).is_closing_) of(self).streams_[frame->hd.stream_id];
         return 0;
     }
 

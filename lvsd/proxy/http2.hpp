@@ -41,6 +41,9 @@ public:
     Output to_client;
     [[nodiscard]] bool wants_client() const;
     [[nodiscard]] bool is_over() const;
+    // If is_over(): the driver waits for the client to close, or until due(). A client sends frames while it reads the
+    // last answer. A closed socket would reply with a TCP reset and drop its unsent bytes.
+    [[nodiscard]] bool lingers() const { return !has_failed_ && !is_late_ && streams_.empty(); }
     [[nodiscard]] Time due() const { return due_; }
 
     // ---- the streams; except for the first two functions, the stream must be open

@@ -226,7 +226,8 @@ void Worker::work(Client& client) {
         if (!client.fd) return;
     }
     if (client.http2 ? !client.http2->is_over() : !client.session.is_over()) return;
-    if (!client.session.lingers() || client.has_ended) return close(client);
+    const bool lingers = client.http2 ? client.http2->lingers() : client.session.lingers();
+    if (!lingers || client.has_ended) return close(client);
     shut(client);
 }
 

@@ -99,7 +99,7 @@ Worker::Outcome Worker::attach(Exchange& exchange, const Endpoint& address) {
     const auto found = std::find_if(idle.rbegin(), idle.rend(), [&](const Server* each) {
         return each->address == address && (each->http2 != nullptr) == is_http2;
     });
-    if (found != idle.rend()) {
+    if (exchange.may_reuse && found != idle.rend()) {
         exchange.server = *found;
         idle.erase(std::prev(found.base()));
         exchange.server->is_reused = true;
@@ -160,9 +160,12 @@ void Worker::on_connected(Server& server) {
 }
 
 // The connection failed. The request is sent again if that is safe. A server that only closed an idle connection has not
-// failed.
+// failed. But the request itself may be the cause, so it tries no second idle connection.
 void Worker::lose_server(Exchange& exchange) {
-    if (!exchange.server->is_reused) exchange.failed.push_back(exchange.server->address);
+    if (exchange.server->is_reused)
+        exchange.may_reuse = false;
+    else
+        exchange.failed.push_back(exchange.server->address);
     close(*exchange.server);
     if (exchange.session.can_repeat())
         exchange.session.repeat();
@@ -197,7 +200,9 @@ bool Worker::write_server(Exchange& exchange) {
         http2->write(server->own);
     }
     const bool is_well = flush(*server, server->own) && (http2 != nullptr || flush(*server, output));
-    // After a failed write, read first: the server may have sent a response before it closed.
+    // After a failed write, read first: the server may have sent a response before it closed. epoll may not have
+    // reported that response yet.
+    if (!is_well && !server->can_read) server->can_read = ::recv(server->fd.get(), buffer_.data(), 1, MSG_PEEK) > 0;
     if ((!is_well && !server->can_read) || (http2 != nullptr && http2->has_ended())) {
         lose_server(exchange);
         return true;
@@ -249,6 +254,7 @@ bool Worker::read_server(Exchange& exchange) {
 void Worker::give_back(Exchange& exchange) {
     note(exchange);
     exchange.failed.clear();
+    exchange.may_reuse = true;
     if (std::exchange(exchange.queued, std::nullopt)) std::erase(queue_, &exchange);
     auto* server = exchange.server;
     if (server == nullptr) return;

@@ -64,6 +64,7 @@ struct Worker::Exchange {
     Server* server = nullptr;
     std::vector<Endpoint> failed{};  // servers that failed for this request
     std::optional<Time> queued{};    // when the request entered the queue
+    bool may_reuse = true;           // false: a reused connection has failed for this request
 };
 
 struct Worker::Client : Source, Exchange {

@@ -16,19 +16,25 @@ from pathlib import Path
 
 
 class Mirror(http.server.BaseHTTPRequestHandler):
-    """Answers with what it got. /slow/SECONDS takes that long."""
+    """Answers with what it got. /slow/SECONDS takes that long. /drop gets no answer."""
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
     busy = set()
+    dropped = 0
 
     def do_GET(self):
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if self.path == "/drop":
+            Mirror.dropped += 1
+            self.close_connection = True
+            return
         self.busy.add(self)
         at_once = len(self.busy)
         if self.path.startswith("/slow/"):
             time.sleep(float(self.path.split("/")[2]))
         self.busy.remove(self)
-        body = json.dumps({"name": sys.argv[2], "peer": self.client_address[0], "at_once": at_once, **self.headers}).encode() + b"\n"
+        body = json.dumps({"name": sys.argv[2], "peer": self.client_address[0], "at_once": at_once, "dropped": self.dropped,
+                           **self.headers}).encode() + b"\n"
         self.send_response(200)
         self.send_header("Content-Length", len(body))
         self.end_headers()

@@ -16,7 +16,7 @@ from labkit.director import Director
 from labkit.waiting import wait_for
 from _browser import Browser
 from test_proxy import (BIG, CLIENT, NAT, S1, S2, VIP, cluster, curl, get, make_certificate, restart_processes,  # noqa: F401
-                            service)
+                            service, state_of)
 
 LAB = {"when": "whole"}
 
@@ -57,6 +57,21 @@ def certificate(cluster, **options):
 
 def connect(cluster):
     return cluster["c1"].in_namespace(lambda: socket.create_connection((VIP, 80), timeout=20))
+
+
+def frame(kind, payload, stream=0, flags=0):
+    return len(payload).to_bytes(3, "big") + bytes([kind, flags]) + stream.to_bytes(4, "big") + payload
+
+
+def get_frame(stream, path):
+    return frame(1, b"\x82\x86\x01\x01a\x04" + bytes([len(path)]) + path, stream, flags=5)
+
+
+def connect_http2(cluster):
+    """Its windows are so large that flow control delays nothing."""
+    client, window = connect(cluster), (2 * BIG).to_bytes(4, "big")
+    client.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(4, b"\0\4" + window) + frame(8, window))
+    return client
 
 
 def test_headers_limits_and_timeouts(cluster):
@@ -131,6 +146,52 @@ def test_every_client_reaches_a_server_with_http2(cluster):
             assert got.read_bytes() == sent.read_bytes()
         assert f"content-length: {BIG}" in curl(cluster, version, "-I", f"http://{VIP}/big").stdout.lower()
     assert " 5000 4xx" in cluster["c1"].run(["h2load", "-n5000", "-c2", f"http://{VIP}/none"]).stdout, "nginx ends a connection after 1000"
+
+
+def test_the_last_answer_after_a_goaway_arrives_whole(cluster):
+    start(cluster, service([f'{{ servers = ["{S1}:80"] }}']))
+    got = 0
+    with connect_http2(cluster) as client:
+        client.sendall(get_frame(1, b"/big") + frame(7, bytes(8)))
+        while part := client.recv(4096):
+            got += part.count(b"x")
+            client.sendall(frame(8, len(part).to_bytes(4, "big")))  # WINDOW_UPDATE
+    assert got >= BIG
+
+
+def test_a_request_without_an_answer_tries_only_one_idle_connection(cluster):
+    start(cluster, service([f"{{ {ONE} }}"]), "http")
+    with connect_http2(cluster) as client:  # one connection, so one process has all idle connections
+        def ask(frames, text, count):
+            client.sendall(frames)
+            got = b""
+            while got.count(text) < count:
+                part = client.recv(4096)
+                assert part
+                got += part
+
+        ask(b"".join(get_frame(stream, b"/slow/0.2") for stream in range(1, 17, 2)), b"at_once", 8)
+        ask(get_frame(17, b"/drop"), b"503 Service Unavailable", 1)
+    assert mirror(cluster)["dropped"] <= 2
+
+
+def test_the_answer_of_a_server_that_refuses_the_body_arrives(cluster):
+    with cluster["s1"].in_namespace(lambda: socket.create_server((S1, 8080))) as listener:
+        listener.settimeout(20)
+        director = Director(cluster["d1"], f'[virtual_service.site]\naddress = "{VIP}:80"\nroutes = [{{ {ONE} }}]\n').start()
+        client = wait_for(lambda: connect(cluster), 20, "lvsd listens")
+        client.sendall(b"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\nabc")
+        server = listener.accept()[0]
+    with client, server:
+        server.recv(1)  # the rest stays unread, so close() resets the connection
+        workers = [str(pid) for pid in director.children("lvsd-proxy")]
+        director.node.run(["kill", "-STOP", *workers])
+        wait_for(lambda: {state_of(pid) for pid in workers} == {"T"}, 20, "all processes have stopped")
+        client.sendall(b"def")  # epoll reports this first
+        server.sendall(b"HTTP/1.1 413 Content Too Large\r\nContent-Length: 0\r\n\r\n")
+        server.close()
+        director.node.run(["kill", "-CONT", *workers])
+        assert client.recv(4096).startswith(b"HTTP/1.1 413 ")
 
 
 def test_the_proxy_protocol_passes_in_and_out(cluster):

@@ -117,6 +117,29 @@ TEST_F(Streams, OneThatIsRefusedLeavesTheConnectionOpen) {
     EXPECT_FALSE(http2_.is_open(1) || http2_.is_over());
 }
 
+TEST_F(Streams, NoneIsOpenedWhileTheGoAwayWaits) {
+    open(1, kEnd);
+    http2_.take_no_more();
+    open(3, kEnd);
+    EXPECT_EQ(http2_.take_opened(), std::vector{1});
+    EXPECT_EQ(got(kGoAway), std::string("\0\0\0\1\0\0\0\0", 8));
+    http2_.on_answer(1, "HTTP/1.1 204 No Content\r\n\r\n");
+    EXPECT_NE(got(kHeaders), "");
+    EXPECT_TRUE(http2_.is_over());
+}
+
+TEST_F(Streams, TheConnectionLingersAfterTheLastOne) {
+    open(1, kEnd);
+    http2_.take_no_more();
+    http2_.on_answer(1, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok");
+    EXPECT_EQ(got(kData), "ok");
+    send(kPing, 0, 0, "12345678");
+    EXPECT_EQ(got(kPing), "");
+    EXPECT_TRUE(http2_.is_over() && http2_.lingers());
+    http2_.on_time(Time(kPatience));
+    EXPECT_FALSE(http2_.lingers());
+}
+
 TEST_F(Streams, PingsKeepNoConnectionOpen) {
     send(kPing, 0, 0, "12345678", Time(kPatience / 2));
     http2_.on_time(Time(kPatience / 2));
