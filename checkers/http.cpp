@@ -41,7 +41,7 @@ constexpr std::array kHttpKeys{
         .key = "host", .doc = "The Host header. Default: the address of the server.", .example = "\"www.example.org\""},
     KeySpec{.key = "headers",
             .type = ValueType::strings,
-            .doc = "More request headers, each \"Name: value\".",
+            .doc = "More request headers, each \"Name: value\". User-Agent and Accept replace those of lvsd.",
             .example = "[\"X-Check: lvsd\"]"},
     KeySpec{.key = "send", .doc = "The body of the request.", .example = "\"{\\\"probe\\\": true}\""},
     KeySpec{.key = "status",

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 
+#include "checkers/http_request.hpp"
 #include "lvsd/base/base.hpp"
 
 namespace lvs::checkers {
@@ -198,8 +199,9 @@ bool Http1Exchange::finish() {
 }
 
 std::unique_ptr<HttpExchange> start_http1(const HttpRequest& request, std::string_view host, bool keep_body) {
-    auto text = fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\nUser-Agent: lvsd\r\nAccept: */*\r\n", request.method,
-                            request.path, host);
+    auto text = fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\n", request.method, request.path, host);
+    if (!has_field(request.fields, "user-agent")) text += "User-Agent: lvsd\r\n";
+    if (!has_field(request.fields, "accept")) text += "Accept: */*\r\n";
     for (const auto& [name, value] : request.fields)
         text.append(name).append(": ").append(value).append("\r\n");
     const bool may_have_body = request.method != "GET" && request.method != "HEAD";

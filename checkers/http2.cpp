@@ -8,6 +8,7 @@
 #include <array>
 #include <charconv>
 
+#include "checkers/http_request.hpp"
 #include "checkers/reason.hpp"
 
 namespace lvs::checkers {
@@ -135,8 +136,8 @@ Http2Exchange::~Http2Exchange() {
 void Http2Exchange::submit(const HttpRequest& request, std::string_view authority, std::string_view scheme) {
     const auto length = fmt::format("{}", request.body.size());
     std::vector<nghttp2_nv> fields{field(":method", request.method), field(":scheme", scheme),
-                                   field(":authority", authority), field(":path", request.path),
-                                   field("user-agent", "lvsd")};
+                                   field(":authority", authority), field(":path", request.path)};
+    if (!has_field(request.fields, "user-agent")) fields.push_back(field("user-agent", "lvsd"));
     for (const auto& [name, value] : request.fields)
         fields.push_back(field(name, value));
     if (!request.body.empty()) fields.push_back(field("content-length", length));

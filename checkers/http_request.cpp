@@ -67,4 +67,8 @@ Result<HeaderFields> read_header_fields(const std::vector<std::string>& lines, b
     return out;
 }
 
+bool has_field(const HeaderFields& fields, std::string_view name) {
+    return std::ranges::any_of(fields, [name](const auto& one) { return in_lower_case(one.first) == name; });
+}
+
 }  // namespace lvs::checkers

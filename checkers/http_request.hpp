@@ -19,5 +19,7 @@ namespace lvs::checkers {
 // Lines "Name: value". `lower`: names in lower case, as HTTP/2 has them. Fields that the exchange sets itself
 // are refused.
 [[nodiscard]] Result<HeaderFields> read_header_fields(const std::vector<std::string>& lines, bool lower);
+// `name` is in lower case; the names in `fields` may be in any case.
+[[nodiscard]] bool has_field(const HeaderFields& fields, std::string_view name);
 
 }  // namespace lvs::checkers

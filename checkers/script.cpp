@@ -58,7 +58,7 @@ struct ScriptPlan final : Plan {
 };
 
 std::string_view first_line(std::string_view text) {
-    return text.substr(0, text.find('\n'));
+    return text.substr(0, text.find_first_of("\r\n"));
 }
 
 std::string_view last_line(std::string_view text) {
@@ -116,8 +116,8 @@ Result<PlanPtr> make_script(const Params& params) {
 const Kind kScript{
     {.kind = "script",
      .doc = "Runs a program. The check succeeds if the program exits with status 0. After `timeout`, lvsd kills it "
-            "with its process group. `lvsctl checks --history` shows the end of its output. If the program cannot "
-            "be started, the health of the server does not change.",
+            "with its process group. `lvsctl checks --history` shows the first line and the end of its output. "
+            "If the program cannot be started, the health of the server does not change.",
      .keys = kScriptKeys,
      .needs_port = false,
      .validate = validate_by<make_script>,

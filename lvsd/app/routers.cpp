@@ -50,6 +50,8 @@ Result<void> Routers::apply(const engine::Engine& engine, const std::set<std::st
         if (!router.preempt) patient_.push_back(router.name);
     script_user_ = config.global.checker_user;
     if (!trackers_) make_trackers();
+    // A tracker believes its first result at once. So that must be the current result of the service it watches now.
+    trackers_->drop_service_trackers();
     tell_services(engine);
     trackers_->configure(config.trackers);
     return {};

@@ -55,11 +55,13 @@ bool is_called(const std::string& folder, const std::string& name) {
     return first.substr(first.rfind('/') + 1) == name;
 }
 
+// The kernel appends " (deleted)" when the file was removed or replaced, as by a package upgrade.
 bool runs_program(const std::string& folder, const std::string& path) {
     std::array<char, 4096> target{};
     const auto size = ::readlink((folder + "/exe").c_str(), target.data(), target.size());
-    return size > 0 && std::string_view(target.data(), static_cast<std::size_t>(size)) == path &&
-           is_running(folder, "");
+    if (size <= 0) return false;
+    const std::string_view program(target.data(), static_cast<std::size_t>(size));
+    return (program == path || program == path + " (deleted)") && is_running(folder, "");
 }
 
 }  // namespace
@@ -286,6 +288,12 @@ void TrackerSources::set_service(const std::string& service, bool good) {
 
 void TrackerSources::forget_services(const std::set<std::string_view>& but) {
     std::erase_if(services_, [&but](const auto& entry) { return !but.contains(entry.first); });
+}
+
+void TrackerSources::drop_service_trackers() {
+    for (const auto& tracker : trackers_)
+        if (tracker.kind == Kind::service) findings_.erase(tracker.name);
+    std::erase_if(trackers_, [](const model::Tracker& tracker) { return tracker.kind == Kind::service; });
 }
 
 void TrackerSources::tell_service(const model::Tracker& tracker) {

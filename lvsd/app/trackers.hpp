@@ -56,6 +56,8 @@ public:
     // Whether a virtual service has its quorum.
     void set_service(const std::string& service, bool good);
     void forget_services(const std::set<std::string_view>& but);
+    // set_service() then reports nothing until the next configure().
+    void drop_service_trackers();
     [[nodiscard]] bool knows_service(const std::string& service) const { return services_.contains(service); }
     // The last finding about each tracker. For a script it is that of its last run, also while `rise` or `fall` is not
     // reached.

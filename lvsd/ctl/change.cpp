@@ -81,6 +81,15 @@ std::uint64_t microseconds(const std::string& span) {
     return static_cast<std::uint64_t>(value->count()) / 1000;
 }
 
+// On D-Bus a span of 0 means "never", the opposite of what "0s" says.
+CLI::Validator is_not_zero() {
+    return {[](std::string& text) {
+                const bool is_zero = parse_duration(text) && microseconds(text) == 0;
+                return std::string(is_zero ? "expected a duration above 0; omit the option for no limit" : "");
+            },
+            ""};
+}
+
 void warn_unless_stored(const json::value& answer) {
     if (!answer.at("stored").as_bool())
         fmt::print(stderr,
@@ -101,10 +110,13 @@ public:
         if (takes_ == Takes::nothing) return;
         app.footer("The override survives reloads and restarts of lvsd. lvsctl status shows it.");
         app.add_option("--reason", reason_, "reason for other operators; lvsctl status shows it")->type_name("TEXT");
-        app.add_option("--for", expires_, "end the override after this time; default: never")->check(is_duration());
+        app.add_option("--for", expires_, "end the override after this time; default: never")
+            ->check(is_duration())
+            ->check(is_not_zero());
         if (takes_ == Takes::timeout)
             app.add_option("--timeout", timeout_, "cut connections that are still open after this time; default: never")
-                ->check(is_duration());
+                ->check(is_duration())
+                ->check(is_not_zero());
     }
 
     int run(const Context& context) override {

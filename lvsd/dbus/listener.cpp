@@ -142,8 +142,8 @@ void Listener::on_accept(ErrorCode error, asio::local::stream_protocol::socket s
     });
 }
 
-bool Listener::has_room_for(uid_t user) const {
-    if (clients_.size() >= kClientsMax) return false;
+bool Listener::has_room_for(uid_t user, bool may_change) const {
+    if (clients_.size() >= (may_change ? kClientsMax : kClientsMax - kClientsReserved)) return false;
     const auto same_user = [user](const auto& entry) { return entry.second.user == user; };
     return user == 0 || static_cast<std::size_t>(std::ranges::count_if(clients_, same_user)) < kClientsPerUserMax;
 }
@@ -151,9 +151,10 @@ bool Listener::has_room_for(uid_t user) const {
 // Closes connections beyond the limits without a log line: any local user could fill the log.
 void Listener::serve(Fd socket) {
     const auto user = user_of(socket.get());
-    if (!user || !has_room_for(*user)) return;
-    const auto id = next_id_++;
+    if (!user) return;
     const bool allowed = *user == 0 || (group_ && is_member(socket.get(), *group_));
+    if (!has_room_for(*user, allowed)) return;
+    const auto id = next_id_++;
     const auto link = make_link(std::move(socket), id);
     if (!link) return;
     (*link)->allow_changes(allowed);

@@ -15,6 +15,7 @@ class Listener {
 public:
     static constexpr std::size_t kClientsMax = 64;
     static constexpr std::size_t kClientsPerUserMax = 8;  // root may have all
+    static constexpr std::size_t kClientsReserved = 8;    // the last places are for users who may change the state
 
     Listener(asio::io_context& loop, Shown& shown) : loop_(loop), shown_(shown), acceptor_(loop), pause_(loop) {}
     ~Listener() { stop(); }
@@ -35,7 +36,7 @@ private:
     void accept();
     void on_accept(ErrorCode error, asio::local::stream_protocol::socket socket);
     void serve(Fd socket);
-    [[nodiscard]] bool has_room_for(uid_t user) const;
+    [[nodiscard]] bool has_room_for(uid_t user, bool may_change) const;
     [[nodiscard]] Result<std::shared_ptr<Link>> make_link(Fd socket, std::uint64_t id);
 
     asio::io_context& loop_;

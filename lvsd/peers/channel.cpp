@@ -45,6 +45,13 @@ void Channel::configure(Settings settings) {
     std::erase_if(answered_, [this](const IpAddress& address) {
         return std::ranges::find(settings_.peers, address) == settings_.peers.end();
     });
+    for (const auto& known : known_)
+        for (const auto& way : known.member.ways)
+            note_answer(way.address);
+}
+
+void Channel::note_answer(const IpAddress& from) {
+    if (std::ranges::find(settings_.peers, from) != settings_.peers.end()) add_once(answered_, from, kMaxTargets);
 }
 
 void Channel::set_outline(std::shared_ptr<const Outline> outline) {
@@ -185,8 +192,7 @@ bool Channel::admit(Time now, const Arrival& arrival, const Message& message, Ef
     (void)known->window.accept(message.counter);
     known->hear(now, arrival, message.hears);
     (void)known->learn(now, message.report);
-    if (std::ranges::find(settings_.peers, arrival.source) != settings_.peers.end())
-        add_once(answered_, arrival.source, kMaxTargets);
+    note_answer(arrival.source);
     if (is_new) out.tell.push_back({Notice::Kind::present, known->member});
     send_report(now, known->session, 0, known->best_way(), kMaxRoles, out);
     compare(now, *known, out);
@@ -216,6 +222,7 @@ Known* Channel::place_for(const IpAddress& address, std::uint64_t id) {
 void Channel::on_member(Time now, const Arrival& arrival, const Message& message, Known& from, Effects& out) {
     auto& member = from.member;
     from.hear(now, arrival, message.hears);
+    note_answer(arrival.source);
     if (message.kind == Kind::report && message.counter == from.window.highest() && from.learn(now, message.report))
         out.tell.push_back({Notice::Kind::changed, member});
     if (message.kind == Kind::bye) {

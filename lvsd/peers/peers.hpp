@@ -224,6 +224,7 @@ private:
     [[nodiscard]] Known* place_for(const IpAddress& address, std::uint64_t id);
     [[nodiscard]] bool trusts(const Arrival& arrival) const;
     [[nodiscard]] bool is_repeated(const Message& challenge);
+    void note_answer(const IpAddress& from);
     void compare(Time now, Known& with, Effects& out);
     void judge(Time now, Known& known, Effects& out) const;
     void on_answer(Time now, const Message& message, Known& from, Effects& out);

@@ -29,7 +29,7 @@ struct CommandEnd {
         not_started,  // number: an errno
         lost,         // the runner process died; the program's result is not known
     };
-    // Bytes kept of each output, from its end.
+    // Bytes kept of each output: its first line, cut to half of this size, and then its end.
     static constexpr std::size_t kMaxTail = 1024;
 
     How how = How::exited;

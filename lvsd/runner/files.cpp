@@ -26,6 +26,12 @@ Files::FileNumber number_of(const std::string& path) {
     return {info.st_dev, info.st_ino};
 }
 
+// True for a file that open() has just created. IN_CLOSE_WRITE follows for it, but not for a new link.
+bool is_unwritten(const std::string& path) {
+    struct stat info {};
+    return ::lstat(path.c_str(), &info) == 0 && S_ISREG(info.st_mode) && info.st_size == 0 && info.st_nlink == 1;
+}
+
 }  // namespace
 
 WatchedFile read_small_file(const std::string& path) {
@@ -108,7 +114,10 @@ void Files::on_readable() {
             if (!lost && entry.folder_watch != event.wd) continue;
             if (folder_gone) entry.folder_watch = -1;
             const bool concerned = event.len != 0 && entry.name == event.name;
-            if (lost || folder_gone || concerned) look(id, entry);
+            if (concerned && (event.mask & IN_CREATE) != 0 && is_unwritten(entry.path))
+                follow(entry);  // so that look_again() does not read it either
+            else if (lost || folder_gone || concerned)
+                look(id, entry);
         }
     }
 }

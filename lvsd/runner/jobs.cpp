@@ -102,9 +102,12 @@ bool prepare(const Command& command, const ChildFiles& files, pid_t runner) {
     _exit(127);
 }
 
+// Keeps the first line, too: a check script gives its weight there.
 void append_tail(std::string& tail, std::string_view more) {
     tail += more;
-    if (tail.size() > CommandEnd::kMaxTail) tail.erase(0, tail.size() - CommandEnd::kMaxTail);
+    if (tail.size() <= CommandEnd::kMaxTail) return;
+    const auto first_line = std::min(tail.find('\n'), CommandEnd::kMaxTail / 2);
+    tail.replace(first_line, tail.size() - CommandEnd::kMaxTail + 1, 1, '\n');
 }
 
 void read_tail(Fd& fd, std::string& tail) {

@@ -12,8 +12,8 @@
 //   - The program leads a process group and session of its own. At its deadline the whole group is killed
 //     (SIGKILL). When the program ends, the other processes of its group are killed, too. A process that is to
 //     stay must leave the group (setsid). Everything is reaped.
-//   - Its standard input is /dev/null, its folder /, its environment PATH and what the command says. The last
-//     KiB of stdout and of stderr come back.
+//   - Its standard input is /dev/null, its folder /, its environment PATH and what the command says. One KiB
+//     of stdout and one of stderr come back: the first line and the end.
 //   - When no process, descriptor or memory is left, the command ends as not_started with that error; the next
 //     one is tried again.
 //   - The runner process starts with the first command or file. If it dies, its programs die with it and end as

@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
 
 namespace lvs::state {
@@ -37,7 +38,8 @@ std::string command_to_try(const Server& server) {
     const auto at = parse_endpoint(failed->target);
     if (at && failed->kind.starts_with("http"))
         return fmt::format("curl -sv -m 2 {}://{}/", failed->kind, failed->target);
-    if (at && failed->kind != "udp" && failed->kind != "dns")
+    constexpr std::array<std::string_view, 5> kWithoutTcp{"udp", "dns", "icmp", "script", "file"};
+    if (at && std::ranges::find(kWithoutTcp, failed->kind) == kWithoutTcp.end())
         return fmt::format("nc -vz -w 2 {} {}", to_string(at->address), at->port);
     return fmt::format("lvsctl checks --server '{}'", to_string(server.address));
 }

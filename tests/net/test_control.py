@@ -176,3 +176,6 @@ def test_what_is_wrong_is_said(director):
     assert done.returncode == 1 and "there is no server 10.9.9.9" in done.stderr
     assert ctl(director, "weight", "10.0.0.1", "70000", check=False).returncode == 2
     assert ctl(director, "drain", "10.0.0.1", "--timeout", "soon", check=False).returncode == 2
+    for option in ("--timeout", "--for"):
+        done = ctl(director, "drain", "10.0.0.1", option, "0s", check=False)
+        assert done.returncode == 2 and "above 0" in done.stderr

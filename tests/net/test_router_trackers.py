@@ -271,6 +271,21 @@ def test_a_service_that_comes_with_a_reload_moves_nothing_while_its_names_are_lo
     assert instance(first)["transitions"] == 1
 
 
+def test_a_tracker_that_gets_another_service_hears_nothing_of_the_former(cluster):
+    services = "".join(f'[virtual_service.{name}]\naddress = "{VIP}:{port}"\nroutes = [{{ servers = ["127.0.0.1:81"] }}]\n'
+                       f'check = {{ kind = "script", command = ["/bin/{program}"], interval = "1s", timeout = "1s", fall = 1 }}\n'
+                       for name, port, program in (("bad", 8080, "false"), ("good", 8081, "true")))
+
+    def watching(name):
+        more = f'[tracker.web]\nservice = "{name}"\nup_delay = "60s"\n{services}'
+        return config(150, extra='track = ["web weight -20"]', more=more)
+
+    first = Director(cluster["d1"], watching("bad")).start()
+    wait_for(lambda: tracker(first) == "down", 20, "the first service has no quorum")
+    first.accept(watching("good"))
+    wait_for(lambda: tracker(first) == "up", 20, "the first result counts without the delay")
+
+
 def test_a_tracker_that_has_not_spoken_keeps_a_router_from_starting(cluster, shared):
     d1 = cluster["d1"]
     say(shared, 0)

@@ -29,6 +29,12 @@ TEST(HttpRequest, ABodyGoesAlong) {
     EXPECT_FALSE(make_plan("http", {{"send", std::string(4097, 'x')}}));
 }
 
+TEST(HttpRequest, AFieldOfTheUserReplacesTheDefault) {
+    ProbeRun run("http", {{"headers", std::vector{"user-AGENT: x"s, "Accept: a/b"s}}});
+    EXPECT_EQ(run.connect().sent(),
+              "GET / HTTP/1.1\r\nHost: 192.0.2.10\r\nuser-AGENT: x\r\nAccept: a/b\r\nConnection: close\r\n\r\n");
+}
+
 TEST(HttpRequest, FieldsOfTheExchangeAreNotForTheUser) {
     for (const auto* const line : {"Host: x", "content-length: 3", "Transfer-Encoding: chunked", "Connection: x",
                                    "TE: trailers", "bad name: x", ":path: /"})

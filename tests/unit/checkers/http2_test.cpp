@@ -82,6 +82,13 @@ TEST(Http2, AsksForThePath) {
     EXPECT_EQ(run.result(), "ok: got 200");
 }
 
+TEST(Http2, AFieldOfTheUserReplacesTheDefault) {
+    ProbeRun run("http", version_2({{"headers", std::vector{"User-Agent: x"s}}}));
+    Http2Server server({});
+    talk(run, server, std::string::npos);
+    EXPECT_EQ(server.request(), ":method: GET\n:scheme: http\n:authority: 192.0.2.10\n:path: /\nuser-agent: x\n");
+}
+
 TEST(Http2, TheStatusDecides) {
     EXPECT_EQ(judge("http", version_2(), {}), "ok: got 200");
     EXPECT_EQ(judge("http", version_2(), {.header = {{":status", "503"}}}), "failed: expected 200-299, got 503");

@@ -116,6 +116,18 @@ TEST_F(RunnerChecksTest, AScriptMayGiveAWeight) {
     EXPECT_EQ(says(6, "succeeded").weight_percent, std::nullopt);
 }
 
+TEST_F(RunnerChecksTest, TheFirstLineCountsBeforeMuchOutput) {
+    client_.configure({script(1, "echo 50%; seq 2000", "output")});
+    EXPECT_EQ(says(1, "the script says").weight_percent, 50);
+}
+
+TEST_F(RunnerChecksTest, ALineMayEndWithCrLf) {
+    write("up\r\n");
+    client_.configure({file(1), script(2, "printf 'up\\r\\n'", "output")});
+    EXPECT_EQ(says(1, "the file says 'up'").state, Health::up);
+    EXPECT_EQ(says(2, "the script says 'up'").state, Health::up);
+}
+
 TEST_F(RunnerChecksTest, AHungScriptFailsAtItsDeadline) {
     auto hung = script(1, "trap '' TERM; sleep 600 & wait");
     hung.timeout = 200ms;

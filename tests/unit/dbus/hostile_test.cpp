@@ -2,6 +2,7 @@
 //
 // Clients of the private socket that do not behave.
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 
 #include <algorithm>
@@ -111,6 +112,19 @@ TEST_F(DbusHostile, NumberOfClientsIsBounded) {
     held.pop_back();
     EXPECT_TRUE(until([&] { return server_.client_count() == most - 1; }));
     EXPECT_TRUE(still_serves());
+}
+
+TEST_F(DbusHostile, OtherUsersCannotLockRootOut) {
+    if (::getuid() != 0) GTEST_SKIP() << "needs root";
+    ASSERT_EQ(::chmod(directory_.c_str(), 0755), 0);
+    std::vector<Fd> held;
+    for (std::size_t i = 0; i < Listener::kClientsMax; ++i) {
+        if (::seteuid(static_cast<uid_t>(1000 + i)) != 0) GTEST_SKIP() << "needs other users";
+        held.push_back(connect_raw());
+        ASSERT_EQ(::seteuid(0), 0);
+    }
+    EXPECT_TRUE(still_serves());
+    EXPECT_TRUE(closed(held.back()));
 }
 
 // Thousands of requests whose answers nobody reads: one answer is held, the rest of the requests waits in the

@@ -126,6 +126,19 @@ TEST_F(Peers, TwoDirectorsFindEachOther) {
     EXPECT_GT(only(a).ways.at(0).answered, Time{}) << "each knows that the other one hears it";
 }
 
+TEST_F(Peers, AKnownDirectorAnswersAtEveryAddressItIsHeardFrom) {
+    auto& a = add("lb-a");
+    auto& b = add("lb-b");
+    run(kSecond);
+    const auto second = IpAddress::from_v4(0x0a010002);
+    a.channel->configure({.key = "key", .links = {{"eth0", Family::ipv4}}, .peers = {b.address, second}});
+    EXPECT_THAT(a.channel->unanswered(), testing::ElementsAre(second));
+    cut_ = {"eth0"};
+    run(kSecond);
+    deliver(a, {second, "eth1", 255}, b.sent.back());
+    EXPECT_TRUE(a.channel->unanswered().empty());
+}
+
 TEST_F(Peers, AChangeIsToldAtOnce) {
     auto& a = add("lb-a");
     auto& b = add("lb-b");

@@ -114,11 +114,12 @@ TEST_F(RunnerTest, ThereIsNoShellAndNoInheritedEnvironment) {
     EXPECT_EQ(result(shell("ls /proc/self/fd")).output, "0\n1\n2\n3\n");  // 3 is the folder being read
 }
 
-TEST_F(RunnerTest, OnlyTheTailOfMuchOutputIsKept) {
+TEST_F(RunnerTest, OnlyTheFirstLineAndTheTailOfMuchOutputAreKept) {
     make();
-    const auto end = result(shell("yes 0123456789 | head -c 3000000; echo last; exit 1"));
+    const auto end = result(shell("echo first; yes 0123456789 | head -c 3000000; echo last; exit 1"));
     EXPECT_EQ(end.number, 1);
     EXPECT_EQ(end.output.size(), CommandEnd::kMaxTail);
+    EXPECT_TRUE(end.output.starts_with("first\n"));
     EXPECT_TRUE(end.output.ends_with("last\n"));
 }
 
@@ -391,6 +392,24 @@ TEST_F(WatchTest, EveryWayToChangeAFileIsSeen) {
     // Writing in place is two steps; who looks in between is told of the empty file, too.
     EXPECT_GE(told_.size(), 6U);
     EXPECT_LE(told_.size(), 8U);
+}
+
+TEST_F(WatchTest, ANewFileIsReadWhenItsWriterClosesIt) {
+    make();
+    watch("state");
+    watch("later");
+    ASSERT_TRUE(result(shell("true")).is_success());
+    ASSERT_EQ(told_.size(), 2U);  // both are missing
+    std::ofstream writer(path("state"));
+    write("later", "x");  // inotify keeps the order, so the runner has seen the new file when it reports this one
+    ASSERT_TRUE(holds("x"));
+    EXPECT_EQ(told_.size(), 3U);
+    writer.close();
+    ASSERT_TRUE(holds(""));
+    fs::remove(path("state"));
+    ASSERT_TRUE(fails(ENOENT));
+    fs::create_hard_link(path("later"), path("state"));  // nobody closes this one
+    ASSERT_TRUE(holds("x"));
 }
 
 TEST_F(WatchTest, AFolderMayComeLaterAndGo) {
