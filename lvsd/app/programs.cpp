@@ -146,14 +146,16 @@ std::vector<config::Diagnostic> doubt_programs(const model::Config& config, cons
         doubts.check(fmt::format("[virtual_router.{}]: `notify`", router.name), router.notify, notified);
     std::set<model::Check> seen;  // thousands of servers can share one
     for (const auto& service : config.services) {
-        const auto where = fmt::format("[virtual_service.{}]", service.name);
-        doubts.check(where + ": `notify`", service.notify, notified);
+        const auto where = [&service](const char* key) {
+            return fmt::format("[virtual_service.{}]: {}", service.name, key);
+        };
+        if (!service.notify.empty()) doubts.check(where("`notify`"), service.notify, notified);
         for (const auto& server : service.servers)
             for (const auto& check : server.checks) {
                 const auto* command = param<std::vector<std::string>>(check.params, "command");
                 if (command == nullptr || !seen.insert(check).second) continue;
                 const auto* user = param<std::string>(check.params, "user");
-                doubts.check(where + ": check", *command, user == nullptr ? checker : find_user(*user));
+                doubts.check(where("check"), *command, user == nullptr ? checker : find_user(*user));
             }
     }
     return doubts.take();

@@ -441,6 +441,7 @@ void build_named(const Entry& section, std::vector<T>& out, Report& report, Buil
     if (objects == nullptr)
         return report.add(section.value.place, fmt::format("`{}` is {}, expected tables [{}.NAME]", section.key,
                                                            show(section.value), section.key));
+    out.reserve(objects->size());
     for (const auto& entry : *objects) {
         const bool good_name = !entry.key.empty() && entry.key.size() <= kMaxName && consists_of(entry.key, kNameChars);
         if (!good_name)

@@ -224,12 +224,14 @@ std::optional<Value> read_toml(std::string_view text, bool exact, Report& report
 
 Loaded parse(std::string_view text, std::string_view file, std::span<const KindSpec> kinds, const ReadFile& read_file) {
     auto loaded = parse_once(text, file, kinds, read_file, false);
-    return loaded.config && loaded.warnings.empty() ? loaded : parse_once(text, file, kinds, read_file, true);
+    if (loaded.config && loaded.warnings.empty()) return loaded;
+    return parse_once(text, file, kinds, read_file, true);
 }
 
 Loaded load(const std::string& path, std::span<const KindSpec> kinds) {
     auto loaded = FileReader(path, kinds, false).read();
-    return loaded.config && loaded.warnings.empty() ? loaded : FileReader(path, kinds, true).read();
+    if (loaded.config && loaded.warnings.empty()) return loaded;
+    return FileReader(path, kinds, true).read();
 }
 
 }  // namespace lvs::config

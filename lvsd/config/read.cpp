@@ -67,8 +67,8 @@ std::optional<ParamValue> as_duration(const KeySpec& key, std::string_view text)
 }
 
 std::optional<ParamValue> as_host(std::string_view text) {
-    if (const auto address = IpAddress::parse(text)) return *address;
     if (const auto endpoint = parse_endpoint(text)) return *endpoint;
+    if (const auto address = IpAddress::parse(text)) return *address;
     return std::nullopt;
 }
 

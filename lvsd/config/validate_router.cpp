@@ -231,8 +231,9 @@ public:
     NameRules(const Draft& draft, Report& report) : draft_(draft), report_(report) {
         for (const auto& router : draft.routers)
             routers_.emplace(router.router.name, &router);
-        for (const auto& service : draft.services)
-            services_.insert(service.service.name);
+        if (!draft.trackers.empty())  // only trackers name services
+            for (const auto& service : draft.services)
+                services_.insert(service.service.name);
         for (const auto& tracker : draft.trackers)
             trackers_.emplace(tracker.tracker.name, &tracker);
     }
