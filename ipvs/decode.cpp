@@ -145,7 +145,7 @@ Result<std::pair<DestKey, Dest>> parse_dest(const Message& message, Family servi
 Result<Info> parse_info(const Message& message) {
     const Attributes<IPVS_INFO_ATTR_MAX> top(message.attributes);
     const auto version = top.number<std::uint32_t>(IPVS_INFO_ATTR_VERSION);
-    if (!version) return fail(std::errc::bad_message, "ipvs: the kernel did not tell its IPVS version");
+    if (!version) return fail(std::errc::bad_message, "ipvs: the kernel did not report its IPVS version");
     return Info{*version, top.number<std::uint32_t>(IPVS_INFO_ATTR_CONN_TAB_SIZE).value_or(0)};
 }
 
@@ -185,7 +185,7 @@ std::uint32_t parse_group(const nlattr* groups, std::string_view name) {
 Result<GenericFamily> parse_family(const Message& message) {
     const Attributes<CTRL_ATTR_MAX> top(message.attributes);
     const auto id = top.number<std::uint16_t>(CTRL_ATTR_FAMILY_ID);
-    if (!id) return fail(std::errc::bad_message, "netlink: the kernel did not tell the family's number");
+    if (!id) return fail(std::errc::bad_message, "netlink: the kernel did not report the family's number");
     const auto* groups = top.get(CTRL_ATTR_MCAST_GROUPS);
     return GenericFamily{*id, parse_group(groups, LVSD_IPVS_GROUP_EVENTS), parse_group(groups, LVSD_IPVS_GROUP_HEALTH)};
 }

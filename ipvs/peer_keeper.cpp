@@ -71,7 +71,7 @@ void PeerKeeper::on_settled(const PeersState& actual) {
     const auto silent = actual.silent(others_.present);
     silent_since_ = silent ? std::optional(silent_since_.value_or(monotonic_now())) : std::nullopt;
     if (!silent || actual.multicast || monotonic_now() - *silent_since_ < kPatience) return finish(actual.own, {});
-    finish(actual.own, fmt::format("connections are not told to {}: it does not answer on UDP port {} of {}; check the "
+    finish(actual.own, fmt::format("connections are not sent to {}: it does not answer on UDP port {} of {}; check the "
                                    "firewalls of both directors",
                                    to_string(*silent), kSyncPort, interface_));
 }

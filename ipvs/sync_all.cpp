@@ -22,7 +22,7 @@ Result<Fd> open_sync_socket(const std::string& interface) {
     if (!out || by.imr_ifindex == 0 || ::setsockopt(out.get(), IPPROTO_IP, IP_MULTICAST_IF, &by, sizeof by) != 0 ||
         ::setsockopt(out.get(), IPPROTO_IP, IP_MULTICAST_LOOP, &off, sizeof off) != 0 ||
         ::connect(out.get(), group.get(), group.size) != 0)
-        return fail_errno(errno, "tell connections on " + interface);
+        return fail_errno(errno, "send connections on " + interface);
     return out;
 }
 
@@ -47,7 +47,7 @@ Result<std::uint32_t> sync_all(Table table, const std::optional<SyncDaemon>& to)
         if (++count % kBurst == 0 && to) std::this_thread::sleep_for(std::chrono::milliseconds(1));
         if (records.is_full()) is_sent = flush();
     }
-    if (!is_sent || !flush()) return fail_errno(errno, "tell connections on " + to->interface);
+    if (!is_sent || !flush()) return fail_errno(errno, "send connections on " + to->interface);
     return count;
 }
 

@@ -53,7 +53,7 @@ void SyncKeeper::on_read(const Result<SyncDaemons>& actual, bool may_change) {
             "with `ipvsadm --stop-daemon master` and `backup`, or set `connections = false` in [sync]",
             plan.foreign->interface, plan.foreign->id));
     if (plan.steps.empty()) return finish({});
-    finish(fmt::format("connections are not told to the other director: {}",
+    finish(fmt::format("connections are not sent to the other director: {}",
                        refusal_.empty() ? "another program changes the synchronisation daemons" : refusal_));
 }
 

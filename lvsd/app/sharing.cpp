@@ -54,7 +54,7 @@ void Sharing::keep_peers() {
         if (life_.is_running()) on_trouble(trouble);
     };
     const auto on_way = [this](const std::string& way) {
-        callbacks_.tell(daemon_event(ev::ipvs_setting, Level::info, "connections are told " + way));
+        callbacks_.tell(daemon_event(ev::ipvs_setting, Level::info, "connections are sent " + way));
     };
     if (!peer_keeper_)
         peer_keeper_.emplace(loop_, kernel_,
@@ -135,7 +135,7 @@ void Sharing::end_catch_up() {
     if (!outcome) return;
     const auto& [master, there, here] = *outcome;
     const auto what = there ? fmt::format("this director has {} of the {} connections of {}", here, *there, master)
-                            : fmt::format("{} has not told its connections", master);
+                            : fmt::format("{} has not sent its connections", master);
     callbacks_.tell(outcome->is_whole() ? daemon_event(ev::caught_up, Level::notice, what)
                                         : daemon_event(ev::caught_up, Level::warning,
                                                        what + "; the missing ones break if this director takes over"));

@@ -202,7 +202,7 @@ private:
         const auto& interface = daemons.begin()->second.interface;
         if (const auto chain =
                 firewall_.dropping_chain({.protocol = "udp", .port = ipvs::kSyncPort, .interface = interface}))
-            add(fmt::format("[sync]: the firewall drops the connections that other directors tell on {} (UDP port {}, "
+            add(fmt::format("[sync]: the firewall drops the connections that other directors send on {} (UDP port {}, "
                             "chain {}), so a failover breaks them",
                             interface, ipvs::kSyncPort, *chain),
                 fmt::format("nft insert rule {} udp dport {} accept", *chain, ipvs::kSyncPort));

@@ -451,7 +451,7 @@ constexpr std::array kSync{
     member<&Sync::connections>(
         {.key = "connections",
          .doc =
-             "Whether the directors tell each other their connections, so that these continue after a failover. lvsd "
+             "Whether the directors synchronise their connections, so that these continue after a failover. lvsd "
              "then runs the synchronisation daemons of IPVS. They do not run without virtual routers (or `interface` "
              "together with [announce]), without a service with `active = \"always\"`, or while a server has another "
              "IP family than its service.",

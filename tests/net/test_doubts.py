@@ -118,7 +118,7 @@ def test_a_firewall_that_drops_adverts_and_clients(cluster, check):
     cluster["d1"].run(["nft", FIREWALL % ""])
     adverts, channel, sync, clients = check(config(cluster))[1]
     assert "drops adverts of other directors on eth0" in adverts[1] and "drops connections of clients" in clients[1]
-    assert "that other directors tell on eth0 (UDP port 8848" in sync[1]
+    assert "that other directors send on eth0 (UDP port 8848" in sync[1]
     for warning in (adverts, channel, sync):
         mend(cluster, warning[2])
     assert only(check(config(cluster))[1]) == clients

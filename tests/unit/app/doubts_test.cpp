@@ -231,7 +231,7 @@ TEST_F(Machine, WithAFirewallThatKeepsEverythingOut) {
     const auto all = doubts();
     EXPECT_THAT(texts(all), ElementsAre(HasSubstr("drops adverts of other directors on eth0 (IP protocol 112"),
                                         HasSubstr("drops messages of other directors on eth0 (UDP port 8849"),
-                                        HasSubstr("that other directors tell on eth0 (UDP port 8848"),
+                                        HasSubstr("that other directors send on eth0 (UDP port 8848"),
                                         HasSubstr("drops connections of clients to this service")));
     EXPECT_EQ(all.front().command, "nft insert rule inet filter input meta l4proto 112 accept");
     EXPECT_EQ(all.back().command, "nft insert rule inet filter input tcp dport 80 accept");
