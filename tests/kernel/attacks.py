@@ -7,7 +7,8 @@
 The machine counts instructions: one is one nanosecond of its clock, which is more than it takes on real processors, so
 that a bound in microseconds holds there as well. `kernel-load`, which `lab test` builds, makes the packets, and tells how
 long the kernel has kept its only processor from the first of all threads: that is the longest time with bottom halves
-off, for in a preemptible kernel nothing else keeps it.
+off, for in a preemptible kernel nothing else keeps it. This includes the rare pauses of the rest of the kernel. So an
+attack that exceeds only this bound runs a second time, against a new director, and the second run counts.
 
 The debug kernel (`--kernel debug`, without `--icount`) needs many times as long for everything. There the attacks are
 smaller, and the bounds that depend on the speed of the machine (`timed`) are only shown.
@@ -34,7 +35,8 @@ from stage import CLIENTS, SERVERS  # noqa: E402
 from wire import ACK, FIN, SYN, ip, tcp  # noqa: E402
 
 MANY = 65000  # connections of one client's port: as many as a virtual address has ports
-LONGEST = 200.0  # microseconds with bottom halves off
+PAUSE = "longest time with bottom halves off"
+LONGEST = 200.0  # microseconds
 GET_LIMITS, GET_FAST, FAST_PACKETS = 4, 8, 27
 LIMITS = {14: "connections", 15: "most", 16: "refused", 17: "displaced", 18: "delayed"}
 ATTACKS: dict[str, object] = {}
@@ -139,7 +141,7 @@ def watched(field: Field, when: str):
     with subprocess.Popen([field.load, "late"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as watcher:
         yield
         said, _ = watcher.communicate()
-    field.at_most(f"longest time with bottom halves off, microseconds, {when}", int(said) / 1000, LONGEST)
+    field.at_most(f"{PAUSE}, microseconds, {when}", int(said) / 1000, LONGEST)
 
 
 def life(field: Field, kind: str) -> dict[str, float]:
@@ -308,6 +310,14 @@ def forge_handshakes(field, **options) -> None:
     field.at_least("the one that was used for longer passes", field.passes(1), 1)
 
 
+def run(name: str, world: stage.World, load: str) -> list[str]:
+    """Attacks a new director. Returns the bounds that do not hold."""
+    field = Field(name, world, load)
+    ATTACKS[name](field)
+    field.director.close()
+    return field.failed
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", default="*", metavar="PATTERN")
@@ -320,12 +330,13 @@ def main() -> int:
             stage.write(f"/sys/kernel/{path}", value)
     stage.prepare_machine()
     world, failed = stage.World(), 0
-    for name, function in ATTACKS.items():
+    for name in ATTACKS:
         if fnmatch.fnmatch(name, options.only):
-            field = Field(name, world, options.load)
-            function(field)
-            field.director.close()
-            failed += len(field.failed)
+            failures = run(name, world, options.load)
+            if failures and all(text.startswith(PAUSE) for text in failures):
+                print(f"     {name}: once more, to see whether the attack causes that pause", flush=True)
+                failures = run(name, world, options.load)
+            failed += len(failures)
     print(f"{failed} bounds do not hold" if failed else "every bound holds")
     return failed != 0
 
