@@ -13,14 +13,15 @@
 
 #include "checkers/reason.hpp"
 #include "lvsd/runtime/socket_address.hpp"
+#include "lvsd/runtime/socket_options.hpp"
 
 namespace lvs::checkers {
 
 namespace {
 
 bool bind_source(int fd, const IpAddress& source) {
-    const int on = 1;  // connect() chooses the port, so a port can serve several destinations
-    if (setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &on, sizeof on) != 0) return false;
+    // connect() chooses the port, so a port can serve several destinations
+    if (!set_option(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1)) return false;
     const auto address = socket_address({source, 0});
     return bind(fd, address.get(), address.size) == 0;
 }
@@ -29,19 +30,18 @@ bool bind_source(int fd, const IpAddress& source) {
 bool open_icmp_ears(int fd, Family family) {
     if (family == Family::ipv4) {
         const icmp_filter filter{.data = ~(1U << ICMP_ECHOREPLY)};
-        return setsockopt(fd, SOL_RAW, ICMP_FILTER, &filter, sizeof filter) == 0;
+        return set_option(fd, SOL_RAW, ICMP_FILTER, filter);
     }
     icmp6_filter filter{};
     ICMP6_FILTER_SETBLOCKALL(&filter);
     ICMP6_FILTER_SETPASS(ICMP6_ECHO_REPLY, &filter);
-    return setsockopt(fd, IPPROTO_ICMPV6, ICMP6_FILTER, &filter, sizeof filter) == 0;
+    return set_option(fd, IPPROTO_ICMPV6, ICMP6_FILTER, filter);
 }
 
 // Without this option a UDP socket reports a closed port, but not a host or network that is unreachable.
 bool hear_all_errors(int fd, Family family) {
-    const int on = 1;
-    if (family == Family::ipv4) return setsockopt(fd, IPPROTO_IP, IP_RECVERR, &on, sizeof on) == 0;
-    return setsockopt(fd, IPPROTO_IPV6, IPV6_RECVERR, &on, sizeof on) == 0;
+    if (family == Family::ipv4) return set_option(fd, IPPROTO_IP, IP_RECVERR, 1);
+    return set_option(fd, IPPROTO_IPV6, IPV6_RECVERR, 1);
 }
 
 int pending_error(int fd) {
@@ -64,8 +64,7 @@ std::optional<Verdict> Run::open(const Endpoint& target, const Binding* binding,
                : Fd(socket(target.address.is_v4() ? AF_INET : AF_INET6, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     if (!fd_) return failed(errno);
     const linger abort_on_close{.l_onoff = 1, .l_linger = 0};
-    if (type == SOCK_STREAM && plan_->closes_by_reset())
-        setsockopt(fd(), SOL_SOCKET, SO_LINGER, &abort_on_close, sizeof abort_on_close);
+    if (type == SOCK_STREAM && plan_->closes_by_reset()) set_option(fd(), SOL_SOCKET, SO_LINGER, abort_on_close);
     if (transport == Transport::udp && !hear_all_errors(fd(), target.address.family())) return failed(errno);
     if (binding && binding->source && !bind_source(fd(), *binding->source))
         return Verdict::skipped("not checked: cannot bind to the source: " + std::generic_category().message(errno));

@@ -58,12 +58,12 @@ std::string print_daemons(const SyncDaemons& daemons) {
 
 SyncDaemons parse_daemons(std::string_view text) {
     SyncDaemons out;
+    const auto lines = lines_of(text);
     for (const auto role : {SyncRole::master, SyncRole::backup}) {
         const auto prefix = daemon_prefix(role);
-        const auto at = text.find(prefix);
-        if (at == std::string_view::npos || (at != 0 && text[at - 1] != '\n')) continue;
-        auto line = text.substr(at + prefix.size());
-        line = line.substr(0, line.find('\n'));
+        const auto at = std::ranges::find_if(lines, [prefix](auto each) { return each.starts_with(prefix); });
+        if (at == lines.end()) continue;
+        const auto line = at->substr(prefix.size());
         const auto space = line.find(' ');
         if (space == std::string_view::npos) continue;
         if (const auto id = parse_number(line.substr(0, space)))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Compiles Python on the host. A machine needs ten times as long, and forgets the result.
+"""Compiles Python files on the host. The virtual machine compiles them ten times more slowly, and keeps no file.
 
 tests/lab points PYTHONPYCACHEPREFIX at the cache, so that the tree stays clean. With that variable Python also ignores
 the compiled standard library that Debian installs, so the cache needs its own copy.
