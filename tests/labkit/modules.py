@@ -9,7 +9,8 @@ from pathlib import Path
 
 from . import debug_kernel, kernels, workshop
 from .kernels import Kernel
-from .paths import CACHE, ROOT
+from .locking import one_at_a_time
+from .paths import BUILD, CACHE, ROOT
 from .say import LabError, say, tail
 
 SOURCE = ROOT / "ipvs/kmod"
@@ -31,13 +32,14 @@ def bundled(kernel: Kernel) -> Path:
     if (tree / "modules.dep.bin").exists():
         return tree
     kernels.ensure_headers(kernel)
-    with kernels.cache_lock(f"{kernel.name}-{place.name}"):
+    work = BUILD / "kmod" / kernel.version
+    with kernels.cache_lock(f"{kernel.name}-{place.name}"), one_at_a_time(Path(f"{work}.lock"), "building the module"):
         if not (tree / "modules.dep.bin").exists():
             # The debug kernel has UBSAN for whoever asks.
-            _build(kernel, SOURCE, place / "build", *(["UBSAN_SANITIZE=y"] if kernel.name == "debug" else []))
+            _build(kernel, SOURCE, work, *(["UBSAN_SANITIZE=y"] if kernel.name == "debug" else []))
             # Elsewhere first: cut off halfway it would be a tree that loads the kernel's own.
             unfinished = place / "new"
-            _assemble(kernel, place / "build", unfinished / "lib/modules" / kernel.version)
+            _assemble(kernel, work, unfinished / "lib/modules" / kernel.version)
             shutil.rmtree(place / "lib", ignore_errors=True)
             (unfinished / "lib").rename(place / "lib")
     return tree
@@ -73,11 +75,19 @@ def _fingerprint(kernel: Kernel, source: Path) -> str:
 
 def _build(kernel: Kernel, source: Path, work: Path, *settings: str) -> None:
     say(f"building {source.relative_to(ROOT)} against {kernel.headers}")
-    shutil.rmtree(work, ignore_errors=True)
-    shutil.copytree(source, work, ignore=shutil.ignore_patterns("*.o", "*.ko", "*.mod", "*.mod.c", ".*.cmd"))
-    made = make(kernel, "-C", work, f"-j{os.cpu_count()}", "W=1", "KCFLAGS=-Werror", *settings)
+    shutil.copytree(source, work, dirs_exist_ok=True, copy_function=_copy_if_changed,
+                    ignore=shutil.ignore_patterns("*.o", "*.ko", "*.mod", "*.mod.c", ".*.cmd", "lvs_config.h"))
+    for module in work.rglob("*.ko"):  # Kbuild may no longer name it
+        module.unlink()
+    made = make(kernel, "-C", work, f"-j{os.cpu_count()}", "W=1", "KCFLAGS=-Werror", *settings, shared=(work,))
     if made.returncode != 0:
         raise LabError(f"{source.relative_to(ROOT)} does not build:\n" + tail(made.stdout))
+
+
+def _copy_if_changed(source: str, copy: str) -> None:
+    """An unchanged file keeps its time, so make compiles only what has changed."""
+    if not os.path.exists(copy) or Path(source).read_bytes() != Path(copy).read_bytes():
+        shutil.copy(source, copy)
 
 
 def _assemble(kernel: Kernel, work: Path, tree: Path) -> None:
