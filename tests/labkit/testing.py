@@ -179,6 +179,9 @@ def _prepare(*groups: str) -> None:
 def _may_match(pattern: str, suite: str) -> bool:
     """A pattern that begins with the name of a suite spares the others, above all building what they need; so does each
     side of a bar."""
+    groups = 1
+    while groups:  # a bar inside parentheses makes no side
+        pattern, groups = re.subn(r"(?<!\\)\([^()]*\)", "_", pattern)
     named = [re.match(r"(unit|lint|net|vm|lab)[-/]", side) for side in pattern.split("|")]
     return None in named or {"debug": "vm"}.get(suite, suite) in {match[1] for match in named}
 

@@ -92,6 +92,7 @@ def test_a_summary_fails_when_nothing_ran(capsys):
 @pytest.mark.parametrize("pattern, suites", [
     ("", {"unit", "lint", "net", "vm", "lab", "debug"}), ("vrrp", {"unit", "lint", "net", "vm", "lab", "debug"}),
     ("net/test_lvsd", {"net"}), ("vm-6.1/", {"vm", "debug"}), ("lab/test_run|net/test_lvsd", {"lab", "net"}),
+    ("net/a_(b|(c|d))|lint/e", {"net", "lint"}), ("(net/a|vm-6.1/b)", {"unit", "lint", "net", "vm", "lab", "debug"}),
     ("net/a|vrrp", {"unit", "lint", "net", "vm", "lab", "debug"})])
 def test_a_pattern_leaves_out_what_it_cannot_match_and_nothing_else(pattern, suites):
     every = ("unit", "lint", "net", "vm", "lab", "debug")
