@@ -28,10 +28,11 @@ Preference preference_of(const engine::ServiceStatus& status) {
     using engine::ServiceState;
     if (!status.is_active || status.state == ServiceState::down) return Preference::withdrawn;
     const auto rule = status.config->announce;
+    const bool can_serve = status.servers_up != 0 || status.config->servers.empty();  // the latter: it only redirects
     const bool is_full =
         status.state != ServiceState::sorry && (rule == model::Announce::all      ? status.state == ServiceState::up
                                                 : rule == model::Announce::quorum ? status.has_quorum
-                                                                                  : status.servers_up != 0);
+                                                                                  : can_serve);
     return is_full ? Preference::full : Preference::others_first;
 }
 

@@ -42,7 +42,16 @@ std::int64_t quorum_of(const model::VirtualService& config) {
     return std::max<std::int64_t>(config.quorum, 1);
 }
 
+// False if every route redirects or serves a folder.
+bool needs_servers(const Service& service) {
+    const auto& routes = service.status.config->routes;
+    return routes.empty() || service.status.is_leaving || std::ranges::any_of(routes, [](const auto& route) {
+               return route.redirect == model::Redirect::none && route.settings.folder.empty();
+           });
+}
+
 bool has_quorum(const Service& service) {
+    if (!needs_servers(service)) return true;
     const auto& config = *service.status.config;
     const auto hysteresis = std::int64_t{config.quorum_hysteresis};
     const auto needed = quorum_of(config) + (service.mode.quorum ? -hysteresis : hysteresis);
@@ -317,7 +326,7 @@ void Judge::whole(Time now, Service& service, std::optional<std::size_t> only, C
 
 void Judge::tell(const Service& service, const Mode& before, Changes& out) const {
     const auto& config = *service.status.config;
-    if (service.status.is_leaving) return;
+    if (service.status.is_leaving || !needs_servers(service)) return;
     if (service.mode.quorum != before.quorum)
         out.emplace_back(QuorumChanged{config.name, service.mode.quorum,
                                        fmt::format("weight {} of {}", weight_of(service.sums), quorum_of(config))});
@@ -334,16 +343,18 @@ void Judge::show_service(Time now, Service& service, Changes& out) {
     status.panics = service.mode.panic;
     const auto avoided = service.mode.avoids_suspects ? sums.suspects : 0;
     status.servers_up = static_cast<std::uint32_t>(sums.up - std::min(sums.up, avoided));
-    status.reason = fmt::format("{} of {} servers up", status.servers_up, sums.total);
+    status.reason = needs_servers(service) ? fmt::format("{} of {} servers up", status.servers_up, sums.total)
+                                           : "its routes need no server";
     if (!service.mode.quorum && sums.ready != 0)
         status.reason += fmt::format(", no quorum: weight {} of {}", weight_of(sums), quorum_of(*status.config));
     if (service.mode.panic) status.reason += ", all are used";
     if (!status.is_active) status.reason += fmt::format(", not in the kernel: not master of {}", status.config->router);
     if (status.is_leaving) status.reason = "removed from the configuration";
-    const auto to = service.mode.sorry                                            ? ServiceState::sorry
-                    : sums.ready == sums.total && sums.total != 0 && avoided == 0 ? ServiceState::up
-                    : sums.serving != 0                                           ? ServiceState::degraded
-                                                                                  : ServiceState::down;
+    const bool is_up = !needs_servers(service) || (sums.ready == sums.total && sums.total != 0 && avoided == 0);
+    const auto to = service.mode.sorry  ? ServiceState::sorry
+                    : is_up             ? ServiceState::up
+                    : sums.serving != 0 ? ServiceState::degraded
+                                        : ServiceState::down;
     if (to == status.state) return;
     out.emplace_back(ServiceChanged{status.config->name, status.state, to, status.reason});
     status.state = to;

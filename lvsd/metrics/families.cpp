@@ -262,7 +262,7 @@ constexpr std::array kRouter{
 // ---- virtual services
 
 constexpr std::array kService{
-    Family<ServiceRow>{"lvsd_service_up", kGauge, "1 if at least one server is up, not counting the sorry server.",
+    Family<ServiceRow>{"lvsd_service_up", kGauge, "1 if it needs no server, or one is up that is not the sorry server.",
                        [](Samples& out, const ServiceRow& row) {
                            const auto state = row.service.state;
                            out.add(state == state::ServiceState::up || state == state::ServiceState::degraded ? 1 : 0);

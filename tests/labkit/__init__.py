@@ -23,6 +23,7 @@ Only Python's standard library is used.
         cluster.py            made of namespaces
         director.py, routers.py, dbus_peer.py   lvsd in it, and what it says
         waiting.py            for a condition, never for a time
+        health.py             asserts that it has no alert
         sync_wire.py          what directors tell each other of their connections
         sessions.py           TCP connections that stay open
         late.py               a site with late binding

@@ -12,6 +12,7 @@ import pytest
 from labkit import bgp, topology
 from labkit.bgp import signals
 from labkit.director import Director, wardens
+from labkit.health import assert_healthy, lvsctl_of
 from labkit.waiting import wait_for
 
 LAB = {"when": "whole"}
@@ -97,6 +98,7 @@ def test_a_stop_withdraws(cluster, router):
     d1, d2 = (Director(cluster[name], ANNOUNCE + WEB).start() for name in ("d1", "d2"))
     wait_for(lambda: next_hops(router) == {D1, D2}, 60, "the router uses both directors")
     wait_for(lambda: router.watched() == {D1, D2}, 30, "BFD watches both")
+    assert_healthy({each.node: lvsctl_of(each) for each in (d1, d2)})
     assert d2.stop() == 0
     assert signals(cluster["d2"]) == {}
     log = d2.log()

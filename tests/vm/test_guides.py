@@ -3,7 +3,7 @@
 
 A block of a guide says after its language where it is run: "sh d1,d2", and whether until it succeeds: "sh c1 until";
 "toml d1:/etc/lvsd/lvsd.toml" is a file. The nodes share one file system except for what lvsd has of its own; a stand-in
-for systemctl starts, reloads and stops lvsd there as the unit would.
+for systemctl starts, reloads and stops lvsd there as the unit would. After the last block, the cluster has no alert.
 """
 
 import json
@@ -11,10 +11,12 @@ import re
 import shlex
 import subprocess
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 import pytest
 
+from labkit.health import assert_healthy
 from labkit.paths import ROOT
 from labkit.topology import CLIENT, DIRECTOR, SERVER, Link, Node, Topology
 from labkit.waiting import wait_for
@@ -129,6 +131,9 @@ class Reader:
         script = f"set -e\nexport PATH={node.directory}/bin:$PATH\n{binds}\n{lines}\n"
         return node.run(["unshare", "-m", "--propagation", "private", "bash", "-c", script], check=check)
 
+    def lvsctl(self, name: str, *words):
+        return self.type(name, shlex.join(["lvsctl", *words]), check=False)
+
     def follow(self, block: Block) -> None:
         for name in block.nodes:
             if block.path:
@@ -162,6 +167,7 @@ def reader(make_cluster, request):
 
 
 WITH_COMMANDS = [name for name, path in GUIDES.items() if topology_of(path)]
+CAUSED = {"troubleshooting": ("LvsdDrift",)}  # its last step deletes a service behind lvsd's back
 
 
 @pytest.mark.limit(400)
@@ -170,6 +176,8 @@ def test_the_guide_works(reader):
     person, guide = reader
     for block in blocks(guide):
         person.follow(block)
+    assert_healthy({node: (person.at(node, "/etc/lvsd/lvsd.toml"), partial(person.lvsctl, node.name))
+                    for node in person.cluster.with_role(DIRECTOR)}, CAUSED.get(guide.stem, ()))
 
 
 @pytest.mark.parametrize("name", GUIDES)

@@ -38,6 +38,22 @@ Engine two_servers(model::OnFailure on_failure = model::OnFailure::weight0) {
     return engine;
 }
 
+TEST(Engine, AServiceThatOnlyRedirectsIsUpAndHasItsQuorum) {
+    auto web = service("web", kVip, {});
+    web.routes.emplace_back().redirect = model::Redirect::https;
+    Engine engine;
+    Changes changes;
+    engine.configure(at(0s), config_of({web}), changes);
+    EXPECT_THAT(words(changes), ElementsAre("web down>up"));
+    EXPECT_TRUE(engine.service_list().front()->has_quorum);
+
+    web.routes.emplace_back().path = "/api/";  // with an empty group of servers
+    changes.clear();
+    engine.configure(at(1s), config_of({web}), changes);
+    EXPECT_THAT(words(changes), ElementsAre("web up>down"));
+    EXPECT_FALSE(engine.service_list().front()->has_quorum);
+}
+
 TEST(Engine, AServerGetsNoTrafficBeforeItsFirstVerdict) {
     auto engine = two_servers();
     EXPECT_EQ(dests(engine, kVip), "10.0.0.1:80=0 10.0.0.2:80=0");
