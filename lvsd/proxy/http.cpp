@@ -257,6 +257,7 @@ int read_response(std::string_view bytes, std::string_view method, Response& out
     if (read == Outcome::more) return 0;
     if (read != Outcome::done) return 502;
     const bool has_no_body = method == "HEAD" || out.status < 200 || out.status == 204 || out.status == 304;
+    out.omits_body = has_no_body && (method == "HEAD" || out.framing == Framing::chunked || out.length != 0);
     if (has_no_body)
         out.framing = Framing::none;
     else if (out.framing == Framing::none)
@@ -302,6 +303,18 @@ bool is_of_connection(const Head& head, std::string_view name) {
             if (is_same(field.name, "connection"))
                 each_word(field.value, [&](std::string_view word) { is_named = is_named || is(word); });
     return is_named;
+}
+
+bool authenticates_connection(const Field& field) {
+    const auto is = [&field](std::string_view name) { return is_same(field.name, name); };
+    if (!is("authorization") && !is("www-authenticate") && !is("proxy-authorization") && !is("proxy-authenticate"))
+        return false;
+    bool found = false;
+    each_word(field.value, [&found](std::string_view word) {
+        for (const std::string_view scheme : {"ntlm", "nego", "kerberos"})
+            found = found || is_same(word.substr(0, scheme.size()), scheme);
+    });
+    return found;
 }
 
 std::string_view cookie_of(const Head& head, std::string_view name) {

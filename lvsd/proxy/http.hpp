@@ -64,6 +64,7 @@ struct Request : Head {
 struct Response : Head {
     int status = 0;
     std::string_view reason;
+    bool omits_body = false;  // the response describes a body, but the method or the status forbids to send it
 };
 
 // Returns 0 if the head is incomplete, 200 if `out` holds it, and otherwise the error status for the client.
@@ -78,6 +79,10 @@ struct Response : Head {
 
 // True: the field is hop-by-hop (RFC 9110 7.6.1), or the proxy generates it.
 [[nodiscard]] bool is_of_connection(const Head& head, std::string_view name);
+
+// True: the field offers or uses a scheme that authenticates the connection and not the request: NTLM, Negotiate
+// (RFC 4559), Nego2 or Kerberos. After such a login, the server takes every request on that connection for the user's.
+[[nodiscard]] bool authenticates_connection(const Field& field);
 
 // The value of the first cookie with this name; empty: there is none.
 [[nodiscard]] std::string_view cookie_of(const Head& head, std::string_view name);

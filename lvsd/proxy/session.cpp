@@ -259,7 +259,9 @@ void Session::write_request(const http::Request& request) {
     add(out, {request.method, " ", request.target, is_old_ ? " HTTP/1.0\r\n" : " HTTP/1.1\r\n"});
     if (!rules.sets("host")) add(out, {"Host: ", request.authority, "\r\n"});
     std::string chain;
+    reuse_ = Reuse::shared;
     for (const auto& field : request.fields()) {
+        if (http::authenticates_connection(field)) reuse_ = Reuse::login;
         if (rules.drops(field.name)) continue;
         if (http::is_same(field.name, "x-forwarded-for")) {
             add(chain, {field.value, ", "});
@@ -273,6 +275,10 @@ void Session::write_request(const http::Request& request) {
     upgrades_ = request.upgrades && !is_old_ && request_body_.is_done();
     if (upgrades_) add(out, {"Connection: upgrade\r\nUpgrade: ", request.upgrade, "\r\n"});
     add(out, {rules.lines(), "\r\n"});
+    // Many servers do not read the body of these methods, and take it for the beginning of the next request.
+    const auto bodiless = {"GET", "HEAD", "OPTIONS", "DELETE", "TRACE"};
+    if (upgrades_ || (!request_body_.is_done() && std::ranges::find(bodiless, request.method) != bodiless.end()))
+        restrict_reuse(Reuse::client);
     const auto safe = {"GET", "HEAD", "OPTIONS", "PUT", "DELETE", "TRACE"};  // RFC 9110 9.2.2
     repeats_ = request_body_.is_done() && std::ranges::find(safe, request.method) != safe.end();
     to_server.keeps = request_body_.is_done();
@@ -382,6 +388,8 @@ bool Session::take_response_head(std::string_view& bytes) {
             response_body_.ends_with_connection() || (is_old_ && response.framing == http::Framing::chunked);
         keeps_open_ = keeps_open_ && !is_open && request_body_.is_done();
         server_stays_ = response.keeps_open && !is_old_;
+        // A careless server sends the omitted body all the same, or redirects and refuses without reading the request's.
+        if (response.omits_body || (response.status >= 300 && !repeats_)) restrict_reuse(Reuse::client);
     }
     if (response.status >= 200 || !is_old_) write_response(response);
     if (response.status == 101) {
@@ -396,6 +404,7 @@ void Session::write_response(const http::Response& response) {
     auto& out = to_client.bytes;
     add(out, {"HTTP/1.1 ", fmt::format_int(response.status).c_str(), " ", response.reason, "\r\n"});
     for (const auto& field : response.fields()) {
+        if (http::authenticates_connection(field)) reuse_ = Reuse::login;
         const bool is_length = http::is_same(field.name, "content-length");  // kept even in a response to HEAD
         if ((!is_length && http::is_of_connection(response, field.name)) || current().response.drops(field.name))
             continue;

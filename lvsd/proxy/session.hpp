@@ -15,6 +15,7 @@
 // Every buffer has a limit: wants_client() and wants_server() say when to stop reading.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -85,6 +86,12 @@ public:
     enum class Use : std::uint8_t { busy, free, spent };
     // The state of the server connection. free: it can serve another request. spent: the driver must close it.
     [[nodiscard]] Use server() const { return server_; }
+    // The clients that may use a free server connection next. A later value is stricter.
+    //   shared   any client
+    //   client   only this client, because the server may have left bytes of this exchange on the connection
+    //   login    only this client, which needs this very connection: the server knows its user
+    enum class Reuse : std::uint8_t { shared, client, login };
+    [[nodiscard]] Reuse reuse() const { return reuse_; }  // after the current request
     // The driver must shut down writing to the client, or to the server, when it has sent that output buffer.
     [[nodiscard]] bool ends_client() const { return ends_client_; }
     [[nodiscard]] bool ends_server() const { return ends_server_; }
@@ -112,6 +119,7 @@ private:
     bool take_response_head(std::string_view& bytes);
     void write_forwarded(const http::Request& request, std::string_view chain);
     void check_request_body();
+    void restrict_reuse(Reuse reuse) { reuse_ = std::max(reuse_, reuse); }
     [[nodiscard]] const Site::Ready& current() const { return site_->routes[route_]; }
     void take_route(std::uint32_t route);
     void answer(int status, std::string_view extra = {});
@@ -124,6 +132,7 @@ private:
     Phase phase_after_choice_ = Phase::busy;
     Mode mode_;
     Use server_ = Use::busy;
+    Reuse reuse_ = Reuse::shared;
     bool is_encrypted_;
     bool keeps_open_ = true;  // the client connection stays open after this response
     bool is_last_ = false;

@@ -132,7 +132,7 @@ void Worker::on_second(Time now) {
         } else if (source->kind == Source::Kind::server) {
             auto& server = static_cast<Server&>(*source);
             if (server.exchange != nullptr) count(server);
-            if (server.exchange == nullptr && now - server.since >= kIdleServer) close(server);
+            if (server.exchange == nullptr && !server.has_login() && now - server.since >= kIdleServer) close(server);
             if (server.exchange != nullptr && !server.is_connected &&
                 now - server.since >= server.exchange->site->settings.server_timeout) {
                 auto& exchange = *server.exchange;

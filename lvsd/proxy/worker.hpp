@@ -6,6 +6,9 @@
 //   Exchange   a Session and its server: one for each connection, or with HTTP/2 one for each stream
 //   Server     a connection to a server: of one exchange, or idle and waiting for the next one
 //
+// Clients share the idle connections to servers, except for those that carry something of one client (Session::Reuse).
+// Such a connection waits in the list of its Client, and closes with it.
+//
 // Every socket is registered once, edge-triggered. A flag remembers whether it may have more to read or room to write, so a
 // small request costs two reads, two writes and two waits.
 //
@@ -106,6 +109,7 @@ private:
     void connect(Exchange& exchange);
     void work_queue();
     [[nodiscard]] bool serve(Exchange& exchange);
+    [[nodiscard]] static const Member* pinned_server(const Exchange& exchange);
     [[nodiscard]] Outcome attach(Exchange& exchange, const Endpoint& address);
     [[nodiscard]] Outcome dial(Exchange& exchange, const Endpoint& address);
     void detach(Server& server);

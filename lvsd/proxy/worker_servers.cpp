@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The connections of a Worker to servers.
+#include <algorithm>
+#include <ranges>
+
 #include "lvsd/proxy/worker_sources.hpp"
 
 namespace lvs::proxy {
 namespace {
 
 constexpr std::size_t kIdlePerServer = 256;
-constexpr std::size_t kMaxTries = 3;        // servers for one request
-constexpr std::size_t kStreamRead = 16384;  // a client can have a hundred streams, and read none
+constexpr std::ptrdiff_t kLoginsPerClient = 4;  // idle connections with a login have no timeout of their own
+constexpr std::size_t kMaxTries = 3;            // servers for one request
+constexpr std::size_t kStreamRead = 16384;      // a client can have a hundred streams, and read none
 constexpr std::size_t kMaxQueue = 2048;
 constexpr std::size_t kLowStock = 32;
 constexpr Duration kFilesPause = std::chrono::milliseconds(100);  // rate limit for asking lvsd to read files
@@ -41,7 +45,7 @@ void Worker::work_queue() {
         auto& session = each->session;
         const auto* route = &each->site->routes.at(session.route());
         if (session.needs_server() && (route == full || !serve(*each))) {
-            if (session.sticky() == 0 && each->failed.empty()) full = route;
+            if (pinned_server(*each) == nullptr && each->failed.empty()) full = route;
             needs_files |= !session.file().empty();
             if (now_ - *each->queued < each->site->settings.queue_timeout) return false;
             session.on_no_server(now_);
@@ -52,6 +56,18 @@ void Worker::work_queue() {
     });
     if (needs_files && files_ordered_ == files_time_ && now_ - files_time_ >= kFilesPause && say(wire::WantFiles{}))
         files_ordered_ = now_;
+}
+
+// The server of the client's cookie or of its latest login; null: any will do. The cookie comes first, so that all
+// connections of a browser end up at one server. But the steps of a login stay together.
+const Member* Worker::pinned_server(const Exchange& exchange) {
+    const auto& session = exchange.session;
+    const auto& pool = exchange.site->routes.at(session.route()).pool;
+    const auto* sticky = session.sticky() != 0 ? pool.find(session.sticky()) : nullptr;
+    if (sticky != nullptr && session.reuse() != Session::Reuse::login) return sticky;
+    for (const auto* each : exchange.owner.idle | std::views::reverse)
+        if (const auto* member = each->has_login() ? pool.find(each->part) : nullptr) return member;
+    return sticky;
 }
 
 // Gives the request a server or an answer. False: it must wait.
@@ -68,8 +84,8 @@ bool Worker::serve(Exchange& exchange) {
     auto avoided = exchange.failed;
     std::vector<std::uint16_t> full;
     while (exchange.failed.size() < kMaxTries) {
-        const auto* sticky = session.sticky() != 0 && avoided.empty() ? pool.find(session.sticky()) : nullptr;
-        const auto* chosen = sticky != nullptr ? sticky : pool.choose(avoided);
+        const auto* pinned = avoided.empty() ? pinned_server(exchange) : nullptr;
+        const auto* chosen = pinned != nullptr ? pinned : pool.choose(avoided);
         if (chosen == nullptr) break;
         if (chosen->limit == 0 || limits_.take(*chosen, since)) {
             const auto outcome = attach(exchange, chosen->address);
@@ -79,7 +95,7 @@ bool Worker::serve(Exchange& exchange) {
             exchange.failed.push_back(chosen->address);
         } else {
             full.push_back(chosen->slot);
-            if (sticky != nullptr) break;
+            if (pinned != nullptr) break;
         }
         avoided.push_back(chosen->address);
     }
@@ -96,12 +112,19 @@ Worker::Outcome Worker::attach(Exchange& exchange, const Endpoint& address) {
     const bool is_private =
         site.mode == Mode::tls || site.settings.transparent || site.settings.proxy_protocol != ProxyProtocol::off;
     auto& idle = is_private ? exchange.owner.idle : idle_[part_of(address)];
-    const auto found = std::find_if(idle.rbegin(), idle.rend(), [&](const Server* each) {
-        return each->address == address && (each->http2 != nullptr) == is_http2;
-    });
-    if (exchange.may_reuse && found != idle.rend()) {
-        exchange.server = *found;
-        idle.erase(std::prev(found.base()));
+    const auto latest_of = [&](const Idle& list, Session::Reuse reuse) {
+        const auto found = std::find_if(list.rbegin(), list.rend(), [&](const Server* each) {
+            return each->reuse >= reuse && each->address == address && (each->http2 != nullptr) == is_http2;
+        });
+        return found == list.rend() ? nullptr : *found;
+    };
+    auto* found = latest_of(exchange.owner.idle, Session::Reuse::login);
+    if (found == nullptr) found = latest_of(exchange.owner.idle, Session::Reuse::client);
+    if (found == nullptr) found = latest_of(idle, Session::Reuse::shared);
+    if (exchange.may_reuse && found != nullptr) {
+        exchange.server = found;
+        auto& list = *found->home;
+        list.erase(std::prev(std::find(list.rbegin(), list.rend(), found).base()));
         exchange.server->is_reused = true;
         exchange.session.on_server_chosen(exchange.server->part);
     } else {
@@ -258,12 +281,16 @@ void Worker::give_back(Exchange& exchange) {
     if (std::exchange(exchange.queued, std::nullopt)) std::erase(queue_, &exchange);
     auto* server = exchange.server;
     if (server == nullptr) return;
+    server->reuse = std::max(server->reuse, exchange.session.reuse());
+    if (server->reuse != Session::Reuse::shared) server->home = &exchange.owner.idle;
     const bool is_free = exchange.session.server() == Session::Use::free && server->is_connected && !server->can_read;
     if (!is_free || server->home->size() >= kIdlePerServer || (server->http2 && !server->http2->begin_next()))
         return close(*server);
     detach(*server);
     server->since = now_;
     server->home->push_back(server);
+    if (server->has_login() && std::ranges::count_if(*server->home, &Server::has_login) > kLoginsPerClient)
+        close(**std::ranges::find_if(*server->home, &Server::has_login));
 }
 
 void Worker::detach(Server& server) {

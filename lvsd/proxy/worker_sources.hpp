@@ -94,8 +94,10 @@ struct Worker::Client : Source, Exchange {
 struct Worker::Server : Source {
     Server(Fd socket, const Endpoint& to, Time now)
         : Source(Kind::server, std::move(socket)), address(to), part(part_of(to)), since(now) {}
+    [[nodiscard]] bool has_login() const { return reuse == Session::Reuse::login; }
     Endpoint address;
     std::uint64_t part;
+    Session::Reuse reuse = Session::Reuse::shared;
     Idle* home = nullptr;               // the list that holds this connection while it is idle
     std::optional<std::uint16_t> slot;  // the slot in Limits that counts the current request
     std::unique_ptr<Upstream> http2;

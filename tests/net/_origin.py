@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Servers behind lvsd-proxy: `_origin.py http|grpc|websocket NAME`.
+"""Servers behind lvsd-proxy: `_origin.py http|login|grpc|websocket NAME`.
 Clients: `_origin.py call ADDRESS [CERTIFICATE]` speaks gRPC, and `_origin.py crowd HOST COUNT TEXT` stays connected."""
 
 import asyncio
@@ -43,9 +43,34 @@ class Mirror(http.server.BaseHTTPRequestHandler):
     do_POST = do_GET
 
 
-def serve_http(_):
+class Login(http.server.BaseHTTPRequestHandler):
+    """Authenticates connections, as IIS does: `Authorization: SCHEME hello`, and then `SCHEME USER`. Answers with
+    "NAME PORT USER"; the port is that of the proxy."""
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+    user, is_challenged = "", False
+
+    def do_GET(self):
+        scheme, _, token = self.headers.get("Authorization", "").partition(" ")
+        if self.is_challenged and token:
+            self.user = token
+        self.is_challenged = token == "hello"
+        body = f"{sys.argv[2]} {self.client_address[1]} {self.user or 'nobody'}".encode()
+        self.send_response(401 if self.is_challenged else 200)
+        if self.is_challenged:
+            self.send_header("WWW-Authenticate", f"{scheme} challenge")
+        self.send_header("Content-Length", len(body))
+        self.send_header("X-Port", self.client_address[1])
+        self.end_headers()
+        if self.command != "HEAD":
+            self.wfile.write(body)
+
+    do_HEAD = do_GET
+
+
+def serve_http(_, handler=Mirror):
     http.server.ThreadingHTTPServer.request_queue_size = 128
-    http.server.ThreadingHTTPServer(("", 8080), Mirror).serve_forever()
+    http.server.ThreadingHTTPServer(("", 8080), handler).serve_forever()
 
 
 def serve_websocket(_):
@@ -113,4 +138,5 @@ def crowd(host, count, text):
 
 
 if __name__ == "__main__":
-    {"http": serve_http, "websocket": serve_websocket, "grpc": serve_grpc, "call": call, "crowd": crowd}[sys.argv[1]](*sys.argv[2:])
+    {"http": serve_http, "login": lambda name: serve_http(name, Login), "websocket": serve_websocket, "grpc": serve_grpc,
+     "call": call, "crowd": crowd}[sys.argv[1]](*sys.argv[2:])

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The settings of services with routes, each with real clients and servers; and what lvsd shows of such a service."""
 
+import http.client
 import json
 import os
 import random
@@ -13,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from labkit.director import Director
+from labkit.health import assert_healthy, lvsctl_of
 from labkit.waiting import wait_for
 from _browser import Browser
 from test_proxy import (BIG, CLIENT, NAT, S1, S2, VIP, cluster, curl, get, make_certificate, restart_processes,  # noqa: F401
@@ -87,6 +89,71 @@ def test_headers_limits_and_timeouts(cluster):
     assert curl(cluster, "-d", "123456", f"http://{VIP}/").stdout.startswith("413 ")
     assert get(cluster, "a", "/slow/30").startswith("504 ")
     assert half.recv(100).startswith(b"HTTP/1.1 408 ")
+
+
+class Visitor:
+    """One client connection to the origin `login`."""
+
+    def __init__(self, cluster):
+        self.link = http.client.HTTPConnection(VIP)
+        self.link.sock, self.link.auto_open = connect(cluster), False
+
+    def ask(self, authorization="", method="GET"):
+        """The server's name, the port of the server connection, and the user."""
+        self.link.request(method, "/", headers={"Authorization": authorization} if authorization else {})
+        response = self.link.getresponse()
+        return tuple(response.read().decode().split()) or ("", response.headers["X-Port"], "")
+
+
+def server_ports(cluster):
+    return set(re.findall(r":(\d+) +\S+:8080", cluster["d1"].run(["ss", "-Htn", "state", "established"]).stdout))
+
+
+def test_a_login_belongs_to_its_client_connection(cluster):
+    config = service([f"{{ {BOTH} }}"])
+    director = start(cluster, config, "login")
+    users = {}
+    for scheme in ("NTLM", "Negotiate", "ntlm", "Kerberos"):
+        visitor = Visitor(cluster)
+        name, port, _ = visitor.ask(f"{scheme} hello")
+        assert visitor.ask(f"{scheme} user-{scheme}") == (name, port, f"user-{scheme}")
+        users[visitor] = (name, port, f"user-{scheme}")
+    strangers = [Visitor(cluster).ask() for _ in range(20)]
+    assert {user for _, _, user in strangers} == {"nobody"}
+    assert len({port for _, port, _ in strangers}) < 20, "strangers share their connections"
+
+    director.accept(service([f'{{ {BOTH}, timeout = "30s" }}']))
+    wait_for(lambda: not server_ports(cluster) & {port for _, port, _ in strangers}, 20, "the idle connections have timed out")
+    for visitor, login in users.items():
+        assert [visitor.ask() for _ in range(3)] == [login] * 3
+        visitor.link.close()
+        wait_for(lambda: login[1] not in server_ports(cluster), 20, "the server connection closes with the client's")
+        assert Visitor(cluster).ask()[2] == "nobody"
+
+
+def test_a_login_by_http2_is_private_too(cluster):
+    start(cluster, service([f"{{ {BOTH} }}"], port=443, more=certificate(cluster)), "login")
+    steps = [["-k", "--http2", "-w", " %{http_version}\n", "-H", f"Authorization:{value}", f"https://{VIP}/"]
+             for value in (" Negotiate hello", " Negotiate alice", "")]
+    answers = curl(cluster, *steps[0], "--next", *steps[1], "--next", *steps[2]).stdout.splitlines()
+    assert [line.split()[2:] for line in answers] == [["nobody", "2"], ["alice", "2"], ["alice", "2"]]
+    assert {curl(cluster, *steps[2]).stdout.split()[2] for _ in range(10)} == {"nobody"}
+
+
+def test_a_connection_that_may_hold_leftovers_serves_only_its_client(cluster):
+    start(cluster, service([f"{{ {ONE} }}"]), "login")
+    visitor = Visitor(cluster)
+    port = visitor.ask(method="HEAD")[1]
+    assert visitor.ask()[1] == port
+    assert port not in {Visitor(cluster).ask()[1] for _ in range(20)}
+
+
+def test_a_service_that_needs_no_server_is_healthy(cluster):
+    routes = ['{ redirect = "https" }', f'{{ path = "/files/", folder = "{cluster.folder}" }}']
+    director = Director(cluster["d1"], f'[virtual_service.site]\naddress = "{VIP}:80"\nroutes = [{", ".join(routes)}]\n').start()
+    wait_for(lambda: get(cluster, "a").startswith("301 "), 30, "the service redirects")
+    assert [each["state"] for each in director.status()["services"]] == ["up"]
+    assert_healthy({cluster["d1"]: lvsctl_of(director)})
 
 
 def test_a_cookie_keeps_the_server_until_it_leaves(cluster):

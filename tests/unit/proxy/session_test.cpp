@@ -61,6 +61,40 @@ struct HttpSession : testing::Test {
     Session session{kSite, kClient, false, now};
 };
 
+TEST_F(HttpSession, says_who_may_reuse_the_server_connection) {
+    using Reuse = Session::Reuse;
+    const auto asks = [](std::string_view method, std::string_view rest) {
+        return fmt::format("{} /a HTTP/1.1\r\nHost: b.org\r\n{}", method, rest);
+    };
+    const auto answers = [](int status, std::string_view fields = "") {
+        return fmt::format("HTTP/1.1 {} \r\n{}Content-Length: 0\r\n\r\n", status, fields);
+    };
+    const std::string body = "Content-Length: 2\r\n\r\nab";
+    const std::tuple<std::string, std::string, Reuse> cases[] = {
+        {asks("GET", "Authorization: NTLM abc\r\n\r\n"), kOk, Reuse::login},
+        {kGet, kOk, Reuse::shared},
+        {asks("GET", "AUTHORIZATION:\tnegotiate abc\r\n\r\n"), kOk, Reuse::login},
+        {asks("GET", "Authorization: Basic abc\r\nProxy-Authorization: Kerberos abc\r\n\r\n"), kOk, Reuse::login},
+        {kGet, answers(401, "WWW-Authenticate: Basic realm=\"a\", Nego2\r\n"), Reuse::login},
+        {kGet, answers(407, "Proxy-Authenticate: NTLM\r\n"), Reuse::login},
+        {asks("GET", "Authorization: Bearer ntlm\r\n\r\n"), answers(401, "WWW-Authenticate: Basic\r\n"), Reuse::shared},
+        {asks("POST", body), kOk, Reuse::shared},
+        {kGet, answers(304), Reuse::shared},
+        {asks("POST", body), answers(302), Reuse::client},
+        {asks("GET", body), kOk, Reuse::client},
+        {asks("HEAD", "\r\n"), answers(200), Reuse::client},
+        {kGet, "HTTP/1.1 204 \r\nContent-Length: 2\r\n\r\n", Reuse::client},
+        {asks("GET", "Connection: upgrade\r\nUpgrade: websocket\r\n\r\n"), kOk, Reuse::client},
+    };
+    for (const auto& [sent, answer, reuse] : cases) {
+        request(sent);
+        respond(answer);
+        EXPECT_EQ(session.server(), Use::free) << sent << answer;
+        EXPECT_EQ(session.reuse(), reuse) << sent << answer;
+        session.begin_next(now, kSite);
+    }
+}
+
 TEST_F(HttpSession, passes_requests_and_answers_on) {
     for (int i = 0; i < 3; ++i) {
         EXPECT_EQ(request(kGet),
