@@ -55,6 +55,13 @@ static inline u32 get_random_u32_below(u32 ceil)
 #include <net/gso.h>
 #endif
 
+/* The first arguments of a lookup of TCP sockets. */
+#ifdef LVS_HAVE_TCP_HASHINFO_ARG
+#define lvs_tcp_table(ns) (ns), (ns)->ipv4.tcp_death_row.hashinfo
+#else
+#define lvs_tcp_table(ns) (ns)
+#endif
+
 #ifdef LVS_HAVE_INET_TEST_BIT
 #define lvs_sock_nodefrag(sk) inet_test_bit(NODEFRAG, sk)
 #else

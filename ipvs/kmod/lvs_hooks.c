@@ -167,7 +167,7 @@ static noinline bool lvs_is_expected(struct lvs_ctx *x, unsigned int *verdict)
 	struct lvs_conn *cp;
 
 	*verdict = NF_STOLEN;
-	if (lvs_late_takes(x))
+	if (lvs_late_takes(x) || lvs_divert_segment(x, verdict))
 		return true;
 	cp = lvs_helper_expected(x, LVS_DIR_OUT);
 	if (cp) {

@@ -362,6 +362,8 @@ unsigned int lvs_icmp(struct lvs_ctx *x)
 	/* Only errors from other hosts: a local error may arrive while lvs_late.c holds its lock. */
 	if (READ_ONCE(x->ns->late) && x->hook == NF_INET_FORWARD && lvs_is_unreachable(x, &q) && lvs_late_unreachable(x, p))
 		return NF_DROP;
+	if (lvs_divert_error(x, p))
+		return NF_STOLEN;
 	cp = lvs_conn_find_in(x->ns, p->af, p->proto, p->daddr.ip6, p->dport, p->saddr.ip6,
 			      p->sport);
 	if (!cp) {

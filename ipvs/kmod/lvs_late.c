@@ -7,7 +7,7 @@
  * address and port, so the server's SYN-ACK finds the waiter, too.  Then the waiter becomes a
  * connection with NAT and a shift (lvs_segment.h).  A packet that has neither a waiter nor a connection
  * goes to the socket that listens on the virtual address.  So that socket serves all clients while
- * there is no worker or the table is full.
+ * there is no worker or the table is full.  lvs_divert.c lets its program use the client's address, too.
  *
  * Packets are built under the bucket's lock and sent after unlocking, because a firewall may answer at
  * once.
@@ -25,7 +25,7 @@ enum {
 	LVS_LATE_BUCKETS = 4096,
 	LVS_LATE_WAITERS = 16384,
 	LVS_LATE_GREETED = 2048,	/* half-open waiters; beyond that, SYN cookies are used */
-	LVS_LATE_LIFE = 30 * HZ,	/* lifetime of a waiter, and period of the cookies */
+	LVS_LATE_PERIOD = 30 * HZ,	/* a SYN cookie is valid for two periods */
 	LVS_LATE_WORKERS = 64,
 	LVS_LATE_HOPS = 64,
 };
@@ -163,33 +163,6 @@ static void lvs_waiter_free(struct lvs_late *late, struct lvs_waiter *w)
 	kfree(w);
 }
 
-static void lvs_late_expire(struct lvs_late *late, u32 life)
-{
-	struct lvs_late_bucket *b;
-	struct hlist_node *next;
-	struct lvs_waiter *w;
-
-	for (b = late->buckets; b < late->buckets + LVS_LATE_BUCKETS && atomic_read(&late->waiters); b++) {
-		if (hlist_empty(&b->waiters))
-			continue;
-		spin_lock_bh(&b->lock);
-		hlist_for_each_entry_safe(w, next, &b->waiters, node)
-			if ((u32)jiffies - w->born >= life)
-				lvs_waiter_free(late, w);
-		spin_unlock_bh(&b->lock);
-		cond_resched();
-	}
-}
-
-static void lvs_late_sweep(struct work_struct *work)
-{
-	struct lvs_late *late = container_of(to_delayed_work(work), struct lvs_late, sweep);
-
-	lvs_late_expire(late, LVS_LATE_LIFE);
-	if (atomic_read(&late->waiters))
-		queue_delayed_work(lvs_wq, &late->sweep, HZ);
-}
-
 /* ------------------------------------------------------------------ packets -- */
 
 static u32 lvs_late_mss(const struct dst_entry *dst, u8 af)
@@ -281,6 +254,11 @@ static struct dst_entry *lvs_late_route(struct lvs_turn *t, const struct lvs_wai
 	return dst->error ? NULL : dst;
 }
 
+static void lvs_late_to_client(struct lvs_turn *t, const struct lvs_waiter *w, struct lvs_segment s)
+{
+	lvs_late_send(t, lvs_late_route(t, w, false), &w->q.service, &w->q.client, &s, NULL);
+}
+
 static void lvs_late_greet(struct lvs_turn *t, const struct lvs_waiter *w)
 {
 	struct dst_entry *dst = lvs_late_route(t, w, false);
@@ -356,8 +334,7 @@ static void lvs_late_ask(struct lvs_turn *t, struct lvs_waiter *w)
 
 static void lvs_late_refuse(struct lvs_turn *t, struct lvs_waiter *w)
 {
-	lvs_late_send(t, lvs_late_route(t, w, false), &w->q.service, &w->q.client,
-		      &(struct lvs_segment){ .flags = LVS_TCP_RST, .seq = w->wait.isn + 1 }, NULL);
+	lvs_late_to_client(t, w, (struct lvs_segment){ .flags = LVS_TCP_RST, .seq = w->wait.isn + 1 });
 	lvs_waiter_free(t->late, w);
 }
 
@@ -415,8 +392,7 @@ static void lvs_late_bind(struct lvs_turn *t, struct lvs_waiter *w, const struct
 	struct dst_entry *dst = lvs_late_way(t, w, dest);
 	struct lvs_segment s;
 	u32 at = 0;
-	/* The client may send larger segments than this server wants, and no ICMP error of ours would tell it. */
-	bool fits = dst && (!dest || answer->mss >= min_t(u32, w->wait.syn.mss, lvs_late_mss(dst, t->af)));
+	bool fits = dst && (!dest || lvs_wait_accepts(&w->wait, answer, lvs_late_mss(dst, t->af)));
 
 	t->bound = fits ? lvs_late_conn(t, w, dest, &shift) : NULL;
 	if (!t->bound) {
@@ -443,13 +419,15 @@ static void lvs_late_step(struct lvs_turn *t, struct lvs_waiter *w, enum lvs_wai
 {
 	switch (step) {
 	case LVS_DO_END:
-	case LVS_DO_RENEW:
 		if (w->wait.stage == LVS_CALLING)
 			lvs_late_reset(t, w, w->wait.syn.seq + 1);
 		lvs_waiter_free(t->late, w);
 		break;
 	case LVS_DO_GREET:
 		lvs_late_greet(t, w);
+		break;
+	case LVS_DO_CHALLENGE:
+		lvs_late_to_client(t, w, lvs_wait_challenge(&w->wait));
 		break;
 	case LVS_DO_ASK:
 		lvs_late_ask(t, w);
@@ -476,6 +454,63 @@ static void lvs_late_step(struct lvs_turn *t, struct lvs_waiter *w, enum lvs_wai
 	}
 }
 
+/* ------------------------------------------------------------------- expiry -- */
+
+/* Frees a waiter that is no longer in its bucket.  The client gets a reset if its handshake is complete. */
+static void lvs_late_abort(struct lvs_late *late, struct lvs_waiter *w)
+{
+	struct lvs_turn t;
+
+	rcu_read_lock();
+	local_bh_disable();
+	lvs_turn_begin(&t, late, (u8)w->q.af, &w->q.client);
+	if (w->wait.stage == LVS_CALLING)
+		lvs_late_reset(&t, w, w->wait.syn.seq + 1);
+	if (w->wait.stage == LVS_GREETED)
+		lvs_waiter_free(late, w);
+	else
+		lvs_late_refuse(&t, w);
+	lvs_turn_end(&t);
+	local_bh_enable();
+	rcu_read_unlock();
+}
+
+static void lvs_late_expire(struct lvs_late *late, struct lvs_late_bucket *b, bool is_short)
+{
+	struct hlist_node *next;
+	struct lvs_waiter *w;
+	HLIST_HEAD(expired);
+
+	spin_lock_bh(&b->lock);
+	hlist_for_each_entry_safe(w, next, &b->waiters, node) {
+		if (!lvs_wait_has_expired(&w->wait, w->born, (u32)jiffies, is_short))
+			continue;
+		hlist_del(&w->node);
+		hlist_add_head(&w->node, &expired);
+	}
+	spin_unlock_bh(&b->lock);
+	hlist_for_each_entry_safe(w, next, &expired, node)
+		lvs_late_abort(late, w);
+	cond_resched();
+}
+
+static void lvs_late_sweep(struct work_struct *work)
+{
+	struct lvs_late *late = container_of(to_delayed_work(work), struct lvs_late, sweep);
+	bool is_short = atomic_read(&late->waiters) > LVS_LATE_WAITERS / 2 || atomic_read(&late->held) > LVS_HOLD_ALL / 2;
+	struct lvs_late_bucket *b;
+
+	/* A namespace that is ending has no routes for resets.  lvs_late_end() frees its waiters. */
+	if (!maybe_get_net(late->ns->net))
+		return;
+	for (b = late->buckets; b < late->buckets + LVS_LATE_BUCKETS && atomic_read(&late->waiters); b++)
+		if (!hlist_empty(&b->waiters))
+			lvs_late_expire(late, b, is_short);
+	if (atomic_read(&late->waiters))
+		queue_delayed_work(lvs_wq, &late->sweep, HZ);
+	put_net(late->ns->net);
+}
+
 /* ------------------------------------------------------------------ clients -- */
 
 static u32 lvs_late_flow(const struct lvs_late *late, const struct lvs_waiter *w)
@@ -487,23 +522,26 @@ static u32 lvs_late_flow(const struct lvs_late *late, const struct lvs_waiter *w
 
 static u32 lvs_late_period(void)
 {
-	return (u32)div_u64(get_jiffies_64(), LVS_LATE_LIFE);
+	return (u32)div_u64(get_jiffies_64(), LVS_LATE_PERIOD);
 }
 
 /* False: the socket on this host gets the SYN.  Sequence numbers are those of RFC 6528. */
-static bool lvs_late_begin(struct lvs_turn *t, struct lvs_waiter *draft, const struct lvs_segment *syn)
+static bool lvs_late_begin(struct lvs_turn *t, struct lvs_waiter *draft, struct lvs_segment syn)
 {
 	struct lvs_late *late = t->late;
 	u32 flow;
 
 	if (!READ_ONCE(late->n_workers) || atomic_read(&late->waiters) >= LVS_LATE_WAITERS - LVS_LATE_GREETED)
 		return false;
+	/* The local socket may get the connection, so grant only what it accepts. */
+	syn.sack = syn.sack && READ_ONCE(late->ns->net->ipv4.sysctl_tcp_sack);
+	syn.has_ts = syn.has_ts && READ_ONCE(late->ns->net->ipv4.sysctl_tcp_timestamps);
 	flow = lvs_late_flow(late, draft);
 	if (atomic_read(&late->greeted) >= LVS_LATE_GREETED) {
-		WRITE_ONCE(late->cookies_until, get_jiffies_64() + 2 * LVS_LATE_LIFE);
-		lvs_cookie_make(&draft->wait, syn, &late->key, flow, lvs_late_period());
+		WRITE_ONCE(late->cookies_until, get_jiffies_64() + 2 * LVS_LATE_PERIOD);
+		lvs_cookie_make(&draft->wait, &syn, &late->key, flow, lvs_late_period());
 	} else {
-		lvs_wait_begin(&draft->wait, syn, flow + (u32)(ktime_get_ns() >> 6),
+		lvs_wait_begin(&draft->wait, &syn, flow + (u32)(ktime_get_ns() >> 6),
 			       lvs_hash_words(&late->key, &(u64){ ~(u64)flow }, 1) + jiffies_to_msecs(jiffies));
 		if (!lvs_waiter_add(t, draft))
 			return false;
@@ -536,11 +574,10 @@ static bool lvs_late_client(struct lvs_turn *t, struct lvs_ctx *x, struct lvs_wa
 			atomic_dec(&late->greeted);
 		}
 		lvs_late_step(t, w, step, s);
-		if (step != LVS_DO_RENEW)
-			return step != LVS_DO_PASS;
+		return step != LVS_DO_PASS;
 	}
 	if ((s->flags & (LVS_TCP_SYN | LVS_TCP_ACK | LVS_TCP_RST | LVS_TCP_FIN)) == LVS_TCP_SYN)
-		return is_open && lvs_late_begin(t, draft, s);
+		return is_open && lvs_late_begin(t, draft, *s);
 	return cookie != LVS_COOKIE_BAD;
 }
 
@@ -659,14 +696,11 @@ static bool lvs_late_is_worker(const struct lvs_late *late, u32 port)
 	return false;
 }
 
-/* Does the client have another connection from this port to this server?  That one would get the
- * SYN-ACK.  A closed one is removed. */
+/* Does the client have another connection from this port to this server?  That one would get the SYN-ACK. */
 static bool lvs_late_collides(const struct lvs_turn *t, const struct lvs_waiter *w)
 {
-	struct lvs_conn *cp = lvs_conn_find_out(t->late->ns, t->af, IPPROTO_TCP, lvs_end_words(&w->server), w->server.port,
-						lvs_end_words(&w->q.client), w->q.client.port);
-
-	return cp && (lvs_conn_kind(cp) != LVS_DUE_CLOSED || !lvs_conn_kill(cp));
+	return lvs_divert_collides(t->late->ns, t->af, lvs_end_words(&w->server), w->server.port,
+				   lvs_end_words(&w->q.client), w->q.client.port);
 }
 
 static void lvs_late_obey(struct lvs_turn *t, struct lvs_waiter *w, const struct lvsd_ipvs_end *server)
@@ -755,9 +789,15 @@ void lvs_late_leave(struct lvs_netns *ns, u32 port)
 
 void lvs_late_end(struct lvs_netns *ns)
 {
+	struct hlist_node *next;
+	struct lvs_waiter *w;
+	u32 i;
+
 	if (!ns->late)
 		return;
 	cancel_delayed_work_sync(&ns->late->sweep);
-	lvs_late_expire(ns->late, 0);
+	for (i = 0; i < LVS_LATE_BUCKETS; i++)
+		hlist_for_each_entry_safe(w, next, &ns->late->buckets[i].waiters, node)
+			lvs_waiter_free(ns->late, w);
 	kvfree(ns->late);
 }

@@ -362,6 +362,15 @@ bool lvs_late_unreachable(struct lvs_ctx *x, const struct lvs_pkt *quoted);
 bool lvs_late_reply(struct lvs_ctx *x, struct lvs_conn *cp);
 void lvs_late_end(struct lvs_netns *ns);	/* when no packet is left */
 
+/* -------- lvs_divert.c; [packet] */
+/* A packet without a connection.  True: it is from or for a transparent socket, and *@verdict is its verdict. */
+bool lvs_divert_segment(struct lvs_ctx *x, unsigned int *verdict);
+/* An ICMP error without a connection.  True: it is for a transparent socket, and was consumed. */
+bool lvs_divert_error(struct lvs_ctx *x, const struct lvs_pkt *quoted);
+/* Would a connection or a transparent socket get the segments from @server to @client?  Removes a closed connection. */
+bool lvs_divert_collides(struct lvs_netns *ns, u8 af, const __be32 *server, __be16 sport, const __be32 *client,
+			 __be16 cport);
+
 /* -------- lvs_xmit.c, lvs_tunnel.c; [packet] a verdict */
 unsigned int lvs_xmit(struct lvs_ctx *x, struct lvs_conn *cp);
 unsigned int lvs_xmit_tunnel(struct lvs_ctx *x, struct lvs_conn *cp);

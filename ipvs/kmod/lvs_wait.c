@@ -2,6 +2,9 @@
 #include "lvs_wait.h"
 
 enum { LVS_HOLD_LEAST = 512, LVS_USUAL_MSS = 536, LVS_LEAST_MSS = 256 };
+/* A range behind a gap must end within the first LVS_GAP_FREE octets, or within LVS_GAP_RATIO times the
+ * octets that have come.  So a few octets cannot reserve much memory. */
+enum { LVS_GAP_FREE = 2048, LVS_GAP_RATIO = 4 };
 
 void lvs_wait_begin(struct lvs_wait *w, const struct lvs_segment *syn, u32 isn, u32 tsval)
 {
@@ -29,7 +32,24 @@ void lvs_wait_choose(struct lvs_wait *w, bool is_mine, u32 now)
 	w->repeats = 0;
 }
 
+bool lvs_wait_has_expired(const struct lvs_wait *w, u32 born, u32 now, bool is_short)
+{
+	return now - born >= LVS_WAIT_LIFE || (is_short && w->stage != LVS_GREETED && now - w->since >= LVS_WAIT_STALLED);
+}
+
 /* ---------------------------------------------------------------- the data -- */
+
+/* May the octets from @from to @to be held, although they are behind a gap? */
+static bool lvs_wait_takes_ahead(const struct lvs_wait *w, u32 from, u32 to)
+{
+	if (w->to && (to < w->from || from > w->to))
+		return false;
+	if (w->to) {
+		from = min(from, w->from);
+		to = max(to, w->to);
+	}
+	return to <= LVS_GAP_FREE || to <= LVS_GAP_RATIO * (w->have + to - from);
+}
 
 static bool lvs_wait_grow(struct lvs_wait *w, u32 need, atomic_t *held)
 {
@@ -58,7 +78,7 @@ static bool lvs_wait_hold(struct lvs_wait *w, u32 from, u32 to, const struct lvs
 	u32 first = max(from, w->have);
 	const void *there;
 
-	if (to <= first || (from > w->have && w->to && (to < w->from || from > w->to)))
+	if (to <= first || (from > w->have && !lvs_wait_takes_ahead(w, from, to)))
 		return true;
 	if (to > w->room && !lvs_wait_grow(w, to, held))
 		return false;
@@ -115,14 +135,24 @@ static enum lvs_wait_step lvs_wait_took(struct lvs_wait *w, const struct lvs_seg
 	return LVS_DO_ASK;
 }
 
+/* A reset must have the number that we have acknowledged, or the one after the held data (RFC 5961). */
+static enum lvs_wait_step lvs_wait_reset(const struct lvs_wait *w, const struct lvs_segment *s)
+{
+	u32 at = s->seq - w->syn.seq - 1;
+
+	if (!at || at == w->have + w->fin)
+		return LVS_DO_END;
+	return at <= U16_MAX ? LVS_DO_CHALLENGE : LVS_DO_PASS;
+}
+
 enum lvs_wait_step lvs_wait_client(struct lvs_wait *w, const struct lvs_segment *s, const struct lvs_buf *buf, u32 data,
 			      u32 now, atomic_t *held)
 {
 	if (s->flags & LVS_TCP_RST)
-		return s->seq - w->syn.seq - 1 <= U16_MAX ? LVS_DO_END : LVS_DO_PASS;
+		return lvs_wait_reset(w, s);
 	if ((s->flags & (LVS_TCP_SYN | LVS_TCP_ACK)) == LVS_TCP_SYN) {
 		if (s->seq != w->syn.seq)
-			return LVS_DO_RENEW;
+			return LVS_DO_CHALLENGE;
 		if (w->stage != LVS_GREETED)
 			return LVS_DO_NONE;
 		w->syn.tsval = s->tsval;
@@ -145,6 +175,17 @@ struct lvs_segment lvs_wait_greeting(const struct lvs_wait *w, u16 mss)
 		.has_ts = w->syn.has_ts, .tsval = w->tsval, .tsecr = w->syn.tsval, .mss = mss, .sack = w->syn.sack,
 		.scale = w->syn.scale == LVS_NO_SCALE ? LVS_NO_SCALE : LVS_OUR_SCALE,
 	};
+}
+
+struct lvs_segment lvs_wait_challenge(const struct lvs_wait *w)
+{
+	struct lvs_segment s = lvs_wait_greeting(w, 0);
+
+	s.flags = LVS_TCP_ACK;
+	s.seq++;
+	if (s.scale != LVS_NO_SCALE)
+		s.window = (U16_MAX >> LVS_OUR_SCALE) + 1;
+	return s;
 }
 
 /* -------------------------------------------------------------- the server -- */
@@ -172,6 +213,18 @@ struct lvs_segment lvs_wait_call(const struct lvs_wait *w)
 	s.flags = LVS_TCP_SYN;
 	s.ack = s.tsecr = s.len = 0;
 	return s;
+}
+
+/*
+ * No ICMP error of ours would tell the client that its segments are too large.  A client that was granted
+ * SACK does not count duplicate ACKs without SACK blocks, so it would repair each loss by a timeout.  A
+ * client that was granted timestamps may drop segments without them (RFC 7323).  A missing window scale
+ * does no harm, because the shift makes up for it.
+ */
+bool lvs_wait_accepts(const struct lvs_wait *w, const struct lvs_segment *answer, u32 mss)
+{
+	return answer->mss >= min_t(u32, w->syn.mss, mss) && (answer->sack || !w->syn.sack) &&
+	       (answer->has_ts || !w->syn.has_ts);
 }
 
 /* Windows are scaled only if both ends have named a scale (RFC 7323). */

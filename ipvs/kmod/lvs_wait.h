@@ -14,11 +14,13 @@
  *
  * Rules:
  *  - The module never acknowledges data.  So the client retransmits it, and each retransmission
- *    repeats the pending step.  No timer sends anything.
+ *    repeats the pending step.  A timer sends only the reset of an expired connection.
  *  - The module does not read the data.  The server gets the bytes that the worker has seen.
  *  - The SYN for the server has only the options that the client was granted: no ECN, no
  *    Multipath TCP, no Fast Open.
- *  - If anything is unusual, the server is the socket that listens on this host ("mine").
+ *  - If anything is unusual, the server is the socket that listens on this host ("mine").  A client
+ *    can cause that, so the program with that socket must also connect from the client's address
+ *    (lvs_divert.c).
  */
 #ifndef LVS_WAIT_H
 #define LVS_WAIT_H
@@ -32,6 +34,8 @@ enum {
 	LVS_WAIT_ASKS = 32,		/* questions about one connection */
 	LVS_WAIT_VERDICT = HZ,		/* after this time, the local socket gets the connection */
 	LVS_WAIT_SERVER = HZ / 2,	/* a server fails after this time and two retransmissions */
+	LVS_WAIT_LIFE = 30 * HZ,	/* a connection expires this long after its SYN... */
+	LVS_WAIT_STALLED = 3 * HZ,	/* ...or, while memory is short, this long after its last step */
 	LVS_OUR_SCALE = 7,		/* the scale of most servers, whose windows then need no shift */
 };
 
@@ -54,7 +58,7 @@ struct lvs_wait {
 enum lvs_wait_step {
 	LVS_DO_NONE,
 	LVS_DO_PASS,			/* the segment belongs to another connection */
-	LVS_DO_RENEW,			/* a SYN begins a new connection */
+	LVS_DO_CHALLENGE,		/* a SYN or a reset may be forged: send lvs_wait_challenge() */
 	LVS_DO_END,			/* the client has reset it */
 	LVS_DO_GREET,			/* send lvs_wait_greeting() */
 	LVS_DO_ASK,			/* show the data to a worker */
@@ -76,10 +80,15 @@ enum lvs_wait_step lvs_wait_server(struct lvs_wait *w, const struct lvs_segment 
 /* These set the stage: LVS_OPEN to ask a worker, and LVS_CALLING to connect to a server. */
 void lvs_wait_open(struct lvs_wait *w, u32 now);
 void lvs_wait_choose(struct lvs_wait *w, bool is_mine, u32 now);
+/* Has the connection expired?  @born and @now are jiffies.  @is_short: waiters or their memory are running out. */
+bool lvs_wait_has_expired(const struct lvs_wait *w, u32 born, u32 now, bool is_short);
 
 struct lvs_segment lvs_wait_greeting(const struct lvs_wait *w, u16 mss);
+/* The challenge ACK of RFC 5961.  A client that has lost the connection answers it with an exact reset. */
+struct lvs_segment lvs_wait_challenge(const struct lvs_wait *w);
 struct lvs_segment lvs_wait_call(const struct lvs_wait *w);
-/* @answer is the server's SYN-ACK. */
+/* @answer is the server's SYN-ACK.  Does it accept all that the client was granted, on a path that takes @mss octets? */
+bool lvs_wait_accepts(const struct lvs_wait *w, const struct lvs_segment *answer, u32 mss);
 struct lvs_shift lvs_wait_shift(const struct lvs_wait *w, const struct lvs_segment *answer);
 /* The segment with the held data from @at on, for a path that takes @mss octets.  The last one ends at w->have. */
 struct lvs_segment lvs_wait_data(const struct lvs_wait *w, const struct lvs_segment *answer, u32 at, u32 mss);

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <fstream>
 #include <map>
 
 #include "ipvs/direct.hpp"
@@ -72,6 +73,16 @@ proxy::Route route_of(const model::HttpRoute& route, const Weights& weights, con
     return out;
 }
 
+// With early demultiplexing, the kernel drops a server's packet for a transparent socket before our module sees it
+// (ipvs/kmod/lvs_divert.c). The sysctl also covers IPv6. Returns false if it stays on.
+bool turn_off_early_demux() {
+    constexpr const char* kPath = "/proc/sys/net/ipv4/tcp_early_demux";
+    const auto is_on = [] { return read_file(kPath).value_or("0\n") != "0\n"; };
+    if (!is_on()) return true;
+    std::ofstream(kPath) << "0\n";
+    return !is_on();
+}
+
 }  // namespace
 
 std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const CertificateFiles& certificates) {
@@ -89,6 +100,9 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
         });
         service.binds_late = status->late == engine::Late::open;
         service.settings = config.proxy;
+        // A client can make the module hand its connection to lvsd-proxy. That must not change the address that the
+        // server sees.
+        service.settings.transparent |= service.binds_late;
         for (const auto& server : status->servers)
             service.parts.insert(proxy::part_of(server.address));
         for (const auto& route : config.routes)
@@ -126,13 +140,16 @@ bool LateBinding::look(const model::Config& config, bool has_entries) {
     if (!is_known_) return false;
     forwards_ = {forwards(Family::ipv4), forwards(Family::ipv6)};
     is_tracked_ = is_tracked_ || read_file("/proc/sys/net/netfilter/nf_conntrack_count").value_or("0\n") != "0\n";
+    const bool may_be_used =
+        (forwards_[0] || forwards_[1]) && std::ranges::any_of(config.services, model::may_bind_late);
+    has_early_demux_ = may_be_used && !turn_off_early_demux();
     return is_new;
 }
 
 engine::LateMeans LateBinding::means(Family family) const {
     using enum engine::LateMeans;
     if (!is_known_) return none;
-    if (!forwards_.at(family == Family::ipv4 ? 0 : 1)) return keeps;
+    if (!forwards_.at(family == Family::ipv4 ? 0 : 1) || has_early_demux_) return keeps;
     return is_tracked_ ? when_asked : all;
 }
 
@@ -148,8 +165,10 @@ std::string LateBinding::shown(const engine::ServiceStatus& status) const {
         return "not used, the service has " + std::string(obstacle);
     if (extension_ == 0) return "not used, lvsd's IPVS module is not loaded";
     if (!is_known_) return "not used, lvsd's IPVS module is too old";
+    if (has_early_demux_) return "not used, lvsd cannot set net.ipv4.tcp_early_demux to 0";
     if (means(config.family) == engine::LateMeans::keeps) return "not used, the director does not forward packets";
-    return "not used, a firewall tracks connections; see the guide late-binding.md";
+    if (is_tracked_) return "not used, a firewall tracks connections; see the guide late-binding.md";
+    return "not used, no virtual router has a gateway address for the servers; see the guide late-binding.md";
 }
 
 }  // namespace lvs::app

@@ -22,8 +22,8 @@ void show_routes(const model::VirtualService& config, const proxy::Proxy& proxy,
 // Finds out whether the kernel can bind connections late.
 class LateBinding {
 public:
-    // Never loads the module. `has_entries`: the engine uses late binding now. Returns true if the proxy's workers need
-    // new sockets.
+    // Never loads the module, but keeps net.ipv4.tcp_early_demux at 0 if a service may use late binding. `has_entries`:
+    // the engine uses late binding now. Returns true if the proxy's workers need new sockets.
     bool look(const model::Config& config, bool has_entries);
     [[nodiscard]] engine::LateMeans means(Family family) const;
     [[nodiscard]] bool is_there() const { return is_known_; }
@@ -36,6 +36,7 @@ private:
     bool is_known_ = false;           // the module supports late binding
     std::array<bool, 2> forwards_{};  // IPv4 and IPv6
     bool is_tracked_ = false;         // connection tracking has had an entry
+    bool has_early_demux_ = false;    // net.ipv4.tcp_early_demux must be 0, and lvsd cannot set it
 };
 
 }  // namespace lvs::app

@@ -138,8 +138,10 @@ bool Engine::Impl::is_active(const model::VirtualService& of) const {
 Late Engine::Impl::late_of(const model::VirtualService& of, Late before) const {
     const auto means = late_means.find(of.family);
     if (!of.is_proxied() || means == late_means.end() || means->second == LateMeans::none) return Late::no;
-    const auto needed = of.decide == model::Decide::once ? LateMeans::when_asked : LateMeans::all;
-    if (means->second >= needed && model::may_bind_late(of)) return Late::open;
+    const bool is_asked = of.decide == model::Decide::once;
+    const auto needed = is_asked ? LateMeans::when_asked : LateMeans::all;
+    if (means->second >= needed && model::may_bind_late(of) && (is_asked || !model::lacks_gateway(config, of)))
+        return Late::open;
     const auto left = seen.find(service_keys(of).front());  // the entry that the previous lvsd left
     const bool was_late =
         before != Late::no || (left != seen.end() && (left->second.settings.flags & ipvs::kLate) != 0);
@@ -370,7 +372,8 @@ void Engine::Impl::configure(Time now, model::Config next, Changes& out) {
         const auto position =
             known.by_name.contains(of.name) || !known.by_key.empty() ? find_former(known, of) : std::nullopt;
         auto* former_service = position ? old[*position].get() : nullptr;
-        if (former_service != nullptr && is_unchanged(*former_service->status.config, of, same_marks)) {
+        if (former_service != nullptr && is_unchanged(*former_service->status.config, of, same_marks) &&
+            late_of(of, former_service->status.late) == former_service->status.late) {
             former_service->status.config = &of;
             services.push_back(std::move(old[*position]));
             continue;

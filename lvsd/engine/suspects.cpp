@@ -64,8 +64,9 @@ std::vector<CheckId> Engine::Impl::on_failure(Time now, const ipvs::FailureRepor
     if (is_news) out.emplace_back(ServerFailed{of.name, status.address, server.failures.reason});
     const bool is_believed = !server.failures.doubted || now - *server.failures.doubted >= kDoubt;
     const bool comes_from_server = report.failure != ipvs::Failure::unanswered;
+    const bool is_passive = of.passive && !of.is_proxied();  // the key has no effect with `routes`
     const bool is_suspect =
-        of.passive && comes_from_server && is_believed && !status.checks.empty() && !server.failures.suspicion;
+        is_passive && comes_from_server && is_believed && !status.checks.empty() && !server.failures.suspicion;
     if (is_suspect)
         Judge(slots, desired, &touched).suspect(now, *service, index, Suspicion{now, status.checks, false}, out);
     else if (server.failures.suspicion)

@@ -33,4 +33,18 @@ bool may_bind_late(const VirtualService& service) {
     return decides_once(service) && late_obstacle(service).empty();
 }
 
+bool lacks_gateway(const Config& config, const VirtualService& service) {
+    const auto is_gateway = [&service](const Prefix& network) {
+        return !contains(network, std::get<Endpoint>(service.match).address) &&
+               std::ranges::any_of(service.servers, [&network](const RealServer& server) {
+                   return contains(network, server.address.address);
+               });
+    };
+    const auto has_gateway = [&](const VirtualRouter& router) {
+        return std::ranges::any_of(router.addresses, is_gateway);
+    };
+    const bool is_in_cluster = !config.routers.empty() || service.announce != Announce::never;
+    return is_in_cluster && std::ranges::none_of(config.routers, has_gateway);
+}
+
 }  // namespace lvs::model

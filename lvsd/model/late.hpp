@@ -15,5 +15,8 @@ namespace lvs::model {
 // The setting that keeps every connection in lvsd-proxy, such as "`proxy_protocol`". Empty: there is none.
 [[nodiscard]] std::string_view late_obstacle(const VirtualService& service);
 [[nodiscard]] bool may_bind_late(const VirtualService& service);
+// Whether `config` suggests that the replies of the service's servers bypass this director. That is so in a cluster,
+// unless a virtual router has an address in a network that contains a server but not the service's address.
+[[nodiscard]] bool lacks_gateway(const Config& config, const VirtualService& service);
 
 }  // namespace lvs::model

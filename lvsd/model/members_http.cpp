@@ -30,7 +30,8 @@ constexpr std::array kProxy{
          .doc = "Only with `routes`. With `once`, the first request or the TLS server name chooses the server for the "
                 "whole connection, and lvsd's IPVS module forwards the rest with NAT (late binding). The servers need "
                 "the director as their gateway. With `proxy`, or without the module, lvsd-proxy serves every "
-                "connection. `auto` is `once` for routes with `sni` if the module is loaded, and otherwise `proxy`.",
+                "connection. `auto` is `once` for routes with `sni` if the module is loaded and the setup looks like "
+                "NAT, and otherwise `proxy`.",
          .example = R"("once")"})),
     of_proxy<&ProxySettings::access_log>(
         {.key = "access_log",

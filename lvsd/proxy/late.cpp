@@ -94,10 +94,8 @@ std::optional<Question> read_question(std::string_view message) {
                  .service = from_kernel(body.service, body.af),
                  .failed = {},
                  .bytes = message.substr(0, size)};
-    for (const auto& server : std::span(body.failed).first(body.n_failed)) {
+    for (const auto& server : std::span(body.failed).first(body.n_failed))
         out.failed.push_back(from_kernel(server, body.af));
-        out.was_unanswered = server.reason == LVSD_IPVS_REASON_UNANSWERED;
-    }
     return out;
 }
 
@@ -117,24 +115,6 @@ std::string verdict_message(const Question& question, const std::optional<Endpoi
     return {reinterpret_cast<const char*>(&out), sizeof out};
 }
 
-// Excludes a server from late binding for a while. The time doubles if the server fails again soon after it is back.
-void Binder::rest(Time now, const Endpoint& server) {
-    auto& [until, length] = rests_[server];
-    if (now < until) return;
-    length = std::clamp(2 * length, kFirstRest, kLongestRest);
-    until = now + length;
-}
-
-// Returns the servers to skip: the ones that failed for this connection, and the ones that rest() has excluded.
-std::vector<Endpoint> Binder::avoided(Time now, const Question& question) {
-    std::erase_if(rests_, [now](const auto& entry) { return now >= entry.second.until + entry.second.length; });
-    if (question.was_unanswered) rest(now, question.failed.back());
-    auto out = question.failed;
-    for (const auto& [server, each] : rests_)
-        if (now < each.until) out.push_back(server);
-    return out;
-}
-
 std::optional<Binder::Verdict> Binder::decide(Time now, Site& site, const Question& question) {
     auto& given = given_[question.serial % given_.size()];
     if (given.server && given.serial == question.serial && given.client == question.client)
@@ -145,7 +125,7 @@ std::optional<Binder::Verdict> Binder::decide(Time now, Site& site, const Questi
     if (!first.is_whole) return std::nullopt;
     if (!first.route || !is_plain(site.routes[*first.route])) return out;
     auto& route = site.routes[*first.route];
-    if (const auto* server = route.pool.choose(avoided(now, question))) out.server = server->address;
+    if (const auto* server = route.pool.choose(question.failed)) out.server = server->address;
     given = {question.serial, question.client, out.server};
     out.access.route = route.part;
     out.access.since = now;

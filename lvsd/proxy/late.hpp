@@ -8,11 +8,10 @@
 // enough: for an unknown name, a malformed request, a redirect, a route that changes headers, or a route without a
 // server that answers.
 //
-// A server that seems not to answer may be healthy, but its replies may bypass the director. Such a server rests: for a
-// while it gets no connection by late binding. Pure. Owner: the worker.
+// The failures of one connection never affect the choice for another, because a server may have banned only that client.
+// Pure. Owner: the worker.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <span>
 
@@ -24,9 +23,8 @@ struct Question {
     std::uint16_t family = 0;  // the number of the netlink family
     std::uint32_t serial = 0;
     Endpoint client, service;
-    std::vector<Endpoint> failed;
-    bool was_unanswered = false;  // the last server in `failed` did not answer
-    std::string_view bytes;       // points into the message
+    std::vector<Endpoint> failed;  // the servers that refused this connection or did not answer
+    std::string_view bytes;        // points into the message
 };
 // Returns nullopt if the message is not a valid question.
 [[nodiscard]] std::optional<Question> read_question(std::string_view message);
@@ -35,8 +33,6 @@ struct Question {
 
 class Binder {
 public:
-    static constexpr Duration kFirstRest = std::chrono::seconds(10), kLongestRest = std::chrono::minutes(10);
-
     struct Verdict {
         std::optional<Endpoint> server{};  // absent: "mine"
         Access access{};
@@ -46,19 +42,12 @@ public:
     [[nodiscard]] std::optional<Verdict> decide(Time now, Site& site, const Question& question);
 
 private:
-    struct Rest {
-        Time until{};
-        Duration length{};
-    };
-    void rest(Time now, const Endpoint& server);
-    [[nodiscard]] std::vector<Endpoint> avoided(Time now, const Question& question);
     struct Given {
         std::uint32_t serial = 0;
         Endpoint client{};
         std::optional<Endpoint> server{};
     };
 
-    std::map<Endpoint, Rest> rests_;
     std::vector<Given> given_ = std::vector<Given>(1024);  // by serial
 };
 

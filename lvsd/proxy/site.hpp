@@ -49,6 +49,7 @@ struct Site {
     model::ProxySettings settings;
     std::vector<Ready> routes;
     Router router;
+    bool binds_late = false;  // the service uses late binding, and lvsd has turned `transparent` on for that reason
 };
 
 }  // namespace lvs::proxy

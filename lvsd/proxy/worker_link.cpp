@@ -53,6 +53,7 @@ void Worker::obey(wire::Put& order) {
         ERR_clear_error();
     }
     service->site = std::make_shared<Site>(order.mode, order.routes, std::move(order.settings));
+    service->site->binds_late = !order.late.empty();
     std::erase_if(late_, [&service](const auto& entry) { return entry.second == service.get(); });
     for (const auto& address : order.late)
         late_[address] = service.get();

@@ -142,7 +142,9 @@ Worker::Outcome Worker::dial(Exchange& exchange, const Endpoint& address) {
     const auto& client = exchange.owner;
     const bool is_v6 = !address.address.is_v4();
     Fd socket;
-    if (settings.transparent) {
+    // A loopback server cannot answer a client's address. The module binds no connection to it either.
+    if (settings.transparent && !(exchange.site->binds_late && address.address.is_loopback())) {
+        if (client.from.address.is_unspecified()) return Outcome::failed;  // bind() would choose our own address
         auto& [sockets, is_ordered] = stocks_[is_v6 ? 1 : 0];
         if (sockets.size() < kLowStock && !is_ordered) is_ordered = say(wire::WantSockets{is_v6});
         if (sockets.empty()) return Outcome::waits;
@@ -154,7 +156,10 @@ Worker::Outcome Worker::dial(Exchange& exchange, const Endpoint& address) {
         socket = Fd(::socket(is_v6 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     }
     const auto to = socket_address(address);
-    if (!socket || (::connect(socket.get(), to.get(), to.size) != 0 && errno != EINPROGRESS)) return Outcome::failed;
+    if (!socket) return Outcome::failed;
+    // Our module refuses at once if it forwards a connection with the same ports. The next socket gets another port.
+    if (::connect(socket.get(), to.get(), to.size) != 0 && errno != EINPROGRESS)
+        return errno == ECONNREFUSED && settings.transparent ? Outcome::waits : Outcome::failed;
     send_at_once(socket.get());
     auto server = std::make_unique<Server>(std::move(socket), address, now_);
     if (!watch(*server, kStream)) return Outcome::failed;

@@ -163,6 +163,67 @@ static void test_the_limit_of_all(void)
 	WANT(lvs_wait_client(&h.w, &s, NULL, 0, 0, &h.held) == LVS_DO_PASS);
 }
 
+/* Sends one segment with @flags and the octets from @from on. */
+static enum lvs_wait_step step_of(struct history *h, u8 flags, u32 from, u32 len)
+{
+	const struct lvs_segment s = { .flags = flags, .seq = h->w.syn.seq + 1 + from, .ack = h->w.isn + 1, .len = len };
+
+	return lvs_wait_client(&h->w, &s, &(struct lvs_buf){ stream, sizeof(stream) }, from, h->now, &h->held);
+}
+
+static void begin(struct history *h)
+{
+	struct lvs_segment syn = any_syn(LVS_TCP_SYN);
+
+	*h = (struct history){ .now = any() };
+	lvs_wait_begin(&h->w, &syn, any(), any());
+}
+
+static void test_memory_follows_the_octets_that_came(void)
+{
+	u32 sent = 0, len, i;
+	struct history h;
+
+	begin(&h);
+	for (i = 0; i < 10; i++) {
+		len = 1 + below(1U << below(12));
+		step_of(&h, LVS_TCP_ACK, below(LVS_HOLD), len);
+		sent += len;
+		WANT(h.w.room <= max(2048U, 8 * sent));
+	}
+	lvs_wait_end(&h.w, &h.held);
+}
+
+static void test_forged_segments_end_nothing(void)
+{
+	struct lvs_segment challenge;
+	struct history h;
+	u32 have = below(1000);
+
+	begin(&h);
+	step_of(&h, LVS_TCP_ACK, 0, have);
+	WANT(step_of(&h, LVS_TCP_SYN, below(1U << 30), 0) == LVS_DO_CHALLENGE);
+	WANT(step_of(&h, LVS_TCP_RST, have + 1 + below(60000), 0) == LVS_DO_CHALLENGE);
+	WANT(step_of(&h, LVS_TCP_RST, have, 0) == LVS_DO_END);
+	challenge = lvs_wait_challenge(&h.w);
+	WANT(challenge.flags == LVS_TCP_ACK && challenge.seq == h.w.isn + 1);
+	WANT(step_of(&h, LVS_TCP_RST, challenge.ack - h.w.syn.seq - 1, 0) == LVS_DO_END);
+	lvs_wait_end(&h.w, &h.held);
+}
+
+static void test_stalled_connections_give_way(void)
+{
+	struct history h;
+
+	begin(&h);
+	WANT(!lvs_wait_has_expired(&h.w, h.now, h.now + LVS_WAIT_LIFE - 1, true));
+	step_of(&h, LVS_TCP_ACK, 0, 0);
+	WANT(!lvs_wait_has_expired(&h.w, h.now, h.now + LVS_WAIT_STALLED - 1, true));
+	WANT(lvs_wait_has_expired(&h.w, h.now, h.now + LVS_WAIT_STALLED, true));
+	WANT(!lvs_wait_has_expired(&h.w, h.now, h.now + LVS_WAIT_LIFE - 1, false));
+	WANT(lvs_wait_has_expired(&h.w, h.now, h.now + LVS_WAIT_LIFE, false));
+}
+
 /* ------------------------------------------------------------------ shifts -- */
 
 static u32 sum_of(const u8 *tcp, u32 size)
@@ -272,6 +333,9 @@ int main(void)
 		srandom(seed);
 		WANT(run_history(true));
 		bound += run_history(false);
+		test_memory_follows_the_octets_that_came();
+		test_forged_segments_end_nothing();
+		test_stalled_connections_give_way();
 		test_a_shift();
 		test_a_cookie();
 		test_records();

@@ -29,7 +29,7 @@ def end(address: str, port: int) -> str:
 def config(more: str = "", priority: int = 150) -> str:
     def service(version: int, vip: str) -> str:
         s1, s2, own = (NAT.named(name).address(version) for name in ("s1", "s2", "d1"))
-        routes = {"www": [end(s1, 443)], "two": [end(s2, 443)], "own": [end(own, OWN)],
+        routes = {"www": [end(s1, 443)], "two": [end(s2, 443)], "own": [end(own, OWN)], "lop": [end("127.0.0.1" if version == 4 else "::1", OWN)],
                   "ref": [end(s1, CLOSED), end(s2, 443)], "off": [end(s1, DROPPED), end(s2, 443)]}
         listed = ", ".join(f'{{ sni = "{name}.example.org", servers = {servers} }}' for name, servers in routes.items())
         return f'[virtual_service.tls{version}]\naddress = "{end(vip, 443)}"\nroutes = [{listed}]\n'
@@ -52,7 +52,7 @@ routes = [{{ servers = ["{s1}"] }}, {{ path = "/two/", servers = ["{s2}"] }}, {{
 
 
 class Echo:
-    """After the first bytes it says its name and the address of the client. Then it returns all bytes."""
+    """After the first bytes it says its name, and the address and port of the client. Then it returns all bytes."""
 
     def __init__(self, node, port: int):
         self.name = node.name
@@ -66,7 +66,7 @@ class Echo:
 
     def _serve(self, session, peer) -> None:
         with session, suppress(OSError):
-            session.sendall(f"{self.name} {peer[0].removeprefix('::ffff:')}".ljust(40).encode() + session.recv(65536))
+            session.sendall(f"{self.name} {peer[0].removeprefix('::ffff:')} {peer[1]}".ljust(40).encode() + session.recv(65536))
             while data := session.recv(65536):
                 session.sendall(data)
 
@@ -80,6 +80,12 @@ def receive(session, size: int) -> bytes:
     while len(out) < size and (data := session.recv(size - len(out))):
         out += data
     return bytes(out)
+
+
+def greeting(data: bytes, port: int) -> list[str]:
+    """The name and the address in the greeting of an Echo. "proxied" follows if the server does not see the client's `port`."""
+    *words, seen = data[:40].decode().split()
+    return words if int(seen) == port else [*words, "proxied"]
 
 
 class Site:
@@ -96,8 +102,12 @@ class Site:
             server.close()
 
     def bound(self, server: str, version: int = 4) -> list[str]:
-        """The greeting of that server, if it sees the client's own address."""
+        """The greeting of that server, if the module has bound the connection."""
         return [server, self.client.address(version)]
+
+    def proxied(self, server: str, version: int = 4) -> list[str]:
+        """The greeting of that server, if lvsd-proxy has connected from the client's address."""
+        return [*self.bound(server, version), "proxied"]
 
     def connect(self, version: int = 4, port: int = 443, source: int = 0) -> socket.socket:
         session = self.client.in_namespace(lambda: socket.socket(socket.AF_INET if version == 4 else socket.AF_INET6))
@@ -112,7 +122,7 @@ class Site:
         session.sendall(first)
         answer = receive(session, 40 + len(first))
         assert answer[40:] == first
-        return answer[:40].decode().split()
+        return greeting(answer, session.getsockname()[1])
 
     def ask(self, name: str, version: int = 4) -> list[str]:
         with self.connect(version) as session:

@@ -10,6 +10,7 @@ import signal
 import socket
 import struct
 import threading
+import time
 from contextlib import closing, contextmanager
 from pathlib import Path
 
@@ -17,7 +18,7 @@ import pytest
 
 from labkit.cluster import Cluster
 from labkit.director import Director
-from labkit.late import DROPPED, HELLOS, NAT, Site, config, hello, receive, slab_bytes
+from labkit.late import DROPPED, HELLOS, NAT, Site, config, greeting, hello, receive, slab_bytes
 from labkit.loading import load
 from labkit.paths import TESTS
 from labkit.waiting import wait_for
@@ -71,8 +72,13 @@ def carries(session, size: int) -> bool:
     return back == data
 
 
-def proxied(site, server: str, version: int = 4) -> list[str]:
-    return [server, site.node.address(version, 0 if server == "d1" else 1)]
+def not_late(site, server: str) -> list[str]:
+    """The greeting of that server, if the service does not use late binding."""
+    return [server, site.node.address(4, 1), "proxied"]
+
+
+def greeting_of(session) -> list[str]:
+    return greeting(receive(session, 40), session.getsockname()[1])
 
 
 # ---- clients with a socket
@@ -119,7 +125,7 @@ def test_bytes_come_through_a_loss_of_two_percent(site, version, name, offload):
         set_checksum_offload(node, offload)
     try:
         with site.connect(version) as session:
-            assert site.greet(session, hello(name)) == (proxied(site, "d1", version) if name == "own" else site.bound("s1", version))
+            assert site.greet(session, hello(name)) == (site.proxied("d1", version) if name == "own" else site.bound("s1", version))
             with rule(site.client, "input", "tcp sport 443 numgen inc mod 50 == 0 drop"):
                 wait_for(lambda: carries(session, 1 << 20) and recoveries() > before, 100, "the sender has repaired a loss by SACK")
                 assert carries(session, 1 << 20)
@@ -149,15 +155,23 @@ def window_seen(node, session) -> int:
     return int(re.search(r"snd_wnd:(\d+)", told)[1])
 
 
-@pytest.mark.parametrize("who, key, value", [("s1", "tcp_timestamps", 0), ("c1", "tcp_timestamps", 0), ("s1", "tcp_window_scaling", 0),
+@pytest.mark.parametrize("who, key, value", [("c1", "tcp_sack", 0), ("c1", "tcp_timestamps", 0), ("s1", "tcp_window_scaling", 0),
                                              ("c1", "tcp_window_scaling", 0), ("s1", "tcp_rmem", "4096 131072 268435456"),
-                                             ("s1", "tcp_sack", 0), ("c1", "tcp_ecn", 1)])
+                                             ("c1", "tcp_ecn", 1)])
 def test_client_and_server_with_different_options(site, who, key, value):
     with settings(site.cluster[who], {f"net.ipv4.{key}": value}), site.connect() as session:
         assert site.greet(session, hello("www")) == site.bound("s1")
         for node in (site.client, site.cluster["s1"]):
             assert 30_000 < window_seen(node, session) < 150_000
         assert carries(session, 300_000)
+
+
+@pytest.mark.parametrize("key", ("net.ipv4.tcp_sack", "net.ipv4.tcp_timestamps"))
+def test_a_server_without_an_option_is_bound_only_if_the_client_was_not_granted_it(site, key):
+    with settings(site.cluster["s1"], {key: 0}):
+        assert site.ask("www") == site.proxied("s1")
+        with settings(site.node, {key: 0}):
+            assert site.ask("www") == site.bound("s1")
 
 
 @pytest.mark.parametrize("version", (4, 6))
@@ -183,7 +197,7 @@ def test_a_client_that_says_all_and_closes_its_side(site, more):
         session.sendall(data)
         session.shutdown(socket.SHUT_WR)
         answer = receive(session, 1 << 20)
-    assert answer[:40].decode().split() == site.bound("s1") and answer[40:] == data
+        assert greeting(answer, session.getsockname()[1]) == site.bound("s1") and answer[40:] == data
 
 
 def test_a_server_that_refuses_or_is_silent_is_not_noticed(site):
@@ -195,16 +209,66 @@ def test_a_server_that_refuses_or_is_silent_is_not_noticed(site):
     wait_for(lambda: f":{DROPPED}" in site.director.log(), 20, "lvsd hears of the silent server")
 
 
-def test_a_server_that_wants_small_segments_is_proxied(site):
-    with rule(site.cluster["s2"], "output", "tcp flags & syn == syn tcp option maxseg size set 1000"):
-        assert site.ask("two") == proxied(site, "s2")
+@pytest.mark.parametrize("version, verdict", [(4, "reject"), (6, "reject"), (4, "reject with tcp reset"), (4, "drop")])
+def test_a_banned_client_is_not_served_and_others_are(site, version, verdict):
+    ban = f"{'ip' if version == 4 else 'ip6'} saddr {site.client.address(version)} tcp dport 443 {verdict}"
+    with rule(site.cluster["s1"], "input", ban), site.connect(version) as session:
+        session.sendall(hello("www"))
+        assert receive(session, 40)[:1] in (b"", b"\x15"), "the end, or a TLS alert"
+        other = 10 - version
+        assert [site.ask("www", other) for _ in range(4)] == [site.bound("s1", other)] * 4
+        with closing(Ghost(site)) as ghost:
+            for _ in range(4):
+                ghost.open()
+                ghost.send(ACK, 0, SHORT)
+                assert ghost.answer(len(SHORT))[0] == ["s1", GHOST]
+                ghost.send(RST, len(SHORT))
+
+
+SMALL_SEGMENTS = "tcp flags & syn == syn tcp option maxseg size set 1000"
+
+
+@pytest.mark.parametrize("version", (4, 6))
+def test_a_server_that_wants_small_segments_is_proxied(site, version):
+    with rule(site.cluster["s2"], "output", SMALL_SEGMENTS), site.connect(version) as session:
+        assert site.greet(session, hello("two")) == site.proxied("s2", version) and carries(session, 300_000)
+
+
+@pytest.mark.parametrize("version", (4, 6))
+def test_icmp_errors_reach_the_socket_of_lvsd_proxy(site, version):
+    def errors() -> int:
+        names = ("IcmpInDestUnreachs", "Icmp6InDestUnreachs")
+        return sum(int(line.split()[1]) for line in site.node.run(["nstat", "-asz", *names]).stdout.splitlines()[1:])
+
+    before = errors()
+    with rule(site.cluster["s1"], "input", "tcp dport 443 reject"), site.connect(version) as session:
+        session.sendall(hello("www"))
+        receive(session, 40)
+    assert errors() > before
+
+
+def test_a_server_on_loopback_sees_loopback(site):
+    assert [site.ask("lop", version) for version in (4, 6)] == [["d1", address, "proxied"] for address in ("127.0.0.1", "::1")]
+
+
+def test_lvsd_proxy_and_the_module_never_share_a_port(site):
+    """Both connect to one server from the client's address."""
+    with site.connect(port=80, source=15_000) as bound, site.connect() as first:
+        assert site.greet(bound, b"GET / HTTP/1.1\r\nHost: a.org\r\n\r\n") == site.bound("s1")
+        with settings(site.node, {"net.ipv4.ip_local_port_range": "15000 15002"}), rule(site.cluster["s1"], "output", SMALL_SEGMENTS):
+            first.sendall(hello("www"))
+            port = int(receive(first, 40 + len(hello("www")))[:40].split()[2])
+        assert port != 15_000
+        with site.connect(source=port) as second:
+            assert site.greet(second, hello("www")) == site.proxied("s1")
+        assert carries(first, 1000) and carries(bound, 1000)
 
 
 def test_two_connections_from_one_port_to_one_server(site):
     with site.connect(port=80) as first:
         assert site.greet(first, b"GET / HTTP/1.1\r\nHost: a.org\r\n\r\n") == site.bound("s1")
         with site.connect(source=first.getsockname()[1]) as second:
-            assert site.greet(second, hello("www")) == proxied(site, "s1")
+            assert site.greet(second, hello("www")) == site.proxied("s1")
         assert carries(first, 1000) and site.ask("www") == site.bound("s1")
 
 
@@ -220,18 +284,19 @@ def test_without_a_verdict_lvsd_proxy_gets_the_connection(site):
         for pid in workers:
             os.kill(pid, signal.SIGCONT)
     with session:
-        assert receive(session, 40).decode().split() == proxied(site, "s1")
+        assert greeting_of(session) == site.proxied("s1")
 
 
-def test_a_slow_client_goes_to_lvsd_proxy(site):
+@pytest.mark.parametrize("version", (4, 6))
+def test_a_slow_client_goes_to_lvsd_proxy(site, version):
     """Nagle's algorithm keeps the second piece back until the first is acknowledged."""
     data = hello("www")
-    with site.connect() as session:
+    with site.connect(version) as session:
         session.sendall(data[:1])
         session.sendall(data[1:200])
         wait_for(lambda: f":{session.getsockname()[1]} " in site.node.run(["ss", "-tn"]).stdout, 20, "the module holds nothing any more")
         session.sendall(data[200:])
-        assert receive(session, 40).decode().split() == proxied(site, "s1")
+        assert greeting_of(session) == site.proxied("s1", version)
 
 
 # ---- a client that writes each packet
@@ -274,10 +339,10 @@ class Ghost(Packets):
     def open(self, flags: int = SYN, options: bytes = USUAL, port: int = 0, isn: int = 2**32 - 700, **more) -> dict:
         self.port, self.isn, self.ack = port or next(self.ports), isn, 0
         self.send(flags, -1, options=options, **more)
-        greeting = self.next(self.port, lambda segment: segment["flags"] & SYN)
-        self.ack = (greeting["seq"] + 1) % 2**32
-        self.stamp = greeting["options"].partition(b"\x08\x0a")[2][:4]
-        return greeting
+        syn_ack = self.next(self.port, lambda segment: segment["flags"] & SYN)
+        self.ack = (syn_ack["seq"] + 1) % 2**32
+        self.stamp = syn_ack["options"].partition(b"\x08\x0a")[2][:4]
+        return syn_ack
 
     def answer(self, size: int) -> tuple[list[str], bytes]:
         """The server's greeting, and so many bytes behind it."""
@@ -285,7 +350,7 @@ class Ghost(Packets):
         while len(data) < 40 + size:
             data += self.next(self.port, lambda segment: segment["seq"] == (self.ack + len(data)) % 2**32)["data"]
         self.ack = (self.ack + len(data)) % 2**32
-        return data[:40].decode().split(), data[40:]
+        return greeting(data, self.port), data[40:]
 
 
 @pytest.fixture
@@ -319,8 +384,8 @@ def test_first_messages_of_real_clients(ghost, way):
 def test_the_server_gets_only_the_options_that_were_granted(site, ghost):
     multipath, fast_open = bytes.fromhex("1e040101"), bytes.fromhex("22020101")
     with closing(Packets(site.cluster["s1"])) as server:
-        greeting = ghost.open(SYN | ECE | CWR, USUAL + multipath + fast_open, tos=2)
-        assert greeting["flags"] == SYN | ACK and greeting["options"].hex().startswith("020405b401010402")
+        syn_ack = ghost.open(SYN | ECE | CWR, USUAL + multipath + fast_open, tos=2)
+        assert syn_ack["flags"] == SYN | ACK and syn_ack["options"].hex().startswith("020405b401010402")
         ghost.send(ACK, 0, hello("www")[:1000])
         ghost.send(ACK, 1000, hello("www")[1000:])
         syn = server.next(ghost.port)
@@ -336,6 +401,36 @@ def test_a_segment_with_a_wrong_checksum_is_not_held(ghost):
     ghost.send(ACK, 0, SHORT.replace(b"www", b"two"), checksum=1)
     ghost.send(ACK, 0, SHORT)
     assert ghost.answer(len(SHORT)) == (["s1", GHOST], SHORT)
+
+
+@pytest.mark.parametrize("flags", (SYN, RST))
+def test_a_forged_segment_gets_a_challenge_and_ends_nothing(ghost, flags):
+    ghost.open()
+    ghost.send(ACK, 0, SHORT[:10])
+    ghost.send(flags, 5000)
+    challenge = ghost.next(ghost.port, lambda segment: segment["seq"] == ghost.ack or segment["flags"] == SYN | ACK)
+    assert (challenge["flags"], challenge["ack"]) == (ACK, ghost.isn + 1)
+    ghost.send(ACK, 10, SHORT[10:])
+    assert ghost.answer(len(SHORT))[1] == SHORT
+
+
+@pytest.mark.long
+@pytest.mark.limit(300)
+def test_stalled_clients_give_way_when_memory_is_short(site, ghost):
+    """Each takes 16 KiB, because its data is behind a gap."""
+    def stall() -> None:
+        for _ in range(1100):
+            ghost.open()
+            for at in range(1400, 9000, 1400):
+                ghost.send(ACK, at, bytes(1400))
+
+    with site.connect() as silent:
+        begun = time.monotonic()
+        site.client.in_namespace(stall)
+        with pytest.raises(ConnectionResetError):
+            silent.recv(1)
+        assert time.monotonic() - begun < 29, "before its 30 s are over"
+    assert site.ask("www") == site.bound("s1")
 
 
 @pytest.mark.parametrize("second", ("www", "two"))
@@ -385,7 +480,7 @@ def test_bound_connections_outlive_reloads_workers_lvsd_and_the_director(site):
     def open_one(name: str, version: int) -> bool:
         """While a worker starts, lvsd-proxy serves new connections itself."""
         session = site.connect(version)
-        is_bound = site.greet(session, hello(name))[1] == site.client.address(version)
+        is_bound = "proxied" not in site.greet(session, hello(name))
         sessions.append(session) if is_bound else session.close()
         return is_bound
 
@@ -402,7 +497,7 @@ def test_bound_connections_outlive_reloads_workers_lvsd_and_the_director(site):
     wait_for(lambda: open_one("www", 4), 60, "the new workers bind connections")
 
     director.accept(config('decide = "proxy"'))
-    wait_for(lambda: site.ask("www") == proxied(site, "s1"), 30, "lvsd-proxy serves new connections")
+    wait_for(lambda: site.ask("www") == not_late(site, "s1"), 30, "lvsd-proxy serves new connections")
     all_go_on()
 
     director.restart().wait_routers("master", 60)
@@ -425,9 +520,13 @@ def test_bound_connections_outlive_reloads_workers_lvsd_and_the_director(site):
 
 def test_lvsd_proxy_serves_if_answers_pass_the_director_or_a_firewall(make_cluster):
     with closing(Site(make_cluster(NAT))) as site:
-        site.cluster["s2"].run(["ip", "route", "replace", "blackhole", "default"])
-        assert [site.ask("two") for _ in range(3)] == [proxied(site, "s2")] * 3
+        site.director.accept(config().replace(f', "{NAT.gateway}/24 dev eth1"', ""))
+        wait_for(lambda: site.ask("www") == not_late(site, "s1"), 30, "lvsd-proxy serves if the director is not the gateway")
+        assert "late binding: not used, no virtual router has a gateway address" in site.director.screen("tls4")
+        site.director.accept(config())
+        wait_for(lambda: "late binding: used" in site.director.screen("tls4"), 30, "the director is the gateway again")
 
         with rule(site.node, "input", "ct state invalid drop"):
-            wait_for(lambda: site.ask("www") == proxied(site, "s1"), 30, "lvsd-proxy serves behind a firewall that tracks connections")
-            assert "late binding: not used, a firewall tracks connections" in site.director.screen("tls4")
+            wait_for(lambda: "late binding: not used, a firewall tracks connections" in site.director.screen("tls4"), 30,
+                     "lvsd sees the firewall")
+            wait_for(lambda: site.ask("www") == not_late(site, "s1"), 30, "lvsd-proxy serves behind a firewall that tracks connections")

@@ -76,13 +76,9 @@ def test_the_client_reaches_its_server(site, client):
         site.client.kill_all()
 
 
-def test_a_client_that_says_nothing_is_forgotten_after_30_s(site):
-    """Its probes get a reset then."""
+def test_a_client_that_says_nothing_is_reset_after_30_s(site):
     with site.connect() as session:
         begun = time.monotonic()
-        session.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-        for option, value in ((socket.TCP_KEEPIDLE, 1), (socket.TCP_KEEPINTVL, 1), (socket.TCP_KEEPCNT, 100)):
-            session.setsockopt(socket.IPPROTO_TCP, option, value)
         with pytest.raises(ConnectionResetError):
             session.recv(1)
         assert time.monotonic() - begun > 25

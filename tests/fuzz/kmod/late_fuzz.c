@@ -56,6 +56,7 @@ static void take(struct lvs_wait *w, const struct lvs_buf *buf, u8 what, u32 now
 	if (what & VERDICT)
 		lvs_wait_choose(w, false, now);
 	sends(lvs_wait_call(w), 0);
+	sends(lvs_wait_challenge(w), 0);
 	if (w->have > w->room || w->to > w->room || w->room > LVS_HOLD || (w->to && w->from <= w->have))
 		abort();
 }

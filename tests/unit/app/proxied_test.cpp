@@ -138,5 +138,48 @@ TEST_F(Proxied, late_binding_puts_the_service_into_the_kernel_and_no_reload_take
     EXPECT_FALSE(engine_.desired().contains(key) || engine_.binds_late());
 }
 
+struct ProxiedLate : Proxied {
+    ProxiedLate() {
+        config_.services[0].routes = {route("", {kOne, kTwo})};
+        config_.services[0].routes[0].sni = "a.org";
+        engine_.on_late_binding(now_, Family::ipv4, engine::LateMeans::all, changes_);
+    }
+    proxy::Service reloaded() {
+        engine_.configure(now_, config_, changes_);
+        return site();
+    }
+    model::Config config_ = engine_.config();
+};
+
+TEST_F(ProxiedLate, the_proxy_connects_from_the_address_of_the_client) {
+    EXPECT_TRUE(reloaded().settings.transparent);
+    config_.services[0].decide = model::Decide::proxy;
+    EXPECT_FALSE(reloaded().settings.transparent);
+}
+
+TEST_F(ProxiedLate, a_cluster_uses_it_by_default_only_with_a_gateway_address) {
+    EXPECT_TRUE(reloaded().binds_late) << "a single director";
+    auto& addresses = config_.routers.emplace_back().addresses;
+    addresses.emplace_back(Prefix{parse_endpoint(engine::kVip)->address, 0});
+    EXPECT_FALSE(reloaded().binds_late) << "the servers are in the network of the virtual address";
+    addresses.emplace_back(Prefix{kSorry.address, 24});
+    EXPECT_TRUE(reloaded().binds_late);
+    config_.routers.clear();
+    config_.services[0].announce = model::Announce::any;
+    EXPECT_FALSE(reloaded().binds_late);
+    config_.services[0].decide = model::Decide::once;
+    EXPECT_TRUE(reloaded().binds_late);
+}
+
+TEST_F(ProxiedLate, a_refused_client_takes_no_server_from_the_others) {
+    config_.services[0].passive = true;
+    static_cast<void>(reloaded());
+    say(kOne, true);
+    say(kTwo, true);
+    const ipvs::AddressKey key{model::Protocol::tcp, *parse_endpoint(engine::kVip)};
+    EXPECT_FALSE(engine_.on_failure(now_, {key, {kOne}, ipvs::Failure::refused, 1}, changes_).empty());
+    EXPECT_EQ(site().routes[0].servers, (Members{{kOne, 3}, {kTwo, 1}}));
+}
+
 }  // namespace
 }  // namespace lvs::app

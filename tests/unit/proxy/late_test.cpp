@@ -18,11 +18,10 @@ struct LateChoice : testing::Test {
         return {Mode::http, {{.match = {"", "/"}, .servers = {{one}, {two}}}, sticky}};
     }
     // "more", "mine" or the server.
-    std::string verdict(std::string_view bytes, std::vector<Endpoint> failed = {}, bool was_unanswered = false) {
+    std::string verdict(std::string_view bytes, std::vector<Endpoint> failed = {}) {
         Question question;
         question.serial = ++serial_;
         question.failed = std::move(failed);
-        question.was_unanswered = was_unanswered;
         question.bytes = bytes;
         const auto out = binder_.decide(now_, site_, question);
         return !out ? "more" : out->server ? to_string(*out->server) : "mine";
@@ -61,20 +60,6 @@ TEST_F(LateChoice, takes_another_server_after_a_refusal) {
     EXPECT_TRUE(is_used(one_));
 }
 
-TEST_F(LateChoice, a_server_that_does_not_answer_rests_longer_each_time) {
-    for (const int times : {1, 2, 4}) {
-        EXPECT_EQ(verdict(kGet, {one_}, true), "10.0.0.2:80");
-        now_ += times * Binder::kFirstRest - Duration(1);
-        EXPECT_FALSE(is_used(one_));
-        now_ += Duration(1);
-        EXPECT_TRUE(is_used(one_));
-    }
-    now_ += Binder::kLongestRest;
-    verdict(kGet, {one_}, true);
-    now_ += Binder::kFirstRest;
-    EXPECT_TRUE(is_used(one_)) << "it was well for long";
-}
-
 TEST(LateMessages, a_verdict_names_the_connection_of_its_question) {
     struct {
         nlmsghdr head;
@@ -98,7 +83,7 @@ TEST(LateMessages, a_verdict_names_the_connection_of_its_question) {
     ASSERT_TRUE(question);
     EXPECT_EQ(to_string(question->client), "192.0.2.1:1024");
     EXPECT_EQ(question->bytes, "GET");
-    EXPECT_TRUE(question->was_unanswered);
+    EXPECT_EQ(question->failed.size(), 1U);
     EXPECT_FALSE(read_question(message.substr(0, message.size() - 2)));
 
     const auto answer = verdict_message(*question, std::nullopt);
