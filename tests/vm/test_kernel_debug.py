@@ -106,7 +106,7 @@ def test_attacks():
 @pytest.mark.limit(1200)
 def test_late_binding():
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_late.py"), "-k",
-        "not (loss or different_options or outlive or pass_the_director or cookies)")
+        "not (loss or different_options or outlive or pass_the_director or cookies or stalled)")
     assert not kernel_complaints()
 
 

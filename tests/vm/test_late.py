@@ -255,7 +255,7 @@ def test_lvsd_proxy_and_the_module_never_share_a_port(site):
     """Both connect to one server from the client's address."""
     with site.connect(port=80, source=15_000) as bound, site.connect() as first:
         assert site.greet(bound, b"GET / HTTP/1.1\r\nHost: a.org\r\n\r\n") == site.bound("s1")
-        with settings(site.node, {"net.ipv4.ip_local_port_range": "15000 15002"}), rule(site.cluster["s1"], "output", SMALL_SEGMENTS):
+        with settings(site.node, {"net.ipv4.ip_local_port_range": "15000 15003"}), rule(site.cluster["s1"], "output", SMALL_SEGMENTS):
             first.sendall(hello("www"))
             port = int(receive(first, 40 + len(hello("www")))[:40].split()[2])
         assert port != 15_000
@@ -418,18 +418,18 @@ def test_a_forged_segment_gets_a_challenge_and_ends_nothing(ghost, flags):
 @pytest.mark.limit(300)
 def test_stalled_clients_give_way_when_memory_is_short(site, ghost):
     """Each takes 16 KiB, because its data is behind a gap."""
-    def stall() -> None:
+    with site.connect() as silent:
+        begun, ports = time.monotonic(), []
         for _ in range(1100):
             ghost.open()
-            for at in range(1400, 9000, 1400):
+            ports.append(ghost.port)
+            for at in (4200, 5600, 7000):
                 ghost.send(ACK, at, bytes(1400))
-
-    with site.connect() as silent:
-        begun = time.monotonic()
-        site.client.in_namespace(stall)
         with pytest.raises(ConnectionResetError):
             silent.recv(1)
         assert time.monotonic() - begun < 29, "before its 30 s are over"
+    for ghost.port in ports:
+        ghost.send(RST, 0)
     assert site.ask("www") == site.bound("s1")
 
 
