@@ -140,7 +140,7 @@ std::vector<config::Diagnostic> doubt_programs(const model::Config& config, cons
     const auto checker = find_user(config.global.checker_user);
     const auto notified = find_user(config.notify.user);
     for (const auto& tracker : config.trackers)
-        doubts.check_tracker(tracker, checker);
+        doubts.check_tracker(tracker, tracker.user.empty() ? checker : find_user(tracker.user));
     doubts.check("[notify]", config.notify.command, notified);
     for (const auto& router : config.routers)
         doubts.check(fmt::format("[virtual_router.{}]: `notify`", router.name), router.notify, notified);

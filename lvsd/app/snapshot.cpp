@@ -68,7 +68,10 @@ std::string explanation(const model::VirtualRouter& router, const vrrp::RouterSt
         if (status.waiting == vrrp::Waiting::fault && weight == 0 && health != "up")
             return fmt::format("tracker {} is {}{}{}", name, health, why.empty() ? "" : ": ", why);
     if (status.waiting != vrrp::Waiting::none) return describe_waiting(status.waiting, &router);
-    const auto why = status.since == Time{} ? "starting" : explain(status.reason, status.other);
+    auto why = status.since == Time{} ? "starting" : explain(status.reason, status.other);
+    if (status.reason == vrrp::Reason::master_down && !status.other)
+        for (const auto& [reason, count] : discards(status.counters.discarded))
+            if (reason != "not-running") why += fmt::format("; adverts were discarded ({})", reason);
     return status.missing_device.empty() ? why : why + "; there is no interface " + status.missing_device;
 }
 

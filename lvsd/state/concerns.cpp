@@ -102,10 +102,16 @@ private:
             check_peer(peer);
         if (cluster.membership == "left")
             add(kLeft, {}, "this director announces nothing", "an operator ran lvsctl leave", "lvsctl join");
-        if (cluster.channel && cluster.peers.empty())
-            add(kAlone, {}, "no other director is heard, so nobody would take over",
-                "no message on the directors' channel",
-                "systemctl start lvsd  # on the other director; both firewalls must accept the UDP port of [cluster]");
+        if (!cluster.channel || !cluster.peers.empty()) return;
+        constexpr std::string_view kNobody = "no other director is heard, so nobody would take over";
+        for (const auto& router : snapshot_.routers)
+            for (const auto& instance : router.instances)
+                if (instance.explanation.contains("adverts were discarded"))
+                    return add(kAlone, {}, kNobody,
+                               fmt::format("{} has discarded adverts, so their sender can be master, too", router.name),
+                               "lvsctl doctor  # names the setting that differs");
+        add(kAlone, {}, kNobody, "no message on the directors' channel",
+            "systemctl start lvsd  # on the other director; both firewalls must accept the UDP port of [cluster]");
     }
 
     // Whether the peer's adverts still arrive, although its lvsd is silent.
