@@ -389,7 +389,12 @@ private:
         const bool is_single = is_brief() && checks.size() == 1;
         if (key == "check") return is_single ? print(checks.front()) : "";
         if (key != "checks" || is_single || (is_brief() && checks.empty())) return {};
-        return toml_list(checks, [this](const Check& check) { return print(check); });
+        auto line = toml_list(checks, [this](const Check& check) { return print(check); });
+        if (!is_brief() || line.size() < kWidth) return line;
+        std::string out = "[\n";
+        for (const auto& check : checks)
+            out += fmt::format("        {},\n", print(check));
+        return out + "    ]";
     }
 
     std::string print(const Check& check) {

@@ -39,7 +39,8 @@ public:
         app.footer(
             "Prints an lvsd.toml with comments. Comments that begin with LOOK say where the result differs from the "
             "original; standard error has them, too.\n"
-            "Exit status: 0 same meaning, 1 the file cannot be read, 2 there is something to look at, or wrong usage.");
+            "Exit status: 0 same meaning, 1 the file cannot be imported, 2 there is something to look at, or wrong "
+            "usage.");
     }
     int run(const Context& /*context*/) override {
         std::vector<std::string> arguments{"--import", file_};

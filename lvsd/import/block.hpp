@@ -4,29 +4,19 @@
 // `include`, lines for one host (@host) and parameters ($NAME).
 #pragma once
 
-#include <string>
+#include <optional>
+#include <string_view>
 #include <vector>
 
-#include "lvsd/import/draft.hpp"
+#include "lvsd/import/statement.hpp"
 
 namespace lvs::import_from {
 
-// A line: its words, and the statements between the braces that follow.
-struct Statement {
-    Words words;
-    std::vector<Statement> block;
-    bool has_block = false;
-    Place place;
-
-    [[nodiscard]] const std::string& word(std::size_t at) const {
-        static const std::string none;
-        return at < words.size() ? words[at] : none;
-    }
-    [[nodiscard]] const std::string& keyword() const { return word(0); }
-    [[nodiscard]] const std::string& value() const { return word(1); }
-};
-
 // Text that could not be read becomes a remark of the draft.
 [[nodiscard]] std::vector<Statement> read_blocks(const SourceFile& file, const Options& options, Draft& draft);
+
+// Splits as keepalived splits commands: both kinds of quotes join, and a backslash begins an escape sequence of C.
+// Returns nullopt if a quote stays open.
+[[nodiscard]] std::optional<Words> split_escaped(std::string_view text);
 
 }  // namespace lvs::import_from

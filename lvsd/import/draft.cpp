@@ -60,7 +60,13 @@ std::string Draft::service_name(const model::VirtualService& service) {
 }
 
 void Draft::add(Place place, const Target& target, bool matters, std::string text) {
-    if (remarks_.size() >= kMaxRemarks) return;
+    if (remarks_.size() > kMaxRemarks ||
+        !said_.emplace(target.table + '\n' + text, matters ? place.line + 1 : 0).second)
+        return;
+    if (remarks_.size() == kMaxRemarks) {
+        matters = true;
+        text = "there are too many remarks; those from here on are missing";
+    }
     text = as_utf8(text);
     std::ranges::replace_if(
         text, [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; }, '?');

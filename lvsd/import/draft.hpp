@@ -29,6 +29,7 @@ struct Target {
 class Draft {
 public:
     model::Config config;
+    bool is_recognised = true;  // false: the text has words, but none of its format
 
     std::uint32_t add_file(const std::string& path);
     [[nodiscard]] const std::string& file(std::uint32_t number) const { return files_.at(number); }
@@ -51,6 +52,7 @@ private:
     std::vector<std::string> files_;
     std::vector<Remark> remarks_;
     std::vector<config::Comment> comments_;
+    std::set<std::pair<std::string, std::uint32_t>> said_;  // a table gets a note once, and a LOOK once a line
     std::map<std::string, std::set<std::string>, std::less<>> names_;  // by section
 };
 

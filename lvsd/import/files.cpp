@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Reads the file to import, and the files that it includes.
+// Reads the file to import, and the files that it includes. Finds the programs and users that they name.
 #include <glob.h>
+#include <pwd.h>
+#include <sys/stat.h>
 
 #include <cerrno>
+#include <filesystem>
 #include <fstream>
 
 #include "lvsd/import/import.hpp"
@@ -26,14 +29,46 @@ Result<std::string> read(const std::string& path) {
     return out;
 }
 
+// Returns nothing if one of the files cannot be read, so that the caller reports it.
 std::vector<SourceFile> read_matching(const std::string& pattern) {
     std::vector<SourceFile> out;
     glob_t found{};
-    if (::glob(pattern.c_str(), GLOB_BRACE, nullptr, &found) == 0)
-        for (std::size_t i = 0; i < found.gl_pathc; ++i)
-            if (auto text = read(found.gl_pathv[i])) out.push_back({found.gl_pathv[i], std::move(*text)});
+    bool is_whole = ::glob(pattern.c_str(), GLOB_BRACE | GLOB_MARK, nullptr, &found) == 0;
+    for (std::size_t i = 0; is_whole && i < found.gl_pathc; ++i) {
+        const std::string path = found.gl_pathv[i];
+        if (path.ends_with('/')) continue;
+        auto text = read(path);
+        is_whole = text.has_value();
+        if (text) out.push_back({path, std::move(*text)});
+    }
     ::globfree(&found);
+    if (!is_whole) out.clear();
     return out;
+}
+
+bool is_writable_by_others(const std::filesystem::path& path) {
+    struct stat info {};
+    if (::stat(path.c_str(), &info) != 0) return false;
+    const bool is_open = (info.st_mode & S_IWOTH) != 0 || ((info.st_mode & S_IWGRP) != 0 && info.st_gid != 0);
+    const bool is_sticky = S_ISDIR(info.st_mode) && (info.st_mode & S_ISVTX) != 0;
+    return info.st_uid != 0 || (is_open && !is_sticky) ||
+           (path.has_relative_path() && is_writable_by_others(path.parent_path()));
+}
+
+ProgramState program_state(const std::string& program) {
+    const bool is_name = program.find('/') == std::string::npos;
+    for (const char* folder : {"/usr/local/sbin/", "/usr/local/bin/", "/usr/sbin/", "/usr/bin/", "/sbin/", "/bin/"}) {
+        const auto path = is_name ? folder + program : program;
+        struct stat info {};
+        if (path.starts_with('/') && ::stat(path.c_str(), &info) == 0 && S_ISREG(info.st_mode) &&
+            (info.st_mode & 0111U) != 0)
+            return is_writable_by_others(path) ? ProgramState::writable : ProgramState::usable;
+    }
+    return ProgramState::missing;
+}
+
+bool has_user(const std::string& name) {
+    return ::getpwnam(name.c_str()) != nullptr;
 }
 
 }  // namespace
@@ -41,7 +76,12 @@ std::vector<SourceFile> read_matching(const std::string& pattern) {
 Result<Imported> import_file(const std::string& path, std::span<const KindSpec> kinds, std::string host) {
     const auto text = read(path);
     if (!text) return std::unexpected(text.error());
-    return import_text(recognise(*text), {path, *text}, kinds, {std::move(host), read_matching});
+    auto out =
+        import_text(recognise(*text), {path, *text}, kinds, {std::move(host), read_matching, program_state, has_user});
+    if (!out.is_recognised)
+        return fail(std::errc::invalid_argument,
+                    "import " + path + ": expected a keepalived.conf, an ldirectord.cf or the output of ipvsadm -S");
+    return out;
 }
 
 }  // namespace lvs::import_from

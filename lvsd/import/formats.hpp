@@ -1,20 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Private to lvs_import: one function for each format. Each fills a Draft.
+// Private to lvs_import: one function for each format. Each fills a Draft, and returns the statements of its input
+// for report_untaken().
 #pragma once
 
 #include <optional>
 #include <string_view>
+#include <vector>
 
-#include "lvsd/import/draft.hpp"
+#include "lvsd/import/statement.hpp"
 
 namespace lvs::import_from {
 
-void import_keepalived(const SourceFile& file, const Options& options, Draft& draft);
-void import_ldirectord(const SourceFile& file, Draft& draft);
-void import_ipvsadm(const SourceFile& file, Draft& draft);
+[[nodiscard]] std::vector<Statement> import_keepalived(const SourceFile& file, const Options& options, Draft& draft);
+[[nodiscard]] std::vector<Statement> import_ldirectord(const SourceFile& file, Draft& draft);
+[[nodiscard]] std::vector<Statement> import_ipvsadm(const SourceFile& file, Draft& draft);
 
 // Parses "192.0.2.1:80". The port may be a service name. A missing port becomes 0.
 [[nodiscard]] std::optional<Endpoint> endpoint_in(std::string_view text);
+[[nodiscard]] Words split_flags(std::string text);  // "mh-port,mh-fallback"
+
+// Sets `fallback` of a service with the scheduler sh or mh from its flags, as IPVS has it.
+void settle_fallback(model::VirtualService& service, Draft& draft);
 
 }  // namespace lvs::import_from

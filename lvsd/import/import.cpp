@@ -28,7 +28,7 @@ Format recognise(std::string_view text) {
     for (const auto line : lines_of(text)) {
         const auto content = trim(line);
         if (content.empty() || content.starts_with('#')) continue;
-        if (content.starts_with("-A ") || content.starts_with("--add-service")) return Format::ipvsadm;
+        if (content.starts_with('-')) return Format::ipvsadm;
         const auto word = lower(content.substr(0, content.find_first_of(" \t={")));
         const bool is_assignment = trim(content.substr(word.size())).starts_with('=');
         if (is_assignment && !word.starts_with('$')) return Format::ldirectord;
@@ -43,25 +43,28 @@ std::string to_string(const Remark& remark) {
 }
 
 bool Imported::needs_a_look() const {
-    return !is_valid || std::ranges::any_of(remarks, &Remark::matters);
+    return !is_valid || !is_recognised || std::ranges::any_of(remarks, &Remark::matters);
 }
 
 Imported import_text(Format format, const SourceFile& file, std::span<const KindSpec> kinds, const Options& options) {
     Draft draft;
+    std::vector<Statement> statements;
     switch (format) {
         case Format::keepalived:
-            import_keepalived(file, options, draft);
+            statements = import_keepalived(file, options, draft);
             break;
         case Format::ldirectord:
-            import_ldirectord(file, draft);
+            statements = import_ldirectord(file, draft);
             break;
         case Format::ipvsadm:
-            import_ipvsadm(file, draft);
+            statements = import_ipvsadm(file, draft);
             break;
     }
+    report_untaken(statements, draft);
     Imported out{as_utf8(config::print_brief(draft.config, kinds, draft.comments())), draft.remarks()};
     const auto read = config::parse(out.toml, "lvsd.toml", kinds);
     out.is_valid = read.config.has_value();
+    out.is_recognised = draft.is_recognised;
     add_complaints(read.diagnostics, out);
     return out;
 }

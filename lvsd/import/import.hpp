@@ -2,19 +2,21 @@
 //
 // lvs_import: from the configuration of another director to lvsd.toml.
 //
-//   keepalived.conf    --block.cpp--> blocks --keepalived, vrrp, notify, lvs, checks--.
-//   ldirectord.cf      --ldirectord.cpp-----------------------------------------------+--> Draft --> lvsd.toml
-//   ipvsadm -S         --ipvsadm.cpp--------------------------------------------------'   (Config, remarks)
+//   keepalived.conf  --block.cpp-------.                --keepalived.hpp--.
+//   ldirectord.cf    --ldirectord.cpp--+--> Statements  --ldirectord.cpp--+--> Draft --> lvsd.toml
+//   ipvsadm -S       --ipvsadm.cpp-----'                --ipvsadm.cpp-----'   (Config, remarks)
+//
+// No word of the input vanishes: it is translated, or a remark explains it. statement.hpp has the account.
 //
 // A Draft is a model::Config under construction. config::print_brief() writes it, and config::parse() reads the result
 // again as `lvsd --check` does. If lvsd refuses the result, comments at its top list the errors.
 //
 // The import follows the behaviour of the original, not its author's intention. If keepalived ignores a line, the
-// import ignores it too and adds a remark. The behaviour of keepalived 2.2 was tested with `keepalived --config-test`
-// and `--dump-conf`.
+// import ignores it too and adds a remark. tests/net/test_import_keywords.py and tests/vm/test_import_tables.py compare
+// the results with Debian's keepalived.
 //
 // Everything here is pure: texts and included files go in, text and remarks come out. Hostile input costs bounded time
-// and memory: kMaxStatements, kMaxNesting, kMaxFiles. files.cpp alone reads files.
+// and memory: kMaxStatements, kMaxNesting, kMaxFiles. files.cpp alone reads files and asks for users.
 #pragma once
 
 #include <functional>
@@ -41,9 +43,18 @@ struct SourceFile {
 // The files that a path with wildcards names, sorted. Empty: there are none.
 using ReadFiles = std::function<std::vector<SourceFile>(const std::string& pattern)>;
 
+enum class ProgramState {
+    usable,
+    missing,   // or not executable
+    writable,  // a user other than root can replace it
+};
+
 struct Options {
     std::string host;  // selects the lines that begin with @NAME, like keepalived --config-id
     ReadFiles read_files = {};
+    // keepalived disables scripts that it cannot run on its machine. Without these functions, all can run.
+    std::function<ProgramState(const std::string& program)> program_state = {};  // a path, or a name in PATH
+    std::function<bool(const std::string& name)> has_user = {};
 };
 
 struct Remark {
@@ -58,14 +69,15 @@ struct Remark {
 struct Imported {
     std::string toml;  // has the remarks as comments
     std::vector<Remark> remarks;
-    bool is_valid = false;  // lvsd accepts it
+    bool is_valid = false;      // lvsd accepts it
+    bool is_recognised = true;  // false: the text is not in this format
     [[nodiscard]] bool needs_a_look() const;
 };
 
 [[nodiscard]] Imported import_text(Format format, const SourceFile& file, std::span<const KindSpec> kinds,
                                    const Options& options);
 
-// Reads and imports the file and the files that it includes.
+// Reads and imports the file and the files that it includes. Fails if the file cannot be read or has none of the formats.
 [[nodiscard]] Result<Imported> import_file(const std::string& path, std::span<const KindSpec> kinds, std::string host);
 
 }  // namespace lvs::import_from

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The output of `ipvsadm -S`: a line for each service and for each server, with the options of ipvsadm(8). It has no
-// checks, so every server counts as up.
+// checks, so every server counts as up. ipvsadm rejects a line with a wrong option as a whole, and so does the
+// import.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -14,168 +15,157 @@ namespace {
 
 using model::VirtualService;
 
-struct Line {
-    Words words;
-    Place place;
-    std::size_t at = 0;  // the index of the current option
-
-    // The argument of the option.
-    std::string next() { return at + 1 < words.size() ? words[++at] : std::string(); }
+// The settings of one line. Options of servers are only valid with -a, and those of services only with -A.
+struct TableLine {
+    VirtualService service;
+    model::RealServer server;
+    std::optional<std::uint8_t> mask;
+    bool has_match = false, has_server = false;
 };
 
-class TableImporter {
-public:
-    explicit TableImporter(Draft& draft) : draft_(draft) {}
+std::optional<std::int64_t> bounded(const std::string& text, std::int64_t least, std::int64_t most) {
+    const auto number = parse_integer(text);
+    return number && *number >= least && *number <= most ? number : std::nullopt;
+}
 
-    void take(Line line) {
-        if (line.words.empty()) return;
-        const auto& command = line.words.front();
-        if (command == "-A" || command == "--add-service") return add_service(line);
-        if (command == "-a" || command == "--add-server") return add_server(line);
-        draft_.warn(line.place, {}, fmt::format("`{}` is left out, expected -A or -a", command));
-    }
+// These three read the option at word `at`, and move `at` to its argument. False: another option, or a wrong argument.
 
-private:
-    // Reads "-t 192.0.2.1:80", "-u ...", "-f 7" or "-6". False: the current option is none of these.
-    bool read_match(Line& line, VirtualService& out) {
-        const auto& option = line.words[line.at];
-        const auto is = [&](std::string_view brief, std::string_view full) {
-            return option == brief || option == full;
-        };
-        if (is("-6", "--ipv6")) {
-            out.family = Family::ipv6;
-        } else if (is("-f", "--fwmark-service")) {
-            const auto mark = Fwmark::make(parse_integer(line.next()).value_or(0));
-            if (mark) out.match = *mark;
-            is_known_ = mark.has_value();
-        } else if (is("-t", "--tcp-service") || is("-u", "--udp-service") || option == "--sctp-service") {
-            const auto text = line.next();
-            const auto endpoint = endpoint_in(text);
-            if (endpoint) {
-                out.match = *endpoint;
-                out.family = endpoint->address.family();
-            }
-            is_known_ = endpoint.has_value();
-            out.protocol = is("-t", "--tcp-service")   ? model::Protocol::tcp
-                           : is("-u", "--udp-service") ? model::Protocol::udp
-                                                       : model::Protocol::sctp;
-        } else {
-            return false;
-        }
+bool read_match(const Statement& line, std::size_t& at, TableLine& out) {
+    const auto& option = line.peek(at);
+    auto& service = out.service;
+    if (is_among(option, "-6 --ipv6")) {
+        service.family = Family::ipv6;
         return true;
     }
-
-    void add_service(Line& line) {
-        VirtualService out;
-        is_known_ = false;
-        std::optional<std::uint8_t> mask;
-        for (line.at = 1; line.at < line.words.size(); ++line.at) {
-            if (read_match(line, out)) continue;
-            const auto option = line.words[line.at];
-            if (option == "-s" || option == "--scheduler") {
-                out.scheduler = line.next();
-            } else if (option == "-p" || option == "--persistent") {
-                const bool has_time = line.at + 1 < line.words.size() && parse_integer(line.words[line.at + 1]);
-                const auto seconds = has_time ? parse_integer(line.next()).value_or(300) : 300;
-                out.persistence = std::chrono::seconds(std::clamp<std::int64_t>(seconds, 1, 31 * 24 * 3600));
-            } else if (option == "-M" || option == "--netmask") {
-                mask = parse_mask(line.next());
-            } else if (option == "-o" || option == "-O" || option == "--ops") {
-                out.one_packet = true;
-            } else if (option == "--pe") {
-                out.persistence_engine = line.next();
-            } else if (option == "-b" || option == "--sched-flags") {
-                read_flags(line.next(), out);
-            } else {
-                draft_.warn(line.place, {}, fmt::format("the option {} is left out", option));
-            }
-        }
-        out.persistence_prefix = out.family == Family::ipv4 ? 32 : 128;
-        if (mask && out.persistence) out.persistence_prefix = *mask;
-        if (!is_known_)
-            return draft_.warn(line.place, {}, "the service is left out: write its address and port as numbers");
-        out.name = draft_.service_name(out);
-        out.on_failure = model::usual_on_failure(out, draft_.config.global.expire_quiescent_template);
-        draft_.config.services.push_back(std::move(out));
+    if (is_among(option, "-f --fwmark-service")) {
+        const auto mark = Fwmark::make(parse_integer(line.take(++at)).value_or(0));
+        if (mark) service.match = *mark;
+        return out.has_match = mark.has_value();
     }
+    const auto endpoint = endpoint_in(line.take(++at));
+    if (!endpoint) return false;
+    service.match = *endpoint;
+    service.family = endpoint->address.family();
+    service.protocol = is_among(option, "-t --tcp-service") ? model::Protocol::tcp
+                       : option == "--sctp-service"         ? model::Protocol::sctp
+                                                            : model::Protocol::udp;
+    return out.has_match = true;
+}
 
-    static void read_flags(std::string_view text, VirtualService& out) {
-        while (!text.empty()) {
-            const auto end = std::min(text.find(','), text.size());
-            out.scheduler_flags.emplace_back(text.substr(0, end));
-            text.remove_prefix(std::min(end + 1, text.size()));
-        }
+bool read_service_option(const Statement& line, std::size_t& at, TableLine& out) {
+    const auto& option = line.peek(at);
+    auto& service = out.service;
+    if (is_among(option, "-s --scheduler")) return !(service.scheduler = line.take(++at)).empty();
+    if (is_among(option, "-M --netmask")) return (out.mask = parse_mask(line.take(++at))).has_value();
+    if (is_among(option, "-o --ops")) return service.one_packet = true;
+    if (option == "--pe") return !(service.persistence_engine = line.take(++at)).empty();
+    if (is_among(option, "-b --sched-flags")) return !(service.scheduler_flags = split_flags(line.take(++at))).empty();
+    if (!is_among(option, "-p --persistent")) return false;
+    const bool has_time = at + 1 < line.size() && !line.peek(at + 1).starts_with('-');
+    const auto seconds = has_time ? bounded(line.take(++at), 1, 31 * 24 * 3600) : 360;  // the manual page says 300
+    if (seconds) service.persistence = std::chrono::seconds(*seconds);
+    return seconds.has_value();
+}
+
+bool read_server_option(const Statement& line, std::size_t& at, TableLine& out) {
+    const auto& option = line.peek(at);
+    auto& server = out.server;
+    if (is_among(option, "-r --real-server")) {
+        const auto endpoint = endpoint_in(line.take(++at));
+        if (endpoint) server.address = *endpoint;
+        return out.has_server = endpoint.has_value();
     }
-
-    void add_server(Line& line) {
-        VirtualService key;
-        model::RealServer server;
-        server.forward = model::Forward::dr;  // the default of ipvsadm
-        is_known_ = false;
-        bool has_address = false;
-        const auto number = [&line](std::uint32_t& into) {
-            into = static_cast<std::uint32_t>(std::max<std::int64_t>(parse_integer(line.next()).value_or(0), 0));
-        };
-        for (line.at = 1; line.at < line.words.size(); ++line.at) {
-            if (read_match(line, key)) continue;
-            const auto option = line.words[line.at];
-            if (option == "-r" || option == "--real-server") {
-                const auto endpoint = endpoint_in(line.next());
-                if (endpoint) server.address = *endpoint;
-                has_address = endpoint.has_value();
-            } else if (option == "-g" || option == "--gatewaying") {
-                server.forward = model::Forward::dr;
-            } else if (option == "-m" || option == "--masquerading") {
-                server.forward = model::Forward::nat;
-            } else if (option == "-i" || option == "--ipip") {
-                server.forward = model::Forward::tun;
-            } else if (option == "-w" || option == "--weight") {
-                server.weight = Weight::make(parse_integer(line.next()).value_or(1)).value_or(Weight::of(1));
-            } else if (option == "-x" || option == "--u-threshold") {
-                number(server.upper_threshold);
-            } else if (option == "-y" || option == "--l-threshold") {
-                number(server.lower_threshold);
-            } else if (!read_tunnel(line, server.tunnel)) {
-                draft_.warn(line.place, {}, fmt::format("the option {} is left out", option));
-            }
-        }
-        const auto service = std::ranges::find_if(draft_.config.services, [&key](const VirtualService& other) {
-            const bool has_mark = std::holds_alternative<Fwmark>(key.match);
-            return other.match == key.match && other.family == key.family &&
-                   (has_mark || other.protocol == key.protocol);
-        });
-        if (!is_known_ || !has_address || service == draft_.config.services.end())
-            return draft_.warn(line.place, {},
-                               "the server is left out: write its address and that of its service as numbers");
-        if (service->servers.empty()) service->forward = server.forward;
-        const auto* endpoint = std::get_if<Endpoint>(&service->match);
-        if (server.forward != model::Forward::nat) server.address.port = endpoint != nullptr ? endpoint->port : 0;
-        service->servers.push_back(std::move(server));
+    if (is_among(option, "-w --weight -x --u-threshold -y --l-threshold --tun-port")) {
+        const bool is_upper = is_among(option, "-x --u-threshold");
+        const bool is_lower = is_among(option, "-y --l-threshold");
+        const auto number = bounded(line.take(++at), 0, is_upper || is_lower ? 0x7fffffff : 65535);
+        if (!number) return false;
+        if (is_upper || is_lower)
+            (is_upper ? server.upper_threshold : server.lower_threshold) = static_cast<std::uint32_t>(*number);
+        else if (option == "--tun-port")
+            server.tunnel.port = static_cast<std::uint16_t>(*number);
+        else
+            server.weight = *Weight::make(*number);
+    } else if (option == "--tun-type") {
+        const auto type =
+            std::ranges::find(model::kTunnelTypes, line.take(++at), [](const auto& known) { return known.text; });
+        if (type == model::kTunnelTypes.end()) return false;
+        server.tunnel.type = type->value;
+    } else if (is_among(option, "--tun-nocsum --tun-csum --tun-remcsum")) {
+        using enum model::TunnelChecksum;
+        server.tunnel.checksum = option == "--tun-csum" ? checksum : option == "--tun-remcsum" ? remote : none;
+    } else if (is_among(option, "-m --masquerading -i --ipip -g --gatewaying")) {
+        using enum model::Forward;
+        server.forward = is_among(option, "-m --masquerading") ? nat : is_among(option, "-i --ipip") ? tun : dr;
+    } else {
+        return false;
     }
+    return true;
+}
 
-    static bool read_tunnel(Line& line, model::Tunnel& tunnel) {
-        const auto& option = line.words[line.at];
-        if (option == "--tun-type") {
-            const auto word = line.next();
-            for (const auto& type : model::kTunnelTypes)
-                if (type.text == word) tunnel.type = type.value;
-        } else if (option == "--tun-port") {
-            tunnel.port = parse_port(line.next()).value_or(0);
-        } else if (option == "--tun-csum") {
-            tunnel.checksum = model::TunnelChecksum::checksum;
-        } else if (option == "--tun-remcsum") {
-            tunnel.checksum = model::TunnelChecksum::remote;
-        } else {
-            return option == "--tun-nocsum";
-        }
-        return true;
+void add_table_service(const Statement& line, TableLine& read, Draft& draft) {
+    auto& out = read.service;
+    out.name = draft.service_name(out);
+    out.persistence_prefix = out.family == Family::ipv4 ? 32 : 128;
+    if (read.mask && out.persistence)
+        out.persistence_prefix = *read.mask;
+    else if (read.mask)
+        draft.note(line.place, {"virtual_service." + out.name, ""}, "-M has no effect without -p");
+    settle_fallback(out, draft);
+    out.on_failure = model::usual_on_failure(out, draft.config.global.expire_quiescent_template);
+    draft.config.services.push_back(std::move(out));
+}
+
+void add_table_server(const Statement& line, TableLine& read, Draft& draft) {
+    const auto& key = read.service;
+    auto& server = read.server;
+    const auto service = std::ranges::find_if(draft.config.services, [&key](const VirtualService& other) {
+        return other.match == key.match && other.family == key.family && other.protocol == key.protocol;
+    });
+    if (service == draft.config.services.end()) return Scope(draft).leave_out(line, "its service is not above it");
+    if (service->servers.empty()) service->forward = server.forward;
+    const auto* endpoint = std::get_if<Endpoint>(&service->match);
+    const std::uint16_t own = endpoint != nullptr ? endpoint->port : std::uint16_t{0};
+    if (server.forward != model::Forward::nat && server.address.port != 0 && server.address.port != own)
+        draft.note(line.place, {"virtual_service." + service->name, "servers"},
+                   "only NAT changes the port of a packet");
+    if (server.forward != model::Forward::nat || server.address.port == 0) server.address.port = own;
+    service->servers.push_back(std::move(server));
+}
+
+void read_table_line(const Statement& line, Draft& draft) {
+    const Scope scope(draft);
+    const bool is_service = is_among(line.take(0), "-A --add-service");
+    if (!is_service && !is_among(line.keyword(), "-a --add-server")) return scope.leave_out(line, "expected -A or -a");
+    TableLine read;
+    read.server.forward = model::Forward::dr;  // the default of ipvsadm
+    for (std::size_t at = 1; at < line.size(); ++at) {
+        const auto& option = line.take(at);
+        const bool is_match =
+            is_among(option, "-t --tcp-service -u --udp-service --sctp-service -f --fwmark-service -6 --ipv6");
+        if (!(is_match ? read_match : is_service ? read_service_option : read_server_option)(line, at, read))
+            return scope.leave_out(
+                line, fmt::format("{} is unknown here or has a wrong value; write addresses as numbers", option));
     }
-
-    Draft& draft_;
-    bool is_known_ = false;  // the current line has a valid service address or mark
-};
+    if (!read.has_match || (!is_service && !read.has_server)) return scope.leave_out(line, "an address is missing");
+    (is_service ? add_table_service : add_table_server)(line, read, draft);
+}
 
 }  // namespace
+
+Words split_flags(std::string text) {
+    std::ranges::replace(text, ',', ' ');
+    return split_command(text);
+}
+
+void settle_fallback(VirtualService& service, Draft& draft) {
+    const auto is_fallback = [](const std::string& flag) { return flag == "flag-1" || flag.ends_with("-fallback"); };
+    if (!model::has_fallback_flag(service) || std::ranges::any_of(service.scheduler_flags, is_fallback)) return;
+    service.fallback = false;
+    draft.note(
+        {}, {"virtual_service." + service.name, "fallback"},
+        "as before, the clients of a server with weight 0 are refused; without this line they get another server");
+}
 
 std::optional<Endpoint> endpoint_in(std::string_view text) {
     if (const auto endpoint = parse_endpoint(text)) return endpoint;
@@ -189,17 +179,23 @@ std::optional<Endpoint> endpoint_in(std::string_view text) {
     return address && port ? std::optional(Endpoint{*address, *port}) : std::nullopt;
 }
 
-void import_ipvsadm(const SourceFile& file, Draft& draft) {
-    const auto number = draft.add_file(file.path);
-    TableImporter importer(draft);
-    std::uint32_t line = 0;
+std::vector<Statement> import_ipvsadm(const SourceFile& file, Draft& draft) {
+    Place place{draft.add_file(file.path), 0};
+    std::vector<Statement> out;
     for (const auto text : lines_of(file.text)) {
-        ++line;
-        if (line > kMaxStatements) return draft.warn({number, line}, {}, "the file is too long; the rest is left out");
-        if (!text.starts_with('#')) importer.take({split_command(text), {number, line}});
+        if (++place.line > kMaxStatements) {
+            draft.warn(place, {}, "the file is too long; the rest is left out");
+            break;
+        }
+        if (auto words = split_command(text); !words.empty() && !trim(text).starts_with('#'))
+            read_table_line(out.emplace_back(std::move(words), place), draft);
     }
+    draft.is_recognised = out.empty() || std::ranges::any_of(out, [](const Statement& line) {
+                              return is_among(line.keyword(), "-A --add-service");
+                          });
     if (!draft.config.services.empty())
         draft.warn({}, {}, "the table has no checks: every server counts as up; add `check` to each service");
+    return out;
 }
 
 }  // namespace lvs::import_from

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// ldirectord.cf: settings for all services, then each `virtual` with its indented settings.
+// ldirectord.cf: settings for all services, then each `virtual` with its indented settings. The defaults are those of
+// the program in resource-agents 4.12.
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <array>
-#include <functional>
 #include <map>
+#include <utility>
 
 #include "lvsd/import/formats.hpp"
 
@@ -15,38 +16,30 @@ namespace {
 
 using model::VirtualService;
 
-struct Setting {
-    std::string value;
-    Place place;
+// A setting is a Statement of its key and its value. A server has a word for each part of its value.
+using Settings = std::map<std::string, const Statement*, std::less<>>;
+
+constexpr std::string_view kInheritedKeys =
+    "checktimeout negotiatetimeout checkinterval checkcount failurecount quiescent fallback fallback6";
+constexpr std::string_view kCheckKeys =
+    "checktimeout negotiatetimeout checkinterval checkcount failurecount checkport checkcommand service request "
+    "receive "
+    "httpmethod virtualhost login passwd database secret";
+constexpr std::string_view kProcessKeys = "autoreload logfile supervised fork comment";
+constexpr std::string_view kMailKeys = "emailalertfrom emailalertfreq emailalertstatus smtp";
+
+// The `service` of ldirectord, its usual port, and the kind of check. An empty kind: the check only connects.
+struct Application {
+    std::string_view service;
+    std::uint16_t port = 0;
+    std::string_view kind = {};
 };
-using Settings = std::map<std::string, Setting, std::less<>>;
-
-struct Virtual {
-    Setting address;
-    Settings own;
-    std::vector<Setting> servers;
-    Family family = Family::ipv4;  // says which family a firewall mark is for
-};
-
-// Known settings besides kUsed. They cause no warning, and the import reads some of them.
-constexpr std::array<std::string_view, 21> kIgnored{"autoreload",     "logfile",        "supervised",
-                                                    "fork",           "cleanstop",      "readdquiescent",
-                                                    "service",        "checktype",      "negotiatetimeout",
-                                                    "checktimeout",   "checkinterval",  "checkcount",
-                                                    "failurecount",   "quiescent",      "fallback",
-                                                    "emailalertfrom", "emailalertfreq", "emailalertstatus",
-                                                    "smtp",           "login",          "passwd"};
-constexpr std::array<std::string_view, 14> kUsed{"scheduler", "persistent", "netmask",   "protocol",    "request",
-                                                 "receive",   "httpmethod", "checkport", "virtualhost", "checkcommand",
-                                                 "database",  "secret",     "ops",       "fallback6"};
-
-// Maps a `service` of ldirectord to a kind of check. Other services get a TCP check.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kServices{{{"http", "http"},
-                                                                                  {"https", "https"},
-                                                                                  {"smtp", "smtp"},
-                                                                                  {"submission", "smtp"},
-                                                                                  {"dns", "dns"},
-                                                                                  {"simpletcp", "tcp"}}};
+constexpr std::array kApplications = std::to_array<Application>(
+    {{"http", 80, "http"}, {"https", 443, "https"}, {"smtp", 25, "smtp"}, {"submission", 587, "smtp"},
+     {"dns", 53, "dns"},   {"simpletcp", 0, "tcp"}, {"ftp", 21},          {"pop", 110},
+     {"nntp", 119},        {"imap", 143},           {"ldap", 389},        {"ldaps", 636},
+     {"imaps", 993},       {"pops", 995},           {"oracle", 1521},     {"radius", 1812},
+     {"http_proxy", 3128}, {"mysql", 3306},         {"sip", 5060},        {"pgsql", 5432}});
 
 std::string unquoted(std::string_view text) {
     text = trim(text);
@@ -54,310 +47,400 @@ std::string unquoted(std::string_view text) {
     return as_utf8(text);
 }
 
-std::string service_of_port(std::uint16_t port) {
-    switch (port) {
-        case 25:
-            return "smtp";
-        case 53:
-            return "dns";
-        case 80:
-            return "http";
-        case 443:
-            return "https";
-        case 587:
-            return "submission";
-        default:
-            return port == 21 || port == 110 || port == 143 || port == 389 || port == 3306 || port == 5432 ? "other"
-                                                                                                           : "none";
+// Splits at blanks and commas outside of double quotes. The quotes stay.
+void split_server(std::string_view text, Words& into) {
+    bool is_quoted = false;
+    bool is_in_word = false;
+    for (const char c : text) {
+        if (c == '"') is_quoted = !is_quoted;
+        const bool separates = !is_quoted && (c == ' ' || c == '\t' || c == ',');
+        if (!separates && !is_in_word) into.emplace_back();
+        if (!separates) into.back() += c;
+        is_in_word = !separates;
     }
+}
+
+bool is_pattern(std::string_view text) {
+    return text.find_first_of("^$*+?[](){}|\\") != std::string_view::npos;
+}
+
+// The settings of the lines, of which the last one of each key counts. Drops those that need no translation.
+Settings settings_of(const std::vector<Statement>& lines, const Scope& scope) {
+    Settings out;
+    for (const auto& line : lines) {
+        const auto& key = line.keyword();
+        if (is_among(key, kProcessKeys))
+            scope.drop(line, false,
+                       fmt::format(
+                           "{}: for ldirectord's own process; lvsd has its systemd unit, and reloads on request", key));
+        else if (is_among(key, kMailKeys))
+            scope.drop(line, false, fmt::format("{}: lvsd sends no mail", key));
+        else if (key == "emailalert")
+            scope.drop(line, true,
+                       "mail alerts have no counterpart: alert on the metrics, or let a program in [notify] send mail "
+                       "by SMTP");
+        else if (key == "fallbackcommand")
+            scope.leave_out(line, "`notify` runs a program for each event");
+        if (is_among(key, "virtual virtual6 real real6")) continue;
+        if (const auto* earlier = std::exchange(out[key], &line); earlier != nullptr && !earlier->is_taken(0))
+            scope.drop(*earlier, false, fmt::format("a later line replaces {}", earlier->text()));
+    }
+    return out;
 }
 
 class VirtualImporter {
 public:
-    VirtualImporter(const Virtual& source, const Settings& common, Draft& draft)
-        : source_(source), common_(common), draft_(draft) {}
+    VirtualImporter(const Statement& source, const Settings& common, Draft& draft)
+        : source_(source), common_(common), draft_(draft), scope_(draft), own_(settings_of(source.block, scope_)) {}
 
     void run() {
-        if (!read_address())
-            return draft_.warn(
-                source_.address.place, {},
-                fmt::format("the service `{}` is left out: write its address as a number", source_.address.value));
-        service_.name = draft_.service_name(service_);
-        service_.on_failure = text("quiescent") == "no" ? model::OnFailure::remove : model::OnFailure::weight0;
-        if (const auto scheduler = text("scheduler"); !scheduler.empty()) service_.scheduler = scheduler;
-        if (const auto time = number("persistent", 1, 31 * 24 * 3600))
-            service_.persistence = std::chrono::seconds(*time);
-        if (service_.family == Family::ipv6) service_.persistence_prefix = 128;
-        if (const auto mask = parse_mask(text("netmask")); mask && service_.persistence)
-            service_.persistence_prefix = *mask;
-        service_.one_packet = text("ops") == "yes" && service_.protocol == model::Protocol::udp;
+        if (!read_address()) return scope_.leave_out(source_, "write its address as a number");
+        const auto name = text("servicename");
+        service_.name = name.empty() ? draft_.service_name(service_) : draft_.name("virtual_service", name);
+        scope_ = Scope(draft_, {"virtual_service." + service_.name, ""});
+        read_service();
         const auto check = read_check();
-        for (const auto& server : source_.servers)
-            add_servers(server, check);
+        for (const auto& line : source_.block)
+            if (is_among(line.keyword(), "real real6")) add_servers(line, check);
         add_fallback();
-        if (!text("fallbackcommand").empty())
-            draft_.warn(source_.address.place, at(""),
-                        "fallbackcommand has no counterpart: `notify` runs a program for each event");
+        for (const auto& [key, line] : own_)
+            if (is_among(key, kCheckKeys) && !line->is_taken(0))
+                scope_.drop(*line, false, fmt::format("the check has no use for {}", line->text()));
         draft_.config.services.push_back(std::move(service_));
     }
 
 private:
-    [[nodiscard]] Target at(std::string key) const { return {"virtual_service." + service_.name, std::move(key)}; }
+    // ---- settings
 
-    [[nodiscard]] std::string text(std::string_view key) const {
-        for (const auto* settings : {&source_.own, &common_})
-            if (const auto found = settings->find(key); found != settings->end()) return unquoted(found->second.value);
+    [[nodiscard]] static const Statement* find_in(const Settings& settings, std::string_view key) {
+        const auto found = settings.find(key);
+        return found == settings.end() ? nullptr : found->second;
+    }
+    [[nodiscard]] const Statement* find(std::string_view key) const {
+        const auto* own = find_in(own_, key);
+        return own != nullptr || !is_among(key, kInheritedKeys) ? own : find_in(common_, key);
+    }
+
+    // Takes the setting. With `choices`, another value is left out.
+    [[nodiscard]] std::string text(std::string_view key, std::string_view choices = {}) const {
+        const auto* line = find(key);
+        if (line == nullptr) return {};
+        line->take(0);
+        auto out = unquoted(line->take());
+        if (choices.empty() || is_among(out, choices)) return out;
+        scope_.leave_out(*line, fmt::format("expected one of {}", choices));
         return {};
     }
 
-    [[nodiscard]] std::optional<std::int64_t> number(std::string_view key, std::int64_t least,
-                                                     std::int64_t most) const {
-        const auto value = parse_integer(text(key));
-        return value && *value >= least && *value <= most ? value : std::nullopt;
+    [[nodiscard]] std::optional<std::int64_t> number(const Statement* line, std::int64_t most) const {
+        if (line == nullptr) return std::nullopt;
+        line->take(0);
+        const auto value = parse_integer(unquoted(line->take()));
+        if (value && *value >= 1) return scope_.fit(*value, 1, most, *line);
+        scope_.leave_out(*line, "expected a number above 0");
+        return std::nullopt;
+    }
+
+    [[nodiscard]] std::uint16_t own_port() const {
+        const auto* endpoint = std::get_if<Endpoint>(&service_.match);
+        return endpoint != nullptr ? endpoint->port : std::uint16_t{0};
     }
 
     bool read_address() {
-        const auto protocol = text("protocol");
-        const auto& address = source_.address.value;
-        if (const auto mark = parse_number(address)) {
-            const auto valid = Fwmark::make(static_cast<std::int64_t>(std::min<std::uint64_t>(*mark, 0xffffffffff)));
-            if (valid) service_.match = *valid;
-            service_.family = source_.family;
-            return valid.has_value();
+        service_.family = source_.take(0) == "virtual6" ? Family::ipv6 : Family::ipv4;
+        if (const auto mark = Fwmark::make(parse_integer(source_.take()).value_or(0))) {
+            service_.match = *mark;
+            (void)text("protocol", "fwm");
+            return true;
         }
-        const auto endpoint = endpoint_in(address);
+        const auto endpoint = endpoint_in(source_.peek());
         if (!endpoint) return false;
         service_.match = *endpoint;
         service_.family = endpoint->address.family();
-        const bool is_udp = protocol == "udp" || (protocol.empty() && endpoint->port == 53);
-        service_.protocol = is_udp ? model::Protocol::udp : model::Protocol::tcp;
+        const auto protocol = text("protocol", "tcp udp");
+        if (protocol == "udp" || (protocol.empty() && endpoint->port == 53)) service_.protocol = model::Protocol::udp;
         return true;
+    }
+
+    void read_service() {
+        const auto quiescent = text("quiescent", "yes no");
+        service_.on_failure = quiescent == "yes" ? model::OnFailure::weight0 : model::OnFailure::remove;
+        if (quiescent.empty())
+            scope_.at("on_failure")
+                .note({},
+                      "ldirectord 4 removes a failed server, although its manual says that quiescent is the default");
+        service_.scheduler = text("scheduler");
+        if (service_.scheduler.empty()) service_.scheduler = "wrr";
+        service_.scheduler_flags = split_flags(text("schedflags"));
+        settle_fallback(service_, draft_);
+        if (const auto time = number(find("persistent"), 31 * 24 * 3600))
+            service_.persistence = std::chrono::seconds(*time);
+        if (service_.family == Family::ipv6) service_.persistence_prefix = 128;
+        if (const auto* mask = find("netmask"); mask != nullptr && !service_.persistence)
+            scope_.drop(*mask, false, "netmask has no effect without persistent");
+        else if (mask != nullptr && parse_mask(mask->peek()))
+            service_.persistence_prefix = *parse_mask(text("netmask"));
+        service_.one_packet = text("ops", "yes no") == "yes";
+        if (service_.protocol != model::Protocol::udp && std::exchange(service_.one_packet, false))
+            scope_.note(source_.place, "ops has no effect without UDP");
     }
 
     // ---- checks
 
     std::optional<model::Check> read_check() {
         auto type = text("checktype");
-        if (type.empty()) type = "negotiate";
         if (type == "on") return std::nullopt;
         if (type == "off") {
-            draft_.warn(source_.address.place, at(""),
-                        "checktype=off keeps all servers out; here they are used without a check");
+            scope_.warn(source_.place, "checktype=off keeps all servers out; here they are used without a check");
             return std::nullopt;
         }
+        if (!type.empty() && !is_among(type, "negotiate connect ping external external-perl"))
+            scope_.warn(source_.place,
+                        fmt::format("checktype={} has no counterpart; here every check negotiates", type));
+        if (!is_among(type, "connect ping external external-perl")) type = "negotiate";
         model::Check out;
-        set_times(out, type);
-        if (const auto port = number("checkport", 1, 65535)) out.port = static_cast<std::uint16_t>(*port);
-        const bool is_udp = service_.protocol == model::Protocol::udp;
-        if (type == "ping" || (type == "connect" && is_udp)) {
+        if (type == "ping" || (type == "connect" && service_.protocol == model::Protocol::udp)) {
             out.kind = "icmp";
-            out.port.reset();
-        } else if (type == "external" || type == "external-perl") {
+            if (number(find("checkcount"), 1000).value_or(1) != 1)
+                scope_.warn(source_.place, "checkcount: a check sends one ping; raise `fall`");
+        } else if (type.starts_with("external")) {
+            if (type != "external") scope_.warn(source_.place, "external-perl: lvsd runs the file as a program");
             set_command(out);
-        } else if (type == "connect") {
-            out.kind = "tcp";
         } else {
-            negotiate(out);
+            out.kind = "tcp";
+            if (type == "negotiate" && !negotiate(out)) return std::nullopt;
+            if (const auto port = number(find("checkport"), 65535)) out.port = static_cast<std::uint16_t>(*port);
         }
+        set_times(out, type == "negotiate");
         return out;
     }
 
-    void set_times(model::Check& out, std::string_view type) {
-        const bool is_negotiation = type == "negotiate";
-        const auto first = number(is_negotiation ? "negotiatetimeout" : "checktimeout", 1, 3600);
-        const auto second = number(is_negotiation ? "checktimeout" : "negotiatetimeout", 1, 3600);
-        out.timeout = std::chrono::seconds(first.value_or(second.value_or(is_negotiation ? 30 : 5)));
-        out.interval = std::chrono::seconds(number("checkinterval", 1, 86400).value_or(10));
+    // Either timeout of the service comes before both global ones.
+    void set_times(model::Check& out, bool is_negotiation) const {
+        const auto* first = is_negotiation ? "negotiatetimeout" : "checktimeout";
+        const auto* second = is_negotiation ? "checktimeout" : "negotiatetimeout";
+        std::optional<std::int64_t> timeout;
+        for (const auto* line :
+             {find_in(own_, first), find_in(own_, second), find_in(common_, first), find_in(common_, second)})
+            if (!timeout) timeout = number(line, 3600);
+        out.timeout = std::chrono::seconds(timeout.value_or(is_negotiation ? 30 : 5));
+        const auto* fork = find_in(common_, "fork");
+        const bool forks = fork != nullptr && fork->peek() == "yes";  // otherwise all services have one interval
+        out.interval = std::chrono::seconds(
+            number(forks ? find("checkinterval") : find_in(common_, "checkinterval"), 86400).value_or(10));
         out.rise = 1;
-        out.fall = static_cast<std::uint32_t>(number("failurecount", 1, 1000).value_or(1));
+        out.fall = static_cast<std::uint32_t>(number(find("failurecount"), 1000).value_or(1));
     }
 
-    void set_command(model::Check& out) {
+    void set_command(model::Check& out) const {
         out.kind = "script";
-        out.port.reset();
         const auto* endpoint = std::get_if<Endpoint>(&service_.match);
-        const auto address = endpoint != nullptr ? to_string(endpoint->address) : source_.address.value;
-        auto command = text("checkcommand");
-        if (command.empty()) command = "/bin/true";
-        out.params["command"] = Words{"/bin/sh", "-c",
-                                      fmt::format("exec {} {} {} $LVSD_CHECK_ADDRESS $LVSD_CHECK_PORT", command,
-                                                  address, endpoint != nullptr ? endpoint->port : 0)};
+        const auto address = endpoint != nullptr ? to_string(endpoint->address) : source_.peek();
+        const auto command = text("checkcommand");
+        out.params["command"] =
+            Words{"/bin/sh", "-c",
+                  fmt::format("exec {} {} {} $LVSD_CHECK_ADDRESS $LVSD_CHECK_PORT",
+                              shell_word(command.empty() ? "/bin/true" : command), address, own_port())};
         out.params["user"] = std::string("root");
     }
 
-    void negotiate(model::Check& out) {
+    // False: ldirectord does not check the servers.
+    bool negotiate(model::Check& out) {
         auto service = text("service");
-        const auto* endpoint = std::get_if<Endpoint>(&service_.match);
-        if (service.empty()) service = service_of_port(endpoint != nullptr ? endpoint->port : 0);
-        const auto known = std::ranges::find(kServices, service, [](const auto& entry) { return entry.first; });
-        out.kind = known != kServices.end() ? known->second : "tcp";
-        if (known == kServices.end() && service != "none")
-            draft_.warn(source_.address.place, at("check"),
-                        fmt::format("ldirectord talks to the service ({}); this check only connects", service));
-        const auto request = text("request");
-        const auto receive = text("receive");
-        if (out.kind == "http" || out.kind == "https") set_http(out, request, receive);
-        if (service == "simpletcp") {
-            if (!request.empty()) out.params["send"] = with_line_ends(request);
-            if (!receive.empty()) out.params["expect"] = receive;
+        const auto usual = std::ranges::find(kApplications, own_port(), &Application::port);
+        if (service.empty()) service = usual == kApplications.end() || own_port() == 0 ? "none" : usual->service;
+        if (service == "none") {
+            scope_.note(source_.place,
+                        "ldirectord does not check these servers: it knows no service to negotiate with");
+            return false;
         }
+        const auto known = std::ranges::find(kApplications, service, &Application::service);
+        if (known != kApplications.end()) usual_port_ = known->port;
+        if (known != kApplications.end() && !known->kind.empty())
+            out.kind = known->kind;
+        else
+            scope_.at("check").warn(
+                source_.place, fmt::format("ldirectord talks to the service ({}); this check only connects", service));
+        if (out.kind.starts_with("http")) set_http(out, text("request"), text("receive"));
+        if (service == "simpletcp" || service == "dns") set_exchange(out, text("request"), text("receive"));
+        return true;
+    }
+
+    void set_exchange(model::Check& out, std::string request, const std::string& receive) const {
+        const auto scope = scope_.at("check");
+        if (request.starts_with('/')) request.erase(0, 1);
         if (out.kind == "dns") {
             out.params["name"] = request.empty() ? std::string(".") : request;
             if (request.empty()) out.params["type"] = std::string("SOA");
             if (!receive.empty()) out.params["answer"] = receive;
+            if (IpAddress::parse(request) || !IpAddress::parse(receive))
+                scope.warn(source_.place,
+                           "ldirectord matches `receive` as a pattern with A and PTR records; set `name`, `type` and "
+                           "`answer`");
+            return;
         }
+        if (service_.protocol == model::Protocol::udp) out.kind = "udp";
+        for (auto at = request.find("\\n"); at != std::string::npos; at = request.find("\\n", at + 1))
+            request.replace(at, 2, "\n");
+        if (!request.empty()) out.params["send"] = request;
+        if (!receive.empty()) out.params["expect"] = receive;
+        if (is_pattern(receive)) scope.warn(source_.place, "`receive` is a pattern, but `expect` is plain text");
     }
 
-    static std::string with_line_ends(std::string text) {
-        for (auto at = text.find("\\n"); at != std::string::npos; at = text.find("\\n", at + 1))
-            text.replace(at, 2, "\n");
-        return text;
-    }
-
-    void set_http(model::Check& out, std::string request, const std::string& receive) {
+    void set_http(model::Check& out, std::string request, const std::string& receive) const {
+        const auto scope = scope_.at("check");
+        scope.warn(source_.place,
+                   "ldirectord follows redirects, lvsd does not; if the page redirects, name its target in `path`");
         if (const auto scheme = request.find("://"); scheme != std::string::npos) {
-            const auto slash = request.find('/', scheme + 3);
-            request = slash == std::string::npos ? "/" : request.substr(slash);
+            scope.warn(source_.place, fmt::format("only the path of {} is left", request));
+            request = request.substr(std::min(request.find('/', scheme + 3), request.size()));
         }
-        if (!request.empty()) out.params["path"] = request.starts_with('/') ? request : "/" + request;
+        out.params["path"] = request.starts_with('/') ? request : "/" + request;
+        out.params.erase("body_regex");
         if (!receive.empty()) out.params["body_regex"] = receive;
         if (const auto host = text("virtualhost"); !host.empty()) out.params["host"] = host;
-        if (text("httpmethod") == "HEAD") out.params["method"] = std::string("HEAD");
+        if (lower(text("httpmethod", "GET HEAD get head")) == "head") out.params["method"] = std::string("HEAD");
         if (out.kind == "https") out.params["verify"] = false;
     }
 
     // ---- servers
 
-    struct Read {
-        std::vector<model::RealServer> servers;
-        Words rest;  // the words after the forwarding method
-    };
-
-    // Parses "10.0.0.1->10.0.0.4:80 gate 2". All servers of a range have the same port.
-    std::optional<Read> read_servers(const Setting& setting) {
-        Read out;
-        auto words = split_command(setting.value);
-        if (words.empty()) return std::nullopt;
-        auto forward = service_.forward;
-        if (words.size() > 1) {
-            const auto& word = words[1];
-            forward = word == "gate" ? model::Forward::dr : word == "ipip" ? model::Forward::tun : model::Forward::nat;
-            out.rest.assign(words.begin() + 2, words.end());
-        }
-        const auto arrow = words.front().find("->");
-        const auto first = endpoint_in(words.front().substr(0, arrow));
-        const auto last = arrow == std::string::npos ? first : endpoint_in(words.front().substr(arrow + 2));
-        if (!first || !last) return std::nullopt;
-        const auto* endpoint = std::get_if<Endpoint>(&service_.match);
-        const std::uint16_t own = endpoint != nullptr ? endpoint->port : std::uint16_t{0};
-        model::RealServer server;
-        server.forward = forward;
-        server.address = {first->address, forward == model::Forward::nat && last->port != 0 ? last->port : own};
-        out.servers.push_back(server);
+    // Takes "10.0.0.1->10.0.0.4:80 gate". All servers of a range have the same port, which is 0 if the line has none.
+    [[nodiscard]] std::vector<model::RealServer> servers_in(const Statement& line) const {
         constexpr std::uint32_t kMost = 4096;
-        if (!first->address.is_v4() || !last->address.is_v4()) return out;
-        for (auto at = first->address.v4(); at < last->address.v4() && out.servers.size() < kMost;) {
-            server.address.address = IpAddress::from_v4(++at);
-            out.servers.push_back(server);
+        line.take(0);
+        const auto& range = line.take();
+        const auto arrow = range.find("->");
+        const auto first = endpoint_in(range.substr(0, arrow));
+        const auto last = arrow == std::string::npos ? first : endpoint_in(range.substr(arrow + 2));
+        const bool is_range = first && last && first->address.is_v4() && last->address.is_v4() &&
+                              first->address.v4() <= last->address.v4() &&
+                              last->address.v4() - first->address.v4() < kMost;
+        if (!first || (arrow != std::string::npos && !is_range)) {
+            scope_.at("servers").leave_out(line, "write its address as a number");
+            return {};
+        }
+        model::RealServer server;
+        server.forward = line.take_if(2, "masq")   ? model::Forward::nat
+                         : line.take_if(2, "ipip") ? model::Forward::tun
+                                                   : model::Forward::dr;
+        line.take_if(2, "gate");
+        server.address = {first->address, last->port};
+        std::vector out{server};
+        while (server.address.address != last->address) {
+            server.address.address = IpAddress::from_v4(server.address.address.v4() + 1);
+            out.push_back(server);
         }
         return out;
     }
 
-    // A weight, "u:100" or "l:50".
-    static bool read_option(const std::string& word, model::RealServer& out) {
-        const auto weight = parse_integer(word);
-        if (weight) out.weight = Weight::make(*weight).value_or(out.weight);
-        if (!word.starts_with("u:") && !word.starts_with("l:")) return weight.has_value();
-        const auto limit =
-            std::min<std::uint64_t>(parse_number(std::string_view(word).substr(2)).value_or(0), 0xffffffff);
-        (word.starts_with("u:") ? out.upper_threshold : out.lower_threshold) = static_cast<std::uint32_t>(limit);
-        return true;
+    // Only NAT changes the port of a packet. False: the service has this server already.
+    bool settle_port(model::RealServer& server, const Statement& line) const {
+        const auto written = server.address.port;
+        if (server.forward != model::Forward::nat || written == 0) server.address.port = own_port();
+        if (written != 0 && written != server.address.port)
+            scope_.at("servers").note(
+                line.place, "only NAT changes the port of a packet; the port of a server counts for its check");
+        for (auto& check : server.checks) {
+            const auto port = written != 0 ? written : usual_port_;
+            if (!check.port && port != 0 && port != server.address.port && check.kind != "icmp") check.port = port;
+        }
+        const bool is_new = std::ranges::count(service_.servers, server.address, &model::RealServer::address) == 0;
+        if (!is_new)
+            scope_.at("servers").warn(line.place,
+                                      fmt::format("{} is listed twice; the first counts", to_string(server.address)));
+        return is_new;
     }
 
-    void add_servers(const Setting& setting, const std::optional<model::Check>& check) {
-        auto read = read_servers(setting);
-        if (!read)
-            return draft_.warn(
-                setting.place, at("servers"),
-                fmt::format("the server `{}` is left out: write its address as a number", setting.value));
+    // After the method: a weight, "REQUEST" "RECEIVE", l:50 and u:100.
+    void add_servers(const Statement& line, std::optional<model::Check> check) {
+        auto servers = servers_in(line);
         model::RealServer options;
-        Words texts;  // request and receive
-        for (const auto& word : read->rest)
-            if (!read_option(word, options))
-                texts.push_back(as_utf8(word.ends_with(',') ? word.substr(0, word.size() - 1) : word));
-        auto own = check;
-        if (own && own->kind.starts_with("http") && !texts.empty())
-            set_http(*own, texts.front(), texts.size() > 1 ? texts[1] : text("receive"));
-        for (auto& server : read->servers) {
+        for (std::size_t i = 3; i < line.size() && !servers.empty(); ++i) {
+            const auto& word = line.peek(i);
+            const auto limit =
+                word.starts_with("u:") || word.starts_with("l:") ? parse_integer(word.substr(2)) : std::nullopt;
+            if (i == 3 && parse_integer(word)) {
+                options.weight = *Weight::make(scope_.fit(*parse_integer(line.take(i)), 0, 65535, line));
+            } else if (limit && *limit >= 0) {
+                (line.take(i).starts_with('u') ? options.upper_threshold : options.lower_threshold) =
+                    static_cast<std::uint32_t>(*limit);
+            } else if (word.starts_with('"') && line.peek(i + 1).starts_with('"') && check &&
+                       check->kind.starts_with("http")) {
+                set_http(*check, unquoted(line.take(i)), unquoted(line.take(i + 1)));
+                ++i;
+            }
+        }
+        for (auto& server : servers) {
             server.weight = options.weight;
             server.upper_threshold = options.upper_threshold;
             server.lower_threshold = options.lower_threshold;
-            if (own) server.checks = {*own};
+            if (check) server.checks = {*check};
             if (service_.servers.empty()) service_.forward = server.forward;
-            const auto is_same = [&](const model::RealServer& other) { return other.address == server.address; };
-            if (std::ranges::none_of(service_.servers, is_same)) service_.servers.push_back(server);
+            if (settle_port(server, line)) service_.servers.push_back(server);
         }
     }
 
     void add_fallback() {
-        const auto fallback =
-            text(service_.family == Family::ipv6 && !text("fallback6").empty() ? "fallback6" : "fallback");
-        if (fallback.empty()) return;
-        auto read = read_servers({fallback, {}});
-        const auto is_same = [&](const model::RealServer& other) {
-            return other.address == read->servers.front().address;
-        };
-        if (!read || std::ranges::any_of(service_.servers, is_same))
-            return draft_.warn(source_.address.place, at(""), fmt::format("fallback `{}` is left out", fallback));
-        service_.sorry_server = read->servers.front();
+        const auto* line = find(service_.family == Family::ipv6 ? "fallback6" : "fallback");
+        if (line == nullptr) return;
+        auto servers = servers_in(*line);
+        if (servers.size() > 1) return scope_.leave_out(*line, "expected one address");
+        if (!servers.empty() && settle_port(servers.front(), *line)) service_.sorry_server = servers.front();
     }
 
-    const Virtual& source_;
+    const Statement& source_;
     const Settings& common_;
     Draft& draft_;
+    Scope scope_;
+    Settings own_;
     VirtualService service_;
+    std::uint16_t usual_port_ = 0;  // the usual port of the `service`, for a server without a port
 };
 
-}  // namespace
-
-void import_ldirectord(const SourceFile& file, Draft& draft) {
-    const auto number = draft.add_file(file.path);
-    Settings common;
-    std::vector<Virtual> services;
-    std::uint32_t line = 0;
+// The settings of a service are the block of its `virtual`. There, # begins a comment anywhere in a line.
+std::vector<Statement> read_settings(const SourceFile& file, Draft& draft) {
+    Place place{draft.add_file(file.path), 0};
+    std::vector<Statement> out;
     for (const auto text : lines_of(file.text)) {
-        const Place place{number, ++line};
-        if (line > kMaxStatements) {
+        if (++place.line > kMaxStatements) {
             draft.warn(place, {}, "the file is too long; the rest is left out");
             break;
         }
-        const auto content = trim(text);
+        const bool is_inner = (text.starts_with(' ') || text.starts_with('\t')) && !out.empty() && out.back().has_block;
+        const auto content = trim(is_inner ? text.substr(0, text.find('#')) : text);
         if (content.empty() || content.starts_with('#')) continue;
-        const auto equals = content.find('=');
-        const auto key = lower(trim(content.substr(0, equals)));
-        const auto value = equals == std::string_view::npos ? "" : std::string(trim(content.substr(equals + 1)));
-        const bool is_indented = text.starts_with(' ') || text.starts_with('\t');
-        if (key == "virtual" || key == "virtual6") {
-            services.push_back({{value, place}, {}, {}, key == "virtual6" ? Family::ipv6 : Family::ipv4});
-        } else if ((key == "real" || key == "real6") && !services.empty()) {
-            services.back().servers.push_back({value, place});
-        } else {
-            (is_indented && !services.empty() ? services.back().own : common)
-                .insert_or_assign(key, Setting{value, place});
-            const bool is_known = std::ranges::find(kIgnored, key) != kIgnored.end() ||
-                                  std::ranges::find(kUsed, key) != kUsed.end() || key.starts_with("emailalert") ||
-                                  key == "fallbackcommand";
-            if (!is_known) draft.warn(place, {}, fmt::format("`{}` is left out", key));
-        }
+        const auto equals = std::min(content.find('='), content.size());
+        Words words{std::string(trim(content.substr(0, equals)))};
+        const auto value = trim(content.substr(std::min(equals + 1, content.size())));
+        if (is_among(words.front(), "real real6 fallback fallback6"))
+            split_server(value, words);
+        else
+            words.emplace_back(value);
+        auto& added = (is_inner ? out.back().block : out).emplace_back(std::move(words), place);
+        added.has_block = !is_inner && is_among(added.keyword(), "virtual virtual6");
     }
-    for (const auto& service : services)
-        if (const auto mail = service.own.find("emailalert"); mail != service.own.end()) common.insert(*mail);
-    if (const auto mail = common.find("emailalert"); mail != common.end())
-        draft.warn(mail->second.place, {},
-                   "mail alerts have no counterpart: alert on the metrics, or let a program in [notify] send mail by "
-                   "SMTP");
-    for (const auto& service : services)
-        VirtualImporter(service, common, draft).run();
+    return out;
+}
+
+}  // namespace
+
+std::vector<Statement> import_ldirectord(const SourceFile& file, Draft& draft) {
+    auto statements = read_settings(file, draft);
+    const Scope scope(draft);
+    const auto common = settings_of(statements, scope);
+    for (const auto& statement : statements) {
+        if (statement.has_block) VirtualImporter(statement, common, draft).run();
+        if (statement.keyword() != "cleanstop" || !is_among(statement.peek(), "yes no")) continue;
+        statement.take(0);
+        draft.config.global.on_stop = statement.take() == "no" ? model::OnStop::keep : model::OnStop::remove;
+    }
+    for (const auto& [key, line] : common)
+        if (is_among(key, kInheritedKeys) && !line->is_taken(0))
+            scope.drop(*line, false, fmt::format("no service uses {}", line->text()));
+    draft.is_recognised =
+        statements.empty() || std::ranges::any_of(statements, [](const Statement& line) { return line.is_taken(0); });
+    return statements;
 }
 
 }  // namespace lvs::import_from

@@ -4,12 +4,12 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <array>
+#include <deque>
 #include <set>
 #include <utility>
 
+#include "lvsd/import/formats.hpp"
 #include "lvsd/import/keepalived.hpp"
-#include "lvsd/model/members.hpp"
 
 namespace lvs::import_from {
 namespace {
@@ -18,315 +18,426 @@ using model::Forward;
 using model::RealServer;
 using model::VirtualService;
 
-constexpr std::size_t kMostAddresses = 4096;  // per service
-
 struct Group {
     std::vector<Endpoint> endpoints;
-    std::vector<std::pair<Fwmark, Family>> marks;
+    std::vector<std::pair<Fwmark, std::optional<Family>>> marks;
+    const Statement* statement = nullptr;
+    bool is_used = false;
 };
 
-IpAddress next(const IpAddress& address) {
-    std::array<std::uint8_t, 16> bytes{};
-    const auto old = address.bytes();
-    std::ranges::copy(old, bytes.begin());
-    for (std::size_t i = old.size(); i-- > 0;)
-        if (++bytes[i] != 0) break;
-    return IpAddress::from_bytes(std::span(bytes).first(old.size()));
+struct Method {
+    Forward forward = Forward::nat;
+    model::Tunnel tunnel;
+};
+
+// A real_server or the sorry_server.
+struct ServerBlock {
+    const Statement* statement = nullptr;
+    Endpoint address;              // port 0: none
+    std::optional<Method> method;  // its own, or that of the virtual server when the block began
+    std::optional<Weight> weight = {};
+    std::optional<bool> inhibits = {};
+    std::uint32_t upper_threshold = 0, lower_threshold = 0;
+    CheckTimes times = {};
+    Programs programs = {};
+    std::vector<const Statement*> check_blocks = {};
+    std::vector<model::Check> checks = {};
+};
+
+// keepalived knows no names of ports. A missing port is 0.
+std::optional<std::uint16_t> port_in(const Statement& s, std::size_t at) {
+    if (s.size() <= at) return 0;
+    return parse_number(s.peek(at)) ? parse_port(s.take(at)) : std::nullopt;
 }
 
-// "192.0.2.1", "192.0.2.1-10", "192.0.2.1-192.0.2.10", "192.0.2.0/29"
-std::vector<IpAddress> addresses_in(std::string_view text) {
-    std::optional<IpAddress> first;
-    std::optional<IpAddress> last;
-    if (const auto dash = text.find('-'); dash != std::string_view::npos) {
-        first = IpAddress::parse(text.substr(0, dash));
-        const auto end = text.substr(dash + 1);
-        last = IpAddress::parse(end);
-        const auto number = parse_number(end);
-        if (first && !last && number && *number < 256 && first->is_v4())
-            last = IpAddress::from_v4((first->v4() & 0xffffff00U) | static_cast<std::uint32_t>(*number));
-    } else if (const auto prefix = parse_prefix(text); prefix && text.find('/') != std::string_view::npos) {
-        if (!prefix->address.is_v4() || prefix->length < 20) return {};
-        const auto size = 1U << (32U - prefix->length);
-        first = IpAddress::from_v4(prefix->address.v4() & ~(size - 1));
-        last = IpAddress::from_v4(first->v4() + size - 1);
-    } else {
-        first = last = IpAddress::parse(text);
+// "KEYWORD ADDRESS [PORT]". keepalived cuts a prefix length off.
+std::optional<Endpoint> endpoint_of(const Statement& s, const Scope& scope) {
+    const auto& text = s.take();
+    const auto address = IpAddress::parse(text.substr(0, text.find('/')));
+    const auto port = port_in(s, 2);
+    if (!address || !port)
+        scope.leave_out(s, "expected an address, and a port as a number");
+    else if (text.find('/') != std::string::npos)
+        scope.note(s.place, fmt::format("keepalived ignores the prefix length in {}", s.text()));
+    return address && port ? std::optional(Endpoint{*address, *port}) : std::nullopt;
+}
+
+// "type gue port 6080 csum". If one word is wrong, keepalived uses none of them.
+std::optional<model::Tunnel> tunnel_in(const Statement& s) {
+    using enum model::TunnelChecksum;
+    model::Tunnel out;
+    for (std::size_t i = 2; i < s.size(); ++i) {
+        const auto& word = s.take(i);
+        const auto type =
+            std::ranges::find(model::kTunnelTypes, s.peek(i + 1), [](const auto& known) { return known.text; });
+        if (word == "type" && type != model::kTunnelTypes.end()) {
+            out.type = type->value;
+            s.take(++i);
+        } else if (word == "port") {
+            out.port = port_in(s, ++i).value_or(0);
+            if (out.port == 0) return std::nullopt;
+        } else if (is_among(word, "nocsum csum remcsum")) {
+            out.checksum = word == "csum" ? checksum : word == "remcsum" ? remote : none;
+        } else {
+            return std::nullopt;
+        }
     }
-    if (!first || !last || first->family() != last->family() || *last < *first) return {};
-    std::vector<IpAddress> out{*first};
-    while (out.back() != *last && out.size() < kMostAddresses)
-        out.push_back(next(out.back()));
-    return out;
+    const bool is_gue = out.type == model::TunnelType::gue;
+    const bool has_checksum =
+        is_gue || out.checksum == none || (out.type == model::TunnelType::gre && out.checksum == checksum);
+    return is_gue == (out.port != 0) && has_checksum ? std::optional(out) : std::nullopt;
+}
+
+void read_method(const Statement& s, std::optional<Method>& into, const Scope& scope) {
+    if (!is_among(s.peek(), "NAT DR TUN")) return scope.ignore(s, "expected NAT, DR or TUN, in capitals");
+    if (!into) into = Method();
+    into->forward = s.take() == "NAT" ? Forward::nat : s.peek() == "DR" ? Forward::dr : Forward::tun;
+    if (into->forward != Forward::tun)
+        into->tunnel = {};
+    else if (const auto tunnel = tunnel_in(s))
+        into->tunnel = *tunnel;
+    else
+        scope.drop(s, false,
+                   fmt::format("keepalived ignores the options of {}: they do not describe a tunnel", s.text()));
+}
+
+std::optional<Weight> weight_of(const Statement& s, std::int64_t least, const Scope& scope) {
+    const auto weight = number_in(s, least, 0x7fffffff, scope);
+    return weight ? Weight::make(scope.fit(*weight, 0, 65535, s)) : std::nullopt;
 }
 
 class ServiceImporter {
 public:
     ServiceImporter(const Statement& statement, const Globals& globals, Draft& draft)
-        : statement_(statement), globals_(globals), draft_(draft) {
+        : statement_(statement), globals_(globals), draft_(draft), scope_(draft) {
         service_.on_failure = model::OnFailure::remove;
-        service_.protocol = model::Protocol::udp;
     }
 
     // A group with firewall marks becomes several services.
-    void run(const std::map<std::string, Group>& groups) {
-        Group matches;
-        const auto& word = statement_.value();
-        if (word == "fwmark") {
-            if (const auto mark = Fwmark::make(parse_integer(statement_.word(2)).value_or(0)))
-                matches.marks.emplace_back(*mark, Family::ipv4);
-        } else if (word == "group") {
-            const auto found = groups.find(statement_.word(2));
-            if (found != groups.end()) matches = found->second;
-        } else if (const auto address = IpAddress::parse(word)) {
-            matches.endpoints.push_back({*address, parse_port(statement_.word(2)).value_or(0)});
+    void run(std::map<std::string, Group>& groups) {
+        if (!read_match(groups)) return;
+        if (std::ranges::find(statement_.block, "real_server", &Statement::keyword) == statement_.block.end())
+            return scope_.ignore(statement_, "it has no real server");
+        std::vector<VirtualService> services;
+        if (!matches_.endpoints.empty()) {
+            services.emplace_back().match = matches_.endpoints.front();
+            services.back().more.assign(matches_.endpoints.begin() + 1, matches_.endpoints.end());
+            family_ = matches_.endpoints.front().address.family();
         }
-        if (matches.endpoints.empty() && matches.marks.empty())
-            return draft_.note(statement_.place, {},
-                               fmt::format("keepalived ignores the virtual server `{} {}`, which has no valid address",
-                                           word, statement_.word(2)));
-        if (!matches.endpoints.empty()) {
-            service_.match = matches.endpoints.front();
-            service_.more.assign(matches.endpoints.begin() + 1, matches.endpoints.end());
-            service_.family = matches.endpoints.front().address.family();
-        } else {
-            service_.match = matches.marks.front().first;
-        }
-        service_.name = draft_.service_name(service_);
-        target_ = at("");
+        for (const auto& [mark, family] : matches_.marks)
+            services.emplace_back().match = mark;
+        for (auto& service : services)
+            service.name = draft_.service_name(service);
+        scope_ = Scope(draft_, {"virtual_service." + services.front().name, ""});
         read();
-        if (!matches.endpoints.empty()) add(with_prefix(service_));
-        for (const auto& [mark, family] : matches.marks) {
-            auto marked = service_;
-            marked.match = mark;
-            if (service_.match != marked.match) marked.name = draft_.service_name(marked);
-            marked.more.clear();
-            marked.protocol = model::Protocol::tcp;
-            marked.family = family_                  ? *family_
-                            : marked.servers.empty() ? family
-                                                     : marked.servers.front().address.address.family();
-            add(with_prefix(std::move(marked)));
+        auto mark = matches_.marks.begin();
+        for (auto& service : services) {
+            const auto own = std::holds_alternative<Fwmark>(service.match) ? (mark++)->second : std::nullopt;
+            service.family = own.value_or(family_.value_or(Family::ipv4));
+            add(service);
         }
     }
 
 private:
-    [[nodiscard]] Target at(std::string key) const { return {"virtual_service." + service_.name, std::move(key)}; }
+    bool read_match(std::map<std::string, Group>& groups) {
+        if (statement_.take_if(1, "fwmark")) {
+            const auto mark = Fwmark::make(parse_integer(statement_.take(2)).value_or(0));
+            if (mark)
+                matches_.marks.emplace_back(*mark, std::nullopt);
+            else
+                scope_.leave_out(statement_, "expected a decimal mark above 0");
+        } else if (statement_.take_if(1, "group")) {
+            if (const auto found = groups.find(statement_.take(2)); found != groups.end()) {
+                found->second.is_used = true;
+                matches_ = found->second;
+            }
+            if (matches_.endpoints.empty() && matches_.marks.empty())
+                scope_.ignore(statement_, "the group does not exist or is empty");
+        } else if (const auto endpoint = endpoint_of(statement_, scope_)) {
+            matches_.endpoints.push_back(*endpoint);
+        }
+        return !matches_.endpoints.empty() || !matches_.marks.empty();
+    }
 
     void read() {
         auto handlers = service_handlers();
+        handlers.merge(scheduler_handlers());
         handlers.merge(quorum_handlers());
-        handlers.merge(time_handlers(times_, target_, draft_));
-        each_statement(statement_, handlers, target_, draft_);
-        if (!has_protocol_ && std::holds_alternative<Endpoint>(service_.match))
-            draft_.note(statement_.place, at("protocol"), "keepalived takes UDP, as `protocol` is missing");
-        if (service_.protocol != model::Protocol::udp) service_.one_packet = false;
-        settle_persistence();
-        settle_scheduler();
-        for (const auto& server : servers_)
-            add_server(server);
+        handlers.merge(time_handlers(times_, Block::service, scope_));
+        each_statement(statement_.block, Block::service, handlers, scope_);
+        for (auto& server : servers_)
+            read_checks(server);
+        settle_family();
+        settle_protocol();
         settle_quorum();
-        if (inhibited_ != 0 && inhibited_ == service_.servers.size()) service_.on_failure = model::OnFailure::weight0;
-        if (inhibited_ != 0 && inhibited_ != service_.servers.size())
-            draft_.warn(statement_.place, at("on_failure"),
-                        "only some servers have inhibit_on_failure; here all have the same");
-        if (!sorry_.words.empty()) add_sorry();
-    }
-
-    // ---- contradictory settings, resolved as keepalived does
-
-    void settle_persistence() {
-        const auto* endpoint = std::get_if<Endpoint>(&service_.match);
-        const bool needs_it = endpoint != nullptr && endpoint->port == 0;
-        if ((is_persistent_ || needs_it) && !service_.persistence) service_.persistence = std::chrono::minutes(6);
-        if (!service_.persistence) service_.persistence_engine.clear();
-    }
-
-    // Call it last: a service for a firewall mark gets its family from its servers.
-    [[nodiscard]] VirtualService with_prefix(VirtualService service) const {
-        const std::uint8_t longest = service.family == Family::ipv4 ? 32 : 128;
-        service.persistence_prefix = mask_ && service.persistence ? std::min(*mask_, longest) : longest;
-        return service;
-    }
-
-    void settle_scheduler() {
-        const auto& keys = model::service_members().keys();
-        const auto& known = std::ranges::find(keys, "scheduler", &KeySpec::key)->choices;
-        if (std::ranges::find(known, service_.scheduler) == known.end()) {
-            draft_.note(statement_.place, at(""),
-                        fmt::format("keepalived ignores the unknown scheduler `{}`", service_.scheduler));
-            service_.scheduler = "wlc";
-        }
-        std::erase_if(service_.scheduler_flags, [this](const std::string& flag) {
-            return !flag.starts_with("flag-") && !flag.starts_with(service_.scheduler + "-");
-        });
-    }
-
-    void settle_quorum() {
-        std::uint64_t weight = 0;
-        for (const auto& server : service_.servers)
-            weight += static_cast<std::uint64_t>(server.weight.value());
-        if (service_.quorum > weight && !service_.servers.empty()) {
-            draft_.note(statement_.place, at("quorum"), "keepalived lowers the quorum to the weight of all servers");
-            service_.quorum = static_cast<std::uint32_t>(weight);
-        }
-        if (service_.quorum_hysteresis >= service_.quorum) service_.quorum_hysteresis = 0;
+        const auto inhibited = static_cast<std::size_t>(
+            std::ranges::count_if(servers_, [this](const auto& one) { return one.inhibits.value_or(inhibits_); }));
+        if (inhibited != 0 && inhibited == servers_.size())
+            service_.on_failure = model::OnFailure::weight0;
+        else if (inhibited != 0)
+            scope_.at("on_failure")
+                .warn(statement_.place, "only some servers have inhibit_on_failure; here all have the same");
     }
 
     Handlers service_handlers() {
-        const auto scheduler = [this](const Statement& s) { service_.scheduler = lower(s.value()); };
-        const auto forward = [this](const Statement& s) { read_forward(s, service_.forward, service_.tunnel); };
-        Handlers out{
-            {"lb_algo", scheduler},
-            {"lvs_sched", scheduler},
-            {"lb_kind", forward},
-            {"lvs_method", forward},
+        const auto method = [this](const Statement& s) { read_method(s, method_, scope_); };
+        return {
+            {"lb_kind", method},
+            {"lvs_method", method},
             {"protocol",
              [this](const Statement& s) {
-                 for (const auto& protocol : model::kProtocols)
-                     if (protocol.text == lower(s.value())) service_.protocol = protocol.value;
-                 has_protocol_ = true;
+                 const auto found = std::ranges::find(model::kProtocols, lower(s.take()),
+                                                      [](const auto& known) { return known.text; });
+                 if (found == model::kProtocols.end()) return scope_.ignore(s, "expected TCP, UDP or SCTP");
+                 if (matches_.endpoints.empty()) return scope_.ignore(s, "a firewall mark has no protocol");
+                 protocol_ = found->value;
              }},
             {"ops", [this](const Statement&) { service_.one_packet = true; }},
             {"persistence_timeout",
              [this](const Statement& s) {
-                 is_persistent_ = true;
-                 const auto time = s.words.size() > 1 ? seconds_in(s, target_, draft_) : std::nullopt;
-                 if (time && *time >= std::chrono::seconds(1))
-                     service_.persistence = std::min<Duration>(std::chrono::floor<std::chrono::seconds>(*time),
-                                                               std::chrono::hours(31 * 24));
+                 const auto seconds = s.size() == 1 ? 360 : number_in(s, 1, 31 * 24 * 3600, scope_, Digits::only);
+                 if (seconds) service_.persistence = std::chrono::seconds(*seconds);
              }},
-            {"persistence_granularity", [this](const Statement& s) { mask_ = parse_mask(s.value()); }},
-            {"persistence_engine", [this](const Statement& s) { service_.persistence_engine = s.value(); }},
-            {"ip_family", [this](const Statement& s) { family_ = s.value() == "inet6" ? Family::ipv6 : Family::ipv4; }},
+            {"persistence_granularity",
+             [this](const Statement& s) {
+                 granularity_ = &s;
+                 if (parse_mask(s.peek()) && !service_.persistence) service_.persistence = std::chrono::minutes(6);
+             }},
+            {"persistence_engine", [this](const Statement& s) { service_.persistence_engine = s.take(); }},
+            {"ip_family",
+             [this](const Statement& s) {
+                 const auto family = s.take() == "inet6" ? Family::ipv6 : Family::ipv4;
+                 if (!is_among(s.peek(), "inet inet6") || family_.value_or(family) != family)
+                     return scope_.drop(s, matches_.statement != nullptr,
+                                        fmt::format("{} is not the family of the service", s.text()));
+                 family_ = family;
+             }},
             {"inhibit_on_failure", [this](const Statement&) { inhibits_ = true; }},
-            {"smtp_alert", [](const Statement&) {}},
-            {"sorry_server", [this](const Statement& s) { sorry_ = s; }},
-            {"sorry_server_lvs_method", [this](const Statement& s) { sorry_forward_ = s; }},
-            {"real_server", [this](const Statement& s) { servers_.push_back(s); }},
+            {"weight", [this](const Statement& s) { weight_ = weight_of(s, 1, scope_).value_or(weight_); }},
+            {"sorry_server",
+             [this](const Statement& s) {
+                 if (const auto address = endpoint_of(s, scope_)) sorry_ = ServerBlock{&s, *address, method_};
+             }},
+            {"sorry_server_lvs_method",
+             [this](const Statement& s) {
+                 sorry_ ? read_method(s, sorry_->method, scope_) : scope_.ignore(s, "no sorry_server is above it");
+             }},
+            {"real_server", [this](const Statement& s) { read_server(s); }},
         };
-        for (const auto* flag : {"flag-1", "flag-2", "flag-3", "sh-port", "sh-fallback", "mh-port", "mh-fallback"})
-            out.emplace(flag, [this, flag](const Statement&) {
-                if (std::ranges::find(service_.scheduler_flags, flag) == service_.scheduler_flags.end())
-                    service_.scheduler_flags.emplace_back(flag);
+    }
+
+    // A flag is a bit, and its name counts only for the scheduler so far.
+    Handlers scheduler_handlers() {
+        const auto scheduler = [this](const Statement& s) {
+            if (!is_among(s.peek(), "rr wrr lc wlc lblc lblcr sh mh dh fo ovf sed nq twos"))
+                return scope_.ignore(s, "it knows no such scheduler");
+            service_.scheduler = s.take();
+        };
+        Handlers out{{"lb_algo", scheduler}, {"lvs_sched", scheduler}};
+        for (const std::string_view flag :
+             {"flag-1", "flag-2", "flag-3", "sh-port", "sh-fallback", "mh-port", "mh-fallback"})
+            out.emplace(flag, [this, flag](const Statement& s) {
+                auto& flags = service_.scheduler_flags;
+                if (!flag.starts_with("flag-") && !flag.starts_with(service_.scheduler + "-"))
+                    return scope_.ignore(s, "its scheduler is not set above it");
+                if (std::ranges::find(flags, flag) == flags.end()) flags.emplace_back(flag);
             });
         return out;
     }
 
     Handlers quorum_handlers() {
-        const auto number = [this](std::uint32_t& into) {
-            return [this, &into](const Statement& s) {
-                into = static_cast<std::uint32_t>(number_in(s, 0, 0x7fffffff, target_, draft_).value_or(into));
-            };
-        };
-        return {{"quorum", number(service_.quorum)},
-                {"hysteresis", number(service_.quorum_hysteresis)},
-                {"quorum_up", [this](const Statement& s) { add_program(programs_, "quorum-up", s); }},
-                {"quorum_down", [this](const Statement& s) { add_program(programs_, "quorum-down", s); }}};
-    }
-
-    void read_forward(const Statement& s, Forward& forward, model::Tunnel& tunnel) {
-        for (const auto& word : model::kForwards)
-            if (word.text == lower(s.value())) forward = word.value;
-        for (std::size_t i = 2; i < s.words.size(); ++i) {
-            for (const auto& type : model::kTunnelTypes)
-                if (type.text == s.words[i]) tunnel.type = type.value;
-            if (s.words[i] == "port") tunnel.port = parse_port(s.word(i + 1)).value_or(0);
-            if (s.words[i] == "csum") tunnel.checksum = model::TunnelChecksum::checksum;
-            if (s.words[i] == "remcsum") tunnel.checksum = model::TunnelChecksum::remote;
-        }
-        if (tunnel.type == model::TunnelType::gue && tunnel.port == 0) tunnel = {};
+        return {{"quorum",
+                 [this](const Statement& s) {
+                     service_.quorum = static_cast<std::uint32_t>(number_in(s, 1, 0xffffffff, scope_).value_or(1));
+                 }},
+                {"hysteresis",
+                 [this](const Statement& s) {
+                     service_.quorum_hysteresis = static_cast<std::uint32_t>(
+                         number_in(s, 0, 0xffffffff, scope_).value_or(service_.quorum_hysteresis));
+                 }},
+                {"omega", [this](const Statement& s) { omega_ = &s; }},
+                {"quorum_up", [this](const Statement& s) { add_program(programs_, "quorum-up", s, globals_, scope_); }},
+                {"quorum_down",
+                 [this](const Statement& s) { add_program(programs_, "quorum-down", s, globals_, scope_); }}};
     }
 
     // ---- servers
 
+    void read_server(const Statement& block) {
+        const auto address = endpoint_of(block, scope_);
+        if (!address) return;
+        if (std::ranges::find(servers_, *address, &ServerBlock::address) != servers_.end())
+            return scope_.ignore(block, "the server is listed twice, and the first counts");
+        auto& out = servers_.emplace_back(ServerBlock{&block, *address, method_});
+        const auto threshold = [this](std::uint32_t& into) {
+            return [this, &into](const Statement& s) {
+                into = static_cast<std::uint32_t>(number_in(s, 0, 0xffffffff, scope_).value_or(into));
+            };
+        };
+        auto handlers = time_handlers(out.times, Block::server, scope_);
+        handlers.merge(Handlers{
+            {"weight",
+             [&](const Statement& s) {
+                 if (const auto weight = weight_of(s, 0, scope_)) out.weight = weight;
+             }},
+            {"lvs_method", [&](const Statement& s) { read_method(s, out.method, scope_); }},
+            {"inhibit_on_failure",
+             [&](const Statement& s) {
+                 if (const auto value = bool_in(s, scope_)) out.inhibits = value;
+             }},
+            {"uthreshold", threshold(out.upper_threshold)},
+            {"lthreshold", threshold(out.lower_threshold)},
+            {"notify_up", [&](const Statement& s) { add_program(out.programs, "up", s, globals_, scope_); }},
+            {"notify_down", [&](const Statement& s) { add_program(out.programs, "down", s, globals_, scope_); }}});
+        for (const auto& line : block.block)
+            if (is_check(line.keyword()))
+                handlers.emplace(line.keyword(), [&](const Statement& s) { out.check_blocks.push_back(&s); });
+        each_statement(block_of(block, scope_), Block::server, handlers, scope_);
+        if (out.lower_threshold <= out.upper_threshold) return;
+        scope_.warn(
+            block.place,
+            fmt::format("the kernel refuses {}, because lthreshold is above uthreshold; here it has no lower threshold",
+                        block.text()));
+        out.lower_threshold = 0;
+    }
+
+    void read_checks(ServerBlock& server) {
+        for (const auto* block : server.check_blocks)
+            for (auto& check : checks_in(*block, server.times.over(times_), globals_, scope_)) {
+                const bool has_port = check.kind != "script" && check.kind != "icmp";
+                if (has_port && !check.port && server.address.port != 0) check.port = server.address.port;
+                if (has_port && !check.port)
+                    scope_.warn(block->place,
+                                "neither the server nor its check has a port: keepalived checks port 0 and fails, lvsd "
+                                "checks that of the service");
+                if (std::ranges::find(server.checks, check) == server.checks.end())
+                    server.checks.push_back(std::move(check));
+            }
+    }
+
+    [[nodiscard]] Method method_of(const ServerBlock& server) const {
+        return server.method.value_or(method_.value_or(Method()));
+    }
+
     // Only NAT changes the port of a packet.
-    std::optional<RealServer> server_at(const Statement& s, Forward forward) {
-        const auto address = IpAddress::parse(s.value());
-        if (!address) {
-            draft_.note(s.place, at("servers"),
-                        fmt::format("keepalived ignores the server `{}`, which is no address", s.value()));
-            return std::nullopt;
-        }
-        RealServer out;
-        const auto* endpoint = std::get_if<Endpoint>(&service_.match);
+    [[nodiscard]] RealServer server_for(const VirtualService& service, const ServerBlock& block) const {
+        const auto* endpoint = std::get_if<Endpoint>(&service.match);
         const std::uint16_t own = endpoint != nullptr ? endpoint->port : std::uint16_t{0};
-        const auto port = parse_port(s.word(2)).value_or(0);
-        out.address = {*address, port == 0 || forward != Forward::nat ? own : port};
-        out.forward = forward;
-        out.tunnel = service_.tunnel;
-        const auto has_other_port = [own](const Endpoint& other) { return other.port != own; };
-        out.follows_port = out.address.port == own && std::ranges::any_of(service_.more, has_other_port);
+        RealServer out;
+        out.forward = method_of(block).forward;
+        out.tunnel = method_of(block).tunnel;
+        const bool has_own_port = block.address.port != 0 && out.forward == Forward::nat;
+        out.address = {block.address.address, has_own_port ? block.address.port : own};
+        if (block.address.port != 0 && block.address.port != out.address.port)
+            scope_.at("servers").note(
+                block.statement->place,
+                "only NAT changes the port of a packet; the port of a server counts for its checks");
+        out.follows_port = !has_own_port && std::ranges::any_of(service.more, [own](const Endpoint& other) {
+            return other.port != own;
+        });
+        out.upper_threshold = block.upper_threshold;
+        out.lower_threshold = block.lower_threshold;
+        out.checks = block.checks;
+        for (auto& check : out.checks)
+            if (check.port == out.address.port) check.port.reset();
         return out;
     }
 
-    void add_server(const Statement& s) {
-        Forward forward = service_.forward;
-        model::Tunnel tunnel = service_.tunnel;
-        for (const auto& line : s.block)
-            if (line.keyword() == "lvs_method") read_forward(line, forward, tunnel);
-        auto server = server_at(s, forward);
-        if (!server) return;
-        const auto is_same = [&](const RealServer& other) { return other.address == server->address; };
-        if (std::ranges::any_of(service_.servers, is_same))
-            return draft_.warn(s.place, at("servers"),
-                               fmt::format("{} is listed twice; the first counts", to_string(server->address)));
-        server->tunnel = tunnel;
-        CheckTimes times;
-        bool inhibits = inhibits_;
-        const auto address = to_string(server->address);
-        auto handlers = time_handlers(times, target_, draft_);
-        const auto threshold = [this](std::uint32_t& into) {
-            return [this, &into](const Statement& line) {
-                into = static_cast<std::uint32_t>(number_in(line, 0, 0xffffffff, target_, draft_).value_or(0));
-            };
+    // ---- contradictory settings, resolved as keepalived does
+
+    // A service for a firewall mark gets its family from its servers. Only a tunnel leads to the other family.
+    void settle_family() {
+        const auto is_foreign = [this](const ServerBlock& server) {
+            const auto family = server.address.address.family();
+            if (server.method && server.method->forward == Forward::tun) return false;
+            if (!family_) family_ = family;
+            if (family != family_)
+                scope_.leave_out(*server.statement, "only a tunnel leads to a server of another family");
+            return family != family_;
         };
-        handlers.merge(Handlers{
-            {"weight",
-             [&](const Statement& line) {
-                 if (const auto weight = number_in(line, 0, 65535, target_, draft_))
-                     server->weight = *Weight::make(*weight);
-             }},
-            {"lvs_method", [](const Statement&) {}},
-            {"inhibit_on_failure", [&](const Statement& line) { inhibits = parse_bool(line.value()).value_or(true); }},
-            {"uthreshold", threshold(server->upper_threshold)},
-            {"lthreshold", threshold(server->lower_threshold)},
-            {"notify_up", [&](const Statement& line) { add_program(programs_, "up", line, address); }},
-            {"notify_down", [&](const Statement& line) { add_program(programs_, "down", line, address); }},
-            {"smtp_alert", [](const Statement&) {}}});
-        for (const auto& line : s.block)
-            if (is_check(line.keyword())) handlers.emplace(line.keyword(), [](const Statement&) {});
-        each_statement(s, handlers, target_, draft_);
-        if (server->lower_threshold > server->upper_threshold) server->lower_threshold = 0;
-        inhibited_ += inhibits ? 1U : 0U;
-        server->checks = checks_in(s, times.over(times_), target_, draft_);
-        const auto port = parse_port(s.word(2)).value_or(0);
-        for (auto& check : server->checks) {
-            if (!check.port && port != 0) check.port = port;
-            if (check.port == server->address.port) check.port.reset();
-        }
-        service_.servers.push_back(std::move(*server));
+        std::erase_if(servers_, is_foreign);
+        if (sorry_ && is_foreign(*sorry_)) sorry_.reset();
+        const auto is_v6 = [](const ServerBlock& server) { return server.address.address.is_v6(); };
+        if (!family_ && matches_.statement == nullptr && std::ranges::all_of(servers_, is_v6)) family_ = Family::ipv6;
     }
 
-    void add_sorry() {
-        Forward forward = service_.forward;
-        model::Tunnel tunnel = service_.tunnel;
-        if (!sorry_forward_.words.empty()) read_forward(sorry_forward_, forward, tunnel);
-        auto server = server_at(sorry_, forward);
-        if (!server) return;
-        server->tunnel = tunnel;
-        const auto is_same = [&](const RealServer& other) { return other.address == server->address; };
-        if (std::ranges::any_of(service_.servers, is_same))
-            return draft_.warn(sorry_.place, at(""), "the sorry server is a real server as well and left out");
-        service_.sorry_server = std::move(server);
+    void settle_protocol() {
+        const auto place = statement_.place;
+        if (!protocol_ && !matches_.endpoints.empty())
+            scope_.at("protocol").note(place, "keepalived takes UDP, as `protocol` is missing");
+        if (protocol_.value_or(model::Protocol::udp) != model::Protocol::udp &&
+            std::exchange(service_.one_packet, false))
+            scope_.note(place, "keepalived ignores `ops` without UDP");
+        if (!service_.persistence && std::ranges::count(matches_.endpoints, 0, &Endpoint::port) != 0)
+            service_.persistence = std::chrono::minutes(6);
+        if (!service_.persistence && !std::exchange(service_.persistence_engine, {}).empty())
+            scope_.note(place, "keepalived ignores persistence_engine without persistence");
+    }
+
+    void settle_quorum() {
+        std::uint64_t weight = 0;
+        for (const auto& server : servers_)
+            weight += static_cast<std::uint64_t>(server.weight.value_or(weight_).value());
+        if (service_.quorum > weight) {
+            scope_.at("quorum").note(statement_.place, "keepalived lowers the quorum to the weight of all servers");
+            service_.quorum = static_cast<std::uint32_t>(weight);
+        }
+        if (service_.quorum_hysteresis == 0 || service_.quorum_hysteresis < service_.quorum) return;
+        scope_.at("quorum_hysteresis").note(statement_.place, "keepalived lowers the hysteresis below the quorum");
+        service_.quorum_hysteresis = std::max(service_.quorum, 1U) - 1;
+    }
+
+    // keepalived wants a netmask for IPv4 and a length for IPv6. Another value stays in the account.
+    [[nodiscard]] std::uint8_t prefix_for(Family family) const {
+        const bool is_v4 = family == Family::ipv4;
+        const bool fits =
+            granularity_ != nullptr && parse_mask(granularity_->peek()) && granularity_->peek().contains('.') == is_v4;
+        return fits ? *parse_mask(granularity_->take()) : is_v4 ? 32 : 128;
     }
 
     // ---- the result
 
-    void add(VirtualService service) {
+    void add_servers(VirtualService& service, Programs& programs) const {
+        const auto is_new = [&](const RealServer& server) {
+            return std::ranges::count(service.servers, server.address, &RealServer::address) == 0;
+        };
+        for (const auto& block : servers_) {
+            auto server = server_for(service, block);
+            if (!is_new(server)) {
+                scope_.leave_out(*block.statement, "in IPVS it is the same server as an earlier one");
+                continue;
+            }
+            server.weight = block.weight.value_or(weight_);
+            for (auto program : block.programs.list) {
+                program.server = to_string(server.address);
+                programs.list.push_back(std::move(program));
+            }
+            service.servers.push_back(std::move(server));
+        }
+        if (sorry_) service.sorry_server = server_for(service, *sorry_);
+        if (!sorry_ || is_new(*service.sorry_server)) return;
+        scope_.leave_out(*sorry_->statement, "it is a real server as well");
+        service.sorry_server.reset();
+    }
+
+    // `match` has the name, the addresses or the mark, and the family.
+    void add(const VirtualService& match) {
+        auto service = service_;
+        std::tie(service.name, service.match, service.more, service.family) =
+            std::tie(match.name, match.match, match.more, match.family);
+        if (std::holds_alternative<Endpoint>(service.match))
+            service.protocol = protocol_.value_or(model::Protocol::udp);
+        service.forward = method_.value_or(Method()).forward;
+        service.tunnel = method_.value_or(Method()).tunnel;
+        service.persistence_prefix = prefix_for(service.family);
+        settle_fallback(service, draft_);
         const bool has_router = add_quorum_router();
-        auto programs = programs_;
-        if (has_router)
-            std::erase_if(programs.list, [](const auto& program) { return program.when.starts_with("quorum-"); });
+        auto programs = has_router ? Programs() : programs_;
+        add_servers(service, programs);
+        if (omega_ != nullptr)
+            scope_.drop(*omega_,
+                        std::ranges::any_of(programs.list, [](const auto& one) { return one.when.ends_with("down"); }),
+                        "omega: lvsd does not run the programs of quorum_down and notify_down when it stops");
         if (const auto script = service_script(programs, globals_); !script.empty()) {
             service.notify = {"/bin/sh", "-c", script};
             use_notify(draft_, globals_, {"server-state", "service-quorum"});
@@ -384,35 +495,47 @@ private:
     const Statement& statement_;
     const Globals& globals_;
     Draft& draft_;
-    Target target_;
-    VirtualService service_;
-    std::vector<Statement> servers_;
-    Statement sorry_, sorry_forward_;
+    Scope scope_;
+    Group matches_;
+    VirtualService service_;  // the settings that all services of this block share
+    std::deque<ServerBlock> servers_;
+    std::optional<ServerBlock> sorry_;
+    std::optional<Method> method_;
+    std::optional<model::Protocol> protocol_;
+    std::optional<Family> family_;
+    Weight weight_ = Weight::of(1);
     CheckTimes times_;
     Programs programs_;
-    std::optional<std::uint8_t> mask_;
-    std::optional<Family> family_;
-    bool has_protocol_ = false, is_persistent_ = false, inhibits_ = false;
-    std::size_t inhibited_ = 0;
+    const Statement *granularity_ = nullptr, *omega_ = nullptr;
+    bool inhibits_ = false;
 };
 
-Group read_group(const Statement& statement, Draft& draft) {
+Group read_server_group(const Statement& statement, const Scope& scope) {
     Group out;
+    out.statement = &statement;
     std::set<Endpoint> seen;
-    for (const auto& line : statement.block) {
-        if (line.keyword() == "fwmark") {
-            if (const auto mark = Fwmark::make(parse_integer(line.value()).value_or(0)))
-                out.marks.emplace_back(*mark, line.word(2) == "inet6" ? Family::ipv6 : Family::ipv4);
+    for (const auto& line : block_of(statement, scope)) {
+        if (line.take_if(0, "fwmark")) {
+            const auto mark = Fwmark::make(parse_integer(line.take()).value_or(0));
+            const auto family = line.take_if(2, "inet6")  ? std::optional(Family::ipv6)
+                                : line.take_if(2, "inet") ? std::optional(Family::ipv4)
+                                                          : std::nullopt;
+            if (mark)
+                out.marks.emplace_back(*mark, family);
+            else
+                scope.leave_out(line, "expected a decimal mark above 0");
             continue;
         }
-        const auto addresses = addresses_in(line.keyword());
-        if (addresses.empty())
-            draft.warn(line.place, {}, fmt::format("`{}` is no range of addresses and left out", line.keyword()));
-        for (const auto& address : addresses) {
-            const Endpoint endpoint{address, parse_port(line.value()).value_or(0)};
-            if (out.endpoints.size() < kMostAddresses && seen.insert(endpoint).second)
-                out.endpoints.push_back(endpoint);
+        const auto addresses = addresses_in(line.take(0));
+        const auto port = port_in(line, 1);
+        if (addresses.empty() || !port || out.endpoints.size() + addresses.size() > kMostAddresses) {
+            scope.leave_out(line,
+                            fmt::format("expected an address or a range, and a port; a group has at most {} addresses",
+                                        kMostAddresses));
+            continue;
         }
+        for (const auto& address : addresses)
+            if (seen.insert({address, *port}).second) out.endpoints.push_back({address, *port});
     }
     return out;
 }
@@ -420,11 +543,22 @@ Group read_group(const Statement& statement, Draft& draft) {
 }  // namespace
 
 void import_services(const std::vector<Statement>& statements, const Globals& globals, Draft& draft) {
+    const Scope scope(draft);
     std::map<std::string, Group> groups;
-    for (const auto& statement : statements)
-        if (statement.keyword() == "virtual_server_group") groups[statement.value()] = read_group(statement, draft);
-    for (const auto& statement : statements)
-        if (statement.keyword() == "virtual_server") ServiceImporter(statement, globals, draft).run(groups);
+    for (const auto& statement : statements) {
+        if (statement.keyword() != "virtual_server_group") continue;
+        if (groups.contains(statement.take()))
+            scope.ignore(statement, "the first one of this name counts");
+        else
+            groups.emplace(statement.peek(), read_server_group(statement, scope));
+    }
+    for (const auto& statement : statements) {
+        if (statement.keyword() != "virtual_server") continue;
+        (void)block_of(statement, scope);
+        ServiceImporter(statement, globals, draft).run(groups);
+    }
+    for (const auto& [name, group] : groups)
+        if (!group.is_used) scope.ignore(*group.statement, "no virtual server uses it");
 }
 
 }  // namespace lvs::import_from

@@ -23,6 +23,23 @@ constexpr std::array<State, 4> kStates{{{"master.*", "master", "MASTER"},
                                         {"initialize.stopped", "stop", "STOP"},
                                         {"initialize.*", "fault", "FAULT"}}};
 
+// "|", "2>&1", "$(date)", "one;". A word with blanks was in quotes, for example after sh -c.
+bool is_shell_syntax(std::string_view word) {
+    const auto start = word.substr(std::min(word.find_first_not_of("12&"), word.size()));
+    if (word.find(' ') != std::string_view::npos) return false;
+    return is_among(word, "| || & &&") || start.starts_with('>') || start.starts_with("</") || word.starts_with('`') ||
+           word.starts_with("$(") || word.ends_with(';');
+}
+
+const std::string& program_of(const Words& argv) {
+    return argv.size() > 1 && argv.front() == "/usr/bin/env" ? argv[1] : argv.front();
+}
+
+ProgramState state_of(const Words& argv, const Globals& globals) {
+    const auto& find = globals.options->program_state;
+    return find && !program_of(argv).starts_with('<') ? find(program_of(argv)) : ProgramState::usable;
+}
+
 std::string command_of(const Programs::Program& program, const Globals& globals) {
     const auto command = shell_command(program.argv);
     if (program.user.empty() || program.user == globals.script_user) return command;
@@ -48,12 +65,62 @@ std::string case_of(std::string_view variable, const std::vector<std::pair<std::
 
 }  // namespace
 
-// keepalived remembers the last program of each kind.
-void add_program(Programs& programs, std::string when, const Statement& statement, std::string server) {
-    const auto argv = program_in(statement.value());
-    if (argv.empty()) return;
-    std::erase_if(programs.list, [&](const auto& known) { return known.when == when && known.server == server; });
-    programs.list.push_back({std::move(when), argv, statement.word(2), std::move(server)});
+std::optional<Words> program_in(const Statement& statement, const Scope& scope) {
+    auto out = split_escaped(statement.take());
+    if (!out || out->empty()) {
+        scope.ignore(statement, "expected a command");
+        return std::nullopt;
+    }
+    if (out->front().starts_with('<'))
+        scope.warn(statement.place, fmt::format("{}: keepalived gives this to sh; use \"/bin/bash\", \"-c\", \"...\"",
+                                                statement.text()));
+    else if (std::ranges::any_of(*out, is_shell_syntax))
+        scope.warn(statement.place, "keepalived starts no shell, nor does lvsd: use \"/bin/sh\", \"-c\", \"...\"");
+    if (!out->front().starts_with('/')) out->insert(out->begin(), "/usr/bin/env");
+    return out;
+}
+
+// lvsd runs a program with the groups of its user, so another group stays in the account.
+std::string user_in(const Statement& statement, std::size_t at) {
+    statement.take_if(at + 1, statement.peek(at));
+    return statement.take(at);
+}
+
+void warn_if_disabled(const Words& argv, const std::string& user, Place place, const Globals& globals,
+                      const Scope& scope) {
+    const auto& host = *globals.options;
+    const auto& program = program_of(argv);
+    const auto& runs_as = user.empty() ? globals.script_user : user;
+    const auto state = state_of(argv, globals);
+    std::string why;
+    if (state == ProgramState::missing)
+        why = "it does not exist on this machine or is not executable";
+    else if (host.has_user && !host.has_user(runs_as))
+        why = fmt::format("this machine has no user {}", runs_as);
+    else if (globals.has_script_security && user.empty() && globals.lacks_script_user)
+        why = "enable_script_security needs script_user or a user keepalived_script";
+    else if (globals.has_script_security && runs_as == "root" && state == ProgramState::writable)
+        why = "other users than root can change it";
+    if (!why.empty())
+        scope.warn(place, fmt::format("keepalived disables {} and goes on without it, because {}. lvsd tries to run "
+                                      "it, and a failure counts; fix it or remove it",
+                                      program, why));
+}
+
+void add_program(Programs& programs, std::string when, const Statement& statement, const Globals& globals,
+                 const Scope& scope) {
+    if (std::ranges::find(programs.list, when, &Programs::Program::when) != programs.list.end())
+        return scope.ignore(statement, "the first program counts");
+    auto argv = program_in(statement, scope);
+    if (!argv) return;
+    auto user = user_in(statement, 2);
+    if (state_of(*argv, globals) == ProgramState::missing)  // it runs under neither
+        scope.note(statement.place, fmt::format("this machine cannot run {}", program_of(*argv)));
+    else
+        warn_if_disabled(*argv, user, statement.place, globals, scope);
+    if (!user.empty() && user != globals.script_user && globals.script_user != "root")
+        scope.warn(statement.place, fmt::format("only root can run a program as {}; set `user` of [notify]", user));
+    programs.list.push_back({std::move(when), std::move(*argv), std::move(user), {}});
 }
 
 std::string router_script(const Programs& programs, const NotifyName& name, const Globals& globals) {
@@ -88,7 +155,7 @@ std::string service_script(const Programs& programs, const Globals& globals) {
 
 void use_notify(Draft& draft, const Globals& globals, std::initializer_list<std::string_view> events) {
     auto& notify = draft.config.notify;
-    if (notify.user != globals.script_user) {
+    if (notify.timeout != std::chrono::minutes(1)) {
         notify.events.clear();
         notify.user = globals.script_user;
         notify.timeout = std::chrono::minutes(1);

@@ -108,11 +108,19 @@ std::optional<Duration> parse_seconds(std::string_view text) {
     return out + std::chrono::microseconds(micros);
 }
 
-std::optional<bool> parse_bool(std::string_view text) {
-    const auto word = lower(text);
+std::optional<bool> parse_bool(std::string_view word) {
     if (word.empty() || word == "on" || word == "true" || word == "yes") return true;
     if (word == "off" || word == "false" || word == "no") return false;
     return std::nullopt;
+}
+
+bool is_among(std::string_view word, std::string_view list) {
+    while (!list.empty()) {
+        const auto end = std::min(list.find(' '), list.size());
+        if (list.substr(0, end) == word) return true;
+        list.remove_prefix(std::min(end + 1, list.size()));
+    }
+    return false;
 }
 
 std::optional<std::uint16_t> parse_port(std::string_view text) {

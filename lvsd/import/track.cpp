@@ -46,193 +46,213 @@ std::string process_of(const Words& command) {
     return has_signal && !is_pattern ? name : "";
 }
 
-std::optional<std::int32_t> weight_in(const std::string& text) {
-    const auto weight = parse_integer(text);
-    if (!weight || *weight < -254 || *weight > 254) return std::nullopt;
-    return static_cast<std::int32_t>(std::clamp<std::int64_t>(*weight, -253, 253));
+// Takes "N [reverse]" from word `at` on. A weight of 254 moves a priority no further than one of 253.
+void read_weight(const Statement& line, std::size_t at, Trackers::Weight& into) {
+    const auto weight = parse_integer(line.peek(at));
+    if (!weight || *weight < -254 || *weight > 254) return;
+    line.take(at);
+    into.value = static_cast<std::int32_t>(std::clamp<std::int64_t>(*weight, -253, 253));
+    if (line.take_if(at + 1, "reverse")) into.is_reverse = true;
+    if (at > 1 && line.take_if(at + 1, "noreverse")) into.is_reverse = false;
 }
 
-bool needs_shell(const Words& command) {
-    return std::ranges::any_of(command, [](const std::string& word) {
-        return word == "|" || word == "||" || word == "&&" || word == ">" || word.starts_with(">/") ||
-               word.starts_with('`') || word.starts_with("$(") || word.starts_with("</");
-    });
-}
-
-}  // namespace
-
-void Trackers::add_script(const Statement& statement) {
-    Known known;
+// The manual of keepalived names 1 as the default weight, but the program has 0.
+void read_process(const Statement& statement, Trackers::Known& known, const Scope& scope) {
     auto& tracker = known.tracker;
-    tracker.name = statement.value();
-    tracker.kind = TrackerKind::script;
-    std::optional<Duration> timeout;
-    std::int64_t rise = 1;
-    std::int64_t fall = 1;
-    const Target target;
-    const auto number = [&](std::int64_t& into) {
-        return [&](const Statement& s) { into = number_in(s, 1, kMostTimes, target, draft_).value_or(into); };
-    };
-    each_statement(
-        statement,
-        {{"script", [&](const Statement& s) { tracker.script = program_in(s.value()); }},
-         {"interval",
-          [&](const Statement& s) { tracker.interval = seconds_in(s, target, draft_).value_or(tracker.interval); }},
-         {"timeout", [&](const Statement& s) { timeout = seconds_in(s, target, draft_); }},
-         {"weight",
-          [&](const Statement& s) {
-              known.weight = weight_in(s.value()).value_or(0);
-              known.is_reverse = s.word(2) == "reverse";
-          }},
-         {"user", [&](const Statement& s) { tracker.user = s.value(); }},
-         {"rise", number(rise)},
-         {"fall", number(fall)}},
-        target, draft_);
-    tracker.interval = std::clamp<Duration>(tracker.interval, std::chrono::milliseconds(10), std::chrono::hours(1));
-    if (const auto process = process_of(tracker.script); !process.empty()) {
-        tracker.kind = TrackerKind::process;
-        tracker.target = process;
-        tracker.script.clear();
-        tracker.user.clear();
-        tracker.up_delay = std::min<Duration>((rise - 1) * tracker.interval, std::chrono::hours(1));
-        tracker.down_delay = std::min<Duration>((fall - 1) * tracker.interval, std::chrono::hours(1));
-    } else {
-        tracker.rise = static_cast<std::uint32_t>(rise);
-        tracker.fall = static_cast<std::uint32_t>(fall);
-        tracker.timeout = std::clamp<Duration>(timeout.value_or(tracker.interval), std::chrono::milliseconds(1),
-                                               std::chrono::hours(1));
-        if (tracker.user.empty()) tracker.user = globals_.script_user;
-    }
-    known_.insert_or_assign({"script", statement.value()}, std::move(known));
-}
-
-void Trackers::add_process(const Statement& statement) {
-    Known known;
-    known.weight = 1;
-    auto& tracker = known.tracker;
-    tracker.name = statement.value();
     tracker.kind = TrackerKind::process;
-    const Target target;
-    const auto delay = [&](Duration& into) {
-        return [&](const Statement& s) {
-            into = std::min<Duration>(seconds_in(s, target, draft_).value_or(into), std::chrono::hours(1));
-        };
+    const auto delay = [&](const Statement& s) {
+        const auto time = seconds_in(s, std::chrono::microseconds(1), std::chrono::hours(1), scope);
+        if (time && s.keyword() != "terminate_delay") tracker.up_delay = *time;
+        if (time && s.keyword() != "fork_delay") tracker.down_delay = *time;
     };
-    each_statement(
-        statement,
-        {{"process",
-          [&](const Statement& s) {
-              tracker.target = s.value();
-              if (s.words.size() > 2)
-                  draft_.warn(s.place, {"tracker." + tracker.name, "process"},
-                              "the arguments of the process are not looked at");
-          }},
-         {"weight",
-          [&](const Statement& s) {
-              known.weight = weight_in(s.value()).value_or(1);
-              known.is_reverse = s.word(2) == "reverse";
-          }},
-         {"quorum",
-          [&](const Statement& s) {
-              if (s.value() != "1")
-                  draft_.warn(s.place, {"tracker." + tracker.name, "process"}, "one process of this name is enough");
-          }},
-         {"quorum_max",
-          [&](const Statement& s) {
-              tracker.invert = s.value() == "0";
-              if (!tracker.invert)
-                  draft_.warn(s.place, {"tracker." + tracker.name, "process"}, "quorum_max has no counterpart");
-          }},
-         {"fork_delay", delay(tracker.up_delay)},
-         {"terminate_delay", delay(tracker.down_delay)},
-         {"delay",
-          [&](const Statement& s) {
-              delay(tracker.up_delay)(s);
-              tracker.down_delay = tracker.up_delay;
-          }}},
-        target, draft_);
-    known_.insert_or_assign({"process", statement.value()}, std::move(known));
+    const auto by_name = [&](const Statement& s) {
+        scope.leave_out(s, "lvsd finds a process by its name or its program file");
+    };
+    const Handlers handlers{
+        {"process",
+         [&](const Statement& s) {
+             if (!tracker.target.empty()) return scope.ignore(s, "the first one counts");
+             tracker.target = s.take();
+             if (tracker.target.find('/') != std::string::npos)
+                 scope.warn(
+                     s.place,
+                     fmt::format(
+                         "{}: lvsd compares a path with the program file, keepalived with the name or command line",
+                         s.text()));
+         }},
+        {"weight",
+         [&](const Statement& s) {
+             known.weight.value != 0 ? scope.ignore(s, "the first one counts") : read_weight(s, 1, known.weight);
+         }},
+        {"quorum",
+         [&](const Statement& s) {
+             if (!s.take_if(1, "1")) scope.leave_out(s, "one process of this name is enough");
+         }},
+        {"quorum_max",
+         [&](const Statement& s) {
+             if (!(tracker.invert = s.take_if(1, "0"))) scope.leave_out(s, "lvsd does not count processes");
+         }},
+        {"full_command", by_name},
+        {"param_match", by_name},
+        {"fork_delay", delay},
+        {"terminate_delay", delay},
+        {"delay", delay}};
+    each_statement(block_of(statement, scope), Block::other, handlers, scope);
 }
 
 // In keepalived, the number in the file is multiplied by the weight and changes the priority. With weight 0, a number
 // other than 0 is a fault.
-void Trackers::add_file(const Statement& statement) {
-    Known known;
-    known.weight = 1;
+void read_tracked_file(const Statement& statement, Trackers::Known& known, const Scope& scope) {
     auto& tracker = known.tracker;
-    tracker.name = statement.value();
     tracker.kind = TrackerKind::file;
-    const Target target;
-    each_statement(statement,
-                   {{"file", [&](const Statement& s) { tracker.target = s.value(); }},
-                    {"weight",
-                     [&](const Statement& s) {
-                         known.weight = weight_in(s.value()).value_or(1);
-                         known.is_reverse = s.word(2) == "reverse";
-                     }},
-                    {"init_file", [](const Statement&) {}}},
-                   target, draft_);
-    known_.insert_or_assign({"file", statement.value()}, std::move(known));
+    known.weight.value = 1;
+    known.remarks.emplace_back(false, "write a number into the file: keepalived takes other text for 0, lvsd may not");
+    const Handlers handlers{
+        {"file",
+         [&](const Statement& s) {
+             tracker.target.empty() ? void(tracker.target = s.take()) : scope.ignore(s, "the first one counts");
+         }},
+        {"weight",
+         [&](const Statement& s) {
+             known.weight.value != 1 ? scope.ignore(s, "the first one counts") : read_weight(s, 1, known.weight);
+         }},
+        {"init_file", [&](const Statement& s) {
+             const bool is_zero = s.size() == 1 || (s.size() == 2 && s.peek() == "0");
+             scope.drop(s, !is_zero, "init_file: lvsd does not write the file; a missing file counts as 0");
+         }}};
+    each_statement(block_of(statement, scope), Block::other, handlers, scope);
 }
 
-const Trackers::Known* Trackers::find(std::string_view kind, const std::string& name) {
-    if (kind == "interface") {
-        auto& known = known_[{"interface", name}];
-        known.tracker.name = known.tracker.target = name;
-        return &known;
+void use_process(Trackers::Known& known, const std::string& process) {
+    auto& tracker = known.tracker;
+    const auto command =
+        shell_command(Words(known.argv.begin() + (known.argv.front() == "/usr/bin/env" ? 1 : 0), known.argv.end()));
+    const bool is_part = command.find("pgrep ") != std::string::npos && std::ranges::count(known.argv, "-x") == 0;
+    known.remarks.emplace_back(is_part,
+                               fmt::format("replaces the script `{}`{}", command,
+                                           is_part ? ", which also finds longer names; write the whole name" : ""));
+    tracker.kind = TrackerKind::process;
+    tracker.target = process;
+    tracker.script.clear();
+    tracker.user.clear();
+    tracker.up_delay = std::min<Duration>((tracker.rise - 1) * tracker.interval, std::chrono::hours(1));
+    tracker.down_delay = std::min<Duration>((tracker.fall - 1) * tracker.interval, std::chrono::hours(1));
+}
+
+}  // namespace
+
+void Trackers::read_script(const Statement& statement, Known& known, const Scope& scope) const {
+    auto& tracker = known.tracker;
+    tracker.kind = TrackerKind::script;
+    std::optional<Duration> timeout;
+    bool starts_down = false;
+    const auto seconds = [&](const Statement& s) -> std::optional<Duration> {
+        const auto number = number_in(s, 0, 4294, scope);
+        if (!number) return std::nullopt;
+        if (*number == 0) scope.note(s.place, fmt::format("keepalived raises {} to a second", s.text()));
+        return scope.fit(std::chrono::seconds(std::max<std::int64_t>(*number, 1)), {}, std::chrono::hours(1), s);
+    };
+    const auto times = [&](const Statement& s) {
+        return static_cast<std::uint32_t>(scope.fit(number_in(s, 1, 0x7fffffff, scope).value_or(1), 1, kMostTimes, s));
+    };
+    const Handlers handlers{
+        {"script", [&](const Statement& s) { known.argv = program_in(s, scope).value_or(known.argv); }},
+        {"interval", [&](const Statement& s) { tracker.interval = seconds(s).value_or(tracker.interval); }},
+        {"timeout",
+         [&](const Statement& s) {
+             if (const auto time = seconds(s)) timeout = time;
+         }},
+        {"weight", [&](const Statement& s) { read_weight(s, 1, known.weight); }},
+        {"user", [&](const Statement& s) { known.user = user_in(s, 1); }},
+        {"init_fail", [&](const Statement&) { starts_down = true; }},
+        {"rise", [&](const Statement& s) { tracker.rise = times(s); }},
+        {"fall", [&](const Statement& s) { tracker.fall = times(s); }}};
+    each_statement(block_of(statement, scope), Block::other, handlers, scope);
+    if (starts_down)
+        known.remarks.emplace_back(tracker.rise > 1, "init_fail: in lvsd the first run decides on the first state");
+    tracker.script = known.argv;
+    tracker.timeout = timeout.value_or(tracker.interval);
+    tracker.user = known.user.empty() ? globals_.script_user : known.user;
+    if (const auto process = process_of(known.argv); !process.empty()) use_process(known, process);
+}
+
+void Trackers::define(const Statement& statement) {
+    const auto& word = statement.keyword();
+    const auto* list = word == "vrrp_script"          ? "track_script"
+                       : word == "vrrp_track_process" ? "track_process"
+                                                      : "track_file";
+    const auto& name = statement.take();
+    const Scope scope(draft_, {"tracker." + name, ""});
+    if (known_.contains({list, name})) return scope.ignore(statement, "the first one of this name counts");
+    Known known;
+    known.tracker.name = name;
+    known.definition = &statement;
+    if (word == "vrrp_script")
+        read_script(statement, known, scope);
+    else if (word == "vrrp_track_process")
+        read_process(statement, known, scope);
+    else
+        read_tracked_file(statement, known, scope);
+    if (known.tracker.target.empty() && known.tracker.script.empty())
+        return scope.ignore(statement, "it names no script, process or file");
+    known_.emplace(std::pair(list, name), std::move(known));
+}
+
+Trackers::Known& Trackers::interface(const std::string& name) {
+    auto& known = known_[{"track_interface", name}];
+    known.tracker.name = known.tracker.target = name;
+    return known;
+}
+
+void Trackers::read_uses(const Statement& statement, std::vector<Use>& uses, const Scope& scope) {
+    for (const auto& line : block_of(statement, scope)) {
+        const auto& name = line.take(0);
+        if (statement.keyword() == "track_interface") (void)interface(name);
+        const auto found = known_.find({statement.keyword(), name});
+        if (found == known_.end()) {
+            scope.ignore(line, "no tracker of this name is defined above");
+        } else if (std::ranges::find(uses, &found->second, &Use::known) != uses.end()) {
+            scope.ignore(line, "it is tracked already");
+        } else if (line.size() > 1 && (line.size() == 2 || !line.take_if(1, "weight"))) {
+            scope.ignore(line, "expected nothing or `weight NUMBER` after the name");
+        } else {
+            uses.push_back({&found->second, found->second.weight, &line});
+            read_weight(line, 2, uses.back().weight);
+        }
     }
-    const auto found = known_.find({std::string(kind), name});
-    return found == known_.end() ? nullptr : &found->second;
 }
 
 // "weight 10 reverse" is the weight -10 of the opposite condition.
-std::string Trackers::use(std::string_view kind, const Known& known, bool is_reverse) {
-    const auto [at, is_new] =
-        in_use_.try_emplace({fmt::format("{}{}", kind, is_reverse ? " reverse" : ""), known.tracker.name});
-    if (!is_new) return at->second;
+model::Track Trackers::track(const Use& use, const Scope& scope) {
+    auto& known = *use.known;
+    const auto weight = use.weight.is_reverse ? -use.weight.value : use.weight.value;
+    bool is_inverted = use.weight.is_reverse;
+    if (known.tracker.kind == TrackerKind::file) {
+        if (weight != 0)
+            scope.warn(use.line->place, fmt::format("of the number in the file of `{}` only counts whether it is 0",
+                                                    known.tracker.name));
+        is_inverted = weight == 0 ? !is_inverted : weight < 0;  // a file that says 1 is "up"
+    }
+    auto& name = known.names[is_inverted];
+    if (!name.empty()) return {name, weight};
     auto tracker = known.tracker;
-    tracker.name = at->second = draft_.name("tracker", known.tracker.name + (is_reverse ? "-reverse" : ""));
-    if (is_reverse) tracker.invert = !tracker.invert;
-    const auto table = "tracker." + tracker.name;
-    if (tracker.kind == TrackerKind::script && tracker.user == "root")
-        draft_.note({}, {table, "user"}, "as keepalived runs it; another user is safer if the program works with it");
-    if (tracker.kind == TrackerKind::script && needs_shell(tracker.script))
-        draft_.warn({}, {table, "script"},
-                    "keepalived starts no shell, nor does lvsd: use \"/bin/sh\", \"-c\", \"...\"");
+    tracker.name = name = draft_.name("tracker", known.tracker.name + (is_inverted ? "-reverse" : ""));
+    if (is_inverted) tracker.invert = !tracker.invert;
+    const Scope own(draft_, {"tracker." + name, ""});
+    if (tracker.user == "root")
+        own.at("user").note({}, "as keepalived runs it; another user is safer if the program works with it");
+    if (!known.argv.empty()) warn_if_disabled(known.argv, known.user, known.definition->place, globals_, own);
+    for (const auto& [matters, text] : known.remarks)
+        matters ? own.warn(known.definition->place, text) : own.note(known.definition->place, text);
     draft_.config.trackers.push_back(std::move(tracker));
-    return at->second;
+    return {name, weight};
 }
 
-void Trackers::track(std::vector<model::Track>& tracks, std::string_view kind, const Statement& line, bool is_grouped,
-                     const Target& target) {
-    const auto* known = find(kind, line.keyword());
-    const bool is_usable = known != nullptr && (!known->tracker.target.empty() || !known->tracker.script.empty());
-    if (!is_usable)
-        return draft_.note(line.place, target,
-                           fmt::format("keepalived ignores the tracker `{}`, which is not defined", line.keyword()));
-    auto weight = known->weight;
-    bool is_reverse = known->is_reverse;
-    if (line.value() == "weight") {
-        weight = weight_in(line.word(2)).value_or(weight);
-        is_reverse = line.word(3) == "reverse";
-    }
-    if (is_grouped && weight != 0 && kind == "script")
-        return draft_.note(line.place, target,
-                           fmt::format("keepalived ignores the tracker `{}`, because it has a weight and the router is "
-                                       "in a sync group",
-                                       line.keyword()));
-    if (is_grouped && kind == "interface") weight = 0;
-    if (kind == "file") {
-        if (weight != 0)
-            draft_.warn(line.place, target,
-                        fmt::format("of the number in the file of `{}` only counts whether it is 0", line.keyword()));
-        if (is_reverse) weight = -weight;
-        is_reverse = weight == 0 ? !is_reverse : weight < 0;  // a file that says 1 is "up"
-    } else if (is_reverse) {
-        weight = -weight;
-    }
-    const auto name = use(kind, *known, is_reverse);
-    if (std::ranges::find(tracks, name, &model::Track::tracker) == tracks.end()) tracks.push_back({name, weight});
+void Trackers::note_unused() const {
+    for (const auto& [key, known] : known_)
+        if (known.definition != nullptr && known.names.empty())
+            draft_.note(known.definition->place, {},
+                        fmt::format("no virtual router uses {}", known.definition->text()));
 }
 
 }  // namespace lvs::import_from

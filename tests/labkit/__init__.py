@@ -22,6 +22,7 @@ Only Python's standard library is used.
         topology.py           as data
         cluster.py            made of namespaces
         director.py, routers.py, dbus_peer.py   lvsd in it, and what it says
+        keepalived.py         keepalived in it, and the import of its file
         waiting.py            for a condition, never for a time
         health.py             asserts that it has no alert
         sync_wire.py          what directors tell each other of their connections

@@ -5,7 +5,6 @@ same arguments; and the move of a pair as etc/doc/from-keepalived.md describes i
 import os
 import re
 import shutil
-import signal
 import subprocess
 from datetime import datetime
 from pathlib import Path
@@ -14,6 +13,7 @@ import pytest
 
 from labkit import topology
 from labkit.director import Director
+from labkit.keepalived import Keepalived
 from labkit.paths import ROOT
 from labkit.waiting import wait_for
 
@@ -41,25 +41,6 @@ vrrp_instance VI_1 {{
     {more}
 }}
 """
-
-
-class Keepalived:
-    def __init__(self, node, config):
-        self.node = node
-        self.config = node.directory / "keepalived.conf"
-        self.config.write_text(config)
-        self.process = None
-
-    def start(self):
-        pids = [self.node.directory / name for name in ("k.pid", "v.pid")]
-        for pid in pids:
-            pid.unlink(missing_ok=True)
-        self.process = self.node.start("keepalived", ["keepalived", "-n", "-l", "-P", "-f", self.config, "-p", pids[0],
-                                                      "-r", pids[1]])
-        return self
-
-    def stop(self):
-        return self.process.stop(signal.SIGTERM)
 
 
 def imported(node, config):

@@ -37,6 +37,44 @@ def test_the_exit_status_says_whether_something_needs_a_look(tmp_path):
     assert missing.returncode == 1 and "No such file" in missing.stderr
 
 
+def test_the_file_of_another_program_is_refused(tmp_path):
+    source = tmp_path / "other.cfg"
+    for text in ("global\n  daemon\nlisten web\n  bind :80\n", "http {\n  server {\n  }\n}\n", "PATH=/bin\n", "-P INPUT DROP\n"):
+        source.write_text(text)
+        done = run("lvsctl", "import", source)
+        assert (done.returncode, done.stdout) == (1, "") and "expected a keepalived.conf" in done.stderr, text
+
+
+def test_a_script_that_keepalived_disables_needs_a_look(tmp_path):
+    source, script = tmp_path / "keepalived.conf", tmp_path / "check"
+
+    def complaints(settings, more=""):
+        source.write_text(f"global_defs {{\n{settings}\n}}\nvrrp_script c {{\nscript {script}\n{more}\n}}\n"
+                          "vrrp_instance A {\ninterface eth0\nvirtual_router_id 5\ntrack_script {\nc\n}\n}\n")
+        done = run("lvsctl", "import", source)
+        assert done.returncode == (2 if done.stderr else 0)
+        return done.stderr
+
+    assert f"keepalived disables {script}" in complaints("")
+    script.write_text("#!/bin/sh\n")
+    assert "not executable" in complaints("")
+    script.chmod(0o755)
+    assert complaints("") == complaints("script_user root\nenable_script_security") == ""
+    assert "no user nobody-at-all" in complaints("", "user nobody-at-all")
+    assert "needs script_user" in complaints("enable_script_security")
+    script.chmod(0o757)
+    assert "other users than root" in complaints("script_user root\nenable_script_security")
+
+
+def test_a_tracker_that_runs_as_root_may_signal_processes(tmp_path):
+    path = tmp_path / "lvsd.toml"
+    text = ('[virtual_router.r]\ninterface = "lo"\nvrid = 1\naddresses = ["192.0.2.1/32"]\ntrack = ["t"]\n'
+            '[tracker.t]\nscript = ["/bin/sh", "-c", "kill -0 1"]\n')
+    for user, is_warned in (("nobody", True), ("root", False)):
+        path.write_text(f'{text}user = "{user}"\n')
+        assert ("may not signal" in run("lvsd", "--check", "--config", path).stderr) == is_warned
+
+
 def test_it_keeps_the_lines_of_the_host(tmp_path):
     source = tmp_path / "keepalived.conf"
     source.write_text("vrrp_instance A {\n interface eth0\n virtual_router_id 5\n @one priority 77\n @two priority 88\n}\n")

@@ -110,7 +110,7 @@ TEST(ImportRouter, Passwords) {
 TEST(ImportRouter, Intervals) {
     EXPECT_EQ(router("advert_int 0.5").advert_interval, 1s);
     EXPECT_EQ(router("advert_int 2.5").advert_interval, 3s);
-    EXPECT_EQ(router("advert_int 0.255\nversion 3").advert_interval, 250ms);
+    EXPECT_EQ(router("advert_int 0.255\nversion 3").advert_interval, 260ms);
 }
 
 TEST(ImportRouter, Ipv6SpeaksVersion3) {
@@ -238,19 +238,101 @@ TEST(ImportNotify, EachStateHasItsProgram) {
 }
 
 TEST(ImportGlobals, WhatHasNoCounterpart) {
-    const auto imported = import(
-        "global_defs {\nnotification_email {\na@example.org\n}\nlvs_sync_daemon eth0 VI\nvrrp_strict\nrouter_id x\n"
-        "enable_snmp_vrrp\n}\n");
-    EXPECT_EQ(
-        complaints(imported),
-        "keepalived.conf:5: lvs_sync_daemon: lvsd starts the synchronisation daemons itself; [sync] has their "
-        "interface "
-        "and id\n"
-        "keepalived.conf:8: SNMP has no counterpart: see [metrics], or D-Bus\n"
-        "keepalived.conf:2: mail alerts have no counterpart: alert on the metrics, or let a program in [notify] send "
-        "mail by SMTP\n");
+    const auto imported =
+        import("global_defs {\nlvs_sync_daemon eth0 VI\nvrrp_strict\nrouter_id x\nenable_snmp_vrrp\n}\n");
+    EXPECT_EQ(complaints(imported),
+              "keepalived.conf:2: lvs_sync_daemon: lvsd starts the synchronisation daemons itself; [sync] has their "
+              "interface and id\n"
+              "keepalived.conf:5: enable_snmp_vrrp: lvsd has no SNMP; see [metrics], or D-Bus\n");
+    EXPECT_THAT(imported.toml, HasSubstr("# router_id: "));
     EXPECT_TRUE(imported.needs_a_look());
     EXPECT_FALSE(import(instance(kAddress)).needs_a_look());
+}
+
+TEST(ImportGlobals, MailNeedsALookOnlyIfKeepalivedSendsSome) {
+    const auto sends = [](const std::string& settings, const std::string& rest) {
+        return complaints(import("global_defs {\nnotification_email {\na@example.org\n}\n" + settings + "\n}\n" + rest))
+            .contains("mail alerts");
+    };
+    const std::string checked = "virtual_server 192.0.2.1 80 {\nreal_server 10.0.0.1 80 {\nTCP_CHECK {\n}\n}\n}\n";
+    EXPECT_FALSE(sends("smtp_server 127.0.0.1", instance("")));
+    EXPECT_FALSE(sends("", instance("smtp_alert")));
+    EXPECT_TRUE(sends("smtp_server 127.0.0.1", instance("smtp_alert")));
+    EXPECT_TRUE(sends("smtp_server 127.0.0.1\nsmtp_alert_vrrp on", instance("")));
+    EXPECT_TRUE(sends("smtp_server 127.0.0.1", checked));
+    EXPECT_FALSE(sends("smtp_server 127.0.0.1\nsmtp_alert off", checked));
+}
+
+// ---- no word vanishes
+
+TEST(ImportAccount, DifferencesNeedALook) {
+    for (const auto& [settings, expected] : std::vector<std::pair<std::string, std::string>>{
+             {"priority 50 60", "`60` of `priority 50 60` is left out"},
+             {"priority 50 {\nx\n}", "`x` is left out"},
+             {"priority ${_ENV PRIO}", "from its environment"},
+             {"virtual_ipaddress 192.0.2.2", "has no { }"},
+             {"virtual_ipaddress {\n192.0.2.2 192.0.2.3\n}", "`192.0.2.3` of"},
+             {"virtual_ipaddress {\n192.0.2.2/24 noprefixroute scope link\n}", "`noprefixroute scope link` of"},
+             {"virtual_ipaddress {\n192.0.2.2 dev eth1 no_track\n}", "while eth1 has no carrier"},
+             {"virtual_routes {\n203.0.113.0/24 via 192.0.2.253 mtu 1400\n}", "`mtu 1400` of"},
+             {"virtual_routes {\nlocal 198.51.100.0/24 dev lo table 5\n}", "does not accept `local`"},
+             {"virtual_routes {\n2001:db8::/64 dev eth0\n}", "needs a virtual"},
+             {"virtual_rules {\nfrom 192.0.2.0/24 table 5 priority 40000\n}", "the limit of lvsd is 32765"},
+             {"unicast_peer {\n192.0.2.2 max_ttl 9\n}", "`max_ttl 9` of"},
+             {"use_vmac vip0 02:00:00:00:00:01", "`02:00:00:00:00:01` of"},
+             {"advert_int 60", "the limit of lvsd is 40s"},
+             {"notify_master /bin/x nobody adm", "`adm` of"},
+             {"notify_master \"/bin/x", "a quote that does not end"},
+             {"strict_mode", "keepalived drops packets for the virtual addresses"},
+             {"dont_track_primary", "always needs its interface"},
+             {"auth_hmac {\nmode enforce\n}", "mode permissive"}})
+        EXPECT_THAT(complaints(import(instance(kAddress + settings))), HasSubstr(expected)) << settings;
+}
+
+TEST(ImportAccount, RemarksHaveNoPassword) {
+    const auto imported = import(instance("authentication {\nauth_type PASS\nauth_pass one hidden\n}"));
+    EXPECT_TRUE(imported.needs_a_look());
+    EXPECT_THAT(imported.toml, testing::Not(HasSubstr("hidden")));
+}
+
+TEST(ImportAccount, ManyNotesDoNotHideALook) {
+    std::string text;
+    for (int i = 0; i < 2100; ++i)
+        text += "vrrp_script s" + std::to_string(i) + " {\n}\n";
+    EXPECT_TRUE(import(text + "net_namespace x\n" + instance("priority 1 2")).needs_a_look());
+    EXPECT_THAT(complaints(import(text)), HasSubstr("too many remarks"));
+}
+
+TEST(ImportRouter, ARouteMakesItsInterfaceATracker) {
+    EXPECT_EQ(router(std::string(kAddress) + "virtual_routes {\n10.0.0.0/8 dev eth1\n}").track.at(0).tracker, "eth1");
+    EXPECT_TRUE(router(std::string(kAddress) + "virtual_routes {\n10.0.0.0/8 dev eth1 no_track\n}").track.empty());
+    EXPECT_TRUE(router("virtual_ipaddress {\n192.0.2.1 dev eth1\n}").track.empty());
+}
+
+TEST(ImportTracker, ShellSyntaxNeedsALook) {
+    const auto of = [](const std::string& script) {
+        return complaints(import("vrrp_script x {\nscript \"" + script + "\"\n}\n" + instance("track_script {\nx\n}")));
+    };
+    for (const auto* script : {"ping -c 1 host 1>&2", "/bin/x 2>/dev/null", "/bin/x; /bin/y", "/bin/x && /bin/y"})
+        EXPECT_THAT(of(script), HasSubstr("starts no shell")) << script;
+    EXPECT_EQ(of("/bin/sh -c '/bin/x >/dev/null;'"), "");
+    EXPECT_THAT(of("pgrep mysql"), HasSubstr("also finds longer names"));
+}
+
+// lvsd adds up the weights of all members.
+TEST(ImportTracker, AWeightThatAllMembersHaveCountsOnce) {
+    const auto group = [](const std::string& second) {
+        return import(
+            "vrrp_script x {\nscript /bin/true\nweight -5\n}\n"
+            "vrrp_sync_group G {\ngroup {\nVI\nB\n}\nsync_group_tracking_weight\n}\n" +
+            instance("track_script {\nx\n}") + "vrrp_instance B {\ninterface eth1\nvirtual_router_id 9\n" + second +
+            "}\n");
+    };
+    const auto both = group("track_script {\nx\n}\n");
+    EXPECT_EQ(complaints(both), "");
+    EXPECT_EQ(config_of(both).routers.at(0).track.at(0).weight, -5);
+    EXPECT_TRUE(config_of(both).routers.at(1).track.empty());
+    EXPECT_THAT(complaints(group("")), HasSubstr("counts for all routers of the sync group"));
 }
 
 }  // namespace

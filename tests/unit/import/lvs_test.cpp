@@ -32,7 +32,8 @@ TEST(ImportService, Defaults) {
     EXPECT_EQ(one.forward, model::Forward::nat);
     EXPECT_EQ(one.on_failure, model::OnFailure::remove);
     EXPECT_TRUE(one.servers.at(0).checks.empty());
-    EXPECT_THAT(import("virtual_server 192.0.2.10 53 {\n}\n").toml, HasSubstr("keepalived takes UDP"));
+    EXPECT_THAT(import("virtual_server 192.0.2.10 53 {\nreal_server 10.0.0.1 53 {\n}\n}\n").toml,
+                HasSubstr("keepalived takes UDP"));
 }
 
 TEST(ImportService, AMarkForIpv6HasAPrefixOfIpv6) {
@@ -58,7 +59,7 @@ TEST(ImportService, Settings) {
     EXPECT_EQ(one.scheduler_flags, std::vector<std::string>{"sh-port"});
     EXPECT_EQ(one.persistence, 60s);
     EXPECT_EQ(one.persistence_prefix, 24);
-    EXPECT_EQ(one.quorum, 0U);
+    EXPECT_EQ(one.quorum, 1U);  // keepalived rejects 0
     EXPECT_EQ(one.on_failure, model::OnFailure::weight0);
     EXPECT_EQ(to_string(one.sorry_server->address), "10.0.0.9:80");
     const auto& real = one.servers.at(0);
@@ -78,6 +79,18 @@ TEST(ImportService, GroupsAndMarks) {
     EXPECT_TRUE(config.services[0].servers.at(0).follows_port);
     EXPECT_EQ(std::get<Fwmark>(config.services[1].match).value(), 7U);
     EXPECT_EQ(std::get<Fwmark>(config.services[2].match).value(), 9U);
+}
+
+TEST(ImportService, ValuesThatKeepalivedRejectsOrLowers) {
+    const std::string real = "\nreal_server 10.0.0.1 80 {\nweight 5\n}";
+    const auto off = import(server("persistence_timeout 0" + real));
+    EXPECT_FALSE(config_of(off).services.at(0).persistence.has_value());
+    EXPECT_THAT(off.toml, HasSubstr("keepalived ignores `persistence_timeout 0`"));
+    EXPECT_EQ(complaints(off), "");
+    EXPECT_EQ(service(server("quorum 3\nhysteresis 4" + real)).quorum_hysteresis, 2U);
+    EXPECT_THAT(complaints(import(server("delay_loop 6s" + real))), HasSubstr("`delay_loop 6s` as 6 microseconds"));
+    EXPECT_THAT(complaints(import(server("weight 70000" + real))), HasSubstr("the limit of lvsd is 65535"));
+    EXPECT_THAT(complaints(import(server("persistence_granularity 24" + real))), HasSubstr("`24` of"));
 }
 
 TEST(ImportService, NotifyPrograms) {
@@ -126,7 +139,20 @@ TEST(ImportCheck, Http) {
                 HasSubstr("keepalived.conf:7: digest has no counterpart"));
 }
 
+TEST(ImportCheck, EachHostOfSmtpHasItsOwn) {
+    const auto imported =
+        import(checked("SMTP_CHECK {\nhost {\nbindto 10.0.0.9\n}\nhost {\nconnect_ip 10.0.0.2\n}\n}"));
+    const auto checks = config_of(imported).services.at(0).servers.at(0).checks;
+    ASSERT_EQ(checks.size(), 2U);
+    EXPECT_TRUE(checks[0].source && !checks[0].address);
+    EXPECT_TRUE(!checks[1].source && checks[1].address);
+    for (const auto line : lines_of(imported.toml))
+        EXPECT_LT(line.size(), 160U);
+}
+
 TEST(ImportCheck, OtherKinds) {
+    EXPECT_EQ(*param<std::string>(check("MISC_CHECK {\nmisc_path /bin/x\n}").params, "user"), "root");
+    EXPECT_EQ(*param<std::string>(check("DNS_CHECK {\n}").params, "protocol"), "udp");
     EXPECT_EQ(*param<std::string>(check("SMTP_CHECK {\nhelo_name d\n}").params, "helo"), "d");
     EXPECT_EQ(*param<std::string>(check("DNS_CHECK {\nname example.org\ntype a\n}").params, "type"), "A");
     EXPECT_EQ(*param<std::string>(check("DNS_CHECK {\n}").params, "type"), "SOA");

@@ -61,15 +61,63 @@ TEST(ImportLdirectord, KeysForIpv6) {
 
 TEST(ImportLdirectord, WhatItLeavesOut) {
     EXPECT_THAT(complaints(import("virtual=www:80\n\treal=10.0.0.1:80 gate\n", Format::ldirectord)),
-                HasSubstr("`www:80` is left out"));
+                HasSubstr("`virtual www:80` is left out"));
     EXPECT_THAT(complaints(import("virtual=192.0.2.1:80\n\treal=web1:80 gate\n\tfallback=x\n", Format::ldirectord)),
-                HasSubstr("`web1:80 gate` is left out"));
-    EXPECT_THAT(complaints(import("what=3\n", Format::ldirectord)), HasSubstr("`what` is left out"));
+                HasSubstr("`real web1:80 gate` is left out"));
+    EXPECT_THAT(complaints(import("what=3\n", Format::ldirectord)), HasSubstr("`what 3` is left out"));
+}
+
+TEST(ImportLdirectord, DefaultsOfTheProgram) {
+    const auto config = config_of(import(
+        "negotiatetimeout=20\ncleanstop=no\nvirtual=192.0.2.1:25\n\treal=10.0.0.1:26 gate # comment\n\tchecktimeout=4\n"
+        "\tcheckinterval=1\nvirtual=192.0.2.1:8000\n\treal=10.0.0.1 masq\n\tfallback=10.0.0.9\n",
+        Format::ldirectord));
+    EXPECT_EQ(config.global.on_stop, model::OnStop::keep);
+    const auto& smtp = config.services.at(0);
+    EXPECT_EQ(smtp.scheduler, "wrr");
+    EXPECT_EQ(smtp.on_failure, model::OnFailure::remove);
+    const auto& check = smtp.servers.at(0).checks.at(0);
+    EXPECT_EQ(check.port, 26);
+    EXPECT_EQ(check.timeout, 4s);
+    EXPECT_EQ(check.interval, 10s);  // a service has an interval of its own only with fork=yes
+    EXPECT_TRUE(config.services.at(1).servers.at(0).checks.empty());
+    EXPECT_EQ(config.services.at(1).sorry_server->forward, model::Forward::dr);
+}
+
+// Every setting of ldirectord(8) changes the result, with a wrong value as well.
+TEST(ImportLdirectord, NoSettingVanishes) {
+    const std::string service = "virtual=192.0.2.1:25\n\treal=10.0.0.1:25 gate\n";
+    const auto plain = import(service, Format::ldirectord).toml;
+    for (const auto& key : split_command("autoreload callback checkcommand checkcount checkinterval checkport "
+                                         "checktimeout checktype cleanstop comment "
+                                         "database emailalert emailalertfreq emailalertfrom emailalertstatus execute "
+                                         "failurecount fallback fallback6 "
+                                         "fallbackcommand fork httpmethod load logfile login maintenancedir "
+                                         "monitorfile negotiatetimeout netmask ops "
+                                         "passwd persistent protocol quiescent readdquiescent real receive request "
+                                         "schedflags scheduler secret service "
+                                         "servicename smtp supervised virtualhost"))
+        for (const auto* value : {"=7\n", "=wrong\n"}) {
+            EXPECT_NE(import(service + key + value, Format::ldirectord).toml, plain) << key << value;
+            EXPECT_NE(import(service + "\t" + key + value, Format::ldirectord).toml, plain)
+                << "indented " << key << value;
+        }
+    EXPECT_THAT(complaints(import(service + "\treal=10.0.0.2 gates 5 more\n", Format::ldirectord)),
+                HasSubstr("`gates more` of"));
+}
+
+TEST(ImportIpvsadm, AWrongOptionTakesItsLine) {
+    for (const std::string line :
+         {"-A -t 192.0.2.2:80 -p 0", "-A -t 192.0.2.2:80 -p 5 -M 255.0.255.0", "-A -t 192.0.2.2:80 -w 3",
+          "-a -t 192.0.2.1:80 -r 10.0.0.1 -w many", "-a -t 192.0.2.1:80 -r 10.0.0.1 -w 70000",
+          "-a -t 192.0.2.1:80 -r 10.0.0.1 -x -1", "-a -t 192.0.2.1:80 -r 10.0.0.1 -i --tun-type sit"})
+        EXPECT_THAT(complaints(import("-A -t 192.0.2.1:80\n" + line, Format::ipvsadm)),
+                    HasSubstr("`" + line + "` is left out"));
 }
 
 TEST(ImportIpvsadm, WhatItLeavesOut) {
     EXPECT_THAT(complaints(import("-A -t www:80\n-a -t www:80 -r 10.0.0.1:80\n-D -t x\n", Format::ipvsadm)),
-                HasSubstr("keepalived.conf:1: the service is left out"));
+                HasSubstr("keepalived.conf:1: `-A -t www:80` is left out"));
     EXPECT_THAT(complaints(import("-A -t 192.0.2.1:80 -s rr\n", Format::ipvsadm)), HasSubstr("no checks"));
 }
 
