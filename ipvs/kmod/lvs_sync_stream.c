@@ -159,6 +159,20 @@ u8 lvs_stream_sweep(const struct lvs_stream *s)
 	return o->asked != o->served || o->overflowed ? LVS_PARCEL_SWEEP | LVS_PARCEL_FIRST : 0;
 }
 
+static u64 lvs_stream_bit(u64 n)
+{
+	return 1ULL << n % LVS_STREAM_WINDOW;
+}
+
+/* A repeated parcel does not show how long a round trip takes.  If it must be repeated again, assume
+ * that it takes a little longer: loss hits few parcels twice, but a slow receiver all of them. */
+static void lvs_stream_repeat(struct lvs_stream_out *o, u64 n)
+{
+	if (o->repeated & lvs_stream_bit(n))
+		o->lag = min_t(u32, o->lag + 2, LVS_STREAM_LAG);
+	o->repeated |= lvs_stream_bit(n);
+}
+
 /* The number of a parcel that is to be repeated now, or 0. */
 static u64 lvs_stream_repair(struct lvs_stream *s, u32 now)
 {
@@ -171,8 +185,10 @@ static u64 lvs_stream_repair(struct lvs_stream *s, u32 now)
 	for (n = o->acked + 1; n <= o->sent; n++, kept >>= 1) {
 		if (kept & 1)
 			continue;
-		wait = lvs_until(now, s->sent_at[n % LVS_STREAM_WINDOW] + (kept ? LVS_STREAM_HOLE : LVS_STREAM_REPEAT));
+		wait = (kept ? LVS_STREAM_HOLE : LVS_STREAM_REPEAT) + o->lag + o->lag / 2;
+		wait = lvs_until(now, s->sent_at[n % LVS_STREAM_WINDOW] + wait);
 		if (!wait) {
+			lvs_stream_repeat(o, n);
 			s->repeats++;
 			return n;
 		}
@@ -198,6 +214,7 @@ static u64 lvs_stream_pick(struct lvs_stream *s, u32 now)
 		if (o->sent == o->acked)
 			o->repair_at = now + LVS_STREAM_REPEAT;
 		n = ++o->sent;
+		o->repeated &= ~lvs_stream_bit(n);
 	}
 	if (n)
 		s->sent_at[n % LVS_STREAM_WINDOW] = now;
@@ -302,6 +319,25 @@ static void lvs_stream_clock(struct lvs_stream_in *in, u32 now, u32 ahead)
 		in->ahead = ahead;
 }
 
+/* Measures the round trip of the last parcel that has arrived.  Even an idle link needs the delay of the
+ * acknowledgement, and some ticks. */
+static void lvs_stream_measure(struct lvs_stream *s, u32 now)
+{
+	struct lvs_stream_out *o = &s->out;
+	u64 n = o->acked, kept;
+	u32 lag;
+
+	for (kept = o->kept; kept && n < o->sent; kept >>= 1)
+		n++;
+	if (n <= o->highest)
+		return;
+	o->highest = n;
+	if (o->repeated & lvs_stream_bit(n))
+		return;
+	lag = lvs_until(s->sent_at[n % LVS_STREAM_WINDOW] + 2 * LVS_STREAM_ACK, now);
+	o->lag = (o->lag + min_t(u32, lag, LVS_STREAM_LAG)) / 2;
+}
+
 /* Processes the head of the newest datagram so far. */
 static void lvs_stream_latest(struct lvs_stream *s, u32 now, const struct lvs_parcel *p)
 {
@@ -316,6 +352,7 @@ static void lvs_stream_latest(struct lvs_stream *s, u32 now, const struct lvs_pa
 		return;
 	lvs_stream_release(s, taken);
 	o->kept = lvs_head_word(p, LVS_HEAD_KEPT);
+	lvs_stream_measure(s, now);
 	if (o->kept)
 		o->repair_at = now;
 }

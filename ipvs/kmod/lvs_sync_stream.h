@@ -11,7 +11,8 @@
  * is accepted once.  After LVS_STREAM_SILENCE without a datagram the session is over.
  *
  * Repair.  The receiver keeps parcels that come early, and reports which ones it has.  The sender
- * retransmits the others.  In a sweep, the sender sends all its connections.  A sweep happens at the
+ * retransmits the others.  It waits longer if acknowledgements are slow, because more datagrams would
+ * make them slower still.  In a sweep, the sender sends all its connections.  A sweep happens at the
  * beginning of a session, after the sender's queue was full, and on request.  The receiver requests one
  * if it had records for unknown servers and has got new servers since.
  *
@@ -49,6 +50,7 @@ enum {
 	LVS_STREAM_ACK = 10,		/* longest delay of an acknowledgement */
 	LVS_STREAM_HOLE = 8,		/* before a parcel is repeated that a later one has overtaken */
 	LVS_STREAM_REPEAT = 40,		/* before any other one is repeated */
+	LVS_STREAM_LAG = 1000,		/* the longest round trip that these two allow for */
 	LVS_STREAM_ALIVE = 250,		/* between two datagrams at most */
 	LVS_STREAM_ASK = 500,		/* between two requests for a sweep at least */
 	LVS_STREAM_SILENCE = 3000,
@@ -62,6 +64,9 @@ struct lvs_stream_keys {
 struct lvs_stream_out {
 	u64 acked, sent, queued;	/* numbers of parcels */
 	u64 kept;			/* by the receiver, as word 6 */
+	u64 highest;			/* the last parcel that is known to have arrived */
+	u64 repeated;			/* bit n % LVS_STREAM_WINDOW: parcel n was sent more than once */
+	u32 lag;			/* how much longer a round trip takes than on an idle link */
 	u32 repair_at;			/* earliest time of the next retransmission */
 	u16 asked, served;		/* sweeps */
 	bool sweeping, overflowed;

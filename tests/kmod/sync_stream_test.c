@@ -468,6 +468,63 @@ static void history(void)
 	end_world();
 }
 
+/*
+ * A receiver that needs @cost ticks for each datagram, and has a long queue.  Repeating whatever is not
+ * acknowledged in time would fill that queue faster than it empties.
+ */
+static void test_a_slow_receiver(u32 cost)
+{
+	enum { PARCELS = 300 };
+	struct datagram *first = NULL, **last = &first, *g;
+	struct lvs_stream *s = &directors[0].streams[1];
+	u32 sent = 0, i;
+
+	seed = cost;
+	begin_world();
+	world.n = 2;
+	world.alien = DIRECTORS;
+	world.loss = world.repeats = 0;
+	world.delay = 1;
+	for (i = 0; i < world.n; i++) {
+		directors[i].servers = SERVERS;
+		begin_director(i);
+	}
+	while (!is_in_step())
+		tick();
+	world.loss = 10;
+	s->repeats = 0;
+	for (directors[0].table[0].nth = 1; sent < PARCELS; sent++)
+		tell(0, 0);
+	while (s->out.acked < s->out.queued) {
+		struct datagram **slot = &world.wire[now % (DELAY + 1)];
+
+		while ((g = *slot)) {
+			if (g->to == 0) {
+				slot = &g->next;
+				continue;
+			}
+			*slot = g->next;
+			g->next = NULL;
+			*last = g;
+			last = &g->next;
+		}
+		if (now % cost == 0 && (g = first)) {
+			first = g->next;
+			last = first ? last : &first;
+			receive(g);
+			free(g);
+		}
+		tick();
+		CHECK(s->theirs && s->repeats < 3 * PARCELS);
+	}
+	CHECK(directors[1].heard[0] == directors[0].told);
+	while ((g = first)) {
+		first = g->next;
+		free(g);
+	}
+	end_world();
+}
+
 /* From the paper on SipHash: the key is 0 to 15, the text 0 to 7. */
 static void test_siphash(void)
 {
@@ -482,6 +539,8 @@ int main(int count, char **words)
 	u64 many = count > 1 ? strtoull(words[1], NULL, 0) : 1000, first = count > 2 ? strtoull(words[2], NULL, 0) : 1;
 
 	test_siphash();
+	test_a_slow_receiver(1);
+	test_a_slow_receiver(3);
 	for (seed = first; seed < first + many; seed++)
 		history();
 	printf("streams: %llu histories; %lu parcels repeated, %lu met a full queue, %lu sweeps, %lu servers replaced, "
