@@ -12,6 +12,8 @@
  * oldest closed or half-open one, from the larger group.  In a flood, these are the
  * flood's own.  If there is none, a connection that was hardly used and is idle makes
  * room.  If there is none either, the new connection is refused.
+ *
+ * Unconfirmed connections (lvs_sync.h) are a third such group.  They displace only each other.
  */
 #include <linux/llist.h>
 
@@ -99,19 +101,27 @@ static bool lvs_evict_kind(struct lvs_netns *ns, struct lvs_due *d, enum lvs_due
 	return true;
 }
 
-/* Evicts one closed or half-open connection.  The wheels take turns, and each gives up the one
- * that expires first. */
-static bool lvs_evict(struct lvs_netns *ns)
+static bool lvs_evict_from(struct lvs_netns *ns, struct lvs_due *d)
+{
+	u32 half = READ_ONCE(d->of[LVS_DUE_HALF_OPEN].count), closed = READ_ONCE(d->of[LVS_DUE_CLOSED].count);
+
+	if (READ_ONCE(d->of[LVS_DUE_UNCONFIRMED].count) > max(half, closed) && lvs_evict_kind(ns, d, LVS_DUE_UNCONFIRMED))
+		return true;
+	return lvs_evict_kind(ns, d, half > closed ? LVS_DUE_HALF_OPEN : LVS_DUE_CLOSED) ||
+	       lvs_evict_kind(ns, d, half > closed ? LVS_DUE_CLOSED : LVS_DUE_HALF_OPEN) ||
+	       lvs_evict_kind(ns, d, LVS_DUE_UNCONFIRMED);
+}
+
+/* Evicts one closed, half-open or unconfirmed connection.  The wheels take turns, and each gives up
+ * the one that expires first. */
+static bool lvs_evict(struct lvs_netns *ns, bool only_unconfirmed)
 {
 	u32 first = ns->next_victim++, i;
 
 	for (i = 0; i < 1U << ns->due_bits; i++) {
 		struct lvs_due *d = &ns->due[(first + i) & ((1U << ns->due_bits) - 1)];
-		bool half = READ_ONCE(d->of[LVS_DUE_HALF_OPEN].count) >
-			    READ_ONCE(d->of[LVS_DUE_CLOSED].count);
 
-		if (lvs_evict_kind(ns, d, half ? LVS_DUE_HALF_OPEN : LVS_DUE_CLOSED) ||
-		    lvs_evict_kind(ns, d, half ? LVS_DUE_CLOSED : LVS_DUE_HALF_OPEN))
+		if (only_unconfirmed ? lvs_evict_kind(ns, d, LVS_DUE_UNCONFIRMED) : lvs_evict_from(ns, d))
 			return true;
 	}
 	return false;
@@ -128,7 +138,7 @@ static bool lvs_evict_idle(struct lvs_netns *ns)
 
 bool lvs_age_shed(struct lvs_netns *ns, u32 n)
 {
-	while (n && lvs_evict(ns))
+	while (n && lvs_evict(ns, false))
 		n--;
 	return !n;
 }
@@ -143,19 +153,24 @@ u32 lvs_age_spare(const struct lvs_netns *ns)
 	return n;
 }
 
-static noinline bool lvs_room_make(struct lvs_netns *ns)
+static noinline bool lvs_room_make(struct lvs_netns *ns, u32 flags)
 {
+	bool is_unconfirmed = flags & LVS_CONN_UNCONFIRMED;
+
 	/* Evict only one: each CPU that exceeds the limit makes its own room. */
-	if (lvs_evict(ns) || lvs_evict_idle(ns))
+	if (lvs_evict(ns, is_unconfirmed) || (!is_unconfirmed && lvs_evict_idle(ns)))
 		return true;
 	lvs_room_put(ns);
+	/* No client was refused. */
+	if (is_unconfirmed)
+		return false;
 	atomic_long_inc(&ns->pressure.refused);
 	net_warn_ratelimited("IPVS: conn_max (%u) reached, all in use: a new connection is refused\n",
 			     lvs_conn_max(ns));
 	return false;
 }
 
-bool lvs_room_get(struct lvs_netns *ns)
+bool lvs_room_get(struct lvs_netns *ns, u32 flags)
 {
 	u32 n = (u32)atomic_inc_return(&ns->n_conns);
 
@@ -163,7 +178,7 @@ bool lvs_room_get(struct lvs_netns *ns)
 		WRITE_ONCE(ns->ageing, true);
 		queue_delayed_work(lvs_wq, &ns->age_work, LVS_AGE_TICK);
 	}
-	return likely(n <= lvs_conn_max(ns)) || lvs_room_make(ns);
+	return likely(n <= lvs_conn_max(ns)) || lvs_room_make(ns, flags);
 }
 
 /* ------------------------------------------------------------------ floods -- */

@@ -22,12 +22,21 @@ static __always_inline struct kmem_cache *lvs_conn_cache(u8 af, bool is_late)
 }
 
 enum {
-	LVS_CONTROL_WAIT = 60,		/* seconds; extends a template that still has connections */
 	/* Flags that the first packet from the server clears. */
 	LVS_CONN_UNHEARD = IP_VS_CONN_F_NOOUTPUT | LVS_CONN_UNSURE | LVS_CONN_REFUSED,
 };
 
 /* ----------------------------------------------------------------- making -- */
+
+/* Adds @by to the server's counts of unconfirmed connections, if @cp is one. */
+static __always_inline void lvs_conn_count_unconfirmed(const struct lvs_conn *cp, int by)
+{
+	if (likely(!(cp->flags & LVS_CONN_UNCONFIRMED)))
+		return;
+	atomic_add(by, &cp->dest->unconfirmed);
+	if (cp->flags & LVS_CONN_ACTIVE)
+		atomic_add(by, &cp->dest->server.active_unconfirmed);
+}
 
 static void lvs_conn_bind(struct lvs_conn *cp, struct lvs_dest *dest)
 {
@@ -39,6 +48,7 @@ static void lvs_conn_bind(struct lvs_conn *cp, struct lvs_dest *dest)
 		return;
 	}
 	cp->flags |= LVS_CONN_COUNTED;
+	lvs_conn_count_unconfirmed(cp, 1);
 	atomic_inc(&dest->server.total);
 	lvs_dest_counts(dest, false, true);
 }
@@ -53,6 +63,7 @@ static void lvs_conn_unbind(struct lvs_conn *cp)
 		atomic_dec(&dest->persistent);
 		return;
 	}
+	lvs_conn_count_unconfirmed(cp, -1);
 	if (cp->flags & LVS_CONN_ACTIVE)
 		atomic_dec(&dest->server.active);
 	/* The order matters: a nonzero total keeps the dest from being freed. */
@@ -134,7 +145,7 @@ struct lvs_conn *lvs_conn_new(struct lvs_netns *ns, const struct lvs_conn_spec *
 {
 	struct lvs_conn *cp;
 
-	if (!lvs_room_get(ns))
+	if (!lvs_room_get(ns, s->flags))
 		return NULL;
 	cp = lvs_conn_alloc(s);
 	if (!cp) {
@@ -283,7 +294,7 @@ bool lvs_conn_yield(struct lvs_conn *cp)
 		/* Keep it if it was used since it was filed, or if it controls other connections. */
 		goes = !atomic_read(&cp->n_control) && lvs_conn_kind(cp) == cp->due.kind &&
 		       (cp->due.kind == LVS_DUE_IN_USE ? lvs_conn_is_idle(cp, (u32)jiffies) :
-							 !lvs_age_is_late(cp));
+			cp->due.kind == LVS_DUE_UNCONFIRMED || !lvs_age_is_late(cp));
 		if (goes)
 			cp->flags |= LVS_CONN_DEAD;
 		else
@@ -318,6 +329,11 @@ bool lvs_control_get(struct lvs_conn *tmpl, u32 timeout)
 	ok = !(tmpl->flags & LVS_CONN_DEAD);
 	if (ok) {
 		atomic_inc(&tmpl->n_control);
+		/* A client confirms a template, and must assure it again. */
+		if (unlikely(tmpl->flags & LVS_CONN_UNCONFIRMED) && tmpl->flags & IP_VS_CONN_F_TEMPLATE) {
+			WRITE_ONCE(tmpl->flags, tmpl->flags & ~LVS_CONN_UNCONFIRMED);
+			WRITE_ONCE(tmpl->state, LVS_TEMPLATE_NONE);
+		}
 		if (tmpl->packets != U16_MAX)
 			WRITE_ONCE(tmpl->packets, tmpl->packets + 1);
 		WRITE_ONCE(tmpl->timeout, timeout);
@@ -386,8 +402,29 @@ static bool lvs_conn_set_state(struct lvs_conn *cp, u8 state, u32 timeout, u32 l
 		flags = (flags & ~LVS_CONN_ACTIVE) | IP_VS_CONN_F_INACTIVE;
 		atomic_dec(&cp->dest->server.active);
 	}
+	if (unlikely(flags & LVS_CONN_UNCONFIRMED))
+		atomic_add(active ? 1 : -1, &cp->dest->server.active_unconfirmed);
 	WRITE_ONCE(cp->flags, flags);
 	return true;
+}
+
+void lvs_conn_confirm(struct lvs_conn *cp)
+{
+	bool is_first;
+
+	spin_lock_bh(&cp->lock);
+	is_first = (cp->flags & (LVS_CONN_UNCONFIRMED | LVS_CONN_DEAD)) == LVS_CONN_UNCONFIRMED;
+	if (is_first) {
+		lvs_conn_count_unconfirmed(cp, -1);
+		WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_UNCONFIRMED);
+		lvs_age_refile(cp);
+	}
+	spin_unlock_bh(&cp->lock);
+	if (!is_first)
+		return;
+	lvs_dest_counts(cp->dest, true, true);
+	if (READ_ONCE(cp->flags) & LVS_CONN_MUTE)
+		lvs_conns_hear(&cp->ns->conns, cp, true);
 }
 
 static bool lvs_state_assures(u8 proto, u8 state, enum lvs_dir dir)
@@ -424,6 +461,9 @@ static noinline void lvs_conn_change(const struct lvs_ctx *x, struct lvs_conn *c
 	bool moved = false;
 	u8 old = 0, state = 0;
 
+	/* A reply has no mark.  It comes here because the timeout of a record has a margin. */
+	if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_UNCONFIRMED) && !lvs_conn_lacks_mark(cp, 0))
+		lvs_conn_confirm(cp);
 	spin_lock_bh(&cp->lock);
 	if (!(cp->flags & LVS_CONN_DEAD)) {
 		if (dir == LVS_DIR_OUT)

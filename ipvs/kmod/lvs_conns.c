@@ -166,7 +166,7 @@ void lvs_conns_hear(struct lvs_conns *t, struct lvs_conn *cp, bool anyhow)
 
 	for (i = 0; i < TRIES; i++) {
 		other = lvs_hear(t, cp);
-		if (likely(!other) || !anyhow)
+		if (likely(!other) || !anyhow || READ_ONCE(cp->flags) & ~READ_ONCE(other->flags) & LVS_CONN_UNCONFIRMED)
 			return;
 		lvs_mute(t, other);
 	}
@@ -242,6 +242,8 @@ enum lvs_due_kind lvs_conn_kind(const struct lvs_conn *cp)
 
 	if (atomic_read(&cp->n_control))
 		return LVS_DUE_IN_USE;
+	if (READ_ONCE(cp->flags) & LVS_CONN_UNCONFIRMED)
+		return LVS_DUE_UNCONFIRMED;
 	if (READ_ONCE(cp->flags) & IP_VS_CONN_F_TEMPLATE)
 		return state == LVS_TEMPLATE_ASSURED ? LVS_DUE_IN_USE : LVS_DUE_CLOSED;
 	if (cp->proto == IPPROTO_TCP)

@@ -37,6 +37,7 @@ enum {
 	LVS_CONN_REFUSED = 1U << 23,	/* the server refused; the next packet goes to another */
 	LVS_CONN_EXTRA = 1U << 17,	/* embedded in a struct lvs_extra */
 	LVS_CONN_RELATED = 1U << 18,	/* opened for another connection, its @control */
+	LVS_CONN_UNCONFIRMED = 1U << 21,	/* from a record without authentication: lvs_sync.h */
 	LVS_CONN_LATE = 1U << 19,	/* embedded in a struct lvs_shifted */
 	LVS_CONN_YOUNG = 1U << 20,	/* not synchronised until established for a second */
 	LVS_CONN_DEAD = 1U << 24,	/* being destroyed */
@@ -240,7 +241,7 @@ struct lvs_conn *lvs_conns_find(const struct lvs_conns *t, const struct lvs_conn
 /* Inserts @cp and returns NULL.  If an entry with the same key exists, returns that entry instead. */
 struct lvs_conn *lvs_conns_add(struct lvs_conns *t, struct lvs_conn *cp, u32 hash);
 /* Gives @cp, which is in the table, the entry for answers.  If another connection has it, that one
- * keeps it, unless @anyhow is true. */
+ * keeps it, unless @anyhow is true.  An unconfirmed connection never takes it from a confirmed one. */
 void lvs_conns_hear(struct lvs_conns *t, struct lvs_conn *cp, bool anyhow);
 /* Hides @tmpl from new connections.  Listings then show its virtual and real port as 65535. */
 void lvs_conns_invalidate(struct lvs_conns *t, struct lvs_conn *tmpl);

@@ -292,6 +292,7 @@ struct lvs_dest {
 	__be16 tun_port;
 	u16 tun_flags;
 	atomic_t persistent;		/* templates; with server.total, the reference count */
+	atomic_t unconfirmed;		/* connections in server.total with LVS_CONN_UNCONFIRMED */
 	spinlock_t route_lock;
 	struct lvs_node node;		/* ns->dests, or ns->trash_keys */
 	struct lvs_node real;		/* ns->real */

@@ -186,7 +186,7 @@ static bool lvs_dest_threshold(struct lvs_dest *dest)
 {
 	struct lvs_server *s = &dest->server;
 	u32 upper = READ_ONCE(dest->u_threshold), lower = READ_ONCE(dest->l_threshold);
-	u32 total = (u32)max(atomic_read(&s->total), 0);
+	u32 total = (u32)max(atomic_read(&s->total) - atomic_read(&dest->unconfirmed), 0);
 
 	if (!upper)
 		return lvs_server_flag(s, LVS_SERVER_OVERLOAD, false);

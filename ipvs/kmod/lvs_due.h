@@ -7,7 +7,7 @@
  * later than the wheel reaches, it is filed in the last list.  The owner files it
  * again when that list is due.
  *
- * There are three kinds of nodes, and each kind has its own lists.  So the owner can
+ * There are four kinds of nodes, and each kind has its own lists.  So the owner can
  * take the next node of one kind before its time.
  */
 #ifndef LVS_DUE_H
@@ -19,6 +19,7 @@ enum lvs_due_kind {
 	LVS_DUE_CLOSED,		/* over, and kept for late packets only */
 	LVS_DUE_HALF_OPEN,	/* the client may not exist */
 	LVS_DUE_IN_USE,
+	LVS_DUE_UNCONFIRMED,	/* anybody may have sent its record */
 	LVS_DUE_KINDS,
 };
 

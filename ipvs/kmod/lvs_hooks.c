@@ -91,11 +91,23 @@ static enum lvs_keep lvs_conn_outlived(struct lvs_ctx *x, const struct lvs_conn 
 	return lvs_is_reusable(cp, READ_ONCE(c->conn_reuse_mode)) ? LVS_RENEW : LVS_KEEP;
 }
 
+/* False: @cp is unconfirmed, and this packet cannot belong to it.  A record never decides where a new
+ * connection goes. */
+static bool lvs_confirms(const struct lvs_ctx *x, struct lvs_conn *cp)
+{
+	if (!(READ_ONCE(cp->flags) & LVS_CONN_UNCONFIRMED))
+		return true;
+	if (lvs_is_opening(x) || lvs_conn_lacks_mark(cp, x->skb->mark))
+		return false;
+	lvs_conn_confirm(cp);
+	return true;
+}
+
 static noinline enum lvs_keep lvs_conn_reconsider(struct lvs_ctx *x, struct lvs_conn *cp)
 {
 	enum lvs_keep keep;
 
-	switch (lvs_retry(x, cp)) {
+	switch (lvs_confirms(x, cp) ? lvs_retry(x, cp) : LVS_RETRY_YES) {
 	case LVS_RETRY_LATER:
 		return LVS_TAKEN;
 	case LVS_RETRY_YES:
@@ -115,7 +127,9 @@ static noinline enum lvs_keep lvs_conn_reconsider(struct lvs_ctx *x, struct lvs_
 	if (lvs_conn_kill(cp))
 		return LVS_RENEW;
 	/* Another CPU is destroying it, or it still controls other connections. */
-	return READ_ONCE(cp->flags) & LVS_CONN_DEAD ? LVS_RENEW : LVS_KEEP;
+	if (READ_ONCE(cp->flags) & LVS_CONN_DEAD)
+		return LVS_RENEW;
+	return READ_ONCE(cp->flags) & LVS_CONN_UNCONFIRMED ? LVS_DROP : LVS_KEEP;
 }
 
 /* Decides whether to use the connection found, to make a new one, or to drop the packet.
@@ -126,7 +140,7 @@ static __always_inline enum lvs_keep lvs_conn_reuse_check(struct lvs_ctx *x, str
 	const struct lvs_dest *dest = cp->dest;
 
 	if (likely((!dest || (READ_ONCE(dest->server.flags) & (WELL | UNWELL)) == WELL) &&
-		   !(READ_ONCE(cp->flags) & LVS_CONN_REFUSED) && !lvs_is_opening(x)))
+		   !(READ_ONCE(cp->flags) & (LVS_CONN_REFUSED | LVS_CONN_UNCONFIRMED)) && !lvs_is_opening(x)))
 		return LVS_KEEP;
 	return lvs_conn_reconsider(x, cp);
 }

@@ -366,6 +366,8 @@ unsigned int lvs_icmp(struct lvs_ctx *x)
 		return NF_STOLEN;
 	cp = lvs_conn_find_in(x->ns, p->af, p->proto, p->daddr.ip6, p->dport, p->saddr.ip6,
 			      p->sport);
+	if (cp && lvs_conn_lacks_mark(cp, x->skb->mark))
+		return NF_ACCEPT;
 	if (!cp) {
 		cp = lvs_icmp_schedule(x, p, &verdict);
 		if (!cp && verdict != NF_ACCEPT)
@@ -392,7 +394,7 @@ static unsigned int lvs_follow_isakmp(struct lvs_ctx *x)
 	if (x->hook != NF_INET_FORWARD) {
 		cp = lvs_conn_find_in(x->ns, p->af, IPPROTO_UDP, p->saddr.ip6, port,
 				      p->daddr.ip6, port);
-		if (cp) {
+		if (cp && !lvs_conn_lacks_mark(cp, x->skb->mark)) {
 			lvs_count_in(cp->dest, x->skb->len);
 			return lvs_xmit(x, cp);
 		}

@@ -635,6 +635,21 @@ static bool lvs_late_answer(struct lvs_late *late, struct lvs_ctx *x)
 	return w;
 }
 
+bool lvs_late_waits(struct lvs_netns *ns, const struct lvs_pkt *request)
+{
+	struct lvsd_ipvs_end client = lvs_end_of(request, true), service = lvs_end_of(request, false);
+	struct lvs_late *late = smp_load_acquire(&ns->late);
+	struct lvs_turn t;
+	bool waits;
+
+	if (!late || request->proto != IPPROTO_TCP)
+		return false;
+	lvs_turn_begin(&t, late, request->af, &client);
+	waits = lvs_waiter_find(&t, &client, &service, false);
+	lvs_turn_end(&t);
+	return waits;
+}
+
 bool lvs_late_takes(struct lvs_ctx *x)
 {
 	struct lvs_late *late = smp_load_acquire(&x->ns->late);

@@ -194,12 +194,22 @@ void lvs_conn_discard(struct lvs_conn *cp);
 /* [packet] Adds a controlled connection to @tmpl.  False: @tmpl is being removed. */
 bool lvs_control_get(struct lvs_conn *tmpl, u32 timeout);
 void lvs_control_put(struct lvs_conn *tmpl);
+enum { LVS_CONTROL_WAIT = 60 };		/* seconds; extends a template that still has connections */
 enum { LVS_LASTUSE_STEP = HZ / 8 };	/* lastuse is written no more often */
 /* [packet] Updates the state and lastuse of @cp for a packet. */
 struct lvs_ctx;
 void lvs_conn_packet(const struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir dir);
 /* [packet] Applies the state from another director's record.  @timeout: jiffies from @lastuse on. */
 void lvs_conn_heard(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastuse);
+/* [packet] Clears LVS_CONN_UNCONFIRMED: this director forwards the connection now. */
+void lvs_conn_confirm(struct lvs_conn *cp);
+/* Only the mark of a packet shows that an unconfirmed connection belongs to its firewall-mark service. */
+static inline bool lvs_conn_lacks_mark(const struct lvs_conn *cp, u32 mark)
+{
+	return unlikely(READ_ONCE(cp->flags) & LVS_CONN_UNCONFIRMED) && cp->dest->svc_key.fwmark &&
+	       cp->dest->svc_key.fwmark != mark;
+}
+
 void lvs_nodest_run(struct work_struct *work);
 
 /* -------- lvs_sync.c; [packet] Only while a master daemon runs.  The state of @cp has changed. */
@@ -228,8 +238,8 @@ bool lvs_conn_yield(struct lvs_conn *cp);
 /* -------- lvs_age.c */
 void lvs_age_end(struct lvs_netns *ns);		/* after the last connection */
 void lvs_age_run(struct work_struct *work);
-/* [packet] Reserves room for one connection.  False: it is refused, and the refusal is counted. */
-bool lvs_room_get(struct lvs_netns *ns);
+/* [packet] Reserves room for one connection with these @flags.  False: it is refused. */
+bool lvs_room_get(struct lvs_netns *ns, u32 flags);
 static inline void lvs_room_put(struct lvs_netns *ns)
 {
 	atomic_dec(&ns->n_conns);
@@ -360,6 +370,8 @@ bool lvs_late_takes(struct lvs_ctx *x);
 bool lvs_late_unreachable(struct lvs_ctx *x, const struct lvs_pkt *quoted);
 /* [packet] Shifts a reply of a connection with LVS_CONN_LATE.  False: drop it. */
 bool lvs_late_reply(struct lvs_ctx *x, struct lvs_conn *cp);
+/* [packet] Does the client of @request wait for its server? */
+bool lvs_late_waits(struct lvs_netns *ns, const struct lvs_pkt *request);
 void lvs_late_end(struct lvs_netns *ns);	/* when no packet is left */
 
 /* -------- lvs_divert.c; [packet] */

@@ -46,6 +46,7 @@ struct lvs_server {
 	__be16 port;
 	union nf_inet_addr addr;
 	void *node[2];			/* zeroed ops->node_size bytes per slot */
+	atomic_t active_unconfirmed;	/* the part of @active with LVS_CONN_UNCONFIRMED */
 };
 
 /* Tunables a scheduler may read at any time. */

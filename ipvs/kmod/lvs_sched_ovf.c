@@ -8,7 +8,7 @@ static struct lvs_load ovf_load(const struct lvs_server *s)
 	struct lvs_load l = LVS_LOAD_NONE;
 	int weight = READ_ONCE(s->weight);
 
-	if (lvs_server_eligible(s) && atomic_read(&s->active) <= weight)
+	if (lvs_server_eligible(s) && atomic_read(&s->active) - atomic_read(&s->active_unconfirmed) <= weight)
 		l.weight = (u32)weight;
 	return l;
 }

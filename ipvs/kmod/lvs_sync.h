@@ -18,6 +18,12 @@
  * and a timer send.  A work item receives, and sends all connections to a peer that needs them.  All
  * this continues without the program that has configured the peers.
  *
+ * Trust.  Every record must fit the configuration: its server, its ports and its timeout.  Anybody on the
+ * network can send multicast, or pose as a peer that has no key.  Such a record does not change a
+ * connection that this director forwards, and it makes only an unconfirmed one (LVS_CONN_UNCONFIRMED).
+ * The first packet that this director forwards confirms that connection.  Until then a SYN replaces it, it
+ * makes room for clients, and it does not count against the limits of its server.
+ *
  * lvs_sync_wire.h has the format of the multicast datagrams.  lvs_sync.c sends them, lvs_sync_hear.c
  * receives them, and lvs_sync_daemon.c starts and stops both.  lvs_sync_send.c sends to peers, and
  * lvs_sync_peers.c manages the peers and receives from them.
@@ -173,6 +179,7 @@ bool lvs_peers_sweep(struct lvs_peers *g, struct lvs_peer *peer);
 /* The records of one datagram. */
 struct lvs_hearing {
 	struct lvs_netns *ns;
+	bool is_authentic;		/* it came from a peer with the key */
 	u32 now;			/* jiffies */
 	u32 heard, unknown;		/* as in struct lvs_synced */
 	u32 there, here;		/* as in struct lvs_peer_state */

@@ -4,7 +4,8 @@
  *
  * Anybody on the network can send multicast, so lvs_sync_wire.c validates each datagram.  A record can
  * only name a server of a local service, and gets the forwarding method of that server.  conn_max
- * counts these connections, too.  Records for unknown servers are counted and dropped.
+ * counts these connections, too.  Records for unknown servers or ports are counted and dropped.  lvs_sync.h
+ * says what a record without authentication may do.
  */
 #include <linux/net.h>
 #include <net/sock.h>
@@ -75,15 +76,41 @@ static __always_inline bool lvs_heard_is_there(const struct lvs_dest *dest)
 	return dest && READ_ONCE(dest->server.flags) & LVS_SERVER_AVAILABLE;
 }
 
+/* A template of another service would lead that service's clients to @dest. */
+static bool lvs_heard_is_template_of(const struct lvs_svc_key *key, const struct lvs_sync_record *r)
+{
+	if (key->fwmark)
+		return r->proto == IPPROTO_IP && !r->vport && r->vaddr.ip == htonl(key->fwmark);
+	return r->vport == key->port || (!r->vport && key->port == htons(21));
+}
+
+/* Could the service of @dest have sent a client to the port that @r names? */
+static noinline bool lvs_heard_fits(const struct lvs_hearing *h, const struct lvs_dest *dest, const struct lvs_sync_record *r)
+{
+	const struct lvs_service *svc = rcu_dereference(dest->svc);
+	const struct lvs_svc_key *key = &dest->svc_key;
+
+	if (r->flags & IP_VS_CONN_F_TEMPLATE)
+		return lvs_heard_is_template_of(key, r);
+	if ((key->fwmark || r->vport == key->port) && r->dport == (dest->server.port ?: r->vport))
+		return true;
+	/* A persistent service that takes other ports leaves them as they are. */
+	if (r->vport != key->port && r->dport == r->vport && svc && READ_ONCE(svc->flags) & IP_VS_SVC_F_PERSISTENT)
+		return true;
+	/* Only the director that has read an FTP session knows the ports of its data connections. */
+	return h->is_authentic && r->proto == IPPROTO_TCP && rcu_access_pointer(lvs_helper);
+}
+
 /* Finds the server of @r.  A small cache helps, because the records of a datagram name few servers.
- * NULL: the service has no such server; an error: there is no such service. */
+ * NULL: the service has no such server or port; an error: there is no such service. */
 static __always_inline struct lvs_dest *lvs_heard_dest(struct lvs_hearing *h, const struct lvs_sync_record *r)
 {
 	u32 mix = ntohl(r->daddr.ip ^ r->daddr.ip6[3]) + ntohs(r->dport) + 11 * ntohl(r->vaddr.ip ^ r->vaddr.ip6[3]);
 	struct lvs_dest **known = &h->dests[mix % ARRAY_SIZE(h->dests)];
+	bool is_cached = *known && lvs_heard_is_dest(*known, r);
 	struct lvs_service *svc;
 
-	if (unlikely(!*known || !lvs_heard_is_dest(*known, r))) {
+	if (unlikely(!is_cached)) {
 		svc = lvs_heard_service(h->ns, r);
 		if (!svc)
 			return ERR_PTR(-ENOENT);
@@ -92,7 +119,12 @@ static __always_inline struct lvs_dest *lvs_heard_dest(struct lvs_hearing *h, co
 	/* A shift needs NAT, because the server's replies must pass through here. */
 	if (unlikely(r->has_shift) && *known && READ_ONCE((*known)->conn_flags) != IP_VS_CONN_F_MASQ)
 		return NULL;
-	return lvs_heard_is_there(*known) ? *known : NULL;
+	if (!lvs_heard_is_there(*known))
+		return NULL;
+	/* A hit in the cache has compared the ports. */
+	if (likely(is_cached && r->dport && !(r->flags & IP_VS_CONN_F_TEMPLATE)))
+		return *known;
+	return lvs_heard_fits(h, *known, r) ? *known : NULL;
 }
 
 /* -------------------------------------------------------------- connections -- */
@@ -101,6 +133,33 @@ static __always_inline struct lvs_dest *lvs_heard_dest(struct lvs_hearing *h, co
 static bool lvs_heard_is_busy(const struct lvs_conn *cp, u32 idle)
 {
 	return lvs_conn_is_own(cp) && idle < LVS_HEAR_DELAY && lvs_conn_kind(cp) != LVS_DUE_CLOSED;
+}
+
+/*
+ * Would this director forward the next packet of @cp, which it has confirmed?  It would as long as it has
+ * the virtual address.  The packets of a firewall mark need no local address, so that is assumed.
+ */
+static noinline bool lvs_heard_is_forwarded(const struct lvs_conn *cp, const struct lvs_sync_record *r)
+{
+	struct dst_entry *dst;
+	bool is_local;
+
+	if (!cp->dest || cp->dest->svc_key.fwmark)
+		return true;
+	dst = lvs_route_to(cp->ns->net, cp->af, &r->vaddr, NULL);
+	is_local = dst && lvs_dst_is_local(dst, cp->af);
+	dst_release(dst);
+	return is_local;
+}
+
+/* A client of late binding has no entry in the table until its server has answered. */
+static noinline bool lvs_heard_is_waiting(struct lvs_netns *ns, const struct lvs_sync_record *r)
+{
+	const struct lvs_pkt request = {
+		.af = r->af, .proto = r->proto, .saddr = r->caddr, .daddr = r->vaddr, .sport = r->cport, .dport = r->vport,
+	};
+
+	return lvs_late_waits(ns, &request);
 }
 
 /*
@@ -128,33 +187,48 @@ static bool lvs_heard_replaces(const struct lvs_conn *cp, const struct lvs_sync_
 	return !(r->flags & IP_VS_CONN_F_INACTIVE) || r->flags & IP_VS_CONN_F_TEMPLATE || r->proto == IPPROTO_UDP;
 }
 
-static u32 lvs_heard_timeout(const struct lvs_sync_record *r)
+static noinline u32 lvs_heard_persistence(const struct lvs_dest *dest)
 {
-	return (min_t(u32, r->timeout, LVS_MAX_TIMEOUT) ?: LVS_HEARD_TIMEOUT) * HZ;
+	const struct lvs_service *svc = rcu_dereference(dest->svc);
+
+	return max_t(u32, svc ? READ_ONCE(svc->timeout) : 0, LVS_CONTROL_WAIT * HZ);
+}
+
+/* The timeout of @r in jiffies: at most the local one, with the margin that a sender adds. */
+static __always_inline u32 lvs_heard_timeout(const struct lvs_sync_record *r, const struct lvs_dest *dest)
+{
+	u32 own = unlikely(r->flags & IP_VS_CONN_F_TEMPLATE) ? lvs_heard_persistence(dest) :
+		  READ_ONCE(dest->ns->timeout[lvs_proto_row(r->proto)][r->state]);
+
+	return min_t(u32, (min_t(u32, r->timeout, LVS_MAX_TIMEOUT) ?: LVS_HEARD_TIMEOUT) * HZ, own + own / LVS_TOLD_PARTS + HZ);
 }
 
 static __always_inline struct lvs_conn_spec lvs_heard_spec(const struct lvs_sync_record *r)
 {
 	return (struct lvs_conn_spec){
 		.af = r->af, .proto = r->proto, .cport = r->cport, .vport = r->vport, .dport = r->dport,
-		.caddr = r->caddr.ip6, .vaddr = r->vaddr.ip6, .timeout = lvs_heard_timeout(r),
+		.caddr = r->caddr.ip6, .vaddr = r->vaddr.ip6,
 		.flags = IP_VS_CONN_F_SYNC | (r->flags & IP_VS_CONN_F_TEMPLATE),
 	};
 }
 
 /* Creates the connection of @r, and sets its state before it is published. */
-static __always_inline struct lvs_conn *lvs_heard_new(struct lvs_netns *ns, const struct lvs_sync_record *r,
-						      const struct lvs_conn_spec *s, u32 lastuse)
+static __always_inline struct lvs_conn *lvs_heard_new(const struct lvs_hearing *h, const struct lvs_sync_record *r,
+						      struct lvs_conn_spec *s, u32 lastuse)
 {
-	struct lvs_conn *cp = lvs_conn_new(ns, s);
+	struct lvs_conn *cp;
 
+	s->timeout = lvs_heard_timeout(r, s->dest);
+	if (!h->is_authentic)
+		s->flags |= LVS_CONN_UNCONFIRMED;
+	cp = lvs_conn_new(h->ns, s);
 	if (cp)
 		lvs_conn_heard(cp, r->state, s->timeout, lastuse);
 	return cp;
 }
 
 /* Finds the template of @r; or with @dest, makes it. */
-static noinline struct lvs_conn *lvs_heard_template(struct lvs_netns *ns, const struct lvs_sync_record *r,
+static noinline struct lvs_conn *lvs_heard_template(const struct lvs_hearing *h, const struct lvs_sync_record *r,
 						    struct lvs_dest *dest, u32 lastuse)
 {
 	char engine[IP_VS_PENAME_MAXLEN + 1] = "";
@@ -164,29 +238,29 @@ static noinline struct lvs_conn *lvs_heard_template(struct lvs_netns *ns, const 
 
 	if (r->key_len) {
 		memcpy(engine, r->engine, r->engine_len);
-		call.hash = lvs_call_hash(ns, r->key, r->key_len);
+		call.hash = lvs_call_hash(h->ns, r->key, r->key_len);
 		s.call = &call;
 	}
 	if (!dest)
-		return lvs_conns_find(&ns->conns, &s);
+		return lvs_conns_find(&h->ns->conns, &s);
 	s.dest = dest;
 	s.flags |= READ_ONCE(dest->conn_flags) & IP_VS_CONN_F_FWD_MASK;
-	cp = lvs_heard_new(ns, r, &s, lastuse);
+	cp = lvs_heard_new(h, r, &s, lastuse);
 	return cp ? lvs_template_publish(cp) : NULL;
 }
 
-static __always_inline struct lvs_conn *lvs_heard_make(struct lvs_netns *ns, const struct lvs_sync_record *r,
+static __always_inline struct lvs_conn *lvs_heard_make(const struct lvs_hearing *h, const struct lvs_sync_record *r,
 						       struct lvs_dest *dest, u32 hash, u32 lastuse)
 {
 	struct lvs_conn_spec s = lvs_heard_spec(r);
 	struct lvs_conn *cp;
 
 	s.dest = dest;
-	s.flags |= READ_ONCE(dest->conn_flags) | (r->has_shift ? 0 : lvs_nfct_wanted(ns));
+	s.flags |= READ_ONCE(dest->conn_flags) | (r->has_shift ? 0 : lvs_nfct_wanted(h->ns));
 	s.shift = r->has_shift ? &r->shift : NULL;
 	if (unlikely(rcu_access_pointer(lvs_helper)))
 		s.helper = lvs_helper_port(&(struct lvs_pkt){ .af = r->af, .proto = r->proto, .dport = r->vport }, dest);
-	cp = lvs_heard_new(ns, r, &s, lastuse);
+	cp = lvs_heard_new(h, r, &s, lastuse);
 	if (unlikely(r->has_seq) && cp)
 		lvs_heard_seq(cp, r, 0, 0);
 	return cp ? lvs_conn_publish(cp, hash) : NULL;
@@ -221,21 +295,29 @@ static __always_inline enum lvs_heard lvs_heard(struct lvs_hearing *h, const str
 	struct lvs_dest *dest;
 	struct lvs_conn *cp;
 
-	cp = unlikely(is_template) ? lvs_heard_template(h->ns, r, NULL, 0) :
+	cp = unlikely(is_template) ? lvs_heard_template(h, r, NULL, 0) :
 	     lvs_conn_find_hash(h->ns, r->af, r->proto, r->caddr.ip6, r->cport, r->vaddr.ip6, r->vport, &hash);
 	if (cp) {
 		same = lvs_heard_is_same(cp, r);
 		idle = (u32)max((s32)(h->now - READ_ONCE(cp->lastuse)), 0);
 		stale = age != LVS_NO_AGE && lvs_sync_is_stale(age, idle, !same && lvs_conn_is_own(cp));
+		if (!h->is_authentic && unlikely(!(READ_ONCE(cp->flags) & LVS_CONN_UNCONFIRMED)) && lvs_heard_is_forwarded(cp, r)) {
+			/* Another active director may have the connection now, and it may come back. */
+			if (same && !stale && r->state == READ_ONCE(cp->state) && idle > READ_ONCE(cp->timeout) / 2)
+				WRITE_ONCE(cp->lastuse, lastuse);
+			return LVS_HEARD;
+		}
 		if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_EXTRA) && same)
 			lvs_heard_seq(cp, r, idle, stale ? age - idle : 0);
 		if (stale)
 			return LVS_HEARD;
 		if (likely(same)) {
-			lvs_conn_heard(cp, r->state, lvs_heard_timeout(r), lastuse);
+			lvs_conn_heard(cp, r->state, lvs_heard_timeout(r, cp->dest), lastuse);
 			return LVS_HEARD;
 		}
 	}
+	if (!h->is_authentic && unlikely(READ_ONCE(h->ns->late)) && lvs_heard_is_waiting(h->ns, r))
+		return LVS_HEARD;
 	dest = lvs_heard_dest(h, r);
 	if (IS_ERR(dest))
 		return LVS_HEARD_NO_SERVICE;
@@ -244,7 +326,7 @@ static __always_inline enum lvs_heard lvs_heard(struct lvs_hearing *h, const str
 		return dest ? LVS_HEARD : LVS_HEARD_NO_SERVER;
 	if (unlikely(!dest))
 		return LVS_HEARD_NO_SERVER;
-	cp = unlikely(is_template) ? lvs_heard_template(h->ns, r, dest, lastuse) : lvs_heard_make(h->ns, r, dest, hash, lastuse);
+	cp = unlikely(is_template) ? lvs_heard_template(h, r, dest, lastuse) : lvs_heard_make(h, r, dest, hash, lastuse);
 	return cp ? LVS_HEARD : LVS_HEARD_NO_ROOM;
 }
 

@@ -69,7 +69,7 @@ static void lvs_peer_hear(struct lvs_peers *g, struct lvs_peer *peer, struct lvs
 	now = get_jiffies_64();
 	lvs_peers_count(&g->ns->synced, lvs_stream_hear(&peer->stream, lvs_peers_now(now), p));
 	while ((p = lvs_stream_take(&peer->stream, lvs_peers_now(now)))) {
-		struct lvs_hearing h = { .ns = g->ns, .now = (u32)now };
+		struct lvs_hearing h = { .ns = g->ns, .is_authentic = g->keys.is_secret, .now = (u32)now };
 
 		spin_unlock_bh(&g->lock);
 		lvs_sync_hear_parcel(&h, p, lvs_peers_now(now) - p->made);

@@ -385,6 +385,9 @@ static void test_kinds(void)
 	cp->flags = IP_VS_CONN_F_TEMPLATE;
 	cp->state = LVS_TEMPLATE_NONE;
 	CHECK(lvs_conn_kind(cp) == LVS_DUE_CLOSED);
+	cp->state = LVS_TEMPLATE_ASSURED;
+	cp->flags |= LVS_CONN_UNCONFIRMED;
+	CHECK(lvs_conn_kind(cp) == LVS_DUE_UNCONFIRMED);
 	atomic_inc(&cp->n_control);
 	CHECK(lvs_conn_kind(cp) == LVS_DUE_IN_USE);
 	free(cp);

@@ -157,6 +157,14 @@ def test_loss_duplication_reordering_and_a_step_of_the_clock(directors, version,
     assert sum(peer["repeats"] for one in directors for peer in one.peers.get()["peers"].values()) > 0
 
 
+def test_a_slow_link_is_not_filled_with_repeats(directors):
+    """A burst takes longer than the wait for its acknowledgement, as it does at a slow receiver."""
+    first = directors[0]
+    first.sh("tc qdisc replace dev eth0 root netem loss 10% rate 500kbit")
+    in_step(directors, first.chosen(first.opens(60)))
+    assert sum(peer["repeats"] for peer in first.peers.get()["peers"].values()) < 1500
+
+
 def test_a_director_that_returns_brings_no_earlier_server(directors):
     first, second, _ = directors
     its = first.opens(9)
@@ -223,6 +231,26 @@ def test_recordings_forgeries_and_multicast_are_dropped(directors):
         assert second.peers.set(second.address, [first.address], KEY, multicast=True) == 0
         stranger.sendto(plain, (sync_wire.GROUP, sync_wire.PORT))
     wait_for(lambda: second.servers([client]), 20, "multicast is heard when it is wanted")
+
+
+def test_a_peer_without_the_key_changes_no_connection_that_is_forwarded(directors):
+    """The second director plays a stranger: it claims the same clients for other servers, and with a long timeout."""
+    first, second, third = directors
+    for one in directors:
+        one.join(key=None)
+    in_step(directors, {})
+    its = first.opens(3)
+    before = first.chosen(its)
+    in_step(directors, before)
+    second.sh("ipvsadm --set 1000000 0 0")
+    for client in its:
+        while second.servers([client]) == {client: before[client]}:
+            second.chosen([second.gets(client, RST, SYN, ACK)])
+    last = second.chosen(second.opens(1))
+    in_step(directors, last)
+    second.sh("ipvsadm --set 900 0 0")
+    assert first.servers(its) == before and third.servers(its) == second.servers(its)
+    assert max(int(line.split()[8]) for line in first.node.run(["cat", "/proc/net/ip_vs_conn"]).stdout.splitlines()[1:]) < 1100
 
 
 def test_wrong_settings_change_nothing(directors):

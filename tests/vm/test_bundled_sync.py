@@ -196,7 +196,8 @@ def test_a_late_bound_connection_gets_no_helper(ftp_helper, director):
 
 @pytest.mark.parametrize("way", ["multicast", "unicast", "joins later"])
 def test_an_ftp_session_with_longer_replies_outlives_its_director(ftp_helper, pair, way):
-    """The helper puts the virtual address in the place of 0.0.0.0, so it moves the sequence numbers behind each reply."""
+    """The helper puts the virtual address in the place of 0.0.0.0, so it moves the sequence numbers behind each reply.
+    A running transfer goes to another port of the server, so its record needs the key."""
     vip, server = pair.topology.vip, pair["s1"]
     hold(pair, "d1", "add")
     with ExitStack() as stack:
@@ -233,7 +234,12 @@ def test_an_ftp_session_with_longer_replies_outlives_its_director(ftp_helper, pa
         if way == "joins later":
             pair["d2"].run(["ipvsadm", "--start-daemon", "backup", "--mcast-interface", "eth0", "--syncid", "5"])
             become_peers()
-        wait_for(lambda: pair["d2"].run(["cat", "/proc/net/ip_vs_conn"]).stdout.count("ESTABLISHED") == 3, 20, "the backup has all three")
+        if way == "multicast":
+            peers = stack.enter_context(closing(pair["d2"].in_namespace(Peers)))
+            wait_for(lambda: peers.get()["unknown"] >= len(transfers), 20, "the backup refuses the transfers")
+            transfers = []
+        wait_for(lambda: pair["d2"].run(["cat", "/proc/net/ip_vs_conn"]).stdout.count("ESTABLISHED") == 1 + len(transfers), 20,
+                 "the backup has the connections")
         fail_over(pair)
         for receiver, sender in (*transfers, transfer(50002), (near, far)):
             sender.sendall(b"226\r\n")

@@ -91,9 +91,9 @@ def test_the_heartbeat():
 
 @pytest.mark.limit(1800)
 def test_the_synchronisation():
-    """By unicast between peers, by multicast with noise, and with the FTP helper."""
+    """By unicast between peers, by multicast with noise and forged records, and with the FTP helper."""
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_bundled_peers.py"),
-        Path(__file__).with_name("test_bundled_sync.py"), "-k", "not sessions_outlive")
+        Path(__file__).with_name("test_bundled_sync.py"), Path(__file__).with_name("test_bundled_sync_forged.py"), "-k", "not sessions_outlive")
     assert not kernel_complaints()
 
 

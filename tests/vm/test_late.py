@@ -16,6 +16,7 @@ from pathlib import Path
 
 import pytest
 
+from labkit import sync_wire
 from labkit.cluster import Cluster
 from labkit.director import Director
 from labkit.late import DROPPED, HELLOS, NAT, Site, config, greeting, hello, receive, slab_bytes
@@ -431,6 +432,18 @@ def test_stalled_clients_give_way_when_memory_is_short(site, ghost):
     for ghost.port in ports:
         ghost.send(RST, 0)
     assert site.ask("www") == site.bound("s1")
+
+
+def test_a_forged_record_does_not_take_a_client_that_waits(site, ghost):
+    ghost.open()
+    ghost.send(ACK, 0)
+    records = [sync_wire.Record(sync_wire.TCP, (GHOST, port), (NAT.vip, 443), (site.cluster["s2"].address(), 443)) for port in (ghost.port, 9)]
+    with site.client.in_namespace(lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM)) as stranger:
+        stranger.bind((site.client.address(), 0))
+        stranger.sendto(sync_wire.encode(records, 51), (sync_wire.GROUP, sync_wire.PORT))
+    wait_for(lambda: " 0009 " in site.node.run(["cat", "/proc/net/ip_vs_conn"]).stdout, 20, "the second record has made a connection")
+    ghost.send(ACK, 0, SHORT)
+    assert ghost.answer(len(SHORT)) == (["s1", GHOST], SHORT)
 
 
 @pytest.mark.parametrize("second", ("www", "two"))
