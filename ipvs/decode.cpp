@@ -156,7 +156,8 @@ std::optional<std::pair<SyncRole, SyncDaemon>> parse_sync(const Message& message
     if (state != IP_VS_STATE_MASTER && state != IP_VS_STATE_BACKUP) return std::nullopt;
     return std::pair{state == IP_VS_STATE_MASTER ? SyncRole::master : SyncRole::backup,
                      SyncDaemon{.interface = nest.text(IPVS_DAEMON_ATTR_MCAST_IFN),
-                                .id = nest.number<std::uint32_t>(IPVS_DAEMON_ATTR_SYNC_ID).value_or(0)}};
+                                .id = nest.number<std::uint32_t>(IPVS_DAEMON_ATTR_SYNC_ID).value_or(0),
+                                .group = nest.number<std::uint32_t>(IPVS_DAEMON_ATTR_MCAST_GROUP).value_or(0)}};
 }
 
 Result<Timeouts> parse_timeouts(const Message& message) {

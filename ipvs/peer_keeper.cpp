@@ -16,6 +16,7 @@ void PeerKeeper::keep(std::string interface) {
         found_.reset();
         address_.reset();
         is_ready_ = false;
+        weakness_.clear();
     }
     interface_ = std::move(interface);
     others_ = std::move(others);
@@ -42,10 +43,15 @@ void PeerKeeper::look(bool may_change) {
 
 void PeerKeeper::on_read(const Result<std::optional<PeersState>>& read, bool may_change) {
     if (!read || interface_.empty()) return finish(address_, trouble_);  // SyncKeeper reports kernel errors
-    if (!*read) return finish({}, {});
+    if (!*read) {
+        set_weakness(why_unauthenticated(std::nullopt, others_));
+        return finish({}, {});
+    }
     const auto& actual = **read;
     if (!may_change) return on_settled(actual);
-    if (!found_ || silent_since_ || !refusal_.empty()) found_ = callbacks_.find_address(interface_);
+    // A new interface may get its IPv4 address after its IPv6 address.
+    const bool is_other_family = found_ && !others_.has_multicast && !others_.all_hear(*found_);
+    if (!found_ || silent_since_ || !refusal_.empty() || is_other_family) found_ = callbacks_.find_address(interface_);
     others_ = callbacks_.others();
     auto desired = plan_peers(found_, others_, actual);
     if (!desired || (desired == set_ && refusal_.empty() && actual.has(*desired))) return on_settled(actual);
@@ -61,6 +67,7 @@ void PeerKeeper::on_read(const Result<std::optional<PeersState>>& read, bool may
 
 void PeerKeeper::on_settled(const PeersState& actual) {
     constexpr auto kPatience = std::chrono::seconds(5);
+    set_weakness(why_unauthenticated(actual, others_));
     if (!refusal_.empty())
         return finish({}, fmt::format("UDP port {} on {} cannot be opened for the connections of other directors: {}",
                                       kSyncPort, interface_, refusal_));
@@ -74,6 +81,12 @@ void PeerKeeper::on_settled(const PeersState& actual) {
     finish(actual.own, fmt::format("connections are not sent to {}: it does not answer on UDP port {} of {}; check the "
                                    "firewalls of both directors",
                                    to_string(*silent), kSyncPort, interface_));
+}
+
+void PeerKeeper::set_weakness(std::string weakness) {
+    if (weakness == weakness_) return;
+    weakness_ = std::move(weakness);
+    callbacks_.on_change();
 }
 
 void PeerKeeper::finish(std::optional<IpAddress> address, std::string trouble) {

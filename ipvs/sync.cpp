@@ -72,12 +72,12 @@ SyncDaemons parse_daemons(std::string_view text) {
     return out;
 }
 
-SyncPlan plan_sync(const SyncDaemons& desired, const SyncDaemons& actual, const SyncDaemons& ours) {
+SyncPlan plan_sync(const SyncDaemons& desired, const SyncDaemons& actual, const SyncDaemons& ours, bool is_stale) {
     SyncPlan out;
     for (const auto role : {SyncRole::master, SyncRole::backup}) {
         const auto want = found(desired, role), have = found(actual, role);
-        if (want == have) continue;
-        if (have && have != found(ours, role)) {
+        if (want == have && !is_stale) continue;
+        if (have && have != want && have != found(ours, role)) {
             if (want) out.foreign = have;
             continue;
         }
@@ -85,6 +85,18 @@ SyncPlan plan_sync(const SyncDaemons& desired, const SyncDaemons& actual, const 
         if (want) out.steps.push_back({role, want});
     }
     return out;
+}
+
+// A line such as "2\teth0      :     2      V3" is followed by a line for each group: "\t\t\t\t510000E0     1 ...".
+bool has_lost_interface(const SyncDaemon& backup, unsigned index, std::string_view igmp) {
+    const auto heading = fmt::format("{}\t", index), group = fmt::format("\t{:08X} ", backup.group);
+    bool is_its_list = false;
+    for (const auto line : lines_of(igmp))
+        if (!line.starts_with('\t'))
+            is_its_list = line.starts_with(heading);
+        else if (is_its_list && line.contains(group))
+            return false;
+    return backup.group != 0;
 }
 
 const model::VirtualService* mixed_service(const model::Config& config) {
@@ -129,7 +141,7 @@ std::optional<PeerSettings> plan_peers(const std::optional<IpAddress>& own, cons
     };
     std::ranges::for_each(others.present, add);
     for (const auto& [address, peer] : actual.peers)
-        if (peer.is_up) add(address);
+        if (peer.is_up && (!others.key.empty() || others.is_new)) add(address);
     std::ranges::for_each(others.unicast, add);
     const auto is_up = [&actual](const IpAddress& peer) {
         return actual.peers.contains(peer) && actual.peers.at(peer).is_up;
@@ -138,6 +150,14 @@ std::optional<PeerSettings> plan_peers(const std::optional<IpAddress>& own, cons
     const bool was_needed = actual.own && actual.multicast && actual.has_key == !out.key.empty();
     out.multicast = !others.all_hear(*own) || (out.key.empty() && !all_answer) || (was_needed && !others.is_complete);
     return out;
+}
+
+std::string why_unauthenticated(const std::optional<PeersState>& state, const Others& others) {
+    if (!state) return "the kernel's own IPVS module cannot use a key";
+    if (state->has_key && !state->multicast) return {};
+    if (others.channel != Others::Channel::on) return "the directors' channel is off";
+    if (others.key.empty()) return "there is no `key_file` in [cluster]";
+    return state->own ? "another director needs multicast" : "this director has no address of its own there";
 }
 
 std::string describe(const PeersState& state) {

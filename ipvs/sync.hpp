@@ -21,7 +21,10 @@ enum class SyncRole : std::uint8_t { master, backup };
 struct SyncDaemon {
     std::string interface;
     std::uint32_t id = 0;
-    friend bool operator==(const SyncDaemon&, const SyncDaemon&) = default;
+    std::uint32_t group = 0;  // as read from the kernel: its IPv4 multicast group in network order, or 0; not compared
+    friend bool operator==(const SyncDaemon& a, const SyncDaemon& b) {
+        return a.interface == b.interface && a.id == b.id;
+    }
 };
 using SyncDaemons = std::map<SyncRole, SyncDaemon>;
 
@@ -48,7 +51,13 @@ struct SyncPlan {
     friend bool operator==(const SyncPlan&, const SyncPlan&) = default;
 };
 // `ours` are the daemons that lvsd has started. A daemon that runs as desired is kept, even if lvsd did not start it.
-[[nodiscard]] SyncPlan plan_sync(const SyncDaemons& desired, const SyncDaemons& actual, const SyncDaemons& ours);
+// With `is_stale` it is restarted.
+[[nodiscard]] SyncPlan plan_sync(const SyncDaemons& desired, const SyncDaemons& actual, const SyncDaemons& ours,
+                                 bool is_stale = false);
+// The kernel binds a daemon to the index of its interface, but lists it by name. If the interface is deleted and made
+// again, the new one lacks the group of the backup daemon. `igmp`: the text of /proc/net/igmp. `index`: that of the
+// interface with the daemon's name, or 0.
+[[nodiscard]] bool has_lost_interface(const SyncDaemon& backup, unsigned index, std::string_view igmp);
 
 // A service that has a server of another IP family, or null.
 [[nodiscard]] const model::VirtualService* mixed_service(const model::Config& config);
@@ -70,6 +79,7 @@ struct Others {
     std::set<IpAddress> present{};  // the subset of `unicast` whose lvsd is running now
     bool has_multicast = false;     // some director runs the daemons without unicast
     bool is_complete = false;       // all directors have had time to report, and run the daemons
+    bool is_new = false;            // this lvsd has just started, so a peer of the kernel may not have reported yet
     // True if all other directors can receive unicast from this address.
     [[nodiscard]] bool all_hear(const IpAddress& own) const;
     friend bool operator==(const Others&, const Others&) = default;
@@ -101,10 +111,14 @@ struct PeersState {  // in the kernel
 
 // `own`: this director's address on the daemons' interface. Returns nothing if the kernel's settings should stay.
 //
-// A peer stays while the kernel has a session with it, so a restart of either lvsd does not interrupt synchronisation.
+// With a key, a peer stays while the kernel has a session with it. Without one, it stays only while it is in `others`, or
+// while this lvsd is new. So a restart of either lvsd does not interrupt synchronisation.
 // Multicast continues if a director needs it. Without a key, it also continues if no peer is known or a peer is silent.
 [[nodiscard]] std::optional<PeerSettings> plan_peers(const std::optional<IpAddress>& own, const Others& others,
                                                      const PeersState& actual);
+// Why the kernel accepts records without authentication; empty if it does not. `state` is absent with the kernel's own
+// module.
+[[nodiscard]] std::string why_unauthenticated(const std::optional<PeersState>& state, const Others& others);
 // "by unicast to 192.0.2.3, authenticated". Empty if there is nothing to report.
 [[nodiscard]] std::string describe(const PeersState& state);
 

@@ -2,10 +2,23 @@
 #include "ipvs/sync_keeper.hpp"
 
 #include <fmt/core.h>
+#include <net/if.h>
 
 #include <utility>
 
+#include "lvsd/runtime/runtime.hpp"
+
 namespace lvs::ipvs {
+namespace {
+
+bool is_orphaned(const SyncDaemons& actual) {
+    const auto backup = actual.find(SyncRole::backup);
+    if (backup == actual.end()) return false;
+    const auto igmp = read_file("/proc/thread-self/net/igmp");
+    return igmp && has_lost_interface(backup->second, ::if_nametoindex(backup->second.interface.c_str()), *igmp);
+}
+
+}  // namespace
 
 void SyncKeeper::keep(SyncDaemons desired) {
     const bool is_new = desired != desired_;
@@ -29,11 +42,13 @@ void SyncKeeper::on_read(const Result<SyncDaemons>& actual, bool may_change) {
     if (!actual)
         return finish(fmt::format("the synchronisation daemons cannot be read: {}", to_string(actual.error())));
     const auto before = std::exchange(running_, {});
+    const bool is_stale =
+        may_change && (std::exchange(is_stale_, false) || (*actual == desired_ && is_orphaned(*actual)));
     for (const auto& [role, daemon] : *actual)
-        if (const auto at = desired_.find(role); at != desired_.end() && at->second == daemon)
+        if (const auto at = desired_.find(role); at != desired_.end() && at->second == daemon && !is_stale)
             running_.emplace(role, daemon);
     if (running_ != before && on_change_) on_change_();
-    auto plan = plan_sync(desired_, *actual, ours_);
+    auto plan = plan_sync(desired_, *actual, ours_, is_stale);
     if (may_change && !plan.steps.empty()) {
         refusal_.clear();
         // Record the daemons as ours first, because they may start even if the answer is lost.

@@ -27,6 +27,8 @@ public:
     void inherit(SyncDaemons daemons) { ours_ = std::move(daemons); }
     // Call it when the configuration has changed, and again from time to time.
     void keep(SyncDaemons desired);
+    // The next keep() restarts the daemons. It does that by itself if their interface was deleted.
+    void mark_stale() { is_stale_ = again_ = true; }
     // Called when running() has changed.
     void on_change(std::function<void()> handler) { on_change_ = std::move(handler); }
     // Stops the daemons that lvsd has started.
@@ -45,7 +47,7 @@ private:
     SyncDaemons desired_, ours_, running_;
     std::string refusal_;  // the error of the last failed step
     std::string trouble_;  // the last text passed to tell_
-    bool is_busy_ = false, again_ = false;
+    bool is_busy_ = false, again_ = false, is_stale_ = false;
     std::shared_ptr<SyncKeeper*> self_;  // handlers in flight hold it weakly
 };
 

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/base/hash.hpp"
+
 namespace lvs::ipvs {
 namespace {
 
@@ -86,6 +88,13 @@ bool SyncRecords::add(const proc::ConnectionRow& row) {
         std::ranges::copy(end->address.bytes(), std::back_inserter(records_));
     ++count_;
     return true;
+}
+
+std::uint32_t fingerprint_of(const proc::ConnectionRow& row) {
+    auto text = row.protocol + ' ' + to_string(row.client) + ' ' + to_string(row.service);
+    // The kernel's own module ignores a UDP record that names another server than an earlier flow from that port.
+    if (row.protocol != "UDP") text += ' ' + to_string(row.server);
+    return static_cast<std::uint32_t>(mixed(hash_of(text)));
 }
 
 bool SyncRecords::is_full() const {

@@ -31,8 +31,22 @@ private:
     std::vector<std::uint8_t> records_;
 };
 
+// Identifies a connection and its server on every director.
+[[nodiscard]] std::uint32_t fingerprint_of(const proc::ConnectionRow& row);
+
 // Counts the connections that SyncRecords accepts. With `to`, it also sends them on that daemon's interface. It reads
 // the whole connection table, so call it on a thread of its own. In sync_all.cpp, part of lvs_ipvs_io.
 [[nodiscard]] Result<std::uint32_t> sync_all(Table table, const std::optional<SyncDaemon>& to);
+
+// The next two read the whole table, too.
+struct Sampling {
+    std::size_t most = 0;
+    bool with_udp = false;               // our module does not send every UDP flow to its peers
+    std::vector<std::uint32_t> among{};  // fingerprints; empty: any
+};
+// The lowest fingerprints of the connections that SyncRecords accepts, without templates.
+[[nodiscard]] Result<std::vector<std::uint32_t>> sample_connections(Table table, const Sampling& sampling);
+// Bit i is set if no connection has the fingerprint `samples[i]`. At most 16 samples.
+[[nodiscard]] Result<std::uint16_t> missing_connections(const std::vector<std::uint32_t>& samples);
 
 }  // namespace lvs::ipvs

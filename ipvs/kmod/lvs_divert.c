@@ -35,7 +35,7 @@ static bool lvs_divert_has_socket(struct net *net, u8 af, const __be32 *server, 
 	return found;
 }
 
-/* Does IPVS get the segments from @server to @client?  Removes a closed connection that would. */
+/* Does IPVS get the segments from @server to @client?  Removes a closed or unconfirmed connection that would. */
 static bool lvs_divert_has_conn(struct lvs_netns *ns, u8 af, const __be32 *server, __be16 sport, const __be32 *client,
 				__be16 cport)
 {

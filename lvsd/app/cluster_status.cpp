@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "lvsd/app/surroundings.hpp"
 #include "lvsd/base/hash.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/state/concerns.hpp"
@@ -182,6 +183,15 @@ peers::Announcing announcing_of(const state::Snapshot& snapshot) {
     return {};
 }
 
+// Empty for a firewall mark.
+std::vector<IpAddress> virtual_addresses_of(const model::VirtualService& service) {
+    std::vector<IpAddress> out;
+    if (const auto* first = std::get_if<Endpoint>(&service.match)) out.push_back(first->address);
+    for (const auto& further : service.more)
+        out.push_back(further.address);
+    return out;
+}
+
 }  // namespace
 
 void fill_report(peers::Report& report, const state::Snapshot& snapshot) {
@@ -225,6 +235,55 @@ std::vector<peers::Link> links_of(const model::Config& config) {
                     out.push_back({interface, address.address.family()});
             }
     if (out.empty() && !config.sync.interface.empty()) out.push_back({config.sync.interface, Family::ipv4});
+    return out;
+}
+
+std::vector<std::uint64_t> cluster_ids_of(const model::Config& config) {
+    std::vector<std::uint64_t> out;
+    for (const auto& router : config.routers) {
+        const auto vrid = static_cast<std::uint8_t>(router.vrid.value());
+        if (router.addresses.empty()) out.push_back(peers::router_id(vrid, IpAddress()));
+        for (const auto* list : {&router.addresses, &router.excluded})
+            for (const auto& address : *list)
+                out.push_back(peers::router_id(vrid, address.address));
+    }
+    for (const auto& service : config.services)
+        if (service.announce != model::Announce::never)
+            for (const auto& address : virtual_addresses_of(service))
+                out.push_back(peers::announced_id(address));
+    return out;
+}
+
+std::optional<bool> faces_clients(const model::Config& config, const std::string& interface) {
+    const auto holders = holders_of(config);
+    bool is_known = true;
+    for (const auto& service : config.services) {
+        const auto addresses = virtual_addresses_of(service);
+        is_known &= !addresses.empty();
+        for (const auto& address : addresses) {
+            const auto holder = holders.find(address);
+            if (holder != holders.end() && holder->second == interface) return true;
+            is_known &= holder != holders.end();
+        }
+    }
+    if (is_known) return false;
+    // Nobody has chosen the default interface for its safety.
+    const auto first = std::ranges::min_element(config.routers, {}, &model::VirtualRouter::vrid);
+    if (first != config.routers.end() && first->interface == interface) return true;
+    return std::nullopt;
+}
+
+ipvs::Others others_of(const std::vector<peers::Member>& members, Time now, Duration lease) {
+    ipvs::Others out{.channel = ipvs::Others::Channel::on, .is_complete = true};
+    for (const auto& member : members) {
+        const bool is_present = member.state == PeerState::present;
+        if (!is_present && now - member.heard > lease + peers::kSilence) continue;
+        const auto& unicast = member.said.unicast;
+        if (unicast) out.unicast.insert(*unicast);
+        if (unicast && is_present) out.present.insert(*unicast);
+        out.has_multicast |= member.said.sharing.is_on && !unicast;
+        out.is_complete &= member.said.sharing.is_on;
+    }
     return out;
 }
 

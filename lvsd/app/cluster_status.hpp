@@ -4,9 +4,11 @@
 // are made here, so that lvsctl, D-Bus and the log say the same. Pure. Private to lvs_app.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "ipvs/sync.hpp"
 #include "lvsd/events/events.hpp"
 #include "lvsd/model/model.hpp"
 #include "lvsd/peers/peers.hpp"
@@ -19,6 +21,14 @@ void fill_report(peers::Report& report, const state::Snapshot& snapshot);
 [[nodiscard]] std::vector<IpAddress> heard_by_vrrp(const state::Snapshot& snapshot);
 // The interfaces of the routers and of their addresses.
 [[nodiscard]] std::vector<peers::Link> links_of(const model::Config& config);
+
+// For peers::Settings::ids.
+[[nodiscard]] std::vector<std::uint64_t> cluster_ids_of(const model::Config& config);
+// Whether the clients of a service arrive on this interface. Absent: the configuration does not show it, because no
+// virtual router has the address of some service.
+[[nodiscard]] std::optional<bool> faces_clients(const model::Config& config, const std::string& interface);
+// The requests of the other directors. A silent one counts for `lease` longer, because its lvsd may be restarting.
+[[nodiscard]] ipvs::Others others_of(const std::vector<peers::Member>& members, Time now, Duration lease);
 
 struct ClusterView {  // local facts for the sentences
     Time now{};

@@ -27,6 +27,14 @@ void Daemon::on_command(const dbus::Command& command, dbus::Reply reply) {
     if (command.verb == server) return override_servers(command, reply);
     if (command.verb == router && command.action == "failover" && is_master_of(engine_, command.target))
         return sharing_->send_all([this, command, reply] { command_router(command, reply); });
+    if (command.verb == router && command.action == "hand-over") {
+        auto failover = command;
+        failover.action = "failover";
+        return sharing_->send_and_verify([this, failover, reply](const std::string& obstacle) {
+            if (obstacle.empty()) return command_router(failover, reply);
+            reply(refuse("Guarded", "this director stays master: " + obstacle));
+        });
+    }
     if (command.verb == router) return command_router(command, reply);
     if (command.verb == member) return command_member(command, reply);
     // Every user may ask for a plan, so plans have a lower limit and cannot crowd out reloads.

@@ -46,6 +46,8 @@ Directors::Directors(asio::io_context& loop, std::string place, std::string host
 void Directors::configure(const model::Config& config, std::int64_t changed_ns, Result<std::string> key) {
     config_ = config.cluster;
     report_.name = config_.name.empty() ? hostname_ : config_.name;
+    restart_lease_ = config.global.restart_lease;
+    if (!report_.spot_check) report_.spot_check.emplace();
     trouble_.clear();
     const bool knows_others = config.announcing.table && (!config.sync.interface.empty() || !config_.peers.empty());
     if ((config.routers.empty() && !knows_others) || !config_.channel) return driver_.stop();
@@ -53,7 +55,8 @@ void Directors::configure(const model::Config& config, std::int64_t changed_ns, 
         trouble_ = to_string(key.error());
         return driver_.stop();
     }
-    peers::Settings settings{.key = *std::move(key), .links = links_of(config), .peers = {}};
+    peers::Settings settings{
+        .key = *std::move(key), .links = links_of(config), .peers = {}, .ids = cluster_ids_of(config)};
     for (const auto& peer : config_.peers)
         settings.peers.push_back(*IpAddress::parse(peer));
     is_authenticated_ = !settings.key.empty();
@@ -103,16 +106,21 @@ peers::CatchUp::Job Directors::look(peers::CatchUp& catch_up, bool is_on) {
 ipvs::Others Directors::others() const {
     using Channel = ipvs::Others::Channel;
     if (!driver_.is_running()) return {.channel = trouble_.empty() ? Channel::off : Channel::broken};
-    ipvs::Others out{
-        .channel = Channel::on, .key = sync_key_, .is_complete = monotonic_now() - started_ > kFirstAnswer};
-    for (const auto& member : driver_.channel().members()) {
-        const auto& unicast = member.said.unicast;
-        if (unicast) out.unicast.insert(*unicast);
-        if (unicast && member.state == peers::PeerState::present) out.present.insert(*unicast);
-        out.has_multicast |= member.said.sharing.is_on && !unicast;
-        out.is_complete &= member.said.sharing.is_on;
-    }
+    const auto now = monotonic_now();
+    auto out = others_of(members(), now, restart_lease_);
+    out.key = sync_key_;
+    out.is_complete &= now - started_ > kFirstAnswer;
+    out.is_new = now - started_ <= kFirstAnswer + restart_lease_;
     return out;
+}
+
+std::vector<peers::Member> Directors::members() const {
+    return driver_.is_running() ? driver_.channel().members() : std::vector<peers::Member>{};
+}
+
+void Directors::set_spot_check(const peers::SpotCheck& spot_check) {
+    report_.spot_check = spot_check;
+    if (driver_.is_running()) say();
 }
 
 // A report with running sync daemons and no unicast address asks for multicast. So when the daemons stop, this sends

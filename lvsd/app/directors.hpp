@@ -36,6 +36,9 @@ public:
     // others(): how the other directors want to receive synchronised connections. hear_at(): how this director does.
     [[nodiscard]] ipvs::Others others() const;
     void hear_at(const std::optional<IpAddress>& unicast, bool is_on);
+    [[nodiscard]] std::vector<peers::Member> members() const;  // none while the channel is off
+    [[nodiscard]] bool has_connections() const { return report_.has_connections(); }
+    void set_spot_check(const peers::SpotCheck& spot_check);  // sends it to the others
     void stop() { driver_.stop(); }
 
 private:
@@ -49,6 +52,7 @@ private:
     std::string trouble_;  // why the key is unusable
     std::string sync_key_;
     Time started_{}, config_since_{};
+    Duration restart_lease_{};
     peers::Report report_;
     std::vector<state::Router> routers_;  // as last shown
     std::vector<IpAddress> heard_;        // by VRRP, as last shown

@@ -7,7 +7,9 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
+#include <bit>
 #include <cstdio>
 #include <memory>
 #include <sstream>
@@ -105,6 +107,25 @@ std::optional<IpAddress> own_address(const model::Config& config, const std::str
     for (const auto& [address, name] : read_addresses())
         if (name == interface && !holders.contains(address) && (!out || (address.is_v4() && out->is_v6())))
             out = address;
+    return out;
+}
+
+bool is_uplink(const std::string& interface) {
+    const auto is_elsewhere = [&interface](const auto& each) {
+        return each.second != interface && each.second != "lo" && !each.first.is_link_local();
+    };
+    return read_default_routes().contains(interface) || std::ranges::none_of(read_addresses(), is_elsewhere);
+}
+
+LinkState read_link_state(const std::string& interface) {
+    const Fd any(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    LinkState out;
+    ifreq request{};
+    interface.copy(request.ifr_name, sizeof request.ifr_name - 1);
+    if (::ioctl(any.get(), SIOCGIFINDEX, &request) == 0) out.index = static_cast<unsigned>(request.ifr_ifindex);
+    out.has_carrier = ::ioctl(any.get(), SIOCGIFFLAGS, &request) == 0 && (request.ifr_flags & IFF_RUNNING) != 0;
+    if (::ioctl(any.get(), SIOCGIFADDR, &request) == 0)
+        out.address = std::bit_cast<sockaddr_in>(request.ifr_addr).sin_addr.s_addr;
     return out;
 }
 

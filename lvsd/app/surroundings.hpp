@@ -35,6 +35,17 @@ struct Surroundings {
 // A non-virtual address of the interface. IPv4 is preferred.
 [[nodiscard]] std::optional<IpAddress> own_address(const model::Config& config, const std::string& interface);
 
+// Whether the interface has an IPv4 default route, or is the only one with addresses.
+[[nodiscard]] bool is_uplink(const std::string& interface);
+
+struct LinkState {
+    unsigned index = 0;         // 0: there is no such interface
+    bool has_carrier = false;   // it is up, too
+    std::uint32_t address = 0;  // its primary IPv4 address in network order; 0: none
+    friend bool operator==(const LinkState&, const LinkState&) = default;
+};
+[[nodiscard]] LinkState read_link_state(const std::string& interface);
+
 // Runs nft(8) and reads /proc. Takes up to a few seconds, so the running daemon does not call this.
 [[nodiscard]] Surroundings look_around(const model::Config& config);
 

@@ -6,6 +6,7 @@
 #include <net/if.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -53,16 +54,33 @@ bool ask_all(Answers& answers) {
     return true;
 }
 
+// Writes a file that does not exist yet. After a failure, it does not exist.
+int create_file(const std::string& path, const std::string& text, mode_t mode) {
+    const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+    if (fd < 0) return fail_with("create " + path);
+    const bool is_written =
+        ::write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size()) && ::fsync(fd) == 0;
+    const int result = is_written ? kDone : fail_with("write " + path);
+    ::close(fd);
+    if (!is_written) ::unlink(path.c_str());
+    return result;
+}
+
+int create_key(const std::string& path) {
+    std::array<std::uint8_t, 32> secret{};
+    if (::getentropy(secret.data(), secret.size()) != 0) return fail_with("get random numbers for " + path);
+    std::string text;
+    for (const auto byte : secret)
+        text += fmt::format("{:02x}", byte);
+    return create_file(path, text + '\n', 0600);
+}
+
 // Writes a new temporary file, checks it with lvsd, and then moves it to `path`. Never writes into an existing file.
 int write_checked(const std::string& path, const std::string& text, bool replaces) {
     const auto fresh = fmt::format("{}.new.{}", path, ::getpid());
-    const int fd = ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
-    if (fd < 0) return fail_with("create " + fresh);
-    const bool is_written =
-        ::write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size()) && ::fsync(fd) == 0;
-    ::close(fd);
-    int result = is_written ? kDone : fail_with("write " + fresh);
-    if (result == kDone && run_lvsd({"--check", "--config", fresh}) != 0) {
+    int result = create_file(fresh, text, 0644);
+    if (result != kDone) return result;
+    if (run_lvsd({"--check", "--config", fresh}) != 0) {
         fmt::print(stderr, "lvsctl: lvsd does not accept these answers, nothing was written\n");
         result = kFailed;
     }
@@ -80,6 +98,7 @@ int write_checked(const std::string& path, const std::string& text, bool replace
 void ConfigNew::declare(CLI::App& app) {
     app.add_option("FILE", file_, "the file to write")->capture_default_str();
     app.footer(
+        "The key of the directors is written to cluster.key beside FILE, unless that exists.\n"
         "The answers can also come from a pipe, one a line. An existing file is replaced only after a sixth answer, "
         "yes.\nExit status: 0 written, 1 nothing was written, 2 wrong usage. This works without a running lvsd.");
 }
@@ -95,9 +114,19 @@ int ConfigNew::run(const Context& /*context*/) {
         fmt::print(stderr, "lvsctl: {} is as it was\n", file_);
         return kFailed;
     }
-    const int result = write_checked(file_, first_config(answers), exists);
-    if (result == kDone) fmt::print("{}: written; lvsd accepts it\n", file_);
-    return result;
+    std::error_code ignored;  // lvsd refuses a path that is not absolute
+    const auto key =
+        std::filesystem::absolute(file_, ignored).replace_filename("cluster.key").lexically_normal().string();
+    const bool has_key = ::access(key.c_str(), F_OK) == 0;
+    if (!has_key && create_key(key) != kDone) return kFailed;
+    if (write_checked(file_, first_config(answers, key), exists) != kDone) {
+        if (!has_key) ::unlink(key.c_str());
+        return kFailed;
+    }
+    fmt::print("{}: written; lvsd accepts it\n", file_);
+    fmt::print("{}: {}; both directors need the same key, so copy this file from one to the other\n", key,
+               has_key ? "exists" : "written");
+    return kDone;
 }
 
 }  // namespace lvs::ctl

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsctl config new: asks five questions and writes a configuration that `lvsd --check` accepts. The questions and the
-// text are pure (first_config()); the command reads the answers from standard input, one a line.
+// lvsctl config new: asks five questions and writes a configuration that `lvsd --check` accepts, and the key of the
+// cluster beside it. The questions and the text are pure (first_config()); the command reads the answers from standard
+// input, one a line.
 #pragma once
 
 #include <string>

@@ -124,7 +124,7 @@ std::string take_answer(Answers& answers, int number, std::string_view text) {
     }
 }
 
-std::string first_config(const Answers& answers) {
+std::string first_config(const Answers& answers, const std::string& key_file) {
     const auto address = parse_prefix(answers.address)->address;
     auto out = fmt::format(
         "# The other director has the same file with priority = {}. lvsd.toml(5) describes all keys.\n"
@@ -137,12 +137,18 @@ std::string first_config(const Answers& answers) {
         answers.address);
     if (!answers.process.empty())
         out += fmt::format("track = [\"program\"]\n\n[tracker.program]\nprocess = \"{}\"\n", answers.process);
+    out += fmt::format("\n[cluster]\n# Both directors need the same key.\nkey_file = \"{}\"\n", key_file);
     if (answers.servers.empty()) return out;
     std::string servers;
     for (const auto& server : answers.servers)
         servers += fmt::format("{}\"{}\"", servers.empty() ? "" : ", ", server);
     return out +
            fmt::format(
+               "\n"
+               "# The kernel's own IPVS module cannot use the key. Name a network between the directors without "
+               "clients:\n"
+               "#[sync]\n"
+               "#interface = \"eth1\"\n"
                "\n"
                "[virtual_service.main]\n"
                "address = \"{}\"\n"

@@ -26,6 +26,7 @@ struct Answers {
 [[nodiscard]] std::string usual_answer(const Answers& answers, int number);
 inline constexpr int kQuestions = 5;
 
-[[nodiscard]] std::string first_config(const Answers& answers);
+// `key_file`: the absolute path of the key of the cluster.
+[[nodiscard]] std::string first_config(const Answers& answers, const std::string& key_file);
 
 }  // namespace lvs::ctl

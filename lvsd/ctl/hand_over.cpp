@@ -63,7 +63,9 @@ public:
         if (const auto obstacle = obstacle_in(*before); !obstacle.empty()) return refuse(obstacle, kFailed);
         for (const auto& router : routers) {
             print(printable(fmt::format("Handing over {}...", router)) + '\n');
-            const auto answer = ask(context.source, {"OverrideRouter", {router, std::string("failover")}, kTellingUs});
+            // With the first router, lvsd verifies that the connections of all routers have arrived.
+            const std::string action = &router == routers.data() ? "hand-over" : "failover";
+            const auto answer = ask(context.source, {"OverrideRouter", {router, action}, kTellingUs});
             if (answer) continue;
             const int status = complain(answer.error());
             for (const auto& done : std::ranges::subrange(routers.data(), &router))

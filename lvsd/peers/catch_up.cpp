@@ -16,6 +16,8 @@ void CatchUp::end() {
 
 CatchUp::Job CatchUp::look(Time now, bool is_on, bool is_master, const std::vector<Member>& others) {
     said_.is_on = is_on;
+    for (const auto& other : others)
+        if (has_ended_ && other.said.sharing.told == said_.wants) said_.wants = 0;
     if (job_ != Job::none) return Job::none;
     if (begun_ && !has_ended_) job_ = join(now, others);
     if (has_ended_ && is_on && is_master) job_ = serve(others);
@@ -63,6 +65,34 @@ void CatchUp::on_whole(std::uint32_t there, std::uint32_t here) {
     outcome_->there = there;
     outcome_->here = here;
     end();
+}
+
+SpotCheckResult result_of(const SpotCheck& own, const std::vector<Member>& others) {
+    using enum SpotCheckResult::Kind;
+    SpotCheckResult out{unsynchronised};
+    for (const auto& other : others) {
+        const auto& said = other.said;
+        if (other.state != PeerState::present || said.routers == 0 || !said.obstacle.empty()) continue;
+        if (!said.sharing.is_on) return {unsynchronised, said.name};
+        out.kind = complete;
+        if (!said.spot_check) continue;
+        if (said.spot_check->answers != own.asks) return {waiting, said.name};
+        for (std::size_t i = 0; i < own.samples.size(); ++i)
+            if ((said.spot_check->missing >> i & 1) != 0) out.missing.push_back(own.samples[i]);
+        if (!out.missing.empty()) return {missing, said.name, out.missing};
+    }
+    return out;
+}
+
+const SpotCheck* next_question(const SpotCheck& own, const std::vector<Member>& others) {
+    const SpotCheck* out = nullptr;
+    for (const auto& other : others) {
+        const auto& theirs = other.said.spot_check;
+        if (other.state != PeerState::present || !theirs || theirs->asks == 0) continue;
+        if (theirs->asks == own.answers) return nullptr;
+        out = &*theirs;
+    }
+    return out;
 }
 
 }  // namespace lvs::peers

@@ -30,6 +30,9 @@ public:
 
     bool begin(Time now);  // call it when the IPVS table has its servers; false: not the first call
     void end();            // ends the wait, so that the virtual routers can run
+    // Asks the master for all connections once more, after synchronisation was interrupted. Nothing waits for them.
+    // Call it only after end().
+    void ask_again() { said_.wants = number_ + ++tries_; }
     [[nodiscard]] bool has_begun() const { return begun_.has_value(); }
     [[nodiscard]] bool has_ended() const { return has_ended_; }
 
@@ -63,5 +66,21 @@ private:
     Sharing said_;
     std::optional<Outcome> outcome_;
 };
+
+// The result of the spot check `own`, from the directors that could take over.
+struct SpotCheckResult {
+    enum class Kind : std::uint8_t {
+        complete,        // all have all samples, or their version cannot answer
+        waiting,         // `director` has not answered yet
+        missing,         // `director` lacks the samples in `missing`
+        unsynchronised,  // `director` does not run the synchronisation daemons; it is empty if nobody could take over
+    };
+    Kind kind = Kind::complete;
+    std::string director{};
+    std::vector<std::uint32_t> missing{};
+};
+[[nodiscard]] SpotCheckResult result_of(const SpotCheck& own, const std::vector<Member>& others);
+// The question to answer next, or null. The next director waits until the previous one has seen its answer.
+[[nodiscard]] const SpotCheck* next_question(const SpotCheck& own, const std::vector<Member>& others);
 
 }  // namespace lvs::peers

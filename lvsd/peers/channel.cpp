@@ -21,6 +21,17 @@ void add_once(std::vector<T>& list, const T& item, std::size_t most) {
     if (list.size() < most && std::ranges::find(list, item) == list.end()) list.push_back(item);
 }
 
+// The ids of the addresses in Announcing::addresses.
+std::vector<std::uint64_t> announced_ids(std::string_view text) {
+    std::vector<std::uint64_t> out;
+    while (!text.empty()) {
+        const auto word = text.substr(0, text.find_first_of(", "));
+        if (const auto address = IpAddress::parse(word)) out.push_back(announced_id(*address));
+        text.remove_prefix(std::min(word.size() + 1, text.size()));
+    }
+    return out;
+}
+
 }  // namespace
 
 std::uint64_t router_id(std::uint8_t vrid, const IpAddress& address) {
@@ -32,8 +43,8 @@ IpAddress group_of(Family family) {
 }
 
 std::string_view to_string(Ignored reason) {
-    constexpr std::array<std::string_view, kIgnored> kNames{
-        "malformed", "format", "authentication", "stranger", "replay", "session", "full"};
+    constexpr std::array<std::string_view, kIgnored> kNames{"malformed", "format",  "authentication", "stranger",
+                                                            "replay",    "session", "full",           "cluster"};
     return kNames.at(static_cast<std::size_t>(reason));
 }
 
@@ -42,6 +53,7 @@ Channel::~Channel() = default;
 
 void Channel::configure(Settings settings) {
     settings_ = std::move(settings);
+    std::ranges::sort(settings_.ids);
     std::erase_if(answered_, [this](const IpAddress& address) {
         return std::ranges::find(settings_.peers, address) == settings_.peers.end();
     });
@@ -84,6 +96,7 @@ void Channel::say(Time now, Report report, std::vector<IpAddress> heard, Effects
 
 void Channel::tick(Time now, Effects& out) {
     if (now < next_) return;
+    remove_foreign(now, out);
     for (auto& known : known_) {
         auto& member = known.member;
         if (member.state == PeerState::present && now - member.heard > kSilence) {
@@ -119,7 +132,8 @@ void Channel::receive(Time now, const Arrival& arrival, std::span<const std::uin
     if (settings_.key.empty() && !trusts(arrival)) return ignore(Ignored::stranger);
     const auto message = read(bytes, settings_.key);
     if (!message) {
-        if (message.error() == Ignored::authentication) wrong_key_ = {arrival.source, now};
+        if (message.error() == Ignored::authentication && (known_.empty() || is_expected(arrival.source)))
+            wrong_key_ = {arrival.source, now};
         return ignore(message.error());
     }
     if (message->from == session_ || message->from == 0) return;  // our own hello
@@ -136,8 +150,43 @@ bool Channel::trusts(const Arrival& arrival) const {
                                      std::ranges::find(settings_.peers, arrival.source) != settings_.peers.end());
 }
 
+// A sender of adverts for one of our virtual routers shares that router, even if it has other addresses. Returns 0 if no
+// id of the message counts.
+std::uint64_t Channel::common_id(const Arrival& arrival, const Message& message) const {
+    const bool sends_adverts = std::ranges::count(heard_, arrival.source) != 0;
+    for (const auto id : message.ids)
+        if (sends_adverts || std::ranges::binary_search(settings_.ids, id)) return id;
+    return 0;
+}
+
+// The roles and the announced addresses count, too: an earlier version sends no ids.
+bool Channel::is_of_cluster(const Arrival& arrival, const Message& message) const {
+    const auto is_ours = [this](std::uint64_t id) { return std::ranges::binary_search(settings_.ids, id); };
+    return common_id(arrival, message) != 0 || std::ranges::any_of(message.report.roles, is_ours, &Role::router) ||
+           std::ranges::any_of(announced_ids(message.report.announcing.addresses), is_ours);
+}
+
+bool Channel::is_expected(const IpAddress& sender) const {
+    const auto has_it = [&sender](const Known& known) {
+        return std::ranges::count(known.member.ways, sender, &Way::address) != 0;
+    };
+    return std::ranges::count(heard_, sender) != 0 || std::ranges::count(settings_.peers, sender) != 0 ||
+           std::ranges::any_of(known_, has_it);
+}
+
+// After a reload on either side, a director may belong to another cluster.
+void Channel::remove_foreign(Time now, Effects& out) {
+    std::erase_if(known_, [&](const Known& known) {
+        const bool is_foreign = known.foreign_since && now - *known.foreign_since > kSilence;
+        if (is_foreign) out.tell.push_back({Notice::Kind::changed, known.member});
+        return is_foreign;
+    });
+}
+
 // An unknown session is not trusted until it has returned the nonce of our challenge.
 void Channel::on_stranger(Time now, const Arrival& arrival, const Message& message, Effects& out) {
+    const bool has_all_ids = !message.ids.empty() && message.ids.size() < kIdsPerMessage;
+    if (message.kind == Kind::hello && has_all_ids && !is_of_cluster(arrival, message)) return ignore(Ignored::cluster);
     const bool is_for_us = message.to == session_;
     auto candidate = std::ranges::find(candidates_, message.from, &Candidate::session);
     if (message.kind == Kind::report && is_for_us && candidate != candidates_.end() &&
@@ -175,6 +224,10 @@ bool Channel::is_repeated(const Message& challenge) {
 }
 
 bool Channel::admit(Time now, const Arrival& arrival, const Message& message, Effects& out) {
+    if (!is_of_cluster(arrival, message)) {
+        ignore(Ignored::cluster);
+        return false;
+    }
     auto* known = place_for(arrival.source, message.report.id);
     if (known == nullptr) {
         ignore(Ignored::full);
@@ -187,6 +240,8 @@ bool Channel::admit(Time now, const Arrival& arrival, const Message& message, Ef
         return false;
     }
     known->begin(message.from, message.nonce);
+    known->common_id = common_id(arrival, message);
+    known->foreign_since.reset();
     known->member.state = PeerState::present;
     if (is_new) known->member.since = now;
     (void)known->window.accept(message.counter);
@@ -223,6 +278,11 @@ void Channel::on_member(Time now, const Arrival& arrival, const Message& message
     auto& member = from.member;
     from.hear(now, arrival, message.hears);
     note_answer(arrival.source);
+    if (message.kind == Kind::report) {
+        from.common_id = common_id(arrival, message);
+        from.foreign_since =
+            is_of_cluster(arrival, message) ? std::nullopt : std::optional(from.foreign_since.value_or(now));
+    }
     if (message.kind == Kind::report && message.counter == from.window.highest() && from.learn(now, message.report))
         out.tell.push_back({Notice::Kind::changed, member});
     if (message.kind == Kind::bye) {
@@ -324,6 +384,17 @@ void Channel::send_to(Known& to, const Message& message, Effects& out) {
     send(std::move(copy), way.address, way.interface, out);
 }
 
+// The lowest ids, which directors with similar configurations have in common. A known director also gets the id by which
+// it was recognised, so that it recognises this one.
+std::vector<std::uint64_t> Channel::ids_for(std::uint64_t session) const {
+    std::vector<std::uint64_t> out;
+    const auto to = std::ranges::find(known_, session, &Known::session);
+    if (session != 0 && to != known_.end() && to->common_id != 0) out.push_back(to->common_id);
+    for (auto id = settings_.ids.begin(); id != settings_.ids.end() && out.size() < kIdsPerMessage; ++id)
+        add_once(out, *id, kIdsPerMessage);
+    return out;
+}
+
 // Routers that do not fit into one message follow in further ones, at most `parts` in all.
 void Channel::send_report(Time now, std::uint64_t session, std::uint64_t nonce, const Way& way, std::size_t parts,
                           Effects& out) {
@@ -332,6 +403,7 @@ void Channel::send_report(Time now, std::uint64_t session, std::uint64_t nonce, 
     message.to = session;
     message.nonce = nonce;
     message.hears = way.heard != Time{} && now - way.heard <= kSilence;
+    message.ids = ids_for(session);
     message.report = report_;
     message.report.config_age = std::max(now - config_since_, Duration{});
     const auto& all = report_.roles;
@@ -353,7 +425,8 @@ void Channel::send_reports(Time now, Effects& out) {
 }
 
 void Channel::send_hellos(Time now, Effects& out) {
-    const Message hello;
+    Message hello;
+    hello.ids = ids_for(0);
     for (const auto& link : settings_.links)
         send(hello, group_of(link.family), link.interface, out);
     std::vector<IpAddress> targets;
@@ -388,7 +461,7 @@ std::vector<IpAddress> Channel::unanswered() const {
 
 std::optional<IpAddress> Channel::wrong_key(Time now) const {
     if (!wrong_key_ || now - wrong_key_->second > kWrongKeyShown) return std::nullopt;
-    return wrong_key_->first;
+    return known_.empty() || is_expected(wrong_key_->first) ? std::optional(wrong_key_->first) : std::nullopt;
 }
 
 }  // namespace lvs::peers

@@ -5,6 +5,7 @@
 #include <sys/random.h>
 
 #include <algorithm>
+#include <map>
 
 #include "lvsd/peers/socket.hpp"
 #include "lvsd/runtime/clock.hpp"
@@ -124,9 +125,13 @@ void Driver::arm() {
 
 void Driver::on_timer() {
     if (!is_running_) return;
-    for (const auto& link : settings_.links)  // join on every tick: an interface may have been recreated
-        if (auto* port = port_for(link.family))
-            if (const auto index = if_nametoindex(link.interface.c_str()); index != 0) port->socket.join(index);
+    std::map<Family, std::set<unsigned>> interfaces;  // join on every tick: an interface may have been recreated
+    for (const auto& link : settings_.links)
+        if (port_for(link.family) != nullptr)
+            if (const auto index = if_nametoindex(link.interface.c_str()); index != 0)
+                interfaces[link.family].insert(index);
+    for (const auto& port : ports_)
+        port->socket.join(interfaces[port->family]);
     for (std::size_t i = 0; i < ports_.size(); ++i)
         read(*ports_[i], kBacklog);
     Effects effects;

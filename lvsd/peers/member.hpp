@@ -37,7 +37,9 @@ struct Known {
     std::uint64_t nonce = 0;    // the nonce that this session returned
     Window window;
     Member member;
-    std::vector<HeardRole> roles;  // by router
+    std::uint64_t common_id = 0;        // an id from its last report that made it one of this cluster; 0: none
+    std::optional<Time> foreign_since;  // since then its reports have shared nothing with this director
+    std::vector<HeardRole> roles;       // by router
     std::vector<Contest> contests;
     bool is_contested = false;  // both are masters for longer than kContest, and the notice was sent
 

@@ -35,6 +35,8 @@ enum class Field : std::uint8_t {
     config_time = 15,
     sharing = 16,
     unicast = 17,  // for version 2 of the sync datagrams; another version needs another field
+    ids = 18,
+    spot_check = 19,
     announcing = 24,
     announced = 25,
 };
@@ -121,6 +123,14 @@ void write_report(FieldWriter& to, const Report& report) {
             for (const auto byte : report.unicast->bytes())
                 out.number(byte);
         });
+    if (report.spot_check)
+        to.field(Field::spot_check, [&](WireWriter& out) {
+            out.number(report.spot_check->asks);
+            out.number(report.spot_check->answers);
+            out.number(report.spot_check->missing);
+            for (const auto sample : report.spot_check->samples)
+                out.number(sample);
+        });
     if (report.announcing.membership != Membership::none)
         to.field(Field::announcing, [&](WireWriter& out) {
             out.number(static_cast<std::uint8_t>(report.announcing.membership));
@@ -166,8 +176,8 @@ std::string text_of(std::span<const std::uint8_t> value, std::size_t most) {
 }
 
 bool read_roles(std::span<const std::uint8_t> value, std::vector<Role>& out) {
-    constexpr std::size_t kSize = 9;
-    if (value.size() % kSize != 0 || value.size() / kSize > kRolesPerMessage) return false;
+    constexpr std::size_t kSize = 9, kMost = 64;  // an earlier version sends that many
+    if (value.size() % kSize != 0 || value.size() / kSize > kMost) return false;
     out.clear();
     for (WireReader from(value); !from.is_at_end();) {
         const auto router = from.number<std::uint64_t>();
@@ -177,12 +187,36 @@ bool read_roles(std::span<const std::uint8_t> value, std::vector<Role>& out) {
     return true;
 }
 
+// Reads numbers up to the end of the field, but no more than `most`.
+template <class Number>
+bool read_numbers(WireReader& from, std::size_t most, std::vector<Number>& out) {
+    out.clear();
+    while (from.ok() && !from.is_at_end() && out.size() < most)
+        out.push_back(from.number<Number>());
+    return from.ok();
+}
+
+bool read_spot_check(WireReader& from, SpotCheck& out) {
+    out.asks = from.number<std::uint64_t>();
+    out.answers = from.number<std::uint64_t>();
+    out.missing = from.number<std::uint16_t>();
+    return read_numbers(from, kMaxSamples, out.samples);
+}
+
 bool read_branch(WireReader from, Branch& out) {
     out.number = from.number<std::uint64_t>();
     out.digits = from.number<std::uint8_t>();
     if (out.digits > 16) return false;
     const unsigned bits = 64 - 4U * out.digits;
     if (bits != 0) out.number = bits == 64 ? 0 : out.number >> bits << bits;
+    return from.ok();
+}
+
+bool read_sums(WireReader& from, Sums& out) {
+    for (auto& sum : out.below) {
+        sum.count = from.number<std::uint32_t>();
+        sum.hash = from.number<std::uint64_t>();
+    }
     return from.ok();
 }
 
@@ -221,6 +255,10 @@ bool read_field(std::uint8_t type, std::span<const std::uint8_t> value, Message&
         case Field::unicast:
             if (value.size() == 4 || value.size() == 16) out.report.unicast = IpAddress::from_bytes(value);
             return true;
+        case Field::ids:
+            return read_numbers(from, kIdsPerMessage, out.ids);
+        case Field::spot_check:
+            return read_spot_check(from, out.report.spot_check.emplace());
         case Field::announcing:
             return read_announcing(from, out.report);
         case Field::announced:
@@ -242,11 +280,7 @@ bool read_field(std::uint8_t type, std::span<const std::uint8_t> value, Message&
         case Field::branch:
             return read_branch(from, out.branch);
         case Field::sums:
-            for (auto& sum : out.sums.below) {
-                sum.count = from.number<std::uint32_t>();
-                sum.hash = from.number<std::uint64_t>();
-            }
-            return from.ok();
+            return read_sums(from, out.sums);
         case Field::first_object:
             out.sums.first.object = text_of(value, kMaxName);
             return true;
@@ -302,6 +336,11 @@ std::vector<std::uint8_t> write(const Message& message, std::string_view key) {
         header.number(number);
     out.resize(kHeader);
     FieldWriter fields(out);
+    if (!message.ids.empty())
+        fields.field(Field::ids, [&](WireWriter& to) {
+            for (const auto id : message.ids)
+                to.number(id);
+        });
     if (message.kind == Kind::report) {
         fields.field(Field::hears, [&](WireWriter& to) { to.boolean(message.hears); });
         write_report(fields, message.report);

@@ -31,7 +31,8 @@ namespace lvs::peers {
 
 inline constexpr std::size_t kHeader = 72;
 inline constexpr std::size_t kMaxMessage = 1232;  // fits into one packet on every IPv6 link
-inline constexpr std::size_t kRolesPerMessage = 64;
+inline constexpr std::size_t kRolesPerMessage = 48;
+inline constexpr std::size_t kIdsPerMessage = 8;
 
 enum class Kind : std::uint8_t {
     hello = 1,      // announces the sender
@@ -50,6 +51,8 @@ struct Message {
     std::uint64_t nonce = 0;
     bool hears = false;  // in a report: the sender hears the receiver on this way
     Report report;       // in a report; holds at most kRolesPerMessage of the director's roles
+    // In a hello or a report: at most kIdsPerMessage of Settings::ids. An earlier version sends none.
+    std::vector<std::uint64_t> ids;
     Branch branch;
     Sums sums;
     friend bool operator==(const Message&, const Message&) = default;

@@ -13,11 +13,13 @@
 // the configured peers and to the senders of VRRP adverts. All else is unicast, on every network on which two directors
 // hear each other.
 //
+// One cluster. Hellos and reports name some of the sender's virtual routers and announced addresses. A director that
+// shares none with this one is ignored. That separates the clusters of one network; it stops no attacker.
+//
 // Trust.
 //   - With a key, every message has an HMAC, which is checked before anything else is read.
 //   - Without a key, lvsd trusts the same senders as VRRP does: hosts on the link of a virtual router, which the hop
-// limit
-//     255 proves. The status says that the channel is not authenticated.
+//     limit 255 proves. The status says that the channel is not authenticated.
 //   - Replayed messages have no effect. An unknown session must return a fresh nonce (challenge) before it is
 //     trusted. Within a session every counter is accepted once. Nothing depends on the clock of another machine: times
 //     are sent as ages.
@@ -63,6 +65,10 @@ struct Role {
 };
 // Identifies a router on all directors, whatever its name and interface. `address`: the lowest virtual address.
 [[nodiscard]] std::uint64_t router_id(std::uint8_t vrid, const IpAddress& address);
+// Identifies an announced address on all directors.
+[[nodiscard]] inline std::uint64_t announced_id(const IpAddress& address) {
+    return router_id(0, address);
+}
 
 struct Sharing {              // the state of connection synchronisation; catch_up.hpp uses it
     bool is_on = false;       // its synchronisation daemons run
@@ -70,6 +76,16 @@ struct Sharing {              // the state of connection synchronisation; catch_
     std::uint64_t told = 0;   // the last request of another director that it has served
     std::uint32_t count = 0;  // how many connections it sent for that request
     friend bool operator==(const Sharing&, const Sharing&) = default;
+};
+
+// Before a hand-over, the master asks whether the others have a sample of its connections.
+inline constexpr std::size_t kMaxSamples = 16;
+struct SpotCheck {
+    std::uint64_t asks = 0;                // the number of its question; 0: none
+    std::vector<std::uint32_t> samples{};  // fingerprints of at most kMaxSamples connections
+    std::uint64_t answers = 0;             // the last question of another director that it has answered
+    std::uint16_t missing = 0;             // bit i: it does not have sample i of that question
+    friend bool operator==(const SpotCheck&, const SpotCheck&) = default;
 };
 
 // A director's state in an active-active cluster behind routers. `none`: it announces no addresses at all.
@@ -100,6 +116,7 @@ struct Report {            // the state that a director sends to the others
     std::uint64_t connections = 0;       // active connections
     std::vector<Role> roles;
     Announcing announcing{};
+    std::optional<SpotCheck> spot_check{};  // absent: its version has none
     // True if this director holds connections that a starting director must get.
     [[nodiscard]] bool has_connections() const { return masters != 0 || announcing.membership > Membership::starting; }
     friend bool operator==(const Report&, const Report&) = default;
@@ -135,8 +152,9 @@ enum class Ignored : std::uint8_t {
     replay,          // a counter that was used before
     session,         // for an earlier session of ours, or from one that has not answered a challenge
     full,            // there are kMaxMembers others
+    cluster,         // the sender shares no virtual router or announced address
 };
-inline constexpr std::size_t kIgnored = 7;
+inline constexpr std::size_t kIgnored = 8;
 [[nodiscard]] std::string_view to_string(Ignored reason);
 
 struct Link {  // an interface to send hellos on
@@ -149,6 +167,8 @@ struct Settings {
     std::string key;               // empty: not authenticated
     std::vector<Link> links;       // the interfaces of the virtual routers
     std::vector<IpAddress> peers;  // configured
+    // router_id() for every address of every virtual router, and announced_id() for every announced address.
+    std::vector<std::uint64_t> ids{};
     friend bool operator==(const Settings&, const Settings&) = default;
 };
 
@@ -214,7 +234,8 @@ public:
     [[nodiscard]] std::vector<Member> members() const;
     [[nodiscard]] std::vector<IpAddress> unanswered() const;  // configured peers that never answered
     [[nodiscard]] const std::array<std::uint64_t, kIgnored>& ignored() const { return ignored_; }
-    // The last sender with another key, if that was within the last ten seconds.
+    // The last sender with another key, if that was within the last ten seconds. Other clusters have other keys, so once
+    // a director is known, only these senders count: known directors, configured peers, and senders of VRRP adverts.
     [[nodiscard]] std::optional<IpAddress> wrong_key(Time now) const;
 
 private:
@@ -223,6 +244,11 @@ private:
     [[nodiscard]] bool admit(Time now, const Arrival& arrival, const Message& message, Effects& out);
     [[nodiscard]] Known* place_for(const IpAddress& address, std::uint64_t id);
     [[nodiscard]] bool trusts(const Arrival& arrival) const;
+    [[nodiscard]] std::uint64_t common_id(const Arrival& arrival, const Message& message) const;
+    [[nodiscard]] bool is_of_cluster(const Arrival& arrival, const Message& message) const;
+    [[nodiscard]] bool is_expected(const IpAddress& sender) const;
+    [[nodiscard]] std::vector<std::uint64_t> ids_for(std::uint64_t session) const;
+    void remove_foreign(Time now, Effects& out);
     [[nodiscard]] bool is_repeated(const Message& challenge);
     void note_answer(const IpAddress& from);
     void compare(Time now, Known& with, Effects& out);

@@ -61,18 +61,29 @@ Result<Socket> Socket::open(Family family, std::uint16_t port) {
     return out;
 }
 
-void Socket::join(unsigned interface) {
+// The membership of a deleted interface still counts against the socket's limit, which is 20 for IPv4.
+void Socket::join(const std::set<unsigned>& interfaces) {
+    for (const auto interface : joined_)
+        if (!interfaces.contains(interface)) set_membership(interface, false);
+    joined_ = interfaces;
+    for (const auto interface : joined_)
+        set_membership(interface, true);
+}
+
+void Socket::set_membership(unsigned interface, bool is_member) {
     const auto group = group_of(family_);
     if (family_ == Family::ipv4) {
         ip_mreqn request{};
         std::memcpy(&request.imr_multiaddr, group.bytes().data(), group.bytes().size());
         request.imr_ifindex = static_cast<int>(interface);
-        (void)::setsockopt(fd_.get(), IPPROTO_IP, IP_ADD_MEMBERSHIP, &request, sizeof request);
+        (void)::setsockopt(fd_.get(), IPPROTO_IP, is_member ? IP_ADD_MEMBERSHIP : IP_DROP_MEMBERSHIP, &request,
+                           sizeof request);
     } else {
         ipv6_mreq request{};
         std::memcpy(&request.ipv6mr_multiaddr, group.bytes().data(), group.bytes().size());
         request.ipv6mr_interface = interface;
-        (void)::setsockopt(fd_.get(), IPPROTO_IPV6, IPV6_ADD_MEMBERSHIP, &request, sizeof request);
+        (void)::setsockopt(fd_.get(), IPPROTO_IPV6, is_member ? IPV6_ADD_MEMBERSHIP : IPV6_DROP_MEMBERSHIP, &request,
+                           sizeof request);
     }
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <array>
+#include <set>
 #include <span>
 
 #include "lvsd/peers/message.hpp"
@@ -17,7 +18,8 @@ public:
     // All packets have the hop limit 255.
     [[nodiscard]] static Result<Socket> open(Family family, std::uint16_t port);
 
-    void join(unsigned interface);  // joins the multicast group_of() the family, and ignores errors
+    // Joins the multicast group_of() the family on these interfaces, and leaves it on all others. Ignores errors.
+    void join(const std::set<unsigned>& interfaces);
     // `interface` 0: by the routing table. A datagram that cannot be sent is lost: the next report follows soon.
     void send(const IpAddress& to, unsigned interface, std::span<const std::uint8_t> bytes);
 
@@ -32,9 +34,12 @@ public:
     [[nodiscard]] int fd() const { return fd_.get(); }
 
 private:
+    void set_membership(unsigned interface, bool is_member);
+
     Fd fd_;
     Family family_ = Family::ipv4;
     std::uint16_t port_ = 0;
+    std::set<unsigned> joined_;
     std::array<std::uint8_t, kMaxMessage + 1> buffer_{};
 };
 

@@ -23,6 +23,7 @@ constexpr ConcernKind kTwoMasters{"two-masters", true}, kCluster{"cluster", fals
     kListen{"listen", true}, kSync{"sync", false}, kOwnCertificate{"own-certificate", false}, kProxy{"proxy", false},
     kInvalid{"config-invalid", true}, kNotLoaded{"config-not-loaded", false}, kRefused{"reload-refused", false},
     kLeft{"left", false}, kMember{"member", false}, kPending{"takeover-pending", false};
+constexpr ConcernKind kSyncExposed{"sync-exposed", false};
 constexpr ConcernKind kHeld{"router-held", false, "virtual routers are held or handed over", "lvsctl routers"};
 constexpr ConcernKind kWaiting{"router-waiting", true, "virtual routers cannot be master", "lvsctl routers --down"};
 constexpr ConcernKind kUnheld{"address-unheld", true, "services have an address that nobody has", "lvsd --check"};
@@ -69,6 +70,9 @@ public:
         if (!troubles.sync.empty())
             add(kSync, {}, "connections are not synchronised, so a failover would break them", troubles.sync,
                 "ipvsadm -L --daemon");
+        if (!troubles.sync_exposed.empty())
+            add(kSyncExposed, {}, "connection synchronisation is not authenticated on the network of the clients",
+                troubles.sync_exposed, "man lvsd.toml  # key_file of [cluster], interface of [sync]");
         if (!troubles.certificate.empty())
             add(kOwnCertificate, {}, "a certificate must be replaced", troubles.certificate,
                 "lvsd --check  # lists all such files");

@@ -412,6 +412,8 @@ struct Troubles {
     std::string certificate{};  // a certificate cannot be used, or expires soon
     std::string proxy{};        // lvsd-proxy lacks a file or a socket
     bool is_resuming = false;   // the warden of the former lvsd still runs the virtual routers
+    // Why connections are synchronised without authentication on the network of the clients.
+    std::string sync_exposed{};
 };
 // Computes `totals` and `concerns` of the daemon.
 void sum_up(Snapshot& snapshot, const Troubles& troubles = {});

@@ -98,7 +98,10 @@ def test_five_answers_from_a_pipe_make_a_valid_file(tmp_path, kind):
     done = run("lvsctl", "config", "new", path, answers="\n".join(ANSWERS[kind]) + "\n")
     assert done.returncode == 0, done.stderr
     assert valid(path), path.read_text()
-    assert os.listdir(tmp_path) == ["lvsd.toml"]
+    assert sorted(os.listdir(tmp_path)) == ["cluster.key", "lvsd.toml"]
+    key = tmp_path / "cluster.key"
+    assert f'key_file = "{key}"' in path.read_text() and f"{key}: written" in done.stdout
+    assert len(bytes.fromhex(key.read_text())) == 32 and key.stat().st_mode & 0o777 == 0o600
     assert ('process = "haproxy"' in path.read_text()) == (kind == "program")
     assert ("[virtual_service" in path.read_text()) == (kind in ("servers", "usual"))
 
@@ -122,7 +125,10 @@ def test_it_never_overwrites_without_asking(tmp_path):
         done = run("lvsctl", "config", "new", path, answers=five + more)
         assert done.returncode == 1 and "is as it was" in done.stderr
         assert path.read_text() == "mine\n"
+    assert os.listdir(tmp_path) == ["lvsd.toml"]
+    (tmp_path / "cluster.key").write_text("the key of the other director")
     assert run("lvsctl", "config", "new", path, answers=five + "yes\n").returncode == 0
+    assert (tmp_path / "cluster.key").read_text() == "the key of the other director"
     assert valid(path)
 
 

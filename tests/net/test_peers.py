@@ -134,6 +134,20 @@ def test_only_the_right_key_is_heard(cluster, tmp_path):
     assert "has 5 characters, expected at least 16" in second.status()["daemon"]["config"]["last_error"]
 
 
+def test_two_clusters_on_one_network_ignore_each_other(cluster):
+    """Until a reload gives them the same virtual router, and again after the next one."""
+    apart = named("lb-b", 100, addresses=("10.77.0.101/24",)).replace("vrid = 51", "vrid = 52")
+    first = Director(cluster["d1"], named("lb-a", 150)).start()
+    second = Director(cluster["d2"], apart).start()
+    for director in (first, second):
+        wait_for(lambda one=director: one.status().get("cluster", {}).get("ignored", {}).get("cluster"), 20, "it hears the other")
+        assert director.status()["cluster"]["peers"] == []
+    second.accept(named("lb-b", 100))
+    says(first, "lb-b standby, ready, same configuration", deadline=20)
+    second.accept(apart)
+    wait_for(lambda: first.status()["cluster"]["peers"] == second.status()["cluster"]["peers"] == [], 20, "they forget each other")
+
+
 def test_peers_without_multicast(cluster):
     """Unicast finds the other director, and one that does not answer is told."""
     for node in (cluster["d1"], cluster["d2"]):

@@ -163,7 +163,7 @@ private:
         one.told.clear();
         one.waiting.clear();
         one.paused_until = {};
-        peers::Settings settings{.key = key_, .links = {}, .peers = {}};
+        peers::Settings settings{.key = key_, .links = {}, .peers = {}, .ids = {kElected}};
         for (std::size_t network = 0; network < networks_; ++network)
             settings.links.push_back({interface_of(network), Family::ipv4});
         one.channel->configure(settings);

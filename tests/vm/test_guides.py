@@ -49,6 +49,7 @@ lvsd --check
 setsid lvsd --config /etc/lvsd/lvsd.toml >>/var/lib/lvsd/journal 2>&1 &
 echo $! > /run/lvsd/pid
 """
+SCP = '#!/bin/sh\ncp -p "$2" "$(dirname "$0")/../../${3%%:*}/own${3#*:}"\n'  # scp -p FILE NODE:FOLDER
 JOURNALCTL = "#!/bin/sh\ncat /var/lib/lvsd/journal\n"
 
 
@@ -80,18 +81,23 @@ def inside(number: int) -> Link:
     return Link("inside", (f"10.0.0.{number}/24",))
 
 
+def between(number: int) -> Link:
+    """Only the directors have it."""
+    return Link("between", (f"10.1.0.{number}/24",))
+
+
 def far(number: int) -> Link:
     return Link("far", (f"198.51.100.{number}/24",))
 
 
 CLIENTS = (Node("c1", CLIENT, (lan(200),)),)
 TOPOLOGIES = {
-    "dr": Topology(("lan",), tuple(Node(f"d{n}", DIRECTOR, (lan(1 + n),)) for n in (1, 2)) +
+    "dr": Topology(("lan", "between"), tuple(Node(f"d{n}", DIRECTOR, (lan(1 + n), between(1 + n))) for n in (1, 2)) +
                    tuple(Node(f"s{n}", SERVER, (lan(10 + n),)) for n in (1, 2)) + CLIENTS),
     "nat": Topology(("lan", "inside"), tuple(Node(f"d{n}", DIRECTOR, (lan(1 + n), inside(1 + n))) for n in (1, 2)) +
                     tuple(Node(f"s{n}", SERVER, (inside(10 + n),)) for n in (1, 2)) + CLIENTS),
-    "tun": Topology(("lan", "far"),
-                    tuple(Node(f"d{n}", DIRECTOR, (lan(1 + n),), routes=("default via 192.0.2.1",)) for n in (1, 2)) +
+    "tun": Topology(("lan", "far", "between"),
+                    tuple(Node(f"d{n}", DIRECTOR, (lan(1 + n), between(1 + n)), routes=("default via 192.0.2.1",)) for n in (1, 2)) +
                     tuple(Node(f"s{n}", SERVER, (far(10 + n),), routes=("default via 198.51.100.1",)) for n in (1, 2)) +
                     (Node("r1", "router", (lan(1), far(1)), sysctls={"net.ipv4.ip_forward": 1}),) + CLIENTS),
 }
@@ -105,7 +111,7 @@ class Reader:
         for node in cluster.nodes.values():
             for place in PRIVATE:
                 self.at(node, place).mkdir(parents=True)
-            for name, text in (("systemctl", SYSTEMCTL), ("journalctl", JOURNALCTL)):
+            for name, text in (("systemctl", SYSTEMCTL), ("journalctl", JOURNALCTL), ("scp", SCP)):
                 tool = node.directory / "bin" / name
                 tool.parent.mkdir(exist_ok=True)
                 tool.write_text(text)

@@ -2,7 +2,9 @@
 """lvsd runs the synchronisation daemons by itself. test_bundled_sync_lvsd.py runs these tests on our own module."""
 
 import re
+import signal
 import socket
+from contextlib import ExitStack
 
 import pytest
 
@@ -94,16 +96,76 @@ def test_sessions_outlive_a_director_and_its_return(cluster):
         one.close()
 
 
+def concerns(director) -> dict[str, str]:
+    return {each["kind"]: each["evidence"] for each in director.status().get("daemon", {}).get("concerns", [])}
+
+
+def test_an_interface_that_is_made_again_and_a_hand_over_that_would_break_sessions(cluster):
+    d1, d2 = cluster["d1"], cluster["d2"]
+
+    def wire() -> None:
+        d1.run(["ip", "link", "add", "sy0", "type", "veth", "peer", "name", "sy0", "netns", d2.namespace])
+        for number, node in enumerate((d1, d2), 1):
+            node.run(["sh", "-ec", f"ip addr add 10.9.0.{number}/24 dev sy0; ip link set sy0 up"])
+
+    def connect() -> socket.socket:
+        return stack.enter_context(cluster["c1"].in_namespace(lambda: socket.create_connection((CLUSTER.vip, 80), timeout=30)))
+
+    def has_arrived(session) -> bool:
+        return f" {session.getsockname()[1]:04X} " in d2.run(["cat", "/proc/net/ip_vs_conn"]).stdout
+
+    def hand_over():
+        return d1.run(["lvsctl", "--socket", first.socket, "hand-over"], check=False)
+
+    with ExitStack() as stack:
+        for name in ("s1", "s2"):
+            echo(stack.enter_context(cluster[name].in_namespace(lambda: socket.create_server(("0.0.0.0", 80)))))
+        wire()
+        first, second = (Director(node, config(cluster, priority, '[sync]\ninterface = "sy0"\n').replace("100ms", "500ms")).start()
+                         for node, priority in ((d1, 150), (d2, 100)))
+        first.wait_routers("master")
+        wait_for(lambda: "connections: " in first.screen(), 20, "the directors have met")
+        assert "sync-exposed" not in concerns(first), "no client has an address on sy0"
+
+        d1.run(["ip", "link", "del", "sy0"])
+        wait_for(lambda: "sy0 does not exist" in concerns(first).get("sync", ""), 20, "the status says so")
+        sessions = [connect()]
+        refused = hand_over()
+        assert refused.returncode == 1 and "so they would break" in refused.stderr, refused
+        wire()
+        wait_for(lambda: has_arrived(sessions[0]), 20, "the backup gets the idle session that it has missed")
+
+        # This time the backup's lvsd cannot see the interface go.
+        second.process.send(signal.SIGSTOP)
+        d1.run(["ip", "link", "del", "sy0"])
+        wire()
+        second.process.send(signal.SIGCONT)
+        sessions.append(connect())
+        wait_for(lambda: says(sessions[1], b"more") and has_arrived(sessions[1]), 20, "the backup gets a new session")
+
+        wait_for(lambda: not concerns(first).keys() & {"sync", "peer", "no-standby"}, 20, "all is well")
+        d2.run(["nft", "table ip t { chain c { type filter hook input priority 0; udp dport 8848 drop; }; }"])
+        sessions.append(connect())
+        refused = hand_over()
+        assert refused.returncode == 1 and "connections do not arrive at" in refused.stderr, refused
+        assert set(first.routers().values()) == {"master"}
+        d2.run(["nft", "flush ruleset"])
+        wait_for(lambda: hand_over().returncode == 0, 20, "the connections arrive")
+        assert all(says(session, b"after") for session in sessions)
+
+
 def test_they_follow_the_configuration_and_end_with_lvsd(cluster):
     node = cluster["d1"]
     director = Director(node, config(cluster, 150)).start()
     wait_for(lambda: daemons(node) == BOTH, 20, "both daemons run")
+    wait_for(lambda: concerns(director).get("sync-exposed", "").startswith("eth0: "), 20, "clients can send records")
     director.accept(config(cluster, 150, "[sync]\nid = 7\n"))
     wait_for(lambda: daemons(node) == {("master", "eth0", "7"), ("backup", "eth0", "7")}, 20, "they have the other id")
     node.run(["ipvsadm", "--stop-daemon", "master"])
     wait_for(lambda: len(daemons(node)) == 2, 20, "one that somebody stopped runs again")
     director.accept(config(cluster, 150, "[sync]\nconnections = false\n"))
     wait_for(lambda: not daemons(node), 20, "none runs")
+    wait_for(lambda: "sync-exposed" not in concerns(director), 20, "nobody can send records")
     director.accept(config(cluster, 150))
     wait_for(lambda: daemons(node) == BOTH, 20, "both run again")
     wait_for(lambda: director.status()["daemon"]["ipvs"]["sync"] == "eth0", 20, "lvsd has seen them")

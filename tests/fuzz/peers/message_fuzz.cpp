@@ -23,7 +23,7 @@ void deliver(Channel& channel, Time now, std::span<const std::uint8_t> bytes, Ef
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const auto message = read({data, size}, "");
-    if (!message) return 0;
+    if (!message || message->report.roles.size() > kRolesPerMessage) return 0;  // this version cannot write that many
     if (message->kind >= Kind::hello && message->kind <= Kind::bye) {
         const auto again = read(write(*message, ""), "");
         LVS_ASSERT(again && again->from == message->from && again->nonce == message->nonce);
@@ -31,7 +31,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
 
     Channel channel(kOurs);
-    channel.configure({.key = "", .links = {{"eth0", Family::ipv4}}, .peers = {}});
+    channel.configure({.key = "", .links = {{"eth0", Family::ipv4}}, .peers = {}, .ids = {51}});
     const Time now(std::chrono::hours(1));
     Effects effects;
     Report report;
@@ -41,6 +41,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     Message known;
     known.from = kTheirs;
     known.counter = 1;
+    known.ids = {51};
     known.report.id = 2;
     deliver(channel, now, write(known, ""), effects);
     known.nonce = read(effects.send.back().bytes, "")->nonce;

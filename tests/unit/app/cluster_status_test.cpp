@@ -146,5 +146,36 @@ TEST(ClusterLinks, AreTheInterfacesOfRoutersAndAddresses) {
                                               peers::Link{"eth2", Family::ipv6}));
 }
 
+TEST(ClusterWishes, EndWithTheirDirector) {
+    const Time heard{std::chrono::hours(1)};
+    const Duration lease = std::chrono::seconds(10);
+    std::vector<peers::Member> members(2);
+    members[0].said.unicast = IpAddress::parse("192.0.2.3");
+    for (auto& member : members) {
+        member.said.sharing.is_on = true;
+        member.state = peers::PeerState::gone;
+        member.heard = heard;
+    }
+    const auto restarting = others_of(members, heard + lease, lease);
+    EXPECT_TRUE(restarting.has_multicast && restarting.unicast.size() == 1 && restarting.present.empty());
+    EXPECT_EQ(others_of(members, heard + lease + std::chrono::seconds(2), lease), others_of({}, heard, lease));
+}
+
+TEST(ClientNetwork, IsWhereTheAddressOfAServiceLives) {
+    model::Config config;
+    auto& router = config.routers.emplace_back();
+    router.interface = "eth2";
+    router.addresses = {*parse_prefix("192.0.2.10/24"), *parse_prefix("10.0.0.1/24")};
+    router.addresses[0].device = "eth0";
+    router.addresses[1].device = "eth1";
+    config.services.emplace_back().match = *parse_endpoint("192.0.2.10:80");
+    EXPECT_EQ(faces_clients(config, "eth0"), true);
+    EXPECT_EQ(faces_clients(config, "eth1"), false);
+    EXPECT_EQ(faces_clients(config, "eth2"), false);
+    config.services.emplace_back().match = *parse_endpoint("198.51.100.10:80");
+    EXPECT_EQ(faces_clients(config, "eth1"), std::nullopt);
+    EXPECT_EQ(faces_clients(config, "eth2"), true) << "the default interface, and clients that may be anywhere";
+}
+
 }  // namespace
 }  // namespace lvs::app

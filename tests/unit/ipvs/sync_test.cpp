@@ -72,6 +72,20 @@ TEST(Sync, DaemonsOfOthersAreLeftAlone) {
     EXPECT_EQ(plan_sync(both(kWanted), both(kOther), both(kWanted)), (SyncPlan{.steps = {}, .foreign = kOther}));
 }
 
+TEST(Sync, DaemonsWhoseInterfaceWasMadeAgainAreRestarted) {
+    const std::string_view igmp =
+        "Idx\tDevice    : Count Querier\tGroup    Users Timer\tReporter\n"
+        "2\teth0      :     2      V3\n\t\t\t\t010000E0     1 0:00000000\t\t0\n\t\t\t\t510000E0     1 0:00000000\t\t0\n"
+        "21\teth1      :     1      V3\n\t\t\t\t010000E0     1 0:00000000\t\t0\n";
+    const SyncDaemon backup{.interface = "eth0", .id = 51, .group = 0x510000e0};
+    EXPECT_FALSE(has_lost_interface(backup, 2, igmp));
+    EXPECT_TRUE(has_lost_interface(backup, 21, igmp));
+    EXPECT_TRUE(has_lost_interface(backup, 0, igmp));
+    EXPECT_FALSE(has_lost_interface(kWanted, 21, igmp)) << "an IPv6 group is not in that list";
+    EXPECT_EQ(plan_sync(both(kWanted), both(backup), {}), SyncPlan{});
+    EXPECT_EQ(plan_sync(both(kWanted), both(backup), {}, true).steps.size(), 4U);
+}
+
 // The text is fixed, because another version of lvsd reads it.
 TEST(Sync, OurDaemonsReachTheNextLvsdAsComments) {
     const SyncDaemons half{{SyncRole::master, kWanted}, {SyncRole::backup, kOther}};
@@ -115,6 +129,24 @@ TEST(SyncPeers, WithoutAKeyMulticastGoesOnUntilAllAnswer) {
     EXPECT_TRUE(plan_peers(kOwn, ours(""), running(false, false))->multicast);
     EXPECT_FALSE(plan_peers(kOwn, ours(""), running(false, true))->multicast);
     EXPECT_EQ(plan_peers(kOwn, {}, running(false, true)), PeerSettings{}) << "without the channel";
+}
+
+TEST(SyncPeers, WithoutAKeyASessionEndsWithItsDirector) {
+    Others nobody{.channel = Others::Channel::on, .is_complete = true};
+    EXPECT_TRUE(plan_peers(kOwn, nobody, running(false, true))->peers.empty());
+    nobody.is_new = true;
+    EXPECT_TRUE(plan_peers(kOwn, nobody, running(false, true))->peers.contains(kPeer));
+}
+
+TEST(SyncPeers, OnlyAKeyWithoutMulticastAuthenticates) {
+    auto state = running(true, true);
+    EXPECT_EQ(why_unauthenticated(state, ours("k")), "");
+    EXPECT_EQ(why_unauthenticated(std::nullopt, ours("k")), "the kernel's own IPVS module cannot use a key");
+    EXPECT_EQ(why_unauthenticated(running(false, true), ours("")), "there is no `key_file` in [cluster]");
+    EXPECT_EQ(why_unauthenticated(PeersState{}, {}), "the directors' channel is off");
+    EXPECT_EQ(why_unauthenticated(PeersState{}, ours("k")), "this director has no address of its own there");
+    state.multicast = true;
+    EXPECT_EQ(why_unauthenticated(state, ours("k")), "another director needs multicast");
 }
 
 TEST(SyncPeers, ANewProcessChangesNothingThatRuns) {

@@ -79,5 +79,33 @@ TEST(CatchUp, RandomHistories) {
     }
 }
 
+TEST(SpotCheck, EveryDirectorThatCouldTakeOverMustHaveTheSamples) {
+    using enum SpotCheckResult::Kind;
+    const SpotCheck own{.asks = 5, .samples = {11, 22, 33}};
+    std::vector<Member> others(1);
+    auto& said = others[0].said;
+    EXPECT_EQ(result_of(own, others).kind, unsynchronised) << "it has no virtual router";
+    said.routers = 1;
+    EXPECT_EQ(result_of(own, others).kind, unsynchronised);
+    said.sharing.is_on = true;
+    EXPECT_EQ(result_of(own, others).kind, complete) << "an earlier version";
+    said.spot_check = SpotCheck{.answers = 4};
+    EXPECT_EQ(result_of(own, others).kind, waiting);
+    said.spot_check = SpotCheck{.answers = 5, .missing = 0b101};
+    EXPECT_EQ(result_of(own, others).missing, (std::vector<std::uint32_t>{11, 33}));
+    said.spot_check->missing = 0;
+    EXPECT_EQ(result_of(own, others).kind, complete);
+}
+
+TEST(SpotCheck, EachQuestionIsAnsweredOnce) {
+    std::vector<Member> others(2);
+    others[0].said.spot_check = SpotCheck{.asks = 5};
+    EXPECT_EQ(next_question({}, others)->asks, 5U);
+    others[1].said.spot_check = SpotCheck{.asks = 6};
+    EXPECT_EQ(next_question({.answers = 5}, others), nullptr);
+    others[0].said.spot_check->asks = 0;
+    EXPECT_EQ(next_question({.answers = 5}, others)->asks, 6U);
+}
+
 }  // namespace
 }  // namespace lvs::peers

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <deque>
+#include <numeric>
 
 #include "lvsd/peers/message.hpp"
 #include "lvsd/peers/peers.hpp"
@@ -20,6 +21,8 @@ struct Node {
     IpAddress address;  // on eth0; on eth1 it is the same with 10.1 in front
     std::unique_ptr<Channel> channel;
     Report report;
+    std::vector<std::uint64_t> ids{kRouter};
+    std::vector<IpAddress> heard;  // by VRRP
     std::vector<Notice> told;
     std::vector<std::vector<std::uint8_t>> sent;
     [[nodiscard]] int count(NoticeKind kind) const {
@@ -41,15 +44,19 @@ protected:
     }
     void start(Node& node, std::string key = "key", std::vector<std::string> interfaces = {"eth0"}) {
         node.channel = std::make_unique<Channel>(++sessions_);
-        Settings settings{.key = std::move(key), .links = {}, .peers = {}};
+        Settings settings{.key = std::move(key), .links = {}, .peers = {}, .ids = node.ids};
         for (auto& interface : interfaces)
             settings.links.push_back({interface, Family::ipv4});
         node.channel->configure(settings);
         say(node);
     }
+    static void reload(Node& node, std::vector<std::uint64_t> ids) {
+        node.ids = std::move(ids);
+        node.channel->configure({.key = "key", .links = {{"eth0", Family::ipv4}}, .peers = {}, .ids = node.ids});
+    }
     void say(Node& node) {
         Effects effects;
-        node.channel->say(now_, node.report, {}, effects);
+        node.channel->say(now_, node.report, node.heard, effects);
         carry(node, effects);
     }
     void run(Duration time) {
@@ -131,7 +138,7 @@ TEST_F(Peers, AKnownDirectorAnswersAtEveryAddressItIsHeardFrom) {
     auto& b = add("lb-b");
     run(kSecond);
     const auto second = IpAddress::from_v4(0x0a010002);
-    a.channel->configure({.key = "key", .links = {{"eth0", Family::ipv4}}, .peers = {b.address, second}});
+    a.channel->configure({.key = "key", .links = {{"eth0", Family::ipv4}}, .peers = {b.address, second}, .ids = a.ids});
     EXPECT_THAT(a.channel->unanswered(), testing::ElementsAre(second));
     cut_ = {"eth0"};
     run(kSecond);
@@ -230,6 +237,76 @@ TEST_F(Peers, AnotherKeyIsTold) {
     nodes_.pop_back();
     run(11 * kSecond);
     EXPECT_EQ(a.channel->wrong_key(now_), std::nullopt);
+}
+
+TEST_F(Peers, TheKeyOfAnotherClusterIsNoWarning) {
+    auto& a = add("lb-a");
+    add("lb-b");
+    auto& c = add("lb-c", "other");
+    run(kSecond);
+    EXPECT_EQ(a.channel->wrong_key(now_), std::nullopt);
+    a.heard = {c.address};
+    say(a);
+    run(kSecond);
+    EXPECT_EQ(a.channel->wrong_key(now_), c.address) << "it sends adverts for our virtual router";
+}
+
+std::vector<std::uint64_t> ids_from(std::uint64_t first, std::size_t count) {
+    std::vector<std::uint64_t> out(count);
+    std::iota(out.begin(), out.end(), first);
+    return out;
+}
+
+TEST_F(Peers, DirectorsOfOtherClustersAreIgnored) {
+    auto& a = add("lb-a");
+    for (std::uint64_t i = 1; i <= 2 * kMaxMembers; ++i)
+        reload(add("other"), ids_from(100 * i, i == 1 ? 50 : 1));
+    run(kSecond);
+    add("lb-b");
+    run(kSecond);
+    EXPECT_EQ(only(a).said.name, "lb-b");
+    EXPECT_GT(ignored(a, Ignored::cluster), 0U);
+    EXPECT_TRUE(nodes_.at(1).channel->members().empty());
+}
+
+TEST_F(Peers, OneCommonAddressIsEnoughAndAReloadCanEndIt) {
+    auto& a = add("lb-a");
+    auto& b = add("lb-b");
+    reload(b, ids_from(1, 1000));
+    run(8 * kSecond);
+    EXPECT_EQ(only(a).state, State::present);
+    EXPECT_EQ(only(b).state, State::present);
+    reload(b, {1, 2});
+    run(3 * kSecond);
+    for (auto* node : {&a, &b}) {
+        EXPECT_TRUE(node->channel->members().empty());
+        EXPECT_EQ(node->count(NoticeKind::gone), 0);
+    }
+}
+
+TEST_F(Peers, TheMasterOfOurRouterCountsEvenWithOtherAddresses) {
+    auto& a = add("lb-a");
+    auto& b = add("lb-b");
+    reload(b, {7});
+    b.heard = {a.address};
+    say(b);
+    run(3 * kSecond);
+    EXPECT_EQ(only(a).state, State::present);
+    EXPECT_EQ(only(b).state, State::present);
+}
+
+TEST_F(Peers, AnEarlierVersionIsKnownByItsRolesOrAnnouncedAddresses) {
+    auto& a = add("lb-a");
+    reload(a, {kRouter, announced_id(*IpAddress::parse("192.0.2.10"))});
+    auto &b = add("lb-b"), &c = add("lb-c"), &d = add("lb-d");
+    b.report.roles = {{kRouter, RouterRole::backup}};
+    c.report.announcing = {Membership::joined, "192.0.2.9 (others first), 192.0.2.10"};
+    for (auto* node : {&b, &c, &d}) {
+        reload(*node, {});
+        say(*node);
+    }
+    run(kSecond);
+    EXPECT_EQ(a.channel->members().size(), 2U);
 }
 
 TEST_F(Peers, WithoutAKeyOnlyTheLinkOfARouterIsTrusted) {

@@ -27,8 +27,10 @@ Message sample(Kind kind) {
                       .routers = 2,
                       .masters = 1,
                       .obstacle = "web waits: link",
-                      .roles = {{5, RouterRole::master}, {6, RouterRole::unable}}};
+                      .roles = {{5, RouterRole::master}, {6, RouterRole::unable}},
+                      .spot_check = SpotCheck{1, {2, 3}, 4, 5}};
     }
+    if (kind == Kind::hello || kind == Kind::report) out.ids = {5, 6};
     if (kind == Kind::ask || kind == Kind::answer) out.branch = {0xab00000000000000, 2};
     if (kind == Kind::answer) {
         out.sums.below[3] = {2, 77};
@@ -53,6 +55,9 @@ TEST(PeerMessage, AnnouncedAddressesGiveWayToManyRoles) {
     report.name = report.version = report.obstacle = report.concern = std::string(500, 'x');
     report.config_time = std::chrono::hours(1);
     report.sharing.is_on = true;
+    report.unicast = IpAddress::parse("2001:db8::1");
+    report.spot_check->samples.resize(kMaxSamples);
+    message.ids.resize(kIdsPerMessage);
     report.announcing = {Membership::leaving, std::string(kMaxAnnounced, 'a'), 7};
     report.roles.assign(kRolesPerMessage / 2, {1, RouterRole::backup});
     EXPECT_EQ(read(write(message, kKey), kKey)->report.announcing, report.announcing);
