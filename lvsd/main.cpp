@@ -173,6 +173,8 @@ int run(const Arguments& arguments) {
         return check_status(arguments, loaded);
     }
     print_diagnostics(loaded);
+    if (!loaded.config && !arguments.check && !arguments.print_effective)
+        lvs::app::report_failed_start(arguments.options);
     if (!loaded.config) return 1;
     if (arguments.print_effective) {
         fmt::print("{}", lvs::config::print_effective(*loaded.config, lvs::checkers::kinds()));

@@ -214,6 +214,8 @@ void Machine::hear_as_backup(Time now, const Received& input) {
     if (input.advert.priority >= priority_.value()) {
         lower_since_.reset();
         follow(now, input);
+    } else if (must_relieve(input)) {
+        if (master_ == input.source) start_skew_timer(now, Reason::lower_priority);
     } else if (tolerates_lower(now)) {
         follow(now, input);
     } else if (fell) {
@@ -227,6 +229,13 @@ void Machine::start_skew_timer(Time now, Reason reason) {
     const Time soon = now + skew();  // a repeated advert of priority 0 must not delay the takeover
     timer_ = timer_ ? std::min(*timer_, soon) : soon;
     down_reason_ = reason;
+}
+
+// True if the master has a handicap and this backup has none.
+bool Machine::must_relieve(const Received& input) const {
+    if (held_ || input.advert.priority > kHandicapped || priority_.value() <= kHandicapped) return false;
+    const bool has_fallen = master_ == input.source && master_priority_ > kHandicapped;
+    return has_fallen || (config_.expects_handicaps && !yields_);
 }
 
 // True if this backup does not preempt a master of lower priority now.

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
+#include <algorithm>
+
 #include "vrrp/vrrp.hpp"
 
 namespace lvs::vrrp {
@@ -34,6 +36,11 @@ Verdict judge(std::span<const Weighed> trackers) {
         if ((tracker.weight > 0) == up) verdict.adjust += tracker.weight;
     }
     return verdict;
+}
+
+Verdict with_handicap(Verdict verdict, Priority priority) {
+    return {.adjust = std::min(verdict.adjust, 0) + handicap(priority),
+            .fault = verdict.fault || priority.value() == kOwner};
 }
 
 }  // namespace lvs::vrrp

@@ -34,6 +34,9 @@
 //     time, as after an advert of priority 0. RFC 9568 6.4.2 would discard such adverts, so the backup would wait
 //     for the master-down interval. The old master serves until then. A backup with a preempt delay, or without
 //     preemption, waits as configured.
+//   - A master with a handicap cannot serve, so a backup without one replaces it even without preemption, and without
+//     a preempt delay. The backup knows a handicap by a priority that falls to kHandicapped or below. With
+//     Config::expects_handicaps every such priority counts, except after Failover.
 //   - Late: if a machine did not run for so long that another router has probably taken over, it listens first. A
 //     master steps down and listens for one interval plus skew. A backup listens for the same time. A driver must
 //     pass on all received packets before it calls advance().
@@ -272,6 +275,10 @@ struct Verdict {
 [[nodiscard]] constexpr std::int32_t handicap(Priority priority) {
     return 1 + priority.value() / 32 - priority.value();
 }
+inline constexpr std::uint8_t kHandicapped = 8;  // the highest priority with a handicap
+// Adds the handicap to `verdict`. Positive weights do not make up for it. An owner cannot lower its priority, so it gets
+// a fault.
+[[nodiscard]] Verdict with_handicap(Verdict verdict, Priority priority);
 
 // ---- pacing -----------------------------------------------------------------------------------------------
 
@@ -311,7 +318,8 @@ struct Config {
     Duration startup_delay{0};                             // how long to stay in initialize after Start
     Repeats garp_repeat;                                   // when a new master announces again
     Duration refresh_interval = std::chrono::seconds(60);  // between a master's periodic announcements; 0 = none
-    bool grouped = false;  // in a sync group: reports Ready and waits for Promote instead of taking over
+    bool grouped = false;            // in a sync group: reports Ready and waits for Promote instead of taking over
+    bool expects_handicaps = false;  // this router can get a handicap, so the other directors can, too
     friend bool operator==(const Config&, const Config&) = default;
 };
 
@@ -465,6 +473,7 @@ private:
     void hear_as_master(Time now, const Received& input, Effects& out);
     void follow(Time now, const Received& input);
     [[nodiscard]] bool tolerates_lower(Time now);
+    [[nodiscard]] bool must_relieve(const Received& input) const;
     void start_skew_timer(Time now, Reason reason);
     void ask_first(Time now, Effects& out);
     void note_contest(Time now);

@@ -10,8 +10,8 @@
 namespace lvs::app {
 namespace {
 
-constexpr std::array<Duration, 4> kPatience{std::chrono::seconds(3), std::chrono::seconds(10), std::chrono::seconds(3),
-                                            std::chrono::seconds(3)};
+constexpr std::array<Duration, 5> kPatience{std::chrono::seconds(3), std::chrono::seconds(10), std::chrono::seconds(3),
+                                            std::chrono::seconds(3), Duration{}};
 
 bool is_on(const std::string& path) {
     const auto text = read_file(path);
@@ -29,8 +29,13 @@ model::Config with_balancing(const model::Config& config, bool yields) {
     auto& tracker = out.trackers.emplace_back();
     tracker.name = tracker.target = kBalancing;
     tracker.kind = model::TrackerKind::service;
-    for (auto& router : out.routers)  // the priority of an owner never changes
-        if (router.priority.value() != 255) router.track.push_back({kBalancing, vrrp::handicap(router.priority)});
+    for (auto& router : out.routers) {
+        if (router.priority.value() == vrrp::kOwner) continue;  // its priority never changes
+        auto weight = vrrp::handicap(router.priority);
+        for (const auto& track : router.track)  // positive weights must not make up for it
+            weight -= std::max<std::int32_t>(track.weight, 0);
+        router.track.push_back({kBalancing, weight});
+    }
     return out;
 }
 
@@ -49,9 +54,10 @@ bool forwards(Family family) {
 
 void Ability::configure(const model::Config& config) {
     const bool has_others = !config.routers.empty() || config.announcing.table;
-    needs_ipvs_ = config.needs_ipvs() && has_others && config.global.yield_if_unable;
+    has_services_ = !config.services.empty() && has_others && config.global.yield_if_unable;
+    needs_ipvs_ = has_services_ && config.needs_ipvs();
     needs_checks_ = needs_forwarding4_ = needs_forwarding6_ = false;
-    if (!needs_ipvs_) return;
+    if (!has_services_) return;
     for (const auto& service : config.services)
         for (const auto& server : service.servers) {
             needs_checks_ = needs_checks_ || !server.checks.empty();
@@ -64,10 +70,11 @@ void Ability::configure(const model::Config& config) {
 bool Ability::look(Time now, const Means& means) {
     const std::array<bool, kFaults> is_there{needs_ipvs_ && !means.ipvs_error.empty(),
                                              needs_checks_ && !means.checks_run, needs_forwarding4_ && !means.forwards4,
-                                             needs_forwarding6_ && !means.forwards6};
-    const std::array<std::string, kFaults> words{"IPVS: " + means.ipvs_error, "the health checks cannot run",
-                                                 "net.ipv4.ip_forward is 0, but a service uses NAT",
-                                                 "net.ipv6.conf.all.forwarding is 0, but a service uses NAT"};
+                                             needs_forwarding6_ && !means.forwards6,
+                                             has_services_ && !means.proxy_error.empty()};
+    const std::array<std::string, kFaults> words{
+        "IPVS: " + means.ipvs_error, "the health checks cannot run", "net.ipv4.ip_forward is 0, but a service uses NAT",
+        "net.ipv6.conf.all.forwarding is 0, but a service uses NAT", means.proxy_error};
     std::string why;
     for (std::size_t i = 0; i < kFaults; ++i) {
         if (!is_there[i]) {

@@ -29,23 +29,26 @@ public:
         std::string ipvs_error;  // empty: the kernel has the table
         bool checks_run = true;
         bool forwards4 = true, forwards6 = true;
+        std::string proxy_error{};  // empty: lvsd-proxy can serve all services with routes
     };
 
     // Records which features this configuration needs. A configuration without services needs none.
     void configure(const model::Config& config);
-    [[nodiscard]] bool needs_anything() const { return needs_ipvs_; }
+    [[nodiscard]] bool needs_anything() const { return has_services_; }
     [[nodiscard]] bool needs_forwarding(Family family) const {
         return family == Family::ipv4 ? needs_forwarding4_ : needs_forwarding6_;
     }
 
     // Returns true if the director became able or unable. The first call decides at once. Later a fault counts only
-    // after a delay, because the kernel may refuse a single command and the checker may be restarting.
+    // after a delay, because the kernel may refuse a single command and the checker may be restarting. A fault of the
+    // proxy counts at once.
     [[nodiscard]] bool look(Time now, const Means& means);
     [[nodiscard]] const std::string& why() const { return why_; }  // empty: it can balance traffic
 
 private:
-    static constexpr std::size_t kFaults = 4;
+    static constexpr std::size_t kFaults = 5;
 
+    bool has_services_ = false;  // and another director could serve them
     bool needs_ipvs_ = false, needs_checks_ = false, needs_forwarding4_ = false, needs_forwarding6_ = false;
     bool has_looked_ = false;
     std::array<std::optional<Time>, kFaults> since_;

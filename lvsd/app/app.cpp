@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <unordered_map>
 
 #include "lvsd/app/certificates.hpp"
@@ -15,6 +16,7 @@
 #include "lvsd/app/surroundings.hpp"
 #include "lvsd/base/log.hpp"
 #include "lvsd/base/messages.hpp"
+#include "lvsd/runtime/fd_link.hpp"
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/runtime/warden_link.hpp"
 
@@ -105,7 +107,16 @@ int run(const Options& options, config::Loaded loaded) {
     return 0;
 }
 
+void report_failed_start(const Options& options) {
+    if (const auto call = call_warden(options.socket_path, std::chrono::seconds(1)))
+        (void)send_message(call->link.get(), {&kStartFailed, 1});
+}
+
 int clean_up(const Options& options) {
+    // systemd sets this variable. With this value, `lvsd --check` or lvsd itself has refused to start.
+    if (const char* result = std::getenv("SERVICE_RESULT");
+        result != nullptr && std::string_view(result) == "exit-code")
+        report_failed_start(options);
     // If a warden answers, it removes the leftovers itself.
     if (call_warden(options.socket_path, std::chrono::seconds(2))) return 0;
     const auto cleared = vrrp::clear_leftovers();

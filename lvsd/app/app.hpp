@@ -77,6 +77,9 @@ inline constexpr Duration kRouterHold = std::chrono::seconds(10);
 // Runs until SIGTERM, SIGINT or SIGUSR2. Returns the exit status of the process.
 [[nodiscard]] int run(const Options& options, config::Loaded loaded);  // `loaded` must have a configuration
 
+// Lets the warden of the former lvsd know that this one does not start. Without a warden it does nothing.
+void report_failed_start(const Options& options);
+
 // Removes the virtual addresses that a killed lvsd left in this network namespace, and the devices, routes and rules
 // that belong to them. Returns the exit status. While an lvsd is running, it changes nothing and returns 1. While
 // a warden waits for the next lvsd, it leaves all this to the warden and returns 0.

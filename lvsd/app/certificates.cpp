@@ -65,6 +65,7 @@ std::map<std::string, state::WallTime> CertificateFiles::expiries() const {
 }
 
 CertificateFiles::News CertificateFiles::look(std::int64_t wall_ns) {
+    now_ = wall_ns / kSecond;
     const auto told = std::exchange(faults_, {});
     auto found = std::exchange(found_, {});
     std::set<std::string> in_use;
@@ -87,8 +88,7 @@ CertificateFiles::News CertificateFiles::look(std::int64_t wall_ns) {
     }
     std::erase_if(files_, [&in_use](const auto& entry) { return !in_use.contains(entry.first); });
     for (const auto& [path, file] : files_)
-        if (const auto fault = file.fault.empty() ? expiry_fault(file.expires - wall_ns / kSecond) : file.fault;
-            !fault.empty())
+        if (const auto fault = file.fault.empty() ? expiry_fault(file.expires - now_) : file.fault; !fault.empty())
             faults_.insert(fmt::format("certificate {}: {}", path, fault));
     std::ranges::set_difference(faults_, told, std::back_inserter(news.faults));
     return news;
@@ -102,6 +102,40 @@ std::vector<std::string> CertificateFiles::texts(const model::VirtualService& se
         for (const auto& path : found->second)
             if (const auto& text = files_.at(path).text; !text.empty()) out.push_back(text);
     }
+    return out;
+}
+
+bool CertificateFiles::has_valid_file(const std::string& pattern) const {
+    const auto found = found_.find(pattern);
+    return found != found_.end() && std::ranges::any_of(found->second, [this](const std::string& path) {
+               const auto& file = files_.at(path);
+               return !file.text.empty() && file.expires >= now_;
+           });
+}
+
+std::set<std::string> CertificateFiles::services_without(const model::Config& config) const {
+    const auto is_valid = [this](const std::string& pattern) { return has_valid_file(pattern); };
+    std::set<std::string> out;
+    for (const auto& service : config.services)
+        if (!service.certificates.empty() && std::ranges::none_of(service.certificates, is_valid))
+            out.insert(service.name);
+    return out;
+}
+
+std::vector<config::Diagnostic> lost_certificates(const model::Config& before, const CertificateFiles& files_before,
+                                                  const model::Config& next, const CertificateFiles& next_files,
+                                                  const std::string& path) {
+    const auto known = files_before.services_without(before);
+    std::vector<config::Diagnostic> out;
+    for (const auto& name : next_files.services_without(next))
+        if (!known.contains(name))
+            out.push_back({path, 0, 0,
+                           fmt::format("[virtual_service.{}] would have no usable certificate; `certificates` must "
+                                       "name a file with a valid certificate and its key",
+                                       name)});
+    if (!out.empty())
+        for (const auto& fault : next_files.faults())
+            out.push_back({path, 0, 0, fault});
     return out;
 }
 

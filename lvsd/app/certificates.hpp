@@ -32,6 +32,8 @@ public:
     [[nodiscard]] News look(std::int64_t wall_ns);
     // The usable texts of a service, in the order of its patterns and then by name.
     [[nodiscard]] std::vector<std::string> texts(const model::VirtualService& service) const;
+    // The names of the services that end TLS and had no certificate, or only expired ones, at the last look.
+    [[nodiscard]] std::set<std::string> services_without(const model::Config& config) const;
     [[nodiscard]] const std::set<std::string>& faults() const { return faults_; }  // at the last look
     [[nodiscard]] std::map<std::string, state::WallTime> expiries() const;         // by file
 
@@ -43,7 +45,9 @@ private:
         std::string fault;            // why the file is not usable now
     };
     static void read(const std::string& path, File& file);
+    [[nodiscard]] bool has_valid_file(const std::string& pattern) const;
 
+    std::int64_t now_ = 0;  // the time of the last look, in seconds since 1970
     std::set<std::string> patterns_, faults_;
     std::map<std::string, File> files_;
     std::map<std::string, std::vector<std::string>> found_;  // by pattern
@@ -67,6 +71,14 @@ private:
     Aside aside_;
     asio::steady_timer timer_;
 };
+
+// The errors of a reload from `before` to `next`: one for each service that would lose its certificate, or come without
+// one. A service that has none already does not count, so that a first start can be followed by other changes.
+[[nodiscard]] std::vector<config::Diagnostic> lost_certificates(const model::Config& before,
+                                                                const CertificateFiles& files_before,
+                                                                const model::Config& next,
+                                                                const CertificateFiles& next_files,
+                                                                const std::string& path);
 
 // The faults of all files, for `lvsd --check`.
 [[nodiscard]] std::vector<config::Diagnostic> doubt_certificates(const model::Config& config, const std::string& path);

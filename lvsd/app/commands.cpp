@@ -53,7 +53,11 @@ dbus::Answer Daemon::plan_or_apply(const dbus::Command& command, const std::stri
     const bool applies = command.verb == dbus::Command::Verb::apply;
     if (applies) display_.expire();
     auto& loaded = reading.loaded;
-    if (!reading.is_same && !loaded.config) {
+    if (reading.is_same || loaded.config)
+        loaded.diagnostics =
+            lost_certificates(engine_.config(), files_.certificates,
+                              reading.is_same ? engine_.config() : *loaded.config, reading.files.certificates, path);
+    if (!loaded.diagnostics.empty()) {
         if (applies) note_refusal(loaded.diagnostics);
         return refuse(loaded.diagnostics);
     }

@@ -55,7 +55,9 @@ void Daemon::push_desired() {
 
 // The warden has copies of the listening sockets.
 void Daemon::configure_proxy() {
+    const auto obstacle = proxy_.obstacle();
     if (proxy_.configure(proxied_services(engine_, files_.certificates))) give_estate();
+    if (proxy_.obstacle() != obstacle) look_at_ability();
 }
 
 // Call this before a configuration is applied. Otherwise a restart would remove the late-bound connections from the
@@ -159,11 +161,15 @@ void Daemon::watch_ability() {
 }
 
 void Daemon::look_at_ability() {
+    if (life_.phase() != Phase::serving) return;
     Ability::Means means;
     means.ipvs_error = kernel_watch_->status().last_error;
     means.checks_run = !checks_->lacks_workers();
     means.forwards4 = !ability_.needs_forwarding(Family::ipv4) || forwards(Family::ipv4);
     means.forwards6 = !ability_.needs_forwarding(Family::ipv6) || forwards(Family::ipv6);
+    means.proxy_error = proxy_.obstacle();
+    if (const auto names = files_.certificates.services_without(engine_.config()); !names.empty())
+        means.proxy_error = "lvsd-proxy has no usable certificate for virtual service " + *names.begin();
     const bool changed = ability_.look(monotonic_now(), means);
     if (changed) tell(unable_event(ability_.why()));
     routers_.set_unable(ability_.why());

@@ -52,6 +52,12 @@ std::string describe_trouble(const vrrp::Event& event, const model::VirtualRoute
         text += ": this backup had the address of the master, from another program or the network settings; removed it";
     if (event.trouble == vrrp::Trouble::stray_left)
         text += ": this backup has the address of the master, from another program or the network settings; remove it";
+    if (event.trouble == vrrp::Trouble::device)
+        text += event.device.empty() ? ": all interfaces of the addresses and routes work again"
+                                     : fmt::format(
+                                           " {}: it is missing, down or without carrier; another director "
+                                           "takes over if it can",
+                                           event.device);
     if (event.trouble == vrrp::Trouble::heartbeat) text += ": the kernel module cannot send the adverts if lvsd stalls";
     if (event.error != 0) text += fmt::format(": {}", std::strerror(event.error));
     if (event.error == ENODEV && event.address && router != nullptr)

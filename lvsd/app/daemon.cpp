@@ -60,6 +60,7 @@ Daemon::Daemon(asio::io_context& loop, const Options& options)
              {.on_worker =
                   [this](bool up, const std::string& reason) {
                       if (!life_.is_ending()) tell(proxy_event(up, reason));
+                      look_at_ability();
                   },
               .on_refused =
                   [this](const std::string& service, const Error& why) {
@@ -258,6 +259,7 @@ bool Daemon::waits_for_kernel() const {
 }
 
 void Daemon::start_routers() {
+    if (life_.phase() == Phase::preparing) configure_proxy();  // the first priority depends on its sockets
     if (!life_.enter(Phase::serving)) return;
     hold_timer_.cancel();
     sharing_->end_catch_up();

@@ -9,6 +9,9 @@
 //                                 ends without priority 0       <------  take_over(): the routers resume their roles
 //   or nobody comes:              sends priority 0 when the lease ends, and removes the addresses
 //
+// Between two lvsd nobody accepts the clients of lvsd-proxy. So if there are listening sockets, the warden lowers the
+// priorities as soon as the next lvsd has failed to start, or has not come within kProxyPause.
+//
 // The estate is a list of descriptors: the socket on which the warden accepts (lvsd/runtime/warden_link.hpp), the roles of
 // the routers and the results of the checks as shared memory, the routers as TOML, and the listening sockets of
 // lvsd-proxy. IPVS stays in the kernel. Two versions of lvsd must agree on this order and on the messages below.
@@ -38,11 +41,14 @@ enum EstatePart : std::uint8_t { kDoor, kRoles, kResults, kRouters, kFirstListen
 
 // Messages of one byte. An estate travels in pieces, because a message carries a limited number of descriptors.
 inline constexpr std::uint8_t kPiece = 'p', kLastPiece = 'e';
-inline constexpr std::uint8_t kWantEstate = 'w', kYield = 'y', kEndLease = 's';  // from the new lvsd
+inline constexpr std::uint8_t kWantEstate = 'w', kYield = 'y', kEndLease = 's',
+                              kStartFailed = 'f';  // from the new lvsd
 void send_estate(const Estate& estate, const std::function<void(std::uint8_t kind, std::vector<Fd> fds)>& send);
 
 // The warden waits this long for a new lvsd that has taken the estate, even beyond the lease.
 inline constexpr Duration kPreparation = std::chrono::seconds(30);
+// Longer than a restart by systemd after a crash. A failover after it is within the default master-down interval.
+inline constexpr Duration kProxyPause = std::chrono::milliseconds(2500);
 
 class Handover {
 public:
@@ -83,12 +89,14 @@ public:
     void take(std::uint8_t kind, std::vector<Fd> fds);  // a piece of the estate
     void begin(Duration lease);                         // lvsd has ended
     [[nodiscard]] bool is_active() const { return !estate_.empty(); }
+    [[nodiscard]] bool has_given_way() const { return has_given_way_; }  // no proxy has come
     void serve(Duration most);  // serves callers; ends the stand-in when the lease is over
 
 private:
     [[nodiscard]] Result<void> start_routers(Duration lease);
     void accept();
     [[nodiscard]] bool listen_to(const Fd& caller);  // false: the caller has disconnected
+    void give_way_if_due();
     void log_events();
     [[nodiscard]] bool is_master() const;  // true if any router is master
     [[nodiscard]] std::string sentence() const;
@@ -100,6 +108,8 @@ private:
     std::optional<vrrp::VrrpService> vrrp_;
     std::vector<Fd> callers_;  // only our own user and root
     Time end_{};
+    std::optional<Time> gives_way_at_;  // absent: this warden never gives way
+    bool has_given_way_ = false;
     std::optional<std::pair<int, Time>> heir_;  // the caller that took the estate, and its deadline
 };
 

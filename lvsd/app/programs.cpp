@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <set>
 
+#include "lvsd/app/trackers.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::app {
@@ -95,6 +96,11 @@ public:
     }
 
     void check_tracker(const model::Tracker& tracker, const User& user) {
+        if (tracker.kind == model::TrackerKind::process && ::geteuid() == 0 && processes_are_hidden())
+            out_.push_back({path_, 0, 0,
+                            fmt::format("[tracker.{}]: access to the processes of other users is denied; mount /proc "
+                                        "with `hidepid=invisible` or without `hidepid`",
+                                        tracker.name)});
         if (tracker.kind != model::TrackerKind::script || tracker.script.empty()) return;
         const auto where = fmt::format("[tracker.{}]", tracker.name);
         check(where, tracker.script, user);

@@ -43,11 +43,8 @@ Result<void> Routers::apply(const engine::Engine& engine, const std::set<std::st
     const auto& config = engine.config();
     look_for_module(config.global.restart_lease);
     vrrp_->set_garp_rate(config.global.garp_rate, config.global.garp_burst);
-    const auto wanted = with_balancing(config, config.global.yield_if_unable && config.needs_ipvs());
+    const auto wanted = with_balancing(config, config.global.yield_if_unable && !config.services.empty());
     if (auto applied = vrrp_->apply(wanted, held, {{kBalancing, unable_.empty()}}); !applied) return applied;
-    patient_.clear();
-    for (const auto& router : config.routers)
-        if (!router.preempt) patient_.push_back(router.name);
     script_user_ = config.global.checker_user;
     if (!trackers_) make_trackers();
     // A tracker believes its first result at once. So that must be the current result of the service it watches now.
@@ -60,11 +57,7 @@ Result<void> Routers::apply(const engine::Engine& engine, const std::set<std::st
 void Routers::set_unable(const std::string& why) {
     const bool was_able = unable_.empty();
     unable_ = why;
-    if (!vrrp_ || was_able == why.empty()) return;
-    vrrp_->set_tracker(kBalancing, why.empty());
-    if (was_able)
-        for (const auto& router : patient_)
-            vrrp_->failover(router);
+    if (vrrp_ && was_able != why.empty()) vrrp_->set_tracker(kBalancing, why.empty());
 }
 
 std::map<std::string, Finding> Routers::findings() const {

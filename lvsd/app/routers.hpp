@@ -36,8 +36,7 @@ public:
 
     // Brings routers and trackers in line with the engine's configuration. Does nothing before start().
     [[nodiscard]] Result<void> apply(const engine::Engine& engine, const std::set<std::string>& held);
-    // `why` says why this director cannot balance traffic (ability.hpp); empty: it can. Routers without preemption fail
-    // over explicitly, because their backups ignore a lower priority.
+    // `why` says why this director cannot balance traffic (ability.hpp); empty: it can.
     void set_unable(const std::string& why);
     // The last finding about each tracker that is not an interface or a router.
     [[nodiscard]] std::map<std::string, Finding> findings() const;
@@ -69,7 +68,6 @@ private:
     std::string script_user_;
     std::map<std::string, bool> told_;  // by tracker: good
     std::string unable_;
-    std::vector<std::string> patient_;  // routers that do not preempt
 };
 
 }  // namespace lvs::app

@@ -42,13 +42,20 @@ state::NamedCounters discards(const std::array<std::uint64_t, vrrp::kDiscards>& 
     return out;
 }
 
+// Empty if all interfaces of the router's addresses and routes work.
+std::string device_fault(const vrrp::RouterStatus& status) {
+    if (status.missing_device.empty()) return {};
+    return status.missing_device_exists ? fmt::format("interface {} is down or has no carrier", status.missing_device)
+                                        : "there is no interface " + status.missing_device;
+}
+
 // The reason for a router's state: the thing it waits for (in a fault, with the trackers that are down), or else the
 // cause of its last transition.
 std::string reason(const vrrp::RouterStatus& status) {
     if (status.waiting == vrrp::Waiting::none) {
         const auto why = status.since == Time{} ? std::string_view() : vrrp::to_string(status.reason);
         if (status.missing_device.empty()) return std::string(why);
-        return fmt::format("{}; there is no interface {}", why, status.missing_device);
+        return fmt::format("{}; {}", why, device_fault(status));
     }
     std::string out(vrrp::to_string(status.waiting));
     if (status.waiting != vrrp::Waiting::fault) return out;
@@ -58,6 +65,7 @@ std::string reason(const vrrp::RouterStatus& status) {
         out.append(separator).append(track.tracker);
         separator = ", ";
     }
+    if (!status.missing_device.empty()) out.append(separator).append(device_fault(status));
     return out;
 }
 
@@ -67,12 +75,13 @@ std::string explanation(const model::VirtualRouter& router, const vrrp::RouterSt
     for (const auto& [name, health, weight, why] : trackers)
         if (status.waiting == vrrp::Waiting::fault && weight == 0 && health != "up")
             return fmt::format("tracker {} is {}{}{}", name, health, why.empty() ? "" : ": ", why);
+    if (status.waiting == vrrp::Waiting::fault && !status.missing_device.empty()) return device_fault(status);
     if (status.waiting != vrrp::Waiting::none) return describe_waiting(status.waiting, &router);
     auto why = status.since == Time{} ? "starting" : explain(status.reason, status.other);
     if (status.reason == vrrp::Reason::master_down && !status.other)
         for (const auto& [reason, count] : discards(status.counters.discarded))
             if (reason != "not-running") why += fmt::format("; adverts were discarded ({})", reason);
-    return status.missing_device.empty() ? why : why + "; there is no interface " + status.missing_device;
+    return status.missing_device.empty() ? why : why + "; " + device_fault(status);
 }
 
 using Faults = std::map<std::string, std::string>;
@@ -340,6 +349,9 @@ state::Snapshot build_snapshot(const Facts& facts, const engine::Engine& engine,
         const auto known = vrrp->snapshot();
         out.daemon.vrrp = vrrp_status(known);
         out.routers = routers(engine.config(), known, facts.faults, wall);
+        for (const auto& router : known.routers)
+            if (out.daemon.unable.empty() && !router.missing_device.empty())
+                out.daemon.unable = fmt::format("virtual router {}: {}", router.name, device_fault(router));
     } else {
         out.routers = routers(engine.config(), {}, facts.faults, wall);
     }

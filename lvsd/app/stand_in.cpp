@@ -39,6 +39,8 @@ void StandIn::take(std::uint8_t kind, std::vector<Fd> fds) {
 void StandIn::begin(Duration lease) {
     if (!is_active()) return;
     end_ = monotonic_now() + lease;
+    if (estate_.size() > kFirstListener && config_.global.yield_if_unable)
+        gives_way_at_ = monotonic_now() + kProxyPause;
     if (const auto started = start_routers(lease); !started)
         log(Level::error, ev::vrrp_trouble, "the warden cannot run the virtual routers: " + to_string(started.error()));
     log(Level::notice, ev::stop, sentence());
@@ -87,6 +89,7 @@ void StandIn::serve(Duration most) {
     if (!is_active()) return;
     accept();
     std::erase_if(callers_, [this](const Fd& caller) { return !listen_to(caller); });
+    give_way_if_due();
     log_events();
     if (monotonic_now() < end()) return;
     if (is_master() && end_ != Time{})
@@ -94,6 +97,16 @@ void StandIn::serve(Duration most) {
     vrrp_.reset();
     estate_.clear();
     callers_.clear();  // last: a new lvsd waits for this
+}
+
+// A new lvsd that has taken the estate runs its own proxy.
+void StandIn::give_way_if_due() {
+    if (has_given_way_ || heir_ || end_ == Time{} || !gives_way_at_ || monotonic_now() < *gives_way_at_) return;
+    has_given_way_ = true;
+    if (vrrp_) vrrp_->give_way();
+    log(Level::error, ev::director_unable,
+        "lvsd has not started again, and nobody serves the services with routes; another director takes over if it "
+        "can");
 }
 
 void StandIn::accept() {
@@ -115,6 +128,7 @@ bool StandIn::listen_to(const Fd& caller) {
             (void)send_message(caller.get(), {&kind, 1}, fds);
         });
     }
+    if (message == kStartFailed && gives_way_at_) gives_way_at_ = monotonic_now();
     if (message == kYield && vrrp_) vrrp_->hand_over();
     if (message == kYield || message == kEndLease) {
         heir_.reset();

@@ -2,18 +2,21 @@
 #include "lvsd/app/trackers.hpp"
 
 #include <fcntl.h>
+#include <sys/fsuid.h>
 #include <sys/inotify.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
 #include <set>
 #include <utility>
 
+#include "lvsd/runtime/read_lease.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::app {
@@ -21,16 +24,34 @@ namespace {
 
 using Kind = model::Tracker::Kind;
 
-constexpr std::uint32_t kChanges = IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO;
+// IN_CREATE is left out, because a new file is still empty. The poll finds a new link.
+constexpr std::uint32_t kChanges = IN_CLOSE_WRITE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO;
+constexpr Duration kPoll = std::chrono::seconds(1);
+// A new file is visible a moment before its creator counts as a writer, so one sample without a writer is not enough.
+constexpr Duration kSettling = std::chrono::milliseconds(100);
+constexpr Duration kBlindSettling = std::chrono::seconds(2);  // if the kernel does not say whether there is a writer
+constexpr std::size_t kLongestName = 15;                      // the kernel cuts the name of a process
 
-// The first bytes of a file; never waits, whatever kind of file it is.
-std::optional<std::string> beginning_of(const std::string& path, std::size_t most) {
-    const Fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY));
-    if (!fd) return std::nullopt;
+// Never waits, whatever kind of file it is.
+Fd open_without_waiting(const std::string& path) {
+    return Fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY));
+}
+
+std::string beginning_of(const Fd& file, std::size_t most) {
     std::string out(most, '\0');
-    const auto size = ::read(fd.get(), out.data(), out.size());
+    const auto size = ::read(file.get(), out.data(), out.size());
     out.resize(size > 0 ? static_cast<std::size_t>(size) : 0);
     return out;
+}
+
+std::optional<std::string> beginning_of(const std::string& path, std::size_t most) {
+    const Fd file = open_without_waiting(path);
+    return file ? std::optional(beginning_of(file, most)) : std::nullopt;
+}
+
+std::string first_argument(const std::string& folder) {
+    const auto line = beginning_of(folder + "/cmdline", 4096).value_or("");
+    return line.substr(0, line.find('\0'));
 }
 
 // Name and state of a process: "PID (NAME) STATE ...", where NAME may hold anything.
@@ -45,47 +66,126 @@ bool is_running(const std::string& folder, std::string_view name) {
     return name.empty() || std::string_view(*stat).substr(open + 1, close - open - 1) == name;
 }
 
-// The kernel keeps 15 characters of a name; a longer one is looked for in the command line.
+// A name that the kernel cuts is looked for in the command line.
 bool is_called(const std::string& folder, const std::string& name) {
-    constexpr std::size_t kLongest = 15;
-    if (name.size() <= kLongest) return is_running(folder, name);
-    if (!is_running(folder, name.substr(0, kLongest))) return false;
-    const auto line = beginning_of(folder + "/cmdline", 4096).value_or("");
-    const std::string first = line.c_str();
+    if (name.size() <= kLongestName) return is_running(folder, name);
+    if (!is_running(folder, name.substr(0, kLongestName))) return false;
+    const auto first = first_argument(folder);
     return first.substr(first.rfind('/') + 1) == name;
 }
 
-// The kernel appends " (deleted)" when the file was removed or replaced, as by a package upgrade.
-bool runs_program(const std::string& folder, const std::string& path) {
-    std::array<char, 4096> target{};
-    const auto size = ::readlink((folder + "/exe").c_str(), target.data(), target.size());
-    if (size <= 0) return false;
-    const std::string_view program(target.data(), static_cast<std::size_t>(size));
-    return (program == path || program == path + " (deleted)") && is_running(folder, "");
+// A program file, by the path in the configuration and by the path without symbolic links.
+struct ProgramFile {
+    std::filesystem::path given, real;
+};
+
+// Decides by what every user may read. A program can rewrite its command line, as nginx does, or change its name.
+bool seems_to_run(const std::string& folder, const ProgramFile& program) {
+    const std::filesystem::path first = first_argument(folder);
+    if (first == program.given || first == program.real) return is_running(folder, "");
+    const auto has_its_name = [&](const std::filesystem::path& path) {
+        return is_running(folder, path.filename().string().substr(0, kLongestName));
+    };
+    if (!has_its_name(program.given) && !has_its_name(program.real)) return false;
+    const bool names_a_file = first.is_absolute() && (first.filename() == program.given.filename() ||
+                                                      first.filename() == program.real.filename());
+    std::error_code ignored;
+    return !names_a_file || std::filesystem::equivalent(first, program.real, ignored);
 }
 
-}  // namespace
+// Without CAP_SYS_PTRACE the kernel names the program only of a process with our user and no more capabilities. It
+// appends " (deleted)" when the file was removed or replaced, as by a package upgrade.
+bool runs_program(const std::string& folder, const ProgramFile& program) {
+    std::error_code error;
+    const auto target = std::filesystem::read_symlink(folder + "/exe", error).string();
+    if (error == std::errc::permission_denied || error == std::errc::operation_not_permitted)
+        return seems_to_run(folder, program);
+    const auto path = program.real.string();
+    return (target == path || target == path + " (deleted)") && is_running(folder, "");
+}
 
-Finding look_at_file(const std::string& path) {
-    const auto text = beginning_of(path, 16);
-    if (!text) return {.good = false, .why = "the file cannot be read: " + std::generic_category().message(errno)};
-    const auto word = text->substr(0, text->find_first_of(" \t\r\n"));
+// The value of a mount option of /proc; empty if it is not set.
+std::string proc_option(const std::string& name) {
+    std::ifstream mounts("/proc/self/mounts");
+    std::string options;
+    for (std::string line; std::getline(mounts, line);)
+        if (const auto at = line.find(" /proc proc "); at != std::string::npos) options = line.substr(at);
+    const auto at = options.find("," + name + "=");
+    if (at == std::string::npos) return {};
+    const auto value = options.substr(at + name.size() + 2);
+    return value.substr(0, value.find_first_of(", "));
+}
+
+// With `hidepid`, only the group in the option `gid` sees all processes. This thread has that group for its file
+// accesses while the object lives. The change needs CAP_SETGID.
+class ProcGroup {
+public:
+    ProcGroup() {
+        const auto group = proc_option("hidepid").empty() ? std::nullopt : parse_number(proc_option("gid"));
+        if (group) set(static_cast<gid_t>(*group));
+    }
+    ~ProcGroup() { set(::getegid()); }
+    ProcGroup(const ProcGroup&) = delete;
+    ProcGroup& operator=(const ProcGroup&) = delete;
+
+private:
+    // The kernel switches core dumps off when a group changes.
+    static void set(gid_t group) {
+        const int dumps = ::prctl(PR_GET_DUMPABLE);
+        (void)::setfsgid(group);
+        (void)::prctl(PR_SET_DUMPABLE, dumps);
+    }
+};
+
+std::string why_not_found(const std::string& name) {
+    if (!processes_are_hidden()) return "there is no process " + name;
+    return "access to the processes of other users is denied, because /proc has the option hidepid; " + name +
+           " is not among the others";
+}
+
+Finding judge_text(const std::string& text) {
+    const auto word = text.substr(0, text.find_first_of(" \t\r\n"));
     if (word == "0" || word == "down") return {.good = false, .why = "the file says " + word};
     return {.good = true};
 }
 
+bool can_become_down(std::string_view text) {
+    return text != "down" && std::string_view("down").starts_with(text);
+}
+
+}  // namespace
+
+FileSample look_at_file(const std::string& path) {
+    constexpr std::size_t kEnough = 16;
+    const Fd fd = open_without_waiting(path);
+    if (!fd) return {{.good = false, .why = "the file cannot be read: " + std::generic_category().message(errno)}};
+    if (const auto text = beginning_of(fd, kEnough); !can_become_down(text)) return {judge_text(text)};
+    const ReadLease lease(fd.get());
+    if (lease.writers() == Writers::some) return {.finding = {}, .settles_in = std::nullopt};
+    (void)::lseek(fd.get(), 0, SEEK_SET);
+    const auto text = beginning_of(fd, kEnough);
+    if (!can_become_down(text)) return {judge_text(text)};
+    return {judge_text(text), lease.writers() == Writers::none ? kSettling : kBlindSettling};
+}
+
 int find_process(const std::string& name) {
     const bool is_path = name.find('/') != std::string::npos;
-    std::error_code ignored;
-    for (const auto& entry : std::filesystem::directory_iterator("/proc", ignored)) {
-        const auto file = entry.path().filename().string();
-        int pid = 0;
-        const auto [end, error] = std::from_chars(file.data(), file.data() + file.size(), pid);
-        if (error != std::errc() || end != file.data() + file.size()) continue;
+    std::error_code error;
+    ProgramFile program{name, is_path ? std::filesystem::weakly_canonical(name, error) : ""};
+    if (error) program.real = name;
+    const ProcGroup group;
+    for (const auto& entry : std::filesystem::directory_iterator("/proc", error)) {
+        const auto pid = parse_number(entry.path().filename().string());
+        if (!pid) continue;
         const auto folder = entry.path().string();
-        if (is_path ? runs_program(folder, name) : is_called(folder, name)) return pid;
+        if (is_path ? runs_program(folder, program) : is_called(folder, name)) return static_cast<int>(*pid);
     }
     return 0;
+}
+
+bool processes_are_hidden() {
+    const ProcGroup group;
+    return !beginning_of("/proc/1/stat", 1);
 }
 
 TrackerSources::TrackerSources(asio::io_context& loop, Tell tell, Run run)
@@ -93,13 +193,13 @@ TrackerSources::TrackerSources(asio::io_context& loop, Tell tell, Run run)
       tell_(std::move(tell)),
       run_(std::move(run)),
       folders_(loop),
-      second_(loop),
+      poll_(loop),
       file_thread_(loop),
       process_thread_(loop) {}
 
 void TrackerSources::configure(const std::vector<model::Tracker>& trackers) {
     ++generation_;
-    second_.cancel();
+    poll_.cancel();
     if (folders_.is_open()) folders_.close();
     trackers_ = trackers;
     const auto is_other = [&](const auto& entry) {
@@ -153,20 +253,38 @@ void TrackerSources::look_at_files() {
     if (std::exchange(is_looking_at_files_, true)) return;
     file_thread_.run(
         [paths] {
-            std::map<std::string, Finding> found;
+            std::map<std::string, FileSample> found;
             for (const auto& path : paths)
                 found.emplace(path, look_at_file(path));
             return found;
         },
-        [this](const std::map<std::string, Finding>& found) { on_files(found); });
+        [this](const std::map<std::string, FileSample>& found) { on_files(found); });
 }
 
-void TrackerSources::on_files(const std::map<std::string, Finding>& found) {
+// The last finding stands while a file is being written.
+void TrackerSources::on_files(const std::map<std::string, FileSample>& found) {
     is_looking_at_files_ = false;
-    for (const auto& tracker : std::vector(trackers_))
-        if (const auto file = found.find(tracker.target); tracker.kind == Kind::file && file != found.end())
-            tell(tracker, file->second);
+    std::erase_if(settling_, [&found](const auto& entry) { return !found.contains(entry.first); });
+    for (const auto& tracker : std::vector(trackers_)) {
+        const auto file = found.find(tracker.target);
+        if (tracker.kind != Kind::file || file == found.end()) continue;
+        if (has_settled(file->first, file->second)) {
+            tell(tracker, file->second.finding);
+            continue;
+        }
+        findings_.try_emplace(tracker.name, Finding{.why = "the file is being written"});
+        await_poll(kSettling);
+    }
     if (std::exchange(must_look_again_, false)) look_at_files();
+}
+
+bool TrackerSources::has_settled(const std::string& path, const FileSample& sample) {
+    if (!sample.settles_in || *sample.settles_in == Duration{}) {
+        settling_.erase(path);
+        return sample.settles_in.has_value();
+    }
+    const auto now = monotonic_now();
+    return now - settling_.try_emplace(path, now).first->second >= *sample.settles_in;
 }
 
 void TrackerSources::watch_folders() {
@@ -187,7 +305,7 @@ void TrackerSources::watch_folders() {
         folders_.assign(watch.release());
         await_change();
     }
-    await_second();
+    await_poll(kPoll);
 }
 
 void TrackerSources::await_change() {
@@ -201,27 +319,30 @@ void TrackerSources::await_change() {
     });
 }
 
-void TrackerSources::await_second() {
-    second_.expires_after(std::chrono::seconds(1));
-    second_.async_wait([this, generation = generation_](error_code error) {
+void TrackerSources::await_poll(Duration pause) {
+    poll_.expires_after(pause);
+    poll_.async_wait([this, generation = generation_](error_code error) {
         if (error || generation != generation_) return;
         look_at_files();
-        await_second();
+        await_poll(kPoll);
     });
 }
 
 // ---- processes --------------------------------------------------------------------------------------------
 
 void TrackerSources::look_for(const ProcessPtr& process) {
-    process_thread_.run([name = process->tracker.target] { return find_process(name); },
-                        [this, weak = std::weak_ptr(process)](int pid) {
-                            if (const auto still = weak.lock()) on_process(still, pid);
-                        });
+    const auto search = [name = process->tracker.target] {
+        const int pid = find_process(name);
+        return std::pair(pid, pid == 0 ? why_not_found(name) : "");
+    };
+    process_thread_.run(search, [this, weak = std::weak_ptr(process)](const auto& found) {
+        if (const auto still = weak.lock()) on_process(still, found.first, found.second);
+    });
 }
 
-void TrackerSources::on_process(const ProcessPtr& process, int pid) {
+void TrackerSources::on_process(const ProcessPtr& process, int pid, const std::string& why_not) {
     if (pid != 0) return await_end(process, pid);
-    tell(process->tracker, {.good = false, .why = "there is no process " + process->tracker.target});
+    tell(process->tracker, {.good = false, .why = why_not});
     look_again(process, process->tracker.interval);
 }
 

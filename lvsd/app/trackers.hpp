@@ -35,10 +35,20 @@ struct Finding {
     friend bool operator==(const Finding&, const Finding&) = default;
 };
 
+struct FileSample {
+    Finding finding;
+    // The finding counts only when all samples have agreed for this long. It is zero unless more text could turn the
+    // content into "down". Absent: the file has a writer as well, so this sample does not count at all.
+    std::optional<Duration> settles_in = Duration{};
+};
 // The finding is bad if the file cannot be opened, or says "0" or "down". May block on the file system.
-[[nodiscard]] Finding look_at_file(const std::string& path);
-// Returns the PID of a running process with this name, or 0. A name with a slash is the path of the executable.
+[[nodiscard]] FileSample look_at_file(const std::string& path);
+
+// Returns the PID of a running process with this name, or 0. A name with a slash is the path of the executable. Where
+// the kernel denies access to the executable of a process, its name and its command line decide.
 [[nodiscard]] int find_process(const std::string& name);
+// True if /proc is mounted so that no group sees the processes of other users.
+[[nodiscard]] bool processes_are_hidden();
 
 class TrackerSources {
 public:
@@ -91,12 +101,13 @@ private:
     void on_script(Script& script, std::optional<Finding> result);
     void tell(const model::Tracker& tracker, Finding finding);
     void look_at_files();
-    void on_files(const std::map<std::string, Finding>& found);
+    void on_files(const std::map<std::string, FileSample>& found);
+    [[nodiscard]] bool has_settled(const std::string& path, const FileSample& sample);
     void watch_folders();
     void await_change();
-    void await_second();
+    void await_poll(Duration pause);
     void look_for(const ProcessPtr& process);
-    void on_process(const ProcessPtr& process, int pid);
+    void on_process(const ProcessPtr& process, int pid, const std::string& why_not);
     void look_again(const ProcessPtr& process, Duration after);
     void await_end(const ProcessPtr& process, int pid);
     void tell_service(const model::Tracker& tracker);
@@ -106,7 +117,8 @@ private:
     Run run_;
     std::vector<model::Tracker> trackers_;
     asio::posix::stream_descriptor folders_;  // inotify
-    asio::steady_timer second_;
+    asio::steady_timer poll_;
+    std::map<std::string, Time> settling_;         // by path: since when its content could be the beginning of "down"
     std::map<std::string, ProcessPtr> processes_;  // by tracker
     std::map<std::string, ScriptPtr> scripts_;
     std::map<std::string, Finding> findings_;  // by tracker

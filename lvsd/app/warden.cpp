@@ -64,6 +64,16 @@ bool withdraw(const Charge& charge, const std::string& why) {
     return done.has_value();
 }
 
+// The routers then prefer the other directors, and use this one only if there is none.
+void put_others_first(const Charge& charge) {
+    const auto routes = read_signal_routes(charge.table);
+    std::set<SignalRoute> wanted;
+    for (const auto& route : routes.value_or(std::set<SignalRoute>{}))
+        wanted.insert({route.address, kOthersFirstMetric});
+    const auto done = routes ? keep_signal_routes(charge.table, wanted) : std::unexpected(routes.error());
+    if (!done) log(Level::error, ev::announce_failed, to_string(done.error()));
+}
+
 // The lease has ended, and lvsd is gone. Everything in the charge is removed here.
 bool clear(const Charge& charge) {
     return withdraw(charge, fmt::format("lvsd has ended and did not start again within {}", to_string(charge.lease)));
@@ -126,10 +136,11 @@ int run_warden(const std::vector<std::string>& words) {
     const auto end = monotonic_now() + charge.lease;
     stand_in.begin(charge.lease);
     set_priority(0);
-    bool is_done = true;
+    bool is_done = true, are_others_first = false;
     for (bool has_routes = charge.table != 0; has_routes || stand_in.is_active();) {
         has_routes = has_routes && !has_successor(charge, static_cast<pid_t>(*parent));
         if (monotonic_now() >= end && std::exchange(has_routes, false)) is_done = clear(charge);
+        if (has_routes && stand_in.has_given_way() && !std::exchange(are_others_first, true)) put_others_first(charge);
         stand_in.serve(kSuccessorLook);
     }
     return is_done ? 0 : 1;

@@ -33,6 +33,7 @@ public:
         check_source(draft, "source6", draft.router.source6, Family::ipv6);
         check_version(draft);
         check_owner(draft);
+        check_weights(draft);
         check_schedule(draft);
         check_peers(draft);
         for (std::size_t i = 0; i < draft.router.routes.size(); ++i)
@@ -161,6 +162,17 @@ private:
                 report_.add(draft.track_places.at(i),
                             "priority 255 never changes, because the router owns its addresses; remove `weight` or "
                             "choose another `priority`");
+    }
+
+    void check_weights(const RouterDraft& draft) {
+        const auto& router = draft.router;
+        for (std::size_t i = 0; i < router.track.size(); ++i)
+            if (!router.preempt && router.track[i].weight != 0)
+                report_.warn(draft.track_places.at(i),
+                             fmt::format("the `weight` of tracker {} only changes the priority, and with `preempt = "
+                                         "false` a backup does not take over from a master with a lower priority; "
+                                         "remove `weight` or set `preempt = true`",
+                                         in_quotes(router.track[i].tracker)));
     }
 
     void check_schedule(const RouterDraft& draft) {

@@ -128,8 +128,9 @@ constexpr std::array kGlobal{
     member<&Global::yield_if_unable>(
         {.key = "yield_if_unable",
          .doc = "Whether another director takes over while this one cannot balance traffic: IPVS is missing or refuses "
-                "the table, the kernel does not forward packets although a service uses NAT, or the health checks "
-                "cannot run. Until this is solved, the priority of the virtual routers is below 10. If no director "
+                "the table, the kernel does not forward packets although a service uses NAT, the health checks cannot "
+                "run, or lvsd-proxy cannot listen, has no usable certificate for a service or does not keep running. "
+                "Until this is solved, the priority of the virtual routers is below 10. If no director "
                 "can, one of them still has the addresses. A router with priority 255 keeps its priority. Without "
                 "virtual services this has no effect.",
          .example = "false"}),
@@ -156,7 +157,8 @@ constexpr std::array kGlobal{
              "If lvsd restarts or crashes, this director keeps its virtual and announced addresses for this time, and "
              "the kernel goes on balancing. If lvsd has not started again by then, another director takes over. "
              "With our kernel module a master also keeps its role while lvsd stalls for this time. With \"0s\" another "
-             "director takes over at once.",
+             "director takes over at once. Services with `routes` are not served meanwhile, so with them another "
+             "director takes over after 2.5 seconds at the latest.",
          .example = R"("3s")"}),
 };
 

@@ -23,7 +23,8 @@ constexpr std::array kProxy{
          .doc = "Only with `routes`: clients speak HTTPS to lvsd-proxy, and it speaks HTTP to the servers. Absolute "
                 "paths of PEM files, which can be patterns. Each file has a certificate, the rest of its chain, and "
                 "the private key. The client's server name chooses the certificate; the first one is for clients that "
-                "match none. lvsd reads a file again when it changes.",
+                "match none. lvsd reads a file again when it changes. A reload fails if the service would lose its "
+                "last usable certificate, or is new and has none.",
          .example = R"(["/etc/lvsd/tls/*.pem"])"})),
     brief(member<&VirtualService::decide>(
         {.key = "decide",

@@ -58,7 +58,10 @@ constexpr std::array kRouter{
                                              .example = R"("100ms")",
                                              .step = 10 * kMs}),
     member<&VirtualRouter::preempt>({.key = "preempt",
-                                     .doc = "Whether this director takes over from a master with a lower priority.",
+                                     .doc = "Whether this director takes over from a master with a lower priority. "
+                                            "Even with `false`, and without `preempt_delay`, it takes over from a "
+                                            "master that cannot serve. Such a master has a "
+                                            "priority of 8 or less, so give no director such a priority.",
                                      .example = "false"}),
     only_where<VirtualRouter, preempts>(member<&VirtualRouter::preempt_delay>(
         {.key = "preempt_delay",
@@ -190,7 +193,8 @@ constexpr std::array kAddress{
          .min = 1,
          .max = 15,
          .doc = "The interface that gets the address. Default: the interface of the router. While it does not exist, "
-                "the router has its other addresses and a priority below 10.",
+                "is down or has no carrier, the router and its sync group have a priority below 10, so that another "
+                "director takes over if it can. A router with priority 255 is in the fault state instead.",
          .example = R"("eth1")",
          .chars = kInterfaceChars}),
     member<&VirtualAddress::label>(
@@ -232,7 +236,8 @@ constexpr std::array kRoute{
         {.key = "dev",
          .min = 1,
          .max = 15,
-         .doc = "The interface. Default: the one that reaches `via`, or the interface of the router without `via`.",
+         .doc = "The interface. Default: the one that reaches `via`, or the interface of the router without `via`. "
+                "The router depends on it as on `dev` of an address.",
          .example = R"("eth1")",
          .chars = kInterfaceChars}),
     member<&Route::source>({.key = "src",
@@ -326,13 +331,17 @@ constexpr std::array kTracker{
                .type = ValueType::string,
                .min = 2,
                .max = 4095,
-               .doc = "Up while this file exists and does not begin with \"0\" or \"down\". An absolute path.",
+               .doc = "Up while this file exists and does not begin with \"0\" or \"down\". An absolute path. "
+                      "While a program has the file open for writing and has not written its first word, the tracker "
+                      "keeps its state.",
                .example = R"("/run/lvsd/ready")"}),
     plain_key({.key = "process",
                .type = ValueType::string,
                .min = 1,
                .max = 255,
-               .doc = "Up while a process with this name runs. With a slash: while a process runs this program file.",
+               .doc = "Up while a process with this name runs. With a slash: while a process runs this program file. "
+                      "The kernel does not show lvsd the program file of most processes; their name and command line "
+                      "then decide.",
                .example = R"("haproxy")"}),
     plain_key({.key = "script",
                .type = ValueType::strings,

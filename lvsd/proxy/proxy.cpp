@@ -170,6 +170,12 @@ bool Proxy::configure(std::vector<Service> services) {
     return closed != 0 || listeners_.size() != before;
 }
 
+std::string Proxy::obstacle() const {
+    if (!refused_.empty()) return "lvsd-proxy cannot " + refusal();
+    const bool is_failing = !services_.empty() && std::ranges::all_of(workers_, &Supervisor::is_failing);
+    return is_failing ? "lvsd-proxy cannot start, or ends again and again" : "";
+}
+
 void Proxy::send(Supervisor& worker, const Known& known, bool with_sockets) const {
     if (!worker.is_ready() || known.order.empty()) return;  // send_all() runs when the worker becomes ready
     std::vector<Fd> sockets;

@@ -72,6 +72,8 @@ public:
     void join_late_binding() const;
     // The error of an address that cannot be listened on, or empty. configure() tries again.
     [[nodiscard]] std::string refusal() const { return refused_.empty() ? "" : refused_.begin()->second; }
+    // Why clients get no answer: an address cannot be listened on, or all workers keep failing. Empty: neither.
+    [[nodiscard]] std::string obstacle() const;
     // Opens the access logs anew, because one may have been rotated. Call it every second.
     void look_at_logs();
     // The error of a log, a folder or a socket that the workers need, or empty.

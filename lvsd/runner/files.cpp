@@ -9,6 +9,7 @@
 #include <filesystem>
 
 #include "lvsd/runner/jobs.hpp"
+#include "lvsd/runtime/read_lease.hpp"
 
 namespace lvs::runner {
 
@@ -32,23 +33,29 @@ bool is_unwritten(const std::string& path) {
     return ::lstat(path.c_str(), &info) == 0 && S_ISREG(info.st_mode) && info.st_size == 0 && info.st_nlink == 1;
 }
 
-}  // namespace
-
-WatchedFile read_small_file(const std::string& path) {
-    const Fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY));
-    if (!fd) return {.error = errno, .text = ""};
-    struct stat info {};
-    if (fstat(fd.get(), &info) != 0) return {.error = errno, .text = ""};
-    if (!S_ISREG(info.st_mode)) return {.error = EINVAL, .text = ""};
+WatchedFile read_text(const Fd& fd) {
     std::array<char, WatchedFile::kMaxFile + 1> buffer;
     std::string text;
     while (text.size() <= WatchedFile::kMaxFile) {
-        const auto size = read(fd.get(), buffer.data(), buffer.size() - text.size());
+        const auto size = pread(fd.get(), buffer.data(), buffer.size() - text.size(), static_cast<off_t>(text.size()));
         if (size < 0) return {.error = errno, .text = ""};
         if (size == 0) return {.error = 0, .text = std::move(text)};
         text.append(buffer.data(), static_cast<std::size_t>(size));
     }
     return {.error = EFBIG, .text = ""};
+}
+
+}  // namespace
+
+std::optional<WatchedFile> read_small_file(const std::string& path) {
+    const Fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY));
+    struct stat info {};
+    if (!fd || fstat(fd.get(), &info) != 0) return WatchedFile{.error = errno, .text = ""};
+    if (!S_ISREG(info.st_mode)) return WatchedFile{.error = EINVAL, .text = ""};
+    if (auto file = read_text(fd); file.error != 0 || file.text.contains('\n')) return file;
+    const ReadLease lease(fd.get());
+    if (lease.writers() == Writers::some) return std::nullopt;
+    return read_text(fd);
 }
 
 Result<int> Files::open() {
@@ -97,7 +104,8 @@ void Files::leave(int folder_watch) {
 
 void Files::tell(std::uint32_t id, Entry& entry) {
     auto text = read_small_file(entry.path);
-    if (entry.told == text) return;
+    entry.is_unfinished = !text;
+    if (!text || entry.told == text) return;
     entry.told = std::move(text);
     read_(id, *entry.told);
 }
@@ -127,6 +135,16 @@ void Files::on_readable() {
 void Files::look_again() {
     for (auto& [id, entry] : entries_)
         if (entry.folder_watch < 0 || entry.number != number_of(entry.path)) look(id, entry);
+}
+
+// inotify reports a close a moment before the kernel stops counting that writer, so no event may follow.
+bool Files::read_unfinished() {
+    bool is_left = false;
+    for (auto& [id, entry] : entries_) {
+        if (entry.is_unfinished) tell(id, entry);
+        is_left = is_left || entry.is_unfinished;
+    }
+    return is_left;
 }
 
 }  // namespace lvs::runner

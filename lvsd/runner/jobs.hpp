@@ -58,6 +58,8 @@ public:
     void on_readable();
     // Finds changes that inotify does not report: a missing folder has appeared, or a symbolic link has a new target.
     void look_again();
+    // Reads the files again that were being written at the last read. Returns true if some still are.
+    bool read_unfinished();
 
 private:
     struct Entry {
@@ -67,6 +69,7 @@ private:
         std::string name{};
         FileNumber number{};
         std::optional<WatchedFile> told{};
+        bool is_unfinished = false;
     };
     void look(std::uint32_t id, Entry& entry);
     void follow(Entry& entry);
@@ -78,7 +81,7 @@ private:
     std::map<std::uint32_t, Entry> entries_;
 };
 
-// Never waits; anything but a regular file is an error.
-[[nodiscard]] WatchedFile read_small_file(const std::string& path);
+// Never waits; anything but a regular file is an error. Absent: the file has a writer and no complete line yet.
+[[nodiscard]] std::optional<WatchedFile> read_small_file(const std::string& path);
 
 }  // namespace lvs::runner

@@ -28,6 +28,7 @@ using namespace lvs::runner;
 
 constexpr int kLink = 3;
 constexpr Duration kBeat = std::chrono::seconds(1);
+constexpr int kUnfinishedPauseMs = 20;  // between two reads of a file that is being written
 constexpr std::uint64_t kLinkTag = 1;
 constexpr std::uint64_t kFilesTag = 2;
 constexpr std::size_t kMaxMessage = std::size_t{96} * 1024;
@@ -64,11 +65,12 @@ private:
     }
 
     void poll() {
+        const auto longest = files_.read_unfinished() ? kUnfinishedPauseMs : 1000;
         const auto next = std::min(next_beat_, jobs_->next_deadline().value_or(next_beat_));
         const auto wait = std::chrono::ceil<std::chrono::milliseconds>(next - monotonic_now()).count();
         std::array<epoll_event, 64> events;
         const int count = epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()),
-                                     static_cast<int>(std::clamp<std::int64_t>(wait, 0, 1000)));
+                                     static_cast<int>(std::clamp<std::int64_t>(wait, 0, longest)));
         for (int i = 0; i < count; ++i) {
             const auto tag = events.at(static_cast<std::size_t>(i)).data.u64;
             if (tag == kFilesTag) files_.on_readable();

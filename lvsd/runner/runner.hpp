@@ -23,7 +23,8 @@
 //   watch(path, changed)      `changed` gets the file's content soon, and again whenever the file is written
 //                             and closed, replaced, made or removed; within a second when a link on the path
 //                             gets a new target. Local files only: a read that hangs blocks all scripts
-//                             until the runner is replaced.
+//                             until the runner is replaced. A file that has a writer and no complete line is
+//                             not reported.
 //
 // Owner: main. Thread: the loop's. Callbacks may call back into this object but not destroy it.
 #pragma once

@@ -9,6 +9,7 @@
 //   socket_options.hpp   addresses, options and control messages of sockets
 //   supervisor.hpp       keeps a helper process alive and talks to it
 //   shared_table.hpp     records in memory that outlives the process
+//   read_lease.hpp       whether a file is being written
 //   warden_link.hpp      the socket of the warden, which outlives lvsd
 //   do_both()            two pieces of work on two processors.
 //   ServiceManager       sd_notify: ready, reloading, stopping, status line, watchdog. Silent without systemd.

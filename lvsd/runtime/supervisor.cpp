@@ -28,6 +28,7 @@ constexpr int kLinkInChild = 3;
 constexpr Duration kOldAge = std::chrono::seconds(10);     // after this lifetime the restart delay is reset
 constexpr Duration kUsualDeath = std::chrono::seconds(1);  // how long stop() waits for a killed process
 constexpr Duration kMostPatience = std::chrono::minutes(1);
+constexpr unsigned kFailingDeaths = 3;
 constexpr int kLooksPerSilence = 4;
 constexpr std::size_t kMaxDying = 4;
 constexpr int kMessagesPerTurn = 64;
@@ -149,6 +150,10 @@ auto Supervisor::guarded(Handler handler) {
 std::optional<pid_t> Supervisor::pid() const {
     if (pid_ == 0) return std::nullopt;
     return pid_;
+}
+
+bool Supervisor::is_failing() const {
+    return early_deaths_ >= kFailingDeaths && !(ready_ && monotonic_now() - spawned_ >= kOldAge);
 }
 
 void Supervisor::start() {

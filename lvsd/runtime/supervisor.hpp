@@ -61,6 +61,8 @@ public:
     void send(std::vector<std::uint8_t> message, std::vector<Fd> fds = {});
     [[nodiscard]] std::size_t unsent() const { return unsent_.size(); }  // messages
     [[nodiscard]] bool is_ready() const { return ready_; }
+    // True if three processes in a row could not start or ended early, until one has run for ten seconds.
+    [[nodiscard]] bool is_failing() const;
     [[nodiscard]] std::optional<pid_t> pid() const;
 
 private:

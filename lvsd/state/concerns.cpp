@@ -45,6 +45,12 @@ std::string command_to_try(const Server& server) {
     return fmt::format("lvsctl checks --server '{}'", to_string(server.address));
 }
 
+std::string_view command_for_unable(std::string_view why) {
+    if (why.starts_with("IPVS")) return "modprobe ip_vs; journalctl -u lvsd -n 20";
+    if (why.starts_with("virtual router")) return "ip -brief link show  # check the interface and its cable";
+    return why.starts_with("lvsd-proxy") ? "journalctl -u lvsd -p warning -n 20" : "lvsctl doctor";
+}
+
 class Search {
 public:
     explicit Search(const Snapshot& snapshot) : snapshot_(snapshot) {}
@@ -162,7 +168,7 @@ private:
         const auto& ipvs = daemon.ipvs;
         if (!daemon.unable.empty())
             add(kUnable, {}, "this director cannot balance traffic, so another one takes over if it can", daemon.unable,
-                daemon.unable.starts_with("IPVS") ? "modprobe ip_vs; journalctl -u lvsd -n 20" : "lvsctl doctor");
+                command_for_unable(daemon.unable));
         else if (!ipvs.last_error.empty())
             add(kTable, {}, "the kernel does not take the IPVS table", ipvs.last_error,
                 "journalctl -u lvsd LVSD_EVENT=ipvs-failed");

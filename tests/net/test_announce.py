@@ -172,6 +172,16 @@ def test_a_crash_withdraws_after_the_lease(cluster, lease):
     assert "did not start again within" in director.log()
 
 
+def test_routers_prefer_the_others_while_no_proxy_runs(cluster):
+    node = cluster["d1"]
+    director = leased(node, "1h")
+    director.config.write_text("nonsense")
+    director.restart()
+    wait_for(lambda: signals(node) == {VIP: (1000, 109)}, 10, "the warden has raised the metric")
+    leased(node, "1h")
+    wait_for(lambda: signals(node) == {VIP: (100, 109)}, 10, "the next lvsd has lowered it")
+
+
 def test_a_restart_without_a_lease_leaves_first_and_stays_a_restart(cluster):
     director = leased(cluster["d1"], "0s")
     director.process.send(signal.SIGUSR2)

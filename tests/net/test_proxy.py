@@ -294,8 +294,10 @@ def test_tls_ends_here(cluster):
     wait_for(lambda: f"certificate {folder}/b.pem: the file cannot be read" in director.log(), 20, "lvsd says so")
     restart_processes(director)
     assert "CN=second" in ask("www.example.org").stderr
-    # A configuration without a usable certificate: nobody listens, and lvsd goes on.
-    director.accept(director.config.read_text().replace("*.pem", "none.pem"))
+    # A configuration without a usable certificate: a reload fails. After a restart nobody listens, and lvsd goes on.
+    director.reload(director.config.read_text().replace("*.pem", "none.pem"))
+    assert not director.status()["daemon"]["config"]["last_ok"] and "CN=second" in ask("www.example.org").stderr
+    director.restart()
     wait_for(lambda: ask("www.example.org").returncode == 7, 20, "the port is closed")
     restart_processes(director)
     assert get(cluster, "www.example.org").startswith("s1 ")

@@ -2,7 +2,10 @@
 """Script trackers, delays, and trackers that come with a reload, in the whole daemon."""
 
 import os
+import re
+import shutil
 import signal
+import subprocess
 import tempfile
 import time
 from pathlib import Path
@@ -10,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from labkit.director import Director
+from labkit.paths import ROOT
 from labkit.routers import DIRECTORS, VIP, config, holds, instance, wait_master
 from labkit.waiting import wait_for
 
@@ -296,3 +300,76 @@ def test_a_tracker_that_has_not_spoken_keeps_a_router_from_starting(cluster, sha
     assert not holds(d1) and tracker(director) == "unknown"
     (shared / "go").touch()
     wait_for(lambda: holds(d1), 20, "master")
+
+
+# ---- files that are being written, and processes of other users ------------------------------------------------
+
+def with_capabilities_of_the_unit(director, proc_options="hidepid=0"):
+    """Starts lvsd with a /proc of its own."""
+    names = re.search(r"^CapabilityBoundingSet=(.*)", (ROOT / "systemd/lvsd.service").read_text(), re.MULTILINE)[1].split()
+    bounds = "--bounding-set=-all," + ",".join("+" + name.removeprefix("CAP_").lower() for name in names)
+    director.process = director.node.start("lvsd", [
+        "unshare", "--mount", "sh", "-c", f'mount -t proc -o {proc_options} proc /proc && exec "$@"', "sh", "setpriv", bounds,
+        "lvsd", "--config", director.config, "--socket", director.socket, "--state-dir", director.state])
+    return director
+
+
+def trackers(director):
+    return {each["name"]: each["state"] for each in instance(director)["trackers"] or []}
+
+
+def test_a_file_that_is_being_written_changes_nothing(cluster, shared):
+    """Each change of the second file makes lvsd read both."""
+    more = filed(shared) + f'[tracker.clock]\nfile = "{shared}/clock"\n'
+    director = Director(cluster["d1"], config(150, extra='track = ["ready", "clock weight -1"]', more=more))
+
+    def stays(state):
+        for word in ("up", "down") * 2:
+            (shared / "clock").write_text("" if word == "up" else word)
+            wait_for(lambda word=word: trackers(director)["clock"] == word, 20, "lvsd has read the files")
+            assert trackers(director)["ready"] == state
+
+    (shared / "file").touch()
+    os.chown(shared / "file", 33, 33)
+    for before in ("unknown", "down"):
+        with (shared / "file").open("wb", buffering=0) as writer:
+            if before == "unknown":
+                with_capabilities_of_the_unit(director)
+            stays(before)
+            writer.write(b"do")
+            stays(before)
+            writer.write(b"wn\n")
+        wait_for(lambda: trackers(director)["ready"] == "down", 20, "the whole word counts")
+    (shared / "file").unlink()
+    cluster["d1"].run(["sh", "-c", f"for _ in $(seq 30); do echo down > {shared}/file; sleep 0.01; rm {shared}/file; done"])
+    stays("down")
+    assert "tracker ready is up" not in director.log()
+    (shared / "file").touch()
+    wait_for(lambda: holds(cluster["d1"]), 20, "an empty file without a writer means up")
+
+
+@pytest.mark.parametrize("options", ["hidepid=0", "hidepid=invisible,gid=4242", "hidepid=ptraceable"])
+def test_the_process_of_another_user_is_seen(cluster, shared, options):
+    name = f"lt-{os.getpid()}"
+    for folder in ("bin", "other"):
+        (shared / folder).mkdir(0o755)
+        shutil.copy("/bin/sleep", shared / folder / name)
+    (shared / "link").symlink_to("bin")
+    program = shared / "bin" / name
+    targets = {"name": name, "path": program, "link": shared / "link" / name, "other": shared / "other" / name}
+    more = "".join(f'[tracker.{key}]\nprocess = "{target}"\ninterval = "50ms"\n' for key, target in targets.items())
+    tracks = ", ".join(f'"{key} weight -1"' for key in targets)
+    director = with_capabilities_of_the_unit(Director(cluster["d1"], config(150, extra=f"track = [{tracks}]", more=more)), options)
+    # The second one has rewritten its command line, and has more capabilities than lvsd.
+    for first_word, user, other in ((program, 33, "down"), (f"{name}: master process", 0, "up")):
+        wait_for(lambda: trackers(director) == dict.fromkeys(targets, "down"), 20, "there is no such process")
+        if "ptraceable" in options:
+            assert "is denied" in instance(director)["trackers"][0]["reason"]
+            return
+        process = subprocess.Popen([first_word, "1000"], executable=program, user=user, group=user)
+        try:
+            wanted = {"name": "up", "path": "up", "link": "up", "other": other}
+            wait_for(lambda wanted=wanted: trackers(director) == wanted, 10, "the process is seen")
+        finally:
+            process.kill()
+            process.wait(10)

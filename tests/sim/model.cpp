@@ -118,8 +118,10 @@ void Model::hear_in_backup(Time now, const Advert& advert, const IpAddress& from
     }
     const bool lower = advert.priority < priority_;
     if (!lower) lower_since_.reset();
-    if (lower && !leaves_lower_alone(now)) {
-        if (!followed_ || followed_->first != from || followed_->second < priority_) return;
+    const int before = followed_ && followed_->first == from ? followed_->second : 0;
+    const bool relieves = advert.priority < 9 && priority_ >= 9 && (before >= 9 || config_.expects_handicaps);
+    if (relieves || (lower && !leaves_lower_alone(now))) {
+        if (before < (relieves ? 1 : priority_)) return;
         if (takeover_at_) takeover_at_ = std::min(*takeover_at_, now + skew());
         fell_ = true;
         zero_ = false;

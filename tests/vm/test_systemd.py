@@ -124,6 +124,31 @@ access_log_file = "/var/log/lvsd/site.log"
     assert set(run("ps", "-o", "user:20=", "-C", "lvsd-proxy").stdout.split()) == {"lvsd-proxy"}
 
 
+def test_trackers_see_processes_and_files_of_other_users_within_the_unit(service):
+    def trackers():
+        return {each["name"]: each["state"] for each in describe()["routers"][0]["instances"][0]["trackers"]}
+
+    program, flag = Path("/usr/local/bin/lvsd-sleeper"), Path("/run/lvsd-flag")
+    shutil.copy("/bin/sleep", program)
+    process = subprocess.Popen([program, "1000"], user=33, group=33)
+    with flag.open("w") as writer:
+        shutil.chown(flag, 33, 33)
+        CONFIG.write_text(GOOD.replace("vrid", 'track = ["name weight -1", "path weight -1", "flag weight -1"]\nvrid') +
+                          f'[tracker.name]\nprocess = "{program.name}"\n[tracker.path]\nprocess = "{program}"\n'
+                          f'[tracker.flag]\nfile = "{flag}"\n')
+        run("systemctl", "reload", "lvsd")
+        wait_for(lambda: trackers()["name"] == trackers()["path"] == "up", 30, "the process is seen")
+        sent = describe()["routers"][0]["instances"][0]["adverts_sent"]
+        wait_for(lambda: describe()["routers"][0]["instances"][0]["adverts_sent"] > sent + 25, 30, "lvsd has read the file often")
+        assert trackers()["flag"] == "unknown"
+        writer.write("up\n")
+    process.kill()
+    process.wait()
+    wait_for(lambda: [trackers()[name] for name in ("name", "path", "flag")] == ["down", "down", "up"], 30, "all have changed")
+    program.unlink()
+    flag.unlink()
+
+
 def test_the_journal_has_fields_ids_and_explanations(service):
     """The same events as `lvsctl watch`, with the same numbers; each kind with its own message id, explained by -x."""
     told = map(json.loads, run("lvsctl", "watch", "--last", "8192", "--no-follow", "--json").stdout.splitlines())

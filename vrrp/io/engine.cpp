@@ -310,10 +310,8 @@ void Engine::on_links() {
     }
     const bool reread = std::exchange(dumps_, links_.dumps()) != dumps_;
     bool other_verdict = changed && watch_interfaces(now);
-    for (auto& [key, instance] : instances_) {
-        const bool lacks = changed && instance->missing_device() != nullptr;
-        other_verdict = (changed && std::exchange(instance->lacked_device, lacks) != lacks) || other_verdict;
-    }
+    for (auto& [key, instance] : instances_)
+        if (changed && instance->lacked_device != (instance->missing_device() != nullptr)) other_verdict = true;
     if (other_verdict) retrack(now);
     for (auto& [key, instance] : instances_) {
         const auto* link = links_.find(instance->router().interface);
@@ -372,6 +370,9 @@ void Engine::carry_out(Command& command) {
             return apply(command);
         case Command::Kind::tracker:
             return hear(now, command.tracker, command.good);
+        case Command::Kind::unable:
+            is_unable_ = true;
+            return retrack(now);
         case Command::Kind::hold:
             return steer(now, command.router, Hold{});
         case Command::Kind::release:
@@ -470,7 +471,8 @@ void Engine::apply_one(std::uint32_t id, Family family, const Router& router, bo
     instance = std::make_unique<Instance>(*this, id, family, router);
     resolve(*instance);
     find_former(*instance);
-    instance->prepare(now, verdict(*instance), options_.stands_in && instance->former ? instance->former->held : held);
+    const auto first = add_handicap(*instance, verdict(*instance), instance->missing_device() != nullptr);
+    instance->prepare(now, first, options_.stands_in && instance->former ? instance->former->held : held);
     instance->update(now, links_.find(router.interface));
     after(*instance);
 }

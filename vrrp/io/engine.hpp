@@ -22,6 +22,7 @@ struct Command {
         priority,
         fault,
         tracker,
+        unable,
         hold,
         release,
         failover,
@@ -113,6 +114,8 @@ private:
     [[nodiscard]] std::optional<Time> next_tracker() const;
     void run_trackers();
     [[nodiscard]] Verdict verdict(Instance& instance);
+    [[nodiscard]] Verdict add_handicap(const Instance& instance, const Verdict& verdict, bool lacks_device) const;
+    void update_devices(Time now, Instance& instance);
     void retrack(Time now);
     void steer(Time now, std::uint32_t router, const Input& input);
 
@@ -144,6 +147,7 @@ private:
     std::vector<Watched> trackers_;
     std::vector<Weighed> weighed_;  // scratch
     bool roles_changed_ = false;    // since the router trackers were last updated
+    bool is_unable_ = false;
     bool moving_ = false;
     bool quit_ = false;
     bool realtime_ = false, memory_locked_ = false;

@@ -109,8 +109,10 @@ bool Instance::devices_moved() const {
 }
 
 const std::string* Instance::missing_device() const {
-    const auto missing =
-        std::ranges::find_if(others_, [this](const Other& other) { return host_.link(other.name) == nullptr; });
+    const auto missing = std::ranges::find_if(others_, [this](const Other& other) {
+        const auto* link = host_.link(other.name);
+        return link == nullptr || !link->up;
+    });
     return missing == others_.end() ? nullptr : &missing->name;
 }
 
@@ -575,6 +577,7 @@ RouterStatus Instance::status() const {
     status.master = machine_.master();
     status.addresses = held_;
     if (const auto* device = missing_device()) status.missing_device = *device;
+    status.missing_device_exists = host_.link(status.missing_device) != nullptr;
     status.address_list_mismatches = list_mismatches_;
     status.held = machine_.held();
     status.yields = machine_.yields();

@@ -33,7 +33,8 @@ struct RawEvent {
     std::uint8_t heard_version = 0;
     Duration heard_interval{};
     std::optional<LastHeard> other = std::nullopt;
-    lvs::Time owners_time{};  // `time` by the owner's clock: emit() sets it
+    std::array<char, 16> device{};  // ends with a zero
+    lvs::Time owners_time{};        // `time` by the owner's clock: emit() sets it
 };
 
 class Instance;
@@ -120,7 +121,7 @@ public:
     [[nodiscard]] int index() const { return index_; }
     [[nodiscard]] bool announcing() const { return !adding_ && next_announcement_ < addresses_.size(); }
     [[nodiscard]] Time announces_after() const { return announces_after_; }
-    // The first missing interface that an address or a route names, or null if all exist.
+    // The first other interface of an address or a route that does not exist, is down or has no carrier; or null.
     [[nodiscard]] const std::string* missing_device() const;
     // True if the kernel chooses the interface of some route. A change of any interface may then remove that route.
     [[nodiscard]] bool depends_on_any_link() const;
@@ -134,7 +135,7 @@ public:
     Remembered* memory = nullptr;           // where remember() writes
     std::optional<Remembered> former;       // the first update() resumes it
     std::optional<Verdict> former_verdict;  // used until all trackers have reported
-    Verdict own_verdict;                    // without the other routers of its group
+    Verdict own_verdict;                    // from its own trackers alone
 
     // Kept by the engine: indexes into its list of trackers, with their weights.
     std::vector<std::pair<std::size_t, std::int32_t>> tracks;

@@ -20,8 +20,9 @@
 //   - apply() takes a new configuration. A router whose configuration did not change keeps its state and its timers.
 //   - If the interface of a router is missing, down or without address, the router waits. This is not the fault state:
 //     the router starts by itself when the interface is ready.
-//   - If an address or a route names another interface and that is missing, the router goes on with the others. Its
-//     priority is low meanwhile (handicap()), so that a director with all interfaces takes over.
+//   - If an address or a route names another interface and that is missing, down or without carrier, the router goes on
+//     with the others. Its priority and those of its sync group are low meanwhile (with_handicap()), so that a director
+//     with all interfaces takes over.
 //   - A master adds its routes and rules after its addresses, and removes them before its addresses.
 //   - If another program removes an address, route or rule of a master, it is added again at once, at most ten times a
 //     second, and reported.
@@ -90,6 +91,7 @@ enum class Trouble : std::uint8_t {
     stray_removed,   // another program had added `address` to this backup; lvsd removed it
     stray_left,      // the same, but removing it is unsafe; reported at most once a minute
     heartbeat,       // our kernel module refuses the adverts, so it cannot send them during a stall
+    device,          // `device` is missing, down or without carrier; an empty name: all interfaces work again
 };
 [[nodiscard]] std::string_view to_string(Trouble trouble);  // "address-add"
 
@@ -120,6 +122,7 @@ struct Event {
     std::uint8_t heard_version = 0;                 // discarded: the advert's version; 0: not known
     Duration heard_interval{};                      // discarded: the advert's interval
     std::optional<LastHeard> other = std::nullopt;  // state
+    std::string device{};                           // trouble: an interface that an address or a route names
 };
 inline constexpr std::size_t kEventCapacity = 4096;
 
@@ -149,7 +152,8 @@ struct RouterStatus {
     lvs::Time since{};                        // the time of the last state change
     std::optional<IpAddress> source, master;  // our address; the address of the master we follow
     std::uint32_t addresses = 0;              // virtual addresses held now
-    std::string missing_device;               // a missing interface that an address or a route names, or empty
+    std::string missing_device;               // an unusable interface that an address or a route names, or empty
+    bool missing_device_exists = false;       // it is only down or without carrier
     bool held = false, yields = false;        // by the operator: hold(), failover()
     std::vector<TrackStatus> tracks;
     std::vector<PeerStatus> peers;   // the routers heard most recently, at most kMaxPeers
@@ -208,7 +212,7 @@ struct VrrpServiceOptions {
     // Both outlive the service; null: there is none.
     Roles* roles = nullptr;
     model::Heartbeat* heartbeat = nullptr;
-    // The owner has no trackers and no operator: priorities, faults and holds stay as `roles` has them.
+    // The owner has no trackers and no operator: their results and the holds stay as `roles` has them.
     bool stands_in = false;
 };
 
@@ -237,6 +241,8 @@ public:
     // For all functions below: unknown names are ignored.
     // For trackers that the VRRP service does not watch itself: all but those of interfaces and routers.
     void set_tracker(const std::string& tracker, bool good);
+    // Gives every router but an owner a handicap, until this service ends. The next process does not inherit it.
+    void give_way();
 
     // The operator's commands. Each applies to a router and its sync group. hold(): stay backup until release().
     // failover(): a master steps down and does not preempt the next master until release(). It takes over if that

@@ -59,6 +59,17 @@ bool has_both_families(const model::VirtualRouter& router) {
     return has_election(router, Family::ipv4) && has_election(router, Family::ipv6);
 }
 
+bool can_get_handicap(const model::VirtualRouter& router) {
+    const auto is_elsewhere = [&](const auto& entry) {
+        return !entry.device.empty() && entry.device != router.interface;
+    };
+    const auto is_handicap = [&](const model::Track& track) {
+        return track.weight < 0 && track.weight <= handicap(router.priority);
+    };
+    return std::ranges::any_of(router.addresses, is_elsewhere) || std::ranges::any_of(router.excluded, is_elsewhere) ||
+           std::ranges::any_of(router.routes, is_elsewhere) || std::ranges::any_of(router.track, is_handicap);
+}
+
 }  // namespace
 
 // A router whose two families change state together gets a sync group of its own. Configured names cannot contain "/",
@@ -70,6 +81,7 @@ Result<std::vector<Router>> routers_of(const model::Config& config) {
     for (const auto& group : config.sync_groups)
         for (const auto& router : group.routers)
             groups[router] = group.name;
+    std::set<std::string> groups_with_handicaps;
     std::vector<Router> out;
     out.reserve(config.routers.size());
     for (const auto& router : config.routers) {
@@ -78,8 +90,12 @@ Result<std::vector<Router>> routers_of(const model::Config& config) {
             group = found->second;
         else if (router.families == model::Families::together && has_both_families(router))
             group = "router/" + router.name;
-        out.push_back({router, std::move(group)});
+        const bool expects_handicaps = can_get_handicap(router);
+        if (expects_handicaps && !group.empty()) groups_with_handicaps.insert(group);
+        out.push_back({router, std::move(group), expects_handicaps});
     }
+    for (auto& router : out)
+        if (groups_with_handicaps.contains(router.group)) router.expects_handicaps = true;
     return out;
 }
 
@@ -92,7 +108,8 @@ Config machine_config(const Router& router) {
                .startup_delay = router.startup_delay,
                .garp_repeat = {.at = {}, .count = std::min(router.garp_repeat.size(), Repeats::kMax)},
                .refresh_interval = router.garp_refresh,
-               .grouped = !router.group.empty()};
+               .grouped = !router.group.empty(),
+               .expects_handicaps = router.expects_handicaps};
     std::copy_n(router.garp_repeat.begin(), out.garp_repeat.count, out.garp_repeat.at.begin());
     return out;
 }

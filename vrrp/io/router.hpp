@@ -12,7 +12,8 @@
 namespace lvs::vrrp::io {
 
 struct Router : model::VirtualRouter {
-    std::string group;  // routers of one group change state together; empty: no group
+    std::string group;               // routers of one group change state together; empty: no group
+    bool expects_handicaps = false;  // it or another router of its group can get a handicap
     friend bool operator==(const Router&, const Router&) = default;
 };
 

@@ -102,6 +102,8 @@ std::string_view to_string(Trouble trouble) {
             return "stray-left";
         case Trouble::heartbeat:
             return "heartbeat";
+        case Trouble::device:
+            return "device";
     }
     return "?";
 }
@@ -211,6 +213,13 @@ void VrrpService::set_tracker(const std::string& tracker, bool good) {
     impl_->send(std::move(command));
 }
 
+void VrrpService::give_way() {
+    if (!impl_->running()) return;
+    auto command = std::make_unique<Command>();
+    command->kind = Command::Kind::unable;
+    impl_->send(std::move(command));
+}
+
 void VrrpService::hold(const std::string& router) {
     impl_->steer(router, Command::Kind::hold);
 }
@@ -263,7 +272,8 @@ Event VrrpService::Impl::translate(const io::RawEvent& raw) const {
             .address = raw.address,
             .heard_version = raw.heard_version,
             .heard_interval = raw.heard_interval,
-            .other = raw.other};
+            .other = raw.other,
+            .device = raw.device.data()};
 }
 
 std::vector<Event> VrrpService::drain() {

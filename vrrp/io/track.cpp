@@ -134,17 +134,37 @@ Verdict Engine::verdict(Instance& instance) {
         if (health == Health::unknown && watched.late && instance.ran_before) continue;
         weighed_.push_back({health, weight});
     }
-    auto out = judge(weighed_);
-    instance.lacked_device = instance.missing_device() != nullptr;
-    if (instance.lacked_device) out.adjust += handicap(instance.router().priority);
-    return instance.own_verdict = out;
+    return instance.own_verdict = judge(weighed_);
+}
+
+// Handicaps are not part of Instance::own_verdict, because the next process must not inherit them.
+Verdict Engine::add_handicap(const Instance& instance, const Verdict& verdict, bool lacks_device) const {
+    const auto priority = instance.router().priority;
+    const bool is_handicapped = lacks_device || (is_unable_ && priority.value() != kOwner);
+    return is_handicapped ? with_handicap(verdict, priority) : verdict;
+}
+
+void Engine::update_devices(Time now, Instance& instance) {
+    const auto* device = instance.missing_device();
+    if (std::exchange(instance.lacked_device, device != nullptr) == (device != nullptr)) return;
+    RawEvent event{.kind = Event::Kind::trouble,
+                   .router = instance.id(),
+                   .time = now,
+                   .family = instance.family(),
+                   .trouble = Trouble::device};
+    if (device != nullptr) device->copy(event.device.data(), event.device.size() - 1);
+    emit(event);
 }
 
 // In a sync group the weights of all routers count for every member, so that all elections have the same result. A
-// fault applies to one router only; the group then steps down with it.
+// handicap counts for every member, too. A fault applies to one router only; the group then steps down with it.
 void Engine::retrack(Time now) {
-    for (auto& [key, instance] : instances_)
+    for (auto& [key, instance] : instances_) {
+        update_devices(now, *instance);
         instance->next_verdict = verdict(*instance);
+        if (!groups_.contains(instance->router().group))
+            instance->next_verdict = add_handicap(*instance, instance->next_verdict, instance->lacked_device);
+    }
     for (auto& [name, group] : groups_) {
         std::int32_t sum = 0, of_router = 0;
         std::uint32_t last = 0;  // a router's two families are adjacent; the lower adjustment counts
@@ -155,8 +175,9 @@ void Engine::retrack(Time now) {
             of_router = is_same ? std::min(of_router, adjust) : adjust;
             sum += of_router - before;
         }
+        const bool lacks_device = std::ranges::any_of(group, &Instance::lacked_device);
         for (auto* member : group)
-            member->next_verdict.adjust = sum;
+            member->next_verdict = add_handicap(*member, {sum, member->next_verdict.fault}, lacks_device);
     }
     for (auto& [key, instance] : instances_) {
         instance->track(now, instance->next_verdict, links_.find(instance->router().interface));

@@ -76,6 +76,23 @@ TEST(Ability, ChecksThatCannotRunCountWhereThereAreChecks) {
     EXPECT_THAT(with.why(), HasSubstr("the health checks cannot run"));
 }
 
+TEST(Ability, AFaultOfTheProxyCountsAtOnce) {
+    auto proxied = config(model::Forward::nat);
+    proxied.services.front().routes.emplace_back();
+    Ability ability;
+    ability.configure(proxied);
+    EXPECT_FALSE(ability.look(at(0s), kNoIpvs)) << "the proxy needs no IPVS";
+    EXPECT_TRUE(ability.look(at(1s), {.ipvs_error = {}, .proxy_error = "no port"}));
+    EXPECT_EQ(ability.why(), "no port");
+    EXPECT_TRUE(ability.look(at(1s), {}));
+}
+
+TEST(Balancing, PositiveWeightsDoNotMakeUpForIt) {
+    model::Config config;
+    config.routers.emplace_back().track = {{"a", 50}, {"b", -20}};
+    EXPECT_EQ(with_balancing(config, true).routers.front().track.back().weight, -96 - 50);
+}
+
 TEST(Balancing, PrioritiesKeepTheirOrderAndAreLow) {
     model::Config config;
     for (const int priority : {1, 50, 100, 150, 254, 255}) {

@@ -51,6 +51,18 @@ TEST(Warnings, AddressesThatNoHostHas) {
         EXPECT_EQ(of_address(good), "") << good;
 }
 
+TEST(Warnings, AWeightWithoutPreemption) {
+    const auto with = [](const std::string& keys) {
+        return warnings_of("[virtual_router.r]\ninterface = 'eth0'\nvrid = 1\naddresses = ['192.0.2.1/24']\n" + keys +
+                           "\n[tracker.t]\ninterface = 'eth1'\n");
+    };
+    for (const std::string weight : {"-60", "20"})
+        EXPECT_THAT(with("track = ['t weight " + weight + "']\npreempt = false"),
+                    HasSubstr("5:10: the `weight` of tracker \"t\" only changes the priority"));
+    EXPECT_EQ(with("track = ['t']\npreempt = false"), "");
+    EXPECT_EQ(with("track = ['t weight -60']"), "");
+}
+
 TEST(Warnings, OnePacketWithNat) {
     const std::string_view udp = "protocol = 'udp'\none_packet = true\nservers = ['10.0.0.1']\n";
     EXPECT_THAT(of_service(udp), HasSubstr("4:14: with `one_packet` and `forward = \"nat\"`, IPVS forgets the client"));

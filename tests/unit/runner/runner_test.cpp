@@ -412,6 +412,21 @@ TEST_F(WatchTest, ANewFileIsReadWhenItsWriterClosesIt) {
     ASSERT_TRUE(holds("x"));
 }
 
+TEST_F(WatchTest, AFileWithAWriterAndWithoutALineIsNotReported) {
+    make();
+    std::ofstream empty(path("empty")), half(path("half"));
+    half << "up" << std::flush;
+    watch("empty");
+    watch("half");
+    ASSERT_TRUE(result(shell("true")).is_success());
+    EXPECT_EQ(told_.size(), 0U);
+    half << " 50%\n" << std::flush;
+    ASSERT_TRUE(holds("up 50%\n"));
+    empty.close();
+    ASSERT_TRUE(holds(""));
+    EXPECT_EQ(told_.size(), 2U);
+}
+
 TEST_F(WatchTest, AFolderMayComeLaterAndGo) {
     make();
     watch("folder/state");

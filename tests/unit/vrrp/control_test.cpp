@@ -111,6 +111,62 @@ TEST(FallenMaster, IsKeptForThePreemptDelay) {
     EXPECT_GT(bench.left(), 3s);
 }
 
+TEST(FallenMaster, WithAHandicapIsReplacedWithoutPreemptionAndWithoutDelay) {
+    Config patient, delayed;
+    patient.preempt = false;
+    delayed.preempt_delay = 10s;
+    for (const auto& config : {patient, delayed}) {
+        auto bench = backup_of(150, config);
+        bench.hear(kHandicapped + 1, bench.higher);
+        EXPECT_GT(bench.left(), 3s);
+        bench.hear(kHandicapped, bench.higher);
+        bench.hear(kHandicapped, bench.higher);
+        EXPECT_LT(bench.left(), 1s);
+    }
+}
+
+TEST(FallenMaster, WithAHandicapIsKeptByAHeldBackupAndByOneWithAHandicap) {
+    Config config;
+    config.preempt = false;
+    config.expects_handicaps = true;
+    for (const auto& input : {Input(Hold{}), Input(Adjust{-92})}) {
+        auto bench = backup_of(150, config);
+        bench.give(input);
+        bench.hear(4, bench.higher);
+        EXPECT_GT(bench.left(), 3s);
+    }
+}
+
+TEST(LowMaster, IsReplacedWithoutPreemptionOnlyWhereHandicapsAreExpected) {
+    for (const bool expects : {false, true}) {
+        Config config;
+        config.preempt = false;
+        config.expects_handicaps = expects;
+        Bench bench(config);
+        bench.start();
+        for (int i = 0; i < 5; ++i) {
+            bench.hear(4, bench.higher);
+            bench.pass(1s);
+        }
+        EXPECT_EQ(bench.state(), expects ? State::master : State::backup);
+    }
+}
+
+TEST(LowMaster, IsKeptAfterAFailoverUnlessItFallsLater) {
+    Config config;
+    config.expects_handicaps = true;
+    Bench bench(config);
+    bench.make_master();
+    bench.give(Failover{});
+    for (const int priority : {4, 4, 50}) {
+        bench.hear(priority, bench.higher);
+        EXPECT_GT(bench.left(), 3s);
+        bench.pass(1s);
+    }
+    bench.hear(2, bench.higher);
+    EXPECT_LT(bench.left(), 1s);
+}
+
 TEST(FallenMaster, ThatRecoversIsFollowedAgain) {
     auto bench = backup_of(150);
     bench.hear(50, bench.higher);

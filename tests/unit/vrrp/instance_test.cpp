@@ -203,6 +203,9 @@ TEST_F(InstanceTest, AnInterfaceThatIsMissingKeepsOnlyItsOwnAddressesAway) {
     spec.addresses[1].device = "eth1";
     become_master(spec);
     EXPECT_EQ(instance->missing_device(), nullptr);
+    host.other.up = false;
+    EXPECT_NE(instance->missing_device(), nullptr);
+    host.other.up = true;
     host.other.index = 7;  // removed and made anew
     instance->update(now, &host.main);
     EXPECT_EQ(instance->state(), State::master);
