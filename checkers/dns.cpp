@@ -116,7 +116,7 @@ private:
         const auto& records = answer.records;
         if (std::find(records.begin(), records.end(), plan_.answer) != records.end())
             return Verdict::good("got " + excerpt(plan_.answer));
-        if (records.empty())
+        if (records.empty() || answer.is_cut)
             return Verdict::bad(fmt::format("expected {}, got {}", excerpt(plan_.answer),
                                             answer.is_cut ? "a truncated answer" : "no such record"));
         return Verdict::bad(fmt::format("expected {}, got {}", excerpt(plan_.answer), excerpt(records.front())));

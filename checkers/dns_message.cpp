@@ -23,7 +23,7 @@ constexpr std::array<std::pair<std::string_view, RecordType>, 9> kTypes{{{"A", R
                                                                          {"TXT", RecordType::txt}}};
 constexpr std::array<std::string_view, 6> kRcodes{"NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED"};
 constexpr std::size_t kHeader = 12;
-constexpr unsigned kMaxRecords = 64;
+constexpr unsigned kMaxRecords = 1024;  // bounds the work; an answer with more counts as truncated
 
 void put16(std::vector<std::uint8_t>& out, std::uint16_t value) {
     out.push_back(static_cast<std::uint8_t>(value >> 8U));
@@ -211,6 +211,7 @@ Parsed parse_answer(std::span<const std::uint8_t> bytes, std::span<const std::ui
     for (unsigned i = 0; i < std::min<unsigned>(answers, kMaxRecords) && in.ok(); ++i)
         read_record(in, static_cast<RecordType>(type), answer);
     if (!in.ok() && !answer.is_cut) return {.match = Match::broken, .answer = {}};
+    answer.is_cut = answer.is_cut || answers > kMaxRecords;
     return {.match = Match::answer, .answer = std::move(answer)};
 }
 

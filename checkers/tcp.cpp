@@ -20,6 +20,8 @@ constexpr std::array kTcpServers{
     ServerNote{"RabbitMQ", "nothing", "Do not set `send`: half a handshake costs 2 warnings."},
     ServerNote{"Squid", "1 line in access.log", ""},
     ServerNote{"BIND", "nothing, or 1 line in the log for a reset", "Use a check of kind dns."},
+    ServerNote{"Python's http.server", "a traceback with ConnectionResetError, because the check ends with a reset",
+               "Set `close = \"fin\"`. In a check of kind http, set `method = \"HEAD\"`."},
     ServerNote{"unbound, Samba, CUPS, etcd", "nothing", ""}};
 
 constexpr std::array kTcpKeys{
@@ -100,13 +102,15 @@ Result<PlanPtr> make_tcp(const Params& params) {
 
 }  // namespace
 
-const Kind kTcp{{.kind = "tcp",
-                 .doc = "Connects by TCP. With `expect`, the server must also send the expected text. Some servers log "
-                        "such connections, or block clients that make many of them, see CHECKS AND SERVERS.",
-                 .keys = kTcpKeys,
-                 .validate = validate_by<make_tcp>,
-                 .speaks = speaks_tcp,
-                 .servers = kTcpServers},
-                make_tcp};
+const Kind kTcp{
+    {.kind = "tcp",
+     .doc = "Connects by TCP. With `expect`, the server must also send the expected text. The check ends with a "
+            "reset, unless `close` is \"fin\". Some servers log "
+            "such connections, or block clients that make many of them, see CHECKS AND SERVERS.",
+     .keys = kTcpKeys,
+     .validate = validate_by<make_tcp>,
+     .speaks = speaks_tcp,
+     .servers = kTcpServers},
+    make_tcp};
 
 }  // namespace lvs::checkers

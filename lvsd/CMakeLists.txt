@@ -17,4 +17,4 @@ target_compile_definitions(lvsd PRIVATE LVSD_LIBEXECDIR="${LVSD_LIBEXECDIR}")
 install(TARGETS lvsd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 
 # The targets that the lab and a package need; no tests.
-add_custom_target(lvsd-all DEPENDS lvsd lvsctl lvsd-checker lvsd-runner lvsd-proxy)
+add_custom_target(lvsd-all DEPENDS lvsd lvsctl lvsd-checker lvsd-runner lvsd-resolver lvsd-proxy)

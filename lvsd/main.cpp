@@ -40,7 +40,7 @@ struct Arguments {
     std::string log_level = "info";
 };
 
-// Finds lvsd-checker, lvsd-runner and lvsd-proxy: beside lvsd in a build tree, in libexec once installed.
+// Finds a helper such as lvsd-checker: beside lvsd in a build tree, in libexec once installed.
 std::string find_program(const std::string& name) {
     std::error_code error;
     const auto self = std::filesystem::read_symlink("/proc/self/exe", error);
@@ -206,6 +206,7 @@ int main(int argc, char** argv) {
     Arguments arguments;
     arguments.options.checker_path = find_program("lvsd-checker");
     arguments.options.runner_path = find_program("lvsd-runner");
+    arguments.options.resolver_path = find_program("lvsd-resolver");
     arguments.options.proxy_path = find_program("lvsd-proxy");
     CLI::App cli("lvsd: keeps virtual IP addresses available and balances their traffic over healthy real servers");
     declare(cli, arguments);

@@ -79,6 +79,8 @@ std::string_view to_string(Discard discard) {
             return "owner";
         case Discard::not_running:
             return "not-running";
+        case Discard::carp:
+            return "carp";
     }
     return "?";
 }

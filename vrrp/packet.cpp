@@ -33,7 +33,7 @@ bool checksum_good(const Envelope& envelope, Bytes message, Advert& advert) {
     const bool pseudo = checksum(message, pseudo_header_sum(envelope, message.size(), kProtocol)) == 0;
     if (advert.version == Version::v2) return plain;
     if (advert.family == Family::ipv6) return pseudo;
-    advert.checksum = plain ? Checksum::message : Checksum::pseudo_header;
+    advert.checksum = pseudo ? Checksum::pseudo_header : Checksum::message;
     return plain || pseudo;
 }
 
@@ -59,6 +59,12 @@ void write_interval(const Advert& advert, std::span<std::uint8_t> out) {
     out[5] = static_cast<std::uint8_t>(centiseconds);
 }
 
+// CARP has the protocol number, the version and the type of VRRP version 2. Its packets have 36 bytes, and a 7 in the
+// place of the address count. An advert with 7 addresses is longer.
+bool is_carp(Bytes message) {
+    return message.size() == 36 && message[0] == 0x21 && message[3] == 7;
+}
+
 // The checks that only need the eight fixed bytes.
 std::optional<Discard> refuse_header(const Envelope& envelope, Bytes message) {
     const auto version = message[0] >> 4;
@@ -79,6 +85,7 @@ IpAddress group_address(Family family) {
 std::expected<Advert, Discard> parse(const Envelope& envelope, Bytes message) {
     if (envelope.ttl < envelope.minimum_ttl) return std::unexpected(Discard::ttl);
     if (message.size() < kHeader) return std::unexpected(Discard::truncated);
+    if (is_carp(message)) return std::unexpected(Discard::carp);
     if (const auto refused = refuse_header(envelope, message)) return std::unexpected(*refused);
 
     Advert advert;

@@ -156,8 +156,9 @@ enum class Discard : std::uint8_t {
     source,          // not a configured peer, or our own address
     owner,           // 7.1: we own the addresses
     not_running,     // the machine is in initialize
+    carp,            // not VRRP: a CARP group has our vrid as its vhid
 };
-inline constexpr std::size_t kDiscards = 12;
+inline constexpr std::size_t kDiscards = 13;
 [[nodiscard]] std::string_view to_string(Discard discard);  // "no-addresses"
 
 // Checks everything that needs no configuration. The result points into `message`.

@@ -8,4 +8,4 @@ lvs_library(lvs_app ability.cpp app.cpp daemon.cpp control.cpp commands.cpp phas
     cluster_status.cpp directors.cpp disk.cpp announce.cpp announcer.cpp signal_routes.cpp sharing.cpp show.cpp traffic.cpp
     warden.cpp handover.cpp stand_in.cpp restart.cpp departure.cpp membership.cpp exabgp.cpp)
 target_link_libraries(lvs_app PUBLIC lvs_config lvs_engine lvs_state lvs_events lvs_metrics_io lvs_dbus lvs_runtime lvs_peers_io
-    lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io PRIVATE Boost::json PkgConfig::LIBNL)
+    lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io lvs_resolver PRIVATE Boost::json PkgConfig::LIBNL)

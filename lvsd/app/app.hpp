@@ -59,8 +59,9 @@ struct Options {
     std::string socket_path = "/run/lvsd/lvsd.sock";
     std::string state_dir = "/var/lib/lvsd";
     std::string checker_path;
-    std::string runner_path;  // the program that runs scripts
-    std::string proxy_path;   // the program that serves services with routes
+    std::string runner_path;    // the program that runs scripts
+    std::string resolver_path;  // the program that looks up host names
+    std::string proxy_path;     // the program that serves services with routes
 };
 
 inline constexpr Duration kRouterHold = std::chrono::seconds(10);

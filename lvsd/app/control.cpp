@@ -152,6 +152,7 @@ void Daemon::watch_ability() {
     if (std::exchange(facts_.troubles.listen, proxy_.refusal()) != proxy_.refusal()) touch();
     proxy_.look_at_logs();
     if (std::exchange(facts_.troubles.proxy, proxy_.trouble()) != proxy_.trouble()) touch();
+    if (facts_.troubles.drift != kernel_watch_->repeated_drift()) touch();
     if (facts_.unheld.look(is_local_address)) touch();
     if (engine_.config().services.empty()) return;
     ability_timer_.expires_after(kAbilityLook);

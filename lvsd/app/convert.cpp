@@ -32,6 +32,9 @@ std::string describe_refusal(const vrrp::Event& event, const model::VirtualRoute
             return fmt::format("the sender has another `password` than {}", here);
         case vrrp::Discard::source:
             return fmt::format("the sender is not one of the `peers` of {}", here);
+        case vrrp::Discard::carp:
+            return fmt::format("{} speaks CARP with the same id; choose another vrid",
+                               event.address ? to_string(*event.address) : "the sender");
         case vrrp::Discard::ttl:
             return fmt::format("the adverts came through a router; if that is right, set `min_ttl` of the peer in {}",
                                here);

@@ -49,8 +49,9 @@ Daemon::Daemon(asio::io_context& loop, const Options& options)
       loop_watch_(loop, manager_, stats_.loop_delay),
       hold_timer_(loop),
       stop_timer_(loop),
-      host_names_(loop, {.on_change = [this] { follow_names(); },
-                         .tell = [this](events::Event event) { tell(std::move(event)); }}),
+      host_names_(
+          loop, options.resolver_path,
+          {.on_change = [this] { follow_names(); }, .tell = [this](events::Event event) { tell(std::move(event)); }}),
       engine_timer_(loop),
       drain_timer_(loop),
       orders_(loop, options.state_dir + "/overrides"),

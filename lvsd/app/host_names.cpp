@@ -8,6 +8,7 @@
 
 #include "lvsd/app/event_of.hpp"
 #include "lvsd/base/messages.hpp"
+#include "lvsd/runner/resolver.hpp"
 
 namespace lvs::app {
 namespace {
@@ -27,6 +28,20 @@ void each_server(auto& config, Do&& act) {
 
 HostKey key_of(const model::RealServer& server) {
     return {server.host, server.address.address.family()};
+}
+
+std::string describe_failed_lookup(const HostKey& key, const runner::CommandEnd& end,
+                                   const std::optional<IpAddress>& current) {
+    const auto ended_with = [&end](runner::LookupStatus status) {
+        return end.how == runner::CommandEnd::How::exited && end.number == static_cast<int>(status);
+    };
+    const auto result = current ? "keeping " + to_string(*current) : "the server is not used";
+    if (ended_with(runner::LookupStatus::no_address))
+        return fmt::format("{} has no {} address; {}", key.first, to_string(key.second), result);
+    const auto why = ended_with(runner::LookupStatus::no_name)     ? "the name does not exist"
+                     : ended_with(runner::LookupStatus::no_answer) ? "no name server gave an answer"
+                                                                   : "lvsd-resolver " + to_string(end);
+    return fmt::format("{} cannot be looked up, {}: {}", key.first, result, why);
 }
 
 }  // namespace
@@ -60,17 +75,6 @@ std::map<HostKey, model::Resolve> host_names_in(const model::Config& config) {
     return out;
 }
 
-std::optional<IpAddress> choose_address(std::string_view output, Family family,
-                                        const std::optional<IpAddress>& current) {
-    std::set<IpAddress> found;
-    for (const auto line : lines_of(output)) {
-        const auto address = IpAddress::parse(line.substr(0, line.find(' ')));
-        if (address && address->family() == family) found.insert(*address);
-    }
-    if (current && found.contains(*current)) return current;
-    return found.empty() ? std::nullopt : std::optional(*found.begin());
-}
-
 std::string print_addresses(const HostAddresses& known) {
     std::string out;
     for (const auto& [key, address] : known)
@@ -85,7 +89,8 @@ HostAddresses parse_addresses(std::string_view text) {
         line.remove_prefix(kHostLine.size());
         const auto space = line.find(' ');
         if (space == std::string_view::npos) continue;
-        if (const auto address = IpAddress::parse(line.substr(space + 1)))
+        if (const auto address = IpAddress::parse(line.substr(space + 1));
+            address && runner::is_server_address(*address))
             out.emplace(HostKey{std::string(line.substr(0, space)), address->family()}, *address);
     }
     return out;
@@ -114,12 +119,13 @@ void HostNames::stop() {
 
 void HostNames::ask(const HostKey& key) {
     const auto& [name, family] = key;
-    const auto* database = family == Family::ipv4 ? "ahostsv4" : "ahostsv6";
-    const auto task = fmt::format("host/{}/{}", database, name);
+    const auto* version = family == Family::ipv4 ? "4" : "6";
+    const auto task = fmt::format("host/{}/{}", version, name);
+    runner::Command command{.argv = {resolver_, name, version}, .timeout = kTimeout};  // it drops its privileges itself
+    if (const auto current = known_.find(key); current != known_.end())
+        command.argv.push_back(to_string(current->second));
     runner_->cancel(task);
-    runner_->run(
-        task, {.argv = {"/usr/bin/getent", database, name}, .environment = {}, .user = "nobody", .timeout = kTimeout},
-        [this, key](const runner::CommandEnd& end) { on_answer(key, end); });
+    runner_->run(task, std::move(command), [this, key](const runner::CommandEnd& end) { on_answer(key, end); });
 }
 
 void HostNames::on_answer(const HostKey& key, const runner::CommandEnd& end) {
@@ -127,20 +133,22 @@ void HostNames::on_answer(const HostKey& key, const runner::CommandEnd& end) {
     if (name == names_.end()) return;
     const auto before = known_.find(key);
     const auto current = before == known_.end() ? std::nullopt : std::optional(before->second);
-    const auto address = end.is_success() ? choose_address(end.output, key.second, current) : std::nullopt;
+    const auto choice = end.is_success() ? runner::parse_choice(end.output, key.second) : std::nullopt;
     const bool is_first = !std::exchange(name->second.was_asked, true);
     const auto tell = [&](Level level, std::string message) {
         callbacks_.tell(daemon_event(ev::host_name, level, std::move(message), {{"host", key.first}}));
     };
-    if (!address && !std::exchange(name->second.has_failed, true))
-        tell(Level::warning, fmt::format("{} cannot be looked up, {}", key.first,
-                                         current ? "keeping " + to_string(*current) : "the server is not used"));
-    if (address) name->second.has_failed = false;
-    const bool is_new = address && address != current;
+    const bool had_failed = std::exchange(name->second.has_failed, !choice);
+    if (!choice && !had_failed) tell(Level::warning, describe_failed_lookup(key, end, current));
+    const bool is_new = choice && choice->address != current;
     if (is_new) {
-        known_.insert_or_assign(key, *address);
-        tell(Level::notice, fmt::format("{} is {}", key.first, to_string(*address)));
+        known_.insert_or_assign(key, choice->address);
+        tell(Level::notice, fmt::format("{} is {}", key.first, to_string(choice->address)));
     }
+    if (choice && !std::exchange(name->second.has_several, choice->count > 1) && choice->count > 1)
+        tell(Level::warning, fmt::format("{} has {} addresses, but a name is one server: lvsd uses only {}, even if it "
+                                         "is down; write one server for each address",
+                                         key.first, choice->count, to_string(choice->address)));
     if (is_new || is_first) callbacks_.on_change();
 }
 

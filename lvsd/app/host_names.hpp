@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The addresses of servers that the configuration names by host names (`resolve`). getent(1) looks them up in the
-// runner's process. The loop never waits for a name service.
+// The addresses of servers that the configuration names by host names (`resolve`). The runner starts lvsd-resolver
+// for each lookup (lvsd/runner/resolver.hpp). The loop never waits for a name service, and never parses DNS.
 //
 // A name keeps its last address until there is another answer. If an answer has several addresses, the current one stays
 // while it is among them. Otherwise every director takes the lowest.
@@ -29,12 +29,9 @@ using HostAddresses = std::map<HostKey, IpAddress>;
 [[nodiscard]] model::Config with_addresses(model::Config config, const HostAddresses& known);
 // The host names, each with the highest `resolve` setting among its servers.
 [[nodiscard]] std::map<HostKey, model::Resolve> host_names_in(const model::Config& config);
-// From the output of `getent ahosts`.
-[[nodiscard]] std::optional<IpAddress> choose_address(std::string_view output, Family family,
-                                                      const std::optional<IpAddress>& current);
 // For the next lvsd: one line "# host NAME ADDRESS" per address. To a TOML parser these lines are comments.
 [[nodiscard]] std::string print_addresses(const HostAddresses& known);
-// Ignores all other lines.
+// Ignores all other lines, and addresses that no server can have.
 [[nodiscard]] HostAddresses parse_addresses(std::string_view text);
 
 class HostNames {
@@ -43,7 +40,9 @@ public:
         std::function<void()> on_change;  // known() has other addresses, or a first lookup has ended
         std::function<void(events::Event event)> tell;
     };
-    HostNames(asio::io_context& loop, Callbacks callbacks) : callbacks_(std::move(callbacks)), timer_(loop) {}
+    // `resolver`: the absolute path of lvsd-resolver.
+    HostNames(asio::io_context& loop, std::string resolver, Callbacks callbacks)
+        : resolver_(std::move(resolver)), callbacks_(std::move(callbacks)), timer_(loop) {}
 
     // Takes the addresses of the former lvsd. Call it before the first configure().
     void inherit(HostAddresses known) { known_ = std::move(known); }
@@ -59,12 +58,14 @@ private:
     struct Name {
         model::Resolve resolve = model::Resolve::start;
         bool was_asked = false;
-        bool has_failed = false;  // the failure was logged
+        bool has_failed = false;   // the failure was logged
+        bool has_several = false;  // the last answer had several addresses, and this was logged
     };
     void ask(const HostKey& key);
     void on_answer(const HostKey& key, const runner::CommandEnd& end);
     void ask_later();
 
+    std::string resolver_;
     Callbacks callbacks_;
     asio::steady_timer timer_;
     runner::Runner* runner_ = nullptr;

@@ -3,6 +3,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace lvs::app {
@@ -28,6 +29,14 @@ bool shows_ipvs(const ipvs::ReconcileEvent& event) {
 
 bool is_look(const ipvs::ReconcileEvent& event) {
     return std::holds_alternative<ipvs::WasRead>(event) || std::holds_alternative<ipvs::WasAsked>(event);
+}
+
+void RepeatedDrift::on_drift(const ipvs::Drifted& drifted, Time now, Duration interval) {
+    constexpr Duration kWindow = std::chrono::minutes(10), kQuiet = std::chrono::minutes(2);
+    if (drifted.repairs.empty()) return;
+    if (last_ && now - *last_ <= std::max(kWindow, 2 * interval)) ends_ = now + std::max(kQuiet, 2 * interval);
+    last_ = now;
+    repair_ = ipvs::to_string(drifted.repairs.front());
 }
 
 std::vector<events::Event> KernelStatus::on_event(const ipvs::ReconcileEvent& event, state::WallTime now,

@@ -21,6 +21,21 @@ namespace lvs::app {
 // Whether the event only reports a read or a query, without a change.
 [[nodiscard]] bool is_look(const ipvs::ReconcileEvent& event);
 
+// Decides whether another program keeps changing our entries. That begins with the second repair within ten minutes. It
+// ends after two minutes without a repair, or after two comparisons of the table if they take longer.
+class RepeatedDrift {
+public:
+    // `interval`: the time between two comparisons of the table.
+    void on_drift(const ipvs::Drifted& drifted, Time now, Duration interval);
+    // The first command of the last repair, as text. Empty: there is no repeated drift at `now`.
+    [[nodiscard]] std::string last_repair(Time now) const { return now < ends_ ? repair_ : ""; }
+
+private:
+    std::optional<Time> last_;
+    Time ends_ = Time::min();
+    std::string repair_;
+};
+
 class KernelStatus {
 public:
     [[nodiscard]] std::vector<events::Event> on_event(const ipvs::ReconcileEvent& event, state::WallTime now,

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/app/kernel_watch.hpp"
 
+#include <net/if.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -57,6 +59,10 @@ void KernelWatch::on_event(const ipvs::ReconcileEvent& event, metrics::Stats& st
     for (auto& told : status_.on_event(event, wall_now(), via_of, stats))
         callbacks_.tell(std::move(told));
     if (const auto* read = std::get_if<ipvs::WasRead>(&event); read != nullptr && read->whole) ask_fast_paths();
+    if (const auto* drifted = std::get_if<ipvs::Drifted>(&event)) {
+        drift_.on_drift(*drifted, monotonic_now(), engine_.config().global.reconcile_interval);
+        facts_.troubles.kube_proxy = ::if_nametoindex(kKubeProxyDevice) != 0 ? kube_proxy_flag(engine_.config()) : "";
+    }
     if (std::holds_alternative<ipvs::Applied>(event)) ask_maglev();
     if (status_.wants_version(event)) ask_version();
     if (is_look(event)) ask_limits();

@@ -27,8 +27,8 @@ public:
         std::function<void()> on_change;  // the status has changed
         std::function<void()> on_module;  // the module has answered; it may be a new one
     };
-    // Writes `fast_shares` and `maglev` of `facts`. `reconciler` is made after this object, because its constructor
-    // can already report an event.
+    // Writes `fast_shares`, `maglev` and `troubles.kube_proxy` of `facts`. `reconciler` is made after this object,
+    // because its constructor can already report an event.
     KernelWatch(asio::io_context& loop, ipvs::Kernel& kernel, const std::optional<ipvs::Reconciler>& reconciler,
                 const engine::Engine& engine, const Life& life, Facts& facts, Callbacks callbacks);
 
@@ -45,6 +45,8 @@ public:
     void warn_of_passive();
 
     [[nodiscard]] bool begin_counting() { return status_.begin_counting(monotonic_now()); }
+    // See RepeatedDrift::last_repair().
+    [[nodiscard]] std::string repeated_drift() const { return drift_.last_repair(monotonic_now()); }
     [[nodiscard]] bool has_failed() const { return status_.has_failed(); }
     [[nodiscard]] const state::IpvsStatus& status() const { return status_.status(); }
 
@@ -63,6 +65,7 @@ private:
     ipvs::Settings settings_;
     ipvs::Helper helper_;
     KernelStatus status_;
+    RepeatedDrift drift_;
     unsigned maglev_wishes_ = 0;  // calls of ask_maglev() since the pending query began
 };
 

@@ -22,17 +22,21 @@
 namespace lvs::app {
 namespace {
 
+// Returns the whole ruleset or nothing: a chain without its last rules would seem to drop what it accepts. --terse omits
+// the elements of named sets, which can be millions.
 std::string read_ruleset() {
     constexpr std::size_t kMost = 16U << 20U;
+    if (::geteuid() != 0) return {};  // nft would refuse
+    FILE* nft = ::popen("timeout 5 nft --terse list ruleset 2>/dev/null", "re");
+    if (nft == nullptr) return {};
     std::string out;
-    if (::geteuid() != 0) return out;  // nft would refuse
-    const std::unique_ptr<FILE, int (*)(FILE*)> nft(::popen("timeout 5 nft list ruleset 2>/dev/null", "re"), ::pclose);
     std::array<char, 65536> chunk{};
-    for (std::size_t got = 1; nft && got > 0 && out.size() < kMost;) {
-        got = std::fread(chunk.data(), 1, chunk.size(), nft.get());
+    for (std::size_t got = 1; got > 0 && out.size() < kMost;) {
+        got = std::fread(chunk.data(), 1, chunk.size(), nft);
         out.append(chunk.data(), got);
     }
-    return out;
+    const bool is_at_end = std::feof(nft) != 0;
+    return ::pclose(nft) == 0 && is_at_end ? out : std::string();
 }
 
 // Each address of this machine, and its interface.

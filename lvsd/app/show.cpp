@@ -28,6 +28,7 @@ Display::Snapshot Daemon::show() {
     facts_.ipvs.sync = sharing_->interface();
     facts_.troubles.sync = sharing_->trouble();
     facts_.troubles.sync_exposed = sharing_->exposure();
+    facts_.troubles.drift = kernel_watch_->repeated_drift();
     const auto& config = engine_.config();
     facts_.ipvs.available =
         uses_ipvs() ? !kernel_watch_->has_failed() && reconciler_->is_settled() : !config.services.empty();

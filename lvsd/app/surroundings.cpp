@@ -59,6 +59,7 @@ public:
             check_addresses();
             check_filter();
             check_tunnels();
+            check_kube_proxy();
         }
         check_adverts();
         check_channel();
@@ -149,6 +150,17 @@ private:
                         fmt::format("ip link set {} mtu {}", out->second, wide + kHeader));
                 }
             }
+    }
+
+    void check_kube_proxy() {
+        if (!around_.interfaces.contains(kKubeProxyDevice)) return;
+        const auto flag = kube_proxy_flag(config_);
+        if (flag.empty()) return;
+        add(fmt::format(
+                "kube-proxy runs here in IPVS mode (device {}). It deletes the IPVS services of lvsd and breaks "
+                "their connections, unless it has {}; move these services to a machine that is no Kubernetes node",
+                kKubeProxyDevice, flag),
+            "start kube-proxy with " + flag);
     }
 
     void check_adverts() {
@@ -329,6 +341,24 @@ std::map<IpAddress, std::string> holders_of(const model::Config& config) {
             for (const auto& each : *list)
                 out.emplace(each.address, each.device.empty() ? router.interface : each.device);
     return out;
+}
+
+std::string kube_proxy_flag(const model::Config& config) {
+    constexpr std::size_t kMost = 8;
+    bool uses_ipvs = false;
+    std::set<IpAddress> addresses;
+    for (const auto& service : config.services) {
+        if (service.is_proxied() && !model::may_bind_late(service)) continue;
+        uses_ipvs = true;
+        for (const auto& at : addresses_of(service))
+            addresses.insert(at.address);
+    }
+    if (!uses_ipvs) return {};
+    std::vector<std::string> list;
+    for (const auto& address : addresses)
+        if (list.size() < kMost) list.push_back(fmt::format("{}/{}", to_string(address), address.max_prefix_length()));
+    if (list.empty() || addresses.size() > kMost) list.emplace_back("...");  // a firewall mark has no address
+    return fmt::format("--ipvs-exclude-cidrs={}", fmt::join(list, ","));
 }
 
 std::vector<config::Diagnostic> doubt_surroundings(const model::Config& config, const Surroundings& surroundings,

@@ -46,6 +46,12 @@ struct LinkState {
 };
 [[nodiscard]] LinkState read_link_state(const std::string& interface);
 
+// kube-proxy makes this device in IPVS mode. In that mode it deletes all IPVS services that it does not know.
+inline constexpr const char* kKubeProxyDevice = "kube-ipvs0";
+// The flag that makes kube-proxy spare our IPVS services: "--ipvs-exclude-cidrs=192.0.2.10/32". After 8 addresses the list
+// ends with "...". Empty: no service uses IPVS.
+[[nodiscard]] std::string kube_proxy_flag(const model::Config& config);
+
 // Runs nft(8) and reads /proc. Takes up to a few seconds, so the running daemon does not call this.
 [[nodiscard]] Surroundings look_around(const model::Config& config);
 

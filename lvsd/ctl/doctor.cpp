@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <utility>
 
 #include "lvsd/ctl/cells.hpp"
 
@@ -88,6 +89,7 @@ private:
         const auto* before = earlier(router, instance.family);
         if (before == nullptr) return;
         const std::map<std::string, std::uint64_t> had(before->ignored.begin(), before->ignored.end());
+        bool has_finding = false;  // one about another director is enough
         for (const auto& [reason, count] : instance.ignored) {
             const auto old = had.find(reason);
             if (reason == "not-running" || count <= (old == had.end() ? 0 : old->second)) continue;
@@ -95,11 +97,15 @@ private:
                 return each.name == "vrrp-trouble" && each.event.object == router.name &&
                        each.event.reason.contains(reason);
             });
-            add(name + " discards adverts of another director, so both can be master",
-                told == facts_.events.rend() ? fmt::format("{}: {}", reason, count) : told->event.reason,
-                fmt::format("lvsd --print-effective | grep -A40 'virtual_router.{}'  # compare both directors",
-                            router.name));
-            return;
+            auto evidence = told == facts_.events.rend() ? fmt::format("{}: {}", reason, count) : told->event.reason;
+            if (reason == "carp")
+                add(name + " has the same id as a CARP group on its network", std::move(evidence),
+                    fmt::format("choose another vrid in [virtual_router.{}] on all directors, or another vhid for CARP",
+                                router.name));
+            else if (!std::exchange(has_finding, true))
+                add(name + " discards adverts of another director, so both can be master", std::move(evidence),
+                    fmt::format("lvsd --print-effective | grep -A40 'virtual_router.{}'  # compare both directors",
+                                router.name));
         }
     }
 

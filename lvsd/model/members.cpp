@@ -42,7 +42,10 @@ constexpr KeySpec kResolve{
     .doc =
         "Whether `address` of a server can be a host name, as in \"web-1.example.org:80\". `start`: lvsd looks the "
         "name up when it reads the configuration. `follow`: also every 30 seconds; without an answer the last "
-        "address stays. A server is not used before its name has an address.",
+        "address stays. A server is not used before its name has an address. A name is one server: of several "
+        "addresses lvsd takes the lowest, keeps it while the name has it, even if the server is down, and logs a "
+        "warning. The address has the family of the service. lvsd reads /etc/hosts, and then asks DNS with the name "
+        "servers and search domains of /etc/resolv.conf. It uses no other source of nsswitch.conf.",
     .example = R"("start")"};
 constexpr KeySpec kUpper{
     .key = "upper_threshold",

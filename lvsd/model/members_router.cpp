@@ -137,9 +137,10 @@ constexpr std::array kRouter{
                                       .example = R"("secret")"}),
     only_where<VirtualRouter, is_version_3>(member<&VirtualRouter::checksum>(
         {.key = "checksum",
-         .doc = "The checksum of IPv4 adverts of version 3. `message`: over the message alone (RFC 9568). "
-                "`pseudo-header`: with a pseudo-header, as many older implementations expect. `automatic`: like the "
-                "last advert received. lvsd accepts both when it receives adverts.",
+         .doc =
+             "The checksum of IPv4 adverts of version 3. `message`: over the message alone (RFC 9568). "
+             "`pseudo-header`: with a pseudo-header, as keepalived and FRR expect. `automatic`: with a "
+             "pseudo-header at first, then like the last advert received. lvsd accepts both when it receives adverts.",
          .example = R"("pseudo-header")"})),
     member<&VirtualRouter::garp_repeat>(
         {.key = "garp_repeat",

@@ -166,8 +166,8 @@ constexpr auto& words(RuleAction) {
     return kRuleActions;
 }
 
-// The checksum of a version 3 IPv4 advert. Automatic: as in RFC 9568 until an advert of another director arrives, then
-// as in that advert. Many implementations still require the pseudo-header of RFC 5798.
+// The checksum of a version 3 IPv4 advert. Automatic: with the pseudo-header of RFC 5798, which keepalived and FRR
+// require, until an advert of another director arrives; then as in that advert.
 enum class AdvertChecksum : std::uint8_t { automatic, message, pseudo_header };
 inline constexpr std::array kAdvertChecksums{Word{AdvertChecksum::automatic, "automatic"},
                                              Word{AdvertChecksum::message, "message"},

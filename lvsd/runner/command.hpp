@@ -29,8 +29,10 @@ struct CommandEnd {
         not_started,  // number: an errno
         lost,         // the runner process died; the program's result is not known
     };
-    // Bytes kept of each output: its first line, cut to half of this size, and then its end.
+    // Bytes kept of each output. A longer output keeps its first line, cut to half of this size, and then its end.
     static constexpr std::size_t kMaxTail = 1024;
+    // Stands wherever bytes are missing. Never parse a line that has it.
+    static constexpr std::string_view kCut = "[...]";
 
     How how = How::exited;
     int number = 0;

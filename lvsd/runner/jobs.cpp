@@ -106,8 +106,12 @@ bool prepare(const Command& command, const ChildFiles& files, pid_t runner) {
 void append_tail(std::string& tail, std::string_view more) {
     tail += more;
     if (tail.size() <= CommandEnd::kMaxTail) return;
-    const auto first_line = std::min(tail.find('\n'), CommandEnd::kMaxTail / 2);
-    tail.replace(first_line, tail.size() - CommandEnd::kMaxTail + 1, 1, '\n');
+    constexpr auto kHalf = CommandEnd::kMaxTail / 2;
+    const auto first_line = tail.find('\n');
+    auto kept = tail.substr(0, first_line <= kHalf ? first_line : kHalf - CommandEnd::kCut.size());
+    if (first_line > kHalf) kept += CommandEnd::kCut;
+    kept.append("\n").append(CommandEnd::kCut);
+    tail.replace(0, tail.size() - (CommandEnd::kMaxTail - kept.size()), kept);
 }
 
 void read_tail(Fd& fd, std::string& tail) {

@@ -13,7 +13,7 @@
 //     (SIGKILL). When the program ends, the other processes of its group are killed, too. A process that is to
 //     stay must leave the group (setsid). Everything is reaped.
 //   - Its standard input is /dev/null, its folder /, its environment PATH and what the command says. One KiB
-//     of stdout and one of stderr come back: the first line and the end.
+//     of stdout and one of stderr come back: the first line and the end, with a mark at each cut.
 //   - When no process, descriptor or memory is left, the command ends as not_started with that error; the next
 //     one is tried again.
 //   - The runner process starts with the first command or file. If it dies, its programs die with it and end as

@@ -24,6 +24,7 @@ constexpr ConcernKind kTwoMasters{"two-masters", true}, kCluster{"cluster", fals
     kInvalid{"config-invalid", true}, kNotLoaded{"config-not-loaded", false}, kRefused{"reload-refused", false},
     kLeft{"left", false}, kMember{"member", false}, kPending{"takeover-pending", false};
 constexpr ConcernKind kSyncExposed{"sync-exposed", false};
+constexpr ConcernKind kDrift{"drift", true};
 constexpr ConcernKind kHeld{"router-held", false, "virtual routers are held or handed over", "lvsctl routers"};
 constexpr ConcernKind kWaiting{"router-waiting", true, "virtual routers cannot be master", "lvsctl routers --down"};
 constexpr ConcernKind kUnheld{"address-unheld", true, "services have an address that nobody has", "lvsd --check"};
@@ -64,6 +65,7 @@ public:
                 "this lvsd waits for its checks and for IPVS", "lvsctl checks");
         check_cluster(snapshot_.cluster);
         check_ability(snapshot_.daemon);
+        check_drift(troubles);
         check_config(snapshot_.daemon.config);
         for (const auto& router : snapshot_.routers)
             for (const auto& instance : router.instances)
@@ -186,6 +188,17 @@ private:
                 "the thread has the normal scheduling class", "systemctl restart lvsd  # its unit allows real time");
     }
 
+    void check_drift(const Troubles& troubles) {
+        if (troubles.drift.empty()) return;
+        const auto evidence = "the last repair: " + troubles.drift;
+        if (troubles.kube_proxy.empty())
+            return add(kDrift, {},
+                       "another program keeps changing the IPVS entries of lvsd, which can break connections", evidence,
+                       "journalctl -u lvsd LVSD_EVENT=ipvs-drift  # then stop that program");
+        add(kDrift, {}, "another program, probably kube-proxy, keeps deleting the IPVS services of lvsd",
+            "this machine has the device kube-ipvs0; " + evidence, "start kube-proxy with " + troubles.kube_proxy);
+    }
+
     void check_config(const ConfigStatus& config) {
         const auto refusal = config.last_ok ? "" : "last reload refused: " + config.last_error;
         if (!config.changed_error.empty())
@@ -275,7 +288,7 @@ std::string membership_text(std::string_view membership, std::string_view announ
 
 bool is_local(const Concern& concern) {
     for (const auto* kind : {&kFull, &kChecker, &kRealTime, &kInvalid, &kNotLoaded, &kRefused, &kUnheld, &kListen,
-                             &kSync, &kOwnCertificate, &kProxy})
+                             &kSync, &kOwnCertificate, &kProxy, &kDrift})
         if (concern.kind == kind->word) return true;
     return false;
 }

@@ -412,6 +412,8 @@ struct Troubles {
     std::string certificate{};  // a certificate cannot be used, or expires soon
     std::string proxy{};        // lvsd-proxy lacks a file or a socket
     bool is_resuming = false;   // the warden of the former lvsd still runs the virtual routers
+    std::string drift{};        // another program changes our IPVS entries again and again: the last repair
+    std::string kube_proxy{};   // with `drift`, if kube-proxy runs in IPVS mode: the flag that stops it
     // Why connections are synchronised without authentication on the network of the clients.
     std::string sync_exposed{};
 };

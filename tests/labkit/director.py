@@ -19,14 +19,17 @@ class Director:
         self.config.write_text(config)
         self.state = node.directory / "state"
         self.hosts = node.directory / "hosts"
+        self.resolv_conf = node.directory / "resolv.conf"
         self.process = None
 
-    def start(self, *options, hosts: str | None = None) -> "Director":
-        """With `hosts`, lvsd gets its own /etc/hosts with that text. The test can change it in the file self.hosts."""
+    def start(self, *options, hosts: str | None = None, resolv_conf: str | None = None) -> "Director":
+        """With `hosts`, lvsd gets its own /etc/hosts with that text. The test can change it in the file self.hosts.
+        `resolv_conf` does the same for /etc/resolv.conf."""
         command = ["lvsd", "--config", self.config, "--socket", self.socket, "--state-dir", self.state, *options]
-        if hosts is not None:
-            self.hosts.write_text(hosts)
-            command = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', self.hosts, *command]
+        for file, text in ((self.hosts, hosts), (self.resolv_conf, resolv_conf)):
+            if text is not None:
+                file.write_text(text)
+                command = ["unshare", "--mount", "sh", "-c", f'mount --bind "$0" /etc/{file.name} && exec "$@"', file, *command]
         self.process = self.node.start("lvsd", command)
         return self
 

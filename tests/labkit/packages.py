@@ -22,7 +22,7 @@ GROUPS = {
         "g++", "cmake", "ninja-build", "ccache", "pkg-config", "libnl-3-dev", "libnl-route-3-dev",
         "libnl-genl-3-dev", "libboost1.81-dev", "libboost-json1.81-dev", "libtomlplusplus-dev", "libsystemd-dev",
         "libssl-dev", "libfmt-dev", "libcli11-dev", "libgtest-dev", "libgmock-dev", "libcap-dev", "libseccomp-dev",
-        "libnghttp2-dev", "libpcre2-dev", "libncurses-dev",
+        "libnghttp2-dev", "libpcre2-dev", "libncurses-dev", "libc-ares-dev",
     ),
     "sanitized": ("clang-19", "libclang-rt-19-dev", "lld-19"),
     "vm": ("qemu-system-x86", "g++", "kmod", "zstd"),

@@ -257,3 +257,18 @@ def test_files_that_cannot_be_used_are_named_with_their_place(make_cluster, tmp_
                         ('ca = "here.pem"', "expected the absolute path of a file")):
         status, text = verdict(keys)
         assert status == 1 and f"{config}:4:32: " in text and words in text, text
+
+
+def test_the_settings_of_the_manual_leave_no_traceback_in_pythons_server(make_cluster):
+    cluster = make_cluster(ONE_OF_EACH)
+    server = cluster["s1"].start("web", ["python3", "-u", "-c", "import http.server as h, socketserver as s\n"
+                                         "s.ThreadingTCPServer(('', 8000), h.SimpleHTTPRequestHandler).serve_forever()"])
+    Director(cluster["d1"], f"""
+[virtual_service.web]
+address = "{ONE_OF_EACH.vip}:80"
+servers = ["{cluster["s1"].address()}:8000"]
+checks = [{{ kind = "tcp", close = "fin", interval = "200ms", timeout = "190ms" }},
+          {{ kind = "http", method = "HEAD", interval = "200ms", timeout = "190ms" }}]
+""").start()
+    wait_for(lambda: server.output().count("HEAD /") >= 5, 20, "five checks have run")
+    assert "Traceback" not in server.output()

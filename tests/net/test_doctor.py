@@ -184,3 +184,20 @@ def test_a_tunnel_that_is_narrower_than_the_way_of_the_clients(pair):
     first.config.write_text(named("lb-a", 150, more=SERVICE.replace("10.77.0.99", "198.51.100.9") + 'forward = "tun"'))
     first.node.run(find(first, "the tunnel on side0 has an MTU of 1380")["command"].split())
     assert not any("MTU" in each["what"] for each in findings(first))
+
+
+def test_carp_with_the_same_id_is_not_called_a_director(cluster):
+    director = Director(cluster["d1"], config(150, more="[cluster]\nchannel = false")).start()
+    director.wait_routers("master")
+    sender = cluster["c1"].address()
+    cluster["c1"].start("carp", ["python3", "-c", f"""
+import socket, time
+out = socket.socket(socket.AF_INET, socket.SOCK_RAW, 112)
+out.setsockopt(socket.IPPROTO_IP, socket.IP_MULTICAST_TTL, 255)
+out.setsockopt(socket.IPPROTO_IP, socket.IP_MULTICAST_IF, socket.inet_aton("{sender}"))
+while True:
+    out.sendto(bytes([0x21, 51, 0, 7, 0, 1, 0xDE, 0xC4]) + bytes(28), ("224.0.0.18", 0))
+    time.sleep(0.2)
+"""])
+    found, = wait_for(lambda: findings(director), 20, "there is a finding")
+    assert "CARP" in found["what"] and f"{sender} speaks CARP with the same id; choose another vrid" in found["evidence"]

@@ -142,3 +142,20 @@ def test_a_tunnel_to_the_other_family_prevents_synchronisation(cluster, check):
     mixed = config(cluster, more='forward = "tun"\n').replace("10.78.0.11", "2001:db8:78::b")
     assert [message for _, message, _ in check(mixed)[1] if "synchronises no connections at all" in message]
     assert not [message for _, message, _ in check(mixed + "[sync]\nconnections = false\n")[1] if "synchronises" in message]
+
+
+def test_kube_proxy_is_named_with_its_flag(cluster, check):
+    cluster["d1"].run(["ip", "link", "add", "kube-ipvs0", "type", "bridge"])
+    _, message, command = only(check(config(cluster))[1])
+    assert "kube-proxy" in message and f"--ipvs-exclude-cidrs={cluster.topology.vip}/32" in message and "kube-proxy" in command
+    assert check(config(cluster).split("[virtual_service")[0]) == (0, []), "an address alone is no concern of kube-proxy"
+
+
+def test_a_ruleset_that_nft_did_not_finish_is_not_judged(cluster, check, tmp_path, monkeypatch):
+    """The rules that accept the packets would have come next."""
+    beginning = FIREWALL.partition("%s")[0]
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    for status, warns in ((0, True), (124, False)):
+        (tmp_path / "nft").write_text(f"#!/bin/sh\necho '{beginning}'\nexit {status}\n")
+        (tmp_path / "nft").chmod(0o755)
+        assert bool(check(config(cluster))[1]) == warns

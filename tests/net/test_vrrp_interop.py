@@ -12,7 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from labkit import topology
+from labkit import routers, topology
+from labkit.director import Director
 from labkit.paths import bin_dir
 from labkit.waiting import wait_for
 
@@ -156,12 +157,27 @@ def test_mastership_moves_both_ways(cluster, other, kind, version, family, virtu
 @pytest.mark.parametrize("ours_is_higher", (True, False), ids=("we-are-higher", "they-are-higher"))
 @pytest.mark.parametrize("kind", (Frr, Keepalived))
 def test_of_two_equal_masters_the_higher_address_stays(cluster, other, kind, ours_is_higher):
-    """keepalived 2.2.7 says nothing while it hears faster adverts whose checksum it refuses, so ours has to be right before
-    we heard it."""
     mine, its = ("d2", "d1") if ours_is_higher else ("d1", "d2")
     isolate(cluster, True)
     theirs = other(kind, cluster[its], 100, 3, 4)
-    ours = Ours(cluster[mine], 100, 3, 4, True, "--checksum", "pseudo-header")
+    ours = Ours(cluster[mine], 100, 3, 4, True)
     wait_for(lambda: ours.is_master() and theirs.is_master(), 30, "two masters")
     isolate(cluster, False)
     alone(*((ours, theirs) if ours_is_higher else (theirs, ours)))
+
+
+@pytest.mark.parametrize("priority", (50, 200))
+def test_keepalived_that_joins_a_running_lvsd_stays_backup(cluster, priority):
+    d1, d2 = cluster["d1"], cluster["d2"]
+    director = Director(d1, routers.config(100, interval="200ms")).start()
+    director.wait_routers("master")
+    config = d2.directory / "keepalived.conf"
+    config.write_text("global_defs {\n vrrp_version 3\n}\nvrrp_instance r {\n state BACKUP\n nopreempt\n interface eth0\n"
+                      f" virtual_router_id 51\n priority {priority}\n advert_int 0.2\n virtual_ipaddress {{\n {VIP}/24\n }}\n}}\n")
+    theirs = d2.start("keepalived", ["keepalived", "-n", "-l", "-P", "-f", config, "-p", d2.directory / "k.pid", "-r",
+                                     d2.directory / "v.pid"])
+    wait_for(lambda: "Entering BACKUP" in theirs.output(), 20, "keepalived listens")
+    enough = routers.instance(director)["adverts_sent"] + 6  # it would be master after 4 intervals
+    wait_for(lambda: routers.instance(director)["adverts_sent"] >= enough or routers.holds(d2), 20, "six adverts are sent")
+    assert "checksum" not in theirs.output() and "Entering MASTER" not in theirs.output()
+    assert routers.holds(d1) and not routers.holds(d2)

@@ -10,7 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from labkit import topology
+from labkit import routers, topology
+from labkit.director import Director
 from labkit.paths import bin_dir
 from labkit.waiting import wait_for
 
@@ -157,3 +158,31 @@ def test_memory_for_unread_adverts_is_bounded(cluster):
     process.send(signal.SIGCONT)
     waiting = [int(rx, 16) for rx in re.findall(r"^\s*\d+: \S+ \S+ \S+ \w+:(\w+)", shown, re.M)]
     assert 0 < max(waiting) <= 512 * 1024, shown  # 5000 packets would be more than 3 MB
+
+
+def next_checksum(node, sender):
+    """The kind of checksum in the next advert of `sender`."""
+    with node.in_namespace(lambda: socket.socket(socket.AF_INET, socket.SOCK_RAW, 112)) as listener:
+        listener.setsockopt(socket.IPPROTO_IP, socket.IP_ADD_MEMBERSHIP, socket.inet_aton(GROUP) + socket.inet_aton(node.address()))
+        listener.settimeout(10)
+        while (packet := listener.recv(2048))[12:16] != socket.inet_aton(sender.address()):
+            pass
+    message = packet[20:]
+    pseudo_header = packet[12:20] + struct.pack("!HH", 112, len(message))
+    return "message" if checksum(message) == 0 else "pseudo-header" if checksum(pseudo_header + message) == 0 else "wrong"
+
+
+def test_the_checksum_has_a_pseudo_header_until_a_router_of_version_3_sends_none(cluster):
+    d1, client = cluster["d1"], cluster["c1"]
+    director = Director(d1, routers.config(150, interval="200ms")).start()
+    assert next_checksum(client, d1) == "pseudo-header"
+    send(client, [advert(version=2, interval=1, tail=b"\0" * 8)])
+    wait_for(lambda: routers.instance(director)["ignored"], 10, "the advert of version 2 is discarded")
+    assert next_checksum(client, d1) == "pseudo-header"
+    send(client, [GOOD])
+    wait_for(lambda: routers.instance(director)["adverts_received"], 10, "the advert of RFC 9568 is received")
+    assert next_checksum(client, d1) == "message"
+    assert director.process.stop(signal.SIGUSR2) == 0
+    assert next_checksum(client, d1) == "message", "the warden sends the same"
+    routers.wait_resumed(director.start())
+    assert next_checksum(client, d1) == "message", "so does the next lvsd"

@@ -270,6 +270,19 @@ def test_vandals_are_undone(cluster):
     assert director.status()["daemon"]["ipvs"]["repairs"] >= 2
     assert "ipvs-drift" in director.log()
 
+    def drift():
+        return [each for each in director.status()["daemon"]["concerns"] if each["kind"] == "drift"]
+
+    concern, = wait_for(drift, 10, "repeated drift is a concern")
+    assert "kube-proxy" not in str(concern)
+    d1.run(["modprobe", "dummy", "numdummies=0"])
+    d1.run(["ip", "link", "add", "kube-ipvs0", "type", "dummy"])
+    d1.run(["ipvsadm", "-D", "-t", f"{VIP}:{PORT}"])
+    wait_for(lambda: "kube-proxy" in drift()[0]["what"], 30, "kube-proxy is named")
+    flag = f"--ipvs-exclude-cidrs={VIP}/32"
+    assert flag in director.screen()
+    assert flag in d1.run(["lvsctl", "--socket", director.socket, "doctor"], check=False).stdout
+
 
 def test_a_killed_daemon_leaves_nothing_the_next_one_does_not_reclaim(cluster):
     d1 = cluster["d1"]

@@ -296,7 +296,8 @@ void Instance::stop(Time now, Reason reason) {
 
 void Instance::receive(Time now, const Advert& advert, const Envelope& envelope) {
     if (const auto why = vrrp::refuse(policy_, envelope, advert)) return refuse(now, *why, envelope.source, &advert);
-    if (router_.checksum == model::AdvertChecksum::automatic) checksum_ = advert.checksum;
+    if (router_.checksum == model::AdvertChecksum::automatic && advert.version == Version::v3)
+        checksum_ = advert.checksum;
     check_list(now, advert);
     note_peer(now, envelope.source, advert.priority);
     const auto before = machine_.counters().discarded;

@@ -216,7 +216,7 @@ private:
     std::vector<IpAddress> sorted_;        // the addresses
     std::vector<std::uint8_t> wire_list_;  // as an advert lists them
     Policy policy_;
-    Checksum checksum_ = Checksum::message;
+    Checksum checksum_ = Checksum::pseudo_header;  // keepalived and FRR accept no other by default
     Machine machine_;
     Effects effects_;
     int index_ = 0;

@@ -43,14 +43,8 @@ TEST(HostNames, AreFollowedIfOneServerWantsIt) {
     EXPECT_EQ(names.at({"web", Family::ipv6}), model::Resolve::start);
 }
 
-TEST(HostNames, TheCurrentAddressStaysWhileItIsAmongTheAnswers) {
-    const std::string answer =
-        "10.0.0.9        STREAM web\n10.0.0.9        DGRAM  \n10.0.0.3 STREAM\n2001:db8::1 STREAM\nnonsense\n\n";
-    const auto current = IpAddress::parse("10.0.0.9");
-    EXPECT_EQ(choose_address(answer, Family::ipv4, current), current);
-    EXPECT_EQ(choose_address(answer, Family::ipv4, IpAddress::parse("10.0.0.4")), IpAddress::parse("10.0.0.3"));
-    EXPECT_EQ(choose_address(answer, Family::ipv6, std::nullopt), IpAddress::parse("2001:db8::1"));
-    EXPECT_EQ(choose_address("", Family::ipv4, current), std::nullopt);
+TEST(HostNames, AMappedAddressOfAFormerLvsdIsNotInherited) {
+    EXPECT_TRUE(parse_addresses("# host web ::ffff:192.0.2.99\n").empty());
 }
 
 // The text is fixed, because another version of lvsd reads it.

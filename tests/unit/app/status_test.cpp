@@ -95,6 +95,20 @@ TEST(KernelStatus, KnowsTroubleUntilItIsOver) {
     EXPECT_EQ(on(trouble), 1U) << "it has come back";
 }
 
+TEST(RepeatedDrift, BeginsWithTheSecondRepairAndEndsWhenTheTableIsLeftAlone) {
+    RepeatedDrift drift;
+    const ipvs::Drifted drifted{std::vector<ipvs::Command>(1)};
+    drift.on_drift(drifted, Time(1min), 10s);
+    EXPECT_EQ(drift.last_repair(Time(1min)), "");
+    drift.on_drift(drifted, Time(12min), 10s);
+    EXPECT_EQ(drift.last_repair(Time(12min)), "") << "the first one is too long ago";
+    drift.on_drift(drifted, Time(20min), 10s);
+    EXPECT_EQ(drift.last_repair(Time(22min - 1s)), ipvs::to_string(drifted.repairs.front()));
+    EXPECT_EQ(drift.last_repair(Time(22min)), "");
+    drift.on_drift(drifted, Time(40min), 20min);
+    EXPECT_NE(drift.last_repair(Time(61min)), "") << "rare comparisons find the drift rarely";
+}
+
 TEST(KernelStatus, TellsOfRefusedConnectionsNowAndThen) {
     KernelStatus status;
     const auto at = [](int minutes) { return Time(std::chrono::minutes(minutes)); };

@@ -86,6 +86,13 @@ TEST(Dns, LooksForTheRecord) {
         "ok: got NXDOMAIN");
 }
 
+TEST(Dns, FindsTheRecordAtTheEndOfALongAnswer) {
+    std::string others;
+    for (int i = 0; i < 199; ++i)
+        others += a_record(9);
+    EXPECT_EQ(dns_judge(kWww, dns_answer(0, 200, others + a_record(80))), "ok: got '192.0.2.80'");
+}
+
 TEST(Dns, PassesOverAnswersToOtherQuestions) {
     ProbeRun run("dns", kWww);
     run.connect();

@@ -121,6 +121,13 @@ TEST_F(RunnerChecksTest, TheFirstLineCountsBeforeMuchOutput) {
     EXPECT_EQ(says(1, "the script says").weight_percent, 50);
 }
 
+TEST_F(RunnerChecksTest, ACutFirstLineIsNotJudged) {
+    client_.configure({script(1, "printf 'up %600s\\n' down; seq 2000", "output"),
+                       script(2, "printf '50%% # %2000s\\n' comment", "output")});
+    EXPECT_EQ(says(1, "a first line of at most 512 bytes").state, Health::down);
+    EXPECT_EQ(says(2, "the script says").weight_percent, 50);
+}
+
 TEST_F(RunnerChecksTest, ALineMayEndWithCrLf) {
     write("up\r\n");
     client_.configure({file(1), script(2, "printf 'up\\r\\n'", "output")});

@@ -123,6 +123,14 @@ TEST_F(RunnerTest, OnlyTheFirstLineAndTheTailOfMuchOutputAreKept) {
     EXPECT_TRUE(end.output.ends_with("last\n"));
 }
 
+TEST_F(RunnerTest, EveryCutInTheOutputIsMarked) {
+    make();
+    EXPECT_TRUE(result(shell("yes 192.0.2.11 | head -n 9000")).output.starts_with("192.0.2.11\n[...]"));
+    const auto one_line = result(shell("printf %090000d 0")).output;
+    EXPECT_EQ(one_line, std::string(507, '0') + "[...]\n[...]" + std::string(506, '0'));
+    EXPECT_EQ(result(shell("printf %01024d 0")).output, std::string(1024, '0'));
+}
+
 TEST_F(RunnerTest, WhatCannotBeStartedIsNamed) {
     make();
     EXPECT_EQ(to_string(result({.argv = {"/nonexistent"}})), "could not be started: No such file or directory");

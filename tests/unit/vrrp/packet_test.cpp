@@ -122,6 +122,15 @@ TEST(Rfc9568_5_2_2, AnUnknownTypeIsDiscarded) {
         EXPECT_EQ(refusal(with(kPlain4, 0, static_cast<std::uint8_t>(0x30 | type))), Discard::type);
 }
 
+TEST(Packet, CarpIsNotTakenForATruncatedAdvert) {
+    Bytes carp{0x21, 51, 0, 7, 0, 1};
+    carp.resize(36);
+    EXPECT_EQ(refusal(carp), Discard::carp);
+    EXPECT_EQ(refusal(carp, kEnvelope6), Discard::carp);
+    const Bytes seven_addresses(28, 1);
+    EXPECT_TRUE(parse(kEnvelope4, encoded({.version = Version::v2, .addresses = seven_addresses}, kEnvelope4)));
+}
+
 TEST(Rfc9568_5_2_3, VridZeroIsDiscarded) {
     EXPECT_EQ(refusal(with(kPlain4, 1, 0)), Discard::vrid);
 }

@@ -1,0 +1,160 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Servers that are written as host names: /etc/hosts, a real name server, long answers, and servers that misbehave."""
+
+import re
+import socket
+import struct
+import threading
+from pathlib import Path
+
+import pytest
+
+from labkit import topology
+from labkit.director import Director
+from labkit.waiting import wait_for
+
+DIRECTOR = topology.dr(directors=1, servers=0, clients=1)
+
+UNBOUND = """
+server:
+    interface: 127.0.0.1
+    username: ""
+    chroot: ""
+    pidfile: ""
+    use-syslog: no
+    module-config: "iterator"
+    rrset-roundrobin: yes
+    local-zone: "." static
+    local-data: "v4only.example.org. A 192.0.2.99"
+    local-data: "mapped.example.org. AAAA ::ffff:192.0.2.99"
+    local-data: "short.one.example. A 192.0.2.1"
+    local-data: "short.two.example. A 192.0.2.2"
+"""
+
+
+@pytest.fixture
+def node(make_cluster):
+    return make_cluster(DIRECTOR)["d1"]
+
+
+def service(name, *hosts, address=f"{DIRECTOR.vip}:80"):
+    servers = ", ".join(f'"{host}:80"' for host in hosts)
+    return f'[virtual_service.{name}]\naddress = "{address}"\nresolve = "follow"\ndrain_timeout = "0s"\nservers = [{servers}]\n'
+
+
+def start_unbound(node, records=()):
+    config = node.directory / "unbound.conf"
+    config.write_text(UNBOUND + "".join(f'    local-data: "{record}"\n' for record in records))
+    process = node.start("unbound", ["unbound", "-d", "-c", config])
+    wait_for(lambda: "start of service" in process.output(), 20, "unbound runs")
+
+
+def udp_socket(node, address):
+    made = node.in_namespace(lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
+    made.bind((address, 53))
+    made.settimeout(20)
+    return made
+
+
+def wait_log(director, text):
+    wait_for(lambda: text in director.log(), 30, f"lvsd logs: {text}")
+
+
+def addresses_of(director, name):
+    """Every address that lvsd has taken for the name, in order."""
+    return re.findall(rf" {re.escape(name)} is ([0-9a-f.:]+)", director.log())
+
+
+def test_many_lines_of_hosts_give_the_lowest_address_and_a_warning(node):
+    hosts = "".join(f"192.0.2.{n} pool1.example.org web{n}\n" for n in range(11, 25))
+    director = Director(node, service("s", "pool1.example.org", "web20")).start(hosts=hosts)
+    wait_for(lambda: len(director.servers("s")) == 2, 20, "both names have an address")
+    assert set(director.servers("s")) == {"192.0.2.11:80", "192.0.2.20:80"}
+    wait_log(director, "pool1.example.org has 14 addresses, but a name is one server: lvsd uses only 192.0.2.11")
+    assert "web20 has" not in director.log()
+
+
+def test_hundreds_of_rotating_records_give_one_server_that_stays(node):
+    """The answers do not fit into a datagram. `short` changes with each reload, which shows that the lookups have ended."""
+    start_unbound(node, [f"pool.example.org. A 10.1.{n // 250}.{n % 250 + 1}" for n in range(600)]
+                  + [f"pool.example.org. AAAA 2001:db8::{n:x}" for n in range(1, 301)])
+    text = service("s", "pool.example.org", "short") + service("six", "pool.example.org", address=f"[{DIRECTOR.vip6}]:80")
+    director = Director(node, text).start(hosts="", resolv_conf="nameserver 127.0.0.1\nsearch none.example one.example\n")
+    wait_for(lambda: len(addresses_of(director, "pool.example.org")) == 2, 30, "both families have an address")
+    assert sorted(addresses_of(director, "pool.example.org")) == ["10.1.0.1", "2001:db8::1"]
+    wait_log(director, "pool.example.org has 600 addresses")
+    wait_log(director, "short is 192.0.2.1")
+    for domain, address in (("two", "192.0.2.2"), ("one", "192.0.2.1"), ("two", "192.0.2.2")):
+        director.resolv_conf.write_text(f"nameserver 127.0.0.1\nsearch {domain}.example\n")
+        director.accept(text)
+        wait_for(lambda: addresses_of(director, "short")[-1] == address, 20, "the new resolv.conf counts")
+        wait_for(lambda: not resolvers(node), 20, "all lookups have ended")
+    assert len(addresses_of(director, "pool.example.org")) == 2
+    assert director.log().count("has 600 addresses") == 1
+
+
+def test_the_current_address_stays_when_a_lower_one_appears(node):
+    text = service("s", "web")
+    director = Director(node, text).start(hosts="192.0.2.9 web\n")
+    wait_log(director, "web is 192.0.2.9")
+    director.hosts.write_text("192.0.2.3 web\n192.0.2.9 web\n")
+    director.accept(text)
+    wait_log(director, "web has 2 addresses")
+    assert set(director.servers("s")) == {"192.0.2.9:80"}
+
+
+def test_an_ipv6_service_takes_no_ipv4_server(node):
+    start_unbound(node)
+    names = ("v4only.example.org", "mapped.example.org", "in-hosts")
+    director = Director(node, service("s", *names, "none.example.org", address=f"[{DIRECTOR.vip6}]:80"))
+    director.start(hosts="192.0.2.7 in-hosts\n", resolv_conf="nameserver 127.0.0.1\nsearch one.example\n")
+    for name in names:
+        wait_log(director, f"{name} has no IPv6 address; the server is not used")
+    wait_log(director, "none.example.org cannot be looked up, the server is not used: the name does not exist")
+    assert director.servers("s") == {}
+
+
+def resolvers(node):
+    return set(node.pids()) & set(map(int, node.run(["pgrep", "-x", "lvsd-resolver"], check=False).stdout.split()))
+
+
+def answer(query, numbers):
+    """The answer to `query` with the addresses 192.0.2.N."""
+    question = query[12:query.index(b"\0", 12) + 5]
+    records = b"".join(struct.pack("!HHHIH4B", 0xC00C, 1, 1, 0, 4, 192, 0, 2, n) for n in numbers)
+    return query[:2] + struct.pack("!5H", 0x8180, 1, len(numbers), 0, 0) + question + records
+
+
+def test_a_silent_name_server_is_passed_over_by_a_process_without_privileges(node):
+    with udp_socket(node, "127.0.0.2") as silent, udp_socket(node, "127.0.0.3") as second:
+        director = Director(node, service("s", "web.example.org"))
+        director.start(hosts="", resolv_conf="nameserver 127.0.0.2\nnameserver 127.0.0.3\n")
+        silent.recv(512)
+        pid, = resolvers(node)
+        status = dict(line.split(":", 1) for line in Path(f"/proc/{pid}/status").read_text().splitlines())
+        assert status["Uid"].split() == ["65534"] * 4 and status["Groups"].split() == []
+        assert (int(status["CapPrm"], 16), int(status["NoNewPrivs"])) == (0, 1)
+        query, sender = second.recvfrom(512)
+        second.sendto(answer(query, [8, 7]), sender)  # this server has no TCP
+        wait_log(director, "web.example.org is 192.0.2.7")
+
+
+def test_a_server_that_sends_a_few_addresses_by_udp_is_asked_by_tcp(node):
+    def serve(udp, tcp):
+        query, sender = udp.recvfrom(512)
+        udp.sendto(answer(query, [30, 20, 40]), sender)
+        with tcp.accept()[0] as connection, connection.makefile("rb") as stream:
+            whole = answer(stream.read(int.from_bytes(stream.read(2), "big")), range(1, 51))
+            connection.sendall(struct.pack("!H", len(whole)) + whole)
+
+    with udp_socket(node, "127.0.0.1") as udp, node.in_namespace(lambda: socket.create_server(("127.0.0.1", 53))) as tcp:
+        threading.Thread(target=serve, args=(udp, tcp), daemon=True).start()
+        director = Director(node, service("s", "web.example.org")).start(hosts="", resolv_conf="nameserver 127.0.0.1\n")
+        assert wait_for(lambda: addresses_of(director, "web.example.org"), 20, "the name has an address") == ["192.0.2.1"]
+
+
+@pytest.mark.long
+def test_a_lookup_without_any_answer_ends(node):
+    with udp_socket(node, "127.0.0.1"):
+        director = Director(node, service("s", "web.example.org")).start(hosts="", resolv_conf="nameserver 127.0.0.1\n")
+        wait_log(director, "web.example.org cannot be looked up, the server is not used: no name server gave an answer")
