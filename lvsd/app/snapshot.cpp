@@ -80,7 +80,8 @@ std::string explanation(const model::VirtualRouter& router, const vrrp::RouterSt
     auto why = status.since == Time{} ? "starting" : explain(status.reason, status.other);
     if (status.reason == vrrp::Reason::master_down && !status.other)
         for (const auto& [reason, count] : discards(status.counters.discarded))
-            if (reason != "not-running") why += fmt::format("; adverts were discarded ({})", reason);
+            if (reason != "not-running" && reason != "carp")
+                why += fmt::format("; adverts were discarded ({})", reason);
     return status.missing_device.empty() ? why : why + "; " + device_fault(status);
 }
 
