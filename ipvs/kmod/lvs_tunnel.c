@@ -18,6 +18,7 @@ enum {
 	LVS_GRE_BASE = 4,
 	LVS_GRE_CSUM_LEN = 4,
 	LVS_GRE_CSUM_FLAG = 0x8000,
+	LVS_OVERHEAD_MAX = sizeof(struct ipv6hdr) + sizeof(struct udphdr) + sizeof(struct guehdr),
 };
 
 struct lvs_outer {
@@ -279,6 +280,47 @@ static bool lvs_tunnel_fits(struct lvs_ctx *x, u16 outer_af, u32 mtu)
 	return !lvs_too_big(x, mtu, READ_ONCE(x->ns->sysctl.pmtu_disc));
 }
 
+/* May this merged (GSO) packet get an outer header as it is?  The kernel does not segment every
+ * kind correctly behind one.  So only the kind that a local TCP socket makes is allowed. */
+static bool lvs_tunnel_takes_merged(const struct lvs_ctx *x)
+{
+	const u32 allowed = SKB_GSO_DODGY | SKB_GSO_TCP_ECN | SKB_GSO_TCP_FIXEDID;
+	const u32 tcp = x->pkt.af == AF_INET ? SKB_GSO_TCPV4 : SKB_GSO_TCPV6;
+	const struct sk_buff *skb = x->skb;
+
+	return x->pkt.proto == IPPROTO_TCP && x->pkt.flags == LVS_PKT_PORTS &&
+	       (skb_shinfo(skb)->gso_type & ~allowed) == tcp && !skb_has_frag_list(skb) && !skb->encapsulation &&
+	       skb->ip_summed == CHECKSUM_PARTIAL && skb_checksum_start_offset(skb) == (int)x->pkt.l4 &&
+	       skb->len <= U16_MAX - LVS_OVERHEAD_MAX;
+}
+
+/* Segments a merged packet as plain forwarding would, and encapsulates each segment.  A segment is
+ * not merged, so lvs_xmit_tunnel() does not call this function again. */
+static noinline unsigned int lvs_tunnel_segments(const struct lvs_ctx *merged, struct lvs_conn *cp,
+						 struct dst_entry *dst)
+{
+	struct sk_buff *skb = merged->skb, *segments, *next;
+	struct lvs_ctx x = *merged;
+
+	if (x.fast)
+		memset(skb->cb, 0, sizeof(skb->cb));
+	/* A packet of this host has no device yet. */
+	if (!skb->dev)
+		skb->dev = dst->dev;
+	segments = skb_gso_segment(skb, NETIF_F_SG | NETIF_F_HW_CSUM);
+	if (IS_ERR_OR_NULL(segments))
+		return NF_DROP;
+	consume_skb(skb);
+	skb_list_walk_safe(segments, skb, next) {
+		skb_mark_not_on_list(skb);
+		x.skb = skb;
+		if (skb_is_gso(skb) || lvs_parse_ip(skb, 0, merged->pkt.af, &x.pkt) ||
+		    lvs_xmit_tunnel(&x, cp) != NF_STOLEN)
+			kfree_skb(skb);
+	}
+	return NF_STOLEN;
+}
+
 unsigned int lvs_xmit_tunnel(struct lvs_ctx *x, struct lvs_conn *cp)
 {
 	struct lvs_dest *dest = cp->dest;
@@ -296,6 +338,8 @@ unsigned int lvs_xmit_tunnel(struct lvs_ctx *x, struct lvs_conn *cp)
 		lvs_untrack(x->skb, cp);
 		return NF_ACCEPT;
 	}
+	if (unlikely(skb_is_gso(x->skb)) && !lvs_tunnel_takes_merged(x))
+		return lvs_tunnel_segments(x, cp, dst);
 	o.af = dest->server.af;
 	o.type = READ_ONCE(dest->tun_type);
 	o.port = READ_ONCE(dest->tun_port);
