@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "lvs_ftp.h"
 
-enum { LVS_FTP_CODE = 4 };	/* "227 " */
+enum {
+	LVS_FTP_CODE = 4,	/* "227 " */
+	LVS_FTP_VERB = 4,	/* "PASV" */
+};
 
 static bool lvs_is_digit(char c)
 {
@@ -92,6 +95,7 @@ enum lvs_offer_kind lvs_ftp_reply(const char *line, u32 len, struct lvs_offer *o
 	if (len <= LVS_FTP_CODE || len > LVS_LINE_ROOM || line[0] != '2' || line[1] != '2' ||
 	    (line[3] != ' ' && line[3] != '-'))
 		return LVS_OFFER_NONE;
+	o->continued = line[3] == '-';
 	if (line[2] == '7')
 		return lvs_ftp_pasv(line, len, o);
 	return line[2] == '9' ? lvs_ftp_epsv(line, len, o) : LVS_OFFER_NONE;
@@ -123,17 +127,29 @@ static enum lvs_offer_kind lvs_ftp_eprt(const char *line, u32 len, u32 i, struct
 	return LVS_OFFER_WHOLE;
 }
 
-/* Matches the four-letter @verb in any case, and spaces.  Returns the offset after them, or 0. */
-static u32 lvs_ftp_verb(const char *line, u32 len, const char *verb)
+/* Is the first word of the line the four-letter @verb, in any case? */
+static bool lvs_ftp_is_verb(const char *line, u32 len, const char *verb)
 {
 	u32 i;
 
-	for (i = 0; i < 4; i++)
-		if (i >= len || (line[i] & ~0x20) != verb[i])
-			return 0;
+	if (len <= LVS_FTP_VERB || (u8)line[LVS_FTP_VERB] > ' ')
+		return false;
+	for (i = 0; i < LVS_FTP_VERB; i++)
+		if ((line[i] & ~0x20) != verb[i])
+			return false;
+	return true;
+}
+
+/* Matches @verb and spaces.  Returns the offset after them, or 0. */
+static u32 lvs_ftp_verb(const char *line, u32 len, const char *verb)
+{
+	u32 i = LVS_FTP_VERB;
+
+	if (!lvs_ftp_is_verb(line, len, verb))
+		return 0;
 	while (i < len && line[i] == ' ')
 		i++;
-	return i > 4 && i < len ? i : 0;
+	return i > LVS_FTP_VERB && i < len ? i : 0;
 }
 
 enum lvs_offer_kind lvs_ftp_command(const char *line, u32 len, struct lvs_offer *o)
@@ -144,6 +160,8 @@ enum lvs_offer_kind lvs_ftp_command(const char *line, u32 len, struct lvs_offer 
 	memset(o, 0, sizeof(*o));
 	if (len > LVS_LINE_ROOM)
 		return kind;
+	if (lvs_ftp_is_verb(line, len, "PASV") || lvs_ftp_is_verb(line, len, "EPSV"))
+		return LVS_OFFER_REQUEST;
 	i = lvs_ftp_verb(line, len, "PORT");
 	if (i)
 		kind = lvs_ftp_six(line, len, i, o);

@@ -65,15 +65,11 @@ bool lvs_helper_row(struct lvs_netns *ns, u32 n, struct lvs_helper_row *row)
 u8 lvs_helper_port(const struct lvs_pkt *pkt, const struct lvs_dest *dest)
 {
 	const struct lvs_helper *h = rcu_dereference(lvs_helper);
-	u8 n;
 
 	if (!h || pkt->proto != IPPROTO_TCP || dest->server.af != pkt->af ||
 	    (READ_ONCE(dest->conn_flags) & IP_VS_CONN_F_FWD_MASK) != IP_VS_CONN_F_MASQ)
 		return 0;
-	for (n = 0; n < h->n_ports; n++)
-		if (pkt->dport == htons(h->ports[n]))
-			return n + 1;
-	return 0;
+	return lvs_control_port(h, ntohs(pkt->dport));
 }
 
 /* ---------------------------------------------------------------- expecting -- */
@@ -127,18 +123,22 @@ static void lvs_expect_no_more(struct lvs_conn *control)
 }
 
 /* Expects a connection to @port, and returns its virtual port or 0.  If @port is taken and @may is
- * true, tries the next ports, which the firewall is likely to allow too. */
+ * true, tries the next ports, which the firewall is likely to allow too.  Neither end of a data
+ * connection is a control port. */
 static u16 lvs_server_waits(void *arg, u16 port, bool may)
 {
+	const struct lvs_helper *h = rcu_dereference(lvs_helper);
 	struct lvs_conn *control = arg;
 	u32 i, at;
 
 	lvs_expect_no_more(control);
+	if (!h || htons(port) == control->dport)
+		return 0;
 	for (i = 0; i < (may ? LVS_PORT_TRIES : 1); i++) {
 		at = port + i;
 		if (at > U16_MAX)
 			break;
-		if (lvs_expect_one(control, 0, htons((u16)at), htons(port))) {
+		if (!lvs_control_port(h, (u16)at) && lvs_expect_one(control, 0, htons((u16)at), htons(port))) {
 			lvs_talk_with(control)->vport = htons((u16)at);
 			return (u16)at;
 		}
@@ -318,20 +318,17 @@ bool lvs_helper_request(struct lvs_ctx *x, struct lvs_conn *cp)
 	struct lvs_seg s;
 	bool ok = true;
 
-	if (!lvs_seg_parse(x->skb, &x->pkt, &s))
+	/* Anybody can send a SYN.  Only the server's SYN-ACK shows that a new connection begins. */
+	if (!lvs_seg_parse(x->skb, &x->pkt, &s) || s.flags & LVS_TCP_SYN)
 		return true;
 	t = lvs_talk_of(cp, s.len);
 	if (!t)
 		return true;
 	spin_lock_bh(&t->lock);
-	if (s.flags & LVS_TCP_SYN) {
-		lvs_talk_reset(t);
-	} else {
-		lvs_talk_ends(cp, &e);
-		lvs_talk_command(t, rcu_dereference(lvs_helper), &e, x->skb, &s);
-		if (lvs_splices_used(&t->splices))
-			ok = lvs_numbers_replace(x, &s, &t->splices, LVS_DIR_IN);
-	}
+	lvs_talk_ends(cp, &e);
+	lvs_talk_command(t, rcu_dereference(lvs_helper), &e, x->skb, &s);
+	if (lvs_splices_used(&t->splices))
+		ok = lvs_numbers_replace(x, &s, &t->splices, LVS_DIR_IN);
 	spin_unlock_bh(&t->lock);
 	return ok;
 }
@@ -345,12 +342,17 @@ bool lvs_helper_reply(struct lvs_ctx *x, struct lvs_conn *cp)
 	bool ok = true;
 	int grow;
 
-	if (!lvs_seg_parse(x->skb, &x->pkt, &s) || s.flags & LVS_TCP_SYN)
+	if (!lvs_seg_parse(x->skb, &x->pkt, &s))
 		return true;
 	t = lvs_talk_of(cp, s.len);
 	if (!t)
 		return true;
 	spin_lock_bh(&t->lock);
+	if (s.flags & LVS_TCP_SYN) {
+		lvs_talk_reset(t);
+		spin_unlock_bh(&t->lock);
+		return true;
+	}
 	lvs_talk_ends(cp, &e);
 	lvs_splice_sum(&t->splices, &before);
 	lvs_talk_reply(t, rcu_dereference(lvs_helper), &e, x->skb, &s);

@@ -15,12 +15,14 @@ enum lvs_offer_kind {
 	LVS_OFFER_NONE,
 	LVS_OFFER_PART,		/* the line is incomplete and has part of an address */
 	LVS_OFFER_WHOLE,
+	LVS_OFFER_REQUEST,	/* the client asks the server for an offer */
 };
 
 /* The address and port on which the client or the server listens for a data connection. */
 struct lvs_offer {
 	u8 af;			/* 0: no address is named */
 	u8 at, cut;		/* offset and length of their text in the line, so far */
+	bool continued;		/* another line of the same reply follows */
 	u16 port;
 	union nf_inet_addr addr;
 };
@@ -44,6 +46,17 @@ struct lvs_helper {
 	bool (*replace)(const char *line, const struct lvs_offer *o,
 			const struct lvs_offer_ends *e, u16 port, struct lvs_splice *splice);
 };
+
+/* 1 + the index of @port in h->ports; 0: it is no control port. */
+static inline u8 lvs_control_port(const struct lvs_helper *h, u16 port)
+{
+	u8 n;
+
+	for (n = 0; n < h->n_ports; n++)
+		if (h->ports[n] == port)
+			return n + 1;
+	return 0;
+}
 
 /* May sleep.  One helper at a time: -EBUSY. */
 int lvs_helper_register(const struct lvs_helper *helper);

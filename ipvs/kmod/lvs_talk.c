@@ -5,6 +5,7 @@
 enum {
 	LVS_READ = 256,			/* bytes at a time */
 	LVS_REORDERED = 1 << 20,	/* bytes; a sum that is further behind belongs to a new connection */
+	LVS_REPEATED = 1 << 16,		/* bytes; a command that is further behind is no retransmission */
 	LVS_LEAST_PORT = 1024,		/* lowest port for a server's data connection */
 };
 
@@ -32,6 +33,8 @@ void lvs_talk_reset(struct lvs_talk *t)
 	memset(&t->command, 0, sizeof(t->command));
 	memset(&t->reply, 0, sizeof(t->reply));
 	memset(&t->splices, 0, sizeof(t->splices));
+	t->requests = 0;
+	t->client_port = 0;
 }
 
 void lvs_talk_hear(struct lvs_talk *t, const struct lvs_seq *sum)
@@ -43,6 +46,27 @@ void lvs_talk_hear(struct lvs_talk *t, const struct lvs_seq *sum)
 	lvs_talk_reset(t);
 	if (sum)
 		lvs_splice_hear(&t->splices, sum);
+}
+
+static void lvs_talk_add_request(struct lvs_talk *t)
+{
+	if (t->requests != U16_MAX)
+		t->requests++;
+}
+
+/* Before the first command, the request may have passed another director. */
+static bool lvs_talk_awaits_offer(const struct lvs_talk *t)
+{
+	return t->requests || !t->command.begun;
+}
+
+/* A server sends data only after the handshake, so a forged source address gets no data connection. */
+static void lvs_talk_apply_client_offer(struct lvs_talk *t, const struct lvs_talk_ends *e)
+{
+	if (!t->client_port || !t->reply.begun)
+		return;
+	e->client_waits(e->arg, t->client_port);
+	t->client_port = 0;
 }
 
 typedef void lvs_talk_line(struct lvs_talk *t, const struct lvs_helper *h,
@@ -74,13 +98,16 @@ static void lvs_command_line(struct lvs_talk *t, const struct lvs_helper *h,
 {
 	u32 size = e->af == AF_INET ? sizeof(struct in_addr) : sizeof(struct in6_addr);
 	struct lvs_offer o;
+	enum lvs_offer_kind kind = h->command(t->command.text, t->command.len, &o);
 
-	if (h->command(t->command.text, t->command.len, &o) != LVS_OFFER_WHOLE || !o.port)
+	if (kind == LVS_OFFER_NONE)
 		return;
 	t->command.done = true;
+	if (kind == LVS_OFFER_REQUEST)
+		lvs_talk_add_request(t);
 	/* A connection to another host than the client needs no translation. */
-	if (o.af == e->af && !memcmp(&o.addr, e->client, size))
-		e->client_waits(e->arg, o.port);
+	else if (o.af == e->af && !memcmp(&o.addr, e->client, size))
+		t->client_port = o.port;
 }
 
 static void lvs_reply_line(struct lvs_talk *t, const struct lvs_helper *h,
@@ -95,12 +122,17 @@ static void lvs_reply_line(struct lvs_talk *t, const struct lvs_helper *h,
 	struct lvs_offer o;
 	u16 port = 0;
 
+	if (!lvs_talk_awaits_offer(t))
+		return;
 	switch (h->reply(l->text, l->len, &o)) {
 	case LVS_OFFER_NONE:
+	case LVS_OFFER_REQUEST:
 		return;
 	case LVS_OFFER_WHOLE:
 		l->done = true;
-		if (o.port >= LVS_LEAST_PORT)
+		if (t->requests && !o.continued)
+			t->requests--;
+		if (o.port >= LVS_LEAST_PORT && !lvs_control_port(h, o.port))
 			port = e->server_waits(e->arg, o.port, ends.passed <= o.at);
 		if (!port)
 			return;
@@ -117,12 +149,24 @@ static void lvs_reply_line(struct lvs_talk *t, const struct lvs_helper *h,
 void lvs_talk_command(struct lvs_talk *t, const struct lvs_helper *h, const struct lvs_talk_ends *e,
 		      const struct lvs_buf *buf, struct lvs_seg *s)
 {
+	if (!s->len)
+		return;
+	/* Commands were missed, and one may have been a request.  Or a segment was forged: its
+	 * sequence number must not hide the commands that follow. */
+	if (t->command.begun && t->command.next - s->seq > LVS_REPEATED) {
+		t->command.begun = false;
+		lvs_talk_add_request(t);
+	}
 	lvs_talk_read(t, &t->command, h, e, buf, s, lvs_command_line);
+	lvs_talk_apply_client_offer(t, e);
 }
 
 void lvs_talk_reply(struct lvs_talk *t, const struct lvs_helper *h, const struct lvs_talk_ends *e,
 		    const struct lvs_buf *buf, struct lvs_seg *s)
 {
+	if (!s->len && !t->reply.begun)
+		return;
 	lvs_talk_read(t, &t->reply, h, e, buf, s, lvs_reply_line);
 	t->splices.sent = t->reply.next;
+	lvs_talk_apply_client_offer(t, e);
 }

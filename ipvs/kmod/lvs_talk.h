@@ -13,6 +13,8 @@ struct lvs_talk {
 	spinlock_t lock;		/* for the owner's use */
 	struct lvs_line command, reply;
 	struct lvs_splices splices;	/* in replies */
+	u16 requests;			/* offers that the client has asked for and not got */
+	u16 client_port;		/* the client's offer, until the server has sent data; 0: none */
 	__be16 cport, vport;		/* for the owner's use: ports of the expected connection */
 };
 
@@ -39,7 +41,7 @@ struct lvs_talk_ends {
 
 /* False: not a whole header. */
 bool lvs_seg_parse(const struct lvs_buf *buf, const struct lvs_pkt *pkt, struct lvs_seg *s);
-/* The client uses its port for a new connection. */
+/* The server has accepted a new connection from the same port. */
 void lvs_talk_reset(struct lvs_talk *t);
 /* Takes over the replacements of another director; NULL: it has made none.  Ignores a sum older than
  * ours. */

@@ -25,7 +25,7 @@ static unsigned int seed;
 	} while (0)
 
 static const struct lvs_helper ftp = {
-	.name = "ftp", .reply = lvs_ftp_reply, .command = lvs_ftp_command,
+	.name = "ftp", .n_ports = 2, .ports = { 21, 2121 }, .reply = lvs_ftp_reply, .command = lvs_ftp_command,
 	.replace = lvs_ftp_replace,
 };
 
@@ -98,6 +98,9 @@ static void test_commands(void)
 		{ "EPRT |1|192.0.2.200|50000\r\n", 0, NULL },
 		{ "EPRT |", 0, NULL },
 		{ "RETR PORT 192,0,2,200,195,80\r\n", 0, NULL },
+		{ "RETR PASV\r\n", 0, NULL },
+		{ "PASVX\r\n", 0, NULL },
+		{ "PASV", 0, NULL },
 	};
 	union nf_inet_addr addr;
 	struct lvs_offer o;
@@ -317,12 +320,86 @@ static void say(struct session *s, const char *text, u32 *seq)
 	*seq += buf.len;
 }
 
+/* The server sends @text.  Returns the port that the module was told of, or 0. */
+static int reply(struct session *s, const char *text)
+{
+	u32 from = s->sent;
+
+	s->from_server = 0;
+	s->sent += (u32)sprintf(s->here + from, "%s", text);
+	pass(s, from, s->sent);
+	acknowledge(s);
+	return s->from_server;
+}
+
+/* A server may repeat a text of the client.  Each request allows one offer. */
+static void test_only_a_requested_offer_counts(void)
+{
+	static const char pasv[] = "227 OK (10,0,0,11,195,80)\r\n", epsv[] = "229 OK (|||50000|)\r\n";
+	static struct session s;
+	u32 seq = 100;
+
+	begin(&s, "10.0.0.11", "192.0.2.10");
+	say(&s, "HELP\r\n", &seq);
+	CHECK(!reply(&s, pasv) && !reply(&s, epsv) && !reply(&s, "227 OK (10,0,") && !reply(&s, "0,11,4,4)\r\n"));
+	CHECK(!lvs_splices_used(&s.talk.splices));
+	/* In pieces, and one of them twice. */
+	say(&s, "pa", &seq);
+	say(&s, "sv\r", &seq);
+	seq -= 3;
+	say(&s, "sv\r\n", &seq);
+	CHECK(reply(&s, pasv) && !reply(&s, pasv));
+	/* Pipelined. */
+	say(&s, "CWD a\r\nEPSV 1\r\nRETR b\r\nPASV\nRETR c\r\n", &seq);
+	CHECK(!reply(&s, "550 no\r\n") && reply(&s, epsv) && reply(&s, pasv) && !reply(&s, epsv));
+	/* A reply of two lines. */
+	say(&s, "PASV\r\n", &seq);
+	CHECK(reply(&s, "227-OK (10,0,0,11,195,80)\r\n") && reply(&s, pasv) && !reply(&s, pasv));
+	/* The request arrives after the command that follows it. */
+	seq += 6;
+	say(&s, "LIST\r\n", &seq);
+	seq -= 12;
+	say(&s, "PASV\r\n", &seq);
+	CHECK(reply(&s, pasv) && !reply(&s, pasv));
+}
+
+static void test_control_port(void)
+{
+	static struct session s;
+
+	begin(&s, "10.0.0.11", "192.0.2.10");
+	CHECK(!reply(&s, "229 OK (|||2121|)\r\n") && !reply(&s, "227 OK (10,0,0,11,8,73)\r\n"));
+	CHECK(reply(&s, "229 OK (|||2122|)\r\n") == 2122);
+}
+
+/* A segment with any sequence number, with data or without, hides no later command. */
+static void test_stray_segment(void)
+{
+	static struct session s;
+	u32 seq = 100, stray, far;
+
+	begin(&s, "10.0.0.11", "192.0.2.10");
+	reply(&s, "220 ready\r\n");
+	for (far = 1 << 17; far; far <<= 1) {
+		stray = seq + far;
+		say(&s, far >> 17 & 0x5555 ? "x" : "", &stray);
+		say(&s, "PORT 192,0,2,200,4,4\r\n", &seq);
+		CHECK(s.from_client == 1028);
+	}
+}
+
 static void test_client(void)
 {
 	static struct session s;
-	u32 seq = 0xfffffff0;
+	u32 seq = 0xffffffd8;
 
 	begin(&s, "10.0.0.11", "192.0.2.10");
+	/* The sender may be forged until the server sends data. */
+	say(&s, "PORT 192,0,2,200,195,79\r\n", &seq);
+	reply(&s, "");
+	CHECK(!s.from_client);
+	reply(&s, "220 ready\r\n");
+	CHECK(s.from_client == 49999);
 	say(&s, "USER a\r\nPORT 192,0,2,200,195,80\r\nRETR b\r\n", &seq);
 	CHECK(s.from_client == 50000);
 	say(&s, "PORT 192,0,2,", &seq);
@@ -439,7 +516,7 @@ static void test_random(void)
 	static struct session s;
 	static char want[ROOM];
 	char own[32], virt[32], line[128], other[128];
-	u32 lines, len, wanted, acked, from, to, pair, n;
+	u32 lines, len, wanted, acked, from, to, pair, n, seq = (u32)random();
 	bool whole;
 
 	pair = (u32)random() % ARRAY_SIZE(pairs);
@@ -447,7 +524,7 @@ static void test_random(void)
 	comma(virt, pairs[pair][1]);
 	wanted = acked = 0;
 	for (lines = 0; lines < 20; lines++) {
-		int port = 1024 + (int)(random() % 64000);
+		int port = 2122 + (int)(random() % 63000);
 
 		comma(own, random() % 3 ? pairs[pair][0] : random() % 2 ? "0.0.0.0" : pairs[pair][1]);
 		switch (random() % 4) {
@@ -464,6 +541,10 @@ static void test_random(void)
 				"227 10,0,0,11,4,4 (|||9999|) some text that means nothing here at all");
 			strcpy(other, line);
 		}
+		say(&s, line[0] == '1' ? "LIST\r\n" : line[2] == '7' ? "PASV\r\n" : "EPSV\r\n", &seq);
+		/* The command has passed one director, and the reply passes the next. */
+		if (random() % 16 == 0)
+			fail_over(&s);
 		len = (u32)strlen(line);
 		memcpy(s.here + s.sent, line, len);
 		memcpy(want + wanted, other, strlen(other) + 1);
@@ -500,6 +581,9 @@ int main(void)
 	test_taken_port();
 	test_chosen_address();
 	test_privileged_port();
+	test_only_a_requested_offer_counts();
+	test_control_port();
+	test_stray_segment();
 	test_client();
 	test_sack();
 	test_failover_before_the_reply_arrives();
