@@ -14,13 +14,15 @@
 #include <linux/hrtimer.h>
 #include <linux/pkt_sched.h>
 #include <net/ip.h>
+#include <net/ip6_checksum.h>
 #include <net/ip6_route.h>
 #include <net/protocol.h>
 #include <net/route.h>
 
+#include "lvs_bytes.h"
 #include "lvs_event.h"
 
-enum { LVS_VRRP = 112, LVS_VRRP_HEADER = 8, LVS_BEAT_BUCKETS = 64, LVS_BEATS_MAX = 4096 };
+enum { LVS_VRRP = 112, LVS_VRRP_HEADER = 8, LVS_VRRP_PASSWORD = 8, LVS_BEAT_BUCKETS = 64, LVS_BEATS_MAX = 4096 };
 
 struct lvs_beat {
 	struct hlist_node node;
@@ -182,6 +184,40 @@ static enum hrtimer_restart lvs_beat_ring(struct hrtimer *timer)
 
 /* ---- receiving ---- */
 
+/* Version 3 over IPv4 has two kinds of checksum, with the pseudo header and without. */
+static bool lvs_advert_sum_is_good(const struct lvs_advert *advert, u32 size)
+{
+	__wsum sum = csum_partial(advert->vrrp, (int)size, 0);
+
+	if (advert->address_size != sizeof(struct in_addr))
+		return !csum_ipv6_magic((const struct in6_addr *)advert->source,
+					(const struct in6_addr *)advert->destination, size, LVS_VRRP, sum);
+	return !csum_fold(sum) ||
+	       (advert->vrrp[0] >> 4 == 3 &&
+		!csum_tcpudp_magic(*(const __be32 *)advert->source, *(const __be32 *)advert->destination, size,
+				   LVS_VRRP, sum));
+}
+
+/* Would the daemon accept @other, whose VRRP part has @len >= LVS_VRRP_HEADER octets (RFC 9568 7.1)?  It has
+ * our version and type.  With version 2 it also has our interval and password (RFC 3768 7.1). */
+static bool lvs_beat_accepts(const struct lvs_beat *beat, const struct lvs_advert *other, u32 len)
+{
+	enum { COUNT = 3, AUTHENTICATION = 4, INTERVAL = 4 };
+	struct lvs_advert own = lvs_advert_in(beat->packets, lvs_beat_is_v6(beat->router));
+	u32 size = LVS_VRRP_HEADER + other->vrrp[COUNT] * other->address_size;
+	bool v2 = own.vrrp[0] >> 4 == 2;
+
+	if (v2)
+		size += LVS_VRRP_PASSWORD;
+	if (other->vrrp[0] != own.vrrp[0] || len < size || !lvs_advert_sum_is_good(other, size))
+		return false;
+	if (!v2)
+		return lvs_get16(other->vrrp + INTERVAL) & 0xfff;
+	return !memcmp(other->vrrp + AUTHENTICATION, own.vrrp + AUTHENTICATION, 2) &&
+	       (!own.vrrp[AUTHENTICATION] || !memcmp(other->vrrp + size - LVS_VRRP_PASSWORD,
+						     beat->packets + own.size - LVS_VRRP_PASSWORD, LVS_VRRP_PASSWORD));
+}
+
 /* RFC 9568 6.4.3.  The sender must be on the link, or a peer that gets our adverts. */
 static bool lvs_beat_loses(const struct lvs_beat *beat, const struct lvs_advert *other, u8 priority)
 {
@@ -200,11 +236,12 @@ static bool lvs_beat_loses(const struct lvs_beat *beat, const struct lvs_advert 
 /* Raw sockets have got their copies already. */
 static int lvs_beat_hear(struct sk_buff *skb, int ifindex, u32 family)
 {
-	if (pskb_may_pull(skb, LVS_VRRP_HEADER)) {
+	if (skb->len >= LVS_VRRP_HEADER && pskb_may_pull(skb, skb->len)) {
 		struct lvs_advert other = lvs_advert_in(skb_network_header(skb), lvs_beat_is_v6(family));
 		struct lvs_beat *beat = lvs_beat_find(dev_net(skb->dev), (u32)ifindex, family | skb->data[1]);
 
-		if (beat && lvs_beat_loses(beat, &other, skb->data[2]))
+		other.vrrp = skb->data;		/* behind IP options and extension headers */
+		if (beat && lvs_beat_accepts(beat, &other, skb->len) && lvs_beat_loses(beat, &other, skb->data[2]))
 			WRITE_ONCE(beat->outvoted, true);
 	}
 	consume_skb(skb);

@@ -159,7 +159,7 @@ def number_of(name: str) -> int:
 
 
 def advert(source: str, destination: str, vrid: int = 51) -> bytes:
-    """Its checksum of VRRP is wrong, which the module does not care about."""
+    """Its checksum of VRRP is wrong, which the module does not check in the adverts that it sends."""
     body = struct.pack("!BBBBHH", 0x31, vrid, 100, 0, 1, 0)
     if ":" in source:
         return struct.pack("!IHBB", 6 << 28, len(body), VRRP, 255) + \
@@ -205,3 +205,41 @@ def test_commands_make_the_module_speak_until_its_namespace_ends(cluster, ask):
         adverts = Adverts(there)
         adverts.until(0)
         assert mac is None or adverts.senders == {4: {mac}, 6: {mac}}
+
+
+def rival(source: str, destination: str, body: bytes, pseudo_header: bool, damage: int = 0) -> bytes:
+    """An IP packet with the VRRP message `body`, into which it writes the checksum."""
+    wire = load(TESTS / "kernel/wire.py")
+    start = wire.pseudo(wire.address(source), wire.address(destination), VRRP, len(body)) if pseudo_header else 0
+    checksum = struct.pack("!H", wire.internet_checksum(body, start) ^ damage)
+    return wire.ip(source, destination, wire.raw(VRRP, body[:6] + checksum + body[8:]), ttl=255)
+
+
+@pytest.mark.parametrize("family, version, pseudo_header", [(4, 3, True), (4, 3, False), (6, 3, True), (4, 2, False)])
+def test_commands_yield_only_to_an_advert_that_lvsd_would_accept(cluster, ask, family, version, pseudo_header):
+    here, there = cluster["d1"].address(family), cluster["d2"].address(family)
+    interval = int(INTERVAL.removesuffix("ms"))
+
+    def body(first=version << 4 | 1, priority=200, count=1, timing=b"\1\1", password=b"secret\0\0") -> bytes:
+        return bytes([first, 51, priority, count]) + timing + bytes(2) + bytes(4 if family == 4 else 16) + (password if version == 2 else b"")
+
+    wrong = {"version": body(first=(5 - version) << 4 | 1), "type": body(first=version << 4 | 2), "length": body(count=2),
+             "interval": body(timing=b"\1\2" if version == 2 else bytes(2))}
+    if version == 2:
+        wrong |= {"password": body(password=b"another\0"), "authentication": body(timing=b"\0\1")}
+    ignored = {what: rival(there, here, message, pseudo_header) for what, message in wrong.items()}
+    ignored["checksum"] = rival(there, here, body(), pseudo_header, damage=1)
+    if family == 6 or version == 2:
+        ignored["kind of checksum"] = rival(there, here, body(), not pseudo_header)
+
+    adverts = Adverts(cluster["d2"])
+    own = rival(here, "224.0.0.18" if family == 4 else "ff02::12", body(priority=100), pseudo_header)
+    assert ask("SET", PACKETS=own, ROUTER=51 + 0x100 * (family == 6), INTERVAL=interval) == 0
+    with cluster["d2"].in_namespace(lambda: socket.socket(socket.AF_INET if family == 4 else socket.AF_INET6, socket.SOCK_RAW,
+                                                          socket.IPPROTO_RAW)) as sender:
+        for what, packet in ignored.items():
+            sender.sendto(packet, (here, 0))
+            enough = len(adverts.read().times[family]) + 3
+            wait_for(lambda: len(adverts.read().times[family]) >= enough, 10, f"the adverts go on after one with a wrong {what}")
+        sender.sendto(rival(there, here, body(), pseudo_header), (here, 0))
+        wait_for(lambda: time.time() - adverts.read().times[family][-1] > 4 * interval / 1000, 10, "the module falls silent")
