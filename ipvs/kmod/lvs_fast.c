@@ -65,6 +65,15 @@ static __always_inline struct neighbour *lvs_next_hop(struct dst_entry *dst, con
 	return NULL;
 }
 
+/* The neighbour may queue the packet.  If it does not answer, the kernel makes an ICMP error, and reads
+ * skb->cb as the IP layer would have left it. */
+static noinline unsigned int lvs_fast_send_uncached(struct neighbour *n, struct sk_buff *skb, bool other_family)
+{
+	memset(skb->cb, 0, sizeof(skb->cb));
+	neigh_output(n, skb, other_family);
+	return NF_STOLEN;
+}
+
 /* Sends to a next hop that has no neighbour entry yet, or is of the other family. */
 static noinline unsigned int lvs_fast_send_rare(struct sk_buff *skb, struct dst_entry *dst, u8 af)
 {
@@ -78,10 +87,7 @@ static noinline unsigned int lvs_fast_send_rare(struct sk_buff *skb, struct dst_
 		n = __neigh_create(&nd_tbl, rt6_nexthop(container_of(dst, struct rt6_info, dst), &ipv6_hdr(skb)->daddr),
 				   dst->dev, false);
 #endif
-	if (IS_ERR(n))
-		return NF_DROP;
-	neigh_output(n, skb, other_family);
-	return NF_STOLEN;
+	return IS_ERR(n) ? NF_DROP : lvs_fast_send_uncached(n, skb, other_family);
 }
 
 /* The packet is already modified, so an error drops it, as in the slow path. */
@@ -105,7 +111,9 @@ static __always_inline unsigned int lvs_fast_send(struct sk_buff *skb, struct ds
 	n = lvs_next_hop(dst, skb, af);
 	if (unlikely(!n))
 		return lvs_fast_send_rare(skb, dst, af);
-	neigh_output(n, skb, false);
+	if (unlikely(!(READ_ONCE(n->nud_state) & NUD_CONNECTED) || !READ_ONCE(n->hh.hh_len)))
+		return lvs_fast_send_uncached(n, skb, false);
+	neigh_hh_output(&n->hh, skb);
 	return NF_STOLEN;
 }
 

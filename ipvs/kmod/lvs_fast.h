@@ -109,7 +109,8 @@ struct lvs_fast {
 	unsigned long full;		/* jiffies when no path could be added */
 	unsigned long gone[LVS_FAST_PATHS];	/* jiffies when the path was removed; 0: never */
 	char blocker[LVS_FAMILIES][LVS_FAST_NAME];	/* under ns->lock: the first foreign hook */
-	struct list_head devices;	/* with our ingress hook; under RTNL */
+	struct mutex devices_lock;	/* taken after RTNL, and never with ns->lock */
+	struct list_head devices;	/* with our ingress hook; under @devices_lock */
 	bool stopped;			/* there is no service */
 	bool has_hooks;			/* device hooks or @post are registered; only @watch uses it */
 	unsigned long granted;		/* jiffies of the last lease or attempt at one, up to a second earlier */

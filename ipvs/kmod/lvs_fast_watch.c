@@ -7,7 +7,6 @@
  * path until it has run.
  */
 #include <linux/kallsyms.h>
-#include <linux/rtnetlink.h>
 #include <net/netfilter/nf_tables.h>
 
 #include "lvs_fast.h"
@@ -109,7 +108,7 @@ static void lvs_fast_device_free(struct rcu_head *head)
 	kfree(d);
 }
 
-/* Must be called under RTNL. */
+/* Must be called with f->devices_lock held. */
 static void lvs_fast_device_del(struct lvs_fast *f, struct lvs_fast_device *d)
 {
 	if (!d->rests)
@@ -132,7 +131,7 @@ static bool lvs_fast_device_pays(struct lvs_fast_device *d)
 	return sum.others - before.others <= LVS_FAST_FEW + LVS_FAST_WORTH * (sum.leased - before.leased);
 }
 
-/* Must be called under RTNL. */
+/* Must be called with f->devices_lock held. */
 static void lvs_fast_device_judge(struct lvs_fast *f, struct lvs_fast_device *d)
 {
 	if (time_before(jiffies, d->since + (d->rests ? LVS_FAST_REST : LVS_FAST_UNUSED)))
@@ -156,13 +155,21 @@ static struct lvs_fast_device *lvs_fast_device_of(struct lvs_fast *f, const stru
 	return NULL;
 }
 
-/* Ignores errors: without the hook, the packets of the device take the slow path. */
+/*
+ * Ignores errors: without the hook, the packets of the device take the slow path.
+ *
+ * Must be called with f->devices_lock held, which also holds the device: the kernel unlists a
+ * device before it calls lvs_fast_device_gone(), and that function waits for the lock.
+ */
 static void lvs_fast_device_add(struct lvs_fast *f, int iif)
 {
-	struct net_device *dev = __dev_get_by_index(f->ns->net, iif);
 	struct lvs_fast_device *d;
+	struct net_device *dev;
 
-	if (!dev || dev->reg_state != NETREG_REGISTERED || lvs_fast_device_of(f, dev))
+	rcu_read_lock();
+	dev = dev_get_by_index_rcu(f->ns->net, iif);
+	rcu_read_unlock();
+	if (!dev || lvs_fast_device_of(f, dev))
 		return;
 	d = kzalloc(sizeof(*d), GFP_KERNEL);
 	if (!d)
@@ -199,7 +206,7 @@ static bool lvs_fast_devices_update(struct lvs_fast *f, bool unused)
 	int iif;
 	u32 i;
 
-	rtnl_lock();
+	mutex_lock(&f->devices_lock);
 	if (unused || f->stopped)
 		lvs_fast_devices_clear(f);
 	list_for_each_entry(d, &f->devices, list)
@@ -213,7 +220,7 @@ static bool lvs_fast_devices_update(struct lvs_fast *f, bool unused)
 			lvs_fast_device_add(f, iif);
 	}
 	any = !list_empty(&f->devices);
-	rtnl_unlock();
+	mutex_unlock(&f->devices_lock);
 	return any;
 }
 
@@ -342,6 +349,7 @@ void lvs_fast_start(struct lvs_netns *ns)
 		f->ns = ns;
 		f->key = get_random_u64();
 		spin_lock_init(&f->lock);
+		mutex_init(&f->devices_lock);
 		INIT_LIST_HEAD(&f->devices);
 		INIT_DELAYED_WORK(&f->watch, lvs_fast_watch);
 		lvs_fast_init_hooks(f);
@@ -361,10 +369,16 @@ void lvs_fast_stop(struct lvs_netns *ns)
 
 void lvs_fast_device_gone(struct lvs_netns *ns, const struct net_device *dev)
 {
-	struct lvs_fast_device *d = ns->fast ? lvs_fast_device_of(ns->fast, dev) : NULL;
+	struct lvs_fast *f = smp_load_acquire(&ns->fast);
+	struct lvs_fast_device *d;
 
+	if (!f)
+		return;
+	mutex_lock(&f->devices_lock);
+	d = lvs_fast_device_of(f, dev);
 	if (d)
-		lvs_fast_device_del(ns->fast, d);
+		lvs_fast_device_del(f, d);
+	mutex_unlock(&f->devices_lock);
 }
 
 void lvs_fast_end(struct lvs_netns *ns)
@@ -374,9 +388,9 @@ void lvs_fast_end(struct lvs_netns *ns)
 	if (!f)
 		return;
 	cancel_delayed_work_sync(&f->watch);
-	rtnl_lock();
+	mutex_lock(&f->devices_lock);
 	lvs_fast_devices_clear(f);
-	rtnl_unlock();
+	mutex_unlock(&f->devices_lock);
 	lvs_fast_post_update(f);	/* unregisters the hooks, because ns->dying is set */
 	lvs_fast_forget(ns, NULL);
 }
