@@ -182,7 +182,7 @@ bool lvs_server_flag(struct lvs_server *s, u32 flag, bool on)
 }
 
 /* True when OVERLOAD changed. */
-static bool lvs_dest_threshold(struct lvs_dest *dest)
+static bool lvs_dest_compare_thresholds(struct lvs_dest *dest)
 {
 	struct lvs_server *s = &dest->server;
 	u32 upper = READ_ONCE(dest->u_threshold), lower = READ_ONCE(dest->l_threshold);
@@ -196,6 +196,20 @@ static bool lvs_dest_threshold(struct lvs_dest *dest)
 	if (lower ? total < lower : (u64)total * 4 < (u64)upper * 3)
 		return lvs_server_flag(s, LVS_SERVER_OVERLOAD, false);
 	return false;
+}
+
+/*
+ * True when OVERLOAD changed.  While this CPU sets the flag, another one may end the last connection or
+ * raise the threshold, and find the flag still clear.  No new connection would ever clear it.  So
+ * compare again after a change: with the barriers here and in cmpxchg, one CPU sees what the other did.
+ */
+static bool lvs_dest_threshold(struct lvs_dest *dest)
+{
+	smp_mb();
+	if (!lvs_dest_compare_thresholds(dest))
+		return false;
+	lvs_dest_compare_thresholds(dest);
+	return true;
 }
 
 void lvs_dest_counts(struct lvs_dest *dest, bool active, bool total)

@@ -15,6 +15,14 @@ u32 lvs_nfct_wanted(const struct lvs_netns *ns)
 	return READ_ONCE(ns->sysctl.conntrack) ? IP_VS_CONN_F_NFCT : 0;
 }
 
+/* The entry of the packet, or NULL.  A rule can attach a template instead, which many flows share. */
+static struct nf_conn *lvs_nfct_entry(const struct sk_buff *skb, enum ip_conntrack_info *info)
+{
+	struct nf_conn *ct = nf_ct_get(skb, info);
+
+	return ct && !nf_ct_is_template(ct) ? ct : NULL;
+}
+
 bool lvs_nfct_is_old(const struct sk_buff *skb, const struct lvs_conn *cp)
 {
 	enum ip_conntrack_info info;
@@ -22,7 +30,7 @@ bool lvs_nfct_is_old(const struct sk_buff *skb, const struct lvs_conn *cp)
 
 	if (!(READ_ONCE(cp->flags) & IP_VS_CONN_F_NFCT))
 		return false;
-	ct = nf_ct_get(skb, &info);
+	ct = lvs_nfct_entry(skb, &info);
 	return ct && nf_ct_is_confirmed(ct);
 }
 
@@ -34,7 +42,7 @@ static struct nf_conn *lvs_nfct_new(const struct sk_buff *skb, const struct lvs_
 
 	if (!(READ_ONCE(cp->flags) & IP_VS_CONN_F_NFCT))
 		return NULL;
-	ct = nf_ct_get(skb, &info);
+	ct = lvs_nfct_entry(skb, &info);
 	if (!ct || nf_ct_is_confirmed(ct) || nf_ct_is_dying(ct) ||
 	    CTINFO2DIR(info) != IP_CT_DIR_ORIGINAL)
 		return NULL;
@@ -73,7 +81,7 @@ void lvs_nfct_alter_reply(struct sk_buff *skb, const struct lvs_conn *cp)
 void lvs_nfct_loosen(struct sk_buff *skb)
 {
 	enum ip_conntrack_info info;
-	struct nf_conn *ct = nf_ct_get(skb, &info);
+	struct nf_conn *ct = lvs_nfct_entry(skb, &info);
 	unsigned int dir;
 
 	if (!ct || nf_ct_protonum(ct) != IPPROTO_TCP)
