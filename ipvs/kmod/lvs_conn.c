@@ -22,6 +22,8 @@ static __always_inline struct kmem_cache *lvs_conn_cache(u8 af, bool is_late)
 }
 
 enum {
+	/* conn_max counts 256 bytes for an entry.  One with LVS_CONN_EXTRA takes up to three times as much. */
+	LVS_EXTRA_ROOM = 3,
 	/* Flags that the first packet from the server clears. */
 	LVS_CONN_UNHEARD = IP_VS_CONN_F_NOOUTPUT | LVS_CONN_UNSURE | LVS_CONN_REFUSED,
 };
@@ -141,15 +143,28 @@ static void lvs_conn_count_kind(const struct lvs_conn *cp, int by)
 		atomic_add(by, &cp->ns->helped[lvs_extra(cp)->port]);
 }
 
+/* Reserves the room of an entry with LVS_CONN_EXTRA: all of it, or none. */
+static noinline bool lvs_room_get_extra(struct lvs_netns *ns, u32 flags)
+{
+	int n = 0;
+
+	while (n < LVS_EXTRA_ROOM && lvs_room_get(ns, flags))
+		n++;
+	if (n < LVS_EXTRA_ROOM)
+		atomic_sub(n, &ns->n_conns);
+	return n == LVS_EXTRA_ROOM;
+}
+
 struct lvs_conn *lvs_conn_new(struct lvs_netns *ns, const struct lvs_conn_spec *s)
 {
+	bool extra = unlikely(s->helper || s->call) && !s->shift;
 	struct lvs_conn *cp;
 
-	if (!lvs_room_get(ns, s->flags))
+	if (extra ? !lvs_room_get_extra(ns, s->flags) : !lvs_room_get(ns, s->flags))
 		return NULL;
 	cp = lvs_conn_alloc(s);
 	if (!cp) {
-		lvs_room_put(ns);
+		atomic_sub(extra ? LVS_EXTRA_ROOM : 1, &ns->n_conns);
 		atomic_long_inc(&ns->pressure.refused);
 		return NULL;
 	}
@@ -196,7 +211,7 @@ static void lvs_conn_release(struct lvs_conn *cp)
 	lvs_conn_unbind(cp);
 	if (cp->control)
 		lvs_control_put(cp->control);
-	lvs_room_put(cp->ns);
+	atomic_sub(cp->flags & LVS_CONN_EXTRA ? LVS_EXTRA_ROOM : 1, &cp->ns->n_conns);
 }
 
 void lvs_conn_discard(struct lvs_conn *cp)
