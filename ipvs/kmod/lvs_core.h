@@ -441,6 +441,8 @@ bool lvs_helper_row(struct lvs_netns *ns, u32 n, struct lvs_helper_row *row);
 /* Called by lvs_main.c.  An init function that fails undoes its own work. */
 int lvs_genl_init(void);
 void lvs_genl_exit(void);
+int lvs_sockopt_init(void);
+void lvs_sockopt_exit(void);
 int lvs_proc_net_init(struct lvs_netns *ns);
 void lvs_proc_net_exit(struct lvs_netns *ns);
 int lvs_sysctl_net_init(struct lvs_netns *ns);

@@ -12,8 +12,6 @@
 #include "lvs_core.h"
 #include "lvs_genl.h"
 
-enum { LVS_TOLD_VERSION = 0x010201 };
-
 bool lvs_ipv6_enabled(void)
 {
 	return IS_ENABLED(CONFIG_IPV6) && ipv6_mod_enabled();
@@ -165,7 +163,7 @@ static int lvs_fill_config(struct sk_buff *skb, struct lvs_netns *ns)
 
 static int lvs_fill_info(struct sk_buff *skb, struct lvs_netns *ns)
 {
-	if (nla_put_u32(skb, IPVS_INFO_ATTR_VERSION, LVS_TOLD_VERSION) ||
+	if (nla_put_u32(skb, IPVS_INFO_ATTR_VERSION, IP_VS_VERSION_CODE) ||
 	    nla_put_u32(skb, IPVS_INFO_ATTR_CONN_TAB_SIZE, lvs_conn_buckets(ns)))
 		return -EMSGSIZE;
 	return 0;

@@ -34,15 +34,20 @@ static int __init lvs_init(void)
 	err = lvs_route_init();
 	if (err)
 		goto free_netns;
-	/* Netlink comes last, because requests can arrive from here on. */
+	/* The control plane comes last, because requests can arrive from here on. */
 	err = lvs_genl_init();
 	if (err)
 		goto free_route;
 	err = lvs_event_init();
 	if (err)
 		goto free_genl;
+	err = lvs_sockopt_init();
+	if (err)
+		goto free_event;
 	pr_info("IPVS %s: ready\n", LVS_VERSION);
 	return 0;
+free_event:
+	lvs_event_exit();
 free_genl:
 	lvs_genl_exit();
 free_route:
@@ -62,6 +67,7 @@ free_wq:
 
 static void __exit lvs_exit(void)
 {
+	lvs_sockopt_exit();
 	lvs_event_exit();
 	lvs_genl_exit();
 	lvs_route_exit();

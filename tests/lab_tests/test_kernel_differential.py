@@ -18,7 +18,7 @@ import compare  # noqa: E402  (the path comes first)
 
 SOME = ("existence", "service_*", "dest_attribute_lengths", "nat_*", "sctp_states_oneway_1?", "tcp_states_reuse1_secure3_in_*", "removal_*",
         "schedule_wrr*", "schedule_wlc*", "conntrack1_nat4", "hooks_nat?", "ipvs_match*", "errors_*", "tunnel_errors_gue_*",
-        "large_segments*", "fragmented_*", "sysctl_names_*", "random_*_00[0-5]")
+        "large_segments*", "fragmented_*", "sysctl_names_*", "sockopt_*", "random_*_00[0-5]")
 FEW = ("existence", "service_*", "nat_*", "sctp_states_oneway_10", "schedule_wrr*", "hooks_nat?", "errors_*",
        "large_segments*", "fragmented_*", "sysctl_names_*")
 

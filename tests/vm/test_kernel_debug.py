@@ -27,7 +27,7 @@ LEAST_AGE = 5.5  # seconds: kmemleak does not report what is younger
 
 # Some of everything: control, every method in both families, tunnels, states, errors, fragments, schedulers, thresholds.
 CASES = ["random_control_00?", "random_requests_00?", "random_packets_00?", "random_changes_00?", "random_mutations_00?",
-         "random_steady_00[0-2]"]
+         "random_steady_00[0-2]", "sockopt_*"]
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -79,6 +79,12 @@ def test_the_fast_path_while_its_surroundings_change():
 @pytest.mark.limit(600)
 def test_tunnels_over_the_other_family():
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_bundled_chance.py"), "-k", "a_tunnel_over")
+    assert not kernel_complaints()
+
+
+@pytest.mark.limit(600)
+def test_helpers_and_merged_packets():
+    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_bundled_guards.py"), "-k", "not rtnl")
     assert not kernel_complaints()
 
 
