@@ -140,32 +140,52 @@ void lvs_chance_moved(struct lvs_chances *c, u32 hash, u32 seq, u32 now,
  * the way to the client, or the client is more than a second away.  Two servers would then
  * answer the same client, which would end the connection.  So the server must look dead.
  */
-static enum lvs_chance lvs_chance_one_way(const struct lvs_signs *s)
+static bool lvs_moves_one_way(const struct lvs_signs *s)
 {
-	if (s->quiet < s->waited)
-		return LVS_CHANCE_WAIT;
-	return s->repeats || s->streak >= LVS_CHANCE_STREAK ? LVS_CHANCE_MOVE : LVS_CHANCE_WAIT;
+	/* A server repeats its answer after a second.  That answer would cross this SYN. */
+	bool crosses = s->waited >= 3 * HZ / 4 && s->waited < 3 * HZ / 2;
+
+	if (s->silent && s->reprobes >= LVS_CHANCE_STREAK)
+		return true;
+	return s->quiet >= s->waited && (s->repeats >= (crosses ? 2 : 1) || s->streak >= LVS_CHANCE_STREAK);
+}
+
+/* A server that has answered others meanwhile gets one more try: the network may have lost a packet. */
+static bool lvs_moves_both_ways(const struct lvs_signs *s)
+{
+	return s->silent || s->quiet >= s->waited || s->repeats;
 }
 
 enum lvs_chance lvs_chance_of(const struct lvs_signs *s)
 {
-	/* UDP has no handshake: the next datagram may go to another server. */
+	/* UDP has no handshake, so any flow may be in use. */
 	if (s->proto == IPPROTO_UDP)
-		return s->refused || s->gone || s->silent ? LVS_CHANCE_MOVE : LVS_CHANCE_STAY;
+		return s->refused || s->gone || s->dead ? LVS_CHANCE_MOVE : LVS_CHANCE_STAY;
 	if (s->proto != IPPROTO_TCP || !s->opening || s->answered)
 		return LVS_CHANCE_STAY;
 	if (s->refused)
 		return LVS_CHANCE_MOVE;
 	if (s->waited < LVS_CHANCE_REPEAT)
 		return LVS_CHANCE_STAY;
-	if (s->both_ways || s->gone || s->silent)
+	if (s->pinned)
+		return LVS_CHANCE_WAIT;
+	if (s->gone || s->dead)
 		return LVS_CHANCE_MOVE;
-	return lvs_chance_one_way(s);
+	if (s->sticky)
+		return LVS_CHANCE_WAIT;
+	return (s->both_ways ? lvs_moves_both_ways(s) : lvs_moves_one_way(s)) ? LVS_CHANCE_MOVE : LVS_CHANCE_WAIT;
+}
+
+bool lvs_refusal_moves(const struct lvs_refusal *r)
+{
+	if (r->sender == LVS_FROM_STRANGER)
+		return false;
+	return !r->in_use || r->dead || (r->sender == LVS_FROM_SERVER && !r->partial);
 }
 
 enum { LVS_TCP_ACK_AT = 8 };
 
-bool lvs_refuses_syn(const struct lvs_buf *buf, u32 off, u32 seq)
+bool lvs_refuses_syn(const struct lvs_buf *buf, u32 off, const u32 *seq)
 {
 	enum { REFUSAL = LVS_TCP_RST | LVS_TCP_ACK };
 	u8 copy[LVS_TCP_HEADER];
@@ -175,7 +195,7 @@ bool lvs_refuses_syn(const struct lvs_buf *buf, u32 off, u32 seq)
 	if (!h || (h[LVS_TCP_FLAGS] & REFUSAL) != REFUSAL)
 		return false;
 	memcpy(&ack, h + LVS_TCP_ACK_AT, sizeof(ack));
-	return ntohl(ack) == seq + 1;
+	return !seq || ntohl(ack) == *seq + 1;
 }
 
 bool lvs_link_silent(enum lvs_link link, u32 asked, bool was)
@@ -183,4 +203,18 @@ bool lvs_link_silent(enum lvs_link link, u32 asked, bool was)
 	if (link == LVS_LINK_ASKED)
 		return was || asked >= LVS_CHANCE_LINK;
 	return link == LVS_LINK_FAILED;
+}
+
+void lvs_outage_observe(struct lvs_outage *o, u32 now, u32 quiet, u32 others)
+{
+	if (now - o->seen > LVS_CHANCE_GAP || quiet <= now - o->since) {
+		o->since = now;
+		o->has_witness = false;
+	}
+	if (!o->has_witness && others <= now - o->since) {
+		o->has_witness = true;
+		o->witnessed = now;
+	}
+	WRITE_ONCE(o->seen, now);
+	WRITE_ONCE(o->proved, o->has_witness && now - o->witnessed >= LVS_CHANCE_PROOF);
 }

@@ -2,9 +2,13 @@
 /*
  * Second chances, pure: built in user space, too.
  *
- * When a server does not take a connection, another server gets it.  This is possible as
- * long as no server has answered the client: then no data is lost or sent twice, and no
- * two servers have the same connection.  lvs_chance_of() decides; lvs_retry.c acts.
+ * When a server does not take a connection, another server gets it.  With TCP this is possible as
+ * long as no server has answered the client or got its data: then no data is lost or sent twice,
+ * and no two servers have the same connection.  This file decides; lvs_retry.c acts.
+ *
+ * Doubt and proof.  A repeated SYN, a missed ARP probe or an error from a router is a doubt.  It
+ * may steer a new connection.  A UDP flow in use and a persistence template move only on proof:
+ * the server itself refuses, or it is dead (struct lvs_outage).
  *
  * Memory.  A client sends its SYN once and then waits, so the module keeps a copy of
  * each SYN for ten seconds, with the servers that have failed the connection.  The copies
@@ -29,8 +33,15 @@ enum {
 	LVS_CHANCE_STREAK = 3,
 	/* A server that has not answered for this long is probed with ARP or ND... */
 	LVS_CHANCE_QUIET = HZ / 4,
-	/* ...and replies in this time, unless it is down. */
+	/* ...and is silent unless it replies in this time. */
 	LVS_CHANCE_LINK = HZ / 10,
+	/* The probe of a silent server is repeated at this interval, and this often. */
+	LVS_CHANCE_REPROBE = HZ / 5,
+	LVS_CHANCE_REPROBES = 15,
+	/* A server that is silent for this long is dead.  The kernel gives a neighbour up as fast. */
+	LVS_CHANCE_PROOF = 3 * HZ,
+	/* Observations that are further apart do not belong to one outage. */
+	LVS_CHANCE_GAP = 10 * HZ,
 };
 
 struct lvs_syn {
@@ -86,7 +97,11 @@ struct lvs_signs {
 	bool both_ways;		/* answers pass through here */
 	bool refused;		/* the server has refused the connection */
 	bool gone;		/* the server is no longer in the service */
-	bool silent;		/* its link address does not resolve */
+	bool silent;		/* it has missed an ARP or ND probe */
+	bool dead;		/* see struct lvs_outage */
+	bool sticky;		/* a template ties the client to the server, which it has used before */
+	bool pinned;		/* see LVS_CONN_PINNED */
+	u32 reprobes;		/* repeated probes since the server answered one */
 	u32 waited;		/* jiffies since the last packet of the client */
 	u32 quiet;		/* jiffies since the server answered anybody */
 	u32 repeats;		/* earlier retransmissions of the SYN */
@@ -100,14 +115,43 @@ enum lvs_chance {
 };
 enum lvs_chance lvs_chance_of(const struct lvs_signs *s);
 
-/* Is the TCP segment at @off the refusal of a SYN with @seq? */
-bool lvs_refuses_syn(const struct lvs_buf *buf, u32 off, u32 seq);
+/* The sender of a reset or of an ICMP error.  A source address proves nothing. */
+enum lvs_sender {
+	LVS_FROM_STRANGER,	/* a client may have sent it */
+	LVS_FROM_PATH,		/* this host, or the router that leads to the server and not to the client */
+	LVS_FROM_SERVER,	/* the server, which is a neighbour or this host */
+};
+
+struct lvs_refusal {
+	enum lvs_sender sender;
+	bool in_use;		/* a move would take a flow or a template from its server */
+	bool partial;		/* the server may still serve the other connections of the template */
+	bool dead;		/* see struct lvs_outage */
+};
+/* May another server get the connection? */
+bool lvs_refusal_moves(const struct lvs_refusal *r);
+
+/* Is the TCP segment at @off the refusal of a SYN with *@seq?  NULL: of any SYN. */
+bool lvs_refuses_syn(const struct lvs_buf *buf, u32 off, const u32 *seq);
 
 /* -------- servers without power */
 
 enum lvs_link { LVS_LINK_FINE, LVS_LINK_ASKED, LVS_LINK_FAILED };
 /* @asked: jiffies since the ARP or ND probe; @was: the previous result. */
 bool lvs_link_silent(enum lvs_link link, u32 asked, bool was);
+
+/*
+ * The proof that a silent server is dead.  First another server must answer, as a witness that the
+ * director's own link works.  Then the server must stay silent for LVS_CHANCE_PROOF.  Times are jiffies.
+ */
+struct lvs_outage {
+	u32 since, seen;	/* the first and the last observation */
+	u32 witnessed;		/* with has_witness */
+	bool has_witness;
+	bool proved;
+};
+/* The server is silent at @now.  @quiet: jiffies since its last answer; @others: since that of another server. */
+void lvs_outage_observe(struct lvs_outage *o, u32 now, u32 quiet, u32 others);
 
 /* -------- health messages */
 

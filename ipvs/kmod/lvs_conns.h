@@ -40,6 +40,8 @@ enum {
 	LVS_CONN_UNCONFIRMED = 1U << 21,	/* from a record without authentication: lvs_sync.h */
 	LVS_CONN_LATE = 1U << 19,	/* embedded in a struct lvs_shifted */
 	LVS_CONN_YOUNG = 1U << 20,	/* not synchronised until established for a second */
+	LVS_CONN_PINNED = 1U << 26,	/* a SYN had data, or DNAT has changed it: no packet is sent twice */
+	LVS_CONN_JOIN = 1U << 22,	/* a further subflow of Multipath TCP */
 	LVS_CONN_DEAD = 1U << 24,	/* being destroyed */
 	LVS_CONN_MUTE = 1U << 25,	/* behind NAT, without an entry for answers */
 	LVS_CONN_ACTIVE = 1U << 27,	/* counted in dest->server.active */

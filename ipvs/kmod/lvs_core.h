@@ -275,6 +275,9 @@ struct lvs_health {
 	atomic_t streak;		/* failures since it last answered */
 	u32 heard;			/* jiffies when it last answered */
 	u32 looked, asked;		/* jiffies; see lvs_dest_is_silent() */
+	u32 confirmed;			/* jiffies when its next hop was last known to be reachable */
+	u32 reprobes;			/* repeated probes since then */
+	struct lvs_outage outage;	/* written under route_lock */
 	u32 told;			/* jiffies when ns->failed was called; 0: never */
 };
 

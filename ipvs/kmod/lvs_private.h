@@ -280,7 +280,8 @@ static __always_inline struct dst_entry *lvs_route_dest(struct lvs_dest *dest,
 }
 
 /* Checks whether ARP or neighbour discovery fails for @dest or its gateway.  If @dest has not answered
- * a client for a while, this probes the neighbour, at most twice a second. */
+ * a client for a while, this probes the neighbour: twice a second, and more often while it is silent.
+ * Without second chance no server is probed or silent. */
 void lvs_dest_look(struct lvs_dest *dest);
 static __always_inline bool lvs_dest_is_silent(struct lvs_dest *dest)
 {
@@ -288,6 +289,9 @@ static __always_inline bool lvs_dest_is_silent(struct lvs_dest *dest)
 		lvs_dest_look(dest);
 	return READ_ONCE(dest->server.flags) & LVS_SERVER_SILENT;
 }
+
+/* Has @dest been silent for so long that flows in use must leave it?  Only calls of this function gather the proof. */
+bool lvs_dest_is_dead(struct lvs_dest *dest);
 
 /* A route to anywhere, with a reference; NULL: none. */
 struct dst_entry *lvs_route_to(struct net *net, u16 af, const union nf_inet_addr *daddr,
@@ -346,8 +350,9 @@ static inline bool lvs_retries(const struct lvs_netns *ns, const struct lvs_serv
 	       !(svc && READ_ONCE(svc->flags) & LVSD_IPVS_SVC_F_NO_RETRY);
 }
 
-/* Keep the SYN in @x for another server. */
-void lvs_retry_keep(const struct lvs_ctx *x);
+/* @x has the first packet of @cp, which is not in the table yet.  Sets the flags that this packet calls
+ * for, and stores a SYN for another server. */
+void lvs_retry_begin(const struct lvs_ctx *x, struct lvs_conn *cp, const struct lvs_service *svc);
 /* The client of @cp has sent another packet.  Must the connection go to another server? */
 enum lvs_retry {
 	LVS_RETRY_NO,

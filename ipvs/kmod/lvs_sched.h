@@ -31,7 +31,7 @@ struct lvs_sched_inst;
 enum {
 	LVS_SERVER_AVAILABLE = 1U << 0,	/* still in its service */
 	LVS_SERVER_OVERLOAD = 1U << 1,	/* at its upper threshold */
-	/* Its link address does not resolve.  Schedulers still pick it; see lvs_sched_other(). */
+	/* It has missed an ARP or ND probe.  Schedulers still pick it; see lvs_sched_other(). */
 	LVS_SERVER_SILENT = 1U << 2,
 };
 
@@ -205,6 +205,8 @@ bool lvs_was_tried(const struct lvs_tried *tried, const struct lvs_server *s);
  * Called as pick is. */
 struct lvs_server *lvs_sched_other(struct lvs_pool *pool, const struct lvs_pick *p,
 				   const struct lvs_tried *tried);
+/* Does the scheduler tie an address to a server by a hash? */
+bool lvs_sched_hashes(const struct lvs_pool *pool);
 /* Would lvs_sched_other() find a server? */
 bool lvs_sched_has_other(const struct lvs_pool *pool, const struct lvs_tried *tried);
 

@@ -55,6 +55,13 @@ static bool lvs_is_other(struct lvs_sched_inst *inst, const struct lvs_tried *tr
 	       (inst->ops->pick != lvs_best_pick || best->load(s).weight);
 }
 
+bool lvs_sched_hashes(const struct lvs_pool *pool)
+{
+	const struct lvs_sched_inst *inst = rcu_dereference(pool->inst);
+
+	return inst && (inst->ops == &lvs_sched_sh || inst->ops == &lvs_sched_mh || inst->ops == &lvs_sched_dh);
+}
+
 bool lvs_sched_has_other(const struct lvs_pool *pool, const struct lvs_tried *tried)
 {
 	struct lvs_sched_inst *inst = rcu_dereference(pool->inst);

@@ -63,6 +63,13 @@ static void lvs_pick_of(const struct lvs_ctx *x, struct lvs_pick *p)
 	p->now = jiffies;
 }
 
+/* A doubt steers new flows.  But a hash also finds the server of a flow in use: one that comes from
+ * another director, or has no entry because of one-packet scheduling. */
+static bool lvs_is_avoided(const struct lvs_service *svc, struct lvs_dest *dest)
+{
+	return lvs_sched_hashes(&svc->pool) ? lvs_dest_is_dead(dest) : lvs_dest_is_silent(dest);
+}
+
 /* Replaces @first if it has already failed this connection or looks dead. */
 static noinline struct lvs_server *lvs_choose_other(const struct lvs_ctx *x,
 						    struct lvs_service *svc,
@@ -73,7 +80,7 @@ static noinline struct lvs_server *lvs_choose_other(const struct lvs_ctx *x,
 	struct lvs_tried tried;
 
 	lvs_retry_tried(x, &tried);
-	while (!s || lvs_was_tried(&tried, s) || lvs_dest_is_silent(lvs_dest_of(s))) {
+	while (!s || lvs_was_tried(&tried, s) || lvs_is_avoided(svc, lvs_dest_of(s))) {
 		if (s && !lvs_was_tried(&tried, s)) {
 			if (tried.n == LVS_TRIED_MAX)
 				break;
@@ -159,8 +166,7 @@ static struct lvs_conn *lvs_begin(struct lvs_ctx *x, struct lvs_service *svc,
 		return cp;
 	if (!x->quoted)
 		lvs_conn_packet(x, cp, LVS_DIR_IN);
-	if (x->pkt.proto == IPPROTO_TCP && lvs_retries(x->ns, svc))
-		lvs_retry_keep(x);
+	lvs_retry_begin(x, cp, svc);
 	return lvs_publish_here(x, cp);
 }
 
@@ -207,7 +213,7 @@ static bool lvs_template_usable(const struct lvs_ctx *x, const struct lvs_servic
 	 * together. */
 	if (lvs_retries(ns, svc) && unlikely(x->moved || lvs_dest_is_silent(dest))) {
 		lvs_retry_tried(x, &tried);
-		if (lvs_was_tried(&tried, &dest->server) || lvs_dest_is_silent(dest))
+		if (lvs_was_tried(&tried, &dest->server) || lvs_dest_is_dead(dest))
 			return false;
 	}
 	return !READ_ONCE(ns->sysctl.expire_quiescent_template) ||

@@ -2,6 +2,7 @@
 #include "lvs_segment.h"
 
 enum { LVS_OPT_END, LVS_OPT_NOP, LVS_OPT_MSS, LVS_OPT_SCALE, LVS_OPT_SACK_OK, LVS_OPT_SACK, LVS_OPT_TS = 8 };
+enum { LVS_OPT_MPTCP = 30, LVS_MP_JOIN = 1 };
 enum { LVS_AT_SEQ = 4, LVS_AT_ACK = 8, LVS_AT_SIZE = 12, LVS_AT_WINDOW = 14, LVS_AT_SUM = 16 };
 
 /* Moves *@at to the next option, and returns its length.  0: there is none. */
@@ -26,6 +27,8 @@ static void lvs_segment_option(struct lvs_segment *s, const u8 *option, u32 len)
 		s->scale = min_t(u8, option[2], LVS_SCALE_MAX);
 	} else if (option[0] == LVS_OPT_SACK_OK && len == 2) {
 		s->sack = true;
+	} else if (option[0] == LVS_OPT_MPTCP && len == 12 && option[2] >> 4 == LVS_MP_JOIN) {
+		s->joins = true;
 	}
 }
 

@@ -34,6 +34,7 @@ struct lvs_segment {
 	u16 mss;			/* 0: none */
 	u8 scale;			/* or LVS_NO_SCALE */
 	bool sack;
+	bool joins;			/* MP_JOIN of Multipath TCP (RFC 8684) */
 };
 
 /* The segment from @l4 to @end.  False: its header is not whole.  Options behind a broken one

@@ -10,7 +10,22 @@
 namespace lvs::engine {
 namespace {
 
-void count(Sums& sums, const ServerStatus& status, const Server& server, bool in) {
+// Whether a server that gets no new connections also loses its flows or its persistent clients.
+bool loses_clients(const model::VirtualService& config) {
+    return config.persistence || model::refuses_at_zero(config) ||
+           (config.on_failure == model::OnFailure::remove && model::has_flows(config));
+}
+
+// A report alone may steer new connections. Clients that use the server leave it only after a check has failed, too.
+bool is_suspect(const Service& service, std::size_t index) {
+    const auto& suspicion = service.servers[index].failures.suspicion;
+    return suspicion && (suspicion->is_proved || !loses_clients(*service.status.config));
+}
+
+void count(Service& service, std::size_t index, bool in) {
+    auto& sums = service.sums;
+    const auto& status = service.status.servers[index];
+    const auto& server = service.servers[index];
     if (server.standing == Standing::out || status.is_sorry) return;
     const auto add = [in](std::size_t& sum, bool counts) {
         if (counts) in ? ++sum : --sum;
@@ -20,7 +35,7 @@ void count(Sums& sums, const ServerStatus& status, const Server& server, bool in
     add(sums.unknown, server.standing == Standing::unknown);
     add(sums.ready, ready);
     add(sums.up, ready && server.health == Health::up);
-    add(sums.suspects, ready && server.failures.suspicion.has_value());
+    add(sums.suspects, ready && is_suspect(service, index));
     if (ready) sums.ready_weight.at(status.tier) += in ? wanted_weight(status) : -wanted_weight(status);
 }
 
@@ -70,7 +85,7 @@ bool is_chosen(const Service& service, const Mode& mode, std::size_t index) {
 
 bool has_others(const Service& service, const Mode& mode) {
     for (std::size_t i = 0; i < service.servers.size(); ++i)
-        if (!service.servers[i].failures.suspicion && wanted_weight(service.status.servers[i]) > 0 &&
+        if (!is_suspect(service, i) && wanted_weight(service.status.servers[i]) > 0 &&
             service.status.servers[i].asked_percent != 0 && is_chosen(service, mode, i))
             return true;
     return false;
@@ -94,7 +109,7 @@ Mode mode_of(const Service& service) {
 }
 
 bool is_avoided(const Service& service, std::size_t index) {
-    return service.mode.avoids_suspects && service.servers[index].failures.suspicion;
+    return service.mode.avoids_suspects && is_suspect(service, index);
 }
 
 bool should_serve(const Service& service, std::size_t index) {
@@ -284,25 +299,22 @@ void Judge::all(Time now, Service& service, Changes& out) {
     service.sums.serving = serving;
     for (std::size_t i = 0; i < service.servers.size(); ++i) {
         look(service, i);
-        count(service.sums, service.status.servers[i], service.servers[i], true);
+        count(service, i, true);
     }
     whole(now, service, std::nullopt, out);
 }
 
 void Judge::one(Time now, Service& service, std::size_t index, Changes& out) {
-    const auto& status = service.status.servers[index];
-    const auto& server = service.servers[index];
-    count(service.sums, status, server, false);
+    count(service, index, false);
     look(service, index);
-    count(service.sums, status, server, true);
+    count(service, index, true);
     whole(now, service, index, out);
 }
 
 void Judge::suspect(Time now, Service& service, std::size_t index, std::optional<Suspicion> suspicion, Changes& out) {
-    auto& server = service.servers[index];
-    count(service.sums, service.status.servers[index], server, false);
-    server.failures.suspicion = std::move(suspicion);
-    count(service.sums, service.status.servers[index], server, true);
+    count(service, index, false);
+    service.servers[index].failures.suspicion = std::move(suspicion);
+    count(service, index, true);
     whole(now, service, index, out);
 }
 

@@ -65,9 +65,9 @@ std::vector<CheckId> Engine::Impl::on_failure(Time now, const ipvs::FailureRepor
     const bool is_believed = !server.failures.doubted || now - *server.failures.doubted >= kDoubt;
     const bool comes_from_server = report.failure != ipvs::Failure::unanswered;
     const bool is_passive = of.passive && !of.is_proxied();  // the key has no effect with `routes`
-    const bool is_suspect =
+    const bool becomes_suspect =
         is_passive && comes_from_server && is_believed && !status.checks.empty() && !server.failures.suspicion;
-    if (is_suspect)
+    if (becomes_suspect)
         Judge(slots, desired, &touched).suspect(now, *service, index, Suspicion{now, status.checks, false}, out);
     else if (server.failures.suspicion)
         Judge(slots, desired, &touched).one(now, *service, index, out);  // shows the new reason
@@ -75,7 +75,7 @@ std::vector<CheckId> Engine::Impl::on_failure(Time now, const ipvs::FailureRepor
     std::vector<CheckId> urgent;
     for (const auto id : status.checks) {
         auto& slot = slots.at(id);
-        if (!is_suspect && slot.hurried && now - *slot.hurried < kUrgentPause) continue;
+        if (!becomes_suspect && slot.hurried && now - *slot.hurried < kUrgentPause) continue;
         slot.hurried = now;
         urgent.push_back(id);
     }
@@ -89,7 +89,11 @@ void Engine::Impl::on_run(Time now, CheckId id, const Run& run, Changes& out) {
         auto& server = service->servers[user.second];
         auto& suspicion = server.failures.suspicion;
         if (!suspicion || run.began < suspicion->since) continue;
-        suspicion->is_proved = suspicion->is_proved || !run.passed;
+        if (!run.passed && !suspicion->is_proved) {
+            Judge(slots, desired, &touched)
+                .suspect(now, *service, user.second, Suspicion{suspicion->since, suspicion->open, true}, out);
+            time_ramps(now, *service);
+        }
         if (!run.passed) continue;
         std::erase(suspicion->open, id);
         if (!suspicion->open.empty() && !server.needs_any) continue;

@@ -29,6 +29,7 @@ struct server {
 /* One attempt of a client to connect, and the record of it. */
 struct client {
 	bool open, refused, connected;
+	bool sticky, pinned;		/* it has a template in use; its SYN has data */
 	u32 seq, begun, next, gap, distance;
 	u32 n_got, got[64];		/* servers that got the SYN, in order */
 	u32 data_for;			/* servers that got data, as bits */
@@ -160,6 +161,7 @@ static void check_move(int c, bool refused)
 	const struct server *v = &server[cl->server];
 
 	CHECK(!cl->answered && !cl->established && !(cl->data_for & 1U << cl->server));
+	CHECK(!cl->pinned && (!cl->sticky || refused));
 	if (nat) {
 		CHECK(!(cl->answers & 1U << cl->server));
 		CHECK(refused || now - cl->last >= HZ / 5);
@@ -188,7 +190,8 @@ static void on_syn(int c, u32 seq)
 			.answered = cl->answered, .both_ways = nat, .refused = cl->marked,
 			.silent = is_silent(cl->server), .waited = now - cl->last,
 			.quiet = now - server[cl->server].heard, .repeats = cl->repeats,
-			.streak = server[cl->server].streak };
+			.streak = server[cl->server].streak, .sticky = cl->sticky, .pinned = cl->pinned };
+		s.reprobes = s.silent ? (now - server[cl->server].asked) / LVS_CHANCE_REPROBE : 0;
 		enum lvs_chance chance = lvs_chance_of(&s);
 
 		if (chance != LVS_CHANCE_STAY && !s.refused && !s.repeats)
@@ -209,7 +212,8 @@ static void on_syn(int c, u32 seq)
 			cl->refused = true;
 			return;
 		}
-		keep(c, seq);
+		if (!cl->pinned)
+			keep(c, seq);
 	} else if (now - cl->last >= HZ / 8) {
 		cl->repeats++;
 		cl->last = now;
@@ -253,7 +257,7 @@ static void on_refusal(int c, int from, u32 seq)
 		CHECK(cl->server != from || !lvs_sched_has_other(&w.pool, &tried));
 		return;
 	}
-	if (roomy)
+	if (roomy && !cl->pinned)
 		for (i = 0; i < n_servers; i++)
 			CHECK(!server[i].steady || cl->n_got >= LVS_TRIED_MAX);
 	cl->refused = true;
@@ -346,7 +350,7 @@ static void deliver(const struct packet *p)
 static void end_attempt(struct client *cl)
 {
 	CHECK((cl->data_for & (cl->data_for - 1)) == 0);
-	if (nat && roomy && server[0].steady)
+	if (nat && roomy && server[0].steady && !cl->sticky && !cl->pinned)
 		CHECK(cl->connected || cl->n_got >= LVS_TRIED_MAX || !cl->n_got);
 	forget(cl);
 	cl->open = false;
@@ -370,6 +374,8 @@ static void client_acts(int c)
 		cl->server = cl->accepted = -1;
 		cl->begun = now;
 		cl->gap = HZ;
+		cl->sticky = !rnd(10);
+		cl->pinned = !rnd(10);
 		/* Some are more than a second away. */
 		cl->distance = rnd(8) ? rnd(HZ / 10) : rnd(HZ);
 	}
@@ -479,14 +485,89 @@ static void test_refusal(void)
 {
 	u8 segment[20] = { 0 };
 	struct lvs_buf buf = { segment, sizeof(segment) };
+	const u32 zero = 0, last = U32_MAX;
 
 	segment[13] = LVS_TCP_RST | LVS_TCP_ACK;
 	segment[11] = 1;
-	CHECK(lvs_refuses_syn(&buf, 0, 0) && !lvs_refuses_syn(&buf, 0, 1) && !lvs_refuses_syn(&buf, 1, 0));
+	CHECK(lvs_refuses_syn(&buf, 0, &zero) && !lvs_refuses_syn(&buf, 0, &last) && !lvs_refuses_syn(&buf, 1, &zero));
 	segment[11] = 0;
-	CHECK(lvs_refuses_syn(&buf, 0, U32_MAX));
+	CHECK(lvs_refuses_syn(&buf, 0, &last) && lvs_refuses_syn(&buf, 0, NULL));
 	segment[13] = LVS_TCP_RST;
-	CHECK(!lvs_refuses_syn(&buf, 0, U32_MAX));
+	CHECK(!lvs_refuses_syn(&buf, 0, &last) && !lvs_refuses_syn(&buf, 0, NULL));
+}
+
+static void test_senders(void)
+{
+	CHECK(!lvs_refusal_moves(&(struct lvs_refusal){ LVS_FROM_STRANGER, .dead = true }));
+	CHECK(lvs_refusal_moves(&(struct lvs_refusal){ LVS_FROM_PATH, .in_use = false }));
+	CHECK(!lvs_refusal_moves(&(struct lvs_refusal){ LVS_FROM_PATH, .in_use = true }));
+	CHECK(lvs_refusal_moves(&(struct lvs_refusal){ LVS_FROM_PATH, .in_use = true, .dead = true }));
+	CHECK(lvs_refusal_moves(&(struct lvs_refusal){ LVS_FROM_SERVER, .in_use = true }));
+	CHECK(!lvs_refusal_moves(&(struct lvs_refusal){ LVS_FROM_SERVER, .in_use = true, .partial = true }));
+	CHECK(lvs_chance_of(&(struct lvs_signs){ IPPROTO_UDP, .silent = true, .reprobes = 99 }) == LVS_CHANCE_STAY);
+	CHECK(lvs_chance_of(&(struct lvs_signs){ IPPROTO_UDP, .silent = true, .dead = true }) == LVS_CHANCE_MOVE);
+}
+
+/* Linux repeats a SYN after 1, 2 and 3 s; before 6.5 after 1 and 3 s.  Two losses must move neither without NAT. */
+static void test_repeats(void)
+{
+	struct lvs_signs s = { IPPROTO_TCP, .opening = true, .waited = HZ, .quiet = 60 * HZ, .silent = true, .reprobes = 1 };
+
+	CHECK(lvs_chance_of(&s) == LVS_CHANCE_WAIT);
+	s.repeats = 1;
+	CHECK(lvs_chance_of(&s) == LVS_CHANCE_WAIT);
+	s.repeats = 2;
+	CHECK(lvs_chance_of(&s) == LVS_CHANCE_MOVE);
+	s.repeats = 1;
+	s.waited = 2 * HZ;
+	CHECK(lvs_chance_of(&s) == LVS_CHANCE_MOVE);
+}
+
+/* A flow sends every @step.  Its server is away from 0 to @away, and the other server from 0 to @other_away.
+ * A server that is there answers each probe.  Returns when the flow moves; 0: never. */
+static u32 outage(u32 start, u32 step, u32 away, u32 other_away)
+{
+	struct lvs_outage o = { 0 };
+	u32 t, answered = start - 1, other = start - 1;
+
+	for (t = step; t < 60 * HZ; t += step) {
+		/* The verdict comes before the answers to the probes of this step. */
+		if (answered == start - 1)
+			lvs_outage_observe(&o, start + t, start + t - answered, start + t - other);
+		if (o.proved)
+			return t;
+		if (t >= away)
+			answered = start + t;
+		if (t >= other_away)
+			other = start + t;
+	}
+	return 0;
+}
+
+static void test_outages(void)
+{
+	struct lvs_outage o = { 0 };
+	u32 i, t;
+
+	for (i = 0; i < 5000; i++) {
+		u32 start = U32_MAX - rnd(100 * HZ), step = 1 + rnd(rnd(2) ? HZ / 2 : LVS_CHANCE_GAP), away = rnd(30 * HZ);
+
+		at_step = i;
+		/* A pause, a fault of the director's own link, and a dead server. */
+		CHECK(!outage(start, step, rnd(LVS_CHANCE_PROOF), 0));
+		CHECK(!outage(start, step, away, away));
+		t = outage(start, step, U32_MAX, 0);
+		CHECK(t >= LVS_CHANCE_PROOF && t <= LVS_CHANCE_PROOF + 3 * step);
+	}
+	/* Missed probes do not add up if the server answers between them, or if they are far apart. */
+	for (t = 100 * HZ; t < 200 * HZ; t += HZ) {
+		lvs_outage_observe(&o, t, HZ / 2, 0);
+		CHECK(!o.proved);
+	}
+	for (; t < 400 * HZ; t += LVS_CHANCE_GAP + 1) {
+		lvs_outage_observe(&o, t + LVS_CHANCE_GAP, U32_MAX, 0);
+		CHECK(!o.proved);
+	}
 }
 
 static void test_health(void)
@@ -536,6 +617,9 @@ int main(int argc, char **argv)
 
 	test_table();
 	test_refusal();
+	test_senders();
+	test_repeats();
+	test_outages();
 	test_health();
 	test_shares();
 	for (i = first; i < first + n; i++)

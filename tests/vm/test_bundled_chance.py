@@ -5,6 +5,8 @@ The first part sends single packets, for every scheduler; the second has real cl
 """
 
 import contextlib
+import ipaddress
+import itertools
 import json
 import os
 import socket
@@ -25,7 +27,7 @@ import nl  # noqa: E402  (the path comes first)
 import stage  # noqa: E402
 from case import DROUTE, MASQ, PERSISTENT, SERVICE, SET_SERVICE, TUNNEL, VIP, VIP6, Case, service_nest  # noqa: E402
 from stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6  # noqa: E402
-from wire import ACK, RST, SYN, VNET_HEADER, icmp4, icmp6, ip4, ip6, tcp, udp  # noqa: E402
+from wire import ACK, RST, SYN, VNET_HEADER, chunk, icmp4, icmp6, ip4, ip6, sctp, tcp, udp  # noqa: E402
 
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 1800}
 
@@ -244,17 +246,17 @@ def test_an_unanswered_syn_without_nat(world, method):
     """The director cannot see whether the server has answered. It gives it up after three failures, or a third SYN."""
     field = Field(world, method=method)
 
-    def server_of(port):
-        """Its link address: with direct routing nothing else names it."""
+    def mac_for(port):
+        """The server's link address: with direct routing nothing else names it."""
         field.director.inject("cl", field.ip(field.client, field.vip, tcp(port, 80, SYN)))
         [frame] = [bytes.fromhex(data)[VNET_HEADER:] for link, data in field.director.harvest() if link == "sa"]
         return frame[:6]
 
-    first = server_of(1000)
+    first = mac_for(1000)
     time.sleep(0.3)
-    assert server_of(1000) == first
+    assert mac_for(1000) == first
     time.sleep(0.3)
-    assert server_of(1000) != first
+    assert mac_for(1000) != first
     assert list(field.health().values()) == [[0, 1, 1, 1]]
 
 
@@ -275,7 +277,208 @@ def test_a_local_error_about_a_link_local_client_in_a_tunnel_over_ipv4(world):
     field.cluster(("udp", VIP6, 81), SERVERS[:1], method=TUNNEL)
     [tunnelled] = field.send(ip6("fe80::10", VIP6, udp(4000, 81)))
     field.local(ip4("10.0.1.1", "10.0.1.1", icmp4(3, 1, tunnelled)))
-    assert field.health()[SERVERS[0]][0] == 1
+    assert field.health() == {SERVERS[0]: [0, 0, 0, 1]}
+
+
+# ---------------------------------------------------------------------------------------------- doubt and proof
+
+FAMILIES = pytest.mark.parametrize("six", [False, True], ids=["ipv4", "ipv6"])
+METHODS = pytest.mark.parametrize("method", [MASQ, DROUTE, TUNNEL], ids=["nat", "dr", "tun"])
+JOIN = bytes([30, 12, 0x10, 1]) + bytes(8)  # MP_JOIN
+PROOF = 3.0  # seconds for which a server must be silent
+
+
+def server_of(field, port):
+    """The server of the client's connection from this port, by the table."""
+    [word] = [words[5] for words in field.connections() if int(words[2], 16) == port]
+    return str(ipaddress.ip_address(word if ":" in word else int(word, 16)))
+
+
+def send_as(field, packet, link, neighbour):
+    """Sends a packet on a link, from the link address of that neighbour."""
+    frame = field.director.frame(link, packet)
+    return field.send_frame(frame[:6] + stage.mac_of(neighbour) + frame[12:], link)
+
+
+def error_about(field, sent, source=None):
+    """An error about a packet that the director has sent. By default it comes from the destination of that packet."""
+    [(destination, _)] = field.seen([sent])
+    origin = socket.inet_ntop(socket.AF_INET6, sent[8:24]) if field.six else socket.inet_ntoa(sent[12:16])
+    return field.ip(source or destination, field.vip if destination == field.vip else origin, field.unreachable(sent))
+
+
+def stop_arp(field, *servers, state="stale"):
+    """The director may now probe these servers, and nobody answers."""
+    field.command("ip", "-batch", "-", text="".join(
+        f"neigh replace {server} lladdr {stage.mac_of(server).hex(':')} dev sa nud {state}\n" for server in servers))
+
+
+@FAMILIES
+@METHODS
+@pytest.mark.parametrize("protocol", ["tcp", "udp"])
+def test_an_error_of_a_stranger_counts_for_nothing(world, protocol, method, six):
+    """The strangers forge the source address. On the link of the clients they forge the link address, too."""
+    field = Field(world, six, protocol, method=method)
+    [(_, sent)] = field.ask(tcp(1000, 80, SYN) if protocol == "tcp" else udp(1000, 80))
+    server = server_of(field, 1000)
+    forged = [error_about(field, sent, None if method != DROUTE else server)]
+    if protocol == "tcp" and method == MASQ:
+        forged.append(field.ip(server, field.client, refusal(1000)))
+    for packet in forged:
+        for link, neighbour in (("cl", field.client), ("cl", server), ("sa", (SERVERS6 if six else SERVERS)[5])):
+            send_as(field, packet, link, neighbour)
+            assert (server_of(field, 1000), field.health()) == (server, {}), (link, neighbour)
+    if protocol == "udp" and not (six and method == TUNNEL):  # the module drops this error of an IPv6 tunnel
+        send_as(field, forged[0], "sa", server)
+        field.ask(udp(1000, 80))
+        assert server_of(field, 1000) != server
+
+
+@FAMILIES
+def test_a_router_steers_only_new_flows(world, six):
+    """And none if it also leads to the client."""
+    field = Field(world, six, "udp")
+    router, net = (SERVERS6[0], "2001:db8:9::") if six else (SERVERS[0], "10.9.0.")
+    field.cluster(("udp", field.vip, 81), [f"{net}1", f"{net}2"])
+    [(first, sent)] = field.ask(udp(1000, 81))
+    [(second, sent)] = field.seen(send_as(field, error_about(field, sent), "sa", router))
+    assert second not in (first, field.client)
+    field.answer(second, udp(81, 1000))
+    send_as(field, error_about(field, sent), "sa", router)
+    assert [to for to, _ in field.ask(udp(1000, 81))] == [second]
+
+    field.client = f"{net}99"
+    [(first, sent)] = field.ask(udp(1001, 81))
+    send_as(field, error_about(field, sent), "sa", router)
+    assert [to for to, _ in field.ask(udp(1001, 81))] == [first]
+
+
+def test_only_the_first_datagram_is_sent_again(world):
+    field = Field(world, protocol="udp")
+    [(first, sent)] = field.ask(udp(1000, 80))
+    field.answer(first, udp(80, 1000))
+    assert [to for to, _ in field.answer(first, field.unreachable(sent))] == [field.client]
+
+
+@pytest.mark.parametrize("method", [MASQ, DROUTE], ids=["nat", "dr"])
+@pytest.mark.parametrize("payloads", [(b"order", b""), (b"", b"order")], ids=["first", "second"])
+def test_a_syn_with_data_reaches_one_server(world, payloads, method):
+    field = Field(world, method=method)
+    for data in payloads:
+        field.ask(tcp(1000, 80, SYN, data=data))
+    first = server_of(field, 1000)
+    for _ in range(2):
+        time.sleep(0.3)
+        field.ask(tcp(1000, 80, SYN))
+        assert server_of(field, 1000) == first
+
+
+@FAMILIES
+def test_a_refused_subflow_is_no_failure(world, six):
+    field = Field(world, six)
+    [(first, _)] = field.ask(tcp(1000, 80, SYN, options=OPTIONS + JOIN))
+    field.answer(first, refusal(1000))
+    assert all(refused == streak == 0 for refused, _, _, streak in field.health().values())
+
+
+def connect(field, port, service=80):
+    """Completes a handshake, and returns the server."""
+    [(server, _)] = field.ask(tcp(port, service, SYN))
+    field.answer(server, tcp(service, port, SYN | ACK, seq=5, ack=1001))
+    field.ask(tcp(port, service, ACK, seq=1001, ack=6))
+    return server
+
+
+def test_a_template_in_use_moves_only_when_its_server_refuses_the_service(world):
+    field = Field(world, flags=PERSISTENT, timeout=300)
+    first = connect(field, 1000)
+    for _ in range(3):
+        assert [to for to, _ in field.ask(tcp(1001, 80, SYN))] == [first]
+        time.sleep(0.3)
+    field.ask(tcp(1002, 80, SYN, options=JOIN))
+    assert [to for to, _ in field.answer(first, refusal(1002))] == [field.client]
+    assert [to for to, _ in field.ask(tcp(1003, 80, SYN))] == [first]
+    [(second, _)] = field.answer(first, refusal(1003))
+    assert connect(field, 1004) == second != first
+
+
+def test_a_closed_port_ends_no_template_for_all_ports(world):
+    field = Field(world)
+    field.cluster(("tcp", VIP, 0), field.servers, flags=PERSISTENT, timeout=300)
+    first = connect(field, 1000, 443)
+    field.ask(tcp(1001, 113, SYN))
+    assert [to for to, _ in field.answer(first, tcp(113, 1001, RST | ACK, seq=0, ack=1001))] == [field.client]
+    assert (connect(field, 1002, 443), field.health()) == (first, {})
+
+
+def test_a_server_that_answers_others_gets_a_lost_syn_again(world):
+    field = Field(world, scheduler="sh")
+    [(first, _)] = field.ask(tcp(1000, 80, SYN))
+    time.sleep(0.3)
+    assert connect(field, 1001) == first
+    assert [to for to, _ in field.ask(tcp(1000, 80, SYN))] == [first]
+
+
+@pytest.mark.parametrize("protocol", ["tcp", "udp"])
+def test_a_translated_packet_is_not_sent_again(world, protocol):
+    """Its answer would come from port 80, and the client has asked port 8080."""
+    field = Field(world, protocol=protocol)
+    field.sysctl("conntrack", 1)
+    field.command("nft", f"table ip t {{ chain p {{ type nat hook prerouting priority -100; {protocol} dport 8080 dnat to {VIP}:80; }}; }}")
+    [(first, sent)] = field.ask(udp(1000, 8080) if protocol == "udp" else tcp(1000, 8080, SYN))
+    assert [to for to, _ in field.answer(first, field.unreachable(sent) if protocol == "udp" else refusal(1000))] == [field.client]
+
+
+@FAMILIES
+@METHODS
+@pytest.mark.long(unless=["nat-ipv4", "tun-ipv6"])
+def test_a_silent_server_loses_new_flows_at_once_and_the_others_when_it_is_dead(world, method, six):
+    """So a server may pause. The flows in use: UDP, a persistent client of SCTP, and UDP that a hash finds."""
+    field = Field(world, six, "udp", "fo", method, weights=[3, 2, 1])
+    field.cluster(("sctp", field.vip, 80), field.servers, "fo", method, weights=[3, 2, 1], flags=PERSISTENT, timeout=300)
+    field.cluster(("udp", field.vip, 81), field.servers, "sh", method, weights=[1000, 1, 1])
+    field.cluster(("udp", field.vip, 82), field.servers, "fo", method, weights=[3, 2, 1])
+    ports, left = itertools.count(2000), {}
+
+    def visit(payload):
+        field.ask(payload)
+        return server_of(field, struct.unpack_from("!H", field.l4(field.ip(field.client, field.vip, payload)))[0])
+
+    flows = {"in use": lambda: visit(udp(1000, 80)), "persistent": lambda: visit(sctp(next(ports), 80, chunk(1, bytes(16)), tag=0)),
+             "hashed": lambda: visit(udp(next(ports), 81)), "new": lambda: visit(udp(next(ports), 82))}
+    first = {name: flow() for name, flow in flows.items()}
+    silent = set(first.values())
+    assert len(silent) < len(field.servers)
+    begun = time.monotonic()
+    stop_arp(field, *silent)
+
+    def all_have_left():
+        left.update({name: time.monotonic() - begun for name, flow in flows.items() if name not in left and flow() != first[name]})
+        return len(left) == len(flows)
+
+    wait_for(all_have_left, 30, "all flows leave the dead server", interval=0.1)
+    assert left.pop("new") < min(left.values()) and min(left.values()) >= PROOF, left
+
+
+def test_no_flow_moves_while_no_server_answers(world):
+    """The fault may be the director's own."""
+    field = Field(world, protocol="udp")
+    [(first, _)] = field.ask(udp(1000, 80))
+    stop_arp(field, *field.servers)
+    end = time.monotonic() + PROOF + 2
+    wait_for(lambda: (field.ask(udp(1000, 80)), server_of(field, 1000) != first or time.monotonic() > end)[1], 30, "time passes", interval=0.1)
+    assert server_of(field, 1000) == first
+
+
+@pytest.mark.parametrize("flags", [0, NO_RETRY], ids=["on", "off"])
+def test_only_second_chance_sends_probes(world, flags):
+    field = Field(world, protocol="udp", method=DROUTE, flags=flags)
+    stop_arp(field, *field.servers, state="reachable")
+    probes = 0
+    for _ in range(5):
+        probes += sum(packet[:4] == b"\0\1\x08\0" for packet in field.send(ip4(field.client, VIP, udp(1000, 80))))
+        time.sleep(0.2)
+    assert bool(probes) == (not flags)
 
 
 # ---------------------------------------------------------------------------------------------- reports
@@ -473,4 +676,5 @@ def test_datagrams_leave_a_failed_server(make_cluster, forward, version):
     load.wait("another server answers")
     total = load.end()
     print(forward, version, total)
-    assert total["longest_gap_ms"] < 1500, total
+    # The module needs up to 1.5 s to find the server silent and another one alive.
+    assert total["longest_gap_ms"] < 1000 * PROOF + 2000, total

@@ -54,7 +54,8 @@
  *
  * Health.  The module counts for each server:
  *   SERVER_REFUSED     connections it refused: a TCP reset, or an ICMP error "unreachable",
- *                      came instead of an answer.  Seen with NAT only.
+ *                      came from its next hop instead of an answer.  With direct routing these go
+ *                      straight to the client.  Subflows of Multipath TCP do not count.
  *   SERVER_UNANSWERED  connections whose client had to repeat its SYN, because no answer
  *                      was seen.  Any client can cause this by not completing the handshake.
  *   SERVER_MOVED       failed connections that were moved to another server

@@ -38,7 +38,7 @@ public:
         engine.on_verdict(now, check(i), up, up ? "connected" : "refused", changes);
     }
     std::vector<CheckId> fails(std::size_t i, ipvs::Failure failure = kRefused, std::uint32_t streak = 1) {
-        const ipvs::AddressKey key{ipvs::Protocol::tcp, *parse_endpoint(kVip)};
+        const auto key = engine.services().at(0).key;
         return engine.on_failure(now, {key, {of.servers.at(i).address}, failure, streak}, changes);
     }
     void runs(std::size_t i, bool passed, Duration took = 1ms) {
@@ -130,6 +130,34 @@ TEST(Suspects, WithoutPassiveAServerIsOnlyCheckedAtOnce) {
     cluster.now += 11s;
     EXPECT_THAT(cluster.fails(0, kRefused, 13), SizeIs(1));
     EXPECT_THAT(cluster.changes, SizeIs(2));
+}
+
+// Without its server, a persistent client or a UDP flow would go to another one for good.
+TEST(Suspects, LoseClientsOnlyAfterACheckHasFailed) {
+    using Change = void (*)(model::VirtualService&);
+    const auto persistent = [](model::VirtualService& of) { of.persistence = 1min; };
+    const auto hashed = [](model::VirtualService& of) { of.scheduler = "dh"; };
+    const auto datagrams = [](model::VirtualService& of) {
+        of.protocol = model::Protocol::udp;
+        of.on_failure = model::OnFailure::remove;
+    };
+    for (const auto change : std::array<Change, 3>{persistent, hashed, datagrams}) {
+        Cluster cluster(2);
+        change(cluster.of);
+        cluster.configure();
+        cluster.verdict(0, true);
+        cluster.verdict(1, true);
+        const auto weight = [&cluster] { return cluster.status(0).effective_weight; };
+        EXPECT_THAT(cluster.fails(0), ElementsAre(cluster.check(0)));
+        EXPECT_EQ(weight(), 1);
+        EXPECT_EQ(cluster.engine.services().at(0).reason, "2 of 2 servers up");
+        cluster.now += 5ms;
+        cluster.runs(0, false);
+        EXPECT_EQ(weight(), 0);
+        EXPECT_EQ(cluster.engine.services().at(0).reason, "1 of 2 servers up");
+        cluster.runs(0, true);
+        EXPECT_EQ(weight(), 1);
+    }
 }
 
 TEST(Suspects, TheReasonCounts) {
