@@ -44,9 +44,8 @@ void settle_address(const Instance& of, Entry<VirtualAddress>& entry) {
         scope.warn(line.place, fmt::format("the label `{}` is left out, as it does not begin with {}",
                                            std::exchange(address.label, {}), device));
     if (!entry.is_tracked && !address.device.empty())
-        scope.warn(
-            line.place,
-            fmt::format("no_track: under lvsd the router is in the fault state while {} has no carrier", device));
+        scope.warn(line.place,
+                   fmt::format("no_track: under lvsd the router gives way while {} has no carrier", device));
     else if (!entry.is_tracked)
         scope.note(line.place, "no_track: the router depends on its own interface in any case");
 }

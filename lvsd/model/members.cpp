@@ -42,10 +42,8 @@ constexpr KeySpec kResolve{
     .doc =
         "Whether `address` of a server can be a host name, as in \"web-1.example.org:80\". `start`: lvsd looks the "
         "name up when it reads the configuration. `follow`: also every 30 seconds; without an answer the last "
-        "address stays. A server is not used before its name has an address. A name is one server: of several "
-        "addresses lvsd takes the lowest, keeps it while the name has it, even if the server is down, and logs a "
-        "warning. The address has the family of the service. lvsd reads /etc/hosts, and then asks DNS with the name "
-        "servers and search domains of /etc/resolv.conf. It uses no other source of nsswitch.conf.",
+        "address stays. A server is not used before its name has an address. Of several addresses lvsd takes the "
+        "lowest, keeps it even if it is down, and warns. lvsd asks /etc/hosts and then DNS, but no other source.",
     .example = R"("start")"};
 constexpr KeySpec kUpper{
     .key = "upper_threshold",
@@ -133,9 +131,8 @@ constexpr std::array kGlobal{
          .doc = "Whether another director takes over while this one cannot balance traffic: IPVS is missing or refuses "
                 "the table, the kernel does not forward packets although a service uses NAT, the health checks cannot "
                 "run, or lvsd-proxy cannot listen, has no usable certificate for a service or does not keep running. "
-                "Until this is solved, the priority of the virtual routers is below 10. If no director "
-                "can, one of them still has the addresses. A router with priority 255 keeps its priority. Without "
-                "virtual services this has no effect.",
+                "The priority of the virtual routers is then below 10, unless it is 255. If no director can, one of "
+                "them still has the addresses. Without virtual services this has no effect.",
          .example = "false"}),
     member<&Global::expire_nodest_conn>(
         {.key = "expire_nodest_conn",
@@ -268,7 +265,8 @@ constexpr std::array kService{
          .doc =
              "Only with lvsd's IPVS module, which reports servers that fail connections. lvsd then checks the server "
              "at once. With `true`, a server that refuses a connection or cannot be reached gets no new connections "
-             "until a check has passed, unless no other server is up.",
+             "until a check has passed, unless no other server is up. If that would move persistent clients or UDP "
+             "flows, one run of a check must fail first.",
          .example = "true"}),
     member<&VirtualService::fast_path>(
         {.key = "fast_path",
