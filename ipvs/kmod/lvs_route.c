@@ -131,8 +131,10 @@ static void lvs_link_ask(struct lvs_dest *dest, struct neighbour *n)
 	if (now - READ_ONCE(dest->health.asked) < HZ / 2)
 		return;
 	WRITE_ONCE(dest->health.asked, now);
-	if (now - (u32)READ_ONCE(n->confirmed) >= LVS_CHANCE_QUIET &&
-	    READ_ONCE(n->nud_state) & (NUD_REACHABLE | NUD_STALE | NUD_DELAY))
+	if (READ_ONCE(n->nud_state) == NUD_NONE)	/* nothing was sent to it yet */
+		neigh_event_send(n, NULL);
+	else if (now - (u32)READ_ONCE(n->confirmed) >= LVS_CHANCE_QUIET &&
+		 READ_ONCE(n->nud_state) & (NUD_REACHABLE | NUD_STALE | NUD_DELAY))
 		neigh_update(n, NULL, NUD_PROBE, 0, 0);
 }
 
