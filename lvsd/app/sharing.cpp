@@ -183,7 +183,7 @@ void Sharing::sample() {
 
 void Sharing::on_samples(const Result<std::vector<std::uint32_t>>& samples) {
     constexpr unsigned kRounds = 4;
-    constexpr auto kPatience = std::chrono::seconds(15);  // the other director reads its whole table
+    constexpr auto kAnswerTimeout = std::chrono::seconds(15);  // the other director reads its whole table
 
     if (!samples && samples.error().code == std::errc::no_such_file_or_directory)
         return end_verification({});  // no IPVS
@@ -194,7 +194,7 @@ void Sharing::on_samples(const Result<std::vector<std::uint32_t>>& samples) {
             "connections do not arrive at {}, so they would break; run lvsctl doctor on both directors, or break them "
             "with lvsctl failover",
             verification_->last.director));
-    verification_->deadline = monotonic_now() + kPatience;
+    verification_->deadline = monotonic_now() + kAnswerTimeout;
     spot_check_.asks = static_cast<std::uint64_t>(wall_clock_ns());
     spot_check_.samples = *samples;
     directors_.set_spot_check(spot_check_);
@@ -202,13 +202,13 @@ void Sharing::on_samples(const Result<std::vector<std::uint32_t>>& samples) {
 }
 
 void Sharing::await_answers() {
-    using Kind = peers::SpotCheckResult::Kind;
+    using enum peers::SpotCheckResult::Kind;
     const auto& result = verification_->last = peers::result_of(spot_check_, directors_.members());
-    if (result.kind == Kind::complete) return end_verification({});
-    if (result.kind == Kind::unsynchronised)
+    if (result.kind == complete) return end_verification({});
+    if (result.kind == unsynchronised)
         return end_verification(fmt::format("connections are not synchronised with {}, so they would break",
                                             result.director.empty() ? "a director that is ready" : result.director));
-    const bool waits = result.kind == Kind::waiting;
+    const bool waits = result.kind == waiting;
     if (waits && monotonic_now() > verification_->deadline)
         return end_verification(fmt::format("{} does not say whether it has the connections", result.director));
     verification_timer_.expires_after(std::chrono::milliseconds(waits ? 20 : 500));

@@ -2,6 +2,7 @@
 //
 // Gathers the state from the parts, and publishes it as a snapshot.
 #include "lvsd/app/daemon.hpp"
+#include "lvsd/app/overrides.hpp"
 
 namespace lvs::app {
 

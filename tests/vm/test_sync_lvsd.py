@@ -88,7 +88,7 @@ def test_sessions_outlive_a_director_and_its_return(cluster):
     first.start().wait_routers("master")
     second.wait_routers("backup")
     sessions += later
-    assert f"this director has {len(sessions)} of the {len(sessions)} connections of" in first.log()
+    assert f"this director has {len(sessions)} of the {len(sessions)} connections of" in first.log(), first.log() + second.log()
     assert "packets 1 " in cluster["d1"].run(["nft", "list", "ruleset"]).stdout
     assert all(says(session, b"back") for session in sessions)
     wait_for(lambda: re.search(rf"connections: {len(sessions)} here, {len(sessions)} at .*, in step", first.screen()), 20, "in step")

@@ -136,7 +136,7 @@ TEST(ImportCheck, Http) {
     EXPECT_EQ(*param<std::string>(checks[1].params, "body_regex"), "(?i)o\\.k");
     EXPECT_EQ(*param<std::string>(checks[1].params, "host"), "b");
     EXPECT_THAT(complaints(import(checked("HTTP_GET {\nurl {\npath /\ndigest 640205b7b0fc66c1ea91c463fac6334d\n}\n}"))),
-                HasSubstr("keepalived.conf:7: digest has no counterpart"));
+                HasSubstr("keepalived.conf:7: digest: no counterpart"));
 }
 
 TEST(ImportCheck, EachHostOfSmtpHasItsOwn) {
