@@ -25,8 +25,9 @@ set(LVSD_LIBEXECDIR ${CMAKE_INSTALL_FULL_LIBEXECDIR}/lvsd)
 
 find_program(CCACHE ccache)
 if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-    # A precompiled header is known by what is in it.
-    set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env
+    # g++ honours "#pragma once" in a precompiled header only if the file has the same bytes, comments included. So
+    # ccache must compare the files (its depend mode), not the preprocessor's output.
+    set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_DEPEND=1
         CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
 endif()
 
