@@ -679,7 +679,9 @@ bool lvs_late_unreachable(struct lvs_ctx *x, const struct lvs_pkt *quoted)
 		return false;
 	lvs_turn_begin(&t, late, quoted->af, &client);
 	w = lvs_waiter_find(&t, &client, &server, true);
-	if (w && !w->wait.is_mine && lvs_get32(seq) == w->wait.syn.seq)
+	/* The client knows the sequence number, so the error must also have come from the server's side. */
+	if (w && !w->wait.is_mine && lvs_get32(seq) == w->wait.syn.seq &&
+	    lvs_came_by_route_to(x, quoted->af, &quoted->daddr) && !lvs_came_by_route_to(x, quoted->af, &quoted->saddr))
 		lvs_late_failed(&t, w, LVS_REFUSED);
 	lvs_turn_end(&t);
 	return w;

@@ -311,17 +311,13 @@ static bool lvs_is_from_here(const struct lvs_ctx *x)
 	return x->hook == NF_INET_LOCAL_OUT || x->skb->dev->flags & IFF_LOOPBACK;
 }
 
-static bool lvs_is_from_client_side(const struct lvs_ctx *x, const struct lvs_conn *cp)
+bool lvs_came_by_route_to(const struct lvs_ctx *x, u16 af, const union nf_inet_addr *addr)
 {
-	union nf_inet_addr client = {};
-	struct dst_entry *dst;
-	bool is;
+	struct dst_entry *dst = lvs_route_to(x->ns->net, af, addr, NULL);
+	bool came = dst && lvs_hop_of(x->skb, dst, af, addr) != LVS_HOP_OTHER;
 
-	lvs_conn_end(cp, LVS_CLIENT, &client);
-	dst = lvs_route_to(x->ns->net, cp->af, &client, NULL);
-	is = dst && lvs_hop_of(x->skb, dst, cp->af, &client) != LVS_HOP_OTHER;
 	dst_release(dst);
-	return is;
+	return came;
 }
 
 /* The sender of this refusal.  @is_addressee: its source is the address to which the refused packet went. */
@@ -329,12 +325,14 @@ static enum lvs_sender lvs_sender(const struct lvs_ctx *x, const struct lvs_conn
 {
 	const struct lvs_server *s = &cp->dest->server;
 	struct dst_entry *dst = lvs_route_dest(cp->dest, NULL);
+	union nf_inet_addr client = {};
 	enum lvs_hop hop;
 
 	if (lvs_is_from_here(x))
 		return dst && lvs_dst_is_local(dst, s->af) ? LVS_FROM_SERVER : LVS_FROM_PATH;
 	hop = dst ? lvs_hop_of(x->skb, dst, s->af, &s->addr) : LVS_HOP_OTHER;
-	if (hop == LVS_HOP_OTHER || lvs_is_from_client_side(x, cp))
+	lvs_conn_end(cp, LVS_CLIENT, &client);
+	if (hop == LVS_HOP_OTHER || lvs_came_by_route_to(x, cp->af, &client))
 		return LVS_FROM_STRANGER;
 	return hop == LVS_HOP_HOST && is_addressee ? LVS_FROM_SERVER : LVS_FROM_PATH;
 }
