@@ -40,7 +40,7 @@ Verdict judge(std::span<const Weighed> trackers) {
 
 Verdict with_handicap(Verdict verdict, Priority priority) {
     return {.adjust = std::min(verdict.adjust, 0) + handicap(priority),
-            .fault = verdict.fault || priority.value() == kOwner};
+            .fault = verdict.fault || priority.value() == kOwner || priority.value() <= kHandicapped};
 }
 
 }  // namespace lvs::vrrp

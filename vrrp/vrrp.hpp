@@ -277,8 +277,8 @@ struct Verdict {
     return 1 + priority.value() / 32 - priority.value();
 }
 inline constexpr std::uint8_t kHandicapped = 8;  // the highest priority with a handicap
-// Adds the handicap to `verdict`. Positive weights do not make up for it. An owner cannot lower its priority, so it gets
-// a fault.
+// Adds the handicap to `verdict`. Positive weights do not make up for it. An owner cannot lower its priority, and one of
+// kHandicapped or less would not show the handicap. So these get a fault.
 [[nodiscard]] Verdict with_handicap(Verdict verdict, Priority priority);
 
 // ---- pacing -----------------------------------------------------------------------------------------------

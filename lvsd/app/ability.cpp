@@ -34,7 +34,8 @@ model::Config with_balancing(const model::Config& config, bool yields) {
         auto weight = vrrp::handicap(router.priority);
         for (const auto& track : router.track)  // positive weights must not make up for it
             weight -= std::max<std::int32_t>(track.weight, 0);
-        router.track.push_back({kBalancing, weight});
+        const bool shows_handicap = router.priority.value() > vrrp::kHandicapped;
+        router.track.push_back({kBalancing, shows_handicap ? weight : 0});  // 0: a fault
     }
     return out;
 }

@@ -231,6 +231,11 @@ void settle_preemption(Instance& out) {
     if ((is_master || !router.preempt || *out.is_strict) && std::exchange(router.preempt_delay, {}) != Duration(0))
         out.scope.note(place,
                        "keepalived ignores preempt_delay with `state MASTER`, nopreempt, priority 255 or strict mode");
+    if (!router.preempt && router.priority.value() <= 8)
+        out.scope.at("priority")
+            .note(place,
+                  "a priority of 8 or less means \"cannot serve\" to lvsd, so a director with 9 or "
+                  "more may take over in spite of nopreempt");
     const bool accepts = out.accepts.value_or(!*out.is_strict) && !(*out.is_strict && router.version == 2);
     if (!accepts && !out.is_owner())
         out.scope.warn(place, fmt::format("{}: keepalived drops packets for the virtual addresses, and lvsd accepts "

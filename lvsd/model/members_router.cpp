@@ -195,7 +195,8 @@ constexpr std::array kAddress{
          .max = 15,
          .doc = "The interface that gets the address. Default: the interface of the router. While it does not exist, "
                 "is down or has no carrier, the router and its sync group have a priority below 10, so that another "
-                "director takes over if it can. A router with priority 255 is in the fault state instead.",
+                "director takes over if it can. With priority 255, or 8 or less, the router is in the fault state "
+                "instead.",
          .example = R"("eth1")",
          .chars = kInterfaceChars}),
     member<&VirtualAddress::label>(

@@ -93,6 +93,7 @@ KINDS = {
     "ipv6": lambda priority: text(priority, addresses=(f"{VIP}/24", f"{VIP6}/64", "2001:db8:88::1/64 dev side0")),
     "route": lambda priority: text(priority, extra='routes = ["203.0.113.0/24 dev side0"]'),
     "no-preempt": lambda priority: text(priority, addresses=INSIDE, extra="preempt = false"),
+    "low-priorities": lambda priority: text(priority // 50, addresses=INSIDE, extra="preempt = false"),
     "preempt-delay": lambda priority: text(priority, addresses=INSIDE, extra='preempt_delay = "1h"'),
     "owner": lambda priority: text(255 if priority == 150 else priority, addresses=INSIDE),
     "weight": lambda priority: text(priority, addresses=INSIDE, extra='track = ["t weight 104"]',

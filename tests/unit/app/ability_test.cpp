@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/unit/engine/builder.hpp"
+#include "vrrp/vrrp.hpp"
 
 namespace lvs::app {
 namespace {
@@ -91,6 +92,14 @@ TEST(Balancing, PositiveWeightsDoNotMakeUpForIt) {
     model::Config config;
     config.routers.emplace_back().track = {{"a", 50}, {"b", -20}};
     EXPECT_EQ(with_balancing(config, true).routers.front().track.back().weight, -96 - 50);
+}
+
+TEST(Balancing, APriorityThatIsLowAlreadyGetsAFault) {
+    model::Config config;
+    config.routers.emplace_back().priority = *Priority::make(vrrp::kHandicapped);
+    EXPECT_EQ(with_balancing(config, true).routers.front().track.back().weight, 0);
+    EXPECT_TRUE(vrrp::with_handicap({}, *Priority::make(vrrp::kHandicapped)).fault);
+    EXPECT_FALSE(vrrp::with_handicap({}, *Priority::make(vrrp::kHandicapped + 1)).fault);
 }
 
 TEST(Balancing, PrioritiesKeepTheirOrderAndAreLow) {

@@ -94,6 +94,11 @@ TEST(ImportRouter, TheStateMasterChangesOtherSettings) {
     EXPECT_EQ(router(std::string(kAddress) + "preempt_delay 2.5").preempt_delay, 2500ms);
 }
 
+TEST(ImportRouter, NopreemptDoesNotProtectALowPriority) {
+    EXPECT_THAT(import(instance("priority 8\nnopreempt")).toml, HasSubstr("means \"cannot serve\""));
+    EXPECT_THAT(import(instance("priority 9\nnopreempt")).toml, testing::Not(HasSubstr("cannot serve")));
+}
+
 TEST(ImportRouter, Passwords) {
     const auto password = [](const std::string& text) {
         return router("authentication {\nauth_type PASS\nauth_pass " + text + "\n}\n").password;
