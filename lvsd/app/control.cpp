@@ -65,6 +65,7 @@ void Daemon::configure_proxy() {
 void Daemon::look_at_late_binding(const model::Config& config, engine::Changes& changes) {
     auto& late = facts_.late_binding;
     if (late.look(config, engine_.binds_late())) proxy_.join_late_binding();
+    engine_.on_own_addresses(monotonic_now(), late.own_addresses(), changes);
     for (const auto family : {Family::ipv4, Family::ipv6})
         engine_.on_late_binding(monotonic_now(), family, late.means(family), changes);
 }

@@ -39,18 +39,26 @@ std::string read_ruleset() {
     return ::pclose(nft) == 0 && is_at_end ? out : std::string();
 }
 
+// Empty: `address` is neither IPv4 nor IPv6.
+std::span<const std::uint8_t> bytes_of(const sockaddr* address) {
+    const auto* bytes = reinterpret_cast<const std::uint8_t*>(address);
+    if (address != nullptr && address->sa_family == AF_INET) return {bytes + offsetof(sockaddr_in, sin_addr), 4};
+    if (address != nullptr && address->sa_family == AF_INET6) return {bytes + offsetof(sockaddr_in6, sin6_addr), 16};
+    return {};
+}
+
 // Each address of this machine, and its interface.
-std::vector<std::pair<IpAddress, std::string>> read_addresses() {
-    std::vector<std::pair<IpAddress, std::string>> out;
+std::vector<std::pair<Prefix, std::string>> read_addresses() {
+    std::vector<std::pair<Prefix, std::string>> out;
     ifaddrs* list = nullptr;
     if (::getifaddrs(&list) != 0) return out;
     for (const auto* each = list; each != nullptr; each = each->ifa_next) {
-        if (each->ifa_addr == nullptr) continue;
-        const auto* bytes = reinterpret_cast<const std::uint8_t*>(each->ifa_addr);
-        if (each->ifa_addr->sa_family == AF_INET)
-            out.emplace_back(IpAddress::from_bytes({bytes + offsetof(sockaddr_in, sin_addr), 4}), each->ifa_name);
-        if (each->ifa_addr->sa_family == AF_INET6)
-            out.emplace_back(IpAddress::from_bytes({bytes + offsetof(sockaddr_in6, sin6_addr), 16}), each->ifa_name);
+        if (bytes_of(each->ifa_addr).empty()) continue;
+        int length = 0;
+        for (const auto byte : bytes_of(each->ifa_netmask))
+            length += std::popcount(byte);
+        out.emplace_back(Prefix{IpAddress::from_bytes(bytes_of(each->ifa_addr)), static_cast<std::uint8_t>(length)},
+                         each->ifa_name);
     }
     ::freeifaddrs(list);
     return out;
@@ -64,8 +72,8 @@ void read_interfaces(Surroundings& out) {
         name.copy(request.ifr_name, sizeof request.ifr_name - 1);
         if (::ioctl(any.get(), SIOCGIFMTU, &request) == 0) out.mtus[name] = static_cast<std::uint64_t>(request.ifr_mtu);
     }
-    for (const auto& [address, name] : read_addresses())
-        out.local.insert(address);
+    for (const auto& [own, name] : read_addresses())
+        out.local.insert(own.address);
 }
 
 // A route of type "local" makes every address of a network local to this machine.
@@ -108,15 +116,22 @@ std::set<std::string> interface_names() {
 std::optional<IpAddress> own_address(const model::Config& config, const std::string& interface) {
     const auto holders = holders_of(config);
     std::optional<IpAddress> out;
-    for (const auto& [address, name] : read_addresses())
-        if (name == interface && !holders.contains(address) && (!out || (address.is_v4() && out->is_v6())))
-            out = address;
+    for (const auto& [own, name] : read_addresses())
+        if (name == interface && !holders.contains(own.address) && (!out || (own.address.is_v4() && out->is_v6())))
+            out = own.address;
+    return out;
+}
+
+std::vector<Prefix> read_own_addresses() {
+    std::vector<Prefix> out;
+    for (const auto& [own, name] : read_addresses())
+        if (name != "lo") out.push_back(own);
     return out;
 }
 
 bool is_uplink(const std::string& interface) {
     const auto is_elsewhere = [&interface](const auto& each) {
-        return each.second != interface && each.second != "lo" && !each.first.is_link_local();
+        return each.second != interface && each.second != "lo" && !each.first.address.is_link_local();
     };
     return read_default_routes().contains(interface) || std::ranges::none_of(read_addresses(), is_elsewhere);
 }

@@ -9,6 +9,7 @@
 
 #include "ipvs/direct.hpp"
 #include "lvsd/app/ability.hpp"
+#include "lvsd/app/surroundings.hpp"
 #include "lvsd/model/late.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
@@ -143,6 +144,7 @@ bool LateBinding::look(const model::Config& config, bool has_entries) {
     const bool may_be_used =
         (forwards_[0] || forwards_[1]) && std::ranges::any_of(config.services, model::may_bind_late);
     has_early_demux_ = may_be_used && !turn_off_early_demux();
+    own_addresses_ = may_be_used && config.routers.empty() ? read_own_addresses() : std::vector<Prefix>();
     return is_new;
 }
 
@@ -168,7 +170,7 @@ std::string LateBinding::shown(const engine::ServiceStatus& status) const {
     if (has_early_demux_) return "not used, lvsd cannot set net.ipv4.tcp_early_demux to 0";
     if (means(config.family) == engine::LateMeans::keeps) return "not used, the director does not forward packets";
     if (is_tracked_) return "not used, a firewall tracks connections; see the guide late-binding.md";
-    return "not used, no virtual router has a gateway address for the servers; see the guide late-binding.md";
+    return "not used, the director has no gateway address for the servers; see the guide late-binding.md";
 }
 
 }  // namespace lvs::app

@@ -35,6 +35,9 @@ struct Surroundings {
 // A non-virtual address of the interface. IPv4 is preferred.
 [[nodiscard]] std::optional<IpAddress> own_address(const model::Config& config, const std::string& interface);
 
+// The addresses of this host with the lengths of their networks, without those of the loopback device.
+[[nodiscard]] std::vector<Prefix> read_own_addresses();
+
 // Whether the interface has an IPv4 default route, or is the only one with addresses.
 [[nodiscard]] bool is_uplink(const std::string& interface);
 

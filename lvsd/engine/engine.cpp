@@ -82,12 +82,20 @@ void Engine::on_role(Time now, std::string_view router, Family family, bool is_m
 }
 
 void Engine::on_late_binding(Time now, Family family, LateMeans means, Changes& out) {
-    if (std::exchange(impl_->late_means[family], means) == means) return;
-    for (auto& service : impl_->services) {
+    if (std::exchange(impl_->late_means[family], means) != means) impl_->update_late_binding(now, out);
+}
+
+void Engine::on_own_addresses(Time now, std::vector<Prefix> addresses, Changes& out) {
+    if (addresses == impl_->own_addresses) return;
+    impl_->own_addresses = std::move(addresses);
+    impl_->update_late_binding(now, out);
+}
+
+void Engine::Impl::update_late_binding(Time now, Changes& out) {
+    for (auto& service : services) {
         auto& status = service->status;
-        const auto late = impl_->late_of(*status.config, status.late);
-        if (std::exchange(status.late, late) != late)
-            Judge(impl_->slots, impl_->desired, &impl_->touched).all(now, *service, out);
+        const auto late = late_of(*status.config, status.late);
+        if (std::exchange(status.late, late) != late) Judge(slots, desired, &touched).all(now, *service, out);
     }
 }
 

@@ -39,10 +39,10 @@
 // active, so a backup knows the health of the servers when it takes over.
 //
 // Suspects. Our kernel module reports servers that refuse connections or do not answer them (on_failure). The engine
-// returns the checks to run at once. In a service with `passive`, a server that refused a connection or cannot be
-// reached is a suspect. It gets no new connections until all of its checks (with require = any: one) have passed in
-// runs that began later, or until they mark it down. Suspects count for the quorum, and are used if no other server can
-// serve. After a check has disproved a report, the server does not become a suspect again for kDoubt.
+// returns the checks to run at once. In a service with `passive` and without routes, a server that refused a connection
+// or cannot be reached is a suspect. It gets no new connections until all of its checks (with require = any: one) have
+// passed in runs that began later, or until they mark it down. Suspects count for the quorum, and are used if no other
+// server can serve. After a check has disproved a report, the server does not become a suspect again for kDoubt.
 //
 // Equal checks of the same target run only once, and all servers that have this check share the result. A check keeps
 // its id across reloads as long as a server uses it. A server keeps its state and history across a reload as long as
@@ -271,6 +271,8 @@ public:
     // A virtual router became master of a family, or ceased to be.
     void on_role(Time now, std::string_view router, Family family, bool is_master, Changes& out);
     void on_late_binding(Time now, Family family, LateMeans means, Changes& out);
+    // The addresses of this host with their networks, for model::looks_like_gateway().
+    void on_own_addresses(Time now, std::vector<Prefix> addresses, Changes& out);
     // An override for an unknown server takes effect when the server appears. An absent `value` removes the override.
     void set_admin(Time now, const ServerId& server, std::optional<AdminOverride> value, Changes& out);
     void set_weight(Time now, const ServerId& server, std::optional<WeightOverride> value, Changes& out);

@@ -191,6 +191,7 @@ struct Knowledge {
     std::set<Service*, BySerial> draining;
     std::map<std::pair<std::string, Family>, bool> roles;
     std::map<Family, LateMeans> late_means;
+    std::vector<Prefix> own_addresses;
 };
 
 struct Engine::Impl : Knowledge {
@@ -232,6 +233,7 @@ struct Engine::Impl : Knowledge {
     void replace(Time now, std::unique_ptr<Service> service, Changes& out);
     [[nodiscard]] bool is_active(const model::VirtualService& config) const;
     [[nodiscard]] Late late_of(const model::VirtualService& of, Late before) const;
+    void update_late_binding(Time now, Changes& out);
     [[nodiscard]] bool was_in_use(const ipvs::ServiceKey& key, const Endpoint& server) const;
     [[nodiscard]] CheckId intern(const model::VirtualService& service, const model::RealServer& server,
                                  const model::Check& check);

@@ -140,7 +140,8 @@ Late Engine::Impl::late_of(const model::VirtualService& of, Late before) const {
     if (!of.is_proxied() || means == late_means.end() || means->second == LateMeans::none) return Late::no;
     const bool is_asked = of.decide == model::Decide::once;
     const auto needed = is_asked ? LateMeans::when_asked : LateMeans::all;
-    if (means->second >= needed && model::may_bind_late(of) && (is_asked || !model::lacks_gateway(config, of)))
+    if (means->second >= needed && model::may_bind_late(of) &&
+        (is_asked || model::looks_like_gateway(config, of, own_addresses)))
         return Late::open;
     const auto left = seen.find(service_keys(of).front());  // the entry that the previous lvsd left
     const bool was_late =

@@ -33,7 +33,7 @@ bool may_bind_late(const VirtualService& service) {
     return decides_once(service) && late_obstacle(service).empty();
 }
 
-bool lacks_gateway(const Config& config, const VirtualService& service) {
+bool looks_like_gateway(const Config& config, const VirtualService& service, std::span<const Prefix> own) {
     const auto is_gateway = [&service](const Prefix& network) {
         return !contains(network, std::get<Endpoint>(service.match).address) &&
                std::ranges::any_of(service.servers, [&network](const RealServer& server) {
@@ -44,7 +44,7 @@ bool lacks_gateway(const Config& config, const VirtualService& service) {
         return std::ranges::any_of(router.addresses, is_gateway);
     };
     const bool is_in_cluster = !config.routers.empty() || service.announce != Announce::never;
-    return is_in_cluster && std::ranges::none_of(config.routers, has_gateway);
+    return is_in_cluster ? std::ranges::any_of(config.routers, has_gateway) : std::ranges::any_of(own, is_gateway);
 }
 
 }  // namespace lvs::model

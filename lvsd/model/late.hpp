@@ -4,6 +4,7 @@
 // forwards the rest of the connection with NAT. These functions say which services with routes allow that.
 #pragma once
 
+#include <span>
 #include <string_view>
 
 #include "lvsd/model/model.hpp"
@@ -15,8 +16,8 @@ namespace lvs::model {
 // The setting that keeps every connection in lvsd-proxy, such as "`proxy_protocol`". Empty: there is none.
 [[nodiscard]] std::string_view late_obstacle(const VirtualService& service);
 [[nodiscard]] bool may_bind_late(const VirtualService& service);
-// Whether `config` suggests that the replies of the service's servers bypass this director. That is so in a cluster,
-// unless a virtual router has an address in a network that contains a server but not the service's address.
-[[nodiscard]] bool lacks_gateway(const Config& config, const VirtualService& service);
+// Whether this director looks like the gateway of the service's servers: it has an address in a network that contains a
+// server, but not the service's address. In a cluster only virtual addresses count; otherwise `own`, those of the host.
+[[nodiscard]] bool looks_like_gateway(const Config& config, const VirtualService& service, std::span<const Prefix> own);
 
 }  // namespace lvs::model

@@ -7,12 +7,14 @@ import re
 import shutil
 import subprocess
 from datetime import datetime
+from functools import partial
 from pathlib import Path
 
 import pytest
 
 from labkit import topology
 from labkit.director import Director
+from labkit.health import assert_healthy
 from labkit.keepalived import Keepalived
 from labkit.paths import ROOT
 from labkit.waiting import wait_for
@@ -259,6 +261,10 @@ def follow_the_guide(cluster):
             node.run(command)
 
 
+def lvsctl(node, *words):
+    return node.run([node.directory / "bin/lvsctl", *words], check=False)
+
+
 def test_a_pair_moves_without_losing_the_address(cluster):
     d1, d2, c1 = cluster["d1"], cluster["d2"], cluster["c1"]
     holders = [Holder(d1), Holder(d2)]
@@ -277,3 +283,4 @@ def test_a_pair_moves_without_losing_the_address(cluster):
     assert len(spans) == 3, "d1 with keepalived, d2, d1 with lvsd"
     # A new master sends its advert before it takes the address, and the old one lets go when it hears that.
     assert all(before[1] - after[0] < 0.1 for before, after in zip(spans, spans[1:]))
+    assert_healthy({node: (node.directory / "lvsd.toml", partial(lvsctl, node)) for node in (d1, d2)})

@@ -16,17 +16,19 @@ from pathlib import Path
 
 import pytest
 
-from labkit import sync_wire
+from labkit import sync_wire, topology
 from labkit.cluster import Cluster
 from labkit.director import Director
-from labkit.late import DROPPED, HELLOS, NAT, Site, config, greeting, hello, receive, slab_bytes
+from labkit.health import assert_healthy, lvsctl_of
+from labkit.late import DROPPED, HELLOS, NAT, Echo, Site, config, greeting, hello, receive, slab_bytes
 from labkit.loading import load
-from labkit.paths import TESTS
+from labkit.paths import ROOT, TESTS
 from labkit.waiting import wait_for
 
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 
 wire = load(TESTS / "kernel/wire.py")
+GUIDE = ROOT / "etc/doc/late-binding.md"
 FIN, SYN, RST, ACK, ECE, CWR = 1, 2, 4, 16, 64, 128
 ETH_P_IP, ETH_P_ALL = 0x800, 3
 GHOST = "10.77.0.77"  # a client without a TCP stack
@@ -415,6 +417,19 @@ def test_a_forged_segment_gets_a_challenge_and_ends_nothing(ghost, flags):
     assert ghost.answer(len(SHORT))[1] == SHORT
 
 
+def test_a_client_cannot_refuse_in_the_name_of_its_server(site, ghost):
+    server = site.cluster["s1"]
+    with rule(server, "input", "tcp dport 443 drop"), closing(Packets(server)) as arriving:
+        ghost.open()
+        ghost.send(ACK, 0, SHORT)
+        arriving.next(ghost.port, lambda segment: segment["flags"] & SYN)
+    syn = wire.ip4(GHOST, server.address(), wire.tcp(ghost.port, 443, SYN, ghost.isn))
+    ghost.send_packet(wire.ip4(site.client.address(), GHOST, wire.icmp4(3, 3, syn)))
+    ghost.send(ACK, 0, SHORT)
+    assert ghost.answer(len(SHORT))[0] == ["s1", GHOST]
+    ghost.send(RST, len(SHORT))
+
+
 @pytest.mark.long
 @pytest.mark.limit(300)
 def test_stalled_clients_give_way_when_memory_is_short(site, ghost):
@@ -535,7 +550,7 @@ def test_lvsd_proxy_serves_if_answers_pass_the_director_or_a_firewall(make_clust
     with closing(Site(make_cluster(NAT))) as site:
         site.director.accept(config().replace(f', "{NAT.gateway}/24 dev eth1"', ""))
         wait_for(lambda: site.ask("www") == not_late(site, "s1"), 30, "lvsd-proxy serves if the director is not the gateway")
-        assert "late binding: not used, no virtual router has a gateway address" in site.director.screen("tls4")
+        assert "late binding: not used, the director has no gateway address" in site.director.screen("tls4")
         site.director.accept(config())
         wait_for(lambda: "late binding: used" in site.director.screen("tls4"), 30, "the director is the gateway again")
 
@@ -543,3 +558,26 @@ def test_lvsd_proxy_serves_if_answers_pass_the_director_or_a_firewall(make_clust
             wait_for(lambda: "late binding: not used, a firewall tracks connections" in site.director.screen("tls4"), 30,
                      "lvsd sees the firewall")
             wait_for(lambda: site.ask("www") == not_late(site, "s1"), 30, "lvsd-proxy serves behind a firewall that tracks connections")
+
+
+@pytest.mark.parametrize("layout, is_gateway", [(topology.nat(1, 1), True), (topology.dr(1, 1), False)], ids=("gateway", "beside"))
+def test_the_guide_on_a_single_director(make_cluster, layout, is_gateway):
+    cluster = make_cluster(layout)
+    node, server, client = cluster["d1"], cluster["s1"], cluster["c1"]
+    node.run(["modprobe", "ip_vs"])
+    if is_gateway:
+        node.run(["ip", "address", "add", f"{layout.gateway}/24", "dev", "eth1"])
+    text = re.search(r"^\[virtual_service.*?(?=```)", GUIDE.read_text(), re.MULTILINE | re.DOTALL)[0].replace('decide = "once"\n', "")
+    text = text.replace("192.0.2.10", node.address()).replace("10.0.0.31", server.address()).replace("10.0.0.32", server.address())
+    with closing(Echo(server, 443)):
+        director = Director(node, text.replace('"a.example', '"www.example') + 'check = "tcp"\n').start()
+
+        def seen_by_the_server() -> list[str]:
+            with client.in_namespace(lambda: socket.create_connection((node.address(), 443), 10)) as session:
+                session.sendall(hello("www"))
+                return greeting_of(session)
+
+        expected = ["s1", client.address()] if is_gateway else ["s1", node.address(), "proxied"]
+        wait_for(lambda: seen_by_the_server() == expected, 60, "the client is served")
+        assert f"late binding: {'used' if is_gateway else 'not used, the director has no gateway'}" in director.screen("mail")
+        assert_healthy({node: lvsctl_of(director)})

@@ -143,6 +143,7 @@ struct ProxiedLate : Proxied {
         config_.services[0].routes = {route("", {kOne, kTwo})};
         config_.services[0].routes[0].sni = "a.org";
         engine_.on_late_binding(now_, Family::ipv4, engine::LateMeans::all, changes_);
+        engine_.on_own_addresses(now_, {Prefix{kSorry.address, 24}}, changes_);
     }
     proxy::Service reloaded() {
         engine_.configure(now_, config_, changes_);
@@ -155,6 +156,17 @@ TEST_F(ProxiedLate, the_proxy_connects_from_the_address_of_the_client) {
     EXPECT_TRUE(reloaded().settings.transparent);
     config_.services[0].decide = model::Decide::proxy;
     EXPECT_FALSE(reloaded().settings.transparent);
+}
+
+TEST_F(ProxiedLate, a_single_director_uses_it_by_default_only_with_a_network_for_the_servers) {
+    EXPECT_TRUE(reloaded().binds_late);
+    const auto vip = parse_endpoint(engine::kVip)->address;
+    engine_.on_own_addresses(now_, {Prefix{vip, 0}}, changes_);
+    EXPECT_FALSE(site().binds_late) << "the servers are in the network of the clients";
+    engine_.on_own_addresses(now_, {Prefix{vip, 24}}, changes_);
+    EXPECT_FALSE(site().binds_late) << "the servers are behind a router";
+    engine_.on_own_addresses(now_, {Prefix{vip, 24}, Prefix{kSorry.address, 24}}, changes_);
+    EXPECT_TRUE(site().binds_late);
 }
 
 TEST_F(ProxiedLate, a_cluster_uses_it_by_default_only_with_a_gateway_address) {
