@@ -259,7 +259,7 @@ void Session::write_request(const http::Request& request) {
     add(out, {request.method, " ", request.target, is_old_ ? " HTTP/1.0\r\n" : " HTTP/1.1\r\n"});
     if (!rules.sets("host")) add(out, {"Host: ", request.authority, "\r\n"});
     std::string chain;
-    reuse_ = Reuse::shared;
+    reuse_ = rules.logs_in() ? Reuse::login : Reuse::shared;
     for (const auto& field : request.fields()) {
         if (http::authenticates_connection(field)) reuse_ = Reuse::login;
         if (rules.drops(field.name)) continue;
@@ -404,8 +404,8 @@ void Session::write_response(const http::Response& response) {
     auto& out = to_client.bytes;
     add(out, {"HTTP/1.1 ", fmt::format_int(response.status).c_str(), " ", response.reason, "\r\n"});
     for (const auto& field : response.fields()) {
-        if (http::authenticates_connection(field)) reuse_ = Reuse::login;
-        const bool is_length = http::is_same(field.name, "content-length");  // kept even in a response to HEAD
+        if (http::authenticates_connection(field)) restrict_reuse(Reuse::client);  // an offer is no login yet
+        const bool is_length = http::is_same(field.name, "content-length");        // kept even in a response to HEAD
         if ((!is_length && http::is_of_connection(response, field.name)) || current().response.drops(field.name))
             continue;
         add(out, {field.name, ": ", field.value, "\r\n"});

@@ -88,7 +88,7 @@ public:
     [[nodiscard]] Use server() const { return server_; }
     // The clients that may use a free server connection next. A later value is stricter.
     //   shared   any client
-    //   client   only this client, because the server may have left bytes of this exchange on the connection
+    //   client   only this client, because the server may have left bytes or a challenge on the connection
     //   login    only this client, which needs this very connection: the server knows its user
     enum class Reuse : std::uint8_t { shared, client, login };
     [[nodiscard]] Reuse reuse() const { return reuse_; }  // after the current request

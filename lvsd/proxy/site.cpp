@@ -11,8 +11,11 @@ Rewrite::Rewrite(const model::HeaderRules& rules) : removed_(rules.remove) {
     for (const auto& line : rules.set)
         set_.push_back(line.substr(0, line.find(':')));
     for (const auto* list : {&rules.set, &rules.add})
-        for (const auto& line : *list)
+        for (const std::string_view line : *list) {
             lines_.append(line).append("\r\n");
+            const auto colon = line.find(':');
+            logs_in_ = logs_in_ || http::authenticates_connection({line.substr(0, colon), line.substr(colon + 1)});
+        }
 }
 
 bool Rewrite::has(const std::vector<std::string>& names, std::string_view name) {

@@ -31,11 +31,13 @@ public:
         return sets(name) || (!removed_.empty() && has(removed_, name));
     }
     [[nodiscard]] const std::string& lines() const { return lines_; }  // the header lines to set or add, each with CRLF
+    [[nodiscard]] bool logs_in() const { return logs_in_; }            // one of them authenticates the connection
 
 private:
     [[nodiscard]] static bool has(const std::vector<std::string>& names, std::string_view name);
     std::vector<std::string> set_, removed_;
     std::string lines_;
+    bool logs_in_ = false;
 };
 
 struct Site {

@@ -45,20 +45,21 @@ class Mirror(http.server.BaseHTTPRequestHandler):
 
 class Login(http.server.BaseHTTPRequestHandler):
     """Authenticates connections, as IIS does: `Authorization: SCHEME hello`, and then `SCHEME USER`. Answers with
-    "NAME PORT USER"; the port is that of the proxy."""
+    "NAME PORT USER"; the port is that of the proxy. /closed asks for a login. `Kerberos robot` needs no challenge."""
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
     user, is_challenged = "", False
 
     def do_GET(self):
         scheme, _, token = self.headers.get("Authorization", "").partition(" ")
-        if self.is_challenged and token:
+        if (self.is_challenged and token) or scheme == "Kerberos" and token == "robot":
             self.user = token
         self.is_challenged = token == "hello"
         body = f"{sys.argv[2]} {self.client_address[1]} {self.user or 'nobody'}".encode()
-        self.send_response(401 if self.is_challenged else 200)
-        if self.is_challenged:
-            self.send_header("WWW-Authenticate", f"{scheme} challenge")
+        is_offered = self.path == "/closed" and not self.user
+        self.send_response(401 if self.is_challenged or is_offered else 200)
+        if self.is_challenged or is_offered:
+            self.send_header("WWW-Authenticate", f"{scheme} challenge" if self.is_challenged else "NTLM")
         self.send_header("Content-Length", len(body))
         self.send_header("X-Port", self.client_address[1])
         self.end_headers()

@@ -98,9 +98,9 @@ class Visitor:
         self.link = http.client.HTTPConnection(VIP)
         self.link.sock, self.link.auto_open = connect(cluster), False
 
-    def ask(self, authorization="", method="GET"):
+    def ask(self, authorization="", method="GET", path="/"):
         """The server's name, the port of the server connection, and the user."""
-        self.link.request(method, "/", headers={"Authorization": authorization} if authorization else {})
+        self.link.request(method, path, headers={"Authorization": authorization} if authorization else {})
         response = self.link.getresponse()
         return tuple(response.read().decode().split()) or ("", response.headers["X-Port"], "")
 
@@ -129,6 +129,24 @@ def test_a_login_belongs_to_its_client_connection(cluster):
         visitor.link.close()
         wait_for(lambda: login[1] not in server_ports(cluster), 20, "the server connection closes with the client's")
         assert Visitor(cluster).ask()[2] == "nobody"
+
+
+def test_an_offer_of_another_server_does_not_end_a_login(cluster):
+    start(cluster, service([f"{{ {BOTH} }}", f'{{ path = "/closed", {ONE} }}']), "login")
+    servers = set()
+    while len(servers) < 2:
+        visitor = Visitor(cluster)
+        name, port, _ = visitor.ask("NTLM hello")
+        servers.add(name)
+        if name != "s1":
+            assert visitor.ask(path="/closed")[::2] == ("s1", "nobody")
+        assert visitor.ask("NTLM alice") == visitor.ask() == (name, port, "alice")
+
+
+def test_a_login_by_a_header_rule_is_private(cluster):
+    start(cluster, service([f"{{ {ONE} }}", f'{{ path = "/robot", set_headers = ["Authorization: Kerberos robot"], {ONE} }}']), "login")
+    assert Visitor(cluster).ask(path="/robot")[2] == "robot"
+    assert {Visitor(cluster).ask()[2] for _ in range(20)} == {"nobody"}
 
 
 def test_a_login_by_http2_is_private_too(cluster):
