@@ -83,7 +83,10 @@ std::string describe_waiting(vrrp::Waiting waiting, const model::VirtualRouter* 
         case vrrp::Waiting::link:
             return fmt::format("waiting: {} is down", interface);
         case vrrp::Waiting::address:
-            return fmt::format("waiting: {} has no address of this family", interface);
+            return fmt::format("waiting: {} has no address of this family{}", interface,
+                               router != nullptr && (router->source4 || router->source6)
+                                   ? ", or not the configured source address"
+                                   : "");
         case vrrp::Waiting::fault:
             return "waiting: a tracker reports a fault";
     }

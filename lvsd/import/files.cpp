@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Reads the file to import, and the files that it includes. Finds the programs and users that they name.
+// Reads the file to import, and the files that it includes. Finds the programs, users and addresses that they name.
 #include <glob.h>
+#include <ifaddrs.h>
+#include <netinet/in.h>
 #include <pwd.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
@@ -71,13 +74,27 @@ bool has_user(const std::string& name) {
     return ::getpwnam(name.c_str()) != nullptr;
 }
 
+bool has_address(const IpAddress& address) {
+    ifaddrs* list = nullptr;
+    if (::getifaddrs(&list) != 0) return true;
+    const auto family = address.is_v4() ? AF_INET : AF_INET6;
+    const auto at = address.is_v4() ? offsetof(sockaddr_in, sin_addr) : offsetof(sockaddr_in6, sin6_addr);
+    bool found = false;
+    for (const auto* each = list; each != nullptr && !found; each = each->ifa_next)
+        found = each->ifa_addr != nullptr && each->ifa_addr->sa_family == family &&
+                std::equal(address.bytes().begin(), address.bytes().end(),
+                           reinterpret_cast<const std::uint8_t*>(each->ifa_addr) + at);
+    ::freeifaddrs(list);
+    return found;
+}
+
 }  // namespace
 
 Result<Imported> import_file(const std::string& path, std::span<const KindSpec> kinds, std::string host) {
     const auto text = read(path);
     if (!text) return std::unexpected(text.error());
-    auto out =
-        import_text(recognise(*text), {path, *text}, kinds, {std::move(host), read_matching, program_state, has_user});
+    auto out = import_text(recognise(*text), {path, *text}, kinds,
+                           {std::move(host), read_matching, program_state, has_user, has_address});
     if (!out.is_recognised)
         return fail(std::errc::invalid_argument,
                     "import " + path + ": expected a keepalived.conf, an ldirectord.cf or the output of ipvsadm -S");

@@ -55,6 +55,7 @@ struct Options {
     // keepalived disables scripts that it cannot run on its machine. Without these functions, all can run.
     std::function<ProgramState(const std::string& program)> program_state = {};  // a path, or a name in PATH
     std::function<bool(const std::string& name)> has_user = {};
+    std::function<bool(const IpAddress& address)> has_address = {};
 };
 
 struct Remark {

@@ -72,7 +72,11 @@ Handlers address_handlers(Instance& out) {
         return entry && has_family(out, entry->value.address, line) ? entry : std::nullopt;
     };
     return {{"unicast_src_ip", source},
-            {"mcast_src_ip", source},
+            {"mcast_src_ip",
+             [&out, source](const Statement& s) {
+                 source(s);
+                 out.multicast_source = &s;
+             }},
             {"unicast_peer",
              [&](const Statement& s) {
                  for (const auto& line : block_of(s, out.scope))
@@ -216,6 +220,15 @@ void settle_password(Instance& out) {
     if (out.password.starts_with('\'')) scope.note({}, "for keepalived, single quotes are part of the password");
 }
 
+void warn_of_foreign_source(const Instance& of, const Options& host) {
+    const auto source = of.router.source4 ? of.router.source4 : of.router.source6;
+    if (of.multicast_source != nullptr && source && host.has_address && !host.has_address(*source))
+        of.scope.warn(of.multicast_source->place,
+                      fmt::format("this machine does not have {}: keepalived sends from it all the same, and lvsd "
+                                  "waits for it; remove the source address",
+                                  to_string(*source)));
+}
+
 void settle_preemption(Instance& out) {
     auto& router = out.router;
     const auto place = out.statement.place;
@@ -257,6 +270,7 @@ void settle_election(Instance& out, const Globals& globals) {
     settle_version(out, globals);
     settle_password(out);
     settle_preemption(out);
+    warn_of_foreign_source(out, *globals.options);
 }
 
 // keepalived checks the TTL only if configured to. lvsd requires 255 by default, which a routed peer cannot meet.

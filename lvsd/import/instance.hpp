@@ -21,7 +21,7 @@ struct Instance {
     std::optional<bool> is_strict = {}, accepts = {}, has_v2_checksum = {};
     std::optional<Duration> garp_delay = {}, garp_refresh = {};
     bool is_master_first = false, needs_no_address = false;
-    const Statement *advert = nullptr, *authentication = nullptr;
+    const Statement *advert = nullptr, *authentication = nullptr, *multicast_source = nullptr;
     std::string auth_type = {}, password = {}, vmac_name = {};
     std::vector<Entry<model::VirtualAddress>> listed = {}, excluded = {};
     std::vector<Entry<model::Route>> routes = {};

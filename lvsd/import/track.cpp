@@ -106,7 +106,8 @@ void read_tracked_file(const Statement& statement, Trackers::Known& known, const
     auto& tracker = known.tracker;
     tracker.kind = TrackerKind::file;
     known.weight.value = 1;
-    known.remarks.emplace_back(false, "write a number into the file: keepalived takes other text for 0, lvsd may not");
+    known.remarks.emplace_back(true,
+                               "keepalived takes an empty file or other text for 0, lvsd only \"0\" and \"down\"");
     const Handlers handlers{
         {"file",
          [&](const Statement& s) {

@@ -50,6 +50,18 @@ void settle_address(const Instance& of, Entry<VirtualAddress>& entry) {
         scope.note(line.place, "no_track: the router depends on its own interface in any case");
 }
 
+// In keepalived, the interface of an address is a fault while it is down, whatever weight track_interface gives it.
+void drop_weight(Instance& of, const Entry<VirtualAddress>& entry) {
+    for (auto& use : of.uses) {
+        const auto& tracker = use.known->tracker;
+        if (tracker.kind != TrackerKind::interface || tracker.target != entry.value.device) continue;
+        if (std::exchange(use.weight, {}).value != 0)
+            of.scope.at("track").note(
+                entry.line->place,
+                fmt::format("keepalived ignores the weight of {}, because an address names it", tracker.target));
+    }
+}
+
 class RouterImporter {
 public:
     RouterImporter(const Globals& globals, Draft& draft)
@@ -143,6 +155,7 @@ private:
         for (auto* list : {&out.listed, &out.excluded})
             for (auto& entry : *list) {
                 settle_address(out, entry);
+                if (entry.is_tracked) drop_weight(out, entry);
                 const auto& address = entry.value;
                 const auto [first, is_new] = seen.emplace(address.address, address);
                 if (!is_new)
@@ -169,9 +182,11 @@ private:
         out.interface = of.router.interface;
         out.vrid = of.router.vrid;
         out.track = {{tracker.name, 0}};
-        draft_.note(of.statement.place, {"virtual_router." + out.name, ""},
-                    fmt::format("the excluded {} addresses of {}: they have an election of their own, and follow it",
-                                to_string(family), of.router.name));
+        Scope(draft_, {"virtual_router." + out.name, ""})
+            .warn(of.statement.place,
+                  fmt::format("the excluded {} addresses of {} follow it some seconds later, by a multicast election "
+                              "of their own; once both directors run lvsd, move them into its `addresses`",
+                              to_string(family), of.router.name));
         draft_.config.trackers.push_back(std::move(tracker));
         return *(of.companion = std::move(out));
     }

@@ -142,3 +142,14 @@ def test_a_terminal_is_asked_again(tmp_path):
     assert process.returncode == 0, output
     assert output.count("Which address do clients use?") == 2
     assert valid(path)
+
+
+@pytest.mark.parametrize("lines, look", [
+    ("mcast_src_ip 192.0.2.77", "this machine does not have 192.0.2.77"), ("mcast_src_ip 127.0.0.1", ""),
+    ("virtual_ipaddress_excluded {\n2001:db8::10/64\n}", "follow it some seconds later"),
+    ("track_file {\nf weight 0\n}", "keepalived takes an empty file")])
+def test_a_difference_that_can_cost_an_address_needs_a_look(tmp_path, lines, look):
+    (tmp_path / "keepalived.conf").write_text("track_file f {\nfile /run/f\n}\nvrrp_instance V {\ninterface eth0\nvirtual_router_id 1\n"
+                                              f"virtual_ipaddress {{\n192.0.2.10\n}}\n{lines}\n}}\n")
+    done = subprocess.run(["lvsctl", "import", tmp_path / "keepalived.conf"], capture_output=True, text=True)
+    assert done.returncode == (2 if look else 0) and look in done.stderr, done.stderr

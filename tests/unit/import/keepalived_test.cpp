@@ -137,6 +137,17 @@ TEST(ImportRouter, ExcludedAddressesOfTheOtherFamily) {
     EXPECT_EQ(config.trackers.at(0).target, "VI");
 }
 
+TEST(ImportRouter, TheInterfaceOfAnAddressHasNoWeight) {
+    const auto weight = [](const std::string& address) {
+        return router("track_interface {\neth1 weight 30\n}\nvirtual_ipaddress {\n" + address + "\n}")
+            .track.at(0)
+            .weight;
+    };
+    EXPECT_EQ(weight("10.0.0.1 dev eth1"), 0);
+    EXPECT_EQ(weight("10.0.0.1 dev eth1 no_track"), 30);
+    EXPECT_EQ(weight("10.0.0.1 dev eth2"), 30);
+}
+
 TEST(ImportRouter, PeersBehindRouters) {
     const auto one = router("unicast_src_ip 10.0.0.1\nunicast_peer {\n10.0.0.2\n10.9.0.3\n10.9.0.4 min_ttl 250\n}");
     ASSERT_EQ(one.peers.size(), 3U);
