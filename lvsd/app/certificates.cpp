@@ -83,6 +83,7 @@ CertificateFiles::News CertificateFiles::look(std::int64_t wall_ns) {
                 ::stat(path.c_str(), &about) == 0 ? about.st_ctim.tv_sec * kSecond + about.st_ctim.tv_nsec : 1;
             if (std::exchange(file.changed_ns, changed) == changed) continue;
             read(path, file);
+            if (found.empty()) file.is_lost = file.text.empty();
             news.has_changed = true;
         }
     }
@@ -122,6 +123,20 @@ std::set<std::string> CertificateFiles::services_without(const model::Config& co
     return out;
 }
 
+std::set<std::string> CertificateFiles::unusable() const {
+    std::set<std::string> out;
+    for (const auto& [path, file] : files_)
+        if (file.text.empty()) out.insert(path);
+    return out;
+}
+
+std::string CertificateFiles::obstacle(const model::Config& config) const {
+    if (const auto names = services_without(config); !names.empty())
+        return "lvsd-proxy has no usable certificate for virtual service " + *names.begin();
+    const auto lost = std::ranges::find_if(files_, [](const auto& entry) { return entry.second.is_lost; });
+    return lost == files_.end() ? "" : "lvsd-proxy cannot use the certificate " + lost->first;
+}
+
 std::vector<config::Diagnostic> lost_certificates(const model::Config& before, const CertificateFiles& files_before,
                                                   const model::Config& next, const CertificateFiles& next_files,
                                                   const std::string& path) {
@@ -133,6 +148,11 @@ std::vector<config::Diagnostic> lost_certificates(const model::Config& before, c
                            fmt::format("[virtual_service.{}] would have no usable certificate; `certificates` must "
                                        "name a file with a valid certificate and its key",
                                        name)});
+    const auto was_unusable = files_before.unusable();
+    for (const auto& file : next_files.unusable())
+        if (!was_unusable.contains(file))
+            out.push_back(
+                {path, 0, 0, fmt::format("{} is not usable; repair it, or remove it from `certificates`", file)});
     if (!out.empty())
         for (const auto& fault : next_files.faults())
             out.push_back({path, 0, 0, fault});

@@ -34,6 +34,11 @@ public:
     [[nodiscard]] std::vector<std::string> texts(const model::VirtualService& service) const;
     // The names of the services that end TLS and had no certificate, or only expired ones, at the last look.
     [[nodiscard]] std::set<std::string> services_without(const model::Config& config) const;
+    // The files that exist, but have never had a usable text.
+    [[nodiscard]] std::set<std::string> unusable() const;
+    // Why another director may serve TLS better, or empty: a service has no certificate, or a file has been unusable since
+    // the first look. A file that appears later does not count, because somebody may be copying it.
+    [[nodiscard]] std::string obstacle(const model::Config& config) const;
     [[nodiscard]] const std::set<std::string>& faults() const { return faults_; }  // at the last look
     [[nodiscard]] std::map<std::string, state::WallTime> expiries() const;         // by file
 
@@ -43,6 +48,7 @@ private:
         std::string text;             // the last usable content
         std::int64_t expires = 0;     // expiry of `text`, in seconds since 1970
         std::string fault;            // why the file is not usable now
+        bool is_lost = false;         // it has been unusable since the first look
     };
     static void read(const std::string& path, File& file);
     [[nodiscard]] bool has_valid_file(const std::string& pattern) const;
@@ -72,8 +78,9 @@ private:
     asio::steady_timer timer_;
 };
 
-// The errors of a reload from `before` to `next`: one for each service that would lose its certificate, or come without
-// one. A service that has none already does not count, so that a first start can be followed by other changes.
+// The errors of a reload from `before` to `next`: one for each service that would lose its certificate or come without
+// one, and for each unusable file that it would add. Faults that exist already do not count, so that a first start can be
+// followed by other changes.
 [[nodiscard]] std::vector<config::Diagnostic> lost_certificates(const model::Config& before,
                                                                 const CertificateFiles& files_before,
                                                                 const model::Config& next,

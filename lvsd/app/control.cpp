@@ -170,8 +170,7 @@ void Daemon::look_at_ability() {
     means.forwards4 = !ability_.needs_forwarding(Family::ipv4) || forwards(Family::ipv4);
     means.forwards6 = !ability_.needs_forwarding(Family::ipv6) || forwards(Family::ipv6);
     means.proxy_error = proxy_.obstacle();
-    if (const auto names = files_.certificates.services_without(engine_.config()); !names.empty())
-        means.proxy_error = "lvsd-proxy has no usable certificate for virtual service " + *names.begin();
+    if (means.proxy_error.empty()) means.proxy_error = files_.certificates.obstacle(engine_.config());
     const bool changed = ability_.look(monotonic_now(), means);
     if (changed) tell(unable_event(ability_.why()));
     routers_.set_unable(ability_.why());

@@ -8,6 +8,7 @@
 #include "ipvs/sync.hpp"
 #include "lvsd/app/firewall.hpp"
 #include "lvsd/model/late.hpp"
+#include "vrrp/vrrp.hpp"
 
 namespace lvs::app {
 namespace {
@@ -61,6 +62,7 @@ public:
             check_tunnels();
             check_kube_proxy();
         }
+        check_priorities();
         check_adverts();
         check_channel();
         check_sync();
@@ -161,6 +163,21 @@ private:
                 "their connections, unless it has {}; move these services to a machine that is no Kubernetes node",
                 kKubeProxyDevice, flag),
             "start kube-proxy with " + flag);
+    }
+
+    void check_priorities() {
+        for (const auto& router : config_.routers) {
+            const auto is_elsewhere = [&router](const model::VirtualAddress& address) {
+                return !address.device.empty() && address.device != router.interface;
+            };
+            const bool may_give_way = (config_.global.yield_if_unable && !config_.services.empty()) ||
+                                      std::ranges::any_of(router.addresses, is_elsewhere);
+            if (may_give_way && router.priority.value() <= vrrp::kHandicapped)
+                add(fmt::format(
+                    "[virtual_router.{0}] has priority {1}, but a master that cannot serve has up to {2}, so "
+                    "this director may not take over from it; give every director a priority above {2}",
+                    router.name, router.priority.value(), vrrp::kHandicapped));
+        }
     }
 
     void check_adverts() {

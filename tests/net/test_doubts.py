@@ -151,6 +151,14 @@ def test_kube_proxy_is_named_with_its_flag(cluster, check):
     assert check(config(cluster).split("[virtual_service")[0]) == (0, []), "an address alone is no concern of kube-proxy"
 
 
+def test_a_priority_that_a_failed_master_beats(cluster, check):
+    def with_priority(priority):
+        return config(cluster).replace("vrid = ", f"priority = {priority}\nvrid = ")
+
+    assert "has priority 8, but a master that cannot serve" in only(check(with_priority(8))[1])[1]
+    assert check(with_priority(9)) == (0, [])
+
+
 def test_a_ruleset_that_nft_did_not_finish_is_not_judged(cluster, check, tmp_path, monkeypatch):
     """The rules that accept the packets would have come next."""
     beginning = FIREWALL.partition("%s")[0]

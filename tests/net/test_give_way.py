@@ -191,6 +191,26 @@ def test_a_director_without_a_certificate_gives_way(cluster, tmp_path):
     wait_for(lambda: answers(cluster, "https"), 10, "the mended file is in use")
 
 
+def test_one_of_two_certificates_is_enough_to_give_way(cluster, tmp_path):
+    texts = {name: make_certificate(tmp_path, f"{name}.example.org") for name in ("www", "shop")}
+    for priority in (150, 100):
+        for name, good in texts.items():
+            (tmp_path / f"{priority}-{name}.pem").write_text(good)
+    first, second = pair(cluster, lambda priority: secure(tmp_path, priority, "{}-*.pem"))
+    (tmp_path / "cut.pem").write_text(texts["shop"][:700])
+    first.reload(secure(tmp_path, 150, f'150-www.pem", "{tmp_path}/cut.pem'))
+    assert "cut.pem is not usable" in first.status()["daemon"]["config"]["last_error"]
+
+    first.accept(secure(tmp_path, 150, "{}-*.pem"))
+    (tmp_path / "150-shop.pem").write_text(texts["shop"][:700])
+    first.restart()
+    wait_for(lambda: first.status(), 20, "the next lvsd runs")
+    takes_over(second, first)
+    assert "150-shop.pem" in unable(first)
+    (tmp_path / "150-shop.pem").write_text(texts["shop"])
+    wait_master(first.node, second.node)
+
+
 @pytest.mark.parametrize("recovers", [False, pytest.param(True, marks=pytest.mark.long)])
 def test_a_director_whose_proxy_keeps_dying_gives_way(cluster, tmp_path, monkeypatch, recovers):
     program, broken = tmp_path / "lvsd-proxy", tmp_path / "broken"
