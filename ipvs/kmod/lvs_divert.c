@@ -12,6 +12,7 @@
  */
 #include <net/inet6_hashtables.h>
 #include <net/inet_hashtables.h>
+#include <net/netfilter/nf_conntrack.h>
 #include <net/tcp.h>
 
 #include "lvs_edit.h"
@@ -78,14 +79,30 @@ static bool lvs_divert_applies(const struct lvs_ctx *x, const struct lvs_pkt *tc
 	       !(skb_dst(x->skb)->dev->flags & IFF_LOOPBACK);
 }
 
+static bool lvs_divert_is_transparent(const struct lvs_ctx *x)
+{
+	return x->hook == NF_INET_LOCAL_OUT && x->skb->sk && inet_sk_transparent(x->skb->sk);
+}
+
 /* Has a transparent socket chosen the client port of a connection that IPVS forwards to the same server? */
 static bool lvs_divert_is_clash(const struct lvs_ctx *x)
 {
 	const struct lvs_pkt *p = &x->pkt;
-	const struct sock *sk = x->skb->sk;
 
-	return x->hook == NF_INET_LOCAL_OUT && sk && READ_ONCE(sk->sk_state) == TCP_SYN_SENT && inet_sk_transparent(sk) &&
+	return lvs_divert_is_transparent(x) && READ_ONCE(x->skb->sk->sk_state) == TCP_SYN_SENT &&
 	       lvs_divert_has_conn(x->ns, p->af, p->daddr.ip6, p->dport, p->saddr.ip6, p->sport);
+}
+
+/* A rule for source NAT would replace the client's address.  Like a bound connection, this one gets no conntrack entry. */
+static void lvs_divert_untrack(const struct lvs_ctx *x)
+{
+	const struct lvs_pkt *p = &x->pkt;
+	enum ip_conntrack_info info;
+	const struct nf_conn *ct = nf_ct_get(x->skb, &info);
+
+	if (ct && !nf_ct_is_confirmed(ct) && !(ct->status & IPS_DST_NAT) && lvs_divert_is_transparent(x) &&
+	    lvs_real_exists(x->ns, p->af, p->proto, p->daddr.ip6, p->dport))
+		lvs_untrack(x->skb, NULL);
 }
 
 bool lvs_divert_segment(struct lvs_ctx *x, unsigned int *verdict)
@@ -98,6 +115,7 @@ bool lvs_divert_segment(struct lvs_ctx *x, unsigned int *verdict)
 		*verdict = NF_DROP_ERR(-ECONNREFUSED);	/* the only error that connect() passes on */
 		return true;
 	}
+	lvs_divert_untrack(x);
 	if (!lvs_divert_has_socket(x->ns->net, p->af, p->saddr.ip6, p->sport, p->daddr.ip6, p->dport))
 		return false;
 	lvs_divert_deliver(x);

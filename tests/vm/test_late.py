@@ -228,6 +228,17 @@ def test_a_banned_client_is_not_served_and_others_are(site, version, verdict):
                 ghost.send(RST, len(SHORT))
 
 
+@pytest.mark.parametrize("version", (4, 6))
+def test_a_masquerade_rule_gives_no_client_the_address_of_the_director(make_cluster, version):
+    with closing(Site(make_cluster(NAT))) as site:
+        site.director.accept(config().replace('routes = [{ sni', 'decide = "once"\nroutes = [{ sni'))
+        site.node.run(["nft", 'table inet late { chain it { type nat hook postrouting priority 100; oifname "eth1" masquerade; }; }'])
+        assert site.ask("www", version) == site.bound("s1", version)
+        with rule(site.cluster["s1"], "output", SMALL_SEGMENTS), site.connect(version) as session:
+            assert site.greet(session, hello("www")) == site.proxied("s1", version)
+            assert carries(session, 200_000)
+
+
 SMALL_SEGMENTS = "tcp flags & syn == syn tcp option maxseg size set 1000"
 
 
