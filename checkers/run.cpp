@@ -78,7 +78,11 @@ std::optional<Verdict> Run::open(const Endpoint& target, const Binding* binding,
 
 std::optional<Verdict> Run::on_event(std::uint32_t epoll_events) {
     if (!connected_) {
-        if ((epoll_events & EPOLLERR) != 0) return failed(pending_error(fd()));
+        if ((epoll_events & EPOLLERR) != 0) {
+            // The kernel signals an ICMP error before it stores the number, and once more afterwards.
+            const int error_number = pending_error(fd());
+            return error_number != 0 ? failed(error_number) : std::nullopt;
+        }
         if ((epoll_events & (EPOLLOUT | EPOLLHUP)) == 0) return std::nullopt;
         if (auto verdict = finish_connecting()) return verdict;
     } else if ((epoll_events & EPOLLOUT) != 0) {
