@@ -149,7 +149,9 @@ state::Cluster Directors::status(std::int64_t wall_offset_ns) const {
         out.warnings.push_back("the directors' channel does not work: " + driver_.trouble());
     if (const auto address = channel.wrong_key(about.now))
         out.warnings.push_back(fmt::format(
-            "{} has another key for the directors' channel: compare `key_file` of [cluster]", to_string(*address)));
+            "{} has another key for the directors' channel, so a failover may break connections: compare `key_file` of "
+            "[cluster]",
+            to_string(*address)));
     if (about.now - started_ > kFirstAnswer)
         for (const auto& address : channel.unanswered())
             out.warnings.push_back(fmt::format("{} does not answer on the directors' channel (UDP port {})",

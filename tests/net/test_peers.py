@@ -132,6 +132,10 @@ def test_only_the_right_key_is_heard(cluster, tmp_path):
     keys["b"].write_text("short")
     second.reload(named("lb-b", 100, cluster_keys=with_key.format(keys["b"])))
     assert "has 5 characters, expected at least 16" in second.status()["daemon"]["config"]["last_error"]
+    second.accept(named("lb-b", 100))
+    for director in (first, second):
+        says(director, "has another key for the directors' channel, so a failover may break connections")
+        wait_for(lambda one=director: one.status()["cluster"]["peers"] == [], 20, "the other director is not called gone")
 
 
 def test_two_clusters_on_one_network_ignore_each_other(cluster):
