@@ -147,11 +147,17 @@ state::Cluster Directors::status(std::int64_t wall_offset_ns) const {
         out.warnings.push_back(std::move(warning));
     if (!driver_.trouble().empty())
         out.warnings.push_back("the directors' channel does not work: " + driver_.trouble());
-    if (const auto address = channel.wrong_key(about.now))
+    if (const auto address = channel.wrong_key(about.now)) {
         out.warnings.push_back(fmt::format(
             "{} has another key for the directors' channel, so a failover may break connections: compare `key_file` of "
             "[cluster]",
             to_string(*address)));
+        // That director is not gone. Only the status omits it: anybody can send a message with a wrong key.
+        std::erase_if(out.peers, [&address](const state::Peer& peer) {
+            return peer.state == state::PeerState::gone &&
+                   std::ranges::count(peer.ways, *address, &state::PeerWay::address) != 0;
+        });
+    }
     if (about.now - started_ > kFirstAnswer)
         for (const auto& address : channel.unanswered())
             out.warnings.push_back(fmt::format("{} does not answer on the directors' channel (UDP port {})",

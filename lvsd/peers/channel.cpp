@@ -174,15 +174,10 @@ bool Channel::is_expected(const IpAddress& sender) const {
            std::ranges::any_of(known_, has_it);
 }
 
-// After a reload on either side, a director may belong to another cluster or have another key. Then it is not gone.
+// After a reload on either side, a director may belong to another cluster.
 void Channel::remove_foreign(Time now, Effects& out) {
-    const auto has_other_key = [&](const Member& member) {
-        return wrong_key_ && now - wrong_key_->second <= kSilence && now - member.heard > kSilence &&
-               std::ranges::count(member.ways, wrong_key_->first, &Way::address) != 0;
-    };
     std::erase_if(known_, [&](const Known& known) {
-        const bool is_foreign =
-            has_other_key(known.member) || (known.foreign_since && now - *known.foreign_since > kSilence);
+        const bool is_foreign = known.foreign_since && now - *known.foreign_since > kSilence;
         if (is_foreign) out.tell.push_back({Notice::Kind::changed, known.member});
         return is_foreign;
     });

@@ -239,6 +239,23 @@ TEST_F(Peers, AnotherKeyIsTold) {
     EXPECT_EQ(a.channel->wrong_key(now_), std::nullopt);
 }
 
+TEST_F(Peers, AMessageWithAWrongKeyRemovesNoMember) {
+    auto& a = add("lb-a", "key");
+    auto& b = add("lb-b", "key");
+    run(kSecond);
+    const auto address = b.address;
+    auto forged = b.sent.back();
+    seal(forged, "other");
+    nodes_.pop_back();
+    for (int i = 0; i < 10; ++i) {
+        deliver(a, {address, "eth0", 255}, forged);
+        run(kSecond);
+    }
+    EXPECT_EQ(a.channel->wrong_key(now_), address);
+    ASSERT_EQ(a.channel->members().size(), 1U);
+    EXPECT_EQ(a.channel->members().front().state, PeerState::gone);
+}
+
 TEST_F(Peers, TheKeyOfAnotherClusterIsNoWarning) {
     auto& a = add("lb-a");
     add("lb-b");
