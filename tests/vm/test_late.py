@@ -343,7 +343,9 @@ class Ghost(Packets):
     def __init__(self, site):
         super().__init__(site.client)
         self.to = ("eth0", ETH_P_IP, 0, 0, bytes.fromhex(site.node.run(["ip", "-br", "link", "show", "eth0"]).stdout.split()[2].replace(":", "")))
-        self.send_packet = lambda packet: site.client.in_namespace(lambda: self.socket.sendto(packet, self.to))
+
+    def send_packet(self, packet: bytes) -> None:
+        self.socket.sendto(packet, self.to)
 
     def send(self, flags: int, at: int, data: bytes = b"", options: bytes | None = None, **more) -> None:
         options = b"\1\1\x08\x0a\0\0\x10\0" + self.stamp if options is None else options
