@@ -152,7 +152,8 @@ state::Cluster Directors::status(std::int64_t wall_offset_ns) const {
             "{} has another key for the directors' channel, so a failover may break connections: compare `key_file` of "
             "[cluster]",
             to_string(*address)));
-        // That director is not gone. Only the status omits it: anybody can send a message with a wrong key.
+        // The director at this address may still run, so the status does not call it gone. The channel keeps it as a
+        // member, because anybody can send a message with a wrong key.
         std::erase_if(out.peers, [&address](const state::Peer& peer) {
             return peer.state == state::PeerState::gone &&
                    std::ranges::count(peer.ways, *address, &state::PeerWay::address) != 0;
