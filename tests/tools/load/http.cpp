@@ -121,8 +121,10 @@ private:
         int error = 0;
         socklen_t size = sizeof error;
         getsockopt(request.fd, SOL_SOCKET, SO_ERROR, &error, &size);
-        if (error != 0) return failed(slot, error == ECONNREFUSED ? "refused" : "connect");
-        request.connected = true;
+        // A reset in place of the SYN-ACK is ECONNREFUSED. These two errors follow a complete handshake.
+        const bool is_reset = error == ECONNRESET || error == EPIPE;
+        request.connected = error == 0 || is_reset;
+        if (error != 0) return failed(slot, is_reset ? "reset" : error == ECONNREFUSED ? "refused" : "connect");
         // A fresh connection takes this little at once.
         const ssize_t sent = send(request.fd, request_.data(), request_.size(), MSG_NOSIGNAL);
         if (sent != static_cast<ssize_t>(request_.size())) return failed(slot, "send");
