@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include <net/if.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -9,6 +8,7 @@
 
 #include "ipvs/sync_records.hpp"
 #include "lvsd/runtime/fd.hpp"
+#include "lvsd/runtime/interface.hpp"
 #include "lvsd/runtime/socket_address.hpp"
 
 namespace lvs::ipvs {
@@ -18,7 +18,7 @@ namespace {
 Result<Fd> open_sync_socket(const std::string& interface) {
     const auto group = socket_address(*parse_endpoint("224.0.0.81:8848"));
     const ip_mreqn by{
-        .imr_multiaddr = {}, .imr_address = {}, .imr_ifindex = static_cast<int>(if_nametoindex(interface.c_str()))};
+        .imr_multiaddr = {}, .imr_address = {}, .imr_ifindex = static_cast<int>(interface_index(interface))};
     const int off = 0;
     Fd out(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
     if (!out || by.imr_ifindex == 0 || ::setsockopt(out.get(), IPPROTO_IP, IP_MULTICAST_IF, &by, sizeof by) != 0 ||

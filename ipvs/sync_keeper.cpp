@@ -2,10 +2,10 @@
 #include "ipvs/sync_keeper.hpp"
 
 #include <fmt/core.h>
-#include <net/if.h>
 
 #include <utility>
 
+#include "lvsd/runtime/interface.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::ipvs {
@@ -15,7 +15,7 @@ bool is_orphaned(const SyncDaemons& actual) {
     const auto backup = actual.find(SyncRole::backup);
     if (backup == actual.end()) return false;
     const auto igmp = read_file("/proc/thread-self/net/igmp");
-    return igmp && has_lost_interface(backup->second, ::if_nametoindex(backup->second.interface.c_str()), *igmp);
+    return igmp && has_lost_interface(backup->second, interface_index(backup->second.interface), *igmp);
 }
 
 }  // namespace

@@ -17,6 +17,7 @@
 #include "lvsd/app/ability.hpp"
 #include "lvsd/app/route.hpp"
 #include "lvsd/app/surroundings.hpp"
+#include "lvsd/runtime/interface.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::app {
@@ -137,6 +138,7 @@ bool is_uplink(const std::string& interface) {
 }
 
 LinkState read_link_state(const std::string& interface) {
+    if (!has_interface(interface)) return {};
     const Fd any(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
     LinkState out;
     ifreq request{};

@@ -9,6 +9,7 @@
 
 #include "lvsd/peers/socket.hpp"
 #include "lvsd/runtime/clock.hpp"
+#include "lvsd/runtime/interface.hpp"
 
 namespace lvs::peers {
 namespace {
@@ -107,7 +108,7 @@ void Driver::read(Port& port, std::size_t most) {
 
 void Driver::carry_out(const Effects& effects) {
     for (const auto& datagram : effects.send) {
-        const auto index = datagram.interface.empty() ? 0 : if_nametoindex(datagram.interface.c_str());
+        const auto index = interface_index(datagram.interface);
         if (index == 0 && !datagram.interface.empty()) continue;  // that interface is gone
         if (auto* port = port_for(datagram.to.family())) port->socket.send(datagram.to, index, datagram.bytes);
     }
@@ -128,8 +129,7 @@ void Driver::on_timer() {
     std::map<Family, std::set<unsigned>> interfaces;  // join on every tick: an interface may have been recreated
     for (const auto& link : settings_.links)
         if (port_for(link.family) != nullptr)
-            if (const auto index = if_nametoindex(link.interface.c_str()); index != 0)
-                interfaces[link.family].insert(index);
+            if (const auto index = interface_index(link.interface); index != 0) interfaces[link.family].insert(index);
     for (const auto& port : ports_)
         port->socket.join(interfaces[port->family]);
     for (std::size_t i = 0; i < ports_.size(); ++i)

@@ -5,6 +5,7 @@ import re
 import signal
 import socket
 from contextlib import ExitStack
+from pathlib import Path
 
 import pytest
 
@@ -98,6 +99,22 @@ def test_sessions_outlive_a_director_and_its_return(cluster):
 
 def concerns(director) -> dict[str, str]:
     return {each["kind"]: each["evidence"] for each in director.status().get("daemon", {}).get("concerns", [])}
+
+
+def test_a_missing_interface_starts_no_modprobe(cluster, tmp_path):
+    """The kernel would make the main loop wait for it, and the other director would call this one gone."""
+    setting, logger, asked = Path("/proc/sys/kernel/modprobe"), tmp_path / "modprobe", tmp_path / "asked"
+    usual = setting.read_text()
+    logger.write_text(f'#!/bin/sh\necho "$@" >> {asked}\ncase "$*" in *sy0) exit 1;; esac\nexec {usual.strip()} "$@"\n')
+    logger.chmod(0o755)
+    setting.write_text(str(logger))
+    try:
+        director = Director(cluster["d1"], config(cluster, 150, '[sync]\ninterface = "sy0"\n')).start()
+        wait_for(lambda: "sy0 does not exist" in concerns(director).get("sync", ""), 60, "the status says so")
+        cluster["d1"].in_namespace(lambda: pytest.raises(OSError, socket.if_nametoindex, "our-sy0"))
+    finally:
+        setting.write_text(usual)
+    assert {line.split()[-1] for line in asked.read_text().splitlines() if "sy0" in line} == {"netdev-our-sy0", "our-sy0"}
 
 
 def test_an_interface_that_is_made_again_and_a_hand_over_that_would_break_sessions(cluster):

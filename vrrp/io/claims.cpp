@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include "lvsd/runtime/interface.hpp"
 
 namespace lvs::vrrp {
 
@@ -51,13 +52,13 @@ Result<void> ClaimSocket::open() {
 void ClaimSocket::ask(const std::string& interface, const IpAddress& address) const {
     ifreq request{};
     interface.copy(request.ifr_name, IFNAMSIZ - 1);
-    if (::ioctl(fd_.get(), SIOCGIFHWADDR, &request) != 0) return;
+    if (!has_interface(interface) || ::ioctl(fd_.get(), SIOCGIFHWADDR, &request) != 0) return;
     Mac mac{};
     std::memcpy(mac.data(), request.ifr_hwaddr.sa_data, mac.size());
     const auto frame = encode_arp_probe(mac, address);
     sockaddr_ll to{};
     to.sll_family = AF_PACKET;
-    to.sll_ifindex = static_cast<int>(::if_nametoindex(interface.c_str()));
+    to.sll_ifindex = static_cast<int>(interface_index(interface));
     (void)::sendto(fd_.get(), frame.data(), frame.size(), MSG_DONTWAIT, reinterpret_cast<sockaddr*>(&to), sizeof to);
 }
 

@@ -16,6 +16,7 @@
 #include <cstdio>
 #include <cstring>
 
+#include "lvsd/runtime/interface.hpp"
 #include "vrrp/io/message.hpp"
 
 namespace lvs::vrrp::io {
@@ -147,7 +148,7 @@ void DeviceKeeper::sweep() {
 // ---- the device -------------------------------------------------------------------------------------------
 
 int DeviceKeeper::create(Device& device) {
-    const auto existing = left_.empty() ? 0 : static_cast<int>(::if_nametoindex(device.name.c_str()));
+    const auto existing = left_.empty() ? 0 : static_cast<int>(interface_index(device.name));
     if (std::ranges::find(left_, existing, &MarkedDevice::index) != left_.end()) {
         taken_.insert(device.index = existing);
         return 0;
@@ -166,7 +167,7 @@ int DeviceKeeper::create(Device& device) {
     nla_nest_end(m, data);
     nla_nest_end(m, info);
     if (const int error = transact(m); error != 0) return error;
-    device.index = static_cast<int>(::if_nametoindex(device.name.c_str()));
+    device.index = static_cast<int>(interface_index(device.name));
     return device.index == 0 ? ENODEV : 0;
 }
 
