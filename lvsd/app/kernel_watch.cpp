@@ -60,7 +60,7 @@ void KernelWatch::on_event(const ipvs::ReconcileEvent& event, metrics::Stats& st
     if (const auto* read = std::get_if<ipvs::WasRead>(&event); read != nullptr && read->whole) ask_fast_paths();
     if (const auto* drifted = std::get_if<ipvs::Drifted>(&event)) {
         drift_.on_drift(*drifted, monotonic_now(), engine_.config().global.reconcile_interval);
-        facts_.troubles.kube_proxy = has_interface(kKubeProxyDevice) ? kube_proxy_flag(engine_.config()) : "";
+        facts_.troubles.kube_proxy = interface_index(kKubeProxyDevice) != 0 ? kube_proxy_flag(engine_.config()) : "";
     }
     if (std::holds_alternative<ipvs::Applied>(event)) ask_maglev();
     if (status_.wants_version(event)) ask_version();

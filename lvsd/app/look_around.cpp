@@ -138,12 +138,12 @@ bool is_uplink(const std::string& interface) {
 }
 
 LinkState read_link_state(const std::string& interface) {
-    if (!has_interface(interface)) return {};
-    const Fd any(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
     LinkState out;
+    out.index = interface_index(interface);
+    if (out.index == 0) return out;
+    const Fd any(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
     ifreq request{};
     interface.copy(request.ifr_name, sizeof request.ifr_name - 1);
-    if (::ioctl(any.get(), SIOCGIFINDEX, &request) == 0) out.index = static_cast<unsigned>(request.ifr_ifindex);
     out.has_carrier = ::ioctl(any.get(), SIOCGIFFLAGS, &request) == 0 && (request.ifr_flags & IFF_RUNNING) != 0;
     if (::ioctl(any.get(), SIOCGIFADDR, &request) == 0)
         out.address = std::bit_cast<sockaddr_in>(request.ifr_addr).sin_addr.s_addr;

@@ -23,8 +23,4 @@ namespace lvs {
     return index;
 }
 
-[[nodiscard]] inline bool has_interface(const std::string& name) {
-    return interface_index(name) != 0;
-}
-
 }  // namespace lvs

@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+
 #include "lvsd/runtime/interface.hpp"
 
 namespace lvs::vrrp {
@@ -50,15 +51,16 @@ Result<void> ClaimSocket::open() {
 }
 
 void ClaimSocket::ask(const std::string& interface, const IpAddress& address) const {
+    const auto index = interface_index(interface);
     ifreq request{};
     interface.copy(request.ifr_name, IFNAMSIZ - 1);
-    if (!has_interface(interface) || ::ioctl(fd_.get(), SIOCGIFHWADDR, &request) != 0) return;
+    if (index == 0 || ::ioctl(fd_.get(), SIOCGIFHWADDR, &request) != 0) return;
     Mac mac{};
     std::memcpy(mac.data(), request.ifr_hwaddr.sa_data, mac.size());
     const auto frame = encode_arp_probe(mac, address);
     sockaddr_ll to{};
     to.sll_family = AF_PACKET;
-    to.sll_ifindex = static_cast<int>(interface_index(interface));
+    to.sll_ifindex = static_cast<int>(index);
     (void)::sendto(fd_.get(), frame.data(), frame.size(), MSG_DONTWAIT, reinterpret_cast<sockaddr*>(&to), sizeof to);
 }
 
