@@ -25,11 +25,12 @@ import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
+sys.path[:0] = [str(Path(__file__).resolve().parent), str(Path(__file__).resolve().parents[1])]
 
 import nl  # noqa: E402  (the path comes first)
 import stage  # noqa: E402
 from case import DROUTE, PERSISTENT, VIP, Case  # noqa: E402
+from labkit.waiting import leaps_of_at_most  # noqa: E402
 from siege import HALF_OPEN, besiege  # noqa: E402
 from stage import CLIENTS, SERVERS  # noqa: E402
 from wire import ACK, FIN, SYN, ip, tcp  # noqa: E402
@@ -74,7 +75,12 @@ class Field(Case):
         if verdict == "FAIL":
             self.failed.append(text)
 
-    def syns(self, kind: str, first: int, count: int) -> float:
+    def syns(self, kind: str, first: int, count: int) -> None:
+        """Sends them. The clock does not leap while the host opens and closes kernel-load: the module would forget them."""
+        with leaps_of_at_most(0):
+            self.measure_syns(kind, first, count)
+
+    def measure_syns(self, kind: str, first: int, count: int) -> float:
         """Sends them, as kernel-load says, and returns the instructions for each."""
         source = CLIENTS[0] if kind == "ports" else "11.0.0.0"
         mac = ":".join(f"{octet:02x}" for octet in stage.DIRECTOR_MAC["cl"])
@@ -148,7 +154,7 @@ def life(field: Field, kind: str) -> dict[str, float]:
     """Instructions for each of many connections: made, listed, and ended by time."""
     begun = time.monotonic()
     with watched(field, f"made and listed, {kind}"):
-        cost = {"make": field.syns(kind, 1, field.many)}
+        cost = {"make": field.measure_syns(kind, 1, field.many)}
         with field.director.inside(), open("/proc/thread-self/net/ip_vs_conn", "rb", buffering=0) as listing:
             before = time.monotonic_ns()
             # In pieces: the kernel pauses when any program frees megabytes at once.

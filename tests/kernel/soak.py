@@ -46,8 +46,8 @@ def status(field: Field) -> str:
 def floods(field: Field, source, end: float) -> None:
     syns = longest = 0
     while time.monotonic() < end:
-        field.syns("clients", source.randrange(1 << 20), 2000)
-        field.syns("ports", source.randrange(1, 60000), 2000)
+        field.measure_syns("clients", source.randrange(1 << 20), 2000)
+        field.measure_syns("ports", source.randrange(1, 60000), 2000)
         syns += 4000
         field.sysctl("drop_entry", source.choice((0, 0, 0, 3)))
         most = field.limits()["connections"]
