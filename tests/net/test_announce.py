@@ -128,6 +128,7 @@ def test_the_table_has_only_routes_of_ours_changed(cluster):
     director = Director(node, ANNOUNCE + WEB + web6).start()
     wait_for(lambda: signals(node) == others | {VIP: (100, 109)}, 30, "one route is there, and the one of the crash is not")
     wait_for(lambda: signals(node, "-6") == {VIP6: (100, 109)}, 30, "IPv6 has its own")
+    wait_for(lambda: f"{VIP} is announced" in director.log(), 20, "the log follows the route")
     log = director.log()
     assert log.index(f"{VIP} is announced") > max(log.index(f"{server}:80 is up") for server in (S1, S2)), log
 

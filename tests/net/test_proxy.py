@@ -3,6 +3,7 @@
 
 import json
 import random
+import re
 import signal
 import socket
 import ssl
@@ -271,7 +272,7 @@ def test_tls_ends_here(cluster):
 
     wait_for(lambda: ask("www.example.org").stdout == f"s1 http www.example.org / {CLIENT}\n", 20, "HTTPS works")
     assert "CN=first" in ask("www.example.org").stderr and "CN=other" in ask("www.example.net").stderr
-    got = json.loads(next(line for line in director.log().splitlines() if line.startswith('{"service":"tls"')))
+    got = json.loads(wait_for(lambda: re.search(r'(?m)^{"service":"tls".*\n', director.log()), 20, "the request is logged")[0])
     assert (got["client"], got["method"], got["host"], got["target"], got["status"]) == (CLIENT, "GET", "www.example.org", "/", 200)
     # A new file takes effect without a reload, and ends no connection.
     download = cluster["c1"].start("download", ["curl", "-sSk", "--http1.1", "--limit-rate", "1M", "-o", cluster.folder / "got", "--resolve",

@@ -347,7 +347,7 @@ def test_metrics_status_trace_and_log(cluster):
     assert f"{S1}:80: gets 1 of 2" in lvsctl(director, "trace", "http://a.org/api")
 
     wait_for(lambda: "lacks a file" in director.screen(), 20, "the status tells of the log")
-    assert "GET a.org/api/7" in director.log(), "no line is lost meanwhile"
+    wait_for(lambda: "GET a.org/api/7" in director.log(), 20, "no line is lost meanwhile")
     log.parent.mkdir()
     for name in ("first", "second"):
         wait_for(lambda: get(cluster, name) and f"GET {name}/" in log.read_text(), 20, "the file gets the lines")

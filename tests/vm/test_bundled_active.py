@@ -4,6 +4,7 @@ test_active_bgp.py has real ones."""
 
 import re
 import socket
+import time
 from contextlib import closing
 
 import pytest
@@ -30,6 +31,7 @@ def test_tables_are_equal_and_connections_move(make_cluster):
         active.wait_announced(d1)
         active.spread(cluster, "d1")
         crowd.connect(100)
+        time.sleep(2)  # a connection is synchronised only when it has lasted 1 to 1.5 s, and d1 alone does not show that
         assert d1.node.run(["sysctl", "-n", "net.ipv4.vs.sloppy_tcp"]).stdout == "1\n"
         first = wait_for(lambda: checksum(d1), 20, "the table has a checksum")
 
@@ -41,8 +43,8 @@ def test_tables_are_equal_and_connections_move(make_cluster):
         wait_for(lambda: checksum(d1) != first, 20, "other servers make another table")
         d2 = active.Director(cluster["d2"], later("d2") + '[metrics]\nlisten = "127.0.0.1:9107"\n').start()
         active.wait_announced(d2)
-        log = d2.log()
-        assert log.index("has 100 of the 100 connections of d1") < log.index(f"{active.VIP} is announced"), log
+        wait_for(lambda: f"{active.VIP} is announced" in d2.log(), 20, "d2 logs the announcement")
+        assert "has 100 of the 100 connections of d1" in d2.log().partition(f"{active.VIP} is announced")[0], d2.log()
         wait_for(lambda: checksum(d2) == checksum(d1), 20, "the same servers make the same table, whatever was before")
         active.spread(cluster, "d2")
         assert crowd.everybody_speaks() == 0

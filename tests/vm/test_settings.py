@@ -41,10 +41,10 @@ def test_the_settings_of_ipvs_are_kept(cluster):
     wait_settings(d1, "1", "1")
     for name in SETTINGS:
         told = f"{name} is now 1; it was 0"
-        assert director.log().count(told) == 1
+        wait_for(lambda: director.log().count(told) == 1, 20, "the log follows the change")
         d1.run(["sysctl", "-qw", f"{name}=0"])
         wait_settings(d1, "1", "1")
-        assert director.log().count(told) == 2
+        wait_for(lambda: director.log().count(told) == 2, 20, "the log follows the repair")
     director.accept(text.replace("[global]", "[global]\nexpire_quiescent_template = false"))
     wait_settings(d1, "1", "0")
     assert director.stop() == 0
