@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 if(BUILD_TESTING AND LVSD_TESTS)
-    foreach(dir unit sim fuzz lint kmod)
+    foreach(dir unit sim fuzz lint kmod/unit)
         if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/CMakeLists.txt)
             add_subdirectory(${dir})
         endif()

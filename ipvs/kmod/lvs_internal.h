@@ -3,7 +3,7 @@
  * The only header that a file of the pure core includes, apart from the core's own.
  *
  * The pure core (see the table in README.md) is built twice from the same source: here with the
- * kernel's headers, and in user space with tests/kmod/lvs_internal.h, which has the same include
+ * kernel's headers, and in user space with tests/kmod/unit/lvs_internal.h, which has the same include
  * guard and is included first.  So both headers must provide everything that the core needs from
  * the kernel.
  */

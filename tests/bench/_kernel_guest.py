@@ -22,7 +22,7 @@ import sys
 import time
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in (".", "kernel")]
+sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in (".", "kmod/vm")]
 from siege import besiege  # noqa: E402 (the path comes first)
 
 from labkit import ipvs_modules  # noqa: E402
@@ -372,7 +372,7 @@ END
             self.result("flooded/syn4", self.openings(packets, packets))
 
     def siege(self) -> None:
-        """Honest clients during a flood; tests/kernel/siege.py says how. These results are no instructions."""
+        """Honest clients during a flood; tests/kmod/vm/siege.py says how. These results are no instructions."""
         for times in (0, 10):
             seen = besiege(self.load, 20_000, times)
             self.wait_for_the_end()

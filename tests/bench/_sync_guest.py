@@ -19,7 +19,7 @@ import time
 from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in (".", "kernel")]
+sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in (".", "kmod/vm")]
 import _kernel_guest as machine  # noqa: E402 (the path comes first)
 from labkit.cluster import enter_namespace  # noqa: E402
 from labkit.waiting import wait_for  # noqa: E402

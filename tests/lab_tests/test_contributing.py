@@ -71,12 +71,12 @@ class Contributor:
         self.edit("ipvs/lvsd-ipvs", (r'^(SCHEDULERS=".*?)"$', r'\1 newest"'))
         self.edit("lvsd/model/members.cpp", (r"std::string_view, 14> (kSchedulers\{[^}]*)\}", r"std::string_view, 15> \1"
                                                r', "newest"}'))
-        self.edit("tests/kmod/sched_world.h", (r"^(#include [^\n]*lvs_sched_nq\.c\")$",
+        self.edit("tests/kmod/unit/sched_world.h", (r"^(#include [^\n]*lvs_sched_nq\.c\")$",
                                                r'#include "../../ipvs/kmod/lvs_sched_newest.c"\n\1'))
-        self.edit("tests/kmod/sched_reference.h",
+        self.edit("tests/kmod/unit/sched_reference.h",
                   (r'^(\tif \(!strcmp\(name, "nq"\) && !s->active)',
                    r'\tif (!strcmp(name, "newest"))\n\t\tf->num = f->den = 1;\n\1'))
-        self.edit("tests/kmod/sched_test.c", (r'("lblc", "lblcr") \};', r'\1, "newest" };'),
+        self.edit("tests/kmod/unit/sched_test.c", (r'("lblc", "lblcr") \};', r'\1, "newest" };'),
                   (r'(1, 1\);\n\texpect_picks\(&w, "11"\);)(\n\tworld_end)',
                    r'\1\n\tworld_bind(&w, "newest");\n\texpect_picks(&w, "444");\n\tedit_weight(&w, s, 0);\n\texpect_picks(&w, "222");\2'))
 
@@ -123,7 +123,7 @@ def test_the_new_key_is_known_everywhere(tree, tmp_path):
 
 
 def test_the_new_scheduler_agrees_with_its_reference(tree, tmp_path):
-    run("make", "-s", "-C", tree / "tests/kmod", f"OUT={tmp_path}", tmp_path / "sched_test", cwd=tree)
+    run("make", "-s", "-C", tree / "tests/kmod/unit", f"OUT={tmp_path}", tmp_path / "sched_test", cwd=tree)
     run(tmp_path / "sched_test", cwd=tree)
 
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""tests/kernel/differential.py: our module does what the kernel's own does, and who differs is noticed.
+"""tests/kmod/vm/differential.py: our module does what the kernel's own does, and who differs is noticed.
 
-Some of every kind of case; all of them are compared by `tests/kernel/differential.py` without --only.
+Some of every kind of case; all of them are compared by `tests/kmod/vm/differential.py` without --only.
 """
 
 import io
@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 TESTS = Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(TESTS / "kernel"))
+sys.path.insert(0, str(TESTS / "kmod/vm"))
 
 import compare  # noqa: E402  (the path comes first)
 
@@ -29,7 +29,7 @@ def transcripts(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp("differential")
     kernel, some = request.param
     only = [word for pattern in some for word in ("--only", pattern)]
-    done = subprocess.run([sys.executable, TESTS / "kernel/differential.py", "--kernel", kernel, *only, "--timeout", "600",
+    done = subprocess.run([sys.executable, TESTS / "kmod/vm/differential.py", "--kernel", kernel, *only, "--timeout", "600",
                            "--keep", folder],
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     return folder, done

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 TESTS = Path(__file__).resolve().parents[1]
-sys.path[:0] = [str(TESTS), str(TESTS / "kernel")]
+sys.path[:0] = [str(TESTS), str(TESTS / "kmod/vm")]
 
 import stage  # noqa: E402 (the path comes first)
 from labkit import ipvs_modules  # noqa: E402 (the path comes first)
@@ -25,7 +25,7 @@ def leaves_ipvs_as_it_was():
 
 @pytest.fixture(scope="module", autouse=True)
 def ends_in_the_first_namespace():
-    """The stage of tests/kernel moves this process to a namespace of its own."""
+    """The stage of tests/kmod/vm moves this process to a namespace of its own."""
     here = os.open("/proc/self/ns/net", os.O_RDONLY)
     yield
     stage.enter(here)

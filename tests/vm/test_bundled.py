@@ -64,7 +64,7 @@ def test_a_link_goes_while_servers_are_behind_it(two_ends, vip, server, method):
 def test_generation_events_and_batches():
     """Our second family; without services in this namespace, and none are left."""
     sh("ipvsadm -C")
-    told = sh(f"{sys.executable} {TESTS}/kmod/events_check.py")
+    told = sh(f"{sys.executable} {TESTS}/kmod/vm/events_check.py")
     assert "FAIL" not in told and told.count("ok ") > 30, told
 
 

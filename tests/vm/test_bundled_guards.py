@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Our module with single packets: what the FTP helper believes, how much room large entries take, which merged packets enter
-a tunnel as they are, and what the old socket options allow. The cases `sockopt_*` of tests/kernel compare the replies of these
+a tunnel as they are, and what the old socket options allow. The cases `sockopt_*` of tests/kmod/vm compare the replies of these
 options with stock."""
 
 import errno
@@ -16,7 +16,7 @@ import pytest
 
 from labkit.waiting import wait_for
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kernel"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kmod/vm"))
 
 import stage  # noqa: E402  (the path comes first)
 from attacks import Field  # noqa: E402

@@ -17,7 +17,7 @@ from labkit import sync_wire, topology
 from labkit.cluster import Cluster
 from labkit.waiting import wait_for
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kernel"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kmod/vm"))
 
 import wire  # noqa: E402  (the path comes first)
 from peers import Peers  # noqa: E402

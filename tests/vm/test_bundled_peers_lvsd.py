@@ -11,7 +11,7 @@ from labkit.director import Director
 from labkit.loading import load
 from labkit.waiting import wait_for
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kernel"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kmod/vm"))
 
 from peers import Peers  # noqa: E402  (the path comes first)
 

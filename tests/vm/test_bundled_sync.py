@@ -20,7 +20,7 @@ from labkit.sessions import echo, says
 from labkit.sync_wire import TCP, Record
 from labkit.waiting import wait_for
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kernel"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kmod/vm"))
 
 import nl  # noqa: E402  (the path comes first)
 from peers import Peers  # noqa: E402

@@ -11,7 +11,7 @@ import pytest
 from labkit import topology
 from labkit.waiting import wait_for
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kernel"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kmod/vm"))
 
 from peers import Peers  # noqa: E402  (the path comes first)
 

@@ -11,7 +11,7 @@ import pytest
 
 from labkit.waiting import wait_for
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kernel"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kmod/vm"))
 
 import stage  # noqa: E402  (the path comes first)
 import wire  # noqa: E402

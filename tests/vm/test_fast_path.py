@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The fast path of our module: who takes it, what rules see, and what ends it. That it sends the same bytes as the whole
-stack is compared by the cases `random_steady_*` of tests/kernel."""
+stack is compared by the cases `random_steady_*` of tests/kmod/vm."""
 
 import json
 import re
@@ -19,7 +19,7 @@ from labkit import topology
 from labkit.director import Director
 from labkit.waiting import wait_for
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kernel"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kmod/vm"))
 
 import nl  # noqa: E402  (the path comes first)
 import stage  # noqa: E402

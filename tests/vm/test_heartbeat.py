@@ -171,7 +171,7 @@ def advert(source: str, destination: str, vrid: int = 51) -> bytes:
 @pytest.fixture
 def ask(cluster):
     """ask(command, ATTRIBUTE=value...) returns the errno."""
-    family, index = cluster["d1"].in_namespace(lambda: (load(TESTS / "kernel/nl.py").Generic("LVSD_IPVS"), socket.if_nametoindex("eth0")))
+    family, index = cluster["d1"].in_namespace(lambda: (load(TESTS / "kmod/vm/nl.py").Generic("LVSD_IPVS"), socket.if_nametoindex("eth0")))
 
     def call(command: str, **values) -> int:
         values = {"IFINDEX": index, "ROUTER": 51} | ({"INTERVAL": 1000, "LEASE": 60000} if command == "SET" else {}) | values
@@ -209,7 +209,7 @@ def test_commands_make_the_module_speak_until_its_namespace_ends(cluster, ask):
 
 def rival(source: str, destination: str, body: bytes, pseudo_header: bool, damage: int = 0) -> bytes:
     """An IP packet with the VRRP message `body`, into which it writes the checksum."""
-    wire = load(TESTS / "kernel/wire.py")
+    wire = load(TESTS / "kmod/vm/wire.py")
     start = wire.pseudo(wire.address(source), wire.address(destination), VRRP, len(body)) if pseudo_header else 0
     checksum = struct.pack("!H", wire.internet_checksum(body, start) ^ damage)
     return wire.ip(source, destination, wire.raw(VRRP, body[:6] + checksum + body[8:]), ttl=255)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Attacks on our own module stay within their bounds; tests/kernel/attacks.py says which."""
+"""Attacks on our own module stay within their bounds; tests/kmod/vm/attacks.py says which."""
 
 import subprocess
 import sys
@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 LAB = {"ipvs": "bundled", "memory": 2048, "icount": True, "timeout": 1200}
-ATTACKS = Path(__file__).resolve().parents[1] / "kernel/attacks.py"
+ATTACKS = Path(__file__).resolve().parents[1] / "kmod/vm/attacks.py"
 
 
 @pytest.mark.parametrize("attack", ["one_client", "drop_entry", "swept_client", "limit", "flood", "forged_syns", "pulses",

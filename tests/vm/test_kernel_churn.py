@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A short churn of our own module; tests/kernel/churn.py with --seconds 120 is the long one."""
+"""A short churn of our own module; tests/kmod/vm/churn.py with --seconds 120 is the long one."""
 
 import subprocess
 import sys
@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 LAB = {"when": "long", "ipvs": "bundled", "memory": 2048, "timeout": 900}
-CHURN = Path(__file__).resolve().parents[1] / "kernel/churn.py"
+CHURN = Path(__file__).resolve().parents[1] / "kmod/vm/churn.py"
 
 
 @pytest.mark.limit(600)

@@ -2,8 +2,8 @@
 """Our own module on the kernel that watches: KASAN, lockdep, PROVE_RCU, kmemleak, DEBUG_OBJECTS, UBSAN, FAILSLAB.
 
 The machine ends at the first WARN or report (panic_on_warn), so that what runs to its end was clean; what is only
-written into the log, and what leaks, is looked for here. Longer: tests/kernel/run.py without --only, and
-tests/kernel/churn.py, in `tests/lab run --kernel debug --ipvs bundled --memory 2048 --timeout 3000 -- ...`.
+written into the log, and what leaks, is looked for here. Longer: tests/kmod/vm/run.py without --only, and
+tests/kmod/vm/churn.py, in `tests/lab run --kernel debug --ipvs bundled --memory 2048 --timeout 3000 -- ...`.
 """
 
 import json
@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-KERNEL = Path(__file__).resolve().parents[1] / "kernel"
+KERNEL = Path(__file__).resolve().parents[1] / "kmod/vm"
 sys.path.insert(0, str(KERNEL))
 
 from churn import kernel_complaints, take_down  # noqa: E402  (the path comes first)

@@ -12,7 +12,7 @@ import pytest
 
 from labkit.waiting import wait_for
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kernel"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kmod/vm"))
 
 import nl  # noqa: E402  (the path comes first)
 from case import (DEST, FLUSH, GET_DEST, GET_SERVICE, NEW_DEST, NEW_SERVICE, SERVICE, SET_DEST, port, u16, u32)  # noqa: E402

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""An hour of everything at once on our own module, or LVSD_SOAK_SECONDS; tests/kernel/soak.py says what that is."""
+"""An hour of everything at once on our own module, or LVSD_SOAK_SECONDS; tests/kmod/vm/soak.py says what that is."""
 
 import os
 import subprocess
@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 LAB = {"when": "long", "ipvs": "bundled", "memory": 2048, "timeout": 5400}
-SOAK = Path(__file__).resolve().parents[1] / "kernel/soak.py"
+SOAK = Path(__file__).resolve().parents[1] / "kmod/vm/soak.py"
 
 
 @pytest.mark.limit(5000)

@@ -22,7 +22,7 @@ from labkit import sync_wire
 from labkit.sync_wire import TCP, UDP, Record
 from labkit.waiting import wait_for
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kernel"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "kmod/vm"))
 
 import stage  # noqa: E402  (the path comes first)
 import wire  # noqa: E402

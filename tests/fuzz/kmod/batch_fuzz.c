@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The attributes of a batch of the family LVSD_IPVS. */
-#include "../../kmod/lvs_internal.h"
+#include "../../kmod/unit/lvs_internal.h"
 
 #include "../../../ipvs/kmod/lvs_batch.c"
 #include "../../../ipvs/kmod/lvs_genl_parse.c"

@@ -5,7 +5,7 @@
  * ask and are answered, the table is resized and listed.  Whatever the order, each finds
  * what is its own, in as few steps as if the clients were different.
  */
-#include "../../kmod/lvs_internal.h"
+#include "../../kmod/unit/lvs_internal.h"
 
 #include "../../../ipvs/kmod/lvs_conns.c"
 #include "../../../ipvs/kmod/lvs_due.c"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* A control connection of FTP with whatever both ends send. Each segment is a byte for its
  * direction and for how far it goes back, a byte for its length, and its bytes. */
-#include "../../kmod/lvs_internal.h"
+#include "../../kmod/unit/lvs_internal.h"
 
 #include "../../../ipvs/kmod/lvs_ftp.c"
 #include "../../../ipvs/kmod/lvs_splice.c"

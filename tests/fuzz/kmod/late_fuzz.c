@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Segments for a connection that waits for its server.  Each has two octets in front: its length, and what else happens. */
-#include "../../kmod/lvs_internal.h"
+#include "../../kmod/unit/lvs_internal.h"
 
 #include "../../../ipvs/kmod/lvs_segment.c"
 #include "../../../ipvs/kmod/lvs_wait.c"

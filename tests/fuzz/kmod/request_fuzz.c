@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Nests of the family IPVS: the first byte says which, the rest is its inside. */
-#include "../../kmod/lvs_internal.h"
+#include "../../kmod/unit/lvs_internal.h"
 
 #include "../../../ipvs/kmod/lvs_genl_parse.c"
 

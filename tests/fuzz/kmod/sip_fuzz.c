@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Datagrams for the persistence engine of SIP. */
-#include "../../kmod/lvs_internal.h"
+#include "../../kmod/unit/lvs_internal.h"
 
 #include "../../../ipvs/kmod/lvs_sip.c"
 

@@ -3,7 +3,7 @@
  * Datagrams of a peer that has the key, or needs none, and says anything.  The input is a row of them, each behind two
  * octets: its length in words, and the milliseconds before it.  The records that are taken can be written again.
  */
-#include "../../kmod/lvs_internal.h"
+#include "../../kmod/unit/lvs_internal.h"
 
 #include "../../../ipvs/kmod/lvs_state.c"
 #include "../../../ipvs/kmod/lvs_segment.c"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Datagrams for a backup of the synchronisation daemon.  An accepted record can be written again. */
-#include "../../kmod/lvs_internal.h"
+#include "../../kmod/unit/lvs_internal.h"
 
 #include "../../../ipvs/kmod/lvs_state.c"
 #include "../../../ipvs/kmod/lvs_segment.c"

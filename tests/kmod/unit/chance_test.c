@@ -6,8 +6,8 @@
  */
 #include "sched_world.h"
 
-#include "../../ipvs/kmod/lvs_chance.c"
-#include "../../ipvs/kmod/lvs_sched_other.c"
+#include "../../../ipvs/kmod/lvs_chance.c"
+#include "../../../ipvs/kmod/lvs_sched_other.c"
 
 enum {
 	SERVERS = 5, CLIENTS = 6, PACKETS = 256,

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The differential test: the same cases on the kernel's IPVS and on ours, each in a machine of its own, compared.
 
-Runs on the host: `tests/kernel/differential.py [--kernel 6.12] [--only PATTERN] [--against stock]`. A case that
+Runs on the host: `tests/kmod/vm/differential.py [--kernel 6.12] [--only PATTERN] [--against stock]`. A case that
 differs is run again on both, alone: what differed because a machine was slow (a timer ran out between two packets)
 agrees then and is named in the report; what differs every time is a difference. The two machines run side by side.
 
@@ -26,7 +26,7 @@ sys.path.insert(0, str(HERE))
 import compare  # noqa: E402  (the path comes first)
 from accepted import ON_NEWEST, RULES  # noqa: E402
 
-LAB = HERE.parent / "lab"
+LAB = HERE.parents[1] / "lab"
 RETRIES = 2
 MOST_RETRIED = 60
 

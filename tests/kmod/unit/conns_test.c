@@ -4,12 +4,12 @@
 
 #include <stdio.h>
 
-#include "../../ipvs/kmod/lvs_conns.c"
-#include "../../ipvs/kmod/lvs_due.c"
-#include "../../ipvs/kmod/lvs_guard.h"
-#include "../../ipvs/kmod/lvs_rewrite.c"
-#include "../../ipvs/kmod/lvs_state.c"
-#include "../../ipvs/kmod/lvs_tab.c"
+#include "../../../ipvs/kmod/lvs_conns.c"
+#include "../../../ipvs/kmod/lvs_due.c"
+#include "../../../ipvs/kmod/lvs_guard.h"
+#include "../../../ipvs/kmod/lvs_rewrite.c"
+#include "../../../ipvs/kmod/lvs_state.c"
+#include "../../../ipvs/kmod/lvs_tab.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

@@ -6,7 +6,7 @@ CFLAGS = -O1 -g -Wall -Wextra -Wno-sign-compare -Wno-unused-parameter -fsanitize
 OUT ?= .
 NAMES = core_test conns_test chance_test control_test ftp_test sip_test sync_test sync_stream_test late_test sched_test sched_best_test sched_twos_test sched_mh_test sched_cost_test sched_stress_test
 TESTS = $(addprefix $(OUT)/,$(NAMES))
-SOURCES = $(wildcard *.h) $(wildcard include/*/*.h) $(wildcard ../../ipvs/kmod/lvs_*.[ch])
+SOURCES = $(wildcard *.h) $(wildcard include/*/*.h) $(wildcard ../../../ipvs/kmod/lvs_*.[ch])
 
 check: $(TESTS)
 	for test in $(TESTS); do $$test || exit 1; done

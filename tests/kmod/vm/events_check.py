@@ -2,12 +2,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The family LVSD_IPVS of a loaded ip_vs.ko: generation, events, batches, and listings of a table that changes.
 
-To be run as root in a machine of the lab, with no services defined; speaks with tests/kernel/nl.py. Exits with 1 when
+To be run as root in a machine of the lab, with no services defined; speaks with tests/kmod/vm/nl.py. Exits with 1 when
 anything is not as expected.
 """
 
 import errno, os, socket, struct, subprocess, sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../kernel'))
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import nl
 u16=lambda v: struct.pack('=H',v); u32=lambda v: struct.pack('=I',v); be16=lambda v: struct.pack('!H',v)
 def key(port, proto=6): return [(1,u16(2)),(2,u16(proto)),(3,socket.inet_aton('192.0.2.1')),(4,be16(port))]

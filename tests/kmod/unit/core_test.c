@@ -7,13 +7,13 @@
 #include <sched.h>
 #include <stdio.h>
 
-#include "../../ipvs/kmod/lvs_parse.c"
-#include "../../ipvs/kmod/lvs_rate.c"
-#include "../../ipvs/kmod/lvs_rewrite.c"
-#include "../../ipvs/kmod/lvs_state.c"
-#include "../../ipvs/kmod/lvs_tab.c"
-#include "../../ipvs/kmod/lvs_tab_shape.c"
-#include "../../ipvs/kmod/lvs_hash.h"
+#include "../../../ipvs/kmod/lvs_parse.c"
+#include "../../../ipvs/kmod/lvs_rate.c"
+#include "../../../ipvs/kmod/lvs_rewrite.c"
+#include "../../../ipvs/kmod/lvs_state.c"
+#include "../../../ipvs/kmod/lvs_tab.c"
+#include "../../../ipvs/kmod/lvs_tab_shape.c"
+#include "../../../ipvs/kmod/lvs_hash.h"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

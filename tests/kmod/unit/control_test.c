@@ -4,8 +4,8 @@
 
 #include <stdio.h>
 
-#include "../../ipvs/kmod/lvs_genl_parse.c"
-#include "../../ipvs/kmod/lvs_proc_format.c"
+#include "../../../ipvs/kmod/lvs_genl_parse.c"
+#include "../../../ipvs/kmod/lvs_proc_format.c"
 
 int lvs_fail_alloc;
 void (*lvs_test_grace)(void);

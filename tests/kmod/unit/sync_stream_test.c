@@ -17,11 +17,11 @@
 
 #include <stdio.h>
 
-#include "../../ipvs/kmod/lvs_state.c"
-#include "../../ipvs/kmod/lvs_segment.c"
-#include "../../ipvs/kmod/lvs_sync_wire.c"
-#include "../../ipvs/kmod/lvs_sync_parcel.c"
-#include "../../ipvs/kmod/lvs_sync_stream.c"
+#include "../../../ipvs/kmod/lvs_state.c"
+#include "../../../ipvs/kmod/lvs_segment.c"
+#include "../../../ipvs/kmod/lvs_sync_wire.c"
+#include "../../../ipvs/kmod/lvs_sync_parcel.c"
+#include "../../../ipvs/kmod/lvs_sync_stream.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import nl
 
-UAPI = (Path(__file__).resolve().parents[2] / "ipvs/kmod/uapi/lvsd_ipvs.h").read_text(encoding="ascii")
+UAPI = (Path(__file__).resolve().parents[3] / "ipvs/kmod/uapi/lvsd_ipvs.h").read_text(encoding="ascii")
 COMMANDS, ATTRIBUTES = (re.findall(rf"^\tLVSD_IPVS_{kind}_(\w+),", UAPI, re.M) for kind in ("CMD", "ATTR"))
 
 

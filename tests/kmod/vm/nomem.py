@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Every allocation of every kind of request fails once: a request is done or not, never half, and nothing is lost.
 
-    tests/lab run --kernel debug --ipvs bundled --memory 2048 -- tests/kernel/nomem.py
+    tests/lab run --kernel debug --ipvs bundled --memory 2048 -- tests/kmod/vm/nomem.py
 
 Needs a kernel with FAILSLAB (the debug kernel). The n-th allocation of the task is made to fail, for n = 1, 2, ...
 until a request gets by without. After each the listing must be what it was before or what the request would have made

@@ -7,11 +7,11 @@
 
 #include <stdio.h>
 
-#include "../../ipvs/kmod/lvs_segment.c"
-#include "../../ipvs/kmod/lvs_state.c"
-#include "../../ipvs/kmod/lvs_sync_parcel.c"
-#include "../../ipvs/kmod/lvs_sync_wire.c"
-#include "../../ipvs/kmod/lvs_wait.c"
+#include "../../../ipvs/kmod/lvs_segment.c"
+#include "../../../ipvs/kmod/lvs_state.c"
+#include "../../../ipvs/kmod/lvs_sync_parcel.c"
+#include "../../../ipvs/kmod/lvs_sync_wire.c"
+#include "../../../ipvs/kmod/lvs_wait.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Attacks of a stranger on a director, each with its bound.
 
-    tests/lab run --ipvs bundled --icount --memory 2048 -- tests/kernel/attacks.py [--only PATTERN]
+    tests/lab run --ipvs bundled --icount --memory 2048 -- tests/kmod/vm/attacks.py [--only PATTERN]
 
 The machine counts instructions: one is one nanosecond of its clock, which is more than it takes on real processors, so
 that a bound in microseconds holds there as well. `kernel-load`, which `lab test` builds, makes the packets, and tells how
@@ -25,7 +25,7 @@ import sys
 import time
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parent), str(Path(__file__).resolve().parents[1])]
+sys.path[:0] = [str(Path(__file__).resolve().parent), str(Path(__file__).resolve().parents[2])]
 
 import nl  # noqa: E402  (the path comes first)
 import stage  # noqa: E402

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Batches of LVSD_IPVS under traffic: what packets see of them.
 
-    tests/lab run --ipvs bundled -- tests/kernel/batches.py --seconds 10
+    tests/lab run --ipvs bundled -- tests/kmod/vm/batches.py --seconds 10
 
 One process sends new flows to a service without a pause; the other replaces all servers of that service by others and
 back, changes the scheduler on the way, and between that sends batches that are wrong at their end. No packet may get

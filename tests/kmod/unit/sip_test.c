@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "../../ipvs/kmod/lvs_sip.c"
+#include "../../../ipvs/kmod/lvs_sip.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

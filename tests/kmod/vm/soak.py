@@ -3,7 +3,7 @@
 """Everything at once, for long: a flood, clients, changes, reloads of lvsd, listings by an ordinary user, links and
 namespaces that go.
 
-    tests/lab run --ipvs bundled --memory 2048 --timeout 4500 -- tests/kernel/soak.py --seconds 3600
+    tests/lab run --ipvs bundled --memory 2048 --timeout 4500 -- tests/kmod/vm/soak.py --seconds 3600
 
 The module is loaded once, and the flooded director lives all the time. There are at least three rounds of at most five
 minutes. No chain of the table may get long in a round. After each one, the flood's connections must go, the table must be

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Runs the cases against whichever IPVS this machine has and prints their transcripts as JSON, one case a line.
 
-For use in a machine of the lab: `tests/lab run --ipvs stock -- tests/kernel/run.py > stock.json`. Cases run in
+For use in a machine of the lab: `tests/lab run --ipvs stock -- tests/kmod/vm/run.py > stock.json`. Cases run in
 batches whose directors stay alive until the batch is done, so that the wait for the rate estimator is shared.
 """
 

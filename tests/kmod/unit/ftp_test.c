@@ -5,9 +5,9 @@
 
 #include <stdio.h>
 
-#include "../../ipvs/kmod/lvs_ftp.c"
-#include "../../ipvs/kmod/lvs_splice.c"
-#include "../../ipvs/kmod/lvs_talk.c"
+#include "../../../ipvs/kmod/lvs_ftp.c"
+#include "../../../ipvs/kmod/lvs_splice.c"
+#include "../../../ipvs/kmod/lvs_talk.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

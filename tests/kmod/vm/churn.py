@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Services, servers, namespaces and the module itself come and go under traffic; then nothing may be left.
 
-    tests/lab run --ipvs bundled -- tests/kernel/churn.py --seconds 120
+    tests/lab run --ipvs bundled -- tests/kmod/vm/churn.py --seconds 120
 
 Three processes work on their own directors: one sends packets and changes the services they go to, one makes and
 ends whole namespaces, and between rounds everything is taken down, the module unloaded and loaded again. The verdict:
@@ -20,7 +20,7 @@ import time
 import traceback
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parent), str(Path(__file__).resolve().parents[1])]
+sys.path[:0] = [str(Path(__file__).resolve().parent), str(Path(__file__).resolve().parents[2])]
 
 import nl  # noqa: E402  (the path comes first)
 import stage  # noqa: E402
