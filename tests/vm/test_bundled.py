@@ -70,7 +70,7 @@ def test_generation_events_and_batches():
 
 @pytest.mark.limit(300)
 def test_batches_under_traffic():
-    assert "none of them lost" in sh(f"{sys.executable} {TESTS}/kernel/batches.py --seconds 4")
+    assert "none of them lost" in sh(f"{sys.executable} {TESTS}/kmod/vm/batches.py --seconds 4")
 
 
 def test_it_goes_and_comes_back():
