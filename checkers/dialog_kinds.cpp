@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // ssh, mysql, postgres, redis, memcached, ldap, mqtt, imap, pop3, ftp: one table for each protocol, see dialog.hpp.
-// tests/net/test_check_servers.py runs the checks against Debian's servers and reads the servers' logs.
+// tests/netns/checks/test_check_servers.py runs the checks against Debian's servers and reads the servers' logs.
 #include <array>
 #include <vector>
 

@@ -12,7 +12,7 @@
 // again as `lvsd --check` does. If lvsd refuses the result, comments at its top list the errors.
 //
 // The import follows the behaviour of the original, not its author's intention. If keepalived ignores a line, the
-// import ignores it too and adds a remark. tests/net/test_import_keywords.py and tests/vm/test_import_tables.py compare
+// import ignores it too and adds a remark. tests/netns/config/test_import_keywords.py and tests/vm/daemon/test_import_tables.py compare
 // the results with Debian's keepalived.
 //
 // Everything here is pure: texts and included files go in, text and remarks come out. Hostile input costs bounded time

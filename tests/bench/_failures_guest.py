@@ -16,7 +16,7 @@ from labkit.cluster import Cluster  # noqa: E402  (the path comes first)
 from labkit.director import Director  # noqa: E402
 from labkit.loading import load  # noqa: E402
 
-scene = load(TESTS / "vm/test_failures.py")
+scene = load(TESTS / "vm/failures/test_failures.py")
 PORTS = {name: 8000 + n for n, name in enumerate(load(TESTS / "bench/kernel.py").SCHEDULERS)}
 PAUSE = 0.1  # seconds between two requests of a client
 

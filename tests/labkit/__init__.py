@@ -10,12 +10,9 @@ Only Python's standard library is used.
         locking.py, priority.py   one lab at a time, and whose work waits
         packages.py           what it installs
         build.py, progress.py compiles the tree, and how long that will take
-    A virtual machine
-        vm.py                 runs one command in one
-        qemu.py, stdin.py     its command line, and its input
-        kernels.py, debug_kernel.py, modules.py, ipvs_modules.py   kernels and their modules
-        initramfs.py          how it starts
-        bytecode.py           compiles its Python beforehand
+    Machines and roots
+        machine/              a virtual machine, its kernel and its modules
+        ipvs_modules.py       IPVS in the running kernel
         cleanroot.py          a Debian with nothing of ours in it
         releases.py, roots.py, workshop.py      other releases of Debian, and building in them
     A cluster, natively or in the machine
@@ -31,11 +28,10 @@ Only Python's standard library is used.
         active.py, bgp.py     directors that are all active, and their routing daemons
         terminal.py           what a person sees of a program; it needs pyte
     Tests and measurements
-        testing.py            `tests/lab test`
-        suites.py, gtest.py, pytest_lab.py      the kinds of test programs
+        runner/               `tests/lab test`
         fixtures.py           what tests have at hand
-        ahead.py              makes what later tests need
         loading.py            Python files outside of packages
         bench.py              `tests/lab bench`
     demo/                     `tests/lab demo`
+    selftest/                 tests of the lab that boot machines
 """

@@ -11,7 +11,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from . import kernels, roots
+from . import roots
+from .machine import kernels
 from .paths import CACHE
 
 # The usual packages of a director, those of the guest's services, and a compiler for DKMS.

@@ -7,9 +7,11 @@ import signal
 import sys
 from pathlib import Path
 
-from . import bench, build, demo, modules, packages, releases, testing, vm, workshop
-from .kernels import NAMES
+from . import bench, build, demo, packages, releases, workshop
+from .machine import modules, vm
+from .machine.kernels import NAMES
 from .paths import CACHE, TESTS
+from .runner import testing
 from .say import LAB_FAILED, LabError, say
 
 EPILOG = f"""\

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Fixtures for tests/net, tests/vm and tests/lab_tests."""
+"""Fixtures for all tests that pytest runs."""
 
 import sys
 

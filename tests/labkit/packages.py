@@ -36,7 +36,7 @@ GROUPS = {
     "check-package": ("lintian", "mandoc"),
     "compare": ("keepalived", "apache2-utils"),
     "browser": ("chromium", "cockpit-bridge", "cockpit-ws", "python3-websocket"),
-    "clients": ("chromium", "firefox-esr", "default-jre-headless", "prometheus", "curl"),  # TLS clients, for vm/test_late_clients.py
+    "clients": ("chromium", "firefox-esr", "default-jre-headless", "prometheus", "curl"),  # TLS clients, for vm/module/test_late_binding_clients.py
     "xdp": ("clang", "libbpf-dev"),
     "test": (
         "python3-pytest", "cpio", "ipvsadm", "keepalived", "nginx-light", "curl", "tcpdump", "dbus", "iputils-arping",
@@ -46,7 +46,7 @@ GROUPS = {
         "libhiredis0.14", "libmemcachedutil2", "libpcre2-posix3", "python3-pyte", "nghttp2-client",
         "exabgp", "wrk", "python3-websockets", "certbot", "pebble",
     ),
-    "servers": (  # net/test_check_servers.py checks these
+    "servers": (  # netns/checks/test_check_servers.py checks these
         "openssh-server", "mariadb-server", "postgresql", "redis-server", "memcached", "slapd", "mosquitto", "dovecot-imapd",
         "dovecot-pop3d", "vsftpd", "postfix",
     ),

@@ -19,7 +19,7 @@ def names_there(tests):
     for path in tests.glob("unit/*/*.cpp"):
         for suite, name in re.findall(r"^TEST(?:_F|_P)?\((\w+), (\w+)\)", path.read_text(), re.M):
             found.add(f"{suite}.{name}")
-    for path in tests.glob("net/test_*.py"):
+    for path in tests.glob("netns/*/test_*.py"):
         found.update(f"net: {name}" for name in re.findall(r"^def (test_\w+)\(", path.read_text(), re.M))
     return found
 
@@ -41,9 +41,9 @@ def self_test():
     with tempfile.TemporaryDirectory() as folder:
         tests = pathlib.Path(folder)
         (tests / "unit/a").mkdir(parents=True)
-        (tests / "net").mkdir()
+        (tests / "netns/a").mkdir(parents=True)
         (tests / "unit/a/a_test.cpp").write_text("TEST(Suite, Name) {\n")
-        (tests / "net/test_b.py").write_text("def test_b(cluster):\n")
+        (tests / "netns/a/test_b.py").write_text("def test_b(cluster):\n")
         table = tests / "t.md"
         table.write_text("| clause | says | test |\n|---|---|---|\n| 1 | a | Suite.Name, net: test_b |\n"
                          "| 2 | b | — a reason |\n| 3 | c | Suite.Other |\n| 4 | d | net: test_c |\n| 5 | e | — |\n")

@@ -75,13 +75,13 @@ def check(root: Path) -> tuple[list[str], int]:
 
 
 GOOD_TREE = {
-    "tests/covers.txt": "# what it is\n\nipvs/diff.cpp: unit/ipvs/diff_test.cpp\nlvsd/main.cpp: net/test_lvsd.py\n"
+    "tests/covers.txt": "# what it is\n\nipvs/diff.cpp: unit/ipvs/diff_test.cpp\nlvsd/main.cpp: netns/test_lvsd.py\n"
                         "vrrp/io/old.cpp: - nobody has the hardware\n",
     "ipvs/diff.cpp": "", "ipvs/ipvs.hpp": "", "lvsd/main.cpp": "", "vrrp/io/old.cpp": "",
     "tests/unit/ipvs/table.hpp": '#include "ipvs/ipvs.hpp"\n',
     "tests/unit/ipvs/diff_test.cpp": '#include "tests/unit/ipvs/table.hpp"\n',
     "tests/unit/ipvs/table_test.cpp": '#include "tests/unit/ipvs/table.hpp"\n',
-    "tests/net/test_lvsd.py": "",
+    "tests/netns/test_lvsd.py": "",
 }
 
 # (what is wrong, a file, its text then, the parts of the problem that must be found)
@@ -89,11 +89,11 @@ PLANTED = [
     ("a new source", "vrrp/new.cpp", "", "does not have vrrp/new.cpp"),
     ("a test that covers something else", "tests/unit/ipvs/diff_test.cpp", "", "includes nothing"),
 ] + [(what, "tests/covers.txt", GOOD_TREE["tests/covers.txt"].replace(old, new), *parts) for what, old, new, *parts in [
-    ("a source that is gone", "vrrp/io", "vrrp/io/gone.cpp: net/test_lvsd.py\nvrrp/io", "there is no vrrp/io/gone.cpp"),
-    ("a test that is gone", "test_lvsd", "test_old", ":4:", "there is no tests/net/test_old.py"),
+    ("a source that is gone", "vrrp/io", "vrrp/io/gone.cpp: netns/test_lvsd.py\nvrrp/io", "there is no vrrp/io/gone.cpp"),
+    ("a test that is gone", "test_lvsd", "test_old", ":4:", "there is no tests/netns/test_old.py"),
     ("no reason", "- nobody has the hardware", "-", ":5:", "neither"),
     ("the closest test is missing", "unit/ipvs/diff_test", "unit/ipvs/table_test", "diff_test.cpp is not named"),
-    ("a source that is there twice", "lvsd/main", "lvsd/main.cpp: net/test_lvsd.py\nlvsd/main", "sort it"),
+    ("a source that is there twice", "lvsd/main", "lvsd/main.cpp: netns/test_lvsd.py\nlvsd/main", "sort it"),
 ]]
 
 

@@ -23,7 +23,7 @@ import stage  # noqa: E402
 from case import CASES, Case  # noqa: E402
 
 BATCH = 32
-SECOND_CHANCE = "/proc/sys/net/ipv4/vs/conn_retry"  # ours only: tests/vm/test_bundled_chance.py has its tests
+SECOND_CHANCE = "/proc/sys/net/ipv4/vs/conn_retry"  # ours only: tests/vm/failures/test_retry.py has its tests
 SCHEDULERS = "rr wrr lc wlc lblc lblcr dh sh sed nq fo ovf mh twos".split()
 
 

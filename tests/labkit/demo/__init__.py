@@ -12,7 +12,8 @@
 
 import sys
 
-from .. import build, packages, vm
+from .. import build, packages
+from ..machine import vm
 from ..paths import BUILD, TESTS, bin_dir
 from ..say import LabError, say
 

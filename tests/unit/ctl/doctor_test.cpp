@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Findings from made-up facts: those that tests/net/test_doctor.py cannot plant, because they need IPVS or time.
+// Findings from made-up facts: those that tests/netns/status/test_doctor.py cannot plant, because they need IPVS or time.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

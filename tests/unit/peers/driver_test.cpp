@@ -10,7 +10,7 @@
 namespace lvs::peers {
 namespace {
 
-// Two drivers need two machines: net/test_peers.py. Here a second socket on another loopback address listens.
+// Two drivers need two machines: netns/daemon/test_peers.py. Here a second socket on another loopback address listens.
 TEST(PeerDriver, AConfiguredPeerGetsHellosOverUdp) {
     constexpr std::uint16_t kPort = 38849;
     asio::io_context loop;

@@ -1,0 +1,10 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A virtual machine.
+
+    vm.py                 runs one command in one
+    qemu.py, stdin.py     its command line, and its input
+    kernels.py, debug_kernel.py, modules.py   kernels and their modules
+    initramfs.py          how it starts
+    bytecode.py           compiles its Python beforehand
+    guest/                the first process in it
+"""

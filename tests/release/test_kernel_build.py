@@ -1,0 +1,50 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The module builds for every kernel without a word from the compiler (W=1) or from sparse. Whatever the lab builds has no
+warnings either (labkit/machine/modules.py): what takes its time here is sparse."""
+
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from labkit.machine import kernels, modules
+from labkit.machine.kernels import Kernel
+
+SAID = re.compile(r"(warning|error): ")
+
+LAB = {"when": "long"}
+pytestmark = pytest.mark.limit(600)
+
+
+def build(kernel: Kernel, folder: Path) -> str:
+    done = modules.make(kernel, "-C", modules.SOURCE, f"BUILD={folder}", "-j2", "W=1", "C=1", groups=("sparse",),
+                        shared=(modules.SOURCE, folder))
+    assert done.returncode == 0, done.stdout
+    return done.stdout
+
+
+@pytest.mark.parametrize("name", kernels.RELEASED)
+def test_no_warnings(name, tmp_path):
+    text = build(kernels.ensure(name), tmp_path)
+    assert text.count("  CHECK ") > 50, "sparse has seen every file"
+    complaints = [line for line in text.splitlines() if SAID.search(line) and "pahole" not in line]
+    assert not complaints, "\n".join(complaints)
+    assert (tmp_path / "ip_vs.ko").exists() and (tmp_path / "stubs/ip_vs_rr.ko").exists()
+
+
+def test_a_warning_would_be_seen(tmp_path):
+    """A mistake that only sparse can see, put into a copy of one file."""
+    copy = tmp_path / "kmod"
+    subprocess.run(["cp", "-r", modules.SOURCE, copy], check=True)
+    with open(copy / "lvs_rate.c", "a") as file:
+        file.write("\nu32 lvs_wrong(__be16 port);\nu32 lvs_wrong(__be16 port)\n{\n\treturn port + 1;\n}\n")
+    kernel = kernels.ensure("6.1")
+
+    def make(*words):
+        return modules.make(kernel, *words, groups=("sparse",), shared=(tmp_path,))
+
+    prepared = make("-C", copy, f"BUILD={tmp_path}/out", f"{tmp_path}/out/lvs_config.h")
+    assert prepared.returncode == 0, prepared.stdout
+    done = make("-C", kernels.ensure_headers(kernel), f"M={tmp_path}/out", "C=1", "lvs_rate.o")
+    assert "restricted __be16" in done.stdout, done.stdout

@@ -1,0 +1,146 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The Debian packages, in a Debian that has never seen lvsd: installed, booted, upgraded, removed, purged. This file tries
+them on this machine's release, test_packages_other.py on the other one."""
+
+import os
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from labkit import cleanroot, releases, roots, workshop
+from labkit.machine import kernels
+from labkit.paths import ROOT
+
+LAB = {"beside": True}
+COMMAND = Path(__file__).resolve().parents[1] / "lab"
+STORY = Path(__file__).with_name("packages_story.sh")
+
+# The first run makes the clean root, and a machine under emulation installs slowly.
+pytestmark = pytest.mark.limit(1500)
+
+
+def run(*command, timeout=600, **options) -> str:
+    done = subprocess.run([str(word) for word in command], text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          timeout=timeout, **options)
+    assert done.returncode == 0, f"{command}:\n{done.stdout}"
+    return done.stdout
+
+
+@pytest.fixture(scope="module")
+def release() -> str:
+    return releases.here()
+
+
+@pytest.fixture(scope="module")
+def packages(release) -> list[Path]:
+    cache = dict(os.environ, CCACHE_BASEDIR=str(ROOT), CCACHE_NOHASHDIR="1")
+    for words in (("--preset", "release"), ("--build", "--preset", "release", "--target", "package")):
+        run(*workshop.in_tree(release, ("build", "package"), "cmake", *words), timeout=3000, env=cache)
+    made = sorted((workshop.build_folder(release) / "release/packages").glob("*.deb"))
+    assert {path.name.split("_")[0] for path in made} == set(CONTENTS)
+    return made
+
+
+@pytest.fixture(scope="module")
+def installed(release, packages, tmp_path_factory):
+    """A clean root with lvsd and its module, which is built for every kernel of the lab."""
+    packages = [package for package in packages if package.name.startswith("lvsd")]
+    root = cleanroot.ensure(kernels.of(release))
+    with roots.overlay(root, tmp_path_factory.mktemp("installed")) as merged:
+        for package in packages:
+            run("cp", package, merged / "root")
+        run("cp", STORY, merged / "root/story.sh")
+        names = [f"/root/{package.name}" for package in packages]
+        roots.chroot(merged, "apt-get", "-q", "-y", "--no-install-recommends", "install", *names)
+        yield merged
+
+
+def test_lintian_finds_no_error(packages):
+    run("lintian", "--fail-on", "error", "--allow-root", *packages)
+
+
+# The files that each package must bring, as patterns of paths.
+CONTENTS = {
+    "lvsd": (
+        "usr/sbin/lvsd", "usr/bin/lvsctl", "usr/libexec/lvsd/lvsd-checker", "usr/libexec/lvsd/lvsd-runner", "usr/libexec/lvsd/lvsd-proxy",
+        "usr/libexec/lvsd/lvsd-resolver", "usr/libexec/lvsd/keepalived-notify",
+        "(usr/)?lib/systemd/system/lvsd.service", "usr/lib/sysusers.d/lvsd.conf", "usr/lib/tmpfiles.d/lvsd.conf",
+        "usr/lib/modules-load.d/lvsd.conf", "usr/lib/systemd/catalog/lvsd.catalog",
+        r"usr/share/dbus-1/system.d/org\.linuxvirtualserver\.Lvsd1\.conf",
+        "usr/share/bash-completion/completions/lvsctl", "usr/share/zsh/vendor-completions/_lvsctl",
+        "usr/share/fish/vendor_completions.d/lvsctl.fish", "usr/share/man/man8/lvsd.8.gz", "usr/share/man/man1/lvsctl.1.gz",
+        "usr/share/man/man5/lvsd.toml.5.gz", "etc/lvsd/lvsd.toml", "usr/share/doc/lvsd/examples/lvsd.toml",
+        "usr/share/doc/lvsd/examples/pre-commit", "usr/share/doc/lvsd/examples/pre-commit-config.yaml",
+        "usr/share/doc/lvsd/lvsd.json", "usr/share/doc/lvsd/lvsd.rules.yml", "usr/share/doc/lvsd/api.md",
+        "usr/share/doc/lvsd/messages.md", "usr/share/doc/lvsd/guides/first-pair.md", "usr/share/doc/lvsd/guides/troubleshooting.md",
+        "usr/share/lvsd/lvsd.schema.json", "usr/share/doc/lvsd/copyright", "usr/share/doc/lvsd/changelog.Debian.gz"),
+    "lvsd-ipvs-dkms": (
+        "usr/sbin/lvsd-ipvs", "usr/share/man/man7/lvsd-ipvs.7.gz", "usr/share/man/man8/lvsd-ipvs.8.gz",
+        r"usr/src/lvsd-ipvs-[\d.]+/dkms.conf", r"usr/src/lvsd-ipvs-[\d.]+/Kbuild", r"usr/src/lvsd-ipvs-[\d.]+/lvs_main.c",
+        r"usr/src/lvsd-ipvs-[\d.]+/stubs/ip_vs_rr.c", r"usr/src/lvsd-ipvs-[\d.]+/uapi/lvsd_ipvs.h",
+        "usr/share/doc/lvsd-ipvs-dkms/copyright"),
+    "cockpit-lvsd": tuple(f"usr/share/cockpit/lvsd/{file.name}" for file in (ROOT / "etc/cockpit").iterdir()),
+}
+
+
+def test_the_packages_hold_what_they_should(packages):
+    for package in packages:
+        told = run("dpkg-deb", "-c", package).splitlines()
+        held = [line.split(None, 5)[5].removeprefix("./").partition(" -> ")[0] for line in told]
+        missing = [wanted for wanted in CONTENTS[package.name.split("_")[0]]
+                   if not any(re.fullmatch(wanted, path) for path in held)]
+        assert not missing, "\n".join([f"{package.name} lacks:", *missing, "it has:", *held])
+        assert all(line.split()[1] == "root/root" for line in told)
+        assert not [path for path in held if re.search(r"\.(o|ko|cmd|pyc)$|/build/", path)]
+
+
+def test_the_module_is_built_for_every_kernel(release, installed):
+    for name in kernels.of(release):
+        version = kernels.ensure(name).version
+        found = run("modinfo", "-b", installed, "-k", version, "-F", "version", "ip_vs")
+        assert found.startswith("lvsd"), found
+        assert list((installed / "usr/lib/modules" / version / "kernel/net/netfilter/ipvs").glob("ip_vs.ko*")), "the kernel's own stays"
+
+
+def test_nothing_runs_that_was_not_asked_for(installed):
+    assert not list((installed / "etc/systemd/system").rglob("lvsd*"))
+
+
+# Its interface comes when lvsd runs already.
+LATE = """
+virtual_router.web = { interface = "eth7", vrid = 51, addresses = ["192.0.2.10/24"] }
+"""
+
+
+@pytest.fixture
+def enabled(release, installed):
+    """Chosen before the boot: the machine comes up with it, and with the module of the package."""
+    config = installed / "etc/lvsd/lvsd.toml"
+    before = config.read_text()
+    config.write_text(LATE)
+    run("systemctl", f"--root={installed}", "enable", "lvsd")
+    # Each change of the module runs depmod for every kernel, which takes long under emulation.
+    others = [installed / "usr/lib/modules" / kernels.ensure(name).version for name in kernels.of(release)[1:]]
+    for folder in others:
+        run("mv", folder, installed / "root")
+    yield installed
+    for folder in others:
+        run("mv", installed / "root" / folder.name, folder)
+    config.write_text(before)
+
+
+def test_from_boot_to_purge(release, enabled):
+    told = run(COMMAND, "run", "--kernel", kernels.of(release)[0], "--root", enabled, "--systemd", "--ipvs", "none", "--memory",
+               "1024", "--cpus", "1", "--timeout", "1300", "--", "sh", "/root/story.sh", timeout=1400)
+    assert told.rstrip().endswith("the end"), told
+
+
+def test_stock_is_back_when_the_package_of_the_module_goes(release, installed):
+    """Not in the machine: DKMS starts thousands of programs for this."""
+    roots.chroot(installed, "dpkg", "-P", "lvsd-ipvs-dkms", "lvsd")
+    assert roots.chroot(installed, "find", "/etc", "/usr/src", "/usr/sbin", "/usr/share", "/var/lib/dkms", "/usr/lib/modules",
+                        "-name", "*lvsd*", "-o", "-path", "*/updates/*", "-name", "ip_vs*") == ""
+    for name in kernels.of(release):
+        assert "/kernel/net/netfilter/ipvs/" in run("modinfo", "-b", installed, "-k", kernels.ensure(name).version, "-n", "ip_vs")
