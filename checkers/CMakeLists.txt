@@ -5,21 +5,21 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)
 
-lvs_library(lvs_checkers health.cpp schedule.cpp reason.cpp probe.cpp kinds.cpp tcp.cpp
-    http.cpp http_request.cpp http1.cpp http2.cpp regex.cpp grpc.cpp grpc_message.cpp
-    udp.cpp icmp.cpp icmp_message.cpp dns.cpp dns_message.cpp smtp.cpp
-    dialog.cpp dialog_messages.cpp dialog_kinds.cpp agent.cpp words.cpp script.cpp file.cpp
-    tls.cpp tls_chains.cpp tls_context.cpp tls_sessions.cpp tls_kinds.cpp
+lvs_library(lvs_checkers health.cpp schedule.cpp reason.cpp probe.cpp kinds.cpp kinds/tcp.cpp
+    http/http.cpp http/http_request.cpp http/http1.cpp http/http2.cpp http/regex.cpp http/grpc.cpp http/grpc_message.cpp
+    kinds/udp.cpp kinds/icmp.cpp kinds/icmp_message.cpp kinds/dns.cpp kinds/dns_message.cpp kinds/smtp.cpp
+    kinds/dialog.cpp kinds/dialog_messages.cpp kinds/dialog_kinds.cpp kinds/agent.cpp kinds/agent_reply.cpp kinds/script.cpp kinds/file.cpp
+    tls/tls.cpp tls/tls_chains.cpp tls/tls_context.cpp tls/tls_sessions.cpp tls/tls_kinds.cpp
     wire.cpp wire_spec.cpp)
 target_link_libraries(lvs_checkers PUBLIC lvs_model lvs_runner PRIVATE Boost::headers OpenSSL::SSL
     PkgConfig::NGHTTP2 PkgConfig::PCRE2)
 
-lvs_library(lvs_checkers_io run.cpp driver.cpp worker.cpp)
+lvs_library(lvs_checkers_io io/run.cpp io/driver.cpp io/worker.cpp)
 target_link_libraries(lvs_checkers_io PUBLIC lvs_checkers)
 
-lvs_library(lvs_checkers_client client.cpp socket_maker.cpp)
+lvs_library(lvs_checkers_client io/client.cpp io/privileged_socket.cpp)
 target_link_libraries(lvs_checkers_client PUBLIC lvs_checkers lvs_runner_client)
 
-add_executable(lvsd-checker worker_main.cpp)
+add_executable(lvsd-checker io/worker_main.cpp)
 target_link_libraries(lvsd-checker PRIVATE lvs_checkers_io lvs_sandbox)
 install(TARGETS lvsd-checker DESTINATION ${LVSD_LIBEXECDIR})

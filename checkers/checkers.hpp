@@ -134,7 +134,7 @@ public:
 // The transport of a run. With icmp, the probe exchanges whole ICMP messages with the target, starting at the type
 // byte. It fills in the identifier, the sequence number and, for IPv4, the checksum (for IPv6 the kernel does). It
 // receives all echo replies from the target, including replies to other programs. ICMP errors arrive by on_error().
-// command and file have no socket: the daemon's runner (runner.hpp) runs the plan's command or watches its file, and
+// command and file have no socket: the daemon's runner (client.hpp) runs the plan's command or watches its file, and
 // the probe gets the outcome.
 enum class Transport : std::uint8_t { tcp, udp, icmp, command, file };
 
@@ -162,7 +162,7 @@ using PlanPtr = std::shared_ptr<const Plan>;
 inline constexpr int kAnswersAreRefused = 76;  // ENOTUNIQ
 
 // Whether the run's socket needs a privilege the worker does not have: a mark, a device, ICMP. The daemon
-// makes such sockets (socket_maker.hpp) and hands them to the worker ready-made, one for each run.
+// makes such sockets (privileged_socket.hpp) and hands them to the worker ready-made, one for each run.
 [[nodiscard]] bool needs_made_socket(const CheckSpec& spec, Transport transport);
 
 // ---- health and schedule ----------------------------------------------------------------------------------

@@ -35,7 +35,7 @@ private:
 [[nodiscard]] std::uint32_t fingerprint_of(const proc::ConnectionRow& row);
 
 // Counts the connections that SyncRecords accepts. With `to`, it also sends them on that daemon's interface. It reads
-// the whole connection table, so call it on a thread of its own. In sync_all.cpp, part of lvs_ipvs_io.
+// the whole connection table, so call it on a thread of its own. In bulk_sync.cpp, part of lvs_ipvs_io.
 [[nodiscard]] Result<std::uint32_t> sync_all(Table table, const std::optional<SyncDaemon>& to);
 
 // The next two read the whole table, too.

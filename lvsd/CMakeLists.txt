@@ -2,17 +2,14 @@
 lvs_library(lvs_base base/time.cpp base/error.cpp base/address.cpp base/host.cpp base/log.cpp)
 target_link_libraries(lvs_base PUBLIC fmt::fmt)
 
-# Each part adds itself here as it exists; the arrows between parts are the target_link_libraries lines and are
-# checked against the #include lines by tests/lint/includes.py.
-foreach(part model config import engine runtime runner peers proxy state events metrics dbus ctl app)
-    if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
-        add_subdirectory(${part})
-    endif()
+# Each part adds itself here. tests/lint/includes.py says which part may include which.
+foreach(part model config import engine runtime runner peers proxy state metrics dbus ctl announce preflight warden director)
+    add_subdirectory(${part})
 endforeach()
 
 find_package(CLI11 REQUIRED)
 add_executable(lvsd main.cpp)
-target_link_libraries(lvsd PRIVATE lvs_app lvs_import CLI11::CLI11)
+target_link_libraries(lvsd PRIVATE lvs_director lvs_import CLI11::CLI11)
 target_compile_definitions(lvsd PRIVATE LVSD_LIBEXECDIR="${LVSD_LIBEXECDIR}")
 install(TARGETS lvsd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsd: reads the command line and the configuration, then hands over to App (app/app.hpp).
+// lvsd: reads the command line and the configuration, then hands over to App (director/io/run.hpp).
 #include <fmt/core.h>
 #include <malloc.h>
 #include <unistd.h>
@@ -11,13 +11,15 @@
 #include <filesystem>
 
 #include "checkers/checkers.hpp"
-#include "lvsd/app/app.hpp"
+#include "lvsd/announce/io/exabgp.hpp"
 #include "lvsd/base/log.hpp"
 #include "lvsd/config/config.hpp"
-#include "lvsd/dbus/dbus.hpp"
+#include "lvsd/dbus/io/dbus.hpp"
+#include "lvsd/director/io/run.hpp"
 #include "lvsd/import/import.hpp"
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/state/state.hpp"
+#include "lvsd/warden/io/process.hpp"
 
 namespace {
 
@@ -25,7 +27,7 @@ constexpr int kUsage = 2;       // the exit status for a wrong command line, the
 constexpr int kNeedsALook = 2;  // the exit status of --import
 
 struct Arguments {
-    lvs::app::Options options;
+    lvs::director::Options options;
     bool check = false;
     bool strict = false;
     bool print_effective = false;
@@ -122,7 +124,7 @@ int check_status(const Arguments& arguments, const lvs::config::Loaded& loaded) 
 int run_daemon(const Arguments& arguments, lvs::config::Loaded loaded) {
     if (lvs::journal_is_attached()) lvs::use_journal_log();
     lvs::set_log_level(parse_level(arguments.log_level));
-    return lvs::app::run(arguments.options, std::move(loaded));
+    return lvs::director::run(arguments.options, std::move(loaded));
 }
 
 int print_interface(const std::string& name) {
@@ -162,11 +164,11 @@ int run(const Arguments& arguments) {
         return 0;
     }
     if (!arguments.print_interface.empty()) return print_interface(arguments.print_interface);
-    if (arguments.clean_up) return lvs::app::clean_up(arguments.options);
-    if (arguments.exabgp != 0) return lvs::app::run_exabgp(arguments.exabgp);
-    auto loaded = lvs::app::load(arguments.options.config_path);
+    if (arguments.clean_up) return lvs::director::clean_up(arguments.options);
+    if (arguments.exabgp != 0) return lvs::announce::run_exabgp(arguments.exabgp);
+    auto loaded = lvs::director::load(arguments.options.config_path);
     if (loaded.config && arguments.check)
-        for (auto& doubt : lvs::app::doubts(loaded, arguments.options.config_path))
+        for (auto& doubt : lvs::director::doubts(loaded, arguments.options.config_path))
             loaded.warnings.push_back(std::move(doubt));
     if (arguments.check && arguments.json) {
         print_check(arguments.options.config_path, loaded);
@@ -174,7 +176,7 @@ int run(const Arguments& arguments) {
     }
     print_diagnostics(loaded);
     if (!loaded.config && !arguments.check && !arguments.print_effective)
-        lvs::app::report_failed_start(arguments.options);
+        lvs::director::report_failed_start(arguments.options);
     if (!loaded.config) return 1;
     if (arguments.print_effective) {
         fmt::print("{}", lvs::config::print_effective(*loaded.config, lvs::checkers::kinds()));
@@ -202,7 +204,7 @@ void tune_memory() {
 int main(int argc, char** argv) {
     tune_memory();
     lvs::use_stderr_log();
-    if (argc > 1 && std::string_view(argv[1]) == "--parent") return lvs::app::run_warden({argv + 1, argv + argc});
+    if (argc > 1 && std::string_view(argv[1]) == "--parent") return lvs::warden::run_warden({argv + 1, argv + argc});
     Arguments arguments;
     arguments.options.checker_path = find_program("lvsd-checker");
     arguments.options.runner_path = find_program("lvsd-runner");

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The names of enum values in logs, on D-Bus and in metrics.
+#include "vrrp/event.hpp"
 #include "vrrp/vrrp.hpp"
 
 namespace lvs::vrrp {
@@ -81,6 +82,66 @@ std::string_view to_string(Discard discard) {
             return "not-running";
         case Discard::carp:
             return "carp";
+    }
+    return "?";
+}
+
+std::string_view to_string(Waiting waiting) {
+    switch (waiting) {
+        case Waiting::none:
+            return "none";
+        case Waiting::interface:
+            return "interface";
+        case Waiting::link:
+            return "link";
+        case Waiting::address:
+            return "address";
+        case Waiting::fault:
+            return "fault";
+    }
+    return "?";
+}
+
+std::string_view to_string(Trouble trouble) {
+    switch (trouble) {
+        case Trouble::none:
+            return "none";
+        case Trouble::realtime:
+            return "realtime";
+        case Trouble::memory_lock:
+            return "memory-lock";
+        case Trouble::socket:
+            return "socket";
+        case Trouble::send:
+            return "send";
+        case Trouble::address_add:
+            return "address-add";
+        case Trouble::address_remove:
+            return "address-remove";
+        case Trouble::virtual_mac:
+            return "virtual-mac";
+        case Trouble::misconfigured:
+            return "misconfigured";
+        case Trouble::not_owner:
+            return "not-owner";
+        case Trouble::route_add:
+            return "route-add";
+        case Trouble::route_remove:
+            return "route-remove";
+        case Trouble::restored:
+            return "restored";
+        case Trouble::netlink:
+            return "netlink";
+        case Trouble::discarded:
+            return "discarded";
+        case Trouble::stray_removed:
+            return "stray-removed";
+        case Trouble::stray_left:
+            return "stray-left";
+        case Trouble::heartbeat:
+            return "heartbeat";
+        case Trouble::device:
+            return "device";
     }
     return "?";
 }

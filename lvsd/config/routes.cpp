@@ -10,7 +10,7 @@
 #include <tuple>
 
 #include "lvsd/config/value.hpp"
-#include "lvsd/model/late.hpp"
+#include "lvsd/model/late_binding.hpp"
 
 namespace lvs::config {
 namespace {

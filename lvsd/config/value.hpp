@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "lvsd/config/config.hpp"
-#include "lvsd/model/members.hpp"
+#include "lvsd/model/keys.hpp"
 
 namespace lvs::config {
 
@@ -161,7 +161,7 @@ void each_item(const Fields& owner, const KeySpec& key, std::string_view where, 
 [[nodiscard]] std::vector<std::string_view> split_list(std::string_view text);
 [[nodiscard]] bool consists_of(std::string_view text, std::string_view chars);
 
-// ---- the key tables (sections.cpp); most are those of lvsd/model/members.hpp ------------------------------
+// ---- the key tables (sections.cpp); most are those of lvsd/model/keys.hpp ------------------------------
 
 [[nodiscard]] std::span<const KeySpec> template_keys();  // a server's keys without `address` and `template`
 // Keys of a check that work only with kinds that use a socket.

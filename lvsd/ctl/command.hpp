@@ -60,7 +60,7 @@ std::unique_ptr<Command> make_command() {
 [[nodiscard]] std::span<const CommandRow> doctor_commands();     // doctor_command.cpp
 [[nodiscard]] std::span<const CommandRow> trace_commands();      // trace_command.cpp
 [[nodiscard]] std::span<const CommandRow> top_commands();        // top_command.cpp
-[[nodiscard]] std::span<const CommandRow> hand_over_commands();  // hand_over.cpp
+[[nodiscard]] std::span<const CommandRow> hand_over_commands();  // switchover.cpp
 
 // ---- shared by the commands
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "lvsd/ctl/ctl.hpp"
-#include "lvsd/events/events.hpp"
+#include "lvsd/state/events.hpp"
 
 namespace lvs::ctl {
 

@@ -53,8 +53,8 @@
 // the reload.
 //
 // Files: engine.cpp (verdicts, roles, queries), reload.cpp (a new configuration), preview.cpp and plan.cpp (the changes
-// that a reload would make), via.cpp (via entries), judge.cpp (chooses the servers of one service), life.cpp (drains,
-// slow start, timers), overrides.cpp (overrides by the operator), suspects.cpp (failed connections), convert.cpp (IPVS
+// that a reload would make), via.cpp (via entries), server_selector.cpp (chooses the servers of one service), drain_and_slow_start.cpp (drains,
+// slow start, timers), overrides.cpp (overrides by the operator), ejection.cpp (failed connections), convert.cpp (IPVS
 // keys and settings).
 //
 // Owner: main. Thread: the loop.

@@ -158,7 +158,7 @@ private:
     std::set<ipvs::ServiceKey>* touched_;
 };
 
-// life.cpp
+// drain_and_slow_start.cpp
 void begin_drain(Time now, ServerStatus& status, Server& server, std::optional<Time> deadline);
 void end_drain(ServerStatus& status, Server& server);
 [[nodiscard]] bool is_draining(const ServerStatus& status, const Server& server);

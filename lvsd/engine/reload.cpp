@@ -6,7 +6,7 @@
 
 #include "lvsd/engine/convert.hpp"
 #include "lvsd/engine/impl.hpp"
-#include "lvsd/model/late.hpp"
+#include "lvsd/model/late_binding.hpp"
 
 namespace lvs::engine {
 namespace {

@@ -1,4 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-lvs_library(lvs_import import.cpp files.cpp text.cpp draft.cpp statement.cpp block.cpp keepalived.cpp keywords.cpp
+lvs_library(lvs_import import.cpp io/files.cpp text.cpp draft.cpp statement.cpp block.cpp keepalived.cpp keywords.cpp
     vrrp.cpp instance.cpp route.cpp track.cpp notify.cpp lvs.cpp checks.cpp ldirectord.cpp ipvsadm.cpp)
 target_link_libraries(lvs_import PUBLIC lvs_config)

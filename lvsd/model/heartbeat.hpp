@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The heartbeat of our kernel module, as VRRP sees it: the module repeats the last advert of a master while lvsd sends
-// none, until a lease is over. vrrp/io calls it, and ipvs/heartbeat.hpp implements it.
+// none, until a lease is over. vrrp/io calls it, and ipvs/io/heartbeat.hpp implements it.
 //
 // The VRRP thread calls these functions. They do not allocate. Without our module they do nothing.
 #pragma once

@@ -118,7 +118,7 @@ struct VirtualService {
     Duration slow_start{};                             // a server that comes back gets its weight over this time
     Duration drain_timeout = std::chrono::minutes(1);  // for servers that a reload removes; 0 = at once
     std::vector<std::string> certificates;             // files, as patterns; not empty: TLS ends in lvsd-proxy
-    Decide decide = Decide::automatic;                 // with routes: late.hpp
+    Decide decide = Decide::automatic;                 // with routes: late_binding.hpp
     ProxySettings proxy;                               // with routes
     std::vector<HttpRoute> routes;                     // not empty: lvsd-proxy serves it, not IPVS
     std::vector<RealServer> servers;                   // with routes: the servers of all routes, each once
@@ -166,7 +166,7 @@ struct Metrics {
     friend bool operator==(const Metrics&, const Metrics&) = default;
 };
 
-// Addresses of services that a routing daemon announces (lvsd/app/announce.hpp).
+// Addresses of services that a routing daemon announces (lvsd/announce/announce.hpp).
 struct Announcing {
     std::optional<std::uint32_t> table;                 // the routing table that the daemon reads; absent: none
     Duration hold_down = std::chrono::seconds(10);      // delay before an announcement improves again
@@ -192,5 +192,14 @@ struct Config {
     }
     friend bool operator==(const Config&, const Config&) = default;
 };
+
+// Whether any server has a health check.
+[[nodiscard]] inline bool has_checks(const Config& config) {
+    const auto checked = [](const RealServer& server) { return !server.checks.empty(); };
+    return std::ranges::any_of(config.services, [&checked](const VirtualService& service) {
+        return std::ranges::any_of(service.servers, checked) ||
+               (service.sorry_server && checked(*service.sorry_server));
+    });
+}
 
 }  // namespace lvs::model

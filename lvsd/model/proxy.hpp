@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The settings that lvsd hands to lvsd-proxy as they are. members_http.cpp describes each one.
+// The settings that lvsd hands to lvsd-proxy as they are. keys_http.cpp describes each one.
 #pragma once
 
 #include <string>

@@ -93,7 +93,7 @@ constexpr auto& words(Forward) {
     return kForwards;
 }
 
-// Whether lvsd-proxy chooses the server once per connection (late.hpp) or serves the whole connection.
+// Whether lvsd-proxy chooses the server once per connection (late_binding.hpp) or serves the whole connection.
 enum class Decide : std::uint8_t { automatic, once, proxy };
 inline constexpr std::array kDecides{Word{Decide::automatic, "auto"}, Word{Decide::once, "once"},
                                      Word{Decide::proxy, "proxy"}};

@@ -24,7 +24,7 @@
 #include <string_view>
 #include <vector>
 
-#include "lvsd/peers/outline.hpp"
+#include "lvsd/peers/config_digest.hpp"
 #include "lvsd/peers/peers.hpp"
 
 namespace lvs::peers {

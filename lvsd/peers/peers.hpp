@@ -25,10 +25,10 @@
 //     are sent as ages.
 //   - A director needs memory for at most kMaxMembers others, with kMaxWays addresses and kMaxRoles roles each.
 //
-// Files: channel.cpp (the machine), member.cpp (what is known of one director), message.cpp (its bytes), outline.cpp
-// (finds the setting in which two configurations differ), catch_up.cpp (a director that joins gets the connections).
+// Files: channel.cpp (the machine), member.cpp (what is known of one director), message.cpp (its bytes), config_digest.cpp
+// (finds the setting in which two configurations differ), bulk_sync.cpp (a director that joins gets the connections).
 // The Channel is pure: no clock, no socket, no thread.
-// driver.hpp has the socket and the timer.
+// io/driver.hpp has the socket and the timer.
 #pragma once
 
 #include <array>
@@ -43,7 +43,7 @@
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/model/states.hpp"
-#include "lvsd/peers/outline.hpp"
+#include "lvsd/peers/config_digest.hpp"
 
 namespace lvs::peers {
 
@@ -70,7 +70,7 @@ struct Role {
     return router_id(0, address);
 }
 
-struct Sharing {              // the state of connection synchronisation; catch_up.hpp uses it
+struct Sharing {              // the state of connection synchronisation; bulk_sync.hpp uses it
     bool is_on = false;       // its synchronisation daemons run
     std::uint64_t wants = 0;  // the number of its request for all connections; 0: none
     std::uint64_t told = 0;   // the last request of another director that it has served

@@ -1,18 +1,18 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # The pure libraries, the lvsd-proxy executable, and the library with which lvsd controls it.
-lvs_library(lvs_proxy_router router.cpp)  # lvsctl trace needs only this
+lvs_library(lvs_proxy_router route_table.cpp)  # lvsctl trace needs only this
 target_link_libraries(lvs_proxy_router PUBLIC lvs_base)
-lvs_library(lvs_proxy access_log.cpp counts.cpp hello.cpp http.cpp http2.cpp late.cpp proxy_protocol.cpp session.cpp site.cpp
-    upstream.cpp wire.cpp)
+lvs_library(lvs_proxy access_log.cpp stats.cpp client_hello.cpp http/http1.cpp http/h2_server_codec.cpp late_binding.cpp proxy_protocol.cpp http/stream.cpp service_config.cpp
+    http/h2_client_codec.cpp wire.cpp)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 target_link_libraries(lvs_proxy PUBLIC lvs_proxy_router PRIVATE PkgConfig::NGHTTP2)
 find_package(OpenSSL 3 REQUIRED)
-lvs_library(lvs_proxy_tls certificate.cpp)
+lvs_library(lvs_proxy_tls io/certificate.cpp)
 target_link_libraries(lvs_proxy_tls PUBLIC lvs_base OpenSSL::SSL)
 
-add_executable(lvsd-proxy main.cpp worker.cpp worker_link.cpp worker_servers.cpp)
+add_executable(lvsd-proxy io/main.cpp io/worker.cpp io/worker_link.cpp io/worker_servers.cpp)
 target_link_libraries(lvsd-proxy PRIVATE lvs_proxy lvs_proxy_tls lvs_sandbox)
 install(TARGETS lvsd-proxy DESTINATION ${LVSD_LIBEXECDIR})
 
-lvs_library(lvs_proxy_client files.cpp proxy.cpp)
+lvs_library(lvs_proxy_client io/files.cpp io/manager.cpp)
 target_link_libraries(lvs_proxy_client PUBLIC lvs_proxy lvs_runtime)

@@ -12,7 +12,7 @@
 #include <span>
 #include <vector>
 
-#include "lvsd/proxy/router.hpp"
+#include "lvsd/proxy/route_table.hpp"
 
 namespace lvs::proxy {
 

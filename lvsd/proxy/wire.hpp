@@ -19,9 +19,9 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
-#include "lvsd/proxy/counts.hpp"
 #include "lvsd/proxy/proxy_protocol.hpp"
-#include "lvsd/proxy/site.hpp"
+#include "lvsd/proxy/service_config.hpp"
+#include "lvsd/proxy/stats.hpp"
 
 namespace lvs::proxy::wire {
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A program to run, and its result. These are plain values; runner.hpp runs the program.
+// A program to run, and its result. These are plain values; client.hpp runs the program.
 #pragma once
 
 #include <string>

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 find_package(Boost 1.81 CONFIG REQUIRED)
 pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
-lvs_library(lvs_runtime aside.cpp both.cpp clock.cpp files.cpp line_queue.cpp service_manager.cpp supervisor.cpp)
-target_link_libraries(lvs_runtime PUBLIC lvs_base Threads::Threads Boost::headers PRIVATE PkgConfig::SYSTEMD)
+pkg_check_modules(LIBNL REQUIRED IMPORTED_TARGET libnl-3.0)
+lvs_library(lvs_runtime blocking_worker.cpp both.cpp clock.cpp files.cpp line_queue.cpp processes.cpp route.cpp service_manager.cpp supervisor.cpp)
+target_link_libraries(lvs_runtime PUBLIC lvs_base Threads::Threads Boost::headers PRIVATE PkgConfig::SYSTEMD PkgConfig::LIBNL)
 
 # For processes without privileges, which link nothing else of this folder.
 pkg_check_modules(SECCOMP REQUIRED IMPORTED_TARGET libseccomp)

@@ -13,4 +13,8 @@ std::int64_t wall_clock_ns_of(Time then) {
     return wall_clock_ns() - (monotonic_now() - then).count();
 }
 
+std::int64_t wall_offset_ns() {
+    return wall_clock_ns() - monotonic_now().time_since_epoch().count();
+}
+
 }  // namespace lvs

@@ -10,6 +10,8 @@
 //   supervisor.hpp       keeps a helper process alive and talks to it
 //   shared_table.hpp     records in memory that outlives the process
 //   read_lease.hpp       whether a file is being written
+//   route.hpp            routes and forwarding of the kernel
+//   processes.hpp        running processes
 //   warden_link.hpp      the socket of the warden, which outlives lvsd
 //   do_both()            two pieces of work on two processors.
 //   ServiceManager       sd_notify: ready, reloading, stopping, status line, watchdog. Silent without systemd.
@@ -31,6 +33,8 @@ namespace lvs {
 
 // Nanoseconds since 1970 UTC, for display. Never used for timing.
 [[nodiscard]] std::int64_t wall_clock_ns();
+// The wall clock minus the monotonic clock, as they are now.
+[[nodiscard]] std::int64_t wall_offset_ns();
 // Converts the monotonic time `then` to wall-clock time, with the current offset between the two clocks.
 [[nodiscard]] std::int64_t wall_clock_ns_of(Time then);
 
@@ -53,6 +57,10 @@ void use_stderr_log();
 void use_journal_log();
 
 [[nodiscard]] Result<std::string> read_file(const std::string& path);
+// Opens a file for reading. It never waits, whatever kind of file it is.
+[[nodiscard]] Fd open_without_waiting(const std::string& path);
+// At most `most` bytes, by one read. Empty after an error.
+[[nodiscard]] std::string beginning_of(const Fd& file, std::size_t most);
 // Writes a sibling file, syncs it, renames it over `path`. A full disk leaves the old content.
 [[nodiscard]] Result<void> write_file_atomically(const std::string& path, std::string_view content);
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// How others reach the warden of an lvsd that has ended (lvsd/app/handover.hpp). Header-only, for lvsctl.
+// How others reach the warden of an lvsd that has ended (lvsd/warden/io/handoff.hpp). Header-only, for lvsctl.
 //
 // The warden accepts connections on an abstract SOCK_SEQPACKET socket, whose name follows from the path of lvsd's
 // private socket. Its first message is a sentence for people. While lvsd runs, nobody accepts.

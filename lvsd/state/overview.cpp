@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "lvsd/state/concerns.hpp"
+#include "lvsd/state/alerts.hpp"
 #include "lvsd/state/state.hpp"
 
 namespace lvs::state {

@@ -112,7 +112,7 @@ struct VrrpStatus {
     friend bool operator==(const VrrpStatus&, const VrrpStatus&) = default;
 };
 
-// Something that needs an operator. Every screen shows the same ones; concerns.hpp finds them.
+// Something that needs an operator. Every screen shows the same ones; alerts.hpp finds them.
 struct Concern {
     std::string what;
     std::string evidence;

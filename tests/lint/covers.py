@@ -12,7 +12,7 @@ import tempfile
 from pathlib import Path
 
 from common import ROOT, expect, files, finish, read
-from includes import INCLUDE
+from includes import INCLUDE, part_of
 
 TABLE = Path("tests/covers.txt")
 PARTS = ("lvsd", "vrrp", "checkers", "ipvs")
@@ -37,14 +37,13 @@ class Includes:
 
 
 def may_cover(test: str, source: str, includes: Includes) -> bool:
-    folder = Path(source).parent
-    return not test.endswith(".cpp") or any(Path(path).parent == folder for path in includes.of(f"tests/{test}"))
+    part = part_of(Path(source))
+    return not test.endswith(".cpp") or any(part_of(Path(path)) == part for path in includes.of(f"tests/{test}"))
 
 
 def own_test(source: str) -> str:
     """lvsd/engine/plan.cpp -> unit/engine/plan_test.cpp"""
-    path = Path(source.removeprefix("lvsd/"))
-    return f"unit/{path.parent.as_posix().removesuffix('/io')}/{path.stem}_test.cpp"
+    return f"unit/{part_of(Path(source))}/{Path(source).stem}_test.cpp"
 
 
 def check(root: Path) -> tuple[list[str], int]:

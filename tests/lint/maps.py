@@ -1,11 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Descriptions that list files are true: every file that a comment, a docstring or a document names is there, and the
-lists that claim to be complete are.
+lists that claim to be complete are. No folder is too large to take in.
 
-Complete lists: "Files:" at the head of a C++ header (all .cpp files of every library that it names a file of), the
-docstring of a package that lists its modules, and the table of folders in lvsd/ARCHITECTURE.md, whose last
-column is what the folder's files include.
+Complete lists: "Files:" at the head of a C++ header (all .cpp files of its folder), the docstring of a package that lists
+its modules, and the table of folders in lvsd/ARCHITECTURE.md, whose last column is what the folder's files include.
 
   maps.py              checks the repository
   maps.py --self-test  plants wrong descriptions into a small tree and sees that each is found
@@ -13,13 +12,16 @@ column is what the folder's files include.
 import re
 import sys
 import tempfile
+from collections import Counter
 from pathlib import Path
 
 from common import CPP, ROOT, expect, files, finish, read
-from includes import INCLUDE, sources_of_libraries
+from includes import INCLUDE
 
 TABLE = Path("lvsd/ARCHITECTURE.md")
 ELSEWHERE = "ipvs/kmod/"  # has a lint of its own
+MOST_FILES = 35  # in one folder
+COLLECTION = Path("findings")  # its files have nothing to do with each other
 PARTS = ("lvsd", "vrrp", "checkers", "ipvs")
 NAMED = re.compile(r"(?<![\w/.*<-])\w[\w./-]*\.(?:cpp|hpp|py)\b")  # but not NAME.cpp, which stands for any
 DOCSTRING = re.compile(r'(?:#[^\n]*\n)*"""(.*?)"""', re.S)
@@ -46,8 +48,8 @@ def check_names(texts: dict[Path, str]) -> list[str]:
             if name not in there and not Path(name).stem.isupper()]
 
 
-def check_headers(texts: dict[Path, str], library_of: dict[str, str]) -> list[str]:
-    """All "Files:" of a folder together name every source of the libraries they are about."""
+def check_headers(texts: dict[Path, str]) -> list[str]:
+    """All "Files:" of a folder together name every source in it."""
     named: dict[Path, set[str]] = {}
     for path, text in texts.items():
         for match in FILES.findall(text) if path.suffix == ".hpp" else []:
@@ -56,11 +58,15 @@ def check_headers(texts: dict[Path, str], library_of: dict[str, str]) -> list[st
     for folder, names in named.items():
         problems += [f"{folder}: a list of files names {name}, which is not there" for name in sorted(names)
                      if folder / name not in texts]
-        libraries = {library_of.get((folder / name).as_posix()) for name in names}
-        problems += [f"{source}: no list of files (\"Files:\" in a header of {folder}) names it"
-                     for source, library in sorted(library_of.items())
-                     if library in libraries and Path(source).parent == folder and Path(source).name not in names]
+        problems += [f"{source}: no list of files (\"Files:\" in a header of {folder}) names it" for source in texts
+                     if source.parent == folder and source.suffix == ".cpp" and source.name not in names]
     return problems
+
+
+def check_sizes(paths: list[Path]) -> list[str]:
+    sizes = Counter(path.parent for path in paths)
+    return [f"{folder}: has {size} files; split it, the limit is {MOST_FILES}" for folder, size in sizes.items()
+            if size > MOST_FILES and folder != COLLECTION]
 
 
 def check_packages(texts: dict[Path, str]) -> list[str]:
@@ -111,20 +117,19 @@ def check(root: Path) -> tuple[list[str], int]:
     paths = files(root)
     texts = {path: read(root, path) if path.suffix in CPP | {".py", ".md"} else "" for path in paths
              if not path.as_posix().startswith(ELSEWHERE)}
-    problems = check_names(texts) + check_headers(texts, sources_of_libraries(root, paths))
+    problems = check_names(texts) + check_headers(texts) + check_sizes(paths)
     return problems + check_packages(texts) + check_table(texts), len(texts)
 
 
 GOOD_TREE = {
     "lvsd/ARCHITECTURE.md": "| folder | what it is | depends on |\n|---|---|---|\n| `lvsd/base` | words | nothing |\n"
-                            "| `lvsd/app` | wiring | all |\n| `vrrp` | the machine | base |\n"
+                            "| `lvsd/director` | wiring | all |\n| `vrrp` | the machine | base |\n"
                             "| `vrrp/io` | its thread | base, vrrp |\n",
     "lvsd/base/base.hpp": "",
-    "lvsd/app/CMakeLists.txt": "lvs_library(lvs_app app.cpp\n    stop.cpp)\n",
-    "lvsd/app/app.hpp": "// The wiring.\n//\n// Files: app.cpp (start),\n// stop.cpp (the end).\n//\n// See base/base.hpp.\n"
+    "lvsd/director/run.hpp": "// The wiring.\n//\n// Files: run.cpp (start),\n// stop.cpp (the end).\n//\n// See base/base.hpp.\n"
                         "#pragma once\n",
-    "lvsd/app/app.cpp": "",
-    "lvsd/app/stop.cpp": "",
+    "lvsd/director/run.cpp": "",
+    "lvsd/director/stop.cpp": "",
     "vrrp/vrrp.hpp": '#include "lvsd/base/base.hpp"\n',
     "vrrp/io/io.hpp": '#include "lvsd/base/base.hpp"\n#include "vrrp/vrrp.hpp"\n',
     "tests/lab/__init__.py": '"""The lab.\n\n    vm.py  machines\n"""\n',
@@ -137,9 +142,9 @@ GOOD_TREE = {
 PLANTED = [
     ("a comment names a file that is gone", "vrrp/vrrp.hpp", '#include "lvsd/base/base.hpp"\n// see tell.cpp\n', "tell.cpp"),
     ("a document names a file that is gone", "README.md", "See `tests/lab/qemu.py`.\n", "tests/lab/qemu.py"),
-    ("a list of files is not complete", "lvsd/app/app.hpp", "// Files: app.cpp.\n#pragma once\n", "stop.cpp", "names it"),
-    ("a list of files names one of another folder", "lvsd/app/app.hpp",
-     "// Files: app.cpp, stop.cpp, vm.py.\n#pragma once\n", "vm.py", "not there"),
+    ("a list of files is not complete", "lvsd/director/run.hpp", "// Files: run.cpp.\n#pragma once\n", "stop.cpp", "names it"),
+    ("a list of files names one of another folder", "lvsd/director/run.hpp",
+     "// Files: run.cpp, stop.cpp, vm.py.\n#pragma once\n", "vm.py", "not there"),
     ("a package does not list a module", "tests/lab/qemu.py", "", "does not list qemu.py"),
     ("a folder is not in the table", "lvsd/new/new.hpp", "", "no row for lvsd/new"),
     ("a dependency is not in the table", "lvsd/base/base.hpp", '#include "vrrp/vrrp.hpp"\n',
@@ -163,7 +168,8 @@ def self_test() -> int:
         expect(what, run_on(GOOD_TREE | {where: text}), *parts)
     without_row = GOOD_TREE["lvsd/ARCHITECTURE.md"] + "| `lvsd/old` | it is gone | nothing |\n"
     expect("the table has a folder that is gone", run_on(GOOD_TREE | {"lvsd/ARCHITECTURE.md": without_row}), "lvsd/old")
-    print(f"{len(PLANTED) + 1} planted mistakes, all found")
+    expect("a crowded folder", run_on(GOOD_TREE | {f"etc/{n}.txt": "" for n in range(MOST_FILES + 1)}), "etc", "split it")
+    print(f"{len(PLANTED) + 2} planted mistakes, all found")
     return 0
 
 

@@ -45,14 +45,14 @@ class Contributor:
         file.write_text(text)
 
     def add_a_kind_of_check(self) -> None:
-        self.copy("banner.cpp", "checkers/banner.cpp")
+        self.copy("banner.cpp", "checkers/kinds/banner.cpp")
         self.edit("checkers/kind.hpp", (r"^(extern const Kind kFile;)$", r"\1\nextern const Kind kBanner;"))
         self.edit("checkers/kinds.cpp", (r"(&kScript, &kFile)\}", r"\1, &kBanner}"))
-        self.edit("checkers/CMakeLists.txt", (r"(lvs_library\(lvs_checkers )", r"\1banner.cpp "))
+        self.edit("checkers/CMakeLists.txt", (r"(lvs_library\(lvs_checkers )", r"\1kinds/banner.cpp "))
 
     def add_a_key(self) -> None:
         self.edit("lvsd/model/model.hpp", (r"^(struct Global \{\n)", r"\1    Duration nap = std::chrono::seconds(5);  // a rest\n"))
-        self.edit("lvsd/model/members.cpp", (r"^(constexpr std::array kGlobal\{\n)",
+        self.edit("lvsd/model/keys.cpp", (r"^(constexpr std::array kGlobal\{\n)",
                                              r'\1    member<&Global::nap>({.key = "nap", .min = 0, .max = kHour, '
                                              r'.doc = "How long lvsd rests.", .example = "\\"10s\\""}),\n'))
         self.edit("etc/lvsd.toml", (r"^(#guard = )", r'#nap = "5s"                            # default\n\1'))
@@ -69,7 +69,7 @@ class Contributor:
         conf.write_text(conf.read_text() + f'BUILT_MODULE_NAME[{number}]="ip_vs_newest"\n'
                         f'BUILT_MODULE_LOCATION[{number}]="stubs"\nDEST_MODULE_LOCATION[{number}]="/updates/dkms"\n')
         self.edit("ipvs/lvsd-ipvs", (r'^(SCHEDULERS=".*?)"$', r'\1 newest"'))
-        self.edit("lvsd/model/members.cpp", (r"std::string_view, 14> (kSchedulers\{[^}]*)\}", r"std::string_view, 15> \1"
+        self.edit("lvsd/model/keys.cpp", (r"std::string_view, 14> (kSchedulers\{[^}]*)\}", r"std::string_view, 15> \1"
                                                r', "newest"}'))
         self.edit("tests/kmod/unit/sched_world.h", (r"^(#include [^\n]*lvs_sched_nq\.c\")$",
                                                r'#include "../../ipvs/kmod/lvs_sched_newest.c"\n\1'))

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # The pure parts once more, optimised and without sanitizers in every build. With them a simulator tries many more histories.
 find_package(OpenSSL 3 REQUIRED)
-add_library(sim_fast STATIC ${PROJECT_SOURCE_DIR}/lvsd/app/announce.cpp ${PROJECT_SOURCE_DIR}/lvsd/app/departure.cpp)
+add_library(sim_fast STATIC ${PROJECT_SOURCE_DIR}/lvsd/announce/announce.cpp ${PROJECT_SOURCE_DIR}/lvsd/announce/graceful_withdrawal.cpp)
 foreach(part lvs_base lvs_vrrp lvs_peers)
     get_target_property(folder ${part} SOURCE_DIR)
     get_target_property(sources ${part} SOURCES)

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "lvsd/app/announce.hpp"
+#include "lvsd/announce/announce.hpp"
 #include "tests/sim/program.hpp"
 #include "tests/sim/random.hpp"
 
@@ -20,8 +20,8 @@ namespace lvs::sim {
 namespace {
 
 using namespace std::chrono_literals;
-using app::Offer;
-using app::Preference;
+using announce::Offer;
+using announce::Preference;
 
 constexpr int kSteps = 60, kServices = 4, kAddresses = 3;
 
@@ -78,7 +78,7 @@ private:
         service.preference = static_cast<Preference>(random_.between(0, 2));
     }
 
-    [[nodiscard]] std::vector<app::Announced> ask(Time now) {
+    [[nodiscard]] std::vector<announce::Announced> ask(Time now) {
         std::vector<Offer> offers;
         for (const auto& [name, service] : services_)
             offers.push_back({name, service.addresses, service.has_results, service.preference});
@@ -151,8 +151,8 @@ private:
             levels[address] = expected(address, *level);
             if (is_told_)
                 transcript_.push_back(fmt::format("{} {}: deserves {}, expected {}", now_.time_since_epoch().count(),
-                                                  to_string(address), app::word_of(*level),
-                                                  app::word_of(levels[address])));
+                                                  to_string(address), announce::word_of(*level),
+                                                  announce::word_of(levels[address])));
         }
         if (levels != ours_.levels()) return "another level than expected";
         std::size_t different = 0;
@@ -175,7 +175,7 @@ private:
     std::map<std::string, Service> services_;
     std::map<IpAddress, std::vector<Spell>> history_;
     std::map<IpAddress, Preference> deserved_;
-    app::Announcements ours_;
+    announce::Announcements ours_;
     std::vector<std::string> transcript_;
     std::uint64_t steps_ = 0;
 };

@@ -20,9 +20,9 @@
 #include <utility>
 #include <vector>
 
-#include "lvsd/app/departure.hpp"
+#include "lvsd/announce/graceful_withdrawal.hpp"
 #include "lvsd/base/hash.hpp"
-#include "lvsd/peers/catch_up.hpp"
+#include "lvsd/peers/bulk_sync.hpp"
 #include "tests/sim/program.hpp"
 #include "tests/sim/random.hpp"
 
@@ -30,7 +30,7 @@ namespace lvs::sim {
 namespace {
 
 using namespace std::chrono_literals;
-using app::Preference;
+using announce::Preference;
 using peers::CatchUp;
 using peers::Membership;
 
@@ -43,8 +43,8 @@ const IpAddress kAddress = IpAddress::from_v4(0xc000020a);
 struct Lvsd {
     explicit Lvsd(std::uint64_t number) : catch_up(number) {}
     CatchUp catch_up;
-    app::Announcements announcements;
-    app::Departure departure;
+    announce::Announcements announcements;
+    announce::Departure departure;
     bool has_results = false, stops = false, has_caught_up = false;
 };
 

@@ -27,7 +27,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "checkers/client.hpp"
+#include "checkers/io/client.hpp"
 #include "lvsd/runtime/clock.hpp"
 #include "tests/unit/checkers/tls_server.hpp"
 

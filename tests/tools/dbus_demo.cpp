@@ -16,7 +16,7 @@
 #include <cstdio>
 #include <sstream>
 
-#include "lvsd/dbus/dbus.hpp"
+#include "lvsd/dbus/io/dbus.hpp"
 #include "tests/unit/state/sample.hpp"
 
 namespace {

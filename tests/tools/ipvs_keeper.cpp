@@ -17,8 +17,8 @@
 #include <cstdlib>
 #include <sstream>
 
-#include "ipvs/netlink.hpp"
-#include "ipvs/reconciler.hpp"
+#include "ipvs/io/netlink.hpp"
+#include "ipvs/io/reconciler.hpp"
 
 using namespace lvs;
 using namespace lvs::ipvs;

@@ -127,7 +127,7 @@ public:
     [[nodiscard]] bool depends_on_any_link() const;
     [[nodiscard]] RouterStatus status() const;
 
-    // Stalls and restarts: handover.cpp
+    // Stalls and restarts: resume.cpp
     void after_stall(Time now);
     void hand_over(Time now);
     void remember() const;

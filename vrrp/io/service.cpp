@@ -13,7 +13,7 @@
 #include <thread>
 
 #include "lvsd/runtime/socket_address.hpp"
-#include "vrrp/io/engine.hpp"
+#include "vrrp/io/thread.hpp"
 
 namespace lvs::vrrp {
 
@@ -47,66 +47,6 @@ struct VrrpService::Impl {
     void steer(const std::string& router, Command::Kind kind);
     void end(Command::Kind how, Snapshot now);
 };
-
-std::string_view to_string(Waiting waiting) {
-    switch (waiting) {
-        case Waiting::none:
-            return "none";
-        case Waiting::interface:
-            return "interface";
-        case Waiting::link:
-            return "link";
-        case Waiting::address:
-            return "address";
-        case Waiting::fault:
-            return "fault";
-    }
-    return "?";
-}
-
-std::string_view to_string(Trouble trouble) {
-    switch (trouble) {
-        case Trouble::none:
-            return "none";
-        case Trouble::realtime:
-            return "realtime";
-        case Trouble::memory_lock:
-            return "memory-lock";
-        case Trouble::socket:
-            return "socket";
-        case Trouble::send:
-            return "send";
-        case Trouble::address_add:
-            return "address-add";
-        case Trouble::address_remove:
-            return "address-remove";
-        case Trouble::virtual_mac:
-            return "virtual-mac";
-        case Trouble::misconfigured:
-            return "misconfigured";
-        case Trouble::not_owner:
-            return "not-owner";
-        case Trouble::route_add:
-            return "route-add";
-        case Trouble::route_remove:
-            return "route-remove";
-        case Trouble::restored:
-            return "restored";
-        case Trouble::netlink:
-            return "netlink";
-        case Trouble::discarded:
-            return "discarded";
-        case Trouble::stray_removed:
-            return "stray-removed";
-        case Trouble::stray_left:
-            return "stray-left";
-        case Trouble::heartbeat:
-            return "heartbeat";
-        case Trouble::device:
-            return "device";
-    }
-    return "?";
-}
 
 void Lateness::add(Duration late) {
     const auto place = std::lower_bound(kBounds.begin(), kBounds.end(), late) - kBounds.begin();

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "vrrp/io/engine.hpp"
+#include "vrrp/io/thread.hpp"
 
 namespace lvs::vrrp::io {
 

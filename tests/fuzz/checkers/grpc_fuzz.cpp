@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The bytes as a connection, and as the message inside.
-#include "checkers/grpc_message.hpp"
+#include "checkers/http/grpc_message.hpp"
 #include "probe_fuzz.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -2,7 +2,7 @@
 //
 // Arbitrary bytes as what the kernel sent. Nothing may be read outside of them, and a service or server that
 // was understood must come out the same when it is encoded and parsed once more.
-#include "ipvs/codec.hpp"
+#include "ipvs/io/codec.hpp"
 
 using namespace lvs;
 using namespace lvs::ipvs;

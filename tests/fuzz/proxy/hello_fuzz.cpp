@@ -3,7 +3,7 @@
 // Any bytes as the first message of TLS: a decision never changes when more bytes come, and a name has its one form.
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/host.hpp"
-#include "lvsd/proxy/hello.hpp"
+#include "lvsd/proxy/client_hello.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace lvs::proxy;

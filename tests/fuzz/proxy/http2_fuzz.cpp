@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Any frames of a client. A stream never becomes more than one request.
-#include "lvsd/proxy/http2.hpp"
+#include "lvsd/proxy/http/h2_server_codec.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace lvs::proxy;

@@ -2,7 +2,7 @@
 //
 // Any bytes as a request, a response and a chunked body: the end is found in the same place however the bytes are cut.
 #include "lvsd/base/base.hpp"
-#include "lvsd/proxy/http.hpp"
+#include "lvsd/proxy/http/http1.hpp"
 
 namespace {
 

@@ -2,7 +2,7 @@
 //
 // A client and a server that say anything in any order. The first byte of each piece says whose it is and how long. The
 // server must get only requests that the proxy itself would accept, one for each time it was asked for.
-#include "lvsd/proxy/session.hpp"
+#include "lvsd/proxy/http/stream.hpp"
 
 namespace {
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Any frames of a server. A connection that is used again has ended the request before it.
-#include "lvsd/proxy/upstream.hpp"
+#include "lvsd/proxy/http/h2_client_codec.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace lvs::proxy;

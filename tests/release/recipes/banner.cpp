@@ -4,7 +4,7 @@
 #include <array>
 
 #include "checkers/kind.hpp"
-#include "checkers/line.hpp"
+#include "checkers/kinds/line.hpp"
 #include "checkers/reason.hpp"
 
 namespace lvs::checkers {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The daemon's end with real worker processes and real servers: what happens when either dies.
-#include "checkers/client.hpp"
+#include "checkers/io/client.hpp"
 #include "lvsd/runtime/clock.hpp"
 
 #include <gtest/gtest.h>

@@ -6,9 +6,9 @@
 
 #include <cerrno>
 
-#include "checkers/icmp_message.hpp"
-#include "checkers/regex.hpp"
-#include "checkers/tls_sessions.hpp"
+#include "checkers/http/regex.hpp"
+#include "checkers/kinds/icmp_message.hpp"
+#include "checkers/tls/tls_sessions.hpp"
 #include "probe_helper.hpp"
 #include "tls_server.hpp"
 

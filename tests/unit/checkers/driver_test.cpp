@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The driver against real sockets: honest servers, hostile ones, and a lack of file descriptors.
-#include "checkers/driver.hpp"
+#include "checkers/io/driver.hpp"
 #include "lvsd/runtime/clock.hpp"
 
 #include <gtest/gtest.h>

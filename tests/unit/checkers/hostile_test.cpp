@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <array>
 
-#include "checkers/driver.hpp"
+#include "checkers/io/driver.hpp"
 #include "lvsd/runtime/clock.hpp"
 #include "server.hpp"
 #include "tests/unit/patience.hpp"

@@ -4,8 +4,8 @@
 // streams that no honest server sends.
 #include <cerrno>
 
-#include "checkers/grpc_message.hpp"
-#include "checkers/http_exchange.hpp"
+#include "checkers/http/grpc_message.hpp"
+#include "checkers/http/http_exchange.hpp"
 #include "http2_server.hpp"
 #include "probe_helper.hpp"
 

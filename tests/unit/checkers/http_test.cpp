@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include <cerrno>
 
-#include "checkers/http1.hpp"
+#include "checkers/http/http1.hpp"
 #include "probe_helper.hpp"
 
 namespace lvs::checkers {

@@ -3,7 +3,7 @@
 // The smaller kinds: udp, dns, smtp, agent. Streams are fed whole and byte by byte.
 #include <cerrno>
 
-#include "checkers/dns_message.hpp"
+#include "checkers/kinds/dns_message.hpp"
 #include "probe_helper.hpp"
 
 namespace lvs::checkers {

@@ -10,8 +10,8 @@
 #include <algorithm>
 #include <map>
 
-#include "checkers/driver.hpp"
-#include "checkers/socket_maker.hpp"
+#include "checkers/io/driver.hpp"
+#include "checkers/io/privileged_socket.hpp"
 #include "lvsd/runtime/clock.hpp"
 #include "lvsd/runtime/fd_link.hpp"
 #include "server.hpp"

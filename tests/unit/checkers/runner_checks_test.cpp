@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "checkers/client.hpp"
+#include "checkers/io/client.hpp"
 #include "lvsd/runtime/clock.hpp"
 #include "tests/unit/patience.hpp"
 

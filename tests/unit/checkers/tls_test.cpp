@@ -3,7 +3,7 @@
 
 #include <cerrno>
 
-#include "checkers/tls_chains.hpp"
+#include "checkers/tls/tls_chains.hpp"
 #include "http2_server.hpp"
 #include "probe_helper.hpp"
 #include "tls_server.hpp"

@@ -8,7 +8,7 @@
 #include <fstream>
 
 #include "lvsd/config/value.hpp"
-#include "lvsd/model/members.hpp"
+#include "lvsd/model/keys.hpp"
 #include "tests/unit/config/kinds.hpp"
 
 namespace lvs::config {

@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "../state/sample.hpp"
-#include "lvsd/ctl/doctor.hpp"
+#include "lvsd/ctl/doctor/doctor.hpp"
 
 namespace lvs::ctl {
 namespace {

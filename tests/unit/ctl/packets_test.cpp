@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/ctl/packets.hpp"
+#include "lvsd/ctl/trace/packets.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

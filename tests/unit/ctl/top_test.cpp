@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/ctl/top.hpp"
+#include "lvsd/ctl/top/top.hpp"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lvsd/ctl/trace.hpp"
+#include "lvsd/ctl/trace/trace.hpp"
 
 namespace lvs::ctl {
 namespace {

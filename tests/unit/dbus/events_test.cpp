@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The event stream over D-Bus: nothing is lost, doubled or out of order, and what a slow reader misses it can see.
-#include "lvsd/events/events.hpp"
+#include "lvsd/state/events.hpp"
 #include "lvsd/base/messages.hpp"
 #include "peer.hpp"
 

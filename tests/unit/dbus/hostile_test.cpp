@@ -8,9 +8,9 @@
 #include <algorithm>
 #include <map>
 
-#include "lvsd/dbus/link.hpp"
-#include "lvsd/dbus/listener.hpp"
-#include "lvsd/dbus/properties.hpp"
+#include "lvsd/dbus/io/link.hpp"
+#include "lvsd/dbus/io/listener.hpp"
+#include "lvsd/dbus/io/properties.hpp"
 #include "peer.hpp"
 
 namespace lvs::dbus {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/dbus/interface_xml.hpp"
+#include "lvsd/dbus/io/interface_xml.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lvsd/dbus/dbus.hpp"
-#include "lvsd/dbus/properties.hpp"
+#include "lvsd/dbus/io/dbus.hpp"
+#include "lvsd/dbus/io/properties.hpp"
 
 namespace lvs::dbus {
 namespace {

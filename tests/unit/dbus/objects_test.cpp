@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "../state/sample.hpp"
-#include "lvsd/dbus/objects.hpp"
-#include "lvsd/dbus/properties.hpp"
+#include "lvsd/dbus/io/objects.hpp"
+#include "lvsd/dbus/io/properties.hpp"
 
 namespace lvs::dbus {
 namespace {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include <gtest/gtest.h>
 
-#include "lvsd/dbus/outbox.hpp"
+#include "lvsd/dbus/io/outbox.hpp"
 
 namespace lvs::dbus {
 namespace {

@@ -16,8 +16,8 @@
 #include <string>
 
 #include "../state/sample.hpp"
-#include "lvsd/dbus/dbus.hpp"
-#include "lvsd/dbus/objects.hpp"
+#include "lvsd/dbus/io/dbus.hpp"
+#include "lvsd/dbus/io/objects.hpp"
 
 namespace lvs::dbus {
 

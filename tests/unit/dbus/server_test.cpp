@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "lvsd/dbus/properties.hpp"
+#include "lvsd/dbus/io/properties.hpp"
 
 namespace lvs::dbus {
 namespace {

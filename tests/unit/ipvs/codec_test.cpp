@@ -8,7 +8,7 @@
 #include <array>
 #include <cstring>
 
-#include "ipvs/codec.hpp"
+#include "ipvs/io/codec.hpp"
 #include "ipvs/kmod/uapi/lvsd_ipvs.h"
 #include "tests/unit/ipvs/random_table.hpp"
 

@@ -18,9 +18,9 @@
 #include <cstring>
 #include <list>
 
-#include "ipvs/codec.hpp"
+#include "ipvs/io/codec.hpp"
+#include "ipvs/io/netlink.hpp"
 #include "ipvs/kmod/uapi/lvsd_ipvs.h"
-#include "ipvs/netlink.hpp"
 
 namespace lvs::ipvs::test {
 

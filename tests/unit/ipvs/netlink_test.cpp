@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Kernel against a kernel in memory. tests/vm tests the answers of a real kernel.
-#include "ipvs/netlink.hpp"
+#include "ipvs/io/netlink.hpp"
 
 #include <gtest/gtest.h>
 

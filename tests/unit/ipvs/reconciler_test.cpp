@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The driver, with a kernel in memory behind a real socket.
-#include "ipvs/reconciler.hpp"
+#include "ipvs/io/reconciler.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The ear against a real netlink socket that has lost something.
-#include "ipvs/watch.hpp"
+#include "ipvs/io/watch.hpp"
 
 #include <gtest/gtest.h>
 #include <linux/netlink.h>
@@ -10,7 +10,7 @@
 
 #include <utility>
 
-#include "ipvs/transport.hpp"
+#include "ipvs/io/transport.hpp"
 
 namespace lvs::ipvs {
 namespace {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The HTTP server with real sockets: what is served, and that strangers cannot harm.
-#include "lvsd/metrics/server.hpp"
+#include "lvsd/metrics/io/server.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

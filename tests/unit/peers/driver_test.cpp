@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/peers/driver.hpp"
+#include "lvsd/peers/io/driver.hpp"
 
 #include <gtest/gtest.h>
 
-#include "lvsd/peers/socket.hpp"
+#include "lvsd/peers/io/socket.hpp"
 #include "lvsd/runtime/clock.hpp"
 #include "tests/unit/patience.hpp"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/proxy/certificate.hpp"
+#include "lvsd/proxy/io/certificate.hpp"
 
 #include <gmock/gmock.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/proxy/http2.hpp"
+#include "lvsd/proxy/http/h2_server_codec.hpp"
 
 #include <gtest/gtest.h>
 

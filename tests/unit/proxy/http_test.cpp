@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Heads and bodies of HTTP/1.1, and the requests that other parsers read in two ways.
-#include "lvsd/proxy/http.hpp"
+#include "lvsd/proxy/http/http1.hpp"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>

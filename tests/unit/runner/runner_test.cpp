@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The runner with its real process: order, deadlines, users, shortages, and both ends dying.
-#include "lvsd/runner/runner.hpp"
+#include "lvsd/runner/io/client.hpp"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>

@@ -1,0 +1,442 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "checkers/io/driver.hpp"
+
+#include <sys/epoll.h>
+#include <sys/random.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+
+#include "checkers/hash.hpp"
+#include "checkers/reason.hpp"
+#include "lvsd/runtime/clock.hpp"
+
+namespace lvs::checkers {
+
+namespace {
+
+constexpr std::uint64_t kWatchedTag = ~std::uint64_t{0};
+constexpr int kStartsPerPoll = 64;  // then poll() reads answers again
+
+// First runs are this far apart, so that a big configuration does not start as one burst.
+constexpr Duration kFirstGap = std::chrono::microseconds(100);
+
+constexpr Duration kAskAhead = std::chrono::milliseconds(50);
+
+// If the IPVS entry for a check with `via` does not exist yet, the check asks again after a quarter of its interval,
+// but not sooner than this.
+constexpr Duration kAskAgain = std::chrono::milliseconds(100);
+
+// While runs are under way, the driver polls its sockets at least this often. If a poll comes much later, this process
+// had no processor time or was overloaded. That delay does not count against the servers.
+constexpr Duration kLook = std::chrono::milliseconds(50);
+// How often one run can get more time because data arrived during such a delay. Without this limit, a server that sends
+// a byte now and then would never miss its deadline.
+constexpr int kMostGraces = 4;
+// A run that lasts this many times its timeout ends as unchecked.
+constexpr int kMostPatience = 30;
+
+// The part of a pause between two polls that does not count for a deadline.
+Duration missed_in(Duration pause) {
+    return pause > 2 * kLook ? pause - kLook : Duration::zero();
+}
+
+std::uint64_t tag_of(std::uint32_t slot, std::uint32_t run) {
+    return std::uint64_t{run} << 32U | slot;
+}
+
+// The runner enforces the timeout of a command. The driver waits this much longer, in case the runner does not answer.
+constexpr Duration kRunnerMargin = std::chrono::seconds(2);
+
+bool has_no_socket(Transport transport) {
+    return transport == Transport::command || transport == Transport::file;
+}
+
+std::string no_socket(int error_number) {
+    if (is_shortage(error_number)) return connect_error(error_number);
+    if (error_number == ENODEV) return "not checked: there is no such interface";
+    if (error_number == EAGAIN) return "not checked: the IPVS entry for `via` is not in the kernel yet";
+    if (error_number == ENETUNREACH) return "not checked: this host has no route to the service's address";
+    if (error_number == kAnswersAreRefused)
+        return "not checked: this host refuses answers from the service's address by the interface of the "
+               "server (sysctl accept_local or rp_filter)";
+    if (error_number == EPERM) return "not checked: lvsd may not make such a socket";
+    return "not checked: lvsd could not make the socket: " + std::generic_category().message(error_number);
+}
+
+}  // namespace
+
+struct Driver::Check {
+    // The state of a request to the daemon for a socket that the worker may not make itself.
+    struct PrivilegedSocket {
+        bool is_asked = false;
+        bool is_late = false;  // the run should have started, but the socket has not come
+        Fd socket{};
+    };
+
+    Check(const CheckSpec& spec, PlanPtr shared_plan)
+        : id(spec.id),
+          target(spec.target),
+          plan(std::move(shared_plan)),
+          schedule(spec.interval, spec.jitter, identity(spec)),
+          health(plan->transport() == Transport::file ? 1 : spec.rise,
+                 plan->transport() == Transport::file ? 1 : spec.fall, spec.start),
+          interval(spec.interval),
+          timeout(spec.timeout),
+          fast_interval(spec.fast_interval == Duration::zero() ? spec.interval : spec.fast_interval) {
+        if (spec.source) binding = std::make_unique<Binding>(Binding{spec.source});
+        if (needs_made_socket(spec, plan->transport())) privileged = std::make_unique<PrivilegedSocket>();
+        last.weight_percent = spec.initial_weight_percent;
+        last.advice = spec.initial_advice;
+    }
+
+    CheckId id;
+    Endpoint target;
+    PlanPtr plan;
+    std::unique_ptr<Binding> binding;
+    std::unique_ptr<PrivilegedSocket> privileged;
+    Schedule schedule;
+    HealthCounter health;
+    Duration interval;
+    Duration timeout;
+    Duration fast_interval;
+
+    std::unique_ptr<Run> run;  // while running
+    std::uint32_t run_number = 0;
+    Time due{};                // when the next run should start, or the current one should have
+    Time started{};            // the start of the current or last run
+    Duration lag{};            // how late it started
+    Duration missed_before{};  // Driver::missed_ at that time
+    Time heard{};              // the last poll that had an event for the current run
+    int graces = 0;            // how often the current run got more time; see kMostGraces
+    Time ended{};              // the end of the last run
+    Duration latency{};
+    Verdict last{.outcome = Outcome::unchecked, .reason = "not checked yet"};
+    std::uint64_t runs = 0;
+    std::uint64_t failures = 0;
+    bool has_news = false;  // since take_status()
+    enum class Urgency : std::uint8_t { none, after_this_run, next_run } urgency = Urgency::none;
+};
+
+Driver::Driver(std::function<void(CheckId)> on_change, std::function<void(CheckId)> on_ask)
+    : on_change_(std::move(on_change)), on_ask_(std::move(on_ask)) {}
+Driver::~Driver() = default;
+
+Result<void> Driver::open() {
+    epoll_ = Fd(epoll_create1(EPOLL_CLOEXEC));
+    if (!epoll_) return fail_errno(errno, "checks: epoll_create1");
+    if (getrandom(&secret_, sizeof secret_, 0) != sizeof secret_) return fail_errno(errno, "checks: getrandom");
+    return {};
+}
+
+Driver::Check* Driver::find(CheckId id) const {
+    const auto slot = static_cast<std::uint32_t>(id);
+    return slot < checks_.size() ? checks_[slot].get() : nullptr;
+}
+
+// Checks with equal keys share one plan: 50,000 servers usually have a handful of different ones.
+// Making a plan may be expensive, because it may parse certificates.
+Result<PlanPtr> Driver::plan_of(const CheckSpec& spec) {
+    CheckSpec key;
+    key.kind = spec.kind;
+    key.params = spec.params;
+    auto bytes = wire::encode_spec(key);
+    if (const auto known = plans_.find(bytes); known != plans_.end())
+        if (auto shared = known->second.lock()) return shared;
+    auto plan = make_plan(spec.kind, spec.params);
+    if (!plan) return plan;
+    plans_[std::move(bytes)] = *plan;
+    if (plans_.size() > sweep_plans_at_) {
+        std::erase_if(plans_, [](const auto& entry) { return entry.second.expired(); });
+        sweep_plans_at_ = 2 * plans_.size() + 64;
+    }
+    return plan;
+}
+
+Result<void> Driver::put(const CheckSpec& spec, Time now) {
+    LVS_ASSERT(static_cast<std::uint32_t>(spec.id) < wire::kMaxChecks);
+    if (auto valid = validate_settings(spec); !valid) return valid;
+    auto plan = plan_of(spec);
+    if (!plan) return std::unexpected(plan.error());
+    drop(spec.id);
+    const auto slot = static_cast<std::uint32_t>(spec.id);
+    if (slot >= checks_.size()) checks_.resize(slot + std::size_t{1});
+    checks_[slot] = std::make_unique<Check>(spec, *std::move(plan));
+    ++configured_;
+    auto& check = *checks_[slot];
+    check.due = first_start(check, now);
+    timers_.set(slot, check.due);
+    return {};
+}
+
+Time Driver::first_start(const Check& check, Time now) {
+    next_first_ = std::max(next_first_ + kFirstGap, now);
+    return next_first_ - now < check.interval ? next_first_ : check.schedule.next_after(now);
+}
+
+void Driver::drop(CheckId id) {
+    auto* check = find(id);
+    if (!check) return;
+    if (check->run) --running_;
+    timers_.clear(static_cast<std::uint32_t>(id));
+    checks_[static_cast<std::uint32_t>(id)].reset();
+    --configured_;
+}
+
+void Driver::run_now(CheckId id, Time now) {
+    auto* check = find(id);
+    if (!check) return;
+    check->urgency = check->run ? Check::Urgency::after_this_run : Check::Urgency::next_run;
+    if (!check->run) hurry(*check, now);
+}
+
+// If the check has requested a socket, its timer stays as it is: the socket will come soon.
+void Driver::hurry(Check& check, Time now) {
+    check.due = std::min(check.due, now);
+    if (!check.privileged || !check.privileged->is_asked) timers_.set(static_cast<std::uint32_t>(check.id), now);
+}
+
+void Driver::ask(Check& check, Time now) {
+    *check.privileged = {.is_asked = true};
+    timers_.set(static_cast<std::uint32_t>(check.id), std::max(check.due, now));
+    on_ask_(check.id);
+}
+
+void Driver::give(CheckId id, Fd socket, Time now) {
+    auto* check = find(id);
+    if (!check || !check->privileged || !std::exchange(check->privileged->is_asked, false)) return;
+    if (check->privileged->is_late)
+        start(*check, now, std::move(socket));
+    else
+        check->privileged->socket = std::move(socket);
+}
+
+void Driver::refuse(CheckId id, int error_number, Time now) {
+    auto* check = find(id);
+    if (!check || !check->privileged || !std::exchange(check->privileged->is_asked, false)) return;
+    check->started = std::max(check->due, now);
+    conclude(*check, Verdict::skipped(no_socket(error_number)), now);
+    if (error_number != EAGAIN) return;
+    check->due = std::min(check->due, now + std::max(kAskAgain, check->interval / 4));
+    timers_.set(static_cast<std::uint32_t>(id), std::max(now, check->due - kAskAhead));
+}
+
+void Driver::tell(CheckId id, const runner::CommandEnd& end, Time now) {
+    auto* check = find(id);
+    if (!check || !check->run || check->plan->transport() != Transport::command) return;
+    auto verdict = check->run->on_command(end);
+    finish(*check, std::move(verdict), now);
+}
+
+void Driver::tell(CheckId id, const runner::WatchedFile& file, Time now) {
+    auto* check = find(id);
+    if (!check || check->plan->transport() != Transport::file) return;
+    if (!check->run) begin(*check, now);
+    auto verdict = check->run->on_file(file);
+    finish(*check, std::move(verdict), now);
+}
+
+void Driver::begin(Check& check, Time now) {
+    ++counters_.started;
+    check.started = now;
+    check.missed_before = missed_;
+    check.graces = 0;
+    check.run_number = ++run_number_;
+    check.run = std::make_unique<Run>(check.plan, check.target, mix(secret_ + check.run_number));
+    ++running_;
+}
+
+void Driver::start(Check& check, Time now, Fd made) {
+    check.lag = std::max(Duration{}, now - check.due);
+    counters_.lag.add(now - check.due);
+    begin(check, now);
+    if (has_no_socket(check.plan->transport())) {
+        timers_.set(static_cast<std::uint32_t>(check.id), now + check.timeout + kRunnerMargin);
+        on_ask_(check.id);
+        return;
+    }
+    if (auto verdict = check.run->open(check.target, check.binding.get(), std::move(made))) {
+        finish(check, *std::move(verdict), now);
+        return;
+    }
+    const auto slot = static_cast<std::uint32_t>(check.id);
+    epoll_event event{.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data = {}};
+    event.data.u64 = tag_of(slot, check.run_number);
+    if (epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, check.run->fd(), &event) != 0) {
+        finish(check, Verdict::skipped("not checked: no memory left in the kernel"), now);
+        return;
+    }
+    timers_.set(slot, now + check.timeout);
+}
+
+void Driver::finish(Check& check, Verdict verdict, Time now) {
+    check.run.reset();
+    --running_;
+    check.latency = now - check.started;
+    conclude(check, std::move(verdict), now);
+}
+
+void Driver::conclude(Check& check, Verdict verdict, Time now) {
+    check.ended = now;
+    check.has_news = true;
+    ++check.runs;
+    bool state_changed = false;
+    if (verdict.outcome == Outcome::unchecked) {
+        ++counters_.unchecked;
+    } else {
+        if (verdict.outcome == Outcome::failed) ++check.failures;
+        state_changed = check.health.on_result(verdict.outcome == Outcome::ok);
+    }
+    // The weight that the server asked for stays until the server asks for another or is down.
+    if (verdict.outcome == Outcome::unchecked ||
+        (verdict.outcome == Outcome::failed && check.health.state() != Health::down)) {
+        verdict.weight_percent = check.last.weight_percent;
+        verdict.advice = check.last.advice;
+    }
+    const bool weight_changed =
+        verdict.weight_percent != check.last.weight_percent || verdict.advice != check.last.advice;
+    check.last = std::move(verdict);
+    arm(check, now);
+    if (check.urgency == Check::Urgency::next_run) {
+        check.urgency = Check::Urgency::none;
+        urgent_.push_back(check.id);
+    } else if (check.urgency == Check::Urgency::after_this_run) {
+        check.urgency = Check::Urgency::next_run;
+        hurry(check, now);
+    }
+    if (state_changed || weight_changed) on_change_(check.id);
+}
+
+// Sets the next start. While results contradict the state, fast_interval counts. If the run took longer than that, the
+// next one starts at once.
+void Driver::arm(Check& check, Time now) {
+    check.due = check.schedule.following(check.started);
+    if (check.fast_interval < check.interval && check.health.is_settling())
+        check.due = std::min(check.due, std::max(now, check.started + check.fast_interval));
+    if (check.due < now) check.due = check.schedule.next_after(now);
+    if (check.privileged) *check.privileged = {};
+    timers_.set(static_cast<std::uint32_t>(check.id), check.privileged ? check.due - kAskAhead : check.due);
+}
+
+Result<void> Driver::watch(int fd, std::uint32_t events, std::function<void(std::uint32_t)> handler) {
+    on_watched_ = std::move(handler);
+    epoll_event event{.events = events, .data = {}};
+    event.data.u64 = kWatchedTag;
+    if (epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, fd, &event) != 0) return fail_errno(errno, "checks: epoll_ctl");
+    return {};
+}
+
+void Driver::change_watch(int fd, std::uint32_t events) const {
+    epoll_event event{.events = events, .data = {}};
+    event.data.u64 = kWatchedTag;
+    LVS_ASSERT(epoll_ctl(epoll_.get(), EPOLL_CTL_MOD, fd, &event) == 0);
+}
+
+void Driver::poll(Time until) {
+    const auto next = std::min(until, timers_.next().value_or(until));
+    const auto longest = running_ != 0 ? kLook : std::chrono::minutes(1);
+    // Whole milliseconds, rounded up: starts that are close together share a wakeup.
+    const auto wait = std::chrono::ceil<std::chrono::milliseconds>(
+        std::clamp<Duration>(next - monotonic_now(), Duration::zero(), longest));
+    std::array<epoll_event, 256> events;
+    const auto count =
+        epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()), static_cast<int>(wait.count()));
+    look(monotonic_now());
+    for (int i = 0; i < count; ++i)
+        on_event(events.at(static_cast<std::size_t>(i)).data.u64, events.at(static_cast<std::size_t>(i)).events);
+    for (int i = 0; i < kStartsPerPoll; ++i) {
+        const auto now = monotonic_now();
+        const auto slot = timers_.pop(now);
+        if (!slot) break;
+        on_timer(*slot, now);
+    }
+}
+
+// Adds the delay of this poll to missed_.
+void Driver::look(Time now) {
+    const auto missed = missed_in(now - std::exchange(looked_, now));
+    is_behind_ = missed != Duration::zero();
+    missed_ += missed;
+}
+
+// Returns the deadline of a run, extended by the delays of polls. If the run had an event right after such a delay, the
+// server gets time to answer again.
+Time Driver::deadline_of(Check& check, Time now) const {
+    const auto since_look = missed_in(now - looked_);  // the processor can be taken away in the middle of poll()
+    const auto deadline = check.started + check.timeout + missed_ + since_look - check.missed_before;
+    const bool is_missed = deadline <= now;
+    if (!is_missed || !is_behind_ || check.heard != looked_ || check.graces == kMostGraces) return deadline;
+    ++check.graces;
+    return now + kLook;
+}
+
+void Driver::on_event(std::uint64_t tag, std::uint32_t events) {
+    if (tag == kWatchedTag) {
+        on_watched_(events);
+        return;
+    }
+    // An event of a run that ended earlier in the same round is stale.
+    auto* check = find(CheckId{static_cast<std::uint32_t>(tag)});
+    if (!check || !check->run || check->run_number != tag >> 32U) return;
+    check->heard = looked_;
+    if (auto verdict = check->run->on_event(events)) finish(*check, *std::move(verdict), monotonic_now());
+}
+
+void Driver::on_timer(std::uint32_t slot, Time now) {
+    auto& check = *checks_[slot];
+    if (check.run && has_no_socket(check.plan->transport())) {
+        finish(check, Verdict::skipped("not checked: the runner of scripts and files does not answer"), now);
+    } else if (check.run) {
+        const auto deadline = deadline_of(check, now);
+        if (deadline <= now)
+            finish(check, check.run->on_deadline(check.timeout), now);
+        else if (now - check.started < kMostPatience * check.timeout)
+            timers_.set(slot, deadline);
+        else
+            finish(check, Verdict::skipped("not checked: this host has too little processor time"), now);
+    } else if (!check.privileged) {
+        start(check, now, {});
+    } else if (check.privileged->socket) {
+        start(check, now, std::move(check.privileged->socket));
+    } else if (!check.privileged->is_asked) {
+        ask(check, now);
+    } else if (!std::exchange(check.privileged->is_late, true)) {
+        timers_.set(slot, now + check.timeout);
+    } else {
+        check.started = now;
+        conclude(check, Verdict::skipped("not checked: lvsd made no socket in " + in_words(check.timeout)), now);
+    }
+}
+
+Transition Driver::transition(CheckId id) const {
+    const auto* check = find(id);
+    LVS_ASSERT(check);
+    return {.id = id,
+            .state = check->health.state(),
+            .weight_percent = check->last.weight_percent,
+            .advice = check->last.advice,
+            .latency = check->latency,
+            .at = check->ended,
+            .reason = check->last.reason};
+}
+
+std::optional<Status> Driver::take_status(CheckId id) {
+    auto* check = find(id);
+    if (!check || !std::exchange(check->has_news, false)) return std::nullopt;
+    return Status{.id = id,
+                  .state = check->health.state(),
+                  .outcome = check->last.outcome,
+                  .against = check->health.against(),
+                  .weight_percent = check->last.weight_percent,
+                  .advice = check->last.advice,
+                  .certificate_days = check->last.certificate_days,
+                  .latency = check->latency,
+                  .lag = check->lag,
+                  .at = check->ended,
+                  .runs = check->runs,
+                  .failures = check->failures,
+                  .reason = check->last.reason};
+}
+
+}  // namespace lvs::checkers

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvs_checkers_io: runs checks against the network, tens of thousands on one core.
+//
+//   Driver    the checks, one timer each (next start while idle, deadline while running), one epoll set. Plain
+//             epoll rather than Asio: a TCP run costs socket, setsockopt, connect, epoll_ctl and close, and
+//             nothing else.
+//   Worker    (worker.hpp) the driver's link with the daemon
+//
+// A run has one absolute deadline, set when it starts. The deadline moves only if this process could not poll its
+// sockets, because it got no processor time or was overloaded: a late check is better than a wrong one. If a run takes
+// longer than the interval, the starts it missed are skipped. If this host cannot run a check (no file descriptor
+// left), the health does not change, and the check runs again at its next time.
+//
+// Some sockets need privileges, so the daemon makes them. A check asks for its socket kAskAhead before its start, so
+// that many requests share a message. If the socket has not come at the start, the run waits for it, at most for the
+// check's timeout. Owner: the worker process. Thread: that of the loop.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "checkers/io/run.hpp"
+#include "checkers/lag.hpp"
+#include "checkers/timer_queue.hpp"
+#include "checkers/wire.hpp"
+
+namespace lvs::checkers {
+
+class Driver {
+public:
+    struct Counters {
+        std::uint64_t started = 0;
+        std::uint64_t unchecked = 0;
+        LagHistogram lag;
+    };
+
+    // on_change: the check's state or weight has changed. on_ask: the check needs a socket from the daemon, or the
+    // result of its command or file. Answer with give(), refuse() or tell(). Both callbacks may call only the driver's
+    // queries.
+    explicit Driver(std::function<void(CheckId)> on_change, std::function<void(CheckId)> on_ask = {});
+    ~Driver();
+    Driver(const Driver&) = delete;
+    Driver& operator=(const Driver&) = delete;
+
+    [[nodiscard]] Result<void> open();
+
+    // Adds a check or replaces the one with this id, which starts over. Ids are below wire::kMaxChecks.
+    [[nodiscard]] Result<void> put(const CheckSpec& spec, Time now);
+    void drop(CheckId id);
+    // Starts a run at once. If a run is under way, the new one starts after it, because the old one began too early to
+    // count. When the new run has ended, take_urgent() returns the id.
+    void run_now(CheckId id, Time now);
+    [[nodiscard]] std::vector<CheckId> take_urgent() { return std::exchange(urgent_, {}); }
+
+    // These answer on_ask. The driver ignores an answer that it did not request.
+    void give(CheckId id, Fd socket, Time now);
+    void refuse(CheckId id, int error_number, Time now);
+    void tell(CheckId id, const runner::CommandEnd& end, Time now);
+    void tell(CheckId id, const runner::WatchedFile& file, Time now);  // also accepted without a request
+
+    // Watches one file descriptor for the owner of the driver. events: EPOLLIN, EPOLLOUT.
+    [[nodiscard]] Result<void> watch(int fd, std::uint32_t events, std::function<void(std::uint32_t)> handler);
+    void change_watch(int fd, std::uint32_t events) const;
+
+    // Waits for the next events and timers, at most until `until`, and handles them.
+    void poll(Time until);
+
+    [[nodiscard]] bool has(CheckId id) const { return find(id) != nullptr; }
+    [[nodiscard]] std::uint32_t slots() const { return static_cast<std::uint32_t>(checks_.size()); }
+    [[nodiscard]] std::uint32_t configured() const { return configured_; }
+    [[nodiscard]] std::uint32_t running() const { return running_; }
+    [[nodiscard]] Transition transition(CheckId id) const;  // asserts has(id)
+    // Returns the status if the check has run since the last call.
+    [[nodiscard]] std::optional<Status> take_status(CheckId id);
+    // Since the last call.
+    [[nodiscard]] Counters take_counters() { return std::exchange(counters_, {}); }
+
+private:
+    struct Check;
+    [[nodiscard]] Check* find(CheckId id) const;
+    [[nodiscard]] Result<PlanPtr> plan_of(const CheckSpec& spec);
+    [[nodiscard]] Time first_start(const Check& check, Time now);
+    void ask(Check& check, Time now);
+    void start(Check& check, Time now, Fd made);
+    void begin(Check& check, Time now);
+    void finish(Check& check, Verdict verdict, Time now);
+    void conclude(Check& check, Verdict verdict, Time now);
+    void arm(Check& check, Time now);
+    void look(Time now);
+    [[nodiscard]] Time deadline_of(Check& check, Time now) const;
+    void hurry(Check& check, Time now);
+    void on_event(std::uint64_t tag, std::uint32_t events);
+    void on_timer(std::uint32_t slot, Time now);
+
+    std::function<void(CheckId)> on_change_;
+    std::function<void(CheckId)> on_ask_;
+    std::function<void(std::uint32_t)> on_watched_;
+    Fd epoll_;
+    std::vector<std::unique_ptr<Check>> checks_;  // by id
+    TimerQueue timers_;                           // by id
+    std::map<wire::Bytes, std::weak_ptr<const Plan>> plans_;
+    std::size_t sweep_plans_at_ = 64;
+    Time next_first_{};
+    Time looked_{};           // when the sockets were last polled
+    bool is_behind_ = false;  // that poll came too late
+    Duration missed_{};       // the total time by which polls came too late
+    std::uint32_t configured_ = 0;
+    std::uint32_t running_ = 0;
+    std::uint32_t run_number_ = 0;
+    std::uint64_t secret_ = 0;  // the probes' seeds are derived from it
+    Counters counters_;
+    std::vector<CheckId> urgent_;
+};
+
+}  // namespace lvs::checkers

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The worker's side of the link with the daemon. It receives checks, reports changes at once, and sends the last
+// results and a heartbeat every second. It never blocks: if the daemon does not read, the worker keeps each check's
+// last change and delays the results. The worker exits when the link closes.
+#pragma once
+
+#include <map>
+
+#include "checkers/io/driver.hpp"
+
+namespace lvs::checkers {
+
+class Worker {
+public:
+    explicit Worker(Fd link);
+    // Opens the driver and sends Hello. Call it before the sandbox closes.
+    [[nodiscard]] Result<void> open(std::uint32_t max_files);
+    // Runs until the daemon closes the link, which is not an error.
+    [[nodiscard]] Result<void> run();
+
+private:
+    void on_link(std::uint32_t events);
+    void receive();
+    void obey(const wire::ToWorker& message, std::vector<Fd>& sockets);
+    void hand_over(const wire::Sockets& message, std::vector<Fd>& sockets);
+    void ask(CheckId id);
+    [[nodiscard]] bool send_asks(Time now);
+    void beat(Time now);
+    void give_memory_back(Time now);
+    void send_pending();
+    [[nodiscard]] bool send_changes();
+    [[nodiscard]] bool send_urgent();
+    [[nodiscard]] bool send_statuses();
+    [[nodiscard]] bool send(const wire::Bytes& message);
+    void give_up(Error why);
+
+    Fd link_;
+    Driver driver_;
+    std::map<CheckId, Transition> changes_;  // not yet sent
+    std::vector<CheckId> asks_;              // not yet sent
+    std::vector<CheckId> urgent_;            // checks whose results are sent at once
+    Time asks_due_{};                        // when asks_ is sent
+    std::uint32_t next_status_ = 0;          // slot
+    std::uint32_t statuses_due_ = 0;         // slots still to look at in this round
+    Time next_beat_{};
+    Time next_look_at_memory_{};
+    bool link_full_ = false;
+    bool stopped_ = false;
+    std::optional<Error> error_;
+};
+
+}  // namespace lvs::checkers

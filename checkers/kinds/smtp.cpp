@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// smtp: waits for the greeting, sends EHLO and quits (RFC 5321). A server that refuses EHLO gets HELO (3.2). With
+// STARTTLS (RFC 3207), the check sends EHLO again inside TLS.
+#include <fmt/core.h>
+#include <strings.h>
+
+#include <array>
+#include <vector>
+
+#include "checkers/kinds/smtp.hpp"
+#include "checkers/tls/tls.hpp"
+
+namespace lvs::checkers {
+
+namespace {
+
+constexpr std::size_t kMaxReply = 16384;
+
+bool has_code(std::string_view line) {
+    const auto digit = [](char c) { return c >= '0' && c <= '9'; };
+    return line.size() >= 3 && digit(line[0]) && digit(line[1]) && digit(line[2]) &&
+           (line.size() == 3 || line[3] == ' ' || line[3] == '-');
+}
+
+}  // namespace
+
+// A reply may have several lines. All but the last have a '-' after the code.
+SmtpReplies::Result SmtpReplies::add(std::string_view bytes) {
+    received_ += bytes.size();
+    lines_.add(bytes);
+    while (const auto line = lines_.next()) {
+        if (!has_code(*line)) return refuse("expected an SMTP reply, got " + excerpt(*line));
+        if (line->size() > 4 && ::strncasecmp(line->c_str() + 4, "STARTTLS", 8) == 0) offers_tls_ = true;
+        if (line->size() > 3 && (*line)[3] == '-') continue;
+        last_ = *line;
+        return Result::complete;
+    }
+    if (lines_.is_too_long() || received_ > kMaxReply) return refuse("an SMTP reply without an end");
+    return Result::incomplete;
+}
+
+SmtpReplies::Result SmtpReplies::refuse(std::string why) {
+    error_ = std::move(why);
+    return Result::broken;
+}
+
+namespace {
+
+constexpr std::array kSmtpKeys{
+    KeySpec{.key = "helo",
+            .fallback = "lvsd",
+            .doc = "The host name to send with EHLO.",
+            .example = "\"director.example.org\""},
+    KeySpec{.key = "starttls",
+            .type = ValueType::boolean,
+            .fallback = "false",
+            .doc = "Whether to switch to TLS with STARTTLS. The server must offer it.",
+            .example = "true"},
+};
+
+struct SmtpPlan final : Plan {
+    std::string name;
+    PlanPtr upgraded;      // the plan for the part inside TLS; null without STARTTLS
+    bool greeted = false;  // true inside TLS: the greeting came before, so the probe begins with EHLO
+    [[nodiscard]] bool closes_by_reset() const override { return false; }
+    [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
+};
+
+class SmtpProbe final : public Probe {
+public:
+    SmtpProbe(const SmtpPlan& plan, const Endpoint& target, std::uint64_t seed)
+        : plan_(plan), target_(target), seed_(seed) {}
+
+    Step on_connected() override { return plan_.greeted ? greet("EHLO", State::said_ehlo) : Step::wait(); }
+
+    Step on_data(std::span<const std::uint8_t> bytes) override {
+        if (tls_) return tls_->on_data(bytes);
+        auto result = replies_.add(as_text(bytes));
+        Step step;
+        while (result == SmtpReplies::Result::complete && !step.verdict && !tls_) {
+            step = on_reply();
+            if (!tls_) result = replies_.add({});
+        }
+        if (result == SmtpReplies::Result::broken && !step.verdict) return Step::done(Verdict::bad(replies_.error()));
+        return step;
+    }
+
+    Verdict on_eof(const Progress& progress) override {
+        if (verdict_) return *verdict_;
+        return tls_ ? tls_->on_eof(progress) : Probe::on_eof(progress);
+    }
+    Verdict on_error(int error_number, const Progress& progress) override {
+        if (verdict_) return *verdict_;
+        return tls_ ? tls_->on_error(error_number, progress) : Probe::on_error(error_number, progress);
+    }
+    Verdict on_deadline(const Progress& progress) override {
+        if (verdict_) return *verdict_;
+        return tls_ ? tls_->on_deadline(progress) : Probe::on_deadline(progress);
+    }
+
+private:
+    enum class State { connected, said_ehlo, said_helo, said_starttls, said_quit };
+
+    Step on_reply() {
+        switch (state_) {
+            case State::connected:
+                if (auto wrong = expect("220", "as greeting")) return *std::move(wrong);
+                return greet("EHLO", State::said_ehlo);
+            case State::said_ehlo:
+                if (replies_.last().starts_with('5')) return greet("HELO", State::said_helo);
+                return on_greeted("EHLO");
+            case State::said_helo:
+                return on_greeted("HELO");
+            case State::said_starttls:
+                if (auto wrong = expect("220", "to STARTTLS")) return *std::move(wrong);
+                return begin_tls();
+            case State::said_quit:
+                return Step::done(*verdict_);
+        }
+        return Step::wait();
+    }
+
+    Step greet(std::string_view word, State next) {
+        state_ = next;
+        return Step::send(output_ = fmt::format("{} {}\r\n", word, plan_.name));
+    }
+
+    Step on_greeted(std::string_view word) {
+        if (auto wrong = expect("250", fmt::format("to {}", word))) return *std::move(wrong);
+        if (plan_.upgraded && !replies_.offers_tls())
+            return Step::done(Verdict::bad("the server does not offer STARTTLS"));
+        state_ = plan_.upgraded ? State::said_starttls : State::said_quit;
+        if (plan_.upgraded) return Step::send("STARTTLS\r\n");
+        verdict_ = Verdict::good(fmt::format("greeted and answered {}{}", word, plan_.greeted ? " inside TLS" : ""));
+        return Step::send("QUIT\r\n");
+    }
+
+    // An attacker could insert replies before the TLS handshake, so bytes after the reply to STARTTLS are an error.
+    Step begin_tls() {
+        if (replies_.has_more())
+            return Step::done(Verdict::bad("unexpected data between STARTTLS and the TLS handshake"));
+        tls_ = plan_.upgraded->start(target_, seed_);
+        return tls_->on_connected();
+    }
+
+    [[nodiscard]] std::optional<Step> expect(std::string_view code, std::string_view where) const {
+        if (replies_.last().starts_with(code)) return std::nullopt;
+        return Step::done(Verdict::bad(fmt::format("expected {} {}, got {}", code, where, excerpt(replies_.last()))));
+    }
+
+    const SmtpPlan& plan_;
+    Endpoint target_;
+    std::uint64_t seed_;
+    State state_ = State::connected;
+    SmtpReplies replies_;
+    std::string output_;
+    std::optional<Verdict> verdict_;  // after QUIT
+    std::unique_ptr<Probe> tls_;      // after STARTTLS, handles all events
+};
+
+std::unique_ptr<Probe> SmtpPlan::start(const Endpoint& target, std::uint64_t seed) const {
+    return std::make_unique<SmtpProbe>(*this, target, seed);
+}
+
+std::span<const KeySpec> smtp_keys() {
+    static const std::vector<KeySpec> keys = [] {
+        std::vector<KeySpec> out(kSmtpKeys.begin(), kSmtpKeys.end());
+        out.insert(out.end(), tls_keys().begin(), tls_keys().end());
+        return out;
+    }();
+    return keys;
+}
+
+Result<PlanPtr> make_smtp(const Params& params) {
+    auto plan = std::make_shared<SmtpPlan>();
+    const auto helo = value_or<std::string>(params, "helo", "lvsd");
+    if (helo.empty() || helo.size() > 255 || as_reason(helo) != helo || helo.find(' ') != std::string::npos)
+        return fail(std::errc::invalid_argument, "helo must be a host name");
+    plan->name = helo;
+    if (!value_or<bool>(params, "starttls", false)) {
+        if (auto unused = refuse_tls_keys(params, "starttls = true"); !unused) return std::unexpected(unused.error());
+        return plan;
+    }
+    auto inside = std::make_shared<SmtpPlan>();
+    inside->name = plan->name;
+    inside->greeted = true;
+    auto upgraded = wrap_in_tls(std::move(inside), params, {});
+    if (!upgraded) return upgraded;
+    plan->upgraded = *std::move(upgraded);
+    return plan;
+}
+
+constexpr std::array kSmtpServers{
+    ServerNote{"Postfix", "3 lines in the log", "A check of kind smtp costs 2 lines, none of them a warning."},
+    ServerNote{"Exim", "nothing", ""}};
+
+}  // namespace
+
+const Kind& smtp_kind() {
+    static const Kind kind{
+        {.kind = "smtp",
+         .doc = "The server must send a greeting (220) and answer EHLO or HELO (250). With `starttls`, it must answer "
+                "inside TLS, too. The check sends no mail and quits. The TLS keys need `starttls = true`.",
+         .keys = smtp_keys(),
+         .validate = validate_by<make_smtp>,
+         .speaks = speaks_tcp,
+         .servers = kSmtpServers},
+        make_smtp};
+    return kind;
+}
+
+}  // namespace lvs::checkers

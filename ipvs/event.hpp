@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The reports of the reconciler and of the sysctls (io/).
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include "ipvs/reconcile.hpp"
+
+namespace lvs::ipvs {
+
+struct NotStored {  // the list of our services could not be read or written; lvsd continues without it
+    Error error;
+};
+struct WasRead {  // the kernel's table, or some services of it
+    Duration took{};
+    bool whole = false;
+};
+struct WasAsked {};  // the module was asked for its generation, instead of reading the table
+using ReconcileEvent = std::variant<Applied, Drifted, Troubled, Recovered, TookOver, NotStored, WasRead, WasAsked>;
+
+inline constexpr std::string_view kSloppy = "sloppy_tcp";
+
+// Reports that a setting was changed or, with an error, that it could not be changed.
+struct SettingKept {
+    std::string_view name;  // "expire_nodest_conn"
+    std::string was;        // the value before; empty: lvsd could not read it
+    std::string is;         // the configured value
+    std::error_code error;
+};
+[[nodiscard]] std::string describe(const SettingKept& kept);
+
+}  // namespace lvs::ipvs

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "ipvs/io/ftp_helper.hpp"
+
+#include <fmt/core.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <sstream>
+#include <utility>
+
+#include "ipvs/io/session.hpp"
+#include "lvsd/runtime/runtime.hpp"
+
+namespace lvs::ipvs {
+namespace {
+
+// Lines like "TCP  21      0      ftp", below a heading.
+std::vector<std::uint16_t> served_ports(std::string_view listed) {
+    std::vector<std::uint16_t> out;
+    std::istringstream lines{std::string(listed)};
+    for (std::string line; std::getline(lines, line);) {
+        std::istringstream words(line);
+        std::string protocol, name;
+        std::uint16_t port = 0;
+        std::uint64_t used = 0;
+        if (words >> protocol >> port >> used >> name && name == "ftp") out.push_back(port);
+    }
+    return out;
+}
+
+}  // namespace
+
+std::string helper_trouble(std::string_view listed, const std::vector<std::uint16_t>& ports) {
+    const auto served = served_ports(listed);
+    if (served.empty())
+        return "IPVS has no FTP helper, and FTP works without data connections only: load the module ip_vs_ftp of the "
+               "IPVS that is loaded";
+    const auto lacks = [&served](std::uint16_t port) { return std::ranges::find(served, port) == served.end(); };
+    const auto lacking = std::ranges::find_if(ports, lacks);
+    if (lacking == ports.end()) return {};
+    auto wanted = served;
+    std::ranges::copy_if(ports, std::back_inserter(wanted), lacks);
+    std::ranges::sort(wanted);
+    return fmt::format(
+        "the FTP helper of IPVS does not serve port {}: write `options ip_vs_ftp ports={}` to "
+        "/etc/modprobe.d/lvsd.conf, "
+        "and load the module again with `rmmod ip_vs_ftp; modprobe ip_vs_ftp`",
+        *lacking, fmt::join(wanted, ","));
+}
+
+Helper::Helper(asio::io_context& loop, std::string list)
+    : Helper(std::move(list),
+             [&loop](std::function<void()> done) { run_modprobe(loop, "ip_vs_ftp", std::move(done)); }) {}
+
+std::string Helper::look(const std::vector<std::uint16_t>& ports) const {
+    return helper_trouble(read_file(list_).value_or(""), ports);
+}
+
+void Helper::keep(const std::vector<std::uint16_t>& ports, std::function<void(const std::string&)> tell) {
+    if (is_loading_) return;
+    if (look(ports).empty()) {
+        told_.clear();
+        return;
+    }
+    is_loading_ = true;
+    load_([this, alive = std::weak_ptr(alive_), ports, tell = std::move(tell)] {
+        if (alive.expired()) return;
+        is_loading_ = false;
+        auto trouble = look(ports);
+        if (!trouble.empty() && trouble != told_) tell(trouble);
+        told_ = std::move(trouble);
+    });
+}
+
+}  // namespace lvs::ipvs

@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "ipvs/io/reconciler.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/runtime/runtime.hpp"
+
+namespace lvs::ipvs {
+namespace {
+
+Owned load(StateStore& store, const Reconciler::Events& events) {
+    auto owned = store.load();
+    if (owned) return std::move(*owned);
+    events(NotStored{owned.error()});
+    return {};
+}
+
+}  // namespace
+
+Reconciler::Reconciler(asio::io_context& loop, KernelPort& kernel, StateStore& store, ReconcileOptions options,
+                       Events events)
+    : kernel_(kernel),
+      store_(store),
+      events_(std::move(events)),
+      machine_(options, load(store, events_)),
+      timer_(loop),
+      aside_(loop),
+      patience_(loop),
+      self_(std::make_shared<Reconciler*>(this)) {
+    kernel_.watch([weak = std::weak_ptr(self_)](const Changes& changes) {
+        const auto self = weak.lock();
+        if (!self) return;
+        Effects effects;
+        (*self)->machine_.on_changes(monotonic_now(), changes, effects);
+        (*self)->perform(std::move(effects));
+    });
+}
+
+// Waits until the state file is written, so that the next run can read it.
+Reconciler::~Reconciler() {
+    (void)aside_.wait(kPatience);
+    self_.reset();
+}
+
+void Reconciler::set_desired(Table desired) {
+    Effects effects;
+    machine_.set_desired(monotonic_now(), std::move(desired), effects);
+    perform(std::move(effects));
+}
+
+void Reconciler::set_interval(Duration interval) {
+    machine_.set_interval(monotonic_now(), interval);
+    arm();
+}
+
+void Reconciler::change_desired(std::map<ServiceKey, std::optional<Service>> changes) {
+    Effects effects;
+    machine_.change_desired(monotonic_now(), std::move(changes), effects);
+    perform(std::move(effects));
+}
+
+void Reconciler::look_at(std::set<ServiceKey> keys) {
+    Effects effects;
+    machine_.look_at(monotonic_now(), std::move(keys), effects);
+    perform(std::move(effects));
+}
+
+void Reconciler::look_now() {
+    Effects effects;
+    machine_.look_now(monotonic_now(), effects);
+    perform(std::move(effects));
+}
+
+void Reconciler::stop(OnStop what, std::function<void()> done) {
+    stopped_ = std::move(done);
+    Effects effects;
+    machine_.stop(monotonic_now(), what, effects);
+    perform(std::move(effects));
+}
+
+// This never runs inside a call to the machine, so event handlers may give the machine new inputs. Their effects are
+// appended to the queue.
+void Reconciler::perform(Effects effects) {
+    for (auto& effect : effects)
+        effects_.push_back(std::move(effect));
+    carry_out();
+    arm();
+}
+
+void Reconciler::carry_out() {
+    if (std::exchange(is_carrying_out_, true)) return;
+    while (!effects_.empty() && !is_waiting_) {
+        auto effect = std::move(effects_.front());
+        effects_.pop_front();
+        carry_out(effect);
+    }
+    is_carrying_out_ = false;
+}
+
+void Reconciler::carry_out(Effect& effect) {
+    if (std::holds_alternative<StoreOwned>(effect)) store();
+    if (const auto* r = std::get_if<StartRead>(&effect)) read(*r);
+    if (auto* a = std::get_if<StartApply>(&effect)) apply(*a);
+    if (std::holds_alternative<AskGeneration>(effect)) ask_generation();
+    if (const auto* applied = std::get_if<Applied>(&effect)) events_(*applied);
+    if (const auto* drifted = std::get_if<Drifted>(&effect)) events_(*drifted);
+    if (const auto* troubled = std::get_if<Troubled>(&effect)) events_(*troubled);
+    if (const auto* recovered = std::get_if<Recovered>(&effect)) events_(*recovered);
+    if (const auto* taken = std::get_if<TookOver>(&effect)) events_(*taken);
+    if (std::holds_alternative<Stopped>(effect) && stopped_) std::exchange(stopped_, {})();
+}
+
+void Reconciler::read(const StartRead& effect) {
+    kernel_.read(effect.scope, [weak = std::weak_ptr(self_), begun = monotonic_now(), scope = effect.scope](
+                                   Result<Table> table, std::optional<Generation> generation) {
+        const auto self = weak.lock();
+        if (!self) return;
+        if (table) (*self)->events_(WasRead{monotonic_now() - begun, !scope});
+        Effects effects;
+        const bool good = table.has_value();
+        (*self)->machine_.on_read(monotonic_now(), std::move(table), generation, effects);
+        (*self)->perform(std::move(effects));
+        if (good && (*self)->on_table_) (*self)->on_table_(scope);
+    });
+}
+
+void Reconciler::apply(StartApply& effect) {
+    kernel_.apply(std::move(effect.job), [weak = std::weak_ptr(self_)](ApplyReport report) {
+        const auto self = weak.lock();
+        if (!self) return;
+        Effects effects;
+        (*self)->machine_.on_applied(monotonic_now(), std::move(report), effects);
+        (*self)->perform(std::move(effects));
+    });
+}
+
+void Reconciler::ask_generation() {
+    kernel_.generation([weak = std::weak_ptr(self_)](const Result<std::optional<Generation>>& generation) {
+        const auto self = weak.lock();
+        if (!self) return;
+        if (generation) (*self)->events_(WasAsked{});
+        Effects effects;
+        (*self)->machine_.on_generation(monotonic_now(), generation, effects);
+        (*self)->perform(std::move(effects));
+    });
+}
+
+// Stores the newest list, not the one in the effect, because an event handler may have changed it since. If an earlier
+// write is still running, effects do not wait for this one.
+void Reconciler::store() {
+    must_store_ = true;
+    if (is_storing_) return;
+    is_waiting_ = true;
+    patience_.expires_after(kPatience);
+    patience_.async_wait([weak = std::weak_ptr(self_)](const error_code& error) {
+        const auto self = weak.lock();
+        if (!self || error || !(*self)->is_waiting_) return;
+        (*self)->events_(NotStored{{std::make_error_code(std::errc::timed_out), "ipvs: the state directory"}});
+        (*self)->stop_waiting();
+    });
+    start_storing();
+}
+
+void Reconciler::start_storing() {
+    must_store_ = false;
+    is_storing_ = true;
+    aside_.run(store_.storing(machine_.owned()), [this](const Result<void>& stored) { on_stored(stored); });
+}
+
+void Reconciler::on_stored(const Result<void>& stored) {
+    is_storing_ = false;
+    if (!stored) {
+        machine_.on_store_failed();
+        events_(NotStored{stored.error()});
+    }
+    if (must_store_) start_storing();
+    if (is_waiting_) stop_waiting();
+}
+
+void Reconciler::stop_waiting() {
+    is_waiting_ = false;
+    patience_.cancel();
+    carry_out();
+    arm();
+}
+
+void Reconciler::arm() {
+    const auto due = machine_.deadline();
+    if (!due) {
+        timer_.cancel();
+        return;
+    }
+    timer_.expires_after(std::max(Duration{}, *due - monotonic_now()));
+    timer_.async_wait([weak = std::weak_ptr(self_)](const error_code& error) {
+        const auto self = weak.lock();
+        if (!self || error) return;
+        Effects effects;
+        (*self)->machine_.advance(monotonic_now(), effects);
+        (*self)->perform(std::move(effects));
+    });
+}
+
+// ---- the stored list of our services --------------------------------------------------------------------
+
+Result<Owned> FileStore::load() {
+    const auto text = read_file(path_);
+    if (text) return parse_owned(*text, boot_id_);
+    if (text.error().code == std::errc::no_such_file_or_directory) return Owned{};
+    return std::unexpected(text.error());
+}
+
+std::function<Result<void>()> FileStore::storing(const Owned& owned) const {
+    return [path = path_, text = encode_owned(owned, boot_id_)] { return write_file_atomically(path, text); };
+}
+
+Result<std::string> read_boot_id() {
+    auto text = read_file("/proc/sys/kernel/random/boot_id");
+    if (text && text->ends_with('\n')) text->pop_back();
+    return text;
+}
+
+}  // namespace lvs::ipvs

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Drives Reconcile (reconcile.hpp) on the daemon's loop: carries out its effects, arms its timer, and reports events to
+// main. Part of lvs_ipvs_io.
+//
+// Owner: main, which also owns the port and the store; both outlive this object. Thread: the loop. A separate thread
+// writes the list of our services. The event handler is called from the loop or from inside the calls below. It may
+// call this object but must not destroy it.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+#include <variant>
+
+#include "ipvs/event.hpp"
+#include "ipvs/reconcile.hpp"
+#include "lvsd/runtime/asio.hpp"
+#include "lvsd/runtime/blocking_worker.hpp"
+#include "lvsd/runtime/runtime.hpp"
+
+namespace lvs::ipvs {
+
+class Reconciler {
+public:
+    using Events = std::function<void(const ReconcileEvent&)>;
+
+    // Loads the list that the previous run stored. `events` may get NotStored before the constructor returns.
+    Reconciler(asio::io_context& loop, KernelPort& kernel, StateStore& store, ReconcileOptions options, Events events);
+    Reconciler(const Reconciler&) = delete;
+    Reconciler& operator=(const Reconciler&) = delete;
+    ~Reconciler();
+
+    void set_desired(Table desired);
+    void set_interval(Duration interval);
+    void change_desired(std::map<ServiceKey, std::optional<Service>> changes);
+    void look_now();
+    void want_counters() { machine_.want_counters(monotonic_now()); }
+    void look_at(std::set<ServiceKey> keys);
+    // Called whenever (part of) the kernel's table was read; the counters of table() are current only in that scope.
+    void on_table(std::function<void(const Scope&)> handler) { on_table_ = std::move(handler); }
+    // Calls `done` after the attempt to remove our services, or at once if they are kept.
+    void stop(OnStop what, std::function<void()> done);
+
+    [[nodiscard]] const Table& table() const { return machine_.table(); }  // the kernel's, as last read
+    [[nodiscard]] const Table& desired() const { return machine_.desired(); }
+    [[nodiscard]] const Owned& owned() const { return machine_.owned(); }
+    [[nodiscard]] bool is_settled() const { return machine_.is_settled(); }
+    [[nodiscard]] const std::set<ServiceKey>& refused() const { return machine_.refused(); }
+    [[nodiscard]] std::optional<Generation> generation() const { return machine_.generation(); }
+
+private:
+    void perform(Effects effects);
+    void carry_out();
+    void carry_out(Effect& effect);
+    void read(const StartRead& effect);
+    void apply(StartApply& effect);
+    void ask_generation();
+    void store();
+    void start_storing();
+    void on_stored(const Result<void>& stored);
+    void stop_waiting();
+    void arm();
+
+    KernelPort& kernel_;
+    StateStore& store_;
+    Events events_;
+    Reconcile machine_;
+    asio::steady_timer timer_;
+    std::function<void()> stopped_;
+    std::function<void(const Scope&)> on_table_;
+    std::deque<Effect> effects_;  // to be carried out, in order
+    bool is_carrying_out_ = false;
+    // Changes to the kernel wait until the list of our services is on disk, but at most for kPatience.
+    static constexpr Duration kPatience = std::chrono::seconds(3);
+    Aside aside_;
+    asio::steady_timer patience_;
+    bool is_storing_ = false, must_store_ = false, is_waiting_ = false;
+    std::shared_ptr<Reconciler*> self_;  // handlers in flight hold it weakly; dies with this object
+};
+
+// Stores the list in a file, which it replaces atomically.
+class FileStore final : public StateStore {
+public:
+    FileStore(std::string path, std::string boot_id) : path_(std::move(path)), boot_id_(std::move(boot_id)) {}
+    [[nodiscard]] Result<Owned> load() override;  // no file: nothing is ours
+    [[nodiscard]] std::function<Result<void>()> storing(const Owned& owned) const override;
+
+private:
+    std::string path_;
+    std::string boot_id_;
+};
+
+// Differs after every boot of this machine.
+[[nodiscard]] Result<std::string> read_boot_id();
+
+}  // namespace lvs::ipvs

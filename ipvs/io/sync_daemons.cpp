@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "ipvs/io/sync_daemons.hpp"
+
+#include <fmt/core.h>
+
+#include <utility>
+
+#include "lvsd/runtime/interface.hpp"
+#include "lvsd/runtime/runtime.hpp"
+
+namespace lvs::ipvs {
+namespace {
+
+bool is_orphaned(const SyncDaemons& actual) {
+    const auto backup = actual.find(SyncRole::backup);
+    if (backup == actual.end()) return false;
+    const auto igmp = read_file("/proc/thread-self/net/igmp");
+    return igmp && has_lost_interface(backup->second, interface_index(backup->second.interface), *igmp);
+}
+
+}  // namespace
+
+void SyncKeeper::keep(SyncDaemons desired) {
+    const bool is_new = desired != desired_;
+    desired_ = std::move(desired);
+    if (is_busy_) {
+        again_ |= is_new;
+        return;
+    }
+    if (desired_.empty() && ours_.empty()) return finish({});  // the kernel may lack IPVS, so do not ask it
+    is_busy_ = true;
+    look(true);
+}
+
+void SyncKeeper::look(bool may_change) {
+    kernel_.sync_daemons([self = std::weak_ptr(self_), may_change](const Result<SyncDaemons>& actual) {
+        if (const auto alive = self.lock()) (*alive)->on_read(actual, may_change);
+    });
+}
+
+void SyncKeeper::on_read(const Result<SyncDaemons>& actual, bool may_change) {
+    if (!actual)
+        return finish(fmt::format("the synchronisation daemons cannot be read: {}", to_string(actual.error())));
+    const auto before = std::exchange(running_, {});
+    const bool is_stale =
+        may_change && (std::exchange(is_stale_, false) || (*actual == desired_ && is_orphaned(*actual)));
+    for (const auto& [role, daemon] : *actual)
+        if (const auto at = desired_.find(role); at != desired_.end() && at->second == daemon && !is_stale)
+            running_.emplace(role, daemon);
+    if (running_ != before && on_change_) on_change_();
+    auto plan = plan_sync(desired_, *actual, ours_, is_stale);
+    if (may_change && !plan.steps.empty()) {
+        refusal_.clear();
+        // Record the daemons as ours first, because they may start even if the answer is lost.
+        for (const auto& step : plan.steps)
+            if (step.start) ours_.insert_or_assign(step.role, *step.start);
+        return kernel_.change_sync(std::move(plan.steps), [self = std::weak_ptr(self_)](const Result<void>& done) {
+            const auto alive = self.lock();
+            if (!alive) return;
+            if (!done) (*alive)->refusal_ = to_string(done.error());
+            (*alive)->look(false);
+        });
+    }
+    ours_ = running_;
+    if (plan.foreign)
+        return finish(fmt::format(
+            "a synchronisation daemon that lvsd did not start runs on {} with id {}, and is left alone. Stop it "
+            "with `ipvsadm --stop-daemon master` and `backup`, or set `connections = false` in [sync]",
+            plan.foreign->interface, plan.foreign->id));
+    if (plan.steps.empty()) return finish({});
+    finish(fmt::format("connections are not sent to the other director: {}",
+                       refusal_.empty() ? "another program changes the synchronisation daemons" : refusal_));
+}
+
+void SyncKeeper::finish(std::string trouble) {
+    is_busy_ = false;
+    if (trouble != trouble_) {
+        trouble_ = std::move(trouble);
+        tell_(trouble_);
+    }
+    if (std::exchange(again_, false)) keep(SyncDaemons(desired_));
+}
+
+}  // namespace lvs::ipvs

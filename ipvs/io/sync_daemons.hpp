@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Keeps the synchronisation daemons of IPVS as desired (sync.hpp): reads which ones run, starts or stops daemons, and
+// reads again. Part of lvs_ipvs_io.
+//
+// Owner: main, which also owns the Kernel. The Kernel outlives this object. Thread: the loop.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "ipvs/io/netlink.hpp"
+#include "ipvs/sync.hpp"
+
+namespace lvs::ipvs {
+
+class SyncKeeper {
+public:
+    // `tell` gets each error once, and an empty text on recovery.
+    SyncKeeper(Kernel& kernel, std::function<void(const std::string&)> tell)
+        : kernel_(kernel), tell_(std::move(tell)), self_(std::make_shared<SyncKeeper*>(this)) {}
+    SyncKeeper(const SyncKeeper&) = delete;
+    SyncKeeper& operator=(const SyncKeeper&) = delete;
+
+    // The daemons of the former lvsd. Call it before the first keep().
+    void inherit(SyncDaemons daemons) { ours_ = std::move(daemons); }
+    // Call it when the configuration has changed, and again from time to time.
+    void keep(SyncDaemons desired);
+    // The next keep() restarts the daemons. It does that by itself if their interface was deleted.
+    void mark_stale() { is_stale_ = again_ = true; }
+    // Called when running() has changed.
+    void on_change(std::function<void()> handler) { on_change_ = std::move(handler); }
+    // Stops the daemons that lvsd has started.
+    void stop() { keep({}); }
+    // The daemons that run as desired.
+    [[nodiscard]] const SyncDaemons& running() const { return running_; }
+
+private:
+    void look(bool may_change);
+    void on_read(const Result<SyncDaemons>& actual, bool may_change);
+    void finish(std::string trouble);
+
+    Kernel& kernel_;
+    std::function<void(const std::string&)> tell_;
+    std::function<void()> on_change_;
+    SyncDaemons desired_, ours_, running_;
+    std::string refusal_;  // the error of the last failed step
+    std::string trouble_;  // the last text passed to tell_
+    bool is_busy_ = false, again_ = false, is_stale_ = false;
+    std::shared_ptr<SyncKeeper*> self_;  // handlers in flight hold it weakly
+};
+
+}  // namespace lvs::ipvs

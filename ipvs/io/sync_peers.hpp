@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Keeps the peers of the synchronisation daemons as desired (sync.hpp): reads them, sets them if they differ, and reads
+// again. It checks once a second, because the desired settings change when a peer stops answering. With the kernel's
+// own module it does nothing. Part of lvs_ipvs_io.
+//
+// Owner: main, which also owns the Kernel. The Kernel outlives this object. Thread: the loop.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "ipvs/io/netlink.hpp"
+#include "ipvs/sync.hpp"
+
+namespace lvs::ipvs {
+
+class PeerKeeper {
+public:
+    struct Callbacks {
+        std::function<Others()> others;
+        std::function<std::optional<IpAddress>(const std::string& interface)> find_address;  // this director's address
+        std::function<void(const std::string&)> on_trouble;  // gets each error once, then "" on recovery
+        std::function<void(const std::string&)> on_way;      // describe() has changed
+        std::function<void()> on_change;                     // is_ready(), address() or weakness() has changed
+    };
+    PeerKeeper(asio::io_context& loop, Kernel& kernel, Callbacks callbacks)
+        : kernel_(kernel), callbacks_(std::move(callbacks)), timer_(loop), self_(std::make_shared<PeerKeeper*>(this)) {}
+    PeerKeeper(const PeerKeeper&) = delete;
+    PeerKeeper& operator=(const PeerKeeper&) = delete;
+
+    // Both daemons run on `interface`; it is empty if they do not run. Also call this when Others may have changed.
+    void keep(std::string interface);
+    // Calls the handler once, when all present peers have sent all their connections. The argument is the peer with the
+    // most connections. An empty handler cancels a waiting one. Returns true if a handler was waiting.
+    bool when_whole(std::function<void(const PeerState&)> handler);
+
+    [[nodiscard]] bool is_ready() const { return is_ready_; }  // the daemons run, and address() is known
+    // The address on which this director receives unicast, if it does.
+    [[nodiscard]] const std::optional<IpAddress>& address() const { return address_; }
+    // why_unauthenticated() for the kernel's state. Empty while the daemons do not run.
+    [[nodiscard]] const std::string& weakness() const { return weakness_; }
+    // True if the module itself sends all connections to every director that is present.
+    [[nodiscard]] bool reaches_all() const { return address_ && others_.all_hear(*address_); }
+
+private:
+    void look(bool may_change);
+    void on_read(const Result<std::optional<PeersState>>& actual, bool may_change);
+    void on_settled(const PeersState& actual);
+    void set_weakness(std::string weakness);
+    void finish(std::optional<IpAddress> address, std::string trouble);
+
+    Kernel& kernel_;
+    Callbacks callbacks_;
+    asio::steady_timer timer_;
+    std::string interface_;
+    Others others_;
+    std::optional<IpAddress> found_, address_;
+    std::optional<PeerSettings> set_;  // the last settings sent; the kernel does not return the key
+    std::function<void(const PeerState&)> when_whole_;
+    std::string refusal_, trouble_, way_, weakness_;
+    std::optional<Time> silent_since_;  // since when a present peer has had no session
+    bool is_busy_ = false, again_ = false, is_ready_ = false;
+    std::shared_ptr<PeerKeeper*> self_;  // handlers in flight hold it weakly
+};
+
+}  // namespace lvs::ipvs

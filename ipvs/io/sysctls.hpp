@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Keeps three sysctls of IPVS as configured; each network namespace has its own. Two decide what happens to the
+// connections of a server that is removed or has weight 0. The third, sloppy_tcp, lets an active director take over the
+// connections of another. Part of lvs_ipvs_io.
+//
+// The sysctls exist only while the IPVS module is loaded. Call keep() after it was loaded, and again from time to time.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "ipvs/event.hpp"
+
+namespace lvs::ipvs {
+
+struct WantedSettings {
+    bool expire_nodest_conn = true;
+    bool expire_quiescent_template = true;
+    bool sloppy_tcp = false;  // false: left as it was found
+    friend bool operator==(const WantedSettings&, const WantedSettings&) = default;
+};
+
+class Settings {
+public:
+    explicit Settings(std::string directory = "/proc/sys/net/ipv4/vs") : directory_(std::move(directory)) {}
+
+    // Reads the sysctls and writes any that differ from the configuration. A lasting error is reported once.
+    [[nodiscard]] std::vector<SettingKept> keep(const WantedSettings& wanted);
+    // The kernel's own module sends a sync record for every packet of a persistent service unless sync_refresh_period
+    // is set. If that sysctl is 0, this function sets it and returns the change.
+    [[nodiscard]] std::optional<SettingKept> calm_templates();
+    // Restores the values that the first keep() found. Call it before the IPVS table is emptied: expire_nodest_conn
+    // would end the connections of the removed servers. Without it they continue when lvsd adds the servers again.
+    void restore();
+
+private:
+    void keep(std::string_view name, bool wanted, std::vector<SettingKept>& out);
+    [[nodiscard]] std::error_code write(std::string_view name, const std::string& value) const;
+
+    std::string directory_;
+    std::map<std::string_view, std::error_code> troubles_;  // the last errors
+    std::map<std::string_view, std::string> found_;         // the values that the first keep() found
+};
+
+}  // namespace lvs::ipvs

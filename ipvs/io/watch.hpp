@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// A netlink socket that receives a message when an IPVS module is loaded (nlctrl) and, from our module, for every
+// change of the table and for servers that fail connections. Private to lvs_ipvs_io. Thread: the loop.
+//
+// If the socket's queue overflows (ENOBUFS), the handler is told that changes were lost. It is told again when the
+// queue is empty: until then the kernel drops further messages without a report, so a table read in between may be
+// outdated. If the socket cannot be opened, no changes are reported, and lvsd only reads the table periodically.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "ipvs/io/codec.hpp"
+#include "ipvs/reconcile.hpp"
+#include "lvsd/runtime/asio.hpp"
+
+namespace lvs::ipvs {
+
+struct News {
+    bool lost = false;
+    std::vector<std::uint16_t> families;  // the ids of newly registered IPVS families
+    std::vector<Change> changes;
+    std::vector<FailureReport> failures;
+};
+
+// Two owners: Session, and the handler in flight, which holds it weakly.
+class Watch : public std::enable_shared_from_this<Watch> {
+public:
+    using Open = std::function<Result<int>()>;
+    Watch(asio::io_context& loop, Open open);
+
+    void on_news(std::function<void(const News&)> handler) { handler_ = std::move(handler); }
+    void open();
+    // Repeated calls have no effect.
+    void join_changes(std::uint32_t group) { join(changes_, group); }
+    void join_failures(std::uint32_t group) { join(failures_, group); }
+    void leave_changes() { leave(changes_); }
+    void leave_failures() { leave(failures_); }
+    void close();
+
+private:
+    void join(std::uint32_t& membership, std::uint32_t group);
+    void leave(std::uint32_t& membership);
+    void await();
+    void read();
+    void take(std::span<const std::uint8_t> bytes, News& news) const;
+
+    Open open_;
+    std::function<void(const News&)> handler_;
+    asio::posix::stream_descriptor socket_;
+    std::vector<std::uint8_t> buffer_;
+    std::uint32_t changes_ = 0;   // the multicast group; 0: not joined
+    std::uint32_t failures_ = 0;  // the multicast group; 0: not joined
+    bool missed_ = false;         // the queue overflowed and has not been emptied since
+};
+
+// Opens a bound socket that has joined the multicast group of nlctrl.
+[[nodiscard]] Result<int> open_watch();
+
+}  // namespace lvs::ipvs

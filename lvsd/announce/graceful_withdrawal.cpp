@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/announce/graceful_withdrawal.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace lvs::announce {
+
+using peers::Membership;
+
+void Departure::leave(Time now, Duration patience) {
+    if (membership_ == Membership::leaving) end_ = std::min(end_, now + patience);
+    if (membership_ != Membership::joined) return;
+    membership_ = Membership::leaving;
+    begun_ = looked_ = busy_ = now;
+    end_ = now + patience;
+    reason_ = "routers are told to prefer other directors";
+}
+
+void Departure::leave_at_once() {
+    if (std::exchange(membership_, Membership::left) != Membership::left) reason_ = "nothing was announced";
+}
+
+std::optional<Time> Departure::deadline() const {
+    if (membership_ != Membership::leaving) return std::nullopt;
+    return std::min(end_, looked_ + kLook);
+}
+
+// The director has left when `bytes` has not changed for kQuiet, or when the time is up.
+void Departure::on_traffic(Time now, std::uint64_t bytes) {
+    if (membership_ != Membership::leaving) return;
+    const auto seconds_since = [now](Time then) { return (now - then) / std::chrono::seconds(1); };
+    looked_ = now;
+    if (std::exchange(bytes_, bytes) != bytes) busy_ = now;
+    const bool is_quiet = now - busy_ >= kQuiet;
+    if (is_quiet || now >= end_) membership_ = Membership::left;
+    if (is_quiet)
+        reason_ = "the traffic has left";
+    else if (now >= end_)
+        reason_ = fmt::format("waited {}s in vain for the traffic to leave", seconds_since(begun_));
+    else if (seconds_since(busy_) != 0)
+        reason_ = fmt::format("no traffic for {}s", seconds_since(busy_));
+    else if (seconds_since(begun_) != 0)
+        reason_ = fmt::format("traffic still arrives after {}s", seconds_since(begun_));
+}
+
+Preference Departure::cap() const {
+    if (membership_ == Membership::joined) return Preference::full;
+    return membership_ == Membership::leaving ? Preference::others_first : Preference::withdrawn;
+}
+
+}  // namespace lvs::announce

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The entry point of `lvsd --exabgp`.
+#pragma once
+
+#include <cstdint>
+
+namespace lvs::announce {
+
+// Prints ExaBGP's commands for the routes in `table`, until the standard input ends. Returns the exit status.
+[[nodiscard]] int run_exabgp(std::uint32_t table);
+
+}  // namespace lvs::announce

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/ctl/doctor/doctor.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <utility>
+
+#include "lvsd/ctl/cells.hpp"
+
+namespace lvs::ctl {
+namespace {
+
+using namespace state;
+
+class Doctor {
+public:
+    explicit Doctor(const Facts& facts) : facts_(facts) {}
+
+    std::vector<Finding> run() {
+        check_file();
+        if (!facts_.now) {
+            add("lvsd does not answer on this machine", facts_.unreachable,
+                "systemctl start lvsd; journalctl -u lvsd -n 20");
+            return std::move(out_);
+        }
+        for (const auto& concern : facts_.now->daemon.concerns)
+            if (!is_told(concern)) out_.push_back(concern);
+        for (const auto& router : facts_.now->routers)
+            for (const auto& instance : router.instances) {
+                const auto name = fmt::format("virtual router {} ({})", router.name, to_string(instance.family));
+                check_adverts(router, instance, name);
+                check_multicast(router, instance, name);
+            }
+        check_conflicts();
+        return std::move(out_);
+    }
+
+private:
+    void add(std::string what, std::string evidence, std::string command) {
+        out_.push_back({std::move(what), std::move(evidence), std::move(command)});
+    }
+
+    // Whether a warning of `lvsd --check` contains these words. That warning is more precise than our own finding.
+    [[nodiscard]] bool is_warned(std::string_view words) const {
+        return std::ranges::any_of(facts_.file.warnings,
+                                   [words](const auto& remark) { return remark.message.contains(words); });
+    }
+
+    // ---- the file and the machine --------------------------------------------------------------------------
+
+    void check_file() {
+        const auto& file = facts_.file;
+        if (!file.errors.empty())
+            add(fmt::format("{} has {} error{}, so lvsd would not start with it", file.path, file.errors.size(),
+                            file.errors.size() == 1 ? "" : "s"),
+                fmt::format("{}: {}", file.errors.front().place, file.errors.front().message),
+                fmt::format("lvsd --check --config {}", file.path));
+        for (const auto& warning : file.warnings)
+            add(warning.message, warning.place,
+                warning.command.empty() ? fmt::format("edit {}, then: systemctl reload lvsd", file.path)
+                                        : warning.command);
+    }
+
+    [[nodiscard]] bool is_told(const Concern& concern) const {
+        const auto& kind = concern.kind;
+        return (kind == "config-invalid" && !facts_.file.errors.empty()) ||
+               (kind == "address-unheld" && is_warned("no virtual router and no interface has")) ||
+               (kind == "two-masters" && is_warned("drops adverts of other directors")) ||
+               (kind == "unable" && concern.evidence.contains("forward") && is_warned("this service uses NAT")) ||
+               (kind == "router-waiting" && concern.evidence.ends_with("does not exist") &&
+                is_warned("has no interface"));
+    }
+
+    // ---- virtual routers -----------------------------------------------------------------------------------
+
+    [[nodiscard]] const RouterInstance* earlier(const Router& router, Family family) const {
+        if (!facts_.earlier) return nullptr;
+        for (const auto& each : facts_.earlier->routers)
+            for (const auto& instance : each.instances)
+                if (each.name == router.name && instance.family == family) return &instance;
+        return nullptr;
+    }
+
+    // Adverts that this router has discarded since the earlier snapshot.
+    void check_adverts(const Router& router, const RouterInstance& instance, const std::string& name) {
+        const auto* before = earlier(router, instance.family);
+        if (before == nullptr) return;
+        const std::map<std::string, std::uint64_t> had(before->ignored.begin(), before->ignored.end());
+        bool has_finding = false;  // one about another director is enough
+        for (const auto& [reason, count] : instance.ignored) {
+            const auto old = had.find(reason);
+            if (reason == "not-running" || count <= (old == had.end() ? 0 : old->second)) continue;
+            const auto told = std::ranges::find_if(facts_.events.rbegin(), facts_.events.rend(), [&](const auto& each) {
+                return each.name == "vrrp-trouble" && each.event.object == router.name &&
+                       each.event.reason.contains(reason);
+            });
+            auto evidence = told == facts_.events.rend() ? fmt::format("{}: {}", reason, count) : told->event.reason;
+            if (reason == "carp")
+                add(name + " has the same id as a CARP group on its network", std::move(evidence),
+                    fmt::format("choose another vrid in [virtual_router.{}] on all directors, or another vhid for CARP",
+                                router.name));
+            else if (!std::exchange(has_finding, true))
+                add(name + " discards adverts of another director, so both can be master", std::move(evidence),
+                    fmt::format("lvsd --print-effective | grep -A40 'virtual_router.{}'  # compare both directors",
+                                router.name));
+        }
+    }
+
+    // The other master answers by unicast on the router's link, but none of its adverts arrives.
+    void check_multicast(const Router& router, const RouterInstance& instance, const std::string& name) {
+        const auto* before = earlier(router, instance.family);
+        if (before == nullptr || before->adverts_received != instance.adverts_received ||
+            before->ignored != instance.ignored || is_warned("drops adverts of other directors"))
+            return;
+        for (const auto& peer : facts_.now->cluster.peers)
+            for (const auto& way : peer.ways)
+                if (std::ranges::count(peer.contested, router.name) != 0 && way.is_mutual &&
+                    way.interface == router.interface)
+                    return add(fmt::format("{} gets no multicast from {}; a cloud network, or a switch with IGMP "
+                                           "snooping and no querier, can drop it",
+                                           name, peer.name),
+                               fmt::format("unicast from {} arrives on {}, but no advert does", to_string(way.address),
+                                           way.interface),
+                               fmt::format("add peers = [\"{}\"] to [virtual_router.{}], the same with this address on "
+                                           "{}, then: systemctl reload lvsd",
+                                           to_string(way.address), router.name, peer.name));
+    }
+
+    // lvsd repeats the event every ten minutes while the conflict lasts.
+    void check_conflicts() {
+        std::map<std::string, const events::Event*> last;  // by address
+        for (const auto& each : facts_.events)
+            if (each.name == "two-masters" && each.event.to == "settled")
+                last.clear();  // that host was the other director
+            else if (each.name == "address-conflict" && facts_.now->taken - each.event.time < std::chrono::minutes(10))
+                last[each.event.message] = &each.event;
+        for (const auto& [message, event] : last)
+            add(message, fmt::format("it answered an ARP request {} ago", short_span(facts_.now->taken - event->time)),
+                "sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2  # on that host, if it is a "
+                "real "
+                "server");
+    }
+
+    const Facts& facts_;
+    std::vector<Finding> out_;
+};
+
+}  // namespace
+
+std::vector<Finding> diagnose(const Facts& facts) {
+    return Doctor(facts).run();
+}
+
+std::string findings_text(const std::vector<Finding>& findings, const View& view) {
+    if (findings.empty()) return "No finding: this director is well.\n";
+    Lines out;
+    for (std::size_t i = 0; i < findings.size(); ++i) {
+        const auto& finding = findings[i];
+        if (i != 0) out.emplace_back();
+        wrap(out, {finding.what, Tone::bold}, view.width, fmt::format("{}. ", i + 1), 3);
+        if (finding.since != WallTime{})
+            wrap(out, {short_span(view.now - finding.since) + " ago"}, view.width, "   when:     ", 13);
+        wrap(out, {finding.evidence}, view.width, "   evidence: ", 13);
+        wrap(out, {finding.command}, view.width, "   command:  ", 13);
+    }
+    return to_text(out, view.color);
+}
+
+std::string findings_json(const std::vector<Finding>& findings) {
+    std::string out;
+    for (const auto& each : findings)
+        out += fmt::format("{}{{\"what\":{},\"evidence\":{},\"command\":{}}}", out.empty() ? "" : ",",
+                           json_text(each.what), json_text(each.evidence), json_text(each.command));
+    return "[" + out + "]\n";
+}
+
+}  // namespace lvs::ctl

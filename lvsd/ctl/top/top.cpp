@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/ctl/top/top.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/ctl/cells.hpp"
+
+namespace lvs::ctl {
+namespace {
+
+constexpr std::size_t kHeadLines = 4, kOtherLines = 2;  // the titles and the keys
+constexpr std::size_t kLongestFilter = 64;
+
+}  // namespace
+
+void Top::resize(std::size_t width, std::size_t height) {
+    width_ = width;
+    height_ = height;
+    move(0);
+}
+
+std::size_t Top::page() const {
+    return std::max(height_, kHeadLines + kOtherLines + 1) - kHeadLines - kOtherLines;
+}
+
+state::Selection Top::selection() const {
+    if (!service_.empty()) return {service_, state::Order::name, 0, 1, true};
+    return {filter_.empty() ? "" : "*" + filter_ + "*", order_, static_cast<std::uint32_t>(cursor_.first),
+            static_cast<std::uint32_t>(page()), false};
+}
+
+const state::Service* Top::opened() const {
+    const auto found = std::ranges::find(shown_.services, service_, &state::Service::name);
+    return found == shown_.services.end() ? nullptr : &*found;
+}
+
+std::size_t Top::rows() const {
+    if (service_.empty()) return shown_.matching;
+    return opened() == nullptr ? 0 : opened()->servers.size();
+}
+
+void Top::on_answer(Result<state::Overview> answer) {
+    failure_ = answer ? "" : to_string(answer.error());
+    if (answer) shown_ = std::move(*answer);
+    move(0);
+}
+
+void Top::on_done(const Result<std::string>& answer) {
+    if (!answer) note_ = {"refused: " + answer.error().context, Tone::bad};
+}
+
+// ---- keys -------------------------------------------------------------------------------------------------
+
+void Top::move(std::ptrdiff_t by) {
+    auto& [first, at] = cursor_;
+    const auto last = static_cast<std::ptrdiff_t>(std::max<std::size_t>(rows(), 1) - 1);
+    at = static_cast<std::size_t>(std::clamp<std::ptrdiff_t>(static_cast<std::ptrdiff_t>(at) + by, 0, last));
+    first = std::clamp(first, at - std::min(at, page() - 1), at);
+}
+
+std::optional<Question> Top::on_key(int key) {
+    note_ = {};
+    if (const auto order = std::exchange(pending_, {})) {
+        if (key != 'y') return std::nullopt;
+        note_ = {fmt::format("done: {} {}", order->action, order->server), Tone::good};
+        return Question{
+            "OverrideServer",
+            {order->server, order->action, 0U, std::uint64_t{0}, std::uint64_t{0}, std::string("by lvsctl top")}};
+    }
+    if (is_typing_)
+        on_filter_key(key);
+    else if (key == 'q')
+        has_ended_ = true;
+    else if (key == kUp || key == kDown)
+        move(key == kUp ? -1 : 1);
+    else if (key == kPageUp || key == kPageDown)
+        move(static_cast<std::ptrdiff_t>(page()) * (key == kPageUp ? -1 : 1));
+    else if (service_.empty())
+        on_list_key(key);
+    else
+        on_service_key(key);
+    return std::nullopt;
+}
+
+void Top::on_filter_key(int key) {
+    is_typing_ = key != kEnter && key != kEscape;
+    if (key == kEscape) filter_.clear();
+    if (key == kErase && !filter_.empty()) filter_.pop_back();
+    if (key > ' ' && key < kErase && filter_.size() < kLongestFilter) filter_ += static_cast<char>(key);
+    cursor_ = {};
+}
+
+void Top::on_list_key(int key) {
+    using state::Order;
+    is_typing_ = key == '/';
+    if (key == kEscape) filter_.clear();
+    if (key == 's') {
+        order_ = order_ == Order::name ? Order::trouble : static_cast<Order>(std::to_underlying(order_) + 1);
+        cursor_ = {};
+    }
+    if (const auto row = cursor_.at - cursor_.first; key == kEnter && row < shown_.services.size()) {
+        service_ = shown_.services[row].name;
+        list_cursor_ = std::exchange(cursor_, {});
+    }
+}
+
+void Top::on_service_key(int key) {
+    if ((key == 'd' || key == 'e') && cursor_.at < rows())
+        pending_ = {key == 'd' ? "drain" : "enable", service_ + '/' + to_string(opened()->servers[cursor_.at].address)};
+    if (key == kEscape || key == kErase) {
+        service_.clear();
+        cursor_ = list_cursor_;
+    }
+}
+
+// ---- the screen -------------------------------------------------------------------------------------------
+
+std::vector<Cell> Top::head(state::WallTime now) const {
+    Cell who{role_text(shown_), Tone::bold}, needs{"Nothing needs you.", Tone::good};
+    for (const auto& peer : shown_.cluster.peers)
+        who.text += "; " + peer_cell(peer, now).text;
+    if (const auto& concerns = shown_.daemon.concerns; !concerns.empty()) {
+        needs = concern_cell(concerns.front(), now);
+        if (concerns.size() > 1) needs.text = fmt::format("1 of {}: {}", concerns.size(), needs.text);
+    }
+    Cell what{totals_text(shown_.daemon.totals)};
+    if (!filter_.empty()) what.text += fmt::format("; {} match {}", shown_.matching, filter_);
+    if (!service_.empty()) what = {service_ + " is no longer in the configuration", Tone::warn};
+    if (const auto* service = opened()) what = {service_text(*service, now), tone_of(service->state)};
+    return {who, needs, {traffic_text(shown_.daemon, now)}, what};
+}
+
+Table Top::table(state::WallTime now) const {
+    if (const auto* service = opened()) {
+        const auto rest = std::span(service->servers).subspan(cursor_.first);
+        return table_of_servers(rest.first(std::min(page(), rest.size())), now);
+    }
+    Table out({{"SERVICE"},
+               {"ADDRESS"},
+               {"STATE"},
+               {"UP", true},
+               {"ACTIVE", true},
+               {"CONN/S", true},
+               {"IN", true},
+               {"OUT", true},
+               {"LAST MINUTE"}},
+              {"ADDRESS", "OUT", "IN"});
+    for (const auto& service : shown_.services)
+        out.add({{service.name, Tone::bold},
+                 {match_text(service)},
+                 state_cell(service.state),
+                 {fmt::format("{}/{}", service.servers_up, service.servers_total)},
+                 number_cell(service.active_connections),
+                 number_cell(service.traffic.connection_rate),
+                 {rate_text(service.traffic.in_byte_rate)},
+                 {rate_text(service.traffic.out_byte_rate)},
+                 {curve_text(service.recent_rates, is_utf8_), Tone::good}});
+    return out;
+}
+
+Cell Top::foot() const {
+    if (pending_) return {fmt::format("{} {}? y/n", pending_->action, pending_->server), Tone::bad};
+    if (is_typing_) return {"filter by name or address: " + filter_, Tone::bold};
+    if (!note_.text.empty()) return note_;
+    if (!service_.empty()) return {"arrows select   d drain   e enable   Esc back   q quit", Tone::dim};
+    return {fmt::format("arrows select   Enter open   / filter   s sort (by {})   q quit", to_string(order_)),
+            Tone::dim};
+}
+
+Top::Screen Top::screen(state::WallTime now) const {
+    const auto line_of = [this](const Cell& cell) { return Line{{shorten(printable(cell.text), width_), cell.tone}}; };
+    Screen out;
+    for (const auto& cell : head(now))
+        out.lines.push_back(line_of(cell));
+    std::ranges::move(table(now).lines(width_, true), std::back_inserter(out.lines));
+    if (!failure_.empty()) {
+        for (auto& line : out.lines)
+            for (auto& piece : line)
+                piece.tone = Tone::dim;
+        out.lines[1] =
+            line_of({fmt::format("lvsd does not answer, this is {} old: {}", short_span(now - shown_.taken), failure_),
+                     Tone::bad});
+    }
+    if (rows() != 0) out.selected = kHeadLines + 1 + cursor_.at - cursor_.first;
+    out.lines.resize(std::max<std::size_t>(height_, 1) - 1);
+    out.lines.push_back(line_of(foot()));
+    return out;
+}
+
+}  // namespace lvs::ctl

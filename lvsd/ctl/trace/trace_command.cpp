@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvsctl trace: reads the kernel's tables for trace.hpp.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <fstream>
+#include <iterator>
+
+#include "lvsd/ctl/command.hpp"
+#include "lvsd/ctl/trace/packets.hpp"
+#include "lvsd/ctl/trace/trace.hpp"
+
+namespace lvs::ctl {
+namespace {
+
+class TraceCommand : public Command {
+public:
+    void declare(CLI::App& app) override {
+        app.add_option("CLIENT", client_,
+                       "the client's address, with or without port; or a URL, for services with routes")
+            ->required();
+        app.add_option("SERVICE", service_, "the virtual service; not needed if there is only one");
+        auto* watch = app.add_flag("--watch", watch_, "follow the client's packets, and say where they end");
+        app.add_option("--seconds", seconds_, "how long to follow them")
+            ->check(CLI::Range(1U, 3600U))
+            ->capture_default_str()
+            ->needs(watch);
+        app.footer("Run this as root on the master, because only its kernel has the connections. It changes nothing.");
+    }
+
+    int run(const Context& context) override {
+        if (const auto url = parse_url(client_); url && !watch_) return follow_url(context, *url);
+        const auto client = parse_client(client_);
+        if (!client) {
+            fmt::print(stderr,
+                       "lvsctl: {} is no client, expected an address such as 203.0.113.7 or 203.0.113.7:40000, or "
+                       "without --watch a URL\n",
+                       printable(client_));
+            return kUsage;
+        }
+        const auto snapshot = fetch_snapshot(context);
+        if (!snapshot) return kFailed;
+        const auto* service = find_service(*snapshot);
+        if (service == nullptr) return kFailed;
+        warn_if_backup(*snapshot, *service);
+        if (watch_) return follow(context, *client, *service);
+        std::ifstream table("/proc/net/ip_vs");
+        if (!table) {
+            fmt::print(stderr, "lvsctl: cannot read /proc/net/ip_vs: {}; run this as root on a director with IPVS\n",
+                       std::strerror(errno));
+            return kFailed;
+        }
+        const std::string text{std::istreambuf_iterator<char>(table), {}};
+        const auto traced =
+            trace(*client, *service, {parse_entry(text, *service), read_connections(*client), expires_quiescent()});
+        return print(context.json ? trace_json(traced) : trace_text(*client, *service, traced)) == 0 ? kDone : kFailed;
+    }
+
+private:
+    // Without the name of a service, it shows each one that has the URL's port: only DNS knows the address.
+    int follow_url(const Context& context, const Url& url) const {
+        const auto snapshot = fetch_snapshot(context);
+        if (!snapshot) return kFailed;
+        std::string out;
+        for (const auto& service : snapshot->services) {
+            if (service.routes.empty() ||
+                (service_.empty() ? service.address->port != url.port : service.name != service_))
+                continue;
+            const auto traced = trace(url, service);
+            out += context.json ? trace_json(traced) : trace_text(url, service, traced);
+        }
+        if (!out.empty()) return print(out);
+        fmt::print(stderr, "lvsctl: no service with routes has the {}; lvsctl services lists them\n",
+                   service_.empty() ? fmt::format("port {}", url.port) : "name " + printable(service_));
+        return kFailed;
+    }
+
+    int follow(const Context& context, const Client& client, const state::Service& service) const {
+        Journey journey(client, service);
+        fmt::print(stderr, "Watching the packets of {} for {} s. Let it try {} now.\n", client_, seconds_,
+                   printable(service.name));
+        const auto done = capture(client.address, std::chrono::seconds(seconds_),
+                                  [&journey](const Sighting& each) { journey.add(each); });
+        if (done) return print(context.json ? journey.json() : journey.text(view_of_terminal()));
+        fmt::print(stderr, "lvsctl: cannot {}; run this as root\n", to_string(done.error()));
+        return kFailed;
+    }
+
+    const state::Service* find_service(const state::Snapshot& snapshot) const {
+        if (service_.empty() && snapshot.services.size() == 1) return &snapshot.services.front();
+        const auto found = std::ranges::find(snapshot.services, service_, &state::Service::name);
+        if (found != snapshot.services.end()) return &*found;
+        fmt::print(stderr, "lvsctl: {}; lvsctl services lists them\n",
+                   service_.empty() ? "name a virtual service" : "there is no virtual service " + printable(service_));
+        return nullptr;
+    }
+
+    static void warn_if_backup(const state::Snapshot& snapshot, const state::Service& service) {
+        for (const auto& router : snapshot.routers)
+            for (const auto& instance : router.instances)
+                for (const auto& address : instance.addresses)
+                    if (service.address && address.address == service.address->address &&
+                        instance.state != state::RouterState::master)
+                        fmt::print(stderr, "lvsctl: this director is not master of {}, so its clients are elsewhere\n",
+                                   to_string(address.address));
+    }
+
+    static bool expires_quiescent() {
+        int value = 0;
+        std::ifstream("/proc/sys/net/ipv4/vs/expire_quiescent_template") >> value;
+        return value != 0;
+    }
+
+    // The table can have millions of rows: only this client's rows and the persistence templates are kept.
+    static std::vector<ConnectionRow> read_connections(const Client& client) {
+        std::vector<ConnectionRow> out;
+        std::ifstream rows("/proc/net/ip_vs_conn");
+        for (std::string line; std::getline(rows, line);) {
+            const auto row = parse_connection(line);
+            if (row && (row->client.port == 0 || row->client.address == client.address)) out.push_back(*row);
+        }
+        return out;
+    }
+
+    std::string client_, service_;
+    bool watch_ = false;
+    unsigned seconds_ = 10;
+};
+
+constexpr std::array kTrace{
+    CommandRow{"trace", "show which server a client gets, and why", make_command<TraceCommand>},
+};
+
+}  // namespace
+
+std::span<const CommandRow> trace_commands() {
+    return kTrace;
+}
+
+}  // namespace lvs::ctl

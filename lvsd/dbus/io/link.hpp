@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Runs one sd_bus connection on the Asio loop: it serves the objects and sends the signals. The connection to the bus
+// and every client of the private socket are Links. Private to lvs_dbus.
+//
+// Owner: the bus link or the listener. Pending handlers hold only weak pointers, so the owner can destroy a Link at any
+// time. on_closed is called from the loop, never from inside a member function of the Link.
+#pragma once
+
+#include <systemd/sd-bus.h>
+
+#include <array>
+#include <functional>
+#include <list>
+#include <memory>
+#include <vector>
+
+#include "lvsd/dbus/command.hpp"
+#include "lvsd/dbus/frame_guard.hpp"
+#include "lvsd/dbus/io/objects.hpp"
+#include "lvsd/dbus/io/outbox.hpp"
+#include "lvsd/dbus/io/polkit.hpp"
+#include "lvsd/runtime/asio.hpp"
+#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/state/events.hpp"
+
+namespace lvs::dbus {
+
+using BusPtr = std::unique_ptr<sd_bus, Freer<sd_bus_close_unref>>;
+
+// The current objects, which all Links share. Owned by BusServer, outlives every Link.
+struct Shown {
+    std::unique_ptr<const Objects> objects;
+    const events::Stream* events = nullptr;  // null: there are none
+    std::size_t subscribers = 0;
+    CommandHandler on_command;
+    std::function<void(bool)> before_answer;  // runs before a call is answered, to update `objects`
+};
+
+class Link : public std::enable_shared_from_this<Link> {
+public:
+    enum class Role : std::uint8_t {
+        bus,     // our connection to a bus daemon, which limits its clients
+        client,  // a client of the private socket; lvsd enforces the limits
+    };
+    static constexpr std::size_t kSubscribersMax = 16;
+    static constexpr std::uint64_t kQueueMax = 64;           // bus: unsent messages before signals wait
+    static constexpr std::size_t kBusReplyMax = 30U << 20U;  // dbus-daemon disconnects above 32 MiB
+    static constexpr std::chrono::seconds kStallMax{10};     // client: closed if it reads nothing for this time
+
+    using Closed = std::function<void(const std::string& why)>;
+
+    // `socket` is a second descriptor of sd-bus's connection. The Link waits on it, and reads a client's bytes from it.
+    // It passes these bytes to sd-bus through `feed`, which is not set for the bus.
+    Link(asio::io_context& loop, Shown& shown, Role role, BusPtr bus, Fd socket, Fd feed, Closed on_closed);
+    ~Link();
+    Link(const Link&) = delete;
+    Link& operator=(const Link&) = delete;
+
+    [[nodiscard]] Result<void> start();  // publishes the objects and begins to serve
+    void notify(std::span<const Change> changes);
+    void on_event();  // the stream has new events
+    void stop();
+
+    [[nodiscard]] sd_bus* bus() const { return bus_.get(); }
+    [[nodiscard]] const Objects& objects() const { return *shown_.objects; }
+    [[nodiscard]] const Shown& shown() const { return shown_; }
+    [[nodiscard]] Role role() const { return role_; }
+    // On the bus, its policy has decided. On the private socket, the client's user and groups decide.
+    [[nodiscard]] bool may_change() const { return role_ == Role::bus || may_change_; }
+    void allow_changes(bool allowed) { may_change_ = allowed; }
+    [[nodiscard]] Polkit& polkit() { return polkit_; }  // used only for Role::bus
+    [[nodiscard]] bool subscribe();                     // false: too many already
+    [[nodiscard]] std::uint64_t unsent() const;
+    // Keeps `call` until the returned function is called. That function calls `send` if the link is still open.
+    // Meanwhile a client's next request waits.
+    [[nodiscard]] Reply defer(sd_bus_message* call, int (*send)(const Link&, sd_bus_message*, const Answer&));
+
+private:
+    void pump();
+    int process();           // runs sd-bus for one turn; 0: idle, < 0: connection lost
+    int process_requests();  // clients: hand over one message at a time
+    int send_signals();
+    int send_events();
+    void begin_events();  // skips earlier events; ReadEvents() still returns them
+    int emit(const Outbox::Item& item);
+    int read_client();
+    int hand_over();  // > 0: bytes were handed to sd-bus
+    [[nodiscard]] bool wants_input() const;
+    void arm();
+    void arm_read();
+    void arm_write();
+    void arm_timer();
+    void watch_stall();
+    void schedule_pump();
+    void lose(int error, const char* what);
+
+    asio::io_context& loop_;
+    Shown& shown_;
+    Role role_;
+    BusPtr bus_;
+    asio::posix::stream_descriptor socket_;
+    Fd feed_;
+    asio::steady_timer timer_;
+    asio::steady_timer stall_timer_;
+    Closed on_closed_;
+    Outbox outbox_;
+    Polkit polkit_;
+    std::list<std::unique_ptr<sd_bus_message, decltype(&sd_bus_message_unref)>> deferred_;
+    FrameGuard guard_;
+    std::vector<std::uint8_t> inbox_;  // read from the client, not yet handed over; at most kChunk
+    std::uint64_t told_event_ = 0;     // the last one sent; the rest waits in the stream until the receiver reads
+    bool subscribed_ = false;
+    bool may_change_ = false;
+    bool reading_ = false;  // a wait is pending
+    bool writing_ = false;
+    bool stall_armed_ = false;
+    bool closed_ = false;
+    bool pump_scheduled_ = false;
+};
+
+// link_events.cpp: one event as a signal; Manager.ReadEvents().
+[[nodiscard]] int emit_event(sd_bus* bus, const events::Event& event);
+int read_events(sd_bus_message* m, void* userdata, sd_bus_error* error);
+// The D-Bus signature of an event, and the names of its parts as sd-bus wants them.
+inline constexpr const char* kEventSignature = "ttssssssssa{ss}";
+inline constexpr const char* kEventNames =
+    "sequence\0time\0name\0severity\0subject\0object\0message\0from\0to\0reason\0details\0";
+
+// The Link that received a message. Call it only inside a callback of an object of publish_objects().
+[[nodiscard]] Link& link_of(sd_bus_message* m);
+
+// link_objects.cpp: adds the object tree to the bus of `link`.
+[[nodiscard]] int publish_objects(Link& link);
+
+}  // namespace lvs::dbus

@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/dbus/io/listener.hpp"
+
+#include <fcntl.h>
+#include <grp.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+
+namespace lvs::dbus {
+namespace {
+
+constexpr auto kAcceptPause = std::chrono::milliseconds(200);
+constexpr mode_t kSocketMode = 0666;  // every user may read the state
+
+Result<sockaddr_un> socket_address(const std::string& path) {
+    sockaddr_un address{};
+    address.sun_family = AF_UNIX;
+    if (path.empty() || path.size() >= sizeof(address.sun_path))
+        return fail(std::errc::filename_too_long, "socket path '" + path + "'");
+    std::memcpy(address.sun_path, path.c_str(), path.size());
+    return address;
+}
+
+std::optional<gid_t> find_our_group() {
+    std::array<char, 4096> room{};
+    group entry{};
+    group* found = nullptr;
+    if (::getgrnam_r(kGroup, &entry, room.data(), room.size(), &found) != 0 || found == nullptr) return std::nullopt;
+    return entry.gr_gid;
+}
+
+// The groups are those the client had when it connected.
+bool is_member(int fd, gid_t of) {
+    ucred peer{};
+    socklen_t length = sizeof(peer);
+    if (::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &length) == 0 && peer.gid == of) return true;
+    std::array<gid_t, 1024> groups{};
+    length = sizeof(groups);
+    if (::getsockopt(fd, SOL_SOCKET, SO_PEERGROUPS, groups.data(), &length) != 0) return false;
+    const std::span held(groups.data(), length / sizeof(gid_t));
+    return std::ranges::find(held, of) != held.end();
+}
+
+bool somebody_answers(const sockaddr_un& address) {
+    const Fd probe(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+    return ::connect(probe.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0 ||
+           errno == EAGAIN;  // its queue is full
+}
+
+// Removes the socket that a killed lvsd left behind. A socket on which a process answers, and any other file, is an
+// error.
+Result<void> make_room(const std::string& path, const sockaddr_un& address) {
+    struct stat info {};
+    if (::lstat(path.c_str(), &info) != 0) return {};
+    if (!S_ISSOCK(info.st_mode)) return fail(std::errc::file_exists, "socket " + path);
+    if (somebody_answers(address)) return fail(std::errc::address_in_use, "socket " + path);
+    if (::unlink(path.c_str()) != 0) return fail_errno(errno, "remove stale socket " + path);
+    return {};
+}
+
+Result<Fd> make_listening(const std::string& path) {
+    const auto address = socket_address(path);
+    if (!address) return std::unexpected(address.error());
+    if (const auto room = make_room(path, *address); !room) return std::unexpected(room.error());
+    Fd fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+    if (!fd || ::bind(fd.get(), reinterpret_cast<const sockaddr*>(&*address), sizeof(*address)) != 0)
+        return fail_errno(errno, "bind " + path);
+    if (::chmod(path.c_str(), kSocketMode) != 0 || ::listen(fd.get(), SOMAXCONN) != 0)
+        return fail_errno(errno, "listen on " + path);
+    return fd;
+}
+
+std::optional<uid_t> user_of(int fd) {
+    ucred peer{};
+    socklen_t length = sizeof(peer);
+    if (::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &length) != 0) return std::nullopt;
+    return peer.uid;
+}
+
+}  // namespace
+
+Result<void> Listener::listen(const std::string& path) {
+    auto fd = make_listening(path);
+    if (!fd) return std::unexpected(fd.error());
+    ErrorCode error;
+    acceptor_.assign(asio::local::stream_protocol(), fd->get(), error);
+    if (error) return fail_errno(error.value(), "listen on " + path);
+    static_cast<void>(fd->release());  // the acceptor owns it now
+    path_ = path;
+    group_ = find_our_group();
+    alive_ = std::make_shared<const bool>(true);
+    accept();
+    return {};
+}
+
+void Listener::stop() {
+    alive_.reset();
+    ErrorCode ignored;
+    acceptor_.close(ignored);
+    pause_.cancel();
+    for (auto& [id, client] : clients_)
+        client.link->stop();
+    clients_.clear();
+    if (!path_.empty()) ::unlink(path_.c_str());
+    path_.clear();
+}
+
+void Listener::notify(std::span<const Change> changes) {
+    for (auto& [id, client] : clients_)
+        client.link->notify(changes);
+}
+
+void Listener::on_event() {
+    for (auto& [id, client] : clients_)
+        client.link->on_event();
+}
+
+void Listener::accept() {
+    acceptor_.async_accept(
+        [this, weak = std::weak_ptr(alive_)](ErrorCode error, asio::local::stream_protocol::socket socket) {
+            if (weak.lock()) on_accept(error, std::move(socket));
+        });
+}
+
+void Listener::on_accept(ErrorCode error, asio::local::stream_protocol::socket socket) {
+    if (!error) {
+        ErrorCode ignored;
+        serve(Fd(socket.release(ignored)));
+        accept();
+        return;
+    }
+    pause_.expires_after(kAcceptPause);
+    pause_.async_wait([this, weak = std::weak_ptr(alive_)](ErrorCode cancelled) {
+        if (!cancelled && weak.lock()) accept();
+    });
+}
+
+bool Listener::has_room_for(uid_t user, bool may_change) const {
+    if (clients_.size() >= (may_change ? kClientsMax : kClientsMax - kClientsReserved)) return false;
+    const auto same_user = [user](const auto& entry) { return entry.second.user == user; };
+    return user == 0 || static_cast<std::size_t>(std::ranges::count_if(clients_, same_user)) < kClientsPerUserMax;
+}
+
+// Closes connections beyond the limits without a log line: any local user could fill the log.
+void Listener::serve(Fd socket) {
+    const auto user = user_of(socket.get());
+    if (!user) return;
+    const bool allowed = *user == 0 || (group_ && is_member(socket.get(), *group_));
+    if (!has_room_for(*user, allowed)) return;
+    const auto id = next_id_++;
+    const auto link = make_link(std::move(socket), id);
+    if (!link) return;
+    (*link)->allow_changes(allowed);
+    clients_.emplace(id, Client{*link, *user});
+    if (!(*link)->start()) clients_.erase(id);
+}
+
+// sd-bus writes to the client itself but reads from a socket pair, into which the Link puts what FrameGuard
+// passed.
+Result<std::shared_ptr<Link>> Listener::make_link(Fd socket, std::uint64_t id) {
+    int pair[2];
+    if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair) != 0)
+        return fail_errno(errno, "socket pair");
+    Fd input(pair[0]);
+    Fd feed(pair[1]);
+    Fd ours(::fcntl(socket.get(), F_DUPFD_CLOEXEC, 3));
+    sd_bus* raw = nullptr;
+    if (!ours || sd_bus_new(&raw) < 0) return fail(std::errc::not_enough_memory, "client");
+    BusPtr bus(raw);
+    sd_id128_t server{};
+    int r = sd_id128_randomize(&server);
+    if (r >= 0) r = sd_bus_set_fd(raw, input.get(), socket.get());
+    if (r < 0) return fail_errno(-r, "client");
+    static_cast<void>(input.release());  // sd-bus owns both now
+    static_cast<void>(socket.release());
+    r = sd_bus_set_server(raw, 1, server);
+    // sd-bus would compare the client's user with that of the socket pair, which is ours. serve() checks the user.
+    if (r >= 0) r = sd_bus_set_anonymous(raw, 1);
+    if (r >= 0) r = sd_bus_negotiate_fds(raw, 0);
+    if (r >= 0) r = sd_bus_start(raw);
+    if (r < 0) return fail_errno(-r, "client");
+    return std::make_shared<Link>(loop_, shown_, Link::Role::client, std::move(bus), std::move(ours), std::move(feed),
+                                  [this, id](const std::string&) { clients_.erase(id); });
+}
+
+}  // namespace lvs::dbus

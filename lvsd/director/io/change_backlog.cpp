@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/io/change_backlog.hpp"
+
+#include "lvsd/director/status/event_of.hpp"
+
+namespace lvs::director {
+
+void ChangeBacklog::add(Time now, const engine::Changes& changes) {
+    const bool told_later = !changes_.empty();
+    for (const auto& change : changes)
+        changes_.emplace_back(change, now);
+    if (!told_later) tell_some(kAtOnce);
+}
+
+void ChangeBacklog::tell_some(std::size_t most) {
+    for (; most > 0 && !changes_.empty(); --most) {
+        const auto [change, when] = std::move(changes_.front());
+        changes_.pop_front();
+        tell_(std::visit([](const auto& which) { return event_of(which); }, change), when);
+    }
+    if (!changes_.empty()) asio::post(loop_, [this] { tell_some(kInATurn); });
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Changes of servers and services that wait to become events. A few changes become events at once. If thousands of
+// services start together, the kernel's table has priority: most events follow in later turns of the loop, each with
+// the time of its change. Thread: the loop.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <utility>
+
+#include "lvsd/engine/engine.hpp"
+#include "lvsd/runtime/asio.hpp"
+#include "lvsd/state/events.hpp"
+
+namespace lvs::director {
+
+class ChangeBacklog {
+public:
+    static constexpr std::size_t kAtOnce = 64;
+    static constexpr std::size_t kInATurn = 8;
+
+    using Tell = std::function<void(events::Event, Time)>;
+    ChangeBacklog(asio::io_context& loop, Tell tell) : loop_(loop), tell_(std::move(tell)) {}
+    void add(Time now, const engine::Changes& changes);
+    void tell_all() { tell_some(changes_.size()); }
+
+private:
+    void tell_some(std::size_t most);
+
+    asio::io_context& loop_;
+    Tell tell_;
+    std::deque<std::pair<engine::Change, Time>> changes_;  // in order
+};
+
+}  // namespace lvs::director

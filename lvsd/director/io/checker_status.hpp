@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The processes that run the checks: their state and size for the snapshot, their heartbeats for the metrics.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "checkers/wire.hpp"
+#include "lvsd/metrics/metrics.hpp"
+#include "lvsd/state/state.hpp"
+
+namespace lvs::director {
+
+class CheckerStatus {
+public:
+    [[nodiscard]] bool is_started() const { return status_.state != state::WorkerState::off; }
+    void on_start(state::WallTime now);
+    // A worker has started (`up`) or was lost. `all_run`: all workers are running now.
+    void on_worker(bool up, bool all_run, state::WallTime now);
+    void on_heartbeat(std::size_t worker, std::size_t workers, const checkers::wire::Heartbeat& heartbeat,
+                      metrics::Stats& stats);
+    // `ready` of the configured `workers` run; reads how much memory the processes use.
+    [[nodiscard]] const state::WorkerStatus& measure(unsigned workers, unsigned ready, const std::vector<pid_t>& pids);
+
+private:
+    state::WorkerStatus status_;
+    std::vector<checkers::wire::Heartbeat> beats_;  // the last of each worker
+};
+
+}  // namespace lvs::director

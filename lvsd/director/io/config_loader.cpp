@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/io/config_loader.hpp"
+
+#include <sys/stat.h>
+
+#include "lvsd/director/io/drivers/peer_channel.hpp"
+#include "lvsd/director/io/run.hpp"
+#include "lvsd/runtime/runtime.hpp"
+
+namespace lvs::director {
+namespace {
+
+constexpr long kMostHanging = 16;  // threads
+
+// When the newest file of the configuration was changed.
+std::int64_t changed_ns(const config::Sources& sources) {
+    std::int64_t out = 0;
+    struct stat about {};
+    for (const auto& file : sources.files)
+        if (::stat(file.path.c_str(), &about) == 0)
+            out = std::max(out, about.st_mtim.tv_sec * 1'000'000'000 + about.st_mtim.tv_nsec);
+    return out;
+}
+
+Reading with_fresh_files(Reading out) {
+    out.files.changed_ns = changed_ns(*out.files.sources);
+    out.files.key = read_key(out.files.cluster);
+    out.news = out.files.certificates.look(wall_clock_ns());
+    return out;
+}
+
+// Skips parsing if the sources are unchanged. The channel's key file is not among the sources, so it is checked
+// separately; load() reports its errors.
+Reading read_all(const std::string& path, const Files& before) {
+    const auto& sources = *before.sources;
+    if (!sources.files.empty() && sources.files.front().path == path && config::is_current(sources) &&
+        read_key(before.cluster))
+        return with_fresh_files({{}, true, before});
+    auto loaded = load(path);
+    return loaded.config ? read_named_files(std::move(loaded), before) : Reading{std::move(loaded)};
+}
+
+}  // namespace
+
+Reading read_named_files(config::Loaded loaded, Files before) {
+    before.sources = std::make_shared<const config::Sources>(std::move(loaded.sources));
+    before.cluster = loaded.config->cluster;
+    before.certificates.configure(*loaded.config);
+    return with_fresh_files({std::move(loaded), false, std::move(before)});
+}
+
+void ConfigReader::read(std::string path, Done done) {
+    queue_.emplace_back(std::move(path), std::move(done));
+    if (queue_.size() == 1) begin();
+}
+
+void ConfigReader::begin() {
+    const auto path = queue_.front().first;
+    if (!aside_) aside_.emplace(loop_);
+    if (threads_.use_count() <= kMostHanging)
+        aside_->run([path, before = in_force_, counted = threads_] { return read_all(path, before); },
+                    [this](Reading reading) { end(std::move(reading)); });
+    timer_.expires_after(kPatience);
+    timer_.async_wait([this, path, due = timer_.expiry()](error_code error) {
+        if (error || timer_.expiry() != due) return;
+        aside_.reset();  // its thread may hang for ever
+        Reading late;
+        late.loaded.diagnostics.push_back({path, 0, 0,
+                                           "this file and those it names could not be read in " + to_string(kPatience) +
+                                               "; check their disk or network file system"});
+        end(std::move(late));
+    });
+}
+
+void ConfigReader::end(Reading reading) {
+    timer_.expires_at({});
+    queue_.front().second(std::move(reading));
+    queue_.pop_front();
+    if (!queue_.empty()) begin();
+}
+
+}  // namespace lvs::director

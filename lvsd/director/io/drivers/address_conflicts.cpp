@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/io/drivers/address_conflicts.hpp"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "lvsd/base/messages.hpp"
+#include "lvsd/runtime/runtime.hpp"
+
+namespace lvs::director {
+namespace {
+
+constexpr Duration kAskEvery = std::chrono::seconds(5);
+constexpr std::size_t kAskAtOnce = 64;                     // addresses
+constexpr Duration kSettled = std::chrono::seconds(3);     // until then the last master may still have the addresses
+constexpr Duration kTellAgain = std::chrono::minutes(10);  // between warnings about one host and address
+constexpr std::size_t kMostTold = 1024;                    // a host can claim with any number of MAC addresses
+constexpr std::size_t kClaimsAtOnce = 64;
+
+std::string to_text(const vrrp::Mac& mac) {
+    return fmt::format("{:02x}", fmt::join(mac, ":"));
+}
+
+}  // namespace
+
+Conflicts::Conflicts(asio::io_context& loop, Tell tell) : tell_(std::move(tell)), readable_(loop), timer_(loop) {}
+
+void Conflicts::configure(const model::Config& config) {
+    addresses_.clear();
+    for (const auto& router : config.routers)
+        for (const auto* list : {&router.addresses, &router.excluded})
+            for (const auto& each : *list)
+                if (each.address.is_v4())
+                    addresses_[each.address] = {router.name, each.device.empty() ? router.interface : each.device,
+                                                vrrp::virtual_mac(Family::ipv4, router.vrid)};
+}
+
+void Conflicts::on_role(const std::string& router, bool is_master) {
+    if (!is_master) {
+        masters_.erase(router);
+        return;
+    }
+    masters_.try_emplace(router, monotonic_now());
+    if (std::exchange(is_running_, true)) return;
+    if (!socket_.open()) return;  // without CAP_NET_RAW there is no VRRP either, which is reported
+    readable_.assign(::dup(socket_.fd()));
+    listen();
+    ask();
+}
+
+void Conflicts::stop() {
+    timer_.cancel();
+    if (readable_.is_open()) readable_.close();
+}
+
+bool Conflicts::is_held(const Address& address) const {
+    const auto master = masters_.find(address.router);
+    return master != masters_.end() && monotonic_now() - master->second >= kSettled;
+}
+
+// Probes the addresses in batches, so that ten thousand addresses cause no ARP flood.
+void Conflicts::ask() {
+    auto next = asked_ ? addresses_.upper_bound(*asked_) : addresses_.begin();
+    for (std::size_t i = 0; i < std::min(kAskAtOnce, addresses_.size()); ++i, ++next) {
+        if (next == addresses_.end()) next = addresses_.begin();
+        asked_ = next->first;
+        if (is_held(next->second)) socket_.ask(next->second.interface, next->first);
+    }
+    timer_.expires_after(kAskEvery);
+    timer_.async_wait([this](error_code error) {
+        if (!error) ask();
+    });
+}
+
+void Conflicts::listen() {
+    readable_.async_wait(asio::posix::stream_descriptor::wait_read, [this](error_code error) {
+        if (error) return;
+        for (std::size_t i = 0; i < kClaimsAtOnce; ++i) {
+            const auto heard = socket_.next();
+            if (!heard) break;
+            on_claim(*heard);
+        }
+        listen();
+    });
+}
+
+void Conflicts::on_claim(const vrrp::ClaimSocket::Heard& heard) {
+    const auto& [address, mac] = heard.claim;
+    const auto ours = addresses_.find(address);
+    if (ours == addresses_.end() || mac == ours->second.mac || !is_held(ours->second)) return;
+    const auto now = monotonic_now();
+    const auto told = told_.find({address, mac});
+    if (told != told_.end() && now - told->second < kTellAgain) return;
+    if (vrrp::is_own_mac(mac)) return;
+    if (told_.size() >= kMostTold) told_.clear();
+    told_[{address, mac}] = now;
+    const auto& [router, interface, virtual_mac] = ours->second;
+    auto event = events::daemon_event(
+        ev::address_conflict, Level::warning,
+        fmt::format("another host with MAC address {} also has the virtual address {}", to_text(mac),
+                    to_string(address)),
+        {{"router", router}, {"address", to_string(address)}, {"interface", interface}, {"mac", to_text(mac)}});
+    event.subject = events::Subject::router;
+    event.object = router;
+    tell_(std::move(event));
+}
+
+}  // namespace lvs::director

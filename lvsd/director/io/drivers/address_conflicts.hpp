@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Detects other hosts that use a virtual address of this master. It sends ARP requests periodically, because such a
+// host may otherwise stay silent. Thread: the loop.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "lvsd/model/model.hpp"
+#include "lvsd/runtime/asio.hpp"
+#include "lvsd/state/events.hpp"
+#include "vrrp/io/arp_probe.hpp"
+
+namespace lvs::director {
+
+class Conflicts {
+public:
+    using Tell = std::function<void(events::Event)>;
+    Conflicts(asio::io_context& loop, Tell tell);
+
+    void configure(const model::Config& config);
+    void on_role(const std::string& router, bool is_master);  // the role of the router's IPv4 instance
+    void stop();
+
+private:
+    struct Address {
+        std::string router, interface;
+        vrrp::Mac mac{};  // the router's virtual MAC address
+    };
+
+    void ask();  // sends ARP requests for the next batch of addresses
+    void listen();
+    void on_claim(const vrrp::ClaimSocket::Heard& heard);
+    [[nodiscard]] bool is_held(const Address& address) const;  // its router has been master for kSettled
+
+    Tell tell_;
+    std::map<IpAddress, Address> addresses_;
+    std::map<std::string, Time> masters_;                   // when each router became master
+    std::map<std::pair<IpAddress, vrrp::Mac>, Time> told_;  // when each conflict was last reported
+    std::optional<IpAddress> asked_;                        // the address that was probed last
+    vrrp::ClaimSocket socket_;
+    asio::posix::stream_descriptor readable_;
+    asio::steady_timer timer_;
+    bool is_running_ = false;
+};
+
+}  // namespace lvs::director

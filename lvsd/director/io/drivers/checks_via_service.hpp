@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Checks with `via = "service"`: before a socket is made for one, its IPVS entry must be there and the kernel must
+// accept the server's replies.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "checkers/checkers.hpp"
+#include "ipvs/ipvs.hpp"
+#include "lvsd/engine/engine.hpp"
+#include "lvsd/state/events.hpp"
+
+namespace lvs::director {
+
+class ViaSockets {
+public:
+    using Tell = std::function<void(events::Event)>;
+    explicit ViaSockets(Tell tell) : tell_(std::move(tell)) {}
+
+    // Returns 0 if the check may have a socket. Otherwise EAGAIN (the kernel's table has no entry for the check yet),
+    // ENETUNREACH (no route) or kAnswersAreRefused.
+    [[nodiscard]] int refuse(Time now, const checkers::CheckSpec& spec, const ipvs::Table& table, bool is_nat);
+
+private:
+    [[nodiscard]] std::optional<Duration> let_answers_in(const checkers::CheckSpec& spec);
+
+    Tell tell_;
+    std::map<std::pair<IpAddress, IpAddress>, Time> ready_;  // by service and server: verified until then
+};
+
+}  // namespace lvs::director

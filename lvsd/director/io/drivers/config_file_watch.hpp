@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Whether the files on disk are the configuration in force, and whether lvsd would start with them. inotify reports
+// changes in their folders. Then a separate thread checks the files, and reads them if they have changed. Thread: the loop.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "lvsd/config/config.hpp"
+#include "lvsd/runtime/blocking_worker.hpp"
+#include "lvsd/runtime/fd.hpp"
+#include "lvsd/state/state.hpp"
+
+namespace lvs::director {
+
+struct OnDisk {
+    state::WallTime changed;  // zero: the files are the configuration in force
+    std::string error;        // why lvsd would not start with them
+    friend bool operator==(const OnDisk&, const OnDisk&) = default;
+};
+
+// Reads the files and compares them. It can take as long as a reload.
+struct Compared {
+    OnDisk found;
+    config::Sources sources;  // the files that were read, without their texts
+};
+[[nodiscard]] Compared compare_disk(const std::string& path, const config::Sources& in_force);
+
+class DiskWatch {
+public:
+    using Sources = std::shared_ptr<const config::Sources>;
+    using OnChange = std::function<void(const OnDisk&)>;
+    // `path`: the file that lvsd reads when it starts.
+    DiskWatch(asio::io_context& loop, std::string path, OnChange on_change);
+
+    void configure(Sources in_force);
+    void stop();
+
+private:
+    // Path, mtime, size and inode number of each file. They reveal a file that was written or replaced.
+    using Marks = std::vector<std::tuple<std::string, std::int64_t, std::int64_t, std::uint64_t>>;
+    struct Seen {
+        Marks marks;
+        std::shared_ptr<const Compared> compared;
+    };
+    struct Question {
+        std::string path;
+        Sources in_force;
+        std::shared_ptr<Fd> kernel;  // the thread may outlive this object
+        Seen seen;
+    };
+    static Marks marks_of(const Question& about, const Compared* compared);
+    static Seen look_at(Question about);
+    void listen();
+    void look_soon();
+    void look();
+
+    std::string path_;
+    OnChange on_change_;
+    std::shared_ptr<Fd> kernel_;
+    asio::posix::stream_descriptor changes_;
+    asio::steady_timer timer_;
+    bool is_planned_ = false;
+    Sources in_force_;
+    Seen seen_;
+    OnDisk found_;
+    Aside aside_;
+};
+
+}  // namespace lvs::director

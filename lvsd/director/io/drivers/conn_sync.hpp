@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Shares the connections with the other directors. It runs the kernel's synchronisation daemons, tells our module its
+// peers, and does the jobs of peers::CatchUp while a director joins. It watches the daemons' interface, and all
+// connections are sent again after an interruption.
+//
+// Owner: the daemon. Thread: the loop; the table of connections is read in another thread.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "ipvs/io/sync_daemons.hpp"
+#include "ipvs/io/sync_peers.hpp"
+#include "lvsd/director/io/drivers/peer_channel.hpp"
+#include "lvsd/director/lifecycle.hpp"
+#include "lvsd/engine/engine.hpp"
+#include "lvsd/preflight/io/host_facts.hpp"
+#include "lvsd/preflight/preflight.hpp"
+#include "lvsd/runtime/blocking_worker.hpp"
+#include "lvsd/state/events.hpp"
+
+namespace lvs::director {
+
+class Sharing {
+public:
+    struct Callbacks {
+        std::function<void(events::Event)> tell;
+        std::function<void()> on_change;   // the status has changed
+        std::function<void()> on_daemons;  // own_daemons() has changed
+    };
+    Sharing(asio::io_context& loop, ipvs::Kernel& kernel, const engine::Engine& engine, Directors& directors,
+            const Life& life, Callbacks callbacks);
+
+    // Starts and stops the daemons as the configuration asks. Call it only while IPVS is loaded: it would load IPVS.
+    void keep_daemons();
+    void stop_daemons() { sync_keeper_.stop(); }
+    void inherit(ipvs::SyncDaemons former) { sync_keeper_.inherit(std::move(former)); }
+    [[nodiscard]] const ipvs::SyncDaemons& own_daemons() const { return sync_keeper_.running(); }
+    [[nodiscard]] bool is_wanted() const;
+    [[nodiscard]] bool runs_a_daemon() const { return !sync_keeper_.running().empty(); }
+    [[nodiscard]] std::string interface() const;  // empty unless the daemons of both roles run
+    [[nodiscard]] const std::string& trouble() const;
+    // Why synchronisation is not authenticated on the network of the clients: "eth0: there is no ...". Empty if it is
+    // authenticated, on another network, or off.
+    [[nodiscard]] std::string exposure() const;
+
+    // Updates the module's peers, and starts the next job for a director that joins, this one or another.
+    void look();
+
+    // This director joins. It waits for the connections of the master before it starts its virtual routers.
+    [[nodiscard]] bool begin_catch_up();  // false: it has begun before
+    [[nodiscard]] bool has_begun_catch_up() const { return catch_up_.has_begun(); }
+    [[nodiscard]] bool is_catching_up(std::function<void()> ask_again);  // true: ask_again() is called soon
+    void end_catch_up();
+
+    // Sends all connections before a planned failover. The kernel's own module may have left out young and idle ones.
+    void send_all(std::function<void()> done);
+    // Does send_all(), and then asks the other directors for a sample of the connections. The argument of `done` says why
+    // a failover would break connections; it is empty if they have arrived.
+    using Verified = std::function<void(const std::string& obstacle)>;
+    void send_and_verify(Verified done);
+
+private:
+    struct Verification {
+        Verified done;
+        unsigned rounds = 0;
+        peers::SpotCheckResult last{};
+        Time deadline{};  // for the answers of this round
+    };
+
+    void keep_peers();
+    void watch_link();
+    void update_link();
+    void on_trouble(std::string& of, const std::string& trouble);
+    void resend_after_gap();
+    void answer_spot_check();
+    void sample();
+    void on_samples(const Result<std::vector<std::uint32_t>>& samples);
+    void await_answers();
+    void end_verification(const std::string& obstacle);
+    [[nodiscard]] ipvs::Table shared_table() const;
+
+    asio::io_context& loop_;
+    ipvs::Kernel& kernel_;
+    const engine::Engine& engine_;
+    Directors& directors_;
+    const Life& life_;
+    Callbacks callbacks_;
+    std::string daemon_trouble_, link_trouble_, peer_trouble_;
+    std::string wanted_on_;  // the interface of the desired daemons; empty: none
+    preflight::LinkState link_;
+    std::uint32_t source_ = 0;  // the last IPv4 address of that interface
+    bool faces_clients_ = false;
+    bool has_gap_ = false;  // records may have been lost
+    peers::SpotCheck spot_check_;
+    bool is_answering_ = false;
+    std::optional<Verification> verification_;
+    ipvs::SyncKeeper sync_keeper_;
+    std::optional<ipvs::PeerKeeper> peer_keeper_;
+    peers::CatchUp catch_up_;
+    asio::steady_timer catch_up_timer_{loop_}, link_timer_{loop_}, verification_timer_{loop_};
+    Aside aside_{loop_};
+};
+
+}  // namespace lvs::director

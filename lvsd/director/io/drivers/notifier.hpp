@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Runs the configured programs for events: those of [notify], and of `notify` in routers and services.
+//
+//   event --Notifier--> commands, in order per object --runner::Runner--> programs, in a process of its own
+//
+// The Runner takes care of the order, the timeout, the user and the number of programs. A program that hangs delays
+// only later programs of the same object. If a program fails, this is an event, too. Such an event starts no program,
+// so a program that always fails causes no endless loop.
+//
+// Owner: the daemon. Thread: the loop.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "lvsd/metrics/metrics.hpp"
+#include "lvsd/model/model.hpp"
+#include "lvsd/runner/io/client.hpp"
+#include "lvsd/runtime/asio.hpp"
+#include "lvsd/state/events.hpp"
+
+namespace lvs::director {
+
+// The user of a command (runner::Command::user) that runs as `name`, or as nobody if there is no such user.
+[[nodiscard]] std::string or_nobody(const std::string& name);
+
+// Selects the configured commands for an event, and builds their environment. Pure.
+class NotifyPlan {
+public:
+    NotifyPlan() = default;
+    NotifyPlan(const model::Config& config, std::string user);  // `user`: as in runner::Command
+    // The object's own command comes first, then the one of [notify].
+    [[nodiscard]] std::vector<runner::Command> commands_for(const events::Event& event) const;
+    [[nodiscard]] bool empty() const { return everything_.empty() && routers_.empty() && services_.empty(); }
+
+private:
+    using Argv = std::vector<std::string>;
+    [[nodiscard]] const Argv* own_command(const events::Event& event) const;
+
+    std::set<std::string, std::less<>> events_;
+    Argv everything_;
+    std::map<std::string, Argv, std::less<>> routers_, services_;
+    std::string user_;
+    Duration timeout_{};
+};
+
+// The environment that describes an event, as "NAME=value". lvsd.toml(5) lists the names.
+[[nodiscard]] std::vector<std::string> notify_environment(const events::Event& event);
+// Programs with the same key run one after the other.
+[[nodiscard]] std::string notify_key(const events::Event& event);
+
+class Notifier {
+public:
+    static constexpr std::size_t kMaxWaiting = 1024;
+
+    using Tell = std::function<void(events::Event)>;
+    Notifier(asio::io_context& loop, std::string runner_path, metrics::Stats::Notify& stats, Tell tell,
+             std::size_t max_waiting = kMaxWaiting);
+
+    void configure(const model::Config& config);  // queued commands keep their old settings
+    void on_event(const events::Event& event);
+    [[nodiscard]] bool is_idle() const { return under_way_ == 0; }
+    // Calls `done` from the loop when no program runs or waits, or at `limit`.
+    void when_idle(Time limit, std::function<void()> done);
+    void stop();  // kills running programs and drops queued ones
+
+private:
+    void run(const events::Event& event, runner::Command command);
+    void on_end(std::uint64_t sequence, const std::string& program, const runner::CommandEnd& end);
+    void on_lost();
+
+    asio::io_context& loop_;
+    std::string runner_path_;
+    std::size_t max_waiting_;
+    metrics::Stats::Notify& stats_;
+    Tell tell_;
+    NotifyPlan plan_;
+    std::unique_ptr<runner::Runner> runner_;  // made when first needed
+    std::size_t under_way_ = 0;               // given to the runner, not ended
+    std::uint64_t lost_since_told_ = 0;
+    asio::steady_timer idle_timer_{loop_};
+};
+
+}  // namespace lvs::director

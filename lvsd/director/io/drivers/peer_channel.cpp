@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/io/drivers/peer_channel.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "checkers/checkers.hpp"
+#include "lvsd/runtime/runtime.hpp"
+
+namespace lvs::director {
+namespace {
+
+constexpr std::size_t kShortestKey = 16;
+constexpr Duration kFirstAnswer = std::chrono::seconds(2);  // for the first answer of a configured peer
+
+std::shared_ptr<const peers::Outline> outline_of(const model::Config& config) {
+    auto out = std::make_shared<peers::Outline>();
+    config::each_shared_setting(config, checkers::kinds(),
+                                [&out](auto object, auto key, auto text) { out->add(object, key, text); });
+    out->finish();
+    return out;
+}
+
+}  // namespace
+
+Result<std::string> read_key(const model::Cluster& cluster) {
+    if (cluster.key_file.empty()) return {};
+    auto key = read_file(cluster.key_file);
+    if (!key) return fail_in("`key_file` of [cluster]", key.error());
+    key->erase(key->find_last_not_of(" \t\r\n") + 1);
+    if (key->size() < kShortestKey)
+        return fail(std::errc::invalid_argument,
+                    fmt::format("`key_file` of [cluster]: {} has {} characters, expected at least {}; make one with "
+                                "`openssl rand -hex 32`",
+                                cluster.key_file, key->size(), kShortestKey));
+    return key;
+}
+
+Directors::Directors(asio::io_context& loop, std::string place, std::string hostname, Callbacks callbacks)
+    : place_(read_file("/etc/machine-id").value_or("") + std::move(place)),
+      hostname_(std::move(hostname)),
+      callbacks_(std::move(callbacks)),
+      driver_(loop, [this](const peers::Notice& notice) { on_notice(notice); }) {}
+
+void Directors::configure(const model::Config& config, std::int64_t changed_ns, Result<std::string> key) {
+    config_ = config.cluster;
+    report_.name = config_.name.empty() ? hostname_ : config_.name;
+    restart_lease_ = config.global.restart_lease;
+    if (!report_.spot_check) report_.spot_check.emplace();
+    trouble_.clear();
+    const bool knows_others = config.announcing.table && (!config.sync.interface.empty() || !config_.peers.empty());
+    if ((config.routers.empty() && !knows_others) || !config_.channel) return driver_.stop();
+    if (!key) {  // without the key it would trust strangers
+        trouble_ = to_string(key.error());
+        return driver_.stop();
+    }
+    peers::Settings settings{
+        .key = *std::move(key), .links = links_of(config), .peers = {}, .ids = cluster_ids_of(config)};
+    for (const auto& peer : config_.peers)
+        settings.peers.push_back(*IpAddress::parse(peer));
+    is_authenticated_ = !settings.key.empty();
+    sync_key_ = is_authenticated_ ? peers::derive_key(settings.key, "connections").substr(0, ipvs::kPeerKeySize) : "";
+
+    const auto now = monotonic_now();
+    const auto outline = outline_of(config);
+    if (!driver_.is_running()) started_ = now;
+    config_since_ = now - Duration(std::max<std::int64_t>(wall_clock_ns() - changed_ns, 0));
+    report_.config_time = {};
+    report_.version = LVSD_VERSION;
+    report_.id = hash_of(place_ + hostname_);
+    report_.config = outline->hash();
+    if (config.announcing.table && report_.announcing.membership == peers::Membership::none)
+        report_.announcing.membership = peers::Membership::starting;
+    if (report_.roles.empty() && !report_.has_connections()) report_.obstacle = "it is starting";
+    driver_.configure(std::move(settings), config_.port);
+    driver_.set_outline(outline);
+    report_.config_age = now - config_since_;
+    driver_.say(report_, {});
+}
+
+void Directors::show(const state::Snapshot& snapshot, std::int64_t wall_offset_ns) {
+    if (!driver_.is_running()) return;
+    routers_ = snapshot.routers;
+    fill_report(report_, snapshot);
+    report_.config_time = config_since_.time_since_epoch() + Duration(wall_offset_ns);
+    heard_ = heard_by_vrrp(snapshot);
+    say();
+}
+
+void Directors::say() {
+    report_.config_age = monotonic_now() - config_since_;
+    driver_.say(report_, heard_);
+}
+
+peers::CatchUp::Job Directors::look(peers::CatchUp& catch_up, bool is_on) {
+    if (!driver_.is_running()) {
+        catch_up.end();
+        return peers::CatchUp::Job::none;
+    }
+    const auto job = catch_up.look(monotonic_now(), is_on, report_.has_connections(), driver_.channel().members());
+    if (std::exchange(report_.sharing, catch_up.said()) != catch_up.said()) say();
+    return job;
+}
+
+ipvs::Others Directors::others() const {
+    using Channel = ipvs::Others::Channel;
+    if (!driver_.is_running()) return {.channel = trouble_.empty() ? Channel::off : Channel::broken};
+    const auto now = monotonic_now();
+    auto out = others_of(members(), now, restart_lease_);
+    out.key = sync_key_;
+    out.is_complete &= now - started_ > kFirstAnswer;
+    out.is_new = now - started_ <= kFirstAnswer + restart_lease_;
+    return out;
+}
+
+std::vector<peers::Member> Directors::members() const {
+    return driver_.is_running() ? driver_.channel().members() : std::vector<peers::Member>{};
+}
+
+void Directors::set_spot_check(const peers::SpotCheck& spot_check) {
+    report_.spot_check = spot_check;
+    if (driver_.is_running()) say();
+}
+
+// A report with running sync daemons and no unicast address asks for multicast. So when the daemons stop, this sends
+// nothing, and look() sends both changes together.
+void Directors::hear_at(const std::optional<IpAddress>& unicast, bool is_on) {
+    if (std::exchange(report_.unicast, unicast) != unicast && is_on && driver_.is_running()) say();
+}
+
+ClusterView Directors::view(std::int64_t wall_offset_ns) const {
+    return {monotonic_now(), wall_offset_ns, report_, config_since_, routers_};
+}
+
+state::Cluster Directors::status(std::int64_t wall_offset_ns) const {
+    state::Cluster out;
+    out.name = report_.name;
+    if (!trouble_.empty()) out.warnings.push_back("the directors' channel is off: " + trouble_);
+    out.channel = driver_.is_running();
+    if (!out.channel) return out;
+    const auto& channel = driver_.channel();
+    const auto about = view(wall_offset_ns);
+    out.authenticated = is_authenticated_;
+    out.peers = peers_of(channel.members(), about);
+    for (auto& warning : warnings_of(out.peers, about))
+        out.warnings.push_back(std::move(warning));
+    if (!driver_.trouble().empty())
+        out.warnings.push_back("the directors' channel does not work: " + driver_.trouble());
+    if (const auto address = channel.wrong_key(about.now)) {
+        out.warnings.push_back(fmt::format(
+            "{} has another key for the directors' channel, so a failover may break connections: compare `key_file` of "
+            "[cluster]",
+            to_string(*address)));
+        // The director at this address may still run, so the status does not call it gone. The channel keeps it as a
+        // member, because anybody can send a message with a wrong key.
+        std::erase_if(out.peers, [&address](const state::Peer& peer) {
+            return peer.state == state::PeerState::gone &&
+                   std::ranges::count(peer.ways, *address, &state::PeerWay::address) != 0;
+        });
+    }
+    if (about.now - started_ > kFirstAnswer)
+        for (const auto& address : channel.unanswered())
+            out.warnings.push_back(fmt::format("{} does not answer on the directors' channel (UDP port {})",
+                                               to_string(address), config_.port));
+    for (std::size_t i = 0; i < peers::kIgnored; ++i)
+        if (const auto count = channel.ignored().at(i); count != 0)
+            out.ignored.emplace_back(peers::to_string(static_cast<peers::Ignored>(i)), count);
+    std::ranges::sort(out.ignored);
+    return out;
+}
+
+void Directors::on_notice(const peers::Notice& notice) {
+    const auto about = view(0);
+    const auto all = driver_.channel().members();
+    const auto found = std::ranges::find(all, notice.member.said.id, [](const auto& member) { return member.said.id; });
+    if (found != all.end()) {
+        const auto shown = peers_of(all, about);
+        auto event = event_of(notice.kind, shown.at(static_cast<std::size_t>(found - all.begin())), about);
+        if (event) callbacks_.tell(std::move(*event));
+    }
+    callbacks_.on_change();
+}
+
+}  // namespace lvs::director

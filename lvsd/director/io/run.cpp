@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/io/run.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <unordered_map>
+
+#include "lvsd/base/log.hpp"
+#include "lvsd/base/messages.hpp"
+#include "lvsd/director/io/director.hpp"
+#include "lvsd/director/io/drivers/certificates.hpp"
+#include "lvsd/director/io/drivers/peer_channel.hpp"
+#include "lvsd/director/io/drivers/resolver.hpp"
+#include "lvsd/preflight/io/host_facts.hpp"
+#include "lvsd/preflight/io/programs.hpp"
+#include "lvsd/preflight/preflight.hpp"
+#include "lvsd/runtime/fd_link.hpp"
+#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/runtime/warden_link.hpp"
+
+namespace lvs::director {
+namespace {
+
+// Validates each check together with its target. The parser has already validated the keys alone.
+void validate_checks(const model::Config& config, const std::string& path, std::vector<config::Diagnostic>& out) {
+    if (!has_checks(config)) return;
+    engine::Engine engine;
+    engine::Changes changes;
+    model::HostAddresses some;  // placeholders: host names are looked up later
+    for (const auto& [key, resolve] : host_names_in(config))
+        some.emplace(key, *IpAddress::parse(key.second == Family::ipv4 ? "192.0.2.1" : "2001:db8::1"));
+    engine.configure(Time{}, with_addresses(config, some), changes);
+    for (const auto& wanted : engine.checks())
+        if (const auto valid = checkers::validate_settings(check_spec(wanted)); !valid)
+            out.push_back(
+                {path, 0, 0, fmt::format("check of {}: {}", to_string(wanted.target), to_string(valid.error()))});
+}
+
+// "[virtual_service.web]" if the text begins with that; otherwise empty.
+std::string_view header_of(std::string_view text) {
+    return text.starts_with('[') ? text.substr(0, text.find(']') + 1) : std::string_view();
+}
+
+// A warning can begin with a TOML table header. This function gives it the file and the line of that header. It scans
+// each file only once, because there can be a warning for every service.
+void locate(std::vector<config::Diagnostic>& doubts, const config::Sources& sources) {
+    std::unordered_multimap<std::string_view, config::Diagnostic*> open;
+    for (auto& doubt : doubts)
+        if (const auto header = header_of(doubt.message); doubt.line == 0 && !header.empty())
+            open.emplace(header, &doubt);
+    for (const auto& file : sources.files) {
+        std::string_view rest = file.text;
+        for (std::uint32_t number = 1; !rest.empty() && !open.empty(); ++number) {
+            const auto line = rest.substr(0, rest.find('\n'));
+            rest.remove_prefix(std::min(line.size() + 1, rest.size()));
+            const auto [first, last] = open.equal_range(header_of(line));
+            for (auto each = first; each != last; ++each) {
+                each->second->file = file.path;
+                each->second->line = number;
+                each->second->column = 1;
+            }
+            open.erase(first, last);
+        }
+    }
+}
+
+}  // namespace
+
+config::Loaded load(const std::string& path) {
+    auto loaded = config::load(path, checkers::kinds());
+    if (!loaded.config) return loaded;
+    validate_checks(*loaded.config, path, loaded.diagnostics);
+    if (const auto key = read_key(loaded.config->cluster); !key)
+        loaded.diagnostics.push_back({path, 0, 0, to_string(key.error())});
+    if (!loaded.diagnostics.empty()) loaded.config.reset();
+    return loaded;
+}
+
+std::vector<config::Diagnostic> doubts(const config::Loaded& loaded, const std::string& path) {
+    auto out = preflight::doubt_programs(*loaded.config, path);
+    for (auto& doubt : doubt_certificates(*loaded.config, path))
+        out.push_back(std::move(doubt));
+    for (auto& doubt : preflight::doubt_surroundings(*loaded.config, preflight::look_around(*loaded.config), path))
+        out.push_back(std::move(doubt));
+    locate(out, loaded.sources);
+    return out;
+}
+
+int run(const Options& options, config::Loaded loaded) {
+    asio::io_context loop(1);
+    Daemon daemon(loop, options);
+    if (const auto started = daemon.start(std::move(loaded)); !started) {
+        log(Level::error, ev::start, to_string(started.error()));
+        return 1;
+    }
+    loop.run();
+    return 0;
+}
+
+void report_failed_start(const Options& options) {
+    if (const auto call = call_warden(options.socket_path, std::chrono::seconds(1)))
+        (void)send_message(call->link.get(), {&warden::kStartFailed, 1});
+}
+
+int clean_up(const Options& options) {
+    // systemd sets this variable. With this value, `lvsd --check` or lvsd itself has refused to start.
+    if (const char* result = std::getenv("SERVICE_RESULT");
+        result != nullptr && std::string_view(result) == "exit-code")
+        report_failed_start(options);
+    // If a warden answers, it removes the leftovers itself.
+    if (call_warden(options.socket_path, std::chrono::seconds(2))) return 0;
+    const auto cleared = vrrp::clear_leftovers();
+    if (!cleared) log(Level::error, ev::start, to_string(cleared.error()));
+    return cleared ? 0 : 1;
+}
+
+}  // namespace lvs::director

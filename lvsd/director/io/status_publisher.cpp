@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/io/status_publisher.hpp"
+
+#include <fmt/core.h>
+
+#include "lvsd/runtime/clock.hpp"
+
+namespace lvs::director {
+
+std::optional<Duration> ShowTimes::on_change(bool waits_for_kernel) {
+    const auto wanted = waits_for_kernel && !has_shown_ ? Planned::first : Planned::soon;
+    if (planned_ >= wanted) return std::nullopt;
+    planned_ = wanted;
+    return wanted == Planned::first ? kFirst : kSoon;
+}
+
+void ShowTimes::on_shown(Time now, Duration took) {
+    planned_ = Planned::no;
+    has_shown_ = true;
+    fresh_until_ = now + std::min(kFreshFor, 10 * took);
+}
+
+Display::Display(asio::io_context& loop, Show show) : timer_(loop), show_(std::move(show)) {}
+
+void Display::on_change(bool waits_for_kernel) {
+    const auto after = times_.on_change(waits_for_kernel);
+    if (!after) return;
+    timer_.expires_after(*after);
+    timer_.async_wait([this](error_code error) {
+        if (!error) show();
+    });
+}
+
+void Display::show() {
+    timer_.cancel();
+    const auto begun = monotonic_now();
+    times_.on_shown(begun, took_);
+    shown_ = show_();
+    took_ = monotonic_now() - begun;
+}
+
+bool Display::is_fresh() const {
+    return times_.is_fresh(monotonic_now());
+}
+
+std::string status_line(const state::Snapshot& snapshot) {
+    std::size_t masters = 0, instances = 0, up = 0, total = 0;
+    for (const auto& router : snapshot.routers)
+        for (const auto& instance : router.instances) {
+            ++instances;
+            masters += instance.state == state::RouterState::master ? 1 : 0;
+        }
+    for (const auto& service : snapshot.services) {
+        up += service.servers_up;
+        total += service.servers_total;
+    }
+    auto text = fmt::format("Master of {}/{} virtual routers, {}/{} servers up in {} services", masters, instances, up,
+                            total, snapshot.services.size());
+    const auto& [ipvs, config] = std::tie(snapshot.daemon.ipvs, snapshot.daemon.config);
+    if (const auto& why = snapshot.daemon.unable; !why.empty())
+        text += "; cannot balance traffic: " + why;
+    else if (!ipvs.last_error.empty())
+        text += "; IPVS: " + ipvs.last_error;
+    if (!config.changed_error.empty())
+        text += "; a restart would fail: " + config.changed_error;
+    else if (!config.last_ok)
+        text += "; last reload refused: " + config.last_error;
+    else if (config.changed != state::WallTime{})
+        text += "; the configuration on disk is not loaded";
+    return text;
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Decides when to publish a state snapshot: soon after a change, and at once when a caller asks.
+// Thread: the loop.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "lvsd/runtime/asio.hpp"
+#include "lvsd/state/state.hpp"
+
+namespace lvs::director {
+
+// The timing rules. Pure.
+class ShowTimes {
+public:
+    static constexpr Duration kSoon = std::chrono::milliseconds(20);  // a burst of changes is shown once
+    static constexpr Duration kFirst = std::chrono::seconds(5);       // at the start the kernel's table comes first
+    static constexpr Duration kFreshFor = std::chrono::milliseconds(100);  // longest reuse of a snapshot
+
+    // Call this after a change. Returns the delay until the next snapshot, or nothing if one is already scheduled.
+    // `waits_for_kernel`: the kernel's table is not written yet.
+    [[nodiscard]] std::optional<Duration> on_change(bool waits_for_kernel);
+    // A snapshot stays fresh for ten times its build time, but at most kFreshFor. So a small one is rebuilt for almost
+    // every caller.
+    void on_shown(Time now, Duration took = kFreshFor);
+    [[nodiscard]] bool is_fresh(Time now) const { return now < fresh_until_; }
+    void expire() { fresh_until_ = {}; }  // the last snapshot is stale now
+
+private:
+    enum class Planned : std::uint8_t { no, first, soon };
+    Planned planned_ = Planned::no;
+    bool has_shown_ = false;
+    Time fresh_until_{};
+};
+
+class Display {
+public:
+    using Snapshot = std::shared_ptr<const state::Snapshot>;
+    using Show = std::function<Snapshot()>;  // builds a snapshot and publishes it
+    Display(asio::io_context& loop, Show show);
+
+    void on_change(bool waits_for_kernel);
+    void show();
+    void expire() { times_.expire(); }
+    [[nodiscard]] bool is_fresh() const;
+    [[nodiscard]] const Snapshot& shown() const { return shown_; }  // null: nothing yet
+    void stop() { timer_.cancel(); }
+
+private:
+    asio::steady_timer timer_;
+    Show show_;
+    ShowTimes times_;
+    Duration took_{};  // time to build the last snapshot
+    Snapshot shown_;
+};
+
+// The line in `systemctl status`.
+[[nodiscard]] std::string status_line(const state::Snapshot& snapshot);
+
+}  // namespace lvs::director

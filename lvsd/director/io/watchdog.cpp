@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/io/watchdog.hpp"
+
+namespace lvs::director {
+namespace {
+
+constexpr auto kProbeInterval = std::chrono::milliseconds(500);
+
+}  // namespace
+
+void LoopWatch::start() {
+    answer_watchdog();
+    measure_delay();
+}
+
+void LoopWatch::stop() {
+    watchdog_.cancel();
+    probe_.cancel();
+}
+
+void LoopWatch::answer_watchdog() {
+    const auto interval = ServiceManager::watchdog_interval();
+    if (!interval) return;
+    manager_.keep_alive();
+    watchdog_.expires_after(*interval);
+    watchdog_.async_wait([this](error_code error) {
+        if (!error) answer_watchdog();
+    });
+}
+
+// A late timer shows that the loop or the machine was busy.
+void LoopWatch::measure_delay() {
+    const auto due = monotonic_now() + kProbeInterval;
+    probe_.expires_after(kProbeInterval);
+    probe_.async_wait([this, due](error_code error) {
+        if (error) return;
+        delay_.observe(monotonic_now() - due);
+        measure_delay();
+    });
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Monitors the main loop: sends keep-alives to systemd's watchdog, and measures how late a timer fires. Thread: the loop.
+#pragma once
+
+#include "lvsd/base/histogram.hpp"
+#include "lvsd/runtime/asio.hpp"
+#include "lvsd/runtime/runtime.hpp"
+
+namespace lvs::director {
+
+class LoopWatch {
+public:
+    LoopWatch(asio::io_context& loop, ServiceManager& manager, Histogram& delay)
+        : manager_(manager), delay_(delay), watchdog_(loop), probe_(loop) {}
+    void start();
+    void stop();
+
+private:
+    void answer_watchdog();
+    void measure_delay();
+
+    ServiceManager& manager_;
+    Histogram& delay_;
+    asio::steady_timer watchdog_;
+    asio::steady_timer probe_;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The names of the checks: a worker's results carry an id only. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "checkers/checkers.hpp"
+#include "checkers/wire.hpp"
+#include "lvsd/engine/engine.hpp"
+#include "lvsd/state/events.hpp"
+
+namespace lvs::director {
+
+class NamedChecks {
+public:
+    // Replaces the set of checks. A check that existed before keeps its state.
+    void configure(const std::vector<engine::CheckWanted>& checks);
+    [[nodiscard]] const std::string* kind(checkers::CheckId id) const;  // null: there is no such check
+    // The event for the transition. Absent: the check is gone, or this state was already reported.
+    [[nodiscard]] std::optional<events::Event> on_transition(const checkers::Transition& transition);
+
+private:
+    struct Check {
+        std::string kind, target;
+        model::Health state = model::Health::unknown;  // as last reported
+    };
+    std::unordered_map<checkers::CheckId, Check> checks_;
+};
+
+[[nodiscard]] checkers::CheckSpec check_spec(const engine::CheckWanted& wanted);
+
+}  // namespace lvs::director

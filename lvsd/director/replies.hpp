@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Builds the answers to D-Bus callers (lvsd/dbus/api.md), and parses the servers and overrides in their commands. Pure.
+#pragma once
+
+#include <expected>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lvsd/config/config.hpp"
+#include "lvsd/dbus/command.hpp"
+#include "lvsd/engine/engine.hpp"
+#include "lvsd/engine/plan.hpp"
+
+namespace lvs::director {
+
+[[nodiscard]] dbus::Answer refuse(std::string name, std::string text);
+[[nodiscard]] dbus::Answer refuse(const std::vector<config::Diagnostic>& diagnostics);
+[[nodiscard]] dbus::Answer plan_answer(const engine::Plan& plan);
+[[nodiscard]] dbus::Answer override_answer(const std::vector<engine::ServerId>& servers, bool is_stored);
+[[nodiscard]] dbus::Answer router_answer(const std::string& router, const std::string& action, bool is_stored);
+[[nodiscard]] dbus::Answer member_answer(const std::string& action, bool is_stored);
+
+// `target` is "SERVICE/SERVER", or "SERVER" for that server in every service. Without a port, every port matches. A
+// removed server that still has an override is found too, so that the override can be dropped.
+[[nodiscard]] std::vector<engine::ServerId> servers_named(const engine::Engine& engine, const std::string& target);
+
+// The change that an action on a server asks for.
+struct OverrideOrder {
+    bool is_weight = false;  // selects `weight` or `admin`; if that one is empty, the override is dropped
+    std::optional<engine::AdminOverride> admin;
+    std::optional<engine::WeightOverride> weight;
+};
+[[nodiscard]] std::expected<OverrideOrder, dbus::Answer> override_order(Time now, const dbus::Command& command);
+
+}  // namespace lvs::director

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/self_check.hpp"
+
+#include <algorithm>
+
+#include "vrrp/vrrp.hpp"
+
+namespace lvs::director {
+namespace {
+
+constexpr std::array<Duration, 5> kPatience{std::chrono::seconds(3), std::chrono::seconds(10), std::chrono::seconds(3),
+                                            std::chrono::seconds(3), Duration{}};
+
+}  // namespace
+
+model::Config with_balancing(const model::Config& config, bool yields) {
+    model::Config out;
+    out.routers = config.routers;
+    out.sync_groups = config.sync_groups;
+    out.trackers = config.trackers;
+    if (!yields) return out;
+    auto& tracker = out.trackers.emplace_back();
+    tracker.name = tracker.target = kBalancing;
+    tracker.kind = model::TrackerKind::service;
+    for (auto& router : out.routers) {
+        if (router.priority.value() == vrrp::kOwner) continue;  // its priority never changes
+        auto weight = vrrp::handicap(router.priority);
+        for (const auto& track : router.track)  // positive weights must not make up for it
+            weight -= std::max<std::int32_t>(track.weight, 0);
+        const bool shows_handicap = router.priority.value() > vrrp::kHandicapped;
+        router.track.push_back({kBalancing, shows_handicap ? weight : 0});  // 0: a fault
+    }
+    return out;
+}
+
+void Ability::configure(const model::Config& config) {
+    const bool has_others = !config.routers.empty() || config.announcing.table;
+    has_services_ = !config.services.empty() && has_others && config.global.yield_if_unable;
+    needs_ipvs_ = has_services_ && config.needs_ipvs();
+    needs_checks_ = needs_forwarding4_ = needs_forwarding6_ = false;
+    if (!has_services_) return;
+    for (const auto& service : config.services)
+        for (const auto& server : service.servers) {
+            needs_checks_ = needs_checks_ || !server.checks.empty();
+            if (service.is_proxied() || server.forward != model::Forward::nat || server.address.address.is_loopback())
+                continue;
+            (server.address.address.is_v4() ? needs_forwarding4_ : needs_forwarding6_) = true;
+        }
+}
+
+bool Ability::look(Time now, const Means& means) {
+    const std::array<bool, kFaults> is_there{needs_ipvs_ && !means.ipvs_error.empty(),
+                                             needs_checks_ && !means.checks_run, needs_forwarding4_ && !means.forwards4,
+                                             needs_forwarding6_ && !means.forwards6,
+                                             has_services_ && !means.proxy_error.empty()};
+    const std::array<std::string, kFaults> words{
+        "IPVS: " + means.ipvs_error, "the health checks cannot run", "net.ipv4.ip_forward is 0, but a service uses NAT",
+        "net.ipv6.conf.all.forwarding is 0, but a service uses NAT", means.proxy_error};
+    std::string why;
+    for (std::size_t i = 0; i < kFaults; ++i) {
+        if (!is_there[i]) {
+            since_[i].reset();
+            continue;
+        }
+        if (!since_[i]) since_[i] = has_looked_ ? now : now - kPatience[i];
+        if (now - *since_[i] < kPatience[i]) continue;
+        why += (why.empty() ? "" : "; ") + words[i];
+    }
+    has_looked_ = true;
+    const bool changed = why.empty() != why_.empty();
+    if (changed || !why.empty()) why_ = std::move(why);
+    return changed;
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Whether this director can balance traffic. While it cannot, its virtual routers have a priority so low that any
+// director that can takes over. If none can, the priorities keep their order and one director holds the addresses. Pure.
+#pragma once
+
+#include <array>
+#include <optional>
+#include <string>
+
+#include "lvsd/model/model.hpp"
+
+namespace lvs::director {
+
+// The tracker that lvsd adds to every virtual router. No tracker of the configuration can have a "/" in its name.
+inline constexpr const char* kBalancing = "lvsd/balancing";
+
+// Routers, groups and trackers of `config`, without its services. With `yields`, every router depends on kBalancing.
+[[nodiscard]] model::Config with_balancing(const model::Config& config, bool yields);
+
+class Ability {
+public:
+    // The current reports of the parts.
+    struct Means {
+        std::string ipvs_error;  // empty: the kernel has the table
+        bool checks_run = true;
+        bool forwards4 = true, forwards6 = true;
+        std::string proxy_error{};  // empty: lvsd-proxy can serve all services with routes
+    };
+
+    // Records which features this configuration needs. A configuration without services needs none.
+    void configure(const model::Config& config);
+    [[nodiscard]] bool needs_anything() const { return has_services_; }
+    [[nodiscard]] bool needs_forwarding(Family family) const {
+        return family == Family::ipv4 ? needs_forwarding4_ : needs_forwarding6_;
+    }
+
+    // Returns true if the director became able or unable. The first call decides at once. Later a fault counts only
+    // after a delay, because the kernel may refuse a single command and the checker may be restarting. A fault of the
+    // proxy counts at once.
+    [[nodiscard]] bool look(Time now, const Means& means);
+    [[nodiscard]] const std::string& why() const { return why_; }  // empty: it can balance traffic
+
+private:
+    static constexpr std::size_t kFaults = 5;
+
+    bool has_services_ = false;  // and another director could serve them
+    bool needs_ipvs_ = false, needs_checks_ = false, needs_forwarding4_ = false, needs_forwarding6_ = false;
+    bool has_looked_ = false;
+    std::array<std::optional<Time>, kFaults> since_;
+    std::string why_;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,353 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/status/cluster_status.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "lvsd/base/hash.hpp"
+#include "lvsd/base/messages.hpp"
+#include "lvsd/preflight/preflight.hpp"
+#include "lvsd/state/alerts.hpp"
+
+namespace lvs::director {
+namespace {
+
+using peers::Notice;
+using state::Peer;
+using state::PeerState;
+
+// Uses the lowest address, so the id is the same on directors that list the addresses in another order.
+std::uint64_t id_of(const state::Router& router, const state::RouterInstance& instance) {
+    const auto lowest = std::ranges::min_element(instance.addresses, {}, &Prefix::address);
+    return peers::router_id(static_cast<std::uint8_t>(router.vrid),
+                            lowest != instance.addresses.end() ? lowest->address : IpAddress());
+}
+
+peers::RouterRole role_of(const state::RouterInstance& instance) {
+    if (instance.state == state::RouterState::master) return peers::RouterRole::master;
+    return instance.state == state::RouterState::backup && !instance.held ? peers::RouterRole::backup
+                                                                          : peers::RouterRole::unable;
+}
+
+std::string obstacle_of(const state::Router& router) {
+    if (router.instances.empty()) return "it is starting";
+    for (const auto& instance : router.instances) {
+        if (instance.held) return fmt::format("an operator holds {}", router.name);
+        if (instance.state == state::RouterState::waiting)
+            return instance.reason.starts_with("fault")
+                       ? fmt::format("{} has a {}", router.name, instance.reason)
+                       : fmt::format("{} waits for its {}", router.name, instance.reason);
+        if (instance.state != state::RouterState::master && instance.state != state::RouterState::backup)
+            return "it is starting";
+    }
+    return {};
+}
+
+std::string obstacle_of(const state::Snapshot& snapshot) {
+    for (const auto& router : snapshot.routers)
+        if (auto obstacle = obstacle_of(router); !obstacle.empty()) return obstacle;
+    const auto& ipvs = snapshot.daemon.ipvs;
+    if (snapshot.services.empty() || ipvs.available) return snapshot.daemon.unable;
+    return ipvs.last_error.empty() ? "IPVS is not available" : "IPVS: " + ipvs.last_error;
+}
+
+// "12 minutes"
+std::string roughly(Duration span) {
+    using namespace std::chrono_literals;
+    const auto count = [span](Duration unit, std::string_view word) {
+        return fmt::format("{} {}{}", span / unit, word, span / unit == 1 ? "" : "s");
+    };
+    if (span >= 48h) return count(24h, "day");
+    if (span >= 2h) return count(1h, "hour");
+    return span >= 2min ? count(1min, "minute") : count(1s, "second");
+}
+
+std::string age_of(Duration newer) {
+    if (newer >= std::chrono::seconds(1)) return fmt::format(" ({} newer)", roughly(newer));
+    return newer <= -std::chrono::seconds(1) ? fmt::format(" ({} older)", roughly(-newer)) : "";
+}
+
+std::string words_of(const peers::Difference& difference, const std::string& own, const std::string& other) {
+    const auto& [object, key] = difference.setting;
+    constexpr std::string_view kService = "service ";
+    if (!key.empty())
+        return fmt::format("{} of {} differs", key,
+                           object.starts_with(kService) ? object.substr(kService.size()) : object);
+    return fmt::format("{} is only at {}", object, difference.where == peers::Difference::Where::here ? own : other);
+}
+
+std::string role_words(const Peer& peer) {
+    if (peer.masters == 0) return "standby";
+    return peer.masters == peer.routers ? "master"
+                                        : fmt::format("master of {} of {} virtual routers", peer.masters, peer.routers);
+}
+
+std::string summary_of(const Peer& peer, const peers::Report& own) {
+    if (peer.state == PeerState::gone) return peer.name + " is gone";
+    if (peer.state == PeerState::stopped) return fmt::format("lvsd on {} was stopped", peer.name);
+    auto out = peer.name;
+    if (peer.routers != 0 || peer.membership.empty())
+        out += fmt::format(" {}, {},", role_words(peer), peer.ready ? "ready" : "NOT READY: " + peer.obstacle);
+    if (!peer.membership.empty()) out += fmt::format(" {},", state::membership_text(peer.membership, peer.announces));
+    out += fmt::format(" {} configuration", peer.same_config ? "same" : "another");
+    if (peer.same_config && (peer.servers_up != own.servers_up || peer.servers_total != own.servers_total))
+        out += fmt::format(", sees {} of {} servers up (here {})", peer.servers_up, peer.servers_total, own.servers_up);
+    if (peer.version != own.version) out += fmt::format(", lvsd {}", peer.version);
+    return out;
+}
+
+template <class T, class Text>
+std::string joined(const std::vector<T>& items, Text text) {
+    std::string out;
+    for (const auto& item : items)
+        out += (out.empty() ? "" : ", ") + text(item);
+    return out;
+}
+
+Peer peer_of(const peers::Member& member, const ClusterView& view) {
+    const auto wall = [&view](Time time) {
+        return time == Time{} ? state::WallTime{}
+                              : state::WallTime(time.time_since_epoch() + Duration(view.wall_offset_ns));
+    };
+    const auto& said = member.said;
+    Peer out;
+    out.name = said.name;
+    out.state = member.state;
+    out.since = wall(member.since);
+    out.heard = wall(member.heard);
+    out.version = said.version;
+    out.routers = said.routers;
+    out.masters = said.masters;
+    out.obstacle = said.obstacle;
+    out.concern = said.concern;
+    if (said.sharing.is_on && out.state == PeerState::present) out.connections = said.connections;
+    if (said.config_time != Duration{})
+        out.clock_ahead =
+            std::chrono::round<std::chrono::seconds>(said.config_time - wall(member.config_since).time_since_epoch());
+    out.ready = out.state == PeerState::present && said.obstacle.empty();
+    out.servers_up = said.servers_up;
+    out.servers_total = said.servers_total;
+    out.same_config = said.config == 0 || said.config == view.own.config;  // 0: not reported
+    out.membership = to_string(said.announcing.membership);
+    out.announces = said.announcing.addresses;
+    const auto tables = std::minmax(said.announcing.tables, view.own.announcing.tables);
+    out.same_tables = tables.first == 0 || tables.first == tables.second;
+    if (!out.same_config) out.config_newer = member.config_since - view.config_since;
+    for (const auto& router : view.routers)
+        for (const auto& instance : router.instances)
+            if (std::ranges::find(member.contested, id_of(router, instance)) != member.contested.end())
+                if (out.contested.empty() || out.contested.back() != router.name) out.contested.push_back(router.name);
+    for (const auto& way : member.ways)
+        out.ways.push_back({way.address, way.interface, wall(way.heard),
+                            way.answered != Time{} && view.now - way.answered <= peers::kSilence});
+    return out;
+}
+
+std::string two_masters(const Peer& peer, const ClusterView& view) {
+    std::vector<std::string> hear;
+    for (const auto& way : peer.ways)
+        if (way.is_mutual && std::ranges::find(hear, way.interface) == hear.end()) hear.push_back(way.interface);
+    const auto same = [](const std::string& text) { return text; };
+    std::vector<std::string> deaf;
+    for (const auto& router : view.routers)
+        if (std::ranges::find(peer.contested, router.name) != peer.contested.end() &&
+            std::ranges::find(hear, router.interface) == hear.end() &&
+            std::ranges::find(deaf, router.interface) == deaf.end())
+            deaf.push_back(router.interface);
+    const auto begin = fmt::format("TWO MASTERS: {} and {} hear each other on {}", view.own.name, peer.name,
+                                   hear.empty() ? "no network" : joined(hear, same));
+    if (!deaf.empty()) return fmt::format("{} but not on {}", begin, joined(deaf, same));
+    return fmt::format("{} but not the adverts of {} (does a firewall drop VRRP, IP protocol 112?)", begin,
+                       joined(peer.contested, same));
+}
+
+std::string other_config(const Peer& peer) {
+    return fmt::format("{} has another configuration{}{}{}", peer.name, age_of(peer.config_newer),
+                       peer.difference.empty() ? "" : ": ", peer.difference);
+}
+
+// A checksum of the Maglev tables. It does not depend on the order of the services.
+std::uint32_t tables_of(const state::Snapshot& snapshot) {
+    std::uint64_t sum = 0;
+    for (const auto& service : snapshot.services)
+        if (service.maglev && !service.announced.empty()) sum += mixed(hash_of(service.name) + *service.maglev);
+    return sum == 0 ? 0 : std::max(static_cast<std::uint32_t>(sum), 1U);
+}
+
+peers::Announcing announcing_of(const state::Snapshot& snapshot) {
+    using enum peers::Membership;
+    for (const auto membership : {starting, joined, leaving, left})
+        if (to_string(membership) == snapshot.cluster.membership)
+            return {membership, snapshot.cluster.announces, membership == starting ? 0 : tables_of(snapshot)};
+    return {};
+}
+
+// Empty for a firewall mark.
+std::vector<IpAddress> virtual_addresses_of(const model::VirtualService& service) {
+    std::vector<IpAddress> out;
+    if (const auto* first = std::get_if<Endpoint>(&service.match)) out.push_back(first->address);
+    for (const auto& further : service.more)
+        out.push_back(further.address);
+    return out;
+}
+
+}  // namespace
+
+void fill_report(peers::Report& report, const state::Snapshot& snapshot) {
+    report.routers = report.masters = 0;
+    report.roles.clear();
+    report.servers_up = static_cast<std::uint32_t>(snapshot.daemon.totals.servers_up);
+    report.servers_total = static_cast<std::uint32_t>(snapshot.daemon.totals.servers);
+    for (const auto& router : snapshot.routers)
+        for (const auto& instance : router.instances) {
+            const auto role = role_of(instance);
+            report.roles.push_back({id_of(router, instance), role});
+            ++report.routers;
+            report.masters += role == peers::RouterRole::master ? 1 : 0;
+        }
+    report.obstacle = obstacle_of(snapshot);
+    report.announcing = announcing_of(snapshot);
+    report.connections = snapshot.daemon.totals.ipvs_connections();
+    const auto& concerns = snapshot.daemon.concerns;
+    const auto local = std::ranges::find_if(concerns, state::is_local);
+    report.concern = local == concerns.end() ? "" : local->what;
+}
+
+std::vector<IpAddress> heard_by_vrrp(const state::Snapshot& snapshot) {
+    std::vector<IpAddress> out;
+    for (const auto& router : snapshot.routers)
+        for (const auto& instance : router.instances)
+            for (const auto& peer : instance.peers)
+                if (out.size() < peers::kMaxTargets && std::ranges::find(out, peer.address) == out.end())
+                    out.push_back(peer.address);
+    std::erase_if(out, [](const IpAddress& address) { return address.is_link_local(); });  // needs an interface
+    return out;
+}
+
+std::vector<peers::Link> links_of(const model::Config& config) {
+    std::vector<peers::Link> out;
+    for (const auto& router : config.routers)
+        for (const auto* list : {&router.addresses, &router.excluded})
+            for (const auto& address : *list) {
+                const auto& interface = address.device.empty() ? router.interface : address.device;
+                if (std::ranges::find(out, interface, &peers::Link::interface) == out.end())
+                    out.push_back({interface, address.address.family()});
+            }
+    if (out.empty() && !config.sync.interface.empty()) out.push_back({config.sync.interface, Family::ipv4});
+    return out;
+}
+
+std::vector<std::uint64_t> cluster_ids_of(const model::Config& config) {
+    std::vector<std::uint64_t> out;
+    for (const auto& router : config.routers) {
+        const auto vrid = static_cast<std::uint8_t>(router.vrid.value());
+        if (router.addresses.empty()) out.push_back(peers::router_id(vrid, IpAddress()));
+        for (const auto* list : {&router.addresses, &router.excluded})
+            for (const auto& address : *list)
+                out.push_back(peers::router_id(vrid, address.address));
+    }
+    for (const auto& service : config.services)
+        if (service.announce != model::Announce::never)
+            for (const auto& address : virtual_addresses_of(service))
+                out.push_back(peers::announced_id(address));
+    return out;
+}
+
+std::optional<bool> faces_clients(const model::Config& config, const std::string& interface) {
+    const auto holders = preflight::holders_of(config);
+    bool is_known = true;
+    for (const auto& service : config.services) {
+        const auto addresses = virtual_addresses_of(service);
+        is_known &= !addresses.empty();
+        for (const auto& address : addresses) {
+            const auto holder = holders.find(address);
+            if (holder != holders.end() && holder->second == interface) return true;
+            is_known &= holder != holders.end();
+        }
+    }
+    if (is_known) return false;
+    // Nobody has chosen the default interface for its safety.
+    const auto first = std::ranges::min_element(config.routers, {}, &model::VirtualRouter::vrid);
+    if (first != config.routers.end() && first->interface == interface) return true;
+    return std::nullopt;
+}
+
+ipvs::Others others_of(const std::vector<peers::Member>& members, Time now, Duration lease) {
+    ipvs::Others out{.channel = ipvs::Others::Channel::on, .is_complete = true};
+    for (const auto& member : members) {
+        const bool is_present = member.state == PeerState::present;
+        if (!is_present && now - member.heard > lease + peers::kSilence) continue;
+        const auto& unicast = member.said.unicast;
+        if (unicast) out.unicast.insert(*unicast);
+        if (unicast && is_present) out.present.insert(*unicast);
+        out.has_multicast |= member.said.sharing.is_on && !unicast;
+        out.is_complete &= member.said.sharing.is_on;
+    }
+    return out;
+}
+
+std::vector<Peer> peers_of(const std::vector<peers::Member>& members, const ClusterView& view) {
+    std::vector<Peer> out;
+    for (const auto& member : members) {
+        auto peer = peer_of(member, view);
+        const bool is_taken = peer.name == view.own.name || std::ranges::find(out, peer.name, &Peer::name) != out.end();
+        const auto address = to_string(member.ways.front().address);
+        if (peer.name.empty()) peer.name = address;
+        if (is_taken) peer.name += fmt::format(" ({})", address);
+        if (member.difference) peer.difference = words_of(*member.difference, view.own.name, peer.name);
+        peer.summary = summary_of(peer, view.own);
+        out.push_back(std::move(peer));
+    }
+    return out;
+}
+
+std::vector<std::string> warnings_of(const std::vector<Peer>& peers, const ClusterView& view) {
+    std::vector<std::string> out;
+    for (const auto& peer : peers)
+        if (!peer.contested.empty()) out.push_back(two_masters(peer, view));
+    for (const auto& peer : peers)
+        if (!peer.same_config && peer.state == PeerState::present) out.push_back(other_config(peer));
+    for (const auto& peer : peers)
+        if (!peer.same_tables && peer.state == PeerState::present)
+            out.push_back(peer.name + " has other Maglev tables, so it sends some clients to other servers");
+    return out;
+}
+
+std::optional<events::Event> event_of(Notice::Kind kind, const Peer& peer, const ClusterView& view) {
+    events::Event out;
+    out.subject = events::Subject::peer;
+    out.object = peer.name;
+    switch (kind) {
+        case Notice::Kind::changed:
+            return std::nullopt;
+        case Notice::Kind::present:
+        case Notice::Kind::gone:
+        case Notice::Kind::stopped:
+            out.id = &ev::peer_state;
+            out.level = kind == Notice::Kind::gone ? Level::warning : Level::notice;
+            out.message = kind == Notice::Kind::present ? peer.name + " is here" : peer.summary;
+            out.to = state::to_string(peer.state);
+            break;
+        case Notice::Kind::contested:
+        case Notice::Kind::settled:
+            out.id = &ev::two_masters;
+            out.level = kind == Notice::Kind::contested ? Level::error : Level::notice;
+            out.message = kind == Notice::Kind::contested
+                              ? two_masters(peer, view)
+                              : fmt::format("{} and {} are no longer both master", view.own.name, peer.name);
+            out.to = kind == Notice::Kind::contested ? "contested" : "settled";
+            break;
+        case Notice::Kind::differs:
+        case Notice::Kind::agrees:
+            out.id = &ev::peer_config;
+            out.level = kind == Notice::Kind::differs ? Level::warning : Level::notice;
+            out.message =
+                kind == Notice::Kind::differs ? other_config(peer) : peer.name + " has the same configuration";
+            out.to = kind == Notice::Kind::differs ? "different" : "same";
+            break;
+    }
+    return out;
+}
+
+}  // namespace lvs::director

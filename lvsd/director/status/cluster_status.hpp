@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Converts between the reports on the directors' channel and the state snapshot. All sentences about other directors
+// are made here, so that lvsctl, D-Bus and the log say the same. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "ipvs/sync.hpp"
+#include "lvsd/model/model.hpp"
+#include "lvsd/peers/peers.hpp"
+#include "lvsd/state/events.hpp"
+#include "lvsd/state/state.hpp"
+
+namespace lvs::director {
+
+// Copies from the snapshot: roles, servers, and why this director could not take over.
+void fill_report(peers::Report& report, const state::Snapshot& snapshot);
+[[nodiscard]] std::vector<IpAddress> heard_by_vrrp(const state::Snapshot& snapshot);
+// The interfaces of the routers and of their addresses.
+[[nodiscard]] std::vector<peers::Link> links_of(const model::Config& config);
+
+// For peers::Settings::ids.
+[[nodiscard]] std::vector<std::uint64_t> cluster_ids_of(const model::Config& config);
+// Whether the clients of a service arrive on this interface. Absent: the configuration does not show it, because no
+// virtual router has the address of some service.
+[[nodiscard]] std::optional<bool> faces_clients(const model::Config& config, const std::string& interface);
+// The requests of the other directors. A silent one counts for `lease` longer, because its lvsd may be restarting.
+[[nodiscard]] ipvs::Others others_of(const std::vector<peers::Member>& members, Time now, Duration lease);
+
+struct ClusterView {  // local facts for the sentences
+    Time now{};
+    std::int64_t wall_offset_ns = 0;
+    const peers::Report& own;
+    Time config_since{};  // when our files were changed
+    const std::vector<state::Router>& routers;
+};
+[[nodiscard]] std::vector<state::Peer> peers_of(const std::vector<peers::Member>& members, const ClusterView& view);
+// "TWO MASTERS: lb-a and lb-b hear each other on eth1 but not on eth0", "lb-b has another configuration ..."
+[[nodiscard]] std::vector<std::string> warnings_of(const std::vector<state::Peer>& peers, const ClusterView& view);
+
+// `peer` is the peer's current state. Returns nothing for Notice::Kind::changed.
+[[nodiscard]] std::optional<events::Event> event_of(peers::Notice::Kind kind, const state::Peer& peer,
+                                                    const ClusterView& view);
+
+}  // namespace lvs::director

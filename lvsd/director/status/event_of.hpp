@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Makes events (lvsd/state/events.hpp) from the reports of the other parts. Daemon::tell() adds the time to every
+// event. Pure.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "ipvs/event.hpp"
+#include "lvsd/engine/engine.hpp"
+#include "lvsd/model/tracker_result.hpp"
+#include "lvsd/state/events.hpp"
+#include "vrrp/event.hpp"
+
+namespace lvs::director {
+
+[[nodiscard]] events::Event event_of(const engine::ServerChanged& change);
+[[nodiscard]] events::Event event_of(const engine::ServiceChanged& change);
+[[nodiscard]] events::Event event_of(const engine::QuorumChanged& change);
+[[nodiscard]] events::Event event_of(const engine::PanicChanged& change);
+[[nodiscard]] events::Event event_of(const engine::OverrideEnded& change);
+[[nodiscard]] events::Event event_of(const engine::OverrideMoved& change);
+[[nodiscard]] events::Event event_of(const engine::ServerFailed& change);
+[[nodiscard]] events::Event override_event(const engine::ServerId& which, const std::string& action,
+                                           const std::string& reason);
+// `router`: the configuration of the event's router, if it is known.
+[[nodiscard]] events::Event event_of(const vrrp::Event& event, const model::VirtualRouter* router = nullptr);
+
+[[nodiscard]] events::Event router_order(const std::string& router, const std::string& action);
+[[nodiscard]] events::Event event_of(const ipvs::Applied& applied);
+// Names the server whose checks use an IPVS entry, as Engine::via() does. Null: the entry is an ordinary service.
+using ViaLabel = std::function<const std::string*(const ipvs::ServiceKey&)>;
+// One event for each entry, up to a limit.
+[[nodiscard]] std::vector<events::Event> events_of(const ipvs::Drifted& drifted, const ViaLabel& via_of = {});
+[[nodiscard]] events::Event event_of(const ipvs::Recovered& recovered);
+// One event for each service, up to a limit.
+[[nodiscard]] std::vector<events::Event> events_of(const ipvs::TookOver& taken);
+[[nodiscard]] events::Event event_of(const ipvs::NotStored& unstored);
+[[nodiscard]] events::Event event_of(const ipvs::SettingKept& kept);
+[[nodiscard]] events::Event helper_event(const std::string& trouble);
+// An empty `trouble` means that synchronisation works again.
+[[nodiscard]] events::Event sync_event(const std::string& trouble);
+// `count` new connections were refused.
+[[nodiscard]] events::Event refused_connections(std::uint64_t count, const ipvs::Limits& limits);
+// The first event is about the table as a whole. Then there is one for each refused command.
+[[nodiscard]] std::vector<events::Event> events_of(const ipvs::Troubled& troubled);
+[[nodiscard]] std::string describe(const ipvs::Troubled& troubled);
+
+// `services` is the number of services with `passive`, which the stock IPVS module does not support.
+[[nodiscard]] events::Event passive_event(std::size_t services);
+
+[[nodiscard]] events::Event worker_event(bool up, const std::string& reason);
+[[nodiscard]] events::Event runner_event(bool up, const std::string& reason);
+[[nodiscard]] events::Event proxy_event(bool up, const std::string& reason);
+// `from` is empty for the first verdict.
+[[nodiscard]] events::Event check_event(const std::string& kind, const std::string& target, std::string_view from,
+                                        std::string_view to, const std::string& reason);
+
+[[nodiscard]] events::Event event_of(const model::Tracker& tracker, const model::Finding& finding);
+// `why` is empty if this director can balance traffic.
+[[nodiscard]] events::Event unable_event(const std::string& why);
+
+[[nodiscard]] events::Event router_trouble(const Error& error);  // concerns the whole VRRP service
+
+}  // namespace lvs::director

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/status/traffic.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace lvs::director {
+namespace {
+
+std::string fast_path_obstacle(const ipvs::FastPath& path) {
+    if (path.is_off) return "`fast_path` of the service or net.ipv4.vs.fast_path turns it off";
+    const std::string_view blocker = path.blocker;
+    const auto function = blocker.substr(0, blocker.find(' '));
+    const auto place = blocker.substr(function.size());
+    if (function.starts_with("nft_do_chain")) return fmt::format("nftables has a chain{}", place);
+    if (function.contains("table")) return fmt::format("iptables has a table{}", place);
+    if (function.contains("conntrack") || function.starts_with("nf_nat"))
+        return fmt::format("the firewall tracks connections{}", place);
+    return blocker.empty() ? "" : fmt::format("netfilter has the hook {}", blocker);
+}
+
+}  // namespace
+
+void RecentRates::fill(state::WallTime counted, std::vector<state::Service>& services) {
+    const auto step_of = [](state::WallTime time) { return time.time_since_epoch() / state::kRateStep; };
+    const auto steps = std::max<std::int64_t>(step_of(counted) - step_of(counted_), 0);
+    const auto fresh = std::min<std::int64_t>(steps, state::kRecentRates);
+    const auto seconds = static_cast<std::uint64_t>(steps * (state::kRateStep / std::chrono::seconds(1)));
+    counted_ = counted;
+    auto before = std::exchange(past_, {});
+    for (auto& service : services) {
+        const auto& traffic = service.traffic;
+        if (traffic.connections == 0) continue;
+        past_.insert(before.extract(service.name));
+        auto& [connections, rates] = past_[service.name];
+        rates.resize(state::kRecentRates);
+        if (fresh != 0) {
+            const auto made = traffic.connections - std::min(connections, traffic.connections);
+            std::fill(std::shift_left(rates.begin(), rates.end(), fresh), rates.end(), made / seconds);
+            connections = traffic.connections;
+        }
+        rates.back() = traffic.connection_rate;
+        if (std::ranges::max(rates) != 0) service.recent_rates = rates;
+    }
+}
+
+void FastShares::on_read(const ipvs::FastPaths& paths, const ipvs::Table& table) {
+    std::erase_if(entries_, [&paths](const auto& entry) { return !paths.contains(entry.first); });
+    for (const auto& [key, path] : paths) {
+        const auto service = table.find(key);
+        if (service == table.end()) continue;
+        const auto packets = service->second.counters.in_packets + service->second.counters.out_packets;
+        auto& entry = entries_[key];
+        const std::uint32_t fast = path.packets - entry.path.packets;
+        // The count of the fast path falls when a server is removed, and it has only 32 bits.
+        if (packets > entry.packets && packets - entry.packets <= INT32_MAX && fast <= INT32_MAX) {
+            entry.latest = packets - entry.packets;
+            entry.latest_fast = std::min<std::uint64_t>(fast, entry.latest);
+        }
+        entry.packets = packets;
+        entry.path = path;
+    }
+}
+
+std::optional<state::FastPath> FastShares::of(const std::vector<ipvs::ServiceKey>& keys) const {
+    std::optional<state::FastPath> out;
+    std::uint64_t all = 0, fast = 0;
+    for (const auto& key : keys) {
+        const auto found = entries_.find(key);
+        if (found == entries_.end()) continue;
+        if (!out || out->obstacle.empty()) out = state::FastPath{{}, fast_path_obstacle(found->second.path)};
+        all += found->second.latest;
+        fast += found->second.latest_fast;
+    }
+    if (all != 0) out->percent = static_cast<std::uint32_t>(100 * fast / all);
+    return out;
+}
+
+void MaglevChecksums::on_read(const ipvs::FastPaths& paths) {
+    checksums_.clear();
+    for (const auto& [key, path] : paths)
+        if (path.checksum != 0) checksums_.emplace(key, path.checksum);
+}
+
+std::optional<std::uint32_t> MaglevChecksums::of(const std::vector<ipvs::ServiceKey>& keys) const {
+    std::optional<std::uint32_t> out;
+    for (const auto& key : keys)
+        if (const auto found = checksums_.find(key); found != checksums_.end()) out = out.value_or(0) + found->second;
+    return out;
+}
+
+}  // namespace lvs::director

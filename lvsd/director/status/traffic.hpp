@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The recent past of the kernel's counters: the rates of the last minute, and the share of packets on the fast path.
+// Also the checksums of Maglev tables, which the kernel reports with them. Pure.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "ipvs/ipvs.hpp"
+#include "lvsd/state/state.hpp"
+
+namespace lvs::director {
+
+// lvsd reads the counters every state::kRateStep while lvsctl shows them, and less often otherwise. The steps between
+// two readings get the mean rate.
+class RecentRates {
+public:
+    // Sets `recent_rates` of the services, whose counters were read at `counted`.
+    void fill(state::WallTime counted, std::vector<state::Service>& services);
+
+private:
+    struct Past {
+        std::uint64_t connections = 0;
+        std::vector<std::uint64_t> rates;
+    };
+    state::WallTime counted_{};
+    std::map<std::string, Past> past_;  // only services that ever had a connection
+};
+
+class FastShares {
+public:
+    // `paths` was read right after `table`.
+    void on_read(const ipvs::FastPaths& paths, const ipvs::Table& table);
+    // The fast path of a service with these entries in the kernel. Absent: our module does not serve it.
+    [[nodiscard]] std::optional<state::FastPath> of(const std::vector<ipvs::ServiceKey>& keys) const;
+
+private:
+    struct Entry {
+        ipvs::FastPath path;
+        std::uint64_t packets = 0;
+        std::uint64_t latest = 0, latest_fast = 0;  // between the last two readings that differed
+    };
+    std::map<ipvs::ServiceKey, Entry> entries_;
+};
+
+class MaglevChecksums {
+public:
+    void on_read(const ipvs::FastPaths& paths);
+    // The checksum of a service with these entries in the kernel. Absent: it does not have the scheduler mh of our module.
+    [[nodiscard]] std::optional<std::uint32_t> of(const std::vector<ipvs::ServiceKey>& keys) const;
+
+private:
+    std::map<ipvs::ServiceKey, std::uint32_t> checksums_;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,600 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The keys of [global], [notify], virtual services, servers and checks; keys.hpp says how a row is made.
+#include "lvsd/model/keys.hpp"
+
+#include "lvsd/model/weight_zero.hpp"
+
+namespace lvs::model {
+namespace {
+
+constexpr std::int64_t kMaxConnections = 0xffffffff;
+
+constexpr std::array<std::string_view, 14> kSchedulers{"rr", "wrr", "lc", "wlc", "lblc", "lblcr", "dh",
+                                                       "sh", "sed", "nq", "fo",  "ovf",  "mh",    "twos"};
+constexpr std::array<std::string_view, 7> kSchedulerFlags{"flag-1",      "flag-2",  "flag-3",     "sh-port",
+                                                          "sh-fallback", "mh-port", "mh-fallback"};
+
+constexpr std::array<std::string_view, 1> kEngines{"sip"};
+constexpr std::array<std::string_view, 1> kHelpers{"ftp"};
+constexpr std::array<std::string_view, 28> kEvents{
+    "start",           "stop",          "reload",        "reload-refused",  "vrrp-state",
+    "vrrp-trouble",    "service-state", "server-state",  "check-state",     "worker-lost",
+    "worker-ready",    "ipvs-applied",  "ipvs-failed",   "ipvs-drift",      "override-changed",
+    "service-quorum",  "service-panic", "ipvs-setting",  "ipvs-full",       "peer-state",
+    "two-masters",     "peer-config",   "tracker-state", "director-unable", "address-conflict",
+    "ipvs-taken-over", "announcement",  "caught-up"};
+
+// Keys of a service that are defaults of its servers, and keys of a server.
+constexpr KeySpec kTunnel{
+    .key = "tunnel", .doc = "The encapsulation of packets with `forward = \"tun\"`.", .example = R"("gue")"};
+constexpr KeySpec kTunnelPort{.key = "tunnel_port",
+                              .min = 1,
+                              .max = 65535,
+                              .doc = "The UDP port on which the servers receive \"gue\" packets.",
+                              .example = "6080"};
+constexpr KeySpec kTunnelChecksum{
+    .key = "tunnel_checksum",
+    .doc = "Checksums of \"gue\" and \"gre\" packets; `remote` is remote checksum offload.",
+    .example = R"("checksum")"};
+constexpr KeySpec kResolve{
+    .key = "resolve",
+    .doc =
+        "Whether `address` of a server can be a host name, as in \"web-1.example.org:80\". `start`: lvsd looks the "
+        "name up when it reads the configuration. `follow`: also every 30 seconds; without an answer the last "
+        "address stays. A server is not used before its name has an address. Of several addresses lvsd takes the "
+        "lowest, keeps it even if it is down, and warns. lvsd asks /etc/hosts and then DNS, but no other source.",
+    .example = R"("start")"};
+constexpr KeySpec kUpper{
+    .key = "upper_threshold",
+    .type = ValueType::integer,
+    .min = 0,
+    .max = kMaxConnections,
+    .doc =
+        "The maximum number of connections of a server. Above it the server gets no new ones. 0 means no limit. With "
+        "`routes`, it counts requests under way, and further ones wait for `queue_timeout`.",
+    .example = "10000"};
+constexpr KeySpec kLower{.key = "lower_threshold",
+                         .type = ValueType::integer,
+                         .min = 0,
+                         .max = kMaxConnections,
+                         .doc =
+                             "A server that reached `upper_threshold` gets new connections again when it has fewer "
+                             "than this. 0 means three quarters of `upper_threshold`.",
+                         .example = "8000"};
+
+bool has_address(const VirtualService& service) {
+    return std::holds_alternative<Endpoint>(service.match);
+}
+bool is_persistent(const VirtualService& service) {
+    return service.persistence.has_value();
+}
+
+constexpr std::array kGlobal{
+    member<&Global::on_stop>(
+        {.key = "on_stop",
+         .doc =
+             "Whether lvsd removes its IPVS entries when it stops. With `keep` the kernel goes on balancing over the "
+             "servers that were up last, and lvsd takes the entries over at its next start.",
+         .example = R"("keep")"}),
+    member<&Global::reconcile_interval>(
+        {.key = "reconcile_interval",
+         .min = kSecond,
+         .max = 3600 * kSecond,
+         .doc = "How often lvsd compares the kernel's IPVS table with the configuration and repairs it.",
+         .example = R"("30s")"}),
+    member<&Global::checker_user>({.key = "checker_user",
+                                   .min = 1,
+                                   .max = 32,
+                                   .doc = "The unprivileged user the health checks run as. If this user does not "
+                                          "exist, they run as the user nobody.",
+                                   .example = R"("lvsd-check")",
+                                   .chars = "A-Za-z0-9._-"}),
+    member<&Global::checker_workers>(
+        {.key = "checker_workers",
+         .min = 1,
+         .max = 16,
+         .doc = "The number of processes that run the checks. One is enough for tens of thousands of checks. More "
+                "processes use more processors, and if one fails, only its own checks are affected. Changing the "
+                "number restarts the processes; servers keep their state.",
+         .example = "2"}),
+    member<&Global::check_mark>(
+        {.key = "check_mark",
+         .min = 1,
+         .max = 4'000'000'000,
+         .doc = "The first of 1048576 firewall marks that are reserved for checks with `via = \"service\"`. Each "
+                "server that is checked this way needs a mark of its own. Without such checks nothing is reserved.",
+         .example = "33554432"}),
+    member<&Global::guard>(
+        {.key = "guard",
+         .min = 0,
+         .max = 100,
+         .doc = "lvsd refuses a reload that removes more than this percentage of the servers, and more than three. "
+                "On a master the same holds for virtual addresses; an address that is still needed must not go at all. "
+                "`lvsctl apply --force` overrides that. With 100 lvsd refuses none.",
+         .example = "20"}),
+    member<&Global::garp_rate>({.key = "garp_rate",
+                                .min = 1,
+                                .max = 10'000'000,
+                                .doc = "The maximum number of gratuitous ARP packets and unsolicited neighbour "
+                                       "advertisements per second and interface.",
+                                .example = "20000",
+                                .former = "announce_rate"}),
+    member<&Global::garp_burst>({.key = "garp_burst",
+                                 .min = 1,
+                                 .max = 1'000'000,
+                                 .doc = "The maximum number of such packets in one burst.",
+                                 .example = "500",
+                                 .former = "announce_burst"}),
+    member<&Global::yield_if_unable>(
+        {.key = "yield_if_unable",
+         .doc = "Whether another director takes over while this one cannot balance traffic: IPVS is missing or refuses "
+                "the table, the kernel does not forward packets although a service uses NAT, the health checks cannot "
+                "run, or lvsd-proxy cannot listen, has no usable certificate for a service or does not keep running. "
+                "The priority of the virtual routers is then below 10, unless it is 255. If no director can, one of "
+                "them still has the addresses. Without virtual services this has no effect.",
+         .example = "false"}),
+    member<&Global::expire_nodest_conn>(
+        {.key = "expire_nodest_conn",
+         .doc = "Controls new connections from a client port whose earlier connection went to a removed server or to "
+                "one with weight 0. With `true` they go to a server that is up, and connections to removed servers "
+                "end. With `false` they go to the old server while the kernel remembers it. While there are services, "
+                "lvsd keeps the sysctl net.ipv4.vs.expire_nodest_conn at this value. If lvsd removes its entries when "
+                "it stops, it restores the earlier value.",
+         .example = "false"}),
+    member<&Global::expire_quiescent_template>(
+        {.key = "expire_quiescent_template",
+         .doc =
+             "Controls clients with `persistence` whose server has weight 0, because it failed or is draining. With "
+             "`true` their next connection goes to another server. With `false` they stay until the persistence time "
+             "is over. lvsd sets net.ipv4.vs.expire_quiescent_template in the same way as `expire_nodest_conn`.",
+         .example = "false"}),
+    member<&Global::restart_lease>(
+        {.key = "restart_lease",
+         .min = 0,
+         .max = 3600 * kSecond,
+         .doc =
+             "If lvsd restarts or crashes, this director keeps its virtual and announced addresses for this time, and "
+             "the kernel goes on balancing. If lvsd has not started again by then, another director takes over. "
+             "With our kernel module a master also keeps its role while lvsd stalls for this time. With \"0s\" another "
+             "director takes over at once. Services with `routes` are not served meanwhile, so with them another "
+             "director takes over after 2.5 seconds at the latest.",
+         .example = R"("3s")"}),
+};
+
+constexpr std::array kNotify{
+    member<&Notify::command>(
+        {.key = "command",
+         .min = 1,
+         .max = 64,
+         .doc = "The program that runs for every event in `events`: its absolute path and its arguments. lvsd uses no "
+                "shell. The environment of the program describes the event, see NOTIFY SCRIPTS.",
+         .example = R"(["/usr/local/bin/tell-the-team", "lvsd"])"}),
+    member<&Notify::events>(
+        {.key = "events",
+         .min = 1,
+         .max = kEvents.size(),
+         .choices = kEvents,
+         .doc = "The events that run programs. This also applies to `notify` of routers and services.",
+         .example = R"(["vrrp-state", "service-state"])"}),
+    member<&Notify::user>(
+        {.key = "user",
+         .min = 1,
+         .max = 32,
+         .doc = "The user the programs run as. If this user does not exist, they run as the user nobody.",
+         .example = R"("root")",
+         .chars = "A-Za-z0-9._-"}),
+    member<&Notify::timeout>({.key = "timeout",
+                              .min = 100 * kMs,
+                              .max = 3600 * kSecond,
+                              .doc = "lvsd kills a program that runs longer than this, and everything it started.",
+                              .example = R"("30s")"}),
+};
+
+constexpr std::array kService{
+    plain_key({.key = "address",
+               .type = ValueType::endpoint,
+               .doc = "The virtual address and port that clients connect to. A service has `address`, `addresses` or "
+                      "`fwmark`. Port 0 means every port and needs `persistence`.",
+               .example = R"("192.0.2.10:80")"}),
+    plain_key({.key = "addresses",
+               .type = ValueType::strings,
+               .min = 1,
+               .max = 1024,
+               .doc = "Instead of `address`: a list of addresses, which can be ranges of addresses or ports, up to "
+                      "4096 in total. They share servers, checks and state. If a server has no port, it receives each "
+                      "connection on the port the client connected to.",
+               .example = R"(["192.0.2.10-192.0.2.13:80", "192.0.2.20:8000-8003"])"}),
+    plain_key({.key = "fwmark",
+               .type = ValueType::integer,
+               .min = 1,
+               .max = 0xffffffff,
+               .doc = "Instead of `address`: the service gets every packet with this firewall mark.",
+               .example = "7"}),
+    plain_key({.key = "family",
+               .type = ValueType::choice,
+               .choices = kIpFamilies,
+               .doc = "Only with `fwmark`: the address family of the marked packets. Default: \"ipv4\".",
+               .example = R"("ipv6")"}),
+    only_where<VirtualService, has_address>(member<&VirtualService::protocol>(
+        {.key = "protocol", .doc = "Only with `address`: the transport protocol.", .example = R"("udp")"})),
+    member<&VirtualService::scheduler>(
+        {.key = "scheduler",
+         .type = ValueType::choice,
+         .choices = kSchedulers,
+         .doc = "The scheduler, which chooses a server for each new connection. The names are those of ipvsadm(8).",
+         .example = R"("mh")"}),
+    member<&VirtualService::scheduler_flags>(
+        {.key = "scheduler_flags",
+         .min = 0,
+         .max = 3,
+         .choices = kSchedulerFlags,
+         .doc = "Flags of the scheduler. For `sh` and `mh`, flag 1 is also called `sh-fallback` or `mh-fallback`, and "
+                "flag 2 `sh-port` or `mh-port`. With flag 3, the `mh` of lvsd's module gives servers with weight 0 no "
+                "slots; lvsd sets it for services with `announce` and `fallback`.",
+         .example = R"(["mh-port"])"}),
+    only_where<VirtualService, assigns_clients>(member<&VirtualService::fallback>(
+        {.key = "fallback",
+         .doc = "Only with the schedulers `sh`, `mh` and `dh`, which assign each client to a server: while that server "
+                "gets no new connections, the client goes to another one. `sh` and `mh` have a flag for this. With "
+                "`dh`, lvsd removes the server from the kernel's table, and its connections end. With `false`, IPVS "
+                "refuses the client.",
+         .example = "false"})),
+    member<&VirtualService::forward>(
+        {.key = "forward",
+         .doc = "How packets reach the servers: `nat` translates addresses, `dr` is direct routing, `tun` uses a "
+                "tunnel. With `dr` and `tun` the servers must use the port of the service.",
+         .example = R"("dr")"}),
+    inherited(
+        "`remove` where clients would otherwise stay with the failed server or be refused: with UDP or `fwmark` unless "
+        "there is `one_packet`, with the scheduler `dh`, and with `persistence` if `expire_quiescent_template` is "
+        "false; `weight0` everywhere else",
+        member<&VirtualService::on_failure>(
+            {.key = "on_failure",
+             .doc =
+                 "How lvsd takes out a server whose checks fail. With `weight0` it keeps its connections and gets no "
+                 "new ones. With `remove` lvsd removes it from the kernel's table, and its connections end.",
+             .example = R"("remove")"})),
+    member<&VirtualService::retry>(
+        {.key = "retry",
+         .doc = "Only with lvsd's IPVS module: when a server refuses a connection or does not answer it, the client's "
+                "SYN goes to another server.",
+         .example = "false"}),
+    member<&VirtualService::passive>(
+        {.key = "passive",
+         .doc =
+             "Only with lvsd's IPVS module, which reports servers that fail connections. lvsd then checks the server "
+             "at once. With `true`, a server that refuses a connection or cannot be reached gets no new connections "
+             "until a check has passed, unless no other server is up. If that would move persistent clients or UDP "
+             "flows, one run of a check must fail first.",
+         .example = "true"}),
+    member<&VirtualService::fast_path>(
+        {.key = "fast_path",
+         .doc = "Only with lvsd's IPVS module, which can send the packets of established connections past the kernel's "
+                "IP layer and its firewall. `auto`: as long as there are no firewall rules. `always`: beside firewall "
+                "rules, too; they then see one packet a second of each connection, so a rule can end a connection, but "
+                "not count or limit its packets. `never`: all packets pass the IP layer.",
+         .example = R"("always")"}),
+    member<&VirtualService::persistence>(
+        {.key = "persistence",
+         .min = kSecond,
+         .max = 31 * kDay,
+         .doc = "For this time all connections of a client go to the same server. Default: off.",
+         .example = R"("5m")",
+         .step = kSecond}),
+    only_where<VirtualService, is_persistent>(
+        inherited("the whole address, 32 or 128",
+                  member<&VirtualService::persistence_prefix>(
+                      {.key = "persistence_prefix",
+                       .min = 1,
+                       .max = 128,
+                       .doc = "Only with `persistence`: clients count as one client if this many leading bits of their "
+                              "addresses are equal. Default: the whole address, 32 or 128.",
+                       .example = "24"}))),
+    member<&VirtualService::persistence_engine>(
+        {.key = "persistence_engine",
+         .type = ValueType::choice,
+         .choices = kEngines,
+         .doc = "Only with `persistence`: identifies clients by the content of their packets instead of their address. "
+                "`sip` uses the Call-ID.",
+         .example = R"("sip")"}),
+    member<&VirtualService::helper>(
+        {.key = "helper",
+         .type = ValueType::choice,
+         .choices = kHelpers,
+         .doc = "Only with `forward = \"nat\"`: lvsd loads the kernel module that understands this protocol. `ftp` "
+                "(ip_vs_ftp) lets the data connections of FTP through.",
+         .example = R"("ftp")"}),
+    member<&VirtualService::one_packet>({.key = "one_packet",
+                                         .doc = "Only with UDP: the scheduler chooses a server for every packet.",
+                                         .example = "true"}),
+    member<&VirtualService::active>(
+        {.key = "active",
+         .doc = "With `master` the service is in the kernel's table only while `router` is master on this director.",
+         .example = R"("master")"}),
+    member<&VirtualService::router>({.key = "router",
+                                     .min = 1,
+                                     .max = 64,
+                                     .doc = "Only with `active = \"master\"`: the virtual router to follow. Default: "
+                                            "the one that has the address of the service.",
+                                     .example = R"("web")",
+                                     .chars = "A-Za-z0-9._-"}),
+    brief(member<&VirtualService::announce>(
+        {.key = "announce",
+         .doc = "Which servers must be up for a routing daemon to announce the addresses of the service: a `quorum`, "
+                "`any` or `all`. While fewer are up, routers prefer other directors. While none is up, the addresses "
+                "are withdrawn. Needs `table` in [announce].",
+         .example = R"("quorum")"})),
+    member<&VirtualService::quorum>(
+        {.key = "quorum",
+         .min = 0,
+         .max = 0x7fffffff,
+         .doc = "The service has its quorum when the weights of the servers that are up add up to this value. Without "
+                "a quorum lvsd uses the next tier, then the sorry server. A virtual router can track the quorum. "
+                "0 means 1, as in keepalived.",
+         .example = "3"}),
+    member<&VirtualService::quorum_hysteresis>({.key = "quorum_hysteresis",
+                                                .min = 0,
+                                                .max = 0x7fffffff,
+                                                .doc = "The service reaches its quorum at `quorum` plus this value, "
+                                                       "and loses it below `quorum` minus this value.",
+                                                .example = "1"}),
+    member<&VirtualService::panic_threshold>(
+        {.key = "panic_threshold",
+         .min = 0,
+         .max = 100,
+         .doc = "When fewer than this percentage of the servers are healthy, lvsd uses all servers and ignores their "
+                "checks. This keeps the few healthy ones from being overloaded. 0 turns it off.",
+         .example = "30"}),
+    member<&VirtualService::slow_start>(
+        {.key = "slow_start",
+         .min = 0,
+         .max = 3600 * kSecond,
+         .doc = "A server that comes back gets its weight in ten steps over this time. It gets its full weight at once "
+                "if the service has no other server, or came back from an outage less than this time ago. Use weights "
+                "of 10 or more for even steps.",
+         .example = R"("30s")"}),
+    member<&VirtualService::drain_timeout>(
+        {.key = "drain_timeout",
+         .min = 0,
+         .max = 31 * kDay,
+         .doc = "When a reload removes a server or a service, its connections can go on for at most this time. The "
+                "removed servers get no new connections. With \"0s\" lvsd removes them at once.",
+         .example = R"("10m")"}),
+    member<&VirtualService::require>({.key = "require",
+                                      .doc = "For servers with several checks: with `all` a server is up while all "
+                                             "checks pass, with `any` while at least one passes.",
+                                      .example = R"("any")"}),
+    brief(member<&VirtualService::resolve>(kResolve)),
+    member<&VirtualService::tunnel, &Tunnel::type>(kTunnel),
+    member<&VirtualService::tunnel, &Tunnel::port>(kTunnelPort),
+    member<&VirtualService::tunnel, &Tunnel::checksum>(kTunnelChecksum),
+    plain_key(kUpper),
+    plain_key(kLower),
+    member<&VirtualService::notify>(
+        {.key = "notify",
+         .min = 1,
+         .max = 64,
+         .doc = "The absolute path of a program, and its arguments. It runs for events of this virtual service and its "
+                "servers, if they are in `events` of [notify], one after the other, in order.",
+         .example = R"(["/usr/local/bin/service-changed"])"}),
+    plain_key({.key = "check",
+               .type = ValueType::check,
+               .doc = "The health check for every server without one of its own.",
+               .example = R"({ kind = "http", path = "/healthz" })"}),
+    plain_key({.key = "checks",
+               .type = ValueType::checks,
+               .min = 0,
+               .max = 16,
+               .doc = "Instead of `check`: a list of checks.",
+               .example = R"(["tcp", { kind = "http", port = 8080 }])"}),
+    plain_key(
+        {.key = "routes",
+         .type = ValueType::items,
+         .min = 1,
+         .max = 4096,
+         .doc = "Which servers get which requests. lvsd-proxy, a process of lvsd, serves a service with routes: it "
+                "reads HTTP, or the first message of TLS. The most specific route counts, whatever their order. "
+                "Health, weights and overrides are those of the service, which has the servers of all its routes.",
+         .example =
+             R"([{ host = "www.example.org", path = "/api/", servers = ["10.0.0.21:8080"] }, { servers = ["10.0.0.22:8080"] }])",
+         .items = "http_route"}),
+    plain_key({.key = "groups",
+               .type = ValueType::strings,
+               .min = 0,
+               .max = 64,
+               .doc = "Names of server groups. Their servers are added to `servers`.",
+               .example = R"(["blue", "green"])"}),
+    plain_key({.key = "servers",
+               .type = ValueType::servers,
+               .min = 0,
+               .max = 16384,
+               .doc = "The real servers.",
+               .example = R"(["10.0.0.11:80", { address = "10.0.0.12:80", weight = 2 }])"}),
+    plain_key(
+        {.key = "sorry_server",
+         .type = ValueType::server,
+         .doc = "The server that is used while no other server is up. The checks of the service do not apply to it.",
+         .example = R"("10.0.0.99:80")"}),
+};
+
+constexpr std::array kServer{
+    plain_key({.key = "address",
+               .type = ValueType::host,
+               .required = true,
+               .doc = "The address of the server. Without a port it uses the port of the service. The server and the "
+                      "service must have the same address family, except with `forward = \"tun\"`.",
+               .example = R"("10.0.0.12:80")"}),
+    member<&RealServer::weight>(
+        {.key = "weight",
+         .min = 0,
+         .max = 65535,
+         .doc = "The share of new connections this server gets, relative to the other servers. With 0 it gets none.",
+         .example = "2"}),
+    inherited("the setting of the service",
+              member<&RealServer::forward>(
+                  {.key = "forward", .doc = "How packets reach this server.", .example = R"("dr")"})),
+    brief(inherited(
+        "the setting of the service",
+        member<&RealServer::require>({.key = "require",
+                                      .doc = "With several checks: whether `all` of them must pass or `any` one.",
+                                      .example = R"("any")"}))),
+    brief(inherited("the setting of the service", member<&RealServer::resolve>(kResolve))),
+    brief(member<&RealServer::tier>(
+        {.key = "tier",
+         .min = 0,
+         .max = 15,
+         .doc = "Servers of tier 1 are used while those of tier 0 do not reach the quorum, and so on.",
+         .example = "1"})),
+    brief(inherited("the setting of the service", member<&RealServer::tunnel, &Tunnel::type>(kTunnel))),
+    brief(inherited("the setting of the service", member<&RealServer::tunnel, &Tunnel::port>(kTunnelPort))),
+    brief(inherited("the setting of the service", member<&RealServer::tunnel, &Tunnel::checksum>(kTunnelChecksum))),
+    brief(inherited("the setting of the service", member<&RealServer::upper_threshold>(kUpper))),
+    brief(inherited("the setting of the service", member<&RealServer::lower_threshold>(kLower))),
+    plain_key({.key = "template",
+               .type = ValueType::string,
+               .min = 1,
+               .max = 64,
+               .doc = "The name of a server template with defaults for this server.",
+               .example = R"("big")",
+               .chars = "A-Za-z0-9._-"}),
+    plain_key({.key = "check",
+               .type = ValueType::check,
+               .doc = "The health check of this server. It replaces the checks of the service.",
+               .example = R"("tcp")"}),
+    plain_key({.key = "checks",
+               .type = ValueType::checks,
+               .min = 0,
+               .max = 16,
+               .doc = "Instead of `check`: a list of checks. `[]` means no checks.",
+               .example = "[]"}),
+};
+
+constexpr std::array kCheck{
+    member<&Check::kind>({.key = "kind",
+                          .required = true,
+                          .min = 1,
+                          .max = 32,
+                          .doc = "The kind of check. The kinds are listed below.",
+                          .example = R"("http")"}),
+    member<&Check::interval>({.key = "interval",
+                              .min = 10 * kMs,
+                              .max = kDay,
+                              .doc = "The time from the start of one check to the start of the next.",
+                              .example = R"("5s")"}),
+    member<&Check::timeout>({.key = "timeout",
+                             .min = kMs,
+                             .max = 3600 * kSecond,
+                             .doc = "A check fails if it takes longer than this. If a check takes longer than "
+                                    "`interval`, the next one starts at the next multiple of it.",
+                             .example = R"("500ms")"}),
+    member<&Check::rise>({.key = "rise",
+                          .min = 1,
+                          .max = 1000,
+                          .doc = "A server that is down comes up after this many successes in a row.",
+                          .example = "3"}),
+    member<&Check::fall>({.key = "fall",
+                          .min = 1,
+                          .max = 1000,
+                          .doc = "A server that is up goes down after this many failures in a row.",
+                          .example = "2"}),
+    member<&Check::address>(
+        {.key = "address", .doc = "Check this address instead of the server's.", .example = R"("10.1.0.11")"}),
+    member<&Check::port>(
+        {.key = "port", .min = 1, .max = 65535, .doc = "Check this port instead of the server's.", .example = "8080"}),
+    brief(inherited("the interval", member<&Check::fast_interval>(
+                                        {.key = "fast_interval",
+                                         .min = 10 * kMs,
+                                         .max = kDay,
+                                         .doc = "The interval while results differ from the state of the server, until "
+                                                "`rise` or `fall` is reached. At most `interval`.",
+                                         .example = R"("500ms")"}))),
+    brief(member<&Check::jitter>({.key = "jitter",
+                                  .min = 0,
+                                  .max = kDay / 4,
+                                  .doc = "A random delay of at most this time before each run. At most a quarter of "
+                                         "`interval`. lvsd spreads checks over their interval in any case. Use "
+                                         "`jitter` for servers that have periodic work at the same pace.",
+                                  .example = R"("200ms")"})),
+    brief(member<&Check::start>(
+        {.key = "start",
+         .doc = "The state of a new check before its first result. `unknown`: the first result decides at once. `up`: "
+                "the server is used at once, until `fall` failures. `down`: the server is used after `rise` successes. "
+                "When lvsd starts, servers that are in the kernel's table stay in use until their checks have run. A "
+                "check that existed before a reload keeps its state.",
+         .example = R"("down")"})),
+    local(member<&Check::source>(
+        {.key = "source",
+         .doc = "The source address of the check's packets. It must be an address of this host, of "
+                "the same family as the checked address.",
+         .example = R"("10.0.0.2")"})),
+    local(member<&Check::interface>(
+        {.key = "interface",
+         .min = 1,
+         .max = 15,
+         .doc = "The check's packets use this interface only. It can be a VRF. While the interface does not exist, the "
+                "check does not run and the server keeps its state.",
+         .example = R"("eth1")",
+         .chars = "A-Za-z0-9._@+-"})),
+    member<&Check::fwmark>({.key = "fwmark",
+                            .min = 1,
+                            .max = 0xffffffff,
+                            .doc = "The firewall mark of the check's packets, for rules of ip(8) and nft(8).",
+                            .example = "7"}),
+    brief(member<&Check::via>(
+        {.key = "via",
+         .doc =
+             "Where the check connects. `server`: directly to the server. `service`: to the address of the service and "
+             "through IPVS to this server, like connections of clients. That also finds a wrong tunnel, an address "
+             "that is missing on the server, or a firewall in between. `service` needs a kind of check that uses the "
+             "protocol of the service, and a service with an `address`. With `addresses` the check uses the first.",
+         .example = R"("service")"})),
+};
+
+constexpr std::size_t kMaxSocketPath = 107;  // unix(7)
+
+constexpr std::array kMetrics{
+    plain_key({.key = "listen",
+               .type = ValueType::string,
+               .min = 1,
+               .max = kMaxSocketPath,
+               .doc =
+                   "Where lvsd serves metrics for Prometheus, over HTTP at /metrics: an address with a port, or the "
+                   "absolute path of a unix socket. For a scraper on another machine use an address that stays on this "
+                   "director. Everybody who can connect can read the metrics. Default: off.",
+               .example = R"("127.0.0.1:9107")"}),
+    member<&Metrics::server_traffic>(
+        {.key = "server_traffic",
+         .doc = "Whether the metrics and the D-Bus objects have the packets, bytes and connections of each real "
+                "server. With thousands of servers, `false` makes them much smaller. The traffic of the virtual "
+                "services is always there. A change takes effect at the next start of lvsd.",
+         .example = "false"}),
+};
+
+}  // namespace
+
+const Members& global_members() {
+    return members_of<Global, kGlobal>();
+}
+const Members& metrics_members() {
+    return members_of<Metrics, kMetrics>();
+}
+const Members& notify_members() {
+    return members_of<Notify, kNotify>();
+}
+const Members& service_members() {
+    static const auto rows = [] {
+        std::vector<Member> all(kService.begin(), kService.end());
+        std::ranges::copy(proxy_rows(), std::back_inserter(all));
+        return all;
+    }();
+    return members_of<VirtualService, rows>();
+}
+const Members& server_members() {
+    return members_of<RealServer, kServer>();
+}
+const Members& check_members() {
+    return members_of<Check, kCheck>();
+}
+
+}  // namespace lvs::model

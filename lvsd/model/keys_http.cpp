@@ -1,0 +1,231 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The keys of a route, and the keys of a virtual service that need `routes`.
+#include "lvsd/model/keys.hpp"
+
+namespace lvs::model {
+namespace {
+
+template <auto... Path>
+constexpr Member of_route(KeySpec key) {
+    return brief(member<&HttpRoute::settings, Path...>(key));
+}
+template <auto Setting>
+constexpr Member of_proxy(KeySpec key) {
+    return brief(member<&VirtualService::proxy, Setting>(key));
+}
+
+constexpr std::array kProxy{
+    brief(member<&VirtualService::certificates>(
+        {.key = "certificates",
+         .min = 1,
+         .max = 64,
+         .doc = "Only with `routes`: clients speak HTTPS to lvsd-proxy, and it speaks HTTP to the servers. Absolute "
+                "paths of PEM files, which can be patterns. Each file has a certificate, the rest of its chain, and "
+                "the private key. The client's server name chooses the certificate; the first one is for clients that "
+                "match none. lvsd reads a file again when it changes. A reload fails if the service would lose its "
+                "last usable certificate, or is new and has none.",
+         .example = R"(["/etc/lvsd/tls/*.pem"])"})),
+    brief(member<&VirtualService::decide>(
+        {.key = "decide",
+         .doc = "Only with `routes`. With `once`, the first request or the TLS server name chooses the server for the "
+                "whole connection, and lvsd's IPVS module forwards the rest with NAT (late binding). The servers need "
+                "the director as their gateway. With `proxy`, or without the module, lvsd-proxy serves every "
+                "connection. `auto` is `once` for routes with `sni` if the module is loaded and the setup looks like "
+                "NAT, and otherwise `proxy`.",
+         .example = R"("once")"})),
+    of_proxy<&ProxySettings::access_log>(
+        {.key = "access_log",
+         .doc = "Only with `routes`: one line in the log for each request or passed connection, as `text` or `json`.",
+         .example = R"("text")"}),
+    of_proxy<&ProxySettings::access_log_file>(
+        {.key = "access_log_file",
+         .min = 1,
+         .max = 1024,
+         .doc =
+             "Only with `routes`: the absolute path of a file for `access_log`, instead of the journal. Under systemd "
+             "it must be below /var/log/lvsd. After the file is renamed, lvsd makes a new one within a few seconds.",
+         .example = R"("/var/log/lvsd/site.log")"}),
+    of_proxy<&ProxySettings::proxy_protocol>(
+        {.key = "proxy_protocol",
+         .doc = "Only with `routes`: each connection to a server begins with the client's address, in this version of "
+                "the PROXY protocol. The servers must expect it.",
+         .example = R"("v2")"}),
+    of_proxy<&ProxySettings::proxy_protocol_from>(
+        {.key = "proxy_protocol_from",
+         .min = 1,
+         .max = 64,
+         .doc = "Only with `routes`: the addresses of balancers in front of lvsd. Their connections must begin with a "
+                "header of the PROXY protocol, version 1 or 2, and the address in it counts as the client.",
+         .example = R"(["192.0.2.128/28"])"}),
+    of_proxy<&ProxySettings::forwarded>({.key = "forwarded",
+                                         .doc = "Only with `routes`: requests also get the header `Forwarded` (RFC "
+                                                "7239). They always get `X-Forwarded-For` and `X-Forwarded-Proto`.",
+                                         .example = "true"}),
+    of_proxy<&ProxySettings::transparent>(
+        {.key = "transparent",
+         .doc = "Only with `routes`: connections to servers come from the client's own address. The servers must send "
+                "their answers to the director, and it must deliver them locally; the guide layer7.md shows how.",
+         .example = "true"}),
+    of_proxy<&ProxySettings::head_timeout>({.key = "head_timeout",
+                                            .min = kSecond,
+                                            .max = kDay,
+                                            .doc = "Only with `routes`: how long a client may take for the whole head "
+                                                   "of a request, or for the first message of TLS.",
+                                            .example = R"("10s")"}),
+    of_proxy<&ProxySettings::idle_timeout>(
+        {.key = "idle_timeout",
+         .min = kSecond,
+         .max = kDay,
+         .doc = "Only with `routes`: how long a client's connection stays open without a request.",
+         .example = R"("5m")"}),
+    of_proxy<&ProxySettings::server_timeout>({.key = "server_timeout",
+                                              .min = kSecond,
+                                              .max = kDay,
+                                              .doc = "Only with `routes`: how long a server may take to accept a "
+                                                     "connection. Then the request goes to another server.",
+                                              .example = R"("1s")"}),
+    of_proxy<&ProxySettings::queue_timeout>(
+        {.key = "queue_timeout",
+         .min = kSecond,
+         .max = kDay,
+         .doc = "Only with `routes`: how long a request waits while all its servers are at their `upper_threshold`. "
+                "Then the client gets status 503.",
+         .example = R"("2s")"}),
+    of_proxy<&ProxySettings::stream_timeout>(
+        {.key = "stream_timeout",
+         .min = kSecond,
+         .max = kDay,
+         .doc =
+             "Only with `routes`: how long both sides of a WebSocket, or of TLS that is passed through, may be silent.",
+         .example = R"("8h")"}),
+    of_proxy<&ProxySettings::maintenance_page>({.key = "maintenance_page",
+                                                .min = 1,
+                                                .max = 60000,
+                                                .doc = "Only with `routes`: the HTML text of the answer with status "
+                                                       "503, which a client gets when no server is left.",
+                                                .example = R"("<h1>We will be back soon</h1>")"}),
+};
+
+constexpr std::array kHttpRoute{
+    member<&HttpRoute::host>(
+        {.key = "host",
+         .min = 1,
+         .max = 253,
+         .doc = "The host that the client names. `*.example.org` is every host below example.org. Default: any host.",
+         .example = R"("www.example.org")"}),
+    member<&HttpRoute::path>(
+        {.key = "path",
+         .min = 1,
+         .max = 4096,
+         .doc =
+             "The path of the URL. A path that ends with a slash stands for every path that begins so; another one for "
+             "itself alone. Default: any path.",
+         .example = R"("/api/")"}),
+    member<&HttpRoute::sni>({.key = "sni",
+                             .min = 1,
+                             .max = 253,
+                             .doc = "Instead of `host`: lvsd-proxy passes TLS through to the servers, which have the "
+                                    "certificate. It reads only "
+                                    "the name in the first message. All routes of the service must then have `sni`.",
+                             .example = R"("www.example.org")"}),
+    brief(member<&HttpRoute::redirect>(
+        {.key = "redirect",
+         .doc = "With `https`, the answer sends the client to the same URL with https. Such a route has no servers.",
+         .example = R"("https")"})),
+    of_route<&RouteSettings::folder>(
+        {.key = "folder",
+         .min = 1,
+         .max = 1024,
+         .doc = "Instead of servers: the answer is the file at this folder plus the path of the request, as `certbot "
+                "--webroot` writes it. `path` must end with a slash. lvsd serves up to 256 files directly below it. "
+                "Each must be readable by everybody and have at most 4096 bytes, and no part of its path may be a "
+                "symbolic link.",
+         .example = R"("/var/lib/acme")"}),
+    of_route<&RouteSettings::server_protocol>(
+        {.key = "server_protocol",
+         .doc = "The version of HTTP that the servers speak, without TLS. gRPC needs `http2`.",
+         .example = R"("http2")"}),
+    of_route<&RouteSettings::timeout>({.key = "timeout",
+                                       .min = kSecond,
+                                       .max = kDay,
+                                       .doc = "How long client and server may both be silent during a request. Then "
+                                              "the client gets status 504, or 408 if its request is not complete.",
+                                       .example = R"("10m")"}),
+    of_route<&RouteSettings::max_body>(
+        {.key = "max_body",
+         .min = 0,
+         .max = std::int64_t{1} << 50U,
+         .doc = "The maximum size of the body of a request, in bytes. A larger one gets status 413. 0 means no limit.",
+         .example = "1048576"}),
+    of_route<&RouteSettings::sticky_cookie>(
+        {.key = "sticky_cookie",
+         .min = 1,
+         .max = kMaxName,
+         .doc =
+             "The name of a cookie that keeps a browser with its server, for as long as that server gets new requests. "
+             "All directors understand the same cookie. Routes with different servers need different names.",
+         .example = R"("server")",
+         .chars = kNameChars}),
+    of_route<&RouteSettings::request, &HeaderRules::set>(
+        {.key = "set_headers",
+         .min = 1,
+         .max = 16,
+         .doc = "Headers for each request, as `Name: value`. They replace headers of the same name.",
+         .example = R"(["X-Site: shop"])"}),
+    of_route<&RouteSettings::request, &HeaderRules::add>(
+        {.key = "add_headers",
+         .min = 1,
+         .max = 16,
+         .doc = "Headers for each request, as `Name: value`. Headers of the same name stay.",
+         .example = R"(["Via: 1.1 lvsd"])"}),
+    of_route<&RouteSettings::request, &HeaderRules::remove>(
+        {.key = "remove_headers",
+         .min = 1,
+         .max = 16,
+         .doc = "The names of headers that are removed from each request.",
+         .example = R"(["X-Debug"])"}),
+    of_route<&RouteSettings::response, &HeaderRules::set>(
+        {.key = "set_response_headers",
+         .min = 1,
+         .max = 16,
+         .doc = "Headers for each answer of a server, as `Name: value`. They replace headers of the same name.",
+         .example = R"(["Strict-Transport-Security: max-age=31536000"])"}),
+    of_route<&RouteSettings::response, &HeaderRules::add>(
+        {.key = "add_response_headers",
+         .min = 1,
+         .max = 16,
+         .doc = "Headers for each answer of a server, as `Name: value`. Headers of the same name stay.",
+         .example = R"(["Vary: Origin"])"}),
+    of_route<&RouteSettings::response, &HeaderRules::remove>(
+        {.key = "remove_response_headers",
+         .min = 1,
+         .max = 16,
+         .doc = "The names of headers that are removed from each answer of a server.",
+         .example = R"(["Server"])"}),
+    plain_key({.key = "group",
+               .type = ValueType::string,
+               .min = 1,
+               .max = kMaxName,
+               .doc = "The name of a server group. Its servers are added to `servers`.",
+               .example = R"("web")",
+               .chars = kNameChars}),
+    plain_key({.key = "servers",
+               .type = ValueType::servers,
+               .min = 0,
+               .max = 16384,
+               .doc = "The servers of this route. A server can be in several routes if it is written the same in each.",
+               .example = R"(["10.0.0.21:8080", { address = "10.0.0.22:8080", weight = 2 }])"}),
+};
+
+}  // namespace
+
+std::span<const Member> proxy_rows() {
+    return kProxy;
+}
+
+const Members& http_route_members() {
+    return members_of<HttpRoute, kHttpRoute>();
+}
+
+}  // namespace lvs::model

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/model/late_binding.hpp"
+
+namespace lvs::model {
+namespace {
+
+bool has_nat_servers(const VirtualService& service) {
+    const auto fits = [&service](const RealServer& server) {
+        return server.forward == Forward::nat && server.address.address.family() == service.family;
+    };
+    return std::ranges::all_of(service.servers, fits) && (!service.sorry_server || fits(*service.sorry_server));
+}
+
+}  // namespace
+
+bool decides_once(const VirtualService& service) {
+    if (!service.is_proxied()) return false;
+    return service.decide == Decide::automatic ? !service.routes.front().sni.empty() : service.decide == Decide::once;
+}
+
+std::string_view late_obstacle(const VirtualService& service) {
+    const auto has_limit = [](const RealServer& server) { return server.upper_threshold != 0; };
+    if (!service.certificates.empty()) return "`certificates`";
+    if (service.proxy.proxy_protocol != ProxyProtocol::off) return "`proxy_protocol`";
+    if (!service.proxy.proxy_protocol_from.empty()) return "`proxy_protocol_from`";
+    if (service.proxy.forwarded) return "`forwarded`";
+    if (service.proxy.transparent) return "`transparent`";
+    if (std::ranges::any_of(service.servers, has_limit)) return "`upper_threshold`";
+    return has_nat_servers(service) ? "" : "a server without NAT or of another IP version";
+}
+
+bool may_bind_late(const VirtualService& service) {
+    return decides_once(service) && late_obstacle(service).empty();
+}
+
+bool looks_like_gateway(const Config& config, const VirtualService& service, std::span<const Prefix> own) {
+    const auto is_gateway = [&service](const Prefix& network) {
+        return !contains(network, std::get<Endpoint>(service.match).address) &&
+               std::ranges::any_of(service.servers, [&network](const RealServer& server) {
+                   return contains(network, server.address.address);
+               });
+    };
+    const auto has_gateway = [&](const VirtualRouter& router) {
+        return std::ranges::any_of(router.addresses, is_gateway);
+    };
+    const bool is_in_cluster = !config.routers.empty() || service.announce != Announce::never;
+    return is_in_cluster ? std::ranges::any_of(config.routers, has_gateway) : std::ranges::any_of(own, is_gateway);
+}
+
+}  // namespace lvs::model

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/peers/io/driver.hpp"
+
+#include <net/if.h>
+#include <sys/random.h>
+
+#include <algorithm>
+#include <map>
+
+#include "lvsd/peers/io/socket.hpp"
+#include "lvsd/runtime/clock.hpp"
+#include "lvsd/runtime/interface.hpp"
+
+namespace lvs::peers {
+namespace {
+
+constexpr std::size_t kAtOnce = 64;     // datagrams to read before returning to the loop
+constexpr std::size_t kBacklog = 1024;  // datagrams to read before a tick, so a stall makes no peer seem gone
+
+std::uint64_t new_session() {
+    std::uint64_t out = 0;
+    while (out == 0)
+        LVS_ASSERT(getrandom(&out, sizeof out, 0) == sizeof out);
+    return out;
+}
+
+std::string name_of(unsigned interface) {
+    char name[IF_NAMESIZE];
+    return if_indextoname(interface, name) != nullptr ? name : "";
+}
+
+}  // namespace
+
+struct Driver::Port {
+    Port(asio::io_context& loop, Family of, Socket&& from)
+        : family(of), socket(std::move(from)), watched(loop, ::dup(socket.fd())) {}
+    Family family;
+    Socket socket;
+    asio::posix::stream_descriptor watched;
+};
+
+Driver::Driver(asio::io_context& loop, Tell tell)
+    : loop_(loop), tell_(std::move(tell)), channel_(new_session()), timer_(loop) {}
+Driver::~Driver() = default;
+
+void Driver::configure(Settings settings, std::uint16_t port) {
+    if (port != number_) ports_.clear();
+    number_ = port;
+    settings_ = settings;
+    channel_.configure(std::move(settings));
+    is_running_ = true;
+    arm();
+}
+
+void Driver::say(Report report, std::vector<IpAddress> heard) {
+    if (!is_running_) return;
+    Effects effects;
+    channel_.say(monotonic_now(), std::move(report), std::move(heard), effects);
+    carry_out(effects);
+    arm();
+}
+
+void Driver::stop() {
+    if (!is_running_) return;
+    is_running_ = false;
+    Effects effects;
+    channel_.leave(monotonic_now(), effects);
+    carry_out(effects);
+    timer_.cancel();
+    ports_.clear();
+}
+
+// Opens the socket on first use, because a machine may have no IPv6.
+Driver::Port* Driver::port_for(Family family) {
+    const auto found = std::ranges::find(ports_, family, [](const auto& port) { return port->family; });
+    if (found != ports_.end()) return found->get();
+    auto socket = Socket::open(family, number_);
+    if (!socket) {
+        trouble_ = to_string(socket.error());
+        return nullptr;
+    }
+    trouble_.clear();
+    watch(ports_.emplace_back(std::make_shared<Port>(loop_, family, std::move(*socket))));
+    return ports_.back().get();
+}
+
+void Driver::watch(const std::shared_ptr<Port>& port) {
+    const auto on_ready = [this, waiting = std::weak_ptr(port)](error_code error) {
+        const auto ready = waiting.lock();
+        if (error || !ready) return;
+        read(*ready, kAtOnce);
+        arm();
+        watch(ready);
+    };
+    port->watched.async_wait(asio::posix::stream_descriptor::wait_read, on_ready);
+}
+
+void Driver::read(Port& port, std::size_t most) {
+    for (std::size_t i = 0; i < most; ++i) {
+        const auto datagram = port.socket.receive();
+        if (!datagram) return;
+        Effects effects;
+        channel_.receive(monotonic_now(), {datagram->source, name_of(datagram->interface), datagram->hops},
+                         datagram->bytes, effects);
+        carry_out(effects);
+    }
+}
+
+void Driver::carry_out(const Effects& effects) {
+    for (const auto& datagram : effects.send) {
+        const auto index = interface_index(datagram.interface);
+        if (index == 0 && !datagram.interface.empty()) continue;  // that interface is gone
+        if (auto* port = port_for(datagram.to.family())) port->socket.send(datagram.to, index, datagram.bytes);
+    }
+    for (const auto& notice : effects.tell)
+        tell_(notice);
+}
+
+void Driver::arm() {
+    if (!is_running_) return;
+    timer_.expires_after(std::max(channel_.next() - monotonic_now(), Duration{}));
+    timer_.async_wait([this](error_code error) {
+        if (!error) on_timer();
+    });
+}
+
+void Driver::on_timer() {
+    if (!is_running_) return;
+    std::map<Family, std::set<unsigned>> interfaces;  // join on every tick: an interface may have been recreated
+    for (const auto& link : settings_.links)
+        if (port_for(link.family) != nullptr)
+            if (const auto index = interface_index(link.interface); index != 0) interfaces[link.family].insert(index);
+    for (const auto& port : ports_)
+        port->socket.join(interfaces[port->family]);
+    for (std::size_t i = 0; i < ports_.size(); ++i)
+        read(*ports_[i], kBacklog);
+    Effects effects;
+    channel_.tick(monotonic_now(), effects);
+    carry_out(effects);
+    arm();
+}
+
+}  // namespace lvs::peers

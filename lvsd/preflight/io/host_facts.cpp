@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/preflight/io/host_facts.hpp"
+
+#include <ifaddrs.h>
+#include <net/if.h>
+#include <netinet/in.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <cstdio>
+#include <memory>
+#include <sstream>
+
+#include "lvsd/runtime/interface.hpp"
+#include "lvsd/runtime/route.hpp"
+#include "lvsd/runtime/runtime.hpp"
+
+namespace lvs::preflight {
+namespace {
+
+// Returns the whole ruleset or nothing: a chain without its last rules would seem to drop what it accepts. --terse omits
+// the elements of named sets, which can be millions.
+std::string read_ruleset() {
+    constexpr std::size_t kMost = 16U << 20U;
+    if (::geteuid() != 0) return {};  // nft would refuse
+    FILE* nft = ::popen("timeout 5 nft --terse list ruleset 2>/dev/null", "re");
+    if (nft == nullptr) return {};
+    std::string out;
+    std::array<char, 65536> chunk{};
+    for (std::size_t got = 1; got > 0 && out.size() < kMost;) {
+        got = std::fread(chunk.data(), 1, chunk.size(), nft);
+        out.append(chunk.data(), got);
+    }
+    const bool is_at_end = std::feof(nft) != 0;
+    return ::pclose(nft) == 0 && is_at_end ? out : std::string();
+}
+
+// Empty: `address` is neither IPv4 nor IPv6.
+std::span<const std::uint8_t> bytes_of(const sockaddr* address) {
+    const auto* bytes = reinterpret_cast<const std::uint8_t*>(address);
+    if (address != nullptr && address->sa_family == AF_INET) return {bytes + offsetof(sockaddr_in, sin_addr), 4};
+    if (address != nullptr && address->sa_family == AF_INET6) return {bytes + offsetof(sockaddr_in6, sin6_addr), 16};
+    return {};
+}
+
+// Each address of this machine, and its interface.
+std::vector<std::pair<Prefix, std::string>> read_addresses() {
+    std::vector<std::pair<Prefix, std::string>> out;
+    ifaddrs* list = nullptr;
+    if (::getifaddrs(&list) != 0) return out;
+    for (const auto* each = list; each != nullptr; each = each->ifa_next) {
+        if (bytes_of(each->ifa_addr).empty()) continue;
+        int length = 0;
+        for (const auto byte : bytes_of(each->ifa_netmask))
+            length += std::popcount(byte);
+        out.emplace_back(Prefix{IpAddress::from_bytes(bytes_of(each->ifa_addr)), static_cast<std::uint8_t>(length)},
+                         each->ifa_name);
+    }
+    ::freeifaddrs(list);
+    return out;
+}
+
+void read_interfaces(Surroundings& out) {
+    const Fd any(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    for (const auto& name : interface_names()) {
+        out.interfaces[name] = is_strict(name);
+        ifreq request{};
+        name.copy(request.ifr_name, sizeof request.ifr_name - 1);
+        if (::ioctl(any.get(), SIOCGIFMTU, &request) == 0) out.mtus[name] = static_cast<std::uint64_t>(request.ifr_mtu);
+    }
+    for (const auto& [own, name] : read_addresses())
+        out.local.insert(own.address);
+}
+
+// A route of type "local" makes every address of a network local to this machine.
+void add_local(const IpAddress& address, std::set<IpAddress>& local) {
+    if (!local.contains(address) && is_local_address(address)) local.insert(address);
+}
+
+// /proc/net/route: "eth0 00000000 0102A8C0 0003 ...": interface, destination, gateway, flags.
+std::set<std::string> read_default_routes() {
+    std::set<std::string> out;
+    std::istringstream lines(read_file("/proc/net/route").value_or(""));
+    for (std::string line, interface, destination; std::getline(lines, line);)
+        if (std::istringstream words(line); words >> interface >> destination && destination == "00000000")
+            out.insert(interface);
+    return out;
+}
+
+// /proc/net/netstat has pairs of lines: names, then values.
+std::uint64_t read_filtered() {
+    std::istringstream lines(read_file("/proc/net/netstat").value_or(""));
+    for (std::string names, values; std::getline(lines, names) && std::getline(lines, values);) {
+        std::istringstream name_words(names), value_words(values);
+        for (std::string name, value; name_words >> name && value_words >> value;)
+            if (name == "IPReversePathFilter") return parse_number(value).value_or(0);
+    }
+    return 0;
+}
+
+}  // namespace
+
+std::set<std::string> interface_names() {
+    std::set<std::string> out;
+    const std::unique_ptr<struct if_nameindex, void (*)(struct if_nameindex*)> names(::if_nameindex(),
+                                                                                     ::if_freenameindex);
+    for (const auto* each = names.get(); each != nullptr && each->if_name != nullptr; ++each)
+        out.insert(each->if_name);
+    return out;
+}
+
+std::optional<IpAddress> own_address(const model::Config& config, const std::string& interface) {
+    const auto holders = holders_of(config);
+    std::optional<IpAddress> out;
+    for (const auto& [own, name] : read_addresses())
+        if (name == interface && !holders.contains(own.address) && (!out || (own.address.is_v4() && out->is_v6())))
+            out = own.address;
+    return out;
+}
+
+std::vector<Prefix> read_own_addresses() {
+    std::vector<Prefix> out;
+    for (const auto& [own, name] : read_addresses())
+        if (name != "lo") out.push_back(own);
+    return out;
+}
+
+bool is_uplink(const std::string& interface) {
+    const auto is_elsewhere = [&interface](const auto& each) {
+        return each.second != interface && each.second != "lo" && !each.first.address.is_link_local();
+    };
+    return read_default_routes().contains(interface) || std::ranges::none_of(read_addresses(), is_elsewhere);
+}
+
+LinkState read_link_state(const std::string& interface) {
+    LinkState out;
+    out.index = interface_index(interface);
+    if (out.index == 0) return out;
+    const Fd any(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    ifreq request{};
+    interface.copy(request.ifr_name, sizeof request.ifr_name - 1);
+    out.has_carrier = ::ioctl(any.get(), SIOCGIFFLAGS, &request) == 0 && (request.ifr_flags & IFF_RUNNING) != 0;
+    if (::ioctl(any.get(), SIOCGIFADDR, &request) == 0)
+        out.address = std::bit_cast<sockaddr_in>(request.ifr_addr).sin_addr.s_addr;
+    return out;
+}
+
+Surroundings look_around(const model::Config& config) {
+    Surroundings out;
+    const auto conntrack = read_file("/proc/sys/net/ipv4/vs/conntrack");
+    out.conntrack = conntrack && conntrack->starts_with('1');
+    out.picks_up = !read_file("/proc/sys/net/netfilter/nf_conntrack_tcp_loose").value_or("").starts_with('0');
+    out.ruleset = read_ruleset();
+    read_interfaces(out);
+    for (const auto& service : config.services) {
+        if (const auto* address = std::get_if<Endpoint>(&service.match)) add_local(address->address, out.local);
+        for (const auto& address : service.more)
+            add_local(address.address, out.local);
+        for (const auto& server : service.servers) {
+            const auto& address = server.address.address;
+            if (server.forward != model::Forward::tun || out.tunnels.contains(address)) continue;
+            if (const auto route = route_to(address); route && !route->interfaces.empty())
+                out.tunnels[address] = route->interfaces.front();
+        }
+    }
+    out.default_routes = read_default_routes();
+    out.filtered = read_filtered();
+    out.forwards4 = forwards(Family::ipv4);
+    out.forwards6 = forwards(Family::ipv6);
+    return out;
+}
+
+}  // namespace lvs::preflight

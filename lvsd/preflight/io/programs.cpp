@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/preflight/io/programs.hpp"
+
+#include <fmt/format.h>
+#include <grp.h>
+#include <pwd.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <set>
+
+#include "lvsd/runtime/processes.hpp"
+#include "lvsd/runtime/runtime.hpp"
+
+namespace lvs::preflight {
+namespace {
+
+struct User {
+    std::string name;
+    uid_t id = 0;
+    std::vector<gid_t> groups;
+};
+
+// The user that programs run as. Falls back to "nobody" if `name` does not exist.
+User find_user(const std::string& name) {
+    const auto* entry = ::getpwnam(name.c_str());
+    if (entry == nullptr) entry = ::getpwnam("nobody");
+    if (entry == nullptr) return {.name = name, .id = 65534, .groups = {}};
+    User out{.name = entry->pw_name, .id = entry->pw_uid, .groups = std::vector<gid_t>(64)};
+    int count = static_cast<int>(out.groups.size());
+    ::getgrouplist(entry->pw_name, entry->pw_gid, out.groups.data(), &count);
+    out.groups.resize(static_cast<std::size_t>(std::clamp(count, 0, 64)));
+    return out;
+}
+
+// Checks only the permission bits, not access control lists.
+bool has_execute_bit(const struct stat& info, const User& user) {
+    const auto mode = info.st_mode;
+    if (user.id == 0) return S_ISDIR(mode) || (mode & 0111U) != 0;
+    if (info.st_uid == user.id) return (mode & S_IXUSR) != 0;
+    if (std::ranges::find(user.groups, info.st_gid) != user.groups.end()) return (mode & S_IXGRP) != 0;
+    return (mode & S_IXOTH) != 0;
+}
+
+// Why the program cannot run. Empty if it can, or if the caller lacks the permission to find out.
+std::string trouble_with(const std::string& program, const User& user) {
+    std::filesystem::path part;
+    for (const auto& name : std::filesystem::path(program)) {
+        part /= name;
+        struct stat info {};
+        if (::stat(part.c_str(), &info) != 0) {
+            if (errno == EACCES && ::geteuid() != 0) return "";
+            return fmt::format("{} does not exist", program);
+        }
+        const bool is_last = part == program;
+        if (is_last && !S_ISREG(info.st_mode)) return fmt::format("{} is not a program", program);
+        if (!has_execute_bit(info, user))
+            return fmt::format("user {} may not run {}, because of the permissions of {}", user.name, program,
+                               part.string());
+    }
+    return "";
+}
+
+// The words of a shell command, whatever quotes and operators stand between them.
+std::vector<std::string> words_of(std::string_view command) {
+    std::vector<std::string> out(1);
+    for (const char c : command) {
+        if (std::string_view(" \t\r\n\"'`;|&<>()").find(c) == std::string_view::npos)
+            out.back() += c;
+        else if (!out.back().empty())
+            out.emplace_back();
+    }
+    return out;
+}
+
+// The text of the program if it is a script, otherwise its command line.
+std::string text_of(const std::vector<std::string>& argv) {
+    constexpr std::uintmax_t kMost = 65536;
+    std::error_code error;
+    if (std::filesystem::file_size(argv.front(), error) <= kMost && !error)
+        if (const auto text = read_file(argv.front()); text && text->starts_with("#!")) return *text;
+    return fmt::format("{}", fmt::join(argv, " "));
+}
+
+class Doubts {
+public:
+    explicit Doubts(std::string path) : path_(std::move(path)) {}
+
+    void check(const std::string& where, const std::vector<std::string>& argv, const User& user) {
+        if (argv.empty() || argv.front().empty()) return;
+        if (const auto trouble = trouble_with(argv.front(), user); !trouble.empty())
+            out_.push_back({path_, 0, 0, fmt::format("{}: {}", where, trouble)});
+    }
+
+    void check_tracker(const model::Tracker& tracker, const User& user) {
+        if (tracker.kind == model::TrackerKind::process && ::geteuid() == 0 && processes_are_hidden())
+            out_.push_back({path_, 0, 0,
+                            fmt::format("[tracker.{}]: access to the processes of other users is denied; mount /proc "
+                                        "with `hidepid=invisible` or without `hidepid`",
+                                        tracker.name)});
+        if (tracker.kind != model::TrackerKind::script || tracker.script.empty()) return;
+        const auto where = fmt::format("[tracker.{}]", tracker.name);
+        check(where, tracker.script, user);
+        const auto process = user.id == 0 ? std::nullopt : signalled_process(text_of(tracker.script));
+        if (!process) return;
+        out_.push_back({path_, 0, 0,
+                        fmt::format("{}: the script sends signal 0 to look for a process. This always fails, because "
+                                    "user {} may not signal processes of other users; use `process = \"{}\"` instead "
+                                    "of `script`",
+                                    where, user.name, process->empty() ? "NAME" : *process)});
+    }
+
+    [[nodiscard]] std::vector<config::Diagnostic> take() { return std::move(out_); }
+
+private:
+    std::string path_;
+    std::vector<config::Diagnostic> out_;
+};
+
+}  // namespace
+
+std::optional<std::string> signalled_process(std::string_view command) {
+    const auto words = words_of(command);
+    const auto is_signal_0 = [&](std::size_t at) {
+        if (words[at] == "-0") return true;
+        return at + 1 < words.size() && (words[at] == "-s" || words[at] == "-n") && words[at + 1] == "0";
+    };
+    for (std::size_t at = 0; at + 1 < words.size(); ++at) {
+        const auto program = words[at].substr(words[at].rfind('/') + 1);
+        if (program != "killall" && program != "pkill" && program != "kill") continue;
+        bool sends_0 = false;
+        std::size_t next = at + 1;
+        for (; next < words.size() && (words[next].starts_with('-') || words[next] == "0"); ++next)
+            sends_0 = sends_0 || is_signal_0(next);
+        if (!sends_0) continue;
+        return program == "kill" || next == words.size() ? "" : words[next];
+    }
+    return std::nullopt;
+}
+
+std::vector<config::Diagnostic> doubt_programs(const model::Config& config, const std::string& path) {
+    Doubts doubts(path);
+    const auto checker = find_user(config.global.checker_user);
+    const auto notified = find_user(config.notify.user);
+    for (const auto& tracker : config.trackers)
+        doubts.check_tracker(tracker, tracker.user.empty() ? checker : find_user(tracker.user));
+    doubts.check("[notify]", config.notify.command, notified);
+    for (const auto& router : config.routers)
+        doubts.check(fmt::format("[virtual_router.{}]: `notify`", router.name), router.notify, notified);
+    std::set<model::Check> seen;  // thousands of servers can share one
+    for (const auto& service : config.services) {
+        const auto where = [&service](const char* key) {
+            return fmt::format("[virtual_service.{}]: {}", service.name, key);
+        };
+        if (!service.notify.empty()) doubts.check(where("`notify`"), service.notify, notified);
+        for (const auto& server : service.servers)
+            for (const auto& check : server.checks) {
+                const auto* command = param<std::vector<std::string>>(check.params, "command");
+                if (command == nullptr || !seen.insert(check).second) continue;
+                const auto* user = param<std::string>(check.params, "user");
+                doubts.check(where("check"), *command, user == nullptr ? checker : find_user(*user));
+            }
+    }
+    return doubts.take();
+}
+
+}  // namespace lvs::preflight

@@ -1,0 +1,413 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/preflight/preflight.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "ipvs/sync.hpp"
+#include "lvsd/model/late_binding.hpp"
+#include "lvsd/preflight/firewall.hpp"
+#include "vrrp/vrrp.hpp"
+
+namespace lvs::preflight {
+namespace {
+
+constexpr std::uint16_t kFtp = 21;
+
+// A service with routes does not count, because lvsd-proxy connects to its servers.
+bool uses_nat(const model::VirtualService& service) {
+    const auto is_nat = [](const model::RealServer& server) { return server.forward == model::Forward::nat; };
+    return !service.is_proxied() && std::ranges::any_of(service.servers, is_nat);
+}
+
+std::vector<Endpoint> addresses_of(const model::VirtualService& service) {
+    const auto* first = std::get_if<Endpoint>(&service.match);
+    if (first == nullptr) return {};
+    std::vector<Endpoint> out{*first};
+    out.insert(out.end(), service.more.begin(), service.more.end());
+    return out;
+}
+
+// A rule such as "ct state invalid counter drop", in a chain of the hook "forward". A map ("ct state vmap { invalid :
+// drop }") is on one line, too.
+bool drops_invalid(std::string_view ruleset) {
+    bool is_forward = false;
+    for (const auto line : lines_of(ruleset)) {
+        if (line.contains("chain ") && line.ends_with('{')) is_forward = false;
+        if (line.contains("hook ")) is_forward = line.contains("hook forward");
+        const auto state = line.find("ct state");
+        if (!is_forward || state == std::string_view::npos) continue;
+        const auto invalid = line.find("invalid", state);
+        if (invalid != std::string_view::npos && line.find("drop", invalid) != std::string_view::npos) return true;
+    }
+    return false;
+}
+
+// "web" or "web and 3 others".
+std::string several(const std::string& first, std::size_t count) {
+    return count < 2 ? first : fmt::format("{} and {} other{}", first, count - 1, count == 2 ? "" : "s");
+}
+
+class Doubter {
+public:
+    Doubter(const model::Config& config, const Surroundings& around, const std::string& path)
+        : config_(config), around_(around), firewall_(around.ruleset), path_(path), holders_(holders_of(config)) {}
+
+    std::vector<config::Diagnostic> run() {
+        if (!around_.interfaces.empty()) {
+            check_interfaces();
+            check_addresses();
+            check_filter();
+            check_tunnels();
+            check_kube_proxy();
+        }
+        check_priorities();
+        check_adverts();
+        check_channel();
+        check_sync();
+        check_clients();
+        check_invalid();
+        check_ftp();
+        check_nat();
+        return std::move(out_);
+    }
+
+private:
+    void add(std::string text, std::string command = {}) {
+        out_.push_back({path_, 0, 0, std::move(text), std::move(command)});
+    }
+
+    void check_interfaces() {
+        std::vector<std::string_view> known;
+        for (const auto& [name, is_strict] : around_.interfaces)
+            if (name != "lo") known.emplace_back(name);
+        std::set<std::string_view> told;
+        const auto check = [&](const std::string& table, const std::string& interface) {
+            if (interface.empty() || around_.interfaces.contains(interface) || !told.insert(interface).second) return;
+            auto hint = config::suggest(interface, known, '"');
+            if (hint.empty()) hint = "; while it is missing, this director cannot be master";
+            add(fmt::format("[virtual_router.{}]: this machine has no interface {} now{}", table, interface, hint));
+        };
+        for (const auto& router : config_.routers) {
+            check(router.name, router.interface);
+            for (const auto* list : {&router.addresses, &router.excluded})
+                for (const auto& each : *list)
+                    check(router.name, each.device);
+        }
+    }
+
+    void check_addresses() {
+        std::map<IpAddress, std::pair<std::string, std::size_t>> missing;  // first service, and count
+        for (const auto& service : config_.services)
+            for (const auto& at : addresses_of(service))
+                if (!holders_.contains(at.address) && !around_.local.contains(at.address))
+                    ++missing.try_emplace(at.address, service.name, 0).first->second.second;
+        for (const auto& [address, services] : missing)
+            add(fmt::format(
+                "[virtual_service.{}]: no virtual router and no interface has {}, so no client reaches {}; add "
+                "it to the `addresses` of a virtual router",
+                services.first, to_string(address), several("this service", services.second)));
+    }
+
+    // A strict rp_filter is harmless on the interface of the default route, and while it has dropped no packet.
+    void check_filter() {
+        if (around_.filtered == 0 || around_.default_routes.empty()) return;
+        std::set<std::string> told;
+        for (const auto& service : config_.services)
+            for (const auto& at : addresses_of(service)) {
+                const auto holder = holders_.find(at.address);
+                if (holder == holders_.end() || at.address.is_v6()) continue;
+                const auto found = around_.interfaces.find(holder->second);
+                if (found == around_.interfaces.end() || !found->second ||
+                    around_.default_routes.contains(found->first) || !told.insert(found->first).second)
+                    continue;
+                add(fmt::format("[virtual_service.{}]: rp_filter is 1 on {} and the default route is on {}, so clients "
+                                "from other networks get no answer on {}; {} packets were dropped",
+                                service.name, found->first, *around_.default_routes.begin(), found->first,
+                                around_.filtered),
+                    fmt::format("sysctl -w net.ipv4.conf.{}.rp_filter=2", found->first));
+            }
+    }
+
+    // Warns if the MTU towards the servers is smaller than the MTU towards the clients. With equal MTUs a server can
+    // lower its MSS to make room for the tunnel header; see tun.md.
+    void check_tunnels() {
+        constexpr std::uint64_t kHeader = 20;
+        std::set<std::string> told;
+        for (const auto& service : config_.services)
+            for (const auto& server : service.servers) {
+                const auto out = around_.tunnels.find(server.address.address);
+                if (server.forward != model::Forward::tun || out == around_.tunnels.end()) continue;
+                for (const auto& at : addresses_of(service)) {
+                    const auto in = holders_.find(at.address);
+                    if (in == holders_.end() || !around_.mtus.contains(in->second) ||
+                        !around_.mtus.contains(out->second))
+                        continue;
+                    const auto wide = around_.mtus.at(in->second), narrow = around_.mtus.at(out->second);
+                    if (narrow >= wide || !told.insert(out->second).second) continue;
+                    add(fmt::format("[virtual_service.{}]: clients send packets of {} bytes on {}, but the tunnel on "
+                                    "{} has an MTU of {}, so uploads hang for clients that get no ICMP errors",
+                                    service.name, wide, in->second, out->second, narrow - kHeader),
+                        fmt::format("ip link set {} mtu {}", out->second, wide + kHeader));
+                }
+            }
+    }
+
+    void check_kube_proxy() {
+        if (!around_.interfaces.contains(kKubeProxyDevice)) return;
+        const auto flag = kube_proxy_flag(config_);
+        if (flag.empty()) return;
+        add(fmt::format(
+                "kube-proxy runs here in IPVS mode (device {}). It deletes the IPVS services of lvsd and breaks "
+                "their connections, unless it has {}; move these services to a machine that is no Kubernetes node",
+                kKubeProxyDevice, flag),
+            "start kube-proxy with " + flag);
+    }
+
+    void check_priorities() {
+        for (const auto& router : config_.routers) {
+            const auto is_elsewhere = [&router](const model::VirtualAddress& address) {
+                return !address.device.empty() && address.device != router.interface;
+            };
+            const bool may_give_way = (config_.global.yield_if_unable && !config_.services.empty()) ||
+                                      std::ranges::any_of(router.addresses, is_elsewhere);
+            if (may_give_way && router.priority.value() <= vrrp::kHandicapped)
+                add(fmt::format(
+                    "[virtual_router.{0}] has priority {1}, but a master that cannot serve has up to {2}, so "
+                    "this director may not take over from it; give every director a priority above {2}",
+                    router.name, router.priority.value(), vrrp::kHandicapped));
+        }
+    }
+
+    void check_adverts() {
+        std::set<std::string> told;  // chains
+        for (const auto& router : config_.routers)
+            for (const auto family : {Family::ipv4, Family::ipv6}) {
+                if (!has_election(router, family)) continue;
+                const bool is_unicast = std::ranges::any_of(
+                    router.peers, [family](const model::Peer& peer) { return peer.address.family() == family; });
+                const auto group = IpAddress::parse(family == Family::ipv4 ? "224.0.0.18" : "ff02::12");
+                const auto chain = firewall_.dropping_chain({.family = family,
+                                                             .protocol = "vrrp",
+                                                             .interface = router.interface,
+                                                             .destination = is_unicast ? std::nullopt : group});
+                if (!chain || !told.insert(*chain).second) continue;
+                add(fmt::format("[virtual_router.{}]: the firewall drops adverts of other directors on {} (IP protocol "
+                                "112, chain {}), so both directors would be master",
+                                router.name, router.interface, *chain),
+                    fmt::format("nft insert rule {} meta l4proto 112 accept", *chain));
+            }
+    }
+
+    // A firewall may accept these messages only from certain hosts, so any rule that could accept them is enough.
+    void check_channel() {
+        if (!config_.cluster.channel || config_.routers.empty()) return;
+        const auto& interface = config_.routers.front().interface;
+        const auto port = config_.cluster.port;
+        const auto chain = firewall_.dropping_chain({.protocol = "udp", .port = port, .interface = interface});
+        if (!chain) return;
+        add(fmt::format(
+                "[cluster]: the firewall drops messages of other directors on {} (UDP port {}, chain {}), so this "
+                "one does not know whether another is ready",
+                interface, port, *chain),
+            fmt::format("nft insert rule {} udp dport {} accept", *chain, port));
+    }
+
+    [[nodiscard]] ipvs::SyncDaemons sync_daemons() const {
+        return ipvs::desired_sync(config_, std::ranges::any_of(config_.services, model::may_bind_late));
+    }
+
+    void check_sync() {
+        if (const auto* mixed = ipvs::mixed_service(config_); mixed != nullptr && ipvs::wants_sync(config_))
+            add(fmt::format(
+                "[virtual_service.{}]: a server is of another IP family than its service, so the kernel synchronises "
+                "no "
+                "connections at all, and a failover breaks them; give the server an address of the service's family, "
+                "or set `connections = false` in [sync]",
+                mixed->name));
+        const auto daemons = sync_daemons();
+        if (daemons.empty()) return;
+        const auto& interface = daemons.begin()->second.interface;
+        if (const auto chain =
+                firewall_.dropping_chain({.protocol = "udp", .port = ipvs::kSyncPort, .interface = interface}))
+            add(fmt::format("[sync]: the firewall drops the connections that other directors send on {} (UDP port {}, "
+                            "chain {}), so a failover breaks them",
+                            interface, ipvs::kSyncPort, *chain),
+                fmt::format("nft insert rule {} udp dport {} accept", *chain, ipvs::kSyncPort));
+    }
+
+    // Says which good packets of the service conntrack calls invalid. Empty: none.
+    static std::string_view invalid_packets(const model::VirtualService& service, bool misses_beginning) {
+        const auto is_direct = [](const auto& server) { return server.forward != model::Forward::nat; };
+        if (service.decide == model::Decide::once)  // binds late even with a firewall
+            return "With late binding, ordinary packets of clients are among them";
+        if (service.is_proxied()) return {};
+        if (std::ranges::any_of(service.servers, is_direct))
+            return "With \"dr\" and \"tun\", ordinary packets of clients are among them";
+        if (!misses_beginning) return {};
+        return "While net.netfilter.nf_conntrack_tcp_loose is 0, the connections that began at another director are "
+               "among them";
+    }
+
+    // Conntrack cannot follow a connection if the replies bypass this director, or if it has missed the handshake.
+    void check_invalid() {
+        const bool misses_beginning = !around_.picks_up && !sync_daemons().empty();
+        for (const auto& service : config_.services) {
+            const auto which = invalid_packets(service, misses_beginning);
+            const auto all = addresses_of(service);
+            if (all.empty() || which.empty() || service.protocol != model::Protocol::tcp) continue;
+            Packet packet{
+                .family = service.family, .protocol = "tcp", .port = all[0].port, .destination = all[0].address};
+            if (packet.port == 0 || firewall_.dropping_chain(packet)) continue;
+            packet.is_invalid = true;
+            const auto chain = firewall_.dropping_chain(packet);
+            if (!chain) continue;
+            return add(
+                fmt::format("[virtual_service.{}]: the firewall drops packets with `ct state invalid` (chain {}). {}; "
+                            "accept the packets of virtual services before that rule",
+                            service.name, *chain, which),
+                fmt::format("nft insert rule {} tcp dport {} accept", *chain, packet.port));
+        }
+    }
+
+    void check_clients() {
+        struct Dropped {
+            std::string service, command;  // for the first such service
+            std::size_t count = 0;
+        };
+        std::map<std::string, Dropped> by_chain;
+        for (const auto& service : config_.services)
+            for (const auto& at : addresses_of(service)) {
+                if (at.port == 0 || !holders_.contains(at.address)) continue;
+                const std::string protocol(to_string(service.protocol));
+                const auto chain = firewall_.dropping_chain(
+                    {.family = at.address.family(), .protocol = protocol, .port = at.port, .destination = at.address});
+                if (!chain) continue;
+                auto& dropped = by_chain[*chain];
+                if (++dropped.count > 1) continue;
+                dropped.service = service.name;
+                dropped.command = fmt::format("nft insert rule {} {} dport {} accept", *chain, protocol, at.port);
+            }
+        for (const auto& [chain, dropped] : by_chain)
+            add(fmt::format("[virtual_service.{}]: the firewall drops connections of clients to {} (chain {})",
+                            dropped.service, several("this service", dropped.count), chain),
+                dropped.command);
+    }
+
+    void check_ftp() {
+        for (const auto& service : config_.services) {
+            const auto all = addresses_of(service);
+            const bool is_ftp = std::ranges::any_of(all, [](const Endpoint& at) { return at.port == kFtp; });
+            if (service.persistence && service.protocol == model::Protocol::tcp && is_ftp)
+                add(fmt::format(
+                    "[virtual_service.{}]: with `persistence` and TCP port 21, IPVS takes every connection to a "
+                    "port from 1024 on of this address, because FTP uses such ports; programs of this director "
+                    "cannot use them, so give them another address",
+                    service.name));
+        }
+    }
+
+    void check_nat() {
+        const auto found = std::ranges::find_if(config_.services, uses_nat);
+        if (found == config_.services.end()) return;
+        check_forwarding();
+        if (around_.conntrack && around_.ruleset.contains("flowtable "))
+            add("nftables has a flowtable and net.ipv4.vs.conntrack is 1: connections through IPVS can hang, because "
+                "their "
+                "packets bypass it; do not add the traffic of virtual services to the flowtable");
+        if (!around_.conntrack && drops_invalid(around_.ruleset))
+            add("a forward chain of nftables drops packets with `ct state invalid` and net.ipv4.vs.conntrack is 0: it "
+                "drops the answers of the real servers; accept these answers before, or set that sysctl to 1",
+                "sysctl -w net.ipv4.vs.conntrack=1");
+    }
+
+    void check_forwarding() {
+        for (const auto family : {Family::ipv4, Family::ipv6}) {
+            const auto needs = [family](const model::VirtualService& service) {
+                return uses_nat(service) && std::ranges::any_of(service.servers, [family](const auto& server) {
+                           const auto& address = server.address.address;
+                           return server.forward == model::Forward::nat && address.family() == family &&
+                                  !address.is_loopback();
+                       });
+            };
+            const auto service = std::ranges::find_if(config_.services, needs);
+            const bool forwards = family == Family::ipv4 ? around_.forwards4 : around_.forwards6;
+            if (forwards || service == config_.services.end()) continue;
+            const auto* sysctl = family == Family::ipv4 ? "net.ipv4.ip_forward" : "net.ipv6.conf.all.forwarding";
+            add(fmt::format("[virtual_service.{}]: {} is 0, but this service uses NAT, so its clients get no answer",
+                            service->name, sysctl),
+                fmt::format("sysctl -w {}=1", sysctl));
+        }
+    }
+
+    const model::Config& config_;
+    const Surroundings& around_;
+    const Firewall firewall_;
+    const std::string& path_;
+    std::map<IpAddress, std::string> holders_;
+    std::vector<config::Diagnostic> out_;
+};
+
+}  // namespace
+
+std::map<IpAddress, std::string> holders_of(const model::Config& config) {
+    std::map<IpAddress, std::string> out;
+    for (const auto& router : config.routers)
+        for (const auto* list : {&router.addresses, &router.excluded})
+            for (const auto& each : *list)
+                out.emplace(each.address, each.device.empty() ? router.interface : each.device);
+    return out;
+}
+
+std::string kube_proxy_flag(const model::Config& config) {
+    constexpr std::size_t kMost = 8;
+    bool uses_ipvs = false;
+    std::set<IpAddress> addresses;
+    for (const auto& service : config.services) {
+        if (service.is_proxied() && !model::may_bind_late(service)) continue;
+        uses_ipvs = true;
+        for (const auto& at : addresses_of(service))
+            addresses.insert(at.address);
+    }
+    if (!uses_ipvs) return {};
+    std::vector<std::string> list;
+    for (const auto& address : addresses)
+        if (list.size() < kMost) list.push_back(fmt::format("{}/{}", to_string(address), address.max_prefix_length()));
+    if (list.empty() || addresses.size() > kMost) list.emplace_back("...");  // a firewall mark has no address
+    return fmt::format("--ipvs-exclude-cidrs={}", fmt::join(list, ","));
+}
+
+std::vector<config::Diagnostic> doubt_surroundings(const model::Config& config, const Surroundings& surroundings,
+                                                   const std::string& path) {
+    return Doubter(config, surroundings, path).run();
+}
+
+void UnheldAddresses::configure(const model::Config& config) {
+    const auto holders = holders_of(config);
+    std::set<IpAddress> doubtful;
+    for (const auto& service : config.services)
+        for (const auto& at : addresses_of(service))
+            if (!holders.contains(at.address) && !at.address.is_unspecified()) doubtful.insert(at.address);
+    std::erase_if(unheld_, [&doubtful](const IpAddress& address) { return !doubtful.contains(address); });
+    doubtful_.assign(doubtful.begin(), doubtful.end());
+}
+
+bool UnheldAddresses::look(bool (*is_local)(const IpAddress&)) {
+    constexpr std::size_t kAtOnce = 32;
+    bool has_changed = false;
+    for (std::size_t i = 0; i < std::min(kAtOnce, doubtful_.size()); ++i) {
+        const auto& address = doubtful_[next_++ % doubtful_.size()];
+        has_changed |= is_local(address) ? unheld_.erase(address) != 0 : unheld_.insert(address).second;
+    }
+    return has_changed && unheld_.size() <= kAtOnce;
+}
+
+std::optional<IpAddress> UnheldAddresses::of(const model::VirtualService& service) const {
+    if (unheld_.empty()) return std::nullopt;
+    for (const auto& at : addresses_of(service))
+        if (unheld_.contains(at.address)) return at.address;
+    return std::nullopt;
+}
+
+}  // namespace lvs::preflight

@@ -1,0 +1,329 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/proxy/io/manager.hpp"
+
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <sys/mman.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <set>
+
+#include "lvsd/proxy/limits.hpp"
+#include "lvsd/runtime/clock.hpp"
+#include "lvsd/runtime/fd_link.hpp"
+#include "lvsd/runtime/socket_address.hpp"
+
+namespace lvs::proxy {
+namespace {
+
+constexpr int kBacklog = 4096;
+
+Supervisor::Program program_of(const Proxy::Options& options) {
+    return {.path = options.program,
+            .arguments = {"--user", options.user},
+            .name = "proxy",
+            .silence = std::chrono::seconds(5)};
+}
+
+Result<void> check_hello(std::span<const std::uint8_t> bytes) {
+    const auto report = wire::decode_report(bytes);
+    if (!report) return std::unexpected(report.error());
+    const auto* hello = std::get_if<wire::Hello>(&*report);
+    if (hello && hello->version == wire::kVersion) return {};
+    return fail(std::errc::protocol_not_supported, "lvsd-proxy has another version than lvsd");
+}
+
+Result<Fd> listen_on(const Endpoint& endpoint) {
+    const bool is_v4 = endpoint.address.is_v4();
+    Fd fd(::socket(is_v4 ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+    const int on = 1;
+    const auto set = [&fd, &on](int level, int name) { return setsockopt(fd.get(), level, name, &on, sizeof on) == 0; };
+    const auto address = socket_address(endpoint);
+    const bool is_open = fd && set(SOL_SOCKET, SO_REUSEADDR) && set(IPPROTO_IP, IP_FREEBIND) &&
+                         (is_v4 || set(IPPROTO_IPV6, IPV6_V6ONLY)) &&
+                         ::bind(fd.get(), address.get(), address.size) == 0 && ::listen(fd.get(), kBacklog) == 0;
+    if (!is_open) return fail_errno(errno, "listen on " + to_string(endpoint));
+    return fd;
+}
+
+void send_order(Supervisor& worker, const wire::Bytes& order, std::vector<Fd> fds = {}) {
+    std::vector<Fd> some;
+    for (auto& fd : fds) {
+        if (some.size() == kMaxFdsPerMessage) worker.send(wire::empty_piece(), std::exchange(some, {}));
+        some.push_back(std::move(fd));
+    }
+    for (auto& piece : wire::pieces(order))
+        worker.send(std::move(piece), std::exchange(some, {}));
+}
+
+}  // namespace
+
+Proxy::Proxy(asio::io_context& io, Options options, Callbacks callbacks)
+    : io_(io), options_(std::move(options)), callbacks_(std::move(callbacks)) {}
+Proxy::~Proxy() = default;
+
+void Proxy::start() {
+    limits_ = Fd(memfd_create("limits", MFD_CLOEXEC));
+    if (!limits_ || ftruncate(limits_.get(), static_cast<off_t>(options_.workers * Limits::kRowBytes)) != 0)
+        return callbacks_.on_worker(false, to_string(fail_errno(errno, "make shared memory").error()));
+    const auto program = program_of(options_);
+    for (unsigned i = 0; i < options_.workers; ++i) {
+        Supervisor::Callbacks callbacks{
+            .on_hello = check_hello,
+            .on_ready =
+                [this, i] {
+                    callbacks_.on_worker(true, "");
+                    send_all(i);
+                },
+            .on_message = [this, i](std::span<const std::uint8_t> bytes) { return on_report(i, bytes); },
+            .on_lost =
+                [this, i](const std::string& reason) {
+                    on_lost(i);
+                    callbacks_.on_worker(false, reason);
+                }};
+        workers_.push_back(std::make_unique<Supervisor>(io_, program, std::move(callbacks)));
+        workers_.back()->start();
+    }
+}
+
+void Proxy::adopt(Fd listener) {
+    sockaddr_storage address{};
+    socklen_t size = sizeof address;
+    if (::getsockname(listener.get(), reinterpret_cast<sockaddr*>(&address), &size) == 0)
+        listeners_.emplace(endpoint_of(address), std::move(listener));
+}
+
+void Proxy::hand_over() {
+    for (auto& worker : workers_)
+        worker->let_go();
+    stop();
+}
+
+void Proxy::stop() {
+    for (auto& worker : workers_)
+        worker->stop();
+    workers_.clear();
+    services_.clear();
+    listeners_.clear();
+}
+
+// Opens the missing listening sockets, and appends each address that has one to `out`.
+void Proxy::listen(const Service& service, std::vector<Endpoint>& out) {
+    for (const auto& address : service.addresses) {
+        if (!listeners_.contains(address)) {
+            auto listener = listen_on(address);
+            if (!listener) {
+                const auto reason = to_string(listener.error());
+                if (std::exchange(refused_[address], reason) != reason)
+                    callbacks_.on_refused(service.name, listener.error());
+                continue;
+            }
+            refused_.erase(address);
+            listeners_.emplace(address, *std::move(listener));
+        }
+        out.push_back(address);
+    }
+}
+
+bool Proxy::configure(std::vector<Service> services) {
+    const auto before = listeners_.size();
+    note_needs(services);
+    if (workers_.empty() && !services.empty()) start();
+    std::set<std::string> names;
+    std::set<Endpoint> in_use, wanted;
+    for (const auto& service : services) {
+        if (service.is_encrypted && service.certificates.empty()) continue;
+        wanted.insert(service.addresses.begin(), service.addresses.end());
+        std::vector<Endpoint> addresses;
+        listen(service, addresses);
+        if (addresses.empty()) continue;
+        names.insert(service.name);
+        auto& known = services_[service.name];
+        if (known.id == 0) known.id = next_id_++;
+        ledgers_[known.id].keep(service.parts);
+        in_use.insert(addresses.begin(), addresses.end());
+        if (service.is_starting && known.order.empty()) continue;
+        auto order = wire::encode(wire::Put{.service = known.id,
+                                            .name = service.name,
+                                            .mode = service.mode,
+                                            .settings = service.settings,
+                                            .certificates = service.certificates,
+                                            .routes = service.routes,
+                                            .late = service.binds_late ? addresses : std::vector<Endpoint>{}});
+        const bool moves = addresses != known.addresses;
+        if (!moves && order == known.order) continue;
+        known.addresses = std::move(addresses);
+        known.order = std::move(order);
+        for (const auto& worker : workers_)
+            send(*worker, known, moves);
+    }
+    std::erase_if(services_, [&](const auto& entry) {
+        if (names.contains(entry.first)) return false;
+        for (const auto& worker : workers_)
+            send_order(*worker, wire::encode(wire::Drop{entry.second.id}));
+        ledgers_.erase(entry.second.id);
+        return true;
+    });
+    std::erase_if(refused_, [&](const auto& entry) { return !wanted.contains(entry.first); });
+    const auto closed = std::erase_if(listeners_, [&](const auto& entry) { return !in_use.contains(entry.first); });
+    return closed != 0 || listeners_.size() != before;
+}
+
+std::string Proxy::obstacle() const {
+    if (!refused_.empty()) return "lvsd-proxy cannot " + refusal();
+    const bool is_failing = !services_.empty() && std::ranges::all_of(workers_, &Supervisor::is_failing);
+    return is_failing ? "lvsd-proxy cannot start, or ends again and again" : "";
+}
+
+void Proxy::send(Supervisor& worker, const Known& known, bool with_sockets) const {
+    if (!worker.is_ready() || known.order.empty()) return;  // send_all() runs when the worker becomes ready
+    std::vector<Fd> sockets;
+    if (with_sockets)
+        for (const auto& address : known.addresses)
+            sockets.push_back(copy_of(listeners_.at(address)));
+    send_order(worker, known.order, std::move(sockets));
+}
+
+void Proxy::send_all(unsigned number) const {
+    auto& worker = *workers_[number];
+    std::vector<Fd> memory;
+    memory.push_back(copy_of(limits_));
+    send_order(worker, wire::encode(wire::Share{number, options_.workers}), std::move(memory));
+    send_logs(worker);
+    for (const auto& [name, known] : services_)
+        send(worker, known, true);
+    send_questions(worker);
+}
+
+// Only the worker keeps the socket, so the kernel stops asking when the worker ends.
+void Proxy::send_questions(Supervisor& worker) const {
+    if (!worker.is_ready() || !callbacks_.join_late_binding) return;
+    std::vector<Fd> socket;
+    if (socket.emplace_back(callbacks_.join_late_binding()))
+        send_order(worker, wire::encode(wire::Questions{}), std::move(socket));
+}
+
+void Proxy::join_late_binding() const {
+    for (const auto& worker : workers_)
+        send_questions(*worker);
+}
+
+// ---- reports of the workers ---------------------------------------------------------------------------------
+
+Result<void> Proxy::on_report(unsigned worker, std::span<const std::uint8_t> bytes) {
+    const auto report = wire::decode_report(bytes);
+    if (!report) return std::unexpected(report.error());
+    if (const auto* alive = std::get_if<wire::Alive>(&*report))
+        for (const auto& [service, part, counts] : alive->counted)
+            if (const auto found = ledgers_.find(service); found != ledgers_.end())
+                found->second.add(monotonic_now(), worker, part, counts);
+    if (const auto* wish = std::get_if<wire::WantSockets>(&*report)) give_sockets(*workers_[worker], wish->is_v6);
+    if (std::holds_alternative<wire::WantFiles>(*report)) give_files(worker);
+    return {};
+}
+
+void Proxy::on_lost(unsigned worker) {
+    constexpr auto kRow = static_cast<off_t>(Limits::kRowBytes);
+    static_cast<void>(fallocate(limits_.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, worker * kRow, kRow));
+    for (auto& [id, ledger] : ledgers_)
+        ledger.on_lost(worker);
+}
+
+Ledger::Total Proxy::total(const std::string& service, std::uint64_t part) const {
+    const auto found = services_.find(service);
+    return found == services_.end() ? Ledger::Total{} : ledgers_.at(found->second.id).total(monotonic_now(), part);
+}
+
+// ---- files and sockets for the workers ----------------------------------------------------------------------
+
+// A server keeps its slot in Limits for as long as lvsd runs, because running requests still decrement that slot.
+void Proxy::note_needs(std::vector<Service>& services) {
+    const auto logs = std::exchange(log_paths_, {}), folders = std::exchange(folders_, {});
+    is_transparent_ = false;
+    for (auto& service : services) {
+        is_transparent_ |= service.settings.transparent;
+        if (!service.settings.access_log_file.empty()) log_paths_.insert(service.settings.access_log_file);
+        for (auto& route : service.routes) {
+            if (!route.settings.folder.empty()) folders_.insert(route.settings.folder + route.match.path);
+            for (auto& server : route.servers)
+                if (server.limit != 0)
+                    server.slot =
+                        slots_.try_emplace({service.name, server.address}, static_cast<std::uint16_t>(slots_.size()))
+                            .first->second;
+        }
+    }
+    if (folders != folders_) folder_error_.clear();
+    if (!is_transparent_) socket_error_.clear();
+    if (logs != log_paths_) look_at_logs();
+}
+
+std::string Proxy::trouble() const {
+    for (const auto* error : {&socket_error_, &folder_error_, &log_error_})
+        if (!error->empty()) return "cannot " + *error;
+    return {};
+}
+
+void Proxy::give_sockets(Supervisor& worker, bool is_v6) {
+    constexpr std::size_t kAtOnce = 64;
+    if (!is_transparent_ || worker.unsent() != 0) return;  // the worker will ask again
+    std::vector<Fd> sockets;
+    socket_error_.clear();
+    for (const int on = 1; sockets.size() < kAtOnce && socket_error_.empty();) {
+        Fd fd(::socket(is_v6 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+        const auto set = [&fd, &on](int name) { return setsockopt(fd.get(), IPPROTO_IP, name, &on, sizeof on) == 0; };
+        if (fd && set(IP_TRANSPARENT) && set(IP_BIND_ADDRESS_NO_PORT))
+            sockets.push_back(std::move(fd));
+        else
+            socket_error_ = to_string(fail_errno(errno, "make a socket for `transparent`").error());
+    }
+    send_order(worker, wire::encode(wire::Sockets{is_v6}), std::move(sockets));
+}
+
+void Proxy::give_files(unsigned worker) {
+    if (!reading_.insert(worker).second) return;
+    const auto read = [folders = folders_] {
+        std::pair<wire::Files, std::string> out;
+        for (const auto& folder : folders)
+            if (const auto done = read_folder(folder, out.first); !done) out.second = to_string(done.error());
+        return out;
+    };
+    aside_.run(read, [this, worker](auto result) {
+        reading_.erase(worker);
+        folder_error_ = result.second;
+        if (worker < workers_.size()) send_order(*workers_[worker], wire::encode(std::move(result.first)));
+    });
+}
+
+void Proxy::look_at_logs() {
+    if ((log_paths_.empty() && logs_.empty() && log_error_.empty()) || std::exchange(opens_logs_, true)) return;
+    const auto open_all = [paths = log_paths_] {
+        std::pair<std::map<std::string, LogFile>, std::string> out;
+        for (const auto& path : paths)
+            if (auto file = open_log(path))
+                out.first.emplace(path, *std::move(file));
+            else
+                out.second = to_string(file.error());
+        return out;
+    };
+    aside_.run(open_all, [this](auto result) {
+        opens_logs_ = false;
+        log_error_ = result.second;
+        if (result.first == logs_) return;
+        logs_ = std::move(result.first);
+        for (const auto& worker : workers_)
+            send_logs(*worker);
+    });
+}
+
+void Proxy::send_logs(Supervisor& worker) const {
+    wire::Logs order;
+    std::vector<Fd> files;
+    for (const auto& [path, file] : logs_) {
+        order.paths.push_back(path);
+        files.push_back(copy_of(file.fd));
+    }
+    send_order(worker, wire::encode(order), std::move(files));
+}
+
+}  // namespace lvs::proxy

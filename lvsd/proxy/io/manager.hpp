@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Layer 7: lvsd-proxy serves the virtual services that have routes. It reads HTTP or the first message of TLS and chooses
+// a server by host, path or server name.
+//
+//   lvsd (this class)      opens the listening sockets, and sends the servers and their weights to the workers
+//         │  wire.hpp
+//   lvsd-proxy × CPUs      worker.cpp: sockets. stream.cpp: one connection. http1.cpp, client_hello.cpp: untrusted input.
+//                          route_table.cpp: which route, which server. h2_server_codec.cpp: streams as requests.
+//                          h2_client_codec.cpp: HTTP/2 to servers. late_binding.cpp: the choice for late binding
+//
+// Rules
+//   - A change of routes, servers or weights is a message. It restarts no process and touches no connection.
+//   - lvsd keeps the listening sockets. If a process dies, its connections are lost; new ones wait for the next process.
+//   - If lvsd ends without stop(), the processes finish their connections. The next lvsd gets the listening sockets.
+//   - The sockets are bound before the host has the address (IP_FREEBIND), so a backup is ready when it becomes master.
+//   - The processes have no privileges and cannot open files (lvsd/runtime/sandbox.hpp). lvsd does that for them (files.hpp).
+//
+// Owner: main. Thread: the loop's.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "lvsd/proxy/io/files.hpp"
+#include "lvsd/proxy/wire.hpp"
+#include "lvsd/runtime/blocking_worker.hpp"
+#include "lvsd/runtime/fd.hpp"
+#include "lvsd/runtime/supervisor.hpp"
+
+namespace lvs::proxy {
+
+struct Service {
+    std::string name;
+    std::vector<Endpoint> addresses;
+    Mode mode = Mode::http;
+    model::ProxySettings settings;
+    std::set<std::uint64_t> parts{kWholeService};  // counter keys: also part_of() of each route and server, up or down
+    bool is_encrypted = false;                     // terminates TLS; lvsd listens only if there is a certificate
+    std::vector<std::string> certificates;
+    std::vector<Route> routes;
+    bool is_starting = false;  // no check of its servers has run: new clients wait
+    bool binds_late = false;
+};
+
+class Proxy {
+public:
+    struct Options {
+        std::string program = "/usr/libexec/lvsd/lvsd-proxy";
+        std::string user = "lvsd-proxy";  // falls back to the user "nobody" if this user does not exist
+        unsigned workers = 1;
+    };
+    struct Callbacks {
+        std::function<void(bool up, const std::string& reason)> on_worker;
+        // lvsd cannot listen on an address of the service. Called again only if the error changes.
+        std::function<void(const std::string& service, const Error& why)> on_refused;
+        std::function<Fd()> join_late_binding{};  // a socket for one worker, or none
+    };
+
+    Proxy(asio::io_context& io, Options options, Callbacks callbacks);
+    ~Proxy();
+    Proxy(const Proxy&) = delete;
+    Proxy& operator=(const Proxy&) = delete;
+
+    // Takes the complete list of services and sends the changes to the workers. The first service starts the workers.
+    // Returns whether listeners() has changed.
+    bool configure(std::vector<Service> services);
+    // Gives each worker a new socket for late binding. Call it when the kernel module has been loaded.
+    void join_late_binding() const;
+    // The error of an address that cannot be listened on, or empty. configure() tries again.
+    [[nodiscard]] std::string refusal() const { return refused_.empty() ? "" : refused_.begin()->second; }
+    // Why clients get no answer: an address cannot be listened on, or all workers keep failing. Empty: neither.
+    [[nodiscard]] std::string obstacle() const;
+    // Opens the access logs anew, because one may have been rotated. Call it every second.
+    void look_at_logs();
+    // The error of a log, a folder or a socket that the workers need, or empty.
+    [[nodiscard]] std::string trouble() const;
+    [[nodiscard]] Ledger::Total total(const std::string& service, std::uint64_t part) const;
+    [[nodiscard]] const std::map<Endpoint, Fd>& listeners() const { return listeners_; }
+    // Takes over a listening socket and its accept queue from the previous lvsd. Call it before the first configure().
+    void adopt(Fd listener);
+    void hand_over();  // the processes take no more clients, and end when their connections have ended
+    void stop();
+
+private:
+    struct Known {
+        std::uint32_t id = 0;
+        std::vector<Endpoint> addresses;  // the addresses that have a listening socket
+        wire::Bytes order;                // the last wire::Put that was sent to the workers
+    };
+    void start();
+    void listen(const Service& service, std::vector<Endpoint>& out);
+    void send(Supervisor& worker, const Known& known, bool with_sockets) const;
+    void send_all(unsigned number) const;
+    void send_questions(Supervisor& worker) const;
+    void send_logs(Supervisor& worker) const;
+    void note_needs(std::vector<Service>& services);
+    [[nodiscard]] Result<void> on_report(unsigned worker, std::span<const std::uint8_t> bytes);
+    void on_lost(unsigned worker);
+    void give_sockets(Supervisor& worker, bool is_v6);
+    void give_files(unsigned worker);
+
+    asio::io_context& io_;
+    Options options_;
+    Callbacks callbacks_;
+    std::vector<std::unique_ptr<Supervisor>> workers_;
+    std::map<std::string, Known> services_;
+    std::map<Endpoint, Fd> listeners_;
+    std::map<Endpoint, std::string> refused_;  // addresses that lvsd cannot listen on, each with its error
+    std::uint32_t next_id_ = 1;
+    std::map<std::uint32_t, Ledger> ledgers_;                          // by id
+    Fd limits_;                                                        // the memory that the workers share
+    std::map<std::pair<std::string, Endpoint>, std::uint16_t> slots_;  // slots in limits_, by service and server
+    std::set<std::string> folders_, log_paths_;
+    std::map<std::string, LogFile> logs_;
+    std::set<unsigned> reading_;  // workers that wait for files
+    bool is_transparent_ = false, opens_logs_ = false;
+    std::string log_error_, folder_error_, socket_error_;
+    Aside aside_{io_};
+};
+
+}  // namespace lvs::proxy

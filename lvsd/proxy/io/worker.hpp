@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The layer 7 worker process. It drives each Session with sockets and epoll, and never blocks. The Session decides.
+//
+//   Client     a connection of a client
+//   Exchange   a Session and its server: one for each connection, or with HTTP/2 one for each stream
+//   Server     a connection to a server: of one exchange, or idle and waiting for the next one
+//
+// Clients share the idle connections to servers, except for those that carry something of one client (Session::Reuse).
+// Such a connection waits in the list of its Client, and closes with it.
+//
+// Every socket is registered once, edge-triggered. A flag remembers whether it may have more to read or room to write, so a
+// small request costs two reads, two writes and two waits.
+//
+// A request waits in one queue if its servers are at their limit, or if it needs a socket or a file from lvsd. While any waits,
+// the worker retries the queue every millisecond, because other workers do not signal when a server has capacity again.
+//
+// A Put from lvsd replaces the Site of a service. Running requests keep the old Site. If the service is
+// dropped or changes its mode, each of its connections keeps the old Site and closes after its next response.
+//
+// When lvsd has ended, the process accepts no more clients and closes each connection after its next response. The
+// process exits when the last connection has ended, or after kLastCall.
+#pragma once
+
+#include <array>
+#include <map>
+#include <memory>
+#include <optional>
+#include <unordered_map>
+#include <vector>
+
+#include "lvsd/proxy/http/h2_server_codec.hpp"
+#include "lvsd/proxy/late_binding.hpp"
+#include "lvsd/proxy/limits.hpp"
+#include "lvsd/proxy/wire.hpp"
+#include "lvsd/runtime/fd.hpp"
+
+namespace lvs::proxy {
+
+class Worker {
+public:
+    static constexpr Duration kLastCall = std::chrono::hours(1);
+
+    explicit Worker(Fd link);
+    ~Worker();
+    Worker(const Worker&) = delete;
+    Worker& operator=(const Worker&) = delete;
+    // Call it before install_seccomp(). `max_files`: how many descriptors this process may have.
+    [[nodiscard]] Result<void> open(std::uint32_t max_files);
+    // Runs until lvsd and the last client are gone, and then returns success.
+    [[nodiscard]] Result<void> run();
+
+private:
+    struct Service;
+    struct Source;
+    struct Listener;
+    struct Exchange;
+    struct Client;
+    struct Server;
+    using Idle = std::vector<Server*>;
+    struct Log {
+        Fd file;
+        std::string lines{};  // written at the end of this turn
+    };
+    struct Stock {  // spare sockets for `transparent`
+        std::vector<Fd> sockets;
+        bool is_ordered = false;
+    };
+    enum class Outcome : std::uint8_t { done, failed, waits };
+
+    [[nodiscard]] Result<void> watch(Source& source, std::uint32_t events);
+    void poll();
+    void on_second(Time now);
+    template <class T>
+    T& keep(std::unique_ptr<T> source);
+    void release(Source& source);  // closes the descriptor now, and frees the memory at the end of this turn
+
+    void on_link();
+    void begin_last_call();
+    void obey(wire::Put& order);
+    void obey(wire::Drop& order);
+    void obey(wire::Share& order);
+    void obey(wire::Logs& order);
+    void obey(wire::Sockets& order);
+    void obey(wire::Files& order);
+    void obey(wire::Questions& order);
+    void answer_questions();
+    void end_questions();
+    void stop_listening(Service& service);
+    bool say(const wire::Report& report);  // false: the link has no room
+    void report();
+    static void count(Client& client);
+    static void count(Server& server);
+
+    void accept(Listener& listener);
+    void pause(Listener& listener);
+    void work(Client& client);
+    [[nodiscard]] bool work_session(Client& client);
+    [[nodiscard]] bool work_streams(Client& client);
+    [[nodiscard]] bool work_stream(Http2& http2, Http2::Id id, Exchange& stream);
+    void on_time(Client& client);
+    [[nodiscard]] bool read_client(Client& client);
+    [[nodiscard]] bool read_server(Exchange& exchange);
+    [[nodiscard]] bool write_client(Client& client);
+    [[nodiscard]] bool write_server(Exchange& exchange);
+    [[nodiscard]] bool read_header(Client& client);
+    [[nodiscard]] static bool flush(Server& server, Output& output);
+    void work_later(Client& client);
+    void connect(Exchange& exchange);
+    void work_queue();
+    [[nodiscard]] bool serve(Exchange& exchange);
+    [[nodiscard]] static const Member* pinned_server(const Exchange& exchange);
+    [[nodiscard]] Outcome attach(Exchange& exchange, const Endpoint& address);
+    [[nodiscard]] Outcome dial(Exchange& exchange, const Endpoint& address);
+    void detach(Server& server);
+    void on_idle(Server& server);
+    void on_connected(Server& server);
+    void lose_server(Exchange& exchange);
+    void give_back(Exchange& exchange);
+    void close(Client& client);
+    [[nodiscard]] ssize_t receive(Client& client);
+    [[nodiscard]] static ssize_t send(Client& client, std::string_view bytes);
+    void shut(Client& client);
+    void note(Exchange& exchange);
+    void log(const Service& service, const Site& site, std::string_view client, const Access& access);
+    void write_log();
+    void close(Server& server);
+
+    Fd link_;
+    Fd epoll_;
+    Time now_{};
+    Time next_second_{};
+    std::size_t max_clients_ = 0;
+    std::size_t clients_ = 0;
+    std::size_t streams_ = 0;  // HTTP/2 streams of all clients
+    bool is_over_ = false;
+    std::optional<Time> end_;  // the exit deadline; set when lvsd is gone
+    std::optional<Error> error_;
+    wire::Joiner joiner_;
+    std::vector<Fd> sockets_;                                     // descriptors received with the current order
+    std::map<std::uint32_t, std::shared_ptr<Service>> services_;  // owners: this map and the connections
+    std::vector<std::unique_ptr<Source>> sources_;                // by descriptor
+    std::vector<std::unique_ptr<Source>> released_;
+    std::vector<Listener*> paused_;                 // until the next second
+    std::vector<Client*> unfinished_;               // clients to continue in the next turn
+    std::unordered_map<std::uint64_t, Idle> idle_;  // by part_of() the server
+    std::vector<Exchange*> queue_;                  // the oldest first
+    std::vector<wire::Counted> unreported_;
+    Source* questions_ = nullptr;  // the netlink socket of late binding
+    std::map<Endpoint, Service*> late_;
+    Binder binder_;
+    Limits limits_;
+    std::array<Stock, 2> stocks_;  // IPv4 and IPv6
+    std::map<std::string, std::string> files_;
+    Time files_time_{}, files_ordered_{};  // the request times of `files_` and of the next Files
+    std::map<std::string, Log> logs_;      // by path
+    std::string log_;                      // for standard error
+    std::array<char, 65536> buffer_;
+};
+
+}  // namespace lvs::proxy

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// A Worker's orders from lvsd, late binding questions from the kernel, reports to lvsd, and access logs.
+#include <openssl/err.h>
+#include <sys/mman.h>
+
+#include "lvsd/proxy/io/worker_sources.hpp"
+#include "lvsd/runtime/fd_link.hpp"
+
+namespace lvs::proxy {
+
+// ---- orders -------------------------------------------------------------------------------------------------
+
+void Worker::on_link() {
+    static std::array<std::uint8_t, wire::kPiece + 2> piece;
+    const auto size = receive_message(link_.get(), piece, sockets_);
+    if (size < 0 && would_block()) return;
+    if (size <= 0) return begin_last_call();
+    auto order = joiner_.add({piece.data(), static_cast<std::size_t>(size)});
+    if (!order) {
+        error_ = order.error();
+        is_over_ = true;
+    } else if (*order) {
+        std::visit([this](auto& body) { obey(body); }, **order);
+        sockets_.clear();
+    }
+}
+
+void Worker::begin_last_call() {
+    end_ = now_ + kLastCall;
+    link_.reset();
+    end_questions();
+    for (auto& [id, service] : services_)
+        stop_listening(*service);
+}
+
+void Worker::stop_listening(Service& service) {
+    for (auto* listener : std::exchange(service.listeners, {})) {
+        std::erase(paused_, listener);
+        // Other processes have the same socket, so close() alone would leave it in the epoll set.
+        static_cast<void>(epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, listener->fd.get(), nullptr));
+        release(*listener);
+    }
+}
+
+void Worker::obey(wire::Put& order) {
+    auto& service = services_[order.service];
+    if (!service) service = std::make_shared<Service>();
+    service->name = std::move(order.name);
+    if (order.certificates != service->texts) {  // new Certificates invalidate the resumable TLS sessions
+        service->texts = std::move(order.certificates);
+        service->certificates = service->texts.empty() ? nullptr : std::make_shared<const Certificates>(service->texts);
+        ERR_clear_error();
+    }
+    service->site = std::make_shared<Site>(order.mode, order.routes, std::move(order.settings));
+    service->site->binds_late = !order.late.empty();
+    std::erase_if(late_, [&service](const auto& entry) { return entry.second == service.get(); });
+    for (const auto& address : order.late)
+        late_[address] = service.get();
+    if (!sockets_.empty()) stop_listening(*service);
+    for (auto& socket : sockets_) {
+        auto& listener = keep(std::make_unique<Listener>(std::move(socket), service));
+        service->listeners.push_back(&listener);
+        if (const auto watched = watch(listener, kAccept); !watched) error_ = watched.error();
+    }
+}
+
+void Worker::obey(wire::Drop& order) {
+    const auto service = services_.extract(order.service);
+    if (!service) return;
+    service.mapped()->is_dropped = true;
+    stop_listening(*service.mapped());
+    std::erase_if(late_, [&service](const auto& entry) { return entry.second == service.mapped().get(); });
+}
+
+void Worker::obey(wire::Share& order) {
+    void* table =
+        ::mmap(nullptr, order.workers * Limits::kRowBytes, PROT_READ | PROT_WRITE, MAP_SHARED, sockets_.at(0).get(), 0);
+    LVS_ASSERT(table != MAP_FAILED);
+    limits_ = Limits({static_cast<Limits::Cell*>(table), order.workers * Limits::kSlots}, order.worker);
+}
+
+void Worker::obey(wire::Logs& order) {
+    if (sockets_.size() != order.paths.size()) return;  // this process had no descriptors left
+    write_log();
+    logs_.clear();
+    for (std::size_t i = 0; i < sockets_.size(); ++i)
+        logs_.emplace(order.paths[i], Log{std::move(sockets_[i])});
+}
+
+void Worker::obey(wire::Sockets& order) {
+    auto& stock = stocks_[order.is_v6 ? 1 : 0];
+    stock.is_ordered = sockets_.empty();
+    std::ranges::move(sockets_, std::back_inserter(stock.sockets));
+}
+
+void Worker::obey(wire::Files& order) {
+    files_ = {order.texts.begin(), order.texts.end()};
+    files_time_ = files_ordered_;
+}
+
+// ---- late binding -------------------------------------------------------------------------------------------
+
+void Worker::obey(wire::Questions& /*order*/) {
+    end_questions();
+    if (sockets_.empty()) return;  // this process had no descriptors left
+    questions_ = &keep(std::make_unique<Source>(Source::Kind::questions, std::move(sockets_.front())));
+    if (!watch(*questions_, EPOLLIN)) end_questions();
+}
+
+void Worker::end_questions() {
+    if (questions_ != nullptr) release(*std::exchange(questions_, nullptr));
+}
+
+// The kernel asks again if a question or a verdict is lost.
+void Worker::answer_questions() {
+    constexpr int kQuestionsPerTurn = 64;
+    for (int i = 0; i < kQuestionsPerTurn; ++i) {
+        const auto size = ::recv(questions_->fd.get(), buffer_.data(), buffer_.size(), MSG_DONTWAIT);
+        if (size <= 0) return;
+        const auto question = read_question({buffer_.data(), static_cast<std::size_t>(size)});
+        if (!question) continue;
+        const auto found = late_.find(question->service);
+        auto verdict = found == late_.end() ? Binder::Verdict{} : binder_.decide(now_, *found->second->site, *question);
+        if (!verdict) continue;
+        const auto message = verdict_message(*question, verdict->server);
+        static_cast<void>(::send(questions_->fd.get(), message.data(), message.size(), MSG_DONTWAIT));
+        if (!verdict->server || verdict->is_repeated) continue;
+        auto& service = *found->second;
+        if (question->failed.empty()) ++service.counts[verdict->access.route].answers[0];
+        if (service.site->settings.access_log == AccessLog::off) continue;
+        verdict->access.server = to_string(*verdict->server);
+        log(service, *service.site, to_string(question->client.address), verdict->access);
+    }
+}
+
+// ---- reports ------------------------------------------------------------------------------------------------
+
+bool Worker::say(const wire::Report& report) {
+    return send_message(link_.get(), wire::encode(report)) >= 0;  // on_link() sees the end of the link
+}
+
+void Worker::count(Client& client) {
+    if (client.flow != Flow{}) client.service->counts[kWholeService].flow.add(std::exchange(client.flow, {}));
+}
+
+void Worker::count(Server& server) {
+    if (server.flow != Flow{})
+        server.exchange->owner.service->counts[server.part].flow.add(std::exchange(server.flow, {}));
+}
+
+// If the link is full, the remaining counts wait for the next report and are sent before newer counts.
+void Worker::report() {
+    if (unreported_.empty())
+        for (const auto& [id, service] : services_)
+            for (const auto& [part, counts] : std::exchange(service->counts, {}))
+                unreported_.push_back({id, part, counts});
+    do {
+        const auto some = std::span(unreported_).last(std::min(unreported_.size(), wire::kMaxCounted));
+        if (!say(wire::Alive{{some.begin(), some.end()}})) return;
+        unreported_.resize(unreported_.size() - some.size());
+    } while (!unreported_.empty());
+}
+
+// ---- the log ------------------------------------------------------------------------------------------------
+
+void Worker::note(Exchange& exchange) {
+    auto access = exchange.session.take_access();
+    if (!access) return;
+    auto& service = *exchange.owner.service;
+    if (access->route != 0) {
+        auto& counts = service.counts[access->route];
+        ++counts.answers.at(static_cast<std::size_t>(access->status / 100));
+        counts.duration.observe(now_ - access->since);
+    }
+    if (exchange.site->settings.access_log == AccessLog::off) return;
+    if (exchange.server != nullptr) access->server = to_string(exchange.server->address);
+    log(service, *exchange.site, exchange.session.client(), *access);
+}
+
+void Worker::log(const Service& service, const Site& site, std::string_view client, const Access& access) {
+    const auto file = logs_.find(site.settings.access_log_file);
+    auto& lines = file == logs_.end() ? log_ : file->second.lines;
+    lines += access_line(site.settings.access_log, service.name, client, access, now_);
+    if (lines.size() > buffer_.size()) write_log();
+}
+
+// Standard error is the journal's socket, or a file. It also gets the lines that could not be written to their log
+// file. If the journal is too slow, lines are dropped, so that clients never wait for it.
+void Worker::write_log() {
+    for (auto& [path, log] : logs_) {
+        if (log.lines.empty()) continue;
+        if (::write(log.file.get(), log.lines.data(), log.lines.size()) != std::ssize(log.lines)) log_ += log.lines;
+        log.lines.clear();
+    }
+    if (log_.empty()) return;
+    auto written = ::send(STDERR_FILENO, log_.data(), log_.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (written < 0 && errno == ENOTSOCK) written = ::write(STDERR_FILENO, log_.data(), log_.size());
+    log_.clear();
+}
+
+}  // namespace lvs::proxy

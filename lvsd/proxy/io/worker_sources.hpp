@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The sockets of a Worker. Private to worker.cpp, which serves the clients, worker_servers.cpp and worker_link.cpp.
+#pragma once
+
+#include <netinet/tcp.h>
+#include <sys/epoll.h>
+
+#include <cerrno>
+
+#include "lvsd/proxy/http/h2_client_codec.hpp"
+#include "lvsd/proxy/http/h2_server_codec.hpp"
+#include "lvsd/proxy/io/certificate.hpp"
+#include "lvsd/proxy/io/worker.hpp"
+#include "lvsd/runtime/socket_address.hpp"
+
+namespace lvs::proxy {
+
+inline constexpr std::uint32_t kStream = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;
+// Several processes wait for the same socket, and only one must wake for each connection.
+inline constexpr std::uint32_t kAccept = EPOLLIN | EPOLLEXCLUSIVE;
+
+inline bool would_block() {
+    return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR;
+}
+
+inline void send_at_once(int fd) {
+    const int on = 1;
+    static_cast<void>(setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on));
+}
+
+struct Worker::Service {
+    std::string name;
+    std::unordered_map<std::uint64_t, Counts> counts;  // by part; not yet reported
+    std::vector<std::string> texts;                    // the PEM texts of `certificates`
+    std::shared_ptr<const Certificates> certificates;  // owners: this service and handshakes; null: no TLS ends here
+    std::shared_ptr<Site> site;                        // owners: this service and requests under way
+    std::vector<Listener*> listeners;
+    bool is_dropped = false;
+};
+
+struct Worker::Source {
+    enum class Kind : std::uint8_t { listener, client, server, questions };
+    Source(Kind which, Fd socket) : kind(which), fd(std::move(socket)) {}
+    virtual ~Source() = default;
+    Kind kind;
+    bool can_read = false;
+    bool can_write = false;
+    bool has_ended = false;  // the other side sends nothing more
+    Fd fd;
+    Flow flow;  // not yet in the counts of the service
+};
+
+struct Worker::Listener : Source {
+    Listener(Fd socket, std::shared_ptr<Service> of)
+        : Source(Kind::listener, std::move(socket)), service(std::move(of)) {}
+    std::shared_ptr<Service> service;
+};
+
+struct Worker::Exchange {
+    Client& owner;
+    std::shared_ptr<Site> site;  // the Site of the current request
+    Session session;
+    Server* server = nullptr;
+    std::vector<Endpoint> failed{};  // servers that failed for this request
+    std::optional<Time> queued{};    // when the request entered the queue
+    bool may_reuse = true;           // false: a reused connection has failed for this request
+};
+
+struct Worker::Client : Source, Exchange {
+    Client(Fd socket, const std::shared_ptr<Service>& of, const Endpoint& peer, Time now)
+        : Source(Kind::client, std::move(socket)),
+          Exchange{*this, of->site, Session(*of->site, peer.address, of->certificates != nullptr, now)},
+          service(of),
+          from(peer) {}
+    // True if the service is gone or has another mode.
+    [[nodiscard]] bool is_outdated() const { return service->is_dropped || service->site->mode != site->mode; }
+    void renew_site() {
+        if (service->site->mode == site->mode) site = service->site;  // a Session cannot change its mode
+    }
+    std::shared_ptr<Service> service;
+    Endpoint from;
+    std::optional<Endpoint> to;  // the destination address from the PROXY protocol header
+    Idle idle;                   // idle server connections that only this client may reuse
+    bool owes_header = false;    // the PROXY protocol header has not arrived yet
+    bool has_spoken = false;
+    std::unique_ptr<Http2> http2;  // if set, `streams` replace the client's own Exchange
+    std::map<Http2::Id, Exchange> streams;
+    std::shared_ptr<const Certificates> certificates;
+    TlsConnection tls;
+    bool is_shut = false;  // the connection is shut down for writing
+};
+
+struct Worker::Server : Source {
+    Server(Fd socket, const Endpoint& to, Time now)
+        : Source(Kind::server, std::move(socket)), address(to), part(part_of(to)), since(now) {}
+    [[nodiscard]] bool has_login() const { return reuse == Session::Reuse::login; }
+    Endpoint address;
+    std::uint64_t part;
+    Session::Reuse reuse = Session::Reuse::shared;
+    Idle* home = nullptr;               // the list that holds this connection while it is idle
+    std::optional<std::uint16_t> slot;  // the slot in Limits that counts the current request
+    std::unique_ptr<Upstream> http2;
+    Output own;                    // the PROXY protocol header and HTTP/2 frames to send
+    Exchange* exchange = nullptr;  // null: idle
+    Time since;                    // when it began to connect or became idle
+    bool is_connected = false;
+    bool is_shut = false;
+    bool is_reused = false;  // it has answered an earlier request
+};
+
+template <class T>
+T& Worker::keep(std::unique_ptr<T> source) {
+    const auto at = static_cast<std::size_t>(source->fd.get());
+    if (at >= sources_.size()) sources_.resize(at + 1);
+    return static_cast<T&>(*(sources_[at] = std::move(source)));
+}
+
+}  // namespace lvs::proxy

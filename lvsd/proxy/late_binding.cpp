@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/proxy/late_binding.hpp"
+
+#include <linux/genetlink.h>
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <cstring>
+
+#include "ipvs/kmod/uapi/lvsd_ipvs.h"
+#include "lvsd/proxy/client_hello.hpp"
+#include "lvsd/proxy/http/http1.hpp"
+
+namespace lvs::proxy {
+namespace {
+
+constexpr std::uint16_t kInet = 2, kInet6 = 10;  // AF_INET, AF_INET6
+
+// The common start of a question and a verdict. In a question, the attribute DATA follows.
+template <class Body>
+struct LateMessage {
+    nlmsghdr head;
+    genlmsghdr generic;
+    nlattr attribute;
+    Body body;
+};
+
+std::uint16_t network_order(std::uint16_t port) {
+    return std::endian::native == std::endian::big ? port : std::byteswap(port);
+}
+
+Endpoint from_kernel(const lvsd_ipvs_end& end, std::uint16_t af) {
+    const std::span bytes(reinterpret_cast<const std::uint8_t*>(end.addr), af == kInet ? 4U : 16U);
+    return {IpAddress::from_bytes(bytes), network_order(end.port)};
+}
+
+lvsd_ipvs_end for_kernel(const Endpoint& endpoint) {
+    lvsd_ipvs_end out{.addr = {}, .port = network_order(endpoint.port), .reason = 0};
+    std::memcpy(out.addr, endpoint.address.bytes().data(), endpoint.address.bytes().size());
+    return out;
+}
+
+struct FirstBytes {
+    bool is_whole = true;                  // false: the decision needs more bytes
+    std::optional<std::uint32_t> route{};  // absent: the bytes are invalid, or no route matches
+};
+
+FirstBytes read_first_hello(const Site& site, std::string_view bytes, Access& access) {
+    auto hello = read_hello({reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size()});
+    if (hello.state == Hello::State::more || hello.state == Hello::State::refused)
+        return {.is_whole = hello.state == Hello::State::refused};
+    access.host = std::move(hello.name);
+    return {.route = site.router.find(access.host, "")};
+}
+
+FirstBytes read_first_request(const Site& site, std::string_view bytes, Access& access) {
+    static thread_local http::Request request;
+    if (const int status = http::read_request(bytes, request); status != 200) return {.is_whole = status != 0};
+    if (site.settings.access_log != AccessLog::off) {
+        access.method = request.method;
+        access.host = request.host;
+        access.target = request.target;
+    }
+    return {.route = site.router.find(request.host, request.path())};
+}
+
+// True if the route only forwards requests, so that its connections can bypass lvsd-proxy.
+bool is_plain(const Route& route) {
+    return !route.redirects &&
+           route.settings ==
+               model::RouteSettings{
+                   .timeout = route.settings.timeout, .sticky_cookie = {}, .folder = {}, .request = {}, .response = {}};
+}
+
+}  // namespace
+
+std::optional<Question> read_question(std::string_view message) {
+    struct {
+        LateMessage<lvsd_ipvs_question> begin;
+        nlattr data;
+    } in{};
+    if (message.size() < sizeof in) return std::nullopt;
+    std::memcpy(&in, message.data(), sizeof in);
+    message.remove_prefix(sizeof in);
+    const auto& body = in.begin.body;
+    const std::size_t size = in.data.nla_len - sizeof in.data;
+    if (in.begin.head.nlmsg_type < NLMSG_MIN_TYPE || in.begin.generic.cmd != LVSD_IPVS_CMD_LATE_QUESTION ||
+        in.data.nla_type != LVSD_IPVS_ATTR_DATA || size > message.size() || body.n_failed > std::size(body.failed))
+        return std::nullopt;
+    Question out{.family = in.begin.head.nlmsg_type,
+                 .serial = body.serial,
+                 .client = from_kernel(body.client, body.af),
+                 .service = from_kernel(body.service, body.af),
+                 .failed = {},
+                 .bytes = message.substr(0, size)};
+    for (const auto& server : std::span(body.failed).first(body.n_failed))
+        out.failed.push_back(from_kernel(server, body.af));
+    return out;
+}
+
+std::string verdict_message(const Question& question, const std::optional<Endpoint>& server) {
+    LateMessage<lvsd_ipvs_verdict> out{};
+    out.head.nlmsg_len = sizeof out;
+    out.head.nlmsg_type = question.family;
+    out.head.nlmsg_flags = NLM_F_REQUEST;
+    out.generic.cmd = LVSD_IPVS_CMD_LATE_VERDICT;
+    out.generic.version = LVSD_IPVS_GENL_VERSION;
+    out.attribute = {.nla_len = sizeof out.attribute + sizeof out.body, .nla_type = LVSD_IPVS_ATTR_VERDICT};
+    out.body.serial = question.serial;
+    out.body.af = question.client.address.is_v4() ? kInet : kInet6;
+    out.body.client = for_kernel(question.client);
+    out.body.service = for_kernel(question.service);
+    if (server) out.body.server = for_kernel(*server);
+    return {reinterpret_cast<const char*>(&out), sizeof out};
+}
+
+std::optional<Binder::Verdict> Binder::decide(Time now, Site& site, const Question& question) {
+    auto& given = given_[question.serial % given_.size()];
+    if (given.server && given.serial == question.serial && given.client == question.client)
+        return Verdict{.server = given.server, .is_repeated = true};
+    Verdict out;
+    const auto first =
+        (site.mode == Mode::tls ? read_first_hello : read_first_request)(site, question.bytes, out.access);
+    if (!first.is_whole) return std::nullopt;
+    if (!first.route || !is_plain(site.routes[*first.route])) return out;
+    auto& route = site.routes[*first.route];
+    if (const auto* server = route.pool.choose(question.failed)) out.server = server->address;
+    given = {question.serial, question.client, out.server};
+    out.access.route = route.part;
+    out.access.since = now;
+    return out;
+}
+
+}  // namespace lvs::proxy

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The worker's part of late binding. Our kernel module sends the first bytes of a connection (a question), and the
+// worker replies with a server (a verdict). The connection then never reaches lvsd-proxy. ipvs/kmod/uapi/lvsd_ipvs.h
+// describes the messages.
+//
+// The verdict "mine" gives the connection to the listening socket. lvsd-proxy uses it when choosing a server is not
+// enough: for an unknown name, a malformed request, a redirect, a route that changes headers, or a route without a
+// server that answers.
+//
+// The failures of one connection never affect the choice for another, because a server may have banned only that client.
+// Pure. Owner: the worker.
+#pragma once
+
+#include <optional>
+#include <span>
+
+#include "lvsd/proxy/service_config.hpp"
+
+namespace lvs::proxy {
+
+struct Question {
+    std::uint16_t family = 0;  // the number of the netlink family
+    std::uint32_t serial = 0;
+    Endpoint client, service;
+    std::vector<Endpoint> failed;  // the servers that refused this connection or did not answer
+    std::string_view bytes;        // points into the message
+};
+// Returns nullopt if the message is not a valid question.
+[[nodiscard]] std::optional<Question> read_question(std::string_view message);
+// Without a server, the verdict is "mine".
+[[nodiscard]] std::string verdict_message(const Question& question, const std::optional<Endpoint>& server);
+
+class Binder {
+public:
+    struct Verdict {
+        std::optional<Endpoint> server{};  // absent: "mine"
+        Access access{};
+        bool is_repeated = false;  // the kernel asked again before it got the verdict; `access` is empty
+    };
+    // Returns nullopt if the decision needs more bytes.
+    [[nodiscard]] std::optional<Verdict> decide(Time now, Site& site, const Question& question);
+
+private:
+    struct Given {
+        std::uint32_t serial = 0;
+        Endpoint client{};
+        std::optional<Endpoint> server{};
+    };
+
+    std::vector<Given> given_ = std::vector<Given>(1024);  // by serial
+};
+
+}  // namespace lvs::proxy

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/proxy/service_config.hpp"
+
+#include <algorithm>
+
+#include "lvsd/proxy/http/http1.hpp"
+
+namespace lvs::proxy {
+
+Rewrite::Rewrite(const model::HeaderRules& rules) : removed_(rules.remove) {
+    for (const auto& line : rules.set)
+        set_.push_back(line.substr(0, line.find(':')));
+    for (const auto* list : {&rules.set, &rules.add})
+        for (const std::string_view line : *list) {
+            lines_.append(line).append("\r\n");
+            const auto colon = line.find(':');
+            logs_in_ = logs_in_ || http::authenticates_connection({line.substr(0, colon), line.substr(colon + 1)});
+        }
+}
+
+bool Rewrite::has(const std::vector<std::string>& names, std::string_view name) {
+    return std::ranges::any_of(names, [name](const std::string& each) { return http::is_same(each, name); });
+}
+
+Site::Site(Mode how, const std::vector<Route>& all, model::ProxySettings with) : mode(how), settings(std::move(with)) {
+    std::vector<Match> matches;
+    for (const auto& route : all) {
+        matches.push_back(route.match);
+        routes.push_back({route, part_of(route.match), Pool(route.servers), Rewrite(route.settings.request),
+                          Rewrite(route.settings.response)});
+    }
+    router = Router(matches);
+}
+
+}  // namespace lvs::proxy

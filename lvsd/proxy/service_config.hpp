@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The routes and settings of one virtual service in a worker. A change creates a new Site; a running request keeps the
+// Site that it began with.
+#pragma once
+
+#include <vector>
+
+#include "lvsd/model/proxy.hpp"
+#include "lvsd/proxy/access_log.hpp"
+#include "lvsd/proxy/route_table.hpp"
+
+namespace lvs::proxy {
+
+enum class Mode : std::uint8_t { http, tls };  // tls: lvsd-proxy passes TLS through and does not decrypt it
+
+struct Route {
+    Match match;
+    bool redirects = false;  // answers with a redirect to https
+    std::vector<Member> servers;
+    model::RouteSettings settings{};
+    friend bool operator==(const Route&, const Route&) = default;
+};
+
+// The header rules of a route for one direction.
+class Rewrite {
+public:
+    explicit Rewrite(const model::HeaderRules& rules);
+    [[nodiscard]] bool sets(std::string_view name) const { return !set_.empty() && has(set_, name); }
+    [[nodiscard]] bool drops(std::string_view name) const {
+        return sets(name) || (!removed_.empty() && has(removed_, name));
+    }
+    [[nodiscard]] const std::string& lines() const { return lines_; }  // the header lines to set or add, each with CRLF
+    [[nodiscard]] bool logs_in() const { return logs_in_; }            // one of them authenticates the connection
+
+private:
+    [[nodiscard]] static bool has(const std::vector<std::string>& names, std::string_view name);
+    std::vector<std::string> set_, removed_;
+    std::string lines_;
+    bool logs_in_ = false;
+};
+
+struct Site {
+    struct Ready : Route {   // a route, prepared for requests
+        std::uint64_t part;  // the route's key in the counters: part_of(match)
+        Pool pool;
+        Rewrite request, response;
+    };
+    Site(Mode how, const std::vector<Route>& all, model::ProxySettings with = {});
+    Mode mode;
+    model::ProxySettings settings;
+    std::vector<Ready> routes;
+    Router router;
+    bool binds_late = false;  // the service uses late binding, and lvsd has turned `transparent` on for that reason
+};
+
+}  // namespace lvs::proxy

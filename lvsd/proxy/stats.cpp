@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/proxy/stats.hpp"
+
+namespace lvs::proxy {
+
+void Flow::add(const Flow& more) {
+    opened += more.opened;
+    closed += more.closed;
+    in_bytes += more.in_bytes;
+    out_bytes += more.out_bytes;
+}
+
+void Ledger::keep(const std::set<std::uint64_t>& parts) {
+    std::erase_if(entries_, [&parts](const auto& entry) { return !parts.contains(entry.first); });
+    for (const auto part : parts)
+        entries_.try_emplace(part);
+}
+
+void Ledger::add(Time now, unsigned worker, std::uint64_t part, const Counts& counts) {
+    const auto found = entries_.find(part);
+    if (found == entries_.end()) return;
+    auto& [sum, workers] = found->second;
+    sum.flow.add(counts.flow);
+    sum.duration.add(counts.duration);
+    for (std::size_t i = 0; i < sum.answers.size(); ++i)
+        sum.answers[i] += counts.answers[i];
+    const auto open = workers[worker].active + counts.flow.opened;
+    workers[worker] = {open - std::min(open, counts.flow.closed), counts.flow, now};
+}
+
+void Ledger::on_lost(unsigned worker) {
+    for (auto& [part, entry] : entries_)
+        entry.workers.erase(worker);
+}
+
+Ledger::Total Ledger::total(Time now, std::uint64_t part) const {
+    constexpr Duration kFresh = std::chrono::milliseconds(1500);  // a worker without traffic reports nothing
+    const auto found = entries_.find(part);
+    if (found == entries_.end()) return {};
+    Total out{found->second.sum, 0, {}};
+    for (const auto& [worker, share] : found->second.workers) {
+        out.active += share.active;
+        if (now - share.at < kFresh) out.rate.add(share.latest);
+    }
+    return out;
+}
+
+}  // namespace lvs::proxy

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Asks the kernel for the IPv4 route to an address, and whether the kernel accepts answers from this address.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lvsd/base/base.hpp"
+
+namespace lvs {
+
+struct Route {
+    bool is_local = false;                // an address of this host
+    std::vector<std::string> interfaces;  // the possible outgoing ones; for a local address the one that has it
+    friend bool operator==(const Route&, const Route&) = default;
+};
+
+// Returns nothing if there is no route, or if the kernel does not answer.
+[[nodiscard]] std::optional<Route> route_to(const IpAddress& address);
+// Whether an interface has the address, or a route of type "local" covers it. IPv4 and IPv6.
+[[nodiscard]] bool is_local_address(const IpAddress& address);
+
+// The result of accept_local(): the sysctl was set already, is set now, or cannot be set.
+enum class Accepting { already, now, no };
+// Makes the interface accept packets whose source is an address of this host (sysctl accept_local).
+[[nodiscard]] Accepting accept_local(const std::string& interface);
+// Whether the interface accepts a packet only if the route to its source uses the same interface (rp_filter 1).
+[[nodiscard]] bool is_strict(const std::string& interface);
+
+// Whether packets of this family are forwarded from at least one interface to others.
+[[nodiscard]] bool forwards(Family family);
+
+}  // namespace lvs

@@ -1,0 +1,296 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/state/alerts.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+
+namespace lvs::state {
+namespace {
+
+struct ConcernKind {
+    std::string_view word;
+    bool is_urgent;
+    // For kinds that can have thousands of concerns: the text after "N more", and the command that lists them all.
+    std::string_view rest{}, list{};
+};
+
+constexpr ConcernKind kTwoMasters{"two-masters", true}, kCluster{"cluster", false}, kNoStandby{"no-standby", true},
+    kAlone{"alone", false}, kPeer{"peer", false}, kClock{"clock", false}, kUnable{"unable", true},
+    kTable{"table", true}, kFull{"full", true}, kChecker{"checker", true}, kRealTime{"real-time", false},
+    kListen{"listen", true}, kSync{"sync", false}, kOwnCertificate{"own-certificate", false}, kProxy{"proxy", false},
+    kInvalid{"config-invalid", true}, kNotLoaded{"config-not-loaded", false}, kRefused{"reload-refused", false},
+    kLeft{"left", false}, kMember{"member", false}, kPending{"takeover-pending", false};
+constexpr ConcernKind kSyncExposed{"sync-exposed", false};
+constexpr ConcernKind kDrift{"drift", true};
+constexpr ConcernKind kHeld{"router-held", false, "virtual routers are held or handed over", "lvsctl routers"};
+constexpr ConcernKind kWaiting{"router-waiting", true, "virtual routers cannot be master", "lvsctl routers --down"};
+constexpr ConcernKind kUnheld{"address-unheld", true, "services have an address that nobody has", "lvsd --check"};
+constexpr ConcernKind kServiceDown{"service-down", true, "services have no server", "lvsctl services --down"};
+constexpr ConcernKind kServerDown{"server-down", false, "servers are down", "lvsctl servers --down"};
+constexpr ConcernKind kNoAnswers{"no-answers", true, "servers do not answer through this director", "lvsctl servers"};
+constexpr ConcernKind kCertificate{"certificate", false, "certificates expire soon", "lvsctl status --all"};
+
+// A shell command that repeats the failed check.
+std::string command_to_try(const Server& server) {
+    const auto failed = std::ranges::find(server.checks, CheckState::down, &Check::state);
+    if (failed == server.checks.end()) return "lvsctl checks --down";
+    const auto at = parse_endpoint(failed->target);
+    if (at && failed->kind.starts_with("http"))
+        return fmt::format("curl -sv -m 2 {}://{}/", failed->kind, failed->target);
+    constexpr std::array<std::string_view, 5> kWithoutTcp{"udp", "dns", "icmp", "script", "file"};
+    if (at && std::ranges::find(kWithoutTcp, failed->kind) == kWithoutTcp.end())
+        return fmt::format("nc -vz -w 2 {} {}", to_string(at->address), at->port);
+    return fmt::format("lvsctl checks --server '{}'", to_string(server.address));
+}
+
+std::string_view command_for_unable(std::string_view why) {
+    if (why.starts_with("IPVS")) return "modprobe ip_vs; journalctl -u lvsd -n 20";
+    if (why.starts_with("virtual router")) return "ip -brief link show  # check the interface and its cable";
+    return why.starts_with("lvsd-proxy") ? "journalctl -u lvsd -p warning -n 20" : "lvsctl doctor";
+}
+
+class Search {
+public:
+    explicit Search(const Snapshot& snapshot) : snapshot_(snapshot) {}
+
+    std::vector<Concern> run(const Troubles& troubles) {
+        if (!troubles.listen.empty())
+            add(kListen, {}, "lvsd cannot listen for the clients of a service", troubles.listen,
+                "ss -ltnp  # stop the program that has the port");
+        if (troubles.is_resuming)
+            add(kPending, {}, "a takeover is pending: the warden of the former lvsd still runs the virtual routers",
+                "this lvsd waits for its checks and for IPVS", "lvsctl checks");
+        check_cluster(snapshot_.cluster);
+        check_ability(snapshot_.daemon);
+        check_drift(troubles);
+        check_config(snapshot_.daemon.config);
+        for (const auto& router : snapshot_.routers)
+            for (const auto& instance : router.instances)
+                check_router(router, instance);
+        for (const auto& service : snapshot_.services)
+            check_service(service);
+        for (const auto& [kind, count] : counts_)
+            if (count > kMostOfAKind)
+                add(*kind, {}, fmt::format("{} more {}", count - kMostOfAKind, kind->rest), "", kind->list);
+        if (!troubles.sync.empty())
+            add(kSync, {}, "connections are not synchronised, so a failover would break them", troubles.sync,
+                "ipvsadm -L --daemon");
+        if (!troubles.sync_exposed.empty())
+            add(kSyncExposed, {}, "connection synchronisation is not authenticated on the network of the clients",
+                troubles.sync_exposed, "man lvsd.toml  # key_file of [cluster], interface of [sync]");
+        if (!troubles.certificate.empty())
+            add(kOwnCertificate, {}, "a certificate must be replaced", troubles.certificate,
+                "lvsd --check  # lists all such files");
+        if (!troubles.proxy.empty())
+            add(kProxy, {}, "lvsd-proxy lacks a file or a socket", troubles.proxy,
+                "man lvsd.toml  # access_log_file, folder, transparent");
+        std::stable_partition(out_.begin(), out_.end(), [](const Concern& each) { return each.is_urgent; });
+        return std::move(out_);
+    }
+
+private:
+    void add(const ConcernKind& kind, WallTime since, std::string_view what, std::string_view evidence,
+             std::string_view command) {
+        out_.push_back({std::string(what), std::string(evidence), std::string(command), std::string(kind.word),
+                        kind.is_urgent, since});
+    }
+    // Counts one more. False: there are enough of this kind in the list.
+    bool count(const ConcernKind& kind) { return ++counts_[&kind] <= kMostOfAKind; }
+
+    void check_cluster(const Cluster& cluster) {
+        for (const auto& warning : cluster.warnings)
+            if (warning.starts_with("TWO MASTERS"))
+                add(kTwoMasters, {}, warning, "each director holds the virtual addresses",
+                    "lvsctl doctor; timeout 5 tcpdump -ni any vrrp  # on both");
+            else if (warning.contains("Maglev"))
+                add(kCluster, {}, warning, "",
+                    "lvsctl status --all  # on both: do the same servers have the same weights?");
+            else
+                add(kCluster, {}, warning, "", "lvsd --print-effective  # compare both, then: systemctl reload lvsd");
+        for (const auto& peer : cluster.peers)
+            check_peer(peer);
+        if (cluster.membership == "left")
+            add(kLeft, {}, "this director announces nothing", "an operator ran lvsctl leave", "lvsctl join");
+        if (!cluster.channel || !cluster.peers.empty()) return;
+        constexpr std::string_view kNobody = "no other director is heard, so nobody would take over";
+        for (const auto& router : snapshot_.routers)
+            for (const auto& instance : router.instances)
+                if (instance.explanation.contains("adverts were discarded"))
+                    return add(kAlone, {}, kNobody,
+                               fmt::format("{} has discarded adverts, so their sender can be master, too", router.name),
+                               "lvsctl doctor  # names the setting that differs");
+        add(kAlone, {}, kNobody, "no message on the directors' channel",
+            "systemctl start lvsd  # on the other director; both firewalls must accept the UDP port of [cluster]");
+    }
+
+    // Whether the peer's adverts still arrive, although its lvsd is silent.
+    [[nodiscard]] bool is_stood_in_for(const Peer& peer) const {
+        for (const auto& router : snapshot_.routers)
+            for (const auto& instance : router.instances)
+                for (const auto& other : instance.peers)
+                    if (other.priority != 0 && other.heard > peer.since &&
+                        snapshot_.taken - other.heard < 3 * instance.master_interval &&
+                        std::ranges::count(peer.ways, other.address, &PeerWay::address) != 0)
+                        return true;
+        return false;
+    }
+
+    void check_peer(const Peer& peer) {
+        constexpr auto kWrongClock = std::chrono::seconds(30);
+        if (peer.state != PeerState::present && is_stood_in_for(peer))
+            return add(kPending, peer.since,
+                       fmt::format("a takeover is pending: this director becomes master unless lvsd on {} comes back "
+                                   "within its restart_lease",
+                                   peer.name),
+                       "its lvsd is silent, but its adverts go on", "systemctl status lvsd  # on " + peer.name);
+        if (peer.state != PeerState::present && peer.routers == 0 && !peer.membership.empty())
+            return add(kMember, peer.since, fmt::format("director {} takes no traffic", peer.name), peer.summary,
+                       "systemctl status lvsd  # on " + peer.name);
+        if (peer.state == PeerState::gone)
+            return add(kNoStandby, peer.heard, fmt::format("director {} is gone, so it would not take over", peer.name),
+                       "it is silent", "systemctl status lvsd  # on " + peer.name);
+        if (peer.state == PeerState::stopped)
+            return add(kNoStandby, peer.since,
+                       fmt::format("lvsd on {} was stopped, so it would not take over", peer.name), "",
+                       "systemctl start lvsd  # on " + peer.name);
+        const auto ask = "lvsctl doctor  # on " + peer.name;
+        if (!peer.ready)
+            add(kNoStandby, {}, fmt::format("director {} is not ready to take over", peer.name), peer.obstacle, ask);
+        if (!peer.concern.empty()) add(kPeer, {}, fmt::format("on {}: {}", peer.name, peer.concern), "", ask);
+        if (const auto apart = std::chrono::abs(peer.clock_ahead); apart >= kWrongClock)
+            add(kClock, {}, fmt::format("the clock of {} differs, so the journals do not fit together", peer.name),
+                fmt::format("it is {} {}", in_words(apart), apart == peer.clock_ahead ? "ahead" : "behind"),
+                "timedatectl set-ntp true  # on both");
+    }
+
+    void check_ability(const Daemon& daemon) {
+        const auto& ipvs = daemon.ipvs;
+        if (!daemon.unable.empty())
+            add(kUnable, {}, "this director cannot balance traffic, so another one takes over if it can", daemon.unable,
+                command_for_unable(daemon.unable));
+        else if (!ipvs.last_error.empty())
+            add(kTable, {}, "the kernel does not take the IPVS table", ipvs.last_error,
+                "journalctl -u lvsd LVSD_EVENT=ipvs-failed");
+        const auto& limit = ipvs.limit;
+        if (limit.last_refused != WallTime{} && snapshot_.taken - limit.last_refused <= std::chrono::hours(1))
+            add(kFull, limit.last_refused, "new clients were refused, because there were too many connections",
+                fmt::format("{} of {} connections are in use, {} were refused", limit.connections, limit.most,
+                            limit.refused),
+                fmt::format("sysctl -w net.ipv4.vs.conn_max={}", limit.most * 2));
+        if (daemon.worker.state == WorkerState::lost)
+            add(kChecker, daemon.worker.since, "the health checks do not run, and servers keep their last known health",
+                "lvsd-checker is not running", "journalctl -u lvsd LVSD_EVENT=worker-lost");
+        if (daemon.vrrp.wakeups != 0 && !daemon.vrrp.realtime)
+            add(kRealTime, {}, "VRRP runs without real-time priority, so a busy machine can lose its addresses",
+                "the thread has the normal scheduling class", "systemctl restart lvsd  # its unit allows real time");
+    }
+
+    void check_drift(const Troubles& troubles) {
+        if (troubles.drift.empty()) return;
+        const auto evidence = "the last repair: " + troubles.drift;
+        if (troubles.kube_proxy.empty())
+            return add(kDrift, {},
+                       "another program keeps changing the IPVS entries of lvsd, which can break connections", evidence,
+                       "journalctl -u lvsd LVSD_EVENT=ipvs-drift  # then stop that program");
+        add(kDrift, {}, "another program, probably kube-proxy, keeps deleting the IPVS services of lvsd",
+            "this machine has the device kube-ipvs0; " + evidence, "start kube-proxy with " + troubles.kube_proxy);
+    }
+
+    void check_config(const ConfigStatus& config) {
+        const auto refusal = config.last_ok ? "" : "last reload refused: " + config.last_error;
+        if (!config.changed_error.empty())
+            add(kInvalid, config.changed, "the configuration on disk is not loaded, and a restart of lvsd would fail",
+                config.changed_error, "lvsd --check --config " + config.path);
+        else if (config.changed != WallTime{})
+            add(kNotLoaded, config.changed, "the configuration on disk is not loaded", refusal,
+                "lvsctl plan; systemctl reload lvsd");
+        else if (!config.last_ok)
+            add(kRefused, config.last_attempt, refusal, "", "systemctl reload lvsd");
+    }
+
+    void check_router(const Router& router, const RouterInstance& instance) {
+        const auto about = [&](std::string_view what) {
+            return fmt::format("virtual router {} ({}) {}", router.name, to_string(instance.family), what);
+        };
+        if (instance.held && count(kHeld))
+            add(kHeld, {}, about("is held, so this director does not take over"), "an operator ran lvsctl hold",
+                "lvsctl release " + router.name);
+        if (!instance.held && instance.yields && count(kHeld))
+            add(kHeld, instance.since, about("leaves its addresses to the other director"),
+                "an operator ran lvsctl failover", "lvsctl release " + router.name);
+        if (instance.state == RouterState::waiting && count(kWaiting))
+            add(kWaiting, instance.since, about("cannot be master"), instance.explanation,
+                instance.reason.starts_with("fault")
+                    ? "lvsctl routers " + router.name
+                    : fmt::format("ip link set {0} up; ip address show {0}", router.interface));
+    }
+
+    void check_service(const Service& service) {
+        if (service.unheld && count(kUnheld))
+            add(kUnheld, {},
+                fmt::format("no virtual router and no interface has {}, so no client reaches {}",
+                            to_string(*service.unheld), service.name),
+                "", "add it to `addresses` of a virtual router, then: systemctl reload lvsd");
+        bool is_starting = false;
+        for (const auto& server : service.servers) {
+            is_starting |= server.state == ServerState::starting;
+            check_server(service, server);
+        }
+        if (service.state >= ServiceState::sorry && !is_starting && count(kServiceDown))
+            add(kServiceDown, service.since, fmt::format("service {} has no server for its clients", service.name),
+                service.reason, "lvsctl status " + service.name);
+    }
+
+    void check_server(const Service& service, const Server& server) {
+        constexpr std::int32_t kSoon = 14;     // days
+        constexpr std::uint64_t kEnough = 20;  // packets
+        const auto name = [&] { return fmt::format("{} of {}", to_string(server.address), service.name); };
+        if (server.state == ServerState::down && count(kServerDown))
+            add(kServerDown, server.since, fmt::format("server {} is down", name()), server.reason,
+                command_to_try(server));
+        auto days = kSoon;
+        for (const auto& check : server.checks)
+            days = std::min(days, check.certificate_days.value_or(kSoon));
+        if (days < kSoon && count(kCertificate))
+            add(kCertificate, {},
+                fmt::format("the certificate of {} {}", name(), days < 0 ? "has expired" : "expires soon"),
+                days < 0 ? fmt::format("{} days ago", -days) : fmt::format("{} days are left", days),
+                "renew it on that server");
+        // With NAT the answers come back through the director. UDP, also behind a firewall mark, may have none.
+        if (server.traffic.in_packets >= kEnough && server.traffic.out_packets == 0 && server.forward == "nat" &&
+            (service.protocol == "tcp" || service.protocol == "sctp") && count(kNoAnswers))
+            add(kNoAnswers, {}, "clients get no answer from " + name(),
+                fmt::format("{} packets went there and none came back through this director",
+                            server.traffic.in_packets),
+                "ip route replace default via VIRTUAL-ADDRESS-INSIDE  # on that server: see nat.md");
+    }
+
+    const Snapshot& snapshot_;
+    std::map<const ConcernKind*, std::size_t> counts_;
+    std::vector<Concern> out_;
+};
+
+}  // namespace
+
+std::vector<Concern> concerns_of(const Snapshot& snapshot, const Troubles& troubles) {
+    return Search(snapshot).run(troubles);
+}
+
+std::string membership_text(std::string_view membership, std::string_view announces) {
+    if (membership == "left") return "has left";
+    if (membership == "starting") return "is starting";
+    return fmt::format("{}announces {}", membership == "leaving" ? "is leaving and " : "",
+                       announces.empty() ? "addresses" : announces);
+}
+
+bool is_local(const Concern& concern) {
+    for (const auto* kind : {&kFull, &kChecker, &kRealTime, &kInvalid, &kNotLoaded, &kRefused, &kUnheld, &kListen,
+                             &kSync, &kOwnCertificate, &kProxy, &kDrift})
+        if (concern.kind == kind->word) return true;
+    return false;
+}
+
+}  // namespace lvs::state

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/warden/io/interim_vrrp.hpp"
+
+#include <fmt/core.h>
+#include <poll.h>
+
+#include <algorithm>
+
+#include "lvsd/base/log.hpp"
+#include "lvsd/base/messages.hpp"
+#include "lvsd/config/config.hpp"
+#include "lvsd/runtime/fd_link.hpp"
+#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/runtime/socket_address.hpp"
+#include "vrrp/describe.hpp"
+
+namespace lvs::warden {
+namespace {
+
+// A dying lvsd closes its descriptors one by one, so it can hold the name of the VRRP service a moment longer.
+constexpr int kTriesToStart = 1000;
+
+}  // namespace
+
+// The routers are read now, so that no time is lost when lvsd ends.
+void StandIn::take(std::uint8_t kind, std::vector<Fd> fds) {
+    std::ranges::move(fds, std::back_inserter(pieces_));
+    if (kind != kLastPiece) return;
+    estate_ = std::exchange(pieces_, {});
+    if (estate_.size() < kFirstListener) return estate_.clear();
+    const auto text = read_file(fmt::format("/proc/self/fd/{}", estate_[kRouters].get()));
+    auto loaded = config::parse(text.value_or("?"), "the virtual routers of lvsd", {});
+    for (const auto& error : loaded.diagnostics)
+        log(Level::error, ev::vrrp_trouble, "the warden cannot read " + config::to_string(error));
+    config_ = std::move(loaded.config).value_or(model::Config{});
+}
+
+void StandIn::begin(Duration lease) {
+    if (!is_active()) return;
+    end_ = monotonic_now() + lease;
+    if (estate_.size() > kFirstListener && config_.global.yield_if_unable)
+        gives_way_at_ = monotonic_now() + kProxyPause;
+    if (const auto started = start_routers(lease); !started)
+        log(Level::error, ev::vrrp_trouble, "the warden cannot run the virtual routers: " + to_string(started.error()));
+    log(Level::notice, ev::stop, sentence());
+}
+
+Result<void> StandIn::start_routers(Duration lease) {
+    auto roles = vrrp::Roles::open(copy_of(estate_[kRoles]));
+    if (!roles) return std::unexpected(roles.error());
+    roles_ = *std::move(roles);
+    if (config_.routers.empty()) return {};
+    heartbeat_.look(lease);
+    vrrp_.emplace(vrrp::VrrpServiceOptions{.roles = &*roles_, .heartbeat = &heartbeat_, .stands_in = true});
+    auto started = vrrp_->start();
+    for (int tries = 1; !started && started.error().code == std::errc::address_in_use && tries < kTriesToStart;
+         ++tries) {
+        ::poll(nullptr, 0, 1);
+        started = vrrp_->start();
+    }
+    return started ? vrrp_->apply(config_) : started;
+}
+
+bool StandIn::is_master() const {
+    return roles_ && std::ranges::any_of(roles_->records(), [](const vrrp::Remembered& router) {
+               return router.role.state == vrrp::State::master;
+           });
+}
+
+std::string StandIn::sentence() const {
+    if (heir_) return "lvsd is starting again; its takeover from the warden is pending";
+    const auto left = in_words(std::max(Duration{}, end_ - monotonic_now()));
+    if (!is_master()) return fmt::format("lvsd has ended; its warden waits {} for the next one", left);
+    return fmt::format(
+        "lvsd has ended, and a takeover is pending: its warden keeps this director master; unless lvsd starts again, "
+        "the other director takes over in {}",
+        left);
+}
+
+void StandIn::serve(Duration most) {
+    std::vector<pollfd> waiters;
+    for (const auto& caller : callers_)
+        waiters.push_back({.fd = caller.get(), .events = POLLIN, .revents = 0});
+    if (is_active()) waiters.push_back({.fd = estate_[kDoor].get(), .events = POLLIN, .revents = 0});
+    const auto end = [this] { return heir_ ? std::max(end_, heir_->second) : end_; };
+    if (is_active()) most = std::clamp(end() - monotonic_now(), Duration{}, most);
+    ::poll(waiters.data(), waiters.size(), milliseconds_of(most));
+    if (!is_active()) return;
+    accept();
+    std::erase_if(callers_, [this](const Fd& caller) { return !listen_to(caller); });
+    give_way_if_due();
+    log_events();
+    if (monotonic_now() < end()) return;
+    if (is_master() && end_ != Time{})
+        log(Level::warning, ev::stop, "lvsd has not started again, so the warden gives up the virtual addresses");
+    vrrp_.reset();
+    estate_.clear();
+    callers_.clear();  // last: a new lvsd waits for this
+}
+
+// A new lvsd that has taken the estate runs its own proxy.
+void StandIn::give_way_if_due() {
+    if (has_given_way_ || heir_ || end_ == Time{} || !gives_way_at_ || monotonic_now() < *gives_way_at_) return;
+    has_given_way_ = true;
+    if (vrrp_) vrrp_->give_way();
+    log(Level::error, ev::director_unable,
+        "lvsd has not started again, and nobody serves the services with routes; another director takes over if it "
+        "can");
+}
+
+void StandIn::accept() {
+    Fd caller(::accept4(estate_[kDoor].get(), nullptr, nullptr, SOCK_CLOEXEC));
+    if (!caller) return;
+    const auto text = sentence();
+    (void)::send(caller.get(), text.data(), text.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (is_own_or_root(caller.get())) callers_.push_back(std::move(caller));
+}
+
+bool StandIn::listen_to(const Fd& caller) {
+    std::uint8_t message = 0;
+    const auto size = ::recv(caller.get(), &message, 1, MSG_DONTWAIT);
+    if (size < 0 && errno == EAGAIN) return true;
+    if (size <= 0 && heir_ && heir_->first == caller.get()) heir_.reset();
+    if (message == kWantEstate) {
+        heir_ = {caller.get(), monotonic_now() + kPreparation};
+        send_estate(estate_, [&caller](std::uint8_t kind, const std::vector<Fd>& fds) {
+            (void)send_message(caller.get(), {&kind, 1}, fds);
+        });
+    }
+    if (message == kStartFailed && gives_way_at_) gives_way_at_ = monotonic_now();
+    if (message == kYield && vrrp_) vrrp_->hand_over();
+    if (message == kYield || message == kEndLease) {
+        heir_.reset();
+        end_ = {};
+    }
+    return size > 0;
+}
+
+void StandIn::log_events() {
+    if (!vrrp_) return;
+    for (const auto& event : vrrp_->drain()) {
+        const bool is_state = event.kind == vrrp::Event::Kind::state;
+        if (is_state && event.reason == vrrp::Reason::resumed) continue;
+        const auto what = is_state
+                              ? fmt::format("is {}: {}", to_string(event.to), vrrp::explain(event.reason, event.other))
+                              : describe(event, nullptr);
+        log(Level::warning, is_state ? ev::vrrp_state : ev::vrrp_trouble,
+            fmt::format("while lvsd is away, virtual router {} {}", event.router, what));
+    }
+}
+
+}  // namespace lvs::warden

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The warden runs the virtual routers from the end of one lvsd to the start of the next; see handoff.hpp.
+#pragma once
+
+#include "ipvs/io/heartbeat.hpp"
+#include "lvsd/warden/io/handoff.hpp"
+
+namespace lvs::warden {
+
+class StandIn {
+public:
+    void take(std::uint8_t kind, std::vector<Fd> fds);  // a piece of the estate
+    void begin(Duration lease);                         // lvsd has ended
+    [[nodiscard]] bool is_active() const { return !estate_.empty(); }
+    [[nodiscard]] bool has_given_way() const { return has_given_way_; }  // no proxy has come
+    void serve(Duration most);  // serves callers; ends the stand-in when the lease is over
+
+private:
+    [[nodiscard]] Result<void> start_routers(Duration lease);
+    void accept();
+    [[nodiscard]] bool listen_to(const Fd& caller);  // false: the caller has disconnected
+    void give_way_if_due();
+    void log_events();
+    [[nodiscard]] bool is_master() const;  // true if any router is master
+    [[nodiscard]] std::string sentence() const;
+
+    Estate estate_, pieces_;
+    model::Config config_;
+    std::optional<vrrp::Roles> roles_;
+    ipvs::Heartbeat heartbeat_;
+    std::optional<vrrp::VrrpService> vrrp_;
+    std::vector<Fd> callers_;  // only our own user and root
+    Time end_{};
+    std::optional<Time> gives_way_at_;  // absent: this warden never gives way
+    bool has_given_way_ = false;
+    std::optional<std::pair<int, Time>> heir_;  // the caller that took the estate, and its deadline
+};
+
+}  // namespace lvs::warden

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/warden/io/process.hpp"
+
+#include <fmt/core.h>
+#include <poll.h>
+#include <sched.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <csignal>
+
+#include "lvsd/announce/io/export_routes.hpp"
+#include "lvsd/base/log.hpp"
+#include "lvsd/base/messages.hpp"
+#include "lvsd/runtime/fd_link.hpp"
+#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/warden/io/interim_vrrp.hpp"
+
+namespace lvs::warden {
+namespace {
+
+constexpr int kLinkToLvsd = 3;  // see Supervisor
+constexpr Duration kSuccessorLook = std::chrono::milliseconds(50);
+
+// `parent` may still listen for a moment while it dies.
+bool has_successor(const Charge& charge, pid_t parent) {
+    const auto name = claim_name(charge);
+    const auto socket = claim_socket();
+    ucred listener{};
+    socklen_t size = sizeof listener;
+    return ::connect(socket.get(), name.get(), name.size) == 0 &&
+           ::getsockopt(socket.get(), SOL_SOCKET, SO_PEERCRED, &listener, &size) == 0 && listener.uid == ::geteuid() &&
+           listener.pid != parent;
+}
+
+bool withdraw(const Charge& charge, const std::string& why) {
+    if (charge.table == 0) return true;
+    const auto done = announce::keep_signal_routes(charge.table, {});
+    if (done)
+        log(Level::warning, ev::announcement, why + ": all addresses are withdrawn");
+    else
+        log(Level::error, ev::announce_failed, why + ": " + to_string(done.error()));
+    return done.has_value();
+}
+
+// The routers then prefer the other directors, and use this one only if there is none.
+void put_others_first(const Charge& charge) {
+    const auto routes = announce::read_signal_routes(charge.table);
+    std::set<announce::SignalRoute> wanted;
+    for (const auto& route : routes.value_or(std::set<announce::SignalRoute>{}))
+        wanted.insert({route.address, announce::kOthersFirstMetric});
+    const auto done = routes ? announce::keep_signal_routes(charge.table, wanted) : std::unexpected(routes.error());
+    if (!done) log(Level::error, ev::announce_failed, to_string(done.error()));
+}
+
+// The lease has ended, and lvsd is gone. Everything in the charge is removed here.
+bool clear(const Charge& charge) {
+    return withdraw(charge, fmt::format("lvsd has ended and did not start again within {}", to_string(charge.lease)));
+}
+
+void answer(std::uint8_t message) {
+    (void)::send(kLinkToLvsd, &message, 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+// Returns when lvsd has closed the link.
+void watch_lvsd(const Charge& charge, StandIn& stand_in) {
+    const auto patience = std::max(charge.lease, longest_silence(charge));
+    bool has_lapsed = false;
+    answer(kAlive);
+    for (;;) {
+        pollfd link{.fd = kLinkToLvsd, .events = POLLIN, .revents = 0};
+        const int ready = ::poll(&link, 1, has_lapsed ? -1 : milliseconds_of(patience));
+        if (ready == 0) {
+            has_lapsed = true;
+            (void)withdraw(charge, fmt::format("lvsd has been silent for {}", to_string(patience)));
+        }
+        if (ready <= 0) continue;
+        std::uint8_t message = 0;
+        std::vector<Fd> fds;
+        if (receive_message(kLinkToLvsd, {&message, 1}, fds) <= 0) return;
+        if (message != kAlive) stand_in.take(message, std::move(fds));
+        answer(std::exchange(has_lapsed, false) ? kLapsed : kAlive);
+    }
+}
+
+// With real-time priority the warden notices the end of lvsd in time on a busy machine. 0 is the ordinary priority.
+void set_priority(int priority) {
+    const sched_param parameters{.sched_priority = priority};
+    (void)::sched_setscheduler(0, priority == 0 ? SCHED_OTHER : SCHED_FIFO, &parameters);
+}
+
+void detach() {
+    ::prctl(PR_SET_NAME, "lvsd-warden");
+    (void)std::signal(SIGHUP, SIG_IGN);
+    // The reader of a pipe would wait for this process, too.
+    if (struct stat errors{}; ::fstat(STDERR_FILENO, &errors) == 0 && S_ISFIFO(errors.st_mode))
+        ::dup2(STDOUT_FILENO, STDERR_FILENO);  // stdout is /dev/null
+}
+
+}  // namespace
+
+SocketAddress claim_name(const Charge& charge) {
+    return abstract_address(fmt::format("lvsd-warden-{}", charge.table));
+}
+
+Fd claim_socket() {
+    return Fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+}
+
+int run_warden(const std::vector<std::string>& words) {
+    const auto lease = words.size() == 5 && words[2] == "--warden" ? parse_number(words[3]) : std::nullopt;
+    const auto table = lease ? parse_number(words[4]) : std::nullopt;
+    const auto parent = table ? parse_number(words[1]) : std::nullopt;
+    if (!parent) {
+        fmt::print(stderr, "lvsd: only lvsd itself uses --parent, to start its warden\n");
+        return 2;
+    }
+    const Charge charge{std::chrono::milliseconds(*lease), static_cast<std::uint32_t>(*table)};
+    detach();
+    StandIn stand_in;
+    set_priority(1);
+    watch_lvsd(charge, stand_in);
+    const auto end = monotonic_now() + charge.lease;
+    stand_in.begin(charge.lease);
+    set_priority(0);
+    bool is_done = true, are_others_first = false;
+    for (bool has_routes = charge.table != 0; has_routes || stand_in.is_active();) {
+        has_routes = has_routes && !has_successor(charge, static_cast<pid_t>(*parent));
+        if (monotonic_now() >= end && std::exchange(has_routes, false)) is_done = clear(charge);
+        if (has_routes && stand_in.has_given_way() && !std::exchange(are_others_first, true)) put_others_first(charge);
+        stand_in.serve(kSuccessorLook);
+    }
+    return is_done ? 0 : 1;
+}
+
+}  // namespace lvs::warden

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The process of the warden; see lvsd/warden/warden.hpp.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "lvsd/runtime/fd.hpp"
+#include "lvsd/runtime/socket_address.hpp"
+#include "lvsd/warden/warden.hpp"
+
+namespace lvs::warden {
+
+// `words`: --parent PID --warden LEASE_MS TABLE. Returns the exit status.
+[[nodiscard]] int run_warden(const std::vector<std::string>& words);
+
+// The abstract socket on which a running lvsd listens, and an unconnected socket for it.
+[[nodiscard]] SocketAddress claim_name(const Charge& charge);
+[[nodiscard]] Fd claim_socket();
+
+}  // namespace lvs::warden

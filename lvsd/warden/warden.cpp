@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/warden/warden.hpp"
+
+#include <algorithm>
+
+#include "lvsd/model/host_addresses.hpp"
+
+namespace lvs::warden {
+namespace {
+
+constexpr Duration kShortestHang = std::chrono::seconds(5);  // a busy lvsd must not count as hanging
+
+}  // namespace
+
+std::optional<Charge> charge_of(const model::Config& config) {
+    const bool has_proxy = std::ranges::any_of(config.services, &model::VirtualService::is_proxied);
+    const bool has_findings = has_checks(config) || !host_names_in(config).empty();  // the next lvsd needs them
+    if (config.routers.empty() && !config.announcing.table && !has_proxy && !has_findings) return std::nullopt;
+    return Charge{.lease = config.global.restart_lease, .table = config.announcing.table.value_or(0)};
+}
+
+Duration longest_silence(const Charge& charge) {
+    return charge.table != 0 ? kShortestHang : Duration(std::chrono::hours(1));
+}
+
+}  // namespace lvs::warden

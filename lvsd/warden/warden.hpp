@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The warden: a small process that outlives lvsd, and removes the virtual addresses and announced routes if lvsd does
+// not come back within the lease. It is the program lvsd, started with the hidden option --warden.
+//
+//   lvsd                                    warden
+//   runs, and renews the lease              waits
+//   hangs for the lease                     removes the routes; lvsd adds them again when it goes on
+//   dismiss(): a planned stop               is killed
+//   crashes, or hand_over()                 runs the virtual routers for the lease (handoff.hpp), removes everything
+//                                           in its charge, and ends
+//     and another lvsd starts meanwhile     ends without touching anything
+//
+// A running lvsd listens on an abstract socket that is named after its charge. Such names belong to the network
+// namespace. The warden trusts only a listener of its own user. A successor with another routing table has another
+// name, so the routes in the old table are still removed.
+//
+// io/process.cpp is the process. lvsd's end is lvsd/director/io/drivers/warden_client.hpp.
+#pragma once
+
+#include <optional>
+
+#include "lvsd/model/model.hpp"
+
+namespace lvs::warden {
+
+struct Charge {  // the settings of a warden
+    Duration lease{};
+    std::uint32_t table = 0;  // the routing table of announced addresses; 0: none
+    friend bool operator==(const Charge&, const Charge&) = default;
+};
+// Absent: there is nothing to guard, and no warden runs.
+[[nodiscard]] std::optional<Charge> charge_of(const model::Config& config);
+
+// The warden takes lvsd for hanging after this time. It then only withdraws routes, so without a table the time is long.
+[[nodiscard]] Duration longest_silence(const Charge& charge);
+
+// Messages of one byte: a sign of life, and the warden's reply if it has withdrawn the routes meanwhile.
+inline constexpr std::uint8_t kAlive = 'a', kLapsed = 'l';
+
+}  // namespace lvs::warden

@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The texts about the other directors.
+#include "lvsd/director/status/cluster_status.hpp"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "lvsd/base/messages.hpp"
+
+namespace lvs::director {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::ElementsAre;
+using testing::IsEmpty;
+using NoticeKind = peers::Notice::Kind;
+
+constexpr Time kNow{1h};
+
+state::RouterInstance instance_of(state::RouterState state) {
+    state::RouterInstance out;
+    out.state = state;
+    out.addresses = {*parse_prefix("192.0.2.11/24"), *parse_prefix("192.0.2.10/24")};
+    return out;
+}
+
+struct ClusterStatus : testing::Test {
+    ClusterStatus() {
+        own.name = "lb-a";
+        own.version = "1";
+        own.config = 7;
+        own.servers_up = own.servers_total = 4;
+        member.said = own;
+        member.said.id = 2;
+        member.said.name = "lb-b";
+        member.said.routers = 1;
+        member.heard = kNow;
+        member.ways = {{*IpAddress::parse("10.0.0.3"), "eth1", kNow, kNow},
+                       {*IpAddress::parse("192.0.2.3"), "eth0", kNow, {}}};
+        routers = {{"web", "eth0", 51, {instance_of(state::RouterState::master)}}};
+    }
+    [[nodiscard]] ClusterView view() const { return {kNow, 0, own, kNow - 20min, routers}; }
+    [[nodiscard]] state::Peer peer() const { return peers_of({member}, view()).at(0); }
+    [[nodiscard]] std::vector<std::string> warnings() const { return warnings_of({peer()}, view()); }
+
+    peers::Report own;
+    peers::Member member;
+    std::vector<state::Router> routers;
+};
+
+TEST_F(ClusterStatus, AHealthyPairNeedsOneLine) {
+    EXPECT_EQ(peer().summary, "lb-b standby, ready, same configuration");
+    EXPECT_THAT(warnings(), IsEmpty());
+    member.said.masters = 1;
+    EXPECT_EQ(peer().summary, "lb-b master, ready, same configuration");
+    member.said.routers = 2;
+    EXPECT_EQ(peer().summary, "lb-b master of 1 of 2 virtual routers, ready, same configuration");
+}
+
+TEST_F(ClusterStatus, WhatIsDifferentIsSaid) {
+    member.said.obstacle = "web waits for its link";
+    member.said.servers_up = 1;
+    member.said.version = "2";
+    EXPECT_EQ(
+        peer().summary,
+        "lb-b standby, NOT READY: web waits for its link, same configuration, sees 1 of 4 servers up (here 4), lvsd 2");
+    member.state = peers::PeerState::gone;
+    EXPECT_EQ(peer().summary, "lb-b is gone");
+    EXPECT_FALSE(peer().ready);
+}
+
+TEST_F(ClusterStatus, AnotherConfigurationIsNamed) {
+    member.said.config = 8;
+    member.config_since = kNow - 8min;
+    EXPECT_THAT(warnings(), ElementsAre("lb-b has another configuration (12 minutes newer)"));
+    member.difference = {{"service www", "weight"}, peers::Difference::Where::both};
+    EXPECT_THAT(warnings(), ElementsAre("lb-b has another configuration (12 minutes newer): weight of www differs"));
+    member.config_since = kNow - 3h;
+    member.difference = {{"service www", ""}, peers::Difference::Where::there};
+    EXPECT_THAT(warnings(), ElementsAre("lb-b has another configuration (2 hours older): service www is only at lb-b"));
+    EXPECT_EQ(peer().summary, "lb-b standby, ready, another configuration");
+    EXPECT_EQ(event_of(NoticeKind::differs, peer(), view())->message, warnings().at(0));
+}
+
+TEST_F(ClusterStatus, TwoMastersAreExplainedByTheNetworks) {
+    member.contested = {peers::router_id(51, *IpAddress::parse("192.0.2.10"))};
+    EXPECT_THAT(peer().contested, ElementsAre("web"));
+    EXPECT_THAT(warnings(), ElementsAre("TWO MASTERS: lb-a and lb-b hear each other on eth1 but not on eth0"));
+    member.ways[1].answered = kNow;
+    EXPECT_THAT(warnings(),
+                ElementsAre("TWO MASTERS: lb-a and lb-b hear each other on eth1, eth0 but not the adverts of "
+                            "web (does a firewall drop VRRP, IP protocol 112?)"));
+    const auto event = event_of(NoticeKind::contested, peer(), view());
+    EXPECT_EQ(event->level, Level::error);
+    EXPECT_EQ(event->id->name, ev::two_masters.name);
+}
+
+TEST_F(ClusterStatus, DirectorsWithOneNameAreToldApart) {
+    auto other = member;
+    member.said.name = "lb-a";
+    const auto both = peers_of({member, other, other}, view());
+    EXPECT_EQ(both[0].name, "lb-a (10.0.0.3)");
+    EXPECT_EQ(both[1].name, "lb-b");
+    EXPECT_EQ(both[2].name, "lb-b (10.0.0.3)");
+}
+
+TEST_F(ClusterStatus, TheReportSaysWhyThisDirectorCannotTakeOver) {
+    state::Snapshot snapshot;
+    snapshot.routers = routers;
+    peers::Report report;
+    const auto obstacle = [&] {
+        sum_up(snapshot);
+        fill_report(report, snapshot);
+        return report.obstacle;
+    };
+    EXPECT_EQ(obstacle(), "");
+    EXPECT_THAT(report.roles, ElementsAre(peers::Role{peers::router_id(51, *IpAddress::parse("192.0.2.10")),
+                                                      peers::RouterRole::master}));
+    EXPECT_EQ(report.masters, 1U);
+    snapshot.services.emplace_back().servers_up = 3;
+    EXPECT_EQ(obstacle(), "IPVS is not available");
+    EXPECT_EQ(report.servers_up, 3U);
+    snapshot.daemon.ipvs.available = true;
+    EXPECT_EQ(obstacle(), "");
+    auto& instance = snapshot.routers[0].instances[0];
+    instance.state = state::RouterState::waiting;
+    instance.reason = "link";
+    EXPECT_EQ(obstacle(), "web waits for its link");
+    instance.reason = "fault: uplink";
+    EXPECT_EQ(obstacle(), "web has a fault: uplink");
+    instance.held = true;
+    EXPECT_EQ(obstacle(), "an operator holds web");
+    snapshot.routers[0].instances.clear();
+    EXPECT_EQ(obstacle(), "it is starting");
+}
+
+TEST(ClusterLinks, AreTheInterfacesOfRoutersAndAddresses) {
+    model::Config config;
+    auto& router = config.routers.emplace_back();
+    router.interface = "eth0";
+    router.addresses = {*parse_prefix("192.0.2.10/24"), *parse_prefix("10.0.0.1/24"), *parse_prefix("2001:db8::1/64")};
+    router.addresses[1].device = "eth1";
+    router.addresses[2].device = "eth2";
+    EXPECT_THAT(links_of(config), ElementsAre(peers::Link{"eth0", Family::ipv4}, peers::Link{"eth1", Family::ipv4},
+                                              peers::Link{"eth2", Family::ipv6}));
+}
+
+TEST(ClusterWishes, EndWithTheirDirector) {
+    const Time heard{std::chrono::hours(1)};
+    const Duration lease = std::chrono::seconds(10);
+    std::vector<peers::Member> members(2);
+    members[0].said.unicast = IpAddress::parse("192.0.2.3");
+    for (auto& member : members) {
+        member.said.sharing.is_on = true;
+        member.state = peers::PeerState::gone;
+        member.heard = heard;
+    }
+    const auto restarting = others_of(members, heard + lease, lease);
+    EXPECT_TRUE(restarting.has_multicast && restarting.unicast.size() == 1 && restarting.present.empty());
+    EXPECT_EQ(others_of(members, heard + lease + std::chrono::seconds(2), lease), others_of({}, heard, lease));
+}
+
+TEST(ClientNetwork, IsWhereTheAddressOfAServiceLives) {
+    model::Config config;
+    auto& router = config.routers.emplace_back();
+    router.interface = "eth2";
+    router.addresses = {*parse_prefix("192.0.2.10/24"), *parse_prefix("10.0.0.1/24")};
+    router.addresses[0].device = "eth0";
+    router.addresses[1].device = "eth1";
+    config.services.emplace_back().match = *parse_endpoint("192.0.2.10:80");
+    EXPECT_EQ(faces_clients(config, "eth0"), true);
+    EXPECT_EQ(faces_clients(config, "eth1"), false);
+    EXPECT_EQ(faces_clients(config, "eth2"), false);
+    config.services.emplace_back().match = *parse_endpoint("198.51.100.10:80");
+    EXPECT_EQ(faces_clients(config, "eth1"), std::nullopt);
+    EXPECT_EQ(faces_clients(config, "eth2"), true) << "the default interface, and clients that may be anywhere";
+}
+
+}  // namespace
+}  // namespace lvs::director

@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The warnings of `lvsd --check` about programs and about the machine.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <fstream>
+
+#include "lvsd/preflight/firewall.hpp"
+#include "lvsd/preflight/io/programs.hpp"
+#include "lvsd/preflight/preflight.hpp"
+#include "tests/unit/engine/builder.hpp"
+
+namespace lvs::director {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+std::vector<std::string> texts(const std::vector<config::Diagnostic>& doubts) {
+    std::vector<std::string> out;
+    for (const auto& doubt : doubts)
+        out.push_back(doubt.message);
+    return out;
+}
+
+TEST(SignalledProcess, IsThatOfTheCommandsThatFilesOfKeepalivedHave) {
+    EXPECT_EQ(preflight::signalled_process("killall -0 haproxy"), "haproxy");
+    EXPECT_EQ(preflight::signalled_process("/usr/bin/killall -0 nginx"), "nginx");
+    EXPECT_EQ(preflight::signalled_process("/bin/sh -c \"killall -q -0 haproxy\""), "haproxy");
+    EXPECT_EQ(preflight::signalled_process("pkill -0 -x mysqld || exit 1"), "mysqld");
+    EXPECT_EQ(preflight::signalled_process("/bin/kill -0 `cat /run/haproxy.pid`"), "")
+        << "nobody knows whose number that is";
+    EXPECT_EQ(preflight::signalled_process("/usr/bin/killall -s 0 nginx"), "nginx");
+    EXPECT_EQ(preflight::signalled_process("/usr/bin/pidof haproxy"), std::nullopt);
+    EXPECT_EQ(preflight::signalled_process("/usr/bin/killall haproxy"), std::nullopt);
+    EXPECT_EQ(preflight::signalled_process(""), std::nullopt);
+}
+
+class Programs : public testing::Test {
+protected:
+    Programs() {
+        std::filesystem::create_directories(folder_ / "closed");
+        write("good", "#!/bin/sh\nexit 0\n", 0755);
+        write("data", "exit 0\n", 0644);
+        write("closed/good", "#!/bin/sh\nexit 0\n", 0755);
+        write("looks", "#!/bin/sh\n# as many do\nkillall -0 haproxy\n", 0755);
+        std::filesystem::permissions(folder_ / "closed", std::filesystem::perms::owner_all);
+    }
+    ~Programs() override { std::filesystem::remove_all(folder_); }
+
+    void write(const std::string& name, const std::string& text, unsigned mode) {
+        std::ofstream(folder_ / name) << text;
+        std::filesystem::permissions(folder_ / name, static_cast<std::filesystem::perms>(mode));
+    }
+    std::vector<std::string> doubts(const std::string& script, const std::string& user = "nobody") {
+        model::Config config;
+        config.global.checker_user = user;
+        auto& tracker = config.trackers.emplace_back();
+        tracker.name = "ready";
+        tracker.kind = model::TrackerKind::script;
+        tracker.script = {script};
+        return texts(preflight::doubt_programs(config, "f"));
+    }
+
+    std::filesystem::path folder_ = "/tmp/lvsd-doubts." + std::to_string(::getpid());
+};
+
+TEST_F(Programs, ThatCanRunCauseNoWarning) {
+    EXPECT_THAT(doubts(folder_ / "good"), IsEmpty());
+    EXPECT_THAT(doubts("/bin/true"), IsEmpty());
+}
+
+TEST_F(Programs, ThatCannotRunAreNamedWithTheReason) {
+    if (::geteuid() != 0) GTEST_SKIP() << "this needs root";
+    EXPECT_THAT(doubts(folder_ / "missing"), ElementsAre(HasSubstr("missing does not exist")));
+    EXPECT_THAT(doubts(folder_ / "data"), ElementsAre(HasSubstr("user nobody may not run")));
+    EXPECT_THAT(doubts(folder_ / "closed/good"), ElementsAre(HasSubstr("because of the permissions of")));
+    EXPECT_THAT(doubts(folder_ / "closed/good", "root"), IsEmpty());
+    EXPECT_THAT(doubts(folder_ / "good", "no-such-user"), IsEmpty()) << "it runs as nobody";
+}
+
+TEST_F(Programs, ThatSignalOthersAlwaysFail) {
+    EXPECT_THAT(doubts(folder_ / "looks"), ElementsAre(HasSubstr("use `process = \"haproxy\"` instead")));
+    EXPECT_THAT(doubts(folder_ / "looks", "root"), IsEmpty());
+}
+
+// ---- surroundings -------------------------------------------------------------------------------------------
+
+constexpr const char* kDrops = R"(table inet filter {
+	chain input {
+		type filter hook input priority filter; policy accept;
+	}
+	chain forward {
+		type filter hook forward priority filter; policy drop;
+		ct state invalid counter packets 0 bytes 0 drop
+	}
+})";
+constexpr const char* kFlows = R"(table inet filter {
+	flowtable f {
+		hook ingress priority filter
+		devices = { eth0, eth1 }
+	}
+})";
+
+model::Config with(model::Forward forward, const char* address = "192.0.2.10:80") {
+    auto web = engine::service("web", address, {engine::server("10.0.0.1:80", 1, {})});
+    web.servers.front().forward = forward;
+    return engine::config_of({web});
+}
+
+TEST(Surroundings, AFirewallThatDropsWhatItDoesNotKnow) {
+    const auto nat = with(model::Forward::nat);
+    EXPECT_THAT(texts(preflight::doubt_surroundings(nat, {kDrops, false}, "f")),
+                ElementsAre(HasSubstr("ct state invalid")));
+    EXPECT_THAT(preflight::doubt_surroundings(nat, {kDrops, true}, "f"), IsEmpty());
+    EXPECT_THAT(preflight::doubt_surroundings(with(model::Forward::dr), {kDrops, false}, "f"), IsEmpty());
+    std::string input(kDrops);
+    input.replace(input.find("hook forward"), 12, "hook prerout");
+    EXPECT_THAT(preflight::doubt_surroundings(nat, {input, false}, "f"), IsEmpty());
+    const std::string map =
+        "\tchain forward {\n\t\ttype filter hook forward priority 0; policy accept;\n"
+        "\t\tct state vmap { established : accept, invalid : drop }\n";
+    EXPECT_EQ(preflight::doubt_surroundings(nat, {map, false}, "f").size(), 1U);
+}
+
+TEST(Surroundings, AFlowtable) {
+    const auto nat = with(model::Forward::nat);
+    EXPECT_THAT(texts(preflight::doubt_surroundings(nat, {kFlows, true}, "f")), ElementsAre(HasSubstr("flowtable")));
+    EXPECT_THAT(preflight::doubt_surroundings(nat, {kFlows, false}, "f"), IsEmpty());
+}
+
+TEST(Surroundings, PersistentFtp) {
+    auto ftp = with(model::Forward::dr, "192.0.2.10:21");
+    EXPECT_THAT(preflight::doubt_surroundings(ftp, preflight::Surroundings{}, "f"), IsEmpty());
+    ftp.services.front().persistence = std::chrono::minutes(5);
+    EXPECT_THAT(texts(preflight::doubt_surroundings(ftp, preflight::Surroundings{}, "f")),
+                ElementsAre(HasSubstr("port from 1024 on")));
+}
+
+// ---- the machine --------------------------------------------------------------------------------------------
+
+class Machine : public testing::Test {
+protected:
+    Machine() {
+        config_ = with(model::Forward::nat);
+        auto& router = config_.routers.emplace_back();
+        router.name = "web";
+        router.interface = "eth0";
+        router.addresses = {*parse_prefix("192.0.2.10/24")};
+        around_.interfaces = {{"lo", false}, {"eth0", false}, {"eth1", false}};
+    }
+    std::vector<config::Diagnostic> doubts() { return preflight::doubt_surroundings(config_, around_, "f"); }
+
+    model::Config config_;
+    preflight::Surroundings around_;
+};
+
+TEST_F(Machine, ThatFitsCausesNoWarning) {
+    EXPECT_THAT(texts(doubts()), IsEmpty());
+}
+
+TEST_F(Machine, WithoutTheInterface) {
+    config_.routers.front().interface = "eht0";
+    config_.routers.front().addresses.push_back(*parse_prefix("192.0.2.11/24"));
+    EXPECT_THAT(texts(doubts()),
+                ElementsAre("[virtual_router.web]: this machine has no interface eht0 now, did you mean "
+                            "\"eth0\"?"));
+    config_.routers.front().interface = "wan";
+    EXPECT_THAT(texts(doubts()), ElementsAre(HasSubstr("cannot be master")));
+}
+
+TEST_F(Machine, AServiceOnAnAddressThatNobodyHas) {
+    for (const auto* name : {"b", "c"}) {
+        auto other = config_.services.front();
+        other.name = name;
+        other.match = *parse_endpoint(name[0] == 'b' ? "192.0.2.11:80" : "192.0.2.11:81");
+        config_.services.push_back(other);
+    }
+    EXPECT_THAT(texts(doubts()),
+                ElementsAre(HasSubstr("no interface has 192.0.2.11, so no client reaches this service and "
+                                      "1 other;")));
+    around_.local.insert(*IpAddress::parse("192.0.2.11"));
+    EXPECT_THAT(texts(doubts()), IsEmpty());
+}
+
+TEST_F(Machine, ThatDoesNotForward) {
+    around_.forwards6 = false;
+    EXPECT_THAT(texts(doubts()), IsEmpty());
+    around_.forwards4 = false;
+    const auto all = doubts();
+    ASSERT_EQ(all.size(), 1U);
+    EXPECT_THAT(all.front().message, HasSubstr("net.ipv4.ip_forward is 0, but this service uses NAT"));
+    EXPECT_EQ(all.front().command, "sysctl -w net.ipv4.ip_forward=1");
+    config_.services.front().servers.front().forward = model::Forward::dr;
+    EXPECT_THAT(texts(doubts()), IsEmpty());
+}
+
+TEST_F(Machine, WithAStrictFilterAwayFromTheDefaultRoute) {
+    around_.interfaces["eth0"] = true;
+    around_.default_routes = {"eth1"};
+    EXPECT_THAT(texts(doubts()), IsEmpty()) << "nothing was dropped";
+    around_.filtered = 12;
+    EXPECT_THAT(texts(doubts()), ElementsAre(HasSubstr("12 packets were dropped")));
+    around_.default_routes.insert("eth0");
+    EXPECT_THAT(texts(doubts()), IsEmpty());
+}
+
+TEST_F(Machine, WithLateBindingBehindARuleAgainstInvalidPackets) {
+    around_.ruleset =
+        "table inet filter {\n\tchain input {\n\t\ttype filter hook input priority filter; policy accept;\n"
+        "\t\tct state invalid drop\n\t}\n}\n";
+    config_.services.front().routes.emplace_back();
+    EXPECT_THAT(texts(doubts()), IsEmpty());
+    config_.services.front().decide = model::Decide::once;
+    EXPECT_THAT(texts(doubts()), ElementsAre(HasSubstr("With late binding")));
+}
+
+TEST_F(Machine, ThatIsOneOfSeveralAndHasAServerOfTheOtherFamily) {
+    config_.routers.clear();
+    config_.announcing.table = 112;
+    config_.sync.interface = "eth0";
+    config_.services.front().servers.front().address = *parse_endpoint("[2001:db8::1]:80");
+    EXPECT_THAT(texts(doubts()), testing::Contains(HasSubstr("another IP family")));
+}
+
+TEST_F(Machine, WithAFirewallThatKeepsEverythingOut) {
+    around_.ruleset =
+        "table inet filter {\n\tchain input {\n\t\ttype filter hook input priority filter; policy drop;\n"
+        "\t\tct state established,related accept\n\t\tiif \"lo\" accept\n\t}\n}\n";
+    const auto all = doubts();
+    EXPECT_THAT(texts(all), ElementsAre(HasSubstr("drops adverts of other directors on eth0 (IP protocol 112"),
+                                        HasSubstr("drops messages of other directors on eth0 (UDP port 8849"),
+                                        HasSubstr("that other directors send on eth0 (UDP port 8848"),
+                                        HasSubstr("drops connections of clients to this service")));
+    EXPECT_EQ(all.front().command, "nft insert rule inet filter input meta l4proto 112 accept");
+    EXPECT_EQ(all.back().command, "nft insert rule inet filter input tcp dport 80 accept");
+    config_.services.front().routes.emplace_back();
+    EXPECT_THAT(texts(doubts()), testing::Not(testing::Contains(HasSubstr("UDP port 8848"))));
+    config_.services.front().decide = model::Decide::once;
+    EXPECT_THAT(texts(doubts()), testing::Contains(HasSubstr("UDP port 8848"))) << "bound connections are told";
+}
+
+// ---- rules of nftables --------------------------------------------------------------------------------------
+
+bool drops(const std::string& rules, const preflight::Packet& packet, const char* policy = "accept") {
+    const auto text =
+        "table inet filter {\n\tchain other {\n\t\tmeta l4proto { icmp, vrrp } accept\n\t}\n\tchain input "
+        "{\n\t\ttype filter hook input priority filter; policy " +
+        std::string(policy) + ";\n\t\t" + rules + "\n\t}\n}\n";
+    return preflight::Firewall(text).dropping_chain(packet).has_value();
+}
+
+TEST(Rules, ThatDropAdverts) {
+    const preflight::Packet advert{
+        .protocol = "vrrp", .interface = "eth0", .destination = IpAddress::parse("224.0.0.18")};
+    for (const auto* rules :
+         {"meta l4proto 112 drop", "ip protocol vrrp counter packets 7 bytes 280 drop", "meta l4proto != tcp reject",
+          "iifname \"eth0\" ip daddr 224.0.0.0/4 drop", "log prefix \"drop it: \" drop", "drop",
+          "iifname { \"eth0\", \"eth1\" } meta l4proto { 112, 50 } drop", "ip6 nexthdr vrrp accept\n\t\tdrop",
+          "ct state vmap { established : accept, invalid : drop }\n\t\tdrop",
+          "tcp dport vmap { 80 : accept }\n\t\tdrop"})
+        EXPECT_TRUE(drops(rules, advert)) << rules;
+    for (const auto* rules : {"", "ip protocol vrrp accept\n\t\tdrop", "jump other\n\t\tdrop", "iifname \"eth1\" drop",
+                              "ct state invalid drop", "ip saddr @directors accept\n\t\tdrop", "ip saddr 10.0.0.1 drop",
+                              "tcp dport 80 drop", "limit rate 1/second drop", "ip daddr 224.0.0.18 accept\n\t\tdrop",
+                              "iifname vmap { \"eth0\" : jump other }\n\t\tdrop",
+                              "meta l4proto { icmp, vrrp } accept\n\t\tdrop", "pkttype multicast accept\n\t\tdrop"})
+        EXPECT_FALSE(drops(rules, advert)) << rules;
+    EXPECT_TRUE(drops("", advert, "drop"));
+    EXPECT_FALSE(drops("meta l4proto 112 accept", advert, "drop"));
+}
+
+TEST(Rules, ThatDropInvalidPacketsByAMap) {
+    const preflight::Packet invalid{.protocol = "tcp", .is_invalid = true};
+    EXPECT_TRUE(drops("ct state vmap { invalid : drop, established : accept }", invalid));
+    EXPECT_TRUE(drops("ct state vmap { established : accept, invalid : drop }", invalid));
+    EXPECT_FALSE(drops("ct state vmap { invalid : accept, new : drop }\n\t\tdrop", invalid));
+}
+
+TEST(Rules, ThatDropClients) {
+    const preflight::Packet client{.protocol = "tcp", .port = 80, .destination = IpAddress::parse("192.0.2.10")};
+    EXPECT_TRUE(drops("iif \"lo\" accept\n\t\ttcp dport { 22, 443 } accept", client, "drop"));
+    for (const auto* rules : {"tcp dport { 22, 80 } accept", "tcp dport 1-1024 accept", "iifname \"eth0\" accept",
+                              "ip daddr 192.0.2.0/24 accept", "tcp dport http accept", "tcp dport != 22 accept"})
+        EXPECT_FALSE(drops(rules, client, "drop")) << rules;
+}
+
+}  // namespace
+}  // namespace lvs::director

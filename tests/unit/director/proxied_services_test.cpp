@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/io/drivers/proxied_services.hpp"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tests/unit/engine/builder.hpp"
+
+namespace lvs::director {
+namespace {
+
+using engine::server;
+
+const Endpoint kOne = *parse_endpoint("10.0.0.1:80"), kTwo = *parse_endpoint("10.0.0.2:80"),
+               kSorry = *parse_endpoint("10.0.0.9:80");
+
+model::HttpRoute route(const std::string& host, std::vector<Endpoint> servers) {
+    model::HttpRoute out;
+    out.host = host;
+    out.servers = std::move(servers);
+    return out;
+}
+
+struct Proxied : testing::Test {
+    Proxied() {
+        auto site = engine::service("site", engine::kVip, {server("10.0.0.1:80", 3), server("10.0.0.2:80")});
+        site.routes = {route("a.org", {kOne}), route("", {kOne, kTwo}), route("b.org", {})};
+        site.routes[2].redirect = model::Redirect::https;
+        site.sorry_server = server("10.0.0.9:80", 1, {});
+        engine_.configure(now_,
+                          engine::config_of({site, engine::service("plain", "192.0.2.10:81", {server("10.0.0.1:80")})}),
+                          changes_);
+    }
+    void say(const Endpoint& address, bool is_up) {
+        for (const auto& check : engine_.checks())
+            if (check.target == address) engine_.on_verdict(now_, check.id, is_up, "", changes_);
+    }
+    proxy::Service site() {
+        auto all = proxied_services(engine_, CertificateFiles());
+        EXPECT_EQ(all.size(), 1U);
+        return all.front();
+    }
+    using Members = std::vector<proxy::Member>;
+    Time now_{};
+    engine::Changes changes_;
+    engine::Engine engine_;
+};
+
+TEST_F(Proxied, HaveTheWeightsOfTheEngine) {
+    EXPECT_TRUE(site().is_starting);
+    say(kOne, true);
+    say(kTwo, true);
+    const auto all = site();
+    EXPECT_FALSE(all.is_starting);
+    EXPECT_EQ(all.addresses, std::vector{*parse_endpoint(engine::kVip)});
+    ASSERT_EQ(all.routes.size(), 3U);
+    EXPECT_EQ(all.routes[0].match.host, "a.org");
+    EXPECT_EQ(all.routes[0].servers, (Members{{kOne, 3}}));
+    EXPECT_EQ(all.routes[1].servers, (Members{{kOne, 3}, {kTwo, 1}}));
+    EXPECT_TRUE(all.routes[2].redirects);
+    EXPECT_TRUE(all.routes[2].servers.empty());
+}
+
+TEST_F(Proxied, GiveARouteWithoutServersTheSorryServer) {
+    say(kOne, false);
+    say(kTwo, true);
+    EXPECT_EQ(site().routes[0].servers, (Members{{kSorry, 1}}));
+    EXPECT_EQ(site().routes[1].servers, (Members{{kTwo, 1}}));
+}
+
+TEST_F(Proxied, AreNotInTheTableOfTheKernel) {
+    say(kOne, true);
+    EXPECT_EQ(engine::dests(engine_, engine::kVip), "absent");
+    EXPECT_EQ(engine::dests(engine_, "192.0.2.10:81"), "10.0.0.1:80=1");
+    // With routes, without, and with them again.
+    auto config = engine_.config();
+    auto routes = std::exchange(config.services[0].routes, {});
+    engine_.configure(now_, config, changes_);
+    EXPECT_EQ(engine::dests(engine_, engine::kVip), "10.0.0.1:80=3 10.0.0.2:80=0");
+    config.services[0].routes = routes;
+    engine_.configure(now_, config, changes_);
+    EXPECT_EQ(engine::dests(engine_, engine::kVip), "absent");
+    // Removed servers and services leave nothing behind: the proxy ends their connections.
+    config.services[0].routes.pop_back();
+    config.services[0].routes.pop_back();
+    config.services[0].servers.pop_back();
+    engine_.configure(now_, config, changes_);
+    EXPECT_EQ(engine_.services()[0].servers.size(), 2U) << "one, and the sorry server";
+    config.services.erase(config.services.begin());
+    engine_.configure(now_, config, changes_);
+    EXPECT_EQ(engine_.services().size(), 1U);
+}
+
+TEST_F(Proxied, RequestsDoNotHoldUpADrainAfterTheRoutesHaveGone) {
+    say(kOne, true);
+    say(kTwo, true);
+    engine_.set_admin(now_, {"site", kTwo}, engine::AdminOverride{engine::Admin::draining, "", {}, {}}, changes_);
+    const auto requests = [](const std::string&, const Endpoint&) { return 5U; };
+    EXPECT_TRUE(engine_.on_proxy(now_, requests, changes_));
+    auto config = engine_.config();
+    config.services[0].routes.clear();
+    engine_.configure(now_, config, changes_);
+    const auto kernel = engine_.desired();
+    engine_.on_kernel(now_, kernel, changes_);
+    EXPECT_EQ(engine::dests(engine_, engine::kVip), "10.0.0.1:80=3");
+}
+
+TEST_F(Proxied, late_binding_puts_the_service_into_the_kernel_and_no_reload_takes_it_out) {
+    const ipvs::AddressKey key{model::Protocol::tcp, *parse_endpoint(engine::kVip)};
+    auto config = engine_.config();
+    const auto reload = [&](model::Decide decide) {
+        config.services[0].decide = decide;
+        engine_.configure(now_, config, changes_);
+    };
+    say(kOne, true);
+    say(kTwo, true);
+    reload(model::Decide::once);
+    EXPECT_FALSE(engine_.desired().contains(key) || site().binds_late) << "the kernel cannot";
+    engine_.on_late_binding(now_, Family::ipv4, engine::LateMeans::when_asked, changes_);
+    EXPECT_TRUE(site().binds_late && engine_.binds_late());
+    EXPECT_EQ(engine_.desired().at(key).settings.flags, ipvs::kLate);
+    EXPECT_EQ(engine_.desired().at(key).settings.scheduler, "none");
+
+    config.services[0].servers.pop_back();
+    config.services[0].routes[1].servers = {kOne};
+    reload(model::Decide::proxy);
+    EXPECT_FALSE(site().binds_late);
+    EXPECT_EQ(engine_.desired().at(key).settings.flags, ipvs::kLate | ipvs::kLateClosed);
+    EXPECT_EQ(engine_.desired().at(key).dests.at({kTwo}).settings.weight, 0) << "it drains";
+
+    engine::Engine next;
+    next.kernel_seen(engine_.desired());
+    next.on_late_binding(now_, Family::ipv4, engine::LateMeans::keeps, changes_);
+    next.configure(now_, config, changes_);
+    EXPECT_TRUE(next.desired().contains(key)) << "after a restart";
+
+    engine_.on_late_binding(now_, Family::ipv4, engine::LateMeans::none, changes_);
+    EXPECT_FALSE(engine_.desired().contains(key) || engine_.binds_late());
+}
+
+struct ProxiedLate : Proxied {
+    ProxiedLate() {
+        config_.services[0].routes = {route("", {kOne, kTwo})};
+        config_.services[0].routes[0].sni = "a.org";
+        engine_.on_late_binding(now_, Family::ipv4, engine::LateMeans::all, changes_);
+        engine_.on_own_addresses(now_, {Prefix{kSorry.address, 24}}, changes_);
+    }
+    proxy::Service reloaded() {
+        engine_.configure(now_, config_, changes_);
+        return site();
+    }
+    model::Config config_ = engine_.config();
+};
+
+TEST_F(ProxiedLate, the_proxy_connects_from_the_address_of_the_client) {
+    EXPECT_TRUE(reloaded().settings.transparent);
+    config_.services[0].decide = model::Decide::proxy;
+    EXPECT_FALSE(reloaded().settings.transparent);
+}
+
+TEST_F(ProxiedLate, a_single_director_uses_it_by_default_only_with_a_network_for_the_servers) {
+    EXPECT_TRUE(reloaded().binds_late);
+    const auto vip = parse_endpoint(engine::kVip)->address;
+    engine_.on_own_addresses(now_, {Prefix{vip, 0}}, changes_);
+    EXPECT_FALSE(site().binds_late) << "the servers are in the network of the clients";
+    engine_.on_own_addresses(now_, {Prefix{vip, 24}}, changes_);
+    EXPECT_FALSE(site().binds_late) << "the servers are behind a router";
+    engine_.on_own_addresses(now_, {Prefix{vip, 24}, Prefix{kSorry.address, 24}}, changes_);
+    EXPECT_TRUE(site().binds_late);
+}
+
+TEST_F(ProxiedLate, a_cluster_uses_it_by_default_only_with_a_gateway_address) {
+    EXPECT_TRUE(reloaded().binds_late) << "a single director";
+    auto& addresses = config_.routers.emplace_back().addresses;
+    addresses.emplace_back(Prefix{parse_endpoint(engine::kVip)->address, 0});
+    EXPECT_FALSE(reloaded().binds_late) << "the servers are in the network of the virtual address";
+    addresses.emplace_back(Prefix{kSorry.address, 24});
+    EXPECT_TRUE(reloaded().binds_late);
+    config_.routers.clear();
+    config_.services[0].announce = model::Announce::any;
+    EXPECT_FALSE(reloaded().binds_late);
+    config_.services[0].decide = model::Decide::once;
+    EXPECT_TRUE(reloaded().binds_late);
+}
+
+TEST_F(ProxiedLate, a_refused_client_takes_no_server_from_the_others) {
+    config_.services[0].passive = true;
+    static_cast<void>(reloaded());
+    say(kOne, true);
+    say(kTwo, true);
+    const ipvs::AddressKey key{model::Protocol::tcp, *parse_endpoint(engine::kVip)};
+    EXPECT_FALSE(engine_.on_failure(now_, {key, {kOne}, ipvs::Failure::refused, 1}, changes_).empty());
+    EXPECT_EQ(site().routes[0].servers, (Members{{kOne, 3}, {kTwo, 1}}));
+}
+
+}  // namespace
+}  // namespace lvs::director

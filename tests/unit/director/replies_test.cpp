@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/replies.hpp"
+
+#include <gtest/gtest.h>
+
+#include "tests/unit/engine/builder.hpp"
+
+namespace lvs::director {
+namespace {
+
+using namespace std::chrono_literals;
+
+engine::Engine two_services() {
+    engine::Engine engine;
+    engine::Changes changes;
+    engine.configure(Time{},
+                     engine::config_of(
+                         {engine::service("web", "192.0.2.10:80",
+                                          {engine::server("10.0.0.1:80", 1, {}), engine::server("10.0.0.2:80", 1, {})}),
+                          engine::service("tls", "192.0.2.10:443", {engine::server("10.0.0.1:443", 1, {})})}),
+                     changes);
+    return engine;
+}
+
+TEST(ServersNamed, ByServiceAddressAndPort) {
+    const auto engine = two_services();
+    const auto count = [&](const char* target) { return servers_named(engine, target).size(); };
+    EXPECT_EQ(count("web/10.0.0.1:80"), 1U);
+    EXPECT_EQ(count("10.0.0.1"), 2U) << "of every service, whatever its port";
+    EXPECT_EQ(count("10.0.0.1:443"), 1U);
+    EXPECT_EQ(count("web/10.0.0.1:443"), 0U);
+    EXPECT_EQ(count("web/web-1"), 0U);
+}
+
+TEST(ServersNamed, FindsAnOverrideWhoseServerIsGone) {
+    auto engine = two_services();
+    engine::Changes changes;
+    const engine::ServerId gone{"web", *parse_endpoint("10.0.0.9:80")};
+    engine.set_admin(Time{}, gone, engine::AdminOverride{}, changes);
+    EXPECT_EQ(servers_named(engine, "web/10.0.0.9:80"), std::vector{gone});
+    EXPECT_TRUE(servers_named(engine, "web/10.0.0.9").empty());
+}
+
+TEST(OverrideOrder, IsWhatTheActionSays) {
+    dbus::Command command;
+    command.action = "drain";
+    command.timeout = 30s;
+    command.expires = 60s;
+    const auto drain = override_order(Time(100s), command);
+    ASSERT_TRUE(drain && drain->admin);
+    EXPECT_EQ(drain->admin->mode, engine::Admin::draining);
+    EXPECT_EQ(drain->admin->deadline, Time(130s));
+    EXPECT_EQ(drain->admin->expires, Time(160s));
+    command.action = "undrain";
+    const auto undrain = override_order(Time(100s), command);
+    ASSERT_TRUE(undrain);
+    EXPECT_FALSE(undrain->is_weight);
+    EXPECT_FALSE(undrain->admin);
+    command.action = "weight";
+    command.weight = 65'536;
+    EXPECT_EQ(override_order(Time{}, command).error().error_name, "InvalidArgument");
+    command.weight = 5;
+    EXPECT_EQ(override_order(Time{}, command)->weight->weight, Weight::of(5));
+    command.action = "reset-weight";
+    EXPECT_TRUE(override_order(Time{}, command)->is_weight);
+    EXPECT_FALSE(override_order(Time{}, command)->weight);
+    command.action = "explode";
+    EXPECT_EQ(override_order(Time{}, command).error().error_text, "there is no action explode");
+}
+
+}  // namespace
+}  // namespace lvs::director

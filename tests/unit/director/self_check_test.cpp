@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/self_check.hpp"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tests/unit/engine/builder.hpp"
+#include "vrrp/vrrp.hpp"
+
+namespace lvs::director {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::HasSubstr;
+
+model::Config config(model::Forward forward) {
+    auto web = engine::service("web", "192.0.2.10:80", {engine::server("10.0.0.1:80", 1, {})});
+    web.servers.front().forward = forward;
+    auto out = engine::config_of({web});
+    out.routers.emplace_back().name = "web";
+    return out;
+}
+
+Time at(Duration span) {
+    return Time{} + 1h + span;
+}
+
+const Ability::Means kNoIpvs{.ipvs_error = "ipvs: there is no IPVS"};
+const Ability::Means kNoForwarding{.ipvs_error = {}, .forwards4 = false};
+
+TEST(Ability, TheFirstLookDecidesAtOnce) {
+    Ability ability;
+    ability.configure(config(model::Forward::dr));
+    EXPECT_TRUE(ability.look(at(0s), kNoIpvs));
+    EXPECT_THAT(ability.why(), HasSubstr("there is no IPVS"));
+    EXPECT_TRUE(ability.look(at(1s), {}));
+    EXPECT_EQ(ability.why(), "");
+}
+
+TEST(Ability, LaterAFaultHasToLast) {
+    Ability ability;
+    ability.configure(config(model::Forward::dr));
+    EXPECT_FALSE(ability.look(at(0s), {}));
+    EXPECT_FALSE(ability.look(at(1s), kNoIpvs));
+    EXPECT_FALSE(ability.look(at(2s), {}));
+    EXPECT_FALSE(ability.look(at(3s), kNoIpvs));
+    EXPECT_FALSE(ability.look(at(5s), kNoIpvs));
+    EXPECT_TRUE(ability.look(at(6s), kNoIpvs));
+    EXPECT_FALSE(ability.look(at(7s), kNoIpvs)) << "it is known";
+}
+
+TEST(Ability, OnlyWhatTheConfigurationNeedsCounts) {
+    Ability ability;
+    ability.configure(config(model::Forward::dr));
+    EXPECT_FALSE(ability.look(at(0s), kNoForwarding)) << "direct routing needs no forwarding";
+    ability.configure(config(model::Forward::nat));
+    EXPECT_FALSE(ability.look(at(1s), kNoForwarding));
+    EXPECT_TRUE(ability.look(at(5s), kNoForwarding));
+    EXPECT_THAT(ability.why(), HasSubstr("ip_forward"));
+    ability.configure({});
+    EXPECT_TRUE(ability.look(at(6s), kNoForwarding)) << "without services nothing is needed";
+    auto off = config(model::Forward::nat);
+    off.global.yield_if_unable = false;
+    ability.configure(off);
+    EXPECT_FALSE(ability.look(at(100s), kNoIpvs));
+}
+
+TEST(Ability, ChecksThatCannotRunCountWhereThereAreChecks) {
+    const Ability::Means means{.ipvs_error = {}, .checks_run = false};
+    auto checked = config(model::Forward::dr);
+    Ability without, with;
+    without.configure(checked);
+    EXPECT_FALSE(without.look(at(0s), means));
+    checked.services.front().servers.front().checks.emplace_back();
+    with.configure(checked);
+    EXPECT_TRUE(with.look(at(0s), means));
+    EXPECT_THAT(with.why(), HasSubstr("the health checks cannot run"));
+}
+
+TEST(Ability, AFaultOfTheProxyCountsAtOnce) {
+    auto proxied = config(model::Forward::nat);
+    proxied.services.front().routes.emplace_back();
+    Ability ability;
+    ability.configure(proxied);
+    EXPECT_FALSE(ability.look(at(0s), kNoIpvs)) << "the proxy needs no IPVS";
+    EXPECT_TRUE(ability.look(at(1s), {.ipvs_error = {}, .proxy_error = "no port"}));
+    EXPECT_EQ(ability.why(), "no port");
+    EXPECT_TRUE(ability.look(at(1s), {}));
+}
+
+TEST(Balancing, PositiveWeightsDoNotMakeUpForIt) {
+    model::Config config;
+    config.routers.emplace_back().track = {{"a", 50}, {"b", -20}};
+    EXPECT_EQ(with_balancing(config, true).routers.front().track.back().weight, -96 - 50);
+}
+
+TEST(Balancing, APriorityThatIsLowAlreadyGetsAFault) {
+    model::Config config;
+    config.routers.emplace_back().priority = *Priority::make(vrrp::kHandicapped);
+    EXPECT_EQ(with_balancing(config, true).routers.front().track.back().weight, 0);
+    EXPECT_TRUE(vrrp::with_handicap({}, *Priority::make(vrrp::kHandicapped)).fault);
+    EXPECT_FALSE(vrrp::with_handicap({}, *Priority::make(vrrp::kHandicapped + 1)).fault);
+}
+
+TEST(Balancing, PrioritiesKeepTheirOrderAndAreLow) {
+    model::Config config;
+    for (const int priority : {1, 50, 100, 150, 254, 255}) {
+        auto& router = config.routers.emplace_back();
+        router.name = "r" + std::to_string(priority);
+        router.priority = *Priority::make(priority);
+    }
+    const auto wanted = with_balancing(config, true);
+    int last = 0;
+    for (const auto& router : wanted.routers) {
+        if (router.priority.value() == 255) {
+            EXPECT_TRUE(router.track.empty()) << "the priority of an owner never changes";
+            continue;
+        }
+        ASSERT_EQ(router.track.size(), 1U);
+        const int left = router.priority.value() + router.track.front().weight;
+        EXPECT_GE(left, std::max(1, last));
+        EXPECT_LT(left, 10);
+        last = left;
+    }
+    EXPECT_TRUE(with_balancing(config, false).trackers.empty());
+}
+
+}  // namespace
+}  // namespace lvs::director

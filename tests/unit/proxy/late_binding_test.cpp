@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/proxy/late_binding.hpp"
+
+#include <gtest/gtest.h>
+#include <linux/genetlink.h>
+
+#include <cstring>
+
+#include "ipvs/kmod/uapi/lvsd_ipvs.h"
+
+namespace lvs::proxy {
+namespace {
+
+struct LateChoice : testing::Test {
+    static Site site_of(const Endpoint& one, const Endpoint& two) {
+        Route sticky{.match = {"", "/shop/"}, .servers = {{one}}};
+        sticky.settings.sticky_cookie = "server";
+        return {Mode::http, {{.match = {"", "/"}, .servers = {{one}, {two}}}, sticky}};
+    }
+    // "more", "mine" or the server.
+    std::string verdict(std::string_view bytes, std::vector<Endpoint> failed = {}) {
+        Question question;
+        question.serial = ++serial_;
+        question.failed = std::move(failed);
+        question.bytes = bytes;
+        const auto out = binder_.decide(now_, site_, question);
+        return !out ? "more" : out->server ? to_string(*out->server) : "mine";
+    }
+    bool is_used(const Endpoint& server) {
+        return verdict(kGet) == to_string(server) || verdict(kGet) == to_string(server);
+    }
+
+    static constexpr std::string_view kGet = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
+    Endpoint one_ = *parse_endpoint("10.0.0.1:80"), two_ = *parse_endpoint("10.0.0.2:80");
+    Site site_ = site_of(one_, two_);
+    Binder binder_;
+    std::uint32_t serial_ = 0;
+    Time now_{std::chrono::hours(1)};
+};
+
+TEST_F(LateChoice, waits_for_the_whole_head_and_keeps_all_that_needs_more_than_a_choice) {
+    EXPECT_EQ(verdict(kGet.substr(0, kGet.size() - 1)), "more");
+    EXPECT_EQ(verdict(kGet), "10.0.0.1:80");
+    EXPECT_EQ(verdict("GET /shop/ HTTP/1.1\r\nHost: a\r\n\r\n"), "mine");
+    EXPECT_EQ(verdict("GET / HTTP/1.1\r\n\r\n"), "mine") << "no host";
+    EXPECT_EQ(verdict("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), "mine");
+}
+
+TEST_F(LateChoice, a_second_question_about_a_connection_chooses_nothing) {
+    for (const auto* server : {"10.0.0.1:80", "10.0.0.2:80"}) {
+        EXPECT_EQ(verdict(kGet), server);
+        --serial_;
+        EXPECT_EQ(verdict(kGet), server);
+    }
+}
+
+TEST_F(LateChoice, takes_another_server_after_a_refusal) {
+    EXPECT_EQ(verdict(kGet, {one_}), "10.0.0.2:80");
+    EXPECT_EQ(verdict(kGet, {one_, two_}), "mine");
+    EXPECT_TRUE(is_used(one_));
+}
+
+TEST(LateMessages, a_verdict_names_the_connection_of_its_question) {
+    struct {
+        nlmsghdr head;
+        genlmsghdr generic;
+        nlattr first;
+        lvsd_ipvs_question body;
+        nlattr second;
+        char data[4];
+    } in{};
+    in.head.nlmsg_type = 33;
+    in.generic.cmd = LVSD_IPVS_CMD_LATE_QUESTION;
+    in.body.serial = 7;
+    in.body.af = 2;
+    in.body.n_failed = 1;
+    std::memcpy(&in.body.client, "\xc0\0\2\1\0\0\0\0\0\0\0\0\0\0\0\0\4\0", 18);
+    in.body.failed[0].reason = LVSD_IPVS_REASON_UNANSWERED;
+    in.second = {.nla_len = 7, .nla_type = LVSD_IPVS_ATTR_DATA};
+    std::memcpy(in.data, "GET", 4);
+    const std::string_view message(reinterpret_cast<const char*>(&in), sizeof in);
+    const auto question = read_question(message);
+    ASSERT_TRUE(question);
+    EXPECT_EQ(to_string(question->client), "192.0.2.1:1024");
+    EXPECT_EQ(question->bytes, "GET");
+    EXPECT_EQ(question->failed.size(), 1U);
+    EXPECT_FALSE(read_question(message.substr(0, message.size() - 2)));
+
+    const auto answer = verdict_message(*question, std::nullopt);
+    lvsd_ipvs_verdict out{};
+    std::memcpy(&out, answer.data() + answer.size() - sizeof out, sizeof out);
+    EXPECT_EQ(out.serial, 7U);
+    EXPECT_EQ(std::memcmp(&out.client, &in.body.client, sizeof out.client), 0);
+    EXPECT_EQ(out.server.port, 0);
+}
+
+}  // namespace
+}  // namespace lvs::proxy

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The counts and limits that several workers share.
+#include "lvsd/proxy/stats.hpp"
+
+#include <gtest/gtest.h>
+
+#include "lvsd/proxy/limits.hpp"
+
+namespace lvs::proxy {
+namespace {
+
+using namespace std::chrono_literals;
+
+TEST(Ledger, KeepsTheSumsOfALostWorkerButNotItsConnections) {
+    Ledger ledger;
+    ledger.keep({1});
+    ledger.add(Time(1s), 0, 1, {{.opened = 5, .closed = 2}});
+    ledger.add(Time(2s), 1, 1, {{.opened = 4}});
+    ledger.add(Time(2s), 1, 2, {{.opened = 9}});
+    EXPECT_EQ(ledger.total(Time(3s), 1).active, 7U);
+    EXPECT_EQ(ledger.total(Time(3s), 1).rate.opened, 4U);
+    EXPECT_EQ(ledger.total(Time(3s), 2).flow.opened, 0U) << "no such part";
+    ledger.on_lost(1);
+    EXPECT_EQ(ledger.total(Time(3s), 1).active, 3U);
+    EXPECT_EQ(ledger.total(Time(3s), 1).flow.opened, 9U);
+}
+
+TEST(Limits, GiveAFreePlaceToTheOldestRequestOfAnyWorker) {
+    std::vector<Limits::Cell> table(2 * Limits::kSlots);
+    Limits one(table, 0), two(table, 1);
+    const Member server{.address = {}, .limit = 1, .slot = 7};
+    EXPECT_TRUE(one.take(server, Time(1s)));
+    EXPECT_FALSE(two.take(server, Time(2s)));
+    two.wait(7, Time(2s));
+    one.give_back(7);
+    EXPECT_FALSE(one.take(server, Time(3s)));
+    EXPECT_TRUE(two.take(server, Time(2s)));
+    two.forget_waiting();
+    two.give_back(7);
+    EXPECT_TRUE(one.take(server, Time(3s)));
+}
+
+}  // namespace
+}  // namespace lvs::proxy

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The events of the VRRP service as text for people.
+#pragma once
+
+#include <string>
+
+#include "lvsd/model/model.hpp"
+#include "vrrp/event.hpp"
+
+namespace lvs::vrrp {
+
+// A line for the log and the status: "master-down", "interface eth0 is missing".
+// `router`: the configuration of the event's router, if it is known.
+[[nodiscard]] std::string describe(const Event& event, const model::VirtualRouter* router = nullptr);
+
+// "waiting: interface eth0 is down"
+[[nodiscard]] std::string describe_waiting(Waiting waiting, const model::VirtualRouter* router);
+// Why a virtual router changed its state, for people: "took over: 192.0.2.3 was silent for 330 ms".
+[[nodiscard]] std::string explain(Reason reason, const std::optional<LastHeard>& other);
+
+}  // namespace lvs::vrrp

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The events of the VRRP service (vrrp/io/io.hpp). describe.hpp has the texts for people.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "vrrp/vrrp.hpp"
+
+namespace lvs::vrrp {
+
+// The condition that a router waits for before it can run.
+enum class Waiting : std::uint8_t { none, interface, link, address, fault };
+[[nodiscard]] std::string_view to_string(Waiting waiting);  // "interface"
+
+enum class Trouble : std::uint8_t {
+    none,
+    realtime,        // no SCHED_FIFO: timing depends on the load
+    memory_lock,     // memory may be swapped out
+    socket,          // the advert socket could not be set up; tried again after 1 s, up to 30 s
+    send,            // adverts cannot be sent; reported once until it works again
+    address_add,     // `address` could not be added
+    address_remove,  // `address` could not be removed
+    virtual_mac,     // the device for the virtual MAC could not be created or set up; a master
+                     // retries this, like every addition, after 1 s, up to 30 s
+    misconfigured,   // another router's adverts list different addresses
+    not_owner,       // priority 255, but the interface has none of the addresses as its own
+    route_add,       // a route or rule could not be added
+    route_remove,    // a route or rule could not be removed
+    restored,        // another program removed `address`, or a route or rule for it; lvsd added it again
+    netlink,         // netlink notifications were lost, so all interfaces were read again
+    discarded,       // adverts from `address` are discarded because of `discard`; at most once a minute per reason
+    stray_removed,   // another program had added `address` to this backup; lvsd removed it
+    stray_left,      // the same, but removing it is unsafe; reported at most once a minute
+    heartbeat,       // our kernel module refuses the adverts, so it cannot send them during a stall
+    device,          // `device` is missing, down or without carrier; an empty name: all interfaces work again
+};
+[[nodiscard]] std::string_view to_string(Trouble trouble);  // "address-add"
+
+// The other router that was heard last before a change of state, if one was heard in the old state.
+struct LastHeard {
+    IpAddress address;
+    std::uint8_t priority = 0;
+    Duration silence{};         // from its last advert to the change
+    bool is_discarded = false;  // its last advert did not restart the master-down timer
+};
+
+// An event of the VRRP service. All events form one sequence.
+struct Event {
+    enum class Kind : std::uint8_t { state, waiting, trouble };
+    Kind kind = Kind::state;
+    std::uint64_t seq = 0;  // without gaps, unless the owner did not drain for kEventCapacity events
+    lvs::Time time{};
+    std::string router;  // empty: the VRRP service as a whole
+    Family family = Family::ipv4;
+    State from = State::initialize, to = State::initialize;  // state
+    Reason reason = Reason::started;
+    std::uint8_t priority = 0;        // state: the effective one
+    Waiting waiting = Waiting::none;  // waiting: none = it runs again
+    Trouble trouble = Trouble::none;
+    int error = 0;  // trouble: errno
+    Discard discard = Discard::truncated;
+    std::optional<IpAddress> address = std::nullopt;
+    std::uint8_t heard_version = 0;                 // discarded: the advert's version; 0: not known
+    Duration heard_interval{};                      // discarded: the advert's interval
+    std::optional<LastHeard> other = std::nullopt;  // state
+    std::string device{};                           // trouble: an interface that an address or a route names
+};
+
+}  // namespace lvs::vrrp
