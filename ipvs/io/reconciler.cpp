@@ -118,10 +118,12 @@ void Reconciler::read(const StartRead& effect) {
         if (!self) return;
         if (table) (*self)->events_(WasRead{monotonic_now() - begun, !scope});
         Effects effects;
-        const bool good = table.has_value();
+        // A kernel without IPVS has an empty table. After any other error the table is unknown.
+        const bool is_missing = !table && table.error().code == std::errc::protocol_not_supported;
+        const bool is_known = table.has_value() || is_missing;
         (*self)->machine_.on_read(monotonic_now(), std::move(table), generation, effects);
         (*self)->perform(std::move(effects));
-        if (good && (*self)->on_table_) (*self)->on_table_(scope);
+        if (is_known && (*self)->on_table_) (*self)->on_table_(is_missing ? Scope() : scope);
     });
 }
 

@@ -39,6 +39,7 @@ public:
     void want_counters() { machine_.want_counters(monotonic_now()); }
     void look_at(std::set<ServiceKey> keys);
     // Called whenever (part of) the kernel's table was read; the counters of table() are current only in that scope.
+    // A kernel without IPVS counts as an empty table, so that drains end.
     void on_table(std::function<void(const Scope&)> handler) { on_table_ = std::move(handler); }
     // Calls `done` after the attempt to remove our services, or at once if they are kept.
     void stop(OnStop what, std::function<void()> done);

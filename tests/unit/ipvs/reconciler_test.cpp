@@ -134,6 +134,22 @@ TEST_F(ReconcilerTest, WaitsForTheModuleAndRecovers) {
     EXPECT_TRUE(same_settings(fake_.table, test::RandomTables(5).table(4)));
 }
 
+// The engine ends a drain when it gets a table without connections.
+TEST_F(ReconcilerTest, AKernelWithoutIpvsHasAnEmptyTable) {
+    const auto desired = test::RandomTables(5).table(4);
+    start();
+    reconciler_->set_desired(desired);
+    ASSERT_TRUE(settle());
+    ASSERT_FALSE(reconciler_->table().empty());
+    fake_.family = 0;
+    std::vector<Scope> scopes;
+    reconciler_->on_table([&scopes](const Scope& scope) { scopes.push_back(scope); });
+    reconciler_->look_at({desired.begin()->first});
+    ASSERT_TRUE(wait([&scopes] { return !scopes.empty(); }));
+    EXPECT_FALSE(scopes.front().has_value());
+    EXPECT_TRUE(reconciler_->table().empty());
+}
+
 class OurModule : public ReconcilerTest {
 protected:
     OurModule() { fake_.extension = 41; }
