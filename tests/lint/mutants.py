@@ -3,10 +3,14 @@
 """Deliberate bugs that the tests must notice.
 
 mutants.py BUILD_DIR [--table FILE] [--only NAME] [--jobs N] [--both]
+mutants.py --check | --self-test
 
 Each entry of the table changes one place of one source file. The file is compiled again with the change, linked in
 front of the library into the unit tests and the simulator, and at least one of them must fail; where the entry says
 `sim`, the simulator must. --both runs both for every mutant and prints who noticed. Exit status 0: all were noticed.
+A program that exceeds its time has decided nothing, and the run fails.
+
+--check builds nothing. It makes sure that every entry still fits its source file.
 """
 import argparse
 import concurrent.futures
@@ -17,7 +21,10 @@ import shlex
 import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+from common import ROOT, expect, finish
+
+TIMEOUT = 600  # seconds for one program
+NOTICED, MISSED, UNDECIDED = "noticed", "did not notice", "ran out of time"
 KILLERS = {"unit": ("unit_vrrp", ["--gtest_brief=1"]), "sim": ("vrrp_sim", ["--count", "3000"])}
 
 
@@ -25,6 +32,13 @@ class Mutant:
     def __init__(self, name, source, demands):
         self.name, self.source, self.demands = name, source, demands
         self.old, self.new = [], []
+
+    def apply(self, original):
+        # Where the lines break is the formatter's business.
+        found = re.findall(r"\s+".join(re.escape(word) for word in "\n".join(self.old).split()), original)
+        if len(found) != 1:
+            raise ValueError(f"{self.name}: the place occurs {len(found)} times in {self.source}")
+        return original.replace(found[0], "\n".join(self.new))
 
 
 def read_table(path):
@@ -43,6 +57,16 @@ def read_table(path):
     return mutants
 
 
+def misfits(mutants):
+    problems = []
+    for mutant in mutants:
+        try:
+            mutant.apply((ROOT / mutant.source).read_text())
+        except (OSError, ValueError) as error:
+            problems.append(f"mutants.txt: {error}")
+    return problems
+
+
 class Builder:
     def __init__(self, build):
         self.build = build
@@ -59,14 +83,8 @@ class Builder:
         return shlex.split(last.split("&&")[1])
 
     def mutate(self, mutant):
-        original = (ROOT / mutant.source).read_text()
-        # Where the lines break is the formatter's business.
-        place = re.compile(r"\s+".join(re.escape(word) for word in "\n".join(mutant.old).split()))
-        found = place.findall(original)
-        if len(found) != 1:
-            raise ValueError(f"{mutant.name}: the place occurs {len(found)} times in {mutant.source}")
         changed = self.out / f"{mutant.name}.cpp"
-        changed.write_text(original.replace(found[0], "\n".join(mutant.new)))
+        changed.write_text(mutant.apply((ROOT / mutant.source).read_text()))
         return changed
 
     def compile_mutant(self, mutant):
@@ -90,46 +108,68 @@ class Builder:
         return program
 
 
-def noticed(builder, mutant, compiled, who):
-    target, arguments = KILLERS[who]
-    program = builder.link_mutant(mutant, target, compiled)
+def outcome(command, timeout=TIMEOUT):
     try:
-        status = subprocess.run([program, *arguments], capture_output=True, timeout=600).returncode
+        return NOTICED if subprocess.run(command, capture_output=True, timeout=timeout).returncode else MISSED
     except subprocess.TimeoutExpired:
-        status = "timeout"
-    program.unlink()
-    return status != 0
+        return UNDECIDED
 
 
 def try_one(builder, mutant, both):
     compiled = builder.compile_mutant(mutant)
     result = {}
-    for who in KILLERS:
-        if both or who in mutant.demands or not any(result.values()):
-            result[who] = noticed(builder, mutant, compiled, who)
+    for who, (target, arguments) in KILLERS.items():
+        if both or who in mutant.demands or NOTICED not in result.values():
+            program = builder.link_mutant(mutant, target, compiled)
+            result[who] = outcome([program, *arguments])
+            program.unlink()
     compiled.unlink()
     return result
 
 
+def is_killed(mutant, result):
+    return (NOTICED in result.values() and UNDECIDED not in result.values()
+            and all(result[who] == NOTICED for who in mutant.demands))
+
+
+def self_test():
+    mutant = Mutant("m", "tests/lint/common.py", [])
+    for old, problem in (("def  files(", ()), ("no such text", ("0 times",)), ("import", ("3 times",))):
+        mutant.old = [old]
+        expect(old, misfits([mutant]), *problem)
+    expect("a file that has moved", misfits([Mutant("m", "gone.cpp", [])]), "gone.cpp")
+    assert is_killed(mutant, {"unit": outcome(["false"])})
+    assert not is_killed(mutant, {"unit": outcome(["true"])})
+    assert not is_killed(mutant, {"unit": outcome(["sleep", "60"], 0.01), "sim": NOTICED})
+    return 0
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("build", type=pathlib.Path)
+    what = parser.add_mutually_exclusive_group(required=True)
+    what.add_argument("build", type=pathlib.Path, nargs="?")
+    what.add_argument("--check", action="store_true")
+    what.add_argument("--self-test", action="store_true")
     parser.add_argument("--table", type=pathlib.Path, default=ROOT / "tests/lint/mutants.txt")
     parser.add_argument("--only")
     parser.add_argument("--jobs", type=int, default=2)
     parser.add_argument("--both", action="store_true")
     options = parser.parse_args()
+    if options.self_test:
+        return self_test()
     mutants = [m for m in read_table(options.table) if options.only in (None, m.name)]
+    problems = misfits(mutants)
+    if options.check or problems or not mutants:
+        return finish(problems, len({mutant.source for mutant in mutants}))
     builder = Builder(options.build.resolve())
-    survivors = 0
+    bad = 0
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
         for mutant, result in zip(mutants, pool.map(lambda m: try_one(builder, m, options.both), mutants)):
-            fine = any(result.values()) and all(result[d] for d in mutant.demands)
-            survivors += not fine
-            said = ", ".join(f"{who} {'noticed' if yes else 'did not notice'}" for who, yes in result.items())
-            print(f"{'ok ' if fine else 'BAD'} {mutant.name}: {said}")
-    print(f"{len(mutants)} mutants, {survivors} survived")
-    return 1 if survivors or not mutants else 0
+            fine = is_killed(mutant, result)
+            bad += not fine
+            print(f"{'ok ' if fine else 'BAD'} {mutant.name}: " + ", ".join(f"{who} {said}" for who, said in result.items()))
+    print(f"{len(mutants)} mutants, {bad} survived or are undecided")
+    return 1 if bad else 0
 
 
 if __name__ == "__main__":

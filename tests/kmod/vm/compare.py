@@ -11,7 +11,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parent))
 
 import decode  # noqa: E402  (the path comes first)
-from accepted import RULES  # noqa: E402
+from accepted import RULES, Fork, Rule  # noqa: E402
 
 EXPIRES_SLACK = 2  # seconds, beyond what the cases' own clocks say
 
@@ -43,14 +43,15 @@ class Comparison:
             for index, item in enumerate(raw):
                 if item["op"] == "exception":
                     self.found.append((f"{index}/exception/{side}", item["text"], item["text"]))
-        one, two = decode.records(stock), decode.records(ours)
+        one, two = self.steps = decode.records(stock), decode.records(ours)
         if len(one) != len(two):
             self.found.append(("records", len(one), len(two)))
         for index, (a, b) in enumerate(zip(one, two)):
             self.value(f"{index}/{label(a)}", a, b)
 
     def value(self, place: str, stock, ours) -> None:
-        if isinstance(stock, dict) and isinstance(ours, dict):
+        # Packets that leave on different links are one difference, not one for each field.
+        if isinstance(stock, dict) and isinstance(ours, dict) and stock.get("link") == ours.get("link"):
             for key in sorted({*stock, *ours}, key=str):
                 self.value(f"{place}/{key}", stock.get(key, "(absent)"), ours.get(key, "(absent)"))
         elif isinstance(stock, list) and isinstance(ours, list):
@@ -76,11 +77,28 @@ def label(record: dict) -> str:
 def accepted(case: str, difference, used: set, rules=RULES):
     place, stock, ours = difference
     for rule in rules:
-        if (fnmatch.fnmatchcase(case, rule.cases) and fnmatch.fnmatchcase(place, rule.place)
+        if (isinstance(rule, Rule) and fnmatch.fnmatchcase(case, rule.cases) and fnmatch.fnmatchcase(place, rule.place)
                 and rule.allows(stock, ours)):
             used.add(rule)
             return rule
     return None
+
+
+def unexplained(case: str, comparison: Comparison, used: set, rules=RULES) -> list:
+    """The differences that no rule accepts. A Fork counts only if the two modules have agreed until then."""
+    left = [difference for difference in comparison.found if accepted(case, difference, used, rules) is None]
+    steps = [int(place.split("/")[0]) for place, _, _ in left if place != "records"]
+    if not steps or any("/exception/" in place for place, _, _ in left):
+        return left
+    first = min(steps)
+    stock, ours = (side[first] for side in comparison.steps)
+    if stock["op"] == ours["op"] == "send" and stock["sent"] == ours["sent"]:
+        for rule in rules:
+            if isinstance(rule, Fork) and fnmatch.fnmatchcase(case, rule.cases) and \
+                    rule.allows(comparison.steps[1][:first], stock, ours):
+                used.add(rule)
+                return []
+    return left
 
 
 def compare(stock: dict, ours: dict, out=sys.stdout, most: int = 6, rules=RULES) -> int:
@@ -91,15 +109,14 @@ def compare(stock: dict, ours: dict, out=sys.stdout, most: int = 6, rules=RULES)
             print(f"{name}: only in {'ours' if name in ours else 'stock'}", file=out)
             bad += 1
             continue
-        found = Comparison(stock[name], ours[name]).found
-        left = [difference for difference in found if accepted(name, difference, used, rules) is None]
-        excused += len(found) - len(left)
+        comparison = Comparison(stock[name], ours[name])
+        left = unexplained(name, comparison, used, rules)
+        excused += len(comparison.found) - len(left)
         if left:
             bad += 1
             report(name, left, stock[name], most, out)
-    for rule in rules:
-        if rule not in used:
-            print(f"accepted difference never seen: {rule.cases} {rule.place} ({rule.reason})", file=out)
+    for cases, reason in sorted({(rule.cases, rule.reason) for rule in rules} - {(rule.cases, rule.reason) for rule in used}):
+        print(f"accepted difference never seen: {cases} ({reason})", file=out)
     print(f"{len(stock)} cases compared, {bad} differ, {excused} accepted differences", file=out)
     return bad
 
@@ -127,7 +144,7 @@ def main() -> int:
     stock, ours = (load(path, not options.common) for path in (options.stock, options.ours))
     if options.common:
         stock, ours = ({name: one[name] for name in one if name in other} for one, other in ((stock, ours), (ours, stock)))
-    return 1 if compare(stock, ours, most=options.most) else 0
+    return 1 if compare(stock, ours, most=options.most) or not stock else 0
 
 
 if __name__ == "__main__":

@@ -51,8 +51,7 @@ def transcribe(ipvs: str, kernel: str, patterns: list[str], target: Path, timeou
 
 def differing(stock: dict, ours: dict, rules) -> list[str]:
     return [name for name in {**stock, **ours} if name not in stock or name not in ours
-            or any(compare.accepted(name, difference, set(), rules) is None
-                   for difference in compare.Comparison(stock[name], ours[name]).found)]
+            or compare.unexplained(name, compare.Comparison(stock[name], ours[name]), set(), rules)]
 
 
 def main() -> int:

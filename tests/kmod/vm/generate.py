@@ -3,6 +3,7 @@
 
 import itertools
 import struct
+import time
 
 import nl
 import wire
@@ -235,6 +236,8 @@ def changes(t, random) -> None:
             protocol, client, sport = key[0], random.choice(traffic.clients), random.randrange(4000, 4012)
             traffic.flows.append((protocol, client, sport, 80))
             t.send(ip(client, traffic.vip, traffic.payload(protocol, sport, 80)))
+            if protocol == "tcp":
+                time.sleep(0.012)  # stock ends a connection that this packet has replaced by a timer, within two jiffies
         else:
             protocol, client, sport, dport = random.choice(traffic.flows[-8:])
             t.reply(ip(server, client, traffic.payload(protocol, dport, sport)))
