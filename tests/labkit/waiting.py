@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Waiting for a condition, never for a time."""
+"""Waiting for a condition, never for a time.
+
+A timeout is either patience or a promise. Patience is so long that the load of the machine does not matter: 10 s or more.
+A promise is a time that lvsd must keep; its test names it in a constant. No timeout depends on the load.
+"""
 
 import os
 import signal
@@ -14,11 +18,13 @@ class NotInTime(AssertionError):
 def wait_for(condition, timeout: float, what: str, interval: float = 0.02):
     """Polls condition() until it returns something true and returns that; fails with `what` after timeout seconds.
 
-    An exception inside the condition counts as "not yet"; the last one is told when the time is up.
+    An exception inside the condition counts as "not yet"; the last one is told when the time is up. Only a poll that
+    began after the deadline can fail the test, so a slow poll does not shorten the time.
     """
     deadline = time.monotonic() + timeout
     last = None
     while True:
+        is_last = time.monotonic() >= deadline
         try:
             value = condition()
             if value:
@@ -26,14 +32,9 @@ def wait_for(condition, timeout: float, what: str, interval: float = 0.02):
             last = f"last value: {value!r}"
         except Exception as error:  # the condition may look at what is not there yet
             last = f"last error: {error!r}"
-        if time.monotonic() >= deadline:
+        if is_last:
             raise NotInTime(f"not within {timeout:g} s: {what} ({last})")
         time.sleep(interval)
-
-
-def soon(seconds: float = 2.0) -> float:
-    """A deadline that we promise. A machine with more work than processors is slower by that factor."""
-    return seconds * max(1.0, os.getloadavg()[0] / os.cpu_count())
 
 
 @contextmanager

@@ -9,9 +9,10 @@ import pytest
 from labkit import topology
 from labkit.director import Director
 from labkit.routers import DIRECTORS, VIP, config, holds, wait_master
-from labkit.waiting import soon, wait_for
+from labkit.waiting import wait_for
 
 LAB = {"when": "whole", "alone": True}
+PROMISED = 2.0  # seconds until a director knows what has happened to the other one
 
 
 @pytest.fixture
@@ -24,13 +25,13 @@ def named(name, priority, *, cluster_keys="", **more):
     return config(priority, **more) + f'[cluster]\nname = "{name}"\n{cluster_keys}\n'
 
 
-def says(director, *expected, deadline=0.0):
+def says(director, *expected, deadline=PROMISED):
     def status():
         shown = director.screen()
         assert all(each in shown for each in expected), shown
         return shown
 
-    return wait_for(status, deadline or soon(), f"status says {expected}")
+    return wait_for(status, deadline, f"status says {expected}")
 
 
 def start_pair(cluster, **more):
@@ -56,7 +57,7 @@ def test_a_director_that_dies_is_gone(cluster):
     says(first, "lb-b standby, ready")
     second.kill()
     says(first, "lb-b is gone, silent for")
-    wait_for(lambda: "lb-b is gone" in first.log(), soon(), "the event")
+    wait_for(lambda: "lb-b is gone" in first.log(), PROMISED, "the event")
     second.start()
     says(first, "lb-b standby, ready")
 
@@ -74,7 +75,7 @@ def test_two_masters_are_named_on_both(cluster):
     for node in (cluster["d1"], cluster["d2"]):
         node.run(["iptables", "-F", "INPUT"])
     wait_master(cluster["d1"], cluster["d2"])
-    wait_for(lambda: "TWO MASTERS" not in first.screen() + second.screen(), soon(), "it is over")
+    wait_for(lambda: "TWO MASTERS" not in first.screen() + second.screen(), PROMISED, "it is over")
 
 
 def test_two_masters_on_a_network_that_is_broken(make_cluster):

@@ -12,10 +12,11 @@ from _bus import BASE, NAME, Bus
 from labkit.cluster import Cluster
 from labkit.director import Director
 from labkit.routers import DIRECTORS, VIP, config, holds, wait_master
-from labkit.waiting import soon, wait_for
+from labkit.waiting import wait_for
 
 LAB = {"when": "whole", "alone": True}
 pytestmark = pytest.mark.limit(400)  # the first test installs the browser
+PROMISED = 2.0  # seconds until a screen shows a change
 
 SERVERS = 'servers = ["10.0.0.1:80", "10.0.0.2:80"]'
 
@@ -76,11 +77,11 @@ def pair(make_cluster, browsers, monkeypatch):
             each.bus.stop()
 
 
-def both_tell(pair, here: tuple, there: tuple, seconds: float = 2.0) -> None:
+def both_tell(pair, here: tuple, there: tuple, seconds: float = PROMISED) -> None:
     """The test allows twice the time that is promised, because it shares the processors with two browsers."""
     begun = time.monotonic()
     for director, told in zip(pair, (here, there)):
-        director.tells(*told, begun + soon(2 * seconds))
+        director.tells(*told, begun + 2 * seconds)
     print(f"all screens after {time.monotonic() - begun:.2f} s")
 
 
@@ -137,7 +138,7 @@ def test_the_page_shows_a_failover_and_goes_grey(pair):
     second.process.send(signal.SIGSTOP)
     wait_for(lambda: holds(first.node), 20, "the first takes over")
     begun = time.monotonic()
-    first.page.shows("#directors", f"took over: {second.node.address()} was silent for", timeout=soon(2))
+    first.page.shows("#directors", f"took over: {second.node.address()} was silent for", timeout=PROMISED)
     print(f"the failover is shown after {time.monotonic() - begun:.2f} s")
     assert f"took over: {second.node.address()} was silent for" in first.screen() and "master-down" not in first.screen("web")
     second.page.shows("#age", "lvsd does not answer")
@@ -176,7 +177,7 @@ def test_a_thousand_services(pair):
         page.shows("#pages", "1 to 50 of 1000")
         took.append(page.run("performance.now()") / 1000)
     print(f"1,000 services are shown after {took} s")
-    assert min(took) < soon(2)
+    assert min(took) < PROMISED
     page.click('[data-action="page"][data-target="50"]')
     page.shows("#pages", "51 to 100 of 1000")
     page.type("#filter", "s777")

@@ -12,7 +12,7 @@ from netns.proxy.test_proxy import make_certificate
 
 from labkit.director import Director
 from labkit.routers import DIRECTORS, VIP, VIP6, config, holds, instance, router, side, wait_master, wait_resumed
-from labkit.waiting import soon, wait_for
+from labkit.waiting import wait_for
 
 LAB = {"when": "whole"}
 
@@ -52,7 +52,7 @@ def cable(director, state):
 def takes_over(director, former, more=0.0):
     """Call it just after the fault. `more`: the seconds by which the fault may be noticed later."""
     began = time.monotonic()
-    wait_for(lambda: holds(director.node), more + soon(MASTER_DOWN), "the failover is within the master-down interval")
+    wait_for(lambda: holds(director.node), more + MASTER_DOWN, "the failover is within the master-down interval")
     print(f"failover after {time.monotonic() - began:.2f} s")
     wait_master(director.node, former.node)
 
