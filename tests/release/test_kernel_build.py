@@ -1,6 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The module builds for every kernel without a word from the compiler (W=1) or from sparse. Whatever the lab builds has no
-warnings either (labkit/machine/modules.py): what takes its time here is sparse."""
+warnings either (labkit/machine/modules.py): what takes its time here is sparse.
+
+Only our files count: sparse also warns about the kernel's own headers. Linux 7.3 refuses Debian's sparse 0.6.4, so there
+only the compiler is judged, and the test ends as skipped.
+"""
 
 import re
 import subprocess
@@ -12,6 +16,8 @@ from labkit.machine import kernels, modules
 from labkit.machine.kernels import Kernel
 
 SAID = re.compile(r"(warning|error): ")
+NOT_OURS = re.compile(r"^\S*/linux-headers-\S+:\d+:|pahole")
+NO_SPARSE = "sparse is not available or not up to date"
 
 LAB = {"when": "long"}
 pytestmark = pytest.mark.limit(600)
@@ -27,10 +33,12 @@ def build(kernel: Kernel, folder: Path) -> str:
 @pytest.mark.parametrize("name", kernels.RELEASED)
 def test_no_warnings(name, tmp_path):
     text = build(kernels.ensure(name), tmp_path)
-    assert text.count("  CHECK ") > 50, "sparse has seen every file"
-    complaints = [line for line in text.splitlines() if SAID.search(line) and "pahole" not in line]
+    complaints = [line for line in text.splitlines() if SAID.search(line) and not NOT_OURS.search(line)]
     assert not complaints, "\n".join(complaints)
     assert (tmp_path / "ip_vs.ko").exists() and (tmp_path / "stubs/ip_vs_rr.ko").exists()
+    if name == "new" and NO_SPARSE in text:
+        pytest.skip("the compiler has no warnings; this kernel refuses Debian's sparse")
+    assert text.count("  CHECK ") > 50, "sparse has seen every file"
 
 
 def test_a_warning_would_be_seen(tmp_path):
@@ -47,4 +55,4 @@ def test_a_warning_would_be_seen(tmp_path):
     prepared = make("-C", copy, f"BUILD={tmp_path}/out", f"{tmp_path}/out/lvs_config.h")
     assert prepared.returncode == 0, prepared.stdout
     done = make("-C", kernels.ensure_headers(kernel), f"M={tmp_path}/out", "C=1", "lvs_rate.o")
-    assert "restricted __be16" in done.stdout, done.stdout
+    assert any("restricted __be16" in line and not NOT_OURS.search(line) for line in done.stdout.splitlines()), done.stdout
