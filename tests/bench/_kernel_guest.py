@@ -555,6 +555,8 @@ def main() -> int:
              "netlink": lambda bench: bench.netlink(10_000 // options.scale), "totals": Bench.totals,
              "services": lambda bench: bench.services(options.services),
              "connections": lambda bench: bench.connections(options.connections)}
+    if unknown := set(options.only) - set(parts):
+        parser.error(f"no such part: {' '.join(sorted(unknown))}")
     for module in options.modules:
         unload_modules()
         load_module(module)

@@ -17,11 +17,13 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/time.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <csignal>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
@@ -495,22 +497,31 @@ std::uint64_t flood(const char* device, const char* mac, const char* source, con
     return sent;
 }
 
-// late: until standard input ends, wakes every 50 microseconds before everybody else; the longest it had to wait. With
-// a preemptible kernel (debug/sched/preempt) that is the longest time with preemption or bottom halves off.
-std::uint64_t lateness() {
+// late BOUND: until standard input ends, wakes every 50 microseconds before everybody else; the longest it had to wait.
+// With a preemptible kernel (debug/sched/preempt) that is the longest time with preemption or bottom halves off. An empty
+// line says that it has begun. A wait of BOUND microseconds raises SIGALRM, at which the caller can trace the kernel's stack.
+std::uint64_t lateness(std::uint32_t bound) {
+    constexpr long period = 50;  // microseconds
+    const itimerval alarm{.it_interval = {}, .it_value = {.tv_sec = 0, .tv_usec = period + bound}};
+    std::signal(SIGALRM, SIG_IGN);
     sched_param first{.sched_priority = 99};
     if (sched_setscheduler(0, SCHED_FIFO, &first) != 0 || mlockall(MCL_CURRENT) != 0) {
         die("become the first to run");
     }
+    std::puts("");
+    std::fflush(stdout);
     std::uint64_t longest = 0;
     pollfd input{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
     for (unsigned turn = 1; turn % 64 != 0 || poll(&input, 1, 0) == 0; ++turn) {
-        std::uint64_t at = now() + 50'000;
+        setitimer(ITIMER_REAL, &alarm, nullptr);
+        std::uint64_t at = now() + period * 1000;
         timespec until{.tv_sec = static_cast<time_t>(at / 1'000'000'000U),
                        .tv_nsec = static_cast<long>(at % 1'000'000'000U)};
         clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &until, nullptr);
         longest = std::max(longest, now() - at);
     }
+    const itimerval off{};
+    setitimer(ITIMER_REAL, &off, nullptr);
     return longest;
 }
 
@@ -533,8 +544,8 @@ int main(int count, char** words) {
         result = flood(words[2], words[3], words[4], words[5], number(words[6]));
     } else if (what == "paced" && count == 8) {
         result = paced(words[2], words[3], words[4], words[5], number(words[6]), number(words[7]));
-    } else if (what == "late" && count == 2) {
-        result = lateness();
+    } else if (what == "late" && count == 3) {
+        result = lateness(number(words[2]));
     } else if (Family family; what == "services" && count == 4) {
         result = add_services(family, number(words[2]), number(words[3]));
     } else if (what == "dests" && count == 6) {

@@ -39,6 +39,8 @@ COLUMNS = ("kind", "checks", "interval_ms", "up", "runs_per_s", "cpu_percent", "
 
 def run(ctx) -> list[dict]:
     parts = os.environ.get("LVSD_BENCH_PARTS", "native keepalived").split()
+    if not parts or set(parts) - {"native", "keepalived"}:
+        raise SystemExit("LVSD_BENCH_PARTS takes native and keepalived")
     rows = native(ctx) if "native" in parts else []
     return rows + (beside_keepalived(ctx) if "keepalived" in parts else [])
 

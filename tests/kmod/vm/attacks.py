@@ -7,8 +7,8 @@
 The machine counts instructions: one is one nanosecond of its clock, which is more than it takes on real processors, so
 that a bound in microseconds holds there as well. `kernel-load`, which `lab test` builds, makes the packets, and tells how
 long the kernel has kept its only processor from the first of all threads: that is the longest time with bottom halves
-off, for in a preemptible kernel nothing else keeps it. This includes the rare pauses of the rest of the kernel. So an
-attack that exceeds only this bound runs a second time, against a new director, and the second run counts.
+off, for in a preemptible kernel nothing else keeps it. If a pause exceeds its bound, the output has the task and the
+kernel's stack at that moment.
 
 The debug kernel (`--kernel debug`, without `--icount`) needs many times as long for everything. There the attacks are
 smaller, and the bounds that depend on the speed of the machine (`timed`) are only shown.
@@ -16,9 +16,10 @@ smaller, and the bounds that depend on the speed of the machine (`timed`) are on
 
 import argparse
 import contextlib
-import fnmatch
 import os
+import re
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -29,15 +30,16 @@ sys.path[:0] = [str(Path(__file__).resolve().parent), str(Path(__file__).resolve
 
 import nl  # noqa: E402  (the path comes first)
 import stage  # noqa: E402
-from case import DROUTE, PERSISTENT, VIP, Case  # noqa: E402
+from case import DROUTE, PERSISTENT, VIP, Case, matching  # noqa: E402
 from labkit.waiting import leaps_of_at_most  # noqa: E402
 from siege import HALF_OPEN, besiege  # noqa: E402
 from stage import CLIENTS, SERVERS  # noqa: E402
 from wire import ACK, FIN, SYN, ip, tcp  # noqa: E402
 
 MANY = 65000  # connections of one client's port: as many as a virtual address has ports
-PAUSE = "longest time with bottom halves off"
-LONGEST = 200.0  # microseconds
+LONGEST = 200  # microseconds with bottom halves off
+STACKS = 5  # so many longer pauses are shown
+TRACING = Path("/sys/kernel/tracing")
 GET_LIMITS, GET_FAST, FAST_PACKETS = 4, 8, 27
 LIMITS = {14: "connections", 15: "most", 16: "refused", 17: "displaced", 18: "delayed"}
 ATTACKS: dict[str, object] = {}
@@ -139,15 +141,52 @@ class Field(Case):
 
 
 @contextlib.contextmanager
+def stacks_at_alarms():
+    """Meanwhile the kernel records its stack whenever it raises SIGALRM. Yields a function that returns these records."""
+    def trigger(text: str) -> None:
+        stage.write(f"{TRACING}/events/signal/signal_generate/trigger", text)
+
+    stage.write(f"{TRACING}/trace", "")
+    trigger(f"stacktrace:{STACKS} if sig == {signal.SIGALRM:d}")
+    try:
+        yield lambda: "".join(line for line in (TRACING / "trace").read_text().splitlines(True) if line[0] != "#")
+    finally:
+        trigger("!stacktrace")
+
+
+@contextlib.contextmanager
 def watched(field: Field, when: str):
     """The longest time that the kernel kept the processor. The watcher has a price: not for long."""
     if field.is_slow:
         yield
         return
-    with subprocess.Popen([field.load, "late"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as watcher:
+    with stacks_at_alarms() as stacks:
+        with subprocess.Popen([field.load, "late", str(LONGEST)], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                              text=True) as watcher:
+            watcher.stdout.readline()  # it has begun
+            yield
+            longest = int(watcher.communicate()[0]) / 1000
+        field.at_most(f"longest time with bottom halves off, microseconds, {when}", longest, LONGEST)
+        if longest > LONGEST:
+            print(f"who kept the processor:\n{stacks()}", flush=True)
+
+
+@contextlib.contextmanager
+def pages_freed_in_short_runs(field: Field):
+    """Linux 6.1 frees ever longer runs of pages unless lvs_free.h prevents it. `watched` cannot see that, because main() has
+    shortened the list of free pages. So this counts the runs of work items that exceed the kernel's shortest, 63 pages."""
+    if field.is_slow or not os.uname().release.startswith("6.1."):
         yield
-        said, _ = watcher.communicate()
-    field.at_most(f"{PAUSE}, microseconds, {when}", int(said) / 1000, LONGEST)
+        return
+    event = TRACING / "events/kprobes/free_run"
+    stage.write(f"{TRACING}/kprobe_events", "p:free_run free_pcppages_bulk pages=%si:s32")
+    stage.write(f"{event}/trigger", 'hist:keys=pages if comm ~ "kworker*"')
+    yield
+    runs = {int(pages): int(count) for pages, count in re.findall(r"(\d+) } hitcount: +(\d+)", (event / "hist").read_text())}
+    for path in (event / "trigger", TRACING / "kprobe_events"):
+        path.write_text("")
+    long = sum(count for pages, count in runs.items() if pages > 63)  # the frees of other tasks lengthen a few
+    field.at_most(f"long runs among {sum(runs.values())} runs of freed pages, percent", 100 * long / sum(runs.values()), 50)
 
 
 def life(field: Field, kind: str) -> dict[str, float]:
@@ -180,7 +219,7 @@ def one_client(field):
 
 
 def sweep(field: Field) -> None:
-    with watched(field, "swept"):
+    with pages_freed_in_short_runs(field), watched(field, "swept"):
         field.sysctl("drop_entry", 3)
         time.sleep(3)
     time.sleep(20)
@@ -316,33 +355,27 @@ def forge_handshakes(field, **options) -> None:
     field.at_least("the one that was used for longer passes", field.passes(1), 1)
 
 
-def run(name: str, world: stage.World, load: str) -> list[str]:
-    """Attacks a new director. Returns the bounds that do not hold."""
-    field = Field(name, world, load)
-    ATTACKS[name](field)
-    field.director.close()
-    return field.failed
-
-
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", default="*", metavar="PATTERN")
     parser.add_argument("--load", default=shutil.which("kernel-load"), help="the program that makes the packets")
     options = parser.parse_args()
+    names = matching(ATTACKS, [options.only])
     subprocess.run(["modprobe", "-a", "ip_vs", "veth"], check=True)
     # Huge pages are off, because khugepaged copies 2 MiB of some process under a spin lock, whenever it likes.
     for path, value in (("debug/sched/preempt", "full"), ("mm/transparent_hugepage/enabled", "never")):
         if Path("/sys/kernel", path).exists():  # the debug kernel is like that anyway
             stage.write(f"/sys/kernel/{path}", value)
+    # If the CPU's list of free pages has just overflowed, the next free of two to eight pages empties the whole list, with
+    # interrupts off. Any process that exits can cause that. The usual 1,900 pages take 500 microseconds; the least, 252, take 70.
+    stage.write("/proc/sys/vm/percpu_pagelist_high_fraction", 1 << 20)
     stage.prepare_machine()
     world, failed = stage.World(), 0
-    for name in ATTACKS:
-        if fnmatch.fnmatch(name, options.only):
-            failures = run(name, world, options.load)
-            if failures and all(text.startswith(PAUSE) for text in failures):
-                print(f"     {name}: once more, to see whether the attack causes that pause", flush=True)
-                failures = run(name, world, options.load)
-            failed += len(failures)
+    for name in names:
+        field = Field(name, world, options.load)
+        ATTACKS[name](field)
+        field.director.close()
+        failed += len(field.failed)
     print(f"{failed} bounds do not hold" if failed else "every bound holds")
     return failed != 0
 

@@ -8,6 +8,7 @@ host, where time is cheap, decodes and normalises them, and says where they diff
 
 import ctypes
 import errno
+import fnmatch
 import ipaddress
 import os
 import random
@@ -46,6 +47,14 @@ def generated(name: str, count: int):
         return function
 
     return register
+
+
+def matching(names, patterns: list[str]) -> list[str]:
+    """The names that match one of the patterns. A pattern that matches none ends the program: it would test nothing."""
+    for pattern in patterns:
+        if not fnmatch.filter(names, pattern):
+            raise SystemExit(f"nothing matches {pattern!r}")
+    return [name for name in names if any(fnmatch.fnmatch(name, pattern) for pattern in patterns)]
 
 
 def u16(value: int) -> bytes:

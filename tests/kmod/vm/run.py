@@ -7,7 +7,6 @@ batches whose directors stay alive until the batch is done, so that the wait for
 """
 
 import argparse
-import fnmatch
 import json
 import os
 import subprocess
@@ -20,7 +19,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parent))
 
 import cases  # noqa: E402  (the path comes first)
 import stage  # noqa: E402
-from case import CASES, Case  # noqa: E402
+from case import CASES, Case, matching  # noqa: E402
 
 BATCH = 32
 SECOND_CHANCE = "/proc/sys/net/ipv4/vs/conn_retry"  # ours only: tests/vm/failures/test_retry.py has its tests
@@ -33,7 +32,7 @@ def main() -> int:
     parser.add_argument("--list", action="store_true")
     options = parser.parse_args()
     cases.load()
-    names = [name for name in CASES if not options.only or any(fnmatch.fnmatch(name, p) for p in options.only)]
+    names = matching(CASES, options.only or ["*"])
     if options.list:
         print("\n".join(names))
         return 0
