@@ -104,7 +104,7 @@ async function planAndApply() {
         const plan = await ask("Plan", "s", "");
         const wordsOf = each => each.lines.join("\n");
         confirm({question: plan.changes ? "Apply the configuration on disk?" : "The configuration on disk changes nothing",
-            details: wordsOf(plan), label: plan.guarded ? "Apply against the guard" : "Apply",
+            details: wordsOf(plan), label: plan.guarded ? "Apply anyway" : "Apply",
             order: async () => {
                 if (wordsOf(await ask("Plan", "s", "")) !== wordsOf(plan)) throw new Error("The plan has changed. Close this and plan again.");
                 return ask("Apply", "sb", "", plan.guarded);

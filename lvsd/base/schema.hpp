@@ -57,9 +57,17 @@ struct KeySpec {
     std::string_view items = {};    // items: the section of their tables
     // Describes a default that is not a fixed value: "the setting of the service".
     std::string_view otherwise = {};
-    std::string_view former = {};  // the old name of the key: accepted with a warning
+    std::string_view former = {};                           // the old name of the key: accepted with a warning
+    std::span<const std::string_view> former_choices = {};  // the old names of `choices`, in their order
+    // Directors compare the setting under its old names, so that an older lvsd finds no difference. False for keys that
+    // were renamed before the first release.
+    bool compare_as_former = true;
     // For keys of checks: the default is the value of the service's key with the same name, if it is in `choices`.
     bool follows_service = false;
+
+    [[nodiscard]] constexpr std::string_view compared_name() const {
+        return compare_as_former && !former.empty() ? former : key;
+    }
 };
 
 struct StatusRange {

@@ -175,6 +175,7 @@ std::string sentence(std::string text) {
 std::string entry(const KeySpec& key) {
     auto out = fmt::format(".TP\n.B {}\n{}\n.br\n{}\n", roff(key.key), roff(key.doc), roff(sentence(expectation(key))));
     if (const auto fallback = default_of(key); !fallback.empty()) out += fallback + "\n";
+    if (!key.former.empty()) out += fmt::format("Former name: {}.\n", roff(key.former));
     if (!key.example.empty()) out += fmt::format(".br\nExample: {} = {}\n", roff(key.key), roff(key.example));
     return out;
 }

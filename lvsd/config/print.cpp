@@ -59,12 +59,20 @@ using Plain = std::function<std::string(std::string_view key)>;
 
 enum class Style : std::uint8_t { full, brief };
 
+// A value as the directors compare it: see KeySpec::compare_as_former.
+std::string compared_text(const KeySpec& key, const ParamValue& value) {
+    for (std::size_t i = 0; key.compare_as_former && i < key.former_choices.size(); ++i)
+        if (std::get<std::string>(value) == key.choices[i]) return toml_text(key.former_choices[i]);
+    return std::visit(ValuePrinter{}, value);
+}
+
+// `is_shared`: as the directors compare them, so without local settings.
 Settings values_of(const Members& members, const void* object, const void* defaults, const Plain& plain,
-                   Style style = Style::full, bool with_local = true) {
+                   Style style = Style::full, bool is_shared = false) {
     Settings out;
     for (const auto& key : members.keys()) {
         const auto& access = members.access(key);
-        if (access.local && !with_local) continue;
+        if (access.local && is_shared) continue;
         if (access.get == nullptr) {
             if (auto text = plain(key.key); !text.empty()) out.emplace_back(key.key, std::move(text));
             continue;
@@ -74,7 +82,10 @@ Settings values_of(const Members& members, const void* object, const void* defau
         if (!value || is_absent(key, *value)) continue;
         const bool is_brief = access.brief || (style == Style::brief && !key.required);
         if (is_brief && value == access.get(defaults)) continue;
-        out.emplace_back(key.key, std::visit(ValuePrinter{}, *value));
+        if (is_shared)
+            out.emplace_back(key.compared_name(), compared_text(key, *value));
+        else
+            out.emplace_back(key.key, std::visit(ValuePrinter{}, *value));
     }
     return out;
 }
@@ -95,7 +106,7 @@ void each_shared(std::string_view name, const Members& members, const void* obje
         }
         if (access.matters != nullptr && !access.matters(object)) continue;
         const auto value = access.get(object);
-        if (value && value != access.get(defaults)) take(name, key.key, std::visit(ValuePrinter{}, *value));
+        if (value && value != access.get(defaults)) take(name, key.compared_name(), compared_text(key, *value));
     }
 }
 
@@ -354,8 +365,8 @@ private:
                                  [&](const Endpoint& at) { return server(service, *servers.at(at), !shared); });
             };
             const auto& members = model::http_route_members();
-            out +=
-                fmt::format("    {},\n", inline_table(values_of(members, &route, members.defaults(), plain, style_)));
+            const auto values = values_of(members, &route, members.defaults(), plain, style_, is_shared_);
+            out += fmt::format("    {},\n", inline_table(values));
         }
         return out + "]";
     }
@@ -399,7 +410,7 @@ private:
 
     std::string print(const Check& check) {
         auto values =
-            values_of(model::check_members(), &check, model::check_members().defaults(), none, style_, !is_shared_);
+            values_of(model::check_members(), &check, model::check_members().defaults(), none, style_, is_shared_);
         const auto kind = std::ranges::find(kinds_, std::string_view(check.kind), &KindSpec::kind);
         LVS_ASSERT(kind != kinds_.end());
         const auto defaults = is_brief() ? defaults_of(kind->keys) : Params();
@@ -419,7 +430,7 @@ private:
     std::vector<bool> told_;  // comments that are printed
     std::string out_;
     bool templates_expire_ = false;
-    bool is_shared_ = false;  // leaves out local settings (Access::local)
+    bool is_shared_ = false;  // prints for the comparison between directors
 };
 
 }  // namespace

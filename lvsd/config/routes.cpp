@@ -15,26 +15,16 @@
 namespace lvs::config {
 namespace {
 
-constexpr std::array<std::string_view, 20> kOfIpvs{"scheduler",
-                                                   "scheduler_flags",
-                                                   "fallback",
-                                                   "forward",
-                                                   "on_failure",
-                                                   "retry",
-                                                   "passive",
-                                                   "fast_path",
-                                                   "persistence",
-                                                   "helper",
-                                                   "one_packet",
-                                                   "active",
-                                                   "persistence_prefix",
-                                                   "router",
-                                                   "tunnel",
-                                                   "tunnel_port",
-                                                   "tunnel_checksum",
-                                                   "lower_threshold",
-                                                   "persistence_engine",
-                                                   "drain_timeout"};
+constexpr std::array<std::string_view, 20> kOfIpvs{
+    "scheduler",          "scheduler_flags", "fallback",    "forward",     "on_failure",      "retry",
+    "passive_check",      "fast_path",       "persistence", "helper",      "one_packet",      "active",
+    "persistence_prefix", "router",          "tunnel",      "tunnel_port", "tunnel_checksum", "lower_threshold",
+    "persistence_engine", "drain_timeout"};
+
+std::string_view hint_without_routes(std::string_view key) {
+    if (key == "late_binding") return ", and clients that speak first, unlike those of SMTP or MySQL";
+    return key == "connect_timeout" ? " (that of keepalived is `timeout` of the check here)" : "";
+}
 
 std::vector<Check> checks_of(const ServerDraft& server) {
     std::vector<Check> out;
@@ -103,7 +93,7 @@ private:
                 report_.warn(fields.place_of(key),
                              fmt::format("`{}` has no effect on a service with `routes`; remove it", key));
         check_tls();
-        if (draft_.service.decide == model::Decide::once) check_once();
+        if (draft_.service.late_binding == model::LateBindingMode::on) check_once();
         check_proxy(draft_.service.proxy);
         const auto by_via = [](const CheckDraft& each) { return each.check.via == Via::service; };
         if (std::ranges::any_of(draft_.checks, by_via))
@@ -117,8 +107,8 @@ private:
         for (const auto& each : draft_.servers)
             if (each.address_known) service.servers.push_back(each.server);
         if (const auto obstacle = model::late_obstacle(service); !obstacle.empty())
-            report_.add(draft_.fields.place_of("decide"),
-                        fmt::format("`decide = \"once\"` does not work with {}, because lvsd-proxy sees only the "
+            report_.add(draft_.fields.place_of("late_binding"),
+                        fmt::format("`late_binding = \"on\"` does not work with {}, because lvsd-proxy sees only the "
                                     "first bytes; remove one of them",
                                     obstacle));
     }
@@ -161,15 +151,16 @@ private:
         auto rest = route.settings;
         check_headers(rest.request, "headers", at.place);
         check_headers(rest.response, "response_headers", at.place);
-        if (const auto folder = std::exchange(rest.folder, {}); !folder.empty()) {
-            if (!folder.starts_with('/'))
-                report_.add(at.place, fmt::format("`folder` is {}, expected an absolute path", in_quotes(folder)));
+        if (const auto webroot = std::exchange(rest.webroot, {}); !webroot.empty()) {
+            if (!webroot.starts_with('/'))
+                report_.add(at.place, fmt::format("`webroot` is {}, expected an absolute path", in_quotes(webroot)));
             if (!route.path.ends_with('/'))
-                report_.add(at.place,
-                            "`folder` needs a `path` that ends with a slash, such as \"/.well-known/acme-challenge/\"");
+                report_.add(
+                    at.place,
+                    "`webroot` needs a `path` that ends with a slash, such as \"/.well-known/acme-challenge/\"");
             if (at.has_servers || route.redirect != Redirect::none)
                 report_.add(at.place,
-                            "`folder` cannot be used together with servers or `redirect`; remove one of them");
+                            "`webroot` cannot be used together with servers or `redirect`; remove one of them");
         }
         if (rest != model::RouteSettings{} && (!route.sni.empty() || !at.has_servers))
             report_.add(at.place,
@@ -188,8 +179,8 @@ private:
                         "some routes of this service have `sni` and others have not; use another `address` for one "
                         "of the two kinds");
         check_settings(route, at);
-        if (route.redirect == Redirect::none && !at.has_servers && route.settings.folder.empty())
-            report_.add(at.place, "this route needs one of `servers`, `group`, `redirect` and `folder`");
+        if (route.redirect == Redirect::none && !at.has_servers && route.settings.webroot.empty())
+            report_.add(at.place, "this route needs one of `servers`, `group`, `redirect` and `webroot`");
         if (route.redirect != Redirect::none && at.has_servers)
             report_.add(at.place, "`redirect` and servers cannot be used together; remove one of them");
         const auto [found, is_new] = seen_.try_emplace({route.host, route.path, route.sni}, at.place);
@@ -210,10 +201,8 @@ void validate_routes(const ServiceDraft& draft, Report& report) {
     if (draft.fields.given("routes")) return RouteRules(draft, report).check();
     for (const auto& row : model::proxy_rows())
         if (const auto key = row.key.key; draft.fields.given(key))
-            report.add(
-                draft.fields.place_of(key),
-                fmt::format("`{}` needs `routes`{}; add a route, or remove it", key,
-                            key == "decide" ? ", and clients that speak first, unlike those of SMTP or MySQL" : ""));
+            report.add(draft.fields.place_of(key),
+                       fmt::format("`{}` needs `routes`{}; add a route, or remove it", key, hint_without_routes(key)));
 }
 
 void add_server(ServiceDraft& service, HttpRoute& route, ServerDraft&& server, Report& report) {

@@ -197,10 +197,10 @@ private:
         const auto is_unchecked = [&draft](const ServerDraft& server) {
             return server.checks ? server.checks->empty() : draft.checks.empty();
         };
-        if (draft.service.passive && std::ranges::any_of(draft.servers, is_unchecked))
+        if (draft.service.passive_check && std::ranges::any_of(draft.servers, is_unchecked))
             report_.warn(
-                draft.fields.place_of("passive"),
-                "`passive` has no effect on servers without a check, because nothing would bring them back; add "
+                draft.fields.place_of("passive_check"),
+                "`passive_check` has no effect on servers without a check, because nothing would bring them back; add "
                 "a `check`");
     }
 

@@ -254,7 +254,7 @@ template <class T>
 [[nodiscard]] std::string translate(std::string_view word);
 // The same for a value of a key with these choices: ", did you mean "nat"?" for "masq".
 [[nodiscard]] std::string translate_value(std::string_view word, std::span<const std::string_view> choices);
-// Replaces old key names (KeySpec::former) with the current ones, and warns.
+// Replaces old names of keys and values (KeySpec::former) with the current ones, and warns.
 void use_present_names(Value& file, Report& report);
 // Merges the files into one value, and puts templates, groups and defaults into the servers and services that use them.
 // The main file comes first.

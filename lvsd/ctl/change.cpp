@@ -57,7 +57,7 @@ class Apply : public Command {
 public:
     void declare(CLI::App& app) override {
         app.add_option("FILE", file_, "configuration file; default: the file lvsd was started with");
-        app.add_flag("--force", force_, "apply it even if it removes more servers than `guard` allows");
+        app.add_flag("--force", force_, "apply it even if it removes more servers than `max_removed_percent` allows");
         app.footer("If the file has errors, nothing changes. The next reload applies the file lvsd was started with.");
     }
     int run(const Context& context) override {

@@ -35,7 +35,7 @@ model::Config with_balancing(const model::Config& config, bool yields) {
 
 void Ability::configure(const model::Config& config) {
     const bool has_others = !config.routers.empty() || config.announcing.table;
-    has_services_ = !config.services.empty() && has_others && config.global.yield_if_unable;
+    has_services_ = !config.services.empty() && has_others && config.global.track_self_check;
     needs_ipvs_ = has_services_ && config.needs_ipvs();
     needs_checks_ = needs_forwarding4_ = needs_forwarding6_ = false;
     if (!has_services_) return;

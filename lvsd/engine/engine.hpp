@@ -39,7 +39,7 @@
 // active, so a backup knows the health of the servers when it takes over.
 //
 // Suspects. Our kernel module reports servers that refuse connections or do not answer them (on_failure). The engine
-// returns the checks to run at once. In a service with `passive` and without routes, a server that refused a connection
+// returns the checks to run at once. In a service with `passive_check` and without routes, a server that refused a connection
 // or cannot be reached is a suspect. It gets no new connections until all of its checks (with require = any: one) have
 // passed in runs that began later, or until they mark it down. Suspects count for the quorum, and are used if no other
 // server can serve. After a check has disproved a report, the server does not become a suspect again for kDoubt.
@@ -196,7 +196,7 @@ struct ServerStatus {
 [[nodiscard]] ipvs::DestKey dest_key(const ipvs::ServiceKey& key, const ServerStatus& server);
 enum class Late : std::uint8_t { no, open, closed };  // closed: lvsd-proxy gets all new connections
 // The kernel's support for late binding. none: no support. keeps: it only keeps bound connections. when_asked: it binds
-// for services with `decide = "once"`. all: it binds for every service that allows it.
+// for services with `late_binding = "on"`. all: it binds for every service that allows it.
 enum class LateMeans : std::uint8_t { none, keeps, when_asked, all };
 struct ServiceStatus {
     const model::VirtualService* config = nullptr;  // valid until the next configure()

@@ -138,7 +138,7 @@ bool Engine::Impl::is_active(const model::VirtualService& of) const {
 Late Engine::Impl::late_of(const model::VirtualService& of, Late before) const {
     const auto means = late_means.find(of.family);
     if (!of.is_proxied() || means == late_means.end() || means->second == LateMeans::none) return Late::no;
-    const bool is_asked = of.decide == model::Decide::once;
+    const bool is_asked = of.late_binding == model::LateBindingMode::on;
     const auto needed = is_asked ? LateMeans::when_asked : LateMeans::all;
     if (means->second >= needed && model::may_bind_late(of) &&
         (is_asked || model::looks_like_gateway(config, of, own_addresses)))

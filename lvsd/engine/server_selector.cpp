@@ -61,7 +61,7 @@ std::int64_t quorum_of(const model::VirtualService& config) {
 bool needs_servers(const Service& service) {
     const auto& routes = service.status.config->routes;
     return routes.empty() || service.status.is_leaving || std::ranges::any_of(routes, [](const auto& route) {
-               return route.redirect == model::Redirect::none && route.settings.folder.empty();
+               return route.redirect == model::Redirect::none && route.settings.webroot.empty();
            });
 }
 

@@ -51,8 +51,8 @@ constexpr KeySpec kUpper{
     .min = 0,
     .max = kMaxConnections,
     .doc =
-        "The maximum number of connections of a server. Above it the server gets no new ones. 0 means no limit. With "
-        "`routes`, it counts requests under way, and further ones wait for `queue_timeout`.",
+        "The maximum number of connections of a server. Above it the server gets no new ones. 0 means no limit. "
+        "With `routes`, it counts requests under way, and further ones wait for `queue_timeout`.",
     .example = "10000"};
 constexpr KeySpec kLower{.key = "lower_threshold",
                          .type = ValueType::integer,
@@ -73,9 +73,8 @@ bool is_persistent(const VirtualService& service) {
 constexpr std::array kGlobal{
     member<&Global::on_stop>(
         {.key = "on_stop",
-         .doc =
-             "Whether lvsd removes its IPVS entries when it stops. With `keep` the kernel goes on balancing over the "
-             "servers that were up last, and lvsd takes the entries over at its next start.",
+         .doc = "Whether lvsd removes its IPVS entries when it stops. With `keep` the kernel goes on balancing over "
+                "the servers that were up last, and lvsd takes the entries over at its next start.",
          .example = R"("keep")"}),
     member<&Global::reconcile_interval>(
         {.key = "reconcile_interval",
@@ -105,35 +104,39 @@ constexpr std::array kGlobal{
          .doc = "The first of 1048576 firewall marks that are reserved for checks with `via = \"service\"`. Each "
                 "server that is checked this way needs a mark of its own. Without such checks nothing is reserved.",
          .example = "33554432"}),
-    member<&Global::guard>(
-        {.key = "guard",
+    member<&Global::max_removed_percent>(
+        {.key = "max_removed_percent",
          .min = 0,
          .max = 100,
          .doc = "lvsd refuses a reload that removes more than this percentage of the servers, and more than three. "
                 "On a master the same holds for virtual addresses; an address that is still needed must not go at all. "
                 "`lvsctl apply --force` overrides that. With 100 lvsd refuses none.",
-         .example = "20"}),
+         .example = "20",
+         .former = "guard"}),
     member<&Global::garp_rate>({.key = "garp_rate",
                                 .min = 1,
                                 .max = 10'000'000,
                                 .doc = "The maximum number of gratuitous ARP packets and unsolicited neighbour "
                                        "advertisements per second and interface.",
                                 .example = "20000",
-                                .former = "announce_rate"}),
+                                .former = "announce_rate",
+                                .compare_as_former = false}),
     member<&Global::garp_burst>({.key = "garp_burst",
                                  .min = 1,
                                  .max = 1'000'000,
                                  .doc = "The maximum number of such packets in one burst.",
                                  .example = "500",
-                                 .former = "announce_burst"}),
-    member<&Global::yield_if_unable>(
-        {.key = "yield_if_unable",
+                                 .former = "announce_burst",
+                                 .compare_as_former = false}),
+    member<&Global::track_self_check>(
+        {.key = "track_self_check",
          .doc = "Whether another director takes over while this one cannot balance traffic: IPVS is missing or refuses "
                 "the table, the kernel does not forward packets although a service uses NAT, the health checks cannot "
                 "run, or lvsd-proxy cannot listen, has no usable certificate for a service or does not keep running. "
                 "The priority of the virtual routers is then below 10, unless it is 255. If no director can, one of "
                 "them still has the addresses. Without virtual services this has no effect.",
-         .example = "false"}),
+         .example = "false",
+         .former = "yield_if_unable"}),
     member<&Global::expire_nodest_conn>(
         {.key = "expire_nodest_conn",
          .doc = "Controls new connections from a client port whose earlier connection went to a removed server or to "
@@ -153,12 +156,11 @@ constexpr std::array kGlobal{
         {.key = "restart_lease",
          .min = 0,
          .max = 3600 * kSecond,
-         .doc =
-             "If lvsd restarts or crashes, this director keeps its virtual and announced addresses for this time, and "
-             "the kernel goes on balancing. If lvsd has not started again by then, another director takes over. "
-             "With our kernel module a master also keeps its role while lvsd stalls for this time. With \"0s\" another "
-             "director takes over at once. Services with `routes` are not served meanwhile, so with them another "
-             "director takes over after 2.5 seconds at the latest.",
+         .doc = "If lvsd restarts or crashes, this director keeps its virtual and announced addresses for this time, "
+                "and the kernel goes on balancing. If lvsd has not started again by then, another director takes "
+                "over. With our kernel module a master also keeps its role while lvsd stalls for this time. With "
+                "\"0s\" another director takes over at once. Services with `routes` are not served meanwhile, so with "
+                "them another director takes over after 2.5 seconds at the latest.",
          .example = R"("3s")"}),
 };
 
@@ -251,23 +253,21 @@ constexpr std::array kService{
         "false; `weight0` everywhere else",
         member<&VirtualService::on_failure>(
             {.key = "on_failure",
-             .doc =
-                 "How lvsd takes out a server whose checks fail. With `weight0` it keeps its connections and gets no "
-                 "new ones. With `remove` lvsd removes it from the kernel's table, and its connections end.",
+             .doc = "How lvsd takes out a server whose checks fail. With `weight0` it keeps its connections and gets "
+                    "no new ones. With `remove` lvsd removes it from the kernel's table, and its connections end.",
              .example = R"("remove")"})),
     member<&VirtualService::retry>(
         {.key = "retry",
-         .doc = "Only with lvsd's IPVS module: when a server refuses a connection or does not answer it, the client's "
-                "SYN goes to another server.",
+         .doc = "Only with lvsd's IPVS module: if a server refuses or ignores a SYN, it goes to another server.",
          .example = "false"}),
-    member<&VirtualService::passive>(
-        {.key = "passive",
-         .doc =
-             "Only with lvsd's IPVS module, which reports servers that fail connections. lvsd then checks the server "
-             "at once. With `true`, a server that refuses a connection or cannot be reached gets no new connections "
-             "until a check has passed, unless no other server is up. If that would move persistent clients or UDP "
-             "flows, one run of a check must fail first.",
-         .example = "true"}),
+    member<&VirtualService::passive_check>(
+        {.key = "passive_check",
+         .doc = "Only with lvsd's IPVS module, which reports servers that fail connections. lvsd then checks the "
+                "server at once. With `true`, a server that refuses a connection or cannot be reached gets no new "
+                "connections until a check has passed, unless no other server is up. If that would move persistent "
+                "clients or UDP flows, one run of a check must fail first.",
+         .example = "true",
+         .former = "passive"}),
     member<&VirtualService::fast_path>(
         {.key = "fast_path",
          .doc = "Only with lvsd's IPVS module, which can send the packets of established connections past the kernel's "

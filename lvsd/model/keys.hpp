@@ -3,7 +3,7 @@
 // The members of the model, listed once: each with its key in lvsd.toml, its limits and its description. The reader of
 // the file, `lvsd --print-effective`, the manual lvsd.toml(5) and the JSON schema all use this list.
 //
-//   member<&Global::guard>({.key = "guard", .min = 0, .max = 100, .doc = "...", .example = "20"})
+//   member<&Global::garp_burst>({.key = "garp_burst", .min = 1, .max = 1'000'000, .doc = "...", .example = "500"})
 //
 // The row has no type, choices or default: they come from the struct's member. To add a key, write a member in the
 // struct, a row in one of the files members*.cpp, a line in etc/lvsd.toml, and the code that uses it.
@@ -244,6 +244,8 @@ template <class S, const auto& Rows>
 [[nodiscard]] const Members& route_members();
 [[nodiscard]] const Members& rule_members();
 [[nodiscard]] const Members& track_members();
+// The present name of a key of [global] or of a service that directors compare under its former name; else `key`.
+[[nodiscard]] std::string_view present_name(std::string_view key);
 
 inline constexpr std::string_view kNameChars = "A-Za-z0-9._-";
 inline constexpr std::string_view kInterfaceChars = "A-Za-z0-9._@+-";

@@ -15,6 +15,8 @@ constexpr Member of_proxy(KeySpec key) {
     return brief(member<&VirtualService::proxy, Setting>(key));
 }
 
+constexpr std::array<std::string_view, 3> kFormerLateBinding{"auto", "once", "proxy"};
+
 constexpr std::array kProxy{
     brief(member<&VirtualService::certificates>(
         {.key = "certificates",
@@ -26,14 +28,16 @@ constexpr std::array kProxy{
                 "match none. lvsd reads a file again when it changes. A reload fails if the service would lose its "
                 "last usable certificate, or is new and has none.",
          .example = R"(["/etc/lvsd/tls/*.pem"])"})),
-    brief(member<&VirtualService::decide>(
-        {.key = "decide",
-         .doc = "Only with `routes`. With `once`, the first request or the TLS server name chooses the server for the "
-                "whole connection, and lvsd's IPVS module forwards the rest with NAT (late binding). The servers need "
-                "the director as their gateway. With `proxy`, or without the module, lvsd-proxy serves every "
-                "connection. `auto` is `once` for routes with `sni` if the module is loaded and the setup looks like "
-                "NAT, and otherwise `proxy`.",
-         .example = R"("once")"})),
+    brief(member<&VirtualService::late_binding>(
+        {.key = "late_binding",
+         .doc = "Only with `routes`. With `on`, the first request or the TLS server name chooses the server for the "
+                "whole connection, and lvsd's IPVS module forwards the rest with NAT. The servers need the director as "
+                "their gateway. With `off`, or without the module, lvsd-proxy serves every connection. With `auto`, "
+                "lvsd uses late binding only if the routes have `sni`, the module is loaded, and the director seems to "
+                "be the gateway of the servers.",
+         .example = R"("on")",
+         .former = "decide",
+         .former_choices = kFormerLateBinding})),
     of_proxy<&ProxySettings::access_log>(
         {.key = "access_log",
          .doc = "Only with `routes`: one line in the log for each request or passed connection, as `text` or `json`.",
@@ -67,24 +71,28 @@ constexpr std::array kProxy{
          .doc = "Only with `routes`: connections to servers come from the client's own address. The servers must send "
                 "their answers to the director, and it must deliver them locally; the guide layer7.md shows how.",
          .example = "true"}),
-    of_proxy<&ProxySettings::head_timeout>({.key = "head_timeout",
-                                            .min = kSecond,
-                                            .max = kDay,
-                                            .doc = "Only with `routes`: how long a client may take for the whole head "
-                                                   "of a request, or for the first message of TLS.",
-                                            .example = R"("10s")"}),
+    of_proxy<&ProxySettings::header_timeout>(
+        {.key = "header_timeout",
+         .min = kSecond,
+         .max = kDay,
+         .doc = "Only with `routes`: how long a client may take to send all headers of a request, or the first message "
+                "of TLS.",
+         .example = R"("10s")",
+         .former = "head_timeout"}),
     of_proxy<&ProxySettings::idle_timeout>(
         {.key = "idle_timeout",
          .min = kSecond,
          .max = kDay,
          .doc = "Only with `routes`: how long a client's connection stays open without a request.",
          .example = R"("5m")"}),
-    of_proxy<&ProxySettings::server_timeout>({.key = "server_timeout",
-                                              .min = kSecond,
-                                              .max = kDay,
-                                              .doc = "Only with `routes`: how long a server may take to accept a "
-                                                     "connection. Then the request goes to another server.",
-                                              .example = R"("1s")"}),
+    of_proxy<&ProxySettings::connect_timeout>(
+        {.key = "connect_timeout",
+         .min = kSecond,
+         .max = kDay,
+         .doc = "Only with `routes`: the connect timeout. If a server does not accept the connection within this time, "
+                "the request goes to another server.",
+         .example = R"("1s")",
+         .former = "server_timeout"}),
     of_proxy<&ProxySettings::queue_timeout>(
         {.key = "queue_timeout",
          .min = kSecond,
@@ -133,15 +141,17 @@ constexpr std::array kHttpRoute{
         {.key = "redirect",
          .doc = "With `https`, the answer sends the client to the same URL with https. Such a route has no servers.",
          .example = R"("https")"})),
-    of_route<&RouteSettings::folder>(
-        {.key = "folder",
+    of_route<&RouteSettings::webroot>(
+        {.key = "webroot",
          .min = 1,
          .max = 1024,
-         .doc = "Instead of servers: the answer is the file at this folder plus the path of the request, as `certbot "
-                "--webroot` writes it. `path` must end with a slash. lvsd serves up to 256 files directly below it. "
-                "Each must be readable by everybody and have at most 4096 bytes, and no part of its path may be a "
-                "symbolic link.",
-         .example = R"("/var/lib/acme")"}),
+         .doc =
+             "Instead of servers: the answer is the file at this directory plus the path of the request, as `certbot "
+             "--webroot` writes it. `path` must end with a slash. lvsd serves up to 256 files directly below it. "
+             "Each must be readable by everybody and have at most 4096 bytes, and no part of its path may be a "
+             "symbolic link.",
+         .example = R"("/var/lib/acme")",
+         .former = "folder"}),
     of_route<&RouteSettings::server_protocol>(
         {.key = "server_protocol",
          .doc = "The version of HTTP that the servers speak, without TLS. gRPC needs `http2`.",

@@ -15,7 +15,8 @@ bool has_nat_servers(const VirtualService& service) {
 
 bool decides_once(const VirtualService& service) {
     if (!service.is_proxied()) return false;
-    return service.decide == Decide::automatic ? !service.routes.front().sni.empty() : service.decide == Decide::once;
+    return service.late_binding == LateBindingMode::automatic ? !service.routes.front().sni.empty()
+                                                              : service.late_binding == LateBindingMode::on;
 }
 
 std::string_view late_obstacle(const VirtualService& service) {

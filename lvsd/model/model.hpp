@@ -99,7 +99,7 @@ struct VirtualService {
     Forward forward = Forward::nat;            // default of its servers
     OnFailure on_failure = OnFailure::weight0;
     bool retry = true;                                 // our module: a connection that fails goes to another server
-    bool passive = false;                              // our module: a server that refuses connections is taken out
+    bool passive_check = false;                        // our module: a server that refuses connections is taken out
     FastPath fast_path = FastPath::automatic;          // our module: packets bypass the kernel's IP layer
     std::optional<Duration> persistence;               // whole seconds
     std::uint8_t persistence_prefix = 32;              // client addresses with this many equal bits share a server
@@ -118,12 +118,12 @@ struct VirtualService {
     Duration slow_start{};                             // a server that comes back gets its weight over this time
     Duration drain_timeout = std::chrono::minutes(1);  // for servers that a reload removes; 0 = at once
     std::vector<std::string> certificates;             // files, as patterns; not empty: TLS ends in lvsd-proxy
-    Decide decide = Decide::automatic;                 // with routes: late_binding.hpp
-    ProxySettings proxy;                               // with routes
-    std::vector<HttpRoute> routes;                     // not empty: lvsd-proxy serves it, not IPVS
-    std::vector<RealServer> servers;                   // with routes: the servers of all routes, each once
-    std::optional<RealServer> sorry_server;            // serves while the service has no quorum
-    std::vector<std::string> notify;                   // argv of a program run for its events; empty: none
+    LateBindingMode late_binding = LateBindingMode::automatic;  // with routes: late_binding.hpp
+    ProxySettings proxy;                                        // with routes
+    std::vector<HttpRoute> routes;                              // not empty: lvsd-proxy serves it, not IPVS
+    std::vector<RealServer> servers;                            // with routes: the servers of all routes, each once
+    std::optional<RealServer> sorry_server;                     // serves while the service has no quorum
+    std::vector<std::string> notify;                            // argv of a program run for its events; empty: none
     [[nodiscard]] bool is_proxied() const { return !routes.empty(); }
     friend bool operator==(const VirtualService&, const VirtualService&) = default;
 };
@@ -135,13 +135,13 @@ struct Global {
     Duration reconcile_interval = std::chrono::seconds(10);  // how often the kernel's table is compared
     std::string checker_user = "lvsd-check";                 // the worker drops to this user; nobody if absent
     std::uint32_t checker_workers = 1;                       // processes that share the checks
-    std::uint32_t garp_rate = 200'000;     // gratuitous ARPs and neighbour adverts per second and interface
-    std::uint32_t garp_burst = 2'000;      // the most of these packets in one burst
-    std::uint32_t check_mark = 0x1000000;  // the first firewall mark of checks through services
-    std::uint8_t guard = 50;         // percent: a reload that removes a larger share of the servers must be forced
-    bool yield_if_unable = true;     // a director that cannot balance leaves the addresses to one that can
-    bool expire_nodest_conn = true;  // lvsd keeps the IPVS sysctl at this value
-    bool expire_quiescent_template = true;              // lvsd keeps the IPVS sysctl at this value
+    std::uint32_t garp_rate = 200'000;      // gratuitous ARPs and neighbour adverts per second and interface
+    std::uint32_t garp_burst = 2'000;       // the most of these packets in one burst
+    std::uint32_t check_mark = 0x1000000;   // the first firewall mark of checks through services
+    std::uint8_t max_removed_percent = 50;  // a reload that removes a larger share of the servers must be forced
+    bool track_self_check = true;           // a director that cannot balance leaves the addresses to one that can
+    bool expire_nodest_conn = true;         // lvsd keeps the IPVS sysctl at this value
+    bool expire_quiescent_template = true;  // lvsd keeps the IPVS sysctl at this value
     Duration restart_lease = std::chrono::seconds(10);  // how long the kernel's state waits for the next lvsd
     friend bool operator==(const Global&, const Global&) = default;
 };

@@ -22,7 +22,7 @@ struct RouteSettings {
     Duration timeout = std::chrono::minutes(1);
     std::uint64_t max_body = 0;  // bytes; 0: no limit
     std::string sticky_cookie;   // its name; empty: none
-    std::string folder;          // not empty: the route has files instead of servers
+    std::string webroot;         // not empty: the route has files instead of servers
     HeaderRules request, response;
     friend bool operator==(const RouteSettings&, const RouteSettings&) = default;
 };
@@ -34,9 +34,9 @@ struct ProxySettings {
     std::vector<Prefix> proxy_protocol_from;
     bool forwarded = false;
     bool transparent = false;
-    Duration head_timeout = std::chrono::seconds(30);
+    Duration header_timeout = std::chrono::seconds(30);
     Duration idle_timeout = std::chrono::minutes(1);
-    Duration server_timeout = std::chrono::seconds(3);
+    Duration connect_timeout = std::chrono::seconds(3);
     Duration queue_timeout = std::chrono::seconds(5);
     Duration stream_timeout = std::chrono::hours(1);
     std::string maintenance_page;

@@ -94,11 +94,11 @@ constexpr auto& words(Forward) {
 }
 
 // Whether lvsd-proxy chooses the server once per connection (late_binding.hpp) or serves the whole connection.
-enum class Decide : std::uint8_t { automatic, once, proxy };
-inline constexpr std::array kDecides{Word{Decide::automatic, "auto"}, Word{Decide::once, "once"},
-                                     Word{Decide::proxy, "proxy"}};
-constexpr auto& words(Decide) {
-    return kDecides;
+enum class LateBindingMode : std::uint8_t { automatic, on, off };
+inline constexpr std::array kLateBindingModes{Word{LateBindingMode::automatic, "auto"}, Word{LateBindingMode::on, "on"},
+                                              Word{LateBindingMode::off, "off"}};
+constexpr auto& words(LateBindingMode) {
+    return kLateBindingModes;
 }
 
 // When our IPVS module may send packets past the kernel's IP layer.

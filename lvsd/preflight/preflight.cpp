@@ -170,7 +170,7 @@ private:
             const auto is_elsewhere = [&router](const model::VirtualAddress& address) {
                 return !address.device.empty() && address.device != router.interface;
             };
-            const bool may_give_way = (config_.global.yield_if_unable && !config_.services.empty()) ||
+            const bool may_give_way = (config_.global.track_self_check && !config_.services.empty()) ||
                                       std::ranges::any_of(router.addresses, is_elsewhere);
             if (may_give_way && router.priority.value() <= vrrp::kHandicapped)
                 add(fmt::format(
@@ -240,7 +240,7 @@ private:
     // Says which good packets of the service conntrack calls invalid. Empty: none.
     static std::string_view invalid_packets(const model::VirtualService& service, bool misses_beginning) {
         const auto is_direct = [](const auto& server) { return server.forward != model::Forward::nat; };
-        if (service.decide == model::Decide::once)  // binds late even with a firewall
+        if (service.late_binding == model::LateBindingMode::on)  // binds late even with a firewall
             return "With late binding, ordinary packets of clients are among them";
         if (service.is_proxied()) return {};
         if (std::ranges::any_of(service.servers, is_direct))

@@ -67,10 +67,11 @@ FirstBytes read_first_request(const Site& site, std::string_view bytes, Access& 
 
 // True if the route only forwards requests, so that its connections can bypass lvsd-proxy.
 bool is_plain(const Route& route) {
-    return !route.redirects &&
-           route.settings ==
-               model::RouteSettings{
-                   .timeout = route.settings.timeout, .sticky_cookie = {}, .folder = {}, .request = {}, .response = {}};
+    return !route.redirects && route.settings == model::RouteSettings{.timeout = route.settings.timeout,
+                                                                      .sticky_cookie = {},
+                                                                      .webroot = {},
+                                                                      .request = {},
+                                                                      .response = {}};
 }
 
 }  // namespace

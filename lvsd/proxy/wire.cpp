@@ -57,8 +57,8 @@ auto fields(Either<model::HeaderRules> auto& s) {
     return std::tie(set, add, remove);
 }
 auto fields(Either<model::RouteSettings> auto& s) {
-    auto& [protocol, timeout, max_body, cookie, folder, request, response] = s;
-    return std::tie(protocol, timeout, max_body, cookie, folder, request, response);
+    auto& [protocol, timeout, max_body, cookie, webroot, request, response] = s;
+    return std::tie(protocol, timeout, max_body, cookie, webroot, request, response);
 }
 auto fields(Either<model::ProxySettings> auto& s) {
     auto& [log, log_file, protocol, from, forwarded, transparent, head, idle, server, queue, stream, page] = s;

@@ -58,7 +58,7 @@ struct Sockets {  // carries TCP sockets that may bind to any address
     bool is_v6 = false;
     friend bool operator==(const Sockets&, const Sockets&) = default;
 };
-struct Files {                                               // all files of routes with `folder`
+struct Files {                                               // all files of routes with `webroot`
     std::vector<std::pair<std::string, std::string>> texts;  // path and text
     friend bool operator==(const Files&, const Files&) = default;
 };

@@ -86,7 +86,7 @@ public:
                 "lvsd --check  # lists all such files");
         if (!troubles.proxy.empty())
             add(kProxy, {}, "lvsd-proxy lacks a file or a socket", troubles.proxy,
-                "man lvsd.toml  # access_log_file, folder, transparent");
+                "man lvsd.toml  # access_log_file, webroot, transparent");
         std::stable_partition(out_.begin(), out_.end(), [](const Concern& each) { return each.is_urgent; });
         return std::move(out_);
     }

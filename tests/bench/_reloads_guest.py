@@ -32,7 +32,7 @@ servers = ["{s2}"]
 """ if number % VARIANTS == 3 else ""
     return f"""
 [global]
-guard = 100
+max_removed_percent = 100
 
 [virtual_router.web]
 interface = "eth0"

@@ -87,7 +87,7 @@ passed = {{ address = "{director}:8443", routes = [{{ sni = "{host}", servers = 
 """.replace("ROUTES", ROUTES)
 LATE = "".join(f'''[virtual_service.once{port}]
 address = "{DIRECTOR}:80{port}"
-decide = "once"
+late_binding = "on"
 routes = [{{ host = "{HOST}", servers = ["{SERVER}:{port}"] }}]
 ''' for port in (80, 81, 82))
 # The server's port, the path, the number of requests, and our aim.

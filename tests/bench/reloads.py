@@ -27,7 +27,7 @@ GROWTH_KIB = 512  # per 1,000 reloads, once the ring is full: the allocator's un
 def service(number: int) -> str:
     return f"""
 [global]
-guard = 100
+max_removed_percent = 100
 [virtual_service.s]
 address = "192.0.2.{1 + number % 2}:80"
 servers = ["10.9.0.1:80", "10.9.0.{2 + number % 3}:80"]

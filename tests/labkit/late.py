@@ -44,7 +44,7 @@ advert_interval = "500ms"
 addresses = ["{NAT.vip}/24", "{NAT.vip6}/64", "{NAT.gateway}/24 dev eth1", "{NAT.gateway6}/64 dev eth1"]
 [virtual_service.web]
 address = "{NAT.vip}:80"
-decide = "once"
+late_binding = "on"
 access_log = "text"
 routes = [{{ servers = ["{s1}"] }}, {{ path = "/two/", servers = ["{s2}"] }}, {{ path = "/old", redirect = "https" }}]
 {service(4, NAT.vip)}{more}

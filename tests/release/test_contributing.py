@@ -55,7 +55,7 @@ class Contributor:
         self.edit("lvsd/model/keys.cpp", (r"^(constexpr std::array kGlobal\{\n)",
                                              r'\1    member<&Global::nap>({.key = "nap", .min = 0, .max = kHour, '
                                              r'.doc = "How long lvsd rests.", .example = "\\"10s\\""}),\n'))
-        self.edit("etc/lvsd.toml", (r"^(#guard = )", r'#nap = "5s"                            # default\n\1'))
+        self.edit("etc/lvsd.toml", (r"^(#max_removed_percent = )", r'#nap = "5s"                            # default\n\1'))
 
     def add_a_scheduler(self) -> None:
         self.copy("lvs_sched_newest.c", "ipvs/kmod/lvs_sched_newest.c")

@@ -323,7 +323,7 @@ Traced trace(const Url& url, const Service& service) {
     if (route.action == "redirect")
         out.why += "\nThe answer is a redirect to https.";
     else if (route.action == "folder")
-        out.why += "\nThe answer is a file of its `folder`.";
+        out.why += "\nThe answer is a file in its `webroot`.";
     else
         share_out(out, route, service);
     return out;

@@ -70,8 +70,8 @@ dbus::Answer Daemon::plan_or_apply(const dbus::Command& command, const std::stri
         reading.is_same ? plan_for(engine_.config()) : plan_for(with_addresses(*loaded.config, host_names_.known()));
     if (!applies) return plan_answer(plan);
     if (plan.is_guarded && !command.force) {
-        const auto why = engine::reason_to_guard(engine_.config().global.guard, plan) +
-                         "; `guard` holds this back; to do it: lvsctl apply --force";
+        const auto why = engine::reason_to_guard(engine_.config().global.max_removed_percent, plan) +
+                         "; `max_removed_percent` forbids this; to do it: lvsctl apply --force";
         note_refusal({{path, 0, 0, why}});
         return refuse("Guarded", why);
     }

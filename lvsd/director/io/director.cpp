@@ -37,7 +37,7 @@ Result<void> make_folder(const std::string& path, mode_t mode) {
 
 // A service with routes makes lvsd load the IPVS module only if this is true.
 bool asks_for_late_binding(const model::Config& config) {
-    return std::ranges::count(config.services, model::Decide::once, &model::VirtualService::decide) != 0;
+    return std::ranges::count(config.services, model::LateBindingMode::on, &model::VirtualService::late_binding) != 0;
 }
 
 }  // namespace

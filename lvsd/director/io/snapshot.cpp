@@ -365,8 +365,8 @@ state::Snapshot build_snapshot(const Facts& facts, const engine::Engine& engine,
         out.services.back().fast_path = facts.fast_shares.of(status->keys);
         out.services.back().late_binding = facts.late_binding.shown(*status);
         out.services.back().maglev = facts.maglev.of(status->keys);
-        if (status->config->passive && facts.ipvs.module == "stock")
-            out.services.back().reason += "; `passive` needs lvsd's IPVS module";
+        if (status->config->passive_check && facts.ipvs.module == "stock")
+            out.services.back().reason += "; `passive_check` needs lvsd's IPVS module";
         const auto announced = facts.announced.find(status->config->name);
         if (announced == facts.announced.end()) continue;
         out.services.back().announced = announced->second;

@@ -7,6 +7,7 @@
 
 #include "lvsd/base/hash.hpp"
 #include "lvsd/base/messages.hpp"
+#include "lvsd/model/keys.hpp"
 #include "lvsd/preflight/preflight.hpp"
 #include "lvsd/state/alerts.hpp"
 
@@ -72,7 +73,7 @@ std::string words_of(const peers::Difference& difference, const std::string& own
     const auto& [object, key] = difference.setting;
     constexpr std::string_view kService = "service ";
     if (!key.empty())
-        return fmt::format("{} of {} differs", key,
+        return fmt::format("{} of {} differs", model::present_name(key),
                            object.starts_with(kService) ? object.substr(kService.size()) : object);
     return fmt::format("{} is only at {}", object, difference.where == peers::Difference::Where::here ? own : other);
 }

@@ -262,9 +262,10 @@ std::vector<Event> events_of(const ipvs::Troubled& troubled) {
 }
 
 Event passive_event(std::size_t services) {
-    auto out = table_event(ev::ipvs_no_effect, Level::warning,
-                           "`passive` has no effect: the kernel's own IPVS module does not report servers that fail "
-                           "connections; install lvsd-ipvs");
+    auto out =
+        table_event(ev::ipvs_no_effect, Level::warning,
+                    "`passive_check` has no effect: the kernel's own IPVS module does not report servers that fail "
+                    "connections; install lvsd-ipvs");
     out.details = {{"services", fmt::format("{}", services)}};
     return out;
 }

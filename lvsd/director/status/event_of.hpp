@@ -48,7 +48,7 @@ using ViaLabel = std::function<const std::string*(const ipvs::ServiceKey&)>;
 [[nodiscard]] std::vector<events::Event> events_of(const ipvs::Troubled& troubled);
 [[nodiscard]] std::string describe(const ipvs::Troubled& troubled);
 
-// `services` is the number of services with `passive`, which the stock IPVS module does not support.
+// `services` is the number of services with `passive_check`, which the stock IPVS module does not support.
 [[nodiscard]] events::Event passive_event(std::size_t services);
 
 [[nodiscard]] events::Event worker_event(bool up, const std::string& reason);

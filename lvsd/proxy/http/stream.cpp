@@ -98,7 +98,7 @@ Session::Session(const Site& site, const IpAddress& client, bool is_encrypted, T
       is_encrypted_(is_encrypted),
       client_(to_string(client)),
       site_(&site),
-      due_(now + site.settings.head_timeout) {}
+      due_(now + site.settings.header_timeout) {}
 
 bool Session::is_over() const {
     return phase_ == Phase::over && to_client.is_empty() && to_server.is_empty();
@@ -179,7 +179,7 @@ std::size_t Session::begin(Time now, std::string_view bytes, const Site& site) {
     if (phase_ != Phase::head)
         due_ = now + (phase_ == Phase::over ? kLinger : silence_);
     else if (in_.empty() && used == 0)
-        due_ = now + site.settings.head_timeout;  // the first bytes of a head
+        due_ = now + site.settings.header_timeout;  // the first bytes of a head
     return phase_ == Phase::over ? bytes.size() : used;
 }
 
@@ -211,7 +211,7 @@ std::size_t Session::begin_request(std::string_view bytes, const Site& site) {
     }
     const auto& settings = current().settings;
     file_.clear();
-    if (!settings.folder.empty()) file_.append(settings.folder).append(request.path());
+    if (!settings.webroot.empty()) file_.append(settings.webroot).append(request.path());
     sticky_ = 0;
     if (!settings.sticky_cookie.empty()) {
         const auto value = http::cookie_of(request, settings.sticky_cookie);

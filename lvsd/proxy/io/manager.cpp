@@ -245,7 +245,7 @@ void Proxy::note_needs(std::vector<Service>& services) {
         is_transparent_ |= service.settings.transparent;
         if (!service.settings.access_log_file.empty()) log_paths_.insert(service.settings.access_log_file);
         for (auto& route : service.routes) {
-            if (!route.settings.folder.empty()) folders_.insert(route.settings.folder + route.match.path);
+            if (!route.settings.webroot.empty()) folders_.insert(route.settings.webroot + route.match.path);
             for (auto& server : route.servers)
                 if (server.limit != 0)
                     server.slot =

@@ -134,7 +134,7 @@ void Worker::on_second(Time now) {
             if (server.exchange != nullptr) count(server);
             if (server.exchange == nullptr && !server.has_login() && now - server.since >= kIdleServer) close(server);
             if (server.exchange != nullptr && !server.is_connected &&
-                now - server.since >= server.exchange->site->settings.server_timeout) {
+                now - server.since >= server.exchange->site->settings.connect_timeout) {
                 auto& exchange = *server.exchange;
                 lose_server(exchange);
                 work(exchange.owner);

@@ -41,7 +41,7 @@ Result<Fd> open_door(const std::string& private_socket) {
 // The warden needs no trackers, because it keeps the priorities as they are.
 model::Config routers_of(const model::Config& config) {
     model::Config out;
-    out.global.yield_if_unable = config.global.yield_if_unable;
+    out.global.track_self_check = config.global.track_self_check;
     out.routers = config.routers;
     out.sync_groups = config.sync_groups;
     for (auto& router : out.routers)

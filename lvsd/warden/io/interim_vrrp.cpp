@@ -38,7 +38,7 @@ void StandIn::take(std::uint8_t kind, std::vector<Fd> fds) {
 void StandIn::begin(Duration lease) {
     if (!is_active()) return;
     end_ = monotonic_now() + lease;
-    if (estate_.size() > kFirstListener && config_.global.yield_if_unable)
+    if (estate_.size() > kFirstListener && config_.global.track_self_check)
         gives_way_at_ = monotonic_now() + kProxyPause;
     if (const auto started = start_routers(lease); !started)
         log(Level::error, ev::vrrp_trouble, "the warden cannot run the virtual routers: " + to_string(started.error()));

@@ -89,7 +89,7 @@ def test_memory_that_silent_servers_took_is_given_back(make_cluster):
 
     def config(count):
         # Handshakes that stay open for seconds; checks that differ run one by one.
-        return "[global]\nguard = 100\n" + "".join(f"""
+        return "[global]\nmax_removed_percent = 100\n" + "".join(f"""
 [virtual_service.s{number}]
 address = "198.51.100.1:{number + 1}"
 servers = ["{server.address()}:{FIRST_PORT}"]

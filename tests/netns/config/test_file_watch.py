@@ -58,9 +58,9 @@ def test_an_included_file_counts(master):
     folder = master.node.directory / "more"
     folder.mkdir()
     master.accept('include = ["more/*.toml"]\n' + master.config.read_text())
-    (folder / "new.toml").write_text("[global]\nguard = 101\n")
+    (folder / "new.toml").write_text("[global]\nmax_removed_percent = 101\n")
     wait_for(lambda: on_disk(master) == (False, False), SOON, "the new file is noticed")
-    (folder / "new.toml").write_text("[global]\nguard = 99\n")
+    (folder / "new.toml").write_text("[global]\nmax_removed_percent = 99\n")
     wait_for(lambda: on_disk(master) == (False, True), SOON, "it is mended")
     (folder / "new.toml").unlink()
     wait_for(lambda: on_disk(master) == (True, True), SOON, "it is gone")

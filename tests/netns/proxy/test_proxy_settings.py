@@ -79,7 +79,7 @@ def connect_http2(cluster):
 def test_headers_limits_and_timeouts(cluster):
     start(cluster, service([f'{{ {ONE}, set_headers = ["X-A: ours"], remove_headers = ["X-B"], max_body = 5, '
                             'add_response_headers = ["X-C: 3"], remove_response_headers = ["Server"] }',
-                            f'{{ {ONE}, path = "/slow/", timeout = "1s" }}'], more='forwarded = true\nhead_timeout = "2s"'), "http")
+                            f'{{ {ONE}, path = "/slow/", timeout = "1s" }}'], more='forwarded = true\nheader_timeout = "2s"'), "http")
     half = connect(cluster)
     half.sendall(b"GET / HT")
     seen = mirror(cluster, "-H", "x-a: theirs", "-H", "X-B: 1", "-d", "12345")
@@ -167,7 +167,7 @@ def test_a_connection_that_may_hold_leftovers_serves_only_its_client(cluster):
 
 
 def test_a_service_that_needs_no_server_is_healthy(cluster):
-    routes = ['{ redirect = "https" }', f'{{ path = "/files/", folder = "{cluster.folder}" }}']
+    routes = ['{ redirect = "https" }', f'{{ path = "/files/", webroot = "{cluster.folder}" }}']
     director = Director(cluster["d1"], f'[virtual_service.site]\naddress = "{VIP}:80"\nroutes = [{", ".join(routes)}]\n').start()
     wait_for(lambda: get(cluster, "a").startswith("301 "), 30, "the service redirects")
     assert [each["state"] for each in director.status()["services"]] == ["up"]
@@ -307,7 +307,7 @@ def test_certbot_gets_a_certificate(cluster):
     challenges = Path(f"{folder}/acme{path}")
     challenges.mkdir(parents=True)
     (folder / "tls").mkdir()
-    start(cluster, service(['{ redirect = "https" }', f'{{ path = "{path}", folder = "{folder}/acme" }}']) +
+    start(cluster, service(['{ redirect = "https" }', f'{{ path = "{path}", webroot = "{folder}/acme" }}']) +
           service([f'{{ servers = ["{S1}:80"] }}'], "tls", 443, f'certificates = ["{folder}/tls/*.pem"]'))
     (challenges / "public").write_text("yes")
     (challenges / "private").touch(0o600)
@@ -392,7 +392,7 @@ def test_a_hundred_reloads_under_load_lose_no_connection(cluster):
                          ids=["idle", "half"])
 def test_a_crowd_costs_little_memory_and_no_time(cluster, count, request_text):
     cluster["c1"].sysctl({"net.ipv4.ip_local_port_range": "2000 65000"})
-    director = start(cluster, service([f'{{ servers = ["{S1}:80"] }}'], more='head_timeout = "5m"\nidle_timeout = "5m"'))
+    director = start(cluster, service([f'{{ servers = ["{S1}:80"] }}'], more='header_timeout = "5m"\nidle_timeout = "5m"'))
     workers = [Path(f"/proc/{pid}") for pid in director.children("lvsd-proxy")]
 
     def processor_time():

@@ -94,7 +94,7 @@ def test_the_guard_waits_for_force(director, tmp_path):
     plan = ctl(director, "plan", str(few), check=False)
     assert plan.returncode == 2 and "--force" in plan.stdout
     done = ctl(director, "apply", str(few), check=False)
-    assert done.returncode == 1 and "guard" in done.stderr
+    assert done.returncode == 1 and "max_removed_percent" in done.stderr
     assert len(servers(director)) == 5
     assert not director.status()["daemon"]["config"]["last_ok"]
     assert "--force" not in ctl(director, "apply", "--force", str(few)).stdout, "it was done"

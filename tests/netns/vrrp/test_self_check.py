@@ -73,5 +73,5 @@ def test_the_order_stays_if_nobody_can(cluster):
 def test_it_can_be_turned_off(cluster):
     d1, d2 = cluster["d1"], cluster["d2"]
     Director(d2, config(100)).start()
-    Director(d1, "[global]\nyield_if_unable = false\n" + config(150, more=SERVICE)).start()
+    Director(d1, "[global]\ntrack_self_check = false\n" + config(150, more=SERVICE)).start()
     wait_master(d1, d2)

@@ -163,7 +163,7 @@ TEST(Example, OfEveryKeyOfARouteOfAService) {
     for (const auto& key : model::http_route_members().keys()) {
         auto company =
             key.key == "redirect" || key.key == "group" || key.key == "servers" ? "" : ", servers = ['10.0.0.1:80']";
-        if (key.key == "folder") company = ", path = '/a/'";
+        if (key.key == "webroot") company = ", path = '/a/'";
         const auto text = fmt::format(
             "[virtual_service.s]\naddress = '192.0.2.1:80'\nroutes = [{{ {} = {}{} }}]\n[server_group.web]\nservers = "
             "['10.0.0.2:80']\n",

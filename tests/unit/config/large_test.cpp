@@ -111,7 +111,7 @@ TEST(LargeFile, MayGoOnWithAnEarlierSection) {
     const auto of_first = config(whole + "[virtual_service.s1.sorry_server]\naddress = '10.0.0.9:80'\n");
     ASSERT_EQ(of_first.services.size(), std::size_t{kServices});
     EXPECT_TRUE(of_first.services.at(1).sorry_server.has_value());
-    EXPECT_EQ(config(whole + "[global]\nguard = 7\n").global.guard, 7);
+    EXPECT_EQ(config(whole + "[global]\nmax_removed_percent = 7\n").global.max_removed_percent, 7);
     const auto late = config(whole + "[virtual_service]\nlate = { fwmark = 7 }\n");
     EXPECT_EQ(late.services.back().name, "late");
     EXPECT_EQ(config("\xEF\xBB\xBF" + whole).services.size(), std::size_t{kServices});

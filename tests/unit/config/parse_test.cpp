@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Valid configurations, and the Config that each one gives.
+#include <fmt/core.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -289,12 +290,60 @@ TEST(Load, RefusesAFileTooLarge) {
 
 // A key that was renamed: read, with a warning that has its place.
 TEST(FormerNames, AreUnderstoodWithAWarning) {
-    const auto loaded = parse("[global]\nguard = 7\n  announce_rate = 300\n", "f", kKinds);
+    const auto loaded = parse("[global]\nmax_removed_percent = 7\n  announce_rate = 300\n", "f", kKinds);
     ASSERT_TRUE(loaded.config.has_value());
     EXPECT_EQ(loaded.config->global.garp_rate, 300U);
     ASSERT_EQ(loaded.warnings.size(), 1U);
     EXPECT_EQ(to_string(loaded.warnings.front()), "f:3:3: `announce_rate` is called `garp_rate` now; rename it");
     EXPECT_TRUE(parse("[global]\ngarp_rate = 300\n", "f", kKinds).warnings.empty());
+}
+
+struct Renamed {
+    std::string_view former, present;
+    std::size_t warnings = 1;
+};
+
+// `around` has {} where the setting belongs.
+void expect_same(std::string_view around, const Renamed& row) {
+    SCOPED_TRACE(fmt::format(fmt::runtime(around), row.former));
+    const auto former = parse(fmt::format(fmt::runtime(around), row.former), "f", kKinds);
+    const auto present = parse(fmt::format(fmt::runtime(around), row.present), "f", kKinds);
+    ASSERT_TRUE(present.config.has_value());
+    EXPECT_EQ(former.config, present.config);
+    EXPECT_EQ(former.warnings.size(), present.warnings.size() + row.warnings);
+}
+
+TEST(FormerNames, OfGlobalAndRouterKeysGiveTheSameConfiguration) {
+    for (const auto& row : {Renamed{"guard = 7", "max_removed_percent = 7"},
+                            Renamed{"yield_if_unable = false", "track_self_check = false"},
+                            Renamed{"announce_burst = 7", "garp_burst = 7"}})
+        expect_same("[global]\n{}\n", row);
+    for (const auto& row : {Renamed{"announce_repeat = ['7s']", "garp_repeat = ['7s']"},
+                            Renamed{"announce_refresh = '7m'", "garp_refresh = '7m'"}})
+        expect_same("[virtual_router.r]\ninterface = 'eth0'\nvrid = 1\naddresses = ['192.0.2.1/24']\n{}\n", row);
+}
+
+TEST(FormerNames, OfServiceKeysGiveTheSameConfigurationAndAreInherited) {
+    for (const std::string section : {"", "[service_defaults]\n"}) {
+        const std::string service = "[virtual_service.s]\naddress = '192.0.2.1:80'\ncheck = 'tcp'\n";
+        const auto last = section + "{}\n";
+        expect_same(service + "servers = ['10.0.0.1']\n" + last, {"passive = true", "passive_check = true"});
+        for (const auto& row : {Renamed{"server_timeout = '7s'", "connect_timeout = '7s'"},
+                                Renamed{"head_timeout = '7s'", "header_timeout = '7s'"},
+                                Renamed{"decide = 'once'", "late_binding = 'on'", 2},
+                                Renamed{"decide = 'proxy'", "late_binding = 'off'", 2},
+                                Renamed{"decide = 'auto'", "late_binding = 'auto'"},
+                                Renamed{"late_binding = 'once'", "late_binding = 'on'"}})
+            expect_same(service + "routes = [{{ servers = ['10.0.0.1:80'] }}]\n" + last, row);
+        expect_same(service + section + "routes = [{{ path = '/a/', {} }}]\n", {"folder = '/b'", "webroot = '/b'"});
+    }
+}
+
+TEST(FormerNames, OfAServiceOverrideThePresentOneOfTheDefaults) {
+    const auto config = good(
+        "[service_defaults]\nconnect_timeout = '5s'\n[virtual_service.s]\naddress = '192.0.2.1:80'\n"
+        "routes = [{ servers = ['10.0.0.1:80'] }]\nserver_timeout = '7s'\n");
+    EXPECT_EQ(config.services.at(0).proxy.connect_timeout, 7s);
 }
 
 TEST(FormerNames, BesideThePresentOneAreAnError) {

@@ -19,7 +19,7 @@ public:
         Config out;
         out.global.on_stop = flip() ? OnStop::keep : OnStop::remove;
         out.global.reconcile_interval = std::chrono::milliseconds(number(1000, 3'600'000));
-        out.global.guard = static_cast<std::uint8_t>(number(0, 100));
+        out.global.max_removed_percent = static_cast<std::uint8_t>(number(0, 100));
         if (flip()) out.global.checker_user = name(32);
         out.global.checker_workers = static_cast<std::uint32_t>(number(1, 16));
         out.global.garp_rate = static_cast<std::uint32_t>(number(1, 10'000'000));

@@ -26,15 +26,20 @@ Endpoint at(std::string_view text) {
     return *parse_endpoint(text);
 }
 
-TEST(Routes, DecideOnceNeedsNoMoreThanTheFirstBytes) {
-    EXPECT_EQ(errors_of(with("{ group = 'web' }", "decide = 'once'\nfast_path = 'always'")), "");
-    EXPECT_THAT(errors_of(with("{ group = 'web' }", "decide = 'once'\nproxy_protocol = 'v2'")),
+TEST(Routes, LateBindingNeedsNoMoreThanTheFirstBytes) {
+    EXPECT_EQ(errors_of(with("{ group = 'web' }", "late_binding = 'on'\nfast_path = 'always'")), "");
+    EXPECT_THAT(errors_of(with("{ group = 'web' }", "late_binding = 'on'\nproxy_protocol = 'v2'")),
                 HasSubstr("does not work with `proxy_protocol`"));
-    EXPECT_THAT(errors_of(with("{ servers = ['[2001:db8::1]:80'] }", "decide = 'once'")),
+    EXPECT_THAT(errors_of(with("{ servers = ['[2001:db8::1]:80'] }", "late_binding = 'on'")),
                 HasSubstr("another IP version"));
     EXPECT_THAT(
-        errors_of("[virtual_service.mail]\naddress = '192.0.2.1:25'\nservers = ['10.0.0.1']\ndecide = 'once'\n"),
+        errors_of("[virtual_service.mail]\naddress = '192.0.2.1:25'\nservers = ['10.0.0.1']\nlate_binding = 'on'\n"),
         HasSubstr("clients that speak first"));
+}
+
+TEST(Routes, ConnectTimeoutOfKeepalivedIsTranslated) {
+    EXPECT_THAT(errors_of("[virtual_service.s]\naddress = '192.0.2.1:25'\nconnect_timeout = '3s'\n"),
+                HasSubstr("`timeout` of the check"));
 }
 
 TEST(Routes, AreReadAndPrinted) {
@@ -76,7 +81,7 @@ TEST(Routes, HaveClearErrors) {
     refused("{ host = 'a.org:80', servers = ['10.0.0.1:80'] }", "without a port");
     refused("{ path = 'api', servers = ['10.0.0.1:80'] }",
             "5:20: `path` is \"api\", expected a path that begins with \"/\"");
-    refused("{ host = 'a.org' }", "5:11: this route needs one of `servers`, `group`, `redirect` and `folder`");
+    refused("{ host = 'a.org' }", "5:11: this route needs one of `servers`, `group`, `redirect` and `webroot`");
     refused("{ host = 'a.org', group = 'nobody' }", "there is no [server_group.nobody]");
     refused("{ redirect = 'https', servers = ['10.0.0.1:80'] }", "`redirect` and servers cannot be used together");
     refused(one + ", " + one, "the route on line 5 is for the same requests");
@@ -92,8 +97,8 @@ TEST(Routes, HaveClearErrors) {
     refused(one, "`access_log_file` needs `access_log`", "access_log_file = '/a'");
     refused("{ servers = ['[2001:db8::1]:80'] }", "`transparent` needs servers of the service's IP version",
             "transparent = true");
-    refused("{ folder = '/a' }", "`folder` needs a `path` that ends with a slash");
-    refused("{ path = '/', folder = '/a', group = 'web' }", "`folder` cannot be used together with servers");
+    refused("{ webroot = '/a' }", "`webroot` needs a `path` that ends with a slash");
+    refused("{ path = '/', webroot = '/a', group = 'web' }", "`webroot` cannot be used together with servers");
     refused("{ sni = 'a.org', group = 'web', sticky_cookie = 'a' }", "this route passes no HTTP to servers");
     refused("{ group = 'web', set_headers = ['X-A'] }", "`set_headers` contains \"X-A\", expected \"Name: value\"");
     refused("{ group = 'web', add_headers = [\"X-A: 1\\n\"] }", "expected one line");

@@ -215,7 +215,7 @@ TEST_F(Machine, WithLateBindingBehindARuleAgainstInvalidPackets) {
         "\t\tct state invalid drop\n\t}\n}\n";
     config_.services.front().routes.emplace_back();
     EXPECT_THAT(texts(doubts()), IsEmpty());
-    config_.services.front().decide = model::Decide::once;
+    config_.services.front().late_binding = model::LateBindingMode::on;
     EXPECT_THAT(texts(doubts()), ElementsAre(HasSubstr("With late binding")));
 }
 
@@ -240,7 +240,7 @@ TEST_F(Machine, WithAFirewallThatKeepsEverythingOut) {
     EXPECT_EQ(all.back().command, "nft insert rule inet filter input tcp dport 80 accept");
     config_.services.front().routes.emplace_back();
     EXPECT_THAT(texts(doubts()), testing::Not(testing::Contains(HasSubstr("UDP port 8848"))));
-    config_.services.front().decide = model::Decide::once;
+    config_.services.front().late_binding = model::LateBindingMode::on;
     EXPECT_THAT(texts(doubts()), testing::Contains(HasSubstr("UDP port 8848"))) << "bound connections are told";
 }
 

@@ -108,13 +108,13 @@ TEST_F(Proxied, RequestsDoNotHoldUpADrainAfterTheRoutesHaveGone) {
 TEST_F(Proxied, late_binding_puts_the_service_into_the_kernel_and_no_reload_takes_it_out) {
     const ipvs::AddressKey key{model::Protocol::tcp, *parse_endpoint(engine::kVip)};
     auto config = engine_.config();
-    const auto reload = [&](model::Decide decide) {
-        config.services[0].decide = decide;
+    const auto reload = [&](model::LateBindingMode mode) {
+        config.services[0].late_binding = mode;
         engine_.configure(now_, config, changes_);
     };
     say(kOne, true);
     say(kTwo, true);
-    reload(model::Decide::once);
+    reload(model::LateBindingMode::on);
     EXPECT_FALSE(engine_.desired().contains(key) || site().binds_late) << "the kernel cannot";
     engine_.on_late_binding(now_, Family::ipv4, engine::LateMeans::when_asked, changes_);
     EXPECT_TRUE(site().binds_late && engine_.binds_late());
@@ -123,7 +123,7 @@ TEST_F(Proxied, late_binding_puts_the_service_into_the_kernel_and_no_reload_take
 
     config.services[0].servers.pop_back();
     config.services[0].routes[1].servers = {kOne};
-    reload(model::Decide::proxy);
+    reload(model::LateBindingMode::off);
     EXPECT_FALSE(site().binds_late);
     EXPECT_EQ(engine_.desired().at(key).settings.flags, ipvs::kLate | ipvs::kLateClosed);
     EXPECT_EQ(engine_.desired().at(key).dests.at({kTwo}).settings.weight, 0) << "it drains";
@@ -154,7 +154,7 @@ struct ProxiedLate : Proxied {
 
 TEST_F(ProxiedLate, the_proxy_connects_from_the_address_of_the_client) {
     EXPECT_TRUE(reloaded().settings.transparent);
-    config_.services[0].decide = model::Decide::proxy;
+    config_.services[0].late_binding = model::LateBindingMode::off;
     EXPECT_FALSE(reloaded().settings.transparent);
 }
 
@@ -179,12 +179,12 @@ TEST_F(ProxiedLate, a_cluster_uses_it_by_default_only_with_a_gateway_address) {
     config_.routers.clear();
     config_.services[0].announce = model::Announce::any;
     EXPECT_FALSE(reloaded().binds_late);
-    config_.services[0].decide = model::Decide::once;
+    config_.services[0].late_binding = model::LateBindingMode::on;
     EXPECT_TRUE(reloaded().binds_late);
 }
 
 TEST_F(ProxiedLate, a_refused_client_takes_no_server_from_the_others) {
-    config_.services[0].passive = true;
+    config_.services[0].passive_check = true;
     static_cast<void>(reloaded());
     say(kOne, true);
     say(kTwo, true);

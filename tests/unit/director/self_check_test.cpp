@@ -60,7 +60,7 @@ TEST(Ability, OnlyWhatTheConfigurationNeedsCounts) {
     ability.configure({});
     EXPECT_TRUE(ability.look(at(6s), kNoForwarding)) << "without services nothing is needed";
     auto off = config(model::Forward::nat);
-    off.global.yield_if_unable = false;
+    off.global.track_self_check = false;
     ability.configure(off);
     EXPECT_FALSE(ability.look(at(100s), kNoIpvs));
 }

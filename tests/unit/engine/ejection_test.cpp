@@ -27,7 +27,7 @@ public:
         for (std::size_t i = 1; i <= servers; ++i)
             all.push_back(server("10.0.0." + std::to_string(i) + ":80"));
         of = service("web", kVip, all);
-        of.passive = passive;
+        of.passive_check = passive;
         configure();
         for (std::size_t i = 0; i < servers; ++i)
             verdict(i, true);

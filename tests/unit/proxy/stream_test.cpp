@@ -30,7 +30,7 @@ const Site kSite(Mode::http, {{{"", ""}, false, {{kServer, 1}}},
                                {.timeout = 5s,
                                 .max_body = 4,
                                 .sticky_cookie = "to",
-                                .folder = "",
+                                .webroot = "",
                                 .request = {{"Host: in", "X-Forwarded-Proto: https"}, {"A: 2"}, {"x-forwarded-for"}},
                                 .response = {{"B: 2"}, {}, {"Server"}}}}});
 const std::string kGet = "GET /a HTTP/1.1\r\nHost: b.org\r\n\r\n";

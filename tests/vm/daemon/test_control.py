@@ -69,7 +69,7 @@ class Daemon:
 
     def write(self, text, top=""):
         new = self.folder / "lvsd.toml.new"
-        new.write_text(f'[global]\nreconcile_interval = "{self.interval}s"\nguard = 100\n{top}\n{text}')
+        new.write_text(f'[global]\nreconcile_interval = "{self.interval}s"\nmax_removed_percent = 100\n{top}\n{text}')
         new.rename(self.config)
 
     def start(self, text, top="", **environment):

@@ -118,7 +118,7 @@ def test_the_proxy_gets_its_files_and_sockets_within_the_unit(service):
     Path("/var/lib/acme/files/a").write_text("a file")
     CONFIG.write_text(GOOD + f"""[virtual_service.site]
 address = "{VIP}:81"
-routes = [{{ servers = ["10.88.0.1:8088"] }}, {{ path = "/files/", folder = "/var/lib/acme" }}]
+routes = [{{ servers = ["10.88.0.1:8088"] }}, {{ path = "/files/", webroot = "/var/lib/acme" }}]
 upper_threshold = 1
 transparent = true
 access_log = "text"

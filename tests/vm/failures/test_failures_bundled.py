@@ -22,7 +22,7 @@ SELDOM = 'interval = "1h", timeout = "500ms", fall = 1'
 
 @pytest.mark.parametrize("passive", [True, False])
 def test_a_server_that_refuses_a_connection_is_out_long_before_its_next_check(cluster, passive):
-    director = stock.start_lvsd(cluster, stock.tcp("rr", f"passive = {str(passive).lower()}\n"), SELDOM)
+    director = stock.start_lvsd(cluster, stock.tcp("rr", f"passive_check = {str(passive).lower()}\n"), SELDOM)
     victim = cluster["s1"]
     address = f"{victim.address()}:{stock.PORT}"
     victim.kill_all()
@@ -34,7 +34,7 @@ def test_a_server_that_refuses_a_connection_is_out_long_before_its_next_check(cl
 
 def test_a_suspect_that_passes_its_check_is_back_at_once(cluster):
     """A firewall refuses the clients, but not the director."""
-    director = stock.start_lvsd(cluster, stock.tcp("rr", "passive = true\n"), SELDOM)
+    director = stock.start_lvsd(cluster, stock.tcp("rr", "passive_check = true\n"), SELDOM)
     victim = cluster["s1"]
     address = f"{victim.address()}:{stock.PORT}"
     victim.run(["iptables", "-I", "INPUT", "-p", "tcp", "-s", "10.77.0.0/24", "-j", "REJECT", "--reject-with", "tcp-reset"])

@@ -25,7 +25,7 @@ def never_idle():
 
 
 def test_from_the_first_refusal_to_weight_0(cluster):
-    scene.start_lvsd(cluster, scene.tcp("rr", "passive = true\n"), 'interval = "1h", timeout = "500ms", fall = 3')
+    scene.start_lvsd(cluster, scene.tcp("rr", "passive_check = true\n"), 'interval = "1h", timeout = "500ms", fall = 3')
     cluster["s1"].kill_all()
     clients = cluster["c1"].in_namespace(lambda: [socket.socket(), socket.socket()])  # one for each server
     with cluster["d1"].in_namespace(lambda: open("/proc/thread-self/net/ip_vs")) as table:

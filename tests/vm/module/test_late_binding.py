@@ -231,7 +231,7 @@ def test_a_banned_client_is_not_served_and_others_are(site, version, verdict):
 @pytest.mark.parametrize("version", (4, 6))
 def test_a_masquerade_rule_gives_no_client_the_address_of_the_director(make_cluster, version):
     with closing(Site(make_cluster(NAT))) as site:
-        site.director.accept(config().replace('routes = [{ sni', 'decide = "once"\nroutes = [{ sni'))
+        site.director.accept(config().replace('routes = [{ sni', 'late_binding = "on"\nroutes = [{ sni'))
         site.node.run(["nft", 'table inet late { chain it { type nat hook postrouting priority 100; oifname "eth1" masquerade; }; }'])
         assert site.ask("www", version) == site.bound("s1", version)
         with rule(site.cluster["s1"], "output", SMALL_SEGMENTS), site.connect(version) as session:
@@ -537,7 +537,7 @@ def test_bound_connections_outlive_reloads_workers_lvsd_and_the_director(site):
     all_go_on()
     wait_for(lambda: open_one("www", 4), 60, "the new workers bind connections")
 
-    director.accept(config('decide = "proxy"'))
+    director.accept(config('late_binding = "off"'))
     wait_for(lambda: site.ask("www") == not_late(site, "s1"), 30, "lvsd-proxy serves new connections")
     all_go_on()
 
@@ -580,7 +580,7 @@ def test_the_guide_on_a_single_director(make_cluster, layout, is_gateway):
     node.run(["modprobe", "ip_vs"])
     if is_gateway:
         node.run(["ip", "address", "add", f"{layout.gateway}/24", "dev", "eth1"])
-    text = re.search(r"^\[virtual_service.*?(?=```)", GUIDE.read_text(), re.MULTILINE | re.DOTALL)[0].replace('decide = "once"\n', "")
+    text = re.search(r"^\[virtual_service.*?(?=```)", GUIDE.read_text(), re.MULTILINE | re.DOTALL)[0].replace('late_binding = "on"\n', "")
     text = text.replace("192.0.2.10", node.address()).replace("10.0.0.31", server.address()).replace("10.0.0.32", server.address())
     with closing(Echo(server, 443)):
         director = Director(node, text.replace('"a.example', '"www.example') + 'check = "tcp"\n').start()

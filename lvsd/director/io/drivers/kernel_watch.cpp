@@ -81,7 +81,7 @@ void KernelWatch::ask_version() {
 // Only our module reports servers that fail connections.
 void KernelWatch::warn_of_passive() {
     if (status().module != "stock") return;
-    const auto count = std::ranges::count_if(engine_.config().services, &model::VirtualService::passive);
+    const auto count = std::ranges::count_if(engine_.config().services, &model::VirtualService::passive_check);
     if (count != 0) callbacks_.tell(passive_event(static_cast<std::size_t>(count)));
 }
 

@@ -57,7 +57,7 @@ state::HttpRoute shown_route(const model::HttpRoute& route, const proxy::Counts&
     state::HttpRoute out{match_of(route).host, route.path, route.sni.empty() ? "http" : "tls",
                          route.settings.sticky_cookie, route.servers};
     if (route.redirect != model::Redirect::none) out.action = "redirect";
-    if (!route.settings.folder.empty()) out.action = "folder";
+    if (!route.settings.webroot.empty()) out.action = "folder";
     for (std::size_t i = 1; i < counts.answers.size(); ++i)
         out.requests.emplace_back(std::to_string(i) + "xx", counts.answers[i]);
     out.requests.emplace_back("none", counts.answers[0]);

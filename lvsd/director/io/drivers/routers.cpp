@@ -42,7 +42,7 @@ Result<void> Routers::apply(const engine::Engine& engine, const std::set<std::st
     const auto& config = engine.config();
     look_for_module(config.global.restart_lease);
     vrrp_->set_garp_rate(config.global.garp_rate, config.global.garp_burst);
-    const auto wanted = with_balancing(config, config.global.yield_if_unable && !config.services.empty());
+    const auto wanted = with_balancing(config, config.global.track_self_check && !config.services.empty());
     if (auto applied = vrrp_->apply(wanted, held, {{kBalancing, unable_.empty()}}); !applied) return applied;
     script_user_ = config.global.checker_user;
     if (!trackers_) make_trackers();
