@@ -11,7 +11,7 @@ namespace lvs::checkers {
 namespace {
 
 std::string after_bytes(std::uint64_t count) {
-    if (count == 0) return " before any answer";
+    if (count == 0) return " before any response";
     return fmt::format(" after {} byte{}", count, count == 1 ? "" : "s");
 }
 
@@ -51,7 +51,7 @@ runner::Command Plan::command(const Endpoint& /*target*/) const {
 
 Verdict Probe::on_deadline(const Progress& progress) {
     if (!progress.connected) return Verdict::bad("no connection in " + in_words(progress.timeout));
-    auto text = "no answer in " + in_words(progress.timeout);
+    auto text = "no response in " + in_words(progress.timeout);
     if (progress.received != 0) text += after_bytes(progress.received);
     return Verdict::bad(text);
 }

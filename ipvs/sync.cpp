@@ -155,7 +155,7 @@ std::optional<PeerSettings> plan_peers(const std::optional<IpAddress>& own, cons
 std::string why_unauthenticated(const std::optional<PeersState>& state, const Others& others) {
     if (!state) return "the kernel's own IPVS module cannot use a key";
     if (state->has_key && !state->multicast) return {};
-    if (others.channel != Others::Channel::on) return "the directors' channel is off";
+    if (others.channel != Others::Channel::on) return "the cluster link is off";
     if (others.key.empty()) return "there is no `key_file` in [cluster]";
     return state->own ? "another director needs multicast" : "this director has no address of its own there";
 }

@@ -77,16 +77,16 @@ std::string describe_waiting(Waiting waiting, const model::VirtualRouter* router
         case Waiting::none:
             return "nothing is missing any more";
         case Waiting::interface:
-            return fmt::format("waiting: {} does not exist", interface);
+            return fmt::format("FAULT: {} does not exist", interface);
         case Waiting::link:
-            return fmt::format("waiting: {} is down", interface);
+            return fmt::format("FAULT: {} is down", interface);
         case Waiting::address:
-            return fmt::format("waiting: {} has no address of this family{}", interface,
+            return fmt::format("FAULT: {} has no address of this family{}", interface,
                                router != nullptr && (router->source4 || router->source6)
                                    ? ", or not the configured source address"
                                    : "");
         case Waiting::fault:
-            return "waiting: a tracker reports a fault";
+            return "FAULT: a tracker reports a fault";
     }
     return "?";
 }
@@ -105,7 +105,7 @@ std::string explain(Reason reason, const std::optional<LastHeard>& other) {
         case owner:
             return "took over: this director owns the addresses";
         case master_down:
-            if (!other) return "took over: no other master was heard";
+            if (!other) return "took over: no other master was reachable";
             return fmt::format("took over: {} was silent for {}", who, in_words(other->silence));
         case priority_zero:
             return fmt::format("took over: {} gave up the addresses", who);

@@ -14,7 +14,7 @@ namespace lvs::vrrp {
 // `router`: the configuration of the event's router, if it is known.
 [[nodiscard]] std::string describe(const Event& event, const model::VirtualRouter* router = nullptr);
 
-// "waiting: interface eth0 is down"
+// "FAULT: interface eth0 is down"
 [[nodiscard]] std::string describe_waiting(Waiting waiting, const model::VirtualRouter* router);
 // Why a virtual router changed its state, for people: "took over: 192.0.2.3 was silent for 330 ms".
 [[nodiscard]] std::string explain(Reason reason, const std::optional<LastHeard>& other);

@@ -56,14 +56,14 @@ public:
         if (exchange_.has_header() && exchange_.status() != 200)
             return Step::done(Verdict::bad(fmt::format("expected HTTP status 200, got {}", exchange_.status())));
         if (exchange_.is_complete()) return Step::done(judge());
-        if (!valid) return Step::done(Verdict::bad("not a valid HTTP/2 answer: " + exchange_.error()));
+        if (!valid) return Step::done(Verdict::bad("not a valid HTTP/2 response: " + exchange_.error()));
         if (received_ > kMaxAnswer) return Step::done(Verdict::bad("more than 128 KiB without an end"));
         return Step::send(output_ = exchange_.take_output());
     }
 
     Verdict on_eof(const Progress& progress) override {
         if (progress.received == 0) return Probe::on_eof(progress);
-        return Verdict::bad(fmt::format("connection closed after {} bytes, answer incomplete", received_));
+        return Verdict::bad(fmt::format("connection closed after {} bytes, response incomplete", received_));
     }
 
 private:
@@ -74,14 +74,14 @@ private:
     [[nodiscard]] Verdict judge() const {
         if (const auto& status = exchange_.grpc_status(); status != "0") return judge_status(status);
         const auto serving = grpc::parse_health(as_bytes(exchange_.body()));
-        if (!serving) return Verdict::bad("not a valid health answer: " + serving.error().context);
+        if (!serving) return Verdict::bad("not a valid health response: " + serving.error().context);
         const auto word = grpc::serving_name(*serving);
         if (*serving == grpc::kServing) return Verdict::good("got SERVING");
         return Verdict::bad(fmt::format("expected SERVING, got {}", word));
     }
 
     [[nodiscard]] Verdict judge_status(const std::string& status) const {
-        if (status.empty()) return Verdict::bad("not a gRPC answer: no grpc-status");
+        if (status.empty()) return Verdict::bad("not a gRPC response: no grpc-status");
         const auto name = grpc::status_name(status);
         if (name == "NOT_FOUND") return Verdict::bad(asked_for() + " is unknown to the server (NOT_FOUND)");
         if (name == "UNIMPLEMENTED")

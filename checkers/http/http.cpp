@@ -99,14 +99,14 @@ public:
     Verdict on_eof(const Progress& progress) override {
         if (progress.received == 0) return Probe::on_eof(progress);
         if (!exchange_->finish())
-            return Verdict::bad(fmt::format("connection closed after {} bytes, answer incomplete", received_));
+            return Verdict::bad(fmt::format("connection closed after {} bytes, response incomplete", received_));
         finished_ = true;
-        return judge().value_or(Verdict::bad("connection closed, answer incomplete"));
+        return judge().value_or(Verdict::bad("connection closed, response incomplete"));
     }
 
 private:
     [[nodiscard]] std::string not_http() const {
-        return plan_.version_2 ? "not a valid HTTP/2 answer: " : "not a valid HTTP answer: ";
+        return plan_.version_2 ? "not a valid HTTP/2 response: " : "not a valid HTTP response: ";
     }
 
     [[nodiscard]] std::optional<Verdict> judge() {
@@ -223,7 +223,8 @@ Result<void> read_expectations(const Params& params, HttpPlan& plan) {
         plan.body_regex = *std::move(regex);
     }
     if (plan.wants_body() && plan.request.method == "HEAD")
-        return fail(std::errc::invalid_argument, "the answer to HEAD has no body: use another method for body checks");
+        return fail(std::errc::invalid_argument,
+                    "the response to HEAD has no body: use another method for body checks");
     return {};
 }
 

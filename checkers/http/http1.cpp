@@ -171,7 +171,7 @@ bool Http1Exchange::take_header(std::size_t size) {
     searched_ = 0;
     const auto status = read_status(header);
     if (!status) return refuse("it has no status code");
-    if (*status / 100 == 1 && *status != 101) return ++interim_ <= 8 || refuse("more than 8 interim answers");
+    if (*status / 100 == 1 && *status != 101) return ++interim_ <= 8 || refuse("more than 8 interim responses");
     status_ = *status;
     has_header_ = true;
     if (keep_body_) pending_.insert(0, plain_header(status_, read_fields(header)));
@@ -194,7 +194,7 @@ bool Http1Exchange::finish() {
     if (!has_header_) return refuse("an incomplete header");
     error_code ec;
     body_->put_eof(ec);
-    if (ec) return refuse("an incomplete answer");
+    if (ec) return refuse("an incomplete response");
     return true;
 }
 

@@ -190,7 +190,7 @@ bool Http2Exchange::receive(std::span<const std::uint8_t> bytes) {
     }
     collect_output();  // nghttp2 ends a failed session only after it has sent GOAWAY
     if (complete_ || nghttp2_session_want_read(session_) != 0) return true;
-    return refuse(trouble_.empty() ? "the connection ended before the answer was complete" : trouble_);
+    return refuse(trouble_.empty() ? "the connection ended before the response was complete" : trouble_);
 }
 
 bool Http2Exchange::take_field(std::string_view name, std::string_view value) {
@@ -208,7 +208,7 @@ bool Http2Exchange::take_field(std::string_view name, std::string_view value) {
 bool Http2Exchange::take_end_of_header() {
     if (status_ >= 200) has_header_ = true;
     if (has_header_ || ++interim_ <= kMaxInterim) return true;
-    explain("more than 8 interim answers");
+    explain("more than 8 interim responses");
     return false;
 }
 

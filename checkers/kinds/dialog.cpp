@@ -42,7 +42,7 @@ public:
             verdict_ = Verdict::good(std::string(rule->says.empty() ? plan_.dialog.healthy : rule->says));
             return rule->send.empty() ? Step::done(*verdict_) : Step::send(output_);
         }
-        if (received_ > kMaxAnswers) return Step::done(Verdict::bad("more than 64 KiB without the expected answer"));
+        if (received_ > kMaxAnswers) return Step::done(Verdict::bad("more than 64 KiB without the expected response"));
         return Step::send(output_);
     }
 

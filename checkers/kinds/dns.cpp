@@ -43,11 +43,12 @@ constexpr std::array kDnsKeys{
             .choices = kRcodes,
             .doc = "The expected response code.",
             .example = "\"NXDOMAIN\""},
-    KeySpec{.key = "answer",
-            .doc =
-                "A record that must be among the answers: an address, a name, a text, or \"10 mail.example.org\" for "
-                "MX. Without it, only the response code counts.",
-            .example = "\"192.0.2.80\""},
+    KeySpec{
+        .key = "answer",
+        .doc =
+            "A record that must be in the answer section: an address, a name, a text, or \"10 mail.example.org\" for "
+            "MX. Without it, only the response code counts.",
+        .example = "\"192.0.2.80\""},
 };
 
 struct DnsPlan final : Plan {
@@ -90,7 +91,7 @@ public:
     Verdict on_deadline(const Progress& progress) override {
         if (others_ == 0) return Probe::on_deadline(progress);
         return Verdict::bad(
-            fmt::format("no answer to the question in {}, {} to others", in_words(progress.timeout), others_));
+            fmt::format("no response to the question in {}, {} to others", in_words(progress.timeout), others_));
     }
 
 private:
@@ -101,7 +102,7 @@ private:
                 ++others_;
                 return Step::wait();  // a late answer to an earlier query, or a forged one
             case dns::Match::broken:
-                return Step::done(Verdict::bad("not a valid DNS answer"));
+                return Step::done(Verdict::bad("not a valid DNS response"));
             case dns::Match::answer:
                 return Step::done(judge(parsed.answer));
         }
@@ -118,7 +119,7 @@ private:
             return Verdict::good("got " + excerpt(plan_.answer));
         if (records.empty() || answer.is_cut)
             return Verdict::bad(fmt::format("expected {}, got {}", excerpt(plan_.answer),
-                                            answer.is_cut ? "a truncated answer" : "no such record"));
+                                            answer.is_cut ? "a truncated response" : "no such record"));
         return Verdict::bad(fmt::format("expected {}, got {}", excerpt(plan_.answer), excerpt(records.front())));
     }
 
@@ -163,7 +164,7 @@ Result<PlanPtr> make_dns(const Params& params) {
 
 const Kind kDns{{.kind = "dns",
                  .doc = "Sends a DNS query. The server must answer with the expected response code and, with `answer`, "
-                        "the expected record. The check ignores answers to other questions or with another id.",
+                        "the expected record. The check ignores responses to other questions or with another id.",
                  .keys = kDnsKeys,
                  .validate = validate_by<make_dns>,
                  .speaks = [](const Params& params) -> std::string_view {

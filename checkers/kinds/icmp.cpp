@@ -57,7 +57,7 @@ public:
     }
 
     Verdict on_deadline(const Progress& progress) override {
-        return Verdict::bad("no answer in " + in_words(progress.timeout));
+        return Verdict::bad("no response in " + in_words(progress.timeout));
     }
 
 private:

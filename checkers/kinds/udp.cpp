@@ -13,7 +13,7 @@ namespace {
 constexpr std::array kUdpKeys{
     KeySpec{.key = "send", .doc = "The datagram to send. Default: an empty datagram.", .example = "\"ping\""},
     KeySpec{.key = "expect",
-            .doc = "Text that must occur in an answer. The check ignores answers without it.",
+            .doc = "Text that must occur in a response. The check ignores responses without it.",
             .example = "\"pong\""},
     KeySpec{.key = "reply",
             .type = ValueType::boolean,
@@ -42,7 +42,7 @@ public:
             if (wrong_.empty()) wrong_ = excerpt(as_text(bytes));
             return Step::wait();
         }
-        return Step::done(Verdict::good(plan_.expect.empty() ? "answered" : "got the expected answer"));
+        return Step::done(Verdict::good(plan_.expect.empty() ? "answered" : "got the expected response"));
     }
 
     Verdict on_error(int error_number, const Progress& progress) override {

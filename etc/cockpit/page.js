@@ -125,7 +125,7 @@ function onButton({action, target}, label) {
     if (action === "page") return choose({first: Number(target)});
     if (action === "failover" || action === "release")
         return confirm({question, label, order: () => ask("OverrideRouter", "ss", target, action),
-            details: shown.overview.cluster.peers.map(peer => peer.summary).join("\n") || "No other director is heard."});
+            details: shown.overview.cluster.peers.map(peer => peer.summary).join("\n") || "No other director is reachable."});
     confirm({question, label, fields: {drain: ["why"], maintenance: ["why"], weight: ["weight", "why"]}[action],
         order: ({weight = 0, seconds = 0, reason = ""}) => ask("OverrideServer", "ssutts", target, action, Number(weight), 0, 1e6 * seconds, reason)});
 }

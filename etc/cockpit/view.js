@@ -45,7 +45,8 @@ function routerLine(router, instance, now) {
     const order = instance.held || instance.yields ? button("Release", "release", router.name)
         : instance.state === "master" ? button("Hand over", "failover", router.name) : "";
     const addresses = instance.addresses.slice(0, 3).join(" ") + (instance.addresses.length > 3 ? " …" : "");
-    return line(`${router.name} ${addresses} `, toned(instance.state, instance.state), ` for ${since(instance.since_us, now)} `, order,
+    const state = instance.state === "waiting" ? "FAULT" : instance.state;
+    return line(`${router.name} ${addresses} `, toned(instance.state, state), ` for ${since(instance.since_us, now)} `, order,
         element("br", {}), toned("dim", instance.explanation));
 }
 
@@ -55,7 +56,7 @@ function peerCard(peer, now) {
         element("h2", {}, peer.name),
         line(toned(isFine ? "good" : "bad", peer.summary)),
         line(`${peer.servers_up} of ${peer.servers_total} servers are up`),
-        line(toned("dim", `lvsd ${peer.version}, heard ${since(peer.heard_us, now)} ago`)));
+        line(toned("dim", `lvsd ${peer.version}, last seen ${since(peer.heard_us, now)} ago`)));
 }
 
 export function directors({daemon, cluster, routers}, now) {
@@ -67,7 +68,7 @@ export function directors({daemon, cluster, routers}, now) {
 }
 
 export function concerns({daemon}, now) {
-    if (!daemon.concerns.length) return [line(toned("good", "Nothing needs you."))];
+    if (!daemon.concerns.length) return [line(toned("good", "No alerts."))];
     return daemon.concerns.map(each => line(
         toned(each.is_urgent ? "bad" : "warning", each.what), each.evidence && `: ${each.evidence}`,
         toned("dim", each.since_us ? ` (${since(each.since_us, now)} ago)` : ""), element("code", {}, each.command)));

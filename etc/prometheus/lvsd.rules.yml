@@ -43,14 +43,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} and {{ $labels.peer }} are both master"
-          description: "They hear each other, but not each other's adverts. Run lvsctl status: it names the network that is broken."
+          description: "Split brain: they reach each other, but get no adverts from each other. Run lvsctl status: it names the network that is broken."
 
       - alert: LvsdPeerGone
         expr: lvsd_peer_state{state="gone"} == 1
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} does not hear the other director {{ $labels.peer }}"
+          summary: "{{ $labels.instance }} cannot reach the other director {{ $labels.peer }}"
           description: "If this director fails, nobody takes over."
 
       - alert: LvsdPeerNotReady
@@ -82,7 +82,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot take over virtual router {{ $labels.router }}"
-          description: "Its state is {{ $labels.state }}. Something is missing, such as its interface or an address. Run lvsctl routers to see the reason."
+          description: "It is in the FAULT state or does not start ({{ $labels.state }}). Something is missing, such as its interface or an address. Run lvsctl routers to see the reason."
 
       - alert: LvsdVrrpLate
         expr: rate(lvsd_vrrp_late_wakeups_total[5m]) > 0.1
@@ -98,7 +98,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "no server of service {{ $labels.service }} is up"
-          description: "Clients get the sorry server if there is one, and otherwise no answer."
+          description: "Clients get the sorry server if there is one, and otherwise no response."
 
       - alert: LvsdServiceHalfDown
         expr: lvsd_service_servers_up / (lvsd_service_servers > 0) < 0.5
@@ -167,7 +167,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "IPVS on {{ $labels.instance }} refuses new connections"
-          description: "All connections that net.ipv4.vs.conn_max allows are in use, or there is no memory. Clients get no answer. See ipvs-full in etc/messages.md."
+          description: "All connections that net.ipv4.vs.conn_max allows are in use, or there is no memory. Clients get no response. See ipvs-full in etc/messages.md."
 
       - alert: LvsdSynFlood
         expr: increase(lvsd_ipvs_syns_delayed_total[5m]) > 10000

@@ -10,7 +10,7 @@ namespace {
 
 Error explain_missing() {
     return {std::make_error_code(std::errc::protocol_not_supported),
-            "ipvs: the kernel has no IPVS: run `modprobe ip_vs`; if there is no such module, install one "
+            "the kernel has no IPVS: run `modprobe ip_vs`; if there is no such module, install one "
             "built for "
             "this kernel (in a container: load it on the host)"};
 }

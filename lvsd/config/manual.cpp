@@ -66,7 +66,7 @@ and its address.
 The state before and after the event. Empty if the event has none.
 .TP
 .BR LVSD_REASON ", " LVSD_MESSAGE
-The reason, and a message for people. The reason can contain the answer of a server, so quote it in scripts.
+The reason, and a message for people. The reason can contain the response of a server, so quote it in scripts.
 .TP
 .BR LVSD_PRIORITY ", " LVSD_FAMILY
 For a virtual router: the configured priority, and ipv4 or ipv6. LVSD_EFFECTIVE_PRIORITY is the priority with the

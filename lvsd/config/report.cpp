@@ -146,7 +146,7 @@ std::vector<Diagnostic> Report::take() {
 }
 
 std::string to_string(const Diagnostic& diagnostic) {
-    const auto remedy = diagnostic.command.empty() ? "" : "; to mend it: " + diagnostic.command;
+    const auto remedy = diagnostic.command.empty() ? "" : "; to fix it: " + diagnostic.command;
     if (diagnostic.line == 0) return fmt::format("{}: {}{}", diagnostic.file, diagnostic.message, remedy);
     return fmt::format("{}:{}:{}: {}{}", diagnostic.file, diagnostic.line, diagnostic.column, diagnostic.message,
                        remedy);

@@ -30,7 +30,7 @@ constexpr std::array kTop{
 };
 
 constexpr std::string_view kClusterDoc =
-    "The channel on which the directors of one cluster tell each other their state. It is on by default where there "
+    "The cluster link, on which the directors of one cluster exchange their state. It is on by default where there "
     "are virtual routers.";
 constexpr std::string_view kAnnounceDoc =
     "Addresses of services that a routing daemon such as BIRD or FRR announces: lvsd keeps a route for each in a table "

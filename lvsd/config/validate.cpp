@@ -168,7 +168,7 @@ private:
         if (is_udp && !global_.expire_nodest_conn && !std::exchange(told_of_nodest_, true))
             report_.warn(draft.fields.place,
                          "with `expire_nodest_conn = false` in [global], UDP clients of a server that fails get no "
-                         "answer until they have been silent for some minutes; remove that setting");
+                         "response until they have been silent for some minutes; remove that setting");
         if (!draft.fields.given("on_failure") || service.on_failure != OnFailure::weight0) return;
         const auto place = draft.fields.place_of("on_failure");
         switch (harm_of_weight0(service, global_.expire_quiescent_template)) {
@@ -211,15 +211,16 @@ private:
         const auto* list = servers ? std::get_if<List>(&servers->value.data) : nullptr;
         if (!draft.fields.given("routes") && !draft.sorry_server &&
             (servers == nullptr || (list != nullptr && list->empty())))
-            report_.warn(draft.fields.place,
-                         fmt::format("[virtual_service.{}] has no servers, so its clients get no answer; add `servers`",
-                                     service.name));
+            report_.warn(
+                draft.fields.place,
+                fmt::format("[virtual_service.{}] has no servers, so its clients get no response; add `servers`",
+                            service.name));
         const auto is_nat = [](const ServerDraft& each) { return each.server.forward == Forward::nat; };
         if (service.one_packet && service.persistence_engine.empty() && std::ranges::any_of(draft.servers, is_nat))
             report_.warn(
                 draft.fields.place_of("one_packet"),
                 "with `one_packet` and `forward = \"nat\"`, IPVS forgets the client before the server answers, "
-                "so clients get no answer; remove `one_packet`, or set `forward` to \"dr\" or \"tun\"");
+                "so clients get no response; remove `one_packet`, or set `forward` to \"dr\" or \"tun\"");
         if (!draft.match_known || !std::holds_alternative<Endpoint>(service.match) || service.protocol != Protocol::tcp)
             return;
         check_speech(draft.checks);

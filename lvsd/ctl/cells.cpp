@@ -71,6 +71,10 @@ Tone tone_of(CheckState value) {
     return Tone::plain;
 }
 
+Cell state_cell(RouterState value) {
+    return {std::string(value == RouterState::waiting ? "FAULT" : to_string(value)), tone_of(value)};
+}
+
 Cell number_cell(std::uint64_t value) {
     return {fmt::format("{}", value), value == 0 ? Tone::dim : Tone::plain};
 }

@@ -20,6 +20,7 @@ template <class E>
 [[nodiscard]] Cell state_cell(E value) {
     return {std::string(state::to_string(value)), tone_of(value)};
 }
+[[nodiscard]] Cell state_cell(state::RouterState value);  // FAULT for the state that JSON calls `waiting`
 
 [[nodiscard]] Cell number_cell(std::uint64_t value);  // 0 is dimmed
 [[nodiscard]] Cell since_cell(state::WallTime since, state::WallTime now);

@@ -42,8 +42,8 @@ public:
 };
 
 struct CommandRow {
-    std::string_view name;  // "status"; "config check": a command in a group
-    std::string_view summary;
+    std::string_view name;     // "status"; "config check": a command in a group
+    std::string_view summary;  // empty: a former name, which --help does not list
     std::unique_ptr<Command> (*make)();
 };
 

@@ -18,6 +18,11 @@ bool has_state(const Filter& filter, E state) {
     return filter.states.empty() || std::ranges::find(filter.states, to_string(state)) != filter.states.end();
 }
 
+bool has_state(const Filter& filter, RouterState state) {
+    return has_state<RouterState>(filter, state) ||
+           (state == RouterState::waiting && std::ranges::find(filter.states, "fault") != filter.states.end());
+}
+
 bool works(const RouterInstance& instance) {
     return instance.state == RouterState::master || instance.state == RouterState::backup;
 }

@@ -54,6 +54,7 @@ void declare_commands(Frame& frame) {
     for (const auto table : kTables)
         for (const auto& row : table()) {
             auto* app = place_of(frame, row.name, row.summary);
+            if (row.summary.empty()) app->group("");
             auto* command = frame.commands.emplace_back(row.make()).get();
             app->add_flag("--json", frame.context.json, "print JSON for programs");
             command->declare(*app);

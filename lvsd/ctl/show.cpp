@@ -135,7 +135,7 @@ public:
     void declare(CLI::App& app) override {
         declare_pattern(app, "ROUTER,--router", filter_.routers,
                         "show only virtual routers whose name matches, for example 'web-*', with their trackers");
-        declare_state(app, {"initialize", "backup", "master", "waiting", "stopped"},
+        declare_state(app, {"initialize", "backup", "master", "fault", "waiting", "stopped"},
                       "show only virtual routers that are neither master nor backup");
     }
     std::string table(const state::Snapshot& snapshot, const View& view) const override {
@@ -177,7 +177,7 @@ public:
 };
 
 constexpr std::array kShow{
-    CommandRow{"status", "show the directors, what needs you, and the services", make_command<Status>},
+    CommandRow{"status", "show the directors, the alerts, and the services", make_command<Status>},
     CommandRow{"services", "list the virtual services", make_command<Services>},
     CommandRow{"servers", "list the real servers", make_command<Servers>},
     CommandRow{"routers", "list the virtual routers", make_command<Routers>},

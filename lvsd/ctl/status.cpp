@@ -31,12 +31,12 @@ std::string with_commas(std::uint64_t number) {
     return number < 1000 ? std::to_string(number) : fmt::format("{},{:03}", with_commas(number / 1000), number % 1000);
 }
 
-// The directors count at different moments, so counts within 10 % are in step.
+// The directors count at different moments, so counts within 10 % are in sync.
 Cell connections_cell(std::uint64_t here, const Peer& peer) {
     const auto [fewer, more] = std::minmax(here, *peer.connections);
     const bool is_in_step = more - fewer <= more / 10;
     return {fmt::format("connections: {} here, {} at {}, {}", with_commas(here), with_commas(*peer.connections),
-                        peer.name, is_in_step ? "in step" : "not in step when last counted"),
+                        peer.name, is_in_step ? "in sync" : "not in sync when last counted"),
             is_in_step ? Tone::plain : Tone::warn};
 }
 
@@ -58,13 +58,13 @@ void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
                       worker_text(daemon.worker))},
          view.width);
     if (!cluster.peers.empty() && !cluster.authenticated)
-        wrap(out, {"the directors' channel is not authenticated: see key_file in lvsd.toml(5)", Tone::dim}, view.width);
+        wrap(out, {"the cluster link is not authenticated: see key_file in lvsd.toml(5)", Tone::dim}, view.width);
 }
 
 void append_concerns(Lines& out, const std::vector<Concern>& concerns, std::size_t most, const View& view) {
     out.emplace_back();
-    if (concerns.empty()) return wrap(out, {"Nothing needs you.", Tone::good}, view.width);
-    wrap(out, {"NEEDS YOU", Tone::bold}, view.width);
+    if (concerns.empty()) return wrap(out, {"No alerts.", Tone::good}, view.width);
+    wrap(out, {"ALERTS", Tone::bold}, view.width);
     for (const auto& concern : std::span(concerns).first(std::min(most, concerns.size()))) {
         wrap(out, concern_cell(concern, view.now), view.width);
         wrap(out, {concern.command, Tone::dim}, view.width, "  -> ", 5);

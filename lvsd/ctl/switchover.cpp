@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsctl hand-over: makes another director master of everything, and waits until it is.
+// lvsctl switchover: makes another director master of everything, and waits until it is.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -96,8 +96,10 @@ private:
     std::string timeout_ = "30s";
 };
 
-constexpr std::array kHandOver{CommandRow{
-    "hand-over", "move all addresses and connections to the other director, and wait for it", make_command<HandOver>}};
+constexpr std::array kHandOver{
+    CommandRow{"switchover", "move all addresses and connections to the other director, and wait for it",
+               make_command<HandOver>},
+    CommandRow{"hand-over", "", make_command<HandOver>}};
 
 }  // namespace
 

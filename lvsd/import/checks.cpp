@@ -120,7 +120,7 @@ std::optional<Params> url_in(const Statement& url, const Scope& scope) {
         {"regex",
          [&](const Statement& s) {
              s.size() == 2 ? void(regex = as_utf8(s.take()))
-                           : scope.ignore(s, "expected one pattern, in quotes if it has blanks");
+                           : scope.ignore(s, "expected one pattern, in quotes if it has spaces");
          }},
         {"regex_no_match", [&](const Statement&) { is_negated = true; }},
         {"regex_options", [&](const Statement& s) { add_regex_options(s, options); }}};
@@ -220,7 +220,7 @@ private:
                 {"require_reply", [this](const Statement& s) {
                      params_.insert_or_assign("reply", true);
                      if (s.size() > 1)
-                         scope_.drop(s, true, "any answer will do: the bytes of require_reply are not compared");
+                         scope_.drop(s, true, "any response will do: the bytes of require_reply are not compared");
                  }}};
     }
 

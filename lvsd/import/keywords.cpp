@@ -159,7 +159,7 @@ constexpr std::array kKeywords = std::to_array<Keywords>({
     {Block::check, "fast_recovery", kNote, "lvsd checks all urls at the same time"},
     {Block::check, "enable_sni tls_compliant", kNote, kTls},
     {Block::check, "bind_port", kLook, "the kernel chooses the source port of a check"},
-    {Block::check, "min_reply_length max_reply_length", kLook, "an answer of any length will do"},
+    {Block::check, "min_reply_length max_reply_length", kLook, "a response of any length will do"},
     {Block::url, "tls_compliant", kNote, kTls},
     {Block::url, "regex_stack", kNote, kProcess},
     {Block::url, "regex_min_offset regex_max_offset", kLook, "lvsd searches the first 64 KiB of the body"},

@@ -230,8 +230,8 @@ model::Track Trackers::track(const Use& use, const Scope& scope) {
     bool is_inverted = use.weight.is_reverse;
     if (known.tracker.kind == TrackerKind::file) {
         if (weight != 0)
-            scope.warn(use.line->place, fmt::format("of the number in the file of `{}` only counts whether it is 0",
-                                                    known.tracker.name));
+            scope.warn(use.line->place,
+                       fmt::format("lvsd only checks whether the number in the file of `{}` is 0", known.tracker.name));
         is_inverted = weight == 0 ? !is_inverted : weight < 0;  // a file that says 1 is "up"
     }
     auto& name = known.names[is_inverted];

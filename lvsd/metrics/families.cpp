@@ -71,13 +71,12 @@ constexpr std::array kDaemon{
     Family<DaemonRow>{"lvsd_metrics_scrapes", kCounter, "Number of scrapes of these metrics.",
                       [](Samples& out, const DaemonRow& row) { out.add(row.stats.scrapes); }},
     Family<DaemonRow>{"lvsd_channel_authenticated", kGauge,
-                      "1 if the directors' channel has a key. Absent without a channel.",
+                      "1 if the cluster link has a key. Absent if the link is off.",
                       [](Samples& out, const DaemonRow& row) {
                           const auto& cluster = row.snapshot.cluster;
                           if (cluster.channel) out.add(cluster.authenticated ? 1 : 0);
                       }},
-    Family<DaemonRow>{"lvsd_channel_ignored", kCounter,
-                      "Messages on the directors' channel that were ignored, by reason.",
+    Family<DaemonRow>{"lvsd_channel_ignored", kCounter, "Messages on the cluster link that were ignored, by reason.",
                       [](Samples& out, const DaemonRow& row) {
                           for (const auto& [reason, count] : row.snapshot.cluster.ignored)
                               out.add(count, label("reason", reason));
@@ -124,7 +123,7 @@ constexpr std::array kDaemon{
                       "Time to compute the desired IPVS table and the changes to it.",
                       [](Samples& out, const DaemonRow& row) { out.add(row.stats.plan_duration); }},
     Family<DaemonRow>{"lvsd_ipvs_apply_duration_seconds", kHistogram,
-                      "Time to apply changes: from the first request to the kernel to its last answer.",
+                      "Time to apply changes: from the first request to the kernel to its last response.",
                       [](Samples& out, const DaemonRow& row) { out.add(row.stats.apply_duration); }},
     Family<DaemonRow>{"lvsd_ipvs_read_duration_seconds", kHistogram,
                       "Time to read the kernel's IPVS table: the whole, or some of its services (part).",
@@ -199,11 +198,11 @@ constexpr std::array kDaemon{
 
 constexpr std::array kPeer{
     Family<PeerRow>{
-        "lvsd_peer_up", kGauge, "1 if this director hears the other one on the directors' channel.",
+        "lvsd_peer_up", kGauge, "1 if the other director is reachable on the cluster link.",
         [](Samples& out, const PeerRow& row) { out.add(row.peer.state == state::PeerState::present ? 1 : 0); }},
     Family<PeerRow>{"lvsd_peer_state", kGauge, "The state, as a label; always 1.",
                     [](Samples& out, const PeerRow& row) { out.add(1, state_label(row.peer.state)); }},
-    Family<PeerRow>{"lvsd_peer_last_heard_timestamp_seconds", kGauge, "When it was last heard.",
+    Family<PeerRow>{"lvsd_peer_last_heard_timestamp_seconds", kGauge, "When its last message arrived.",
                     [](Samples& out, const PeerRow& row) { out.add(row.peer.heard); }},
     Family<PeerRow>{"lvsd_peer_ready", kGauge, "1 if it can take over.",
                     [](Samples& out, const PeerRow& row) { out.add(row.peer.ready ? 1 : 0); }},
@@ -312,7 +311,7 @@ constexpr std::array kService{
                                    out.add(count, label("route", route.name()) + "," + label("status", status));
                        }},
     Family<ServiceRow>{"lvsd_route_duration_seconds", kHistogram,
-                       "From the first byte of a request to the last of its answer.",
+                       "From the first byte of a request to the last of its response.",
                        [](Samples& out, const ServiceRow& row) {
                            for (const auto& route : row.service.routes)
                                out.add(route.duration, label("route", route.name()));

@@ -41,7 +41,7 @@ constexpr KeySpec kResolve{
     .key = "resolve",
     .doc =
         "Whether `address` of a server can be a host name, as in \"web-1.example.org:80\". `start`: lvsd looks the "
-        "name up when it reads the configuration. `follow`: also every 30 seconds; without an answer the last "
+        "name up when it reads the configuration. `follow`: also every 30 seconds; without a response the last "
         "address stays. A server is not used before its name has an address. Of several addresses lvsd takes the "
         "lowest, keeps it even if it is down, and warns. lvsd asks /etc/hosts and then DNS, but no other source.",
     .example = R"("start")"};

@@ -69,7 +69,7 @@ constexpr std::array kProxy{
     of_proxy<&ProxySettings::transparent>(
         {.key = "transparent",
          .doc = "Only with `routes`: connections to servers come from the client's own address. The servers must send "
-                "their answers to the director, and it must deliver them locally; the guide layer7.md shows how.",
+                "their responses to the director, and it must deliver them locally; the guide layer7.md shows how.",
          .example = "true"}),
     of_proxy<&ProxySettings::header_timeout>(
         {.key = "header_timeout",
@@ -110,7 +110,7 @@ constexpr std::array kProxy{
     of_proxy<&ProxySettings::maintenance_page>({.key = "maintenance_page",
                                                 .min = 1,
                                                 .max = 60000,
-                                                .doc = "Only with `routes`: the HTML text of the answer with status "
+                                                .doc = "Only with `routes`: the HTML text of the response with status "
                                                        "503, which a client gets when no server is left.",
                                                 .example = R"("<h1>We will be back soon</h1>")"}),
 };
@@ -122,14 +122,13 @@ constexpr std::array kHttpRoute{
          .max = 253,
          .doc = "The host that the client names. `*.example.org` is every host below example.org. Default: any host.",
          .example = R"("www.example.org")"}),
-    member<&HttpRoute::path>(
-        {.key = "path",
-         .min = 1,
-         .max = 4096,
-         .doc =
-             "The path of the URL. A path that ends with a slash stands for every path that begins so; another one for "
-             "itself alone. Default: any path.",
-         .example = R"("/api/")"}),
+    member<&HttpRoute::path>({.key = "path",
+                              .min = 1,
+                              .max = 4096,
+                              .doc = "The path of the URL. A path that ends with a slash is a prefix: it matches every "
+                                     "path below it. Any other "
+                                     "path must match exactly. Default: any path.",
+                              .example = R"("/api/")"}),
     member<&HttpRoute::sni>({.key = "sni",
                              .min = 1,
                              .max = 253,
@@ -139,14 +138,14 @@ constexpr std::array kHttpRoute{
                              .example = R"("www.example.org")"}),
     brief(member<&HttpRoute::redirect>(
         {.key = "redirect",
-         .doc = "With `https`, the answer sends the client to the same URL with https. Such a route has no servers.",
+         .doc = "With `https`, the response sends the client to the same URL with https. Such a route has no servers.",
          .example = R"("https")"})),
     of_route<&RouteSettings::webroot>(
         {.key = "webroot",
          .min = 1,
          .max = 1024,
          .doc =
-             "Instead of servers: the answer is the file at this directory plus the path of the request, as `certbot "
+             "Instead of servers: the response is the file at this directory plus the path of the request, as `certbot "
              "--webroot` writes it. `path` must end with a slash. lvsd serves up to 256 files directly below it. "
              "Each must be readable by everybody and have at most 4096 bytes, and no part of its path may be a "
              "symbolic link.",
@@ -199,19 +198,19 @@ constexpr std::array kHttpRoute{
         {.key = "set_response_headers",
          .min = 1,
          .max = 16,
-         .doc = "Headers for each answer of a server, as `Name: value`. They replace headers of the same name.",
+         .doc = "Headers for each response of a server, as `Name: value`. They replace headers of the same name.",
          .example = R"(["Strict-Transport-Security: max-age=31536000"])"}),
     of_route<&RouteSettings::response, &HeaderRules::add>(
         {.key = "add_response_headers",
          .min = 1,
          .max = 16,
-         .doc = "Headers for each answer of a server, as `Name: value`. Headers of the same name stay.",
+         .doc = "Headers for each response of a server, as `Name: value`. Headers of the same name stay.",
          .example = R"(["Vary: Origin"])"}),
     of_route<&RouteSettings::response, &HeaderRules::remove>(
         {.key = "remove_response_headers",
          .min = 1,
          .max = 16,
-         .doc = "The names of headers that are removed from each answer of a server.",
+         .doc = "The names of headers that are removed from each response of a server.",
          .example = R"(["Server"])"}),
     plain_key({.key = "group",
                .type = ValueType::string,

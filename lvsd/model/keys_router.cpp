@@ -117,7 +117,7 @@ constexpr std::array kRouter{
                .min = 0,
                .max = 64,
                .doc = "Trackers this router depends on. While a tracker without a weight is down, the router is in the "
-                      "fault state and cannot be master. A tracker with a weight changes the priority.",
+                      "FAULT state and cannot be master. A tracker with a weight changes the priority.",
                .example = "[]",
                .items = "track"}),
     local(plain_key(
@@ -197,7 +197,7 @@ constexpr std::array kAddress{
          .max = 15,
          .doc = "The interface that gets the address. Default: the interface of the router. While it does not exist, "
                 "is down or has no carrier, the router and its sync group have a priority below 10, so that another "
-                "director takes over if it can. With priority 255, or 8 or less, the router is in the fault state "
+                "director takes over if it can. With priority 255, or 8 or less, the router is in the FAULT state "
                 "instead.",
          .example = R"("eth1")",
          .chars = kInterfaceChars}),
@@ -316,7 +316,7 @@ constexpr std::array kTrack{
          .min = -253,
          .max = 253,
          .doc = "A negative weight lowers the priority while the tracker is down. A positive weight raises it while "
-                "the tracker is up. 0: the router is in the fault state while the tracker is down.",
+                "the tracker is up. 0: the router is in the FAULT state while the tracker is down.",
          .example = "-20"}),
 };
 
@@ -427,9 +427,8 @@ constexpr std::array kSyncGroup{
 constexpr std::array kCluster{
     member<&Cluster::channel>(
         {.key = "channel",
-         .doc =
-             "Whether this director tells the others its state and hears theirs. `lvsctl status` then says whether the "
-             "other director is ready to take over and has the same configuration. VRRP does not need the channel.",
+         .doc = "Whether the directors exchange their state on the cluster link. `lvsctl status` then says whether the "
+                "other director is ready to take over and has the same configuration. VRRP does not need the link.",
          .example = "false"}),
     member<&Cluster::name>({.key = "name",
                             .min = 1,
@@ -447,7 +446,7 @@ constexpr std::array kCluster{
     member<&Cluster::port>({.key = "port",
                             .min = 1,
                             .max = 65535,
-                            .doc = "The UDP port of the channel, the same on all directors.",
+                            .doc = "The UDP port of the cluster link, the same on all directors.",
                             .example = "8850"}),
     member<&Cluster::key_file>(
         {.key = "key_file",
@@ -499,8 +498,9 @@ constexpr std::array kAnnounce{
         {.key = "hold_down",
          .min = 0,
          .max = 3600 * kSecond,
-         .doc = "An address whose servers fail gets worse at once. It gets better when its servers have been well for "
-                "this time, so that servers that come and go do not keep the routers busy.",
+         .doc =
+             "When the servers of an address fail, lvsd lowers its preference or withdraws it at once. lvsd undoes "
+             "that when the servers have been healthy for this time, so that flapping servers cause no flapping route.",
          .example = R"("30s")"}),
     member<&Announcing::leave_timeout>(
         {.key = "leave_timeout",
@@ -512,7 +512,7 @@ constexpr std::array kAnnounce{
          .example = R"("2m")"}),
     member<&Announcing::sloppy_tcp>(
         {.key = "sloppy_tcp",
-         .doc = "Whether this director takes over TCP connections that it has never heard of, and sends them to the "
+         .doc = "Whether this director takes over TCP connections that it has no entry for, and sends them to the "
                 "server that `mh` chooses. lvsd sets net.ipv4.vs.sloppy_tcp while an announced TCP service has the "
                 "scheduler `mh` and forwards by `dr` or `tun`. The setting holds for all services, and lets any TCP "
                 "segment without RST make a connection entry. With `false`, lvsd leaves the sysctl alone.",

@@ -78,7 +78,7 @@ struct Sharing {              // the state of connection synchronisation; bulk_s
     friend bool operator==(const Sharing&, const Sharing&) = default;
 };
 
-// Before a hand-over, the master asks whether the others have a sample of its connections.
+// Before a switchover, the master asks whether the others have a sample of its connections.
 inline constexpr std::size_t kMaxSamples = 16;
 struct SpotCheck {
     std::uint64_t asks = 0;                // the number of its question; 0: none

@@ -123,7 +123,7 @@ private:
                     around_.default_routes.contains(found->first) || !told.insert(found->first).second)
                     continue;
                 add(fmt::format("[virtual_service.{}]: rp_filter is 1 on {} and the default route is on {}, so clients "
-                                "from other networks get no answer on {}; {} packets were dropped",
+                                "from other networks get no response on {}; {} packets were dropped",
                                 service.name, found->first, *around_.default_routes.begin(), found->first,
                                 around_.filtered),
                     fmt::format("sysctl -w net.ipv4.conf.{}.rp_filter=2", found->first));
@@ -318,7 +318,7 @@ private:
                 "packets bypass it; do not add the traffic of virtual services to the flowtable");
         if (!around_.conntrack && drops_invalid(around_.ruleset))
             add("a forward chain of nftables drops packets with `ct state invalid` and net.ipv4.vs.conntrack is 0: it "
-                "drops the answers of the real servers; accept these answers before, or set that sysctl to 1",
+                "drops the responses of the real servers; accept these responses before, or set that sysctl to 1",
                 "sysctl -w net.ipv4.vs.conntrack=1");
     }
 
@@ -335,7 +335,7 @@ private:
             const bool forwards = family == Family::ipv4 ? around_.forwards4 : around_.forwards6;
             if (forwards || service == config_.services.end()) continue;
             const auto* sysctl = family == Family::ipv4 ? "net.ipv4.ip_forward" : "net.ipv6.conf.all.forwarding";
-            add(fmt::format("[virtual_service.{}]: {} is 0, but this service uses NAT, so its clients get no answer",
+            add(fmt::format("[virtual_service.{}]: {} is 0, but this service uses NAT, so its clients get no response",
                             service->name, sysctl),
                 fmt::format("sysctl -w {}=1", sysctl));
         }

@@ -115,14 +115,14 @@ private:
         if (cluster.membership == "left")
             add(kLeft, {}, "this director announces nothing", "an operator ran lvsctl leave", "lvsctl join");
         if (!cluster.channel || !cluster.peers.empty()) return;
-        constexpr std::string_view kNobody = "no other director is heard, so nobody would take over";
+        constexpr std::string_view kNobody = "no other director is reachable, so nobody would take over";
         for (const auto& router : snapshot_.routers)
             for (const auto& instance : router.instances)
                 if (instance.explanation.contains("adverts were discarded"))
                     return add(kAlone, {}, kNobody,
                                fmt::format("{} has discarded adverts, so their sender can be master, too", router.name),
                                "lvsctl doctor  # names the setting that differs");
-        add(kAlone, {}, kNobody, "no message on the directors' channel",
+        add(kAlone, {}, kNobody, "no message on the cluster link",
             "systemctl start lvsd  # on the other director; both firewalls must accept the UDP port of [cluster]");
     }
 
@@ -262,7 +262,7 @@ private:
         // With NAT the answers come back through the director. UDP, also behind a firewall mark, may have none.
         if (server.traffic.in_packets >= kEnough && server.traffic.out_packets == 0 && server.forward == "nat" &&
             (service.protocol == "tcp" || service.protocol == "sctp") && count(kNoAnswers))
-            add(kNoAnswers, {}, "clients get no answer from " + name(),
+            add(kNoAnswers, {}, "clients get no response from " + name(),
                 fmt::format("{} packets went there and none came back through this director",
                             server.traffic.in_packets),
                 "ip route replace default via VIRTUAL-ADDRESS-INSIDE  # on that server: see nat.md");

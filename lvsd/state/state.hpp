@@ -221,7 +221,7 @@ struct PeerWay {  // an address at which a director is heard
     friend bool operator==(const PeerWay&, const PeerWay&) = default;
 };
 
-struct Peer {  // another director of this cluster, as it reports itself on the directors' channel
+struct Peer {  // another director of this cluster, as it reports itself on the cluster link
     std::string name;
     PeerState state = PeerState::present;
     WallTime since;  // the last change of `state`
@@ -257,7 +257,7 @@ struct Cluster {
     // Among active directors: "starting", "joined", "leaving" or "left". Empty without [announce].
     std::string membership;
     std::string membership_reason;  // while leaving and after: "no traffic for 1s"
-    std::string announces;          // "192.0.2.10, 192.0.2.11 (others first)", "nothing"
+    std::string announces;          // "192.0.2.10, 192.0.2.11 (low preference)", "nothing"
     friend bool operator==(const Cluster&, const Cluster&) = default;
 };
 

@@ -30,7 +30,7 @@ done
 is "systemctl show --value -p CPUWeight lvsd" 1000 # checks run while others take the processors
 systemctl start lvsd # this machine boots to another target
 is "systemctl is-active lvsd" active
-is "lvsctl routers" "*waiting*"
+is "lvsctl routers" "*FAULT*"
 modprobe dummy
 ip link add eth7 type dummy
 ip link set eth7 up multicast on arp on
@@ -39,7 +39,7 @@ is "lvsctl routers" "*master*"
 is "ip -brief address show eth7" "*192.0.2.10/24*"
 is "journalctl -u lvsd LVSD_TO=master --no-pager -o cat" "*web*master*"
 ip link del eth7
-is "lvsctl routers" "*waiting*"
+is "lvsctl routers" "*FAULT*"
 systemctl stop lvsd
 systemctl disable lvsd 2>&1
 

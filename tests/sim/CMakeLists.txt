@@ -25,7 +25,7 @@ lvs_simulator(vrrp_sim 1000 LIBS lvs_vrrp SOURCES main.cpp sim.cpp model.cpp)
 lvs_simulator(vrrp_sim_fast 100000 LIBS sim_fast SOURCES main.cpp sim.cpp model.cpp)
 set_tests_properties(vrrp_sim_fast PROPERTIES LABELS whole)
 
-# The directors' channel.
+# The cluster link.
 lvs_simulator(peers_sim 200 LIBS lvs_peers lvs_vrrp SOURCES peers_sim.cpp)
 lvs_simulator(peers_sim_fast 10000 LIBS sim_fast SOURCES peers_sim.cpp)
 

@@ -49,7 +49,7 @@ events::Event announced_event(const Announced& change) {
         events::daemon_event(ev::announcement, is_full ? Level::notice : Level::warning,
                              is_full                              ? fmt::format("{} is announced", address)
                              : change.to == Preference::withdrawn ? fmt::format("{} is withdrawn", address)
-                                                                  : fmt::format("{}: others are preferred", address),
+                                                                  : fmt::format("{} has low preference", address),
                              {{"address", address}});
     out.from = std::string(word_of(change.from));
     out.to = std::string(word_of(change.to));
@@ -78,10 +78,10 @@ std::string summary_of(const std::map<IpAddress, Preference>& levels) {
         reserves += level == Preference::full ? 0 : 1;
         if (list.size() <= peers::kMaxAnnounced)
             list += fmt::format("{}{}{}", list.empty() ? "" : ", ", to_string(address),
-                                level == Preference::full ? "" : " (others first)");
+                                level == Preference::full ? "" : " (low preference)");
     }
     if (list.size() <= peers::kMaxAnnounced) return list.empty() ? std::string(kNothingAnnounced) : list;
-    return fmt::format("{} addresses{}", all, reserves == 0 ? "" : fmt::format(" ({} others first)", reserves));
+    return fmt::format("{} addresses{}", all, reserves == 0 ? "" : fmt::format(" ({} low preference)", reserves));
 }
 
 bool adopts_connections(const model::Config& config) {

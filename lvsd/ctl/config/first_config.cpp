@@ -84,9 +84,8 @@ std::string question(const Answers& answers, int number) {
         case 3:
             return "Is this the director that should normally be master (yes or no)?";
         case 4:
-            return "To which servers does it send the connections? Addresses with blanks between them; none: a program "
-                   "on "
-                   "the directors answers itself";
+            return "To which servers does it send the connections? Space-separated addresses; none: a program on the "
+                   "directors serves the clients";
         default:
             return answers.servers.empty() ? "Which program must run here for this director to be master, for example "
                                              "haproxy? None: any will do"

@@ -155,7 +155,7 @@ std::vector<Finding> diagnose(const Facts& facts) {
 }
 
 std::string findings_text(const std::vector<Finding>& findings, const View& view) {
-    if (findings.empty()) return "No finding: this director is well.\n";
+    if (findings.empty()) return "No finding: this director is healthy.\n";
     Lines out;
     for (std::size_t i = 0; i < findings.size(); ++i) {
         const auto& finding = findings[i];

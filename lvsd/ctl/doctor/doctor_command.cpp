@@ -91,7 +91,7 @@ private:
 };
 
 constexpr std::array kDoctor{
-    CommandRow{"doctor", "find what is wrong with this director, and the command that mends it",
+    CommandRow{"doctor", "find what is wrong with this director, and the command that fixes it",
                make_command<DoctorCommand>},
 };
 

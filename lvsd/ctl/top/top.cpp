@@ -119,7 +119,7 @@ void Top::on_service_key(int key) {
 // ---- the screen -------------------------------------------------------------------------------------------
 
 std::vector<Cell> Top::head(state::WallTime now) const {
-    Cell who{role_text(shown_), Tone::bold}, needs{"Nothing needs you.", Tone::good};
+    Cell who{role_text(shown_), Tone::bold}, needs{"No alerts.", Tone::good};
     for (const auto& peer : shown_.cluster.peers)
         who.text += "; " + peer_cell(peer, now).text;
     if (const auto& concerns = shown_.daemon.concerns; !concerns.empty()) {

@@ -108,14 +108,15 @@ std::string Journey::verdict() const {
     if (was_reset_ && !has_gone_on_)
         return has(Leg::to_server) ? "The server refuses the connections: see lvsctl checks."
                                    : "This director refuses the connections: see lvsctl doctor.";
-    if (has(Leg::to_client)) return "The client gets answers.";
+    if (has(Leg::to_client)) return "The client gets responses.";
     if (!has(Leg::to_server))
         return "The packets end in this director. A firewall or rp_filter drops them, or no server is up: see lvsctl "
                "doctor.";
     if (has(Leg::from_server))
-        return "The answers end in this director. A firewall drops them, or forwarding is off: see lvsctl doctor.";
+        return "The responses end in this director. A firewall drops them, or forwarding is off: see lvsctl doctor.";
     if (is_nat_)
-        return "The packets go to the server, and no answer comes back here. Its route to the client must lead through "
+        return "The packets go to the server, and no response comes back here. Its route to the client must lead "
+               "through "
                "this director: see nat.md.";
     if (has_opened_ && !has_gone_on_)
         return "The packets go to the server, and the client gets no connection. The server must have the virtual "

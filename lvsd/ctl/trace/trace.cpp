@@ -205,7 +205,7 @@ void share_out(Traced& out, const HttpRoute& route, const Service& service) {
         out.why += fmt::format("\nIt goes to {}{}.", sum == 0 ? "the sorry server " : "", to_string(*out.server));
     else if (sum == 0)
         out.why += route.action == "tls" ? "\nNo server is left: the connection is closed."
-                                         : "\nNo server is left: the answer is 503.";
+                                         : "\nNo server is left: the response is 503.";
     else
         out.why +=
             fmt::format("\nThe servers take turns by weight{}.",
@@ -315,7 +315,7 @@ Traced trace(const Url& url, const Service& service) {
     const auto found = proxy::Router(matches).find(url.host, url.path);
     if (!found) {
         out.why = service.routes.at(0).action == "tls" ? "No route matches: the client gets a TLS alert."
-                                                       : "No route matches: the answer is 404.";
+                                                       : "No route matches: the response is 404.";
         return out;
     }
     const auto& route = service.routes[*found];

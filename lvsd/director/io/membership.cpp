@@ -55,7 +55,7 @@ void Daemon::command_member(const dbus::Command& command, const dbus::Reply& rep
         announcer_.membership() == Membership::joined && announcer_.summary() != announce::kNothingAnnounced;
     if (leaves && serves && !command.force && is_only_one(directors_.status(facts_.wall_offset_ns)))
         return reply(refuse("Guarded",
-                            "no other director announces anything, so clients would get no answer; to leave anyway: "
+                            "no other director announces anything, so clients would get no response; to leave anyway: "
                             "lvsctl leave --force"));
     tell(events::daemon_event(ev::override_changed, Level::notice, "this director: " + command.action,
                               {{"override", command.action}}));

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Converts between the reports on the directors' channel and the state snapshot. All sentences about other directors
+// Converts between the reports on the cluster link and the state snapshot. All sentences about other directors
 // are made here, so that lvsctl, D-Bus and the log say the same. Pure.
 #pragma once
 
@@ -38,7 +38,7 @@ struct ClusterView {  // local facts for the sentences
     const std::vector<state::Router>& routers;
 };
 [[nodiscard]] std::vector<state::Peer> peers_of(const std::vector<peers::Member>& members, const ClusterView& view);
-// "TWO MASTERS: lb-a and lb-b hear each other on eth1 but not on eth0", "lb-b has another configuration ..."
+// "TWO MASTERS: lb-a and lb-b reach each other on eth1 but not on eth0", "lb-b has another configuration ..."
 [[nodiscard]] std::vector<std::string> warnings_of(const std::vector<state::Peer>& peers, const ClusterView& view);
 
 // `peer` is the peer's current state. Returns nothing for Notice::Kind::changed.

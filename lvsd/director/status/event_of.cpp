@@ -36,9 +36,15 @@ std::string word(Family family) {
     return family == Family::ipv4 ? "ipv4" : "ipv6";
 }
 
+// RFC 9568 has the state Initialize both for a router that was stopped and for one that cannot run.
+std::string_view shown_state(const vrrp::Event& event) {
+    if (event.to != vrrp::State::initialize) return vrrp::to_string(event.to);
+    return event.reason == vrrp::Reason::stopped ? "stopped" : "in the FAULT state";
+}
+
 Event router_state(const vrrp::Event& event) {
     auto out = make(ev::vrrp_state, Level::notice, Subject::router, event.router,
-                    fmt::format("{} is {}", event.router, vrrp::to_string(event.to)));
+                    fmt::format("{} is {}", event.router, shown_state(event)));
     out.from = vrrp::to_string(event.from);
     out.to = vrrp::to_string(event.to);
     return out;

@@ -95,7 +95,7 @@ servers = [{servers.replace(f":{PORT}", f":{streams.PORT}")}]
 
     def leave(self) -> None:
         """As lvsd-ipvs(8) does before it unloads the module."""
-        self.node.run(["lvsctl", "--socket", self.socket, "hand-over"])
+        self.node.run(["lvsctl", "--socket", self.socket, "switchover"])
         self.stop()
 
     def stop(self) -> None:

@@ -75,7 +75,7 @@ def test_many_lines_of_hosts_give_the_lowest_address_and_a_warning(node):
 
 
 def test_hundreds_of_rotating_records_give_one_server_that_stays(node):
-    """The answers do not fit into a datagram. `short` changes with each reload, which shows that the lookups have ended."""
+    """The responses do not fit into a datagram. `short` changes with each reload, which shows that the lookups have ended."""
     start_unbound(node, [f"pool.example.org. A 10.1.{n // 250}.{n % 250 + 1}" for n in range(600)]
                   + [f"pool.example.org. AAAA 2001:db8::{n:x}" for n in range(1, 301)])
     text = service("s", "pool.example.org", "short") + service("six", "pool.example.org", address=f"[{DIRECTOR.vip6}]:80")
@@ -119,7 +119,7 @@ def resolvers(node):
 
 
 def answer(query, numbers):
-    """The answer to `query` with the addresses 192.0.2.N."""
+    """The response to `query` with the addresses 192.0.2.N."""
     question = query[12:query.index(b"\0", 12) + 5]
     records = b"".join(struct.pack("!HHHIH4B", 0xC00C, 1, 1, 0, 4, 192, 0, 2, n) for n in numbers)
     return query[:2] + struct.pack("!5H", 0x8180, 1, len(numbers), 0, 0) + question + records
@@ -157,4 +157,4 @@ def test_a_server_that_sends_a_few_addresses_by_udp_is_asked_by_tcp(node):
 def test_a_lookup_without_any_answer_ends(node):
     with udp_socket(node, "127.0.0.1"):
         director = Director(node, service("s", "web.example.org")).start(hosts="", resolv_conf="nameserver 127.0.0.1\n")
-        wait_log(director, "web.example.org cannot be looked up, the server is not used: no name server gave an answer")
+        wait_log(director, "web.example.org cannot be looked up, the server is not used: no name server gave a response")

@@ -102,7 +102,7 @@ def test_a_stop_withdraws(cluster, router):
     assert d2.stop() == 0
     assert signals(cluster["d2"]) == {}
     log = d2.log()
-    assert log.index("others are preferred") < log.index("the traffic has left") < log.index("is withdrawn") < log.index("stopping")
+    assert log.index("has low preference") < log.index("the traffic has left") < log.index("is withdrawn") < log.index("stopping")
     wait_for(lambda: next_hops(router) == {D1}, 20, "the router uses the other one")
     assert level(d1) == "announced"
 
@@ -257,10 +257,10 @@ def test_leave_and_join(cluster):
 
     d2 = member(cluster, "d2")
     wait_for(lambda: f"d2 announces {VIP}, same configuration" in d1.screen(), 30, "d1 lists d2")
-    assert d1.screen().startswith(f"d1 announces {VIP}; lvsd") and "Nothing needs you" in d1.screen()
+    assert d1.screen().startswith(f"d1 announces {VIP}; lvsd") and "No alerts" in d1.screen()
     left = lvsctl(d1, "leave")
     lines = left.stdout.splitlines()
-    assert left.returncode == 0 and lines[0].startswith(f"d1 is leaving and announces {VIP} (others first): "), left
+    assert left.returncode == 0 and lines[0].startswith(f"d1 is leaving and announces {VIP} (low preference): "), left
     assert lines[-1] == "d1 has left: the traffic has left" and signals(d1.node) == {}
     wait_for(lambda: "d1 has left, same configuration" in d2.screen(), 10, "d2 knows it")
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The directors' channel: what each of two directors says about the other one, within two seconds."""
+"""The cluster link: what each of two directors says about the other one, within two seconds."""
 
 import os
 import time
@@ -43,7 +43,7 @@ def start_pair(cluster, **more):
 
 def test_a_healthy_pair_knows_each_other(cluster):
     first, second = start_pair(cluster)
-    says(first, "\nlb-b standby, ready, same configuration\n", "the directors' channel is not authenticated")
+    says(first, "\nlb-b standby, ready, same configuration\n", "the cluster link is not authenticated")
     says(second, "\nlb-a master, ready, same configuration\n")
     peer = second.status()["cluster"]["peers"][0]
     assert peer["ways"][0]["address"] == cluster["d1"].address() and peer["ways"][0]["interface"] == "eth0"
@@ -69,8 +69,8 @@ def test_two_masters_are_named_on_both(cluster):
     for node in (cluster["d1"], cluster["d2"]):
         node.run(["iptables", "-A", "INPUT", "-p", "112", "-j", "DROP"])
     wait_for(lambda: holds(cluster["d1"]) and holds(cluster["d2"]), 20, "both hold the address")
-    says(first, "TWO MASTERS: lb-a and lb-b hear each other on eth0 but not the adverts of web")
-    says(second, "TWO MASTERS: lb-b and lb-a hear each other on eth0 but not the adverts of web")
+    says(first, "TWO MASTERS: lb-a and lb-b reach each other on eth0 but get no adverts of web")
+    says(second, "TWO MASTERS: lb-b and lb-a reach each other on eth0 but get no adverts of web")
     assert first.status()["cluster"]["peers"][0]["contested"] == ["web"]
     for node in (cluster["d1"], cluster["d2"]):
         node.run(["iptables", "-F", "INPUT"])
@@ -79,7 +79,7 @@ def test_two_masters_are_named_on_both(cluster):
 
 
 def test_two_masters_on_a_network_that_is_broken(make_cluster):
-    """They still hear each other on the other network."""
+    """They still reach each other on the other network."""
     cluster = make_cluster(topology.nat(directors=2, servers=0))
     d1, d2 = cluster["d1"], cluster["d2"]
     addresses = (f"{cluster.topology.vip}/24", f"{cluster.topology.gateway}/24 dev eth1")
@@ -90,8 +90,8 @@ def test_two_masters_on_a_network_that_is_broken(make_cluster):
     for node in (d1, d2):
         node.run(["iptables", "-A", "INPUT", "-i", "eth0", "-j", "DROP"])
     wait_for(lambda: holds(d1, cluster.topology.vip) and holds(d2, cluster.topology.vip), 20, "both hold the address")
-    says(first, "TWO MASTERS: lb-a and lb-b hear each other on eth1 but not on eth0")
-    says(second, "TWO MASTERS: lb-b and lb-a hear each other on eth1 but not on eth0")
+    says(first, "TWO MASTERS: lb-a and lb-b reach each other on eth1 but not on eth0")
+    says(second, "TWO MASTERS: lb-b and lb-a reach each other on eth1 but not on eth0")
 
 
 def test_another_configuration_is_named_on_both(cluster):
@@ -125,7 +125,7 @@ def test_only_the_right_key_is_heard(cluster, tmp_path):
     first = Director(cluster["d1"], named("lb-a", 150, cluster_keys=with_key.format(keys["a"]))).start()
     second = Director(cluster["d2"], named("lb-b", 100, cluster_keys=with_key.format(keys["b"]))).start()
     wait_master(cluster["d1"], cluster["d2"])
-    says(first, f"{cluster['d2'].address()} has another key for the directors' channel", "no other director is heard")
+    says(first, f"{cluster['d2'].address()} has another key for the cluster link", "no other director is reachable")
     keys["b"].write_text("a" * 32)
     second.accept(named("lb-b", 100, cluster_keys=with_key.format(keys["b"])))
     says(first, "lb-b standby, ready, same configuration")
@@ -135,7 +135,7 @@ def test_only_the_right_key_is_heard(cluster, tmp_path):
     assert "has 5 characters, expected at least 16" in second.status()["daemon"]["config"]["last_error"]
     second.accept(named("lb-b", 100))
     for director in (first, second):
-        says(director, "has another key for the directors' channel, so a failover may break connections")
+        says(director, "has another key for the cluster link, so a failover may break connections")
         wait_for(lambda one=director: one.status()["cluster"]["peers"] == [], 20, "the other director is not called gone")
 
 
@@ -160,13 +160,13 @@ def test_peers_without_multicast(cluster):
     other = {"d1": cluster["d2"].address(), "d2": cluster["d1"].address()}
     first = Director(cluster["d1"], named("lb-a", 150, cluster_keys=f'peers = ["{other["d1"]}", "10.77.0.99"]')).start()
     Director(cluster["d2"], named("lb-b", 100, cluster_keys=f'peers = ["{other["d2"]}"]')).start()
-    says(first, "lb-b standby, ready", "10.77.0.99 does not answer on the directors' channel (UDP port 8849)", deadline=20)
+    says(first, "lb-b standby, ready", "10.77.0.99 is not reachable on the cluster link (UDP port 8849)", deadline=20)
 
 
 def test_the_channel_can_be_off(cluster):
     first = Director(cluster["d1"], named("lb-a", 150, cluster_keys="channel = false")).start()
     second = Director(cluster["d2"], named("lb-b", 100)).start()
     wait_master(cluster["d1"], cluster["d2"])
-    says(second, "no other director is heard")
+    says(second, "no other director is reachable")
     assert not first.status()["cluster"]["channel"] and VIP in first.screen()
     assert "8849" not in cluster["d1"].run(["ss", "-lun"]).stdout

@@ -180,24 +180,26 @@ def test_checks_of_servers_with_host_names_have_a_warden(cluster):
     wait_for(lambda: first.children("lvsd-warden"), 10, "there is a warden")
 
 
-def test_hand_over_waits_for_the_other_director(cluster):
-    def hand_over(director):
-        return director.node.run(["lvsctl", "--socket", director.socket, "hand-over"], check=False)
+def test_switchover_waits_for_the_other_director(cluster):
+    def switchover(director, command="switchover"):
+        return director.node.run(["lvsctl", "--socket", director.socket, command], check=False)
 
     first = Director(cluster["d1"], config(150)).start()
     first.wait_routers("master")
-    alone = hand_over(first)
+    alone = switchover(first)
     assert alone.returncode == 3 and "no other director is known" in alone.stderr
+    former = switchover(first, "hand-over")
+    assert (former.returncode, former.stderr) == (3, alone.stderr), "the former name of the command"
     second = Director(cluster["d2"], config(100)).start()
     second.wait_routers("backup")
-    assert hand_over(second).stdout == "This director is not master.\n"
+    assert switchover(second).stdout == "This director is not master.\n"
     second.node.run(["lvsctl", "--socket", second.socket, "hold"])
     wait_for(lambda: "an operator holds web" in first.screen(), 10, "the first director knows of the hold")
-    refused = hand_over(first)
+    refused = switchover(first)
     assert refused.returncode == 1 and "an operator holds web" in refused.stderr and holds(first.node)
     second.node.run(["lvsctl", "--socket", second.socket, "release"])
     wait_for(lambda: "standby, ready" in first.screen(), 10, "the first director knows of the release")
-    assert hand_over(first).returncode == 0
+    assert switchover(first).returncode == 0
     wait_master(second.node, first.node)
 
 

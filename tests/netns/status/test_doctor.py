@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""lvsctl doctor: faults are planted on a healthy pair, and each is named with its evidence and the command that mends it."""
+"""lvsctl doctor: faults are planted on a healthy pair, and each is named with its evidence and the command that fixes it."""
 
 import json
 
@@ -57,7 +57,7 @@ def find(director, what, evidence="", timeout=30):
 
 
 def mend(director, finding):
-    """Does as the finding says, and waits until this director is well."""
+    """Does as the finding says, and waits until this director is healthy."""
     command = finding["command"].replace("lvsctl ", f"lvsctl --socket {director.socket} ")
     director.node.run(["sh", "-c", command])
     wait_for(lambda: not findings(director), 30, f"mended by: {command}")
@@ -66,7 +66,7 @@ def mend(director, finding):
 def test_a_healthy_pair_gives_no_finding(pair):
     for director in pair:
         done = ctl(director, "doctor")
-        assert (done.returncode, done.stdout, done.stderr) == (0, "No finding: this director is well.\n", "")
+        assert (done.returncode, done.stdout, done.stderr) == (0, "No finding: this director is healthy.\n", "")
 
 
 def test_firewalls(pair):

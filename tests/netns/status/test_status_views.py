@@ -69,8 +69,8 @@ def pair(make_cluster, browsers, monkeypatch):
         wait_master(cluster["d1"], cluster["d2"])
         for each in both:
             each.page.visit(each.bus.address)
-            each.page.shows("#concerns", "Nothing needs you.")
-            assert "Nothing needs you." in each.screen()
+            each.page.shows("#concerns", "No alerts.")
+            assert "No alerts." in each.screen()
         yield both
     finally:
         for each in both:
@@ -98,7 +98,7 @@ def test_a_service_on_an_address_that_nobody_holds(pair):
     both_tell(pair, told, told)
     for director in pair:
         director.node.run(["ip", "address", "add", "10.77.0.98/32", "dev", "lo"])
-    pair[0].page.shows("#concerns", "Nothing needs you.")
+    pair[0].page.shows("#concerns", "No alerts.")
 
 
 def test_directors_whose_files_differ(pair):

@@ -103,7 +103,7 @@ def test_a_missing_interface_of_one_address_leaves_the_others(cluster):
 
 def test_an_interface_that_a_router_waits_for_is_named(cluster):
     director = Director(cluster["d1"], config(150).replace("eth0", "late0")).start()
-    wait_for(lambda: "waiting: interface late0 does not exist" in director.log(), 20, "it is named")
+    wait_for(lambda: "FAULT: interface late0 does not exist" in director.log(), 20, "it is named")
 
 
 def test_a_program_of_keepalived_gets_the_arguments_of_keepalived(cluster, tmp_path):

@@ -35,6 +35,7 @@ def test_a_file_is_watched_and_a_fault_says_goodbye(cluster, tmp_path):
     wait_master(d2, d1)
     wait_for(lambda: instance(first)["state"] == "waiting", 10, "the router is in fault")
     assert instance(first)["reason"] == "fault: ready"
+    wait_for(lambda: "web is in the FAULT state" in first.log() and "FAULT: a tracker" in first.log(), 10, "the log says so")
     assert instance(first)["trackers"] == [{"name": "ready", "state": "down", "weight": 0, "reason": "the file says down"}]
     wait_for(lambda: "reason=priority-zero" in second.log(), 10, "it said goodbye")
     ready.write_text("up\n")
@@ -211,7 +212,7 @@ def test_an_interface_that_is_renamed_or_made_anew(cluster):
         d1.run(["ip", "link", "set", name, "name", "other0"])
         wait_for(lambda: instance(director)["reason"] == "interface", 10, "the name is gone")
         d1.run(["ip", "link", "del", "other0"])
-    assert "waiting: a tracker" not in director.log()
+    assert "FAULT: a tracker" not in director.log()
 
 
 def test_another_interface_of_an_address_may_be_late_too(cluster):
@@ -253,7 +254,7 @@ def test_a_link_local_address_that_is_not_known_to_be_unique_is_waited_for(clust
     wait_for(lambda: instance(director, family="ipv6")["reason"] == "address", 10, "it waits for its own address")
     assert "tentative" in d1.run(["ip", "-6", "addr", "show", "dev", "late0"]).stdout
     wait_for(lambda: holds(d1, "2001:db8:88::100"), 20, "master")
-    assert "waiting: a tracker" not in director.log() and "vrrp-trouble" not in director.log()
+    assert "FAULT: a tracker" not in director.log() and "vrrp-trouble" not in director.log()
 
 
 def test_a_virtual_address_that_another_host_has_is_told(cluster):

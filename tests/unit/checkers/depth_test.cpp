@@ -187,7 +187,7 @@ TEST(Icmp, AnErrorAboutItIsHeard) {
     EXPECT_EQ(ProbeRun("icmp", {}).connect().say(error).result(), "failed: unreachable (ICMP error)");
     EXPECT_EQ(ProbeRun("icmp", {}).connect().error(EHOSTUNREACH).result(),
               "failed: no route to the server (host unreachable)");
-    EXPECT_EQ(ProbeRun("icmp", {}).connect().deadline().result(), "failed: no answer in 500 ms");
+    EXPECT_EQ(ProbeRun("icmp", {}).connect().deadline().result(), "failed: no response in 500 ms");
 }
 
 TEST(Icmp, AFirewallThatRejectsItIsAFailure) {

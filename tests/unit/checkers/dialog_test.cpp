@@ -35,7 +35,7 @@ TEST(Dialog, Ssh) {
     EXPECT_EQ(talk("ssh", {"Welcome\r\n", "SSH-2.0-x\r\n", "\0\0"s}).result, "ok: greeted");
     EXPECT_EQ(talk("ssh", {"Not allowed at this time\r\n"}).result,
               "failed: expected 'SSH-2.0-', got 'Not allowed at this time' before the end");
-    EXPECT_EQ(talk("ssh", {}).result, "failed: connection closed before any answer");
+    EXPECT_EQ(talk("ssh", {}).result, "failed: connection closed before any response");
 }
 
 const std::string kGreeting = "\x15\0\0\0\x0a"s + "10.11.6-MariaDB\0\1\2\3\4"s;
@@ -118,11 +118,11 @@ TEST(Dialog, KindsOfText) {
 
 TEST(Dialog, AServerThatDoesNotHangUpIsHealthyAllTheSame) {
     EXPECT_EQ(ProbeRun("redis", {}).connect().say("+PONG\r\n").deadline().result(), "ok: answered PING");
-    EXPECT_EQ(ProbeRun("redis", {}).connect().deadline().result(), "failed: no answer in 500 ms");
+    EXPECT_EQ(ProbeRun("redis", {}).connect().deadline().result(), "failed: no response in 500 ms");
     std::string endless;
     while (endless.size() < 70'000)
         endless += "and more\r\n";
-    EXPECT_EQ(talk("ssh", {endless}).result, "failed: more than 64 KiB without the expected answer");
+    EXPECT_EQ(talk("ssh", {endless}).result, "failed: more than 64 KiB without the expected response");
 }
 
 TEST(Dialog, ConnectionsEndAsTheServerLikesIt) {

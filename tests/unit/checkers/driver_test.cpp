@@ -122,7 +122,7 @@ TEST_F(DriverTest, ADrippingServerCannotProlongTheDeadline) {
     auto check = spec(server.endpoint());
     check.timeout = 300ms;
     const auto status = result_of(check);
-    EXPECT_TRUE(status.reason.starts_with("no answer in 300 ms after ")) << status.reason;
+    EXPECT_TRUE(status.reason.starts_with("no response in 300 ms after ")) << status.reason;
     EXPECT_GE(status.latency, 300ms);
     EXPECT_LT(status.latency, 2s);
 }
@@ -130,7 +130,7 @@ TEST_F(DriverTest, ADrippingServerCannotProlongTheDeadline) {
 TEST_F(DriverTest, EndlessHeadersAreCutOff) {
     const Server server(floods("HTTP/1.1 200 OK\r\n", "X-More: and more\r\n"));
     const auto status = result_of(spec(server.endpoint()));
-    EXPECT_EQ(status.reason, "not a valid HTTP answer: a header larger than 16 KiB");
+    EXPECT_EQ(status.reason, "not a valid HTTP response: a header larger than 16 KiB");
 }
 
 TEST_F(DriverTest, AHugeBodyIsCutOff) {
@@ -143,16 +143,16 @@ TEST_F(DriverTest, AHugeBodyIsCutOff) {
 
 TEST_F(DriverTest, AResetIsNamed) {
     const Server server(resets(true));
-    EXPECT_EQ(result_of(spec(server.endpoint())).reason, "connection reset before any answer");
+    EXPECT_EQ(result_of(spec(server.endpoint())).reason, "connection reset before any response");
     const Server later(resets(true, "HTTP/1.1 200 OK\r\n"));
     const auto reason = result_of(spec(later.endpoint())).reason;  // the reset may overtake the bytes
-    EXPECT_TRUE(reason == "connection reset after 17 bytes" || reason == "connection reset before any answer")
+    EXPECT_TRUE(reason == "connection reset after 17 bytes" || reason == "connection reset before any response")
         << reason;
 }
 
 TEST_F(DriverTest, AHalfClosedConnectionEndsTheCheck) {
     const Server server(half_closes());
-    EXPECT_EQ(result_of(spec(server.endpoint())).reason, "connection closed before any answer");
+    EXPECT_EQ(result_of(spec(server.endpoint())).reason, "connection closed before any response");
 }
 
 // As if others had the processor: the driver gets its turn only after the timeout, each time.
@@ -202,20 +202,20 @@ TEST_F(DriverTest, AServerThatIsDownIsFoundOnABusyHost) {
         status = driver_.take_status(check.id);
     }
     ASSERT_TRUE(status);
-    EXPECT_EQ(status->reason, "no answer in 200 ms");
+    EXPECT_EQ(status->reason, "no response in 200 ms");
 }
 
 TEST_F(DriverTest, ASilentServerRunsIntoTheDeadline) {
     const Server server(says_nothing());
     auto check = spec(server.endpoint());
     check.timeout = 150ms;
-    EXPECT_EQ(result_of(check).reason, "no answer in 150 ms");
+    EXPECT_EQ(result_of(check).reason, "no response in 150 ms");
     EXPECT_EQ(driver_.running(), 0U);
 }
 
 TEST_F(DriverTest, GarbageIsNotHttp) {
     const Server server(answers("\x16\x03\x01 garbage\r\n\r\n"));
-    EXPECT_TRUE(result_of(spec(server.endpoint())).reason.starts_with("not a valid HTTP answer: "));
+    EXPECT_TRUE(result_of(spec(server.endpoint())).reason.starts_with("not a valid HTTP response: "));
 }
 
 // ---- the life of a check ----
@@ -293,7 +293,7 @@ TEST_F(DriverTest, FastIntervalAlsoWhenARunTakesLonger) {
     check.timeout = 50ms;
     check.start = Health::up;
     check.fall = 3;
-    EXPECT_EQ(result_of(check).reason, "no answer in 50 ms");
+    EXPECT_EQ(result_of(check).reason, "no response in 50 ms");
     EXPECT_EQ(result(check.id).against, 2U);
     EXPECT_EQ(result(check.id).state, Health::down);
 }

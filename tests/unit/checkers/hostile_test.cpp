@@ -189,7 +189,7 @@ TEST_F(Hostile, DnsAnswersWithAWrongIdAreNotForUs) {
         question[2] = '\x81';
         return question;
     });
-    EXPECT_EQ(result_of(kDnsCheck, server.endpoint(), 2s).reason, "no answer to the question in 2 s, 5 to others");
+    EXPECT_EQ(result_of(kDnsCheck, server.endpoint(), 2s).reason, "no response to the question in 2 s, 5 to others");
 }
 
 TEST_F(Hostile, DnsAnswersToAnotherQuestionAreNotForUs) {
@@ -199,7 +199,7 @@ TEST_F(Hostile, DnsAnswersToAnotherQuestionAreNotForUs) {
         question[13] = 'v';
         return question;
     });
-    EXPECT_EQ(result_of(kDnsCheck, server.endpoint(), 2s).reason, "no answer to the question in 2 s, 5 to others");
+    EXPECT_EQ(result_of(kDnsCheck, server.endpoint(), 2s).reason, "no response to the question in 2 s, 5 to others");
 }
 
 TEST_F(Hostile, BrokenDnsAnswersAreNamed) {
@@ -207,13 +207,13 @@ TEST_F(Hostile, BrokenDnsAnswersAreNamed) {
         question[2] = '\x81';
         return question.substr(0, question.size() - 3);
     });
-    EXPECT_EQ(result_of(kDnsCheck, cut.endpoint(), 20s).reason, "not a valid DNS answer");
+    EXPECT_EQ(result_of(kDnsCheck, cut.endpoint(), 20s).reason, "not a valid DNS response");
     const UdpServer loop([](std::string question) {
         question[2] = '\x81';
         question[7] = 1;  // one answer, whose name is a pointer to itself
         return question + "\xc0" + static_cast<char>(question.size());
     });
-    EXPECT_EQ(result_of(kDnsCheck, loop.endpoint(), 20s).reason, "not a valid DNS answer");
+    EXPECT_EQ(result_of(kDnsCheck, loop.endpoint(), 20s).reason, "not a valid DNS response");
 }
 
 TEST_F(Hostile, AClosedUdpPortIsNamed) {

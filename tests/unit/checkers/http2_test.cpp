@@ -113,7 +113,7 @@ TEST(Http2, ABodyLargerThanTheWindowIsReadToTheBound) {
 
 TEST(Http2, NamesAServerThatSpeaksSomethingElse) {
     EXPECT_EQ(judge_bytes("HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n"),
-              "failed: not a valid HTTP/2 answer: it does not begin with SETTINGS");
+              "failed: not a valid HTTP/2 response: it does not begin with SETTINGS");
     EXPECT_TRUE(judge_bytes("220 smtp.example.org ESMTP ready\r\n").starts_with("failed: not a valid HTTP/2"));
 }
 
@@ -125,9 +125,9 @@ TEST(Http2, TakesBareFrames) {
 
 TEST(Http2, AResetOrAGoodbyeIsNamed) {
     EXPECT_EQ(judge_bytes(kSettings + frame(3, 0, 1, "\0\0\0\7"s)),
-              "failed: not a valid HTTP/2 answer: stream reset, REFUSED_STREAM");
+              "failed: not a valid HTTP/2 response: stream reset, REFUSED_STREAM");
     EXPECT_EQ(judge_bytes(kSettings + frame(7, 0, 0, "\0\0\0\0\0\0\0\x0b"s)),
-              "failed: not a valid HTTP/2 answer: the server sent GOAWAY, ENHANCE_YOUR_CALM");
+              "failed: not a valid HTTP/2 response: the server sent GOAWAY, ENHANCE_YOUR_CALM");
 }
 
 TEST(Http2, EndlessHeadersEnd) {
@@ -139,13 +139,13 @@ TEST(Http2, EndlessHeadersEnd) {
     auto bytes = kSettings + frame(1, 0, 1, kOkHeader + many);
     for (int i = 0; i < 5; ++i)
         bytes += frame(9, 0, 1, many);
-    EXPECT_EQ(judge_bytes(bytes), "failed: not a valid HTTP/2 answer: a header larger than 16 KiB");
+    EXPECT_EQ(judge_bytes(bytes), "failed: not a valid HTTP/2 response: a header larger than 16 KiB");
     bytes = kSettings + frame(1, 0, 1, kOkHeader);
     for (int i = 0; i < 1000; ++i)
         bytes += frame(9, 0, 1, field);
     for (const std::size_t piece : {std::string::npos, std::size_t{7}}) {  // one bound or the other
         const auto result = ProbeRun("http", version_2()).connect().say(bytes, piece).result();
-        EXPECT_TRUE(result.starts_with("failed: not a valid HTTP/2 answer: ")) << result;
+        EXPECT_TRUE(result.starts_with("failed: not a valid HTTP/2 response: ")) << result;
     }
 }
 
@@ -155,7 +155,7 @@ TEST(Http2, InterimAnswersArePassedOverButNotForEver) {
     std::string many;
     for (int i = 0; i < 9; ++i)
         many += interim;
-    EXPECT_EQ(judge_bytes(kSettings + many), "failed: not a valid HTTP/2 answer: more than 8 interim answers");
+    EXPECT_EQ(judge_bytes(kSettings + many), "failed: not a valid HTTP/2 response: more than 8 interim responses");
 }
 
 // A server cannot make the check send more bytes than the server has sent.
@@ -176,11 +176,11 @@ TEST(Http2, PingsAndSettingsAreNoAmplifier) {
 }
 
 TEST(Http2, SaysHowFarItCame) {
-    EXPECT_EQ(ProbeRun("http", version_2()).connect().deadline().result(), "failed: no answer in 500 ms");
+    EXPECT_EQ(ProbeRun("http", version_2()).connect().deadline().result(), "failed: no response in 500 ms");
     EXPECT_EQ(ProbeRun("http", version_2()).connect().say(kSettings).deadline().result(),
-              "failed: no answer in 500 ms after 9 bytes");
+              "failed: no response in 500 ms after 9 bytes");
     EXPECT_EQ(ProbeRun("http", version_2()).connect().say(kSettings).close().result(),
-              "failed: connection closed after 9 bytes, answer incomplete");
+              "failed: connection closed after 9 bytes, response incomplete");
     EXPECT_EQ(ProbeRun("http", version_2()).connect().say(kSettings).error(ECONNRESET).result(),
               "failed: connection reset after 9 bytes");
 }
@@ -214,7 +214,7 @@ TEST(Grpc, TheStatusOfTheCallIsNamed) {
               "failed: service 'x' is unknown to the server (NOT_FOUND)");
     EXPECT_EQ(judge("grpc", {}, only("12")), "failed: the server does not offer the health protocol (UNIMPLEMENTED)");
     EXPECT_EQ(judge("grpc", {}, only("14", "try later")), "failed: the call failed: UNAVAILABLE 'try later'");
-    EXPECT_EQ(judge("grpc", {}, {.body = "hello"}), "failed: not a gRPC answer: no grpc-status");
+    EXPECT_EQ(judge("grpc", {}, {.body = "hello"}), "failed: not a gRPC response: no grpc-status");
     EXPECT_EQ(judge("grpc", {}, {.header = {{":status", "404"}}}), "failed: expected HTTP status 200, got 404");
     EXPECT_EQ(judge("grpc", {}, health_answer(1, "99")), "failed: the call failed: grpc-status '99'");
 }

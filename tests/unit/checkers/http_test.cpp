@@ -71,7 +71,7 @@ TEST(Http, FindsTheTextInTheBody) {
     EXPECT_EQ(judge(kWithBody, answer("500 Oops", "all well")), "failed: expected 200-299, got 500");
     EXPECT_EQ(judge(kWithBody, "HTTP/1.1 200 OK\r\nContent-Length: 20\r\n\r\nall wel"), "undecided");
     EXPECT_EQ(judge(kWithBody, "HTTP/1.1 200 OK\r\nContent-Length: 20\r\n\r\nall wel", true),
-              "failed: connection closed after 46 bytes, answer incomplete");
+              "failed: connection closed after 46 bytes, response incomplete");
 }
 
 TEST(Http, ReadsABodyThatEndsWithTheConnection) {
@@ -85,7 +85,7 @@ TEST(Http, ReadsAChunkedBody) {
     EXPECT_EQ(judge(kWithBody, head + "4;a=b\r\nall \r\n4\r\nwell\r\n0\r\n\r\n"), "ok: got 200 with the expected text");
     EXPECT_EQ(judge(kWithBody, head + "4\r\nall \r\n0\r\nTrailer: x\r\n\r\n"),
               "failed: expected 'all well' in the body, got 'all '");
-    EXPECT_TRUE(judge(kWithBody, head + "zz\r\nall well\r\n").starts_with("failed: not a valid HTTP answer: "));
+    EXPECT_TRUE(judge(kWithBody, head + "zz\r\nall well\r\n").starts_with("failed: not a valid HTTP response: "));
 }
 
 TEST(Http, ABrokenBodyDoesNotMatterWhenTheHeaderDecides) {
@@ -113,7 +113,7 @@ TEST(Http, PassesOverInterimAnswers) {
     std::string many;
     for (int i = 0; i < 9; ++i)
         many += "HTTP/1.1 100 Continue\r\n\r\n";
-    EXPECT_EQ(judge({}, many), "failed: not a valid HTTP answer: more than 8 interim answers");
+    EXPECT_EQ(judge({}, many), "failed: not a valid HTTP response: more than 8 interim responses");
 }
 
 TEST(Http, AHeadRequestHasNoBody) {
@@ -124,16 +124,16 @@ TEST(Http, AHeadRequestHasNoBody) {
 TEST(Http, RefusesWhatIsNotHttp) {
     for (const auto* const text : {"SSH-2.0-OpenSSH\r\n", "220 smtp.example.org ESMTP\r\n", "HTTP/9.9 200 OK\r\n\r\n",
                                    "HTTP/1.1 2x0 OK\r\n\r\n", "HTTP/1.1\r\n\r\n", "HTTP/1.1 2000 OK\r\n\r\n"})
-        EXPECT_TRUE(judge({}, text).starts_with("failed: not a valid HTTP answer: ")) << judge({}, text);
+        EXPECT_TRUE(judge({}, text).starts_with("failed: not a valid HTTP response: ")) << judge({}, text);
 }
 
 TEST(Http, EndlessHeadersEnd) {
     std::string header = "HTTP/1.1 200 OK\r\n";
     while (header.size() <= 16384)
         header += "X-More: and more\r\n";
-    EXPECT_EQ(judge({}, header), "failed: not a valid HTTP answer: a header larger than 16 KiB");
+    EXPECT_EQ(judge({}, header), "failed: not a valid HTTP response: a header larger than 16 KiB");
     EXPECT_EQ(judge({}, "HTTP/1.1 200 OK\r\nX: " + std::string(20000, 'y')),
-              "failed: not a valid HTTP answer: a header larger than 16 KiB");
+              "failed: not a valid HTTP response: a header larger than 16 KiB");
 }
 
 TEST(Http, AHugeBodyIsNotReadToItsEnd) {
@@ -155,13 +155,13 @@ TEST(Http, SmallChunksCannotGoOnForEver) {
 
 TEST(Http, SaysHowFarItCame) {
     EXPECT_EQ(ProbeRun("http", {}).deadline().result(), "failed: no connection in 500 ms");
-    EXPECT_EQ(ProbeRun("http", {}).connect().deadline().result(), "failed: no answer in 500 ms");
+    EXPECT_EQ(ProbeRun("http", {}).connect().deadline().result(), "failed: no response in 500 ms");
     EXPECT_EQ(ProbeRun("http", {}).connect().say("HTTP/1.1 200 OK\r\n").deadline().result(),
-              "failed: no answer in 500 ms after 17 bytes");
+              "failed: no response in 500 ms after 17 bytes");
     EXPECT_EQ(ProbeRun("http", {}).connect().say("HTTP/1.1 200 OK\r\n").error(ECONNRESET).result(),
               "failed: connection reset after 17 bytes");
-    EXPECT_EQ(ProbeRun("http", {}).connect().close().result(), "failed: connection closed before any answer");
-    EXPECT_EQ(judge({}, "HTTP/1.1 200 OK\r\nX", true), "failed: connection closed after 18 bytes, answer incomplete");
+    EXPECT_EQ(ProbeRun("http", {}).connect().close().result(), "failed: connection closed before any response");
+    EXPECT_EQ(judge({}, "HTTP/1.1 200 OK\r\nX", true), "failed: connection closed after 18 bytes, response incomplete");
 }
 
 TEST(Http, KeysCannotSmuggleASecondRequest) {

@@ -36,10 +36,10 @@ TEST(Udp, WithoutAnExpectationSilenceIsFineAndRefusalIsNot) {
 
 TEST(Udp, WaitsForTheExpectedAnswer) {
     const Params params{{"expect", std::string("pong")}};
-    EXPECT_EQ(ProbeRun("udp", params).connect().say("bang").say("a pong").result(), "ok: got the expected answer");
+    EXPECT_EQ(ProbeRun("udp", params).connect().say("bang").say("a pong").result(), "ok: got the expected response");
     EXPECT_EQ(ProbeRun("udp", params).connect().say("bang").deadline().result(), "failed: expected 'pong', got 'bang'");
-    EXPECT_EQ(ProbeRun("udp", params).connect().deadline().result(), "failed: no answer in 500 ms");
-    EXPECT_EQ(ProbeRun("udp", {{"reply", true}}).connect().deadline().result(), "failed: no answer in 500 ms");
+    EXPECT_EQ(ProbeRun("udp", params).connect().deadline().result(), "failed: no response in 500 ms");
+    EXPECT_EQ(ProbeRun("udp", {{"reply", true}}).connect().deadline().result(), "failed: no response in 500 ms");
     EXPECT_EQ(ProbeRun("udp", {{"reply", true}}).connect().say("x").result(), "ok: answered");
 }
 
@@ -101,18 +101,18 @@ TEST(Dns, PassesOverAnswersToOtherQuestions) {
               "undecided");  // a query
     EXPECT_EQ(run.say(dns_answer(0, 1, a_record(80), kId, "\3ftp\7example\3org" + bytes({0, 0, 1, 0, 1}))).result(),
               "undecided");
-    EXPECT_EQ(run.deadline().result(), "failed: no answer to the question in 500 ms, 3 to others");
+    EXPECT_EQ(run.deadline().result(), "failed: no response to the question in 500 ms, 3 to others");
 }
 
 TEST(Dns, RefusesBrokenMessages) {
     const auto whole = dns_answer(0, 1, a_record(80));
     for (std::size_t size = 0; size < whole.size(); ++size)
         EXPECT_NE(dns_judge(kWww, whole.substr(0, size)), "ok: got '192.0.2.80'");
-    EXPECT_EQ(dns_judge(kWww, "short"), "failed: not a valid DNS answer");
+    EXPECT_EQ(dns_judge(kWww, "short"), "failed: not a valid DNS response");
     // A name that points at itself, or forwards.
     for (const unsigned target : {33U, 40U, 255U})
         EXPECT_EQ(dns_judge(kWww, dns_answer(0, 1, bytes({0xc0, target, 0, 1, 0, 1, 0, 0, 0, 0, 0, 0}))),
-                  "failed: not a valid DNS answer");
+                  "failed: not a valid DNS response");
 }
 
 TEST(Dns, ReadsTheRecordTypes) {
@@ -209,7 +209,7 @@ TEST(Agent, SaysHowTheServerIs) {
     EXPECT_EQ(judge("agent", {}, "maybe\n"), "failed: expected up, down, drain, maint or a percentage, got 'maybe'");
     EXPECT_EQ(judge("agent", {}, "\n"), "failed: expected up, down, drain, maint or a percentage, got ''");
     EXPECT_EQ(judge("agent", {}, std::string(2000, 'x')), "failed: expected one line, got more than 1 KiB");
-    EXPECT_EQ(judge("agent", {}, "", true), "failed: connection closed before any answer");
+    EXPECT_EQ(judge("agent", {}, "", true), "failed: connection closed before any response");
 }
 
 TEST(Agent, AsksForAWeight) {

@@ -43,10 +43,10 @@ TEST(Tcp, NamesTheWrongAnswer) {
               "failed: expected '+PONG', got '-ERR no.' before the end");
     EXPECT_EQ(ProbeRun("tcp", kPing).connect().say("-ERR").deadline().result(),
               "failed: expected '+PONG', got '-ERR' in 500 ms");
-    EXPECT_EQ(ProbeRun("tcp", kPing).connect().deadline().result(), "failed: no answer in 500 ms");
-    EXPECT_EQ(ProbeRun("tcp", kPing).connect().close().result(), "failed: connection closed before any answer");
+    EXPECT_EQ(ProbeRun("tcp", kPing).connect().deadline().result(), "failed: no response in 500 ms");
+    EXPECT_EQ(ProbeRun("tcp", kPing).connect().close().result(), "failed: connection closed before any response");
     EXPECT_EQ(ProbeRun("tcp", kPing).connect().error(ECONNRESET).result(),
-              "failed: connection reset before any answer");
+              "failed: connection reset before any response");
 }
 
 TEST(Tcp, LooksAtTheFirst16KiBOnly) {

@@ -407,7 +407,7 @@ TEST_F(Tls, SaysWhereItWasCutShort) {
         EXPECT_EQ(run.result(), "undecided");
         if (polite) run.say(server.close());
         if (!polite) run.close();
-        EXPECT_EQ(run.result(), "failed: connection closed after 17 bytes, answer incomplete");
+        EXPECT_EQ(run.result(), "failed: connection closed after 17 bytes, response incomplete");
     }
 }
 

@@ -93,9 +93,10 @@ TEST(WeightZero, IsWarnedOfWhereItHarms) {
                        "expire_quiescent_template = false"),
               "f:6:14: with `expire_quiescent_template = false` in [global], persistent clients stay with a failed "
               "server while that has weight 0; remove `on_failure` or choose \"remove\"\n");
-    EXPECT_EQ(warnings(kUdp, "expire_nodest_conn = false"),
-              "f:3:1: with `expire_nodest_conn = false` in [global], UDP clients of a server that fails get no answer "
-              "until they have been silent for some minutes; remove that setting\n");
+    EXPECT_EQ(
+        warnings(kUdp, "expire_nodest_conn = false"),
+        "f:3:1: with `expire_nodest_conn = false` in [global], UDP clients of a server that fails get no response "
+        "until they have been silent for some minutes; remove that setting\n");
 }
 
 }  // namespace

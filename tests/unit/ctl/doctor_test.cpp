@@ -51,7 +51,7 @@ protected:
 
 TEST_F(Doctors, FindNothingWhereAllIsWell) {
     EXPECT_THAT(found(), IsEmpty());
-    EXPECT_EQ(findings_text({}, {}), "No finding: this director is well.\n");
+    EXPECT_EQ(findings_text({}, {}), "No finding: this director is healthy.\n");
     EXPECT_EQ(findings_json({}), "[]\n");
 }
 
@@ -69,7 +69,7 @@ TEST_F(Doctors, SuggestAConnectionOnlyForAFailedCheckThatMakesOne) {
 
 TEST_F(Doctors, NoticeAnswersThatTakeAnotherWay) {
     server().traffic.out_packets = 0;
-    EXPECT_THAT(found(), ElementsAre("clients get no answer from 10.0.0.1:80 of web"));
+    EXPECT_THAT(found(), ElementsAre("clients get no response from 10.0.0.1:80 of web"));
     facts_.now->services.front().protocol = "udp";
     EXPECT_THAT(found(), IsEmpty()) << "syslog and the like";
     facts_.now->services.front().protocol = "tcp";

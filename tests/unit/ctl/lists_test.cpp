@@ -52,6 +52,17 @@ TEST(CtlLists, FiltersAreThoseOfTheShellAndAddUp) {
     EXPECT_EQ(lines(routers_table(snapshot, {.routers = {"we*"}}, kView)), 3U + 4U) << "and two trackers";
 }
 
+TEST(CtlLists, ARouterThatLacksSomethingIsInFault) {
+    auto snapshot = state::sample();
+    snapshot.routers[0].instances[0].state = state::RouterState::waiting;
+    for (const auto* name : {"fault", "waiting"}) {
+        const auto text = routers_table(snapshot, {.states = {name}}, kView);
+        EXPECT_EQ(lines(text), 2U) << name;
+        EXPECT_THAT(text, HasSubstr("  FAULT  "));
+    }
+    EXPECT_THAT(routers_json(snapshot, {.states = {"fault"}}), HasSubstr(R"("state":"waiting")"));
+}
+
 TEST(CtlLists, AnIpv6ServerIsFoundByItsAddress) {
     auto snapshot = state::large_sample(2, 5);
     snapshot.services[0].servers[0].address = parse_endpoint("[2001:db8::7]:80").value();

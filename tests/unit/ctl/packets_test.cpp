@@ -40,9 +40,9 @@ protected:
 TEST_F(Journeys, WithNatEachLegMovesTheEnd) {
     expect_after(false, tcp(kFrom, "192.0.2.10:22", kSyn), "No packet of this client");
     expect_after(false, tcp(kFrom, kVirtual, kSyn), "The packets end in this director");
-    expect_after(true, tcp(kFrom, kReal, kSyn), "no answer comes back here");
-    expect_after(false, tcp(kReal, kFrom, kSyn | kAck), "The answers end in this director");
-    expect_after(true, tcp(kVirtual, kFrom, kSyn | kAck), "The client gets answers");
+    expect_after(true, tcp(kFrom, kReal, kSyn), "no response comes back here");
+    expect_after(false, tcp(kReal, kFrom, kSyn | kAck), "The responses end in this director");
+    expect_after(true, tcp(kVirtual, kFrom, kSyn | kAck), "The client gets responses");
     expect_after(true, tcp(kVirtual, kFrom, kReset), "The server refuses");
 }
 

@@ -30,7 +30,7 @@ TEST(CtlStatus, ReadsAtAGlance) {
         "IPVS: stock 1.2.1, 1 services, 2 servers, connections shared on eth1; checks: running\n"
         "configuration 2 from /etc/lvsd/lvsd.toml\n"
         "\n"
-        "NEEDS YOU\n"
+        "ALERTS\n"
         "lvsd on lb-b was stopped, so it would not take over (1m ago)\n"
         "  -> systemctl start lvsd  # on lb-b\n"
         "\n"
@@ -134,7 +134,7 @@ TEST(CtlStatus, OneServiceThatIsRefusedDoesNotMakeIpvsAbsent) {
 TEST(CtlStatus, EmptyStateIsShort) {
     EXPECT_EQ(render_status(state::Snapshot{}, {}),
               " has no virtual router; lvsd , up 0s\nIPVS: not used, there are no services; checks: off\n"
-              "configuration 0 from\n\nNothing needs you.\n");
+              "configuration 0 from\n\nNo alerts.\n");
 }
 
 TEST(CtlStatus, TenThousandServersInTime) {

@@ -71,10 +71,10 @@ TEST_F(Announce, NoHoldDownFollowsACap) {
 
 TEST(AnnouncedAddresses, AreCountedIfTheyAreMany) {
     std::map<IpAddress, announce::Preference> levels{{kAddress, full}, {IpAddress::from_v4(1), others_first}};
-    EXPECT_EQ(announce::summary_of(levels), "0.0.0.1 (others first), 192.0.2.10");
+    EXPECT_EQ(announce::summary_of(levels), "0.0.0.1 (low preference), 192.0.2.10");
     for (std::uint32_t i = 2; i < 100; ++i)
         levels.emplace(IpAddress::from_v4(i), i % 2 == 0 ? full : withdrawn);
-    EXPECT_EQ(announce::summary_of(levels), "51 addresses (1 others first)");
+    EXPECT_EQ(announce::summary_of(levels), "51 addresses (1 low preference)");
 }
 
 TEST(Departure, EndsWhenTheTrafficHasLeftOrTheTimeIsUp) {

@@ -88,10 +88,10 @@ TEST_F(ClusterStatus, AnotherConfigurationIsNamed) {
 TEST_F(ClusterStatus, TwoMastersAreExplainedByTheNetworks) {
     member.contested = {peers::router_id(51, *IpAddress::parse("192.0.2.10"))};
     EXPECT_THAT(peer().contested, ElementsAre("web"));
-    EXPECT_THAT(warnings(), ElementsAre("TWO MASTERS: lb-a and lb-b hear each other on eth1 but not on eth0"));
+    EXPECT_THAT(warnings(), ElementsAre("TWO MASTERS: lb-a and lb-b reach each other on eth1 but not on eth0"));
     member.ways[1].answered = kNow;
     EXPECT_THAT(warnings(),
-                ElementsAre("TWO MASTERS: lb-a and lb-b hear each other on eth1, eth0 but not the adverts of "
+                ElementsAre("TWO MASTERS: lb-a and lb-b reach each other on eth1, eth0 but get no adverts of "
                             "web (does a firewall drop VRRP, IP protocol 112?)"));
     const auto event = event_of(NoticeKind::contested, peer(), view());
     EXPECT_EQ(event->level, Level::error);

@@ -143,7 +143,7 @@ TEST(SyncPeers, OnlyAKeyWithoutMulticastAuthenticates) {
     EXPECT_EQ(why_unauthenticated(state, ours("k")), "");
     EXPECT_EQ(why_unauthenticated(std::nullopt, ours("k")), "the kernel's own IPVS module cannot use a key");
     EXPECT_EQ(why_unauthenticated(running(false, true), ours("")), "there is no `key_file` in [cluster]");
-    EXPECT_EQ(why_unauthenticated(PeersState{}, {}), "the directors' channel is off");
+    EXPECT_EQ(why_unauthenticated(PeersState{}, {}), "the cluster link is off");
     EXPECT_EQ(why_unauthenticated(PeersState{}, ours("k")), "this director has no address of its own there");
     state.multicast = true;
     EXPECT_EQ(why_unauthenticated(state, ours("k")), "another director needs multicast");

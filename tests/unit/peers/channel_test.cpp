@@ -317,7 +317,7 @@ TEST_F(Peers, AnEarlierVersionIsKnownByItsRolesOrAnnouncedAddresses) {
     reload(a, {kRouter, announced_id(*IpAddress::parse("192.0.2.10"))});
     auto &b = add("lb-b"), &c = add("lb-c"), &d = add("lb-d");
     b.report.roles = {{kRouter, RouterRole::backup}};
-    c.report.announcing = {Membership::joined, "192.0.2.9 (others first), 192.0.2.10"};
+    c.report.announcing = {Membership::joined, "192.0.2.9 (low preference), 192.0.2.10"};
     for (auto* node : {&b, &c, &d}) {
         reload(*node, {});
         say(*node);

@@ -98,7 +98,7 @@ def test_it_runs_and_tells_how_it_is(service):
 def test_host_names_are_looked_up_from_within_the_unit(service):
     CONFIG.write_text(GOOD.replace('"10.88.0.1:8088"]', '"localhost:8088", "none.invalid:8088"]\nresolve = "start"'))
     run("systemctl", "reload", "lvsd")
-    for text in ("localhost is 127.0.0.1", "the server is not used: no name server gave an answer"):
+    for text in ("localhost is 127.0.0.1", "the server is not used: no name server gave a response"):
         wait_for(lambda: text in run("journalctl", "-u", "lvsd", "--no-pager", "-n", "40").stdout, 30, f"lvsd logs: {text}")
 
 
@@ -174,7 +174,7 @@ def test_the_journal_has_fields_ids_and_explanations(service):
         assert re.fullmatch("[0-9a-f]{32}", entry["MESSAGE_ID"])
     master = next(entry for entry in journal.values() if entry.get("LVSD_TO") == "master")
     assert master["LVSD_FROM"] == "backup" and master["LVSD_REASON"] and master["PRIORITY"] == "5"
-    assert master["MESSAGE"].endswith(" is master: took over: no other master was heard")
+    assert master["MESSAGE"].endswith(" is master: took over: no other master was reachable")
     run("journalctl", "--update-catalog")
     explained = run("journalctl", "-u", "lvsd", "-x", "--no-pager", "LVSD_EVENT=vrrp-state").stdout
     assert "Subject: vrrp-state" in explained and "holds the virtual addresses" in explained

@@ -172,7 +172,7 @@ def test_where_answers_are_dropped_nothing_is_said_of_the_server(make_cluster):
     d1.run(["ip", "addr", "add", cluster.topology.vip + "/32", "dev", "vip0"])
     d1.sysctl({"net.ipv4.conf.eth0.rp_filter": 1})
     director = Director(d1, config(cluster, "dr").partition("[virtual_router.web]")[0] + services_of(cluster, "dr")).start()
-    refused = "not checked: this host refuses answers from the service's address"
+    refused = "not checked: this host refuses responses from the service's address"
     wait_for(lambda: [check["reason"][:len(refused)] for check in checks(director)] == [refused] * 2, 40,
              "both checks say that they cannot be")
     d1.sysctl({"net.ipv4.conf.eth0.rp_filter": 2})

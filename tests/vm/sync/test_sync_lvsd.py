@@ -92,7 +92,7 @@ def test_sessions_outlive_a_director_and_its_return(cluster):
     assert f"this director has {len(sessions)} of the {len(sessions)} connections of" in first.log(), first.log() + second.log()
     assert "packets 1 " in cluster["d1"].run(["nft", "list", "ruleset"]).stdout
     assert all(says(session, b"back") for session in sessions)
-    wait_for(lambda: re.search(rf"connections: {len(sessions)} here, {len(sessions)} at .*, in step", first.screen()), 20, "in step")
+    wait_for(lambda: re.search(rf"connections: {len(sessions)} here, {len(sessions)} at .*, in sync", first.screen()), 20, "in sync")
     for one in (*sessions, *listeners):
         one.close()
 
@@ -132,7 +132,7 @@ def test_an_interface_that_is_made_again_and_a_hand_over_that_would_break_sessio
         return f" {session.getsockname()[1]:04X} " in d2.run(["cat", "/proc/net/ip_vs_conn"]).stdout
 
     def hand_over():
-        return d1.run(["lvsctl", "--socket", first.socket, "hand-over"], check=False)
+        return d1.run(["lvsctl", "--socket", first.socket, "switchover"], check=False)
 
     with ExitStack() as stack:
         for name in ("s1", "s2"):

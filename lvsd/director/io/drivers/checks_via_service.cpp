@@ -59,7 +59,8 @@ std::optional<Duration> ViaSockets::let_answers_in(const checkers::CheckSpec& sp
         if (accepting == Accepting::now)
             tell_(events::daemon_event(
                 ev::check_accept_local, Level::notice,
-                fmt::format("net.ipv4.conf.{}.accept_local is set, for answers to checks through services", interface),
+                fmt::format("net.ipv4.conf.{}.accept_local is set, for responses to checks through services",
+                            interface),
                 {{"interface", interface}}));
         if (accepting != Accepting::no) continue;
         if (back->is_local) return std::nullopt;

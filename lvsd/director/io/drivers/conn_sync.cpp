@@ -162,7 +162,7 @@ void Sharing::send_all(std::function<void()> done) {
 }
 
 void Sharing::send_and_verify(Verified done) {
-    if (verification_) return done("another hand-over is in progress");
+    if (verification_) return done("another switchover is in progress");
     if (!is_wanted()) return done({});
     verification_ = Verification{std::move(done)};
     sample();

@@ -136,7 +136,7 @@ ClusterView Directors::view(std::int64_t wall_offset_ns) const {
 state::Cluster Directors::status(std::int64_t wall_offset_ns) const {
     state::Cluster out;
     out.name = report_.name;
-    if (!trouble_.empty()) out.warnings.push_back("the directors' channel is off: " + trouble_);
+    if (!trouble_.empty()) out.warnings.push_back("the cluster link is off: " + trouble_);
     out.channel = driver_.is_running();
     if (!out.channel) return out;
     const auto& channel = driver_.channel();
@@ -145,11 +145,10 @@ state::Cluster Directors::status(std::int64_t wall_offset_ns) const {
     out.peers = peers_of(channel.members(), about);
     for (auto& warning : warnings_of(out.peers, about))
         out.warnings.push_back(std::move(warning));
-    if (!driver_.trouble().empty())
-        out.warnings.push_back("the directors' channel does not work: " + driver_.trouble());
+    if (!driver_.trouble().empty()) out.warnings.push_back("the cluster link does not work: " + driver_.trouble());
     if (const auto address = channel.wrong_key(about.now)) {
         out.warnings.push_back(fmt::format(
-            "{} has another key for the directors' channel, so a failover may break connections: compare `key_file` of "
+            "{} has another key for the cluster link, so a failover may break connections: compare `key_file` of "
             "[cluster]",
             to_string(*address)));
         // The director at this address may still run, so the status does not call it gone. The channel keeps it as a
@@ -161,8 +160,8 @@ state::Cluster Directors::status(std::int64_t wall_offset_ns) const {
     }
     if (about.now - started_ > kFirstAnswer)
         for (const auto& address : channel.unanswered())
-            out.warnings.push_back(fmt::format("{} does not answer on the directors' channel (UDP port {})",
-                                               to_string(address), config_.port));
+            out.warnings.push_back(
+                fmt::format("{} is not reachable on the cluster link (UDP port {})", to_string(address), config_.port));
     for (std::size_t i = 0; i < peers::kIgnored; ++i)
         if (const auto count = channel.ignored().at(i); count != 0)
             out.ignored.emplace_back(peers::to_string(static_cast<peers::Ignored>(i)), count);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// This director's end of the directors' channel: its own report, and the reports of the others.
+// This director's end of the cluster link: its own report, and the reports of the others.
 // Thread: the loop.
 #pragma once
 

@@ -24,7 +24,7 @@ std::string describe_failed_lookup(const model::HostKey& key, const runner::Comm
     if (ended_with(runner::LookupStatus::no_address))
         return fmt::format("{} has no {} address; {}", key.first, to_string(key.second), result);
     const auto why = ended_with(runner::LookupStatus::no_name)     ? "the name does not exist"
-                     : ended_with(runner::LookupStatus::no_answer) ? "no name server gave an answer"
+                     : ended_with(runner::LookupStatus::no_answer) ? "no name server gave a response"
                                                                    : "lvsd-resolver " + to_string(end);
     return fmt::format("{} cannot be looked up, {}: {}", key.first, result, why);
 }
