@@ -8,10 +8,13 @@
 
 namespace lvs::ipvs {
 
-Fd open_plain_socket() {
-    Fd socket(open_generic_netlink().value_or(-1));
-    const int off = 0;
-    (void)::setsockopt(socket.get(), SOL_NETLINK, NETLINK_EXT_ACK, &off, sizeof off);
+netlink::Socket open_plain_socket(int receive_queue) {
+    auto options = request_options();
+    options.buffer = 2048;
+    options.receive_queue = receive_queue;
+    options.extended_acks = false;
+    netlink::Socket socket;
+    (void)socket.open(options);  // requests on a closed socket fail
     return socket;
 }
 
@@ -24,7 +27,8 @@ std::uint16_t find_extension() {
     codec::Bytes request;
     codec::encode_resolve(1, codec::kExtension, request);
     std::uint16_t id = 0;
-    (void)exchange_now(open_plain_socket(), request, [&id](const codec::Message& message) {
+    auto socket = open_plain_socket();
+    (void)exchange_now(socket, request, [&id](const codec::Message& message) {
         id = codec::parse_family(message).value_or(codec::GenericFamily{}).id;
     });
     return id;
@@ -32,12 +36,11 @@ std::uint16_t find_extension() {
 
 Fd join_late_binding(std::uint16_t extension) {
     constexpr int kRoom = 4 << 20;  // bytes; enough for a thousand TLS ClientHellos
-    auto socket = open_plain_socket();
-    ask_for_room(socket.get(), SO_RCVBUFFORCE, SO_RCVBUF, kRoom);
+    auto socket = open_plain_socket(kRoom);
     codec::Bytes request;
     codec::put_request({.family = extension}, LVSD_IPVS_CMD_LATE_JOIN, LVSD_IPVS_GENL_VERSION, 0, request,
                        [](codec::Bytes&) {});
-    return exchange_now(socket, request, [](const codec::Message&) {}) == 0 ? std::move(socket) : Fd();
+    return exchange_now(socket, request, [](const codec::Message&) {}) == 0 ? socket.release() : Fd();
 }
 
 }  // namespace lvs::ipvs

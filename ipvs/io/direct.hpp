@@ -4,19 +4,15 @@
 // so no call blocks. Part of lvs_ipvs_io.
 #pragma once
 
-#include <linux/netlink.h>
-#include <sys/socket.h>
-
-#include <array>
 #include <cerrno>
 
 #include "ipvs/io/codec.hpp"
-#include "lvsd/runtime/fd.hpp"
+#include "lvsd/runtime/netlink.hpp"
 
 namespace lvs::ipvs {
 
-// Opens a socket for such requests. NETLINK_EXT_ACK is off, because reading its error texts would allocate memory.
-[[nodiscard]] Fd open_plain_socket();
+// Opens a socket for such requests. It has no extended acks, because reading their texts would allocate memory.
+[[nodiscard]] netlink::Socket open_plain_socket(int receive_queue = 1 << 20);
 // Our IPVS module is loaded, and not the kernel's own.
 [[nodiscard]] bool is_our_module();
 // The number of the netlink family LVSD_IPVS; 0: our module is not loaded. This never loads it.
@@ -27,13 +23,12 @@ namespace lvs::ipvs {
 
 // Sends one request, and passes the first message of the answer to `take` if it has data. Returns 0 or an errno.
 template <class Take>
-int exchange_now(const Fd& socket, const codec::Bytes& request, Take take) {
-    if (::send(socket.get(), request.data(), request.size(), MSG_DONTWAIT) < 0) return errno;
-    alignas(nlmsghdr) std::array<std::uint8_t, 2048> buffer;
-    const auto size = ::recv(socket.get(), buffer.data(), buffer.size(), MSG_DONTWAIT);
-    if (size < 0) return errno == EAGAIN ? 0 : errno;  // a request without NLM_F_ACK has no answer if it succeeds
-    std::span<const std::uint8_t> rest(buffer.data(), static_cast<std::size_t>(size));
-    const auto message = codec::next_message(rest);
+int exchange_now(netlink::Socket& socket, const codec::Bytes& request, Take take) {
+    if (const int error = socket.send(request); error != 0) return error;
+    auto datagram = socket.receive();
+    // A request without NLM_F_ACK has no answer if it succeeds.
+    if (!datagram) return datagram.error() == EAGAIN ? 0 : datagram.error();
+    const auto message = codec::next_message(*datagram);
     if (message && message->kind == codec::Message::Kind::data) take(*message);
     return message ? message->error : EBADMSG;
 }

@@ -15,11 +15,11 @@ static_assert(model::kMaxBeatSize == LVSD_IPVS_BEAT_MAX_SIZE);
 void Heartbeat::look(Duration lease) {
     lease_ms_ = static_cast<std::uint32_t>(milliseconds_of(lease));
     const auto family = find_extension();
-    if (family != 0 && !socket_) {
+    if (family != 0 && !socket_.is_open()) {
         socket_ = open_plain_socket();
         request_.reserve(model::kMaxBeatSize + 256);
     }
-    family_ = socket_ ? family : std::uint16_t{0};
+    family_ = socket_.is_open() ? family : std::uint16_t{0};
 }
 
 template <class Write>

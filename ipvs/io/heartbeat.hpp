@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "lvsd/model/heartbeat.hpp"
-#include "lvsd/runtime/fd.hpp"
+#include "lvsd/runtime/netlink.hpp"
 
 namespace lvs::ipvs {
 
@@ -35,7 +35,7 @@ private:
 
     std::atomic<std::uint16_t> family_ = 0;  // the number of LVSD_IPVS; the members below are ready once it is set
     std::atomic<std::uint32_t> lease_ms_ = 0;
-    Fd socket_;
+    netlink::Socket socket_;
     std::vector<std::uint8_t> request_;
 };
 

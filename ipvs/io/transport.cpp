@@ -1,54 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "ipvs/io/transport.hpp"
 
-#include <linux/netlink.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
 
 namespace lvs::ipvs {
 namespace {
 
-constexpr std::size_t kReceiveRoom = 64 * 1024;  // the kernel fills at most 32 KiB per read
-constexpr int kSocketQueue = 1024 * 1024;        // bytes; holds many windows of answers
-constexpr int kLongestRequest = 2 * 1024 * 1024;
 constexpr std::size_t kMessagesPerTurn = 256;  // then other handlers of the event loop run
-
-Error lost(const char* what) {
-    return {std::make_error_code(std::errc::no_buffer_space), what};
-}
 
 }  // namespace
 
-void ask_for_room(int fd, int beyond_limit, int within_limit, int bytes) {
-    if (setsockopt(fd, SOL_SOCKET, beyond_limit, &bytes, sizeof bytes) != 0)
-        (void)setsockopt(fd, SOL_SOCKET, within_limit, &bytes, sizeof bytes);
-}
-
-Result<int> open_generic_netlink() {
-    const int fd = ::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_GENERIC);
-    if (fd < 0) return fail_errno(errno, "netlink: open a socket");
-    const int on = 1;
-    // These options are optional: lvsd also works on an old kernel or without the capability.
-    (void)setsockopt(fd, SOL_NETLINK, NETLINK_CAP_ACK, &on, sizeof on);
-    (void)setsockopt(fd, SOL_NETLINK, NETLINK_EXT_ACK, &on, sizeof on);
-    ask_for_room(fd, SO_RCVBUFFORCE, SO_RCVBUF, kSocketQueue);
-    ask_for_room(fd, SO_SNDBUFFORCE, SO_SNDBUF, kLongestRequest);
-    sockaddr_nl kernel{};
-    kernel.nl_family = AF_NETLINK;
-    // Connect to the kernel, so that other processes cannot send to this socket.
-    if (::connect(fd, reinterpret_cast<const sockaddr*>(&kernel), sizeof kernel) == 0) return fd;
-    const int error = errno;
-    ::close(fd);
-    return fail_errno(error, "netlink: connect to the kernel");
+netlink::Options request_options() {
+    return {.protocol = NETLINK_GENERIC,
+            .buffer = 64 * 1024,            // the kernel fills at most 32 KiB per read
+            .receive_queue = 1024 * 1024,   // holds many windows of answers
+            .send_queue = 2 * 1024 * 1024,  // the longest request
+            .extended_acks = true};
 }
 
 Transport::Transport(asio::io_context& loop, Options options)
-    : loop_(loop), options_(std::move(options)), socket_(loop), timer_(loop), buffer_(kReceiveRoom) {
-    if (!options_.open) options_.open = open_generic_netlink;
-}
+    : loop_(loop), options_(std::move(options)), socket_(loop), timer_(loop) {}
 
 void Transport::send(Request request) {
     queue_.push_back(std::move(request));
@@ -60,8 +32,7 @@ void Transport::close() {
     queue_.clear();
     in_flight_.clear();
     timer_.cancel();
-    error_code ignored;
-    socket_.close(ignored);
+    close_socket();
 }
 
 void Transport::schedule_pump() {
@@ -97,20 +68,26 @@ void Transport::pump() {
 
 bool Transport::ensure_open() {
     if (socket_.is_open()) return true;
-    const auto fd = options_.open();
-    if (!fd) {
-        reset(fd.error());
-        return false;
-    }
-    socket_.assign(*fd);
-    return true;
+    const auto opened =
+        options_.open ? netlink_.adopt(options_.open(), request_options()) : netlink_.open(request_options());
+    if (opened)
+        socket_.assign(netlink_.fd());
+    else
+        reset(opened.error());
+    return opened.has_value();
+}
+
+void Transport::close_socket() {
+    socket_.release();
+    netlink_.release();
 }
 
 void Transport::flush() {
     if (queue_.empty()) return;
     if (!ensure_open()) return;
     codec::Bytes bytes;
-    if (take_from_queue(bytes) > 0) write(bytes);
+    if (take_from_queue(bytes) == 0) return;
+    if (const int error = netlink_.send(bytes); error != 0) reset(fail_errno(error, "netlink: send requests").error());
 }
 
 std::size_t Transport::take_from_queue(codec::Bytes& out) {
@@ -130,20 +107,12 @@ std::size_t Transport::take_from_queue(codec::Bytes& out) {
     return taken;
 }
 
-void Transport::write(const codec::Bytes& bytes) {
-    const auto sent = ::send(socket_.native_handle(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
-    if (sent == static_cast<ssize_t>(bytes.size())) return;
-    const int error = sent < 0 ? errno : EMSGSIZE;
-    reset({std::error_code(error, std::generic_category()), "netlink: send requests"});
-}
-
 std::size_t Transport::drain() {
     std::size_t handled = 0;
     while (!closed_ && socket_.is_open() && !in_flight_.empty() && handled < kMessagesPerTurn) {
-        const auto size = receive();
-        if (!size) break;
-        std::span<const std::uint8_t> rest(buffer_.data(), *size);
-        while (auto message = codec::next_message(rest)) {
+        auto rest = receive();
+        if (!rest) break;
+        while (auto message = codec::next_message(*rest)) {
             ++handled;
             handle(*message);
             if (closed_) break;
@@ -152,14 +121,13 @@ std::size_t Transport::drain() {
     return handled;
 }
 
-std::optional<std::size_t> Transport::receive() {
-    const auto size = ::recv(socket_.native_handle(), buffer_.data(), buffer_.size(), MSG_TRUNC);
-    if (size > 0 && static_cast<std::size_t>(size) <= buffer_.size()) return static_cast<std::size_t>(size);
-    if (size < 0 && (errno == EAGAIN || errno == EINTR)) return std::nullopt;
-    if (size > 0 || (size < 0 && errno == ENOBUFS))
-        reset(lost("netlink: the kernel's answers did not fit into the socket's queue"));
-    else
-        reset({std::error_code(size == 0 ? EPIPE : errno, std::generic_category()), "netlink: receive"});
+std::optional<netlink::View> Transport::receive() {
+    const auto datagram = netlink_.receive();
+    if (datagram) return *datagram;
+    if (datagram.error() == EMSGSIZE || datagram.error() == ENOBUFS)
+        reset(fail_errno(ENOBUFS, "netlink: the kernel's answers did not fit into the socket's queue").error());
+    else if (datagram.error() != EAGAIN)
+        reset(fail_errno(datagram.error(), "netlink: receive").error());
     return std::nullopt;
 }
 
@@ -188,8 +156,7 @@ void Transport::finish(std::uint32_t sequence, Result<void> result) {
 
 // Fails all requests in flight. Later requests use a new socket.
 void Transport::reset(const Error& error) {
-    error_code ignored;
-    socket_.close(ignored);
+    close_socket();
     auto failed = std::exchange(in_flight_, {});
     if (failed.empty()) {  // the socket could not be opened, so fail the queued requests
         const auto waiting = std::exchange(queue_, {});

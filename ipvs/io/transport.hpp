@@ -20,6 +20,7 @@
 
 #include "ipvs/io/codec.hpp"
 #include "lvsd/runtime/asio.hpp"
+#include "lvsd/runtime/netlink.hpp"
 
 namespace lvs::ipvs {
 
@@ -36,9 +37,10 @@ public:
     struct Options {
         Duration timeout = std::chrono::seconds(5);
         std::size_t window = 64;
-        std::function<Result<int>()> open;  // a connected non-blocking datagram socket
+        std::function<Result<int>()> open;  // for tests: a socket in place of the kernel's
     };
     Transport(asio::io_context& loop, Options options);
+    ~Transport() { close_socket(); }
 
     void send(Request request);
     void close();  // drops all requests; no handler runs afterwards
@@ -54,11 +56,11 @@ private:
     void schedule_pump();
     void pump();
     [[nodiscard]] bool ensure_open();
+    void close_socket();
     void flush();
     [[nodiscard]] std::size_t take_from_queue(codec::Bytes& out);
-    void write(const codec::Bytes& bytes);
     [[nodiscard]] std::size_t drain();
-    [[nodiscard]] std::optional<std::size_t> receive();  // the size; nothing: no data now
+    [[nodiscard]] std::optional<netlink::View> receive();  // nothing: no data now
     void handle(const codec::Message& message);
     void finish(std::uint32_t sequence, Result<void> result);
     void reset(const Error& error);
@@ -68,9 +70,9 @@ private:
 
     asio::io_context& loop_;
     Options options_;
-    asio::posix::stream_descriptor socket_;
+    netlink::Socket netlink_;
+    asio::posix::stream_descriptor socket_;  // waits for netlink_, which owns the descriptor
     asio::steady_timer timer_;
-    codec::Bytes buffer_;
     std::deque<Request> queue_;
     std::map<std::uint32_t, InFlight> in_flight_;  // by sequence number, so oldest first
     std::uint32_t next_sequence_ = 1;
@@ -79,11 +81,7 @@ private:
     bool closed_ = false;
 };
 
-// The kernel's generic netlink.
-[[nodiscard]] Result<int> open_generic_netlink();
-
-// Tries to set a socket buffer to `bytes`. The option `beyond_limit` (SO_*BUFFORCE) needs CAP_NET_ADMIN. If it fails,
-// `within_limit` is used, and the system's limit applies. Errors are ignored.
-void ask_for_room(int fd, int beyond_limit, int within_limit, int bytes);
+// The options of a socket for requests to IPVS.
+[[nodiscard]] netlink::Options request_options();
 
 }  // namespace lvs::ipvs

@@ -15,6 +15,7 @@
 #include "ipvs/io/codec.hpp"
 #include "ipvs/reconcile.hpp"
 #include "lvsd/runtime/asio.hpp"
+#include "lvsd/runtime/netlink.hpp"
 
 namespace lvs::ipvs {
 
@@ -29,7 +30,8 @@ struct News {
 class Watch : public std::enable_shared_from_this<Watch> {
 public:
     using Open = std::function<Result<int>()>;
-    Watch(asio::io_context& loop, Open open);
+    Watch(asio::io_context& loop, Open open);  // `open` is for tests: a socket in place of the kernel's
+    ~Watch() { close(); }
 
     void on_news(std::function<void(const News&)> handler) { handler_ = std::move(handler); }
     void open();
@@ -49,14 +51,10 @@ private:
 
     Open open_;
     std::function<void(const News&)> handler_;
-    asio::posix::stream_descriptor socket_;
-    std::vector<std::uint8_t> buffer_;
-    std::uint32_t changes_ = 0;   // the multicast group; 0: not joined
-    std::uint32_t failures_ = 0;  // the multicast group; 0: not joined
-    bool missed_ = false;         // the queue overflowed and has not been emptied since
+    netlink::Socket netlink_;
+    asio::posix::stream_descriptor socket_;  // waits for netlink_, which owns the descriptor
+    std::uint32_t changes_ = 0;              // the multicast group; 0: not joined
+    std::uint32_t failures_ = 0;             // the multicast group; 0: not joined
 };
-
-// Opens a bound socket that has joined the multicast group of nlctrl.
-[[nodiscard]] Result<int> open_watch();
 
 }  // namespace lvs::ipvs

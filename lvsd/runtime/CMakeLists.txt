@@ -1,9 +1,14 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 find_package(Boost 1.81 CONFIG REQUIRED)
 pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
-pkg_check_modules(LIBNL REQUIRED IMPORTED_TARGET libnl-3.0)
+lvs_apart(route.cpp)  # a program that asks for no route then needs no libnl
 lvs_library(lvs_runtime blocking_worker.cpp both.cpp clock.cpp files.cpp line_queue.cpp processes.cpp route.cpp service_manager.cpp supervisor.cpp)
-target_link_libraries(lvs_runtime PUBLIC lvs_base Threads::Threads Boost::headers PRIVATE PkgConfig::SYSTEMD PkgConfig::LIBNL)
+target_link_libraries(lvs_runtime PUBLIC lvs_base Threads::Threads Boost::headers PRIVATE PkgConfig::SYSTEMD lvs_netlink)
+
+# Apart from lvs_runtime, so that only its users link libnl.
+pkg_check_modules(LIBNL REQUIRED IMPORTED_TARGET libnl-3.0)
+lvs_library(lvs_netlink netlink.cpp)
+target_link_libraries(lvs_netlink PUBLIC lvs_base PkgConfig::LIBNL)
 
 # For processes without privileges, which link nothing else of this folder.
 pkg_check_modules(SECCOMP REQUIRED IMPORTED_TARGET libseccomp)

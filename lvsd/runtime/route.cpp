@@ -2,46 +2,31 @@
 #include "lvsd/runtime/route.hpp"
 
 #include <fmt/format.h>
-#include <linux/netlink.h>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <netlink/attr.h>
 #include <netlink/msg.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
 
-#include "lvsd/runtime/fd.hpp"
+#include "lvsd/runtime/netlink.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs {
 namespace {
 
-struct Question {
-    nlmsghdr head{};
+netlink::Bytes question_about(const IpAddress& address) {
     rtmsg route{};
-    rtattr about{};
-    std::uint8_t address[16]{};
-};
-
-Question question_about(const IpAddress& address) {
-    Question out;
-    const auto size = static_cast<std::uint8_t>(address.bytes().size());
-    out.head.nlmsg_len = static_cast<std::uint32_t>(offsetof(Question, address) + size);
-    out.head.nlmsg_type = RTM_GETROUTE;
-    out.head.nlmsg_flags = NLM_F_REQUEST;
-    out.route.rtm_family = address.is_v4() ? AF_INET : AF_INET6;
-    out.route.rtm_dst_len = static_cast<std::uint8_t>(8 * size);
+    route.rtm_family = address.is_v4() ? AF_INET : AF_INET6;
+    route.rtm_dst_len = address.max_prefix_length();
     // Ask for the FIB entry. The resolved route would name `lo` for every address of this host.
-    out.route.rtm_flags = RTM_F_FIB_MATCH;
-    out.about.rta_type = RTA_DST;
-    out.about.rta_len = static_cast<std::uint16_t>(RTA_LENGTH(size));
-    std::ranges::copy(address.bytes(), out.address);
-    return out;
+    route.rtm_flags = RTM_F_FIB_MATCH;
+    const auto message = netlink::make_message(RTM_GETROUTE, 0, route);
+    nla_put(message.get(), RTA_DST, static_cast<int>(address.bytes().size()), address.bytes().data());
+    return netlink::bytes_of(message);
 }
 
 void add(Route& route, std::uint32_t index) {
@@ -58,10 +43,9 @@ void add_several(Route& route, nlattr* attribute) {
     }
 }
 
-std::optional<Route> read_answer(nlmsghdr* answer, int size) {
+std::optional<Route> read_answer(nlmsghdr* answer) {
     nlattr* attributes[RTA_MAX + 1] = {};
-    if (!nlmsg_ok(answer, size) || answer->nlmsg_type != RTM_NEWROUTE ||
-        nlmsg_parse(answer, sizeof(rtmsg), attributes, RTA_MAX, nullptr) < 0)
+    if (answer->nlmsg_type != RTM_NEWROUTE || nlmsg_parse(answer, sizeof(rtmsg), attributes, RTA_MAX, nullptr) < 0)
         return std::nullopt;
     const auto* route = static_cast<const rtmsg*>(nlmsg_data(answer));
     Route out{.is_local = route->rtm_type == RTN_LOCAL, .interfaces = {}};
@@ -81,12 +65,11 @@ bool accepts(const std::string& interface) {
 }
 
 std::optional<Route> ask_for_route(const IpAddress& address) {
-    const Fd fd(socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE));
-    const auto question = question_about(address);
-    if (!fd || send(fd.get(), &question, question.head.nlmsg_len, 0) < 0) return std::nullopt;
-    alignas(nlmsghdr) std::uint8_t answer[4096];  // the kernel has answered before send() returned
-    const auto size = recv(fd.get(), answer, sizeof answer, MSG_DONTWAIT);
-    return size > 0 ? read_answer(reinterpret_cast<nlmsghdr*>(answer), static_cast<int>(size)) : std::nullopt;
+    netlink::Socket socket;
+    std::optional<Route> route;
+    if (socket.open({.buffer = 4096}))
+        socket.request(question_about(address), [&route](nlmsghdr& answer) { route = read_answer(&answer); });
+    return route;
 }
 
 bool is_on(const std::string& path) {

@@ -21,6 +21,8 @@ NOT_CODE = re.compile(r'//[^\n]*|/\*.*?\*/|R"([^(\s]*)\(.*?\)\1"|"(?:\\.|[^"\\\n
 PREPROCESSOR = re.compile(r"^[ \t]*#(?:[^\n\\]|\\.|\\\n)*", re.M)
 VAGUE = re.compile(r'\s*(?://|/?\*|#|""") ?(?:.*\. +)?(What|Who|Those|Of) (?!happens:)')  # findings have the heading "What happens:"
 VAGUE_BEHIND_CODE = re.compile(r"\s*[^\s/#*].*(?:  #|\s//|\s/\*) (what|who|whose|whoever|those|of) ", re.I)
+NETLINK_OWNER = "lvsd/runtime/netlink.cpp"
+OPENS_NETLINK = re.compile(r"\bsocket\s*\(\s*[AP]F_NETLINK\b|\bnl_socket_alloc")
 CONTAINER = re.compile(r"\s*(\[\[[^\]]*\]\]\s*)*(inline\s+)?(template\s*<.*>\s*)?(namespace|class|struct|union|enum|extern)\b", re.S)
 
 
@@ -91,6 +93,8 @@ def check_cpp(path: Path, text: str) -> list[str]:
             problems.append(f"{path}:{first}: the function has {lines} lines, at most {MAX_FUNCTION} are allowed")
     if "\t" in code_only(text):
         problems.append(f"{path}: there is a tab")
+    if path.parts[0] != "tests" and path.as_posix() != NETLINK_OWNER and OPENS_NETLINK.search(code_only(text)):
+        problems.append(f"{path}: only {NETLINK_OWNER} opens a netlink socket; use netlink::Socket")
     return problems
 
 
@@ -140,6 +144,10 @@ def self_test() -> int:
     expect("vague behind code", check(cpp, spdx + "int a;  //" + " what is left\n"), "name the thing")
     expect("vague later", check(cpp, spdx + "// It ends. What is left stays.\n"), "name the thing")
     expect("tab", check(cpp, spdx + "\tint a;\n"), "tab")
+    opens = spdx + "int a = ::socket(AF_NETLINK, SOCK_RAW, 0);\n"
+    expect("netlink", check(cpp, opens), "opens a netlink socket")
+    expect("libnl", check(cpp, spdx + "auto* a = nl_socket_alloc();\n"), "opens a netlink socket")
+    expect("netlink, its owner", check(Path(NETLINK_OWNER), opens))
     print("every planted problem was found")
     return 0
 

@@ -5,11 +5,11 @@
 #include <linux/if_addr.h>
 #include <linux/rtnetlink.h>
 #include <netlink/addr.h>
+#include <netlink/attr.h>
+#include <netlink/msg.h>
 #include <netlink/route/addr.h>
 #include <poll.h>
 #include <pthread.h>
-#include <sys/socket.h>
-#include <sys/uio.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -18,7 +18,6 @@
 #include <ranges>
 
 #include "lvsd/base/hash.hpp"
-#include "vrrp/io/message.hpp"
 
 namespace lvs::vrrp::io {
 
@@ -51,43 +50,22 @@ Addr make_address(int index, const model::VirtualAddress& prefix) {
     return address;
 }
 
-std::vector<std::uint8_t> finish(nl_msg* message) {
-    LVS_ASSERT(message != nullptr);
-    auto* header = nlmsg_hdr(message);
-    header->nlmsg_flags |= NLM_F_REQUEST | NLM_F_ACK;
-    header->nlmsg_pid = 0;
-    const auto* begin = reinterpret_cast<const std::uint8_t*>(header);
-    std::vector<std::uint8_t> bytes(begin, begin + header->nlmsg_len);
-    bytes.resize(NLMSG_ALIGN(bytes.size()));
-    return bytes;
-}
-
-std::vector<std::uint8_t> add_message(int index, const model::VirtualAddress& prefix, bool on_device) {
+netlink::Bytes add_message(int index, const model::VirtualAddress& prefix, bool on_device) {
     nl_msg* raw = nullptr;
     const auto address = make_address(index, prefix);
-    rtnl_addr_build_add_request(address.get(), NLM_F_CREATE | NLM_F_EXCL, &raw);
-    const Message message(raw);
+    rtnl_addr_build_add_request(address.get(), NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL, &raw);
+    LVS_ASSERT(raw != nullptr);
     nla_put_u8(raw, IFA_PROTO, kAddressMark);  // unknown to kernels before 5.18, which ignore it
     if (on_device) nla_put_u32(raw, IFA_RT_PRIORITY, kRouteMetric);
-    return finish(raw);
+    return netlink::bytes_of(netlink::Message(raw));
 }
 
-std::vector<std::uint8_t> remove_message(int index, const Prefix& prefix) {
+netlink::Bytes remove_message(int index, const Prefix& prefix) {
     nl_msg* raw = nullptr;
     const auto address = make_address(index, prefix);
-    rtnl_addr_build_delete_request(address.get(), 0, &raw);
-    const Message message(raw);
-    return finish(raw);
-}
-
-Fd open_netlink() {
-    Fd fd(::socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_ROUTE));
-    const int on = 1;
-    const int size = 1 << 20;
-    if (!fd) return fd;
-    ::setsockopt(fd.get(), SOL_NETLINK, NETLINK_CAP_ACK, &on, sizeof on);
-    ::setsockopt(fd.get(), SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof size);
-    return fd;
+    rtnl_addr_build_delete_request(address.get(), NLM_F_REQUEST | NLM_F_ACK, &raw);
+    LVS_ASSERT(raw != nullptr);
+    return netlink::bytes_of(netlink::Message(raw));
 }
 
 }  // namespace
@@ -123,25 +101,15 @@ void AddressSet::move_to(int index) {
 // ---- VRRP thread ---------------------------------------------------------------------------------------
 
 Result<void> AddressWriter::open() {
-    netlink_ = open_netlink();
-    if (!netlink_) return fail_errno(errno, "vrrp: open a netlink socket");
-    sockaddr_nl local{};
-    local.nl_family = AF_NETLINK;  // the kernel assigns the port id now, for port()
-    if (::bind(netlink_.get(), reinterpret_cast<sockaddr*>(&local), sizeof local) != 0)
-        return fail_errno(errno, "vrrp: bind a netlink socket");
+    const auto opened =
+        netlink_.open({.buffer = 16 * 1024, .receive_queue = 1 << 20, .timeout = std::chrono::seconds(5)});
+    if (!opened) return fail_in("vrrp", opened.error());
     return devices_.open();
 }
 
 void AddressWriter::find(std::set<std::pair<int, Prefix>> addresses, std::vector<MarkedDevice> devices) {
     leftovers_ = std::move(addresses);
     devices_.find(std::move(devices));
-}
-
-std::uint32_t AddressWriter::port() const {
-    sockaddr_nl local{};
-    socklen_t size = sizeof local;
-    const bool known = ::getsockname(netlink_.get(), reinterpret_cast<sockaddr*>(&local), &size) == 0;
-    return known ? local.nl_pid : 0;
 }
 
 Result<void> AddressWriter::start(int realtime_priority) {
@@ -213,10 +181,8 @@ AddressResult AddressWriter::carry_out(const AddressJob& job) {
     if (job.kind == Kind::prepare) {
         (void)ready(set, false, result);
     } else if (job.kind == Kind::remove_stray) {
-        Messages one{remove_message(job.stray_index, job.stray)};
-        std::vector<int> errors;
-        exchange(one, 0, 1, errors);
-        result.error = errors[0] == EADDRNOTAVAIL ? 0 : errors[0];
+        const int error = netlink_.request(remove_message(job.stray_index, job.stray)).error;
+        result.error = error == EADDRNOTAVAIL ? 0 : error;
         result.failed = job.stray.address;
     } else if (job.kind == Kind::destroy) {
         devices_.destroy(*set.device_);
@@ -234,11 +200,8 @@ AddressResult AddressWriter::carry_out(const AddressJob& job) {
 
 void AddressWriter::sweep() {
     devices_.sweep();
-    std::vector<int> errors;
-    for (const auto& [index, prefix] : *leftovers_) {
-        Messages one{remove_message(index, prefix)};
-        exchange(one, 0, 1, errors);
-    }
+    for (const auto& [index, prefix] : *leftovers_)
+        netlink_.request(remove_message(index, prefix));
     leftovers_.reset();
 }
 
@@ -279,10 +242,9 @@ void AddressWriter::inherit(AddressSet& set, AddressSet& old_set) {
 }
 
 void AddressWriter::add(AddressSet& set, AddressSet* old_set, AddressResult& result) {
-    std::vector<int> errors;
     for (std::size_t from = 0; from < set.add_.size() && set.wanted.load(); from += kChunk) {
         const auto to = std::min(from + kChunk, set.add_.size());
-        exchange(set.add_, from, to, errors);
+        const auto errors = netlink_.batch(std::span(set.add_).subspan(from, to - from));
         for (std::size_t i = from; i < to; ++i) {
             const int error = errors[i - from];
             if (error == 0 && set.ours_[i] && !result.restored) result.restored = set.plan_.addresses[i].address;
@@ -304,36 +266,31 @@ void AddressWriter::add(AddressSet& set, AddressSet* old_set, AddressResult& res
 // If another program already has the same route, this is an error. The same rule is not an error, because it has the
 // effect we want.
 void AddressWriter::add_routes(AddressSet& set, AddressResult& result) {
-    Messages one(1);
-    std::vector<int> errors;
     for (std::size_t i = 0; i < set.our_routes_.size() && set.wanted.load(); ++i) {
-        one[0] = set.plan_.routes[i].add;
-        exchange(one, 0, 1, errors);
-        const bool is_rule = reinterpret_cast<const nlmsghdr*>(one[0].data())->nlmsg_type == RTM_NEWRULE;
-        const bool again = errors[0] == 0 && set.our_routes_[i];
+        const int error = netlink_.request(set.plan_.routes[i].add).error;
+        const bool is_rule =
+            reinterpret_cast<const nlmsghdr*>(set.plan_.routes[i].add.data())->nlmsg_type == RTM_NEWRULE;
+        const bool again = error == 0 && set.our_routes_[i];
         if (again && !result.restored) result.restored = set.plan_.routes[i].about;
         // With EEXIST, assume that a former lvsd added it. The removal names our mark, so it cannot remove another
         // program's.
-        if (errors[0] == 0 || (errors[0] == EEXIST && leftovers_)) set.our_routes_[i] = true;
-        const bool there = errors[0] == EEXIST && (is_rule || set.our_routes_[i]);
-        if (errors[0] == 0 || there || result.route_error != 0) continue;
-        result.route_error = errors[0];
+        if (error == 0 || (error == EEXIST && leftovers_)) set.our_routes_[i] = true;
+        const bool there = error == EEXIST && (is_rule || set.our_routes_[i]);
+        if (error == 0 || there || result.route_error != 0) continue;
+        result.route_error = error;
         result.failed_route = set.plan_.routes[i].about;
     }
 }
 
 // The kernel has already removed some routes together with their address or interface. This is no error.
 void AddressWriter::remove_routes(AddressSet& set, AddressResult& result) {
-    Messages one(1);
-    std::vector<int> errors;
     for (std::size_t i = set.our_routes_.size(); i-- > 0;) {
         if (!set.our_routes_[i]) continue;
         set.our_routes_[i] = false;
-        one[0] = set.plan_.routes[i].remove;
-        exchange(one, 0, 1, errors);
-        const bool gone = errors[0] == ESRCH || errors[0] == ENOENT || errors[0] == ENODEV;
-        if (errors[0] == 0 || gone || result.route_error != 0) continue;
-        result.route_error = errors[0];
+        const int error = netlink_.request(set.plan_.routes[i].remove).error;
+        const bool gone = error == ESRCH || error == ENOENT || error == ENODEV;
+        if (error == 0 || gone || result.route_error != 0) continue;
+        result.route_error = error;
         result.failed_route = set.plan_.routes[i].about;
     }
 }
@@ -341,17 +298,16 @@ void AddressWriter::remove_routes(AddressSet& set, AddressResult& result) {
 // Removes only the addresses that we added.
 void AddressWriter::remove(AddressSet& set, AddressResult& result) {
     remove_routes(set, result);
-    Messages messages;
+    std::vector<netlink::Bytes> messages;
     std::vector<std::size_t> places;
     for (std::size_t i = 0; i < set.remove_.size(); ++i) {
         if (!set.ours_[i]) continue;
         messages.push_back(set.remove_[i]);
         places.push_back(i);
     }
-    std::vector<int> errors;
     for (std::size_t from = 0; from < messages.size(); from += kChunk) {
         const auto to = std::min(from + kChunk, messages.size());
-        exchange(messages, from, to, errors);
+        const auto errors = netlink_.batch(std::span(messages).subspan(from, to - from));
         for (std::size_t i = from; i < to; ++i) {
             const int error = errors[i - from];
             set.ours_[places[i]] = false;
@@ -361,43 +317,6 @@ void AddressWriter::remove(AddressSet& set, AddressResult& result) {
         }
     }
     result.complete = true;
-}
-
-// Sends messages [from, to) at once and waits for all their acknowledgements.
-void AddressWriter::exchange(Messages& messages, std::size_t from, std::size_t to, std::vector<int>& errors) {
-    std::array<iovec, kChunk> parts{};
-    const std::uint32_t first_seq = seq_ + 1;
-    for (std::size_t i = from; i < to; ++i) {
-        reinterpret_cast<nlmsghdr*>(messages[i].data())->nlmsg_seq = ++seq_;
-        parts[i - from] = {.iov_base = messages[i].data(), .iov_len = messages[i].size()};
-    }
-    errors.assign(to - from, ETIMEDOUT);
-    msghdr message{};
-    message.msg_iov = parts.data();
-    message.msg_iovlen = to - from;
-    if (::sendmsg(netlink_.get(), &message, 0) < 0) {
-        errors.assign(to - from, errno);
-        return;
-    }
-    for (std::size_t open = to - from; open > 0;) {
-        pollfd waiter{.fd = netlink_.get(), .events = POLLIN, .revents = 0};
-        if (::poll(&waiter, 1, 5000) <= 0 || !read_acks(first_seq, errors, open)) return;
-    }
-}
-
-bool AddressWriter::read_acks(std::uint32_t first_seq, std::vector<int>& errors, std::size_t& open) {
-    std::array<std::uint8_t, 16384> buffer;
-    const auto size = ::recv(netlink_.get(), buffer.data(), buffer.size(), 0);
-    if (size < 0) return errno == EINTR || errno == EAGAIN;
-    int left = static_cast<int>(size);
-    for (auto* message = reinterpret_cast<nlmsghdr*>(buffer.data()); nlmsg_ok(message, left);
-         message = nlmsg_next(message, &left)) {
-        const std::uint32_t place = message->nlmsg_seq - first_seq;
-        if (message->nlmsg_type != NLMSG_ERROR || place >= errors.size()) continue;
-        errors[place] = -static_cast<const nlmsgerr*>(nlmsg_data(message))->error;
-        --open;
-    }
-    return true;
 }
 
 }  // namespace lvs::vrrp::io

@@ -17,6 +17,7 @@
 #include <thread>
 #include <vector>
 
+#include "lvsd/runtime/netlink.hpp"
 #include "vrrp/io/device.hpp"
 #include "vrrp/io/io.hpp"
 #include "vrrp/io/queues.hpp"
@@ -49,8 +50,8 @@ private:
     int index_;
     std::shared_ptr<Device> device_;  // shared with the instance, and with the set that replaces this one on a reload
     Plan plan_;
-    std::vector<std::vector<std::uint8_t>> add_, remove_;  // one netlink message each
-    std::vector<bool> ours_;                               // whether we added it; address thread only
+    std::vector<netlink::Bytes> add_, remove_;  // one netlink message each
+    std::vector<bool> ours_;                    // whether we added it; address thread only
     std::vector<bool> our_routes_;
     std::uint64_t routes_id_ = 0;
 };
@@ -106,7 +107,7 @@ public:
     void find(std::set<std::pair<int, Prefix>> addresses, std::vector<MarkedDevice> devices);
     void sweep();  // before start(); afterwards it is a job
     // Our netlink port id. The kernel's notifications name the port that made a change. Valid after open().
-    [[nodiscard]] std::uint32_t port() const;
+    [[nodiscard]] std::uint32_t port() const { return netlink_.port(); }
     // VrrpService thread.
     void post(AddressJob job);
     [[nodiscard]] int result_fd() const { return results_ready_.fd(); }
@@ -123,17 +124,13 @@ private:
     void add_routes(AddressSet& set, AddressResult& result);
     void remove_routes(AddressSet& set, AddressResult& result);
     static void inherit(AddressSet& set, AddressSet& old_set);
-    using Messages = std::vector<std::vector<std::uint8_t>>;
-    void exchange(Messages& messages, std::size_t from, std::size_t to, std::vector<int>& errors);
-    bool read_acks(std::uint32_t first_seq, std::vector<int>& errors, std::size_t& open);
 
-    Fd netlink_;
+    netlink::Socket netlink_;
     DeviceKeeper devices_;
     std::optional<std::set<std::pair<int, Prefix>>> leftovers_;  // absent: the sweep is over
     Wakeup jobs_ready_, results_ready_;
     Ring<AddressJob, 4096> jobs_;
     Ring<AddressResult, 4096> results_;
-    std::uint32_t seq_ = 0;
     std::deque<AddressJob> waiting_;  // jobs that did not fit into jobs_; VRRP thread
     std::atomic<bool> stopping_ = false;
     std::thread thread_;

@@ -8,8 +8,7 @@
 #include <linux/rtnetlink.h>
 #include <net/if.h>
 #include <netlink/attr.h>
-#include <poll.h>
-#include <sys/socket.h>
+#include <netlink/msg.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -17,22 +16,21 @@
 #include <cstring>
 
 #include "lvsd/runtime/interface.hpp"
-#include "vrrp/io/message.hpp"
 
 namespace lvs::vrrp::io {
 
 namespace {
 
 constexpr ArpSettings kArp{.ignore = 1, .announce = 2};
-constexpr std::size_t kAnswer = 64 * 1024;
 
-Message make_message(int type, int flags, int index) {
-    Message message(nlmsg_alloc_simple(type, NLM_F_REQUEST | NLM_F_ACK | flags));
-    LVS_ASSERT(message != nullptr);
+netlink::Message link_message(int type, int flags, int index) {
     ifinfomsg body{};
     body.ifi_index = index;
-    LVS_ASSERT(nlmsg_append(message.get(), &body, sizeof body, NLMSG_ALIGNTO) == 0);
-    return message;
+    return netlink::make_message(type, flags, body);
+}
+
+nlattr* link_attribute(netlink::Bytes& link, int which) {
+    return nlmsg_find_attr(reinterpret_cast<nlmsghdr*>(link.data()), sizeof(ifinfomsg), which);
 }
 
 // An interface name has at most 15 characters. A large interface index needs the short form.
@@ -92,9 +90,8 @@ std::optional<ArpSettings> from_alias(const std::string& alias) {
 // ---- the public functions ---------------------------------------------------------------------------------
 
 Result<void> DeviceKeeper::open() {
-    netlink_ = Fd(::socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_ROUTE));
-    if (!netlink_) return fail_errno(errno, "vrrp: open a netlink socket");
-    answer_.resize(kAnswer);
+    const auto opened = netlink_.open({.buffer = 64 * 1024, .timeout = std::chrono::seconds(5)});
+    if (!opened) return fail_in("vrrp", opened.error());
     return {};
 }
 
@@ -121,11 +118,11 @@ int DeviceKeeper::set_up(const Device& device, bool up) {
 }
 
 int DeviceKeeper::set_up(int index, bool up) {
-    const auto message = make_message(RTM_NEWLINK, 0, index);
+    const auto message = link_message(RTM_NEWLINK, 0, index);
     auto* body = static_cast<ifinfomsg*>(nlmsg_data(nlmsg_hdr(message.get())));
     body->ifi_change = IFF_UP;
     body->ifi_flags = up ? IFF_UP : 0;
-    return transact(message.get());
+    return transact(message);
 }
 
 void DeviceKeeper::destroy(Device& device) {
@@ -153,7 +150,7 @@ int DeviceKeeper::create(Device& device) {
         taken_.insert(device.index = existing);
         return 0;
     }
-    const auto message = make_message(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, 0);
+    const auto message = link_message(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, 0);
     auto* m = message.get();
     const auto mac = virtual_mac(device.family, device.vrid);
     nla_put_string(m, IFLA_IFNAME, device.name.c_str());
@@ -166,14 +163,14 @@ int DeviceKeeper::create(Device& device) {
     nla_put_u32(m, IFLA_MACVLAN_MODE, MACVLAN_MODE_BRIDGE);
     nla_nest_end(m, data);
     nla_nest_end(m, info);
-    if (const int error = transact(m); error != 0) return error;
+    if (const int error = transact(message); error != 0) return error;
     device.index = static_cast<int>(interface_index(device.name));
     return device.index == 0 ? ENODEV : 0;
 }
 
 int DeviceKeeper::configure(const Device& device, const std::string& alias, std::uint32_t rp_filter,
                             std::uint32_t forwarding, std::uint32_t vrf) {
-    const auto message = make_message(RTM_SETLINK, 0, device.index);
+    const auto message = link_message(RTM_SETLINK, 0, device.index);
     auto* m = message.get();
     nla_put_string(m, IFLA_IFALIAS, alias.c_str());
     if (vrf != 0) nla_put_u32(m, IFLA_MASTER, vrf);
@@ -186,7 +183,7 @@ int DeviceKeeper::configure(const Device& device, const std::string& alias, std:
     nla_nest_end(m, conf);
     nla_nest_end(m, inet);
     nla_nest_end(m, families);
-    return transact(m);
+    return transact(message);
 }
 
 // Turns off address generation and router advertisements, and all of IPv6 on a device for IPv4. A kernel without IPv6
@@ -207,8 +204,8 @@ int DeviceKeeper::configure_ipv6(const Device& device) {
 }
 
 int DeviceKeeper::remove(int index) {
-    const auto message = make_message(RTM_DELLINK, 0, index);
-    return transact(message.get());
+    const auto message = link_message(RTM_DELLINK, 0, index);
+    return transact(message);
 }
 
 // ---- the interface below ----------------------------------------------------------------------------------
@@ -242,13 +239,19 @@ void DeviceKeeper::restore(int parent, const ArpSettings& before) {
                                   .announce = now.announce == kArp.announce ? before.announce : now.announce});
 }
 
-int DeviceKeeper::read_settings(int index, std::vector<std::uint32_t>& settings) {
-    const auto message = make_message(RTM_GETLINK, 0, index);
+int DeviceKeeper::read_link(int index) {
+    const auto message = link_message(RTM_GETLINK, 0, index);
     nla_put_u32(message.get(), IFLA_EXT_MASK, RTEXT_FILTER_SKIP_STATS);
-    if (const int error = transact(message.get()); error != 0) return error;
-    auto* header = reinterpret_cast<nlmsghdr*>(answer_.data());
-    if (header->nlmsg_type != RTM_NEWLINK) return ENODATA;
-    auto* families = nlmsg_find_attr(header, sizeof(ifinfomsg), IFLA_AF_SPEC);
+    link_.clear();
+    const auto answer = netlink_.request(netlink::bytes_of(message), [this](nlmsghdr& reply) {
+        if (reply.nlmsg_type == RTM_NEWLINK) link_ = netlink::bytes_of(reply);
+    });
+    return answer.error == 0 && link_.empty() ? ENODATA : answer.error;
+}
+
+int DeviceKeeper::read_settings(int index, std::vector<std::uint32_t>& settings) {
+    if (const int error = read_link(index); error != 0) return error;
+    auto* families = link_attribute(link_, IFLA_AF_SPEC);
     auto* inet =
         families == nullptr ? nullptr : nla_find(static_cast<nlattr*>(nla_data(families)), nla_len(families), AF_INET);
     auto* conf =
@@ -262,12 +265,8 @@ int DeviceKeeper::read_settings(int index, std::vector<std::uint32_t>& settings)
 // Returns the index of the interface's VRF, or 0. The device must join the same VRF, so that the kernel looks up its
 // addresses in the same table.
 std::uint32_t DeviceKeeper::vrf_of(int index) {
-    const auto attribute = [this](int of, int which) -> nlattr* {
-        const auto message = make_message(RTM_GETLINK, 0, of);
-        nla_put_u32(message.get(), IFLA_EXT_MASK, RTEXT_FILTER_SKIP_STATS);
-        if (transact(message.get()) != 0) return nullptr;
-        auto* header = reinterpret_cast<nlmsghdr*>(answer_.data());
-        return header->nlmsg_type == RTM_NEWLINK ? nlmsg_find_attr(header, sizeof(ifinfomsg), which) : nullptr;
+    const auto attribute = [this](int of, int which) {
+        return read_link(of) == 0 ? link_attribute(link_, which) : nullptr;
     };
     const auto* master = attribute(index, IFLA_MASTER);
     if (master == nullptr) return 0;
@@ -279,7 +278,7 @@ std::uint32_t DeviceKeeper::vrf_of(int index) {
 }
 
 int DeviceKeeper::write_settings(int index, const ArpSettings& settings) {
-    const auto message = make_message(RTM_SETLINK, 0, index);
+    const auto message = link_message(RTM_SETLINK, 0, index);
     auto* m = message.get();
     auto* families = nla_nest_start(m, IFLA_AF_SPEC);
     auto* inet = nla_nest_start(m, AF_INET);
@@ -289,31 +288,7 @@ int DeviceKeeper::write_settings(int index, const ArpSettings& settings) {
     nla_nest_end(m, conf);
     nla_nest_end(m, inet);
     nla_nest_end(m, families);
-    return transact(m);
-}
-
-// Sends one request and waits for its acknowledgement. A reply that comes before it stays in answer_.
-int DeviceKeeper::transact(nl_msg* message) {
-    auto* request = nlmsg_hdr(message);
-    request->nlmsg_seq = ++seq_;
-    request->nlmsg_pid = 0;
-    if (::send(netlink_.get(), request, request->nlmsg_len, 0) < 0) return errno;
-    std::array<std::uint8_t, 4096> rest;
-    std::span<std::uint8_t> into = answer_;
-    for (;;) {
-        pollfd waiter{.fd = netlink_.get(), .events = POLLIN, .revents = 0};
-        if (::poll(&waiter, 1, 5000) <= 0) return ETIMEDOUT;
-        const auto size = ::recv(netlink_.get(), into.data(), into.size(), 0);
-        if (size < 0 && (errno == EINTR || errno == EAGAIN)) continue;
-        if (size < 0) return errno;
-        int left = static_cast<int>(size);
-        for (auto* answer = reinterpret_cast<nlmsghdr*>(into.data()); nlmsg_ok(answer, left);
-             answer = nlmsg_next(answer, &left)) {
-            if (answer->nlmsg_seq != seq_) continue;
-            if (answer->nlmsg_type == NLMSG_ERROR) return -static_cast<const nlmsgerr*>(nlmsg_data(answer))->error;
-            into = rest;  // do not overwrite the reply in answer_
-        }
-    }
+    return transact(message);
 }
 
 }  // namespace lvs::vrrp::io

@@ -20,10 +20,9 @@
 #include <string>
 #include <vector>
 
+#include "lvsd/runtime/netlink.hpp"
 #include "vrrp/io/io.hpp"
 #include "vrrp/io/queues.hpp"
-
-struct nl_msg;
 
 namespace lvs::vrrp::io {
 
@@ -78,18 +77,18 @@ private:
     int set_up(int index, bool up);
     int read_settings(int index, std::vector<std::uint32_t>& settings);  // indexed by IPV4_DEVCONF_* - 1
     int write_settings(int index, const ArpSettings& settings);
-    int transact(nl_msg* message);
+    int read_link(int index);  // into link_
+    int transact(const netlink::Message& message) { return netlink_.request(netlink::bytes_of(message)).error; }
     struct Parent {
         ArpSettings before;
         std::size_t users = 0;
     };
 
-    Fd netlink_;
+    netlink::Socket netlink_;
     std::map<int, Parent> parents_;
     std::vector<MarkedDevice> left_;
     std::set<int> taken_, raised_;  // indexes, until the sweep
-    std::vector<std::uint8_t> answer_;
-    std::uint32_t seq_ = 0;
+    netlink::Bytes link_;
 };
 
 }  // namespace lvs::vrrp::io

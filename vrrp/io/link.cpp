@@ -6,8 +6,6 @@
 #include <net/if.h>
 #include <netlink/attr.h>
 #include <netlink/msg.h>
-#include <poll.h>
-#include <sys/socket.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -18,7 +16,6 @@ namespace lvs::vrrp::io {
 
 namespace {
 
-constexpr int kLinkBuffer = 1 << 20;
 constexpr int kMaxDumps = 16;
 constexpr int kMaxDrained = 8192;  // more messages than the socket can hold
 
@@ -49,30 +46,11 @@ bool is_ours(nlattr* const* attrs) {
 }  // namespace
 
 Result<void> LinkTable::open() {
-    fd_ = Fd(::socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_ROUTE));
-    if (!fd_) return fail_errno(errno, "vrrp: open a netlink socket");
-    // SO_RCVBUFFORCE needs CAP_NET_ADMIN; without it the default is kept and overruns are read again.
-    ::setsockopt(fd_.get(), SOL_SOCKET, SO_RCVBUFFORCE, &kLinkBuffer, sizeof kLinkBuffer);
-    sockaddr_nl local{};
-    local.nl_family = AF_NETLINK;
-    local.nl_groups = RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR;
-    if (::bind(fd_.get(), reinterpret_cast<sockaddr*>(&local), sizeof local) != 0)
-        return fail_errno(errno, "vrrp: watch interfaces");
-    buffer_.resize(64 * 1024);
-    return dump();
-}
-
-// Empties the socket before a dump. After an overrun the kernel silently drops notifications until the socket is empty,
-// so changes during the dump would be missed. Returns true if the socket is empty.
-bool LinkTable::drain() {
-    for (int rounds = 0; rounds < kMaxDrained; ++rounds) {
-        const auto size = ::recv(fd_.get(), buffer_.data(), buffer_.size(), 0);
-        if (size < 0 && errno == ENOBUFS) continue;
-        if (size <= 0) return true;
-        bool done = false;
-        (void)read_buffer(static_cast<std::size_t>(size), done);
-    }
-    return false;
+    const auto opened = netlink_.open({.groups = {RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR},
+                                       .buffer = 64 * 1024,
+                                       .receive_queue = 1 << 20,
+                                       .timeout = std::chrono::seconds(2)});
+    return opened ? dump() : fail_in("vrrp", opened.error());
 }
 
 // Repeats the dump until no notification was lost during it. If the dump fails, the last known state stays.
@@ -80,7 +58,9 @@ Result<void> LinkTable::dump() {
     auto links = links_;
     auto devices = devices_;
     for (int attempt = 0; attempt < kMaxDumps; ++attempt) {
-        const bool drained = drain();
+        // After an overrun the kernel silently drops notifications until the socket is empty, so changes during the
+        // dump would be missed.
+        const bool drained = netlink_.read(kMaxDrained, [this](nlmsghdr& message) { take(&message); }).is_empty;
         links_.clear();
         leftovers_.clear();
         devices_.clear();
@@ -102,57 +82,22 @@ Result<void> LinkTable::dump() {
     return {};
 }
 
+// Waits for the end of each dump. This happens only at start and after an overrun, and the kernel answers at once.
 Result<void> LinkTable::dump_once() {
     for (const int type : {RTM_GETLINK, RTM_GETADDR}) {
-        if (auto sent = request(type, AF_UNSPEC); !sent) return sent;
-        if (auto done = await_dump(); !done) return done;
+        struct {
+            nlmsghdr header;
+            ifinfomsg body;  // RTM_GETADDR reads only the family, which comes first in both
+        } request{};
+        request.header.nlmsg_len = sizeof request;
+        request.header.nlmsg_type = static_cast<std::uint16_t>(type);
+        request.header.nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
+        const auto answer = netlink_.request({reinterpret_cast<const std::uint8_t*>(&request), sizeof request},
+                                             [this](nlmsghdr& message) { take(&message); });
+        if (!answer.is_consistent) lost_ = true;
+        if (!answer.is_complete) return fail_errno(answer.error, "vrrp: list interfaces");
     }
     return {};
-}
-
-Result<void> LinkTable::request(int type, int family) {
-    struct {
-        nlmsghdr header;
-        ifinfomsg body;  // RTM_GETADDR reads only the family, which comes first in both
-    } message{};
-    message.header.nlmsg_len = sizeof message;
-    message.header.nlmsg_type = static_cast<std::uint16_t>(type);
-    message.header.nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
-    message.header.nlmsg_seq = ++seq_;
-    message.body.ifi_family = static_cast<std::uint8_t>(family);
-    if (::send(fd_.get(), &message, sizeof message, 0) < 0) return fail_errno(errno, "vrrp: list interfaces");
-    return {};
-}
-
-// Waits for the end of a dump. This happens only at start and after an overrun, and the kernel answers at once.
-Result<void> LinkTable::await_dump() {
-    for (bool done = false; !done;) {
-        pollfd waiter{.fd = fd_.get(), .events = POLLIN, .revents = 0};
-        if (::poll(&waiter, 1, 2000) <= 0) return fail_errno(ETIMEDOUT, "vrrp: list interfaces");
-        const auto size = ::recv(fd_.get(), buffer_.data(), buffer_.size(), 0);
-        if (size < 0 && errno == ENOBUFS) {
-            lost_ = true;
-            continue;
-        }
-        if (size < 0) return fail_errno(errno, "vrrp: list interfaces");
-        (void)read_buffer(static_cast<std::size_t>(size), done);
-    }
-    return {};
-}
-
-bool LinkTable::read_buffer(std::size_t size, bool& done) {
-    bool changed = false;
-    int left = static_cast<int>(size);
-    for (auto* message = reinterpret_cast<nlmsghdr*>(buffer_.data()); nlmsg_ok(message, left);
-         message = nlmsg_next(message, &left)) {
-        if ((message->nlmsg_flags & NLM_F_DUMP_INTR) != 0) lost_ = true;  // something changed during the dump
-        if (message->nlmsg_type == NLMSG_DONE || message->nlmsg_type == NLMSG_ERROR) {
-            if (message->nlmsg_seq == seq_) done = true;
-            continue;
-        }
-        changed = take(message) || changed;
-    }
-    return changed;
 }
 
 bool LinkTable::read() {
@@ -161,18 +106,11 @@ bool LinkTable::read() {
         stale_ = !dump() || lost_;
         changed = true;
     }
-    for (int rounds = 0; rounds < 256; ++rounds) {
-        const auto size = ::recv(fd_.get(), buffer_.data(), buffer_.size(), 0);
-        if (size < 0 && errno == ENOBUFS) {
-            ++overruns_;
-            stale_ = !dump() || lost_;
-            return true;
-        }
-        if (size <= 0) break;
-        bool done = false;
-        changed = read_buffer(static_cast<std::size_t>(size), done) || changed;
-    }
-    return changed;
+    if (!netlink_.read(256, [this, &changed](nlmsghdr& message) { changed = take(&message) || changed; }).overrun)
+        return changed;
+    ++overruns_;
+    stale_ = !dump() || lost_;
+    return true;
 }
 
 bool LinkTable::take(const nlmsghdr* message) {

@@ -8,11 +8,10 @@
 #include <string>
 #include <vector>
 
+#include "lvsd/runtime/netlink.hpp"
 #include "vrrp/io/device.hpp"
 #include "vrrp/io/io.hpp"
 #include "vrrp/io/queues.hpp"
-
-struct nlmsghdr;
 
 namespace lvs::vrrp::io {
 
@@ -40,7 +39,7 @@ struct PlacedAddress {
 class LinkTable {
 public:
     [[nodiscard]] Result<void> open();
-    [[nodiscard]] int fd() const { return fd_.get(); }
+    [[nodiscard]] int fd() const { return netlink_.fd(); }
 
     // Reads the pending notifications. Returns true if links or unmarked addresses changed.
     bool read();
@@ -62,18 +61,13 @@ public:
 
 private:
     [[nodiscard]] Result<void> dump();
-    bool drain();
     [[nodiscard]] Result<void> dump_once();
-    [[nodiscard]] Result<void> request(int type, int family);
-    [[nodiscard]] Result<void> await_dump();
     bool take(const nlmsghdr* message);
     bool take_link(const nlmsghdr* message);
     void take_device(const MarkedDevice& device, bool gone);
     bool take_address(const nlmsghdr* message);
-    bool read_buffer(std::size_t size, bool& done);
 
-    Fd fd_;
-    std::vector<std::uint8_t> buffer_;
+    netlink::Socket netlink_;
     std::map<int, Link> links_;
     std::vector<PlacedAddress> leftovers_, removed_, duplicates_;
     std::map<int, MarkedDevice> devices_;
@@ -82,7 +76,6 @@ private:
     bool lost_ = false;  // notifications were lost during the dump, or the dump was inconsistent
     bool stale_ = false;
     std::uint64_t overruns_ = 0, dumps_ = 0;
-    std::uint32_t seq_ = 0;
 };
 
 }  // namespace lvs::vrrp::io

@@ -4,8 +4,7 @@
 // detects removals by other programs.
 #pragma once
 
-#include <vector>
-
+#include "lvsd/runtime/netlink.hpp"
 #include "vrrp/io/io.hpp"
 #include "vrrp/io/queues.hpp"
 
@@ -13,7 +12,7 @@ namespace lvs::vrrp::io {
 
 // The messages that add a route or rule and remove it. Both have our mark, so others' routes are never removed.
 struct RouteMessages {
-    std::vector<std::uint8_t> add, remove;
+    netlink::Bytes add, remove;
     IpAddress about;  // for reports: the destination of a route, or the source of a rule
 };
 // `device`: the index of the output interface; 0: the kernel chooses it.
@@ -29,7 +28,7 @@ class RouteWatch {
 public:
     // `ours`: the netlink port that our own removals come from. Its removals of routes are not reported.
     [[nodiscard]] Result<void> open(std::uint32_t ours);
-    [[nodiscard]] int fd() const { return fd_.get(); }
+    [[nodiscard]] int fd() const { return netlink_.fd(); }
     struct Gone {
         bool ipv4 = false, ipv6 = false;
         [[nodiscard]] bool of(Family family) const { return family == Family::ipv4 ? ipv4 : ipv6; }
@@ -39,10 +38,8 @@ public:
     [[nodiscard]] Gone read();
 
 private:
-    Fd fd_;
+    netlink::Socket netlink_;
     std::uint32_t ours_ = 0;
-    bool missed_ = false;  // the queue overflowed and has not been emptied since
-    std::vector<std::uint8_t> buffer_;
 };
 
 }  // namespace lvs::vrrp::io

@@ -4,13 +4,10 @@
 #include <linux/rtnetlink.h>
 #include <netlink/attr.h>
 #include <netlink/msg.h>
-#include <sys/socket.h>
 
 #include <array>
 #include <bit>
-#include <cerrno>
 #include <cstddef>
-#include <utility>
 
 #include "vrrp/io/route.hpp"
 
@@ -26,10 +23,10 @@ constexpr std::uint32_t as_read(std::uint16_t value) {
 }
 
 // Filters in the kernel, so that the route changes on a host with a full routing table do not wake the VRRP thread.
-bool only_removals(int fd) {
+std::array<sock_filter, 7> only_removals() {
     constexpr auto type_at = offsetof(nlmsghdr, nlmsg_type);
     constexpr auto protocol_at = NLMSG_HDRLEN + offsetof(rtmsg, rtm_protocol);
-    std::array<sock_filter, 7> code{{
+    return {{
         BPF_STMT(BPF_LD | BPF_H | BPF_ABS, type_at),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, as_read(RTM_DELRULE), 3, 0),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, as_read(RTM_DELROUTE), 0, 3),
@@ -38,8 +35,6 @@ bool only_removals(int fd) {
         BPF_STMT(BPF_RET | BPF_K, 0xffffffff),
         BPF_STMT(BPF_RET | BPF_K, 0),
     }};
-    const sock_fprog program{.len = code.size(), .filter = code.data()};
-    return ::setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) == 0;
 }
 
 bool is_our_rule(nlmsghdr* message) {
@@ -51,43 +46,25 @@ bool is_our_rule(nlmsghdr* message) {
 
 Result<void> RouteWatch::open(std::uint32_t ours) {
     ours_ = ours;
-    fd_ = Fd(::socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_ROUTE));
-    if (!fd_ || !only_removals(fd_.get())) return fail_errno(errno, "vrrp: open a netlink socket");
-    sockaddr_nl local{};
-    local.nl_family = AF_NETLINK;
-    local.nl_groups = RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE | RTMGRP_IPV4_RULE | (1U << (RTNLGRP_IPV6_RULE - 1));
-    if (::bind(fd_.get(), reinterpret_cast<sockaddr*>(&local), sizeof local) != 0)
-        return fail_errno(errno, "vrrp: watch routes");
-    buffer_.resize(32 * 1024);
-    return {};
+    auto code = only_removals();
+    const sock_fprog filter{.len = code.size(), .filter = code.data()};
+    const auto opened = netlink_.open(
+        {.groups = {RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV6_ROUTE, RTNLGRP_IPV4_RULE, RTNLGRP_IPV6_RULE}, .filter = &filter});
+    return opened ? opened : fail_in("vrrp", opened.error());
 }
 
 RouteWatch::Gone RouteWatch::read() {
     Gone gone;
-    for (int round = 0; round < kRounds; ++round) {
-        const auto size = ::recv(fd_.get(), buffer_.data(), buffer_.size(), 0);
-        if (size < 0 && errno == ENOBUFS) {
-            gone = {.ipv4 = true, .ipv6 = true};
-            missed_ = true;
-            continue;
-        }
-        if (size <= 0) {
-            if (std::exchange(missed_, false)) gone = {.ipv4 = true, .ipv6 = true};
-            break;
-        }
-        int left = static_cast<int>(size);
-        for (auto* message = reinterpret_cast<nlmsghdr*>(buffer_.data()); nlmsg_ok(message, left);
-             message = nlmsg_next(message, &left)) {
-            // Our own removal of a rule counts, because another master may have the same rule.
-            if (message->nlmsg_pid == ours_ && message->nlmsg_type != RTM_DELRULE) continue;
-            if (nlmsg_datalen(message) < 1) continue;
-            if (message->nlmsg_type == RTM_DELRULE && !is_our_rule(message)) continue;
-            const auto family = *static_cast<const std::uint8_t*>(nlmsg_data(message));  // first in both headers
-            gone.ipv4 = gone.ipv4 || family == AF_INET;
-            gone.ipv6 = gone.ipv6 || family == AF_INET6;
-        }
-    }
-    return gone;
+    const auto reading = netlink_.read(kRounds, [this, &gone](nlmsghdr& message) {
+        // Our own removal of a rule counts, because another master may have the same rule.
+        if (message.nlmsg_pid == ours_ && message.nlmsg_type != RTM_DELRULE) return;
+        if (nlmsg_datalen(&message) < 1) return;
+        if (message.nlmsg_type == RTM_DELRULE && !is_our_rule(&message)) return;
+        const auto family = *static_cast<const std::uint8_t*>(nlmsg_data(&message));  // first in both headers
+        gone.ipv4 = gone.ipv4 || family == AF_INET;
+        gone.ipv6 = gone.ipv6 || family == AF_INET6;
+    });
+    return reading.lost ? Gone{.ipv4 = true, .ipv6 = true} : gone;
 }
 
 }  // namespace lvs::vrrp::io

@@ -4,10 +4,8 @@
 // ExaBGP's commands for every change. It needs no privileges and no running lvsd, so it also sees when the warden
 // removes routes.
 #include <fmt/core.h>
-#include <linux/netlink.h>
 #include <linux/rtnetlink.h>
 #include <poll.h>
-#include <sys/socket.h>
 
 #include <array>
 #include <cerrno>
@@ -16,7 +14,7 @@
 
 #include "lvsd/announce/io/exabgp.hpp"
 #include "lvsd/announce/io/export_routes.hpp"
-#include "lvsd/runtime/fd.hpp"
+#include "lvsd/runtime/netlink.hpp"
 
 namespace lvs::announce {
 namespace {
@@ -48,30 +46,27 @@ Result<void> print_changes(std::uint32_t table, Metrics& told) {
 }
 
 // Returns false if ExaBGP has closed our standard input. Its acknowledgements on that input are discarded.
-bool await_route_change(int routes) {
+bool await_route_change(netlink::Socket& routes) {
     std::array<char, 4096> ignored{};
-    std::array<pollfd, 2> both{pollfd{STDIN_FILENO, POLLIN, 0}, pollfd{routes, POLLIN, 0}};
+    std::array<pollfd, 2> both{pollfd{STDIN_FILENO, POLLIN, 0}, pollfd{routes.fd(), POLLIN, 0}};
     while (both[1].revents == 0)
         if (::poll(both.data(), both.size(), -1) > 0 && both[0].revents != 0 &&
             ::read(STDIN_FILENO, ignored.data(), ignored.size()) <= 0)
             return false;
     ::poll(nullptr, 0, kSettleMilliseconds);
-    while (::recv(routes, ignored.data(), ignored.size(), MSG_DONTWAIT) >= 0 || errno == ENOBUFS) {
+    while (!routes.read(256, [](nlmsghdr&) {}).is_empty) {
     }
     return true;
 }
 
 Result<void> follow_table(std::uint32_t table) {
-    const Fd routes(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE));
-    sockaddr_nl groups{};
-    groups.nl_family = AF_NETLINK;
-    groups.nl_groups = RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE;
-    if (!routes || ::bind(routes.get(), reinterpret_cast<const sockaddr*>(&groups), sizeof groups) != 0)
-        return fail_errno(errno, "watch the routing tables");
+    netlink::Socket routes;
+    if (auto opened = routes.open({.groups = {RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV6_ROUTE}}); !opened)
+        return fail_in("watch the routing tables", opened.error());
     Metrics told;
     do {
         if (auto printed = print_changes(table, told); !printed) return printed;
-    } while (await_route_change(routes.get()));
+    } while (await_route_change(routes));
     return {};
 }
 

@@ -2,25 +2,19 @@
 #include "lvsd/announce/io/export_routes.hpp"
 
 #include <fmt/format.h>
-#include <linux/netlink.h>
 #include <linux/rtnetlink.h>
 #include <netlink/attr.h>
 #include <netlink/msg.h>
-#include <sys/socket.h>
 
 #include <array>
 #include <cerrno>
 #include <map>
-#include <memory>
-#include <optional>
 #include <vector>
 
-#include "lvsd/runtime/fd.hpp"
+#include "lvsd/runtime/netlink.hpp"
 
 namespace lvs::announce {
 namespace {
-
-using Message = std::unique_ptr<nl_msg, Freer<nlmsg_free>>;
 
 struct Step {
     SignalRoute route;
@@ -32,14 +26,7 @@ class RouteSocket {
 public:
     explicit RouteSocket(std::uint32_t table) : table_(table) {}
 
-    Result<void> open() {
-        fd_ = Fd(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE));
-        if (!fd_) return fail_errno(errno, "open a netlink socket");
-        // The kernel then picks the routes of this table and protocol.
-        const int on = 1;
-        ::setsockopt(fd_.get(), SOL_NETLINK, NETLINK_GET_STRICT_CHK, &on, sizeof on);
-        return {};
-    }
+    Result<void> open() { return netlink_.open({.strict = true}); }
 
     Result<std::set<SignalRoute>> read() {
         std::set<SignalRoute> out;
@@ -48,11 +35,10 @@ public:
             header.rtm_family = static_cast<std::uint8_t>(family);
             header.rtm_protocol = kSignalProtocol;
             const auto request = start(RTM_GETROUTE, NLM_F_DUMP, header);
-            auto* message = nlmsg_hdr(request.get());
-            message->nlmsg_seq = ++serial_;
-            message->nlmsg_pid = 0;
-            const bool is_sent = ::send(fd_.get(), message, message->nlmsg_len, 0) >= 0;
-            const int error = is_sent ? answer(serial_, &out) : errno;
+            const auto take = [this, &out](nlmsghdr& message) {
+                if (message.nlmsg_type == RTM_NEWROUTE) add(&message, out);
+            };
+            const int error = netlink_.request(netlink::bytes_of(request), take).error;
             if (error != 0 && error != ENOENT)  // the table does not exist before its first route
                 return fail_errno(error, fmt::format("read routing table {}", table_));
         }
@@ -61,21 +47,13 @@ public:
 
     // Sends all steps for one address to the kernel in one message.
     Result<void> change(const std::vector<Step>& steps) {
-        std::vector<std::uint8_t> request;
-        const auto first = serial_ + 1;
-        for (const auto& step : steps) {
-            const auto message = message_of(step);
-            auto* header = nlmsg_hdr(message.get());
-            header->nlmsg_seq = ++serial_;
-            header->nlmsg_pid = 0;
-            const auto* begin = reinterpret_cast<const std::uint8_t*>(header);
-            request.insert(request.end(), begin, begin + header->nlmsg_len);
-            request.resize(NLMSG_ALIGN(request.size()));
-        }
-        if (::send(fd_.get(), request.data(), request.size(), 0) < 0) return fail_errno(errno, "change routes");
+        std::vector<netlink::Bytes> messages;
+        for (const auto& step : steps)
+            messages.push_back(netlink::bytes_of(message_of(step)));
+        const auto errors = netlink_.batch(messages);
         Result<void> out;
         for (const auto& step : steps) {
-            const int error = answer(first + static_cast<std::uint32_t>(&step - steps.data()), nullptr);
+            const int error = errors[static_cast<std::size_t>(&step - steps.data())];
             if (error != 0 && (step.add || error != ESRCH))
                 out = fail_errno(
                     error, fmt::format("{} the route to {} with metric {} in table {}", step.add ? "add" : "remove",
@@ -85,16 +63,14 @@ public:
     }
 
 private:
-    Message start(int type, int flags, rtmsg header) {
+    netlink::Message start(int type, int flags, rtmsg header) {
         header.rtm_table = table_ < 256 ? static_cast<std::uint8_t>(table_) : std::uint8_t{RT_TABLE_UNSPEC};
-        Message out(nlmsg_alloc_simple(type, flags | NLM_F_REQUEST));
-        LVS_ASSERT(out != nullptr);
-        LVS_ASSERT(nlmsg_append(out.get(), &header, sizeof header, NLMSG_ALIGNTO) == 0);
+        auto out = netlink::make_message(type, flags, header);
         nla_put_u32(out.get(), RTA_TABLE, table_);
         return out;
     }
 
-    Message message_of(const Step& step) {
+    netlink::Message message_of(const Step& step) {
         const auto& [address, metric] = step.route;
         const auto bytes = address.bytes();
         rtmsg header{};
@@ -102,31 +78,10 @@ private:
         header.rtm_dst_len = address.max_prefix_length();
         header.rtm_protocol = kSignalProtocol;
         header.rtm_type = RTN_BLACKHOLE;
-        auto out = start(step.add ? RTM_NEWROUTE : RTM_DELROUTE,
-                         step.add ? NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL : NLM_F_ACK, header);
+        auto out = start(step.add ? RTM_NEWROUTE : RTM_DELROUTE, step.add ? NLM_F_CREATE | NLM_F_EXCL : 0, header);
         nla_put(out.get(), RTA_DST, static_cast<int>(bytes.size()), bytes.data());
         nla_put_u32(out.get(), RTA_PRIORITY, metric);
         return out;
-    }
-
-    // Returns the errno of the answer to that request; 0: it went well.
-    int answer(std::uint32_t serial, std::set<SignalRoute>* found) {
-        for (;;) {
-            const auto size = ::recv(fd_.get(), buffer_.data(), buffer_.size(), MSG_DONTWAIT);
-            if (size <= 0) return size == 0 ? EPIPE : errno;
-            if (const auto end = take(serial, static_cast<int>(size), found)) return *end;
-        }
-    }
-
-    std::optional<int> take(std::uint32_t serial, int left, std::set<SignalRoute>* found) {
-        for (auto* message = reinterpret_cast<nlmsghdr*>(buffer_.data()); nlmsg_ok(message, left);
-             message = nlmsg_next(message, &left)) {
-            if (message->nlmsg_seq != serial) continue;
-            if (message->nlmsg_type == NLMSG_DONE || message->nlmsg_type == NLMSG_ERROR)
-                return nlmsg_datalen(message) >= 4 ? -*static_cast<int*>(nlmsg_data(message)) : 0;
-            if (message->nlmsg_type == RTM_NEWROUTE && found != nullptr) add(message, *found);
-        }
-        return std::nullopt;
     }
 
     // An older kernel lists the routes of all tables.
@@ -146,9 +101,7 @@ private:
     }
 
     std::uint32_t table_;
-    Fd fd_;
-    std::uint32_t serial_ = 0;
-    alignas(nlmsghdr) std::array<std::uint8_t, 32768> buffer_{};
+    netlink::Socket netlink_;
 };
 
 }  // namespace

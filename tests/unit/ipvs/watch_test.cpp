@@ -10,7 +10,7 @@
 
 #include <utility>
 
-#include "ipvs/io/transport.hpp"
+#include "lvsd/runtime/socket_options.hpp"
 
 namespace lvs::ipvs {
 namespace {
@@ -20,7 +20,7 @@ constexpr std::uint32_t kGroup = 1;
 int open_user_socket(std::uint32_t groups) {
     const int fd = ::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_USERSOCK);
     // More messages than are read in one turn, fewer than come.
-    ask_for_room(fd, SO_RCVBUFFORCE, SO_RCVBUF, 300 * 1024);
+    if (!set_option(fd, SOL_SOCKET, SO_RCVBUFFORCE, 300 * 1024)) set_option(fd, SOL_SOCKET, SO_RCVBUF, 300 * 1024);
     sockaddr_nl address{};
     address.nl_family = AF_NETLINK;
     address.nl_groups = groups;
