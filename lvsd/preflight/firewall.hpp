@@ -2,6 +2,9 @@
 //
 // Reads the rules of nftables, as `nft list ruleset` prints them, to find packets that the firewall surely drops. If a
 // rule that it does not understand could accept the packet, it says nothing. Pure.
+//
+// It reads the text, because `nft -j` omits the arguments of the matches that iptables-nft makes. A rule that accepts
+// established connections would seem to accept any packet (findings/nft-json-iptables.sh).
 #pragma once
 
 #include <cstdint>

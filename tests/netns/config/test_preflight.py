@@ -126,6 +126,14 @@ def test_a_firewall_that_drops_adverts_and_clients(cluster, check):
     assert check(config(cluster)) == (0, [])
 
 
+def test_a_firewall_that_iptables_made(cluster, check):
+    """`nft -j` would show neither the states nor the ports of these rules."""
+    for rule in ("-P INPUT DROP", "-A INPUT -m conntrack --ctstate ESTABLISHED,RELATED -j ACCEPT", "-A INPUT -p 112 -j ACCEPT",
+                 "-A INPUT -p udp -m multiport --dports 8848,8849 -j ACCEPT", "-A INPUT -p tcp -m multiport --dports 22,443 -j ACCEPT"):
+        cluster["d1"].run(["iptables-nft", *rule.split()])
+    assert only(check(config(cluster))[1])[2] == "nft insert rule ip filter INPUT tcp dport 80 accept"
+
+
 def test_a_firewall_that_drops_what_tracking_cannot_follow(cluster, check):
     d1 = cluster["d1"]
     d1.run(["nft", "table inet filter { chain input { type filter hook input priority filter; ct state invalid drop; }; }"])
