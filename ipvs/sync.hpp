@@ -68,7 +68,7 @@ inline constexpr std::uint16_t kSyncPort = 8848;
 inline constexpr std::size_t kMaxPeers = 16, kPeerKeySize = 16;
 
 // The other directors, as lvsd knows them from the channel between directors. Between two directors with our module,
-// the daemons use unicast (kmod/lvs_sync.h); sync_peers.hpp sets this up. The kernel keeps its peers while no lvsd
+// the daemons use unicast (kmod/sync/sync.h); sync_peers.hpp sets this up. The kernel keeps its peers while no lvsd
 // runs.
 struct Others {
     // `off`: there is no channel, so nobody can be a peer. `broken`: its key cannot be read, or lvsd is stopping.

@@ -2,7 +2,7 @@
 //
 // The synchronisation daemons send a connection only when it begins or carries packets. A director that joins needs all
 // connections at once. So lvsd reads /proc/net/ip_vs_conn and builds the datagrams itself, in version 1 of the protocol
-// (kmod/lvs_sync_wire.h). This works with both modules.
+// (kmod/sync/wire.h). This works with both modules.
 #pragma once
 
 #include "ipvs/ipvs.hpp"

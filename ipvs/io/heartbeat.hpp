@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Talks to the heartbeat of our kernel module (ipvs/kmod/lvs_beat.c). Part of lvs_ipvs_io.
+// Talks to the heartbeat of our kernel module (ipvs/kmod/vrrp_tx.c). Part of lvs_ipvs_io.
 //
 // The kernel answers a request before send() returns, so no call waits. The owner's thread calls look(), and the VRRP
 // thread calls the rest.

@@ -4,7 +4,7 @@
 #include <linux/netfilter/x_tables.h>
 #include <linux/netfilter/xt_ipvs.h>
 
-#include "lvs_core.h"
+#include "table/netns_ipvs.h"
 
 static bool lvs_mt(const struct sk_buff *skb, struct xt_action_param *par)
 {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The datagrams of the synchronisation daemon, version 1, as ipvs/kmod/lvs_sync_wire.h describes them."""
+"""The datagrams of the synchronisation daemon, version 1, as ipvs/kmod/sync/wire.h describes them."""
 
 import ipaddress
 import struct

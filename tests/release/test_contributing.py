@@ -58,10 +58,10 @@ class Contributor:
         self.edit("etc/lvsd.toml", (r"^(#max_removed_percent = )", r'#nap = "5s"                            # default\n\1'))
 
     def add_a_scheduler(self) -> None:
-        self.copy("lvs_sched_newest.c", "ipvs/kmod/lvs_sched_newest.c")
-        self.edit("ipvs/kmod/lvs_sched.h", (r"(lvs_sched_mh, lvs_sched_twos);", r"\1, lvs_sched_newest;"))
-        self.edit("ipvs/kmod/lvs_sched.c", (r"(&lvs_sched_twos),", r"\1, &lvs_sched_newest,"))
-        self.edit("ipvs/kmod/Kbuild", (r"(lvs_sched_twos\.o)", r"\1 lvs_sched_newest.o"),
+        self.copy("newest.c", "ipvs/kmod/sched/newest.c")
+        self.edit("ipvs/kmod/sched/sched.h", (r"(lvs_sched_mh, lvs_sched_twos);", r"\1, lvs_sched_newest;"))
+        self.edit("ipvs/kmod/sched/sched.c", (r"(&lvs_sched_twos),", r"\1, &lvs_sched_newest,"))
+        self.edit("ipvs/kmod/Kbuild", (r"\b(twos\.o)", r"\1 newest.o"),
                   (r"(ip_vs_twos\.o)", r"\1 ip_vs_newest.o"))
         (self.tree / "ipvs/kmod/stubs/ip_vs_newest.c").write_text(STUB)
         conf = self.tree / "ipvs/kmod/dkms.conf"
@@ -71,8 +71,8 @@ class Contributor:
         self.edit("ipvs/lvsd-ipvs", (r'^(SCHEDULERS=".*?)"$', r'\1 newest"'))
         self.edit("lvsd/model/keys.cpp", (r"std::string_view, 14> (kSchedulers\{[^}]*)\}", r"std::string_view, 15> \1"
                                                r', "newest"}'))
-        self.edit("tests/kmod/unit/sched_world.h", (r"^(#include [^\n]*lvs_sched_nq\.c\")$",
-                                               r'#include "../../ipvs/kmod/lvs_sched_newest.c"\n\1'))
+        self.edit("tests/kmod/unit/sched_world.h", (r"^(#include \"sched/nq\.c\")$",
+                                               r'#include "sched/newest.c"\n\1'))
         self.edit("tests/kmod/unit/sched_reference.h",
                   (r'^(\tif \(!strcmp\(name, "nq"\) && !s->active)',
                    r'\tif (!strcmp(name, "newest"))\n\t\tf->num = f->den = 1;\n\1'))

@@ -45,7 +45,7 @@ def test_a_warning_would_be_seen(tmp_path):
     """A mistake that only sparse can see, put into a copy of one file."""
     copy = tmp_path / "kmod"
     subprocess.run(["cp", "-r", modules.SOURCE, copy], check=True)
-    with open(copy / "lvs_rate.c", "a") as file:
+    with open(copy / "lib/estimator.c", "a") as file:
         file.write("\nu32 lvs_wrong(__be16 port);\nu32 lvs_wrong(__be16 port)\n{\n\treturn port + 1;\n}\n")
     kernel = kernels.ensure("6.1")
 
@@ -54,5 +54,5 @@ def test_a_warning_would_be_seen(tmp_path):
 
     prepared = make("-C", copy, f"BUILD={tmp_path}/out", f"{tmp_path}/out/lvs_config.h")
     assert prepared.returncode == 0, prepared.stdout
-    done = make("-C", kernels.ensure_headers(kernel), f"M={tmp_path}/out", "C=1", "lvs_rate.o")
+    done = make("-C", kernels.ensure_headers(kernel), f"M={tmp_path}/out", "C=1", "lib/estimator.o")
     assert any("restricted __be16" in line and not NOT_OURS.search(line) for line in done.stdout.splitlines()), done.stdout

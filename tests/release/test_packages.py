@@ -78,7 +78,7 @@ CONTENTS = {
         "usr/share/lvsd/lvsd.schema.json", "usr/share/doc/lvsd/copyright", "usr/share/doc/lvsd/changelog.Debian.gz"),
     "lvsd-ipvs-dkms": (
         "usr/sbin/lvsd-ipvs", "usr/share/man/man7/lvsd-ipvs.7.gz", "usr/share/man/man8/lvsd-ipvs.8.gz",
-        r"usr/src/lvsd-ipvs-[\d.]+/dkms.conf", r"usr/src/lvsd-ipvs-[\d.]+/Kbuild", r"usr/src/lvsd-ipvs-[\d.]+/lvs_main.c",
+        r"usr/src/lvsd-ipvs-[\d.]+/dkms.conf", r"usr/src/lvsd-ipvs-[\d.]+/Kbuild", r"usr/src/lvsd-ipvs-[\d.]+/main.c",
         r"usr/src/lvsd-ipvs-[\d.]+/stubs/ip_vs_rr.c", r"usr/src/lvsd-ipvs-[\d.]+/uapi/lvsd_ipvs.h",
         "usr/share/doc/lvsd-ipvs-dkms/copyright"),
     "cockpit-lvsd": tuple(f"usr/share/cockpit/lvsd/{file.name}" for file in (ROOT / "etc/cockpit").iterdir()),

@@ -4,7 +4,8 @@
 foreach(target packet request batch conns ftp sip sync stream late)
     set(name fuzz_kmod_${target})
     add_executable(${name} ${target}_fuzz.c)
-    target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests/kmod/unit ${PROJECT_SOURCE_DIR}/tests/kmod/unit/include)
+    target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests/kmod/unit ${PROJECT_SOURCE_DIR}/tests/kmod/unit/include
+        ${PROJECT_SOURCE_DIR}/ipvs/kmod)
     target_compile_options(${name} PRIVATE -O1 -g -Wall -Wextra -Wno-sign-compare -Wno-unused-parameter
         -fsanitize=address,undefined -fno-sanitize-recover=all)
     target_link_options(${name} PRIVATE -fsanitize=address,undefined)

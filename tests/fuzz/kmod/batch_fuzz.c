@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The attributes of a batch of the family LVSD_IPVS. */
-#include "../../kmod/unit/lvs_internal.h"
+#include "kernel_shim.h"
 
-#include "../../../ipvs/kmod/lvs_batch.c"
-#include "../../../ipvs/kmod/lvs_genl_parse.c"
+#include "ctl/batch.c"
+#include "ctl/genl_parse.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

@@ -5,13 +5,13 @@
  * ask and are answered, the table is resized and listed.  Whatever the order, each finds
  * what is its own, in as few steps as if the clients were different.
  */
-#include "../../kmod/unit/lvs_internal.h"
+#include "kernel_shim.h"
 
-#include "../../../ipvs/kmod/lvs_conns.c"
-#include "../../../ipvs/kmod/lvs_due.c"
-#include "../../../ipvs/kmod/lvs_rewrite.c"
-#include "../../../ipvs/kmod/lvs_state.c"
-#include "../../../ipvs/kmod/lvs_tab.c"
+#include "conn/conn_table.c"
+#include "lib/timer_wheel.c"
+#include "lib/rewrite.c"
+#include "lib/state.c"
+#include "lib/htable.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* A control connection of FTP with whatever both ends send. Each segment is a byte for its
  * direction and for how far it goes back, a byte for its length, and its bytes. */
-#include "../../kmod/unit/lvs_internal.h"
+#include "kernel_shim.h"
 
-#include "../../../ipvs/kmod/lvs_ftp.c"
-#include "../../../ipvs/kmod/lvs_splice.c"
-#include "../../../ipvs/kmod/lvs_talk.c"
+#include "helper/ftp.c"
+#include "helper/seqadj.c"
+#include "helper/control_stream.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Segments for a connection that waits for its server.  Each has two octets in front: its length, and what else happens. */
-#include "../../kmod/unit/lvs_internal.h"
+#include "kernel_shim.h"
 
-#include "../../../ipvs/kmod/lvs_segment.c"
-#include "../../../ipvs/kmod/lvs_wait.c"
+#include "lib/tcp_segment.c"
+#include "late/handshake.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Whatever comes in: IP headers, extension chains, ports, SCTP chunks, and what
  * ICMP errors quote, tunnels included. The first byte says which family. */
-#include "../../kmod/unit/lvs_internal.h"
+#include "kernel_shim.h"
 
-#include "../../../ipvs/kmod/lvs_parse.c"
-#include "../../../ipvs/kmod/lvs_state.c"
+#include "lib/parse.c"
+#include "lib/state.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

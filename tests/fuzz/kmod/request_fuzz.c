@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Nests of the family IPVS: the first byte says which, the rest is its inside. */
-#include "../../kmod/unit/lvs_internal.h"
+#include "kernel_shim.h"
 
-#include "../../../ipvs/kmod/lvs_genl_parse.c"
+#include "ctl/genl_parse.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

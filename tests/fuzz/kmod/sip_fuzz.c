@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Datagrams for the persistence engine of SIP. */
-#include "../../kmod/unit/lvs_internal.h"
+#include "kernel_shim.h"
 
-#include "../../../ipvs/kmod/lvs_sip.c"
+#include "helper/sip.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

@@ -3,13 +3,13 @@
  * Datagrams of a peer that has the key, or needs none, and says anything.  The input is a row of them, each behind two
  * octets: its length in words, and the milliseconds before it.  The records that are taken can be written again.
  */
-#include "../../kmod/unit/lvs_internal.h"
+#include "kernel_shim.h"
 
-#include "../../../ipvs/kmod/lvs_state.c"
-#include "../../../ipvs/kmod/lvs_segment.c"
-#include "../../../ipvs/kmod/lvs_sync_wire.c"
-#include "../../../ipvs/kmod/lvs_sync_parcel.c"
-#include "../../../ipvs/kmod/lvs_sync_stream.c"
+#include "lib/state.c"
+#include "lib/tcp_segment.c"
+#include "sync/wire.c"
+#include "sync/record.c"
+#include "sync/stream.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

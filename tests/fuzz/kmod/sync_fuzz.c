@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Datagrams for a backup of the synchronisation daemon.  An accepted record can be written again. */
-#include "../../kmod/unit/lvs_internal.h"
+#include "kernel_shim.h"
 
-#include "../../../ipvs/kmod/lvs_state.c"
-#include "../../../ipvs/kmod/lvs_segment.c"
-#include "../../../ipvs/kmod/lvs_sync_wire.c"
+#include "lib/state.c"
+#include "lib/tcp_segment.c"
+#include "sync/wire.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0
 # make check: the pure core of ipvs/kmod in user space, under ASan and UBSan.
+MODULE = ../../../ipvs/kmod
 # Every function of a scheduler has the same parameters, needed or not.
 CFLAGS = -O1 -g -Wall -Wextra -Wno-sign-compare -Wno-unused-parameter -fsanitize=address,undefined \
-	-fno-sanitize-recover=all -I. -Iinclude
+	-fno-sanitize-recover=all -I. -Iinclude -I$(MODULE)
 OUT ?= .
-NAMES = core_test conns_test chance_test control_test ftp_test sip_test sync_test sync_stream_test late_test sched_test sched_best_test sched_twos_test sched_mh_test sched_cost_test sched_stress_test
+NAMES = core_test conn_table_test retry_test control_test ftp_test sip_test sync_test sync_stream_test late_test sched_test sched_tournament_test sched_twos_test sched_mh_test sched_cost_test sched_stress_test
 TESTS = $(addprefix $(OUT)/,$(NAMES))
-SOURCES = $(wildcard *.h) $(wildcard include/*/*.h) $(wildcard ../../../ipvs/kmod/lvs_*.[ch])
+SOURCES = $(wildcard *.h) $(wildcard include/*/*.h) $(wildcard $(MODULE)/*/*.[ch])
 
 check: $(TESTS)
 	for test in $(TESTS); do $$test || exit 1; done

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Requests of the family IPVS and lines of /proc/net, in user space. */
-#include "lvs_internal.h"
+#include "kernel_shim.h"
 
 #include <stdio.h>
 
-#include "../../../ipvs/kmod/lvs_genl_parse.c"
-#include "../../../ipvs/kmod/lvs_proc_format.c"
+#include "ctl/genl_parse.c"
+#include "ctl/proc_format.c"
 
 int lvs_fail_alloc;
 void (*lvs_test_grace)(void);

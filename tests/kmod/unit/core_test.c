@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The pure core against slow references, under ASan and UBSan:
  *   gcc -fsanitize=address,undefined -pthread core_test.c && ./a.out */
-#include "lvs_internal.h"
+#include "kernel_shim.h"
 
 #include <pthread.h>
 #include <sched.h>
 #include <stdio.h>
 
-#include "../../../ipvs/kmod/lvs_parse.c"
-#include "../../../ipvs/kmod/lvs_rate.c"
-#include "../../../ipvs/kmod/lvs_rewrite.c"
-#include "../../../ipvs/kmod/lvs_state.c"
-#include "../../../ipvs/kmod/lvs_tab.c"
-#include "../../../ipvs/kmod/lvs_tab_shape.c"
-#include "../../../ipvs/kmod/lvs_hash.h"
+#include "lib/parse.c"
+#include "lib/estimator.c"
+#include "lib/rewrite.c"
+#include "lib/state.c"
+#include "lib/htable.c"
+#include "lib/hash.h"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The FTP helper: what its lines mean, and what the client receives, however the server's
  * replies are cut into segments, lost and sent again. */
-#include "lvs_internal.h"
+#include "kernel_shim.h"
 
 #include <stdio.h>
 
-#include "../../../ipvs/kmod/lvs_ftp.c"
-#include "../../../ipvs/kmod/lvs_splice.c"
-#include "../../../ipvs/kmod/lvs_talk.c"
+#include "helper/ftp.c"
+#include "helper/seqadj.c"
+#include "helper/control_stream.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

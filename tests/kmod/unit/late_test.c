@@ -3,15 +3,15 @@
  * Late binding without packets: random histories of a client, a worker and servers on a network
  * that loses, repeats and reorders.  Also shifts, cookies, and their records.
  */
-#include "lvs_internal.h"
+#include "kernel_shim.h"
 
 #include <stdio.h>
 
-#include "../../../ipvs/kmod/lvs_segment.c"
-#include "../../../ipvs/kmod/lvs_state.c"
-#include "../../../ipvs/kmod/lvs_sync_parcel.c"
-#include "../../../ipvs/kmod/lvs_sync_wire.c"
-#include "../../../ipvs/kmod/lvs_wait.c"
+#include "lib/tcp_segment.c"
+#include "lib/state.c"
+#include "sync/record.c"
+#include "sync/wire.c"
+#include "late/handshake.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

@@ -8,31 +8,31 @@
 
 #pragma GCC diagnostic ignored "-Wunused-function"
 
-#include "lvs_internal.h"
+#include "kernel_shim.h"
 
 #include <pthread.h>
 #include <sched.h>
 #include <stdio.h>
 
-#include "../../../ipvs/kmod/lvs_sched.c"
-#include "../../../ipvs/kmod/lvs_sched_best.c"
-#include "../../../ipvs/kmod/lvs_sched_cache.c"
-#include "../../../ipvs/kmod/lvs_sched_dh.c"
-#include "../../../ipvs/kmod/lvs_sched_fo.c"
-#include "../../../ipvs/kmod/lvs_sched_lblc.c"
-#include "../../../ipvs/kmod/lvs_sched_lblcr.c"
-#include "../../../ipvs/kmod/lvs_sched_lc.c"
-#include "../../../ipvs/kmod/lvs_sched_mh.c"
-#include "../../../ipvs/kmod/lvs_sched_nq.c"
-#include "../../../ipvs/kmod/lvs_sched_ovf.c"
-#include "../../../ipvs/kmod/lvs_sched_rr.c"
-#include "../../../ipvs/kmod/lvs_sched_seats.c"
-#include "../../../ipvs/kmod/lvs_sched_sed.c"
-#include "../../../ipvs/kmod/lvs_sched_sh.c"
-#include "../../../ipvs/kmod/lvs_sched_tree.c"
-#include "../../../ipvs/kmod/lvs_sched_twos.c"
-#include "../../../ipvs/kmod/lvs_sched_wlc.c"
-#include "../../../ipvs/kmod/lvs_sched_wrr.c"
+#include "sched/sched.c"
+#include "sched/tournament.c"
+#include "sched/cache.c"
+#include "sched/dh.c"
+#include "sched/fo.c"
+#include "sched/lblc.c"
+#include "sched/lblcr.c"
+#include "sched/lc.c"
+#include "sched/mh.c"
+#include "sched/nq.c"
+#include "sched/ovf.c"
+#include "sched/rr.c"
+#include "sched/server_array.c"
+#include "sched/sed.c"
+#include "sched/sh.c"
+#include "sched/tree.c"
+#include "sched/twos.c"
+#include "sched/wlc.c"
+#include "sched/wrr.c"
 
 int lvs_fail_alloc;
 void (*lvs_test_grace)(void);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The Call-ID of SIP messages. */
-#include "lvs_internal.h"
+#include "kernel_shim.h"
 
 #include <stdio.h>
 
-#include "../../../ipvs/kmod/lvs_sip.c"
+#include "helper/sip.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

@@ -13,15 +13,15 @@
  *
  * A clock that steps makes ages wrong, so in such a history no port is used again.
  */
-#include "lvs_internal.h"
+#include "kernel_shim.h"
 
 #include <stdio.h>
 
-#include "../../../ipvs/kmod/lvs_state.c"
-#include "../../../ipvs/kmod/lvs_segment.c"
-#include "../../../ipvs/kmod/lvs_sync_wire.c"
-#include "../../../ipvs/kmod/lvs_sync_parcel.c"
-#include "../../../ipvs/kmod/lvs_sync_stream.c"
+#include "lib/state.c"
+#include "lib/tcp_segment.c"
+#include "sync/wire.c"
+#include "sync/record.c"
+#include "sync/stream.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

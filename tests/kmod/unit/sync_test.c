@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The datagrams of the synchronisation daemon. */
-#include "lvs_internal.h"
+#include "kernel_shim.h"
 
 #include <stdio.h>
 
-#include "../../../ipvs/kmod/lvs_state.c"
-#include "../../../ipvs/kmod/lvs_segment.c"
-#include "../../../ipvs/kmod/lvs_sync_wire.c"
+#include "lib/state.c"
+#include "lib/tcp_segment.c"
+#include "sync/wire.c"
 
 int lvs_fail_alloc;
 unsigned long lvs_steps;

@@ -77,7 +77,7 @@ proxy::Route route_of(const model::HttpRoute& route, const Weights& weights, con
 }
 
 // With early demultiplexing, the kernel drops a server's packet for a transparent socket before our module sees it
-// (ipvs/kmod/lvs_divert.c). The sysctl also covers IPv6. Returns false if it stays on.
+// (ipvs/kmod/late/divert.c). The sysctl also covers IPv6. Returns false if it stays on.
 bool turn_off_early_demux() {
     constexpr const char* kPath = "/proc/sys/net/ipv4/tcp_early_demux";
     const auto is_on = [] { return read_file(kPath).value_or("0\n") != "0\n"; };

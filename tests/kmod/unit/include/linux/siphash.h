@@ -3,7 +3,7 @@
 #ifndef LVS_TEST_SIPHASH_H
 #define LVS_TEST_SIPHASH_H
 
-#include "../../../../../ipvs/kmod/lvs_hash.h"
+#include "lib/hash.h"
 
 typedef struct {
 	u64 key[2];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Netlink attributes for user space: what lvs_genl_parse.c needs of them, with
+/* Netlink attributes for user space: what ctl/genl_parse.c needs of them, with
  * the kernel's liberal rules.  Every access is checked: the sanitizers see a
  * reader that goes beyond an attribute because tests put each into memory of
  * exactly its size. */

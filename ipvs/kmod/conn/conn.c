@@ -1,0 +1,667 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Creates, ages and destroys connections.  conn_table.c looks them up.
+ *
+ * Ageing.  A packet writes only cp->lastuse, at most once in an eighth of a
+ * second.  Each connection is filed under the time at which it expires (expire.c).
+ * At that time lvs_conn_age() computes how long it was idle, and files it again for
+ * the rest of the timeout.  A state change refiles the connection only if it now
+ * expires sooner, or if its kind (enum lvs_due_kind) has changed.
+ *
+ * Destruction.  LVS_CONN_DEAD is set once, under cp->lock.  The caller that sets
+ * it destroys the connection.  Nobody files a dead connection.
+ */
+#include "table/private.h"
+
+enum { LVS_CACHES = 4 };
+static struct kmem_cache *lvs_conn_caches[LVS_CACHES];
+
+static __always_inline struct kmem_cache *lvs_conn_cache(u8 af, bool is_late)
+{
+	return lvs_conn_caches[(af != AF_INET) + 2 * is_late];
+}
+
+enum {
+	/* conn_max counts 256 bytes for an entry.  One with LVS_CONN_EXTRA takes up to three times as much. */
+	LVS_EXTRA_ROOM = 3,
+	/* Flags that the first packet from the server clears. */
+	LVS_CONN_UNHEARD = IP_VS_CONN_F_NOOUTPUT | LVS_CONN_UNSURE | LVS_CONN_REFUSED,
+};
+
+/* ----------------------------------------------------------------- making -- */
+
+/* Adds @by to the server's counts of unconfirmed connections, if @cp is one. */
+static __always_inline void lvs_conn_count_unconfirmed(const struct lvs_conn *cp, int by)
+{
+	if (likely(!(cp->flags & LVS_CONN_UNCONFIRMED)))
+		return;
+	atomic_add(by, &cp->dest->unconfirmed);
+	if (cp->flags & LVS_CONN_ACTIVE)
+		atomic_add(by, &cp->dest->server.active_unconfirmed);
+}
+
+static void lvs_conn_bind(struct lvs_conn *cp, struct lvs_dest *dest)
+{
+	cp->dest = dest;
+	if (!dest)
+		return;
+	if (cp->flags & IP_VS_CONN_F_TEMPLATE) {
+		atomic_inc(&dest->persistent);
+		return;
+	}
+	cp->flags |= LVS_CONN_COUNTED;
+	lvs_conn_count_unconfirmed(cp, 1);
+	atomic_inc(&dest->server.total);
+	lvs_dest_counts(dest, false, true);
+}
+
+static void lvs_conn_unbind(struct lvs_conn *cp)
+{
+	struct lvs_dest *dest = cp->dest;
+
+	if (!dest)
+		return;
+	if (cp->flags & IP_VS_CONN_F_TEMPLATE) {
+		atomic_dec(&dest->persistent);
+		return;
+	}
+	lvs_conn_count_unconfirmed(cp, -1);
+	if (cp->flags & LVS_CONN_ACTIVE)
+		atomic_dec(&dest->server.active);
+	/* The order matters: a nonzero total keeps the dest from being freed. */
+	rcu_read_lock();
+	atomic_dec(&dest->server.total);
+	lvs_dest_counts(dest, cp->flags & LVS_CONN_ACTIVE, true);
+	rcu_read_unlock();
+}
+
+static __always_inline void lvs_conn_set_addr(struct lvs_conn *cp, enum lvs_end end, const __be32 *addr)
+{
+	__be32 *to = (__be32 *)lvs_conn_addr(cp, end);
+
+	if (likely(cp->af == AF_INET))
+		*to = *addr;
+	else
+		memcpy(to, addr, sizeof(struct in6_addr));
+}
+
+/* Sets the real server's address.  A bypass connection has none. */
+static void lvs_conn_set_real(struct lvs_conn *cp, const struct lvs_conn_spec *s)
+{
+	const __be32 *daddr;
+
+	cp->daf = s->dest ? (u8)s->dest->server.af : s->af;
+	if (!s->dest || cp->daf != cp->af)
+		return;
+	daddr = s->dest->server.addr.ip6;
+	lvs_conn_set_addr(cp, LVS_REAL, daddr);
+	/* Only NAT rewrites packets. */
+	if ((s->flags & IP_VS_CONN_F_FWD_MASK) == IP_VS_CONN_F_MASQ)
+		cp->in = lvs_delta_make(s->af, s->vaddr, s->vport, daddr, s->dport);
+}
+
+static noinline struct lvs_conn *lvs_conn_alloc_late(const struct lvs_conn_spec *s)
+{
+	struct lvs_shifted *late = kmem_cache_zalloc(lvs_conn_cache(s->af, true), GFP_ATOMIC);
+
+	if (!late)
+		return NULL;
+	late->shift = *s->shift;
+	late->c.c.flags = LVS_CONN_LATE;
+	return &late->c.c;
+}
+
+static struct lvs_conn *lvs_conn_alloc(const struct lvs_conn_spec *s)
+{
+	struct lvs_extra *e;
+
+	if (unlikely(s->shift))
+		return lvs_conn_alloc_late(s);
+	if (likely(!s->helper && !s->call))
+		return kmem_cache_zalloc(lvs_conn_cache(s->af, false), GFP_ATOMIC);
+	e = kzalloc(sizeof(*e), GFP_ATOMIC);
+	if (!e)
+		return NULL;
+	e->c.c.flags = LVS_CONN_EXTRA;
+	if (s->call) {
+		e->salt = s->call->hash;
+		/* Only listings need the text, so the allocation may fail. */
+		e->data = kasprintf(GFP_ATOMIC, "%s %.*s", s->call->engine, (int)s->call->len,
+				    s->call->text);
+	} else {
+		e->port = s->helper - 1;
+	}
+	return &e->c.c;
+}
+
+/* Adds @by to the namespace's counts of expected connections and of connections with a helper. */
+static void lvs_conn_count_kind(const struct lvs_conn *cp, int by)
+{
+	if (unlikely(cp->flags & IP_VS_CONN_F_NO_CPORT))
+		atomic_add(by, &cp->ns->no_cport_conns);
+	if (unlikely(lvs_conn_has_helper(cp)))
+		atomic_add(by, &cp->ns->helped[lvs_extra(cp)->port]);
+}
+
+/* Reserves the room of an entry with LVS_CONN_EXTRA: all of it, or none. */
+static noinline bool lvs_room_get_extra(struct lvs_netns *ns, u32 flags)
+{
+	int n = 0;
+
+	while (n < LVS_EXTRA_ROOM && lvs_room_get(ns, flags))
+		n++;
+	if (n < LVS_EXTRA_ROOM)
+		atomic_sub(n, &ns->n_conns);
+	return n == LVS_EXTRA_ROOM;
+}
+
+struct lvs_conn *lvs_conn_new(struct lvs_netns *ns, const struct lvs_conn_spec *s)
+{
+	bool extra = unlikely(s->helper || s->call) && !s->shift;
+	struct lvs_conn *cp;
+
+	if (extra ? !lvs_room_get_extra(ns, s->flags) : !lvs_room_get(ns, s->flags))
+		return NULL;
+	cp = lvs_conn_alloc(s);
+	if (!cp) {
+		atomic_sub(extra ? LVS_EXTRA_ROOM : 1, &ns->n_conns);
+		atomic_long_inc(&ns->pressure.refused);
+		return NULL;
+	}
+	cp->ns = ns;
+	cp->af = s->af;
+	cp->proto = s->proto;
+	cp->cport = s->cport;
+	cp->vport = s->vport;
+	cp->dport = s->dport;
+	lvs_conn_set_addr(cp, LVS_CLIENT, s->caddr);
+	lvs_conn_set_addr(cp, LVS_VIRTUAL, s->vaddr);
+	lvs_conn_set_real(cp, s);
+	cp->flags |= s->flags | IP_VS_CONN_F_INACTIVE;
+	cp->timeout = s->timeout;
+	cp->lastuse = (u32)jiffies;
+	cp->control = s->control;
+	spin_lock_init(&cp->lock);
+	if ((s->flags & (IP_VS_CONN_F_FWD_MASK | IP_VS_CONN_F_TEMPLATE)) == IP_VS_CONN_F_MASQ)
+		cp->flags |= LVS_CONN_MUTE;
+	if (s->dest && (s->proto == IPPROTO_TCP || s->proto == IPPROTO_UDP) &&
+	    !(s->flags & IP_VS_CONN_F_TEMPLATE))
+		cp->flags |= LVS_CONN_UNSURE;
+	lvs_conn_bind(cp, s->dest);
+	lvs_conn_count_kind(cp, 1);
+	return cp;
+}
+
+void lvs_conn_free(struct lvs_conn *cp)
+{
+	if (unlikely(cp->flags & LVS_CONN_EXTRA)) {
+		kfree(lvs_extra(cp)->data);
+		kfree(lvs_extra(cp));
+	} else if (unlikely(cp->flags & LVS_CONN_LATE)) {
+		kmem_cache_free(lvs_conn_cache(cp->af, true), lvs_conn_shift(cp));
+	} else {
+		kmem_cache_free(lvs_conn_cache(cp->af, false), cp);
+	}
+}
+
+/* Drops the connection's references and removes it from all counts. */
+static void lvs_conn_release(struct lvs_conn *cp)
+{
+	lvs_conn_count_kind(cp, -1);
+	lvs_conn_unbind(cp);
+	if (cp->control)
+		lvs_control_put(cp->control);
+	atomic_sub(cp->flags & LVS_CONN_EXTRA ? LVS_EXTRA_ROOM : 1, &cp->ns->n_conns);
+}
+
+void lvs_conn_discard(struct lvs_conn *cp)
+{
+	lvs_conn_release(cp);
+	lvs_conn_free(cp);
+}
+
+/* Must be called by the one that set LVS_CONN_DEAD. */
+static void lvs_conn_destroy(struct lvs_conn *cp)
+{
+	lvs_age_remove(cp);
+	lvs_conns_remove(&cp->ns->conns, cp);
+	lvs_nfct_forget(cp);
+	if (READ_ONCE(cp->is_fast))
+		lvs_fast_forget_conn(cp);
+	lvs_conn_release(cp);
+	lvs_conn_free_rcu(cp);
+}
+
+struct lvs_conn *lvs_conn_publish(struct lvs_conn *cp, u32 hash)
+{
+	struct lvs_netns *ns = cp->ns;
+	struct lvs_conn *other;
+
+	cp->flags |= IP_VS_CONN_F_HASHED;
+	other = lvs_conns_add(&ns->conns, cp, hash);
+	if (unlikely(other)) {
+		lvs_conn_discard(cp);
+		return other;
+	}
+	spin_lock_bh(&cp->lock);
+	if (!(cp->flags & LVS_CONN_DEAD))
+		lvs_age_file(cp);
+	spin_unlock_bh(&cp->lock);
+	if (cp->flags & LVS_CONN_MUTE)
+		lvs_conns_hear(&ns->conns, cp, true);
+	if (unlikely(lvs_tab_wants_resize(&ns->conns.tab)) && !READ_ONCE(ns->dying))
+		queue_delayed_work(lvs_wq, &ns->resize_work, 1);
+	return cp;
+}
+
+struct lvs_conn *lvs_template_publish(struct lvs_conn *tmpl)
+{
+	u32 hash = lvs_conns_hash(&tmpl->ns->conns, tmpl->af, tmpl->proto,
+				  lvs_conn_addr(tmpl, LVS_CLIENT), tmpl->cport,
+				  lvs_conn_addr(tmpl, LVS_VIRTUAL), tmpl->vport);
+
+	if (tmpl->flags & LVS_CONN_EXTRA)
+		hash ^= lvs_extra(tmpl)->salt;
+	return lvs_conn_publish(tmpl, hash);
+}
+
+/* ----------------------------------------------------------------- ageing -- */
+
+/* Must be called with cp->lock held.  True: it has expired, and the caller must destroy it. */
+static bool lvs_conn_is_over(struct lvs_conn *cp)
+{
+	if (cp->flags & LVS_CONN_DEAD)
+		return false;
+	if ((s32)(cp->timeout - ((u32)jiffies - READ_ONCE(cp->lastuse))) <= 0) {
+		if (!atomic_read(&cp->n_control)) {
+			cp->flags |= LVS_CONN_DEAD;
+			return true;
+		}
+		WRITE_ONCE(cp->timeout, LVS_CONTROL_WAIT * HZ);
+		WRITE_ONCE(cp->lastuse, (u32)jiffies);
+	}
+	lvs_age_file(cp);
+	return false;
+}
+
+void lvs_conn_age(struct lvs_conn *cp)
+{
+	bool over, has_lasted;
+
+	spin_lock(&cp->lock);
+	has_lasted = lvs_conn_grows_up(cp);
+	if (has_lasted)
+		WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_YOUNG);
+	over = lvs_conn_is_over(cp);
+	spin_unlock(&cp->lock);
+	if (over)
+		lvs_conn_destroy(cp);
+	else if (has_lasted && lvs_sync_wants(cp->ns))
+		lvs_sync_used(cp);
+}
+
+bool lvs_conn_yield(struct lvs_conn *cp)
+{
+	bool goes = false;
+
+	spin_lock(&cp->lock);
+	if (!(cp->flags & LVS_CONN_DEAD)) {
+		/* Keep it if it was used since it was filed, or if it controls other connections. */
+		goes = !atomic_read(&cp->n_control) && lvs_conn_kind(cp) == cp->due.kind &&
+		       (cp->due.kind == LVS_DUE_IN_USE ? lvs_conn_is_idle(cp, (u32)jiffies) :
+			cp->due.kind == LVS_DUE_UNCONFIRMED || !lvs_age_is_late(cp));
+		if (goes)
+			cp->flags |= LVS_CONN_DEAD;
+		else
+			lvs_age_file(cp);
+	}
+	spin_unlock(&cp->lock);
+	if (goes)
+		lvs_conn_destroy(cp);
+	return goes;
+}
+
+bool lvs_conn_kill(struct lvs_conn *cp)
+{
+	bool ours = false;
+
+	spin_lock_bh(&cp->lock);
+	if (!(cp->flags & LVS_CONN_DEAD) && !atomic_read(&cp->n_control)) {
+		cp->flags |= LVS_CONN_DEAD;
+		ours = true;
+	}
+	spin_unlock_bh(&cp->lock);
+	if (ours)
+		lvs_conn_destroy(cp);
+	return ours;
+}
+
+bool lvs_control_get(struct lvs_conn *tmpl, u32 timeout)
+{
+	bool ok;
+
+	spin_lock_bh(&tmpl->lock);
+	ok = !(tmpl->flags & LVS_CONN_DEAD);
+	if (ok) {
+		atomic_inc(&tmpl->n_control);
+		/* A client confirms a template, and must assure it again. */
+		if (unlikely(tmpl->flags & LVS_CONN_UNCONFIRMED) && tmpl->flags & IP_VS_CONN_F_TEMPLATE) {
+			WRITE_ONCE(tmpl->flags, tmpl->flags & ~LVS_CONN_UNCONFIRMED);
+			WRITE_ONCE(tmpl->state, LVS_TEMPLATE_NONE);
+		}
+		if (tmpl->packets != U16_MAX)
+			WRITE_ONCE(tmpl->packets, tmpl->packets + 1);
+		WRITE_ONCE(tmpl->timeout, timeout);
+		WRITE_ONCE(tmpl->lastuse, (u32)jiffies);
+		lvs_age_refile(tmpl);
+	}
+	spin_unlock_bh(&tmpl->lock);
+	return ok;
+}
+
+/* A template without connections may become evictable, so it is refiled. */
+void lvs_control_put(struct lvs_conn *tmpl)
+{
+	rcu_read_lock();
+	if (atomic_dec_and_test(&tmpl->n_control)) {
+		spin_lock_bh(&tmpl->lock);
+		if (!(tmpl->flags & LVS_CONN_DEAD))
+			lvs_age_refile(tmpl);
+		spin_unlock_bh(&tmpl->lock);
+	}
+	rcu_read_unlock();
+}
+
+/* ------------------------------------------------------------------ state -- */
+
+/* The state after this packet; @state if the packet causes no transition. */
+static __always_inline u8 lvs_next_state(const struct lvs_ctx *x, const struct lvs_conn *cp,
+					 enum lvs_dir dir, u8 state)
+{
+	const struct lvs_pkt *pkt = &x->pkt;
+	enum lvs_sctp_event ev;
+	int flags;
+
+	if (pkt->proto == IPPROTO_UDP)
+		return state;
+	if (dir == LVS_DIR_IN && READ_ONCE(cp->flags) & IP_VS_CONN_F_NOOUTPUT)
+		dir = LVS_DIR_IN_ONLY;
+	if (pkt->proto == IPPROTO_TCP) {
+		flags = lvs_tcp_flags(x->skb, pkt->l4);
+		if (flags < 0)
+			return state;
+		return lvs_tcp_next(dir, lvs_tcp_event(flags), state,
+				    READ_ONCE(x->ns->defense.secure_tcp));
+	}
+	if (pkt->proto == IPPROTO_SCTP && lvs_sctp_event(x->skb, pkt->l4, &ev))
+		return lvs_sctp_next(dir, ev, state);
+	return state;
+}
+
+/* Must be called with cp->lock held.  True: the server's active count changed. */
+static bool lvs_conn_set_state(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastuse)
+{
+	bool active = lvs_state_active(cp->proto, state);
+	u32 flags = cp->flags;
+
+	WRITE_ONCE(cp->state, state);
+	WRITE_ONCE(cp->timeout, timeout);
+	WRITE_ONCE(cp->lastuse, lastuse);
+	lvs_age_refile(cp);
+	if (!cp->dest || !(flags & LVS_CONN_COUNTED) || active == !!(flags & LVS_CONN_ACTIVE))
+		return false;
+	if (active) {
+		flags = (flags | LVS_CONN_ACTIVE) & ~IP_VS_CONN_F_INACTIVE;
+		atomic_inc(&cp->dest->server.active);
+	} else {
+		flags = (flags & ~LVS_CONN_ACTIVE) | IP_VS_CONN_F_INACTIVE;
+		atomic_dec(&cp->dest->server.active);
+	}
+	if (unlikely(flags & LVS_CONN_UNCONFIRMED))
+		atomic_add(active ? 1 : -1, &cp->dest->server.active_unconfirmed);
+	WRITE_ONCE(cp->flags, flags);
+	return true;
+}
+
+void lvs_conn_confirm(struct lvs_conn *cp)
+{
+	bool is_first;
+
+	spin_lock_bh(&cp->lock);
+	is_first = (cp->flags & (LVS_CONN_UNCONFIRMED | LVS_CONN_DEAD)) == LVS_CONN_UNCONFIRMED;
+	if (is_first) {
+		lvs_conn_count_unconfirmed(cp, -1);
+		WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_UNCONFIRMED);
+		lvs_age_refile(cp);
+	}
+	spin_unlock_bh(&cp->lock);
+	if (!is_first)
+		return;
+	lvs_dest_counts(cp->dest, true, true);
+	if (READ_ONCE(cp->flags) & LVS_CONN_MUTE)
+		lvs_conns_hear(&cp->ns->conns, cp, true);
+}
+
+static bool lvs_state_assures(u8 proto, u8 state, enum lvs_dir dir)
+{
+	return proto == IPPROTO_TCP ? state == LVS_TCP_ESTABLISHED :
+	       proto == IPPROTO_SCTP ? state == LVS_SCTP_ESTABLISHED : dir == LVS_DIR_OUT;
+}
+
+/* The client has completed a connection, so its template must survive memory pressure. */
+static void lvs_assure(struct lvs_conn *tmpl)
+{
+	if (READ_ONCE(tmpl->state) == LVS_TEMPLATE_ASSURED ||
+	    !(READ_ONCE(tmpl->flags) & IP_VS_CONN_F_TEMPLATE))
+		return;
+	spin_lock_bh(&tmpl->lock);
+	WRITE_ONCE(tmpl->state, LVS_TEMPLATE_ASSURED);
+	if (!(tmpl->flags & LVS_CONN_DEAD))
+		lvs_age_refile(tmpl);
+	spin_unlock_bh(&tmpl->lock);
+}
+
+/* Does the packet that led to @state show that the server accepts connections?  A reset does not.
+ * If replies bypass the director, the client's ACK shows that the server has answered. */
+static bool lvs_state_answers(u8 proto, u8 state, enum lvs_dir dir)
+{
+	if (dir == LVS_DIR_OUT)
+		return proto != IPPROTO_TCP || state != LVS_TCP_CLOSE;
+	return proto == IPPROTO_TCP && state == LVS_TCP_ESTABLISHED;
+}
+
+static noinline void lvs_conn_change(const struct lvs_ctx *x, struct lvs_conn *cp,
+				     enum lvs_dir dir)
+{
+	bool moved = false;
+	u8 old = 0, state = 0;
+
+	/* A reply has no mark.  It comes here because the timeout of a record has a margin. */
+	if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_UNCONFIRMED) && !lvs_conn_lacks_mark(cp, 0))
+		lvs_conn_confirm(cp);
+	spin_lock_bh(&cp->lock);
+	if (!(cp->flags & LVS_CONN_DEAD)) {
+		if (dir == LVS_DIR_OUT)
+			WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_UNHEARD);
+		old = cp->state;
+		state = lvs_next_state(x, cp, dir, old);
+		moved = lvs_conn_set_state(cp, state,
+					   READ_ONCE(x->ns->timeout[lvs_proto_row(cp->proto)][state]), (u32)jiffies);
+	}
+	spin_unlock_bh(&cp->lock);
+	if (moved)
+		lvs_dest_counts(cp->dest, true, false);
+	if (cp->dest && lvs_state_answers(cp->proto, state, dir))
+		lvs_dest_answers(cp->dest);
+	if (cp->control && lvs_state_assures(cp->proto, state, dir))
+		lvs_assure(cp->control);
+	if (lvs_sync_wants(x->ns))
+		lvs_sync_changed(cp, old, state);
+}
+
+/* Sets the state of a connection whose server has answered another director, or late binding. */
+void lvs_conn_heard(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastuse)
+{
+	bool moved = false;
+
+	spin_lock_bh(&cp->lock);
+	if (!(cp->flags & LVS_CONN_DEAD)) {
+		WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_UNSURE);
+		moved = lvs_conn_set_state(cp, state, timeout, lastuse);
+	}
+	spin_unlock_bh(&cp->lock);
+	if (moved)
+		lvs_dest_counts(cp->dest, true, false);
+}
+
+/* A UDP connection was used again, so it is refiled as in use. */
+static noinline void lvs_conn_stays(struct lvs_conn *cp)
+{
+	spin_lock_bh(&cp->lock);
+	if (!(cp->flags & LVS_CONN_DEAD))
+		lvs_age_refile(cp);
+	spin_unlock_bh(&cp->lock);
+}
+
+/* Runs a few times a second at most.  With UDP, only ARP or ND shows that the server is down. */
+static noinline void lvs_conn_datagram(struct lvs_conn *cp, enum lvs_dir dir)
+{
+	if (cp->packets == 1)
+		lvs_conn_stays(cp);
+	if (!cp->dest)
+		return;
+	if (dir == LVS_DIR_OUT)
+		lvs_dest_answers(cp->dest);
+	else
+		lvs_dest_is_silent(cp->dest);
+}
+
+/* Its client has closed its side within the first second, and goes on receiving. */
+static noinline void lvs_conn_lasts_half_closed(struct lvs_conn *cp)
+{
+	spin_lock_bh(&cp->lock);
+	WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_YOUNG);
+	spin_unlock_bh(&cp->lock);
+	lvs_sync_changed(cp, LVS_TCP_ESTABLISHED, LVS_TCP_FIN_WAIT);
+}
+
+void lvs_conn_packet(const struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir dir)
+{
+	u8 state = READ_ONCE(cp->state), next = lvs_next_state(x, cp, dir, state);
+	u32 timeout = READ_ONCE(x->ns->timeout[lvs_proto_row(x->pkt.proto)][next]);
+	u32 now = (u32)jiffies;
+
+	if (unlikely(next != state || timeout != READ_ONCE(cp->timeout) ||
+		     (dir == LVS_DIR_OUT && READ_ONCE(cp->flags) & LVS_CONN_UNHEARD))) {
+		lvs_conn_change(x, cp, dir);
+		return;
+	}
+	if (now - READ_ONCE(cp->lastuse) >= LVS_LASTUSE_STEP) {
+		WRITE_ONCE(cp->lastuse, now);
+		if (cp->packets != U16_MAX)
+			WRITE_ONCE(cp->packets, cp->packets + 1);
+		if (cp->proto == IPPROTO_UDP)
+			lvs_conn_datagram(cp, dir);
+		if (!lvs_sync_wants(x->ns))
+			return;
+		if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_YOUNG) && state == LVS_TCP_FIN_WAIT &&
+		    cp->packets >= HZ / LVS_LASTUSE_STEP)
+			lvs_conn_lasts_half_closed(cp);
+		lvs_sync_used(cp);
+	}
+}
+
+/* ---------------------------------------------------------------- the end -- */
+
+static bool lvs_conn_orphaned(const struct lvs_conn *cp)
+{
+	return cp->dest && !(READ_ONCE(cp->dest->server.flags) & LVS_SERVER_AVAILABLE);
+}
+
+/* One pass over the table.  It skips templates unless @templates is true.  True: it destroyed at
+ * least one entry. */
+static bool lvs_conn_sweep(struct lvs_netns *ns, bool templates, bool orphans_only)
+{
+	struct lvs_tab_cursor at = {};
+	struct lvs_conn *cp;
+	bool any = false;
+
+	rcu_read_lock();
+	while ((cp = lvs_conn_walk(ns, &at))) {
+		if ((!templates && READ_ONCE(cp->flags) & IP_VS_CONN_F_TEMPLATE) ||
+		    (orphans_only && !lvs_conn_orphaned(cp)))
+			continue;
+		local_bh_disable();
+		if (lvs_conn_kill(cp)) {
+			any = true;
+			at.skip -= !!at.skip;
+		}
+		local_bh_enable();
+	}
+	rcu_read_unlock();
+	return any;
+}
+
+/* expire_nodest_conn: connections of servers that were removed end at once. */
+void lvs_nodest_run(struct work_struct *work)
+{
+	struct lvs_netns *ns = container_of(to_delayed_work(work), struct lvs_netns, nodest_work);
+
+	/* A pass may miss an entry.  Templates come last, when their connections are gone. */
+	while (lvs_conn_sweep(ns, false, true) || lvs_conn_sweep(ns, true, true))
+		;
+}
+
+int lvs_conn_net_init(struct lvs_netns *ns)
+{
+	get_random_bytes(&ns->conns.key, sizeof(ns->conns.key));
+	return lvs_tab_init(&ns->conns.tab, LVS_CONN_TAB_BITS_MIN, (u8)lvs_conn_tab_bits);
+}
+
+/* The hooks are unregistered and an RCU grace period has passed, so no new connection appears.  A
+ * pass can miss a connection when another one leaves its chain.  The next pass destroys that
+ * connection and its template. */
+void lvs_conn_net_exit(struct lvs_netns *ns)
+{
+	for (;;) {
+		lvs_conn_sweep(ns, false, false);
+		lvs_conn_sweep(ns, true, false);
+		if (!atomic_read(&ns->n_conns))
+			break;
+		schedule_timeout_uninterruptible(1);
+	}
+}
+
+/* Nothing is copied to user space.  The usercopy region only keeps the kernel from merging this
+ * cache with others of its size. */
+static struct kmem_cache *lvs_cache(const char *name, unsigned int size, unsigned int align)
+{
+	return kmem_cache_create_usercopy(name, size, align, 0, 0, sizeof(long), NULL);
+}
+
+int lvs_conn_caches_init(void)
+{
+	enum { SHIFT = offsetof(struct lvs_shifted, c) };
+
+	BUILD_BUG_ON(offsetof(struct lvs_conn, cport) != offsetof(struct lvs_node, tag));
+	BUILD_BUG_ON(IS_ENABLED(CONFIG_LOCKDEP) == 0 && sizeof(spinlock_t) == 4 &&
+		     sizeof(struct lvs_conn) > 128);
+	lvs_conn_caches[0] = lvs_cache("ip_vs_conn", sizeof(struct lvs_conn), 64);
+	lvs_conn_caches[1] = lvs_cache("ip_vs_conn6", sizeof(struct lvs_conn6), 64);
+	lvs_conn_caches[2] = lvs_cache("ip_vs_late", SHIFT + sizeof(struct lvs_conn), 16);
+	lvs_conn_caches[3] = lvs_cache("ip_vs_late6", SHIFT + sizeof(struct lvs_conn6), 16);
+	if (lvs_conn_caches[0] && lvs_conn_caches[1] && lvs_conn_caches[2] && lvs_conn_caches[3]) {
+		lvs_conn_rcu_batches_init();
+		return 0;
+	}
+	lvs_conn_caches_exit();
+	return -ENOMEM;
+}
+
+void lvs_conn_caches_exit(void)
+{
+	unsigned int i;
+
+	for (i = 0; i < LVS_CACHES; i++)
+		kmem_cache_destroy(lvs_conn_caches[i]);
+}

@@ -1,0 +1,263 @@
+// SPDX-License-Identifier: GPL-2.0
+#include "conn/conn_table.h"
+#include "lib/state.h"
+
+/* A dead connection is not found, and does not keep another one out of the table. */
+static __always_inline bool lvs_conn_is_client(const struct lvs_conn *cp, u8 af, u8 proto,
+					       const __be32 *caddr, __be16 cport)
+{
+	return cp->cport == cport && cp->proto == proto && cp->af == af &&
+	       lvs_same_addr(af, lvs_end_addr(cp, af, LVS_CLIENT), caddr) &&
+	       !(READ_ONCE(cp->flags) & (IP_VS_CONN_F_TEMPLATE | LVS_CONN_DEAD));
+}
+
+static __always_inline struct lvs_conn *
+lvs_request(const struct lvs_conns *t, u8 af, u8 proto, const __be32 *saddr, __be16 sport,
+	    const __be32 *daddr, __be16 dport, u32 hash)
+{
+	const struct lvs_buckets *b;
+	struct lvs_node *n;
+
+	for (n = lvs_tab_first(&t->tab, hash, &b); n; n = lvs_tab_next(n, hash, &b)) {
+		struct lvs_conn *cp = container_of(n, struct lvs_conn, node);
+
+		if (cp->vport == dport && lvs_conn_is_client(cp, af, proto, saddr, sport) &&
+		    lvs_same_addr(af, lvs_end_addr(cp, af, LVS_VIRTUAL), daddr))
+			return cp;
+	}
+	return NULL;
+}
+
+/* The family is a constant in each branch, and with it the length of addresses. */
+struct lvs_conn *lvs_conns_request(const struct lvs_conns *t, u8 af, u8 proto, const __be32 *saddr,
+				   __be16 sport, const __be32 *daddr, __be16 dport, u32 *hash)
+{
+	if (likely(af == AF_INET)) {
+		*hash = lvs_conns_hash(t, AF_INET, proto, saddr, sport, daddr, dport);
+		return lvs_request(t, AF_INET, proto, saddr, sport, daddr, dport, *hash);
+	}
+	*hash = lvs_conns_hash(t, AF_INET6, proto, saddr, sport, daddr, dport);
+	return lvs_request(t, AF_INET6, proto, saddr, sport, daddr, dport, *hash);
+}
+
+/* Only NAT'ed servers answer with an address of their own. */
+static __always_inline struct lvs_conn *
+lvs_answer(const struct lvs_conns *t, u8 af, u8 proto, const __be32 *saddr, __be16 sport,
+	   const __be32 *daddr, __be16 dport)
+{
+	u32 plain = lvs_conns_hash(t, af, proto, daddr, dport, saddr, sport);
+	u32 hash = plain | LVS_HASH_ANSWER;
+	const struct lvs_buckets *b;
+	struct lvs_conn *cp;
+	struct lvs_node *n;
+
+	for (n = lvs_tab_first(&t->tab, hash, &b); n; n = lvs_tab_next(n, hash, &b)) {
+		cp = container_of(n, struct lvs_conn, answer);
+		if (cp->dport == sport && lvs_conn_is_client(cp, af, proto, daddr, dport) &&
+		    lvs_same_addr(af, lvs_end_addr(cp, af, LVS_REAL), saddr))
+			return cp;
+	}
+	cp = lvs_request(t, af, proto, daddr, dport, saddr, sport, plain);
+	return cp && lvs_conn_fwd(cp) != IP_VS_CONN_F_MASQ ? cp : NULL;
+}
+
+struct lvs_conn *lvs_conns_answer(const struct lvs_conns *t, u8 af, u8 proto, const __be32 *saddr,
+				  __be16 sport, const __be32 *daddr, __be16 dport)
+{
+	if (likely(af == AF_INET))
+		return lvs_answer(t, AF_INET, proto, saddr, sport, daddr, dport);
+	return lvs_answer(t, AF_INET6, proto, saddr, sport, daddr, dport);
+}
+
+/* Same key, both templates or both connections, and not just going away? */
+static bool lvs_conn_is_spec(const struct lvs_conn *cp, const struct lvs_conn_spec *s)
+{
+	return cp->vport == s->vport && cp->cport == s->cport && cp->proto == s->proto &&
+	       cp->af == s->af && lvs_same_addr(s->af, lvs_conn_addr(cp, LVS_CLIENT), s->caddr) &&
+	       lvs_same_addr(s->af, lvs_conn_addr(cp, LVS_VIRTUAL), s->vaddr) &&
+	       !((READ_ONCE(cp->flags) ^ s->flags) &
+		 (IP_VS_CONN_F_TEMPLATE | LVS_CONN_DEAD | LVS_CONN_INVALID));
+}
+
+struct lvs_conn *lvs_conns_find(const struct lvs_conns *t, const struct lvs_conn_spec *s)
+{
+	u32 hash = lvs_conns_hash(t, s->af, s->proto, s->caddr, s->cport, s->vaddr, s->vport) ^
+		   (s->call ? s->call->hash : 0);
+	const struct lvs_buckets *b;
+	struct lvs_node *n;
+
+	for (n = lvs_tab_first(&t->tab, hash, &b); n; n = lvs_tab_next(n, hash, &b)) {
+		struct lvs_conn *cp = container_of(n, struct lvs_conn, node);
+
+		if (lvs_conn_is_spec(cp, s))
+			return cp;
+	}
+	return NULL;
+}
+
+static bool lvs_conn_same(const struct lvs_node *n, const void *spec)
+{
+	return lvs_conn_is_spec(container_of(n, struct lvs_conn, node), spec);
+}
+
+struct lvs_conn *lvs_conns_add(struct lvs_conns *t, struct lvs_conn *cp, u32 hash)
+{
+	const struct lvs_conn_spec s = {
+		.af = cp->af, .proto = cp->proto, .cport = cp->cport, .vport = cp->vport,
+		.caddr = lvs_conn_addr(cp, LVS_CLIENT), .vaddr = lvs_conn_addr(cp, LVS_VIRTUAL),
+		.flags = cp->flags,
+	};
+	__be16 port = lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ ? cp->dport : cp->vport;
+	struct lvs_node *n;
+
+	if (unlikely(!lvs_conns_may_answer(t, port)))
+		set_bit((int)lvs_answer_bit(port), t->answer_ports);
+	n = lvs_tab_insert(&t->tab, &cp->node, hash, lvs_conn_same, &s);
+	return n ? container_of(n, struct lvs_conn, node) : NULL;
+}
+
+/* ---------------------------------------------------------------- answers -- */
+
+static bool lvs_same_answer(const struct lvs_node *n, const void *arg)
+{
+	const struct lvs_conn *cp = container_of(n, struct lvs_conn, answer), *new = arg;
+
+	return cp->dport == new->dport &&
+	       lvs_conn_is_client(cp, new->af, new->proto, lvs_conn_addr(new, LVS_CLIENT),
+				  new->cport) &&
+	       lvs_same_addr(new->af, lvs_conn_addr(cp, LVS_REAL), lvs_conn_addr(new, LVS_REAL));
+}
+
+/* Returns the connection that gets the answers instead of @cp; NULL: @cp gets them, or is dead. */
+static struct lvs_conn *lvs_hear(struct lvs_conns *t, struct lvs_conn *cp)
+{
+	u32 hash = lvs_conns_hash(t, cp->af, cp->proto, lvs_conn_addr(cp, LVS_CLIENT), cp->cport,
+				  lvs_conn_addr(cp, LVS_REAL), cp->dport) | LVS_HASH_ANSWER;
+	struct lvs_node *n = NULL;
+
+	spin_lock_bh(&cp->lock);
+	if ((cp->flags & (LVS_CONN_MUTE | LVS_CONN_DEAD)) == LVS_CONN_MUTE) {
+		n = lvs_tab_insert(&t->tab, &cp->answer, hash, lvs_same_answer, cp);
+		if (!n)
+			WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_MUTE);
+	}
+	spin_unlock_bh(&cp->lock);
+	return n ? container_of(n, struct lvs_conn, answer) : NULL;
+}
+
+/*
+ * Removes the entry for answers.  It may be inserted again while RCU readers are
+ * still on it.  They then continue in its new chain.  That is the same chain unless
+ * the table is being resized, in which case one answer may go unrecognised.
+ */
+static void lvs_mute(struct lvs_conns *t, struct lvs_conn *cp)
+{
+	spin_lock_bh(&cp->lock);
+	if (!(cp->flags & (LVS_CONN_MUTE | LVS_CONN_DEAD)) && lvs_tab_remove(&t->tab, &cp->answer))
+		WRITE_ONCE(cp->flags, cp->flags | LVS_CONN_MUTE);
+	spin_unlock_bh(&cp->lock);
+}
+
+void lvs_conns_hear(struct lvs_conns *t, struct lvs_conn *cp, bool anyhow)
+{
+	enum { TRIES = 3 };		/* other CPUs may compete for the entry */
+	struct lvs_conn *other;
+	unsigned int i;
+
+	for (i = 0; i < TRIES; i++) {
+		other = lvs_hear(t, cp);
+		if (likely(!other) || !anyhow || READ_ONCE(cp->flags) & ~READ_ONCE(other->flags) & LVS_CONN_UNCONFIRMED)
+			return;
+		lvs_mute(t, other);
+	}
+}
+
+void lvs_conns_invalidate(struct lvs_conns *t, struct lvs_conn *tmpl)
+{
+	const u64 own[2] = { (unsigned long)tmpl };
+
+	spin_lock_bh(&tmpl->lock);
+	if (!(tmpl->flags & (LVS_CONN_DEAD | LVS_CONN_INVALID))) {
+		WRITE_ONCE(tmpl->flags, tmpl->flags | LVS_CONN_INVALID);
+		tmpl->vport = tmpl->dport = htons(U16_MAX);
+		tmpl->cport = 0;
+		lvs_tab_insert(&t->tab, &tmpl->answer, lvs_hash_words(&t->key, own, 2) | LVS_HASH_ANSWER, NULL, NULL);
+		lvs_tab_remove(&t->tab, &tmpl->node);
+	}
+	spin_unlock_bh(&tmpl->lock);
+}
+
+void lvs_conns_remove(struct lvs_conns *t, struct lvs_conn *cp)
+{
+	lvs_tab_remove(&t->tab, cp->flags & LVS_CONN_INVALID ? &cp->answer : &cp->node);
+	if (lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ && !(cp->flags & (LVS_CONN_MUTE | IP_VS_CONN_F_TEMPLATE)))
+		lvs_tab_remove(&t->tab, &cp->answer);
+}
+
+struct lvs_conn *lvs_conns_walk(const struct lvs_conns *t, struct lvs_tab_cursor *at)
+{
+	struct lvs_conn *cp;
+	struct lvs_node *n;
+
+	while ((n = lvs_tab_walk(&t->tab, at))) {
+		if (!(n->hash & LVS_HASH_ANSWER))
+			return container_of(n, struct lvs_conn, node);
+		cp = container_of(n, struct lvs_conn, answer);
+		if (READ_ONCE(cp->flags) & LVS_CONN_INVALID)
+			return cp;
+	}
+	return NULL;
+}
+
+/* ------------------------------------------------------------------- kinds -- */
+
+static enum lvs_due_kind lvs_tcp_kind(const struct lvs_conn *cp, u8 state)
+{
+	switch (state) {
+	case LVS_TCP_TIME_WAIT:
+	case LVS_TCP_CLOSE:
+	case LVS_TCP_LAST_ACK:
+		return LVS_DUE_CLOSED;
+	case LVS_TCP_FIN_WAIT:
+		/* If replies bypass the director, FIN_WAIT is the last state. */
+		return READ_ONCE(cp->flags) & IP_VS_CONN_F_NOOUTPUT ? LVS_DUE_CLOSED : LVS_DUE_IN_USE;
+	case LVS_TCP_ESTABLISHED:
+	case LVS_TCP_CLOSE_WAIT:
+		return LVS_DUE_IN_USE;
+	default:
+		return LVS_DUE_HALF_OPEN;
+	}
+}
+
+static enum lvs_due_kind lvs_sctp_kind(u8 state)
+{
+	if (state == LVS_SCTP_CLOSED || state == LVS_SCTP_REJECTED)
+		return LVS_DUE_CLOSED;
+	return state >= LVS_SCTP_ESTABLISHED ? LVS_DUE_IN_USE : LVS_DUE_HALF_OPEN;
+}
+
+enum lvs_due_kind lvs_conn_kind(const struct lvs_conn *cp)
+{
+	u8 state = READ_ONCE(cp->state);
+
+	if (atomic_read(&cp->n_control))
+		return LVS_DUE_IN_USE;
+	if (READ_ONCE(cp->flags) & LVS_CONN_UNCONFIRMED)
+		return LVS_DUE_UNCONFIRMED;
+	if (READ_ONCE(cp->flags) & IP_VS_CONN_F_TEMPLATE)
+		return state == LVS_TEMPLATE_ASSURED ? LVS_DUE_IN_USE : LVS_DUE_CLOSED;
+	if (cp->proto == IPPROTO_TCP)
+		return lvs_tcp_kind(cp, state);
+	if (cp->proto == IPPROTO_SCTP)
+		return lvs_sctp_kind(state);
+	/* Most UDP exchanges end after one datagram and one answer. */
+	return READ_ONCE(cp->packets) ? LVS_DUE_IN_USE : LVS_DUE_CLOSED;
+}
+
+bool lvs_conn_is_idle(const struct lvs_conn *cp, u32 now)
+{
+	enum { FEW = 8, SECONDS = 8 };
+	u32 uses = READ_ONCE(cp->packets) + 1U;
+
+	return uses <= FEW && now - READ_ONCE(cp->lastuse) >= uses * SECONDS * HZ;
+}

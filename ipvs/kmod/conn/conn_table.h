@@ -1,0 +1,255 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Connections and the table that finds them.  Pure: also built in user space.
+ *
+ * The key of a connection has both of its ends, the client's and the virtual one.
+ * So all connections of a client have different keys, and no client can make a
+ * chain long.  A server behind NAT answers with its own address.  Such a
+ * connection has a second entry for its answers, whose key has the client's end
+ * and the server's.  Both entries are in one table and use the same hash function.
+ * The highest bit of the hash tells them apart.  It does not select the bucket.
+ *
+ * Connections through different virtual ends may have the same client and the same
+ * server.  Their answers look the same, and a client can make any number of them.
+ * So only the newest one has an entry for answers.  The others have the flag
+ * LVS_CONN_MUTE.  When that entry is removed, the next one to get a request adds its
+ * own.
+ *
+ * A client can also make any number of templates with one key: each replaces the one before
+ * while the servers fail.  So a template that is no longer used moves to its second entry,
+ * under a hash of its own.
+ */
+#ifndef LVS_CONN_CONN_TABLE_H
+#define LVS_CONN_CONN_TABLE_H
+
+#include "lib/timer_wheel.h"
+#include "lib/hash.h"
+#include "lib/kernel.h"
+#include "lib/rewrite.h"
+#include "lib/tcp_segment.h"
+#include "lib/htable.h"
+
+struct lvs_dest;
+struct lvs_netns;
+
+enum {
+	/* Above everything a client can see in the uapi flags. */
+	LVS_CONN_REFUSED = 1U << 23,	/* the server refused; the next packet goes to another */
+	LVS_CONN_EXTRA = 1U << 17,	/* embedded in a struct lvs_extra */
+	LVS_CONN_RELATED = 1U << 18,	/* opened for another connection, its @control */
+	LVS_CONN_UNCONFIRMED = 1U << 21,	/* from a record without authentication: sync/sync.h */
+	LVS_CONN_LATE = 1U << 19,	/* embedded in a struct lvs_shifted */
+	LVS_CONN_YOUNG = 1U << 20,	/* not synchronised until established for a second */
+	LVS_CONN_PINNED = 1U << 26,	/* a SYN had data, or DNAT has changed it: no packet is sent twice */
+	LVS_CONN_JOIN = 1U << 22,	/* a further subflow of Multipath TCP */
+	LVS_CONN_DEAD = 1U << 24,	/* being destroyed */
+	LVS_CONN_MUTE = 1U << 25,	/* behind NAT, without an entry for answers */
+	LVS_CONN_ACTIVE = 1U << 27,	/* counted in dest->server.active */
+	LVS_CONN_COUNTED = 1U << 28,	/* counted in dest->server.total */
+	LVS_CONN_UNSURE = 1U << 29,	/* TCP or UDP, not answered yet */
+	LVS_CONN_INVALID = 1U << 30,	/* a template that no new connection uses */
+};
+
+/*
+ * A request of an established connection reads only the first cache line.  While the
+ * state is unchanged, only lastuse and packets are written, a few times a second at
+ * most.  IPv6 addresses follow the struct.
+ */
+struct lvs_conn {
+	union {
+		struct lvs_node node;	/* by client, virtual end and protocol */
+		struct {
+			void *node_next;
+			u32 node_hash;
+			__be16 cport, vport;	/* node.tag */
+		};
+	};
+	__be32 caddr, vaddr, daddr;	/* IPv4; use lvs_conn_addr() */
+	__be16 dport;
+	u8 proto;
+	u8 af;				/* AF_INET or AF_INET6 */
+	struct lvs_dest *dest;		/* NULL: bypass; a reference is held */
+	u32 flags;			/* IP_VS_CONN_F_*, LVS_CONN_*; under lock */
+	u8 state;			/* READ_ONCE; written under lock */
+	u8 daf;				/* family of the server */
+	u16 packets;			/* updates of lastuse, saturating.
+					 * Template: connections started */
+	u32 lastuse;			/* low half of jiffies, written now and then */
+	u32 timeout;			/* jiffies of idleness allowed */
+	struct lvs_delta in;		/* request side: virtual to real */
+	spinlock_t lock;
+	/* second line */
+	struct lvs_node answer;		/* by client, server and protocol */
+	struct lvs_due_node due;	/* lazy: lastuse is checked when the node is due */
+	struct lvs_conn *control;	/* its template, or see LVS_CONN_RELATED */
+	atomic_t n_control;		/* connections that this one controls */
+	u8 is_fast;			/* the fast path may hold a lease for it */
+	u16 told;			/* when it was last synchronised: sync/master.c */
+	struct lvs_netns *ns;
+};
+
+struct lvs_conn6 {
+	struct lvs_conn c;
+	struct in6_addr caddr, vaddr, daddr;
+};
+
+static __always_inline bool lvs_same_addr(u8 af, const __be32 *a, const __be32 *b)
+{
+	if (likely(af == AF_INET))
+		return a[0] == b[0];
+	return !((a[0] ^ b[0]) | (a[1] ^ b[1]) | (a[2] ^ b[2]) | (a[3] ^ b[3]));
+}
+
+/* A connection with a helper, or a template of a persistence engine. */
+struct lvs_extra {
+	struct lvs_conn6 c;
+	void *data;		/* kfree()d with it.  A helper has a struct lvs_talk, or NULL.
+				 * A template has engine and key, as listings show them */
+	u32 salt;		/* template: the hash of its struct lvs_call */
+	u8 port;		/* with a helper: index into the helper's ports */
+};
+
+static __always_inline struct lvs_extra *lvs_extra(const struct lvs_conn *cp)
+{
+	return container_of(cp, struct lvs_extra, c.c);
+}
+
+static __always_inline bool lvs_conn_has_helper(const struct lvs_conn *cp)
+{
+	return (READ_ONCE(cp->flags) & (LVS_CONN_EXTRA | IP_VS_CONN_F_TEMPLATE)) == LVS_CONN_EXTRA;
+}
+
+/* A connection that was bound late.  With IPv4, the allocation ends after the struct lvs_conn. */
+struct lvs_shifted {
+	struct lvs_shift shift;
+	struct lvs_conn6 c;
+};
+
+static __always_inline struct lvs_shift *lvs_conn_shift(const struct lvs_conn *cp)
+{
+	return &container_of(cp, struct lvs_shifted, c.c)->shift;
+}
+
+enum lvs_end { LVS_CLIENT, LVS_VIRTUAL, LVS_REAL };
+
+/* One word (IPv4) or four (IPv6).  If the server has the other family (daf != af), its address is
+ * in dest->server.addr instead. */
+static __always_inline const __be32 *lvs_end_addr(const struct lvs_conn *cp, u8 af,
+						  enum lvs_end end)
+{
+	if (likely(af == AF_INET))
+		return &cp->caddr + end;
+	return ((const struct lvs_conn6 *)cp)->caddr.s6_addr32 + 4 * end;
+}
+
+static __always_inline const __be32 *lvs_conn_addr(const struct lvs_conn *cp, enum lvs_end end)
+{
+	return lvs_end_addr(cp, cp->af, end);
+}
+
+static __always_inline u32 lvs_conn_fwd(const struct lvs_conn *cp)
+{
+	return READ_ONCE(cp->flags) & IP_VS_CONN_F_FWD_MASK;
+}
+
+static __always_inline bool lvs_conn_grows_up(const struct lvs_conn *cp)
+{
+	return unlikely(READ_ONCE(cp->flags) & LVS_CONN_YOUNG) && READ_ONCE(cp->state) == LVS_TCP_ESTABLISHED;
+}
+
+/* Decides whether a connection can make room for another one. */
+enum lvs_due_kind lvs_conn_kind(const struct lvs_conn *cp);
+/* Was the connection little used, and has it long been idle (@now: jiffies)?  Such a connection is
+ * evicted before a new one is refused. */
+bool lvs_conn_is_idle(const struct lvs_conn *cp, u32 now);
+
+/* The key that a persistence engine has found in a packet. */
+struct lvs_call {
+	const char *engine;
+	const char *text;	/* in the packet */
+	u32 len;
+	u32 hash;		/* XORed into the template's hash.  A collision between two
+				 * calls of one client only gives them the same server */
+};
+
+/* The arguments for a new connection or template. */
+struct lvs_conn_spec {
+	u8 af, proto;
+	__be16 cport, vport, dport;
+	const __be32 *caddr, *vaddr;
+	struct lvs_dest *dest;		/* NULL: bypass, to vaddr itself */
+	u32 flags;			/* IP_VS_CONN_F_* */
+	u32 timeout;			/* jiffies */
+	struct lvs_conn *control;	/* n_control is raised already */
+	u8 helper;			/* 1 + index into the helper's ports; 0: no helper */
+	const struct lvs_call *call;	/* for a template, or NULL */
+	const struct lvs_shift *shift;	/* for late binding, or NULL */
+};
+
+enum { LVS_ANSWER_PORTS = 4096 };
+
+struct lvs_conns {
+	struct lvs_tab tab;
+	struct lvs_hash_key key;
+	/* The ports that answers of any connection so far could come from.  Most other packets
+	 * need no lookup.  Several ports share a bit, and bits stay set: that costs only time. */
+	unsigned long answer_ports[LVS_ANSWER_PORTS / BITS_PER_LONG];
+};
+
+static __always_inline u32 lvs_answer_bit(__be16 port)
+{
+	return ntohs(port) % LVS_ANSWER_PORTS;
+}
+
+/* False: a packet from port @sport is no answer. */
+static __always_inline bool lvs_conns_may_answer(const struct lvs_conns *t, __be16 sport)
+{
+	u32 bit = lvs_answer_bit(sport);
+
+	return READ_ONCE(t->answer_ports[bit / BITS_PER_LONG]) >> bit % BITS_PER_LONG & 1;
+}
+
+enum { LVS_HASH_ANSWER = 1U << 31 };
+
+/* Hashes the protocol, the client's end, and the virtual or real end. */
+static __always_inline u32 lvs_conns_hash(const struct lvs_conns *t, u8 af, u8 proto,
+					  const __be32 *caddr, __be16 cport, const __be32 *addr,
+					  __be16 port)
+{
+	u64 rest = lvs_pair64(proto, (u32)(__force u16)cport << 16 | (__force u16)port), w[5];
+	const u32 *c = (__force const u32 *)caddr, *a = (__force const u32 *)addr;
+
+	if (likely(af == AF_INET)) {
+		w[0] = lvs_pair64(c[0], a[0]);
+		w[1] = rest;
+		return lvs_hash_words(&t->key, w, 2) & ~LVS_HASH_ANSWER;
+	}
+	w[0] = lvs_pair64(c[0], c[1]);
+	w[1] = lvs_pair64(c[2], c[3]);
+	w[2] = lvs_pair64(a[0], a[1]);
+	w[3] = lvs_pair64(a[2], a[3]);
+	w[4] = rest;
+	return lvs_hash_words(&t->key, w, 5) & ~LVS_HASH_ANSWER;
+}
+
+/* All of these must be called under rcu_read_lock().  Finds the connection of a packet on its way
+ * to the server, and stores its hash in *@hash. */
+struct lvs_conn *lvs_conns_request(const struct lvs_conns *t, u8 af, u8 proto, const __be32 *saddr,
+				   __be16 sport, const __be32 *daddr, __be16 dport, u32 *hash);
+/* Finds the connection of a packet on its way back to the client. */
+struct lvs_conn *lvs_conns_answer(const struct lvs_conns *t, u8 af, u8 proto, const __be32 *saddr,
+				  __be16 sport, const __be32 *daddr, __be16 dport);
+struct lvs_conn *lvs_conns_find(const struct lvs_conns *t, const struct lvs_conn_spec *s);
+/* Inserts @cp and returns NULL.  If an entry with the same key exists, returns that entry instead. */
+struct lvs_conn *lvs_conns_add(struct lvs_conns *t, struct lvs_conn *cp, u32 hash);
+/* Gives @cp, which is in the table, the entry for answers.  If another connection has it, that one
+ * keeps it, unless @anyhow is true.  An unconfirmed connection never takes it from a confirmed one. */
+void lvs_conns_hear(struct lvs_conns *t, struct lvs_conn *cp, bool anyhow);
+/* Hides @tmpl from new connections.  Listings then show its virtual and real port as 65535. */
+void lvs_conns_invalidate(struct lvs_conns *t, struct lvs_conn *tmpl);
+/* Must be called by the one that set LVS_CONN_DEAD. */
+void lvs_conns_remove(struct lvs_conns *t, struct lvs_conn *cp);
+/* lvs_tab_walk(), each connection once. */
+struct lvs_conn *lvs_conns_walk(const struct lvs_conns *t, struct lvs_tab_cursor *at);
+
+#endif

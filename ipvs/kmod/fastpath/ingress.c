@@ -1,0 +1,417 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The fast path for packets; fastpath.h explains it. */
+#include <net/arp.h>
+#include <net/inet_ecn.h>
+#include <net/ip6_route.h>
+#include <net/ndisc.h>
+#include <net/neighbour.h>
+#include <net/netfilter/nf_conntrack.h>
+
+#include "packet/mangle.h"
+#include "fastpath/fastpath.h"
+
+/* ----------------------------------------------------------------- sending -- */
+
+/* Updates /proc/net/snmp as the IP layer would have. */
+static __always_inline void lvs_ip_received(struct net *net, const struct sk_buff *skb, u8 af)
+{
+	u32 pieces = max_t(u32, 1, skb_shinfo(skb)->gso_segs);
+
+	if (af == AF_INET) {
+		__IP_UPD_PO_STATS(net, IPSTATS_MIB_IN, skb->len);
+		__IP_ADD_STATS(net, IPSTATS_MIB_NOECTPKTS + (ip_hdr(skb)->tos & INET_ECN_MASK), pieces);
+		return;
+	}
+#if IS_ENABLED(CONFIG_IPV6)
+	{
+		struct inet6_dev *idev = __in6_dev_get(skb->dev);
+		u8 ecn = ipv6_get_dsfield(ipv6_hdr(skb)) & INET_ECN_MASK;
+
+		__IP6_UPD_PO_STATS(net, idev, IPSTATS_MIB_IN, skb->len);
+		__IP6_ADD_STATS(net, idev, IPSTATS_MIB_NOECTPKTS + ecn, pieces);
+	}
+#endif
+}
+
+static __always_inline void lvs_ip_sent(struct net *net, const struct sk_buff *skb, u8 af,
+					struct dst_entry *dst, bool forwarded)
+{
+	if (af == AF_INET) {
+		if (forwarded)
+			__IP_INC_STATS(net, IPSTATS_MIB_OUTFORWDATAGRAMS);
+		__IP_UPD_PO_STATS(net, IPSTATS_MIB_OUT, skb->len);
+		return;
+	}
+#if IS_ENABLED(CONFIG_IPV6)
+	if (forwarded)
+		__IP6_INC_STATS(net, ip6_dst_idev(dst), IPSTATS_MIB_OUTFORWDATAGRAMS);
+	__IP6_UPD_PO_STATS(net, ip6_dst_idev(dst), IPSTATS_MIB_OUT, skb->len);
+#endif
+}
+
+/* The neighbour of the next hop, if the kernel has one in the family of the packet. */
+static __always_inline struct neighbour *lvs_next_hop(struct dst_entry *dst, const struct sk_buff *skb, u8 af)
+{
+	const struct rtable *rt = container_of(dst, struct rtable, dst);
+
+	if (af == AF_INET && likely(rt->rt_gw_family != AF_INET6))
+		return __ipv4_neigh_lookup_noref(dst->dev, (__force u32)(rt->rt_gw_family ? rt->rt_gw4 :
+											 ip_hdr(skb)->daddr));
+#if IS_ENABLED(CONFIG_IPV6)
+	if (af == AF_INET6)
+		return __ipv6_neigh_lookup_noref(dst->dev, rt6_nexthop(container_of(dst, struct rt6_info, dst),
+								       &ipv6_hdr(skb)->daddr));
+#endif
+	return NULL;
+}
+
+/* The neighbour may queue the packet.  If it does not answer, the kernel makes an ICMP error, and reads
+ * skb->cb as the IP layer would have left it. */
+static noinline unsigned int lvs_fast_send_uncached(struct neighbour *n, struct sk_buff *skb, bool other_family)
+{
+	memset(skb->cb, 0, sizeof(skb->cb));
+	neigh_output(n, skb, other_family);
+	return NF_STOLEN;
+}
+
+/* Sends to a next hop that has no neighbour entry yet, or is of the other family. */
+static noinline unsigned int lvs_fast_send_rare(struct sk_buff *skb, struct dst_entry *dst, u8 af)
+{
+	struct neighbour *n = ERR_PTR(-EAFNOSUPPORT);
+	bool other_family = false;
+
+	if (af == AF_INET)
+		n = ip_neigh_for_gw(container_of(dst, struct rtable, dst), skb, &other_family);
+#if IS_ENABLED(CONFIG_IPV6)
+	else
+		n = __neigh_create(&nd_tbl, rt6_nexthop(container_of(dst, struct rt6_info, dst), &ipv6_hdr(skb)->daddr),
+				   dst->dev, false);
+#endif
+	return IS_ERR(n) ? NF_DROP : lvs_fast_send_uncached(n, skb, other_family);
+}
+
+/* The packet is already modified, so an error drops it, as in the slow path. */
+static __always_inline unsigned int lvs_fast_send(struct sk_buff *skb, struct dst_entry *dst, u8 af,
+						  u32 hash)
+{
+	struct net_device *dev = dst->dev;
+	struct neighbour *n;
+
+	if (unlikely(skb_headroom(skb) < LL_RESERVED_SPACE(dev)) &&
+	    skb_cow_head(skb, LL_RESERVED_SPACE(dev)))
+		return NF_DROP;
+	skb_forward_csum(skb);
+	skb_orphan(skb);
+	skb_clear_tstamp(skb);
+	/* Saves the queueing layer from computing a flow hash. */
+	if (!skb->hash && hash)
+		__skb_set_sw_hash(skb, hash, true);
+	skb->dev = dev;
+	skb_dst_set_noref(skb, dst);
+	n = lvs_next_hop(dst, skb, af);
+	if (unlikely(!n))
+		return lvs_fast_send_rare(skb, dst, af);
+	if (unlikely(!(READ_ONCE(n->nud_state) & NUD_CONNECTED) || !READ_ONCE(n->hh.hh_len)))
+		return lvs_fast_send_uncached(n, skb, false);
+	neigh_hh_output(&n->hh, skb);
+	return NF_STOLEN;
+}
+
+/* --------------------------------------------------------------- the lease -- */
+
+/* Does the packet belong to the flow?  Another can have the same hash. */
+static __always_inline bool lvs_flow_is(const struct lvs_conn *cp, const struct lvs_pkt *p, u8 af, bool reply)
+{
+	if (unlikely(cp->proto != p->proto || cp->af != af))
+		return false;
+	if (!reply)
+		return likely(cp->cport == p->sport && cp->vport == p->dport &&
+			      lvs_same_addr(af, lvs_end_addr(cp, af, LVS_CLIENT), p->saddr.ip6) &&
+			      lvs_same_addr(af, lvs_end_addr(cp, af, LVS_VIRTUAL), p->daddr.ip6));
+	return likely(cp->cport == p->dport && cp->dport == p->sport &&
+		      lvs_same_addr(af, lvs_end_addr(cp, af, LVS_CLIENT), p->daddr.ip6) &&
+		      lvs_same_addr(af, lvs_end_addr(cp, af, LVS_REAL), p->saddr.ip6));
+}
+
+/* Would the slow path leave the state of the connection as it is? */
+static __always_inline bool lvs_fast_steady(const struct sk_buff *skb, const struct lvs_pkt *p,
+					    const struct lvs_conn *cp)
+{
+	enum { TELLING = LVS_TCP_ACK | LVS_TCP_SYN | LVS_TCP_FIN | LVS_TCP_RST };
+
+	switch (p->proto) {
+	case IPPROTO_UDP:
+		return true;
+	case IPPROTO_TCP:
+		return READ_ONCE(cp->state) == LVS_TCP_ESTABLISHED &&
+		       (skb->data[p->l4 + LVS_TCP_FLAGS] & TELLING) == LVS_TCP_ACK;
+	default:
+		return lvs_sctp_is_steady(skb, p->l4, READ_ONCE(cp->state));
+	}
+}
+
+static __always_inline bool lvs_lease_is_over(union lvs_lease lease)
+{
+	return (u16)(lvs_lease_now() - lease.begin) >= LVS_LEASE_TICKS;
+}
+
+/* The path of an unexpired lease.  NULL: the packet must take the slow path. */
+static __always_inline const struct lvs_fast_path *
+lvs_lease_path(const struct lvs_netns *ns, const struct lvs_conn *cp, union lvs_lease lease, u8 af, bool reply)
+{
+	const u32 not = reply ? LVS_FAST_NOT_REPLY : LVS_FAST_NOT;
+	const u32 well = LVS_SERVER_AVAILABLE, unwell = LVS_SERVER_SILENT;
+	const struct lvs_fast *f = ns->fast;
+
+	if (unlikely((u32)jiffies - READ_ONCE(cp->lastuse) > HZ ||
+		     READ_ONCE(cp->flags) & (not | LVS_CONN_DEAD) ||
+		     (READ_ONCE(cp->dest->server.flags) & (well | unwell)) != well))
+		return NULL;
+	if (unlikely(READ_ONCE(f->clear[lvs_family(af)]) != lvs_hook_seq(ns->net)) &&
+	    !(lease.kind & LVS_LEASE_ALWAYS))
+		return NULL;
+	return rcu_dereference(f->path[lease.path]);
+}
+
+/* ---------------------------------------------------------------- the hook -- */
+
+static __always_inline bool lvs_fast_fits(const struct sk_buff *skb, u32 len, u32 mtu)
+{
+	if (likely(len <= mtu))
+		return true;
+	/* GSO segments the packets that GRO has merged. */
+	return skb_is_gso(skb) && skb_shinfo(skb)->gso_type && skb_gso_validate_network_len(skb, mtu);
+}
+
+/* Are both headers usual ones of @proto, whole, and in the linear part?  Changes no byte. */
+static __always_inline bool lvs_fast_parse(struct sk_buff *skb, u8 af, u8 proto, struct lvs_pkt *p)
+{
+	const u32 both = (af == AF_INET ? sizeof(struct iphdr) : sizeof(struct ipv6hdr)) + lvs_l4_header(proto);
+
+	if (unlikely(!pskb_may_pull(skb, both)))
+		return false;
+	if (af == AF_INET ? !lvs_parse_head4((const void *)skb->data, 0, skb->len, p) :
+			    !lvs_parse_head6((const void *)skb->data, 0, skb->len, p))
+		return false;
+	return likely(p->proto == proto && p->end >= both);
+}
+
+/* Builds the context for functions of the slow path.  It parses the packet again: passing the
+ * address of the caller's struct lvs_pkt would force that struct into memory for every packet. */
+static __always_inline void lvs_fast_ctx(struct lvs_ctx *x, struct sk_buff *skb, const struct lvs_conn *cp)
+{
+	*x = (struct lvs_ctx){ .ns = cp->ns, .skb = skb, .hook = NF_INET_LOCAL_IN, .fast = true };
+	lvs_fast_parse(skb, cp->af, cp->proto, &x->pkt);
+}
+
+static noinline void lvs_fast_renew(struct sk_buff *skb, struct lvs_conn *cp, bool reply)
+{
+	struct lvs_ctx x;
+
+	lvs_fast_ctx(&x, skb, cp);
+	lvs_conn_packet(&x, cp, reply ? LVS_DIR_OUT : LVS_DIR_IN);
+}
+
+/* Calls lvs_conn_packet() only when lastuse needs an update. */
+static __always_inline void lvs_fast_touch(struct sk_buff *skb, struct lvs_conn *cp, bool reply)
+{
+	if (unlikely((u32)jiffies - READ_ONCE(cp->lastuse) >= LVS_LASTUSE_STEP))
+		lvs_fast_renew(skb, cp, reply);
+}
+
+static __always_inline void lvs_fast_decrement_ttl(struct sk_buff *skb, u8 af)
+{
+	if (af == AF_INET)
+		ip_decrease_ttl((struct iphdr *)skb->data);
+	else
+		((struct ipv6hdr *)skb->data)->hop_limit--;
+}
+
+/* All checks have passed: rewrites the packet and sends it by @dst. */
+static __always_inline unsigned int lvs_fast_forward(struct lvs_netns *ns, struct sk_buff *skb,
+						     const struct lvs_pkt *p, struct lvs_conn *cp, u8 af,
+						     struct dst_entry *dst, bool reply, u32 hash)
+{
+	bool masq = reply || lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ;
+
+	/* The frame may have been padded. */
+	if (unlikely(skb->len != p->end) && pskb_trim_rcsum(skb, p->end))
+		return NF_DROP;
+	if (unlikely(!lvs_writable(skb, p->l4 + (masq ? lvs_l4_header(p->proto) : 0))))
+		return NF_DROP;
+	if (p->proto == IPPROTO_TCP && unlikely(READ_ONCE(cp->flags) & LVS_CONN_LATE) &&
+	    !lvs_shift_skb(skb, p->l4, cp, reply))
+		return NF_DROP;
+	this_cpu_inc(cp->dest->stats->fast);
+	lvs_ip_received(ns->net, skb, af);
+	lvs_ip_sent(ns->net, skb, af, dst, reply);
+	lvs_fast_touch(skb, cp, reply);
+	lvs_fast_decrement_ttl(skb, af);
+	if (reply) {
+		lvs_count_out(cp->dest, p->end);
+		if (af == AF_INET && READ_ONCE(ns->net->ipv4.sysctl_ip_fwd_update_priority))
+			skb->priority = rt_tos2priority(ip_hdr(skb)->tos);
+		lvs_rewrite_headers(skb, p, af, lvs_end_addr(cp, af, LVS_VIRTUAL), cp->vport,
+				    lvs_delta_invert(cp->in), true);
+	} else {
+		lvs_count_in(cp->dest, p->end);
+		if (masq)
+			lvs_rewrite_headers(skb, p, af, lvs_end_addr(cp, af, LVS_REAL), cp->dport, cp->in, false);
+	}
+	return lvs_fast_send(skb, dst, af, hash);
+}
+
+/* Like lvs_fast_forward(), but encapsulates the packet. */
+static noinline unsigned int lvs_fast_tunnel(struct sk_buff *skb, struct lvs_conn *cp)
+{
+	struct lvs_ctx x;
+
+	lvs_fast_ctx(&x, skb, cp);
+	if (unlikely(skb->len != x.pkt.end) && pskb_trim_rcsum(skb, x.pkt.end))
+		return NF_DROP;
+	this_cpu_inc(cp->dest->stats->fast);
+	lvs_ip_received(x.ns->net, skb, cp->af);
+	lvs_count_in(cp->dest, x.pkt.end);
+	lvs_fast_touch(skb, cp, false);
+	return lvs_xmit_tunnel(&x, cp);
+}
+
+unsigned int lvs_fast_output(struct sk_buff *skb, struct dst_entry *dst, u8 af)
+{
+	if (af == AF_INET) {
+		lvs_ip_sent(dev_net(dst->dev), skb, AF_INET, dst, false);
+		return lvs_fast_send(skb, dst, AF_INET, skb->hash);
+	}
+	lvs_ip_sent(dev_net(dst->dev), skb, AF_INET6, dst, false);
+	return lvs_fast_send(skb, dst, AF_INET6, skb->hash);
+}
+
+/* A mark may select another route.  Tunnel metadata is attached as a dst. */
+static __always_inline bool lvs_fast_usual_skb(const struct sk_buff *skb)
+{
+	return likely(skb->pkt_type == PACKET_HOST && !skb->mark && !skb_dst(skb) && !skb_nfct(skb) &&
+		      !skb_vlan_tag_present(skb) && !skb_shared(skb));
+}
+
+/* Each early return needs unlikely(), or gcc optimises the forwarding code for size. */
+static __always_inline unsigned int lvs_fast_try(struct lvs_netns *ns, struct sk_buff *skb, struct lvs_conn *cp,
+						 union lvs_lease lease, u32 hash, u8 af, u8 proto, bool reply)
+{
+	const struct lvs_fast_path *path;
+	const struct lvs_route *rt;
+	struct dst_entry *dst;
+	bool tunnel = !reply && lvs_conn_fwd(cp) == IP_VS_CONN_F_TUNNEL;
+	u8 outer = tunnel ? cp->daf : af;
+	struct lvs_pkt p;
+	u32 cookie, mtu;
+
+	if (!lvs_fast_usual_skb(skb) || !lvs_fast_parse(skb, af, proto, &p) || unlikely(p.ttl <= 1) ||
+	    !lvs_flow_is(cp, &p, af, reply))
+		return NF_ACCEPT;
+	/* ip_rcv() drops a packet whose sum is wrong. */
+	if (af == AF_INET && unlikely(ip_fast_csum(skb->data, 5)))
+		return NF_ACCEPT;
+	path = lvs_lease_path(ns, cp, lease, af, reply);
+	if (unlikely(!path || path->iif != skb->dev->ifindex || !lvs_fast_steady(skb, &p, cp)))
+		return NF_ACCEPT;
+	if (reply) {
+		dst = path->dst;
+		cookie = path->cookie;
+		mtu = path->mtu;
+	} else {
+		rt = rcu_dereference(cp->dest->route);	/* the slow path has made it */
+		if (unlikely(!rt))
+			return NF_ACCEPT;
+		dst = rt->dst;
+		cookie = rt->cookie;
+		mtu = rt->mtu;
+	}
+	if (unlikely(!lvs_dst_holds(dst, cookie, outer)))
+		return NF_ACCEPT;
+	if (outer != AF_INET)
+		mtu = dst_mtu(dst);
+	if (unlikely(tunnel)) {
+		/* Rules of the other family see the outer packet. */
+		if (outer != af && !(lease.kind & LVS_LEASE_ALWAYS) &&
+		    READ_ONCE(ns->fast->clear[lvs_family(outer)]) != lvs_hook_seq(ns->net))
+			return NF_ACCEPT;
+		if (!lvs_fast_fits(skb, p.end, lvs_tunnel_mtu(cp->dest, mtu)))
+			return NF_ACCEPT;
+		return lvs_fast_tunnel(skb, cp);
+	}
+	if (!lvs_fast_fits(skb, p.end, mtu))
+		return NF_ACCEPT;
+	return lvs_fast_forward(ns, skb, &p, cp, af, dst, reply, hash);
+}
+
+/*
+ * Family, protocol and direction are constants in each copy of lvs_fast_try(), which makes it
+ * shorter.  The copies are not in the hook, so that packets without a lease do not pay
+ * for their stack frame.
+ */
+#define LVS_FAST_TRY(name, af, proto)								\
+	static noinline __flatten unsigned int name(struct lvs_netns *ns, struct sk_buff *skb,	\
+						    struct lvs_conn *cp, union lvs_lease lease,	\
+						    u32 hash)					\
+	{											\
+		if (lease.kind & LVS_LEASE_REPLY)						\
+			return lvs_fast_try(ns, skb, cp, lease, hash, af, proto, true);		\
+		return lvs_fast_try(ns, skb, cp, lease, hash, af, proto, false);		\
+	}
+
+LVS_FAST_TRY(lvs_fast_tcp4, AF_INET, IPPROTO_TCP)
+LVS_FAST_TRY(lvs_fast_udp4, AF_INET, IPPROTO_UDP)
+LVS_FAST_TRY(lvs_fast_sctp4, AF_INET, IPPROTO_SCTP)
+LVS_FAST_TRY(lvs_fast_tcp6, AF_INET6, IPPROTO_TCP)
+LVS_FAST_TRY(lvs_fast_udp6, AF_INET6, IPPROTO_UDP)
+LVS_FAST_TRY(lvs_fast_sctp6, AF_INET6, IPPROTO_SCTP)
+
+static __always_inline unsigned int lvs_fast_other(const struct lvs_fast_device *d)
+{
+	this_cpu_inc(d->tally->others);
+	return NF_ACCEPT;
+}
+
+static __always_inline unsigned int lvs_fast(const struct lvs_fast_device *d, struct sk_buff *skb, u8 af)
+{
+	const u32 at = af == AF_INET ? offsetof(struct iphdr, saddr) : offsetof(struct ipv6hdr, saddr);
+	const u32 words = af == AF_INET ? 1 : 4;
+	const struct lvs_fast *f = d->fast;
+	const struct lvs_flows *flows = rcu_dereference(f->flows);
+	const struct lvs_flow *flow;
+	union lvs_lease lease;
+	struct lvs_conn *cp;
+	const __be32 *addr;
+	u64 hash;
+
+	if (unlikely(skb_headlen(skb) < at + 4 * (2 * words + 1)))
+		return lvs_fast_other(d);
+	addr = (const __be32 *)(skb->data + at);
+	hash = lvs_flow_hash(f, af, addr, addr + words, (__force u32)addr[2 * words]);
+	flow = &flows->at[hash >> flows->shift];
+	if (READ_ONCE(flow->tag) != lvs_flow_tag(hash))
+		return lvs_fast_other(d);
+	cp = rcu_dereference_raw(flow->cp);
+	if (unlikely((unsigned long)cp <= LVS_FLOW_BUSY))
+		return lvs_fast_other(d);
+	lease.all = READ_ONCE(flow->lease.all);
+	smp_rmb();	/* pairs with lvs_flow_write() */
+	/* Check the expiry early: every packet of a slow flow finds its lease expired. */
+	if (unlikely(READ_ONCE(flow->cp) != cp || lvs_lease_is_over(lease)))
+		return lvs_fast_other(d);
+	this_cpu_inc(d->tally->leased);
+	if (cp->proto == IPPROTO_UDP)
+		return (af == AF_INET ? lvs_fast_udp4 : lvs_fast_udp6)(f->ns, skb, cp, lease, (u32)hash);
+	if (likely(cp->proto == IPPROTO_TCP))
+		return (af == AF_INET ? lvs_fast_tcp4 : lvs_fast_tcp6)(f->ns, skb, cp, lease, (u32)hash);
+	return (af == AF_INET ? lvs_fast_sctp4 : lvs_fast_sctp6)(f->ns, skb, cp, lease, (u32)hash);
+}
+
+unsigned int lvs_fast_hook(void *priv, struct sk_buff *skb, const struct nf_hook_state *state)
+{
+	if (likely(skb->protocol == htons(ETH_P_IP)))
+		return lvs_fast(priv, skb, AF_INET);
+	if (skb->protocol == htons(ETH_P_IPV6))
+		return lvs_fast(priv, skb, AF_INET6);
+	return lvs_fast_other(priv);
+}

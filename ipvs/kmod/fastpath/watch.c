@@ -1,0 +1,403 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The control side of the fast path.  It finds foreign netfilter hooks, and registers
+ * our ingress hook on each device that receives IPVS packets.
+ *
+ * Packets never wait for this.  They queue the work item f->watch, and take the slow
+ * path until it has run.
+ */
+#include <linux/kallsyms.h>
+#include <net/netfilter/nf_tables.h>
+
+#include "fastpath/fastpath.h"
+
+/* These hooks do not change IPVS packets, so they do not block the fast path:
+ *  - AppArmor's hook looks only at packets that a SECMARK rule has marked.
+ *  - Defragmentation looks only at fragments.
+ *  - br_netfilter's hook looks only at bridged packets.
+ *  - The kernel puts accept_all in the place of a hook that is going away. */
+static const char *const lvs_idle_hooks[] = {
+	"apparmor_ip_postroute", "apparmor_ipv4_postroute", "apparmor_ipv6_postroute",
+	"ipv4_conntrack_defrag", "ipv6_defrag", "ip_sabotage_in", "accept_all",
+};
+
+static const char *const lvs_hook_names[] = {
+	"PRE_ROUTING", "LOCAL_IN", "FORWARD", "LOCAL_OUT", "POST_ROUTING",
+};
+
+void lvs_fast_watch_soon(struct lvs_fast *f)
+{
+	if (!test_and_set_bit(0, &f->watch_asked))
+		mod_delayed_work(lvs_wq, &f->watch, 0);
+}
+
+/* ------------------------------------------------------- hooks of others -- */
+
+/* Returns whether @hook is listed in lvs_idle_hooks.  Writes the name of its function to @name. */
+static bool lvs_hook_is_idle(nf_hookfn *hook, char *name)
+{
+	unsigned int i;
+
+	sprint_symbol_no_offset(name, (unsigned long)hook);
+	name[strcspn(name, " ")] = '\0';	/* " [module]" */
+	for (i = 0; i < ARRAY_SIZE(lvs_idle_hooks); i++)
+		if (!strcmp(name, lvs_idle_hooks[i]))
+			return true;
+	return false;
+}
+
+/* Must be called under RCU, so that the nftables chain and its name are not freed. */
+static void lvs_name_hook(const struct nf_hook_entry *e, const char *function, unsigned int hooknum,
+			  char *blocker)
+{
+	int len = scnprintf(blocker, LVS_FAST_NAME, "%s in %s", function, lvs_hook_names[hooknum]);
+	const struct nft_chain *chain = e->priv;
+
+	if (strstarts(function, "nft_do_chain"))
+		scnprintf(blocker + len, LVS_FAST_NAME - len, ": %s", READ_ONCE(chain->name));
+}
+
+/* Writes the name of the first hook that blocks the fast path to @blocker, or "" if there is none. */
+static void lvs_fast_find_blocker(struct lvs_netns *ns, enum lvs_family family, char *blocker)
+{
+	struct nf_hook_entries __rcu **heads = ns->net->nf.hooks_ipv4;
+	const struct nf_hook_entries *e;
+	char name[KSYM_SYMBOL_LEN];
+	unsigned int h, i;
+	nf_hookfn *hook;
+
+#if IS_ENABLED(CONFIG_IPV6)
+	if (family == LVS_V6)
+		heads = ns->net->nf.hooks_ipv6;
+#endif
+	blocker[0] = '\0';
+	rcu_read_lock();
+	for (h = 0; h < ARRAY_SIZE(lvs_hook_names) && !blocker[0]; h++) {
+		e = rcu_dereference(heads[h]);
+		for (i = 0; e && i < e->num_hook_entries && !blocker[0]; i++) {
+			hook = READ_ONCE(e->hooks[i].hook);
+			if (hook != ns->hooks[family][0].hook && hook != ns->fast_post &&
+			    !lvs_hook_is_idle(hook, name))
+				lvs_name_hook(&e->hooks[i], name, h, blocker);
+		}
+	}
+	rcu_read_unlock();
+}
+
+/* Must be called with ns->lock held. */
+static void lvs_fast_look(struct lvs_fast *f)
+{
+	struct lvs_netns *ns = f->ns;
+	u32 seq = lvs_hook_seq(ns->net);
+	enum lvs_family family;
+
+	for (family = LVS_V4; family < LVS_FAMILIES; family++) {
+		lvs_fast_find_blocker(ns, family, f->blocker[family]);
+		WRITE_ONCE(f->clear[family], f->blocker[family][0] ? 0 : seq);
+	}
+	WRITE_ONCE(f->looked, seq);
+}
+
+/* -------------------------------------------------------------- our hooks -- */
+
+static void lvs_fast_device_free(struct rcu_head *head)
+{
+	struct lvs_fast_device *d = container_of(head, struct lvs_fast_device, rcu);
+
+	free_percpu(d->tally);
+	kfree(d);
+}
+
+/* Must be called with f->devices_lock held. */
+static void lvs_fast_device_del(struct lvs_fast *f, struct lvs_fast_device *d)
+{
+	if (!d->rests)
+		nf_unregister_net_hook(f->ns->net, &d->ops);
+	list_del(&d->list);
+	call_rcu(&d->rcu, lvs_fast_device_free);
+}
+
+/* Has the hook saved more than it has cost, since this was last asked? */
+static bool lvs_fast_device_pays(struct lvs_fast_device *d)
+{
+	struct lvs_fast_tally sum = {}, before = d->before;
+	int cpu;
+
+	for_each_possible_cpu(cpu) {
+		sum.leased += READ_ONCE(per_cpu_ptr(d->tally, cpu)->leased);
+		sum.others += READ_ONCE(per_cpu_ptr(d->tally, cpu)->others);
+	}
+	d->before = sum;
+	return sum.others - before.others <= LVS_FAST_FEW + LVS_FAST_WORTH * (sum.leased - before.leased);
+}
+
+/* Must be called with f->devices_lock held. */
+static void lvs_fast_device_judge(struct lvs_fast *f, struct lvs_fast_device *d)
+{
+	if (time_before(jiffies, d->since + (d->rests ? LVS_FAST_REST : LVS_FAST_UNUSED)))
+		return;
+	d->since = jiffies;
+	if (d->rests) {
+		d->rests = nf_register_net_hook(f->ns->net, &d->ops);
+	} else if (!lvs_fast_device_pays(d)) {
+		nf_unregister_net_hook(f->ns->net, &d->ops);
+		d->rests = true;
+	}
+}
+
+static struct lvs_fast_device *lvs_fast_device_of(struct lvs_fast *f, const struct net_device *dev)
+{
+	struct lvs_fast_device *d;
+
+	list_for_each_entry(d, &f->devices, list)
+		if (d->ops.dev == dev)
+			return d;
+	return NULL;
+}
+
+/*
+ * Ignores errors: without the hook, the packets of the device take the slow path.
+ *
+ * Must be called with f->devices_lock held, which also holds the device: the kernel unlists a
+ * device before it calls lvs_fast_device_gone(), and that function waits for the lock.
+ */
+static void lvs_fast_device_add(struct lvs_fast *f, int iif)
+{
+	struct lvs_fast_device *d;
+	struct net_device *dev;
+
+	rcu_read_lock();
+	dev = dev_get_by_index_rcu(f->ns->net, iif);
+	rcu_read_unlock();
+	if (!dev || lvs_fast_device_of(f, dev))
+		return;
+	d = kzalloc(sizeof(*d), GFP_KERNEL);
+	if (!d)
+		return;
+	d->fast = f;
+	d->tally = alloc_percpu(struct lvs_fast_tally);
+	d->since = jiffies;
+	d->ops.hook = f->ns->fast_hook;
+	d->ops.priv = d;
+	d->ops.pf = NFPROTO_NETDEV;
+	d->ops.hooknum = NF_NETDEV_INGRESS;
+	d->ops.priority = INT_MAX;	/* run last, so ingress rules see every packet */
+	d->ops.dev = dev;
+	if (!d->tally || nf_register_net_hook(f->ns->net, &d->ops))
+		lvs_fast_device_free(&d->rcu);
+	else
+		list_add(&d->list, &f->devices);
+}
+
+static void lvs_fast_devices_clear(struct lvs_fast *f)
+{
+	struct lvs_fast_device *d, *next;
+
+	list_for_each_entry_safe(d, next, &f->devices, list)
+		lvs_fast_device_del(f, d);
+}
+
+/* @unused: no flow needs the hooks.  Returns whether any device has one afterwards. */
+static bool lvs_fast_devices_update(struct lvs_fast *f, bool unused)
+{
+	const struct lvs_fast_path *path;
+	struct lvs_fast_device *d;
+	bool any;
+	int iif;
+	u32 i;
+
+	mutex_lock(&f->devices_lock);
+	if (unused || f->stopped)
+		lvs_fast_devices_clear(f);
+	list_for_each_entry(d, &f->devices, list)
+		lvs_fast_device_judge(f, d);
+	for (i = 1; i < LVS_FAST_PATHS && !f->stopped; i++) {
+		rcu_read_lock();
+		path = rcu_dereference(f->path[i]);
+		iif = path ? path->iif : 0;
+		rcu_read_unlock();
+		if (iif)
+			lvs_fast_device_add(f, iif);
+	}
+	any = !list_empty(&f->devices);
+	mutex_unlock(&f->devices_lock);
+	return any;
+}
+
+/* In mode ALWAYS, a packet earns the lease when it has passed the hooks of others. */
+static void lvs_fast_post_update(struct lvs_fast *f)
+{
+	struct lvs_netns *ns = f->ns;
+	enum lvs_family family;
+
+	mutex_lock(&ns->lock);
+	for (family = LVS_V4; family < LVS_FAMILIES; family++) {
+		bool want = READ_ONCE(f->wants_post[family]) && ns->n_services[family] && !ns->dying;
+
+		if (want == f->has_post[family])
+			continue;
+		if (!want)
+			nf_unregister_net_hook(ns->net, &f->post[family]);
+		else if (nf_register_net_hook(ns->net, &f->post[family]))
+			continue;
+		f->has_post[family] = want;
+	}
+	mutex_unlock(&ns->lock);
+}
+
+/* -------------------------------------------------------------- the leases -- */
+
+static struct lvs_flows *lvs_flows_make(u32 bits)
+{
+	struct lvs_flows *flows = kvzalloc(struct_size(flows, at, 1UL << bits), GFP_KERNEL_ACCOUNT);
+
+	if (flows) {
+		flows->shift = 64 - bits;
+		flows->made = jiffies;
+	}
+	return flows;
+}
+
+/* Enlarges the table if hash collisions have evicted many leases.  Also replaces the table after
+ * LVS_FAST_RENEW.  The new table is empty: each flow gets a new lease with its next packet. */
+static void lvs_flows_update(struct lvs_fast *f)
+{
+	struct lvs_flows *old = rcu_dereference_protected(f->flows, true);
+	u32 bits = 64 - old->shift;
+	struct lvs_flows *new;
+
+	if (atomic_xchg(&f->replaced, 0) >= 1 << bits >> 3 && bits < LVS_FLOW_BITS_MAX)
+		bits = min_t(u32, bits + 2, LVS_FLOW_BITS_MAX);
+	else if (jiffies - old->made < LVS_FAST_RENEW)
+		return;
+	new = lvs_flows_make(bits);
+	if (!new)
+		return;
+	rcu_assign_pointer(f->flows, new);
+	lvs_free_array_rcu(old);
+}
+
+static void lvs_fast_watch(struct work_struct *work)
+{
+	struct lvs_fast *f = container_of(to_delayed_work(work), struct lvs_fast, watch);
+	bool unused = f->has_hooks && time_after_eq(jiffies, READ_ONCE(f->granted) + LVS_FAST_UNUSED);
+
+	xchg(&f->watch_asked, 0);
+	/* The next lease makes a new path, which asks for the hooks again. */
+	if (unused) {
+		WRITE_ONCE(f->wants_post[LVS_V4], false);
+		WRITE_ONCE(f->wants_post[LVS_V6], false);
+		lvs_fast_forget(f->ns, NULL);
+	}
+	lvs_flows_update(f);
+	lvs_fast_post_update(f);
+	f->has_hooks = lvs_fast_devices_update(f, unused) || f->has_post[LVS_V4] || f->has_post[LVS_V6];
+	mutex_lock(&f->ns->lock);
+	lvs_fast_look(f);
+	mutex_unlock(&f->ns->lock);
+	if (f->has_hooks)
+		queue_delayed_work(lvs_wq, &f->watch, __is_defined(LVS_HAVE_HOOK_SEQ) ? LVS_FAST_UNUSED : HZ / 2);
+}
+
+void lvs_fast_report(struct lvs_service *svc, struct lvs_fast_report *out)
+{
+	struct lvs_fast *f = svc->ns->fast;
+	const char *blocker = f ? f->blocker[lvs_family(svc->key.af)] : "";
+	struct lvs_server *s;
+	int cpu;
+
+	/* Packets trigger the scan for foreign hooks.  Without traffic its result may be stale. */
+	if (f && READ_ONCE(f->looked) != lvs_hook_seq(svc->ns->net))
+		lvs_fast_look(f);
+	out->mode = lvs_fast_mode(svc);
+	out->blocker = out->mode == LVSD_IPVS_FAST_AUTO && blocker[0] ? blocker : NULL;
+	out->packets = 0;
+	list_for_each_entry(s, &svc->pool.servers, list)
+		for_each_possible_cpu(cpu)
+			out->packets += READ_ONCE(per_cpu_ptr(lvs_dest_of(s)->stats, cpu)->fast);
+}
+
+/* -------------------------------------------------------- beginning and end -- */
+
+static void lvs_fast_init_hooks(struct lvs_fast *f)
+{
+	static const u8 protos[LVS_FAMILIES] = { NFPROTO_IPV4, NFPROTO_IPV6 };
+	enum lvs_family family;
+
+	for (family = LVS_V4; family < LVS_FAMILIES; family++) {
+		f->post[family].hook = f->ns->fast_post;
+		f->post[family].priv = f->ns;
+		f->post[family].pf = protos[family];
+		f->post[family].hooknum = NF_INET_POST_ROUTING;
+		f->post[family].priority = INT_MAX;
+	}
+}
+
+void lvs_fast_start(struct lvs_netns *ns)
+{
+	struct lvs_fast *f = ns->fast;
+
+	if (!f) {
+		f = kvzalloc(sizeof(*f), GFP_KERNEL_ACCOUNT);
+		if (!f)
+			return;		/* all packets take the slow path */
+		RCU_INIT_POINTER(f->flows, lvs_flows_make(LVS_FLOW_BITS_MIN));
+		if (!rcu_access_pointer(f->flows)) {
+			kvfree(f);
+			return;
+		}
+		f->ns = ns;
+		f->key = get_random_u64();
+		spin_lock_init(&f->lock);
+		mutex_init(&f->devices_lock);
+		INIT_LIST_HEAD(&f->devices);
+		INIT_DELAYED_WORK(&f->watch, lvs_fast_watch);
+		lvs_fast_init_hooks(f);
+		smp_store_release(&ns->fast, f);
+	}
+	WRITE_ONCE(f->stopped, false);
+	lvs_fast_watch_soon(f);
+}
+
+void lvs_fast_stop(struct lvs_netns *ns)
+{
+	if (!ns->fast)
+		return;
+	WRITE_ONCE(ns->fast->stopped, true);
+	lvs_fast_watch_soon(ns->fast);
+}
+
+void lvs_fast_device_gone(struct lvs_netns *ns, const struct net_device *dev)
+{
+	struct lvs_fast *f = smp_load_acquire(&ns->fast);
+	struct lvs_fast_device *d;
+
+	if (!f)
+		return;
+	mutex_lock(&f->devices_lock);
+	d = lvs_fast_device_of(f, dev);
+	if (d)
+		lvs_fast_device_del(f, d);
+	mutex_unlock(&f->devices_lock);
+}
+
+void lvs_fast_end(struct lvs_netns *ns)
+{
+	struct lvs_fast *f = ns->fast;
+
+	if (!f)
+		return;
+	cancel_delayed_work_sync(&f->watch);
+	mutex_lock(&f->devices_lock);
+	lvs_fast_devices_clear(f);
+	mutex_unlock(&f->devices_lock);
+	lvs_fast_post_update(f);	/* unregisters the hooks, because ns->dying is set */
+	lvs_fast_forget(ns, NULL);
+}
+
+void lvs_fast_free(struct lvs_netns *ns)
+{
+	if (ns->fast)
+		lvs_free_array(rcu_dereference_protected(ns->fast->flows, true));
+	kvfree(ns->fast);
+}

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Nodes, ordered by the time at which they end: a wheel of lists, one for each half
+ * second of the next two minutes.  Filing a node, removing it and taking the next
+ * one cost the same with any number of nodes.  Nothing runs by itself: the owner
+ * takes the nodes that are due, as many at a time as it wants.  If a node ends
+ * later than the wheel reaches, it is filed in the last list.  The owner files it
+ * again when that list is due.
+ *
+ * There are four kinds of nodes, and each kind has its own lists.  So the owner can
+ * take the next node of one kind before its time.
+ */
+#ifndef LVS_LIB_TIMER_WHEEL_H
+#define LVS_LIB_TIMER_WHEEL_H
+
+#include "lib/kernel.h"
+
+enum lvs_due_kind {
+	LVS_DUE_CLOSED,		/* over, and kept for late packets only */
+	LVS_DUE_HALF_OPEN,	/* the client may not exist */
+	LVS_DUE_IN_USE,
+	LVS_DUE_UNCONFIRMED,	/* anybody may have sent its record */
+	LVS_DUE_KINDS,
+};
+
+enum { LVS_DUE_SLOTS = 256 };		/* a power of two */
+
+/* Embedded in each of the owner's objects.  Must be zeroed before it is first filed. */
+struct lvs_due_node {
+	struct list_head list;
+	u32 at;				/* the tick it is filed under */
+	u32 kind;
+};
+
+struct lvs_due_list {
+	u32 count;
+	u32 first;			/* nothing is filed under an earlier tick */
+	struct list_head slot[LVS_DUE_SLOTS];
+};
+
+struct lvs_due {
+	spinlock_t lock;
+	u32 now;			/* no node is filed under an earlier tick */
+	u32 count;
+	struct lvs_due_list of[LVS_DUE_KINDS];
+};
+
+void lvs_due_init(struct lvs_due *d, u32 now);
+/* All of these may be called from any context.  Files or refiles @n to expire at @tick.  @now is
+ * the current tick. */
+void lvs_due_file(struct lvs_due *d, struct lvs_due_node *n, u32 now, u32 tick,
+		  enum lvs_due_kind kind);
+/* Nothing happens if it is not filed. */
+void lvs_due_remove(struct lvs_due *d, struct lvs_due_node *n);
+/* Take out one that is due at @now; NULL: there is none. */
+struct lvs_due_node *lvs_due_take(struct lvs_due *d, u32 now);
+/* Take out the one of @kind that would end first; NULL: there is none. */
+struct lvs_due_node *lvs_due_take_kind(struct lvs_due *d, enum lvs_due_kind kind);
+
+#endif

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Creates and destroys the module's state of a network namespace. */
+#include "table/private.h"
+
+unsigned int lvs_netns_id __read_mostly;
+
+static void lvs_resize_run(struct work_struct *work)
+{
+	struct lvs_netns *ns = container_of(to_delayed_work(work), struct lvs_netns, resize_work);
+
+	/* Only this work resizes the connection table. */
+	if (lvs_tab_wants_resize(&ns->conns.tab))
+		lvs_tab_resize(&ns->conns.tab);
+}
+
+static void lvs_set_default_timeouts(struct lvs_netns *ns)
+{
+	unsigned int row, state;
+
+	for (row = 0; row < LVS_ROWS; row++)
+		for (state = 0; state < lvs_proto_states(row); state++)
+			ns->timeout[row][state] = lvs_default_timeout(row, (u8)state) * HZ;
+}
+
+static int lvs_netns_tables_init(struct lvs_netns *ns)
+{
+	int err;
+
+	err = lvs_tab_init(&ns->services, 4, 20);
+	if (err)
+		return err;
+	err = lvs_dest_tables_init(ns);
+	if (err)
+		goto free_services;
+	err = lvs_conn_net_init(ns);
+	if (!err)
+		return 0;
+	lvs_dest_tables_free(ns);
+free_services:
+	lvs_tab_free(&ns->services);
+	return err;
+}
+
+static void lvs_netns_tables_free(struct lvs_netns *ns)
+{
+	lvs_tab_free(&ns->conns.tab);
+	lvs_dest_tables_free(ns);
+	lvs_tab_free(&ns->services);
+	xa_destroy(&ns->service_ids);
+	free_percpu(ns->stats);
+	lvs_fast_free(ns);
+	kvfree(ns->chances);
+	lvs_age_end(ns);
+}
+
+static int __net_init lvs_net_init(struct net *net)
+{
+	struct lvs_netns *ns = lvs_netns(net);
+	int err;
+
+	ns->net = net;
+	mutex_init(&ns->lock);
+	mutex_init(&ns->sync_lock);
+	get_random_bytes(&ns->key, sizeof(ns->key));
+	xa_init(&ns->service_ids);
+	ns->changed = lvs_event_changed;
+	ns->failed = lvs_event_failed;
+	ns->health.burst = 1;
+	ns->health.pause = HZ;
+	lvs_hooks_init(ns);
+	INIT_DELAYED_WORK(&ns->trash_work, lvs_trash_run);
+	INIT_DELAYED_WORK(&ns->resize_work, lvs_resize_run);
+	INIT_DELAYED_WORK(&ns->nodest_work, lvs_nodest_run);
+	INIT_DELAYED_WORK(&ns->second_work, lvs_second_run);
+	INIT_DELAYED_WORK(&ns->age_work, lvs_age_run);
+	lvs_set_default_timeouts(ns);
+	err = lvs_netns_tables_init(ns);
+	if (err)
+		return err;
+	err = lvs_sysctl_net_init(ns);
+	if (err)
+		goto free_tables;
+	err = lvs_proc_net_init(ns);
+	if (!err)
+		return 0;
+	lvs_sysctl_net_exit(ns);
+free_tables:
+	lvs_netns_tables_free(ns);
+	return err;
+}
+
+/* Removes the configuration and the hooks.  An RCU grace period passes before
+ * lvs_net_exit_batch(). */
+static void __net_exit lvs_net_pre_exit(struct net *net)
+{
+	struct lvs_netns *ns = lvs_netns(net);
+
+	lvs_proc_net_exit(ns);
+	lvs_sysctl_net_exit(ns);
+	lvs_sync_net_exit(ns);
+	mutex_lock(&ns->lock);
+	ns->dying = true;
+	lvs_flush(ns);
+	mutex_unlock(&ns->lock);
+}
+
+/* Stops all work items and removes all connections.  False: the namespace never had a service or a
+ * sync daemon, so no RCU callback is pending. */
+static bool __net_exit lvs_net_stop(struct lvs_netns *ns)
+{
+	cancel_delayed_work_sync(&ns->age_work);	/* it queues resize_work */
+	cancel_delayed_work_sync(&ns->trash_work);
+	cancel_delayed_work_sync(&ns->resize_work);
+	cancel_delayed_work_sync(&ns->nodest_work);
+	cancel_delayed_work_sync(&ns->second_work);
+	lvs_fast_end(ns);
+	lvs_late_end(ns);
+	if (!ns->due)
+		return false;
+	lvs_conn_net_exit(ns);
+	mutex_lock(&ns->lock);
+	lvs_trash_flush(ns);
+	mutex_unlock(&ns->lock);
+	return true;
+}
+
+/* All namespaces of a batch share one wait for RCU.  There is no wait if none of them ever had a
+ * service or a sync daemon. */
+static void __net_exit lvs_net_exit_batch(struct list_head *nets)
+{
+	bool wait = false;
+	struct net *net;
+
+	list_for_each_entry(net, nets, exit_list)
+		wait |= lvs_net_stop(lvs_netns(net));
+	if (wait) {
+		/* Wait for RCU readers and callbacks, and for the work that frees services. */
+		synchronize_rcu();
+		rcu_barrier();
+		flush_workqueue(lvs_wq);
+	}
+	list_for_each_entry(net, nets, exit_list)
+		lvs_netns_tables_free(lvs_netns(net));
+}
+
+static struct pernet_operations lvs_net_ops = {
+	.init = lvs_net_init,
+	.pre_exit = lvs_net_pre_exit,
+	.exit_batch = lvs_net_exit_batch,
+	.id = &lvs_netns_id,
+	.size = sizeof(struct lvs_netns),
+};
+
+int lvs_netns_register(void)
+{
+	return register_pernet_subsys(&lvs_net_ops);
+}
+
+void lvs_netns_unregister(void)
+{
+	unregister_pernet_subsys(&lvs_net_ops);
+}

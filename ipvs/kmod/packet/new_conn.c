@@ -1,0 +1,398 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Packets without a connection: finds the service and chooses a server. */
+#include <net/route.h>
+
+#include "table/private.h"
+
+enum { LVS_TEMPLATE_TRIES = 3 };
+
+/* ------------------------------------------------------ may it begin a flow -- */
+
+/* 1: the packet may begin a connection.  0: leave it to the stack.  Negative: it is malformed; drop
+ * it. */
+static int lvs_may_begin(const struct lvs_ctx *x)
+{
+	const struct lvs_pkt *pkt = &x->pkt;
+	enum lvs_sctp_event ev;
+	const u8 *flags;
+	u8 copy[20];
+
+	if (x->quoted)
+		return 1;
+	switch (pkt->proto) {
+	case IPPROTO_TCP:
+		flags = lvs_peek(x->skb, pkt->l4, sizeof(copy), copy);
+		if (!flags)
+			return -EINVAL;
+		flags += 13;
+		return !(*flags & 0x04) &&
+		       (*flags & 0x02 || READ_ONCE(x->ns->sysctl.sloppy_tcp));
+	case IPPROTO_SCTP:
+		if (!lvs_sctp_opening(x->skb, pkt->l4, &ev))
+			return -EINVAL;
+		return ev == LVS_SCTP_EV_INIT ||
+		       (READ_ONCE(x->ns->sysctl.sloppy_sctp) && ev != LVS_SCTP_EV_ABORT);
+	default:
+		return pkt->l4 + sizeof(struct udphdr) <= x->skb->len ? 1 : -EINVAL;
+	}
+}
+
+/* drop_packet: drops one in defense.drop_rate of the packets that would begin a connection. */
+static bool lvs_drop_new(struct lvs_netns *ns)
+{
+	u32 rate = READ_ONCE(ns->defense.drop_rate);
+
+	return rate && (u32)(atomic_inc_return(&ns->defense.drop_count) - 1) % rate == 0;
+}
+
+/* ------------------------------------------------------- without persistence -- */
+
+static void lvs_pick_of(const struct lvs_ctx *x, struct lvs_pick *p)
+{
+	p->af = x->pkt.af;
+	p->proto = x->pkt.proto;
+	p->sport = x->pkt.sport;
+	p->dport = x->pkt.dport;
+	p->saddr = x->pkt.saddr;
+	p->daddr = x->pkt.daddr;
+	if (x->pkt.af == AF_INET) {
+		memset(&p->saddr.ip6[1], 0, 12);
+		memset(&p->daddr.ip6[1], 0, 12);
+	}
+	p->flags = x->quoted ? LVS_PICK_INVERSE : 0;
+	p->now = jiffies;
+}
+
+/* A doubt steers new flows.  But a hash also finds the server of a flow in use: one that comes from
+ * another director, or has no entry because of one-packet scheduling. */
+static bool lvs_is_avoided(const struct lvs_service *svc, struct lvs_dest *dest)
+{
+	return lvs_sched_hashes(&svc->pool) ? lvs_dest_is_dead(dest) : lvs_dest_is_silent(dest);
+}
+
+/* Replaces @first if it has already failed this connection or looks dead. */
+static noinline struct lvs_server *lvs_choose_other(const struct lvs_ctx *x,
+						    struct lvs_service *svc,
+						    const struct lvs_pick *p,
+						    struct lvs_server *first)
+{
+	struct lvs_server *s = first;
+	struct lvs_tried tried;
+
+	lvs_retry_tried(x, &tried);
+	while (!s || lvs_was_tried(&tried, s) || lvs_is_avoided(svc, lvs_dest_of(s))) {
+		if (s && !lvs_was_tried(&tried, s)) {
+			if (tried.n == LVS_TRIED_MAX)
+				break;
+			tried.id[tried.n++] = s->id;
+		}
+		s = lvs_sched_other(&svc->pool, p, &tried);
+		if (!s)
+			return first;
+	}
+	return s;
+}
+
+static struct lvs_server *lvs_choose(const struct lvs_ctx *x, struct lvs_service *svc,
+				     const struct lvs_pick *p)
+{
+	struct lvs_server *s = lvs_sched_pick(&svc->pool, p);
+
+	if (!lvs_retries(x->ns, svc) ||
+	    likely(!x->moved && (!s || !lvs_dest_is_silent(lvs_dest_of(s)))))
+		return s;
+	return lvs_choose_other(x, svc, p, s);
+}
+
+u32 lvs_conn_flags(const struct lvs_service *svc, const struct lvs_dest *dest, u8 proto)
+{
+	u32 flags = READ_ONCE(dest->conn_flags);
+
+	if (READ_ONCE(svc->flags) & IP_VS_SVC_F_ONEPACKET && proto == IPPROTO_UDP)
+		flags |= IP_VS_CONN_F_ONE_PACKET;
+	if (unlikely(READ_ONCE(svc->flags) & LVSD_IPVS_SVC_F_SYNC_LASTING) && proto == IPPROTO_TCP &&
+	    flags & IP_VS_CONN_F_NOOUTPUT && READ_ONCE(svc->ns->sysctl.sloppy_tcp))
+		flags |= LVS_CONN_YOUNG;
+	return flags | lvs_nfct_wanted(svc->ns);
+}
+
+/* The hash of the connection of @x's packet. */
+static u32 lvs_hash_here(const struct lvs_ctx *x)
+{
+	if (likely(!x->quoted))
+		return x->hash;
+	return lvs_conns_hash(&x->ns->conns, x->pkt.af, x->pkt.proto, x->pkt.saddr.ip6,
+			      x->pkt.sport, x->pkt.daddr.ip6, x->pkt.dport);
+}
+
+/* If another CPU has inserted the connection first, this packet must still update its state. */
+static struct lvs_conn *lvs_publish_here(struct lvs_ctx *x, struct lvs_conn *cp)
+{
+	struct lvs_conn *there = lvs_conn_publish(cp, lvs_hash_here(x));
+
+	x->begun = there == cp && !x->quoted;
+	return there;
+}
+
+/* Creates the connection of @x's packet to @dest, sets its first state and inserts it; or returns an
+ * error.  In the functions below, NULL means that there is no server. */
+static struct lvs_conn *lvs_begin(struct lvs_ctx *x, struct lvs_service *svc,
+				  struct lvs_dest *dest, __be16 dport, struct lvs_conn *control)
+{
+	struct lvs_conn_spec s = {
+		.af = x->pkt.af, .proto = x->pkt.proto,
+		.cport = x->pkt.sport, .vport = x->pkt.dport, .dport = dport,
+		.caddr = x->pkt.saddr.ip6, .vaddr = x->pkt.daddr.ip6,
+		.dest = dest, .flags = lvs_conn_flags(svc, dest, x->pkt.proto),
+		.timeout = 3 * HZ, .control = control,
+		.helper = lvs_helper_wants(&x->pkt, dest),
+	};
+	struct lvs_conn *cp;
+
+	/* After a second chance, other directors cannot find the server by hashing. */
+	if (unlikely(x->moved))
+		s.flags &= ~LVS_CONN_YOUNG;
+	/* UDP has only one state. */
+	if (x->pkt.proto == IPPROTO_UDP && !x->quoted)
+		s.timeout = READ_ONCE(x->ns->timeout[LVS_ROW_UDP][LVS_UDP_NORMAL]);
+	cp = lvs_conn_new(x->ns, &s);
+	if (!cp) {
+		if (control)
+			lvs_control_put(control);
+		return ERR_PTR(-ENOMEM);
+	}
+	lvs_count_conn(dest);
+	if (s.flags & IP_VS_CONN_F_ONE_PACKET)
+		return cp;
+	if (!x->quoted)
+		lvs_conn_packet(x, cp, LVS_DIR_IN);
+	lvs_retry_begin(x, cp, svc);
+	return lvs_publish_here(x, cp);
+}
+
+static struct lvs_conn *lvs_schedule_plain(struct lvs_ctx *x, struct lvs_service *svc)
+{
+	struct lvs_server *s;
+	struct lvs_pick p;
+
+	if (!svc->key.fwmark && svc->key.port != x->pkt.dport) {
+		if (!svc->key.port)
+			net_err_ratelimited("IPVS: port zero works in persistent services only\n");
+		return NULL;
+	}
+	lvs_pick_of(x, &p);
+	s = lvs_choose(x, svc, &p);
+	if (!s)
+		return NULL;
+	return lvs_begin(x, svc, lvs_dest_of(s), s->port ?: x->pkt.dport, NULL);
+}
+
+/* ---------------------------------------------------------- with persistence -- */
+
+void lvs_mask(union nf_inet_addr *to, const union nf_inet_addr *from, u16 af, u32 netmask)
+{
+	memset(to, 0, sizeof(*to));
+	if (af == AF_INET)
+		to->ip = from->ip & (__force __be32)netmask;
+#if IS_ENABLED(CONFIG_IPV6)
+	else
+		ipv6_addr_prefix(&to->in6, &from->in6, (int)min(netmask, 128u));
+#endif
+}
+
+static bool lvs_template_usable(const struct lvs_ctx *x, const struct lvs_service *svc,
+				const struct lvs_conn *tmpl)
+{
+	const struct lvs_netns *ns = x->ns;
+	struct lvs_dest *dest = tmpl->dest;
+	struct lvs_tried tried;
+
+	if (!dest || !(READ_ONCE(dest->server.flags) & LVS_SERVER_AVAILABLE))
+		return false;
+	/* If the server has failed, replace the template, so that the client's connections move
+	 * together. */
+	if (lvs_retries(ns, svc) && unlikely(x->moved || lvs_dest_is_silent(dest))) {
+		lvs_retry_tried(x, &tried);
+		if (lvs_was_tried(&tried, &dest->server) || lvs_dest_is_dead(dest))
+			return false;
+	}
+	return !READ_ONCE(ns->sysctl.expire_quiescent_template) ||
+	       READ_ONCE(dest->server.weight) != 0;
+}
+
+/* The key of a template of @svc for @x's client. */
+static void lvs_template_spec(struct lvs_ctx *x, struct lvs_service *svc,
+			      struct lvs_conn_spec *s, union nf_inet_addr *client,
+			      union nf_inet_addr *virt)
+{
+	memset(s, 0, sizeof(*s));
+	lvs_mask(client, &x->pkt.saddr, x->pkt.af, READ_ONCE(svc->netmask));
+	*virt = x->pkt.daddr;
+	s->af = x->pkt.af;
+	s->caddr = client->ip6;
+	s->vaddr = virt->ip6;
+	s->flags = IP_VS_CONN_F_TEMPLATE;
+	s->timeout = READ_ONCE(svc->timeout);
+	if (svc->key.fwmark) {
+		memset(virt, 0, sizeof(*virt));
+		virt->ip = htonl(svc->key.fwmark);
+		s->proto = IPPROTO_IP;
+	} else {
+		s->proto = x->pkt.proto;
+		/* One template for all ports: port 0 and FTP. */
+		if (svc->key.port == x->pkt.dport && x->pkt.dport != htons(21))
+			s->vport = x->pkt.dport;
+	}
+}
+
+static struct lvs_conn *lvs_template_make(struct lvs_ctx *x, struct lvs_service *svc,
+					  struct lvs_conn_spec *spec)
+{
+	struct lvs_conn *tmpl;
+	struct lvs_server *s;
+	struct lvs_pick p;
+
+	lvs_pick_of(x, &p);
+	p.flags |= LVS_PICK_TEMPLATE;
+	s = lvs_choose(x, svc, &p);
+	if (!s)
+		return NULL;
+	spec->dest = lvs_dest_of(s);
+	spec->dport = spec->vport ? s->port ?: spec->vport : 0;
+	spec->flags |= READ_ONCE(spec->dest->conn_flags) & IP_VS_CONN_F_FWD_MASK;
+	tmpl = lvs_conn_new(x->ns, spec);
+	return tmpl ? lvs_template_publish(tmpl) : ERR_PTR(-ENOMEM);
+}
+
+/* The template of @x's client, with the new connection under its control. */
+static struct lvs_conn *lvs_template_get(struct lvs_ctx *x, struct lvs_service *svc)
+{
+	union nf_inet_addr client, virt;
+	const struct lvs_pe *pe = rcu_dereference(svc->pe);
+	struct lvs_conn_spec spec;
+	struct lvs_conn *tmpl;
+	struct lvs_call call;
+	unsigned int tries;
+
+	/* With TCP the server is chosen before any data arrives, so persistence goes by address. */
+	if (x->pkt.proto != IPPROTO_UDP)
+		pe = NULL;
+	if (unlikely(pe) && !lvs_call_find(x, pe, &call))
+		return ERR_PTR(-EINVAL);
+
+	/* If the template is just being removed, try again with a new one. */
+	for (tries = 0; tries < LVS_TEMPLATE_TRIES; tries++) {
+		lvs_template_spec(x, svc, &spec, &client, &virt);
+		spec.call = pe ? &call : NULL;
+		tmpl = lvs_conns_find(&x->ns->conns, &spec);
+		if (tmpl && !lvs_template_usable(x, svc, tmpl)) {
+			lvs_conns_invalidate(&x->ns->conns, tmpl);
+			tmpl = NULL;
+		}
+		if (!tmpl)
+			tmpl = lvs_template_make(x, svc, &spec);
+		if (IS_ERR_OR_NULL(tmpl) || lvs_control_get(tmpl, READ_ONCE(svc->timeout)))
+			return tmpl;
+	}
+	return ERR_PTR(-EAGAIN);
+}
+
+static struct lvs_conn *lvs_schedule_persistent(struct lvs_ctx *x, struct lvs_service *svc)
+{
+	struct lvs_conn *tmpl = lvs_template_get(x, svc);
+	struct lvs_dest *dest;
+	__be16 dport;
+
+	if (IS_ERR_OR_NULL(tmpl))
+		return tmpl;
+	/* Short UDP flows and one-packet scheduling cause no records that the template could go with. */
+	if (lvs_sync_wants(x->ns) && x->pkt.proto == IPPROTO_UDP && READ_ONCE(tmpl->packets) > 1)
+		lvs_sync_template_used(tmpl);
+	dest = tmpl->dest;
+	/* A template for all ports does not store the server's port. */
+	dport = x->pkt.dport;
+	if (dport == svc->key.port && dest->server.port)
+		dport = dest->server.port;
+	return lvs_begin(x, svc, dest, dport, tmpl);
+}
+
+/* ----------------------------------------------------------------- no server -- */
+
+static bool lvs_may_bypass(const struct lvs_ctx *x, const struct lvs_service *svc)
+{
+	if (!READ_ONCE(x->ns->sysctl.cache_bypass) || !svc->key.fwmark)
+		return false;
+	if (x->pkt.af == AF_INET)
+		return inet_addr_type(x->ns->net, x->pkt.daddr.ip) == RTN_UNICAST;
+	return ipv6_addr_type(&x->pkt.daddr.in6) & IPV6_ADDR_UNICAST;
+}
+
+static struct lvs_conn *lvs_begin_bypass(struct lvs_ctx *x, struct lvs_service *svc)
+{
+	struct lvs_conn_spec s = {
+		.af = x->pkt.af, .proto = x->pkt.proto,
+		.cport = x->pkt.sport, .vport = x->pkt.dport,
+		.caddr = x->pkt.saddr.ip6, .vaddr = x->pkt.daddr.ip6,
+		.flags = IP_VS_CONN_F_BYPASS, .timeout = 3 * HZ,
+	};
+	struct lvs_conn *cp;
+
+	if (READ_ONCE(svc->flags) & IP_VS_SVC_F_ONEPACKET && x->pkt.proto == IPPROTO_UDP)
+		s.flags |= IP_VS_CONN_F_ONE_PACKET;
+	cp = lvs_conn_new(x->ns, &s);
+	if (!cp || s.flags & IP_VS_CONN_F_ONE_PACKET)
+		return cp;
+	lvs_conn_packet(x, cp, LVS_DIR_IN);
+	return lvs_publish_here(x, cp);
+}
+
+static struct lvs_conn *lvs_leave(struct lvs_ctx *x, struct lvs_service *svc,
+				  unsigned int *verdict)
+{
+	*verdict = NF_DROP;
+	/* No error about an error. */
+	if (x->quoted)
+		return NULL;
+	if (lvs_may_bypass(x, svc))
+		return lvs_begin_bypass(x, svc);
+	/* Without a server, an FTP service leaves packets for its other ports to the stack. */
+	if (svc->key.port == htons(21) && x->pkt.dport != htons(21)) {
+		*verdict = NF_ACCEPT;
+		return NULL;
+	}
+	lvs_icmp_unreach(x);
+	return NULL;
+}
+
+struct lvs_conn *lvs_schedule(struct lvs_ctx *x, unsigned int *verdict)
+{
+	struct lvs_service *svc;
+	struct lvs_conn *cp;
+	int may = lvs_may_begin(x);
+
+	*verdict = may < 0 ? NF_DROP : NF_ACCEPT;
+	if (may <= 0)
+		return NULL;
+	svc = lvs_service_for(x->ns, x->pkt.af, x->skb->mark, x->pkt.proto, x->pkt.daddr.ip6,
+			      x->pkt.dport);
+	if (!svc || unlikely(READ_ONCE(svc->flags) & LVSD_IPVS_SVC_F_LATE))
+		return NULL;
+	if (unlikely(lvs_drop_new(x->ns)) ||
+	    (x->pkt.proto != IPPROTO_UDP && !x->quoted && lvs_guard_stops(x->ns, x->hash))) {
+		*verdict = NF_DROP;
+		return NULL;
+	}
+	/* Do not schedule a data connection that an FTP server has opened from port 20. */
+	if (x->pkt.sport == htons(20) && svc->key.port == htons(21))
+		return NULL;
+	if (READ_ONCE(svc->flags) & IP_VS_SVC_F_PERSISTENT)
+		cp = lvs_schedule_persistent(x, svc);
+	else
+		cp = lvs_schedule_plain(x, svc);
+	/* A server exists, so drop the packet without an ICMP error.  The client will try again. */
+	if (IS_ERR(cp)) {
+		*verdict = NF_DROP;
+		return NULL;
+	}
+	return cp ?: lvs_leave(x, svc, verdict);
+}

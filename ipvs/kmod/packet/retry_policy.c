@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: GPL-2.0
+#include "packet/retry_policy.h"
+
+struct lvs_chances *lvs_chances_make(u32 n_sets)
+{
+	struct lvs_chances *c = kvzalloc(sizeof(*c) + n_sets * sizeof(c->set[0]), GFP_KERNEL_ACCOUNT);
+	u32 i;
+
+	if (!c)
+		return NULL;
+	c->n_sets = n_sets;
+	for (i = 0; i < LVS_CHANCE_LOCKS; i++)
+		spin_lock_init(&c->lock[i]);
+	return c;
+}
+
+static struct lvs_chance_set *lvs_chance_set(struct lvs_chances *c, u32 hash)
+{
+	return &c->set[hash & (c->n_sets - 1)];
+}
+
+static spinlock_t *lvs_chance_lock(struct lvs_chances *c, u32 hash)
+{
+	return &c->lock[hash % LVS_CHANCE_LOCKS];
+}
+
+/* Is the entry in use?  syn.seen may be slightly after @now if another CPU wrote it. */
+static bool lvs_opening_counts(const struct lvs_opening *o, u32 now)
+{
+	return (o->syn.len || o->n_tried) && now - o->syn.seen + HZ < LVS_CHANCE_JIFFIES + HZ;
+}
+
+/* The next three functions must be called with the lock held.  NULL: not found. */
+static struct lvs_opening *lvs_chance_find(struct lvs_chances *c, u32 hash, u32 now)
+{
+	struct lvs_chance_set *set = lvs_chance_set(c, hash);
+	u32 i;
+
+	for (i = 0; i < LVS_CHANCE_WAYS; i++)
+		if (set->way[i].syn.hash == hash && lvs_opening_counts(&set->way[i], now))
+			return &set->way[i];
+	return NULL;
+}
+
+/* An entry for @hash: its own, an unused one or the oldest. */
+static struct lvs_opening *lvs_chance_place(struct lvs_chances *c, u32 hash, u32 now)
+{
+	struct lvs_chance_set *set = lvs_chance_set(c, hash);
+	struct lvs_opening *o, *oldest = &set->way[0];
+	u32 i;
+
+	for (i = 0; i < LVS_CHANCE_WAYS; i++) {
+		o = &set->way[i];
+		if (o->syn.hash == hash)
+			return o;
+		if (lvs_opening_counts(oldest, now) &&
+		    (!lvs_opening_counts(o, now) || now - o->syn.seen > now - oldest->syn.seen))
+			oldest = o;
+	}
+	return oldest;
+}
+
+/* Finds or creates the entry for this hash and sequence number. */
+static struct lvs_opening *lvs_chance_entry(struct lvs_chances *c, u32 hash, u32 seq, u32 now)
+{
+	struct lvs_opening *o = lvs_chance_place(c, hash, now);
+
+	if (o->syn.hash != hash || o->syn.seq != seq || !lvs_opening_counts(o, now)) {
+		o->syn.hash = hash;
+		o->syn.seq = seq;
+		o->n_tried = 0;
+		o->syn.len = 0;
+	}
+	o->syn.seen = now;
+	return o;
+}
+
+void lvs_chance_keep(struct lvs_chances *c, const struct lvs_syn *syn, const void *packet)
+{
+	struct lvs_opening *o;
+
+	spin_lock(lvs_chance_lock(c, syn->hash));
+	o = lvs_chance_entry(c, syn->hash, syn->seq, syn->seen);
+	o->syn = *syn;
+	memcpy(o->packet, packet, syn->len);
+	spin_unlock(lvs_chance_lock(c, syn->hash));
+}
+
+bool lvs_chance_get(struct lvs_chances *c, u32 hash, u32 now, struct lvs_opening *copy)
+{
+	const struct lvs_opening *o;
+
+	spin_lock(lvs_chance_lock(c, hash));
+	o = lvs_chance_find(c, hash, now);
+	if (o)
+		*copy = *o;
+	spin_unlock(lvs_chance_lock(c, hash));
+	return o;
+}
+
+bool lvs_chance_next(struct lvs_chances *c, u32 hash, u32 seq, u32 now, u32 id,
+		     struct lvs_tried *tried)
+{
+	const struct lvs_opening *o;
+	bool before;
+	u32 i;
+
+	tried->n = 0;
+	spin_lock(lvs_chance_lock(c, hash));
+	o = lvs_chance_find(c, hash, now);
+	if (o && o->syn.seq == seq) {
+		tried->n = o->n_tried;
+		memcpy(tried->id, o->tried, sizeof(tried->id));
+	}
+	spin_unlock(lvs_chance_lock(c, hash));
+	before = tried->n == LVS_TRIED_MAX;
+	for (i = 0; i < tried->n; i++)
+		before |= tried->id[i] == id;
+	if (!before)
+		tried->id[tried->n++] = id;
+	return !before;
+}
+
+void lvs_chance_moved(struct lvs_chances *c, u32 hash, u32 seq, u32 now,
+		      const struct lvs_tried *tried)
+{
+	struct lvs_opening *o;
+
+	spin_lock(lvs_chance_lock(c, hash));
+	o = lvs_chance_entry(c, hash, seq, now);
+	o->n_tried = tried->n;
+	memcpy(o->tried, tried->id, sizeof(o->tried));
+	spin_unlock(lvs_chance_lock(c, hash));
+}
+
+/* ---------------------------------------------------------------- deciding -- */
+
+/*
+ * If answers do not pass through here, the server may have answered: its answer was lost on
+ * the way to the client, or the client is more than a second away.  Two servers would then
+ * answer the same client, which would end the connection.  So the server must look dead.
+ */
+static bool lvs_moves_one_way(const struct lvs_signs *s)
+{
+	/* A server repeats its answer after a second.  That answer would cross this SYN. */
+	bool crosses = s->waited >= 3 * HZ / 4 && s->waited < 3 * HZ / 2;
+
+	if (s->silent && s->reprobes >= LVS_CHANCE_STREAK)
+		return true;
+	return s->quiet >= s->waited && (s->repeats >= (crosses ? 2 : 1) || s->streak >= LVS_CHANCE_STREAK);
+}
+
+/* A server that has answered others meanwhile gets one more try: the network may have lost a packet. */
+static bool lvs_moves_both_ways(const struct lvs_signs *s)
+{
+	return s->silent || s->quiet >= s->waited || s->repeats;
+}
+
+enum lvs_chance lvs_chance_of(const struct lvs_signs *s)
+{
+	/* UDP has no handshake, so any flow may be in use. */
+	if (s->proto == IPPROTO_UDP)
+		return s->refused || s->gone || s->dead ? LVS_CHANCE_MOVE : LVS_CHANCE_STAY;
+	if (s->proto != IPPROTO_TCP || !s->opening || s->answered)
+		return LVS_CHANCE_STAY;
+	if (s->refused)
+		return LVS_CHANCE_MOVE;
+	if (s->waited < LVS_CHANCE_REPEAT)
+		return LVS_CHANCE_STAY;
+	if (s->pinned)
+		return LVS_CHANCE_WAIT;
+	if (s->gone || s->dead)
+		return LVS_CHANCE_MOVE;
+	if (s->sticky)
+		return LVS_CHANCE_WAIT;
+	return (s->both_ways ? lvs_moves_both_ways(s) : lvs_moves_one_way(s)) ? LVS_CHANCE_MOVE : LVS_CHANCE_WAIT;
+}
+
+bool lvs_refusal_moves(const struct lvs_refusal *r)
+{
+	if (r->sender == LVS_FROM_STRANGER)
+		return false;
+	return !r->in_use || r->dead || (r->sender == LVS_FROM_SERVER && !r->partial);
+}
+
+enum { LVS_TCP_ACK_AT = 8 };
+
+bool lvs_refuses_syn(const struct lvs_buf *buf, u32 off, const u32 *seq)
+{
+	enum { REFUSAL = LVS_TCP_RST | LVS_TCP_ACK };
+	u8 copy[LVS_TCP_HEADER];
+	const u8 *h = lvs_peek(buf, off, sizeof(copy), copy);
+	__be32 ack;
+
+	if (!h || (h[LVS_TCP_FLAGS] & REFUSAL) != REFUSAL)
+		return false;
+	memcpy(&ack, h + LVS_TCP_ACK_AT, sizeof(ack));
+	return !seq || ntohl(ack) == *seq + 1;
+}
+
+bool lvs_link_silent(enum lvs_link link, u32 asked, bool was)
+{
+	if (link == LVS_LINK_ASKED)
+		return was || asked >= LVS_CHANCE_LINK;
+	return link == LVS_LINK_FAILED;
+}
+
+void lvs_outage_observe(struct lvs_outage *o, u32 now, u32 quiet, u32 others)
+{
+	if (now - o->seen > LVS_CHANCE_GAP || quiet <= now - o->since) {
+		o->since = now;
+		o->has_witness = false;
+	}
+	if (!o->has_witness && others <= now - o->since) {
+		o->has_witness = true;
+		o->witnessed = now;
+	}
+	WRITE_ONCE(o->seen, now);
+	WRITE_ONCE(o->proved, o->has_witness && now - o->witnessed >= LVS_CHANCE_PROOF);
+}

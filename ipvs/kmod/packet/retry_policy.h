@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Second chances, pure: built in user space, too.
+ *
+ * When a server does not take a connection, another server gets it.  With TCP this is possible as
+ * long as no server has answered the client or got its data: then no data is lost or sent twice,
+ * and no two servers have the same connection.  This file decides; retry.c acts.
+ *
+ * Doubt and proof.  A repeated SYN, a missed ARP probe or an error from a router is a doubt.  It
+ * may steer a new connection.  A UDP flow in use and a persistence template move only on proof:
+ * the server itself refuses, or it is dead (struct lvs_outage).
+ *
+ * Memory.  A client sends its SYN once and then waits, so the module keeps a copy of
+ * each SYN for ten seconds, with the servers that have failed the connection.  The copies
+ * are in a set-associative table of fixed size.  A full set evicts its oldest entry.
+ * That connection then gets its second chance when the client repeats the SYN.
+ */
+#ifndef LVS_PACKET_RETRY_POLICY_H
+#define LVS_PACKET_RETRY_POLICY_H
+
+#include "lib/kernel.h"
+#include "sched/sched.h"
+#include "lib/state.h"
+
+enum {
+	LVS_CHANCE_WAYS = 4,			/* openings in a set */
+	LVS_CHANCE_LOCKS = 16,
+	LVS_CHANCE_PACKET = 88,			/* IPv6 with 28 octets of TCP options */
+	LVS_CHANCE_JIFFIES = 10 * HZ,
+	/* A SYN that comes sooner after another was duplicated by the network. */
+	LVS_CHANCE_REPEAT = HZ / 5,
+	/* This many consecutive failures, with any clients, mean that a server is down. */
+	LVS_CHANCE_STREAK = 3,
+	/* A server that has not answered for this long is probed with ARP or ND... */
+	LVS_CHANCE_QUIET = HZ / 4,
+	/* ...and is silent unless it replies in this time. */
+	LVS_CHANCE_LINK = HZ / 10,
+	/* The probe of a silent server is repeated at this interval, and this often. */
+	LVS_CHANCE_REPROBE = HZ / 5,
+	LVS_CHANCE_REPROBES = 15,
+	/* A server that is silent for this long is dead.  The kernel gives a neighbour up as fast. */
+	LVS_CHANCE_PROOF = 3 * HZ,
+	/* Observations that are further apart do not belong to one outage. */
+	LVS_CHANCE_GAP = 10 * HZ,
+};
+
+struct lvs_syn {
+	u32 hash;			/* the connection's hash */
+	u32 seen;			/* jiffies */
+	u32 seq;			/* UDP: 0 */
+	int ifindex;			/* where it came in */
+	u8 len;				/* length of the copy, from the IP header on; 0: no copy */
+	u8 l4;				/* where the TCP header begins */
+	bool partial;			/* its checksum covers the pseudo header only */
+};
+
+/* The beginning of a connection, until it is answered. */
+struct lvs_opening {
+	struct lvs_syn syn;
+	u32 n_tried;
+	u32 tried[LVS_TRIED_MAX];	/* server->id */
+	u8 packet[LVS_CHANCE_PACKET];
+};
+
+struct lvs_chance_set {
+	struct lvs_opening way[LVS_CHANCE_WAYS];
+};
+
+struct lvs_chances {
+	u32 n_sets;			/* a power of two */
+	spinlock_t lock[LVS_CHANCE_LOCKS];
+	struct lvs_chance_set set[];
+};
+
+/* NULL without memory; kvfree() frees it. */
+struct lvs_chances *lvs_chances_make(u32 n_sets);
+/* Stores @syn and its @syn->len octets at @packet.  A repeated SYN keeps its list of failed
+ * servers.  These functions are [packet]. */
+void lvs_chance_keep(struct lvs_chances *c, const struct lvs_syn *syn, const void *packet);
+/* Copies the opening of the connection with this hash.  False: it is no longer stored. */
+bool lvs_chance_get(struct lvs_chances *c, u32 hash, u32 now, struct lvs_opening *copy);
+/* Fills *@tried with the servers that have failed the opening, and adds server @id.  False: @id
+ * was tried before, or LVS_TRIED_MAX servers were. */
+bool lvs_chance_next(struct lvs_chances *c, u32 hash, u32 seq, u32 now, u32 id,
+		     struct lvs_tried *tried);
+/* Records that the opening has moved on from the servers in @tried. */
+void lvs_chance_moved(struct lvs_chances *c, u32 hash, u32 seq, u32 now,
+		      const struct lvs_tried *tried);
+
+/* -------- the decision */
+
+/* The facts when a packet from the client comes for a connection. */
+struct lvs_signs {
+	u8 proto;
+	bool opening;		/* TCP: it is a SYN, and nothing but SYNs came before */
+	bool answered;		/* the server has answered */
+	bool both_ways;		/* answers pass through here */
+	bool refused;		/* the server has refused the connection */
+	bool gone;		/* the server is no longer in the service */
+	bool silent;		/* it has missed an ARP or ND probe */
+	bool dead;		/* see struct lvs_outage */
+	bool sticky;		/* a template ties the client to the server, which it has used before */
+	bool pinned;		/* see LVS_CONN_PINNED */
+	u32 reprobes;		/* repeated probes since the server answered one */
+	u32 waited;		/* jiffies since the last packet of the client */
+	u32 quiet;		/* jiffies since the server answered anybody */
+	u32 repeats;		/* earlier retransmissions of the SYN */
+	u32 streak;		/* failures of the server since its last answer */
+};
+
+enum lvs_chance {
+	LVS_CHANCE_STAY,	/* nothing is wrong */
+	LVS_CHANCE_WAIT,	/* a repeated SYN; the same server gets it, as it may be up */
+	LVS_CHANCE_MOVE,	/* another server gets the packet */
+};
+enum lvs_chance lvs_chance_of(const struct lvs_signs *s);
+
+/* The sender of a reset or of an ICMP error.  A source address proves nothing. */
+enum lvs_sender {
+	LVS_FROM_STRANGER,	/* a client may have sent it */
+	LVS_FROM_PATH,		/* this host, or the router that leads to the server and not to the client */
+	LVS_FROM_SERVER,	/* the server, which is a neighbour or this host */
+};
+
+struct lvs_refusal {
+	enum lvs_sender sender;
+	bool in_use;		/* a move would take a flow or a template from its server */
+	bool partial;		/* the server may still serve the other connections of the template */
+	bool dead;		/* see struct lvs_outage */
+};
+/* May another server get the connection? */
+bool lvs_refusal_moves(const struct lvs_refusal *r);
+
+/* Is the TCP segment at @off the refusal of a SYN with *@seq?  NULL: of any SYN. */
+bool lvs_refuses_syn(const struct lvs_buf *buf, u32 off, const u32 *seq);
+
+/* -------- servers without power */
+
+enum lvs_link { LVS_LINK_FINE, LVS_LINK_ASKED, LVS_LINK_FAILED };
+/* @asked: jiffies since the ARP or ND probe; @was: the previous result. */
+bool lvs_link_silent(enum lvs_link link, u32 asked, bool was);
+
+/*
+ * The proof that a silent server is dead.  First another server must answer, as a witness that the
+ * director's own link works.  Then the server must stay silent for LVS_CHANCE_PROOF.  Times are jiffies.
+ */
+struct lvs_outage {
+	u32 since, seen;	/* the first and the last observation */
+	u32 witnessed;		/* with has_witness */
+	bool has_witness;
+	bool proved;
+};
+/* The server is silent at @now.  @quiet: jiffies since its last answer; @others: since that of another server. */
+void lvs_outage_observe(struct lvs_outage *o, u32 now, u32 quiet, u32 others);
+
+/* -------- health messages */
+
+struct lvs_health_limits {
+	u32 burst;		/* failures in a row */
+	u32 pause;		/* jiffies between two messages about one server */
+};
+static inline bool lvs_health_due(const struct lvs_health_limits *l, u32 streak, bool told, u32 since)
+{
+	return streak >= READ_ONCE(l->burst) && (!told || since >= READ_ONCE(l->pause));
+}
+
+#endif

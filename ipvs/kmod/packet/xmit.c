@@ -1,0 +1,361 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Forwards requests by NAT, direct routing or bypass, or to the local node, and translates NAT
+ * replies. */
+#include <linux/icmpv6.h>
+#include <linux/netfilter_ipv4.h>
+#include <linux/netfilter_ipv6.h>
+#include <net/icmp.h>
+#include <net/ip6_route.h>
+#include <net/netfilter/nf_conntrack.h>
+#include <net/route.h>
+
+#include "packet/mangle.h"
+
+/* --------------------------------------------------------------- rewriting -- */
+
+bool lvs_rewrite_skb(struct sk_buff *skb, const struct lvs_pkt *pkt, const __be32 *addr,
+		     __be16 port, struct lvs_delta delta, bool source)
+{
+	u32 need = pkt->l4;
+
+	if (pkt->flags & LVS_PKT_PORTS)
+		need += lvs_l4_header(pkt->proto);
+	if (unlikely(!lvs_writable(skb, need)))
+		return false;
+	lvs_rewrite_headers(skb, pkt, (u8)pkt->af, addr, port, delta, source);
+	return true;
+}
+
+/* ----------------------------------------------------------------- sending -- */
+
+static __always_inline void lvs_untrack_here(struct sk_buff *skb, const struct lvs_conn *cp)
+{
+	/* A packet that tracking has found invalid stays invalid for later rules. */
+	if (!skb_nfct(skb) || (cp && READ_ONCE(cp->flags) & IP_VS_CONN_F_NFCT))
+		return;
+	nf_reset_ct(skb);
+	nf_ct_set(skb, NULL, IP_CT_UNTRACKED);
+}
+
+void lvs_untrack(struct sk_buff *skb, const struct lvs_conn *cp)
+{
+	lvs_untrack_here(skb, cp);
+}
+
+static struct net_device *lvs_some_dev(struct lvs_ctx *x)
+{
+	return x->skb->dev ?: skb_dst(x->skb)->dev;
+}
+
+#if IS_ENABLED(CONFIG_IPV6)
+static void lvs_icmp6(struct lvs_ctx *x, u8 type, u8 code, u32 info)
+{
+	if (!x->skb->dev)
+		x->skb->dev = lvs_some_dev(x);
+	icmpv6_send(x->skb, type, code, info);
+}
+#endif
+
+void lvs_icmp_unreach(struct lvs_ctx *x)
+{
+	if (x->pkt.af == AF_INET)
+		icmp_send(x->skb, ICMP_DEST_UNREACH, ICMP_PORT_UNREACH, 0);
+#if IS_ENABLED(CONFIG_IPV6)
+	else
+		lvs_icmp6(x, ICMPV6_DEST_UNREACH, ICMPV6_PORT_UNREACH, 0);
+#endif
+}
+
+static noinline void lvs_no_hop_left(struct lvs_ctx *x)
+{
+	if (x->pkt.af == AF_INET)
+		icmp_send(x->skb, ICMP_TIME_EXCEEDED, ICMP_EXC_TTL, 0);
+#if IS_ENABLED(CONFIG_IPV6)
+	else
+		lvs_icmp6(x, ICMPV6_TIME_EXCEED, ICMPV6_EXC_HOPLIMIT, 0);
+#endif
+}
+
+static __always_inline bool lvs_decrement_ttl_here(struct lvs_ctx *x)
+{
+	struct sk_buff *skb = x->skb;
+
+	if (unlikely(x->pkt.ttl <= 1)) {
+		lvs_no_hop_left(x);
+		return false;
+	}
+	if (x->pkt.af == AF_INET) {
+		/* To the end of the header, options included. */
+		if (unlikely(!lvs_writable(skb, x->pkt.l4)))
+			return false;
+		ip_decrease_ttl((struct iphdr *)(skb->data + x->pkt.l3));
+		/* The stack has updated the options but not the checksum. */
+		if (unlikely(x->pkt.flags & LVS_PKT_OPTIONS))
+			ip_send_check((struct iphdr *)(skb->data + x->pkt.l3));
+	} else {
+		if (unlikely(!lvs_writable(skb, x->pkt.l3 + sizeof(struct ipv6hdr))))
+			return false;
+		((struct ipv6hdr *)(skb->data + x->pkt.l3))->hop_limit--;
+	}
+	return true;
+}
+
+bool lvs_decrement_ttl(struct lvs_ctx *x)
+{
+	return lvs_decrement_ttl_here(x);
+}
+
+static bool lvs_fits(const struct sk_buff *skb, u8 af, u32 mtu)
+{
+	u32 piece;
+
+	if (likely(skb->len <= mtu))
+		return true;
+	/* A reassembled packet leaves in fragments of the original size. */
+	piece = af == AF_INET ? IPCB(skb)->frag_max_size : IP6CB(skb)->frag_max_size;
+	if (piece)
+		return piece <= mtu;
+	return skb_is_gso(skb) && skb_gso_validate_network_len(skb, mtu);
+}
+
+bool lvs_too_big_slow(struct lvs_ctx *x, u32 mtu, bool df_matters)
+{
+	struct sk_buff *skb = x->skb;
+	const struct iphdr *ip;
+
+	if (likely(lvs_fits(skb, x->pkt.af, mtu)))
+		return false;
+	if (x->pkt.af == AF_INET) {
+		ip = (const struct iphdr *)(skb->data + x->pkt.l3);
+		if (!df_matters || !(ip->frag_off & htons(IP_DF)))
+			return false;
+		icmp_send(skb, ICMP_DEST_UNREACH, ICMP_FRAG_NEEDED, htonl(mtu));
+		return true;
+	}
+#if IS_ENABLED(CONFIG_IPV6)
+	lvs_icmp6(x, ICMPV6_PKT_TOOBIG, 0, mtu);
+#endif
+	return true;
+}
+
+/* Sends the packet by @dst through the LOCAL_OUT hook.  ipvs_property makes our own hook skip it. */
+unsigned int lvs_send(struct lvs_ctx *x, struct dst_entry *dst)
+{
+	struct sk_buff *skb = x->skb;
+
+	skb_dst_drop(skb);
+	skb_dst_set_noref(skb, dst);
+	skb->ipvs_property = 1;
+	if (x->hook == NF_INET_LOCAL_IN) {
+		/* Drop the socket that early demux has attached. */
+		skb_orphan(skb);
+		skb_clear_tstamp(skb);
+	}
+	skb_forward_csum(skb);
+	/* Two calls: with a constant family, NF_HOOK() can use a static key. */
+	if (x->pkt.af == AF_INET)
+		NF_HOOK(NFPROTO_IPV4, NF_INET_LOCAL_OUT, x->ns->net, NULL, skb, NULL, dst->dev,
+			dst_output);
+	else
+		NF_HOOK(NFPROTO_IPV6, NF_INET_LOCAL_OUT, x->ns->net, NULL, skb, NULL, dst->dev,
+			dst_output);
+	return NF_STOLEN;
+}
+
+/* Loopback addresses stay inside the host, in both directions. */
+static bool lvs_crosses_boundary(const struct lvs_ctx *x, const struct lvs_conn *cp, bool local)
+{
+	const __be32 *real = lvs_conn_addr(cp, LVS_REAL);
+
+	if (x->pkt.af == AF_INET) {
+		if (local)
+			return x->hook == NF_INET_LOCAL_IN && ipv4_is_loopback(*real) &&
+			       !ipv4_is_loopback(x->pkt.saddr.ip);
+		return ipv4_is_loopback(x->pkt.saddr.ip);
+	}
+	if (local)
+		return x->hook == NF_INET_LOCAL_IN &&
+		       ipv6_addr_loopback((const struct in6_addr *)real) &&
+		       !ipv6_addr_loopback(&x->pkt.saddr.in6);
+	return ipv6_addr_loopback(&x->pkt.saddr.in6);
+}
+
+/* The server is this host: the packet goes up the stack, or out through loopback. */
+static unsigned int lvs_deliver_local(struct lvs_ctx *x, struct lvs_conn *cp,
+				      struct dst_entry *dst)
+{
+	struct sk_buff *skb = x->skb;
+
+	if (lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ) {
+		if (lvs_crosses_boundary(x, cp, true))
+			return NF_DROP;
+		if (!lvs_rewrite_skb(skb, &x->pkt, lvs_conn_addr(cp, LVS_REAL), cp->dport,
+				     cp->in, false))
+			return NF_DROP;
+		if (x->hook == NF_INET_LOCAL_OUT) {
+			skb_dst_drop(skb);
+			skb_dst_set(skb, dst_clone(dst));
+		} else {
+			/* Early demux looked the virtual address up. */
+			skb_orphan(skb);
+		}
+		lvs_nfct_alter(skb, cp);
+	}
+	skb->ipvs_property = 1;
+	lvs_untrack(skb, cp);
+	return NF_ACCEPT;
+}
+
+static __always_inline unsigned int lvs_xmit_routed(struct lvs_ctx *x, struct lvs_conn *cp,
+						    struct dst_entry *dst)
+{
+	bool masq = lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ;
+
+	if (lvs_dst_is_local(dst, x->pkt.af))
+		return lvs_deliver_local(x, cp, dst);
+	if (masq && unlikely(lvs_crosses_boundary(x, cp, false)))
+		return NF_DROP;
+	if (unlikely(!lvs_decrement_ttl_here(x)))
+		return NF_DROP;
+	if (unlikely(lvs_too_big(x, dst_mtu(dst), true)))
+		return NF_DROP;
+	if (masq && !lvs_rewrite_skb(x->skb, &x->pkt, lvs_conn_addr(cp, LVS_REAL), cp->dport,
+				     cp->in, false))
+		return NF_DROP;
+	if (unlikely(skb_cow_head(x->skb, LL_RESERVED_SPACE(dst->dev))))
+		return NF_DROP;
+	if (masq)
+		lvs_nfct_alter(x->skb, cp);
+	/* lvs_too_big() has checked the size.  A packet reassembled from fragments with DF has DF set as
+	 * well, so it must be ignored here. */
+	x->skb->ignore_df = 1;
+	lvs_untrack_here(x->skb, cp);
+	if (x->hook == NF_INET_LOCAL_IN && x->ns->fast)
+		lvs_fast_passed(x, cp, LVS_DIR_IN, dst);
+	return lvs_send(x, dst);
+}
+
+static unsigned int lvs_xmit_bypass(struct lvs_ctx *x, struct lvs_conn *cp)
+{
+	struct dst_entry *dst = lvs_route_to(x->ns->net, x->pkt.af, &x->pkt.daddr, NULL);
+	unsigned int verdict;
+
+	if (!dst)
+		return lvs_no_route(x);
+	/* A packet for this host itself cannot be forwarded. */
+	verdict = lvs_dst_is_local(dst, x->pkt.af) ? NF_DROP : lvs_xmit_routed(x, cp, dst);
+	/* lvs_send() borrowed it under RCU. */
+	dst_release(dst);
+	return verdict;
+}
+
+/* Handles the local node, tunnels, bypass, and connections without a server. */
+static noinline unsigned int lvs_xmit_other(struct lvs_ctx *x, struct lvs_conn *cp)
+{
+	switch (lvs_conn_fwd(cp)) {
+	case IP_VS_CONN_F_LOCALNODE:
+		x->skb->ipvs_property = 1;
+		lvs_untrack(x->skb, cp);
+		return NF_ACCEPT;
+	case IP_VS_CONN_F_TUNNEL:
+		return lvs_xmit_tunnel(x, cp);
+	case IP_VS_CONN_F_MASQ:
+	case IP_VS_CONN_F_DROUTE:
+	case IP_VS_CONN_F_BYPASS:
+		return lvs_xmit_bypass(x, cp);
+	default:
+		/* An unknown forwarding method: leave the packet to the stack. */
+		return NF_ACCEPT;
+	}
+}
+
+/* Sends the client an ICMP error, as a router does when the next hop is unreachable. */
+noinline unsigned int lvs_no_route(struct lvs_ctx *x)
+{
+	if (x->pkt.af == AF_INET)
+		icmp_send(x->skb, ICMP_DEST_UNREACH, ICMP_HOST_UNREACH, 0);
+#if IS_ENABLED(CONFIG_IPV6)
+	else
+		lvs_icmp6(x, ICMPV6_DEST_UNREACH, ICMPV6_ADDR_UNREACH, 0);
+#endif
+	return NF_DROP;
+}
+
+unsigned int lvs_xmit(struct lvs_ctx *x, struct lvs_conn *cp)
+{
+	u32 fwd = lvs_conn_fwd(cp);
+	struct dst_entry *dst;
+
+	if ((fwd != IP_VS_CONN_F_MASQ && fwd != IP_VS_CONN_F_DROUTE) || unlikely(!cp->dest))
+		return lvs_xmit_other(x, cp);
+	dst = lvs_route_dest(cp->dest, NULL);
+	if (unlikely(!dst))
+		return lvs_no_route(x);
+	return lvs_xmit_routed(x, cp, dst);
+}
+
+/* ---------------------------------------------------------------- the reply -- */
+
+/*
+ * The packet's source is now the virtual address.  Policy rules or multipath may then choose another
+ * route.  Without them the route does not depend on the source, so it is kept.
+ */
+bool lvs_reroute(struct lvs_ctx *x)
+{
+	struct net *net = x->ns->net;
+	bool local = x->hook == NF_INET_LOCAL_OUT;
+
+	if (x->hook == NF_INET_LOCAL_IN || (!local && !READ_ONCE(x->ns->sysctl.snat_reroute)))
+		return true;
+	if (x->pkt.af == AF_INET) {
+#ifdef CONFIG_IP_MULTIPLE_TABLES
+		/* The record-route option takes its address from the route. */
+		if (!local && !net->ipv4.fib_has_custom_rules &&
+		    !(x->pkt.flags & LVS_PKT_OPTIONS) &&
+		    lvs_has_one_path(net, x->skb, &x->pkt))
+			return true;
+#endif
+		return !ip_route_me_harder(net, x->skb->sk, x->skb, RTN_LOCAL);
+	}
+#if IS_ENABLED(CONFIG_IPV6)
+	if (!local && !fib6_has_custom_rules(net) && lvs_has_one_path(net, x->skb, &x->pkt))
+		return true;
+	return !ip6_route_me_harder(net, x->skb->sk, x->skb);
+#else
+	return false;
+#endif
+}
+
+unsigned int lvs_reply(struct lvs_ctx *x, struct lvs_conn *cp)
+{
+	struct sk_buff *skb = x->skb;
+	u32 flags = READ_ONCE(cp->flags);
+
+	if (unlikely(flags & (LVS_CONN_UNSURE | LVS_CONN_LATE)) &&
+	    (flags & LVS_CONN_LATE ? !lvs_late_reply(x, cp) : lvs_retry_reset(x, cp)))
+		return NF_DROP;
+	lvs_count_out(cp->dest, skb->len);
+	if ((flags & IP_VS_CONN_F_FWD_MASK) != IP_VS_CONN_F_MASQ) {
+		lvs_conn_packet(x, cp, LVS_DIR_OUT);
+		skb->ipvs_property = 1;
+		lvs_untrack(skb, cp);
+		return NF_ACCEPT;
+	}
+	if (!lvs_rewrite_skb(skb, &x->pkt, lvs_conn_addr(cp, LVS_VIRTUAL), cp->vport,
+			     lvs_delta_invert(cp->in), true))
+		return NF_DROP;
+	x->idle = (u32)jiffies - READ_ONCE(cp->lastuse);
+	if (unlikely(READ_ONCE(cp->flags) & (LVS_CONN_EXTRA | IP_VS_CONN_F_NFCT))) {
+		lvs_nfct_alter_reply(skb, cp);
+		if (cp->flags & LVS_CONN_EXTRA && !lvs_helper_reply(x, cp))
+			return NF_DROP;
+	}
+	lvs_conn_packet(x, cp, LVS_DIR_OUT);
+	if (unlikely(!lvs_reroute(x)))
+		return NF_DROP;
+	lvs_untrack(skb, cp);
+	skb->ipvs_property = 1;
+	if (x->hook == NF_INET_FORWARD && x->ns->fast)
+		lvs_fast_passed(x, cp, LVS_DIR_OUT, skb_dst(skb));
+	return NF_ACCEPT;
+}

@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The master daemon sends records of its connections; sync.h explains when. */
+#include <linux/net.h>
+#include <net/sock.h>
+
+#include "sync/sync.h"
+#include "helper/control_stream.h"
+
+enum {
+	LVS_TOLD_SHIFT = 8,	/* cp->told counts 256 jiffies, and 0 means never */
+	LVS_TOLD_TWICE = 16,	/* after this many packets, resend the record in case it was lost */
+};
+
+/* ----------------------------------------------------------------- records -- */
+
+/* Engine and key of a template, as lvs_conn_alloc() has joined them. */
+static void lvs_record_call(struct lvs_sync_record *r, const struct lvs_conn *cp)
+{
+	const char *call = lvs_conn_call(cp), *key = call ? strchr(call, ' ') : NULL;
+
+	if (!key)
+		return;
+	r->engine = call;
+	r->engine_len = (u8)(key - call);
+	r->key = key + 1;
+	r->key_len = (u8)strlen(key + 1);
+}
+
+/* Stock IPVS adjusts sequence numbers only if the record has IP_VS_CONN_F_OUT_SEQ. */
+static void lvs_record_seq(struct lvs_sync_record *r, const struct lvs_conn *cp)
+{
+	struct lvs_talk *t = lvs_talk_with(cp);
+
+	if (!t)
+		return;
+	spin_lock_bh(&t->lock);
+	r->has_seq = lvs_splice_sum(&t->splices, &r->out);
+	spin_unlock_bh(&t->lock);
+	r->in = (struct lvs_seq){};
+	if (r->has_seq)
+		r->flags |= IP_VS_CONN_F_OUT_SEQ;
+}
+
+void lvs_record_fill(struct lvs_sync_record *r, const struct lvs_conn *cp)
+{
+	lvs_record_fill_short(r, cp);
+	if (unlikely(cp->af != AF_INET)) {
+		lvs_conn_end(cp, LVS_CLIENT, &r->caddr);
+		lvs_conn_end(cp, LVS_VIRTUAL, &r->vaddr);
+		lvs_conn_end(cp, LVS_REAL, &r->daddr);
+	}
+	if (unlikely(lvs_conn_has_helper(cp)))
+		lvs_record_seq(r, cp);
+	else if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_EXTRA))
+		lvs_record_call(r, cp);
+	if (unlikely(r->has_shift))
+		r->shift = *lvs_conn_shift(cp);
+}
+
+/* ------------------------------------------------------------------- queue -- */
+
+static struct lvs_sync_buf *lvs_sync_buf_new(const struct lvs_sync *s)
+{
+	u32 room = max_t(u32, s->cfg.maxlen, LVS_SYNC_LEAST);
+	struct lvs_sync_buf *buf = kmalloc(sizeof(*buf) + room, GFP_ATOMIC | __GFP_NOWARN);
+
+	if (buf)
+		lvs_sync_begin(&buf->msg, buf->data, room);
+	return buf;
+}
+
+/* Must be called with lane->lock held. */
+static bool lvs_lane_put(struct lvs_sync_lane *lane, const struct lvs_sync_record *r)
+{
+	struct lvs_netns *ns = lane->sync->ns;
+
+	if (likely(lane->filling)) {
+		if (likely(lvs_sync_add(&lane->filling->msg, r)))
+			return true;
+		list_add_tail(&lane->filling->list, &lane->full);
+		lane->n_full++;
+		lane->filling = NULL;
+	}
+	if (lane->n_full < READ_ONCE(ns->sysctl.sync_qlen_max))
+		lane->filling = lvs_sync_buf_new(lane->sync);
+	return lane->filling && lvs_sync_add(&lane->filling->msg, r);
+}
+
+static noinline void lvs_sync_put(struct lvs_sync *s, const struct lvs_conn *cp)
+{
+	struct lvs_sync_lane *lane = &s->lanes[ntohs(cp->cport) & (s->n_lanes - 1)];
+	struct lvs_sync_record r;
+	bool put, arm;
+
+	lvs_record_fill(&r, cp);
+	spin_lock_bh(&lane->lock);
+	put = lvs_lane_put(lane, &r);
+	arm = !lane->armed;
+	lane->armed = true;
+	spin_unlock_bh(&lane->lock);
+	if (arm)
+		queue_delayed_work(lvs_wq, &lane->work, READ_ONCE(lane->sent) == jiffies);
+	if (unlikely(!put))
+		atomic_long_inc(&s->ns->synced.lost);
+}
+
+/* ----------------------------------------------------------------- telling -- */
+
+static u16 lvs_told_now(void)
+{
+	return (u16)(jiffies >> LVS_TOLD_SHIFT) ?: 1;
+}
+
+static bool lvs_told_is_old(const struct lvs_netns *ns, const struct lvs_conn *cp)
+{
+	u32 period = (u32)READ_ONCE(ns->sysctl.sync_refresh_period) ?:
+		     READ_ONCE(cp->timeout) / LVS_TOLD_PARTS;
+	u16 told = READ_ONCE(cp->told);
+
+	return !told || (u16)(lvs_told_now() - told) > min(period >> LVS_TOLD_SHIFT, 1U << 15);
+}
+
+static bool lvs_is_template(const struct lvs_conn *cp)
+{
+	return cp && READ_ONCE(cp->flags) & IP_VS_CONN_F_TEMPLATE;
+}
+
+static __always_inline void lvs_sync_tell(struct lvs_sync *s, struct lvs_conn *cp, bool is_new)
+{
+	struct lvs_peers *g = rcu_dereference(s->ns->peers);
+
+	if (!lvs_conn_is_told(cp))
+		return;
+	WRITE_ONCE(cp->told, lvs_told_now());
+	if (g && READ_ONCE(g->n))
+		lvs_peers_tell(g, cp, is_new);
+	if (!g || READ_ONCE(g->multicast))
+		lvs_sync_put(s, cp);
+}
+
+/* Sends the record of @cp, and before it that of its template if that is due. */
+static __always_inline void lvs_sync_tell_both(struct lvs_netns *ns, struct lvs_conn *cp, bool is_new)
+{
+	struct lvs_sync *s = rcu_dereference(ns->sync[LVS_SYNC_MASTER]);
+
+	if (!s)
+		return;
+	if (unlikely(lvs_is_template(cp->control))) {
+		bool alone = READ_ONCE(ns->sysctl.sync_persist_mode);
+
+		if (lvs_told_is_old(ns, cp->control))
+			lvs_sync_tell(s, cp->control, is_new && alone);
+		if (alone)
+			return;
+	}
+	lvs_sync_tell(s, cp, is_new);
+}
+
+static __always_inline void lvs_sync_tell_opening(const struct lvs_conn *cp)
+{
+	struct lvs_peers *g = rcu_dereference(cp->ns->peers);
+
+	if (g && !READ_ONCE(g->is_busy) && READ_ONCE(g->n) && lvs_conn_is_told(cp) &&
+	    !(cp->control && READ_ONCE(cp->ns->sysctl.sync_persist_mode)))
+		lvs_peers_tell_opening(g, cp);
+}
+
+void lvs_sync_changed(struct lvs_conn *cp, u8 old, u8 state)
+{
+	if (lvs_sync_tells(cp->proto, old, state))
+		lvs_sync_tell_both(cp->ns, cp, READ_ONCE(cp->flags) & LVS_CONN_ACTIVE);
+	else if (state == LVS_TCP_SYN_RECV && old != state && cp->proto == IPPROTO_TCP)
+		lvs_sync_tell_opening(cp);
+}
+
+void lvs_sync_template_used(struct lvs_conn *tmpl)
+{
+	struct lvs_sync *s = rcu_dereference(tmpl->ns->sync[LVS_SYNC_MASTER]);
+
+	if (s && lvs_told_is_old(tmpl->ns, tmpl))
+		lvs_sync_tell(s, tmpl, false);
+}
+
+/* A template may have a shorter timeout than its connection, and then needs more records. */
+void lvs_sync_used(struct lvs_conn *cp)
+{
+	if (lvs_conn_kind(cp) != LVS_DUE_IN_USE)
+		return;
+	if (READ_ONCE(cp->packets) == LVS_TOLD_TWICE || lvs_told_is_old(cp->ns, cp))
+		lvs_sync_tell_both(cp->ns, cp, false);
+	else if (unlikely(lvs_is_template(cp->control)))
+		lvs_sync_template_used(cp->control);
+}
+
+void lvs_sync_spliced(struct lvs_conn *cp)
+{
+	/* This makes all earlier records older than this one. */
+	WRITE_ONCE(cp->lastuse, (u32)jiffies);
+	lvs_sync_tell_both(cp->ns, cp, true);
+}
+
+/* ----------------------------------------------------------------- sending -- */
+
+int lvs_sync_sockaddr(struct sockaddr_storage *to, u16 af, const union nf_inet_addr *addr, u16 port, int ifindex)
+{
+	struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)to;
+	struct sockaddr_in *in = (struct sockaddr_in *)to;
+
+	memset(to, 0, sizeof(*to));
+	to->ss_family = af;
+	if (af == AF_INET) {
+		in->sin_port = htons(port);
+		in->sin_addr = addr->in;
+		return sizeof(*in);
+	}
+	in6->sin6_port = htons(port);
+	in6->sin6_addr = addr->in6;
+	in6->sin6_scope_id = (u32)ifindex;
+	return sizeof(*in6);
+}
+
+int lvs_sync_addr(const struct lvs_sync_lane *lane, struct sockaddr_storage *to)
+{
+	const struct lvs_sync *s = lane->sync;
+
+	return lvs_sync_sockaddr(to, s->cfg.group_af, &s->cfg.group, (u16)(s->cfg.port + (lane - s->lanes)), s->ifindex);
+}
+
+static void lvs_sync_send(struct lvs_sync_lane *lane, struct lvs_sync_buf *buf)
+{
+	struct sockaddr_storage to;
+	struct msghdr msg = { .msg_flags = MSG_NOSIGNAL, .msg_name = &to };
+	struct kvec vec = { .iov_base = buf->data, .iov_len = buf->msg.len };
+	struct lvs_netns *ns = lane->sync->ns;
+	int n;
+
+	msg.msg_namelen = lvs_sync_addr(lane, &to);
+	lvs_sync_end(&buf->msg, (u8)lane->sync->cfg.id, 0);
+	n = kernel_sendmsg(lane->sock, &msg, &vec, 1, vec.iov_len);
+	atomic_long_add(buf->msg.count, n < 0 ? &ns->synced.lost : &ns->synced.told);
+	kfree(buf);
+}
+
+/* Sends all datagrams that are there now.  A later record arms the work again. */
+void lvs_sync_send_run(struct work_struct *work)
+{
+	struct lvs_sync_lane *lane = container_of(to_delayed_work(work), struct lvs_sync_lane, work);
+	struct lvs_sync_buf *buf, *next;
+	LIST_HEAD(all);
+
+	spin_lock_bh(&lane->lock);
+	list_splice_init(&lane->full, &all);
+	if (lane->filling)
+		list_add_tail(&lane->filling->list, &all);
+	lane->filling = NULL;
+	lane->n_full = 0;
+	lane->armed = false;
+	WRITE_ONCE(lane->sent, jiffies);
+	spin_unlock_bh(&lane->lock);
+	list_for_each_entry_safe(buf, next, &all, list)
+		lvs_sync_send(lane, buf);
+}

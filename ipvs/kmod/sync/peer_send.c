@@ -1,0 +1,349 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Sends connection records to the peers.  See sync.h. */
+#include <net/ip.h>
+#include <net/ip6_checksum.h>
+#include <net/ip6_route.h>
+#include <net/udp.h>
+
+#include "sync/sync.h"
+
+enum {
+	LVS_SEND_BURST = 16,		/* datagrams to one peer, while bottom halves are off */
+	LVS_SEND_HOPS = 64,
+	LVS_HURRY_SPAN = HZ / 8,	/* in each interval of this length... */
+	LVS_HURRY_MOST = 128,		/* ...this many new connections get their own datagram */
+	LVS_SWEEP_STEPS = 256,		/* through the table, while bottom halves are off */
+};
+
+/* ---------------------------------------------------------------- datagrams -- */
+
+/* Sending on a socket may sleep, and the packet path must not.  So we build the headers ourselves. */
+static void lvs_send_udp(struct sk_buff *skb)
+{
+	struct udphdr *udp = skb_push(skb, sizeof(*udp));
+
+	skb_reset_transport_header(skb);
+	udp->source = udp->dest = htons(LVS_SYNC_PORT);
+	udp->len = htons((u16)skb->len);
+	udp->check = 0;
+	skb->ignore_df = 1;
+	skb->ipvs_property = 1;
+}
+
+static void lvs_send4(const struct lvs_peers *g, struct sk_buff *skb, __be32 to)
+{
+	struct flowi4 fl4 = { .flowi4_oif = g->ifindex, .flowi4_proto = IPPROTO_UDP, .saddr = g->own.ip, .daddr = to };
+	struct rtable *rt = ip_route_output_key(g->ns->net, &fl4);
+	struct iphdr *ip;
+
+	if (IS_ERR(rt)) {
+		kfree_skb(skb);
+		return;
+	}
+	skb_dst_set(skb, &rt->dst);
+	udp_set_csum(false, skb, g->own.ip, to, (int)skb->len);
+	ip = skb_push(skb, sizeof(*ip));
+	skb_reset_network_header(skb);
+	*ip = (struct iphdr){ .version = 4, .ihl = 5, .ttl = LVS_SEND_HOPS, .protocol = IPPROTO_UDP };
+	ip->saddr = g->own.ip;
+	ip->daddr = to;
+	ip_select_ident(g->ns->net, skb, NULL);
+	ip_local_out(g->ns->net, NULL, skb);
+}
+
+static void lvs_send6(const struct lvs_peers *g, struct sk_buff *skb, const struct in6_addr *to)
+{
+#if IS_ENABLED(CONFIG_IPV6)
+	struct flowi6 fl6 = { .flowi6_oif = g->ifindex, .flowi6_proto = IPPROTO_UDP, .saddr = g->own.in6, .daddr = *to };
+	struct dst_entry *dst = ip6_route_output(g->ns->net, NULL, &fl6);
+	struct ipv6hdr *ip;
+
+	skb_dst_set(skb, dst);
+	if (!dst->error) {
+		udp6_set_csum(false, skb, &g->own.in6, to, (int)skb->len);
+		ip = skb_push(skb, sizeof(*ip));
+		skb_reset_network_header(skb);
+		*ip = (struct ipv6hdr){ .version = 6, .nexthdr = IPPROTO_UDP, .hop_limit = LVS_SEND_HOPS };
+		ip->saddr = g->own.in6;
+		ip->daddr = *to;
+		ip6_local_out(g->ns->net, NULL, skb);
+		return;
+	}
+#endif
+	kfree_skb(skb);
+}
+
+/* A datagram that cannot be built or sent is treated like packet loss. */
+static void lvs_send_queue(struct sk_buff_head *out, const struct lvs_peer *peer, const __le64 *head,
+			   const struct lvs_parcel *p)
+{
+	enum { ROOM = LL_MAX_HEADER + sizeof(struct ipv6hdr) + sizeof(struct udphdr) };
+	struct sk_buff *skb = alloc_skb(ROOM + LVS_PARCEL_HEAD + (p ? p->len : 0), GFP_ATOMIC | __GFP_NOWARN);
+
+	if (!skb)
+		return;
+	skb_reserve(skb, ROOM);
+	skb_put_data(skb, head, LVS_PARCEL_HEAD);
+	if (p)
+		skb_put_data(skb, p->body, p->len);
+	memcpy(skb->cb, &peer->addr, sizeof(peer->addr));
+	__skb_queue_tail(out, skb);
+}
+
+static void lvs_send_all(const struct lvs_peers *g, struct sk_buff_head *out)
+{
+	union nf_inet_addr to;
+	struct sk_buff *skb;
+
+	rcu_read_lock();
+	while ((skb = __skb_dequeue(out))) {
+		memcpy(&to, skb->cb, sizeof(to));
+		memset(skb->cb, 0, sizeof(to));
+		lvs_send_udp(skb);
+		if (g->af == AF_INET)
+			lvs_send4(g, skb, to.ip);
+		else
+			lvs_send6(g, skb, &to.in6);
+	}
+	rcu_read_unlock();
+}
+
+/* Must be called with g->lock held. */
+static void lvs_send_arm(struct lvs_peers *g, unsigned long ticks)
+{
+	if (!g->closing)
+		timer_reduce(&g->timer, jiffies + ticks);
+}
+
+void lvs_peers_unlock(struct lvs_peers *g)
+	__releases(&g->lock)
+{
+	u32 now = lvs_peers_now(get_jiffies_64()), wait = LVS_STREAM_ALIVE, i, n;
+	__le64 head[LVS_PARCEL_HEAD / 8];
+	const struct lvs_parcel *p;
+	struct sk_buff_head out;
+
+	__skb_queue_head_init(&out);
+	for (i = 0; i < g->n; i++) {
+		struct lvs_stream *s = &g->of[i]->stream;
+
+		for (n = 0; n < LVS_SEND_BURST && lvs_stream_next(s, now, head, &p); n++)
+			lvs_send_queue(&out, g->of[i], head, p);
+		wait = min(wait, lvs_stream_wait(s, now));
+	}
+	if (g->n)
+		lvs_send_arm(g, msecs_to_jiffies(wait));
+	spin_unlock(&g->lock);
+	lvs_send_all(g, &out);
+	local_bh_enable();
+}
+
+/* --------------------------------------------------------------------- news -- */
+
+void lvs_peers_flush(struct lvs_peers *g)
+{
+	struct lvs_parcel *p = g->filling;
+	u32 most = (u32)min_t(unsigned long, READ_ONCE(g->ns->sysctl.sync_qlen_max), LVS_STREAM_QUEUE), i;
+	bool told = false;
+
+	if (!p)
+		return;
+	g->filling = NULL;
+	lvs_stream_seal(&g->keys, p);
+	for (i = 0; i < g->n; i++) {
+		int err = lvs_stream_push(&g->of[i]->stream, p, most);
+
+		told |= !err;
+		if (err == -ENOBUFS)
+			atomic_long_add(p->count, &g->ns->synced.lost);
+	}
+	if (told)
+		atomic_long_add(p->count, &g->ns->synced.told);
+	lvs_parcel_put(p);
+}
+
+void lvs_peers_tick(struct timer_list *timer)
+{
+	struct lvs_peers *g = container_of(timer, struct lvs_peers, timer);
+	u32 now = lvs_peers_now(get_jiffies_64()), i;
+
+	spin_lock_bh(&g->lock);
+	lvs_peers_flush(g);
+	for (i = 0; i < g->n; i++) {
+		lvs_stream_look(&g->of[i]->stream, now, READ_ONCE(g->ns->servers_added));
+		if (lvs_stream_sweep(&g->of[i]->stream) && !g->closing)
+			queue_work(lvs_wq, &g->work);
+	}
+	lvs_peers_unlock(g);
+}
+
+/* Counts a new connection in @count: g->begun or g->opened.  True: there are few, so send its record at
+ * once.  Must be called with g->lock held. */
+static __always_inline bool lvs_send_hurries(struct lvs_peers *g, u32 *count)
+{
+	unsigned long passed = jiffies - g->hurry_since;
+
+	if (unlikely(passed >= LVS_HURRY_SPAN)) {
+		g->is_busy = g->begun > LVS_HURRY_MOST && passed < 2 * LVS_HURRY_SPAN;
+		g->hurry_since = jiffies;
+		g->begun = g->opened = 0;
+	}
+	return ++*count <= LVS_HURRY_MOST && !g->is_busy;
+}
+
+/* Must be called with g->lock held.  Adds a record of any kind, to a new parcel if needed.  True: a
+ * parcel was full. */
+static noinline bool lvs_send_add(struct lvs_peers *g, const struct lvs_conn *cp)
+{
+	bool was_full = g->filling;
+	struct lvs_sync_record r;
+	u32 i;
+
+	lvs_record_fill(&r, cp);
+	if (g->filling && lvs_parcel_add(g->filling, &r))
+		return false;
+	lvs_peers_flush(g);
+	g->filling = lvs_parcel_new(lvs_peers_now(get_jiffies_64()));
+	if (g->filling) {
+		lvs_parcel_add(g->filling, &r);
+		/* A timer with no delay fires at the next tick. */
+		lvs_send_arm(g, 0);
+		return was_full;
+	}
+	atomic_long_inc(&g->ns->synced.lost);
+	for (i = 0; i < g->n; i++)
+		lvs_stream_lost(&g->of[i]->stream);
+	return was_full;
+}
+
+/* The connection is read under the lock, so that its records are in the order of its changes. */
+void lvs_peers_tell(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new)
+{
+	enum { LONG = IP_VS_CONN_F_TEMPLATE | LVS_CONN_LATE | LVS_CONN_EXTRA };
+	struct lvs_sync_record r;
+	bool leaves = false;
+
+	spin_lock(&g->lock);
+	lvs_record_fill_short(&r, cp);
+	if (unlikely(r.af != AF_INET || r.fwmark || READ_ONCE(cp->flags) & LONG || !g->filling ||
+		     !lvs_parcel_add_short(g->filling, &r)))
+		leaves = lvs_send_add(g, cp);
+	if (is_new && unlikely(lvs_send_hurries(g, &g->begun))) {
+		lvs_peers_flush(g);
+		leaves = true;
+	}
+	if (likely(!leaves)) {
+		spin_unlock(&g->lock);
+		return;
+	}
+	local_bh_disable();
+	lvs_peers_unlock(g);
+}
+
+/* Sends a record for a SYN, so that the handshake can complete at a peer.  The rate is limited, so a
+ * SYN flood causes few datagrams. */
+void lvs_peers_tell_opening(struct lvs_peers *g, const struct lvs_conn *cp)
+{
+	spin_lock_bh(&g->lock);
+	if (!lvs_send_hurries(g, &g->opened)) {
+		spin_unlock_bh(&g->lock);
+		return;
+	}
+	lvs_send_add(g, cp);
+	lvs_peers_flush(g);
+	lvs_peers_unlock(g);
+}
+
+/* ------------------------------------------------------------------- sweeps -- */
+
+/* Also adds closed connections, because the peer may have missed their end.  False: the parcel is full. */
+static bool lvs_sweep_add(struct lvs_parcel *p, const struct lvs_conn *cp, u32 now)
+{
+	u32 flags = READ_ONCE(cp->flags);
+	s32 idle = (s32)(now - READ_ONCE(cp->lastuse));
+	const struct lvs_service *svc;
+	struct lvs_sync_record r;
+
+	if (!lvs_conn_is_told(cp) || flags & LVS_CONN_DEAD || lvs_conn_kind(cp) == LVS_DUE_HALF_OPEN)
+		return true;
+	lvs_record_fill(&r, cp);
+	r.idle = jiffies_to_msecs((u32)max(idle, 0));
+	/* The timeout already includes the margin of the director that sent the record. */
+	if (!lvs_conn_is_own(cp))
+		r.timeout = READ_ONCE(cp->timeout) / HZ;
+	/* A template lives as long as its connections, which the peer does not link to it. */
+	svc = flags & IP_VS_CONN_F_TEMPLATE && atomic_read(&cp->n_control) ? rcu_dereference(cp->dest->svc) : NULL;
+	if (svc) {
+		r.idle = 0;
+		r.timeout = max(r.timeout, READ_ONCE(svc->timeout) / HZ);
+	}
+	return lvs_parcel_add(p, &r);
+}
+
+/*
+ * Must be called with g->lock held.  True: that was the end of the table.
+ *
+ * A chain may change between two parcels.  So a parcel has whole chains only, unless one is too long.
+ */
+static bool lvs_sweep_fill(struct lvs_peers *g, struct lvs_parcel *p, struct lvs_tab_cursor *at, u32 now)
+{
+	u32 steps, len = 0, count = 0;
+	const struct lvs_conn *cp;
+	u32 chain = at->bucket;
+	bool is_first = true;
+
+	for (steps = 0;; steps++) {
+		cp = lvs_conns_walk(&g->ns->conns, at);
+		if (!cp && !at->more)
+			return true;
+		if (!cp && (steps += LVS_SWEEP_STEPS / 8) >= LVS_SWEEP_STEPS)
+			return false;
+		if (!cp)
+			continue;
+		if (at->bucket != chain) {
+			is_first = false;
+			chain = at->bucket;
+			len = p->len;
+			count = p->count;
+		}
+		if (steps >= LVS_SWEEP_STEPS || !lvs_sweep_add(p, cp, now))
+			break;
+	}
+	if (is_first) {
+		at->skip--;
+		return false;
+	}
+	p->len = len;
+	p->count = count;
+	at->skip = 0;
+	return false;
+}
+
+bool lvs_peers_sweep(struct lvs_peers *g, struct lvs_peer *peer)
+{
+	struct lvs_parcel *p = NULL;
+	u64 now;
+	u8 kind;
+
+	spin_lock_bh(&g->lock);
+	now = get_jiffies_64();
+	kind = lvs_stream_sweep(&peer->stream);
+	if (kind)
+		p = lvs_parcel_new(lvs_peers_now(now));
+	if (!p) {
+		spin_unlock_bh(&g->lock);
+		return false;
+	}
+	lvs_peers_flush(g);
+	if (kind & LVS_PARCEL_FIRST)
+		memset(&peer->at, 0, sizeof(peer->at));
+	rcu_read_lock();
+	p->kind = kind | (lvs_sweep_fill(g, p, &peer->at, (u32)now) ? LVS_PARCEL_LAST : 0);
+	rcu_read_unlock();
+	lvs_stream_seal(&g->keys, p);
+	if ((p->count || p->kind != LVS_PARCEL_SWEEP) && !lvs_stream_push(&peer->stream, p, LVS_STREAM_QUEUE))
+		atomic_long_add(p->count, &g->ns->synced.told);
+	lvs_parcel_put(p);
+	lvs_peers_unlock(g);
+	return true;
+}
