@@ -1,17 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0
 #include <linux/module.h>
 
-#include "table/private.h"
+#include "conn/slab.h"
+#include "ctl/ext.h"
+#include "ctl/genl.h"
+#include "ctl/sockopt.h"
+#include "lib/version.h"
+#include "main.h"
+#include "netdev.h"
+#include "netns.h"
+#include "table/dest.h"
 
 /* The scheduler stubs and xt_ipvs use this symbol, so that they depend on ip_vs. */
 int lvs_module_present = 1;
 EXPORT_SYMBOL_GPL(lvs_module_present);
 
-unsigned int lvs_conn_tab_bits = LVS_CONN_TAB_BITS_MAX;
 module_param_named(conn_tab_bits, lvs_conn_tab_bits, uint, 0444);
 MODULE_PARM_DESC(conn_tab_bits, "The table of connections grows up to 2^conn_tab_bits buckets");
-
-struct workqueue_struct *lvs_wq;
 
 static int __init lvs_init(void)
 {
@@ -31,13 +36,13 @@ static int __init lvs_init(void)
 	err = lvs_netns_register();
 	if (err)
 		goto free_dests;
-	err = lvs_route_init();
+	err = lvs_netdev_init();
 	if (err)
 		goto free_netns;
 	/* The control plane comes last, because requests can arrive from here on. */
 	err = lvs_genl_init();
 	if (err)
-		goto free_route;
+		goto free_netdev;
 	err = lvs_event_init();
 	if (err)
 		goto free_genl;
@@ -50,8 +55,8 @@ free_event:
 	lvs_event_exit();
 free_genl:
 	lvs_genl_exit();
-free_route:
-	lvs_route_exit();
+free_netdev:
+	lvs_netdev_exit();
 free_netns:
 	lvs_netns_unregister();
 	rcu_barrier();
@@ -70,7 +75,7 @@ static void __exit lvs_exit(void)
 	lvs_sockopt_exit();
 	lvs_event_exit();
 	lvs_genl_exit();
-	lvs_route_exit();
+	lvs_netdev_exit();
 	lvs_netns_unregister();
 	/* RCU callbacks free connections and servers, and queue the work that frees services. */
 	rcu_barrier();

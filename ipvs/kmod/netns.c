@@ -1,8 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Creates and destroys the module's state of a network namespace. */
-#include "table/private.h"
-
-unsigned int lvs_netns_id __read_mostly;
+#include "conn/conn.h"
+#include "conn/defense.h"
+#include "conn/expire.h"
+#include "ctl/ext_events.h"
+#include "ctl/ext_health.h"
+#include "ctl/proc.h"
+#include "ctl/sysctl.h"
+#include "fastpath/ingress.h"
+#include "fastpath/offload.h"
+#include "fastpath/watch.h"
+#include "late/late.h"
+#include "netns.h"
+#include "packet/nf_hooks.h"
+#include "sync/daemon.h"
+#include "table/dest.h"
+#include "table/service.h"
 
 static void lvs_resize_run(struct work_struct *work)
 {
@@ -67,6 +80,8 @@ static int __net_init lvs_net_init(struct net *net)
 	ns->failed = lvs_event_failed;
 	ns->health.burst = 1;
 	ns->health.pause = HZ;
+	ns->fast_hook = lvs_fast_hook;
+	ns->fast_post = lvs_fast_post;
 	lvs_hooks_init(ns);
 	INIT_DELAYED_WORK(&ns->trash_work, lvs_trash_run);
 	INIT_DELAYED_WORK(&ns->resize_work, lvs_resize_run);

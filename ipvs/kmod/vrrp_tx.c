@@ -13,6 +13,7 @@
 #include <linux/etherdevice.h>
 #include <linux/hrtimer.h>
 #include <linux/pkt_sched.h>
+#include <net/genetlink.h>
 #include <net/ip.h>
 #include <net/ip6_checksum.h>
 #include <net/ip6_route.h>
@@ -20,7 +21,8 @@
 #include <net/route.h>
 
 #include "lib/bytes.h"
-#include "ctl/ext.h"
+#include "table/netns_ipvs.h"
+#include "vrrp_tx.h"
 
 enum { LVS_VRRP = 112, LVS_VRRP_HEADER = 8, LVS_VRRP_PASSWORD = 8, LVS_BEAT_BUCKETS = 64, LVS_BEATS_MAX = 4096 };
 
@@ -389,7 +391,7 @@ static int lvs_beat_set(struct net *net, struct lvs_beat *beat, u32 ifindex, u32
 	return 0;
 }
 
-static int lvs_beat_tell(const struct lvs_beat *beat, struct genl_info *info)
+static int lvs_beat_tell(const struct lvs_beat *beat, const struct genl_family *family, struct genl_info *info)
 {
 	u64 age = (u64)(ktime_get_boottime() - atomic64_read(&beat->spoke));
 	struct sk_buff *reply = genlmsg_new(nla_total_size_64bit(sizeof(age)), GFP_KERNEL);
@@ -397,7 +399,7 @@ static int lvs_beat_tell(const struct lvs_beat *beat, struct genl_info *info)
 
 	if (!reply)
 		return -ENOMEM;
-	hdr = genlmsg_put_reply(reply, info, &lvs_event_family, 0, LVSD_IPVS_CMD_GET_BEAT);
+	hdr = genlmsg_put_reply(reply, info, family, 0, LVSD_IPVS_CMD_GET_BEAT);
 	if (!hdr || nla_put_u64_64bit(reply, LVSD_IPVS_ATTR_BEAT_AGE, age, LVSD_IPVS_ATTR_PAD)) {
 		nlmsg_free(reply);
 		return -EMSGSIZE;
@@ -406,7 +408,7 @@ static int lvs_beat_tell(const struct lvs_beat *beat, struct genl_info *info)
 	return genlmsg_reply(reply, info);
 }
 
-int lvs_beat_command(struct sk_buff *skb, struct genl_info *info)
+int lvs_beat_command(const struct genl_family *family, struct genl_info *info)
 {
 	struct net *net = genl_info_net(info);
 	struct lvs_beats *beats = net_generic(net, lvs_beats_id);
@@ -425,7 +427,7 @@ int lvs_beat_command(struct sk_buff *skb, struct genl_info *info)
 	else if (!beat)
 		err = -ESRCH;
 	else if (info->genlhdr->cmd == LVSD_IPVS_CMD_GET_BEAT)
-		err = lvs_beat_tell(beat, info);
+		err = lvs_beat_tell(beat, family, info);
 	else
 		lvs_beat_remove(beats, beat);
 	mutex_unlock(&beats->lock);

@@ -4,7 +4,8 @@
 #include <linux/netfilter/x_tables.h>
 #include <linux/netfilter/xt_ipvs.h>
 
-#include "table/netns_ipvs.h"
+#include "lib/version.h"
+#include "packet/match.h"
 
 static bool lvs_mt(const struct sk_buff *skb, struct xt_action_param *par)
 {

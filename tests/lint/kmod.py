@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The layers of the kernel module: the table in ipvs/kmod/README.md names every file, and nobody calls upwards.
+"""The layers of the kernel module: each folder of ipvs/kmod is one, and LAYERS has their order.
 
-Each row of that table is a layer, the lowest first. A file may use functions of its own row and of rows above it in the
-table. An inline function of a header counts as the functions it uses itself. Calls through a pointer are free: that is how
-a lower layer reaches a higher one.
+- A file includes and uses only its own layer and lower ones. A higher layer is reached through its hooks.h alone.
+- There is no circle of files. A .c file and its header count as one. They depend on the headers that they include, and on
+  the files that define what they use. An inline function counts as all that it uses. Calls through a pointer are free.
+- A .c file declares what it exports in its own header or in the hooks.h of its folder.
+- Kbuild names every .c file, and no function is named with a vague verb.
 
   kmod.py              checks the repository
   kmod.py --self-test  plants violations into a small tree and sees that each is found
@@ -12,103 +14,170 @@ a lower layer reaches a higher one.
 import re
 import sys
 import tempfile
-from fnmatch import fnmatchcase
+from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 
 from common import ROOT, expect, files, finish, read
 
 FOLDER = Path("ipvs/kmod")
-README = FOLDER / "README.md"
-TABLE = re.compile(r"^## Files\n.*?^\|[ :-]+\|[^\n]*\n(.*?)^$", re.M | re.S)
+# The lowest first. A file outside the folders is a layer of its own.
+LAYERS = ("uapi", "lib", "sched", "table", "conn", "packet", "fastpath", "late", "helper", "sync", "vrrp_tx", "ctl", "netdev",
+          "netns", "main", "xt_ipvs")
+NO_LAYERS = ("compat", "stubs")
+# These headers declare for a file of another name.
+DECLARES_FOR = {"helper/app.h": "helper/helper.c", "sched/registry.h": "sched/", "ctl/genl_parse.h": "ctl/genl_family.c"}
+VAGUE_VERBS = {"look", "tell", "hear", "keep", "touch"}
 
+INCLUDE = re.compile(r'^#include "([^"]+)"', re.M)
 IGNORED = re.compile(r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"', re.S)
 # A function as the kernel writes it: it begins and ends in the first column.
-FUNCTION = re.compile(r"^(?=\w)([^;{}#=]*?)\b(lvs_\w+)\([^;{}]*\)[^;{}()=]*\n\{(.*?)^\}", re.M | re.S)
+FUNCTION = re.compile(r"^(?=\w)([^;{}#=]*?)\b([a-z]\w*)\([^;{}]*\)[^;{}()=]*\n\{(.*?)^\}", re.M | re.S)
+VARIABLE = re.compile(r"^(?!static|extern|typedef|(?:struct|enum|union) \w+;)\w[\w *]*[ *](lvs_\w+)(?:\[.*\])?(?: __\w+)*(?: =|;)", re.M)
+TYPE = re.compile(r"\b(?:struct|enum|union) \w+")
 WORD = re.compile(r"\blvs_\w+")
 
 
-def layers(text: str) -> list[list[str]]:
-    """The patterns in the first column of each row."""
-    table = TABLE.search(text)
-    return [row.split("|")[1].replace("`", "").split() for row in table[1].splitlines()] if table else []
+def layer_name(name: str) -> str:
+    return name.split("/")[0].split(".")[0]
 
 
-def row_of(name: str, rows: list[list[str]]) -> list[int]:
-    """A pattern that ends in a slash is a folder."""
-    return [number for number, row in enumerate(rows)
-            if any(fnmatchcase(name, pattern + "*" if pattern.endswith("/") else pattern) for pattern in row)]
+def layer(name: str) -> int:
+    return LAYERS.index(layer_name(name))
 
 
-def check_table(names: list[str], rows: list[list[str]]) -> list[str]:
-    problems = [f"{README}: {FOLDER / name} is in {len(row_of(name, rows))} rows of the table of files, expected one"
-                for name in names if len(row_of(name, rows)) != 1]
-    return problems + [f"{README}: the table of files names {pattern}, and there is no such file"
-                       for row in rows for pattern in row if not any(row_of(name, [[pattern]]) for name in names)]
+def unit(name: str) -> str:
+    return name[:-2]
 
 
-class Functions:
-    """Where each function is defined, and what the inline ones of headers use."""
+def hooks_of(name: str) -> str:
+    return f"{layer_name(name)}/hooks.h"
+
+
+def words(code: str) -> set[str]:
+    return set(WORD.findall(TYPE.sub(" ", code)))
+
+
+class Module:
+    """What each file includes, defines and uses."""
 
     def __init__(self, texts: dict[str, str]):
+        self.includes = {name: INCLUDE.findall(text) for name, text in texts.items()}
+        self.code = {name: IGNORED.sub(" ", text) for name, text in texts.items()}
+        self.functions: dict[str, list[str]] = {name: [] for name in texts}
         self.home: dict[str, str] = {}
         self.inline: dict[str, set[str]] = {}
-        for name, text in texts.items():
-            for before, function, body in FUNCTION.findall(text):
+        for name, code in self.code.items():
+            for before, function, body in FUNCTION.findall(code):
+                self.functions[name].append(function)
                 if name.endswith(".h"):
-                    self.inline[function] = set(WORD.findall(body))
+                    self.inline[function] = words(body)
                 elif not re.search(r"\bstatic\b", before):
                     self.home[function] = name
+            if name.endswith(".c"):
+                self.home |= dict.fromkeys(VARIABLE.findall(code), name)
 
-    def used(self, words: set[str]) -> set[str]:
-        """The entries with a home that `words` stand for."""
-        seen, left = set(), set(words)
+    def declares(self, header: str, word: str) -> bool:
+        return word in words(self.code.get(header, ""))
+
+    def used(self, name: str) -> list[str]:
+        """The functions and variables of other .c files that a .c file uses, also through inline functions."""
+        seen, left = set(), words(self.code[name]) if name.endswith(".c") else set()
         while left:
             word = left.pop()
-            if word not in seen:
-                seen.add(word)
-                left |= self.inline.get(word, set())
-        return {word for word in seen if word in self.home}
+            seen.add(word)
+            left |= self.inline.get(word, set()) - seen
+        return sorted(word for word in seen if self.home.get(word, name) != name)
 
 
-def check_calls(texts: dict[str, str], rows: list[list[str]]) -> list[str]:
-    functions = Functions(texts)
-    layer = {name: found[0] for name in texts if (found := row_of(name, rows))}
+def check_layers(module: Module) -> list[str]:
     problems = []
-    for name, text in texts.items():
-        if name.endswith(".h") or name not in layer:
-            continue
-        for word in sorted(functions.used(set(WORD.findall(text)))):
-            home = functions.home[word]
-            if layer.get(home, 0) > layer[name]:
-                problems.append(f"{FOLDER / name}: uses {word}() of {home}, which is a higher layer; see {README}")
+    for name, includes in module.includes.items():
+        for header in includes:
+            if header not in module.code:
+                problems.append(f"{FOLDER / name}: includes {header}, which is no path from {FOLDER}")
+            elif layer(header) > layer(name) and header != hooks_of(header):
+                problems.append(f"{FOLDER / name}: includes {header}, which is in a higher layer")
+        for word in module.used(name):
+            home = module.home[word]
+            if layer(home) > layer(name) and not module.declares(hooks_of(home), word):
+                problems.append(f"{FOLDER / name}: uses {word} of {home}, which is in a higher layer and not in {hooks_of(home)}")
     return problems
 
 
+def check_circles(module: Module) -> list[str]:
+    graph: dict[str, set[str]] = {}
+    for name, includes in module.includes.items():
+        needed = {unit(other) for other in includes + [module.home[word] for word in module.used(name)]}
+        graph.setdefault(unit(name), set()).update(needed - {unit(name)})
+    try:
+        TopologicalSorter({name: sorted(needed) for name, needed in graph.items()}).prepare()
+    except CycleError as error:
+        return [f"{FOLDER}: a circle of files: {' -> '.join(reversed(error.args[1]))}"]
+    return []
+
+
+def check_headers(module: Module) -> list[str]:
+    problems = []
+    for word, name in module.home.items():
+        headers = [f"{unit(name)}.h", hooks_of(name)] + [header for header, start in DECLARES_FOR.items() if name.startswith(start)]
+        if not any(module.declares(header, word) for header in headers):
+            problems.append(f"{FOLDER / name}: {word} is neither static nor declared in {unit(name)}.h")
+    return problems
+
+
+def check_names(module: Module) -> list[str]:
+    return [f"{FOLDER / name}: the verb in {function}() is vague; see the glossary in lvsd/ARCHITECTURE.md"
+            for name, functions in module.functions.items() for function in functions if VAGUE_VERBS & set(function.split("_"))]
+
+
+def check_kbuild(names: list[str], kbuild: str) -> list[str]:
+    expanded = re.sub(r"\$\(addprefix (\S+),([^)]*)\)", lambda found: " ".join(found[1] + word for word in found[2].split()), kbuild)
+    return [f"{FOLDER / name}: Kbuild does not name it" for name in names if name.endswith(".c") and f"{unit(name)}.o" not in expanded.split()]
+
+
 def check(root: Path) -> tuple[list[str], int]:
-    paths = [path for path in files(root) if FOLDER in path.parents]
-    names = [path.relative_to(FOLDER).as_posix() for path in paths]
-    rows = layers(read(root, README))
-    texts = {name: IGNORED.sub(" ", read(root, FOLDER / name)) for name in names if fnmatchcase(name, "lvs_*.[ch]")}
-    return check_table(names, rows) + check_calls(texts, rows), len(texts)
+    names = [path.relative_to(FOLDER).as_posix() for path in files(root) if FOLDER in path.parents and path.suffix in (".c", ".h")]
+    names = [name for name in names if layer_name(name) not in NO_LAYERS]
+    strays = [f"{FOLDER / name}: it is in no layer; see LAYERS in {Path(__file__).name}" for name in names if layer_name(name) not in LAYERS]
+    if strays:
+        return strays, len(names)
+    module = Module({name: read(root, FOLDER / name) for name in names})
+    return (check_layers(module) + check_circles(module) + check_headers(module) + check_names(module) +
+            check_kbuild(names, read(root, FOLDER / "Kbuild"))), len(names)
+
+
+def function(name: str, body: str = "", static: bool = False) -> str:
+    return f"\n{'static ' if static else ''}void {name}(struct ns *ns,\n\t\t     int a)\n{{\n\t{body}\n}}\n"
 
 
 GOOD_TREE = {
-    "README.md": "## Files\n\nText.\n\n| files | what |\n|---|---|\n| `lvs_tab.[ch] lvs_all.h README.md` | core |\n"
-                 "| `lvs_service.c` | configuration |\n| `lvs_event.c probes/` | control |\n\nMore.\n",
-    "lvs_tab.h": "static inline int lvs_tab_next(int a)\n{\n\treturn lvs_tab_scan(a);\n}\n",
-    "lvs_all.h": "static inline void lvs_tell(void)\n{\n\tlvs_event_changed(1);\n}\n",
-    "lvs_tab.c": "int lvs_tab_scan(int a)\n{\n\treturn a;\n}\n",
-    "lvs_service.c": "/* See lvs_event_changed(). */\nvoid lvs_service_add(struct ns *ns,\n\t\t     int a)\n{\n\tlvs_tab_next(a);\n}\n",
-    "lvs_event.c": "static void lvs_local(void)\n{\n}\n\nvoid lvs_event_changed(int a)\n{\n\tlvs_service_add(0, a);\n}\n",
-    "probes/ONE.c": "",
+    "Kbuild": "ip_vs-y := lib/htable.o $(addprefix table/,dest.o \\\n\tservice.o) sync/master.o sync/daemon.o\n",
+    "lib/htable.h": "void lvs_scan(void);\n" + function("lvs_next", "lvs_scan();", static=True),
+    "lib/htable.c": '#include "lib/htable.h"\n' + function("lvs_scan"),
+    "table/dest.h": "extern int lvs_dests;\n",
+    "table/dest.c": '#include "lib/htable.h"\n/* See lvs_start(). */\nint lvs_dests __read_mostly;\n',
+    "table/service.h": "void lvs_add(void);\n" + function("lvs_add_twice", "lvs_add();", static=True),
+    "table/service.c": '#include "sync/hooks.h"\n' + function("lvs_add", "lvs_next(lvs_dests); lvs_changed();"),
+    "sync/hooks.h": "void lvs_changed(void);\n",
+    "sync/master.c": '#include "sync/hooks.h"\n' + function("lvs_changed"),
+    "sync/daemon.h": "void lvs_start(void);\n",
+    "sync/daemon.c": function("lvs_start", "lvs_lookup();") + function("lvs_lookup", static=True),
+    "compat/probes/ONE.c": "",
 }
 
-# (file, what is added to it, the parts of the problem that must be found)
+# (file, what is added to it, a part of the problem that must be found)
 PLANTED = [
-    ("lvs_service.c", "\nvoid lvs_x(void)\n{\n\tlvs_event_changed(1);\n}\n", ("lvs_service.c: uses lvs_event_changed() of lvs_event.c",)),
-    ("lvs_tab.c", "\nstatic void (*f)(int) = lvs_event_changed;\n", ("lvs_tab.c: uses lvs_event_changed()",)),
-    ("lvs_service.c", "\nvoid lvs_x(void)\n{\n\tlvs_tell();\n}\n", ("lvs_service.c: uses lvs_event_changed()",)),
-    ("lvs_new.c", "", ("lvs_new.c is in 0 rows",)),
+    ("table/dest.c", function("lvs_x", "lvs_start();", static=True), "dest.c: uses lvs_start of sync/daemon.c"),
+    ("lib/htable.c", "static void (*f)(void) = lvs_start;\n", "htable.c: uses lvs_start"),
+    ("lib/htable.h", '#include "sync/daemon.h"\n', "includes sync/daemon.h, which is in a higher layer"),
+    ("table/dest.c", '#include "dest.h"\n', "includes dest.h, which is no path"),
+    ("table/dest.c", function("lvs_x", "lvs_add_twice();", static=True), "a circle of files"),
+    ("table/dest.h", '#include "table/service.h"\n', "a circle of files"),
+    ("sync/master.c", function("lvs_x", "lvs_add();", static=True), "a circle of files"),
+    ("table/dest.c", function("lvs_x"), "lvs_x is neither static nor declared in table/dest.h"),
+    ("table/dest.c", function("lvs_dest_look", static=True), "lvs_dest_look() is vague"),
+    ("table/new.c", "", "table/new.c: Kbuild does not name it"),
+    ("other/new.h", "", "other/new.h: it is in no layer"),
 ]
 
 
@@ -124,8 +193,7 @@ def run_on(tree: dict[str, str]) -> list[str]:
 def self_test() -> int:
     expect("a good tree", run_on(GOOD_TREE))
     for name, text, problem in PLANTED:
-        expect(f"{text.strip()} in {name}", run_on(GOOD_TREE | {name: GOOD_TREE.get(name, "") + text}), *problem)
-    expect("a file that is gone", run_on({name: text for name, text in GOOD_TREE.items() if name != "probes/ONE.c"}), "probes/")
+        expect(f"{text.strip()} in {name}", run_on(GOOD_TREE | {name: GOOD_TREE.get(name, "") + text}), problem)
     print(f"{len(PLANTED) + 1} trees, judged as they should be")
     return 0
 

@@ -59,8 +59,8 @@ class Contributor:
 
     def add_a_scheduler(self) -> None:
         self.copy("newest.c", "ipvs/kmod/sched/newest.c")
-        self.edit("ipvs/kmod/sched/sched.h", (r"(lvs_sched_mh, lvs_sched_twos);", r"\1, lvs_sched_newest;"))
-        self.edit("ipvs/kmod/sched/sched.c", (r"(&lvs_sched_twos),", r"\1, &lvs_sched_newest,"))
+        self.edit("ipvs/kmod/sched/registry.h", (r"(lvs_sched_mh, lvs_sched_twos);", r"\1, lvs_sched_newest;"))
+        self.edit("ipvs/kmod/sched/registry.c", (r"(&lvs_sched_twos),", r"\1, &lvs_sched_newest,"))
         self.edit("ipvs/kmod/Kbuild", (r"\b(twos\.o)", r"\1 newest.o"),
                   (r"(ip_vs_twos\.o)", r"\1 ip_vs_newest.o"))
         (self.tree / "ipvs/kmod/stubs/ip_vs_newest.c").write_text(STUB)

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Creates, ages and destroys connections.  conn_table.c looks them up.
+ * Inserts connections, tracks their state, and destroys them.  conn_table.c looks them up.
  *
  * Ageing.  A packet writes only cp->lastuse, at most once in an eighth of a
- * second.  Each connection is filed under the time at which it expires (expire.c).
+ * second.  Each connection is filed under the time at which it expires (timer.h).
  * At that time lvs_conn_age() computes how long it was idle, and files it again for
  * the rest of the timeout.  A state change refiles the connection only if it now
  * expires sooner, or if its kind (enum lvs_due_kind) has changed.
@@ -11,49 +11,22 @@
  * Destruction.  LVS_CONN_DEAD is set once, under cp->lock.  The caller that sets
  * it destroys the connection.  Nobody files a dead connection.
  */
-#include "table/private.h"
-
-enum { LVS_CACHES = 4 };
-static struct kmem_cache *lvs_conn_caches[LVS_CACHES];
-
-static __always_inline struct kmem_cache *lvs_conn_cache(u8 af, bool is_late)
-{
-	return lvs_conn_caches[(af != AF_INET) + 2 * is_late];
-}
+#include "conn/conn.h"
+#include "conn/listing.h"
+#include "conn/nfct.h"
+#include "conn/slab.h"
+#include "conn/timer.h"
+#include "fastpath/hooks.h"
+#include "sync/hooks.h"
+#include "table/dest.h"
+#include "table/health.h"
 
 enum {
-	/* conn_max counts 256 bytes for an entry.  One with LVS_CONN_EXTRA takes up to three times as much. */
-	LVS_EXTRA_ROOM = 3,
 	/* Flags that the first packet from the server clears. */
 	LVS_CONN_UNHEARD = IP_VS_CONN_F_NOOUTPUT | LVS_CONN_UNSURE | LVS_CONN_REFUSED,
 };
 
-/* ----------------------------------------------------------------- making -- */
-
-/* Adds @by to the server's counts of unconfirmed connections, if @cp is one. */
-static __always_inline void lvs_conn_count_unconfirmed(const struct lvs_conn *cp, int by)
-{
-	if (likely(!(cp->flags & LVS_CONN_UNCONFIRMED)))
-		return;
-	atomic_add(by, &cp->dest->unconfirmed);
-	if (cp->flags & LVS_CONN_ACTIVE)
-		atomic_add(by, &cp->dest->server.active_unconfirmed);
-}
-
-static void lvs_conn_bind(struct lvs_conn *cp, struct lvs_dest *dest)
-{
-	cp->dest = dest;
-	if (!dest)
-		return;
-	if (cp->flags & IP_VS_CONN_F_TEMPLATE) {
-		atomic_inc(&dest->persistent);
-		return;
-	}
-	cp->flags |= LVS_CONN_COUNTED;
-	lvs_conn_count_unconfirmed(cp, 1);
-	atomic_inc(&dest->server.total);
-	lvs_dest_counts(dest, false, true);
-}
+/* ------------------------------------------------- inserting and removing -- */
 
 static void lvs_conn_unbind(struct lvs_conn *cp)
 {
@@ -73,135 +46,6 @@ static void lvs_conn_unbind(struct lvs_conn *cp)
 	atomic_dec(&dest->server.total);
 	lvs_dest_counts(dest, cp->flags & LVS_CONN_ACTIVE, true);
 	rcu_read_unlock();
-}
-
-static __always_inline void lvs_conn_set_addr(struct lvs_conn *cp, enum lvs_end end, const __be32 *addr)
-{
-	__be32 *to = (__be32 *)lvs_conn_addr(cp, end);
-
-	if (likely(cp->af == AF_INET))
-		*to = *addr;
-	else
-		memcpy(to, addr, sizeof(struct in6_addr));
-}
-
-/* Sets the real server's address.  A bypass connection has none. */
-static void lvs_conn_set_real(struct lvs_conn *cp, const struct lvs_conn_spec *s)
-{
-	const __be32 *daddr;
-
-	cp->daf = s->dest ? (u8)s->dest->server.af : s->af;
-	if (!s->dest || cp->daf != cp->af)
-		return;
-	daddr = s->dest->server.addr.ip6;
-	lvs_conn_set_addr(cp, LVS_REAL, daddr);
-	/* Only NAT rewrites packets. */
-	if ((s->flags & IP_VS_CONN_F_FWD_MASK) == IP_VS_CONN_F_MASQ)
-		cp->in = lvs_delta_make(s->af, s->vaddr, s->vport, daddr, s->dport);
-}
-
-static noinline struct lvs_conn *lvs_conn_alloc_late(const struct lvs_conn_spec *s)
-{
-	struct lvs_shifted *late = kmem_cache_zalloc(lvs_conn_cache(s->af, true), GFP_ATOMIC);
-
-	if (!late)
-		return NULL;
-	late->shift = *s->shift;
-	late->c.c.flags = LVS_CONN_LATE;
-	return &late->c.c;
-}
-
-static struct lvs_conn *lvs_conn_alloc(const struct lvs_conn_spec *s)
-{
-	struct lvs_extra *e;
-
-	if (unlikely(s->shift))
-		return lvs_conn_alloc_late(s);
-	if (likely(!s->helper && !s->call))
-		return kmem_cache_zalloc(lvs_conn_cache(s->af, false), GFP_ATOMIC);
-	e = kzalloc(sizeof(*e), GFP_ATOMIC);
-	if (!e)
-		return NULL;
-	e->c.c.flags = LVS_CONN_EXTRA;
-	if (s->call) {
-		e->salt = s->call->hash;
-		/* Only listings need the text, so the allocation may fail. */
-		e->data = kasprintf(GFP_ATOMIC, "%s %.*s", s->call->engine, (int)s->call->len,
-				    s->call->text);
-	} else {
-		e->port = s->helper - 1;
-	}
-	return &e->c.c;
-}
-
-/* Adds @by to the namespace's counts of expected connections and of connections with a helper. */
-static void lvs_conn_count_kind(const struct lvs_conn *cp, int by)
-{
-	if (unlikely(cp->flags & IP_VS_CONN_F_NO_CPORT))
-		atomic_add(by, &cp->ns->no_cport_conns);
-	if (unlikely(lvs_conn_has_helper(cp)))
-		atomic_add(by, &cp->ns->helped[lvs_extra(cp)->port]);
-}
-
-/* Reserves the room of an entry with LVS_CONN_EXTRA: all of it, or none. */
-static noinline bool lvs_room_get_extra(struct lvs_netns *ns, u32 flags)
-{
-	int n = 0;
-
-	while (n < LVS_EXTRA_ROOM && lvs_room_get(ns, flags))
-		n++;
-	if (n < LVS_EXTRA_ROOM)
-		atomic_sub(n, &ns->n_conns);
-	return n == LVS_EXTRA_ROOM;
-}
-
-struct lvs_conn *lvs_conn_new(struct lvs_netns *ns, const struct lvs_conn_spec *s)
-{
-	bool extra = unlikely(s->helper || s->call) && !s->shift;
-	struct lvs_conn *cp;
-
-	if (extra ? !lvs_room_get_extra(ns, s->flags) : !lvs_room_get(ns, s->flags))
-		return NULL;
-	cp = lvs_conn_alloc(s);
-	if (!cp) {
-		atomic_sub(extra ? LVS_EXTRA_ROOM : 1, &ns->n_conns);
-		atomic_long_inc(&ns->pressure.refused);
-		return NULL;
-	}
-	cp->ns = ns;
-	cp->af = s->af;
-	cp->proto = s->proto;
-	cp->cport = s->cport;
-	cp->vport = s->vport;
-	cp->dport = s->dport;
-	lvs_conn_set_addr(cp, LVS_CLIENT, s->caddr);
-	lvs_conn_set_addr(cp, LVS_VIRTUAL, s->vaddr);
-	lvs_conn_set_real(cp, s);
-	cp->flags |= s->flags | IP_VS_CONN_F_INACTIVE;
-	cp->timeout = s->timeout;
-	cp->lastuse = (u32)jiffies;
-	cp->control = s->control;
-	spin_lock_init(&cp->lock);
-	if ((s->flags & (IP_VS_CONN_F_FWD_MASK | IP_VS_CONN_F_TEMPLATE)) == IP_VS_CONN_F_MASQ)
-		cp->flags |= LVS_CONN_MUTE;
-	if (s->dest && (s->proto == IPPROTO_TCP || s->proto == IPPROTO_UDP) &&
-	    !(s->flags & IP_VS_CONN_F_TEMPLATE))
-		cp->flags |= LVS_CONN_UNSURE;
-	lvs_conn_bind(cp, s->dest);
-	lvs_conn_count_kind(cp, 1);
-	return cp;
-}
-
-void lvs_conn_free(struct lvs_conn *cp)
-{
-	if (unlikely(cp->flags & LVS_CONN_EXTRA)) {
-		kfree(lvs_extra(cp)->data);
-		kfree(lvs_extra(cp));
-	} else if (unlikely(cp->flags & LVS_CONN_LATE)) {
-		kmem_cache_free(lvs_conn_cache(cp->af, true), lvs_conn_shift(cp));
-	} else {
-		kmem_cache_free(lvs_conn_cache(cp->af, false), cp);
-	}
 }
 
 /* Drops the connection's references and removes it from all counts. */
@@ -630,38 +474,4 @@ void lvs_conn_net_exit(struct lvs_netns *ns)
 			break;
 		schedule_timeout_uninterruptible(1);
 	}
-}
-
-/* Nothing is copied to user space.  The usercopy region only keeps the kernel from merging this
- * cache with others of its size. */
-static struct kmem_cache *lvs_cache(const char *name, unsigned int size, unsigned int align)
-{
-	return kmem_cache_create_usercopy(name, size, align, 0, 0, sizeof(long), NULL);
-}
-
-int lvs_conn_caches_init(void)
-{
-	enum { SHIFT = offsetof(struct lvs_shifted, c) };
-
-	BUILD_BUG_ON(offsetof(struct lvs_conn, cport) != offsetof(struct lvs_node, tag));
-	BUILD_BUG_ON(IS_ENABLED(CONFIG_LOCKDEP) == 0 && sizeof(spinlock_t) == 4 &&
-		     sizeof(struct lvs_conn) > 128);
-	lvs_conn_caches[0] = lvs_cache("ip_vs_conn", sizeof(struct lvs_conn), 64);
-	lvs_conn_caches[1] = lvs_cache("ip_vs_conn6", sizeof(struct lvs_conn6), 64);
-	lvs_conn_caches[2] = lvs_cache("ip_vs_late", SHIFT + sizeof(struct lvs_conn), 16);
-	lvs_conn_caches[3] = lvs_cache("ip_vs_late6", SHIFT + sizeof(struct lvs_conn6), 16);
-	if (lvs_conn_caches[0] && lvs_conn_caches[1] && lvs_conn_caches[2] && lvs_conn_caches[3]) {
-		lvs_conn_rcu_batches_init();
-		return 0;
-	}
-	lvs_conn_caches_exit();
-	return -ENOMEM;
-}
-
-void lvs_conn_caches_exit(void)
-{
-	unsigned int i;
-
-	for (i = 0; i < LVS_CACHES; i++)
-		kmem_cache_destroy(lvs_conn_caches[i]);
 }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "conn/conn_table.h"
-#include "lib/state.h"
 
 /* A dead connection is not found, and does not keep another one out of the table. */
 static __always_inline bool lvs_conn_is_client(const struct lvs_conn *cp, u8 af, u8 proto,

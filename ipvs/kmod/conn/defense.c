@@ -6,7 +6,10 @@
  */
 #include <linux/mm.h>
 
-#include "table/private.h"
+#include "conn/conn.h"
+#include "conn/defense.h"
+#include "conn/limit.h"
+#include "table/objects.h"
 
 enum {
 	LVS_MODE_OFF, LVS_MODE_AUTO, LVS_MODE_AUTO_ON, LVS_MODE_ALWAYS,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Connections as listings show them. */
-#include "table/private.h"
+#include "conn/listing.h"
+#include "table/objects.h"
 
 u16 lvs_conn_end(const struct lvs_conn *cp, enum lvs_end end, union nf_inet_addr *addr)
 {

@@ -8,7 +8,9 @@
 #include <net/netfilter/nf_conntrack_core.h>
 #include <net/netfilter/nf_conntrack_zones.h>
 
-#include "table/private.h"
+#include "conn/listing.h"
+#include "conn/nfct.h"
+#include "lib/parse.h"
 
 u32 lvs_nfct_wanted(const struct lvs_netns *ns)
 {

@@ -40,4 +40,11 @@ static inline bool lvs_guard_knows(struct lvs_guard *g, u32 hash, u32 now)
 	return false;
 }
 
+struct lvs_netns;
+
+/* [packet] True: there is a flood, so drop this SYN; the client must send it again. */
+bool lvs_guard_stops(struct lvs_netns *ns, u32 hash);
+/* Turns the filter on or off.  Called twice a second; may sleep. */
+void lvs_guard_update(struct lvs_netns *ns);
+
 #endif

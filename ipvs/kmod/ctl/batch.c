@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "ctl/batch.h"
+#include "ctl/genl_parse.h"
 
 int lvs_batch_fail(struct lvs_batch *b, const struct nlattr *attr, u32 step, u32 want, int err)
 {

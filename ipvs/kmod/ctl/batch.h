@@ -6,9 +6,11 @@
 #ifndef LVS_CTL_BATCH_H
 #define LVS_CTL_BATCH_H
 
-#include "ctl/genl_parse.h"
+#include "lib/keys.h"
 #include "uapi/lvsd_ipvs.h"
 
+struct lvs_netns;
+struct lvs_service;
 struct lvs_undo;
 
 struct lvs_want {

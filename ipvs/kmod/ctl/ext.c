@@ -1,119 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The netlink family LVSD_IPVS, which reports changes to its listeners.
- * uapi/lvsd_ipvs.h describes the messages.
+ * Our extension, the netlink family LVSD_IPVS: its table of commands, and the commands that only read
+ * counters.  uapi/lvsd_ipvs.h describes the messages.
  */
 #include <linux/module.h>
 
 #include "ctl/ext.h"
-#include "ctl/genl_parse.h"
-
-static bool lvs_events_ready __read_mostly;
-
-static const u32 lvs_event_codes[] = {
-	[LVS_EV_SERVICE_ADDED] = LVSD_IPVS_EVENT_SERVICE_ADDED,
-	[LVS_EV_SERVICE_CHANGED] = LVSD_IPVS_EVENT_SERVICE_CHANGED,
-	[LVS_EV_SERVICE_REMOVED] = LVSD_IPVS_EVENT_SERVICE_REMOVED,
-	[LVS_EV_DEST_ADDED] = LVSD_IPVS_EVENT_SERVER_ADDED,
-	[LVS_EV_DEST_CHANGED] = LVSD_IPVS_EVENT_SERVER_CHANGED,
-	[LVS_EV_DEST_REMOVED] = LVSD_IPVS_EVENT_SERVER_REMOVED,
-	[LVS_EV_CONFIG_CHANGED] = LVSD_IPVS_EVENT_CONFIG_CHANGED,
-	[LVS_EV_ZEROED] = LVSD_IPVS_EVENT_ZEROED,
-};
-
-static int lvs_fill_event_service(struct sk_buff *skb, enum lvs_event what,
-				  const struct lvs_service *svc)
-{
-	struct nlattr *nest;
-
-	if (what == LVS_EV_SERVICE_ADDED || what == LVS_EV_SERVICE_CHANGED)
-		return lvs_fill_service(skb, LVSD_IPVS_ATTR_SERVICE, (struct lvs_service *)svc,
-					false);
-	nest = nla_nest_start_noflag(skb, LVSD_IPVS_ATTR_SERVICE);
-	if (!nest || lvs_fill_key(skb, &svc->key))
-		return -EMSGSIZE;
-	nla_nest_end(skb, nest);
-	return 0;
-}
-
-static int lvs_fill_event(struct sk_buff *skb, struct lvs_netns *ns, enum lvs_event what,
-			  const struct lvs_service *svc, const struct lvs_dest *dest)
-{
-	void *hdr = genlmsg_put(skb, 0, 0, &lvs_event_family, 0, LVSD_IPVS_CMD_EVENT);
-
-	if (!hdr ||
-	    nla_put_u64_64bit(skb, LVSD_IPVS_ATTR_GENERATION, ns->genid, LVSD_IPVS_ATTR_PAD) ||
-	    nla_put_u32(skb, LVSD_IPVS_ATTR_EVENT, lvs_event_codes[what]) ||
-	    (svc && lvs_fill_event_service(skb, what, svc)) ||
-	    (dest && lvs_fill_dest(skb, LVSD_IPVS_ATTR_SERVER, (struct lvs_dest *)dest, false)))
-		return -EMSGSIZE;
-	genlmsg_end(skb, hdr);
-	return 0;
-}
-
-/* Tells the listeners that they have missed an event. */
-static void lvs_event_lost(struct lvs_netns *ns)
-{
-	genl_set_err(&lvs_event_family, ns->net, 0, LVS_GROUP_EVENTS, ENOBUFS);
-}
-
-static void lvs_event_make(struct lvs_netns *ns, enum lvs_event what,
-			   const struct lvs_service *svc, const struct lvs_dest *dest)
-{
-	struct lvs_held_events *held = ns->genl_priv;
-	struct sk_buff *skb = nlmsg_new(NLMSG_DEFAULT_SIZE, GFP_KERNEL);
-
-	if (skb && lvs_fill_event(skb, ns, what, svc, dest)) {
-		nlmsg_free(skb);
-		skb = NULL;
-	}
-	if (skb && held)
-		__skb_queue_tail(&held->queue, skb);
-	else if (skb)
-		genlmsg_multicast_netns(&lvs_event_family, ns->net, skb, 0, LVS_GROUP_EVENTS, GFP_KERNEL);
-	else if (held)
-		held->lost = true;
-	else
-		lvs_event_lost(ns);
-}
-
-bool lvs_event_has_listeners(struct net *net, unsigned int group)
-{
-	return READ_ONCE(lvs_events_ready) && genl_has_listeners(&lvs_event_family, net, group);
-}
-
-void lvs_event_changed(struct lvs_netns *ns, enum lvs_event what,
-		       const struct lvs_service *svc, const struct lvs_dest *dest)
-{
-	if (!ns->dying && lvs_event_has_listeners(ns->net, LVS_GROUP_EVENTS))
-		lvs_event_make(ns, what, svc, dest);
-}
-
-void lvs_events_hold(struct lvs_netns *ns, struct lvs_held_events *held)
-{
-	__skb_queue_head_init(&held->queue);
-	held->genid = ns->genid;
-	held->lost = false;
-	ns->genl_priv = held;
-}
-
-void lvs_events_release(struct lvs_netns *ns, bool send)
-{
-	struct lvs_held_events *held = ns->genl_priv;
-	struct sk_buff *skb;
-
-	ns->genl_priv = NULL;
-	if (!send) {
-		/* The changes were undone, and no listener saw them. */
-		ns->genid = held->genid;
-		__skb_queue_purge(&held->queue);
-		return;
-	}
-	while ((skb = __skb_dequeue(&held->queue)))
-		genlmsg_multicast_netns(&lvs_event_family, ns->net, skb, 0, LVS_GROUP_EVENTS, GFP_KERNEL);
-	if (held->lost)
-		lvs_event_lost(ns);
-}
+#include "ctl/ext_batch.h"
+#include "ctl/ext_events.h"
+#include "ctl/ext_fast.h"
+#include "ctl/ext_health.h"
+#include "ctl/ext_late.h"
+#include "ctl/ext_peers.h"
+#include "ctl/genl_family.h"
+#include "vrrp_tx.h"
 
 static int lvs_event_generation(struct sk_buff *skb, struct genl_info *info)
 {
@@ -183,6 +83,11 @@ static int lvs_event_numbers(struct sk_buff *skb, struct genl_info *info)
 	return genlmsg_reply(reply, info);
 }
 
+static int lvs_ext_vrrp_tx(struct sk_buff *skb, struct genl_info *info)
+{
+	return lvs_beat_command(&lvs_event_family, info);
+}
+
 static struct netlink_range_validation lvs_beat_intervals = { .min = 10, .max = 255000 };
 
 static const struct nla_policy lvs_event_policy[LVSD_IPVS_ATTR_END] = {
@@ -221,37 +126,11 @@ static const struct genl_small_ops lvs_event_ops[] = {
 	  .dumpit = lvs_event_dump_health },
 	{ .cmd = LVSD_IPVS_CMD_BATCH, .flags = GENL_ADMIN_PERM,
 	  .validate = GENL_DONT_VALIDATE_STRICT, .doit = lvs_event_batch },
-	{ .cmd = LVSD_IPVS_CMD_SET_BEAT, .flags = GENL_ADMIN_PERM, .doit = lvs_beat_command },
-	{ .cmd = LVSD_IPVS_CMD_GET_BEAT, .flags = GENL_ADMIN_PERM, .doit = lvs_beat_command },
-	{ .cmd = LVSD_IPVS_CMD_DEL_BEAT, .flags = GENL_ADMIN_PERM, .doit = lvs_beat_command },
+	{ .cmd = LVSD_IPVS_CMD_SET_BEAT, .flags = GENL_ADMIN_PERM, .doit = lvs_ext_vrrp_tx },
+	{ .cmd = LVSD_IPVS_CMD_GET_BEAT, .flags = GENL_ADMIN_PERM, .doit = lvs_ext_vrrp_tx },
+	{ .cmd = LVSD_IPVS_CMD_DEL_BEAT, .flags = GENL_ADMIN_PERM, .doit = lvs_ext_vrrp_tx },
 	{ .cmd = LVSD_IPVS_CMD_LATE_JOIN, .flags = GENL_ADMIN_PERM, .doit = lvs_event_join },
 	{ .cmd = LVSD_IPVS_CMD_LATE_VERDICT, .doit = lvs_event_verdict },
-};
-
-#ifdef GENL_MCAST_CAP_NET_ADMIN
-#define LVS_GROUP_FLAGS .flags = GENL_MCAST_CAP_NET_ADMIN
-#else
-#define LVS_GROUP_FLAGS
-#endif
-
-static const struct genl_multicast_group lvs_event_groups[] = {
-	[LVS_GROUP_EVENTS] = { .name = LVSD_IPVS_GROUP_EVENTS, LVS_GROUP_FLAGS },
-	[LVS_GROUP_HEALTH] = { .name = LVSD_IPVS_GROUP_HEALTH, LVS_GROUP_FLAGS },
-};
-
-struct genl_family lvs_event_family __ro_after_init = {
-	.name = LVSD_IPVS_GENL_NAME,
-	.version = LVSD_IPVS_GENL_VERSION,
-	.maxattr = LVSD_IPVS_ATTR_END - 1,
-	.policy = lvs_event_policy,
-	.netnsok = true,
-	.parallel_ops = true,
-	.module = THIS_MODULE,
-	.small_ops = lvs_event_ops,
-	.n_small_ops = ARRAY_SIZE(lvs_event_ops),
-	.resv_start_op = LVSD_IPVS_CMD_END,
-	.mcgrps = lvs_event_groups,
-	.n_mcgrps = ARRAY_SIZE(lvs_event_groups),
 };
 
 int lvs_event_init(void)
@@ -261,6 +140,9 @@ int lvs_event_init(void)
 	if (err)
 		return err;
 	netlink_register_notifier(&lvs_event_sockets);
+	lvs_event_family.policy = lvs_event_policy;
+	lvs_event_family.small_ops = lvs_event_ops;
+	lvs_event_family.n_small_ops = ARRAY_SIZE(lvs_event_ops);
 	err = genl_register_family(&lvs_event_family);
 	if (!err) {
 		WRITE_ONCE(lvs_events_ready, true);

@@ -15,8 +15,11 @@
 #include <linux/delay.h>
 
 #include "ctl/batch.h"
-#include "ctl/ext.h"
-#include "ctl/genl_parse.h"
+#include "ctl/ext_batch.h"
+#include "ctl/ext_events.h"
+#include "ctl/genl_family.h"
+#include "table/dest.h"
+#include "table/service.h"
 
 enum lvs_undo_op { LVS_UNDO_SVC_ADD, LVS_UNDO_SVC_EDIT, LVS_UNDO_DEST_ADD, LVS_UNDO_DEST_EDIT };
 

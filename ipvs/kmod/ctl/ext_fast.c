@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /* GET_FAST: what the fast path does for each service, and the checksum of its scheduler. */
-#include "ctl/ext.h"
-#include "ctl/genl_parse.h"
+#include "ctl/ext_fast.h"
+#include "ctl/genl_dump.h"
+#include "ctl/genl_family.h"
+#include "fastpath/watch.h"
+#include "table/service.h"
 
 static int lvs_fill_fast(struct sk_buff *skb, struct lvs_service *svc)
 {

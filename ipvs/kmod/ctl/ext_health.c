@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Servers that fail connections: messages to the group "health", and listings. */
-#include "ctl/ext.h"
-#include "ctl/genl_parse.h"
+#include "ctl/ext_events.h"
+#include "ctl/ext_health.h"
+#include "ctl/genl_dump.h"
+#include "ctl/genl_family.h"
+#include "table/service.h"
 
 enum { LVS_BURST_MAX = 1000000, LVS_PAUSE_MAX = 3600000 };
 

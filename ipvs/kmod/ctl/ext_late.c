@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The messages of late binding: LATE_JOIN, LATE_QUESTION and LATE_VERDICT. */
-#include "ctl/ext.h"
+#include "ctl/ext_late.h"
+#include "ctl/genl_family.h"
+#include "late/late.h"
 
 static int lvs_event_ask(struct lvs_netns *ns, u32 port, const struct lvsd_ipvs_question *q, const u8 *data, u32 len)
 {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /* SET_PEERS, and the peers in GET_SYNC, of the family LVSD_IPVS: uapi/lvsd_ipvs.h. */
-#include "ctl/ext.h"
+#include "ctl/ext_peers.h"
 #include "ctl/genl_parse.h"
+#include "sync/peers.h"
 
 static int lvs_peers_addr_len(u16 af)
 {

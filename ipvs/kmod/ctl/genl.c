@@ -9,13 +9,15 @@
 #include <net/addrconf.h>
 #include <net/genetlink.h>
 
-#include "table/netns_ipvs.h"
+#include "conn/listing.h"
+#include "ctl/genl.h"
+#include "ctl/genl_dump.h"
+#include "ctl/genl_family.h"
 #include "ctl/genl_parse.h"
-
-bool lvs_ipv6_enabled(void)
-{
-	return IS_ENABLED(CONFIG_IPV6) && ipv6_mod_enabled();
-}
+#include "sync/daemon.h"
+#include "table/dest.h"
+#include "table/service.h"
+#include "table/stats.h"
 
 /* ------------------------------------------------------------------- daemons */
 
@@ -216,22 +218,11 @@ static const struct genl_small_ops lvs_genl_ops[] = {
 	LVS_OP(FLUSH, .doit = lvs_genl_set),
 };
 
-struct genl_family lvs_genl_family __ro_after_init = {
-	.name = IPVS_GENL_NAME,
-	.version = IPVS_GENL_VERSION,
-	.maxattr = IPVS_CMD_ATTR_MAX,
-	.policy = lvs_cmd_policy,
-	.netnsok = true,
-	/* The namespace's mutex is all that a request waits for. */
-	.parallel_ops = true,
-	.module = THIS_MODULE,
-	.small_ops = lvs_genl_ops,
-	.n_small_ops = ARRAY_SIZE(lvs_genl_ops),
-	.resv_start_op = IPVS_CMD_FLUSH + 1,
-};
-
 int lvs_genl_init(void)
 {
+	lvs_genl_family.policy = lvs_cmd_policy;
+	lvs_genl_family.small_ops = lvs_genl_ops;
+	lvs_genl_family.n_small_ops = ARRAY_SIZE(lvs_genl_ops);
 	return genl_register_family(&lvs_genl_family);
 }
 

@@ -6,8 +6,13 @@
  */
 #include <net/genetlink.h>
 
-#include "table/netns_ipvs.h"
+#include "ctl/genl_dump.h"
+#include "ctl/genl_family.h"
 #include "ctl/genl_parse.h"
+#include "sync/daemon.h"
+#include "table/dest.h"
+#include "table/service.h"
+#include "table/stats.h"
 
 static int lvs_fill_stats(struct sk_buff *skb, int attr, const struct lvs_stats *s)
 {

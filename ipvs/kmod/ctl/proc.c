@@ -8,8 +8,13 @@
 #include <linux/proc_fs.h>
 #include <linux/seq_file.h>
 
-#include "table/netns_ipvs.h"
+#include "conn/listing.h"
+#include "ctl/proc.h"
 #include "ctl/proc_format.h"
+#include "helper/helper.h"
+#include "table/dest.h"
+#include "table/service.h"
+#include "table/stats.h"
 
 static void lvs_puts(struct seq_file *m, const char *line)
 {

@@ -3,9 +3,9 @@
 #ifndef LVS_CTL_PROC_FORMAT_H
 #define LVS_CTL_PROC_FORMAT_H
 
-#include "lib/keys.h"
 #include "lib/estimator.h"
 #include "lib/htable.h"
+#include "lib/keys.h"
 
 enum {
 	LVS_LINE = 256,		/* room for any line */

@@ -10,7 +10,11 @@
 #include <linux/uaccess.h>
 #include <net/sock.h>
 
-#include "table/netns_ipvs.h"
+#include "conn/listing.h"
+#include "ctl/sockopt.h"
+#include "sync/daemon.h"
+#include "table/service.h"
+#include "table/stats.h"
 
 enum { LVS_VERSION_TEXT = 64 };
 

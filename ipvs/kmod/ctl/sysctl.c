@@ -14,7 +14,10 @@
 #include <linux/swap.h>
 #include <linux/user_namespace.h>
 
-#include "table/netns_ipvs.h"
+#include "conn/defense.h"
+#include "ctl/sysctl.h"
+#include "table/family.h"
+#include "table/service.h"
 
 enum { LVS_CONN_MAX = 1 << 30 };
 

@@ -37,8 +37,8 @@
 #ifndef LVS_FASTPATH_FASTPATH_H
 #define LVS_FASTPATH_FASTPATH_H
 
-#include "table/private.h"
-#include "uapi/lvsd_ipvs.h"
+#include "conn/conn_table.h"
+#include "table/netns_ipvs.h"
 
 enum {
 	LVS_FAST_PATHS = 256,		/* number 0 means none */
@@ -196,22 +196,5 @@ static __always_inline bool lvs_dst_holds(struct dst_entry *dst, u32 cookie, u8 
 		       container_of(dst, struct rtable, dst)->rt_genid == rt_genid_ipv4(dev_net(dst->dev));
 	return dst_check(dst, cookie);
 }
-
-/* -------- ingress.c; @priv is a struct lvs_fast_device */
-unsigned int lvs_fast_hook(void *priv, struct sk_buff *skb, const struct nf_hook_state *state);
-
-/* -------- flowtable.c */
-enum lvsd_ipvs_fast lvs_fast_mode(const struct lvs_service *svc);
-/* [packet] Grants a lease to the flow of @pkt, which came from device @iif and leaves by @dst.
- * @always: the packet has passed foreign hooks. */
-void lvs_fast_grant(struct lvs_netns *ns, struct lvs_conn *cp, const struct lvs_pkt *pkt, int iif,
-		    enum lvs_dir dir, struct dst_entry *dst, bool always);
-
-/* -------- offload.c */
-/* The last hook of POST_ROUTING.  In mode ALWAYS, it grants the lease if the packet is unchanged. */
-unsigned int lvs_fast_post(void *priv, struct sk_buff *skb, const struct nf_hook_state *state);
-
-/* -------- watch.c */
-void lvs_fast_watch_soon(struct lvs_fast *f);
 
 #endif

@@ -1,6 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The fast path's tables of leases and of paths.  fastpath.h explains them. */
-#include "fastpath/fastpath.h"
+#include "fastpath/flowtable.h"
+#include "fastpath/hooks.h"
+#include "table/route.h"
+
+void lvs_fast_watch_soon(struct lvs_fast *f)
+{
+	if (!test_and_set_bit(0, &f->watch_asked))
+		mod_delayed_work(lvs_wq, &f->watch, 0);
+}
 
 /* ------------------------------------------------------------------- flows -- */
 

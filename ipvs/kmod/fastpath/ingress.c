@@ -7,115 +7,13 @@
 #include <net/neighbour.h>
 #include <net/netfilter/nf_conntrack.h>
 
-#include "packet/mangle.h"
+#include "conn/conn.h"
 #include "fastpath/fastpath.h"
-
-/* ----------------------------------------------------------------- sending -- */
-
-/* Updates /proc/net/snmp as the IP layer would have. */
-static __always_inline void lvs_ip_received(struct net *net, const struct sk_buff *skb, u8 af)
-{
-	u32 pieces = max_t(u32, 1, skb_shinfo(skb)->gso_segs);
-
-	if (af == AF_INET) {
-		__IP_UPD_PO_STATS(net, IPSTATS_MIB_IN, skb->len);
-		__IP_ADD_STATS(net, IPSTATS_MIB_NOECTPKTS + (ip_hdr(skb)->tos & INET_ECN_MASK), pieces);
-		return;
-	}
-#if IS_ENABLED(CONFIG_IPV6)
-	{
-		struct inet6_dev *idev = __in6_dev_get(skb->dev);
-		u8 ecn = ipv6_get_dsfield(ipv6_hdr(skb)) & INET_ECN_MASK;
-
-		__IP6_UPD_PO_STATS(net, idev, IPSTATS_MIB_IN, skb->len);
-		__IP6_ADD_STATS(net, idev, IPSTATS_MIB_NOECTPKTS + ecn, pieces);
-	}
-#endif
-}
-
-static __always_inline void lvs_ip_sent(struct net *net, const struct sk_buff *skb, u8 af,
-					struct dst_entry *dst, bool forwarded)
-{
-	if (af == AF_INET) {
-		if (forwarded)
-			__IP_INC_STATS(net, IPSTATS_MIB_OUTFORWDATAGRAMS);
-		__IP_UPD_PO_STATS(net, IPSTATS_MIB_OUT, skb->len);
-		return;
-	}
-#if IS_ENABLED(CONFIG_IPV6)
-	if (forwarded)
-		__IP6_INC_STATS(net, ip6_dst_idev(dst), IPSTATS_MIB_OUTFORWDATAGRAMS);
-	__IP6_UPD_PO_STATS(net, ip6_dst_idev(dst), IPSTATS_MIB_OUT, skb->len);
-#endif
-}
-
-/* The neighbour of the next hop, if the kernel has one in the family of the packet. */
-static __always_inline struct neighbour *lvs_next_hop(struct dst_entry *dst, const struct sk_buff *skb, u8 af)
-{
-	const struct rtable *rt = container_of(dst, struct rtable, dst);
-
-	if (af == AF_INET && likely(rt->rt_gw_family != AF_INET6))
-		return __ipv4_neigh_lookup_noref(dst->dev, (__force u32)(rt->rt_gw_family ? rt->rt_gw4 :
-											 ip_hdr(skb)->daddr));
-#if IS_ENABLED(CONFIG_IPV6)
-	if (af == AF_INET6)
-		return __ipv6_neigh_lookup_noref(dst->dev, rt6_nexthop(container_of(dst, struct rt6_info, dst),
-								       &ipv6_hdr(skb)->daddr));
-#endif
-	return NULL;
-}
-
-/* The neighbour may queue the packet.  If it does not answer, the kernel makes an ICMP error, and reads
- * skb->cb as the IP layer would have left it. */
-static noinline unsigned int lvs_fast_send_uncached(struct neighbour *n, struct sk_buff *skb, bool other_family)
-{
-	memset(skb->cb, 0, sizeof(skb->cb));
-	neigh_output(n, skb, other_family);
-	return NF_STOLEN;
-}
-
-/* Sends to a next hop that has no neighbour entry yet, or is of the other family. */
-static noinline unsigned int lvs_fast_send_rare(struct sk_buff *skb, struct dst_entry *dst, u8 af)
-{
-	struct neighbour *n = ERR_PTR(-EAFNOSUPPORT);
-	bool other_family = false;
-
-	if (af == AF_INET)
-		n = ip_neigh_for_gw(container_of(dst, struct rtable, dst), skb, &other_family);
-#if IS_ENABLED(CONFIG_IPV6)
-	else
-		n = __neigh_create(&nd_tbl, rt6_nexthop(container_of(dst, struct rt6_info, dst), &ipv6_hdr(skb)->daddr),
-				   dst->dev, false);
-#endif
-	return IS_ERR(n) ? NF_DROP : lvs_fast_send_uncached(n, skb, other_family);
-}
-
-/* The packet is already modified, so an error drops it, as in the slow path. */
-static __always_inline unsigned int lvs_fast_send(struct sk_buff *skb, struct dst_entry *dst, u8 af,
-						  u32 hash)
-{
-	struct net_device *dev = dst->dev;
-	struct neighbour *n;
-
-	if (unlikely(skb_headroom(skb) < LL_RESERVED_SPACE(dev)) &&
-	    skb_cow_head(skb, LL_RESERVED_SPACE(dev)))
-		return NF_DROP;
-	skb_forward_csum(skb);
-	skb_orphan(skb);
-	skb_clear_tstamp(skb);
-	/* Saves the queueing layer from computing a flow hash. */
-	if (!skb->hash && hash)
-		__skb_set_sw_hash(skb, hash, true);
-	skb->dev = dev;
-	skb_dst_set_noref(skb, dst);
-	n = lvs_next_hop(dst, skb, af);
-	if (unlikely(!n))
-		return lvs_fast_send_rare(skb, dst, af);
-	if (unlikely(!(READ_ONCE(n->nud_state) & NUD_CONNECTED) || !READ_ONCE(n->hh.hh_len)))
-		return lvs_fast_send_uncached(n, skb, false);
-	neigh_hh_output(&n->hh, skb);
-	return NF_STOLEN;
-}
+#include "fastpath/ingress.h"
+#include "fastpath/xmit.h"
+#include "packet/mangle.h"
+#include "packet/tunnel.h"
+#include "table/stats.h"
 
 /* --------------------------------------------------------------- the lease -- */
 
@@ -274,16 +172,6 @@ static noinline unsigned int lvs_fast_tunnel(struct sk_buff *skb, struct lvs_con
 	lvs_count_in(cp->dest, x.pkt.end);
 	lvs_fast_touch(skb, cp, false);
 	return lvs_xmit_tunnel(&x, cp);
-}
-
-unsigned int lvs_fast_output(struct sk_buff *skb, struct dst_entry *dst, u8 af)
-{
-	if (af == AF_INET) {
-		lvs_ip_sent(dev_net(dst->dev), skb, AF_INET, dst, false);
-		return lvs_fast_send(skb, dst, AF_INET, skb->hash);
-	}
-	lvs_ip_sent(dev_net(dst->dev), skb, AF_INET6, dst, false);
-	return lvs_fast_send(skb, dst, AF_INET6, skb->hash);
 }
 
 /* A mark may select another route.  Tunnel metadata is attached as a dst. */

@@ -2,7 +2,11 @@
 /* Decides which flows get a lease of the fast path.  fastpath.h explains them. */
 #include <net/l3mdev.h>
 
+#include "conn/conn.h"
 #include "fastpath/fastpath.h"
+#include "fastpath/flowtable.h"
+#include "fastpath/hooks.h"
+#include "fastpath/offload.h"
 
 /* ------------------------------------------ leases despite foreign hooks -- */
 

@@ -10,6 +10,9 @@
 #include <net/netfilter/nf_tables.h>
 
 #include "fastpath/fastpath.h"
+#include "fastpath/flowtable.h"
+#include "fastpath/hooks.h"
+#include "fastpath/watch.h"
 
 /* These hooks do not change IPVS packets, so they do not block the fast path:
  *  - AppArmor's hook looks only at packets that a SECMARK rule has marked.
@@ -24,12 +27,6 @@ static const char *const lvs_idle_hooks[] = {
 static const char *const lvs_hook_names[] = {
 	"PRE_ROUTING", "LOCAL_IN", "FORWARD", "LOCAL_OUT", "POST_ROUTING",
 };
-
-void lvs_fast_watch_soon(struct lvs_fast *f)
-{
-	if (!test_and_set_bit(0, &f->watch_asked))
-		mod_delayed_work(lvs_wq, &f->watch, 0);
-}
 
 /* ------------------------------------------------------- hooks of others -- */
 

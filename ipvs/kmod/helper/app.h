@@ -8,8 +8,7 @@
 #define LVS_HELPER_APP_H
 
 #include "helper/seqadj.h"
-
-enum { LVS_HELPER_PORTS = 8 };
+#include "lib/keys.h"
 
 enum lvs_offer_kind {
 	LVS_OFFER_NONE,

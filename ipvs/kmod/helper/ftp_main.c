@@ -2,8 +2,9 @@
 /* ip_vs_ftp.ko: FTP through services with NAT. */
 #include <linux/module.h>
 
-#include "table/netns_ipvs.h"
+#include "helper/app.h"
 #include "helper/ftp.h"
+#include "lib/version.h"
 
 static unsigned short ports[LVS_HELPER_PORTS] = { 21 };
 static unsigned int n_ports = 1;

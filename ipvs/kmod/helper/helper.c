@@ -14,8 +14,15 @@
 #include <linux/module.h>
 #include <net/ip6_checksum.h>
 
-#include "table/private.h"
+#include "conn/conn.h"
+#include "conn/create.h"
+#include "conn/nfct.h"
+#include "helper/app.h"
 #include "helper/control_stream.h"
+#include "helper/helper.h"
+#include "helper/hooks.h"
+#include "sync/hooks.h"
+#include "table/stats.h"
 
 enum { LVS_PORT_TRIES = 16 };
 

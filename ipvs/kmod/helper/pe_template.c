@@ -7,29 +7,13 @@
  */
 #include <linux/module.h>
 
-#include "table/private.h"
-
-u32 lvs_call_hash(const struct lvs_netns *ns, const char *text, u32 len)
-{
-	u64 w[LVS_PE_KEY / 8 + 1] = { };
-
-	memcpy(w, text, len);
-	return lvs_hash_words(&ns->conns.key, w, (len + 7) / 8) & ~LVS_HASH_ANSWER;
-}
-
-bool lvs_call_find(struct lvs_ctx *x, const struct lvs_pe *pe, struct lvs_call *call)
-{
-	u32 at = x->pkt.l4 + sizeof(struct udphdr);
-
-	if (x->quoted || at >= x->pkt.end || skb_linearize(x->skb))
-		return false;
-	call->engine = pe->name;
-	call->len = pe->find((const char *)x->skb->data + at, x->pkt.end - at, &call->text);
-	if (!call->len)
-		return false;
-	call->hash = lvs_call_hash(x->ns, call->text, call->len);
-	return true;
-}
+#include "conn/conn.h"
+#include "conn/create.h"
+#include "helper/hooks.h"
+#include "packet/new_conn.h"
+#include "packet/xmit.h"
+#include "table/dest.h"
+#include "table/stats.h"
 
 /* The service that has the sender as a server.  *@dest is that server. */
 static struct lvs_service *lvs_call_service(struct lvs_ctx *x, struct lvs_dest **dest)

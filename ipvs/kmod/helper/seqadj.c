@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
-#include "lib/bytes.h"
 #include "helper/seqadj.h"
+#include "lib/bytes.h"
 
 /* ------------------------------------------------------------------- lines -- */
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "helper/sip.h"
+#include "table/pe.h"
 
 static u32 lvs_line_length(const char *line, u32 len)
 {

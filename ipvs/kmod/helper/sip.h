@@ -3,7 +3,7 @@
 #ifndef LVS_HELPER_SIP_H
 #define LVS_HELPER_SIP_H
 
-#include "table/pe.h"
+#include "lib/kernel.h"
 
 /* The Call-ID; see struct lvs_pe. */
 u32 lvs_sip_call_id(const char *msg, u32 len, const char **id);

@@ -2,8 +2,9 @@
 /* ip_vs_pe_sip.ko: all packets of a call go to one server. */
 #include <linux/module.h>
 
-#include "table/netns_ipvs.h"
 #include "helper/sip.h"
+#include "lib/version.h"
+#include "table/pe.h"
 
 static const struct lvs_pe lvs_sip = {
 	.name = "sip",

@@ -15,7 +15,12 @@
 #include <net/netfilter/nf_conntrack.h>
 #include <net/tcp.h>
 
-#include "packet/mangle.h"
+#include "conn/conn.h"
+#include "late/divert.h"
+#include "late/hooks.h"
+#include "packet/output.h"
+#include "table/dest.h"
+#include "table/route.h"
 
 /* Does a transparent socket of this host get the segments from @server to @client? */
 static bool lvs_divert_has_socket(struct net *net, u8 af, const __be32 *server, __be16 sport, const __be32 *client,

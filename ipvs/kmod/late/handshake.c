@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "late/handshake.h"
+#include "lib/state.h"
 
 enum { LVS_HOLD_LEAST = 512, LVS_USUAL_MSS = 536, LVS_LEAST_MSS = 256 };
 /* A range behind a gap must end within the first LVS_GAP_FREE octets, or within LVS_GAP_RATIO times the

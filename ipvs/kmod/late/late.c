@@ -18,8 +18,21 @@
 #include <net/ip6_route.h>
 #include <net/netfilter/nf_conntrack.h>
 
-#include "packet/mangle.h"
+#include "conn/conn.h"
+#include "conn/create.h"
+#include "late/divert.h"
 #include "late/handshake.h"
+#include "late/hooks.h"
+#include "late/late.h"
+#include "lib/bytes.h"
+#include "packet/mangle.h"
+#include "packet/retry.h"
+#include "sync/hooks.h"
+#include "table/dest.h"
+#include "table/health.h"
+#include "table/route.h"
+#include "table/service.h"
+#include "table/stats.h"
 
 enum {
 	LVS_LATE_BUCKETS = 4096,

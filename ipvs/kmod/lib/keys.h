@@ -82,4 +82,7 @@ static inline bool lvs_peers_cfg_has(const struct lvs_peers_cfg *cfg, const unio
 	return false;
 }
 
+/* The most control ports that a helper can have. */
+enum { LVS_HELPER_PORTS = 8 };
+
 #endif

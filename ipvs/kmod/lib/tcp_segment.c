@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
+#include "lib/bytes.h"
+#include "lib/state.h"
 #include "lib/tcp_segment.h"
 
 enum { LVS_OPT_END, LVS_OPT_NOP, LVS_OPT_MSS, LVS_OPT_SCALE, LVS_OPT_SACK_OK, LVS_OPT_SACK, LVS_OPT_TS = 8 };

@@ -12,8 +12,7 @@
 #ifndef LVS_LIB_TCP_SEGMENT_H
 #define LVS_LIB_TCP_SEGMENT_H
 
-#include "lib/bytes.h"
-#include "lib/state.h"
+#include "lib/kernel.h"
 
 enum {
 	LVS_TCP_PSH = 0x08,

@@ -15,7 +15,17 @@
 #include <net/ip6_route.h>
 #include <net/route.h>
 
-#include "table/private.h"
+#include "conn/conn.h"
+#include "late/hooks.h"
+#include "lib/bytes.h"
+#include "packet/icmp.h"
+#include "packet/new_conn.h"
+#include "packet/output.h"
+#include "packet/retry.h"
+#include "packet/tunnel.h"
+#include "packet/xmit.h"
+#include "table/route.h"
+#include "table/stats.h"
 
 static bool lvs_icmp_sum_ok(struct lvs_ctx *x)
 {

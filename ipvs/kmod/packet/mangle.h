@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Changes the headers of a packet: address and port of one end, and the hop limit.
+ * Changes the headers of a packet: address and port of one end, and the TCP numbers of late binding.
  * Inline, for xmit.c and fastpath/ingress.c.
  */
 #ifndef LVS_PACKET_MANGLE_H
@@ -9,7 +9,8 @@
 #include <net/ip.h>
 #include <net/sctp/checksum.h>
 
-#include "table/private.h"
+#include "conn/conn_table.h"
+#include "lib/parse.h"
 
 static __always_inline u32 lvs_l4_header(u8 proto)
 {
@@ -108,5 +109,9 @@ static __always_inline void lvs_rewrite_headers(struct sk_buff *skb, const struc
 	if (pkt->flags & LVS_PKT_PORTS)
 		lvs_rewrite_l4(skb, pkt, port, delta, source);
 }
+
+/* Makes the headers writable, and rewrites them.  False: there is no memory. */
+bool lvs_rewrite_skb(struct sk_buff *skb, const struct lvs_pkt *pkt, const __be32 *addr,
+		     __be16 port, struct lvs_delta delta, bool source);
 
 #endif

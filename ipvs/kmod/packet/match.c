@@ -7,7 +7,8 @@
 #include <linux/netfilter/xt_ipvs.h>
 #include <net/netfilter/nf_conntrack.h>
 
-#include "table/private.h"
+#include "conn/conn.h"
+#include "packet/match.h"
 
 /* Rules match packets on their way to a server.  So swap source and destination, and look the
  * packet up as a reply.  Replies match no rule, as in stock IPVS. */

@@ -2,7 +2,18 @@
 /* Packets without a connection: finds the service and chooses a server. */
 #include <net/route.h>
 
-#include "table/private.h"
+#include "conn/conn.h"
+#include "conn/create.h"
+#include "conn/nfct.h"
+#include "conn/syn_filter.h"
+#include "helper/hooks.h"
+#include "packet/new_conn.h"
+#include "packet/output.h"
+#include "packet/retry.h"
+#include "sync/hooks.h"
+#include "table/health.h"
+#include "table/service.h"
+#include "table/stats.h"
 
 enum { LVS_TEMPLATE_TRIES = 3 };
 

@@ -13,8 +13,19 @@
 #include <net/inet_sock.h>
 #include <net/ip.h>
 
+#include "conn/conn.h"
+#include "conn/nfct.h"
+#include "helper/hooks.h"
+#include "late/hooks.h"
+#include "packet/icmp.h"
 #include "packet/mangle.h"
-#include "fastpath/fastpath.h"
+#include "packet/new_conn.h"
+#include "packet/nf_hooks.h"
+#include "packet/output.h"
+#include "packet/retry.h"
+#include "packet/xmit.h"
+#include "table/dest.h"
+#include "table/stats.h"
 
 static __always_inline bool lvs_skip(const struct sk_buff *skb, unsigned int hook)
 {
@@ -391,6 +402,4 @@ void lvs_hooks_init(struct lvs_netns *ns)
 	for (family = 0; family < LVS_FAMILIES; family++)
 		for (i = 0; i < LVS_HOOKS; i++)
 			ns->hooks[family][i].priv = ns;
-	ns->fast_hook = lvs_fast_hook;
-	ns->fast_post = lvs_fast_post;
 }

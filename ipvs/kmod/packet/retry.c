@@ -13,7 +13,13 @@
 #include <net/ip6_checksum.h>
 #include <net/netfilter/nf_conntrack.h>
 
-#include "table/private.h"
+#include "conn/listing.h"
+#include "conn/nfct.h"
+#include "packet/mangle.h"
+#include "packet/retry.h"
+#include "packet/retry_policy.h"
+#include "table/health.h"
+#include "table/route.h"
 
 /* ------------------------------------------------------------ the client's SYN -- */
 

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
+#include "packet/hooks.h"
 #include "packet/retry_policy.h"
+#include "table/objects.h"
 
 struct lvs_chances *lvs_chances_make(u32 n_sets)
 {
@@ -196,25 +198,4 @@ bool lvs_refuses_syn(const struct lvs_buf *buf, u32 off, const u32 *seq)
 		return false;
 	memcpy(&ack, h + LVS_TCP_ACK_AT, sizeof(ack));
 	return !seq || ntohl(ack) == *seq + 1;
-}
-
-bool lvs_link_silent(enum lvs_link link, u32 asked, bool was)
-{
-	if (link == LVS_LINK_ASKED)
-		return was || asked >= LVS_CHANCE_LINK;
-	return link == LVS_LINK_FAILED;
-}
-
-void lvs_outage_observe(struct lvs_outage *o, u32 now, u32 quiet, u32 others)
-{
-	if (now - o->seen > LVS_CHANCE_GAP || quiet <= now - o->since) {
-		o->since = now;
-		o->has_witness = false;
-	}
-	if (!o->has_witness && others <= now - o->since) {
-		o->has_witness = true;
-		o->witnessed = now;
-	}
-	WRITE_ONCE(o->seen, now);
-	WRITE_ONCE(o->proved, o->has_witness && now - o->witnessed >= LVS_CHANCE_PROOF);
 }

@@ -18,9 +18,7 @@
 #ifndef LVS_PACKET_RETRY_POLICY_H
 #define LVS_PACKET_RETRY_POLICY_H
 
-#include "lib/kernel.h"
-#include "sched/sched.h"
-#include "lib/state.h"
+#include "sched/fallback.h"
 
 enum {
 	LVS_CHANCE_WAYS = 4,			/* openings in a set */
@@ -31,17 +29,6 @@ enum {
 	LVS_CHANCE_REPEAT = HZ / 5,
 	/* This many consecutive failures, with any clients, mean that a server is down. */
 	LVS_CHANCE_STREAK = 3,
-	/* A server that has not answered for this long is probed with ARP or ND... */
-	LVS_CHANCE_QUIET = HZ / 4,
-	/* ...and is silent unless it replies in this time. */
-	LVS_CHANCE_LINK = HZ / 10,
-	/* The probe of a silent server is repeated at this interval, and this often. */
-	LVS_CHANCE_REPROBE = HZ / 5,
-	LVS_CHANCE_REPROBES = 15,
-	/* A server that is silent for this long is dead.  The kernel gives a neighbour up as fast. */
-	LVS_CHANCE_PROOF = 3 * HZ,
-	/* Observations that are further apart do not belong to one outage. */
-	LVS_CHANCE_GAP = 10 * HZ,
 };
 
 struct lvs_syn {
@@ -72,8 +59,6 @@ struct lvs_chances {
 	struct lvs_chance_set set[];
 };
 
-/* NULL without memory; kvfree() frees it. */
-struct lvs_chances *lvs_chances_make(u32 n_sets);
 /* Stores @syn and its @syn->len octets at @packet.  A repeated SYN keeps its list of failed
  * servers.  These functions are [packet]. */
 void lvs_chance_keep(struct lvs_chances *c, const struct lvs_syn *syn, const void *packet);
@@ -133,35 +118,5 @@ bool lvs_refusal_moves(const struct lvs_refusal *r);
 
 /* Is the TCP segment at @off the refusal of a SYN with *@seq?  NULL: of any SYN. */
 bool lvs_refuses_syn(const struct lvs_buf *buf, u32 off, const u32 *seq);
-
-/* -------- servers without power */
-
-enum lvs_link { LVS_LINK_FINE, LVS_LINK_ASKED, LVS_LINK_FAILED };
-/* @asked: jiffies since the ARP or ND probe; @was: the previous result. */
-bool lvs_link_silent(enum lvs_link link, u32 asked, bool was);
-
-/*
- * The proof that a silent server is dead.  First another server must answer, as a witness that the
- * director's own link works.  Then the server must stay silent for LVS_CHANCE_PROOF.  Times are jiffies.
- */
-struct lvs_outage {
-	u32 since, seen;	/* the first and the last observation */
-	u32 witnessed;		/* with has_witness */
-	bool has_witness;
-	bool proved;
-};
-/* The server is silent at @now.  @quiet: jiffies since its last answer; @others: since that of another server. */
-void lvs_outage_observe(struct lvs_outage *o, u32 now, u32 quiet, u32 others);
-
-/* -------- health messages */
-
-struct lvs_health_limits {
-	u32 burst;		/* failures in a row */
-	u32 pause;		/* jiffies between two messages about one server */
-};
-static inline bool lvs_health_due(const struct lvs_health_limits *l, u32 streak, bool told, u32 since)
-{
-	return streak >= READ_ONCE(l->burst) && (!told || since >= READ_ONCE(l->pause));
-}
 
 #endif

@@ -10,7 +10,10 @@
 #include <net/netfilter/nf_conntrack_core.h>
 #include <net/udp.h>
 
-#include "table/private.h"
+#include "fastpath/hooks.h"
+#include "packet/output.h"
+#include "packet/tunnel.h"
+#include "table/route.h"
 
 enum {
 	LVS_MTU_MIN4 = 68,

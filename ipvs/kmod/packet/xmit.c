@@ -9,158 +9,20 @@
 #include <net/netfilter/nf_conntrack.h>
 #include <net/route.h>
 
+#include "conn/conn.h"
+#include "conn/nfct.h"
+#include "fastpath/hooks.h"
+#include "helper/hooks.h"
+#include "late/hooks.h"
 #include "packet/mangle.h"
+#include "packet/output.h"
+#include "packet/retry.h"
+#include "packet/tunnel.h"
+#include "packet/xmit.h"
+#include "table/route.h"
+#include "table/stats.h"
 
-/* --------------------------------------------------------------- rewriting -- */
-
-bool lvs_rewrite_skb(struct sk_buff *skb, const struct lvs_pkt *pkt, const __be32 *addr,
-		     __be16 port, struct lvs_delta delta, bool source)
-{
-	u32 need = pkt->l4;
-
-	if (pkt->flags & LVS_PKT_PORTS)
-		need += lvs_l4_header(pkt->proto);
-	if (unlikely(!lvs_writable(skb, need)))
-		return false;
-	lvs_rewrite_headers(skb, pkt, (u8)pkt->af, addr, port, delta, source);
-	return true;
-}
-
-/* ----------------------------------------------------------------- sending -- */
-
-static __always_inline void lvs_untrack_here(struct sk_buff *skb, const struct lvs_conn *cp)
-{
-	/* A packet that tracking has found invalid stays invalid for later rules. */
-	if (!skb_nfct(skb) || (cp && READ_ONCE(cp->flags) & IP_VS_CONN_F_NFCT))
-		return;
-	nf_reset_ct(skb);
-	nf_ct_set(skb, NULL, IP_CT_UNTRACKED);
-}
-
-void lvs_untrack(struct sk_buff *skb, const struct lvs_conn *cp)
-{
-	lvs_untrack_here(skb, cp);
-}
-
-static struct net_device *lvs_some_dev(struct lvs_ctx *x)
-{
-	return x->skb->dev ?: skb_dst(x->skb)->dev;
-}
-
-#if IS_ENABLED(CONFIG_IPV6)
-static void lvs_icmp6(struct lvs_ctx *x, u8 type, u8 code, u32 info)
-{
-	if (!x->skb->dev)
-		x->skb->dev = lvs_some_dev(x);
-	icmpv6_send(x->skb, type, code, info);
-}
-#endif
-
-void lvs_icmp_unreach(struct lvs_ctx *x)
-{
-	if (x->pkt.af == AF_INET)
-		icmp_send(x->skb, ICMP_DEST_UNREACH, ICMP_PORT_UNREACH, 0);
-#if IS_ENABLED(CONFIG_IPV6)
-	else
-		lvs_icmp6(x, ICMPV6_DEST_UNREACH, ICMPV6_PORT_UNREACH, 0);
-#endif
-}
-
-static noinline void lvs_no_hop_left(struct lvs_ctx *x)
-{
-	if (x->pkt.af == AF_INET)
-		icmp_send(x->skb, ICMP_TIME_EXCEEDED, ICMP_EXC_TTL, 0);
-#if IS_ENABLED(CONFIG_IPV6)
-	else
-		lvs_icmp6(x, ICMPV6_TIME_EXCEED, ICMPV6_EXC_HOPLIMIT, 0);
-#endif
-}
-
-static __always_inline bool lvs_decrement_ttl_here(struct lvs_ctx *x)
-{
-	struct sk_buff *skb = x->skb;
-
-	if (unlikely(x->pkt.ttl <= 1)) {
-		lvs_no_hop_left(x);
-		return false;
-	}
-	if (x->pkt.af == AF_INET) {
-		/* To the end of the header, options included. */
-		if (unlikely(!lvs_writable(skb, x->pkt.l4)))
-			return false;
-		ip_decrease_ttl((struct iphdr *)(skb->data + x->pkt.l3));
-		/* The stack has updated the options but not the checksum. */
-		if (unlikely(x->pkt.flags & LVS_PKT_OPTIONS))
-			ip_send_check((struct iphdr *)(skb->data + x->pkt.l3));
-	} else {
-		if (unlikely(!lvs_writable(skb, x->pkt.l3 + sizeof(struct ipv6hdr))))
-			return false;
-		((struct ipv6hdr *)(skb->data + x->pkt.l3))->hop_limit--;
-	}
-	return true;
-}
-
-bool lvs_decrement_ttl(struct lvs_ctx *x)
-{
-	return lvs_decrement_ttl_here(x);
-}
-
-static bool lvs_fits(const struct sk_buff *skb, u8 af, u32 mtu)
-{
-	u32 piece;
-
-	if (likely(skb->len <= mtu))
-		return true;
-	/* A reassembled packet leaves in fragments of the original size. */
-	piece = af == AF_INET ? IPCB(skb)->frag_max_size : IP6CB(skb)->frag_max_size;
-	if (piece)
-		return piece <= mtu;
-	return skb_is_gso(skb) && skb_gso_validate_network_len(skb, mtu);
-}
-
-bool lvs_too_big_slow(struct lvs_ctx *x, u32 mtu, bool df_matters)
-{
-	struct sk_buff *skb = x->skb;
-	const struct iphdr *ip;
-
-	if (likely(lvs_fits(skb, x->pkt.af, mtu)))
-		return false;
-	if (x->pkt.af == AF_INET) {
-		ip = (const struct iphdr *)(skb->data + x->pkt.l3);
-		if (!df_matters || !(ip->frag_off & htons(IP_DF)))
-			return false;
-		icmp_send(skb, ICMP_DEST_UNREACH, ICMP_FRAG_NEEDED, htonl(mtu));
-		return true;
-	}
-#if IS_ENABLED(CONFIG_IPV6)
-	lvs_icmp6(x, ICMPV6_PKT_TOOBIG, 0, mtu);
-#endif
-	return true;
-}
-
-/* Sends the packet by @dst through the LOCAL_OUT hook.  ipvs_property makes our own hook skip it. */
-unsigned int lvs_send(struct lvs_ctx *x, struct dst_entry *dst)
-{
-	struct sk_buff *skb = x->skb;
-
-	skb_dst_drop(skb);
-	skb_dst_set_noref(skb, dst);
-	skb->ipvs_property = 1;
-	if (x->hook == NF_INET_LOCAL_IN) {
-		/* Drop the socket that early demux has attached. */
-		skb_orphan(skb);
-		skb_clear_tstamp(skb);
-	}
-	skb_forward_csum(skb);
-	/* Two calls: with a constant family, NF_HOOK() can use a static key. */
-	if (x->pkt.af == AF_INET)
-		NF_HOOK(NFPROTO_IPV4, NF_INET_LOCAL_OUT, x->ns->net, NULL, skb, NULL, dst->dev,
-			dst_output);
-	else
-		NF_HOOK(NFPROTO_IPV6, NF_INET_LOCAL_OUT, x->ns->net, NULL, skb, NULL, dst->dev,
-			dst_output);
-	return NF_STOLEN;
-}
+/* -------------------------------------------------------------- the request -- */
 
 /* Loopback addresses stay inside the host, in both directions. */
 static bool lvs_crosses_boundary(const struct lvs_ctx *x, const struct lvs_conn *cp, bool local)
@@ -267,18 +129,6 @@ static noinline unsigned int lvs_xmit_other(struct lvs_ctx *x, struct lvs_conn *
 		/* An unknown forwarding method: leave the packet to the stack. */
 		return NF_ACCEPT;
 	}
-}
-
-/* Sends the client an ICMP error, as a router does when the next hop is unreachable. */
-noinline unsigned int lvs_no_route(struct lvs_ctx *x)
-{
-	if (x->pkt.af == AF_INET)
-		icmp_send(x->skb, ICMP_DEST_UNREACH, ICMP_HOST_UNREACH, 0);
-#if IS_ENABLED(CONFIG_IPV6)
-	else
-		lvs_icmp6(x, ICMPV6_DEST_UNREACH, ICMPV6_ADDR_UNREACH, 0);
-#endif
-	return NF_DROP;
 }
 
 unsigned int lvs_xmit(struct lvs_ctx *x, struct lvs_conn *cp)

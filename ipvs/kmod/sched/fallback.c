@@ -6,6 +6,8 @@
  * always gets the same other server, and the clients of one server spread over all others.
  */
 #include "lib/hash.h"
+#include "sched/fallback.h"
+#include "sched/registry.h"
 #include "sched/tournament.h"
 
 enum { LVS_OTHER_SCAN = 256 };		/* only this many of the newest servers are scanned */

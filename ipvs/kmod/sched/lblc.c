@@ -5,6 +5,7 @@
  * or has more active connections than its weight while another server has room.
  */
 #include "sched/cache.h"
+#include "sched/registry.h"
 
 static int lblc_start(struct lvs_sched_inst *inst)
 {

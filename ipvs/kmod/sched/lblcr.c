@@ -7,6 +7,7 @@
  * change for lblcr_expiration, its most loaded server leaves it.
  */
 #include "sched/cache.h"
+#include "sched/registry.h"
 
 static int lblcr_start(struct lvs_sched_inst *inst)
 {

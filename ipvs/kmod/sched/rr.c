@@ -4,6 +4,7 @@
  * position survives every change of the list.  If the last server is removed, its
  * newer neighbour takes its place.
  */
+#include "sched/registry.h"
 #include "sched/tree.h"
 
 enum { LVS_RR_TRIES = 16 };

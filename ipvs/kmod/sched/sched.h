@@ -159,9 +159,6 @@ static __always_inline bool lvs_load_less(u64 a, u32 wa, u64 b, u32 wb)
 	return a * wb < b * wa;
 }
 
-/* NULL when there is none of that name. */
-const struct lvs_sched_ops *lvs_sched_find(const char *name);
-
 /* For the pool's owner.  Must be called with the namespace's mutex held.  A bind with NULL leaves
  * the pool without a scheduler.  If a bind fails, the old scheduler stays. */
 int lvs_sched_bind(struct lvs_pool *pool, const struct lvs_sched_ops *ops);
@@ -194,22 +191,6 @@ static inline struct lvs_server *lvs_sched_pick(struct lvs_pool *pool,
 	return likely(s) ? s : lvs_sched_pick_again(pool, p, removals);
 }
 
-/* Servers that have failed a connection, by their id. */
-enum { LVS_TRIED_MAX = 4 };
-struct lvs_tried {
-	u32 n;
-	u32 id[LVS_TRIED_MAX];
-};
-bool lvs_was_tried(const struct lvs_tried *tried, const struct lvs_server *s);
-/* The best server that has not failed the connection and is not SILENT; NULL: none.
- * Called as pick is. */
-struct lvs_server *lvs_sched_other(struct lvs_pool *pool, const struct lvs_pick *p,
-				   const struct lvs_tried *tried);
-/* Does the scheduler tie an address to a server by a hash? */
-bool lvs_sched_hashes(const struct lvs_pool *pool);
-/* Would lvs_sched_other() find a server? */
-bool lvs_sched_has_other(const struct lvs_pool *pool, const struct lvs_tried *tried);
-
 /* Must be called under rcu_read_lock() with bh disabled, after the atomics of
  * @s were changed. */
 static inline void lvs_sched_counts(struct lvs_pool *pool, struct lvs_server *s,
@@ -221,9 +202,5 @@ static inline void lvs_sched_counts(struct lvs_pool *pool, struct lvs_server *s,
 		     (total && inst->ops->wants_total)))
 		inst->ops->counts_changed(inst, s);
 }
-
-extern const struct lvs_sched_ops lvs_sched_rr, lvs_sched_wrr, lvs_sched_lc, lvs_sched_wlc,
-	lvs_sched_lblc, lvs_sched_lblcr, lvs_sched_dh, lvs_sched_sh, lvs_sched_sed,
-	lvs_sched_nq, lvs_sched_fo, lvs_sched_ovf, lvs_sched_mh, lvs_sched_twos;
 
 #endif

@@ -4,6 +4,7 @@
  * weights, and takes the one with the smaller load per weight.  Both draws can
  * give the same server.
  */
+#include "sched/registry.h"
 #include "sched/tree.h"
 
 enum { LVS_TWOS_TRIES = 8 };

@@ -8,6 +8,7 @@
  * Any change of the servers begins a pass anew at the head of the list, on the
  * level that was reached (or the highest, if that is gone).
  */
+#include "sched/registry.h"
 #include "sched/tree.h"
 
 enum { LVS_WRR_TRIES = 16 };

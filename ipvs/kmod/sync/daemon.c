@@ -5,7 +5,13 @@
 #include <linux/net.h>
 #include <net/sock.h>
 
+#include "sync/daemon.h"
+#include "sync/master.h"
+#include "sync/peers.h"
+#include "sync/receive.h"
+#include "sync/socket.h"
 #include "sync/sync.h"
+#include "table/service.h"
 
 enum {
 	LVS_SYNC_PORTS = 64,
@@ -46,17 +52,6 @@ static void lvs_sync_ready(struct sock *sk)
 	if (lane)
 		queue_delayed_work(lvs_wq, &lane->work, 0);
 	read_unlock_bh(&sk->sk_callback_lock);
-}
-
-void lvs_sync_listen(struct socket *sock, void (*ready)(struct sock *), void *data)
-{
-	struct sock *sk = sock->sk;
-
-	write_lock_bh(&sk->sk_callback_lock);
-	sk->sk_user_data = data;
-	if (ready)
-		sk->sk_data_ready = ready;
-	write_unlock_bh(&sk->sk_callback_lock);
 }
 
 /* Binds to the group address, so that the socket gets no unicast datagrams. */

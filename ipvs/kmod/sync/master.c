@@ -3,59 +3,18 @@
 #include <linux/net.h>
 #include <net/sock.h>
 
+#include "sync/conn_record.h"
+#include "sync/hooks.h"
+#include "sync/master.h"
+#include "sync/peer_send.h"
+#include "sync/socket.h"
 #include "sync/sync.h"
-#include "helper/control_stream.h"
+#include "sync/wire.h"
 
 enum {
 	LVS_TOLD_SHIFT = 8,	/* cp->told counts 256 jiffies, and 0 means never */
 	LVS_TOLD_TWICE = 16,	/* after this many packets, resend the record in case it was lost */
 };
-
-/* ----------------------------------------------------------------- records -- */
-
-/* Engine and key of a template, as lvs_conn_alloc() has joined them. */
-static void lvs_record_call(struct lvs_sync_record *r, const struct lvs_conn *cp)
-{
-	const char *call = lvs_conn_call(cp), *key = call ? strchr(call, ' ') : NULL;
-
-	if (!key)
-		return;
-	r->engine = call;
-	r->engine_len = (u8)(key - call);
-	r->key = key + 1;
-	r->key_len = (u8)strlen(key + 1);
-}
-
-/* Stock IPVS adjusts sequence numbers only if the record has IP_VS_CONN_F_OUT_SEQ. */
-static void lvs_record_seq(struct lvs_sync_record *r, const struct lvs_conn *cp)
-{
-	struct lvs_talk *t = lvs_talk_with(cp);
-
-	if (!t)
-		return;
-	spin_lock_bh(&t->lock);
-	r->has_seq = lvs_splice_sum(&t->splices, &r->out);
-	spin_unlock_bh(&t->lock);
-	r->in = (struct lvs_seq){};
-	if (r->has_seq)
-		r->flags |= IP_VS_CONN_F_OUT_SEQ;
-}
-
-void lvs_record_fill(struct lvs_sync_record *r, const struct lvs_conn *cp)
-{
-	lvs_record_fill_short(r, cp);
-	if (unlikely(cp->af != AF_INET)) {
-		lvs_conn_end(cp, LVS_CLIENT, &r->caddr);
-		lvs_conn_end(cp, LVS_VIRTUAL, &r->vaddr);
-		lvs_conn_end(cp, LVS_REAL, &r->daddr);
-	}
-	if (unlikely(lvs_conn_has_helper(cp)))
-		lvs_record_seq(r, cp);
-	else if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_EXTRA))
-		lvs_record_call(r, cp);
-	if (unlikely(r->has_shift))
-		r->shift = *lvs_conn_shift(cp);
-}
 
 /* ------------------------------------------------------------------- queue -- */
 
@@ -200,31 +159,6 @@ void lvs_sync_spliced(struct lvs_conn *cp)
 }
 
 /* ----------------------------------------------------------------- sending -- */
-
-int lvs_sync_sockaddr(struct sockaddr_storage *to, u16 af, const union nf_inet_addr *addr, u16 port, int ifindex)
-{
-	struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)to;
-	struct sockaddr_in *in = (struct sockaddr_in *)to;
-
-	memset(to, 0, sizeof(*to));
-	to->ss_family = af;
-	if (af == AF_INET) {
-		in->sin_port = htons(port);
-		in->sin_addr = addr->in;
-		return sizeof(*in);
-	}
-	in6->sin6_port = htons(port);
-	in6->sin6_addr = addr->in6;
-	in6->sin6_scope_id = (u32)ifindex;
-	return sizeof(*in6);
-}
-
-int lvs_sync_addr(const struct lvs_sync_lane *lane, struct sockaddr_storage *to)
-{
-	const struct lvs_sync *s = lane->sync;
-
-	return lvs_sync_sockaddr(to, s->cfg.group_af, &s->cfg.group, (u16)(s->cfg.port + (lane - s->lanes)), s->ifindex);
-}
 
 static void lvs_sync_send(struct lvs_sync_lane *lane, struct lvs_sync_buf *buf)
 {

@@ -5,7 +5,11 @@
 #include <net/ip6_route.h>
 #include <net/udp.h>
 
-#include "sync/sync.h"
+#include "sync/conn_record.h"
+#include "sync/peer_send.h"
+#include "sync/record.h"
+#include "sync/stream.h"
+#include "table/objects.h"
 
 enum {
 	LVS_SEND_BURST = 16,		/* datagrams to one peer, while bottom halves are off */

@@ -4,40 +4,15 @@
 #include <linux/net.h>
 #include <net/sock.h>
 
+#include "sync/peer_send.h"
+#include "sync/peers.h"
+#include "sync/receive.h"
+#include "sync/record.h"
+#include "sync/socket.h"
+#include "sync/stream.h"
 #include "sync/sync.h"
 
 /* ---------------------------------------------------------------- receiving -- */
-
-/* Must be called with g->lock or g->busy held. */
-static struct lvs_peer *lvs_peer_find(const struct lvs_peers *g, const union nf_inet_addr *addr)
-{
-	u32 i;
-
-	for (i = 0; i < g->n; i++)
-		if (nf_inet_addr_cmp(&g->of[i]->addr, addr))
-			return g->of[i];
-	return NULL;
-}
-
-bool lvs_peers_let_in(struct lvs_netns *ns, u16 af, const union nf_inet_addr *source)
-{
-	const struct lvs_peer *peer;
-	struct lvs_peers *g;
-	bool let = true;
-
-	rcu_read_lock();
-	g = rcu_dereference(ns->peers);
-	if (g) {
-		spin_lock_bh(&g->lock);
-		peer = af == g->af ? lvs_peer_find(g, source) : NULL;
-		let = g->multicast && !(peer && peer->stream.theirs);
-		if (!g->multicast)
-			atomic_long_inc(&ns->synced.forged);
-		spin_unlock_bh(&g->lock);
-	}
-	rcu_read_unlock();
-	return let;
-}
 
 static void lvs_peers_count(struct lvs_synced *n, enum lvs_stream_got got)
 {

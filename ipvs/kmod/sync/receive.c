@@ -10,7 +10,20 @@
 #include <linux/net.h>
 #include <net/sock.h>
 
+#include "conn/conn.h"
+#include "conn/create.h"
+#include "conn/nfct.h"
+#include "helper/helper.h"
+#include "helper/hooks.h"
+#include "helper/pe_key.h"
+#include "late/late.h"
+#include "sync/receive.h"
+#include "sync/socket.h"
 #include "sync/sync.h"
+#include "sync/wire.h"
+#include "table/dest.h"
+#include "table/route.h"
+#include "table/service.h"
 
 enum {
 	LVS_HEAR_RECORDS = 16,		/* while bottom halves are off */
@@ -427,13 +440,25 @@ static void lvs_sync_heard(struct lvs_sync *s, const u8 *data, u32 len)
 	lvs_hearing_end(&h, more);
 }
 
-void lvs_sync_source(const struct sockaddr_storage *from, union nf_inet_addr *addr)
+/* Should a multicast datagram from @source be accepted? */
+static bool lvs_peers_let_in(struct lvs_netns *ns, u16 af, const union nf_inet_addr *source)
 {
-	memset(addr, 0, sizeof(*addr));
-	if (from->ss_family == AF_INET)
-		addr->in = ((const struct sockaddr_in *)from)->sin_addr;
-	else
-		addr->in6 = ((const struct sockaddr_in6 *)from)->sin6_addr;
+	const struct lvs_peer *peer;
+	struct lvs_peers *g;
+	bool let = true;
+
+	rcu_read_lock();
+	g = rcu_dereference(ns->peers);
+	if (g) {
+		spin_lock_bh(&g->lock);
+		peer = af == g->af ? lvs_peer_find(g, source) : NULL;
+		let = g->multicast && !(peer && peer->stream.theirs);
+		if (!g->multicast)
+			atomic_long_inc(&ns->synced.forged);
+		spin_unlock_bh(&g->lock);
+	}
+	rcu_read_unlock();
+	return let;
 }
 
 void lvs_sync_hear_run(struct work_struct *work)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
+#include "lib/bytes.h"
 #include "sync/record.h"
 
 enum {

@@ -21,7 +21,6 @@
 #ifndef LVS_SYNC_RECORD_H
 #define LVS_SYNC_RECORD_H
 
-#include "lib/bytes.h"
 #include "lib/state.h"
 #include "sync/wire.h"
 

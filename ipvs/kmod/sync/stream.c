@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
+#include "lib/keys.h"
 #include "sync/stream.h"
 
 enum { LVS_STREAM_VERSION = 2, LVS_STREAM_ACK_EACH = LVS_STREAM_WINDOW / 4 };

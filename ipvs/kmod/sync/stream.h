@@ -40,7 +40,6 @@
 
 #include <linux/siphash.h>
 
-#include "lib/keys.h"
 #include "sync/record.h"
 
 enum {

@@ -31,8 +31,9 @@
 #ifndef LVS_SYNC_SYNC_H
 #define LVS_SYNC_SYNC_H
 
-#include "table/private.h"
+#include "conn/conn_table.h"
 #include "sync/stream.h"
+#include "table/netns_ipvs.h"
 
 struct sock;
 struct socket;
@@ -130,74 +131,15 @@ static __always_inline bool lvs_conn_is_own(const struct lvs_conn *cp)
 	return !(READ_ONCE(cp->flags) & IP_VS_CONN_F_SYNC) || READ_ONCE(cp->told);
 }
 
-/* -------- master.c */
-/* With IPv4, only the first word of each address is written. */
-void lvs_record_fill(struct lvs_sync_record *r, const struct lvs_conn *cp);
-
-/* The same without IPv6 addresses, sequence numbers, shift, engine and key. */
-static __always_inline void lvs_record_fill_short(struct lvs_sync_record *r, const struct lvs_conn *cp)
+/* Must be called with g->lock or g->busy held. */
+static inline struct lvs_peer *lvs_peer_find(const struct lvs_peers *g, const union nf_inet_addr *addr)
 {
-	u32 timeout = READ_ONCE(cp->timeout), flags = READ_ONCE(cp->flags);
+	u32 i;
 
-	r->af = cp->af;
-	r->proto = cp->proto;
-	r->key_len = r->engine_len = 0;
-	r->has_seq = false;
-	r->has_shift = flags & LVS_CONN_LATE;
-	r->state = READ_ONCE(cp->state);
-	r->flags = flags & 0xffff & ~IP_VS_CONN_F_HASHED;
-	r->cport = cp->cport;
-	r->vport = cp->vport;
-	r->dport = cp->dport;
-	r->fwmark = cp->dest->svc_key.fwmark;
-	/* The margin covers the time until the next record. */
-	r->timeout = (timeout + timeout / LVS_TOLD_PARTS) / HZ + 1;
-	r->idle = 0;
-	r->caddr.ip = cp->caddr;
-	r->vaddr.ip = cp->vaddr;
-	r->daddr.ip = cp->daddr;
+	for (i = 0; i < g->n; i++)
+		if (nf_inet_addr_cmp(&g->of[i]->addr, addr))
+			return g->of[i];
+	return NULL;
 }
-
-void lvs_sync_send_run(struct work_struct *work);
-/* Both return the length of the address.  lvs_sync_addr() gives the multicast address of @lane. */
-int lvs_sync_sockaddr(struct sockaddr_storage *to, u16 af, const union nf_inet_addr *addr, u16 port, int ifindex);
-int lvs_sync_addr(const struct lvs_sync_lane *lane, struct sockaddr_storage *to);
-
-/* -------- peer_send.c */
-/* [packet] @is_new: the peers need this record for the next packet, as after the handshake. */
-void lvs_peers_tell(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new);
-void lvs_peers_tell_opening(struct lvs_peers *g, const struct lvs_conn *cp);
-/* Must be called with g->lock held.  The streams get the parcel that is being filled. */
-void lvs_peers_flush(struct lvs_peers *g);
-/* Replaces spin_unlock_bh(&g->lock), and also sends the datagrams that are due. */
-void lvs_peers_unlock(struct lvs_peers *g) __releases(&g->lock);
-void lvs_peers_tick(struct timer_list *timer);
-/* Must be called with g->busy held.  One more parcel of a sweep; false: none is wanted now. */
-bool lvs_peers_sweep(struct lvs_peers *g, struct lvs_peer *peer);
-
-/* -------- receive.c */
-/* The records of one datagram. */
-struct lvs_hearing {
-	struct lvs_netns *ns;
-	bool is_authentic;		/* it came from a peer with the key */
-	u32 now;			/* jiffies */
-	u32 heard, unknown;		/* as in struct lvs_synced */
-	u32 there, here;		/* as in struct lvs_peer_state */
-	struct lvs_dest *dests[32];	/* cache of servers; valid within one rcu_read_lock() */
-};
-
-void lvs_sync_hear_run(struct work_struct *work);
-/* @p was made @age milliseconds before h->now. */
-void lvs_sync_hear_parcel(struct lvs_hearing *h, const struct lvs_parcel *p, u32 age);
-void lvs_sync_source(const struct sockaddr_storage *from, union nf_inet_addr *addr);
-
-/* -------- daemon.c; sets the socket's sk_data_ready and sk_user_data.  NULL stops the callbacks. */
-void lvs_sync_listen(struct socket *sock, void (*ready)(struct sock *), void *data);
-
-/* -------- peers.c */
-/* Should a multicast datagram from @source be accepted? */
-bool lvs_peers_let_in(struct lvs_netns *ns, u16 af, const union nf_inet_addr *source);
-/* Must be called with ns->sync_lock held. */
-void lvs_peers_stop(struct lvs_netns *ns);
 
 #endif

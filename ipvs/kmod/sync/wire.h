@@ -17,8 +17,8 @@
 #ifndef LVS_SYNC_WIRE_H
 #define LVS_SYNC_WIRE_H
 
-#include "lib/tcp_segment.h"
 #include "helper/seqadj.h"
+#include "lib/tcp_segment.h"
 
 enum {
 	LVS_SYNC_HEADER = 8,

@@ -3,7 +3,9 @@
 #include <net/addrconf.h>
 #include <net/route.h>
 
-#include "table/private.h"
+#include "table/dest.h"
+#include "table/route.h"
+#include "table/stats.h"
 
 /* ------------------------------------------------------- keys and tables -- */
 
@@ -226,21 +228,6 @@ void lvs_dest_counts(struct lvs_dest *dest, bool active, bool total)
 }
 
 /* ---------------------------------------------------------------- health -- */
-
-void lvs_dest_failed(struct lvs_dest *dest, enum lvs_failure why)
-{
-	struct lvs_health *h = &dest->health;
-	u32 streak = (u32)atomic_inc_return(&h->streak);
-	u32 told = READ_ONCE(h->told), now = (u32)jiffies | 1;
-
-	if (why == LVS_REFUSED)
-		atomic_inc(&h->refused);
-	else if (why == LVS_UNANSWERED)
-		atomic_inc(&h->unanswered);
-	if (lvs_health_due(&dest->ns->health, streak, told, now - told) &&
-	    cmpxchg(&h->told, told, now) == told)
-		dest->ns->failed(dest, why);
-}
 
 /* ---------------------------------------------------------------- checks -- */
 

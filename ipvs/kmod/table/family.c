@@ -8,7 +8,8 @@
 #include <net/netfilter/ipv6/nf_defrag_ipv6.h>
 #include <net/netfilter/nf_conntrack.h>
 
-#include "table/private.h"
+#include "fastpath/hooks.h"
+#include "table/family.h"
 
 static const u8 lvs_nfproto[LVS_FAMILIES] = { NFPROTO_IPV4, NFPROTO_IPV6 };
 

@@ -3,7 +3,7 @@
 #include <linux/kmod.h>
 #include <linux/module.h>
 
-#include "table/private.h"
+#include "table/pe.h"
 
 static const struct lvs_pe *lvs_pe;
 static DEFINE_MUTEX(lvs_pe_lock);

@@ -2,7 +2,13 @@
 /* Services: the lookup for packets, and the functions that add, edit and remove services. */
 #include <linux/module.h>
 
-#include "table/private.h"
+#include "packet/hooks.h"
+#include "sched/registry.h"
+#include "table/dest.h"
+#include "table/family.h"
+#include "table/pe.h"
+#include "table/service.h"
+#include "table/stats.h"
 
 struct lvs_svc_want {
 	u16 af;

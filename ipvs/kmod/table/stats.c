@@ -5,7 +5,7 @@
  * have left.  ZERO does not reset a counter: it stores the current value, and
  * readers subtract it.
  */
-#include "table/private.h"
+#include "table/stats.h"
 
 int lvs_stats_begin(struct lvs_netns *ns)
 {

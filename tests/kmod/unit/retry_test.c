@@ -8,6 +8,7 @@
 
 #include "packet/retry_policy.c"
 #include "sched/fallback.c"
+#include "table/outage.c"
 
 enum {
 	SERVERS = 5, CLIENTS = 6, PACKETS = 256,

@@ -25,6 +25,7 @@
 #include "sched/mh.c"
 #include "sched/nq.c"
 #include "sched/ovf.c"
+#include "sched/registry.c"
 #include "sched/rr.c"
 #include "sched/server_array.c"
 #include "sched/sed.c"

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Allocates a connection, fills it in, and counts it for its server. */
+#include "conn/conn.h"
+#include "conn/create.h"
+#include "conn/limit.h"
+#include "conn/slab.h"
+#include "table/dest.h"
+
+static void lvs_conn_bind(struct lvs_conn *cp, struct lvs_dest *dest)
+{
+	cp->dest = dest;
+	if (!dest)
+		return;
+	if (cp->flags & IP_VS_CONN_F_TEMPLATE) {
+		atomic_inc(&dest->persistent);
+		return;
+	}
+	cp->flags |= LVS_CONN_COUNTED;
+	lvs_conn_count_unconfirmed(cp, 1);
+	atomic_inc(&dest->server.total);
+	lvs_dest_counts(dest, false, true);
+}
+
+static __always_inline void lvs_conn_set_addr(struct lvs_conn *cp, enum lvs_end end, const __be32 *addr)
+{
+	__be32 *to = (__be32 *)lvs_conn_addr(cp, end);
+
+	if (likely(cp->af == AF_INET))
+		*to = *addr;
+	else
+		memcpy(to, addr, sizeof(struct in6_addr));
+}
+
+/* Sets the real server's address.  A bypass connection has none. */
+static void lvs_conn_set_real(struct lvs_conn *cp, const struct lvs_conn_spec *s)
+{
+	const __be32 *daddr;
+
+	cp->daf = s->dest ? (u8)s->dest->server.af : s->af;
+	if (!s->dest || cp->daf != cp->af)
+		return;
+	daddr = s->dest->server.addr.ip6;
+	lvs_conn_set_addr(cp, LVS_REAL, daddr);
+	/* Only NAT rewrites packets. */
+	if ((s->flags & IP_VS_CONN_F_FWD_MASK) == IP_VS_CONN_F_MASQ)
+		cp->in = lvs_delta_make(s->af, s->vaddr, s->vport, daddr, s->dport);
+}
+
+static noinline struct lvs_conn *lvs_conn_alloc_late(const struct lvs_conn_spec *s)
+{
+	struct lvs_shifted *late = kmem_cache_zalloc(lvs_conn_cache(s->af, true), GFP_ATOMIC);
+
+	if (!late)
+		return NULL;
+	late->shift = *s->shift;
+	late->c.c.flags = LVS_CONN_LATE;
+	return &late->c.c;
+}
+
+static struct lvs_conn *lvs_conn_alloc(const struct lvs_conn_spec *s)
+{
+	struct lvs_extra *e;
+
+	if (unlikely(s->shift))
+		return lvs_conn_alloc_late(s);
+	if (likely(!s->helper && !s->call))
+		return kmem_cache_zalloc(lvs_conn_cache(s->af, false), GFP_ATOMIC);
+	e = kzalloc(sizeof(*e), GFP_ATOMIC);
+	if (!e)
+		return NULL;
+	e->c.c.flags = LVS_CONN_EXTRA;
+	if (s->call) {
+		e->salt = s->call->hash;
+		/* Only listings need the text, so the allocation may fail. */
+		e->data = kasprintf(GFP_ATOMIC, "%s %.*s", s->call->engine, (int)s->call->len,
+				    s->call->text);
+	} else {
+		e->port = s->helper - 1;
+	}
+	return &e->c.c;
+}
+
+/* Reserves the room of an entry with LVS_CONN_EXTRA: all of it, or none. */
+static noinline bool lvs_room_get_extra(struct lvs_netns *ns, u32 flags)
+{
+	int n = 0;
+
+	while (n < LVS_EXTRA_ROOM && lvs_room_get(ns, flags))
+		n++;
+	if (n < LVS_EXTRA_ROOM)
+		atomic_sub(n, &ns->n_conns);
+	return n == LVS_EXTRA_ROOM;
+}
+
+struct lvs_conn *lvs_conn_new(struct lvs_netns *ns, const struct lvs_conn_spec *s)
+{
+	bool extra = unlikely(s->helper || s->call) && !s->shift;
+	struct lvs_conn *cp;
+
+	if (extra ? !lvs_room_get_extra(ns, s->flags) : !lvs_room_get(ns, s->flags))
+		return NULL;
+	cp = lvs_conn_alloc(s);
+	if (!cp) {
+		atomic_sub(extra ? LVS_EXTRA_ROOM : 1, &ns->n_conns);
+		atomic_long_inc(&ns->pressure.refused);
+		return NULL;
+	}
+	cp->ns = ns;
+	cp->af = s->af;
+	cp->proto = s->proto;
+	cp->cport = s->cport;
+	cp->vport = s->vport;
+	cp->dport = s->dport;
+	lvs_conn_set_addr(cp, LVS_CLIENT, s->caddr);
+	lvs_conn_set_addr(cp, LVS_VIRTUAL, s->vaddr);
+	lvs_conn_set_real(cp, s);
+	cp->flags |= s->flags | IP_VS_CONN_F_INACTIVE;
+	cp->timeout = s->timeout;
+	cp->lastuse = (u32)jiffies;
+	cp->control = s->control;
+	spin_lock_init(&cp->lock);
+	if ((s->flags & (IP_VS_CONN_F_FWD_MASK | IP_VS_CONN_F_TEMPLATE)) == IP_VS_CONN_F_MASQ)
+		cp->flags |= LVS_CONN_MUTE;
+	if (s->dest && (s->proto == IPPROTO_TCP || s->proto == IPPROTO_UDP) &&
+	    !(s->flags & IP_VS_CONN_F_TEMPLATE))
+		cp->flags |= LVS_CONN_UNSURE;
+	lvs_conn_bind(cp, s->dest);
+	lvs_conn_count_kind(cp, 1);
+	return cp;
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The expiry time of a connection.
+ *
+ * Connections have no kernel timers.  A client could let thousands of timers end at once, and they would
+ * run in one go with bottom halves off.  Instead, connections are in timer wheels (lib/timer_wheel.h).
+ * Each wheel has its own lock.  The hash of a connection selects the wheel, so that CPUs seldom wait for
+ * each other.
+ */
+#ifndef LVS_CONN_TIMER_H
+#define LVS_CONN_TIMER_H
+
+#include "conn/conn_table.h"
+#include "table/netns_ipvs.h"
+
+enum { LVS_AGE_TICK = HZ / 2 };
+
+/* Uses 64-bit jiffies: an unsigned long may wrap in the middle of a tick. */
+static inline u32 lvs_age_tick_in(u32 idle)
+{
+	return (u32)div_u64(get_jiffies_64() + idle, LVS_AGE_TICK);
+}
+
+static inline u32 lvs_age_now(void)
+{
+	return lvs_age_tick_in(0);
+}
+
+/* Must be called with cp->lock held.  The first puts @cp into the list for its expiry time.  The second
+ * moves it, but only if it now expires sooner or is of another kind. */
+void lvs_age_file(struct lvs_conn *cp);
+void lvs_age_refile(struct lvs_conn *cp);
+/* Must be called with cp->lock held: was it used since it was filed? */
+bool lvs_age_is_late(const struct lvs_conn *cp);
+void lvs_age_remove(struct lvs_conn *cp);
+
+#endif

@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* The command BATCH. */
+#ifndef LVS_CTL_EXT_BATCH_H
+#define LVS_CTL_EXT_BATCH_H
+
+#include <net/genetlink.h>
+
+int lvs_event_batch(struct sk_buff *skb, struct genl_info *info);
+
+#endif

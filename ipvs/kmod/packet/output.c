@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The steps that all forwarding methods share: hop limit, MTU, ICMP errors for the client, and sending. */
+#include <linux/icmpv6.h>
+#include <linux/netfilter_ipv4.h>
+#include <linux/netfilter_ipv6.h>
+#include <net/icmp.h>
+#include <net/ip6_route.h>
+#include <net/route.h>
+
+#include "packet/output.h"
+
+void lvs_untrack(struct sk_buff *skb, const struct lvs_conn *cp)
+{
+	lvs_untrack_here(skb, cp);
+}
+
+static struct net_device *lvs_some_dev(struct lvs_ctx *x)
+{
+	return x->skb->dev ?: skb_dst(x->skb)->dev;
+}
+
+#if IS_ENABLED(CONFIG_IPV6)
+static void lvs_icmp6(struct lvs_ctx *x, u8 type, u8 code, u32 info)
+{
+	if (!x->skb->dev)
+		x->skb->dev = lvs_some_dev(x);
+	icmpv6_send(x->skb, type, code, info);
+}
+#endif
+
+void lvs_icmp_unreach(struct lvs_ctx *x)
+{
+	if (x->pkt.af == AF_INET)
+		icmp_send(x->skb, ICMP_DEST_UNREACH, ICMP_PORT_UNREACH, 0);
+#if IS_ENABLED(CONFIG_IPV6)
+	else
+		lvs_icmp6(x, ICMPV6_DEST_UNREACH, ICMPV6_PORT_UNREACH, 0);
+#endif
+}
+
+noinline void lvs_no_hop_left(struct lvs_ctx *x)
+{
+	if (x->pkt.af == AF_INET)
+		icmp_send(x->skb, ICMP_TIME_EXCEEDED, ICMP_EXC_TTL, 0);
+#if IS_ENABLED(CONFIG_IPV6)
+	else
+		lvs_icmp6(x, ICMPV6_TIME_EXCEED, ICMPV6_EXC_HOPLIMIT, 0);
+#endif
+}
+
+bool lvs_decrement_ttl(struct lvs_ctx *x)
+{
+	return lvs_decrement_ttl_here(x);
+}
+
+static bool lvs_fits(const struct sk_buff *skb, u8 af, u32 mtu)
+{
+	u32 piece;
+
+	if (likely(skb->len <= mtu))
+		return true;
+	/* A reassembled packet leaves in fragments of the original size. */
+	piece = af == AF_INET ? IPCB(skb)->frag_max_size : IP6CB(skb)->frag_max_size;
+	if (piece)
+		return piece <= mtu;
+	return skb_is_gso(skb) && skb_gso_validate_network_len(skb, mtu);
+}
+
+bool lvs_too_big_slow(struct lvs_ctx *x, u32 mtu, bool df_matters)
+{
+	struct sk_buff *skb = x->skb;
+	const struct iphdr *ip;
+
+	if (likely(lvs_fits(skb, x->pkt.af, mtu)))
+		return false;
+	if (x->pkt.af == AF_INET) {
+		ip = (const struct iphdr *)(skb->data + x->pkt.l3);
+		if (!df_matters || !(ip->frag_off & htons(IP_DF)))
+			return false;
+		icmp_send(skb, ICMP_DEST_UNREACH, ICMP_FRAG_NEEDED, htonl(mtu));
+		return true;
+	}
+#if IS_ENABLED(CONFIG_IPV6)
+	lvs_icmp6(x, ICMPV6_PKT_TOOBIG, 0, mtu);
+#endif
+	return true;
+}
+
+/* Sends the packet by @dst through the LOCAL_OUT hook.  ipvs_property makes our own hook skip it. */
+unsigned int lvs_send(struct lvs_ctx *x, struct dst_entry *dst)
+{
+	struct sk_buff *skb = x->skb;
+
+	skb_dst_drop(skb);
+	skb_dst_set_noref(skb, dst);
+	skb->ipvs_property = 1;
+	if (x->hook == NF_INET_LOCAL_IN) {
+		/* Drop the socket that early demux has attached. */
+		skb_orphan(skb);
+		skb_clear_tstamp(skb);
+	}
+	skb_forward_csum(skb);
+	/* Two calls: with a constant family, NF_HOOK() can use a static key. */
+	if (x->pkt.af == AF_INET)
+		NF_HOOK(NFPROTO_IPV4, NF_INET_LOCAL_OUT, x->ns->net, NULL, skb, NULL, dst->dev,
+			dst_output);
+	else
+		NF_HOOK(NFPROTO_IPV6, NF_INET_LOCAL_OUT, x->ns->net, NULL, skb, NULL, dst->dev,
+			dst_output);
+	return NF_STOLEN;
+}
+
+/* Sends the client an ICMP error, as a router does when the next hop is unreachable. */
+noinline unsigned int lvs_no_route(struct lvs_ctx *x)
+{
+	if (x->pkt.af == AF_INET)
+		icmp_send(x->skb, ICMP_DEST_UNREACH, ICMP_HOST_UNREACH, 0);
+#if IS_ENABLED(CONFIG_IPV6)
+	else
+		lvs_icmp6(x, ICMPV6_DEST_UNREACH, ICMPV6_ADDR_UNREACH, 0);
+#endif
+	return NF_DROP;
+}

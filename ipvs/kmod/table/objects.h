@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* A service and a real server (dest).  netns_ipvs.h explains their locking and lifetime. */
+#ifndef LVS_TABLE_OBJECTS_H
+#define LVS_TABLE_OBJECTS_H
+
+#include "table/netns_ipvs.h"
+#include "table/pe.h"
+
+struct lvs_service {
+	struct lvs_node node;		/* ns->services */
+	struct lvs_svc_key key;
+	u32 flags;			/* IP_VS_SVC_F_* with HASHED; READ_ONCE */
+	u32 timeout;			/* jiffies */
+	u32 netmask;			/* IPv4: the be32 mask; IPv6: prefix length */
+	struct lvs_pool pool;
+	const struct lvs_pe __rcu *pe;	/* NULL: persistence is by address */
+	struct lvs_netns *ns;
+	u32 id;
+	u32 next_dest_id;
+	struct lvs_counts retained;	/* counters of removed dests; modular arithmetic */
+	struct lvs_counts zero;
+	struct lvs_stats_block *cells;	/* counters for dests that are about to be added */
+	u32 coming;			/* the number of these dests */
+	struct lvs_sched_inst *ending;	/* the scheduler, while the service is being freed */
+	struct rcu_work free_work;
+};
+
+/* The route to a server, as of the last lookup. */
+struct lvs_route {
+	struct dst_entry *dst;
+	u32 cookie;
+	u32 mtu;			/* IPv4: dst_mtu(), as long as dst_check() agrees */
+	union nf_inet_addr saddr;	/* our source address, for tunnels */
+	struct rcu_head rcu;
+};
+
+/* How a server treats new connections. */
+struct lvs_health {
+	atomic_t refused, unanswered, moved;	/* since it was added for the first time */
+	atomic_t streak;		/* failures since it last answered */
+	u32 heard;			/* jiffies when it last answered */
+	u32 looked, asked;		/* jiffies; see lvs_dest_is_silent() */
+	u32 confirmed;			/* jiffies when its next hop was last known to be reachable */
+	u32 reprobes;			/* repeated probes since then */
+	struct lvs_outage outage;	/* written under route_lock */
+	u32 told;			/* jiffies when ns->failed was called; 0: never */
+};
+
+struct lvs_dest {
+	struct lvs_server server;	/* key, weight, counts: the scheduler's view */
+	struct lvs_cpu_stats __percpu *stats;
+	struct lvs_route __rcu *route;
+	struct lvs_service __rcu *svc;	/* NULL in the trash */
+	struct lvs_netns *ns;
+	u32 conn_flags;			/* IP_VS_CONN_F_*: method, NOOUTPUT; READ_ONCE */
+	u32 u_threshold, l_threshold;
+	u8 tun_type;
+	u8 proto;			/* the service's protocol */
+	bool in_real;
+	__be16 tun_port;
+	u16 tun_flags;
+	atomic_t persistent;		/* templates; with server.total, the reference count */
+	atomic_t unconfirmed;		/* connections in server.total with LVS_CONN_UNCONFIRMED */
+	spinlock_t route_lock;
+	struct lvs_node node;		/* ns->dests, or ns->trash_keys */
+	struct lvs_node real;		/* ns->real */
+	struct lvs_counts zero;
+	struct lvs_health health;
+	struct lvs_stats_block *cells;	/* the block that contains @stats */
+	struct lvs_svc_key svc_key;	/* to recognise it in the trash */
+	u32 svc_id;
+	unsigned long idle_since;	/* jiffies; 0 while connections hold it */
+	unsigned long left;		/* RCU grace period state when it was removed */
+	union {
+		struct list_head trash;
+		struct rcu_head rcu;	/* after it has left the trash */
+	};
+};
+
+static inline struct lvs_dest *lvs_dest_of(struct lvs_server *s)
+{
+	return container_of(s, struct lvs_dest, server);
+}
+
+/* Does second chance apply to @svc?  @svc is NULL for a removed server. */
+static inline bool lvs_retries(const struct lvs_netns *ns, const struct lvs_service *svc)
+{
+	return READ_ONCE(ns->sysctl.conn_retry) &&
+	       !(svc && READ_ONCE(svc->flags) & LVSD_IPVS_SVC_F_NO_RETRY);
+}
+
+#endif

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Routes to servers and to other addresses.  All functions are [packet]. */
+#ifndef LVS_TABLE_ROUTE_H
+#define LVS_TABLE_ROUTE_H
+
+#include "lib/parse.h"
+#include "table/objects.h"
+
+void lvs_dest_forget_route(struct lvs_dest *dest);	/* any context */
+/* The route to @dest; no reference is taken.  NULL: none.  If @saddr is not NULL, it gets the source
+ * address of the route. */
+struct dst_entry *lvs_route_ask(struct lvs_dest *dest, union nf_inet_addr *saddr);
+static __always_inline struct dst_entry *lvs_route_dest(struct lvs_dest *dest,
+							union nf_inet_addr *saddr)
+{
+	struct lvs_route *rt = rcu_dereference(dest->route);
+
+	if (unlikely(!rt || !dst_check(rt->dst, rt->cookie)))
+		return lvs_route_ask(dest, saddr);
+	if (saddr)
+		*saddr = rt->saddr;
+	return rt->dst;
+}
+
+/* A route to anywhere, with a reference; NULL: none. */
+struct dst_entry *lvs_route_to(struct net *net, u16 af, const union nf_inet_addr *daddr,
+			       union nf_inet_addr *saddr);
+/* Does the route of @skb depend only on its destination (no multipath)?  Ignores policy rules. */
+bool lvs_has_one_path(struct net *net, struct sk_buff *skb, const struct lvs_pkt *pkt);
+static __always_inline bool lvs_dst_is_local(const struct dst_entry *dst, u16 af)
+{
+	if (af == AF_INET)
+		return container_of(dst, struct rtable, dst)->rt_flags & RTCF_LOCAL;
+#if IS_ENABLED(CONFIG_IPV6)
+	return container_of(dst, struct rt6_info, dst)->rt6i_flags & RTF_LOCAL;
+#else
+	return false;
+#endif
+}
+
+/* The cookie that dst_check() needs for a route. */
+u32 lvs_dst_cookie(struct dst_entry *dst, u16 af);
+
+#endif
