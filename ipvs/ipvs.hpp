@@ -10,7 +10,7 @@
 // The engine makes the desired table. netlink.hpp (lvs_ipvs_io) reads the kernel's table and sends commands. Nothing
 // here does I/O. The cost is O(n log n) in the number of entries.
 //
-// Terms are those of ipvsadm(8). The kernel interface is described in ipvs/kmod/README.md.
+// Terms are those of ipvsadm(8). The kernel interface is described in ipvs/kmod/ctl/README.md.
 #pragma once
 
 #include <compare>

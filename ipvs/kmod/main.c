@@ -43,7 +43,7 @@ static int __init lvs_init(void)
 	err = lvs_genl_init();
 	if (err)
 		goto free_netdev;
-	err = lvs_event_init();
+	err = lvs_ext_init();
 	if (err)
 		goto free_genl;
 	err = lvs_sockopt_init();
@@ -52,7 +52,7 @@ static int __init lvs_init(void)
 	pr_info("IPVS %s: ready\n", LVS_VERSION);
 	return 0;
 free_event:
-	lvs_event_exit();
+	lvs_ext_exit();
 free_genl:
 	lvs_genl_exit();
 free_netdev:
@@ -73,7 +73,7 @@ free_wq:
 static void __exit lvs_exit(void)
 {
 	lvs_sockopt_exit();
-	lvs_event_exit();
+	lvs_ext_exit();
 	lvs_genl_exit();
 	lvs_netdev_exit();
 	lvs_netns_unregister();

@@ -17,13 +17,13 @@
 #include "table/dest.h"
 #include "table/service.h"
 
-static void lvs_resize_run(struct work_struct *work)
+static void lvs_resize_work(struct work_struct *work)
 {
 	struct lvs_netns *ns = container_of(to_delayed_work(work), struct lvs_netns, resize_work);
 
 	/* Only this work resizes the connection table. */
-	if (lvs_tab_wants_resize(&ns->conns.tab))
-		lvs_tab_resize(&ns->conns.tab);
+	if (lvs_htable_wants_resize(&ns->conns.tab))
+		lvs_htable_resize(&ns->conns.tab);
 }
 
 static void lvs_set_default_timeouts(struct lvs_netns *ns)
@@ -39,7 +39,7 @@ static int lvs_netns_tables_init(struct lvs_netns *ns)
 {
 	int err;
 
-	err = lvs_tab_init(&ns->services, 4, 20);
+	err = lvs_htable_init(&ns->services, 4, 20);
 	if (err)
 		return err;
 	err = lvs_dest_tables_init(ns);
@@ -50,20 +50,20 @@ static int lvs_netns_tables_init(struct lvs_netns *ns)
 		return 0;
 	lvs_dest_tables_free(ns);
 free_services:
-	lvs_tab_free(&ns->services);
+	lvs_htable_free(&ns->services);
 	return err;
 }
 
 static void lvs_netns_tables_free(struct lvs_netns *ns)
 {
-	lvs_tab_free(&ns->conns.tab);
+	lvs_htable_free(&ns->conns.tab);
 	lvs_dest_tables_free(ns);
-	lvs_tab_free(&ns->services);
+	lvs_htable_free(&ns->services);
 	xa_destroy(&ns->service_ids);
 	free_percpu(ns->stats);
 	lvs_fast_free(ns);
-	kvfree(ns->chances);
-	lvs_age_end(ns);
+	kvfree(ns->syn_store);
+	lvs_expire_net_exit(ns);
 }
 
 static int __net_init lvs_net_init(struct net *net)
@@ -83,11 +83,11 @@ static int __net_init lvs_net_init(struct net *net)
 	ns->fast_hook = lvs_fast_hook;
 	ns->fast_post = lvs_fast_post;
 	lvs_hooks_init(ns);
-	INIT_DELAYED_WORK(&ns->trash_work, lvs_trash_run);
-	INIT_DELAYED_WORK(&ns->resize_work, lvs_resize_run);
-	INIT_DELAYED_WORK(&ns->nodest_work, lvs_nodest_run);
-	INIT_DELAYED_WORK(&ns->second_work, lvs_second_run);
-	INIT_DELAYED_WORK(&ns->age_work, lvs_age_run);
+	INIT_DELAYED_WORK(&ns->trash_work, lvs_trash_work);
+	INIT_DELAYED_WORK(&ns->resize_work, lvs_resize_work);
+	INIT_DELAYED_WORK(&ns->nodest_work, lvs_nodest_work);
+	INIT_DELAYED_WORK(&ns->defense_work, lvs_defense_work);
+	INIT_DELAYED_WORK(&ns->expire_work, lvs_expire_work);
 	lvs_set_default_timeouts(ns);
 	err = lvs_netns_tables_init(ns);
 	if (err)
@@ -123,14 +123,14 @@ static void __net_exit lvs_net_pre_exit(struct net *net)
  * sync daemon, so no RCU callback is pending. */
 static bool __net_exit lvs_net_stop(struct lvs_netns *ns)
 {
-	cancel_delayed_work_sync(&ns->age_work);	/* it queues resize_work */
+	cancel_delayed_work_sync(&ns->expire_work);	/* it queues resize_work */
 	cancel_delayed_work_sync(&ns->trash_work);
 	cancel_delayed_work_sync(&ns->resize_work);
 	cancel_delayed_work_sync(&ns->nodest_work);
-	cancel_delayed_work_sync(&ns->second_work);
+	cancel_delayed_work_sync(&ns->defense_work);
 	lvs_fast_end(ns);
 	lvs_late_end(ns);
-	if (!ns->due)
+	if (!ns->wheels)
 		return false;
 	lvs_conn_net_exit(ns);
 	mutex_lock(&ns->lock);

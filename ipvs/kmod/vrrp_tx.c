@@ -24,9 +24,9 @@
 #include "table/netns_ipvs.h"
 #include "vrrp_tx.h"
 
-enum { LVS_VRRP = 112, LVS_VRRP_HEADER = 8, LVS_VRRP_PASSWORD = 8, LVS_BEAT_BUCKETS = 64, LVS_BEATS_MAX = 4096 };
+enum { LVS_VRRP = 112, LVS_VRRP_HEADER = 8, LVS_VRRP_PASSWORD = 8, LVS_VRRP_TX_BUCKETS = 64, LVS_VRRP_TX_MAX = 4096 };
 
-struct lvs_beat {
+struct lvs_vrrp_tx {
 	struct hlist_node node;
 	struct rcu_head rcu;
 	struct hrtimer timer;
@@ -42,13 +42,13 @@ struct lvs_beat {
 };
 
 /* The lock is not ns->lock, because the daemon's VRRP thread must not wait for a batch. */
-struct lvs_beats {
+struct lvs_vrrp_table {
 	struct mutex lock;
 	unsigned int count;
-	struct hlist_head buckets[LVS_BEAT_BUCKETS];
+	struct hlist_head buckets[LVS_VRRP_TX_BUCKETS];
 };
 
-static unsigned int lvs_beats_id __read_mostly;
+static unsigned int lvs_vrrp_table_id __read_mostly;
 
 /* The parts of an IP packet with an advert. */
 struct lvs_advert {
@@ -69,24 +69,24 @@ static struct lvs_advert lvs_advert_in(const u8 *packet, bool v6)
 				    ntohs(ip->tot_len), ip->ttl };
 }
 
-static bool lvs_beat_is_v6(u32 router)
+static bool lvs_vrrp_tx_is_v6(u32 router)
 {
 	return router & LVSD_IPVS_BEAT_IPV6;
 }
 
-static struct hlist_head *lvs_beat_bucket(struct net *net, u32 ifindex, u32 router)
+static struct hlist_head *lvs_vrrp_tx_bucket(struct net *net, u32 ifindex, u32 router)
 {
-	struct lvs_beats *beats = net_generic(net, lvs_beats_id);
+	struct lvs_vrrp_table *beats = net_generic(net, lvs_vrrp_table_id);
 
-	return &beats->buckets[(ifindex * 7 + router) % LVS_BEAT_BUCKETS];
+	return &beats->buckets[(ifindex * 7 + router) % LVS_VRRP_TX_BUCKETS];
 }
 
 /* Must be called with beats->lock held, or under RCU. */
-static struct lvs_beat *lvs_beat_find(struct net *net, u32 ifindex, u32 router)
+static struct lvs_vrrp_tx *lvs_vrrp_tx_find(struct net *net, u32 ifindex, u32 router)
 {
-	struct lvs_beat *beat;
+	struct lvs_vrrp_tx *beat;
 
-	hlist_for_each_entry_rcu(beat, lvs_beat_bucket(net, ifindex, router), node, true)
+	hlist_for_each_entry_rcu(beat, lvs_vrrp_tx_bucket(net, ifindex, router), node, true)
 		if (beat->ifindex == ifindex && beat->router == router)
 			return beat;
 	return NULL;
@@ -94,11 +94,11 @@ static struct lvs_beat *lvs_beat_find(struct net *net, u32 ifindex, u32 router)
 
 /* ---- sending ---- */
 
-static int lvs_beat_from_mac(const struct lvs_beat *beat, struct sk_buff *skb)
+static int lvs_vrrp_tx_from_mac(const struct lvs_vrrp_tx *beat, struct sk_buff *skb)
 {
 	char group[ETH_ALEN];
 
-	if (lvs_beat_is_v6(beat->router))
+	if (lvs_vrrp_tx_is_v6(beat->router))
 		ipv6_eth_mc_map(&ipv6_hdr(skb)->daddr, group);
 	else
 		ip_eth_mc_map(ip_hdr(skb)->daddr, group);
@@ -109,7 +109,7 @@ static int lvs_beat_from_mac(const struct lvs_beat *beat, struct sk_buff *skb)
 	return dev_queue_xmit(skb);
 }
 
-static int lvs_beat_to_peer4(struct net *net, struct sk_buff *skb)
+static int lvs_vrrp_tx_to_peer4(struct net *net, struct sk_buff *skb)
 {
 	struct flowi4 fl4 = { .daddr = ip_hdr(skb)->daddr, .saddr = ip_hdr(skb)->saddr,
 			      .flowi4_oif = skb->dev->ifindex, .flowi4_proto = LVS_VRRP };
@@ -123,7 +123,7 @@ static int lvs_beat_to_peer4(struct net *net, struct sk_buff *skb)
 	return ip_local_out(net, NULL, skb);
 }
 
-static int lvs_beat_to_peer6(struct net *net, struct sk_buff *skb)
+static int lvs_vrrp_tx_to_peer6(struct net *net, struct sk_buff *skb)
 {
 #if IS_ENABLED(CONFIG_IPV6)
 	struct flowi6 fl6 = { .daddr = ipv6_hdr(skb)->daddr, .saddr = ipv6_hdr(skb)->saddr,
@@ -137,9 +137,9 @@ static int lvs_beat_to_peer6(struct net *net, struct sk_buff *skb)
 	return -ENETUNREACH;
 }
 
-static int lvs_beat_send(const struct lvs_beat *beat, struct net_device *dev, const u8 *packet)
+static int lvs_vrrp_tx_send(const struct lvs_vrrp_tx *beat, struct net_device *dev, const u8 *packet)
 {
-	bool v6 = lvs_beat_is_v6(beat->router);
+	bool v6 = lvs_vrrp_tx_is_v6(beat->router);
 	struct lvs_advert advert = lvs_advert_in(packet, v6);
 	struct sk_buff *skb = alloc_skb(LL_RESERVED_SPACE(dev) + advert.size + dev->needed_tailroom, GFP_ATOMIC);
 
@@ -153,19 +153,19 @@ static int lvs_beat_send(const struct lvs_beat *beat, struct net_device *dev, co
 	skb->protocol = htons(v6 ? ETH_P_IPV6 : ETH_P_IP);
 	skb->priority = TC_PRIO_CONTROL;
 	if (v6 ? !ipv6_addr_is_multicast(&ipv6_hdr(skb)->daddr) : !ipv4_is_multicast(ip_hdr(skb)->daddr))
-		return v6 ? lvs_beat_to_peer6(beat->net, skb) : lvs_beat_to_peer4(beat->net, skb);
+		return v6 ? lvs_vrrp_tx_to_peer6(beat->net, skb) : lvs_vrrp_tx_to_peer4(beat->net, skb);
 	if (beat->has_mac)
-		return lvs_beat_from_mac(beat, skb);
+		return lvs_vrrp_tx_from_mac(beat, skb);
 	return neigh_xmit(v6 ? NEIGH_ND_TABLE : NEIGH_ARP_TABLE, dev, advert.destination, skb);
 }
 
 #define lvs_for_each_packet(packet, beat) \
 	for (packet = (beat)->packets; packet < (beat)->packets + (beat)->size; \
-	     packet += lvs_advert_in(packet, lvs_beat_is_v6((beat)->router)).size)
+	     packet += lvs_advert_in(packet, lvs_vrrp_tx_is_v6((beat)->router)).size)
 
-static enum hrtimer_restart lvs_beat_ring(struct hrtimer *timer)
+static enum hrtimer_restart lvs_vrrp_tx_timer(struct hrtimer *timer)
 {
-	struct lvs_beat *beat = container_of(timer, struct lvs_beat, timer);
+	struct lvs_vrrp_tx *beat = container_of(timer, struct lvs_vrrp_tx, timer);
 	ktime_t now = ktime_get_boottime();
 	struct net_device *dev;
 	const u8 *packet;
@@ -177,7 +177,7 @@ static enum hrtimer_restart lvs_beat_ring(struct hrtimer *timer)
 	dev = dev_get_by_index_rcu(beat->net, (int)beat->ifindex);
 	if (dev && netif_running(dev) && netif_carrier_ok(dev))
 		lvs_for_each_packet(packet, beat)
-			if (!lvs_beat_send(beat, dev, packet))
+			if (!lvs_vrrp_tx_send(beat, dev, packet))
 				atomic64_set(&beat->spoke, now);
 	rcu_read_unlock();
 	hrtimer_forward(timer, now, beat->interval);
@@ -202,10 +202,10 @@ static bool lvs_advert_sum_is_good(const struct lvs_advert *advert, u32 size)
 
 /* Would the daemon accept @other, whose VRRP part has @len >= LVS_VRRP_HEADER octets (RFC 9568 7.1)?  It has
  * our version and type.  With version 2 it also has our interval and password (RFC 3768 7.1). */
-static bool lvs_beat_accepts(const struct lvs_beat *beat, const struct lvs_advert *other, u32 len)
+static bool lvs_vrrp_tx_accepts(const struct lvs_vrrp_tx *beat, const struct lvs_advert *other, u32 len)
 {
 	enum { COUNT = 3, AUTHENTICATION = 4, INTERVAL = 4 };
-	struct lvs_advert own = lvs_advert_in(beat->packets, lvs_beat_is_v6(beat->router));
+	struct lvs_advert own = lvs_advert_in(beat->packets, lvs_vrrp_tx_is_v6(beat->router));
 	u32 size = LVS_VRRP_HEADER + other->vrrp[COUNT] * other->address_size;
 	bool v2 = own.vrrp[0] >> 4 == 2;
 
@@ -221,9 +221,9 @@ static bool lvs_beat_accepts(const struct lvs_beat *beat, const struct lvs_adver
 }
 
 /* RFC 9568 6.4.3.  The sender must be on the link, or a peer that gets our adverts. */
-static bool lvs_beat_loses(const struct lvs_beat *beat, const struct lvs_advert *other, u8 priority)
+static bool lvs_vrrp_tx_loses(const struct lvs_vrrp_tx *beat, const struct lvs_advert *other, u8 priority)
 {
-	bool v6 = lvs_beat_is_v6(beat->router), trusted = other->ttl == 255;
+	bool v6 = lvs_vrrp_tx_is_v6(beat->router), trusted = other->ttl == 255;
 	struct lvs_advert own = lvs_advert_in(beat->packets, v6);
 	const u8 *packet;
 
@@ -236,51 +236,51 @@ static bool lvs_beat_loses(const struct lvs_beat *beat, const struct lvs_advert 
 }
 
 /* Raw sockets have got their copies already. */
-static int lvs_beat_hear(struct sk_buff *skb, int ifindex, u32 family)
+static int lvs_vrrp_receive(struct sk_buff *skb, int ifindex, u32 family)
 {
 	if (skb->len >= LVS_VRRP_HEADER && pskb_may_pull(skb, skb->len)) {
-		struct lvs_advert other = lvs_advert_in(skb_network_header(skb), lvs_beat_is_v6(family));
-		struct lvs_beat *beat = lvs_beat_find(dev_net(skb->dev), (u32)ifindex, family | skb->data[1]);
+		struct lvs_advert other = lvs_advert_in(skb_network_header(skb), lvs_vrrp_tx_is_v6(family));
+		struct lvs_vrrp_tx *beat = lvs_vrrp_tx_find(dev_net(skb->dev), (u32)ifindex, family | skb->data[1]);
 
 		other.vrrp = skb->data;		/* behind IP options and extension headers */
-		if (beat && lvs_beat_accepts(beat, &other, skb->len) && lvs_beat_loses(beat, &other, skb->data[2]))
+		if (beat && lvs_vrrp_tx_accepts(beat, &other, skb->len) && lvs_vrrp_tx_loses(beat, &other, skb->data[2]))
 			WRITE_ONCE(beat->outvoted, true);
 	}
 	consume_skb(skb);
 	return 0;
 }
 
-static int lvs_beat_hear4(struct sk_buff *skb)
+static int lvs_vrrp_receive4(struct sk_buff *skb)
 {
-	return lvs_beat_hear(skb, inet_sdif(skb) ?: inet_iif(skb), 0);
+	return lvs_vrrp_receive(skb, inet_sdif(skb) ?: inet_iif(skb), 0);
 }
 
-static const struct net_protocol lvs_beat_protocol4 = { .handler = lvs_beat_hear4, .no_policy = 1 };
+static const struct net_protocol lvs_vrrp_tx_protocol4 = { .handler = lvs_vrrp_receive4, .no_policy = 1 };
 
 #if IS_ENABLED(CONFIG_IPV6)
-static int lvs_beat_hear6(struct sk_buff *skb)
+static int lvs_vrrp_receive6(struct sk_buff *skb)
 {
-	return lvs_beat_hear(skb, inet6_sdif(skb) ?: inet6_iif(skb), LVSD_IPVS_BEAT_IPV6);
+	return lvs_vrrp_receive(skb, inet6_sdif(skb) ?: inet6_iif(skb), LVSD_IPVS_BEAT_IPV6);
 }
 
-static const struct inet6_protocol lvs_beat_protocol6 = {
-	.handler = lvs_beat_hear6, .flags = INET6_PROTO_NOPOLICY | INET6_PROTO_FINAL,
+static const struct inet6_protocol lvs_vrrp_tx_protocol6 = {
+	.handler = lvs_vrrp_receive6, .flags = INET6_PROTO_NOPOLICY | INET6_PROTO_FINAL,
 };
 #endif
 
 /* Called when a beat is added.  Until then the host treats protocol 112 as it does with the
  * kernel's own IPVS.  Both calls do nothing if the protocol has a handler. */
-static void lvs_beat_listen(void)
+static void lvs_vrrp_tx_listen(void)
 {
-	inet_add_protocol(&lvs_beat_protocol4, LVS_VRRP);
+	inet_add_protocol(&lvs_vrrp_tx_protocol4, LVS_VRRP);
 #if IS_ENABLED(CONFIG_IPV6)
-	inet6_add_protocol(&lvs_beat_protocol6, LVS_VRRP);
+	inet6_add_protocol(&lvs_vrrp_tx_protocol6, LVS_VRRP);
 #endif
 }
 
 /* ---- the commands ---- */
 
-static void lvs_beat_remove(struct lvs_beats *beats, struct lvs_beat *beat)
+static void lvs_vrrp_tx_remove(struct lvs_vrrp_table *beats, struct lvs_vrrp_tx *beat)
 {
 	hrtimer_cancel(&beat->timer);
 	hlist_del_rcu(&beat->node);
@@ -288,22 +288,22 @@ static void lvs_beat_remove(struct lvs_beats *beats, struct lvs_beat *beat)
 	beats->count--;
 }
 
-static void lvs_beats_remove_ended(struct lvs_beats *beats, ktime_t now)
+static void lvs_vrrp_table_remove_ended(struct lvs_vrrp_table *beats, ktime_t now)
 {
 	struct hlist_node *next;
-	struct lvs_beat *beat;
+	struct lvs_vrrp_tx *beat;
 	unsigned int i;
 
-	for (i = 0; i < LVS_BEAT_BUCKETS; i++)
+	for (i = 0; i < LVS_VRRP_TX_BUCKETS; i++)
 		hlist_for_each_entry_safe(beat, next, &beats->buckets[i], node)
 			if (beat->until < now)
-				lvs_beat_remove(beats, beat);
+				lvs_vrrp_tx_remove(beats, beat);
 }
 
 /* Checks that every packet is complete, has no IP options, and is an advert of this router. */
-static int lvs_beat_check(struct net *net, u32 ifindex, u32 router, const struct nlattr *packets)
+static int lvs_vrrp_tx_check(struct net *net, u32 ifindex, u32 router, const struct nlattr *packets)
 {
-	bool v6 = lvs_beat_is_v6(router);
+	bool v6 = lvs_vrrp_tx_is_v6(router);
 	u32 least = (v6 ? sizeof(struct ipv6hdr) : sizeof(struct iphdr)) + LVS_VRRP_HEADER;
 	u32 left = (u32)nla_len(packets), mtu = 0;
 	const u8 *packet = nla_data(packets);
@@ -333,24 +333,24 @@ static int lvs_beat_check(struct net *net, u32 ifindex, u32 router, const struct
 	return 0;
 }
 
-static bool lvs_beat_is_same(const struct lvs_beat *beat, const struct nlattr *packets, const struct nlattr *mac)
+static bool lvs_vrrp_tx_is_same(const struct lvs_vrrp_tx *beat, const struct nlattr *packets, const struct nlattr *mac)
 {
 	return !nla_memcmp(packets, beat->packets, beat->size) &&
 	       (mac ? beat->has_mac && !nla_memcmp(mac, beat->mac, ETH_ALEN) : !beat->has_mac);
 }
 
-static struct lvs_beat *lvs_beat_add(struct net *net, u32 ifindex, u32 router, const struct nlattr *packets,
-				     const struct nlattr *mac)
+static struct lvs_vrrp_tx *lvs_vrrp_tx_add(struct net *net, u32 ifindex, u32 router, const struct nlattr *packets,
+					   const struct nlattr *mac)
 {
-	struct lvs_beats *beats = net_generic(net, lvs_beats_id);
-	int err = lvs_beat_check(net, ifindex, router, packets);
-	struct lvs_beat *beat;
+	struct lvs_vrrp_table *beats = net_generic(net, lvs_vrrp_table_id);
+	int err = lvs_vrrp_tx_check(net, ifindex, router, packets);
+	struct lvs_vrrp_tx *beat;
 
 	if (err)
 		return ERR_PTR(err);
-	if (beats->count == LVS_BEATS_MAX)
-		lvs_beats_remove_ended(beats, ktime_get_boottime());
-	if (beats->count == LVS_BEATS_MAX)
+	if (beats->count == LVS_VRRP_TX_MAX)
+		lvs_vrrp_table_remove_ended(beats, ktime_get_boottime());
+	if (beats->count == LVS_VRRP_TX_MAX)
 		return ERR_PTR(-ENOSPC);
 	/* The caller is a real-time thread, so fail rather than wait for memory. */
 	beat = kzalloc(struct_size(beat, packets, nla_len(packets)), GFP_NOWAIT | __GFP_NOWARN);
@@ -361,25 +361,25 @@ static struct lvs_beat *lvs_beat_add(struct net *net, u32 ifindex, u32 router, c
 	beat->router = router;
 	beat->size = (u32)nla_memcpy(beat->packets, packets, nla_len(packets));
 	beat->has_mac = mac && nla_memcpy(beat->mac, mac, ETH_ALEN);
-	hrtimer_setup(&beat->timer, lvs_beat_ring, CLOCK_BOOTTIME, HRTIMER_MODE_ABS_SOFT);
-	hlist_add_head_rcu(&beat->node, lvs_beat_bucket(net, ifindex, router));
+	hrtimer_setup(&beat->timer, lvs_vrrp_tx_timer, CLOCK_BOOTTIME, HRTIMER_MODE_ABS_SOFT);
+	hlist_add_head_rcu(&beat->node, lvs_vrrp_tx_bucket(net, ifindex, router));
 	beats->count++;
-	lvs_beat_listen();
+	lvs_vrrp_tx_listen();
 	return beat;
 }
 
-static int lvs_beat_set(struct net *net, struct lvs_beat *beat, u32 ifindex, u32 router, struct nlattr **attrs)
+static int lvs_vrrp_tx_set(struct net *net, struct lvs_vrrp_tx *beat, u32 ifindex, u32 router, struct nlattr **attrs)
 {
 	const struct nlattr *packets = attrs[LVSD_IPVS_ATTR_BEAT_PACKETS], *mac = attrs[LVSD_IPVS_ATTR_BEAT_MAC];
 	ktime_t now = ktime_get_boottime();
 
 	if (!packets || !attrs[LVSD_IPVS_ATTR_BEAT_INTERVAL] || !attrs[LVSD_IPVS_ATTR_BEAT_LEASE])
 		return -EINVAL;
-	if (beat && !lvs_beat_is_same(beat, packets, mac)) {
-		lvs_beat_remove(net_generic(net, lvs_beats_id), beat);
+	if (beat && !lvs_vrrp_tx_is_same(beat, packets, mac)) {
+		lvs_vrrp_tx_remove(net_generic(net, lvs_vrrp_table_id), beat);
 		beat = NULL;
 	}
-	beat = beat ?: lvs_beat_add(net, ifindex, router, packets, mac);
+	beat = beat ?: lvs_vrrp_tx_add(net, ifindex, router, packets, mac);
 	if (IS_ERR(beat))
 		return PTR_ERR(beat);
 	hrtimer_cancel(&beat->timer);
@@ -391,7 +391,7 @@ static int lvs_beat_set(struct net *net, struct lvs_beat *beat, u32 ifindex, u32
 	return 0;
 }
 
-static int lvs_beat_tell(const struct lvs_beat *beat, const struct genl_family *family, struct genl_info *info)
+static int lvs_vrrp_tx_reply(const struct lvs_vrrp_tx *beat, const struct genl_family *family, struct genl_info *info)
 {
 	u64 age = (u64)(ktime_get_boottime() - atomic64_read(&beat->spoke));
 	struct sk_buff *reply = genlmsg_new(nla_total_size_64bit(sizeof(age)), GFP_KERNEL);
@@ -408,11 +408,11 @@ static int lvs_beat_tell(const struct lvs_beat *beat, const struct genl_family *
 	return genlmsg_reply(reply, info);
 }
 
-int lvs_beat_command(const struct genl_family *family, struct genl_info *info)
+int lvs_vrrp_tx_command(const struct genl_family *family, struct genl_info *info)
 {
 	struct net *net = genl_info_net(info);
-	struct lvs_beats *beats = net_generic(net, lvs_beats_id);
-	struct lvs_beat *beat;
+	struct lvs_vrrp_table *beats = net_generic(net, lvs_vrrp_table_id);
+	struct lvs_vrrp_tx *beat;
 	u32 ifindex, router;
 	int err = 0;
 
@@ -421,52 +421,52 @@ int lvs_beat_command(const struct genl_family *family, struct genl_info *info)
 	ifindex = nla_get_u32(info->attrs[LVSD_IPVS_ATTR_BEAT_IFINDEX]);
 	router = nla_get_u32(info->attrs[LVSD_IPVS_ATTR_BEAT_ROUTER]);
 	mutex_lock(&beats->lock);
-	beat = lvs_beat_find(net, ifindex, router);
+	beat = lvs_vrrp_tx_find(net, ifindex, router);
 	if (info->genlhdr->cmd == LVSD_IPVS_CMD_SET_BEAT)
-		err = lvs_beat_set(net, beat, ifindex, router, info->attrs);
+		err = lvs_vrrp_tx_set(net, beat, ifindex, router, info->attrs);
 	else if (!beat)
 		err = -ESRCH;
 	else if (info->genlhdr->cmd == LVSD_IPVS_CMD_GET_BEAT)
-		err = lvs_beat_tell(beat, family, info);
+		err = lvs_vrrp_tx_reply(beat, family, info);
 	else
-		lvs_beat_remove(beats, beat);
+		lvs_vrrp_tx_remove(beats, beat);
 	mutex_unlock(&beats->lock);
 	return err;
 }
 
 /* ---- init and exit ---- */
 
-static int __net_init lvs_beats_init(struct net *net)
+static int __net_init lvs_vrrp_table_init(struct net *net)
 {
-	struct lvs_beats *beats = net_generic(net, lvs_beats_id);
+	struct lvs_vrrp_table *beats = net_generic(net, lvs_vrrp_table_id);
 
 	mutex_init(&beats->lock);
 	return 0;
 }
 
-static void __net_exit lvs_beats_end(struct net *net)
+static void __net_exit lvs_vrrp_table_end(struct net *net)
 {
-	lvs_beats_remove_ended(net_generic(net, lvs_beats_id), KTIME_MAX);
+	lvs_vrrp_table_remove_ended(net_generic(net, lvs_vrrp_table_id), KTIME_MAX);
 }
 
-static struct pernet_operations lvs_beats_ops = {
-	.init = lvs_beats_init,
-	.pre_exit = lvs_beats_end,
-	.id = &lvs_beats_id,
-	.size = sizeof(struct lvs_beats),
+static struct pernet_operations lvs_vrrp_table_ops = {
+	.init = lvs_vrrp_table_init,
+	.pre_exit = lvs_vrrp_table_end,
+	.id = &lvs_vrrp_table_id,
+	.size = sizeof(struct lvs_vrrp_table),
 };
 
-int lvs_beat_init(void)
+int lvs_vrrp_tx_init(void)
 {
-	return register_pernet_subsys(&lvs_beats_ops);
+	return register_pernet_subsys(&lvs_vrrp_table_ops);
 }
 
 /* No command can arrive any more.  Another module's handler for protocol 112 stays registered. */
-void lvs_beat_exit(void)
+void lvs_vrrp_tx_exit(void)
 {
-	inet_del_protocol(&lvs_beat_protocol4, LVS_VRRP);
+	inet_del_protocol(&lvs_vrrp_tx_protocol4, LVS_VRRP);
 #if IS_ENABLED(CONFIG_IPV6)
-	inet6_del_protocol(&lvs_beat_protocol6, LVS_VRRP);
+	inet6_del_protocol(&lvs_vrrp_tx_protocol6, LVS_VRRP);
 #endif
-	unregister_pernet_subsys(&lvs_beats_ops);
+	unregister_pernet_subsys(&lvs_vrrp_table_ops);
 }

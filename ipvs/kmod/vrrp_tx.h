@@ -5,9 +5,9 @@
 
 #include <net/genetlink.h>
 
-int lvs_beat_init(void);
-void lvs_beat_exit(void);
+int lvs_vrrp_tx_init(void);
+void lvs_vrrp_tx_exit(void);
 /* SET_BEAT, GET_BEAT and DEL_BEAT of @family. */
-int lvs_beat_command(const struct genl_family *family, struct genl_info *info);
+int lvs_vrrp_tx_command(const struct genl_family *family, struct genl_info *info);
 
 #endif

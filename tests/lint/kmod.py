@@ -25,7 +25,7 @@ LAYERS = ("uapi", "lib", "sched", "table", "conn", "packet", "fastpath", "late",
           "netns", "main", "xt_ipvs")
 NO_LAYERS = ("compat", "stubs")
 # These headers declare for a file of another name.
-DECLARES_FOR = {"helper/app.h": "helper/helper.c", "sched/registry.h": "sched/", "ctl/genl_parse.h": "ctl/genl_family.c"}
+DECLARES_FOR = {"helper/app.h": "helper/helper.c", "sched/sched.h": "sched/"}
 VAGUE_VERBS = {"look", "tell", "hear", "keep", "touch"}
 
 INCLUDE = re.compile(r'^#include "([^"]+)"', re.M)

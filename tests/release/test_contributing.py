@@ -59,7 +59,7 @@ class Contributor:
 
     def add_a_scheduler(self) -> None:
         self.copy("newest.c", "ipvs/kmod/sched/newest.c")
-        self.edit("ipvs/kmod/sched/registry.h", (r"(lvs_sched_mh, lvs_sched_twos);", r"\1, lvs_sched_newest;"))
+        self.edit("ipvs/kmod/sched/sched.h", (r"(lvs_sched_mh, lvs_sched_twos);", r"\1, lvs_sched_newest;"))
         self.edit("ipvs/kmod/sched/registry.c", (r"(&lvs_sched_twos),", r"\1, &lvs_sched_newest,"))
         self.edit("ipvs/kmod/Kbuild", (r"\b(twos\.o)", r"\1 newest.o"),
                   (r"(ip_vs_twos\.o)", r"\1 ip_vs_newest.o"))

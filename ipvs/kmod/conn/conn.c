@@ -4,9 +4,9 @@
  *
  * Ageing.  A packet writes only cp->lastuse, at most once in an eighth of a
  * second.  Each connection is filed under the time at which it expires (timer.h).
- * At that time lvs_conn_age() computes how long it was idle, and files it again for
+ * At that time lvs_conn_expire() computes how long it was idle, and files it again for
  * the rest of the timeout.  A state change refiles the connection only if it now
- * expires sooner, or if its kind (enum lvs_due_kind) has changed.
+ * expires sooner, or if its kind (enum lvs_wheel_kind) has changed.
  *
  * Destruction.  LVS_CONN_DEAD is set once, under cp->lock.  The caller that sets
  * it destroys the connection.  Nobody files a dead connection.
@@ -23,7 +23,7 @@
 
 enum {
 	/* Flags that the first packet from the server clears. */
-	LVS_CONN_UNHEARD = IP_VS_CONN_F_NOOUTPUT | LVS_CONN_UNSURE | LVS_CONN_REFUSED,
+	LVS_CONN_UNTIL_REPLY = IP_VS_CONN_F_NOOUTPUT | LVS_CONN_UNANSWERED | LVS_CONN_REFUSED,
 };
 
 /* ------------------------------------------------- inserting and removing -- */
@@ -67,8 +67,8 @@ void lvs_conn_discard(struct lvs_conn *cp)
 /* Must be called by the one that set LVS_CONN_DEAD. */
 static void lvs_conn_destroy(struct lvs_conn *cp)
 {
-	lvs_age_remove(cp);
-	lvs_conns_remove(&cp->ns->conns, cp);
+	lvs_conn_clear_expiry(cp);
+	lvs_conn_table_remove(&cp->ns->conns, cp);
 	lvs_nfct_forget(cp);
 	if (READ_ONCE(cp->is_fast))
 		lvs_fast_forget_conn(cp);
@@ -82,27 +82,27 @@ struct lvs_conn *lvs_conn_publish(struct lvs_conn *cp, u32 hash)
 	struct lvs_conn *other;
 
 	cp->flags |= IP_VS_CONN_F_HASHED;
-	other = lvs_conns_add(&ns->conns, cp, hash);
+	other = lvs_conn_table_add(&ns->conns, cp, hash);
 	if (unlikely(other)) {
 		lvs_conn_discard(cp);
 		return other;
 	}
 	spin_lock_bh(&cp->lock);
 	if (!(cp->flags & LVS_CONN_DEAD))
-		lvs_age_file(cp);
+		lvs_conn_set_expiry(cp);
 	spin_unlock_bh(&cp->lock);
-	if (cp->flags & LVS_CONN_MUTE)
-		lvs_conns_hear(&ns->conns, cp, true);
-	if (unlikely(lvs_tab_wants_resize(&ns->conns.tab)) && !READ_ONCE(ns->dying))
+	if (cp->flags & LVS_CONN_NO_REPLY_ENTRY)
+		lvs_conn_table_add_reply(&ns->conns, cp, true);
+	if (unlikely(lvs_htable_wants_resize(&ns->conns.tab)) && !READ_ONCE(ns->dying))
 		queue_delayed_work(lvs_wq, &ns->resize_work, 1);
 	return cp;
 }
 
 struct lvs_conn *lvs_template_publish(struct lvs_conn *tmpl)
 {
-	u32 hash = lvs_conns_hash(&tmpl->ns->conns, tmpl->af, tmpl->proto,
-				  lvs_conn_addr(tmpl, LVS_CLIENT), tmpl->cport,
-				  lvs_conn_addr(tmpl, LVS_VIRTUAL), tmpl->vport);
+	u32 hash = lvs_conn_table_hash(&tmpl->ns->conns, tmpl->af, tmpl->proto,
+				       lvs_conn_addr(tmpl, LVS_CLIENT), tmpl->cport,
+				       lvs_conn_addr(tmpl, LVS_VIRTUAL), tmpl->vport);
 
 	if (tmpl->flags & LVS_CONN_EXTRA)
 		hash ^= lvs_extra(tmpl)->salt;
@@ -124,27 +124,27 @@ static bool lvs_conn_is_over(struct lvs_conn *cp)
 		WRITE_ONCE(cp->timeout, LVS_CONTROL_WAIT * HZ);
 		WRITE_ONCE(cp->lastuse, (u32)jiffies);
 	}
-	lvs_age_file(cp);
+	lvs_conn_set_expiry(cp);
 	return false;
 }
 
-void lvs_conn_age(struct lvs_conn *cp)
+void lvs_conn_expire(struct lvs_conn *cp)
 {
 	bool over, has_lasted;
 
 	spin_lock(&cp->lock);
-	has_lasted = lvs_conn_grows_up(cp);
+	has_lasted = lvs_conn_awaits_first_sync(cp);
 	if (has_lasted)
 		WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_YOUNG);
 	over = lvs_conn_is_over(cp);
 	spin_unlock(&cp->lock);
 	if (over)
 		lvs_conn_destroy(cp);
-	else if (has_lasted && lvs_sync_wants(cp->ns))
+	else if (has_lasted && lvs_sync_is_master(cp->ns))
 		lvs_sync_used(cp);
 }
 
-bool lvs_conn_yield(struct lvs_conn *cp)
+bool lvs_conn_evict(struct lvs_conn *cp)
 {
 	bool goes = false;
 
@@ -152,12 +152,12 @@ bool lvs_conn_yield(struct lvs_conn *cp)
 	if (!(cp->flags & LVS_CONN_DEAD)) {
 		/* Keep it if it was used since it was filed, or if it controls other connections. */
 		goes = !atomic_read(&cp->n_control) && lvs_conn_kind(cp) == cp->due.kind &&
-		       (cp->due.kind == LVS_DUE_IN_USE ? lvs_conn_is_idle(cp, (u32)jiffies) :
-			cp->due.kind == LVS_DUE_UNCONFIRMED || !lvs_age_is_late(cp));
+		       (cp->due.kind == LVS_WHEEL_IN_USE ? lvs_conn_is_idle(cp, (u32)jiffies) :
+			cp->due.kind == LVS_WHEEL_UNCONFIRMED || !lvs_conn_expiry_is_stale(cp));
 		if (goes)
 			cp->flags |= LVS_CONN_DEAD;
 		else
-			lvs_age_file(cp);
+			lvs_conn_set_expiry(cp);
 	}
 	spin_unlock(&cp->lock);
 	if (goes)
@@ -197,7 +197,7 @@ bool lvs_control_get(struct lvs_conn *tmpl, u32 timeout)
 			WRITE_ONCE(tmpl->packets, tmpl->packets + 1);
 		WRITE_ONCE(tmpl->timeout, timeout);
 		WRITE_ONCE(tmpl->lastuse, (u32)jiffies);
-		lvs_age_refile(tmpl);
+		lvs_conn_update_expiry(tmpl);
 	}
 	spin_unlock_bh(&tmpl->lock);
 	return ok;
@@ -210,7 +210,7 @@ void lvs_control_put(struct lvs_conn *tmpl)
 	if (atomic_dec_and_test(&tmpl->n_control)) {
 		spin_lock_bh(&tmpl->lock);
 		if (!(tmpl->flags & LVS_CONN_DEAD))
-			lvs_age_refile(tmpl);
+			lvs_conn_update_expiry(tmpl);
 		spin_unlock_bh(&tmpl->lock);
 	}
 	rcu_read_unlock();
@@ -251,7 +251,7 @@ static bool lvs_conn_set_state(struct lvs_conn *cp, u8 state, u32 timeout, u32 l
 	WRITE_ONCE(cp->state, state);
 	WRITE_ONCE(cp->timeout, timeout);
 	WRITE_ONCE(cp->lastuse, lastuse);
-	lvs_age_refile(cp);
+	lvs_conn_update_expiry(cp);
 	if (!cp->dest || !(flags & LVS_CONN_COUNTED) || active == !!(flags & LVS_CONN_ACTIVE))
 		return false;
 	if (active) {
@@ -276,14 +276,14 @@ void lvs_conn_confirm(struct lvs_conn *cp)
 	if (is_first) {
 		lvs_conn_count_unconfirmed(cp, -1);
 		WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_UNCONFIRMED);
-		lvs_age_refile(cp);
+		lvs_conn_update_expiry(cp);
 	}
 	spin_unlock_bh(&cp->lock);
 	if (!is_first)
 		return;
 	lvs_dest_counts(cp->dest, true, true);
-	if (READ_ONCE(cp->flags) & LVS_CONN_MUTE)
-		lvs_conns_hear(&cp->ns->conns, cp, true);
+	if (READ_ONCE(cp->flags) & LVS_CONN_NO_REPLY_ENTRY)
+		lvs_conn_table_add_reply(&cp->ns->conns, cp, true);
 }
 
 static bool lvs_state_assures(u8 proto, u8 state, enum lvs_dir dir)
@@ -301,7 +301,7 @@ static void lvs_assure(struct lvs_conn *tmpl)
 	spin_lock_bh(&tmpl->lock);
 	WRITE_ONCE(tmpl->state, LVS_TEMPLATE_ASSURED);
 	if (!(tmpl->flags & LVS_CONN_DEAD))
-		lvs_age_refile(tmpl);
+		lvs_conn_update_expiry(tmpl);
 	spin_unlock_bh(&tmpl->lock);
 }
 
@@ -326,7 +326,7 @@ static noinline void lvs_conn_change(const struct lvs_ctx *x, struct lvs_conn *c
 	spin_lock_bh(&cp->lock);
 	if (!(cp->flags & LVS_CONN_DEAD)) {
 		if (dir == LVS_DIR_OUT)
-			WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_UNHEARD);
+			WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_UNTIL_REPLY);
 		old = cp->state;
 		state = lvs_next_state(x, cp, dir, old);
 		moved = lvs_conn_set_state(cp, state,
@@ -336,21 +336,21 @@ static noinline void lvs_conn_change(const struct lvs_ctx *x, struct lvs_conn *c
 	if (moved)
 		lvs_dest_counts(cp->dest, true, false);
 	if (cp->dest && lvs_state_answers(cp->proto, state, dir))
-		lvs_dest_answers(cp->dest);
+		lvs_dest_mark_alive(cp->dest);
 	if (cp->control && lvs_state_assures(cp->proto, state, dir))
 		lvs_assure(cp->control);
-	if (lvs_sync_wants(x->ns))
+	if (lvs_sync_is_master(x->ns))
 		lvs_sync_changed(cp, old, state);
 }
 
 /* Sets the state of a connection whose server has answered another director, or late binding. */
-void lvs_conn_heard(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastuse)
+void lvs_conn_apply_state(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastuse)
 {
 	bool moved = false;
 
 	spin_lock_bh(&cp->lock);
 	if (!(cp->flags & LVS_CONN_DEAD)) {
-		WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_UNSURE);
+		WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_UNANSWERED);
 		moved = lvs_conn_set_state(cp, state, timeout, lastuse);
 	}
 	spin_unlock_bh(&cp->lock);
@@ -359,11 +359,11 @@ void lvs_conn_heard(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastuse)
 }
 
 /* A UDP connection was used again, so it is refiled as in use. */
-static noinline void lvs_conn_stays(struct lvs_conn *cp)
+static noinline void lvs_conn_mark_in_use(struct lvs_conn *cp)
 {
 	spin_lock_bh(&cp->lock);
 	if (!(cp->flags & LVS_CONN_DEAD))
-		lvs_age_refile(cp);
+		lvs_conn_update_expiry(cp);
 	spin_unlock_bh(&cp->lock);
 }
 
@@ -371,11 +371,11 @@ static noinline void lvs_conn_stays(struct lvs_conn *cp)
 static noinline void lvs_conn_datagram(struct lvs_conn *cp, enum lvs_dir dir)
 {
 	if (cp->packets == 1)
-		lvs_conn_stays(cp);
+		lvs_conn_mark_in_use(cp);
 	if (!cp->dest)
 		return;
 	if (dir == LVS_DIR_OUT)
-		lvs_dest_answers(cp->dest);
+		lvs_dest_mark_alive(cp->dest);
 	else
 		lvs_dest_is_silent(cp->dest);
 }
@@ -396,7 +396,7 @@ void lvs_conn_packet(const struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir 
 	u32 now = (u32)jiffies;
 
 	if (unlikely(next != state || timeout != READ_ONCE(cp->timeout) ||
-		     (dir == LVS_DIR_OUT && READ_ONCE(cp->flags) & LVS_CONN_UNHEARD))) {
+		     (dir == LVS_DIR_OUT && READ_ONCE(cp->flags) & LVS_CONN_UNTIL_REPLY))) {
 		lvs_conn_change(x, cp, dir);
 		return;
 	}
@@ -406,7 +406,7 @@ void lvs_conn_packet(const struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir 
 			WRITE_ONCE(cp->packets, cp->packets + 1);
 		if (cp->proto == IPPROTO_UDP)
 			lvs_conn_datagram(cp, dir);
-		if (!lvs_sync_wants(x->ns))
+		if (!lvs_sync_is_master(x->ns))
 			return;
 		if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_YOUNG) && state == LVS_TCP_FIN_WAIT &&
 		    cp->packets >= HZ / LVS_LASTUSE_STEP)
@@ -426,7 +426,7 @@ static bool lvs_conn_orphaned(const struct lvs_conn *cp)
  * least one entry. */
 static bool lvs_conn_sweep(struct lvs_netns *ns, bool templates, bool orphans_only)
 {
-	struct lvs_tab_cursor at = {};
+	struct lvs_htable_cursor at = {};
 	struct lvs_conn *cp;
 	bool any = false;
 
@@ -447,7 +447,7 @@ static bool lvs_conn_sweep(struct lvs_netns *ns, bool templates, bool orphans_on
 }
 
 /* expire_nodest_conn: connections of servers that were removed end at once. */
-void lvs_nodest_run(struct work_struct *work)
+void lvs_nodest_work(struct work_struct *work)
 {
 	struct lvs_netns *ns = container_of(to_delayed_work(work), struct lvs_netns, nodest_work);
 
@@ -459,7 +459,7 @@ void lvs_nodest_run(struct work_struct *work)
 int lvs_conn_net_init(struct lvs_netns *ns)
 {
 	get_random_bytes(&ns->conns.key, sizeof(ns->conns.key));
-	return lvs_tab_init(&ns->conns.tab, LVS_CONN_TAB_BITS_MIN, (u8)lvs_conn_tab_bits);
+	return lvs_htable_init(&ns->conns.tab, LVS_CONN_TAB_BITS_MIN, (u8)lvs_conn_tab_bits);
 }
 
 /* The hooks are unregistered and an RCU grace period has passed, so no new connection appears.  A

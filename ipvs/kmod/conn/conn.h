@@ -33,7 +33,7 @@ static __always_inline struct lvs_conn *
 lvs_conn_find_hash(struct lvs_netns *ns, u8 af, u8 proto, const __be32 *saddr, __be16 sport,
 		   const __be32 *daddr, __be16 dport, u32 *hash)
 {
-	return lvs_conns_request(&ns->conns, af, proto, saddr, sport, daddr, dport, hash);
+	return lvs_conn_table_in(&ns->conns, af, proto, saddr, sport, daddr, dport, hash);
 }
 
 static inline struct lvs_conn *lvs_conn_find_in(struct lvs_netns *ns, u8 af, u8 proto,
@@ -50,12 +50,12 @@ static __always_inline struct lvs_conn *
 lvs_conn_find_out(struct lvs_netns *ns, u8 af, u8 proto, const __be32 *saddr, __be16 sport,
 		  const __be32 *daddr, __be16 dport)
 {
-	if (!lvs_conns_may_answer(&ns->conns, sport))
+	if (!lvs_conn_table_may_be_reply(&ns->conns, sport))
 		return NULL;
-	return lvs_conns_answer(&ns->conns, af, proto, saddr, sport, daddr, dport);
+	return lvs_conn_table_out(&ns->conns, af, proto, saddr, sport, daddr, dport);
 }
 
-/* [packet] Inserts @cp into the table (@hash: lvs_conns_hash()).  If another CPU has inserted the same
+/* [packet] Inserts @cp into the table (@hash: lvs_conn_table_hash()).  If another CPU has inserted the same
  * connection, destroys @cp and returns that one. */
 struct lvs_conn *lvs_conn_publish(struct lvs_conn *cp, u32 hash);
 struct lvs_conn *lvs_template_publish(struct lvs_conn *tmpl);
@@ -71,7 +71,7 @@ enum { LVS_LASTUSE_STEP = HZ / 8 };	/* lastuse is written no more often */
 /* [packet] Updates the state and lastuse of @cp for a packet. */
 void lvs_conn_packet(const struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir dir);
 /* [packet] Applies the state from another director's record.  @timeout: jiffies from @lastuse on. */
-void lvs_conn_heard(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastuse);
+void lvs_conn_apply_state(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastuse);
 /* [packet] Clears LVS_CONN_UNCONFIRMED: this director forwards the connection now. */
 void lvs_conn_confirm(struct lvs_conn *cp);
 /* Only the mark of a packet shows that an unconfirmed connection belongs to its firewall-mark service. */
@@ -81,12 +81,12 @@ static inline bool lvs_conn_lacks_mark(const struct lvs_conn *cp, u32 mark)
 	       cp->dest->svc_key.fwmark != mark;
 }
 
-void lvs_nodest_run(struct work_struct *work);
+void lvs_nodest_work(struct work_struct *work);
 
 /* [packet] The expiry time of @cp has come: removes it, unless it was used meanwhile. */
-void lvs_conn_age(struct lvs_conn *cp);
+void lvs_conn_expire(struct lvs_conn *cp);
 /* Evicts @cp, if possible, to make room for another connection.  True: it was evicted. */
-bool lvs_conn_yield(struct lvs_conn *cp);
+bool lvs_conn_evict(struct lvs_conn *cp);
 
 int lvs_conn_net_init(struct lvs_netns *ns);
 void lvs_conn_net_exit(struct lvs_netns *ns);

@@ -11,13 +11,13 @@ static __always_inline bool lvs_conn_is_client(const struct lvs_conn *cp, u8 af,
 }
 
 static __always_inline struct lvs_conn *
-lvs_request(const struct lvs_conns *t, u8 af, u8 proto, const __be32 *saddr, __be16 sport,
+lvs_request(const struct lvs_conn_table *t, u8 af, u8 proto, const __be32 *saddr, __be16 sport,
 	    const __be32 *daddr, __be16 dport, u32 hash)
 {
 	const struct lvs_buckets *b;
 	struct lvs_node *n;
 
-	for (n = lvs_tab_first(&t->tab, hash, &b); n; n = lvs_tab_next(n, hash, &b)) {
+	for (n = lvs_htable_first(&t->tab, hash, &b); n; n = lvs_htable_next(n, hash, &b)) {
 		struct lvs_conn *cp = container_of(n, struct lvs_conn, node);
 
 		if (cp->vport == dport && lvs_conn_is_client(cp, af, proto, saddr, sport) &&
@@ -28,29 +28,29 @@ lvs_request(const struct lvs_conns *t, u8 af, u8 proto, const __be32 *saddr, __b
 }
 
 /* The family is a constant in each branch, and with it the length of addresses. */
-struct lvs_conn *lvs_conns_request(const struct lvs_conns *t, u8 af, u8 proto, const __be32 *saddr,
+struct lvs_conn *lvs_conn_table_in(const struct lvs_conn_table *t, u8 af, u8 proto, const __be32 *saddr,
 				   __be16 sport, const __be32 *daddr, __be16 dport, u32 *hash)
 {
 	if (likely(af == AF_INET)) {
-		*hash = lvs_conns_hash(t, AF_INET, proto, saddr, sport, daddr, dport);
+		*hash = lvs_conn_table_hash(t, AF_INET, proto, saddr, sport, daddr, dport);
 		return lvs_request(t, AF_INET, proto, saddr, sport, daddr, dport, *hash);
 	}
-	*hash = lvs_conns_hash(t, AF_INET6, proto, saddr, sport, daddr, dport);
+	*hash = lvs_conn_table_hash(t, AF_INET6, proto, saddr, sport, daddr, dport);
 	return lvs_request(t, AF_INET6, proto, saddr, sport, daddr, dport, *hash);
 }
 
 /* Only NAT'ed servers answer with an address of their own. */
 static __always_inline struct lvs_conn *
-lvs_answer(const struct lvs_conns *t, u8 af, u8 proto, const __be32 *saddr, __be16 sport,
+lvs_answer(const struct lvs_conn_table *t, u8 af, u8 proto, const __be32 *saddr, __be16 sport,
 	   const __be32 *daddr, __be16 dport)
 {
-	u32 plain = lvs_conns_hash(t, af, proto, daddr, dport, saddr, sport);
-	u32 hash = plain | LVS_HASH_ANSWER;
+	u32 plain = lvs_conn_table_hash(t, af, proto, daddr, dport, saddr, sport);
+	u32 hash = plain | LVS_HASH_REPLY;
 	const struct lvs_buckets *b;
 	struct lvs_conn *cp;
 	struct lvs_node *n;
 
-	for (n = lvs_tab_first(&t->tab, hash, &b); n; n = lvs_tab_next(n, hash, &b)) {
+	for (n = lvs_htable_first(&t->tab, hash, &b); n; n = lvs_htable_next(n, hash, &b)) {
 		cp = container_of(n, struct lvs_conn, answer);
 		if (cp->dport == sport && lvs_conn_is_client(cp, af, proto, daddr, dport) &&
 		    lvs_same_addr(af, lvs_end_addr(cp, af, LVS_REAL), saddr))
@@ -60,8 +60,8 @@ lvs_answer(const struct lvs_conns *t, u8 af, u8 proto, const __be32 *saddr, __be
 	return cp && lvs_conn_fwd(cp) != IP_VS_CONN_F_MASQ ? cp : NULL;
 }
 
-struct lvs_conn *lvs_conns_answer(const struct lvs_conns *t, u8 af, u8 proto, const __be32 *saddr,
-				  __be16 sport, const __be32 *daddr, __be16 dport)
+struct lvs_conn *lvs_conn_table_out(const struct lvs_conn_table *t, u8 af, u8 proto, const __be32 *saddr,
+				    __be16 sport, const __be32 *daddr, __be16 dport)
 {
 	if (likely(af == AF_INET))
 		return lvs_answer(t, AF_INET, proto, saddr, sport, daddr, dport);
@@ -78,14 +78,14 @@ static bool lvs_conn_is_spec(const struct lvs_conn *cp, const struct lvs_conn_sp
 		 (IP_VS_CONN_F_TEMPLATE | LVS_CONN_DEAD | LVS_CONN_INVALID));
 }
 
-struct lvs_conn *lvs_conns_find(const struct lvs_conns *t, const struct lvs_conn_spec *s)
+struct lvs_conn *lvs_conn_table_find(const struct lvs_conn_table *t, const struct lvs_conn_spec *s)
 {
-	u32 hash = lvs_conns_hash(t, s->af, s->proto, s->caddr, s->cport, s->vaddr, s->vport) ^
+	u32 hash = lvs_conn_table_hash(t, s->af, s->proto, s->caddr, s->cport, s->vaddr, s->vport) ^
 		   (s->call ? s->call->hash : 0);
 	const struct lvs_buckets *b;
 	struct lvs_node *n;
 
-	for (n = lvs_tab_first(&t->tab, hash, &b); n; n = lvs_tab_next(n, hash, &b)) {
+	for (n = lvs_htable_first(&t->tab, hash, &b); n; n = lvs_htable_next(n, hash, &b)) {
 		struct lvs_conn *cp = container_of(n, struct lvs_conn, node);
 
 		if (lvs_conn_is_spec(cp, s))
@@ -99,7 +99,7 @@ static bool lvs_conn_same(const struct lvs_node *n, const void *spec)
 	return lvs_conn_is_spec(container_of(n, struct lvs_conn, node), spec);
 }
 
-struct lvs_conn *lvs_conns_add(struct lvs_conns *t, struct lvs_conn *cp, u32 hash)
+struct lvs_conn *lvs_conn_table_add(struct lvs_conn_table *t, struct lvs_conn *cp, u32 hash)
 {
 	const struct lvs_conn_spec s = {
 		.af = cp->af, .proto = cp->proto, .cport = cp->cport, .vport = cp->vport,
@@ -109,15 +109,15 @@ struct lvs_conn *lvs_conns_add(struct lvs_conns *t, struct lvs_conn *cp, u32 has
 	__be16 port = lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ ? cp->dport : cp->vport;
 	struct lvs_node *n;
 
-	if (unlikely(!lvs_conns_may_answer(t, port)))
-		set_bit((int)lvs_answer_bit(port), t->answer_ports);
-	n = lvs_tab_insert(&t->tab, &cp->node, hash, lvs_conn_same, &s);
+	if (unlikely(!lvs_conn_table_may_be_reply(t, port)))
+		set_bit((int)lvs_reply_port_bit(port), t->reply_ports);
+	n = lvs_htable_insert(&t->tab, &cp->node, hash, lvs_conn_same, &s);
 	return n ? container_of(n, struct lvs_conn, node) : NULL;
 }
 
 /* ---------------------------------------------------------------- answers -- */
 
-static bool lvs_same_answer(const struct lvs_node *n, const void *arg)
+static bool lvs_same_reply(const struct lvs_node *n, const void *arg)
 {
 	const struct lvs_conn *cp = container_of(n, struct lvs_conn, answer), *new = arg;
 
@@ -128,17 +128,17 @@ static bool lvs_same_answer(const struct lvs_node *n, const void *arg)
 }
 
 /* Returns the connection that gets the answers instead of @cp; NULL: @cp gets them, or is dead. */
-static struct lvs_conn *lvs_hear(struct lvs_conns *t, struct lvs_conn *cp)
+static struct lvs_conn *lvs_add_reply_entry(struct lvs_conn_table *t, struct lvs_conn *cp)
 {
-	u32 hash = lvs_conns_hash(t, cp->af, cp->proto, lvs_conn_addr(cp, LVS_CLIENT), cp->cport,
-				  lvs_conn_addr(cp, LVS_REAL), cp->dport) | LVS_HASH_ANSWER;
+	u32 hash = lvs_conn_table_hash(t, cp->af, cp->proto, lvs_conn_addr(cp, LVS_CLIENT), cp->cport,
+				       lvs_conn_addr(cp, LVS_REAL), cp->dport) | LVS_HASH_REPLY;
 	struct lvs_node *n = NULL;
 
 	spin_lock_bh(&cp->lock);
-	if ((cp->flags & (LVS_CONN_MUTE | LVS_CONN_DEAD)) == LVS_CONN_MUTE) {
-		n = lvs_tab_insert(&t->tab, &cp->answer, hash, lvs_same_answer, cp);
+	if ((cp->flags & (LVS_CONN_NO_REPLY_ENTRY | LVS_CONN_DEAD)) == LVS_CONN_NO_REPLY_ENTRY) {
+		n = lvs_htable_insert(&t->tab, &cp->answer, hash, lvs_same_reply, cp);
 		if (!n)
-			WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_MUTE);
+			WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_NO_REPLY_ENTRY);
 	}
 	spin_unlock_bh(&cp->lock);
 	return n ? container_of(n, struct lvs_conn, answer) : NULL;
@@ -149,29 +149,29 @@ static struct lvs_conn *lvs_hear(struct lvs_conns *t, struct lvs_conn *cp)
  * still on it.  They then continue in its new chain.  That is the same chain unless
  * the table is being resized, in which case one answer may go unrecognised.
  */
-static void lvs_mute(struct lvs_conns *t, struct lvs_conn *cp)
+static void lvs_remove_reply_entry(struct lvs_conn_table *t, struct lvs_conn *cp)
 {
 	spin_lock_bh(&cp->lock);
-	if (!(cp->flags & (LVS_CONN_MUTE | LVS_CONN_DEAD)) && lvs_tab_remove(&t->tab, &cp->answer))
-		WRITE_ONCE(cp->flags, cp->flags | LVS_CONN_MUTE);
+	if (!(cp->flags & (LVS_CONN_NO_REPLY_ENTRY | LVS_CONN_DEAD)) && lvs_htable_remove(&t->tab, &cp->answer))
+		WRITE_ONCE(cp->flags, cp->flags | LVS_CONN_NO_REPLY_ENTRY);
 	spin_unlock_bh(&cp->lock);
 }
 
-void lvs_conns_hear(struct lvs_conns *t, struct lvs_conn *cp, bool anyhow)
+void lvs_conn_table_add_reply(struct lvs_conn_table *t, struct lvs_conn *cp, bool anyhow)
 {
 	enum { TRIES = 3 };		/* other CPUs may compete for the entry */
 	struct lvs_conn *other;
 	unsigned int i;
 
 	for (i = 0; i < TRIES; i++) {
-		other = lvs_hear(t, cp);
+		other = lvs_add_reply_entry(t, cp);
 		if (likely(!other) || !anyhow || READ_ONCE(cp->flags) & ~READ_ONCE(other->flags) & LVS_CONN_UNCONFIRMED)
 			return;
-		lvs_mute(t, other);
+		lvs_remove_reply_entry(t, other);
 	}
 }
 
-void lvs_conns_invalidate(struct lvs_conns *t, struct lvs_conn *tmpl)
+void lvs_conn_table_invalidate(struct lvs_conn_table *t, struct lvs_conn *tmpl)
 {
 	const u64 own[2] = { (unsigned long)tmpl };
 
@@ -180,26 +180,26 @@ void lvs_conns_invalidate(struct lvs_conns *t, struct lvs_conn *tmpl)
 		WRITE_ONCE(tmpl->flags, tmpl->flags | LVS_CONN_INVALID);
 		tmpl->vport = tmpl->dport = htons(U16_MAX);
 		tmpl->cport = 0;
-		lvs_tab_insert(&t->tab, &tmpl->answer, lvs_hash_words(&t->key, own, 2) | LVS_HASH_ANSWER, NULL, NULL);
-		lvs_tab_remove(&t->tab, &tmpl->node);
+		lvs_htable_insert(&t->tab, &tmpl->answer, lvs_hash_words(&t->key, own, 2) | LVS_HASH_REPLY, NULL, NULL);
+		lvs_htable_remove(&t->tab, &tmpl->node);
 	}
 	spin_unlock_bh(&tmpl->lock);
 }
 
-void lvs_conns_remove(struct lvs_conns *t, struct lvs_conn *cp)
+void lvs_conn_table_remove(struct lvs_conn_table *t, struct lvs_conn *cp)
 {
-	lvs_tab_remove(&t->tab, cp->flags & LVS_CONN_INVALID ? &cp->answer : &cp->node);
-	if (lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ && !(cp->flags & (LVS_CONN_MUTE | IP_VS_CONN_F_TEMPLATE)))
-		lvs_tab_remove(&t->tab, &cp->answer);
+	lvs_htable_remove(&t->tab, cp->flags & LVS_CONN_INVALID ? &cp->answer : &cp->node);
+	if (lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ && !(cp->flags & (LVS_CONN_NO_REPLY_ENTRY | IP_VS_CONN_F_TEMPLATE)))
+		lvs_htable_remove(&t->tab, &cp->answer);
 }
 
-struct lvs_conn *lvs_conns_walk(const struct lvs_conns *t, struct lvs_tab_cursor *at)
+struct lvs_conn *lvs_conn_table_walk(const struct lvs_conn_table *t, struct lvs_htable_cursor *at)
 {
 	struct lvs_conn *cp;
 	struct lvs_node *n;
 
-	while ((n = lvs_tab_walk(&t->tab, at))) {
-		if (!(n->hash & LVS_HASH_ANSWER))
+	while ((n = lvs_htable_walk(&t->tab, at))) {
+		if (!(n->hash & LVS_HASH_REPLY))
 			return container_of(n, struct lvs_conn, node);
 		cp = container_of(n, struct lvs_conn, answer);
 		if (READ_ONCE(cp->flags) & LVS_CONN_INVALID)
@@ -210,47 +210,47 @@ struct lvs_conn *lvs_conns_walk(const struct lvs_conns *t, struct lvs_tab_cursor
 
 /* ------------------------------------------------------------------- kinds -- */
 
-static enum lvs_due_kind lvs_tcp_kind(const struct lvs_conn *cp, u8 state)
+static enum lvs_wheel_kind lvs_tcp_kind(const struct lvs_conn *cp, u8 state)
 {
 	switch (state) {
 	case LVS_TCP_TIME_WAIT:
 	case LVS_TCP_CLOSE:
 	case LVS_TCP_LAST_ACK:
-		return LVS_DUE_CLOSED;
+		return LVS_WHEEL_CLOSED;
 	case LVS_TCP_FIN_WAIT:
 		/* If replies bypass the director, FIN_WAIT is the last state. */
-		return READ_ONCE(cp->flags) & IP_VS_CONN_F_NOOUTPUT ? LVS_DUE_CLOSED : LVS_DUE_IN_USE;
+		return READ_ONCE(cp->flags) & IP_VS_CONN_F_NOOUTPUT ? LVS_WHEEL_CLOSED : LVS_WHEEL_IN_USE;
 	case LVS_TCP_ESTABLISHED:
 	case LVS_TCP_CLOSE_WAIT:
-		return LVS_DUE_IN_USE;
+		return LVS_WHEEL_IN_USE;
 	default:
-		return LVS_DUE_HALF_OPEN;
+		return LVS_WHEEL_HALF_OPEN;
 	}
 }
 
-static enum lvs_due_kind lvs_sctp_kind(u8 state)
+static enum lvs_wheel_kind lvs_sctp_kind(u8 state)
 {
 	if (state == LVS_SCTP_CLOSED || state == LVS_SCTP_REJECTED)
-		return LVS_DUE_CLOSED;
-	return state >= LVS_SCTP_ESTABLISHED ? LVS_DUE_IN_USE : LVS_DUE_HALF_OPEN;
+		return LVS_WHEEL_CLOSED;
+	return state >= LVS_SCTP_ESTABLISHED ? LVS_WHEEL_IN_USE : LVS_WHEEL_HALF_OPEN;
 }
 
-enum lvs_due_kind lvs_conn_kind(const struct lvs_conn *cp)
+enum lvs_wheel_kind lvs_conn_kind(const struct lvs_conn *cp)
 {
 	u8 state = READ_ONCE(cp->state);
 
 	if (atomic_read(&cp->n_control))
-		return LVS_DUE_IN_USE;
+		return LVS_WHEEL_IN_USE;
 	if (READ_ONCE(cp->flags) & LVS_CONN_UNCONFIRMED)
-		return LVS_DUE_UNCONFIRMED;
+		return LVS_WHEEL_UNCONFIRMED;
 	if (READ_ONCE(cp->flags) & IP_VS_CONN_F_TEMPLATE)
-		return state == LVS_TEMPLATE_ASSURED ? LVS_DUE_IN_USE : LVS_DUE_CLOSED;
+		return state == LVS_TEMPLATE_ASSURED ? LVS_WHEEL_IN_USE : LVS_WHEEL_CLOSED;
 	if (cp->proto == IPPROTO_TCP)
 		return lvs_tcp_kind(cp, state);
 	if (cp->proto == IPPROTO_SCTP)
 		return lvs_sctp_kind(state);
 	/* Most UDP exchanges end after one datagram and one answer. */
-	return READ_ONCE(cp->packets) ? LVS_DUE_IN_USE : LVS_DUE_CLOSED;
+	return READ_ONCE(cp->packets) ? LVS_WHEEL_IN_USE : LVS_WHEEL_CLOSED;
 }
 
 bool lvs_conn_is_idle(const struct lvs_conn *cp, u32 now)

@@ -12,7 +12,7 @@
  * Connections through different virtual ends may have the same client and the same
  * server.  Their answers look the same, and a client can make any number of them.
  * So only the newest one has an entry for answers.  The others have the flag
- * LVS_CONN_MUTE.  When that entry is removed, the next one to get a request adds its
+ * LVS_CONN_NO_REPLY_ENTRY.  When that entry is removed, the next one to get a request adds its
  * own.
  *
  * A client can also make any number of templates with one key: each replaces the one before
@@ -42,10 +42,10 @@ enum {
 	LVS_CONN_PINNED = 1U << 26,	/* a SYN had data, or DNAT has changed it: no packet is sent twice */
 	LVS_CONN_JOIN = 1U << 22,	/* a further subflow of Multipath TCP */
 	LVS_CONN_DEAD = 1U << 24,	/* being destroyed */
-	LVS_CONN_MUTE = 1U << 25,	/* behind NAT, without an entry for answers */
+	LVS_CONN_NO_REPLY_ENTRY = 1U << 25,	/* behind NAT, without an entry for answers */
 	LVS_CONN_ACTIVE = 1U << 27,	/* counted in dest->server.active */
 	LVS_CONN_COUNTED = 1U << 28,	/* counted in dest->server.total */
-	LVS_CONN_UNSURE = 1U << 29,	/* TCP or UDP, not answered yet */
+	LVS_CONN_UNANSWERED = 1U << 29,	/* TCP or UDP, not answered yet */
 	LVS_CONN_INVALID = 1U << 30,	/* a template that no new connection uses */
 };
 
@@ -79,11 +79,11 @@ struct lvs_conn {
 	spinlock_t lock;
 	/* second line */
 	struct lvs_node answer;		/* by client, server and protocol */
-	struct lvs_due_node due;	/* lazy: lastuse is checked when the node is due */
+	struct lvs_wheel_node due;	/* lazy: lastuse is checked when the node is due */
 	struct lvs_conn *control;	/* its template, or see LVS_CONN_RELATED */
 	atomic_t n_control;		/* connections that this one controls */
-	u8 is_fast;			/* the fast path may hold a lease for it */
-	u16 told;			/* when it was last synchronised: sync/master.c */
+	u8 is_fast;			/* the fast path may have a flow of it */
+	u16 synced_at;			/* when it was last synchronised: sync/master.c */
 	struct lvs_netns *ns;
 };
 
@@ -102,9 +102,9 @@ static __always_inline bool lvs_same_addr(u8 af, const __be32 *a, const __be32 *
 /* A connection with a helper, or a template of a persistence engine. */
 struct lvs_extra {
 	struct lvs_conn6 c;
-	void *data;		/* kfree()d with it.  A helper has a struct lvs_talk, or NULL.
+	void *data;		/* kfree()d with it.  A helper has a struct lvs_control_stream, or NULL.
 				 * A template has engine and key, as listings show them */
-	u32 salt;		/* template: the hash of its struct lvs_call */
+	u32 salt;		/* template: the hash of its struct lvs_pe_key */
 	u8 port;		/* with a helper: index into the helper's ports */
 };
 
@@ -151,19 +151,19 @@ static __always_inline u32 lvs_conn_fwd(const struct lvs_conn *cp)
 	return READ_ONCE(cp->flags) & IP_VS_CONN_F_FWD_MASK;
 }
 
-static __always_inline bool lvs_conn_grows_up(const struct lvs_conn *cp)
+static __always_inline bool lvs_conn_awaits_first_sync(const struct lvs_conn *cp)
 {
 	return unlikely(READ_ONCE(cp->flags) & LVS_CONN_YOUNG) && READ_ONCE(cp->state) == LVS_TCP_ESTABLISHED;
 }
 
 /* Decides whether a connection can make room for another one. */
-enum lvs_due_kind lvs_conn_kind(const struct lvs_conn *cp);
+enum lvs_wheel_kind lvs_conn_kind(const struct lvs_conn *cp);
 /* Was the connection little used, and has it long been idle (@now: jiffies)?  Such a connection is
  * evicted before a new one is refused. */
 bool lvs_conn_is_idle(const struct lvs_conn *cp, u32 now);
 
 /* The key that a persistence engine has found in a packet. */
-struct lvs_call {
+struct lvs_pe_key {
 	const char *engine;
 	const char *text;	/* in the packet */
 	u32 len;
@@ -181,28 +181,28 @@ struct lvs_conn_spec {
 	u32 timeout;			/* jiffies */
 	struct lvs_conn *control;	/* n_control is raised already */
 	u8 helper;			/* 1 + index into the helper's ports; 0: no helper */
-	const struct lvs_call *call;	/* for a template, or NULL */
+	const struct lvs_pe_key *call;	/* for a template, or NULL */
 	const struct lvs_shift *shift;	/* for late binding, or NULL */
 };
 
 /* All of these must be called under rcu_read_lock().  Finds the connection of a packet on its way
  * to the server, and stores its hash in *@hash. */
-struct lvs_conn *lvs_conns_request(const struct lvs_conns *t, u8 af, u8 proto, const __be32 *saddr,
+struct lvs_conn *lvs_conn_table_in(const struct lvs_conn_table *t, u8 af, u8 proto, const __be32 *saddr,
 				   __be16 sport, const __be32 *daddr, __be16 dport, u32 *hash);
 /* Finds the connection of a packet on its way back to the client. */
-struct lvs_conn *lvs_conns_answer(const struct lvs_conns *t, u8 af, u8 proto, const __be32 *saddr,
-				  __be16 sport, const __be32 *daddr, __be16 dport);
-struct lvs_conn *lvs_conns_find(const struct lvs_conns *t, const struct lvs_conn_spec *s);
+struct lvs_conn *lvs_conn_table_out(const struct lvs_conn_table *t, u8 af, u8 proto, const __be32 *saddr,
+				    __be16 sport, const __be32 *daddr, __be16 dport);
+struct lvs_conn *lvs_conn_table_find(const struct lvs_conn_table *t, const struct lvs_conn_spec *s);
 /* Inserts @cp and returns NULL.  If an entry with the same key exists, returns that entry instead. */
-struct lvs_conn *lvs_conns_add(struct lvs_conns *t, struct lvs_conn *cp, u32 hash);
+struct lvs_conn *lvs_conn_table_add(struct lvs_conn_table *t, struct lvs_conn *cp, u32 hash);
 /* Gives @cp, which is in the table, the entry for answers.  If another connection has it, that one
  * keeps it, unless @anyhow is true.  An unconfirmed connection never takes it from a confirmed one. */
-void lvs_conns_hear(struct lvs_conns *t, struct lvs_conn *cp, bool anyhow);
+void lvs_conn_table_add_reply(struct lvs_conn_table *t, struct lvs_conn *cp, bool anyhow);
 /* Hides @tmpl from new connections.  Listings then show its virtual and real port as 65535. */
-void lvs_conns_invalidate(struct lvs_conns *t, struct lvs_conn *tmpl);
+void lvs_conn_table_invalidate(struct lvs_conn_table *t, struct lvs_conn *tmpl);
 /* Must be called by the one that set LVS_CONN_DEAD. */
-void lvs_conns_remove(struct lvs_conns *t, struct lvs_conn *cp);
-/* lvs_tab_walk(), each connection once. */
-struct lvs_conn *lvs_conns_walk(const struct lvs_conns *t, struct lvs_tab_cursor *at);
+void lvs_conn_table_remove(struct lvs_conn_table *t, struct lvs_conn *cp);
+/* lvs_htable_walk(), each connection once. */
+struct lvs_conn *lvs_conn_table_walk(const struct lvs_conn_table *t, struct lvs_htable_cursor *at);
 
 #endif

@@ -81,11 +81,11 @@ static struct lvs_conn *lvs_conn_alloc(const struct lvs_conn_spec *s)
 }
 
 /* Reserves the room of an entry with LVS_CONN_EXTRA: all of it, or none. */
-static noinline bool lvs_room_get_extra(struct lvs_netns *ns, u32 flags)
+static noinline bool lvs_conn_reserve_extra(struct lvs_netns *ns, u32 flags)
 {
 	int n = 0;
 
-	while (n < LVS_EXTRA_ROOM && lvs_room_get(ns, flags))
+	while (n < LVS_EXTRA_ROOM && lvs_conn_reserve(ns, flags))
 		n++;
 	if (n < LVS_EXTRA_ROOM)
 		atomic_sub(n, &ns->n_conns);
@@ -97,7 +97,7 @@ struct lvs_conn *lvs_conn_new(struct lvs_netns *ns, const struct lvs_conn_spec *
 	bool extra = unlikely(s->helper || s->call) && !s->shift;
 	struct lvs_conn *cp;
 
-	if (extra ? !lvs_room_get_extra(ns, s->flags) : !lvs_room_get(ns, s->flags))
+	if (extra ? !lvs_conn_reserve_extra(ns, s->flags) : !lvs_conn_reserve(ns, s->flags))
 		return NULL;
 	cp = lvs_conn_alloc(s);
 	if (!cp) {
@@ -120,10 +120,10 @@ struct lvs_conn *lvs_conn_new(struct lvs_netns *ns, const struct lvs_conn_spec *
 	cp->control = s->control;
 	spin_lock_init(&cp->lock);
 	if ((s->flags & (IP_VS_CONN_F_FWD_MASK | IP_VS_CONN_F_TEMPLATE)) == IP_VS_CONN_F_MASQ)
-		cp->flags |= LVS_CONN_MUTE;
+		cp->flags |= LVS_CONN_NO_REPLY_ENTRY;
 	if (s->dest && (s->proto == IPPROTO_TCP || s->proto == IPPROTO_UDP) &&
 	    !(s->flags & IP_VS_CONN_F_TEMPLATE))
-		cp->flags |= LVS_CONN_UNSURE;
+		cp->flags |= LVS_CONN_UNANSWERED;
 	lvs_conn_bind(cp, s->dest);
 	lvs_conn_count_kind(cp, 1);
 	return cp;

@@ -68,7 +68,7 @@ void lvs_defense_update(struct lvs_netns *ns)
 {
 	lvs_defense_apply(ns);
 	if (lvs_defense_active(&ns->sysctl) && !ns->dying)
-		mod_delayed_work(lvs_wq, &ns->second_work, HZ);
+		mod_delayed_work(lvs_wq, &ns->defense_work, HZ);
 }
 
 /* Picks established connections that are idle and little used, at random.  The more often one was
@@ -100,7 +100,7 @@ static void lvs_drop_bucket(struct lvs_netns *ns, u32 bucket)
 	n = bucket <= b->mask ? lvs_head(&b->head[bucket]) : NULL;
 	for (; n; n = rcu_dereference(n->next)) {
 		cp = container_of(n, struct lvs_conn, node);
-		if (!(n->hash & LVS_HASH_ANSWER) && lvs_is_idle(cp))
+		if (!(n->hash & LVS_HASH_REPLY) && lvs_is_idle(cp))
 			lvs_conn_kill(cp);
 	}
 	rcu_read_unlock();
@@ -124,14 +124,14 @@ static void lvs_drop_idle(struct lvs_netns *ns)
  * two seconds' worth of a flood is in the table. */
 static void lvs_drop_entries(struct lvs_netns *ns)
 {
-	u32 n = (lvs_age_spare(ns) + 1) / 2, some;
+	u32 n = (lvs_evictable_count(ns) + 1) / 2, some;
 	bool more = true;
 
 	for (; n && more; n -= some) {
 		some = min_t(u32, n, LVS_DROP_BATCH);
 		local_bh_disable();
 		rcu_read_lock();
-		more = lvs_age_shed(ns, some);
+		more = lvs_evict_some(ns, some);
 		rcu_read_unlock();
 		local_bh_enable();
 		cond_resched();
@@ -151,9 +151,9 @@ static void lvs_tick(struct lvs_netns *ns)
 		lvs_sched_tick(&svc->pool, jiffies);
 }
 
-void lvs_second_run(struct work_struct *work)
+void lvs_defense_work(struct work_struct *work)
 {
-	struct lvs_netns *ns = container_of(to_delayed_work(work), struct lvs_netns, second_work);
+	struct lvs_netns *ns = container_of(to_delayed_work(work), struct lvs_netns, defense_work);
 	bool active;
 
 	mutex_lock(&ns->lock);
@@ -161,7 +161,7 @@ void lvs_second_run(struct work_struct *work)
 	lvs_tick(ns);
 	active = lvs_defense_active(&ns->sysctl);
 	if (!ns->dying && (active || !xa_empty(&ns->service_ids)))
-		queue_delayed_work(lvs_wq, &ns->second_work,
+		queue_delayed_work(lvs_wq, &ns->defense_work,
 				   (active ? 1 : LVS_TICK_SECONDS) * HZ);
 	mutex_unlock(&ns->lock);
 	if (READ_ONCE(ns->defense.drop_entry))

@@ -9,6 +9,6 @@
  * at once.  Switches between modes 1 and 2 in ns->sysctl. */
 void lvs_defense_update(struct lvs_netns *ns);
 /* Runs every second while a strategy is enabled, and every minute for the schedulers. */
-void lvs_second_run(struct work_struct *work);
+void lvs_defense_work(struct work_struct *work);
 
 #endif

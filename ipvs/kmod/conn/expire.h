@@ -5,7 +5,7 @@
 
 #include "table/netns_ipvs.h"
 
-void lvs_age_run(struct work_struct *work);
-void lvs_age_end(struct lvs_netns *ns);		/* after the last connection */
+void lvs_expire_work(struct work_struct *work);
+void lvs_expire_net_exit(struct lvs_netns *ns);	/* after the last connection */
 
 #endif

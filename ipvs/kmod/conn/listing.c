@@ -15,7 +15,7 @@ u16 lvs_conn_end(const struct lvs_conn *cp, enum lvs_end end, union nf_inet_addr
 	return cp->af;
 }
 
-const char *lvs_conn_call(const struct lvs_conn *cp)
+const char *lvs_conn_pe_data(const struct lvs_conn *cp)
 {
 	enum { CALL = LVS_CONN_EXTRA | IP_VS_CONN_F_TEMPLATE };
 
@@ -29,7 +29,7 @@ u32 lvs_conn_expires(const struct lvs_conn *cp)
 	return left > 0 ? (u32)left / HZ : 0;
 }
 
-struct lvs_conn *lvs_conn_walk(struct lvs_netns *ns, struct lvs_tab_cursor *at)
+struct lvs_conn *lvs_conn_walk(struct lvs_netns *ns, struct lvs_htable_cursor *at)
 {
 	struct lvs_conn *cp;
 
@@ -39,12 +39,12 @@ struct lvs_conn *lvs_conn_walk(struct lvs_netns *ns, struct lvs_tab_cursor *at)
 			cond_resched();
 			rcu_read_lock();
 		}
-		cp = lvs_conns_walk(&ns->conns, at);
+		cp = lvs_conn_table_walk(&ns->conns, at);
 	} while (!cp && at->more);
 	return cp;
 }
 
-static bool lvs_conns_used(const struct lvs_netns *ns)
+static bool lvs_conn_table_used(const struct lvs_netns *ns)
 {
 	return !xa_empty(&ns->service_ids) || atomic_read(&ns->conns.tab.count);
 }
@@ -54,15 +54,15 @@ u32 lvs_conn_buckets(struct lvs_netns *ns)
 	u32 buckets;
 
 	rcu_read_lock();
-	buckets = lvs_conns_used(ns) ? lvs_tab_buckets(&ns->conns.tab) : 0;
+	buckets = lvs_conn_table_used(ns) ? lvs_htable_buckets(&ns->conns.tab) : 0;
 	rcu_read_unlock();
 	return buckets;
 }
 
-void lvs_conns_shape(struct lvs_netns *ns, struct lvs_tab_shape *shape)
+void lvs_conn_table_stats(struct lvs_netns *ns, struct lvs_htable_stats *shape)
 {
-	if (lvs_conns_used(ns))
-		lvs_tab_shape(&ns->conns.tab, shape);
+	if (lvs_conn_table_used(ns))
+		lvs_htable_stats(&ns->conns.tab, shape);
 	else
 		memset(shape, 0, sizeof(*shape));
 }

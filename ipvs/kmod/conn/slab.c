@@ -52,12 +52,12 @@ static void lvs_conn_rcu_batch_free(struct llist_node *n)
 
 	for (; n; n = next) {
 		next = n->next;
-		lvs_conn_free(container_of((struct lvs_due_node *)n, struct lvs_conn, due));
+		lvs_conn_free(container_of((struct lvs_wheel_node *)n, struct lvs_conn, due));
 		lvs_freed(next ? ++nth : 0);
 	}
 }
 
-static void lvs_conn_rcu_batch_run(struct work_struct *work)
+static void lvs_conn_rcu_batch_work(struct work_struct *work)
 {
 	struct lvs_conn_rcu_batch *g = container_of(to_delayed_work(work), struct lvs_conn_rcu_batch, work);
 
@@ -76,7 +76,7 @@ static void lvs_conn_rcu_batches_init(void)
 	int cpu;
 
 	for_each_possible_cpu(cpu)
-		INIT_DELAYED_WORK(&per_cpu_ptr(&lvs_conn_rcu_batches, cpu)->work, lvs_conn_rcu_batch_run);
+		INIT_DELAYED_WORK(&per_cpu_ptr(&lvs_conn_rcu_batches, cpu)->work, lvs_conn_rcu_batch_work);
 }
 
 void lvs_conn_rcu_batches_exit(void)

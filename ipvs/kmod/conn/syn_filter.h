@@ -16,35 +16,35 @@
 #include "lib/kernel.h"
 
 enum {
-	LVS_GUARD_BITS_MIN = 21,		/* 4 MiB, for 500,000 packets a second */
-	LVS_GUARD_BITS_MAX = 24,
-	LVS_GUARD_TIMES = 64,			/* half seconds that can be told apart */
-	LVS_GUARD_OLD = 16,			/* half seconds after which an entry expires */
+	LVS_SYN_FILTER_BITS_MIN = 21,		/* 4 MiB, for 500,000 packets a second */
+	LVS_SYN_FILTER_BITS_MAX = 24,
+	LVS_SYN_FILTER_TIMES = 64,		/* half seconds that can be told apart */
+	LVS_SYN_FILTER_OLD = 16,		/* half seconds after which an entry expires */
 };
 
-struct lvs_guard {
+struct lvs_syn_filter {
 	u32 bits;
 	u16 slots[];				/* 1 << bits of them */
 };
 
 /* Has the opening with this hash come before, in an earlier half second than @now? */
-static inline bool lvs_guard_knows(struct lvs_guard *g, u32 hash, u32 now)
+static inline bool lvs_syn_filter_has_seen(struct lvs_syn_filter *g, u32 hash, u32 now)
 {
 	u16 *slot = &g->slots[hash & ((1U << g->bits) - 1)], was = READ_ONCE(*slot);
-	u16 mine = (u16)((hash >> g->bits) * LVS_GUARD_TIMES);
-	u32 age = (now - was) % LVS_GUARD_TIMES;
+	u16 mine = (u16)((hash >> g->bits) * LVS_SYN_FILTER_TIMES);
+	u32 age = (now - was) % LVS_SYN_FILTER_TIMES;
 
-	if (((was ^ mine) & ~(LVS_GUARD_TIMES - 1)) == 0 && age < LVS_GUARD_OLD)
+	if (((was ^ mine) & ~(LVS_SYN_FILTER_TIMES - 1)) == 0 && age < LVS_SYN_FILTER_OLD)
 		return age > 0;
-	WRITE_ONCE(*slot, (u16)(mine | now % LVS_GUARD_TIMES));
+	WRITE_ONCE(*slot, (u16)(mine | now % LVS_SYN_FILTER_TIMES));
 	return false;
 }
 
 struct lvs_netns;
 
 /* [packet] True: there is a flood, so drop this SYN; the client must send it again. */
-bool lvs_guard_stops(struct lvs_netns *ns, u32 hash);
+bool lvs_syn_filter_drops(struct lvs_netns *ns, u32 hash);
 /* Turns the filter on or off.  Called twice a second; may sleep. */
-void lvs_guard_update(struct lvs_netns *ns);
+void lvs_syn_filter_update(struct lvs_netns *ns);
 
 #endif

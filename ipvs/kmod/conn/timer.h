@@ -13,25 +13,25 @@
 #include "conn/conn_table.h"
 #include "table/netns_ipvs.h"
 
-enum { LVS_AGE_TICK = HZ / 2 };
+enum { LVS_EXPIRE_TICK = HZ / 2 };
 
 /* Uses 64-bit jiffies: an unsigned long may wrap in the middle of a tick. */
-static inline u32 lvs_age_tick_in(u32 idle)
+static inline u32 lvs_expire_tick_in(u32 idle)
 {
-	return (u32)div_u64(get_jiffies_64() + idle, LVS_AGE_TICK);
+	return (u32)div_u64(get_jiffies_64() + idle, LVS_EXPIRE_TICK);
 }
 
-static inline u32 lvs_age_now(void)
+static inline u32 lvs_expire_now(void)
 {
-	return lvs_age_tick_in(0);
+	return lvs_expire_tick_in(0);
 }
 
 /* Must be called with cp->lock held.  The first puts @cp into the list for its expiry time.  The second
  * moves it, but only if it now expires sooner or is of another kind. */
-void lvs_age_file(struct lvs_conn *cp);
-void lvs_age_refile(struct lvs_conn *cp);
+void lvs_conn_set_expiry(struct lvs_conn *cp);
+void lvs_conn_update_expiry(struct lvs_conn *cp);
 /* Must be called with cp->lock held: was it used since it was filed? */
-bool lvs_age_is_late(const struct lvs_conn *cp);
-void lvs_age_remove(struct lvs_conn *cp);
+bool lvs_conn_expiry_is_stale(const struct lvs_conn *cp);
+void lvs_conn_clear_expiry(struct lvs_conn *cp);
 
 #endif

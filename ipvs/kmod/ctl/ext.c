@@ -15,7 +15,7 @@
 #include "ctl/genl_family.h"
 #include "vrrp_tx.h"
 
-static int lvs_event_generation(struct sk_buff *skb, struct genl_info *info)
+static int lvs_ext_generation(struct sk_buff *skb, struct genl_info *info)
 {
 	struct lvs_netns *ns = lvs_netns(genl_info_net(info));
 	struct sk_buff *reply = nlmsg_new(NLMSG_DEFAULT_SIZE, GFP_KERNEL);
@@ -27,7 +27,7 @@ static int lvs_event_generation(struct sk_buff *skb, struct genl_info *info)
 	mutex_lock(&ns->lock);
 	genid = ns->genid;
 	mutex_unlock(&ns->lock);
-	hdr = genlmsg_put_reply(reply, info, &lvs_event_family, 0, LVSD_IPVS_CMD_GET_GENERATION);
+	hdr = genlmsg_put_reply(reply, info, &lvs_ext_family, 0, LVSD_IPVS_CMD_GET_GENERATION);
 	if (!hdr ||
 	    nla_put_u64_64bit(reply, LVSD_IPVS_ATTR_GENERATION, genid, LVSD_IPVS_ATTR_PAD)) {
 		nlmsg_free(reply);
@@ -53,19 +53,19 @@ static int lvs_fill_limits(struct sk_buff *skb, struct lvs_netns *ns)
 
 static int lvs_fill_sync(struct sk_buff *skb, struct lvs_netns *ns)
 {
-	const struct lvs_synced *s = &ns->synced;
-	const atomic_long_t *of[] = { &s->told, &s->lost, &s->heard, &s->unknown, &s->foreign, &s->broken };
+	const struct lvs_sync_counters *s = &ns->synced;
+	const atomic_long_t *of[] = { &s->sent, &s->lost, &s->received, &s->unknown, &s->foreign, &s->broken };
 	unsigned int i;
 
 	for (i = 0; i < ARRAY_SIZE(of); i++)
 		if (nla_put_u64_64bit(skb, LVSD_IPVS_ATTR_SYNC_TOLD + i, (u64)atomic_long_read(of[i]),
 				      LVSD_IPVS_ATTR_PAD))
 			return -EMSGSIZE;
-	return lvs_event_fill_peers(skb, ns);
+	return lvs_ext_fill_peers(skb, ns);
 }
 
 /* GET_LIMITS and GET_SYNC: one message with numbers. */
-static int lvs_event_numbers(struct sk_buff *skb, struct genl_info *info)
+static int lvs_ext_counters(struct sk_buff *skb, struct genl_info *info)
 {
 	struct lvs_netns *ns = lvs_netns(genl_info_net(info));
 	struct sk_buff *reply = nlmsg_new(NLMSG_DEFAULT_SIZE, GFP_KERNEL);
@@ -74,7 +74,7 @@ static int lvs_event_numbers(struct sk_buff *skb, struct genl_info *info)
 
 	if (!reply)
 		return -ENOMEM;
-	hdr = genlmsg_put_reply(reply, info, &lvs_event_family, 0, cmd);
+	hdr = genlmsg_put_reply(reply, info, &lvs_ext_family, 0, cmd);
 	if (!hdr || (cmd == LVSD_IPVS_CMD_GET_SYNC ? lvs_fill_sync(reply, ns) : lvs_fill_limits(reply, ns))) {
 		nlmsg_free(reply);
 		return -EMSGSIZE;
@@ -85,12 +85,12 @@ static int lvs_event_numbers(struct sk_buff *skb, struct genl_info *info)
 
 static int lvs_ext_vrrp_tx(struct sk_buff *skb, struct genl_info *info)
 {
-	return lvs_beat_command(&lvs_event_family, info);
+	return lvs_vrrp_tx_command(&lvs_ext_family, info);
 }
 
-static struct netlink_range_validation lvs_beat_intervals = { .min = 10, .max = 255000 };
+static struct netlink_range_validation lvs_vrrp_tx_intervals = { .min = 10, .max = 255000 };
 
-static const struct nla_policy lvs_event_policy[LVSD_IPVS_ATTR_END] = {
+static const struct nla_policy lvs_ext_policy[LVSD_IPVS_ATTR_END] = {
 	[LVSD_IPVS_ATTR_OWN_ADDRESS] = { .type = NLA_BINARY },
 	[LVSD_IPVS_ATTR_PEER_ADDRESS] = { .type = NLA_BINARY },
 	[LVSD_IPVS_ATTR_KEY] = { .type = NLA_BINARY },
@@ -99,7 +99,7 @@ static const struct nla_policy lvs_event_policy[LVSD_IPVS_ATTR_END] = {
 	[LVSD_IPVS_ATTR_BEAT_ROUTER] = NLA_POLICY_MAX(NLA_U32, LVSD_IPVS_BEAT_IPV6 | 0xff),
 	[LVSD_IPVS_ATTR_BEAT_PACKETS] = { .type = NLA_BINARY, .len = LVSD_IPVS_BEAT_MAX_SIZE },
 	[LVSD_IPVS_ATTR_BEAT_MAC] = NLA_POLICY_ETH_ADDR,
-	[LVSD_IPVS_ATTR_BEAT_INTERVAL] = NLA_POLICY_FULL_RANGE(NLA_U32, &lvs_beat_intervals),
+	[LVSD_IPVS_ATTR_BEAT_INTERVAL] = NLA_POLICY_FULL_RANGE(NLA_U32, &lvs_vrrp_tx_intervals),
 	[LVSD_IPVS_ATTR_BEAT_LEASE] = { .type = NLA_U32 },
 	[LVSD_IPVS_ATTR_VERDICT] = NLA_POLICY_EXACT_LEN(sizeof(struct lvsd_ipvs_verdict)),
 	[LVSD_IPVS_ATTR_SERVER] = { .type = NLA_NESTED },
@@ -113,50 +113,50 @@ static const struct nla_policy lvs_event_policy[LVSD_IPVS_ATTR_END] = {
 };
 
 /* A batch has the same nested attributes as IPVS, and they are validated as leniently. */
-static const struct genl_small_ops lvs_event_ops[] = {
+static const struct genl_small_ops lvs_ext_ops[] = {
 	{ .cmd = LVSD_IPVS_CMD_GET_GENERATION, .flags = GENL_ADMIN_PERM,
-	  .doit = lvs_event_generation },
-	{ .cmd = LVSD_IPVS_CMD_GET_LIMITS, .flags = GENL_ADMIN_PERM, .doit = lvs_event_numbers },
-	{ .cmd = LVSD_IPVS_CMD_GET_SYNC, .flags = GENL_ADMIN_PERM, .doit = lvs_event_numbers },
-	{ .cmd = LVSD_IPVS_CMD_SET_PEERS, .flags = GENL_ADMIN_PERM, .doit = lvs_event_set_peers },
-	{ .cmd = LVSD_IPVS_CMD_GET_FAST, .flags = GENL_ADMIN_PERM, .dumpit = lvs_event_dump_fast },
+	  .doit = lvs_ext_generation },
+	{ .cmd = LVSD_IPVS_CMD_GET_LIMITS, .flags = GENL_ADMIN_PERM, .doit = lvs_ext_counters },
+	{ .cmd = LVSD_IPVS_CMD_GET_SYNC, .flags = GENL_ADMIN_PERM, .doit = lvs_ext_counters },
+	{ .cmd = LVSD_IPVS_CMD_SET_PEERS, .flags = GENL_ADMIN_PERM, .doit = lvs_ext_set_peers },
+	{ .cmd = LVSD_IPVS_CMD_GET_FAST, .flags = GENL_ADMIN_PERM, .dumpit = lvs_ext_dump_fast },
 	{ .cmd = LVSD_IPVS_CMD_SET_HEALTH, .flags = GENL_ADMIN_PERM,
-	  .doit = lvs_event_set_health },
+	  .doit = lvs_ext_set_health },
 	{ .cmd = LVSD_IPVS_CMD_GET_HEALTH, .flags = GENL_ADMIN_PERM,
-	  .dumpit = lvs_event_dump_health },
+	  .dumpit = lvs_ext_dump_health },
 	{ .cmd = LVSD_IPVS_CMD_BATCH, .flags = GENL_ADMIN_PERM,
-	  .validate = GENL_DONT_VALIDATE_STRICT, .doit = lvs_event_batch },
+	  .validate = GENL_DONT_VALIDATE_STRICT, .doit = lvs_ext_batch },
 	{ .cmd = LVSD_IPVS_CMD_SET_BEAT, .flags = GENL_ADMIN_PERM, .doit = lvs_ext_vrrp_tx },
 	{ .cmd = LVSD_IPVS_CMD_GET_BEAT, .flags = GENL_ADMIN_PERM, .doit = lvs_ext_vrrp_tx },
 	{ .cmd = LVSD_IPVS_CMD_DEL_BEAT, .flags = GENL_ADMIN_PERM, .doit = lvs_ext_vrrp_tx },
-	{ .cmd = LVSD_IPVS_CMD_LATE_JOIN, .flags = GENL_ADMIN_PERM, .doit = lvs_event_join },
-	{ .cmd = LVSD_IPVS_CMD_LATE_VERDICT, .doit = lvs_event_verdict },
+	{ .cmd = LVSD_IPVS_CMD_LATE_JOIN, .flags = GENL_ADMIN_PERM, .doit = lvs_ext_late_join },
+	{ .cmd = LVSD_IPVS_CMD_LATE_VERDICT, .doit = lvs_ext_late_verdict },
 };
 
-int lvs_event_init(void)
+int lvs_ext_init(void)
 {
-	int err = lvs_beat_init();
+	int err = lvs_vrrp_tx_init();
 
 	if (err)
 		return err;
-	netlink_register_notifier(&lvs_event_sockets);
-	lvs_event_family.policy = lvs_event_policy;
-	lvs_event_family.small_ops = lvs_event_ops;
-	lvs_event_family.n_small_ops = ARRAY_SIZE(lvs_event_ops);
-	err = genl_register_family(&lvs_event_family);
+	netlink_register_notifier(&lvs_ext_socket_notifier);
+	lvs_ext_family.policy = lvs_ext_policy;
+	lvs_ext_family.small_ops = lvs_ext_ops;
+	lvs_ext_family.n_small_ops = ARRAY_SIZE(lvs_ext_ops);
+	err = genl_register_family(&lvs_ext_family);
 	if (!err) {
-		WRITE_ONCE(lvs_events_ready, true);
+		WRITE_ONCE(lvs_ext_registered, true);
 		return 0;
 	}
-	netlink_unregister_notifier(&lvs_event_sockets);
-	lvs_beat_exit();
+	netlink_unregister_notifier(&lvs_ext_socket_notifier);
+	lvs_vrrp_tx_exit();
 	return err;
 }
 
-void lvs_event_exit(void)
+void lvs_ext_exit(void)
 {
-	WRITE_ONCE(lvs_events_ready, false);
-	genl_unregister_family(&lvs_event_family);
-	netlink_unregister_notifier(&lvs_event_sockets);
-	lvs_beat_exit();
+	WRITE_ONCE(lvs_ext_registered, false);
+	genl_unregister_family(&lvs_ext_family);
+	netlink_unregister_notifier(&lvs_ext_socket_notifier);
+	lvs_vrrp_tx_exit();
 }

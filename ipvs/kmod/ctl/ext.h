@@ -3,7 +3,7 @@
 #ifndef LVS_CTL_EXT_H
 #define LVS_CTL_EXT_H
 
-int lvs_event_init(void);
-void lvs_event_exit(void);
+int lvs_ext_init(void);
+void lvs_ext_exit(void);
 
 #endif

@@ -166,7 +166,7 @@ static void lvs_batch_expect(struct lvs_batch *b)
 
 	for (i = 0; i < b->n_wants; i++)
 		nat += (b->wants[i].cfg.fwd & IP_VS_CONN_F_FWD_MASK) == IP_VS_CONN_F_MASQ;
-	lvs_expect(b->ns, b->n_steps, b->n_wants, nat);
+	lvs_tables_reserve(b->ns, b->n_steps, b->n_wants, nat);
 }
 
 static int lvs_apply_servers(struct lvs_batch *b, const struct lvs_step *s)
@@ -175,7 +175,7 @@ static int lvs_apply_servers(struct lvs_batch *b, const struct lvs_step *s)
 	u32 i;
 
 	if (list_empty(&s->svc->pool.servers))
-		lvs_dests_coming(s->svc, s->count);
+		lvs_dests_reserve(s->svc, s->count);
 	for (i = 0; !err && i < s->count; i++) {
 		const struct lvs_want *w = &b->wants[s->first + i];
 
@@ -183,7 +183,7 @@ static int lvs_apply_servers(struct lvs_batch *b, const struct lvs_step *s)
 		if (err)
 			lvs_batch_fail(b, w->attr, (u32)(s - b->steps), i, err);
 	}
-	lvs_dests_coming(s->svc, 0);
+	lvs_dests_reserve(s->svc, 0);
 	return err;
 }
 
@@ -296,7 +296,7 @@ static int lvs_batch_run(struct lvs_batch *b, const struct nlattr *expect)
 		lvs_batch_undo(b);
 	else
 		lvs_batch_remove(b);
-	lvs_expect(b->ns, 0, 0, 0);
+	lvs_tables_reserve(b->ns, 0, 0, 0);
 	lvs_events_release(b->ns, !err);
 	return err;
 }
@@ -320,7 +320,7 @@ static int lvs_batch_answer(struct genl_info *info, const struct lvs_batch *b, u
 
 	if (!reply)
 		return -ENOMEM;
-	hdr = genlmsg_put_reply(reply, info, &lvs_event_family, 0, LVSD_IPVS_CMD_BATCH);
+	hdr = genlmsg_put_reply(reply, info, &lvs_ext_family, 0, LVSD_IPVS_CMD_BATCH);
 	if (!hdr || lvs_fill_verdict(reply, b, genid, err)) {
 		nlmsg_free(reply);
 		return -EMSGSIZE;
@@ -329,7 +329,7 @@ static int lvs_batch_answer(struct genl_info *info, const struct lvs_batch *b, u
 	return genlmsg_reply(reply, info);
 }
 
-int lvs_event_batch(struct sk_buff *skb, struct genl_info *info)
+int lvs_ext_batch(struct sk_buff *skb, struct genl_info *info)
 {
 	struct lvs_batch b = { .ns = lvs_netns(genl_info_net(info)) };
 	u64 genid = 0;

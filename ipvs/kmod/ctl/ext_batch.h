@@ -5,6 +5,6 @@
 
 #include <net/genetlink.h>
 
-int lvs_event_batch(struct sk_buff *skb, struct genl_info *info);
+int lvs_ext_batch(struct sk_buff *skb, struct genl_info *info);
 
 #endif

@@ -4,7 +4,7 @@
 #include "ctl/genl_dump.h"
 #include "ctl/genl_family.h"
 
-bool lvs_events_ready __read_mostly;
+bool lvs_ext_registered __read_mostly;
 
 static const u32 lvs_event_codes[] = {
 	[LVS_EV_SERVICE_ADDED] = LVSD_IPVS_EVENT_SERVICE_ADDED,
@@ -35,7 +35,7 @@ static int lvs_fill_event_service(struct sk_buff *skb, enum lvs_event what,
 static int lvs_fill_event(struct sk_buff *skb, struct lvs_netns *ns, enum lvs_event what,
 			  const struct lvs_service *svc, const struct lvs_dest *dest)
 {
-	void *hdr = genlmsg_put(skb, 0, 0, &lvs_event_family, 0, LVSD_IPVS_CMD_EVENT);
+	void *hdr = genlmsg_put(skb, 0, 0, &lvs_ext_family, 0, LVSD_IPVS_CMD_EVENT);
 
 	if (!hdr ||
 	    nla_put_u64_64bit(skb, LVSD_IPVS_ATTR_GENERATION, ns->genid, LVSD_IPVS_ATTR_PAD) ||
@@ -50,7 +50,7 @@ static int lvs_fill_event(struct sk_buff *skb, struct lvs_netns *ns, enum lvs_ev
 /* Tells the listeners that they have missed an event. */
 static void lvs_event_lost(struct lvs_netns *ns)
 {
-	genl_set_err(&lvs_event_family, ns->net, 0, LVS_GROUP_EVENTS, ENOBUFS);
+	genl_set_err(&lvs_ext_family, ns->net, 0, LVS_GROUP_EVENTS, ENOBUFS);
 }
 
 static void lvs_event_make(struct lvs_netns *ns, enum lvs_event what,
@@ -66,7 +66,7 @@ static void lvs_event_make(struct lvs_netns *ns, enum lvs_event what,
 	if (skb && held)
 		__skb_queue_tail(&held->queue, skb);
 	else if (skb)
-		genlmsg_multicast_netns(&lvs_event_family, ns->net, skb, 0, LVS_GROUP_EVENTS, GFP_KERNEL);
+		genlmsg_multicast_netns(&lvs_ext_family, ns->net, skb, 0, LVS_GROUP_EVENTS, GFP_KERNEL);
 	else if (held)
 		held->lost = true;
 	else
@@ -75,7 +75,7 @@ static void lvs_event_make(struct lvs_netns *ns, enum lvs_event what,
 
 bool lvs_event_has_listeners(struct net *net, unsigned int group)
 {
-	return READ_ONCE(lvs_events_ready) && genl_has_listeners(&lvs_event_family, net, group);
+	return READ_ONCE(lvs_ext_registered) && genl_has_listeners(&lvs_ext_family, net, group);
 }
 
 void lvs_event_changed(struct lvs_netns *ns, enum lvs_event what,
@@ -106,7 +106,7 @@ void lvs_events_release(struct lvs_netns *ns, bool send)
 		return;
 	}
 	while ((skb = __skb_dequeue(&held->queue)))
-		genlmsg_multicast_netns(&lvs_event_family, ns->net, skb, 0, LVS_GROUP_EVENTS, GFP_KERNEL);
+		genlmsg_multicast_netns(&lvs_ext_family, ns->net, skb, 0, LVS_GROUP_EVENTS, GFP_KERNEL);
 	if (held->lost)
 		lvs_event_lost(ns);
 }

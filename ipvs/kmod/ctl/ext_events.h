@@ -7,7 +7,7 @@
 
 #include "table/netns_ipvs.h"
 
-extern bool lvs_events_ready;	/* the family LVSD_IPVS is registered */
+extern bool lvs_ext_registered;	/* the family LVSD_IPVS is registered */
 /* Any context.  Also false while the family is not registered. */
 bool lvs_event_has_listeners(struct net *net, unsigned int group);
 lvs_changed_fn lvs_event_changed;

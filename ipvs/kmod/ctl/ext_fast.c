@@ -26,7 +26,7 @@ static int lvs_fill_fast(struct sk_buff *skb, struct lvs_service *svc)
 
 static int lvs_dump_fast(struct sk_buff *skb, struct netlink_callback *cb, struct lvs_service *svc)
 {
-	void *hdr = genlmsg_put(skb, NETLINK_CB(cb->skb).portid, cb->nlh->nlmsg_seq, &lvs_event_family,
+	void *hdr = genlmsg_put(skb, NETLINK_CB(cb->skb).portid, cb->nlh->nlmsg_seq, &lvs_ext_family,
 				NLM_F_MULTI, LVSD_IPVS_CMD_GET_FAST);
 
 	if (!hdr)
@@ -40,7 +40,7 @@ static int lvs_dump_fast(struct sk_buff *skb, struct netlink_callback *cb, struc
 }
 
 /* cb->args[0]: the id of the service to go on with. */
-int lvs_event_dump_fast(struct sk_buff *skb, struct netlink_callback *cb)
+int lvs_ext_dump_fast(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	struct lvs_netns *ns = lvs_netns(sock_net(skb->sk));
 	u32 next = (u32)cb->args[0];

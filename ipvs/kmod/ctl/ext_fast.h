@@ -5,6 +5,6 @@
 
 #include <net/genetlink.h>
 
-int lvs_event_dump_fast(struct sk_buff *skb, struct netlink_callback *cb);
+int lvs_ext_dump_fast(struct sk_buff *skb, struct netlink_callback *cb);
 
 #endif

@@ -56,18 +56,18 @@ void lvs_event_failed(const struct lvs_dest *dest, enum lvs_failure why)
 	if (!lvs_event_has_listeners(net, LVS_GROUP_HEALTH))
 		return;
 	skb = nlmsg_new(NLMSG_DEFAULT_SIZE, GFP_ATOMIC);
-	hdr = skb ? genlmsg_put(skb, 0, 0, &lvs_event_family, 0, LVSD_IPVS_CMD_HEALTH) : NULL;
+	hdr = skb ? genlmsg_put(skb, 0, 0, &lvs_ext_family, 0, LVSD_IPVS_CMD_HEALTH) : NULL;
 	if (!hdr || lvs_fill_health(skb, dest) ||
 	    nla_put_u32(skb, LVSD_IPVS_ATTR_REASON, lvs_reasons[why])) {
 		nlmsg_free(skb);
-		genl_set_err(&lvs_event_family, net, 0, LVS_GROUP_HEALTH, ENOBUFS);
+		genl_set_err(&lvs_ext_family, net, 0, LVS_GROUP_HEALTH, ENOBUFS);
 		return;
 	}
 	genlmsg_end(skb, hdr);
-	genlmsg_multicast_netns(&lvs_event_family, net, skb, 0, LVS_GROUP_HEALTH, GFP_ATOMIC);
+	genlmsg_multicast_netns(&lvs_ext_family, net, skb, 0, LVS_GROUP_HEALTH, GFP_ATOMIC);
 }
 
-int lvs_event_set_health(struct sk_buff *skb, struct genl_info *info)
+int lvs_ext_set_health(struct sk_buff *skb, struct genl_info *info)
 {
 	struct lvs_health_limits *l = &lvs_netns(genl_info_net(info))->health;
 	const struct nlattr *burst = info->attrs[LVSD_IPVS_ATTR_BURST];
@@ -94,7 +94,7 @@ static bool lvs_has_failed(const struct lvs_health *h)
 static int lvs_dump_one(struct sk_buff *skb, struct netlink_callback *cb, const struct lvs_dest *dest)
 {
 	void *hdr = genlmsg_put(skb, NETLINK_CB(cb->skb).portid, cb->nlh->nlmsg_seq,
-				&lvs_event_family, NLM_F_MULTI, LVSD_IPVS_CMD_HEALTH);
+				&lvs_ext_family, NLM_F_MULTI, LVSD_IPVS_CMD_HEALTH);
 
 	if (!hdr)
 		return -EMSGSIZE;
@@ -108,7 +108,7 @@ static int lvs_dump_one(struct sk_buff *skb, struct netlink_callback *cb, const 
 
 /* cb->args[0]: the id of the service to continue with; args[1]: the id of its last listed server,
  * or 0. */
-int lvs_event_dump_health(struct sk_buff *skb, struct netlink_callback *cb)
+int lvs_ext_dump_health(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	struct lvs_netns *ns = lvs_netns(sock_net(skb->sk));
 	u32 at = (u32)cb->args[0], next, id;

@@ -7,8 +7,8 @@
 
 #include "table/netns_ipvs.h"
 
-int lvs_event_set_health(struct sk_buff *skb, struct genl_info *info);
-int lvs_event_dump_health(struct sk_buff *skb, struct netlink_callback *cb);
+int lvs_ext_set_health(struct sk_buff *skb, struct genl_info *info);
+int lvs_ext_dump_health(struct sk_buff *skb, struct netlink_callback *cb);
 lvs_failed_fn lvs_event_failed;
 
 #endif

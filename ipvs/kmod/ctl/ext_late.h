@@ -6,8 +6,8 @@
 #include <net/genetlink.h>
 
 /* Removes a worker when its socket is closed. */
-extern struct notifier_block lvs_event_sockets;
-int lvs_event_join(struct sk_buff *skb, struct genl_info *info);
-int lvs_event_verdict(struct sk_buff *skb, struct genl_info *info);
+extern struct notifier_block lvs_ext_socket_notifier;
+int lvs_ext_late_join(struct sk_buff *skb, struct genl_info *info);
+int lvs_ext_late_verdict(struct sk_buff *skb, struct genl_info *info);
 
 #endif

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* SET_PEERS, and the peers in GET_SYNC, of the family LVSD_IPVS: uapi/lvsd_ipvs.h. */
 #include "ctl/ext_peers.h"
-#include "ctl/genl_parse.h"
 #include "sync/peers.h"
 
 static int lvs_peers_addr_len(u16 af)
@@ -51,7 +50,7 @@ static int lvs_peers_parse(struct genl_info *info, struct lvs_peers_cfg *cfg)
 	return 0;
 }
 
-int lvs_event_set_peers(struct sk_buff *skb, struct genl_info *info)
+int lvs_ext_set_peers(struct sk_buff *skb, struct genl_info *info)
 {
 	struct lvs_peers_cfg cfg = {};
 	int err = lvs_peers_parse(info, &cfg) ?: lvs_peers_set(lvs_netns(genl_info_net(info)), &cfg);
@@ -75,7 +74,7 @@ static int lvs_fill_peer(struct sk_buff *skb, u16 af, const struct lvs_peer_stat
 	return 0;
 }
 
-int lvs_event_fill_peers(struct sk_buff *skb, struct lvs_netns *ns)
+int lvs_ext_fill_peers(struct sk_buff *skb, struct lvs_netns *ns)
 {
 	struct lvs_peers_cfg cfg;
 	u32 i;

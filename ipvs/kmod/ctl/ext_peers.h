@@ -7,7 +7,7 @@
 
 #include "table/netns_ipvs.h"
 
-int lvs_event_set_peers(struct sk_buff *skb, struct genl_info *info);
-int lvs_event_fill_peers(struct sk_buff *skb, struct lvs_netns *ns);
+int lvs_ext_set_peers(struct sk_buff *skb, struct genl_info *info);
+int lvs_ext_fill_peers(struct sk_buff *skb, struct lvs_netns *ns);
 
 #endif

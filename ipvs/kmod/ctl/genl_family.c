@@ -4,16 +4,9 @@
  * the policy, and register the families.
  */
 #include <linux/module.h>
-#include <net/addrconf.h>
 
 #include "ctl/genl_family.h"
-#include "ctl/genl_parse.h"
 #include "uapi/lvsd_ipvs.h"
-
-bool lvs_ipv6_enabled(void)
-{
-	return IS_ENABLED(CONFIG_IPV6) && ipv6_mod_enabled();
-}
 
 struct genl_family lvs_genl_family __ro_after_init = {
 	.name = IPVS_GENL_NAME,
@@ -32,12 +25,12 @@ struct genl_family lvs_genl_family __ro_after_init = {
 #define LVS_GROUP_FLAGS
 #endif
 
-static const struct genl_multicast_group lvs_event_groups[] = {
+static const struct genl_multicast_group lvs_ext_groups[] = {
 	[LVS_GROUP_EVENTS] = { .name = LVSD_IPVS_GROUP_EVENTS, LVS_GROUP_FLAGS },
 	[LVS_GROUP_HEALTH] = { .name = LVSD_IPVS_GROUP_HEALTH, LVS_GROUP_FLAGS },
 };
 
-struct genl_family lvs_event_family __ro_after_init = {
+struct genl_family lvs_ext_family __ro_after_init = {
 	.name = LVSD_IPVS_GENL_NAME,
 	.version = LVSD_IPVS_GENL_VERSION,
 	.maxattr = LVSD_IPVS_ATTR_END - 1,
@@ -45,6 +38,6 @@ struct genl_family lvs_event_family __ro_after_init = {
 	.parallel_ops = true,
 	.module = THIS_MODULE,
 	.resv_start_op = LVSD_IPVS_CMD_END,
-	.mcgrps = lvs_event_groups,
-	.n_mcgrps = ARRAY_SIZE(lvs_event_groups),
+	.mcgrps = lvs_ext_groups,
+	.n_mcgrps = ARRAY_SIZE(lvs_ext_groups),
 };

@@ -7,7 +7,7 @@
 #include <net/genetlink.h>
 
 extern struct genl_family lvs_genl_family;
-extern struct genl_family lvs_event_family;
+extern struct genl_family lvs_ext_family;
 enum { LVS_GROUP_EVENTS, LVS_GROUP_HEALTH };
 
 #endif

@@ -23,7 +23,5 @@ struct lvs_daemon {
 	struct lvs_sync_cfg cfg;
 };
 int lvs_parse_daemon(const struct nlattr *nest, struct lvs_daemon *d);
-/* Defined by genl_family.c in the kernel, and by the test in user space. */
-bool lvs_ipv6_enabled(void);
 
 #endif

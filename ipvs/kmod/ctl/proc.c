@@ -172,7 +172,7 @@ static const struct seq_operations lvs_table_ops = {
 
 struct lvs_conn_iter {
 	struct seq_net_private p;
-	struct lvs_tab_cursor before, after;	/* cursors before and after the record */
+	struct lvs_htable_cursor before, after;	/* cursors before and after the record */
 	loff_t at;
 };
 
@@ -244,7 +244,7 @@ static int lvs_conn_show(struct seq_file *m, void *v)
 	lvs_conn_line(v, &c);
 	lvs_proc_conn(line, &c);
 	seq_puts(m, line);
-	call = lvs_conn_call(v);
+	call = lvs_conn_pe_data(v);
 	if (call) {
 		seq_putc(m, ' ');
 		seq_puts(m, call);
@@ -362,16 +362,16 @@ static int lvs_status_show(struct seq_file *m, void *v)
 {
 	struct lvs_netns *ns = lvs_netns(seq_file_single_net(m));
 	struct {
-		struct lvs_tab_shape shape;
+		struct lvs_htable_stats shape;
 		char text[LVS_STATUS];
 	} *s = kmalloc(sizeof(*s), GFP_KERNEL);
 
 	if (!s)
 		return -ENOMEM;
-	lvs_conns_shape(ns, &s->shape);
+	lvs_conn_table_stats(ns, &s->shape);
 	lvs_proc_table_status(s->text, "Conn", &s->shape);
 	seq_puts(m, s->text);
-	lvs_services_shape(ns, &s->shape);
+	lvs_service_table_stats(ns, &s->shape);
 	lvs_proc_table_status(s->text, "Service", &s->shape);
 	seq_puts(m, s->text);
 	seq_puts(m, "Stats thread slots:\t1 (max 0)\nStats chain max len:\t0\nStats thread ests:\t0\n");

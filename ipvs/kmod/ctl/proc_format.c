@@ -158,7 +158,7 @@ int lvs_proc_counts(char *line, const char *head, const struct lvs_counts *c)
 	return (int)(to - line);
 }
 
-int lvs_proc_table_status(char *text, const char *what, const struct lvs_tab_shape *s)
+int lvs_proc_table_status(char *text, const char *what, const struct lvs_htable_stats *s)
 {
 	u32 empty = s->chains[0], i, taken = s->buckets - empty;
 	int n;
@@ -169,7 +169,7 @@ int lvs_proc_table_status(char *text, const char *what, const struct lvs_tab_sha
 		return n;
 	n += snprintf(text + n, LVS_STATUS - n, "%s buckets empty:\t%u (%u%%)\n", what, empty,
 		      (u32)div_u64(empty * 100ULL, s->buckets));
-	for (i = 1; i < LVS_TAB_LENGTHS; i++)
+	for (i = 1; i < LVS_HTABLE_LENGTHS; i++)
 		if (s->chains[i])
 			n += snprintf(text + n, LVS_STATUS - n, "%s buckets len-%u:\t%u (%u%%)\n",
 				      what, i, s->chains[i],

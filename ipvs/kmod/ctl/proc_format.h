@@ -9,7 +9,7 @@
 
 enum {
 	LVS_LINE = 256,		/* room for any line */
-	LVS_STATUS = 48 * (LVS_TAB_LENGTHS + 2),
+	LVS_STATUS = 48 * (LVS_HTABLE_LENGTHS + 2),
 };
 
 struct lvs_proc_service {
@@ -48,7 +48,7 @@ int lvs_proc_conn(char *line, const struct lvs_proc_conn *c);
 int lvs_proc_conn_sync(char *line, const struct lvs_proc_conn *c);
 /* Writes the lines of ip_vs_status for one table, with newlines; at most LVS_STATUS characters.
  * @what is "Conn" or "Service". */
-int lvs_proc_table_status(char *text, const char *what, const struct lvs_tab_shape *s);
+int lvs_proc_table_status(char *text, const char *what, const struct lvs_htable_stats *s);
 /* Five numbers; @head, of at most 15 characters, is put in front. */
 int lvs_proc_counts(char *line, const char *head, const struct lvs_counts *c);
 

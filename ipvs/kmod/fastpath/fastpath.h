@@ -4,8 +4,8 @@
  * straight to the neighbour of the next hop.  They skip the IP layer: route lookup,
  * source check and the netfilter hooks.
  *
- * A flow (one direction of a connection) may do so with a lease.  A packet that went
- * through the whole stack grants its flow a lease for at most one second; then one
+ * A flow (one direction of a connection) may do so while it is offloaded.  A packet that
+ * went through the whole stack offloads its flow for at most one second; then one
  * packet goes through the whole stack again.  So new rules, routes and sysctls take
  * effect within a second, without any notification.  Changed routes and, in mode
  * AUTO, new netfilter hooks take effect with the next packet.
@@ -18,7 +18,7 @@
  *  - It takes no reference.  It writes to the connection only through
  *    lvs_conn_packet(), a few times a second at most.
  *  - Our ingress hook is only on devices that receive packets for IPVS, and only
- *    while flows get leases.  The hook slows down every other packet of the device.
+ *    while flows get offloaded.  The hook slows down every other packet of the device.
  *    So it is removed for a while from a device where it costs more than it saves.
  *
  * Modes, of the namespace (net.ipv4.vs.fast_path) or of one service (its flags):
@@ -27,12 +27,12 @@
  *    of nftables is such a hook, even if it is empty.
  *  - ALWAYS: also while there are such hooks.  They see one packet a second.
  *
- * Leases are in a direct-mapped table.  A flow whose slot is taken evicts the other
- * flow, which takes the slow path until it has a lease again.  So the hash can be
+ * Offloaded flows are in a direct-mapped table.  A flow whose slot is taken evicts the other
+ * flow, which takes the slow path until it is offloaded again.  So the hash can be
  * cheap: an attacker gains nothing from collisions.
  *
- * ingress.c handles packets, and offload.c decides which flows get a lease.  flowtable.c
- * has the table, and watch.c finds foreign hooks and registers ours.
+ * ingress.c handles packets, and offload.c decides which flows to offload.  flowtable.c
+ * has the table, and watch.c finds foreign hooks and registers ours.  xmit.h sends.
  */
 #ifndef LVS_FASTPATH_FASTPATH_H
 #define LVS_FASTPATH_FASTPATH_H
@@ -43,9 +43,9 @@
 enum {
 	LVS_FAST_PATHS = 256,		/* number 0 means none */
 	LVS_FAST_REUSE = 2 * HZ,	/* a freed path number is reused after this time */
-	LVS_FAST_UNUSED = 4 * HZ,	/* this long without a new lease removes the hooks */
-	LVS_FAST_RENEW = 3600 * HZ,	/* replace the table before lease.begin wraps around */
-	LVS_FAST_WORTH = 12,		/* a leased packet saves the hook's cost for this many others */
+	LVS_FAST_UNUSED = 4 * HZ,	/* this long without a new offload removes the hooks */
+	LVS_FAST_RENEW = 3600 * HZ,	/* replace the table before offload.begin wraps around */
+	LVS_FAST_WORTH = 12,		/* an offloaded packet saves the hook's cost for this many others */
 	LVS_FAST_FEW = 1024,		/* fewer other packets in LVS_FAST_UNUSED are negligible */
 	LVS_FAST_REST = 28 * HZ,	/* a hook that cost too much is removed for this long */
 	LVS_FAST_NAME = 64,
@@ -53,19 +53,20 @@ enum {
 	LVS_FLOW_BITS_MAX = 20,
 	LVS_FLOW_BUSY = 1,		/* in place of a connection: being written */
 	/* These always take the whole stack. */
-	LVS_FAST_NOT = IP_VS_CONN_F_ONE_PACKET | IP_VS_CONN_F_NFCT | LVS_CONN_MUTE | LVS_CONN_REFUSED | LVS_CONN_EXTRA,
+	LVS_FAST_NOT = IP_VS_CONN_F_ONE_PACKET | IP_VS_CONN_F_NFCT | LVS_CONN_NO_REPLY_ENTRY |
+		       LVS_CONN_REFUSED | LVS_CONN_EXTRA,
 	/* The first answer changes the connection. */
-	LVS_FAST_NOT_REPLY = LVS_FAST_NOT | LVS_CONN_UNSURE,
-	/* A lease tick lasts an eighth to a quarter of a second. */
-	LVS_LEASE_SHIFT = HZ >= 512 ? 7 : HZ >= 256 ? 6 : HZ >= 128 ? 5 : 4,
-	LVS_LEASE_TICKS = HZ >> LVS_LEASE_SHIFT,	/* at most a second */
+	LVS_FAST_NOT_REPLY = LVS_FAST_NOT | LVS_CONN_UNANSWERED,
+	/* An offload tick lasts an eighth to a quarter of a second. */
+	LVS_OFFLOAD_SHIFT = HZ >= 512 ? 7 : HZ >= 256 ? 6 : HZ >= 128 ? 5 : 4,
+	LVS_OFFLOAD_TICKS = HZ >> LVS_OFFLOAD_SHIFT,	/* at most a second */
 };
 
-enum lvs_lease_kind { LVS_LEASE_REPLY = 1, LVS_LEASE_ALWAYS = 2 };
+enum lvs_offload_kind { LVS_OFFLOAD_REPLY = 1, LVS_OFFLOAD_ALWAYS = 2 };
 
-union lvs_lease {
+union lvs_offload {
 	struct {
-		u16 begin;		/* jiffies >> LVS_LEASE_SHIFT */
+		u16 begin;		/* jiffies >> LVS_OFFLOAD_SHIFT */
 		u8 path;		/* in struct lvs_fast */
 		u8 kind;
 	};
@@ -75,10 +76,10 @@ union lvs_lease {
 struct lvs_flow {
 	struct lvs_conn *cp;		/* or NULL, or LVS_FLOW_BUSY */
 	u32 tag;			/* the low half of the hash */
-	union lvs_lease lease;
+	union lvs_offload offload;
 };
 
-struct lvs_flows {
+struct lvs_flowtable {
 	u32 shift;			/* 64 - log2 of the number of slots */
 	unsigned long made;		/* jiffies */
 	struct rcu_head rcu;
@@ -99,12 +100,12 @@ struct lvs_fast {
 	/* Read by packets. */
 	u64 key;
 	struct lvs_netns *ns;
-	struct lvs_flows __rcu *flows;
+	struct lvs_flowtable __rcu *flows;
 	u32 clear[LVS_FAMILIES];	/* lvs_hook_seq() if there is no foreign hook; else 0 */
 	struct lvs_fast_path __rcu *path[LVS_FAST_PATHS];
 
-	u32 looked;			/* lvs_hook_seq() when hooks were last looked at */
-	atomic_t replaced;		/* leases evicted by another flow */
+	u32 scanned;			/* lvs_hook_seq() when hooks were last looked at */
+	atomic_t replaced;		/* flows evicted by another flow */
 	spinlock_t lock;		/* writes to path, gone, full */
 	unsigned long full;		/* jiffies when no path could be added */
 	unsigned long gone[LVS_FAST_PATHS];	/* jiffies when the path was removed; 0: never */
@@ -113,7 +114,7 @@ struct lvs_fast {
 	struct list_head devices;	/* with our ingress hook; under @devices_lock */
 	bool stopped;			/* there is no service */
 	bool has_hooks;			/* device hooks or @post are registered; only @watch uses it */
-	unsigned long granted;		/* jiffies of the last lease or attempt at one, up to a second earlier */
+	unsigned long granted;		/* jiffies of the last offload or attempt at one, up to a second earlier */
 	struct nf_hook_ops post[LVS_FAMILIES];	/* at the end of the stack, for mode ALWAYS */
 	bool wants_post[LVS_FAMILIES];	/* set by packets */
 	bool has_post[LVS_FAMILIES];	/* written under ns->lock */
@@ -123,7 +124,7 @@ struct lvs_fast {
 
 /* Packets that the hook of a device has seen. */
 struct lvs_fast_tally {
-	unsigned long leased, others;
+	unsigned long offloaded, others;
 };
 
 /* In f->devices. */
@@ -183,9 +184,9 @@ static __always_inline u32 lvs_flow_tag(u64 hash)
 	return (u32)hash;
 }
 
-static __always_inline u16 lvs_lease_now(void)
+static __always_inline u16 lvs_offload_now(void)
 {
-	return (u16)(jiffies >> LVS_LEASE_SHIFT);
+	return (u16)(jiffies >> LVS_OFFLOAD_SHIFT);
 }
 
 /* Is the route the same as when it was looked up? */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The fast path's tables of leases and of paths.  fastpath.h explains them. */
+/* The fast path's tables of flows and of paths.  fastpath.h explains them. */
 #include "fastpath/flowtable.h"
 #include "fastpath/hooks.h"
 #include "table/route.h"
@@ -21,27 +21,27 @@ static u64 lvs_flow_hash_of(const struct lvs_fast *f, const struct lvs_pkt *p)
 	return lvs_flow_hash(f, (u8)p->af, p->saddr.ip6, p->daddr.ip6, both);
 }
 
-/* Counts an evicted lease.  Many evictions call for a larger table. */
-static void lvs_flow_replaced(struct lvs_fast *f, const struct lvs_flows *flows)
+/* Counts an evicted flow.  Many evictions call for a larger table. */
+static void lvs_flow_replaced(struct lvs_fast *f, const struct lvs_flowtable *flows)
 {
 	if (atomic_inc_return(&f->replaced) == 1 << (64 - flows->shift) >> 3)
 		lvs_fast_watch_soon(f);
 }
 
-static void lvs_flow_write(struct lvs_fast *f, struct lvs_conn *cp, u64 hash, union lvs_lease lease)
+static void lvs_flow_write(struct lvs_fast *f, struct lvs_conn *cp, u64 hash, union lvs_offload offload)
 {
 	struct lvs_conn *const busy = (struct lvs_conn *)LVS_FLOW_BUSY, *old;
-	struct lvs_flows *flows = rcu_dereference(f->flows);
+	struct lvs_flowtable *flows = rcu_dereference(f->flows);
 	struct lvs_flow *flow = &flows->at[hash >> flows->shift];
 
 	old = READ_ONCE(flow->cp);
 	if (old == busy || cmpxchg(&flow->cp, old, busy) != old)
 		return;
 	if (old && flow->tag != lvs_flow_tag(hash) &&
-	    (u16)(lease.begin - flow->lease.begin) < LVS_LEASE_TICKS)
+	    (u16)(offload.begin - flow->offload.begin) < LVS_OFFLOAD_TICKS)
 		lvs_flow_replaced(f, flows);
 	WRITE_ONCE(flow->tag, lvs_flow_tag(hash));
-	WRITE_ONCE(flow->lease.all, lease.all);
+	WRITE_ONCE(flow->offload.all, offload.all);
 	WRITE_ONCE(cp->is_fast, 1);
 	smp_store_release(&flow->cp, cp);
 	/* Pairs with lvs_fast_forget_conn(): one of us sees the other. */
@@ -52,7 +52,7 @@ static void lvs_flow_write(struct lvs_fast *f, struct lvs_conn *cp, u64 hash, un
 
 static void lvs_flow_erase(struct lvs_fast *f, struct lvs_conn *cp, const struct lvs_pkt *p)
 {
-	struct lvs_flows *flows = rcu_dereference(f->flows);
+	struct lvs_flowtable *flows = rcu_dereference(f->flows);
 	struct lvs_flow *flow = &flows->at[lvs_flow_hash_of(f, p) >> flows->shift];
 
 	if (READ_ONCE(flow->cp) == cp)
@@ -195,17 +195,17 @@ void lvs_fast_forget(struct lvs_netns *ns, const struct net_device *dev)
 }
 
 /* @iif is the device that the packet came from. */
-void lvs_fast_grant(struct lvs_netns *ns, struct lvs_conn *cp, const struct lvs_pkt *pkt, int iif,
-			   enum lvs_dir dir, struct dst_entry *dst, bool always)
+void lvs_fast_offload(struct lvs_netns *ns, struct lvs_conn *cp, const struct lvs_pkt *pkt, int iif,
+			     enum lvs_dir dir, struct dst_entry *dst, bool always)
 {
 	struct lvs_fast *f = ns->fast;
-	union lvs_lease lease = { .begin = lvs_lease_now() };
+	union lvs_offload offload = { .begin = lvs_offload_now() };
 
 	lvs_fast_note_use(f);
-	lease.kind = (dir == LVS_DIR_OUT ? LVS_LEASE_REPLY : 0) | (always ? LVS_LEASE_ALWAYS : 0);
-	lease.path = lvs_fast_path_get(f, iif, dir == LVS_DIR_OUT ? dst : NULL, (u8)pkt->af);
-	if (lease.path)
-		lvs_flow_write(f, cp, lvs_flow_hash_of(f, pkt), lease);
+	offload.kind = (dir == LVS_DIR_OUT ? LVS_OFFLOAD_REPLY : 0) | (always ? LVS_OFFLOAD_ALWAYS : 0);
+	offload.path = lvs_fast_path_get(f, iif, dir == LVS_DIR_OUT ? dst : NULL, (u8)pkt->af);
+	if (offload.path)
+		lvs_flow_write(f, cp, lvs_flow_hash_of(f, pkt), offload);
 }
 
 enum lvsd_ipvs_fast lvs_fast_mode(const struct lvs_service *svc)

@@ -15,7 +15,7 @@
 #include "packet/tunnel.h"
 #include "table/stats.h"
 
-/* --------------------------------------------------------------- the lease -- */
+/* ------------------------------------------------------------- the offload -- */
 
 /* Does the packet belong to the flow?  Another can have the same hash. */
 static __always_inline bool lvs_flow_is(const struct lvs_conn *cp, const struct lvs_pkt *p, u8 af, bool reply)
@@ -48,14 +48,14 @@ static __always_inline bool lvs_fast_steady(const struct sk_buff *skb, const str
 	}
 }
 
-static __always_inline bool lvs_lease_is_over(union lvs_lease lease)
+static __always_inline bool lvs_offload_is_over(union lvs_offload offload)
 {
-	return (u16)(lvs_lease_now() - lease.begin) >= LVS_LEASE_TICKS;
+	return (u16)(lvs_offload_now() - offload.begin) >= LVS_OFFLOAD_TICKS;
 }
 
-/* The path of an unexpired lease.  NULL: the packet must take the slow path. */
+/* The path of a flow whose offload has not expired.  NULL: the packet must take the slow path. */
 static __always_inline const struct lvs_fast_path *
-lvs_lease_path(const struct lvs_netns *ns, const struct lvs_conn *cp, union lvs_lease lease, u8 af, bool reply)
+lvs_offload_path(const struct lvs_netns *ns, const struct lvs_conn *cp, union lvs_offload offload, u8 af, bool reply)
 {
 	const u32 not = reply ? LVS_FAST_NOT_REPLY : LVS_FAST_NOT;
 	const u32 well = LVS_SERVER_AVAILABLE, unwell = LVS_SERVER_SILENT;
@@ -66,9 +66,9 @@ lvs_lease_path(const struct lvs_netns *ns, const struct lvs_conn *cp, union lvs_
 		     (READ_ONCE(cp->dest->server.flags) & (well | unwell)) != well))
 		return NULL;
 	if (unlikely(READ_ONCE(f->clear[lvs_family(af)]) != lvs_hook_seq(ns->net)) &&
-	    !(lease.kind & LVS_LEASE_ALWAYS))
+	    !(offload.kind & LVS_OFFLOAD_ALWAYS))
 		return NULL;
-	return rcu_dereference(f->path[lease.path]);
+	return rcu_dereference(f->path[offload.path]);
 }
 
 /* ---------------------------------------------------------------- the hook -- */
@@ -111,7 +111,7 @@ static noinline void lvs_fast_renew(struct sk_buff *skb, struct lvs_conn *cp, bo
 }
 
 /* Calls lvs_conn_packet() only when lastuse needs an update. */
-static __always_inline void lvs_fast_touch(struct sk_buff *skb, struct lvs_conn *cp, bool reply)
+static __always_inline void lvs_fast_update_conn(struct sk_buff *skb, struct lvs_conn *cp, bool reply)
 {
 	if (unlikely((u32)jiffies - READ_ONCE(cp->lastuse) >= LVS_LASTUSE_STEP))
 		lvs_fast_renew(skb, cp, reply);
@@ -143,7 +143,7 @@ static __always_inline unsigned int lvs_fast_forward(struct lvs_netns *ns, struc
 	this_cpu_inc(cp->dest->stats->fast);
 	lvs_ip_received(ns->net, skb, af);
 	lvs_ip_sent(ns->net, skb, af, dst, reply);
-	lvs_fast_touch(skb, cp, reply);
+	lvs_fast_update_conn(skb, cp, reply);
 	lvs_fast_decrement_ttl(skb, af);
 	if (reply) {
 		lvs_count_out(cp->dest, p->end);
@@ -170,7 +170,7 @@ static noinline unsigned int lvs_fast_tunnel(struct sk_buff *skb, struct lvs_con
 	this_cpu_inc(cp->dest->stats->fast);
 	lvs_ip_received(x.ns->net, skb, cp->af);
 	lvs_count_in(cp->dest, x.pkt.end);
-	lvs_fast_touch(skb, cp, false);
+	lvs_fast_update_conn(skb, cp, false);
 	return lvs_xmit_tunnel(&x, cp);
 }
 
@@ -183,7 +183,7 @@ static __always_inline bool lvs_fast_usual_skb(const struct sk_buff *skb)
 
 /* Each early return needs unlikely(), or gcc optimises the forwarding code for size. */
 static __always_inline unsigned int lvs_fast_try(struct lvs_netns *ns, struct sk_buff *skb, struct lvs_conn *cp,
-						 union lvs_lease lease, u32 hash, u8 af, u8 proto, bool reply)
+						 union lvs_offload offload, u32 hash, u8 af, u8 proto, bool reply)
 {
 	const struct lvs_fast_path *path;
 	const struct lvs_route *rt;
@@ -199,7 +199,7 @@ static __always_inline unsigned int lvs_fast_try(struct lvs_netns *ns, struct sk
 	/* ip_rcv() drops a packet whose sum is wrong. */
 	if (af == AF_INET && unlikely(ip_fast_csum(skb->data, 5)))
 		return NF_ACCEPT;
-	path = lvs_lease_path(ns, cp, lease, af, reply);
+	path = lvs_offload_path(ns, cp, offload, af, reply);
 	if (unlikely(!path || path->iif != skb->dev->ifindex || !lvs_fast_steady(skb, &p, cp)))
 		return NF_ACCEPT;
 	if (reply) {
@@ -220,7 +220,7 @@ static __always_inline unsigned int lvs_fast_try(struct lvs_netns *ns, struct sk
 		mtu = dst_mtu(dst);
 	if (unlikely(tunnel)) {
 		/* Rules of the other family see the outer packet. */
-		if (outer != af && !(lease.kind & LVS_LEASE_ALWAYS) &&
+		if (outer != af && !(offload.kind & LVS_OFFLOAD_ALWAYS) &&
 		    READ_ONCE(ns->fast->clear[lvs_family(outer)]) != lvs_hook_seq(ns->net))
 			return NF_ACCEPT;
 		if (!lvs_fast_fits(skb, p.end, lvs_tunnel_mtu(cp->dest, mtu)))
@@ -234,17 +234,17 @@ static __always_inline unsigned int lvs_fast_try(struct lvs_netns *ns, struct sk
 
 /*
  * Family, protocol and direction are constants in each copy of lvs_fast_try(), which makes it
- * shorter.  The copies are not in the hook, so that packets without a lease do not pay
+ * shorter.  The copies are not in the hook, so that packets of other flows do not pay
  * for their stack frame.
  */
 #define LVS_FAST_TRY(name, af, proto)								\
 	static noinline __flatten unsigned int name(struct lvs_netns *ns, struct sk_buff *skb,	\
-						    struct lvs_conn *cp, union lvs_lease lease,	\
+						    struct lvs_conn *cp, union lvs_offload offload,	\
 						    u32 hash)					\
 	{											\
-		if (lease.kind & LVS_LEASE_REPLY)						\
-			return lvs_fast_try(ns, skb, cp, lease, hash, af, proto, true);		\
-		return lvs_fast_try(ns, skb, cp, lease, hash, af, proto, false);		\
+		if (offload.kind & LVS_OFFLOAD_REPLY)						\
+			return lvs_fast_try(ns, skb, cp, offload, hash, af, proto, true);		\
+		return lvs_fast_try(ns, skb, cp, offload, hash, af, proto, false);		\
 	}
 
 LVS_FAST_TRY(lvs_fast_tcp4, AF_INET, IPPROTO_TCP)
@@ -265,9 +265,9 @@ static __always_inline unsigned int lvs_fast(const struct lvs_fast_device *d, st
 	const u32 at = af == AF_INET ? offsetof(struct iphdr, saddr) : offsetof(struct ipv6hdr, saddr);
 	const u32 words = af == AF_INET ? 1 : 4;
 	const struct lvs_fast *f = d->fast;
-	const struct lvs_flows *flows = rcu_dereference(f->flows);
+	const struct lvs_flowtable *flows = rcu_dereference(f->flows);
 	const struct lvs_flow *flow;
-	union lvs_lease lease;
+	union lvs_offload offload;
 	struct lvs_conn *cp;
 	const __be32 *addr;
 	u64 hash;
@@ -282,17 +282,17 @@ static __always_inline unsigned int lvs_fast(const struct lvs_fast_device *d, st
 	cp = rcu_dereference_raw(flow->cp);
 	if (unlikely((unsigned long)cp <= LVS_FLOW_BUSY))
 		return lvs_fast_other(d);
-	lease.all = READ_ONCE(flow->lease.all);
+	offload.all = READ_ONCE(flow->offload.all);
 	smp_rmb();	/* pairs with lvs_flow_write() */
-	/* Check the expiry early: every packet of a slow flow finds its lease expired. */
-	if (unlikely(READ_ONCE(flow->cp) != cp || lvs_lease_is_over(lease)))
+	/* Check the expiry early: every packet of a slow flow finds its offload expired. */
+	if (unlikely(READ_ONCE(flow->cp) != cp || lvs_offload_is_over(offload)))
 		return lvs_fast_other(d);
-	this_cpu_inc(d->tally->leased);
+	this_cpu_inc(d->tally->offloaded);
 	if (cp->proto == IPPROTO_UDP)
-		return (af == AF_INET ? lvs_fast_udp4 : lvs_fast_udp6)(f->ns, skb, cp, lease, (u32)hash);
+		return (af == AF_INET ? lvs_fast_udp4 : lvs_fast_udp6)(f->ns, skb, cp, offload, (u32)hash);
 	if (likely(cp->proto == IPPROTO_TCP))
-		return (af == AF_INET ? lvs_fast_tcp4 : lvs_fast_tcp6)(f->ns, skb, cp, lease, (u32)hash);
-	return (af == AF_INET ? lvs_fast_sctp4 : lvs_fast_sctp6)(f->ns, skb, cp, lease, (u32)hash);
+		return (af == AF_INET ? lvs_fast_tcp4 : lvs_fast_tcp6)(f->ns, skb, cp, offload, (u32)hash);
+	return (af == AF_INET ? lvs_fast_sctp4 : lvs_fast_sctp6)(f->ns, skb, cp, offload, (u32)hash);
 }
 
 unsigned int lvs_fast_hook(void *priv, struct sk_buff *skb, const struct nf_hook_state *state)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Decides which flows get a lease of the fast path.  fastpath.h explains them. */
+/* Decides which flows to offload to the fast path.  fastpath.h explains it. */
 #include <net/l3mdev.h>
 
 #include "conn/conn.h"
@@ -8,11 +8,11 @@
 #include "fastpath/hooks.h"
 #include "fastpath/offload.h"
 
-/* ------------------------------------------ leases despite foreign hooks -- */
+/* ----------------------------------------- offload despite foreign hooks -- */
 
 /* A packet on its way through foreign hooks, with the headers and route it must still have after
  * them. */
-struct lvs_fast_traveller {
+struct lvs_fast_candidate {
 	const struct sk_buff *skb;
 	const struct dst_entry *dst;
 	struct lvs_pkt pkt;		/* as it came */
@@ -22,14 +22,14 @@ struct lvs_fast_traveller {
 	u8 head[sizeof(struct lvs_usual6)];
 };
 
-static DEFINE_PER_CPU(struct lvs_fast_traveller, lvs_fast_travellers);
+static DEFINE_PER_CPU(struct lvs_fast_candidate, lvs_fast_candidates);
 
 static u32 lvs_usual_size(u16 af)
 {
 	return af == AF_INET ? sizeof(struct lvs_usual4) : sizeof(struct lvs_usual6);
 }
 
-/* The POST_ROUTING hook stays registered while packets ask for it, even if none earns a lease. */
+/* The POST_ROUTING hook stays registered while packets ask for it, even if no flow gets offloaded. */
 static void lvs_fast_want_post(struct lvs_fast *f, enum lvs_family family)
 {
 	lvs_fast_note_use(f);
@@ -39,9 +39,9 @@ static void lvs_fast_want_post(struct lvs_fast *f, enum lvs_family family)
 	}
 }
 
-static void lvs_fast_travel(struct lvs_ctx *x, enum lvs_dir dir, const struct dst_entry *dst)
+static void lvs_fast_set_candidate(struct lvs_ctx *x, enum lvs_dir dir, const struct dst_entry *dst)
 {
-	struct lvs_fast_traveller *t = this_cpu_ptr(&lvs_fast_travellers);
+	struct lvs_fast_candidate *t = this_cpu_ptr(&lvs_fast_candidates);
 
 	lvs_fast_want_post(x->ns->fast, lvs_family(dst->ops->family));
 	t->skb = NULL;
@@ -53,12 +53,12 @@ static void lvs_fast_travel(struct lvs_ctx *x, enum lvs_dir dir, const struct ds
 	t->pkt = x->pkt;
 	t->iif = x->skb->dev->ifindex;
 	t->dir = dir;
-	x->travels = true;
+	x->candidate = true;
 }
 
 void lvs_fast_wrapped(const struct sk_buff *skb, u32 size)
 {
-	struct lvs_fast_traveller *t = this_cpu_ptr(&lvs_fast_travellers);
+	struct lvs_fast_candidate *t = this_cpu_ptr(&lvs_fast_candidates);
 
 	t->size = size;
 	memcpy(t->head, skb->data, size);
@@ -68,11 +68,11 @@ void lvs_fast_wrapped(const struct sk_buff *skb, u32 size)
  * the same outer header. */
 void lvs_fast_sent(void)
 {
-	this_cpu_write(lvs_fast_travellers.skb, NULL);
+	this_cpu_write(lvs_fast_candidates.skb, NULL);
 }
 
 /* Have the foreign hooks left the headers, the mark and the route unchanged? */
-static bool lvs_fast_has_arrived(const struct lvs_fast_traveller *t, const struct sk_buff *skb)
+static bool lvs_fast_has_arrived(const struct lvs_fast_candidate *t, const struct sk_buff *skb)
 {
 	u8 copy[sizeof(t->head)];
 	const u8 *head = skb_header_pointer(skb, skb_network_offset(skb), (int)t->size, copy);
@@ -80,7 +80,7 @@ static bool lvs_fast_has_arrived(const struct lvs_fast_traveller *t, const struc
 	return head && !memcmp(head, t->head, t->size) && !skb->mark && skb_dst(skb) == t->dst;
 }
 
-static struct lvs_conn *lvs_traveller_conn(struct lvs_netns *ns, const struct lvs_fast_traveller *t)
+static struct lvs_conn *lvs_candidate_conn(struct lvs_netns *ns, const struct lvs_fast_candidate *t)
 {
 	const struct lvs_pkt *p = &t->pkt;
 
@@ -92,25 +92,25 @@ static struct lvs_conn *lvs_traveller_conn(struct lvs_netns *ns, const struct lv
 
 unsigned int lvs_fast_post(void *priv, struct sk_buff *skb, const struct nf_hook_state *state)
 {
-	struct lvs_fast_traveller *t;
+	struct lvs_fast_candidate *t;
 	struct lvs_netns *ns = priv;
 	struct lvs_conn *cp;
 
-	if (likely(this_cpu_read(lvs_fast_travellers.skb) != skb))
+	if (likely(this_cpu_read(lvs_fast_candidates.skb) != skb))
 		return NF_ACCEPT;
 	local_bh_disable();
-	t = this_cpu_ptr(&lvs_fast_travellers);
+	t = this_cpu_ptr(&lvs_fast_candidates);
 	if (t->skb == skb && lvs_fast_has_arrived(t, skb)) {
-		cp = lvs_traveller_conn(ns, t);
+		cp = lvs_candidate_conn(ns, t);
 		if (cp)
-			lvs_fast_grant(ns, cp, &t->pkt, t->iif, t->dir, skb_dst(skb), true);
+			lvs_fast_offload(ns, cp, &t->pkt, t->iif, t->dir, skb_dst(skb), true);
 	}
 	t->skb = NULL;
 	local_bh_enable();
 	return NF_ACCEPT;
 }
 
-/* ----------------------------------------------------------- earning leases -- */
+/* ----------------------------------------------------------- choosing flows -- */
 
 /* Is this family free of foreign netfilter hooks? */
 static bool lvs_fast_is_clear(struct lvs_netns *ns, enum lvs_family family)
@@ -118,7 +118,7 @@ static bool lvs_fast_is_clear(struct lvs_netns *ns, enum lvs_family family)
 	struct lvs_fast *f = ns->fast;
 	u32 seq = lvs_hook_seq(ns->net);
 
-	if (unlikely(READ_ONCE(f->looked) != seq))
+	if (unlikely(READ_ONCE(f->scanned) != seq))
 		lvs_fast_watch_soon(f);
 	return READ_ONCE(f->clear[family]) == seq;
 }
@@ -139,7 +139,7 @@ static bool lvs_fast_is_usual(const struct lvs_ctx *x, const struct dst_entry *d
 }
 
 /*
- * A lease does not help a single datagram and its answer, or less than a packet a
+ * Offloading does not help a single datagram and its answer, or less than a packet a
  * second.
  * x->idle is the time since the packet before this one.
  */
@@ -152,8 +152,8 @@ static bool lvs_fast_pays(const struct lvs_ctx *x, const struct lvs_conn *cp, en
 	return READ_ONCE(cp->packets) || dir == LVS_DIR_IN || READ_ONCE(cp->is_fast);
 }
 
-static noinline void lvs_fast_earn(struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir dir,
-				   struct dst_entry *dst)
+static noinline void lvs_fast_try_offload(struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir dir,
+					  struct dst_entry *dst)
 {
 	const struct lvs_service *svc = rcu_dereference(cp->dest->svc);
 	enum lvsd_ipvs_fast mode = svc ? lvs_fast_mode(svc) : LVSD_IPVS_FAST_NEVER;
@@ -161,13 +161,13 @@ static noinline void lvs_fast_earn(struct lvs_ctx *x, struct lvs_conn *cp, enum 
 	if (mode == LVSD_IPVS_FAST_NEVER || !lvs_fast_is_usual(x, dst))
 		return;
 	if (lvs_fast_is_clear(x->ns, lvs_family(x->pkt.af)))
-		lvs_fast_grant(x->ns, cp, &x->pkt, x->skb->dev->ifindex, dir, dst, false);
+		lvs_fast_offload(x->ns, cp, &x->pkt, x->skb->dev->ifindex, dir, dst, false);
 	else if (mode == LVSD_IPVS_FAST_ALWAYS)
-		lvs_fast_travel(x, dir, dst);
+		lvs_fast_set_candidate(x, dir, dst);
 }
 
 void lvs_fast_passed(struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir dir, struct dst_entry *dst)
 {
 	if (lvs_fast_pays(x, cp, dir))
-		lvs_fast_earn(x, cp, dir, dst);
+		lvs_fast_try_offload(x, cp, dir, dst);
 }

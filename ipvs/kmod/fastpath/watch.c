@@ -82,7 +82,7 @@ static void lvs_fast_find_blocker(struct lvs_netns *ns, enum lvs_family family, 
 }
 
 /* Must be called with ns->lock held. */
-static void lvs_fast_look(struct lvs_fast *f)
+static void lvs_fast_scan_hooks(struct lvs_fast *f)
 {
 	struct lvs_netns *ns = f->ns;
 	u32 seq = lvs_hook_seq(ns->net);
@@ -92,7 +92,7 @@ static void lvs_fast_look(struct lvs_fast *f)
 		lvs_fast_find_blocker(ns, family, f->blocker[family]);
 		WRITE_ONCE(f->clear[family], f->blocker[family][0] ? 0 : seq);
 	}
-	WRITE_ONCE(f->looked, seq);
+	WRITE_ONCE(f->scanned, seq);
 }
 
 /* -------------------------------------------------------------- our hooks -- */
@@ -121,11 +121,11 @@ static bool lvs_fast_device_pays(struct lvs_fast_device *d)
 	int cpu;
 
 	for_each_possible_cpu(cpu) {
-		sum.leased += READ_ONCE(per_cpu_ptr(d->tally, cpu)->leased);
+		sum.offloaded += READ_ONCE(per_cpu_ptr(d->tally, cpu)->offloaded);
 		sum.others += READ_ONCE(per_cpu_ptr(d->tally, cpu)->others);
 	}
 	d->before = sum;
-	return sum.others - before.others <= LVS_FAST_FEW + LVS_FAST_WORTH * (sum.leased - before.leased);
+	return sum.others - before.others <= LVS_FAST_FEW + LVS_FAST_WORTH * (sum.offloaded - before.offloaded);
 }
 
 /* Must be called with f->devices_lock held. */
@@ -221,7 +221,7 @@ static bool lvs_fast_devices_update(struct lvs_fast *f, bool unused)
 	return any;
 }
 
-/* In mode ALWAYS, a packet earns the lease when it has passed the hooks of others. */
+/* In mode ALWAYS, a packet offloads its flow when it has passed the hooks of others. */
 static void lvs_fast_post_update(struct lvs_fast *f)
 {
 	struct lvs_netns *ns = f->ns;
@@ -242,11 +242,11 @@ static void lvs_fast_post_update(struct lvs_fast *f)
 	mutex_unlock(&ns->lock);
 }
 
-/* -------------------------------------------------------------- the leases -- */
+/* ----------------------------------------------------------- the flowtable -- */
 
-static struct lvs_flows *lvs_flows_make(u32 bits)
+static struct lvs_flowtable *lvs_flowtable_alloc(u32 bits)
 {
-	struct lvs_flows *flows = kvzalloc(struct_size(flows, at, 1UL << bits), GFP_KERNEL_ACCOUNT);
+	struct lvs_flowtable *flows = kvzalloc(struct_size(flows, at, 1UL << bits), GFP_KERNEL_ACCOUNT);
 
 	if (flows) {
 		flows->shift = 64 - bits;
@@ -255,19 +255,19 @@ static struct lvs_flows *lvs_flows_make(u32 bits)
 	return flows;
 }
 
-/* Enlarges the table if hash collisions have evicted many leases.  Also replaces the table after
- * LVS_FAST_RENEW.  The new table is empty: each flow gets a new lease with its next packet. */
-static void lvs_flows_update(struct lvs_fast *f)
+/* Enlarges the table if hash collisions have evicted many flows.  Also replaces the table after
+ * LVS_FAST_RENEW.  The new table is empty: each flow is offloaded again with its next packet. */
+static void lvs_flowtable_update(struct lvs_fast *f)
 {
-	struct lvs_flows *old = rcu_dereference_protected(f->flows, true);
+	struct lvs_flowtable *old = rcu_dereference_protected(f->flows, true);
 	u32 bits = 64 - old->shift;
-	struct lvs_flows *new;
+	struct lvs_flowtable *new;
 
 	if (atomic_xchg(&f->replaced, 0) >= 1 << bits >> 3 && bits < LVS_FLOW_BITS_MAX)
 		bits = min_t(u32, bits + 2, LVS_FLOW_BITS_MAX);
 	else if (jiffies - old->made < LVS_FAST_RENEW)
 		return;
-	new = lvs_flows_make(bits);
+	new = lvs_flowtable_alloc(bits);
 	if (!new)
 		return;
 	rcu_assign_pointer(f->flows, new);
@@ -280,17 +280,17 @@ static void lvs_fast_watch(struct work_struct *work)
 	bool unused = f->has_hooks && time_after_eq(jiffies, READ_ONCE(f->granted) + LVS_FAST_UNUSED);
 
 	xchg(&f->watch_asked, 0);
-	/* The next lease makes a new path, which asks for the hooks again. */
+	/* The next offload makes a new path, which asks for the hooks again. */
 	if (unused) {
 		WRITE_ONCE(f->wants_post[LVS_V4], false);
 		WRITE_ONCE(f->wants_post[LVS_V6], false);
 		lvs_fast_forget(f->ns, NULL);
 	}
-	lvs_flows_update(f);
+	lvs_flowtable_update(f);
 	lvs_fast_post_update(f);
 	f->has_hooks = lvs_fast_devices_update(f, unused) || f->has_post[LVS_V4] || f->has_post[LVS_V6];
 	mutex_lock(&f->ns->lock);
-	lvs_fast_look(f);
+	lvs_fast_scan_hooks(f);
 	mutex_unlock(&f->ns->lock);
 	if (f->has_hooks)
 		queue_delayed_work(lvs_wq, &f->watch, __is_defined(LVS_HAVE_HOOK_SEQ) ? LVS_FAST_UNUSED : HZ / 2);
@@ -304,8 +304,8 @@ void lvs_fast_report(struct lvs_service *svc, struct lvs_fast_report *out)
 	int cpu;
 
 	/* Packets trigger the scan for foreign hooks.  Without traffic its result may be stale. */
-	if (f && READ_ONCE(f->looked) != lvs_hook_seq(svc->ns->net))
-		lvs_fast_look(f);
+	if (f && READ_ONCE(f->scanned) != lvs_hook_seq(svc->ns->net))
+		lvs_fast_scan_hooks(f);
 	out->mode = lvs_fast_mode(svc);
 	out->blocker = out->mode == LVSD_IPVS_FAST_AUTO && blocker[0] ? blocker : NULL;
 	out->packets = 0;
@@ -338,7 +338,7 @@ void lvs_fast_start(struct lvs_netns *ns)
 		f = kvzalloc(sizeof(*f), GFP_KERNEL_ACCOUNT);
 		if (!f)
 			return;		/* all packets take the slow path */
-		RCU_INIT_POINTER(f->flows, lvs_flows_make(LVS_FLOW_BITS_MIN));
+		RCU_INIT_POINTER(f->flows, lvs_flowtable_alloc(LVS_FLOW_BITS_MIN));
 		if (!rcu_access_pointer(f->flows)) {
 			kvfree(f);
 			return;

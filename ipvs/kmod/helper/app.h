@@ -43,7 +43,7 @@ struct lvs_helper {
 	/* Fills @splice with the text that makes the client connect to @port of the virtual
 	 * address.  splice->at is an offset in @line.  False: the line needs no change. */
 	bool (*replace)(const char *line, const struct lvs_offer *o,
-			const struct lvs_offer_ends *e, u16 port, struct lvs_splice *splice);
+			const struct lvs_offer_ends *e, u16 port, struct lvs_replacement *splice);
 };
 
 /* 1 + the index of @port in h->ports; 0: it is no control port. */

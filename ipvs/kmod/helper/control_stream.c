@@ -28,7 +28,7 @@ bool lvs_seg_parse(const struct lvs_buf *buf, const struct lvs_pkt *pkt, struct 
 	return true;
 }
 
-void lvs_talk_reset(struct lvs_talk *t)
+void lvs_control_stream_reset(struct lvs_control_stream *t)
 {
 	memset(&t->command, 0, sizeof(t->command));
 	memset(&t->reply, 0, sizeof(t->reply));
@@ -37,31 +37,31 @@ void lvs_talk_reset(struct lvs_talk *t)
 	t->client_port = 0;
 }
 
-void lvs_talk_hear(struct lvs_talk *t, const struct lvs_seq *sum)
+void lvs_control_stream_restore(struct lvs_control_stream *t, const struct lvs_seq *sum)
 {
 	struct lvs_seq ours;
 
-	if (sum && lvs_splice_sum(&t->splices, &ours) && ours.init - sum->init < LVS_REORDERED)
+	if (sum && lvs_seqadj_sum(&t->splices, &ours) && ours.init - sum->init < LVS_REORDERED)
 		return;
-	lvs_talk_reset(t);
+	lvs_control_stream_reset(t);
 	if (sum)
-		lvs_splice_hear(&t->splices, sum);
+		lvs_seqadj_restore(&t->splices, sum);
 }
 
-static void lvs_talk_add_request(struct lvs_talk *t)
+static void lvs_control_stream_add_request(struct lvs_control_stream *t)
 {
 	if (t->requests != U16_MAX)
 		t->requests++;
 }
 
 /* Before the first command, the request may have passed another director. */
-static bool lvs_talk_awaits_offer(const struct lvs_talk *t)
+static bool lvs_control_stream_awaits_offer(const struct lvs_control_stream *t)
 {
 	return t->requests || !t->command.begun;
 }
 
 /* A server sends data only after the handshake, so a forged source address gets no data connection. */
-static void lvs_talk_apply_client_offer(struct lvs_talk *t, const struct lvs_talk_ends *e)
+static void lvs_control_stream_apply_client_offer(struct lvs_control_stream *t, const struct lvs_control_stream_ends *e)
 {
 	if (!t->client_port || !t->reply.begun)
 		return;
@@ -69,13 +69,13 @@ static void lvs_talk_apply_client_offer(struct lvs_talk *t, const struct lvs_tal
 	t->client_port = 0;
 }
 
-typedef void lvs_talk_line(struct lvs_talk *t, const struct lvs_helper *h,
-			   const struct lvs_talk_ends *e, const struct lvs_seg *s);
+typedef void lvs_control_stream_line(struct lvs_control_stream *t, const struct lvs_helper *h,
+				     const struct lvs_control_stream_ends *e, const struct lvs_seg *s);
 
 /* Calls @line for every line that ends in this segment, and for the incomplete line after them. */
-static void lvs_talk_read(struct lvs_talk *t, struct lvs_line *l, const struct lvs_helper *h,
-			  const struct lvs_talk_ends *e, const struct lvs_buf *buf,
-			  struct lvs_seg *s, lvs_talk_line *line)
+static void lvs_control_stream_read(struct lvs_control_stream *t, struct lvs_line *l, const struct lvs_helper *h,
+				    const struct lvs_control_stream_ends *e, const struct lvs_buf *buf,
+				    struct lvs_seg *s, lvs_control_stream_line *line)
 {
 	u32 at = lvs_line_segment(l, s->seq, s->len), n;
 	u8 copy[LVS_READ];
@@ -93,8 +93,8 @@ static void lvs_talk_read(struct lvs_talk *t, struct lvs_line *l, const struct l
 	}
 }
 
-static void lvs_command_line(struct lvs_talk *t, const struct lvs_helper *h,
-			     const struct lvs_talk_ends *e, const struct lvs_seg *s)
+static void lvs_command_line(struct lvs_control_stream *t, const struct lvs_helper *h,
+			     const struct lvs_control_stream_ends *e, const struct lvs_seg *s)
 {
 	u32 size = e->af == AF_INET ? sizeof(struct in_addr) : sizeof(struct in6_addr);
 	struct lvs_offer o;
@@ -104,25 +104,25 @@ static void lvs_command_line(struct lvs_talk *t, const struct lvs_helper *h,
 		return;
 	t->command.done = true;
 	if (kind == LVS_OFFER_REQUEST)
-		lvs_talk_add_request(t);
+		lvs_control_stream_add_request(t);
 	/* A connection to another host than the client needs no translation. */
 	else if (o.af == e->af && !memcmp(&o.addr, e->client, size))
 		t->client_port = o.port;
 }
 
-static void lvs_reply_line(struct lvs_talk *t, const struct lvs_helper *h,
-			   const struct lvs_talk_ends *e, const struct lvs_seg *s)
+static void lvs_reply_line(struct lvs_control_stream *t, const struct lvs_helper *h,
+			   const struct lvs_control_stream_ends *e, const struct lvs_seg *s)
 {
 	struct lvs_line *l = &t->reply;
 	struct lvs_offer_ends ends = {
 		.af = e->af, .passed = (u32)max((s32)(s->fresh - l->at), 0),
 		.server = e->server, .virt = e->virt,
 	};
-	struct lvs_splice splice;
+	struct lvs_replacement splice;
 	struct lvs_offer o;
 	u16 port = 0;
 
-	if (!lvs_talk_awaits_offer(t))
+	if (!lvs_control_stream_awaits_offer(t))
 		return;
 	switch (h->reply(l->text, l->len, &o)) {
 	case LVS_OFFER_NONE:
@@ -142,12 +142,12 @@ static void lvs_reply_line(struct lvs_talk *t, const struct lvs_helper *h,
 	}
 	if (h->replace(l->text, &o, &ends, port, &splice)) {
 		splice.at += l->at;
-		lvs_splice_add(&t->splices, &splice);
+		lvs_seqadj_add(&t->splices, &splice);
 	}
 }
 
-void lvs_talk_command(struct lvs_talk *t, const struct lvs_helper *h, const struct lvs_talk_ends *e,
-		      const struct lvs_buf *buf, struct lvs_seg *s)
+void lvs_control_stream_command(struct lvs_control_stream *t, const struct lvs_helper *h,
+				const struct lvs_control_stream_ends *e, const struct lvs_buf *buf, struct lvs_seg *s)
 {
 	if (!s->len)
 		return;
@@ -155,18 +155,18 @@ void lvs_talk_command(struct lvs_talk *t, const struct lvs_helper *h, const stru
 	 * sequence number must not hide the commands that follow. */
 	if (t->command.begun && t->command.next - s->seq > LVS_REPEATED) {
 		t->command.begun = false;
-		lvs_talk_add_request(t);
+		lvs_control_stream_add_request(t);
 	}
-	lvs_talk_read(t, &t->command, h, e, buf, s, lvs_command_line);
-	lvs_talk_apply_client_offer(t, e);
+	lvs_control_stream_read(t, &t->command, h, e, buf, s, lvs_command_line);
+	lvs_control_stream_apply_client_offer(t, e);
 }
 
-void lvs_talk_reply(struct lvs_talk *t, const struct lvs_helper *h, const struct lvs_talk_ends *e,
-		    const struct lvs_buf *buf, struct lvs_seg *s)
+void lvs_control_stream_reply(struct lvs_control_stream *t, const struct lvs_helper *h,
+			      const struct lvs_control_stream_ends *e, const struct lvs_buf *buf, struct lvs_seg *s)
 {
 	if (!s->len && !t->reply.begun)
 		return;
-	lvs_talk_read(t, &t->reply, h, e, buf, s, lvs_reply_line);
+	lvs_control_stream_read(t, &t->reply, h, e, buf, s, lvs_reply_line);
 	t->splices.sent = t->reply.next;
-	lvs_talk_apply_client_offer(t, e);
+	lvs_control_stream_apply_client_offer(t, e);
 }

@@ -9,10 +9,10 @@
 #include "helper/app.h"
 #include "lib/parse.h"
 
-struct lvs_talk {
+struct lvs_control_stream {
 	spinlock_t lock;		/* for the owner's use */
 	struct lvs_line command, reply;
-	struct lvs_splices splices;	/* in replies */
+	struct lvs_seqadj splices;	/* in replies */
 	u16 requests;			/* offers that the client has asked for and not got */
 	u16 client_port;		/* the client's offer, until the server has sent data; 0: none */
 	__be16 cport, vport;		/* for the owner's use: ports of the expected connection */
@@ -28,7 +28,7 @@ struct lvs_seg {
 };
 
 /* The addresses of the control connection, and callbacks for data connections. */
-struct lvs_talk_ends {
+struct lvs_control_stream_ends {
 	u8 af;
 	const __be32 *client, *server, *virt;
 	void *arg;
@@ -42,15 +42,15 @@ struct lvs_talk_ends {
 /* False: not a whole header. */
 bool lvs_seg_parse(const struct lvs_buf *buf, const struct lvs_pkt *pkt, struct lvs_seg *s);
 /* The server has accepted a new connection from the same port. */
-void lvs_talk_reset(struct lvs_talk *t);
+void lvs_control_stream_reset(struct lvs_control_stream *t);
 /* Takes over the replacements of another director; NULL: it has made none.  Ignores a sum older than
  * ours. */
-void lvs_talk_hear(struct lvs_talk *t, const struct lvs_seq *sum);
+void lvs_control_stream_restore(struct lvs_control_stream *t, const struct lvs_seq *sum);
 /* Read a segment of the client... */
-void lvs_talk_command(struct lvs_talk *t, const struct lvs_helper *h, const struct lvs_talk_ends *e,
-		      const struct lvs_buf *buf, struct lvs_seg *s);
+void lvs_control_stream_command(struct lvs_control_stream *t, const struct lvs_helper *h,
+				const struct lvs_control_stream_ends *e, const struct lvs_buf *buf, struct lvs_seg *s);
 /* ...or of the server.  Afterwards t->splices says what is replaced in it. */
-void lvs_talk_reply(struct lvs_talk *t, const struct lvs_helper *h, const struct lvs_talk_ends *e,
-		    const struct lvs_buf *buf, struct lvs_seg *s);
+void lvs_control_stream_reply(struct lvs_control_stream *t, const struct lvs_helper *h,
+			      const struct lvs_control_stream_ends *e, const struct lvs_buf *buf, struct lvs_seg *s);
 
 #endif

@@ -203,7 +203,7 @@ static u32 lvs_ftp_put_addr(char *to, __be32 addr)
 /* Are these characters the address, or its beginning? */
 static bool lvs_ftp_begins(const char *seen, u32 n, __be32 addr)
 {
-	char text[LVS_SPLICE_ROOM];
+	char text[LVS_REPLACEMENT_ROOM];
 	u32 len = lvs_ftp_put_addr(text, addr);
 
 	return !memcmp(seen, text, min(n, len));
@@ -216,9 +216,9 @@ static bool lvs_ftp_begins(const char *seen, u32 n, __be32 addr)
  * The splice includes the comma after the address, which carries any extra characters.
  */
 static bool lvs_ftp_replace_part(const char *line, const struct lvs_offer *o,
-				 const struct lvs_offer_ends *e, struct lvs_splice *splice)
+				 const struct lvs_offer_ends *e, struct lvs_replacement *splice)
 {
-	char text[LVS_SPLICE_ROOM];
+	char text[LVS_REPLACEMENT_ROOM];
 	const char *seen = line + o->at;
 	__be32 own = *e->server;
 
@@ -236,7 +236,7 @@ static bool lvs_ftp_replace_part(const char *line, const struct lvs_offer *o,
 }
 
 bool lvs_ftp_replace(const char *line, const struct lvs_offer *o,
-		     const struct lvs_offer_ends *e, u16 port, struct lvs_splice *splice)
+		     const struct lvs_offer_ends *e, u16 port, struct lvs_replacement *splice)
 {
 	__be32 addr = o->addr.ip;
 	u32 n = 0;

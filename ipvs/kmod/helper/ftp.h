@@ -13,6 +13,6 @@
 enum lvs_offer_kind lvs_ftp_reply(const char *line, u32 len, struct lvs_offer *o);
 enum lvs_offer_kind lvs_ftp_command(const char *line, u32 len, struct lvs_offer *o);
 bool lvs_ftp_replace(const char *line, const struct lvs_offer *o,
-		     const struct lvs_offer_ends *e, u16 port, struct lvs_splice *splice);
+		     const struct lvs_offer_ends *e, u16 port, struct lvs_replacement *splice);
 
 #endif

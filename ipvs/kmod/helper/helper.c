@@ -112,7 +112,7 @@ static struct lvs_conn *lvs_expect_one(struct lvs_conn *control, __be16 cport, _
 /* Cancels the expected connection.  A control connection has only one at a time. */
 static void lvs_expect_no_more(struct lvs_conn *control)
 {
-	struct lvs_talk *t = lvs_talk_with(control);
+	struct lvs_control_stream *t = lvs_conn_control_stream(control);
 	const struct lvs_conn_spec s = {
 		.af = control->af, .proto = IPPROTO_TCP, .cport = t->cport, .vport = t->vport,
 		.caddr = lvs_conn_addr(control, LVS_CLIENT),
@@ -122,7 +122,7 @@ static void lvs_expect_no_more(struct lvs_conn *control)
 
 	if (!t->cport && !t->vport)
 		return;
-	cp = lvs_conns_find(&control->ns->conns, &s);
+	cp = lvs_conn_table_find(&control->ns->conns, &s);
 	if (cp && cp->control == control && READ_ONCE(cp->flags) & IP_VS_CONN_F_NO_CPORT)
 		lvs_conn_kill(cp);
 	t->cport = 0;
@@ -146,7 +146,7 @@ static u16 lvs_server_waits(void *arg, u16 port, bool may)
 		if (at > U16_MAX)
 			break;
 		if (!lvs_control_port(h, (u16)at) && lvs_expect_one(control, 0, htons((u16)at), htons(port))) {
-			lvs_talk_with(control)->vport = htons((u16)at);
+			lvs_conn_control_stream(control)->vport = htons((u16)at);
 			return (u16)at;
 		}
 	}
@@ -160,10 +160,10 @@ static void lvs_client_waits(void *arg, u16 port)
 
 	lvs_expect_no_more(control);
 	if (lvs_expect_one(control, htons(port), 0, 0))
-		lvs_talk_with(control)->cport = htons(port);
+		lvs_conn_control_stream(control)->cport = htons(port);
 }
 
-static void lvs_talk_ends(struct lvs_conn *cp, struct lvs_talk_ends *e)
+static void lvs_control_stream_ends(struct lvs_conn *cp, struct lvs_control_stream_ends *e)
 {
 	e->af = cp->af;
 	e->client = lvs_conn_addr(cp, LVS_CLIENT);
@@ -210,7 +210,7 @@ struct lvs_conn *lvs_helper_expected(struct lvs_ctx *x, enum lvs_dir dir)
 	}
 	lvs_count_conn(cp->dest);
 	/* The client reuses this port, and an old connection to another server may remain. */
-	old = lvs_conns_find(&x->ns->conns, &s);
+	old = lvs_conn_table_find(&x->ns->conns, &s);
 	if (old)
 		lvs_conn_kill(old);
 	cp = lvs_template_publish(cp);
@@ -220,11 +220,11 @@ struct lvs_conn *lvs_helper_expected(struct lvs_ctx *x, enum lvs_dir dir)
 
 /* ----------------------------------------------------------------- segments -- */
 
-/* Creates the struct lvs_talk if @needed.  NULL: there is none, so nothing was replaced yet. */
-static struct lvs_talk *lvs_talk_of(struct lvs_conn *cp, bool needed)
+/* Creates the struct lvs_control_stream if @needed.  NULL: there is none, so nothing was replaced yet. */
+static struct lvs_control_stream *lvs_control_stream_of(struct lvs_conn *cp, bool needed)
 {
 	struct lvs_extra *e = lvs_extra(cp);
-	struct lvs_talk *t = lvs_talk_with(cp), *there;
+	struct lvs_control_stream *t = lvs_conn_control_stream(cp), *there;
 
 	if (t || !needed || !rcu_access_pointer(lvs_helper))
 		return t;
@@ -232,7 +232,7 @@ static struct lvs_talk *lvs_talk_of(struct lvs_conn *cp, bool needed)
 	if (!t)
 		return NULL;
 	spin_lock_init(&t->lock);
-	there = cmpxchg((struct lvs_talk **)&e->data, NULL, t);
+	there = cmpxchg((struct lvs_control_stream **)&e->data, NULL, t);
 	if (there) {
 		kfree(t);
 		t = there;
@@ -242,14 +242,14 @@ static struct lvs_talk *lvs_talk_of(struct lvs_conn *cp, bool needed)
 
 /* ---------------------------------------------------------- other directors -- */
 
-void lvs_helper_hear(struct lvs_conn *cp, const struct lvs_seq *sum)
+void lvs_helper_restore(struct lvs_conn *cp, const struct lvs_seq *sum)
 {
-	struct lvs_talk *t = lvs_talk_of(cp, sum);
+	struct lvs_control_stream *t = lvs_control_stream_of(cp, sum);
 
 	if (!t)
 		return;
 	spin_lock_bh(&t->lock);
-	lvs_talk_hear(t, sum);
+	lvs_control_stream_restore(t, sum);
 	spin_unlock_bh(&t->lock);
 }
 
@@ -263,7 +263,7 @@ static void lvs_tcp_sum(struct sk_buff *skb, struct tcphdr *h, __wsum before, __
 }
 
 static bool lvs_payload_replace(struct lvs_ctx *x, const struct lvs_seg *s,
-				const struct lvs_splices *splices, int grow)
+				const struct lvs_seqadj *splices, int grow)
 {
 	u32 len = s->header + s->len, l4 = x->pkt.l4;
 	struct sk_buff *skb = x->skb;
@@ -279,7 +279,7 @@ static bool lvs_payload_replace(struct lvs_ctx *x, const struct lvs_seg *s,
 	before = csum_partial(h, (int)len, 0);
 	if (grow > 0)
 		skb_put(skb, (u32)grow);
-	lvs_splice_segment(splices, s->seq, skb->data + s->data, s->len);
+	lvs_seqadj_segment(splices, s->seq, skb->data + s->data, s->len);
 	if (grow < 0)
 		skb_trim(skb, skb->len + grow);
 	lvs_tcp_sum(skb, h, before, csum_partial(h, (int)len + grow, 0));
@@ -300,7 +300,7 @@ static bool lvs_payload_replace(struct lvs_ctx *x, const struct lvs_seg *s,
 
 /* Adjusts the sequence number (replies) or the acknowledgements (requests), and the checksum. */
 static bool lvs_numbers_replace(struct lvs_ctx *x, const struct lvs_seg *s,
-				struct lvs_splices *splices, enum lvs_dir dir)
+				struct lvs_seqadj *splices, enum lvs_dir dir)
 {
 	struct tcphdr *h;
 	__wsum before;
@@ -310,9 +310,9 @@ static bool lvs_numbers_replace(struct lvs_ctx *x, const struct lvs_seg *s,
 	h = (struct tcphdr *)(x->skb->data + x->pkt.l4);
 	before = csum_partial(h, (int)s->header, 0);
 	if (dir == LVS_DIR_OUT)
-		h->seq = htonl(lvs_splice_there(splices, s->seq));
+		h->seq = htonl(lvs_seqadj_to_receiver(splices, s->seq));
 	else
-		lvs_splice_acks(splices, (u8 *)h, s->header);
+		lvs_seqadj_acks(splices, (u8 *)h, s->header);
 	lvs_tcp_sum(x->skb, h, before, csum_partial(h, (int)s->header, 0));
 	lvs_nfct_loosen(x->skb);
 	return true;
@@ -320,21 +320,21 @@ static bool lvs_numbers_replace(struct lvs_ctx *x, const struct lvs_seg *s,
 
 bool lvs_helper_request(struct lvs_ctx *x, struct lvs_conn *cp)
 {
-	struct lvs_talk_ends e;
-	struct lvs_talk *t;
+	struct lvs_control_stream_ends e;
+	struct lvs_control_stream *t;
 	struct lvs_seg s;
 	bool ok = true;
 
 	/* Anybody can send a SYN.  Only the server's SYN-ACK shows that a new connection begins. */
 	if (!lvs_seg_parse(x->skb, &x->pkt, &s) || s.flags & LVS_TCP_SYN)
 		return true;
-	t = lvs_talk_of(cp, s.len);
+	t = lvs_control_stream_of(cp, s.len);
 	if (!t)
 		return true;
 	spin_lock_bh(&t->lock);
-	lvs_talk_ends(cp, &e);
-	lvs_talk_command(t, rcu_dereference(lvs_helper), &e, x->skb, &s);
-	if (lvs_splices_used(&t->splices))
+	lvs_control_stream_ends(cp, &e);
+	lvs_control_stream_command(t, rcu_dereference(lvs_helper), &e, x->skb, &s);
+	if (lvs_seqadj_used(&t->splices))
 		ok = lvs_numbers_replace(x, &s, &t->splices, LVS_DIR_IN);
 	spin_unlock_bh(&t->lock);
 	return ok;
@@ -343,34 +343,34 @@ bool lvs_helper_request(struct lvs_ctx *x, struct lvs_conn *cp)
 bool lvs_helper_reply(struct lvs_ctx *x, struct lvs_conn *cp)
 {
 	struct lvs_seq before, after;
-	struct lvs_talk_ends e;
-	struct lvs_talk *t;
+	struct lvs_control_stream_ends e;
+	struct lvs_control_stream *t;
 	struct lvs_seg s;
 	bool ok = true;
 	int grow;
 
 	if (!lvs_seg_parse(x->skb, &x->pkt, &s))
 		return true;
-	t = lvs_talk_of(cp, s.len);
+	t = lvs_control_stream_of(cp, s.len);
 	if (!t)
 		return true;
 	spin_lock_bh(&t->lock);
 	if (s.flags & LVS_TCP_SYN) {
-		lvs_talk_reset(t);
+		lvs_control_stream_reset(t);
 		spin_unlock_bh(&t->lock);
 		return true;
 	}
-	lvs_talk_ends(cp, &e);
-	lvs_splice_sum(&t->splices, &before);
-	lvs_talk_reply(t, rcu_dereference(lvs_helper), &e, x->skb, &s);
-	lvs_splice_sum(&t->splices, &after);
-	if (lvs_splices_used(&t->splices)) {
-		grow = (int)(lvs_splice_length(&t->splices, s.seq, s.len) - s.len);
+	lvs_control_stream_ends(cp, &e);
+	lvs_seqadj_sum(&t->splices, &before);
+	lvs_control_stream_reply(t, rcu_dereference(lvs_helper), &e, x->skb, &s);
+	lvs_seqadj_sum(&t->splices, &after);
+	if (lvs_seqadj_used(&t->splices)) {
+		grow = (int)(lvs_seqadj_length(&t->splices, s.seq, s.len) - s.len);
 		ok = (!s.len || lvs_payload_replace(x, &s, &t->splices, grow)) &&
 		     lvs_numbers_replace(x, &s, &t->splices, LVS_DIR_OUT);
 	}
 	spin_unlock_bh(&t->lock);
-	if (after.delta != before.delta && lvs_sync_wants(x->ns))
-		lvs_sync_spliced(cp);
+	if (after.delta != before.delta && lvs_sync_is_master(x->ns))
+		lvs_sync_seqadj_changed(cp);
 	return ok;
 }

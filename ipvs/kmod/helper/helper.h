@@ -10,8 +10,8 @@
 #include "helper/seqadj.h"
 #include "table/netns_ipvs.h"
 
-/* lvs_talk_hear() for a connection with a helper. */
-void lvs_helper_hear(struct lvs_conn *cp, const struct lvs_seq *sum);
+/* lvs_control_stream_restore() for a connection with a helper. */
+void lvs_helper_restore(struct lvs_conn *cp, const struct lvs_seq *sum);
 
 /* For listings, [rcu]: the helper's @n-th port and its connection count.  False: no such port. */
 struct lvs_helper_row {

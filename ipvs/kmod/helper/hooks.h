@@ -8,7 +8,7 @@
 #include "table/objects.h"
 
 struct lvs_helper;
-struct lvs_talk;
+struct lvs_control_stream;
 
 extern const struct lvs_helper __rcu *lvs_helper;
 /* The number, from 1 on, of the helper port that a new connection to @dest uses; 0: none. */
@@ -25,14 +25,14 @@ bool lvs_helper_reply(struct lvs_ctx *x, struct lvs_conn *cp);
 struct lvs_conn *lvs_helper_expected(struct lvs_ctx *x, enum lvs_dir dir);
 
 /* The helper's state of @cp, which must have a helper.  NULL: the helper has read nothing yet. */
-static inline struct lvs_talk *lvs_talk_with(const struct lvs_conn *cp)
+static inline struct lvs_control_stream *lvs_conn_control_stream(const struct lvs_conn *cp)
 {
-	return smp_load_acquire((struct lvs_talk **)&lvs_extra(cp)->data);
+	return smp_load_acquire((struct lvs_control_stream **)&lvs_extra(cp)->data);
 }
 
 /* Lets @pe find the key of this datagram.  False: there is none. */
-bool lvs_call_find(struct lvs_ctx *x, const struct lvs_pe *pe, struct lvs_call *call);
+bool lvs_pe_key_find(struct lvs_ctx *x, const struct lvs_pe *pe, struct lvs_pe_key *call);
 /* A server sends the first packet of a flow.  True: *@verdict is the packet's verdict. */
-bool lvs_call_reply(struct lvs_ctx *x, unsigned int *verdict);
+bool lvs_pe_reply(struct lvs_ctx *x, unsigned int *verdict);
 
 #endif

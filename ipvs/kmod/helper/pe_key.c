@@ -3,15 +3,15 @@
 #include "helper/hooks.h"
 #include "helper/pe_key.h"
 
-u32 lvs_call_hash(const struct lvs_netns *ns, const char *text, u32 len)
+u32 lvs_pe_key_hash(const struct lvs_netns *ns, const char *text, u32 len)
 {
-	u64 w[LVS_PE_KEY / 8 + 1] = { };
+	u64 w[LVS_PE_KEY_MAX / 8 + 1] = { };
 
 	memcpy(w, text, len);
-	return lvs_hash_words(&ns->conns.key, w, (len + 7) / 8) & ~LVS_HASH_ANSWER;
+	return lvs_hash_words(&ns->conns.key, w, (len + 7) / 8) & ~LVS_HASH_REPLY;
 }
 
-bool lvs_call_find(struct lvs_ctx *x, const struct lvs_pe *pe, struct lvs_call *call)
+bool lvs_pe_key_find(struct lvs_ctx *x, const struct lvs_pe *pe, struct lvs_pe_key *call)
 {
 	u32 at = x->pkt.l4 + sizeof(struct udphdr);
 
@@ -21,6 +21,6 @@ bool lvs_call_find(struct lvs_ctx *x, const struct lvs_pe *pe, struct lvs_call *
 	call->len = pe->find((const char *)x->skb->data + at, x->pkt.end - at, &call->text);
 	if (!call->len)
 		return false;
-	call->hash = lvs_call_hash(x->ns, call->text, call->len);
+	call->hash = lvs_pe_key_hash(x->ns, call->text, call->len);
 	return true;
 }

@@ -6,6 +6,6 @@
 #include "table/netns_ipvs.h"
 
 /* The hash of a call's template. */
-u32 lvs_call_hash(const struct lvs_netns *ns, const char *text, u32 len);
+u32 lvs_pe_key_hash(const struct lvs_netns *ns, const char *text, u32 len);
 
 #endif

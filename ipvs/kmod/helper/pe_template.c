@@ -16,18 +16,18 @@
 #include "table/stats.h"
 
 /* The service that has the sender as a server.  *@dest is that server. */
-static struct lvs_service *lvs_call_service(struct lvs_ctx *x, struct lvs_dest **dest)
+static struct lvs_service *lvs_pe_service(struct lvs_ctx *x, struct lvs_dest **dest)
 {
 	struct lvs_service *svc;
 
-	*dest = lvs_real_of_engine(x->ns, x->pkt.af, x->pkt.proto, x->pkt.saddr.ip6, x->pkt.sport);
+	*dest = lvs_real_find_with_pe(x->ns, x->pkt.af, x->pkt.proto, x->pkt.saddr.ip6, x->pkt.sport);
 	svc = *dest ? rcu_dereference((*dest)->svc) : NULL;
 	return svc && !svc->key.fwmark && svc->key.port ? svc : NULL;
 }
 
 /* Gets a template that sends the client's later requests to the server that started the call. */
-static struct lvs_conn *lvs_call_template(struct lvs_ctx *x, struct lvs_service *svc,
-					  struct lvs_dest *dest, const struct lvs_call *call)
+static struct lvs_conn *lvs_pe_template(struct lvs_ctx *x, struct lvs_service *svc,
+					struct lvs_dest *dest, const struct lvs_pe_key *call)
 {
 	union nf_inet_addr client;
 	struct lvs_conn_spec s = {
@@ -39,10 +39,10 @@ static struct lvs_conn *lvs_call_template(struct lvs_ctx *x, struct lvs_service 
 	};
 	struct lvs_conn *tmpl;
 
-	lvs_mask(&client, &x->pkt.daddr, x->pkt.af, READ_ONCE(svc->netmask));
-	tmpl = lvs_conns_find(&x->ns->conns, &s);
+	lvs_apply_netmask(&client, &x->pkt.daddr, x->pkt.af, READ_ONCE(svc->netmask));
+	tmpl = lvs_conn_table_find(&x->ns->conns, &s);
 	if (tmpl && tmpl->dest != dest) {
-		lvs_conns_invalidate(&tmpl->ns->conns, tmpl);
+		lvs_conn_table_invalidate(&tmpl->ns->conns, tmpl);
 		tmpl = NULL;
 	}
 	if (!tmpl)
@@ -53,16 +53,16 @@ static struct lvs_conn *lvs_call_template(struct lvs_ctx *x, struct lvs_service 
 }
 
 /* The client's port may have a connection to another server.  The new one replaces it. */
-static struct lvs_conn *lvs_call_publish(struct lvs_conn *cp, const struct lvs_conn_spec *s)
+static struct lvs_conn *lvs_pe_publish(struct lvs_conn *cp, const struct lvs_conn_spec *s)
 {
-	struct lvs_conn *old = lvs_conns_find(&cp->ns->conns, s);
+	struct lvs_conn *old = lvs_conn_table_find(&cp->ns->conns, s);
 
 	if (old)
 		lvs_conn_kill(old);
 	return lvs_template_publish(cp);
 }
 
-bool lvs_call_reply(struct lvs_ctx *x, unsigned int *verdict)
+bool lvs_pe_reply(struct lvs_ctx *x, unsigned int *verdict)
 {
 	struct lvs_conn_spec s = {
 		.af = x->pkt.af, .proto = x->pkt.proto,
@@ -71,16 +71,16 @@ bool lvs_call_reply(struct lvs_ctx *x, unsigned int *verdict)
 	};
 	struct lvs_service *svc;
 	const struct lvs_pe *pe;
-	struct lvs_call call;
+	struct lvs_pe_key call;
 	struct lvs_conn *cp;
 
 	if (x->pkt.proto != IPPROTO_UDP)
 		return false;
-	svc = lvs_call_service(x, &s.dest);
+	svc = lvs_pe_service(x, &s.dest);
 	pe = svc ? rcu_dereference(svc->pe) : NULL;
-	if (!pe || !lvs_call_find(x, pe, &call))
+	if (!pe || !lvs_pe_key_find(x, pe, &call))
 		return false;
-	s.control = lvs_call_template(x, svc, s.dest, &call);
+	s.control = lvs_pe_template(x, svc, s.dest, &call);
 	if (!s.control)
 		return false;
 	s.vport = svc->key.port;
@@ -93,7 +93,7 @@ bool lvs_call_reply(struct lvs_ctx *x, unsigned int *verdict)
 	}
 	lvs_count_conn(s.dest);
 	if (!(s.flags & IP_VS_CONN_F_ONE_PACKET))
-		cp = lvs_call_publish(cp, &s);
+		cp = lvs_pe_publish(cp, &s);
 	/* Another CPU may just have given the port to another server. */
 	*verdict = cp->dest == s.dest ? lvs_reply(x, cp) : NF_DROP;
 	if (s.flags & IP_VS_CONN_F_ONE_PACKET)

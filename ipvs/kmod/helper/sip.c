@@ -57,7 +57,7 @@ u32 lvs_sip_call_id(const char *msg, u32 len, const char **id)
 			value = end - value;
 			while (end < n && lvs_is_blank(msg[at + end]))
 				end++;
-			return end == n && value <= LVS_PE_KEY ? value : 0;
+			return end == n && value <= LVS_PE_KEY_MAX ? value : 0;
 		}
 		n += msg[at + n] == '\r' && at + n + 1 < len && msg[at + n + 1] == '\n' ? 2 : 1;
 	}

@@ -47,7 +47,7 @@ static bool lvs_divert_has_conn(struct lvs_netns *ns, u8 af, const __be32 *serve
 {
 	struct lvs_conn *cp = lvs_conn_find_out(ns, af, IPPROTO_TCP, server, sport, client, cport);
 
-	return cp && (lvs_conn_kind(cp) == LVS_DUE_IN_USE || lvs_conn_kind(cp) == LVS_DUE_HALF_OPEN || !lvs_conn_kill(cp));
+	return cp && (lvs_conn_kind(cp) == LVS_WHEEL_IN_USE || lvs_conn_kind(cp) == LVS_WHEEL_HALF_OPEN || !lvs_conn_kill(cp));
 }
 
 bool lvs_divert_collides(struct lvs_netns *ns, u8 af, const __be32 *server, __be16 sport, const __be32 *client,

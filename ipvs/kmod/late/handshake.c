@@ -7,41 +7,42 @@ enum { LVS_HOLD_LEAST = 512, LVS_USUAL_MSS = 536, LVS_LEAST_MSS = 256 };
  * octets that have come.  So a few octets cannot reserve much memory. */
 enum { LVS_GAP_FREE = 2048, LVS_GAP_RATIO = 4 };
 
-void lvs_wait_begin(struct lvs_wait *w, const struct lvs_segment *syn, u32 isn, u32 tsval)
+void lvs_handshake_begin(struct lvs_handshake *w, const struct lvs_segment *syn, u32 isn, u32 tsval)
 {
-	*w = (struct lvs_wait){ .syn = *syn, .isn = isn, .tsval = tsval };
+	*w = (struct lvs_handshake){ .syn = *syn, .isn = isn, .tsval = tsval };
 }
 
-void lvs_wait_end(struct lvs_wait *w, atomic_t *held)
+void lvs_handshake_end(struct lvs_handshake *w, atomic_t *held)
 {
 	atomic_sub((int)w->room, held);
 	kfree(w->bytes);
 }
 
-void lvs_wait_open(struct lvs_wait *w, u32 now)
+void lvs_handshake_open(struct lvs_handshake *w, u32 now)
 {
-	w->stage = LVS_OPEN;
+	w->stage = LVS_STAGE_OPEN;
 	w->since = now;
 }
 
-void lvs_wait_choose(struct lvs_wait *w, bool is_mine, u32 now)
+void lvs_handshake_choose(struct lvs_handshake *w, bool is_mine, u32 now)
 {
-	w->stage = LVS_CALLING;
+	w->stage = LVS_STAGE_CONNECTING;
 	w->since = now;
 	w->is_mine = is_mine;
 	w->was_reset = false;
 	w->repeats = 0;
 }
 
-bool lvs_wait_has_expired(const struct lvs_wait *w, u32 born, u32 now, bool is_short)
+bool lvs_handshake_has_expired(const struct lvs_handshake *w, u32 born, u32 now, bool is_short)
 {
-	return now - born >= LVS_WAIT_LIFE || (is_short && w->stage != LVS_GREETED && now - w->since >= LVS_WAIT_STALLED);
+	return now - born >= LVS_HANDSHAKE_LIFE ||
+	       (is_short && w->stage != LVS_STAGE_SYNACK_SENT && now - w->since >= LVS_HANDSHAKE_STALLED);
 }
 
 /* ---------------------------------------------------------------- the data -- */
 
 /* May the octets from @from to @to be held, although they are behind a gap? */
-static bool lvs_wait_takes_ahead(const struct lvs_wait *w, u32 from, u32 to)
+static bool lvs_handshake_takes_ahead(const struct lvs_handshake *w, u32 from, u32 to)
 {
 	if (w->to && (to < w->from || from > w->to))
 		return false;
@@ -52,7 +53,7 @@ static bool lvs_wait_takes_ahead(const struct lvs_wait *w, u32 from, u32 to)
 	return to <= LVS_GAP_FREE || to <= LVS_GAP_RATIO * (w->have + to - from);
 }
 
-static bool lvs_wait_grow(struct lvs_wait *w, u32 need, atomic_t *held)
+static bool lvs_handshake_grow(struct lvs_handshake *w, u32 need, atomic_t *held)
 {
 	u32 room = max_t(u32, LVS_HOLD_LEAST, 1U << fls(need - 1));
 	u8 *bytes = NULL;
@@ -65,7 +66,7 @@ static bool lvs_wait_grow(struct lvs_wait *w, u32 need, atomic_t *held)
 	}
 	if (w->room)
 		memcpy(bytes, w->bytes, w->room);
-	lvs_wait_end(w, held);
+	lvs_handshake_end(w, held);
 	w->bytes = bytes;
 	w->room = room;
 	return true;
@@ -74,14 +75,14 @@ static bool lvs_wait_grow(struct lvs_wait *w, u32 need, atomic_t *held)
 /* Stores the octets from @from to @to, which are at @data.  Octets that a worker may have seen are not
  * overwritten.  Only one out-of-order range is kept; the client must retransmit others.  False: there
  * is no memory. */
-static bool lvs_wait_hold(struct lvs_wait *w, u32 from, u32 to, const struct lvs_buf *buf, u32 data, atomic_t *held)
+static bool lvs_handshake_hold(struct lvs_handshake *w, u32 from, u32 to, const struct lvs_buf *buf, u32 data, atomic_t *held)
 {
 	u32 first = max(from, w->have);
 	const void *there;
 
-	if (to <= first || (from > w->have && !lvs_wait_takes_ahead(w, from, to)))
+	if (to <= first || (from > w->have && !lvs_handshake_takes_ahead(w, from, to)))
 		return true;
-	if (to > w->room && !lvs_wait_grow(w, to, held))
+	if (to > w->room && !lvs_handshake_grow(w, to, held))
 		return false;
 	there = lvs_peek(buf, data + first - from, to - first, w->bytes + first);
 	if (!there)
@@ -103,17 +104,17 @@ static bool lvs_wait_hold(struct lvs_wait *w, u32 from, u32 to, const struct lvs
 
 /* -------------------------------------------------------------- the client -- */
 
-static enum lvs_wait_step lvs_wait_calling(struct lvs_wait *w, u32 now)
+static enum lvs_handshake_step lvs_handshake_connecting(struct lvs_handshake *w, u32 now)
 {
 	if (w->repeats < 2)
 		w->repeats++;
-	if (!w->is_mine && w->repeats == 2 && now - w->since >= LVS_WAIT_SERVER)
+	if (!w->is_mine && w->repeats == 2 && now - w->since >= LVS_HANDSHAKE_SERVER)
 		return LVS_DO_UNANSWERED;
-	return LVS_DO_CALL;
+	return LVS_DO_CONNECT;
 }
 
-static enum lvs_wait_step lvs_wait_took(struct lvs_wait *w, const struct lvs_segment *s, const struct lvs_buf *buf,
-				   u32 data, u32 now, atomic_t *held)
+static enum lvs_handshake_step lvs_handshake_took(struct lvs_handshake *w, const struct lvs_segment *s,
+				   const struct lvs_buf *buf, u32 data, u32 now, atomic_t *held)
 {
 	u32 from = s->seq - w->syn.seq - 1, to = from + s->len;
 	bool is_first = !w->have && !w->to && !w->fin, has_room, is_new;
@@ -121,14 +122,14 @@ static enum lvs_wait_step lvs_wait_took(struct lvs_wait *w, const struct lvs_seg
 	if (from > LVS_HOLD)
 		return LVS_DO_NONE;
 	is_new = to > w->have || (!s->len && !w->fin);
-	has_room = w->fin || lvs_wait_hold(w, from, min_t(u32, to, LVS_HOLD), buf, data, held);
+	has_room = w->fin || lvs_handshake_hold(w, from, min_t(u32, to, LVS_HOLD), buf, data, held);
 	w->fin |= s->flags & LVS_TCP_FIN && to == w->have;
-	if (w->stage == LVS_CALLING)
-		return is_new && has_room && from ? LVS_DO_NONE : lvs_wait_calling(w, now);
+	if (w->stage == LVS_STAGE_CONNECTING)
+		return is_new && has_room && from ? LVS_DO_NONE : lvs_handshake_connecting(w, now);
 	if (is_first)
 		w->since = now;
-	if (!has_room || (w->fin && !w->have) || now - w->since >= LVS_WAIT_VERDICT || w->asks >= LVS_WAIT_ASKS)
-		return LVS_DO_MINE;
+	if (!has_room || (w->fin && !w->have) || now - w->since >= LVS_HANDSHAKE_VERDICT || w->asks >= LVS_HANDSHAKE_ASKS)
+		return LVS_DO_LOCAL;
 	if (!w->have || from > w->have)
 		return LVS_DO_NONE;
 	w->asks++;
@@ -137,7 +138,7 @@ static enum lvs_wait_step lvs_wait_took(struct lvs_wait *w, const struct lvs_seg
 }
 
 /* A reset must have the number that we have acknowledged, or the one after the held data (RFC 5961). */
-static enum lvs_wait_step lvs_wait_reset(const struct lvs_wait *w, const struct lvs_segment *s)
+static enum lvs_handshake_step lvs_handshake_reset(const struct lvs_handshake *w, const struct lvs_segment *s)
 {
 	u32 at = s->seq - w->syn.seq - 1;
 
@@ -146,30 +147,30 @@ static enum lvs_wait_step lvs_wait_reset(const struct lvs_wait *w, const struct 
 	return at <= U16_MAX ? LVS_DO_CHALLENGE : LVS_DO_PASS;
 }
 
-enum lvs_wait_step lvs_wait_client(struct lvs_wait *w, const struct lvs_segment *s, const struct lvs_buf *buf, u32 data,
-			      u32 now, atomic_t *held)
+enum lvs_handshake_step lvs_handshake_client(struct lvs_handshake *w, const struct lvs_segment *s,
+			      const struct lvs_buf *buf, u32 data, u32 now, atomic_t *held)
 {
 	if (s->flags & LVS_TCP_RST)
-		return lvs_wait_reset(w, s);
+		return lvs_handshake_reset(w, s);
 	if ((s->flags & (LVS_TCP_SYN | LVS_TCP_ACK)) == LVS_TCP_SYN) {
 		if (s->seq != w->syn.seq)
 			return LVS_DO_CHALLENGE;
-		if (w->stage != LVS_GREETED)
+		if (w->stage != LVS_STAGE_SYNACK_SENT)
 			return LVS_DO_NONE;
 		w->syn.tsval = s->tsval;
-		return LVS_DO_GREET;
+		return LVS_DO_SYNACK;
 	}
 	if ((s->flags & (LVS_TCP_SYN | LVS_TCP_ACK)) != LVS_TCP_ACK || s->ack != w->isn + 1)
 		return LVS_DO_PASS;
-	if (w->stage == LVS_GREETED)
-		lvs_wait_open(w, now);
+	if (w->stage == LVS_STAGE_SYNACK_SENT)
+		lvs_handshake_open(w, now);
 	w->window = s->window;
 	if (s->has_ts && (s32)(s->tsval - w->syn.tsval) > 0)
 		w->syn.tsval = s->tsval;
-	return s->len || s->flags & LVS_TCP_FIN ? lvs_wait_took(w, s, buf, data, now, held) : LVS_DO_NONE;
+	return s->len || s->flags & LVS_TCP_FIN ? lvs_handshake_took(w, s, buf, data, now, held) : LVS_DO_NONE;
 }
 
-struct lvs_segment lvs_wait_greeting(const struct lvs_wait *w, u16 mss)
+struct lvs_segment lvs_handshake_synack(const struct lvs_handshake *w, u16 mss)
 {
 	return (struct lvs_segment){
 		.flags = LVS_TCP_SYN | LVS_TCP_ACK, .seq = w->isn, .ack = w->syn.seq + 1, .window = U16_MAX,
@@ -178,9 +179,9 @@ struct lvs_segment lvs_wait_greeting(const struct lvs_wait *w, u16 mss)
 	};
 }
 
-struct lvs_segment lvs_wait_challenge(const struct lvs_wait *w)
+struct lvs_segment lvs_handshake_challenge(const struct lvs_handshake *w)
 {
-	struct lvs_segment s = lvs_wait_greeting(w, 0);
+	struct lvs_segment s = lvs_handshake_synack(w, 0);
 
 	s.flags = LVS_TCP_ACK;
 	s.seq++;
@@ -191,7 +192,7 @@ struct lvs_segment lvs_wait_challenge(const struct lvs_wait *w)
 
 /* -------------------------------------------------------------- the server -- */
 
-enum lvs_wait_step lvs_wait_server(struct lvs_wait *w, const struct lvs_segment *s)
+enum lvs_handshake_step lvs_handshake_server(struct lvs_handshake *w, const struct lvs_segment *s)
 {
 	bool answers = s->ack == w->syn.seq + 1;
 
@@ -207,7 +208,7 @@ enum lvs_wait_step lvs_wait_server(struct lvs_wait *w, const struct lvs_segment 
 	return LVS_DO_RESET;
 }
 
-struct lvs_segment lvs_wait_call(const struct lvs_wait *w)
+struct lvs_segment lvs_handshake_syn(const struct lvs_handshake *w)
 {
 	struct lvs_segment s = w->syn;
 
@@ -222,14 +223,14 @@ struct lvs_segment lvs_wait_call(const struct lvs_wait *w)
  * client that was granted timestamps may drop segments without them (RFC 7323).  A missing window scale
  * does no harm, because the shift makes up for it.
  */
-bool lvs_wait_accepts(const struct lvs_wait *w, const struct lvs_segment *answer, u32 mss)
+bool lvs_handshake_accepts(const struct lvs_handshake *w, const struct lvs_segment *answer, u32 mss)
 {
 	return answer->mss >= min_t(u32, w->syn.mss, mss) && (answer->sack || !w->syn.sack) &&
 	       (answer->has_ts || !w->syn.has_ts);
 }
 
 /* Windows are scaled only if both ends have named a scale (RFC 7323). */
-struct lvs_shift lvs_wait_shift(const struct lvs_wait *w, const struct lvs_segment *answer)
+struct lvs_shift lvs_handshake_shift(const struct lvs_handshake *w, const struct lvs_segment *answer)
 {
 	struct lvs_shift shift = { .seq = w->isn - answer->seq, .ts = w->tsval - answer->tsval, .isn = w->syn.seq };
 
@@ -240,11 +241,11 @@ struct lvs_shift lvs_wait_shift(const struct lvs_wait *w, const struct lvs_segme
 	return shift;
 }
 
-struct lvs_segment lvs_wait_data(const struct lvs_wait *w, const struct lvs_segment *answer, u32 at, u32 mss)
+struct lvs_segment lvs_handshake_data(const struct lvs_handshake *w, const struct lvs_segment *answer, u32 at, u32 mss)
 {
 	struct lvs_segment s = {
 		.flags = LVS_TCP_ACK, .seq = w->syn.seq + 1 + at, .ack = answer->seq + 1,
-		.window = (u16)min_t(u32, (u32)w->window << lvs_wait_shift(w, answer).up, U16_MAX),
+		.window = (u16)min_t(u32, (u32)w->window << lvs_handshake_shift(w, answer).up, U16_MAX),
 		.has_ts = w->syn.has_ts && answer->has_ts, .tsval = w->syn.tsval, .tsecr = answer->tsval,
 	};
 
@@ -275,16 +276,16 @@ static u32 lvs_cookie_stamp(const struct lvs_hash_key *key, u32 flow)
 	return lvs_hash_words(key, &word, 1) & ~LVS_COOKIE_OPTIONS;
 }
 
-static void lvs_cookie_begin(struct lvs_wait *w, struct lvs_segment syn, u32 isn, u32 tsval)
+static void lvs_cookie_begin(struct lvs_handshake *w, struct lvs_segment syn, u32 isn, u32 tsval)
 {
 	syn.mss = lvs_cookie_mss[isn % 4];
 	syn.sack = syn.has_ts && tsval & LVS_COOKIE_SACK;
 	syn.scale = syn.has_ts ? tsval % LVS_COOKIE_SACK : LVS_NO_SCALE;
 	syn.window = (u16)min_t(u32, (u32)syn.window << syn.scale % LVS_NO_SCALE, U16_MAX);
-	lvs_wait_begin(w, &syn, isn, tsval);
+	lvs_handshake_begin(w, &syn, isn, tsval);
 }
 
-void lvs_cookie_make(struct lvs_wait *w, const struct lvs_segment *syn, const struct lvs_hash_key *key, u32 flow,
+void lvs_cookie_make(struct lvs_handshake *w, const struct lvs_segment *syn, const struct lvs_hash_key *key, u32 flow,
 		     u32 period)
 {
 	u32 mss = ARRAY_SIZE(lvs_cookie_mss) - 1;
@@ -295,7 +296,7 @@ void lvs_cookie_make(struct lvs_wait *w, const struct lvs_segment *syn, const st
 			 lvs_cookie_stamp(key, flow) | (syn->sack ? LVS_COOKIE_SACK : 0) | syn->scale);
 }
 
-enum lvs_cookie lvs_cookie_check(struct lvs_wait *w, const struct lvs_segment *s, const struct lvs_hash_key *key,
+enum lvs_cookie lvs_cookie_check(struct lvs_handshake *w, const struct lvs_segment *s, const struct lvs_hash_key *key,
 				 u32 flow, u32 period)
 {
 	struct lvs_segment syn = *s;

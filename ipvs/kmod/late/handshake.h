@@ -4,7 +4,7 @@
  * late.c sends the packets.  Pure: also built in user space.
  *
  *   client            module                      worker             server
- *   SYN         -->   GREETED
+ *   SYN         -->   SYNACK_SENT
  *               <--   SYN-ACK
  *   ACK, data   -->   OPEN: holds the data   -->  reads it
  *                     CALLING                <--  verdict
@@ -31,17 +31,17 @@
 enum {
 	LVS_HOLD = 16384,		/* octets, of one connection... */
 	LVS_HOLD_ALL = 32 << 20,	/* ...and of a namespace */
-	LVS_WAIT_ASKS = 32,		/* questions about one connection */
-	LVS_WAIT_VERDICT = HZ,		/* after this time, the local socket gets the connection */
-	LVS_WAIT_SERVER = HZ / 2,	/* a server fails after this time and two retransmissions */
-	LVS_WAIT_LIFE = 30 * HZ,	/* a connection expires this long after its SYN... */
-	LVS_WAIT_STALLED = 3 * HZ,	/* ...or, while memory is short, this long after its last step */
+	LVS_HANDSHAKE_ASKS = 32,	/* questions about one connection */
+	LVS_HANDSHAKE_VERDICT = HZ,	/* after this time, the local socket gets the connection */
+	LVS_HANDSHAKE_SERVER = HZ / 2,	/* a server fails after this time and two retransmissions */
+	LVS_HANDSHAKE_LIFE = 30 * HZ,	/* a connection expires this long after its SYN... */
+	LVS_HANDSHAKE_STALLED = 3 * HZ,	/* ...or, while memory is short, this long after its last step */
 	LVS_OUR_SCALE = 7,		/* the scale of most servers, whose windows then need no shift */
 };
 
-enum lvs_stage { LVS_GREETED, LVS_OPEN, LVS_CALLING };
+enum lvs_stage { LVS_STAGE_SYNACK_SENT, LVS_STAGE_OPEN, LVS_STAGE_CONNECTING };
 
-struct lvs_wait {
+struct lvs_handshake {
 	struct lvs_segment syn;		/* the client's, with its latest timestamp */
 	u32 isn, tsval;			/* ours */
 	u32 since;			/* jiffies: the first data, or the first SYN for this server */
@@ -55,43 +55,43 @@ struct lvs_wait {
 	u8 *bytes;
 };
 
-enum lvs_wait_step {
+enum lvs_handshake_step {
 	LVS_DO_NONE,
 	LVS_DO_PASS,			/* the segment belongs to another connection */
-	LVS_DO_CHALLENGE,		/* a SYN or a reset may be forged: send lvs_wait_challenge() */
+	LVS_DO_CHALLENGE,		/* a SYN or a reset may be forged: send lvs_handshake_challenge() */
 	LVS_DO_END,			/* the client has reset it */
-	LVS_DO_GREET,			/* send lvs_wait_greeting() */
+	LVS_DO_SYNACK,			/* send lvs_handshake_synack() */
 	LVS_DO_ASK,			/* show the data to a worker */
-	LVS_DO_MINE,			/* connect to the local socket */
-	LVS_DO_CALL,			/* send lvs_wait_call() */
+	LVS_DO_LOCAL,			/* connect to the local socket */
+	LVS_DO_CONNECT,			/* send lvs_handshake_syn() */
 	LVS_DO_UNANSWERED, LVS_DO_REFUSED,
 	LVS_DO_RESET,			/* the server has an older connection with these ports: reset it, and call */
 	LVS_DO_BIND,
 };
 
-void lvs_wait_begin(struct lvs_wait *w, const struct lvs_segment *syn, u32 isn, u32 tsval);
+void lvs_handshake_begin(struct lvs_handshake *w, const struct lvs_segment *syn, u32 isn, u32 tsval);
 /* @held counts the held bytes of all waiters. */
-void lvs_wait_end(struct lvs_wait *w, atomic_t *held);
+void lvs_handshake_end(struct lvs_handshake *w, atomic_t *held);
 /* A segment of the client, whose data is at @data of @buf. */
-enum lvs_wait_step lvs_wait_client(struct lvs_wait *w, const struct lvs_segment *s, const struct lvs_buf *buf, u32 data,
-			      u32 now, atomic_t *held);
+enum lvs_handshake_step lvs_handshake_client(struct lvs_handshake *w, const struct lvs_segment *s,
+			      const struct lvs_buf *buf, u32 data, u32 now, atomic_t *held);
 /* A segment of the server that is being called. */
-enum lvs_wait_step lvs_wait_server(struct lvs_wait *w, const struct lvs_segment *s);
-/* These set the stage: LVS_OPEN to ask a worker, and LVS_CALLING to connect to a server. */
-void lvs_wait_open(struct lvs_wait *w, u32 now);
-void lvs_wait_choose(struct lvs_wait *w, bool is_mine, u32 now);
+enum lvs_handshake_step lvs_handshake_server(struct lvs_handshake *w, const struct lvs_segment *s);
+/* These set the stage: LVS_STAGE_OPEN to ask a worker, and LVS_STAGE_CONNECTING to connect to a server. */
+void lvs_handshake_open(struct lvs_handshake *w, u32 now);
+void lvs_handshake_choose(struct lvs_handshake *w, bool is_mine, u32 now);
 /* Has the connection expired?  @born and @now are jiffies.  @is_short: waiters or their memory are running out. */
-bool lvs_wait_has_expired(const struct lvs_wait *w, u32 born, u32 now, bool is_short);
+bool lvs_handshake_has_expired(const struct lvs_handshake *w, u32 born, u32 now, bool is_short);
 
-struct lvs_segment lvs_wait_greeting(const struct lvs_wait *w, u16 mss);
+struct lvs_segment lvs_handshake_synack(const struct lvs_handshake *w, u16 mss);
 /* The challenge ACK of RFC 5961.  A client that has lost the connection answers it with an exact reset. */
-struct lvs_segment lvs_wait_challenge(const struct lvs_wait *w);
-struct lvs_segment lvs_wait_call(const struct lvs_wait *w);
+struct lvs_segment lvs_handshake_challenge(const struct lvs_handshake *w);
+struct lvs_segment lvs_handshake_syn(const struct lvs_handshake *w);
 /* @answer is the server's SYN-ACK.  Does it accept all that the client was granted, on a path that takes @mss octets? */
-bool lvs_wait_accepts(const struct lvs_wait *w, const struct lvs_segment *answer, u32 mss);
-struct lvs_shift lvs_wait_shift(const struct lvs_wait *w, const struct lvs_segment *answer);
+bool lvs_handshake_accepts(const struct lvs_handshake *w, const struct lvs_segment *answer, u32 mss);
+struct lvs_shift lvs_handshake_shift(const struct lvs_handshake *w, const struct lvs_segment *answer);
 /* The segment with the held data from @at on, for a path that takes @mss octets.  The last one ends at w->have. */
-struct lvs_segment lvs_wait_data(const struct lvs_wait *w, const struct lvs_segment *answer, u32 at, u32 mss);
+struct lvs_segment lvs_handshake_data(const struct lvs_handshake *w, const struct lvs_segment *answer, u32 at, u32 mss);
 
 /*
  * SYN cookies (RFC 4987): in a flood, a SYN creates no state.  Our sequence number is a keyed hash, and
@@ -99,14 +99,14 @@ struct lvs_segment lvs_wait_data(const struct lvs_wait *w, const struct lvs_segm
  * timestamps get neither.  @flow is a keyed hash of addresses and ports.  A cookie is valid for two
  * values of @period.
  */
-void lvs_cookie_make(struct lvs_wait *w, const struct lvs_segment *syn, const struct lvs_hash_key *key, u32 flow,
+void lvs_cookie_make(struct lvs_handshake *w, const struct lvs_segment *syn, const struct lvs_hash_key *key, u32 flow,
 		     u32 period);
 enum lvs_cookie {
 	LVS_COOKIE_BAD,
 	LVS_COOKIE_AHEAD,		/* the client is ours, but an earlier segment must come first */
 	LVS_COOKIE_GOOD,		/* *@w is as after lvs_cookie_make() */
 };
-enum lvs_cookie lvs_cookie_check(struct lvs_wait *w, const struct lvs_segment *s, const struct lvs_hash_key *key,
+enum lvs_cookie lvs_cookie_check(struct lvs_handshake *w, const struct lvs_segment *s, const struct lvs_hash_key *key,
 				 u32 flow, u32 period);
 
 #endif

@@ -7,7 +7,7 @@
 #include "conn/context.h"
 
 /* A packet without a connection.  True: late binding has consumed it. */
-bool lvs_late_takes(struct lvs_ctx *x);
+bool lvs_late_consumes(struct lvs_ctx *x);
 /* An ICMP error "unreachable" without a connection.  True: it is about our SYN to a server; drop it. */
 bool lvs_late_unreachable(struct lvs_ctx *x, const struct lvs_pkt *quoted);
 /* Shifts a reply of a connection with LVS_CONN_LATE.  False: drop it. */

@@ -37,7 +37,7 @@
 enum {
 	LVS_LATE_BUCKETS = 4096,
 	LVS_LATE_WAITERS = 16384,
-	LVS_LATE_GREETED = 2048,	/* half-open waiters; beyond that, SYN cookies are used */
+	LVS_LATE_HALF_OPEN = 2048,	/* half-open waiters; beyond that, SYN cookies are used */
 	LVS_LATE_PERIOD = 30 * HZ,	/* a SYN cookie is valid for two periods */
 	LVS_LATE_WORKERS = 64,
 	LVS_LATE_HOPS = 64,
@@ -49,7 +49,7 @@ struct lvs_waiter {
 	bool is_greeted;		/* counted in late->greeted */
 	struct lvsd_ipvs_question q;	/* has both ends */
 	struct lvsd_ipvs_end server;	/* the chosen server; with wait.is_mine, the virtual address */
-	struct lvs_wait wait;
+	struct lvs_handshake wait;
 };
 
 struct lvs_late_bucket {
@@ -119,7 +119,7 @@ static void lvs_turn_end(struct lvs_turn *t)
 
 	spin_unlock(&t->bucket->lock);
 	/* Synchronise the connection to other directors before the server can answer. */
-	if (t->bound && lvs_sync_wants(t->late->ns))
+	if (t->bound && lvs_sync_is_master(t->late->ns))
 		lvs_sync_changed(t->bound, LVS_TCP_SYN_RECV, LVS_TCP_ESTABLISHED);
 	while ((skb = __skb_dequeue(&t->out))) {
 		if (t->af == AF_INET)
@@ -140,7 +140,7 @@ static struct lvs_waiter *lvs_waiter_find(const struct lvs_turn *t, const struct
 
 	hlist_for_each_entry(w, &t->bucket->waiters, node)
 		if (w->q.af == t->af && lvs_end_same(t->af, &w->q.client, client) &&
-		    (!is_server || w->wait.stage == LVS_CALLING) &&
+		    (!is_server || w->wait.stage == LVS_STAGE_CONNECTING) &&
 		    lvs_end_same(t->af, is_server ? &w->server : &w->q.service, other))
 			return w;
 	return NULL;
@@ -172,7 +172,7 @@ static void lvs_waiter_free(struct lvs_late *late, struct lvs_waiter *w)
 	hlist_del(&w->node);
 	atomic_sub(w->is_greeted, &late->greeted);
 	atomic_dec(&late->waiters);
-	lvs_wait_end(&w->wait, &late->held);
+	lvs_handshake_end(&w->wait, &late->held);
 	kfree(w);
 }
 
@@ -272,10 +272,10 @@ static void lvs_late_to_client(struct lvs_turn *t, const struct lvs_waiter *w, s
 	lvs_late_send(t, lvs_late_route(t, w, false), &w->q.service, &w->q.client, &s, NULL);
 }
 
-static void lvs_late_greet(struct lvs_turn *t, const struct lvs_waiter *w)
+static void lvs_late_send_synack(struct lvs_turn *t, const struct lvs_waiter *w)
 {
 	struct dst_entry *dst = lvs_late_route(t, w, false);
-	struct lvs_segment s = lvs_wait_greeting(&w->wait, dst ? (u16)min_t(u32, dst_metric_advmss(dst), U16_MAX) : 0);
+	struct lvs_segment s = lvs_handshake_synack(&w->wait, dst ? (u16)min_t(u32, dst_metric_advmss(dst), U16_MAX) : 0);
 
 	lvs_late_send(t, dst, &w->q.service, &w->q.client, &s, NULL);
 }
@@ -302,7 +302,7 @@ static struct lvs_dest *lvs_late_dest(const struct lvs_turn *t, const struct lvs
 }
 
 /* The route to that server, or NULL. */
-static struct dst_entry *lvs_late_way(struct lvs_turn *t, const struct lvs_waiter *w, struct lvs_dest *dest)
+static struct dst_entry *lvs_late_server_route(struct lvs_turn *t, const struct lvs_waiter *w, struct lvs_dest *dest)
 {
 	struct dst_entry *dst = w->wait.is_mine ? lvs_late_route(t, w, true) :
 				dest ? lvs_route_dest(dest, NULL) : NULL;
@@ -310,28 +310,28 @@ static struct dst_entry *lvs_late_way(struct lvs_turn *t, const struct lvs_waite
 	return dst && lvs_dst_is_local(dst, t->af) == w->wait.is_mine ? dst : NULL;
 }
 
-static bool lvs_late_tell_server(struct lvs_turn *t, const struct lvs_waiter *w, const struct lvs_segment *s)
+static bool lvs_late_to_server(struct lvs_turn *t, const struct lvs_waiter *w, const struct lvs_segment *s)
 {
-	return lvs_late_send(t, lvs_late_way(t, w, lvs_late_dest(t, w)), &w->q.client, &w->server, s, NULL);
+	return lvs_late_send(t, lvs_late_server_route(t, w, lvs_late_dest(t, w)), &w->q.client, &w->server, s, NULL);
 }
 
-static bool lvs_late_call(struct lvs_turn *t, const struct lvs_waiter *w)
+static bool lvs_late_connect(struct lvs_turn *t, const struct lvs_waiter *w)
 {
-	struct lvs_segment s = lvs_wait_call(&w->wait);
+	struct lvs_segment s = lvs_handshake_syn(&w->wait);
 
-	return lvs_late_tell_server(t, w, &s);
+	return lvs_late_to_server(t, w, &s);
 }
 
 static void lvs_late_reset(struct lvs_turn *t, const struct lvs_waiter *w, u32 seq)
 {
-	lvs_late_tell_server(t, w, &(struct lvs_segment){ .flags = LVS_TCP_RST, .seq = seq });
+	lvs_late_to_server(t, w, &(struct lvs_segment){ .flags = LVS_TCP_RST, .seq = seq });
 }
 
-static void lvs_late_mine(struct lvs_turn *t, struct lvs_waiter *w)
+static void lvs_late_connect_local(struct lvs_turn *t, struct lvs_waiter *w)
 {
 	w->server = w->q.service;
-	lvs_wait_choose(&w->wait, true, (u32)jiffies);
-	lvs_late_call(t, w);
+	lvs_handshake_choose(&w->wait, true, (u32)jiffies);
+	lvs_late_connect(t, w);
 }
 
 /* Each retransmission goes to the next worker. */
@@ -342,7 +342,7 @@ static void lvs_late_ask(struct lvs_turn *t, struct lvs_waiter *w)
 
 	if (!n || late->ask(late->ns, READ_ONCE(late->workers[(w->q.serial + w->wait.repeats) % n]), &w->q,
 			    w->wait.bytes, w->wait.have))
-		lvs_late_mine(t, w);
+		lvs_late_connect_local(t, w);
 }
 
 static void lvs_late_refuse(struct lvs_turn *t, struct lvs_waiter *w)
@@ -366,13 +366,13 @@ static void lvs_late_failed(struct lvs_turn *t, struct lvs_waiter *w, enum lvs_f
 		atomic_inc(&dest->health.moved);
 	}
 	if (w->q.n_failed == LVSD_IPVS_LATE_FAILED) {
-		lvs_late_mine(t, w);
+		lvs_late_connect_local(t, w);
 		return;
 	}
 	w->server.reason = (u16)(LVSD_IPVS_REASON_REFUSED + why);
 	w->q.failed[w->q.n_failed++] = w->server;
 	w->q.serial = (u32)atomic_inc_return(&t->late->serial);
-	lvs_wait_open(&w->wait, (u32)jiffies);
+	lvs_handshake_open(&w->wait, (u32)jiffies);
 	lvs_late_ask(t, w);
 }
 
@@ -391,8 +391,8 @@ static struct lvs_conn *lvs_late_conn(struct lvs_turn *t, const struct lvs_waite
 
 	if (!cp)
 		return NULL;
-	lvs_conn_heard(cp, state, READ_ONCE(ns->timeout[LVS_ROW_TCP][state]), (u32)jiffies);
-	if (lvs_conn_publish(cp, lvs_conns_hash(&ns->conns, s.af, s.proto, s.caddr, s.cport, s.vaddr, s.vport)) != cp)
+	lvs_conn_apply_state(cp, state, READ_ONCE(ns->timeout[LVS_ROW_TCP][state]), (u32)jiffies);
+	if (lvs_conn_publish(cp, lvs_conn_table_hash(&ns->conns, s.af, s.proto, s.caddr, s.cport, s.vaddr, s.vport)) != cp)
 		return NULL;
 	return cp;
 }
@@ -400,12 +400,12 @@ static struct lvs_conn *lvs_late_conn(struct lvs_turn *t, const struct lvs_waite
 /* Creates the connection and sends the held data, which also completes the server's handshake. */
 static void lvs_late_bind(struct lvs_turn *t, struct lvs_waiter *w, const struct lvs_segment *answer)
 {
-	struct lvs_shift shift = lvs_wait_shift(&w->wait, answer);
+	struct lvs_shift shift = lvs_handshake_shift(&w->wait, answer);
 	struct lvs_dest *dest = lvs_late_dest(t, w);
-	struct dst_entry *dst = lvs_late_way(t, w, dest);
+	struct dst_entry *dst = lvs_late_server_route(t, w, dest);
 	struct lvs_segment s;
 	u32 at = 0;
-	bool fits = dst && (!dest || lvs_wait_accepts(&w->wait, answer, lvs_late_mss(dst, t->af)));
+	bool fits = dst && (!dest || lvs_handshake_accepts(&w->wait, answer, lvs_late_mss(dst, t->af)));
 
 	t->bound = fits ? lvs_late_conn(t, w, dest, &shift) : NULL;
 	if (!t->bound) {
@@ -413,14 +413,14 @@ static void lvs_late_bind(struct lvs_turn *t, struct lvs_waiter *w, const struct
 		if (fits || w->wait.is_mine)
 			lvs_late_refuse(t, w);
 		else
-			lvs_late_mine(t, w);
+			lvs_late_connect_local(t, w);
 		return;
 	}
 	if (dest)
-		lvs_dest_answers(dest);
+		lvs_dest_mark_alive(dest);
 	lvs_count_conn(dest);
 	do {
-		s = lvs_wait_data(&w->wait, answer, at, lvs_late_mss(dst, t->af));
+		s = lvs_handshake_data(&w->wait, answer, at, lvs_late_mss(dst, t->af));
 		lvs_count_in(dest, lvs_late_send(t, dst, &w->q.client, &w->server, &s, w->wait.bytes + at));
 		at += s.len;
 	} while (at < w->wait.have);
@@ -428,31 +428,31 @@ static void lvs_late_bind(struct lvs_turn *t, struct lvs_waiter *w, const struct
 }
 
 /* @s is the segment that caused @step. */
-static void lvs_late_step(struct lvs_turn *t, struct lvs_waiter *w, enum lvs_wait_step step, const struct lvs_segment *s)
+static void lvs_late_step(struct lvs_turn *t, struct lvs_waiter *w, enum lvs_handshake_step step, const struct lvs_segment *s)
 {
 	switch (step) {
 	case LVS_DO_END:
-		if (w->wait.stage == LVS_CALLING)
+		if (w->wait.stage == LVS_STAGE_CONNECTING)
 			lvs_late_reset(t, w, w->wait.syn.seq + 1);
 		lvs_waiter_free(t->late, w);
 		break;
-	case LVS_DO_GREET:
-		lvs_late_greet(t, w);
+	case LVS_DO_SYNACK:
+		lvs_late_send_synack(t, w);
 		break;
 	case LVS_DO_CHALLENGE:
-		lvs_late_to_client(t, w, lvs_wait_challenge(&w->wait));
+		lvs_late_to_client(t, w, lvs_handshake_challenge(&w->wait));
 		break;
 	case LVS_DO_ASK:
 		lvs_late_ask(t, w);
 		break;
-	case LVS_DO_MINE:
-		lvs_late_mine(t, w);
+	case LVS_DO_LOCAL:
+		lvs_late_connect_local(t, w);
 		break;
 	case LVS_DO_RESET:
 		lvs_late_reset(t, w, s->ack);
 		fallthrough;
-	case LVS_DO_CALL:
-		lvs_late_call(t, w);
+	case LVS_DO_CONNECT:
+		lvs_late_connect(t, w);
 		break;
 	case LVS_DO_UNANSWERED:
 	case LVS_DO_REFUSED:
@@ -477,9 +477,9 @@ static void lvs_late_abort(struct lvs_late *late, struct lvs_waiter *w)
 	rcu_read_lock();
 	local_bh_disable();
 	lvs_turn_begin(&t, late, (u8)w->q.af, &w->q.client);
-	if (w->wait.stage == LVS_CALLING)
+	if (w->wait.stage == LVS_STAGE_CONNECTING)
 		lvs_late_reset(&t, w, w->wait.syn.seq + 1);
-	if (w->wait.stage == LVS_GREETED)
+	if (w->wait.stage == LVS_STAGE_SYNACK_SENT)
 		lvs_waiter_free(late, w);
 	else
 		lvs_late_refuse(&t, w);
@@ -496,7 +496,7 @@ static void lvs_late_expire(struct lvs_late *late, struct lvs_late_bucket *b, bo
 
 	spin_lock_bh(&b->lock);
 	hlist_for_each_entry_safe(w, next, &b->waiters, node) {
-		if (!lvs_wait_has_expired(&w->wait, w->born, (u32)jiffies, is_short))
+		if (!lvs_handshake_has_expired(&w->wait, w->born, (u32)jiffies, is_short))
 			continue;
 		hlist_del(&w->node);
 		hlist_add_head(&w->node, &expired);
@@ -544,22 +544,22 @@ static bool lvs_late_begin(struct lvs_turn *t, struct lvs_waiter *draft, struct 
 	struct lvs_late *late = t->late;
 	u32 flow;
 
-	if (!READ_ONCE(late->n_workers) || atomic_read(&late->waiters) >= LVS_LATE_WAITERS - LVS_LATE_GREETED)
+	if (!READ_ONCE(late->n_workers) || atomic_read(&late->waiters) >= LVS_LATE_WAITERS - LVS_LATE_HALF_OPEN)
 		return false;
 	/* The local socket may get the connection, so grant only what it accepts. */
 	syn.sack = syn.sack && READ_ONCE(late->ns->net->ipv4.sysctl_tcp_sack);
 	syn.has_ts = syn.has_ts && READ_ONCE(late->ns->net->ipv4.sysctl_tcp_timestamps);
 	flow = lvs_late_flow(late, draft);
-	if (atomic_read(&late->greeted) >= LVS_LATE_GREETED) {
+	if (atomic_read(&late->greeted) >= LVS_LATE_HALF_OPEN) {
 		WRITE_ONCE(late->cookies_until, get_jiffies_64() + 2 * LVS_LATE_PERIOD);
 		lvs_cookie_make(&draft->wait, &syn, &late->key, flow, lvs_late_period());
 	} else {
-		lvs_wait_begin(&draft->wait, &syn, flow + (u32)(ktime_get_ns() >> 6),
-			       lvs_hash_words(&late->key, &(u64){ ~(u64)flow }, 1) + jiffies_to_msecs(jiffies));
+		lvs_handshake_begin(&draft->wait, &syn, flow + (u32)(ktime_get_ns() >> 6),
+				    lvs_hash_words(&late->key, &(u64){ ~(u64)flow }, 1) + jiffies_to_msecs(jiffies));
 		if (!lvs_waiter_add(t, draft))
 			return false;
 	}
-	lvs_late_greet(t, draft);
+	lvs_late_send_synack(t, draft);
 	return true;
 }
 
@@ -571,7 +571,7 @@ static bool lvs_late_client(struct lvs_turn *t, struct lvs_ctx *x, struct lvs_wa
 	enum lvs_cookie cookie = LVS_COOKIE_BAD;
 	const struct lvs_pkt *p = &x->pkt;
 	struct lvs_late *late = t->late;
-	enum lvs_wait_step step;
+	enum lvs_handshake_step step;
 
 	/* Another CPU may just have created the connection.  The socket would answer with a reset. */
 	if (!w && lvs_conn_find_in(x->ns, p->af, p->proto, p->saddr.ip6, p->sport, p->daddr.ip6, p->dport))
@@ -581,8 +581,8 @@ static bool lvs_late_client(struct lvs_turn *t, struct lvs_ctx *x, struct lvs_wa
 	if (cookie == LVS_COOKIE_GOOD)
 		w = lvs_waiter_add(t, draft);
 	if (w) {
-		step = lvs_wait_client(&w->wait, s, x->skb, p->l4 + s->header, (u32)jiffies, &late->held);
-		if (w->is_greeted && w->wait.stage != LVS_GREETED) {
+		step = lvs_handshake_client(&w->wait, s, x->skb, p->l4 + s->header, (u32)jiffies, &late->held);
+		if (w->is_greeted && w->wait.stage != LVS_STAGE_SYNACK_SENT) {
 			w->is_greeted = false;
 			atomic_dec(&late->greeted);
 		}
@@ -643,7 +643,7 @@ static bool lvs_late_answer(struct lvs_late *late, struct lvs_ctx *x)
 	w = lvs_waiter_find(&t, &client, &server, true);
 	/* A local packet must come from the local socket, and any other from a real server. */
 	if (w && w->wait.is_mine == (x->hook == NF_INET_LOCAL_OUT) && lvs_late_read(x, &s))
-		lvs_late_step(&t, w, lvs_wait_server(&w->wait, &s), &s);
+		lvs_late_step(&t, w, lvs_handshake_server(&w->wait, &s), &s);
 	lvs_turn_end(&t);
 	return w;
 }
@@ -663,7 +663,7 @@ bool lvs_late_waits(struct lvs_netns *ns, const struct lvs_pkt *request)
 	return waits;
 }
 
-bool lvs_late_takes(struct lvs_ctx *x)
+bool lvs_late_consumes(struct lvs_ctx *x)
 {
 	struct lvs_late *late = smp_load_acquire(&x->ns->late);
 	bool taken;
@@ -733,17 +733,17 @@ static bool lvs_late_collides(const struct lvs_turn *t, const struct lvs_waiter 
 				   lvs_end_words(&w->q.client), w->q.client.port);
 }
 
-static void lvs_late_obey(struct lvs_turn *t, struct lvs_waiter *w, const struct lvsd_ipvs_end *server)
+static void lvs_late_apply_verdict(struct lvs_turn *t, struct lvs_waiter *w, const struct lvsd_ipvs_end *server)
 {
 	struct lvs_dest *dest;
 
 	w->server = *server;
-	lvs_wait_choose(&w->wait, false, (u32)jiffies);
+	lvs_handshake_choose(&w->wait, false, (u32)jiffies);
 	dest = lvs_late_dest(t, w);
 	if (dest && lvs_dest_is_silent(dest))
 		lvs_late_failed(t, w, LVS_UNREACHABLE);
-	else if (!dest || lvs_late_collides(t, w) || !lvs_late_call(t, w))
-		lvs_late_mine(t, w);
+	else if (!dest || lvs_late_collides(t, w) || !lvs_late_connect(t, w))
+		lvs_late_connect_local(t, w);
 }
 
 int lvs_late_verdict(struct lvs_netns *ns, u32 port, const struct lvsd_ipvs_verdict *v)
@@ -760,8 +760,8 @@ int lvs_late_verdict(struct lvs_netns *ns, u32 port, const struct lvsd_ipvs_verd
 	local_bh_disable();
 	lvs_turn_begin(&t, late, (u8)v->af, &v->client);
 	w = lvs_waiter_find(&t, &v->client, &v->service, false);
-	if (w && w->q.serial == v->serial && w->wait.stage == LVS_OPEN && w->wait.have)
-		lvs_late_obey(&t, w, &v->server);
+	if (w && w->q.serial == v->serial && w->wait.stage == LVS_STAGE_OPEN && w->wait.have)
+		lvs_late_apply_verdict(&t, w, &v->server);
 	lvs_turn_end(&t);
 	local_bh_enable();
 	rcu_read_unlock();

@@ -9,35 +9,35 @@
 #include "lib/hash.h"
 #include "lib/htable.h"
 
-enum { LVS_ANSWER_PORTS = 4096 };
+enum { LVS_REPLY_PORTS = 4096 };
 
-struct lvs_conns {
-	struct lvs_tab tab;
+struct lvs_conn_table {
+	struct lvs_htable tab;
 	struct lvs_hash_key key;
 	/* The ports that answers of any connection so far could come from.  Most other packets
 	 * need no lookup.  Several ports share a bit, and bits stay set: that costs only time. */
-	unsigned long answer_ports[LVS_ANSWER_PORTS / BITS_PER_LONG];
+	unsigned long reply_ports[LVS_REPLY_PORTS / BITS_PER_LONG];
 };
 
-static __always_inline u32 lvs_answer_bit(__be16 port)
+static __always_inline u32 lvs_reply_port_bit(__be16 port)
 {
-	return ntohs(port) % LVS_ANSWER_PORTS;
+	return ntohs(port) % LVS_REPLY_PORTS;
 }
 
 /* False: a packet from port @sport is no answer. */
-static __always_inline bool lvs_conns_may_answer(const struct lvs_conns *t, __be16 sport)
+static __always_inline bool lvs_conn_table_may_be_reply(const struct lvs_conn_table *t, __be16 sport)
 {
-	u32 bit = lvs_answer_bit(sport);
+	u32 bit = lvs_reply_port_bit(sport);
 
-	return READ_ONCE(t->answer_ports[bit / BITS_PER_LONG]) >> bit % BITS_PER_LONG & 1;
+	return READ_ONCE(t->reply_ports[bit / BITS_PER_LONG]) >> bit % BITS_PER_LONG & 1;
 }
 
-enum { LVS_HASH_ANSWER = 1U << 31 };
+enum { LVS_HASH_REPLY = 1U << 31 };
 
 /* Hashes the protocol, the client's end, and the virtual or real end. */
-static __always_inline u32 lvs_conns_hash(const struct lvs_conns *t, u8 af, u8 proto,
-					  const __be32 *caddr, __be16 cport, const __be32 *addr,
-					  __be16 port)
+static __always_inline u32 lvs_conn_table_hash(const struct lvs_conn_table *t, u8 af, u8 proto,
+					       const __be32 *caddr, __be16 cport, const __be32 *addr,
+					       __be16 port)
 {
 	u64 rest = lvs_pair64(proto, (u32)(__force u16)cport << 16 | (__force u16)port), w[5];
 	const u32 *c = (__force const u32 *)caddr, *a = (__force const u32 *)addr;
@@ -45,14 +45,14 @@ static __always_inline u32 lvs_conns_hash(const struct lvs_conns *t, u8 af, u8 p
 	if (likely(af == AF_INET)) {
 		w[0] = lvs_pair64(c[0], a[0]);
 		w[1] = rest;
-		return lvs_hash_words(&t->key, w, 2) & ~LVS_HASH_ANSWER;
+		return lvs_hash_words(&t->key, w, 2) & ~LVS_HASH_REPLY;
 	}
 	w[0] = lvs_pair64(c[0], c[1]);
 	w[1] = lvs_pair64(c[2], c[3]);
 	w[2] = lvs_pair64(a[0], a[1]);
 	w[3] = lvs_pair64(a[2], a[3]);
 	w[4] = rest;
-	return lvs_hash_words(&t->key, w, 5) & ~LVS_HASH_ANSWER;
+	return lvs_hash_words(&t->key, w, 5) & ~LVS_HASH_REPLY;
 }
 
 #endif

@@ -78,14 +78,14 @@ static __always_inline void lvs_rate_at(const struct lvs_cpu_stats *st, u32 epoc
 	lvs_rate_decay(r, age - 1);
 }
 
-void lvs_rate_fold(struct lvs_cpu_stats *st, u32 epoch)
+void lvs_est_fold(struct lvs_cpu_stats *st, u32 epoch)
 {
 	lvs_rate_at(st, epoch, &st->avg);
 	st->mark = st->now;
 	st->epoch = epoch;
 }
 
-void lvs_rate_add(const struct lvs_cpu_stats *st, u32 epoch, struct lvs_rates *sum)
+void lvs_est_add(const struct lvs_cpu_stats *st, u32 epoch, struct lvs_rates *sum)
 {
 	struct lvs_rates r;
 

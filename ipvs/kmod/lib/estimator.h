@@ -43,9 +43,9 @@ struct lvs_cpu_stats {
 };
 
 /* Bring @st to @epoch.  Must be called by the block's own CPU, bh disabled. */
-void lvs_rate_fold(struct lvs_cpu_stats *st, u32 epoch);
+void lvs_est_fold(struct lvs_cpu_stats *st, u32 epoch);
 /* The averages as of @epoch, without writing to @st; added to @sum. */
-void lvs_rate_add(const struct lvs_cpu_stats *st, u32 epoch, struct lvs_rates *sum);
+void lvs_est_add(const struct lvs_cpu_stats *st, u32 epoch, struct lvs_rates *sum);
 
 static inline void lvs_counts_add(struct lvs_counts *to, const struct lvs_counts *c)
 {

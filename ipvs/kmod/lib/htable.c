@@ -5,20 +5,20 @@
  * that, so these two functions hide the lock from it. */
 static void lvs_lock_slot(unsigned long *slot)
 {
-	bit_spin_lock(LVS_TAB_LOCK_BIT, slot);
+	bit_spin_lock(LVS_HTABLE_LOCK_BIT, slot);
 	__release(bitlock);
 }
 
 static void lvs_unlock_slot(unsigned long *slot)
 {
 	__acquire(bitlock);
-	bit_spin_unlock(LVS_TAB_LOCK_BIT, slot);
+	bit_spin_unlock(LVS_HTABLE_LOCK_BIT, slot);
 }
 
 /* Must be called with the slot locked.  Keeps the lock bit set. */
 static void lvs_set_head(unsigned long *slot, struct lvs_node *n)
 {
-	smp_store_release(slot, (unsigned long)n | (1UL << LVS_TAB_LOCK_BIT));
+	smp_store_release(slot, (unsigned long)n | (1UL << LVS_HTABLE_LOCK_BIT));
 }
 
 static struct lvs_node *lvs_next(const struct lvs_node *n)
@@ -38,7 +38,7 @@ static struct lvs_buckets *lvs_buckets_alloc(u8 bits, u32 nth)
 	return b;
 }
 
-int lvs_tab_init(struct lvs_tab *tab, u8 min_bits, u8 max_bits)
+int lvs_htable_init(struct lvs_htable *tab, u8 min_bits, u8 max_bits)
 {
 	struct lvs_buckets *b = lvs_buckets_alloc(min_bits, 1);
 
@@ -47,14 +47,14 @@ int lvs_tab_init(struct lvs_tab *tab, u8 min_bits, u8 max_bits)
 	tab->min_bits = min_bits;
 	tab->max_bits = max_bits;
 	tab->expected = 0;
-	tab->lfactor = LVS_TAB_LFACTOR;
+	tab->lfactor = LVS_HTABLE_LFACTOR;
 	tab->moved = get_state_synchronize_rcu();
 	atomic_set(&tab->count, 0);
 	rcu_assign_pointer(tab->cur, b);
 	return 0;
 }
 
-void lvs_tab_free(struct lvs_tab *tab)
+void lvs_htable_free(struct lvs_htable *tab)
 {
 	lvs_free_array(rcu_dereference_protected(tab->cur, 1));
 	RCU_INIT_POINTER(tab->cur, NULL);
@@ -72,9 +72,9 @@ static struct lvs_node *lvs_find_same(struct lvs_node *n, u32 hash,
 	return NULL;
 }
 
-struct lvs_node *lvs_tab_insert(struct lvs_tab *tab, struct lvs_node *node, u32 hash,
-				bool (*same)(const struct lvs_node *, const void *),
-				const void *arg)
+struct lvs_node *lvs_htable_insert(struct lvs_htable *tab, struct lvs_node *node, u32 hash,
+				   bool (*same)(const struct lvs_node *, const void *),
+				   const void *arg)
 {
 	unsigned long *slot, *slot2 = NULL, *to;
 	struct lvs_buckets *b, *future;
@@ -86,7 +86,7 @@ struct lvs_node *lvs_tab_insert(struct lvs_tab *tab, struct lvs_node *node, u32 
 	b = rcu_dereference(tab->cur);
 	slot = to = &b->head[hash & b->mask];
 	lvs_lock_slot(slot);
-	/* Read under the lock: lvs_tab_resize() sets future before it locks a bucket. */
+	/* Read under the lock: lvs_htable_resize() sets future before it locks a bucket. */
 	future = rcu_dereference(b->future);
 	if (future) {
 		slot2 = to = &future->head[hash & future->mask];
@@ -128,7 +128,7 @@ static bool lvs_unlink(unsigned long *slot, struct lvs_node *node)
 	return false;
 }
 
-bool lvs_tab_remove(struct lvs_tab *tab, struct lvs_node *node)
+bool lvs_htable_remove(struct lvs_htable *tab, struct lvs_node *node)
 {
 	struct lvs_buckets *b, *future;
 	unsigned long *slot, *slot2;
@@ -155,16 +155,16 @@ bool lvs_tab_remove(struct lvs_tab *tab, struct lvs_node *node)
 	return done;
 }
 
-static u8 lvs_tab_bits(const struct lvs_buckets *b)
+static u8 lvs_htable_bits(const struct lvs_buckets *b)
 {
 	return (u8)fls(b->mask);
 }
 
 /* Resizes above one entry per bucket, or below one per 16 buckets.  The new size has two to four
  * buckets per entry. */
-static u8 lvs_tab_good_bits(const struct lvs_tab *tab, u32 buckets)
+static u8 lvs_htable_good_bits(const struct lvs_htable *tab, u32 buckets)
 {
-	u32 count = lvs_tab_load(tab);
+	u32 count = lvs_htable_load(tab);
 	u8 bits = (u8)fls(buckets - 1);
 
 	if (count > buckets)
@@ -174,14 +174,14 @@ static u8 lvs_tab_good_bits(const struct lvs_tab *tab, u32 buckets)
 	return clamp(bits, tab->min_bits, tab->max_bits);
 }
 
-bool lvs_tab_wants_resize_now(const struct lvs_tab *tab)
+bool lvs_htable_wants_resize_now(const struct lvs_htable *tab)
 {
 	const struct lvs_buckets *b;
 	bool wants;
 
 	rcu_read_lock();
 	b = rcu_dereference(tab->cur);
-	wants = lvs_tab_good_bits(tab, b->mask + 1) != lvs_tab_bits(b);
+	wants = lvs_htable_good_bits(tab, b->mask + 1) != lvs_htable_bits(b);
 	rcu_read_unlock();
 	return wants;
 }
@@ -195,7 +195,7 @@ static void lvs_move(unsigned long *slot, struct lvs_node *prev, struct lvs_node
 	lvs_lock_slot(slot2);
 	rcu_assign_pointer(n->next, lvs_head(slot2));
 	lvs_set_head(slot2, n);
-	/* Link into the new array before unlinking from the old one: see lvs_tab_scan(). */
+	/* Link into the new array before unlinking from the old one: see lvs_htable_scan(). */
 	smp_wmb();
 	if (prev)
 		RCU_INIT_POINTER(prev->next, NULL);
@@ -226,13 +226,13 @@ static bool lvs_move_last(unsigned long *slot, struct lvs_buckets *to)
 	return len;
 }
 
-int lvs_tab_resize(struct lvs_tab *tab)
+int lvs_htable_resize(struct lvs_htable *tab)
 {
 	struct lvs_buckets *old = rcu_dereference_protected(tab->cur, 1), *b;
-	u8 bits = lvs_tab_good_bits(tab, old->mask + 1);
+	u8 bits = lvs_htable_good_bits(tab, old->mask + 1);
 	u32 i;
 
-	if (bits == lvs_tab_bits(old))
+	if (bits == lvs_htable_bits(old))
 		return 0;
 	b = lvs_buckets_alloc(bits, old->nth + 1 ?: 1);
 	if (!b)
@@ -257,17 +257,17 @@ int lvs_tab_resize(struct lvs_tab *tab)
 	return 0;
 }
 
-void lvs_tab_expect(struct lvs_tab *tab, u32 entries)
+void lvs_htable_reserve(struct lvs_htable *tab, u32 entries)
 {
 	tab->expected = entries;
-	if (entries && lvs_tab_wants_resize(tab))
-		lvs_tab_resize(tab);
+	if (entries && lvs_htable_wants_resize(tab))
+		lvs_htable_resize(tab);
 }
 
 enum { LVS_WALK_EMPTY = 1024 };
 
 static struct lvs_node *lvs_walk_one(const struct lvs_buckets *b, u32 base,
-				     struct lvs_tab_cursor *at, u32 *empty)
+				     struct lvs_htable_cursor *at, u32 *empty)
 {
 	struct lvs_node *n;
 	u32 i;
@@ -294,7 +294,7 @@ static struct lvs_node *lvs_walk_one(const struct lvs_buckets *b, u32 base,
  * continues there.  Otherwise it restarts, because entries may have moved to buckets that it has
  * passed.
  */
-static void lvs_walk_moved(const struct lvs_buckets *b, struct lvs_tab_cursor *at)
+static void lvs_walk_moved(const struct lvs_buckets *b, struct lvs_htable_cursor *at)
 {
 	if (b->nth == at->nth + 1 && at->bucket > at->mask)
 		at->bucket -= at->mask + 1;
@@ -302,7 +302,7 @@ static void lvs_walk_moved(const struct lvs_buckets *b, struct lvs_tab_cursor *a
 		at->bucket = at->skip = 0;
 }
 
-struct lvs_node *lvs_tab_walk(const struct lvs_tab *tab, struct lvs_tab_cursor *at)
+struct lvs_node *lvs_htable_walk(const struct lvs_htable *tab, struct lvs_htable_cursor *at)
 {
 	const struct lvs_buckets *b = rcu_dereference(tab->cur), *future;
 	struct lvs_node *n = NULL;
@@ -325,9 +325,9 @@ struct lvs_node *lvs_tab_walk(const struct lvs_tab *tab, struct lvs_tab_cursor *
 
 /* ------------------------------------------- load factor and statistics -- */
 
-enum { LVS_SHAPE_STEP = 1024 };		/* buckets between two calls of cond_resched() */
+enum { LVS_STATS_STEP = 1024 };		/* buckets between two calls of cond_resched() */
 
-void lvs_tab_set_lfactor(struct lvs_tab *tab, int lfactor)
+void lvs_htable_set_lfactor(struct lvs_htable *tab, int lfactor)
 {
 	WRITE_ONCE(tab->lfactor, (s8)lfactor);
 }
@@ -337,12 +337,12 @@ static u32 lvs_chain_length(const unsigned long *slot)
 	const struct lvs_node *n;
 	u32 length = 0;
 
-	for (n = lvs_head(slot); n && length < LVS_TAB_LENGTHS - 1; n = rcu_dereference(n->next))
+	for (n = lvs_head(slot); n && length < LVS_HTABLE_LENGTHS - 1; n = rcu_dereference(n->next))
 		length++;
 	return length;
 }
 
-void lvs_tab_shape(const struct lvs_tab *tab, struct lvs_tab_shape *shape)
+void lvs_htable_stats(const struct lvs_htable *tab, struct lvs_htable_stats *shape)
 {
 	const struct lvs_buckets *b;
 	u32 nth = 0, i = 0, end;
@@ -357,7 +357,7 @@ void lvs_tab_shape(const struct lvs_tab *tab, struct lvs_tab_shape *shape)
 			nth = b->nth;
 			i = 0;
 		}
-		end = min(i + LVS_SHAPE_STEP, b->mask + 1);
+		end = min(i + LVS_STATS_STEP, b->mask + 1);
 		for (; i < end; i++)
 			shape->chains[lvs_chain_length(&b->head[i])]++;
 		more = i <= b->mask;

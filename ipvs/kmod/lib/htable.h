@@ -35,47 +35,47 @@ struct lvs_buckets {
 	unsigned long head[];
 };
 
-struct lvs_tab {
+struct lvs_htable {
 	struct lvs_buckets __rcu *cur;
 	atomic_t count;
 	u32 expected;		/* the table is sized for at least this many entries */
 	unsigned long moved;	/* RCU state at the last replacement of @cur */
 	u8 min_bits, max_bits;
-	s8 lfactor;		/* see lvs_tab_set_lfactor() */
+	s8 lfactor;		/* see lvs_htable_set_lfactor() */
 };
 
-enum { LVS_TAB_LOCK_BIT = 0, LVS_TAB_LFACTOR = -2 };
+enum { LVS_HTABLE_LOCK_BIT = 0, LVS_HTABLE_LFACTOR = -2 };
 
-int lvs_tab_init(struct lvs_tab *tab, u8 min_bits, u8 max_bits);
+int lvs_htable_init(struct lvs_htable *tab, u8 min_bits, u8 max_bits);
 /* Sleepable.  Must be called when no reader or writer is left. */
-void lvs_tab_free(struct lvs_tab *tab);
+void lvs_htable_free(struct lvs_htable *tab);
 
 /*
  * Inserts @node under @hash and returns NULL.  If there is already an entry with this hash for
  * which @same(entry, arg) is true, returns that entry instead.  If @same is NULL, always inserts.
  * Never fails.
  */
-struct lvs_node *lvs_tab_insert(struct lvs_tab *tab, struct lvs_node *node, u32 hash,
-				bool (*same)(const struct lvs_node *, const void *),
-				const void *arg);
+struct lvs_node *lvs_htable_insert(struct lvs_htable *tab, struct lvs_node *node, u32 hash,
+				   bool (*same)(const struct lvs_node *, const void *),
+				   const void *arg);
 /* False when @node was not in the table: exactly one caller gets true. */
-bool lvs_tab_remove(struct lvs_tab *tab, struct lvs_node *node);
+bool lvs_htable_remove(struct lvs_htable *tab, struct lvs_node *node);
 
 /* A new array has 2^-@lfactor buckets for each entry, rounded down to a power of two;
  * it is made when there are four times too few or too many. */
-void lvs_tab_set_lfactor(struct lvs_tab *tab, int lfactor);
-/* The number of entries, scaled so that sizing can assume the default LVS_TAB_LFACTOR. */
-static __always_inline u32 lvs_tab_load(const struct lvs_tab *tab)
+void lvs_htable_set_lfactor(struct lvs_htable *tab, int lfactor);
+/* The number of entries, scaled so that sizing can assume the default LVS_HTABLE_LFACTOR. */
+static __always_inline u32 lvs_htable_load(const struct lvs_htable *tab)
 {
 	u32 count = max((u32)max(atomic_read(&tab->count), 0), tab->expected);
-	int more = LVS_TAB_LFACTOR - READ_ONCE(tab->lfactor);
+	int more = LVS_HTABLE_LFACTOR - READ_ONCE(tab->lfactor);
 
 	return more < 0 ? count >> -more : min(count, U32_MAX >> more) << more;
 }
 
 /* Is the table too full or too empty for its size?  Cheap; any context. */
-bool lvs_tab_wants_resize_now(const struct lvs_tab *tab);
-static __always_inline bool lvs_tab_wants_resize(const struct lvs_tab *tab)
+bool lvs_htable_wants_resize_now(const struct lvs_htable *tab);
+static __always_inline bool lvs_htable_wants_resize(const struct lvs_htable *tab)
 {
 	const struct lvs_buckets *b;
 	bool perhaps;
@@ -83,17 +83,17 @@ static __always_inline bool lvs_tab_wants_resize(const struct lvs_tab *tab)
 
 	rcu_read_lock();
 	b = rcu_dereference(tab->cur);
-	count = lvs_tab_load(tab);
+	count = lvs_htable_load(tab);
 	perhaps = count > b->mask || count < b->mask / 16;
 	rcu_read_unlock();
-	return unlikely(perhaps) && lvs_tab_wants_resize_now(tab);
+	return unlikely(perhaps) && lvs_htable_wants_resize_now(tab);
 }
 /* Sleepable; -ENOMEM leaves the table as it was.  Waits for a grace period only
  * if the one that began with the last resize is not over, or the old array is large. */
-int lvs_tab_resize(struct lvs_tab *tab);
+int lvs_htable_resize(struct lvs_htable *tab);
 /* Sleepable.  Grows the table for @entries in one step, if there is memory.  0: no more are
  * expected. */
-void lvs_tab_expect(struct lvs_tab *tab, u32 entries);
+void lvs_htable_reserve(struct lvs_htable *tab, u32 entries);
 
 static __always_inline struct lvs_node *lvs_head(const unsigned long *slot)
 {
@@ -102,10 +102,10 @@ static __always_inline struct lvs_node *lvs_head(const unsigned long *slot)
 
 /*
  * Walk of the entries of one hash value.  Under rcu_read_lock():
- *	for (n = lvs_tab_first(tab, hash, &b); n; n = lvs_tab_next(n, hash, &b))
+ *	for (n = lvs_htable_first(tab, hash, &b); n; n = lvs_htable_next(n, hash, &b))
  */
 static __always_inline struct lvs_node *
-lvs_tab_scan(struct lvs_node *n, u32 hash, const struct lvs_buckets **b)
+lvs_htable_scan(struct lvs_node *n, u32 hash, const struct lvs_buckets **b)
 {
 	for (;;) {
 		for (; n; n = rcu_dereference(n->next)) {
@@ -124,16 +124,16 @@ lvs_tab_scan(struct lvs_node *n, u32 hash, const struct lvs_buckets **b)
 }
 
 static __always_inline struct lvs_node *
-lvs_tab_first(const struct lvs_tab *tab, u32 hash, const struct lvs_buckets **b)
+lvs_htable_first(const struct lvs_htable *tab, u32 hash, const struct lvs_buckets **b)
 {
 	*b = rcu_dereference(tab->cur);
-	return lvs_tab_scan(lvs_head(&(*b)->head[hash & (*b)->mask]), hash, b);
+	return lvs_htable_scan(lvs_head(&(*b)->head[hash & (*b)->mask]), hash, b);
 }
 
 static __always_inline struct lvs_node *
-lvs_tab_next(const struct lvs_node *n, u32 hash, const struct lvs_buckets **b)
+lvs_htable_next(const struct lvs_node *n, u32 hash, const struct lvs_buckets **b)
 {
-	return lvs_tab_scan(rcu_dereference(n->next), hash, b);
+	return lvs_htable_scan(rcu_dereference(n->next), hash, b);
 }
 
 /*
@@ -147,26 +147,26 @@ lvs_tab_next(const struct lvs_node *n, u32 hash, const struct lvs_buckets **b)
  * NULL is the end, unless @more is set.  Then the walk has paused after many empty buckets, so that
  * the caller can let other tasks run.
  */
-struct lvs_tab_cursor {
+struct lvs_htable_cursor {
 	u32 bucket;
 	u32 skip;
 	u32 mask, nth;		/* identify the array that @bucket refers to */
 	bool more;
 };
-struct lvs_node *lvs_tab_walk(const struct lvs_tab *tab, struct lvs_tab_cursor *at);
+struct lvs_node *lvs_htable_walk(const struct lvs_htable *tab, struct lvs_htable_cursor *at);
 
 /* -------- statistics */
-enum { LVS_TAB_LENGTHS = 64 };
+enum { LVS_HTABLE_LENGTHS = 64 };
 
-struct lvs_tab_shape {
+struct lvs_htable_stats {
 	u32 entries, buckets;
 	int lfactor;
-	u32 chains[LVS_TAB_LENGTHS];	/* number of chains by length; the last includes longer ones */
+	u32 chains[LVS_HTABLE_LENGTHS];	/* number of chains by length; the last includes longer ones */
 };
 /* Sleepable.  Looks at every bucket; chains that move meanwhile may be missed. */
-void lvs_tab_shape(const struct lvs_tab *tab, struct lvs_tab_shape *shape);
+void lvs_htable_stats(const struct lvs_htable *tab, struct lvs_htable_stats *shape);
 /* [rcu] */
-static inline u32 lvs_tab_buckets(const struct lvs_tab *tab)
+static inline u32 lvs_htable_buckets(const struct lvs_htable *tab)
 {
 	return rcu_dereference(tab->cur)->mask + 1;
 }

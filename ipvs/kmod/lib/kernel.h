@@ -2,7 +2,7 @@
 /*
  * The only header that a file of the pure core includes, apart from the core's own.
  *
- * The pure core (see the table in README.md) is built twice from the same source: here with the
+ * The pure core (README.md lists its files) is built twice from the same source: here with the
  * kernel's headers, and in user space with tests/kmod/unit/kernel_shim.h, which has the same include
  * guard and is included first.  So both headers must provide everything that the core needs from
  * the kernel.
@@ -66,6 +66,11 @@ static inline const void *lvs_peek(const struct lvs_buf *buf, u32 off, u32 len,
 static inline u32 lvs_buf_len(const struct lvs_buf *buf)
 {
 	return buf->len;
+}
+
+static inline bool lvs_ipv6_enabled(void)
+{
+	return IS_ENABLED(CONFIG_IPV6) && ipv6_mod_enabled();
 }
 
 static inline u32 lvs_random_below(u32 ceil)

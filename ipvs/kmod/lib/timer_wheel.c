@@ -1,30 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "lib/timer_wheel.h"
 
-void lvs_due_init(struct lvs_due *d, u32 now)
+void lvs_wheel_init(struct lvs_wheel *d, u32 now)
 {
 	unsigned int kind, i;
 
 	spin_lock_init(&d->lock);
 	d->now = now;
 	d->count = 0;
-	for (kind = 0; kind < LVS_DUE_KINDS; kind++) {
+	for (kind = 0; kind < LVS_WHEEL_KINDS; kind++) {
 		d->of[kind].count = 0;
 		d->of[kind].first = now;
-		for (i = 0; i < LVS_DUE_SLOTS; i++)
+		for (i = 0; i < LVS_WHEEL_SLOTS; i++)
 			INIT_LIST_HEAD(&d->of[kind].slot[i]);
 	}
 }
 
-static bool lvs_due_filed(const struct lvs_due_node *n)
+static bool lvs_wheel_is_pending(const struct lvs_wheel_node *n)
 {
 	return n->list.next && !list_empty(&n->list);
 }
 
 /* Must be called with d->lock held. */
-static void lvs_due_unlink(struct lvs_due *d, struct lvs_due_node *n)
+static void lvs_wheel_unlink(struct lvs_wheel *d, struct lvs_wheel_node *n)
 {
-	if (!lvs_due_filed(n))
+	if (!lvs_wheel_is_pending(n))
 		return;
 	list_del(&n->list);
 	INIT_LIST_HEAD(&n->list);
@@ -32,57 +32,57 @@ static void lvs_due_unlink(struct lvs_due *d, struct lvs_due_node *n)
 	d->count--;
 }
 
-void lvs_due_file(struct lvs_due *d, struct lvs_due_node *n, u32 now, u32 tick,
-		  enum lvs_due_kind kind)
+void lvs_wheel_add(struct lvs_wheel *d, struct lvs_wheel_node *n, u32 now, u32 tick,
+		   enum lvs_wheel_kind kind)
 {
-	struct lvs_due_list *l = &d->of[kind];
+	struct lvs_wheel_list *l = &d->of[kind];
 
 	spin_lock_bh(&d->lock);
-	lvs_due_unlink(d, n);
+	lvs_wheel_unlink(d, n);
 	if (!d->count++)
 		d->now = now;
 	if ((s32)(tick - d->now) < 0)
 		tick = d->now;
-	else if (tick - d->now >= LVS_DUE_SLOTS)
-		tick = d->now + LVS_DUE_SLOTS - 1;
+	else if (tick - d->now >= LVS_WHEEL_SLOTS)
+		tick = d->now + LVS_WHEEL_SLOTS - 1;
 	n->at = tick;
 	n->kind = kind;
-	list_add_tail(&n->list, &l->slot[tick % LVS_DUE_SLOTS]);
+	list_add_tail(&n->list, &l->slot[tick % LVS_WHEEL_SLOTS]);
 	if (!l->count++ || (s32)(tick - l->first) < 0)
 		l->first = tick;
 	spin_unlock_bh(&d->lock);
 }
 
-void lvs_due_remove(struct lvs_due *d, struct lvs_due_node *n)
+void lvs_wheel_remove(struct lvs_wheel *d, struct lvs_wheel_node *n)
 {
 	spin_lock_bh(&d->lock);
-	lvs_due_unlink(d, n);
+	lvs_wheel_unlink(d, n);
 	spin_unlock_bh(&d->lock);
 }
 
 /* Must be called with d->lock held. */
-static struct lvs_due_node *lvs_due_at(struct lvs_due *d, struct lvs_due_list *l, u32 tick)
+static struct lvs_wheel_node *lvs_wheel_at(struct lvs_wheel *d, struct lvs_wheel_list *l, u32 tick)
 {
-	struct list_head *slot = &l->slot[tick % LVS_DUE_SLOTS];
-	struct lvs_due_node *n;
+	struct list_head *slot = &l->slot[tick % LVS_WHEEL_SLOTS];
+	struct lvs_wheel_node *n;
 
 	LVS_STEP();
 	if (list_empty(slot))
 		return NULL;
-	n = list_first_entry(slot, struct lvs_due_node, list);
-	lvs_due_unlink(d, n);
+	n = list_first_entry(slot, struct lvs_wheel_node, list);
+	lvs_wheel_unlink(d, n);
 	return n;
 }
 
-struct lvs_due_node *lvs_due_take(struct lvs_due *d, u32 now)
+struct lvs_wheel_node *lvs_wheel_take(struct lvs_wheel *d, u32 now)
 {
-	struct lvs_due_node *n = NULL;
+	struct lvs_wheel_node *n = NULL;
 	unsigned int kind;
 
 	spin_lock_bh(&d->lock);
 	while (d->count && (s32)(d->now - now) <= 0) {
-		for (kind = 0; !n && kind < LVS_DUE_KINDS; kind++)
-			n = lvs_due_at(d, &d->of[kind], d->now);
+		for (kind = 0; !n && kind < LVS_WHEEL_KINDS; kind++)
+			n = lvs_wheel_at(d, &d->of[kind], d->now);
 		if (n)
 			break;
 		d->now++;
@@ -91,17 +91,17 @@ struct lvs_due_node *lvs_due_take(struct lvs_due *d, u32 now)
 	return n;
 }
 
-struct lvs_due_node *lvs_due_take_kind(struct lvs_due *d, enum lvs_due_kind kind)
+struct lvs_wheel_node *lvs_wheel_take_kind(struct lvs_wheel *d, enum lvs_wheel_kind kind)
 {
-	struct lvs_due_list *l = &d->of[kind];
-	struct lvs_due_node *n = NULL;
+	struct lvs_wheel_list *l = &d->of[kind];
+	struct lvs_wheel_node *n = NULL;
 
 	if (!READ_ONCE(l->count))
 		return NULL;
 	spin_lock_bh(&d->lock);
 	if ((s32)(l->first - d->now) < 0)
 		l->first = d->now;
-	while (l->count && !(n = lvs_due_at(d, l, l->first)))
+	while (l->count && !(n = lvs_wheel_at(d, l, l->first)))
 		l->first++;
 	spin_unlock_bh(&d->lock);
 	return n;

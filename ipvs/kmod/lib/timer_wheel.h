@@ -15,46 +15,46 @@
 
 #include "lib/kernel.h"
 
-enum lvs_due_kind {
-	LVS_DUE_CLOSED,		/* over, and kept for late packets only */
-	LVS_DUE_HALF_OPEN,	/* the client may not exist */
-	LVS_DUE_IN_USE,
-	LVS_DUE_UNCONFIRMED,	/* anybody may have sent its record */
-	LVS_DUE_KINDS,
+enum lvs_wheel_kind {
+	LVS_WHEEL_CLOSED,	/* over, and kept for late packets only */
+	LVS_WHEEL_HALF_OPEN,	/* the client may not exist */
+	LVS_WHEEL_IN_USE,
+	LVS_WHEEL_UNCONFIRMED,	/* anybody may have sent its record */
+	LVS_WHEEL_KINDS,
 };
 
-enum { LVS_DUE_SLOTS = 256 };		/* a power of two */
+enum { LVS_WHEEL_SLOTS = 256 };		/* a power of two */
 
 /* Embedded in each of the owner's objects.  Must be zeroed before it is first filed. */
-struct lvs_due_node {
+struct lvs_wheel_node {
 	struct list_head list;
 	u32 at;				/* the tick it is filed under */
 	u32 kind;
 };
 
-struct lvs_due_list {
+struct lvs_wheel_list {
 	u32 count;
 	u32 first;			/* nothing is filed under an earlier tick */
-	struct list_head slot[LVS_DUE_SLOTS];
+	struct list_head slot[LVS_WHEEL_SLOTS];
 };
 
-struct lvs_due {
+struct lvs_wheel {
 	spinlock_t lock;
 	u32 now;			/* no node is filed under an earlier tick */
 	u32 count;
-	struct lvs_due_list of[LVS_DUE_KINDS];
+	struct lvs_wheel_list of[LVS_WHEEL_KINDS];
 };
 
-void lvs_due_init(struct lvs_due *d, u32 now);
+void lvs_wheel_init(struct lvs_wheel *d, u32 now);
 /* All of these may be called from any context.  Files or refiles @n to expire at @tick.  @now is
  * the current tick. */
-void lvs_due_file(struct lvs_due *d, struct lvs_due_node *n, u32 now, u32 tick,
-		  enum lvs_due_kind kind);
+void lvs_wheel_add(struct lvs_wheel *d, struct lvs_wheel_node *n, u32 now, u32 tick,
+		   enum lvs_wheel_kind kind);
 /* Nothing happens if it is not filed. */
-void lvs_due_remove(struct lvs_due *d, struct lvs_due_node *n);
+void lvs_wheel_remove(struct lvs_wheel *d, struct lvs_wheel_node *n);
 /* Take out one that is due at @now; NULL: there is none. */
-struct lvs_due_node *lvs_due_take(struct lvs_due *d, u32 now);
+struct lvs_wheel_node *lvs_wheel_take(struct lvs_wheel *d, u32 now);
 /* Take out the one of @kind that would end first; NULL: there is none. */
-struct lvs_due_node *lvs_due_take_kind(struct lvs_due *d, enum lvs_due_kind kind);
+struct lvs_wheel_node *lvs_wheel_take_kind(struct lvs_wheel *d, enum lvs_wheel_kind kind);
 
 #endif

@@ -5,9 +5,9 @@
 
 #include "lib/kernel.h"
 
-struct lvs_chances;
+struct lvs_syn_store;
 
 /* NULL without memory; kvfree() frees it. */
-struct lvs_chances *lvs_chances_make(u32 n_sets);
+struct lvs_syn_store *lvs_syn_store_alloc(u32 n_sets);
 
 #endif

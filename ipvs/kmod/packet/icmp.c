@@ -240,7 +240,7 @@ static bool lvs_route_as_ipv4(struct net *net, struct sk_buff *skb)
 }
 
 /* Strips all headers in front of the client's packet, and sends the client an error about it. */
-static void lvs_tell_client(struct lvs_ctx *x, const struct lvs_quote *q, bool too_big, u32 mtu)
+static void lvs_icmp_to_client(struct lvs_ctx *x, const struct lvs_quote *q, bool too_big, u32 mtu)
 {
 	struct sk_buff *skb = x->skb;
 	__be32 copy, rest = 0;
@@ -326,7 +326,7 @@ static unsigned int lvs_icmp_tunnel(struct lvs_ctx *x, struct lvs_quote *q)
 		return NF_DROP;
 	/* Count the quoted packet here.  The error for the client is counted when it leaves. */
 	lvs_count_out(cp->dest, x->skb->len - q->pkt.l3);
-	lvs_tell_client(x, q, too_big, mtu);
+	lvs_icmp_to_client(x, q, too_big, mtu);
 	return NF_DROP;
 }
 

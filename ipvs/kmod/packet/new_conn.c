@@ -82,10 +82,10 @@ static bool lvs_is_avoided(const struct lvs_service *svc, struct lvs_dest *dest)
 }
 
 /* Replaces @first if it has already failed this connection or looks dead. */
-static noinline struct lvs_server *lvs_choose_other(const struct lvs_ctx *x,
-						    struct lvs_service *svc,
-						    const struct lvs_pick *p,
-						    struct lvs_server *first)
+static noinline struct lvs_server *lvs_choose_fallback(const struct lvs_ctx *x,
+						       struct lvs_service *svc,
+						       const struct lvs_pick *p,
+						       struct lvs_server *first)
 {
 	struct lvs_server *s = first;
 	struct lvs_tried tried;
@@ -97,7 +97,7 @@ static noinline struct lvs_server *lvs_choose_other(const struct lvs_ctx *x,
 				break;
 			tried.id[tried.n++] = s->id;
 		}
-		s = lvs_sched_other(&svc->pool, p, &tried);
+		s = lvs_sched_fallback(&svc->pool, p, &tried);
 		if (!s)
 			return first;
 	}
@@ -112,7 +112,7 @@ static struct lvs_server *lvs_choose(const struct lvs_ctx *x, struct lvs_service
 	if (!lvs_retries(x->ns, svc) ||
 	    likely(!x->moved && (!s || !lvs_dest_is_silent(lvs_dest_of(s)))))
 		return s;
-	return lvs_choose_other(x, svc, p, s);
+	return lvs_choose_fallback(x, svc, p, s);
 }
 
 u32 lvs_conn_flags(const struct lvs_service *svc, const struct lvs_dest *dest, u8 proto)
@@ -132,8 +132,8 @@ static u32 lvs_hash_here(const struct lvs_ctx *x)
 {
 	if (likely(!x->quoted))
 		return x->hash;
-	return lvs_conns_hash(&x->ns->conns, x->pkt.af, x->pkt.proto, x->pkt.saddr.ip6,
-			      x->pkt.sport, x->pkt.daddr.ip6, x->pkt.dport);
+	return lvs_conn_table_hash(&x->ns->conns, x->pkt.af, x->pkt.proto, x->pkt.saddr.ip6,
+				   x->pkt.sport, x->pkt.daddr.ip6, x->pkt.dport);
 }
 
 /* If another CPU has inserted the connection first, this packet must still update its state. */
@@ -160,7 +160,7 @@ static struct lvs_conn *lvs_begin(struct lvs_ctx *x, struct lvs_service *svc,
 	};
 	struct lvs_conn *cp;
 
-	/* After a second chance, other directors cannot find the server by hashing. */
+	/* After a retry, other directors cannot find the server by hashing. */
 	if (unlikely(x->moved))
 		s.flags &= ~LVS_CONN_YOUNG;
 	/* UDP has only one state. */
@@ -200,7 +200,7 @@ static struct lvs_conn *lvs_schedule_plain(struct lvs_ctx *x, struct lvs_service
 
 /* ---------------------------------------------------------- with persistence -- */
 
-void lvs_mask(union nf_inet_addr *to, const union nf_inet_addr *from, u16 af, u32 netmask)
+void lvs_apply_netmask(union nf_inet_addr *to, const union nf_inet_addr *from, u16 af, u32 netmask)
 {
 	memset(to, 0, sizeof(*to));
 	if (af == AF_INET)
@@ -237,7 +237,7 @@ static void lvs_template_spec(struct lvs_ctx *x, struct lvs_service *svc,
 			      union nf_inet_addr *virt)
 {
 	memset(s, 0, sizeof(*s));
-	lvs_mask(client, &x->pkt.saddr, x->pkt.af, READ_ONCE(svc->netmask));
+	lvs_apply_netmask(client, &x->pkt.saddr, x->pkt.af, READ_ONCE(svc->netmask));
 	*virt = x->pkt.daddr;
 	s->af = x->pkt.af;
 	s->caddr = client->ip6;
@@ -282,22 +282,22 @@ static struct lvs_conn *lvs_template_get(struct lvs_ctx *x, struct lvs_service *
 	const struct lvs_pe *pe = rcu_dereference(svc->pe);
 	struct lvs_conn_spec spec;
 	struct lvs_conn *tmpl;
-	struct lvs_call call;
+	struct lvs_pe_key call;
 	unsigned int tries;
 
 	/* With TCP the server is chosen before any data arrives, so persistence goes by address. */
 	if (x->pkt.proto != IPPROTO_UDP)
 		pe = NULL;
-	if (unlikely(pe) && !lvs_call_find(x, pe, &call))
+	if (unlikely(pe) && !lvs_pe_key_find(x, pe, &call))
 		return ERR_PTR(-EINVAL);
 
 	/* If the template is just being removed, try again with a new one. */
 	for (tries = 0; tries < LVS_TEMPLATE_TRIES; tries++) {
 		lvs_template_spec(x, svc, &spec, &client, &virt);
 		spec.call = pe ? &call : NULL;
-		tmpl = lvs_conns_find(&x->ns->conns, &spec);
+		tmpl = lvs_conn_table_find(&x->ns->conns, &spec);
 		if (tmpl && !lvs_template_usable(x, svc, tmpl)) {
-			lvs_conns_invalidate(&x->ns->conns, tmpl);
+			lvs_conn_table_invalidate(&x->ns->conns, tmpl);
 			tmpl = NULL;
 		}
 		if (!tmpl)
@@ -317,7 +317,7 @@ static struct lvs_conn *lvs_schedule_persistent(struct lvs_ctx *x, struct lvs_se
 	if (IS_ERR_OR_NULL(tmpl))
 		return tmpl;
 	/* Short UDP flows and one-packet scheduling cause no records that the template could go with. */
-	if (lvs_sync_wants(x->ns) && x->pkt.proto == IPPROTO_UDP && READ_ONCE(tmpl->packets) > 1)
+	if (lvs_sync_is_master(x->ns) && x->pkt.proto == IPPROTO_UDP && READ_ONCE(tmpl->packets) > 1)
 		lvs_sync_template_used(tmpl);
 	dest = tmpl->dest;
 	/* A template for all ports does not store the server's port. */
@@ -389,7 +389,7 @@ struct lvs_conn *lvs_schedule(struct lvs_ctx *x, unsigned int *verdict)
 	if (!svc || unlikely(READ_ONCE(svc->flags) & LVSD_IPVS_SVC_F_LATE))
 		return NULL;
 	if (unlikely(lvs_drop_new(x->ns)) ||
-	    (x->pkt.proto != IPPROTO_UDP && !x->quoted && lvs_guard_stops(x->ns, x->hash))) {
+	    (x->pkt.proto != IPPROTO_UDP && !x->quoted && lvs_syn_filter_drops(x->ns, x->hash))) {
 		*verdict = NF_DROP;
 		return NULL;
 	}

@@ -159,7 +159,7 @@ static __always_inline enum lvs_keep lvs_conn_reuse_check(struct lvs_ctx *x, str
 static unsigned int lvs_forward(struct lvs_ctx *x, struct lvs_conn *cp)
 {
 	u32 rare = READ_ONCE(cp->flags) &
-		   (IP_VS_CONN_F_ONE_PACKET | LVS_CONN_MUTE | LVS_CONN_EXTRA | LVS_CONN_LATE);
+		   (IP_VS_CONN_F_ONE_PACKET | LVS_CONN_NO_REPLY_ENTRY | LVS_CONN_EXTRA | LVS_CONN_LATE);
 	unsigned int verdict;
 
 	lvs_count_in(cp->dest, x->skb->len);
@@ -168,8 +168,8 @@ static unsigned int lvs_forward(struct lvs_ctx *x, struct lvs_conn *cp)
 		lvs_conn_discard(cp);
 		return verdict;
 	}
-	if (unlikely(rare & LVS_CONN_MUTE))
-		lvs_conns_hear(&x->ns->conns, cp, false);
+	if (unlikely(rare & LVS_CONN_NO_REPLY_ENTRY))
+		lvs_conn_table_add_reply(&x->ns->conns, cp, false);
 	x->idle = (u32)jiffies - READ_ONCE(cp->lastuse);
 	if (unlikely(rare & LVS_CONN_EXTRA) && !lvs_helper_request(x, cp))
 		return NF_DROP;
@@ -192,7 +192,7 @@ static noinline bool lvs_is_expected(struct lvs_ctx *x, unsigned int *verdict)
 	struct lvs_conn *cp;
 
 	*verdict = NF_STOLEN;
-	if (lvs_late_takes(x) || lvs_divert_segment(x, verdict))
+	if (lvs_late_consumes(x) || lvs_divert_segment(x, verdict))
 		return true;
 	cp = lvs_helper_expected(x, LVS_DIR_OUT);
 	if (cp) {
@@ -205,7 +205,7 @@ static noinline bool lvs_is_expected(struct lvs_ctx *x, unsigned int *verdict)
 		*verdict = lvs_forward(x, cp);
 		return true;
 	}
-	return READ_ONCE(x->ns->n_pe) && lvs_call_reply(x, verdict);
+	return READ_ONCE(x->ns->n_pe) && lvs_pe_reply(x, verdict);
 }
 
 static unsigned int lvs_in_or_reply(struct lvs_ctx *x)

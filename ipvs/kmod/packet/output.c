@@ -11,7 +11,7 @@
 
 void lvs_untrack(struct sk_buff *skb, const struct lvs_conn *cp)
 {
-	lvs_untrack_here(skb, cp);
+	lvs_untrack_inline(skb, cp);
 }
 
 static struct net_device *lvs_some_dev(struct lvs_ctx *x)
@@ -50,7 +50,7 @@ noinline void lvs_no_hop_left(struct lvs_ctx *x)
 
 bool lvs_decrement_ttl(struct lvs_ctx *x)
 {
-	return lvs_decrement_ttl_here(x);
+	return lvs_decrement_ttl_inline(x);
 }
 
 static bool lvs_fits(const struct sk_buff *skb, u8 af, u32 mtu)

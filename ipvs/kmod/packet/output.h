@@ -28,7 +28,7 @@ unsigned int lvs_send(struct lvs_ctx *x, struct dst_entry *dst);
 void lvs_untrack(struct sk_buff *skb, const struct lvs_conn *cp);
 
 /* lvs_untrack() and lvs_decrement_ttl(), inline. */
-static __always_inline void lvs_untrack_here(struct sk_buff *skb, const struct lvs_conn *cp)
+static __always_inline void lvs_untrack_inline(struct sk_buff *skb, const struct lvs_conn *cp)
 {
 	/* A packet that tracking has found invalid stays invalid for later rules. */
 	if (!skb_nfct(skb) || (cp && READ_ONCE(cp->flags) & IP_VS_CONN_F_NFCT))
@@ -37,7 +37,7 @@ static __always_inline void lvs_untrack_here(struct sk_buff *skb, const struct l
 	nf_ct_set(skb, NULL, IP_CT_UNTRACKED);
 }
 
-static __always_inline bool lvs_decrement_ttl_here(struct lvs_ctx *x)
+static __always_inline bool lvs_decrement_ttl_inline(struct lvs_ctx *x)
 {
 	struct sk_buff *skb = x->skb;
 

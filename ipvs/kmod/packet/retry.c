@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Second chance: a connection that its server refuses, or does not answer, goes to another
+ * Retry: a connection that its server refuses, or does not answer, goes to another
  * server.  retry_policy.c decides.
  *
  * A connection never changes its server.  It is marked (LVS_CONN_REFUSED), and a copy of the
@@ -63,7 +63,7 @@ static void lvs_store_syn(const struct lvs_ctx *x)
 	struct lvs_syn syn;
 
 	/* A packet of a local client has no input device. */
-	if (x->hook != NF_INET_LOCAL_IN || len > LVS_CHANCE_PACKET || !pskb_may_pull(x->skb, p->end))
+	if (x->hook != NF_INET_LOCAL_IN || len > LVS_SYN_STORE_PACKET || !pskb_may_pull(x->skb, p->end))
 		return;
 	tcp = (const struct tcphdr *)(x->skb->data + p->l4);
 	if (!lvs_is_syn(tcp))
@@ -75,7 +75,7 @@ static void lvs_store_syn(const struct lvs_ctx *x)
 	syn.l4 = (u8)(p->l4 - p->l3);
 	syn.partial = x->skb->ip_summed == CHECKSUM_PARTIAL;
 	syn.ifindex = x->skb->dev->ifindex;
-	lvs_chance_keep(x->ns->chances, &syn, x->skb->data + p->l3);
+	lvs_syn_store_save(x->ns->syn_store, &syn, x->skb->data + p->l3);
 }
 
 void lvs_retry_begin(const struct lvs_ctx *x, struct lvs_conn *cp, const struct lvs_service *svc)
@@ -173,9 +173,9 @@ static bool lvs_has_other(struct lvs_conn *cp, u32 seq, struct lvs_tried *tried)
 
 	/* A related connection must use the server of its control connection. */
 	return !(READ_ONCE(cp->flags) & LVS_CONN_RELATED) && lvs_retries(cp->ns, svc) &&
-	       lvs_chance_next(cp->ns->chances, cp->node.hash, seq, (u32)jiffies,
-			       cp->dest->server.id, tried) &&
-	       (!svc || lvs_sched_has_other(&svc->pool, tried));
+	       lvs_syn_store_add_tried(cp->ns->syn_store, cp->node.hash, seq, (u32)jiffies,
+				       cp->dest->server.id, tried) &&
+	       (!svc || lvs_sched_has_fallback(&svc->pool, tried));
 }
 
 /* The template of @cp, if its client has used the server before; else NULL. */
@@ -210,7 +210,7 @@ static bool lvs_mark_refused(struct lvs_conn *cp)
 	return true;
 }
 
-static void lvs_signs_of(const struct lvs_ctx *x, const struct lvs_conn *cp, struct lvs_signs *s)
+static void lvs_retry_facts_of(const struct lvs_ctx *x, const struct lvs_conn *cp, struct lvs_retry_facts *s)
 {
 	struct lvs_dest *dest = cp->dest;
 	u32 flags = READ_ONCE(cp->flags), now = (u32)jiffies;
@@ -219,7 +219,7 @@ static void lvs_signs_of(const struct lvs_ctx *x, const struct lvs_conn *cp, str
 
 	s->proto = cp->proto;
 	s->opening = lvs_is_begun(cp) && tcp && lvs_is_syn(tcp);
-	s->answered = !(flags & LVS_CONN_UNSURE);
+	s->answered = !(flags & LVS_CONN_UNANSWERED);
 	s->both_ways = (flags & IP_VS_CONN_F_FWD_MASK) == IP_VS_CONN_F_MASQ;
 	s->refused = flags & LVS_CONN_REFUSED;
 	s->gone = !(READ_ONCE(dest->server.flags) & LVS_SERVER_AVAILABLE);
@@ -229,7 +229,7 @@ static void lvs_signs_of(const struct lvs_ctx *x, const struct lvs_conn *cp, str
 	s->pinned = flags & LVS_CONN_PINNED;
 	s->reprobes = READ_ONCE(dest->health.reprobes);
 	s->waited = now - READ_ONCE(cp->lastuse);
-	s->quiet = now - READ_ONCE(dest->health.heard);
+	s->quiet = now - READ_ONCE(dest->health.answered);
 	s->repeats = READ_ONCE(cp->packets);
 	s->streak = (u32)atomic_read(&dest->health.streak);
 }
@@ -239,7 +239,7 @@ void lvs_retry_tried(const struct lvs_ctx *x, struct lvs_tried *tried)
 	struct lvs_opening o;
 
 	tried->n = 0;
-	if (!x->moved || !lvs_chance_get(x->ns->chances, x->hash, (u32)jiffies, &o))
+	if (!x->moved || !lvs_syn_store_get(x->ns->syn_store, x->hash, (u32)jiffies, &o))
 		return;
 	tried->n = o.n_tried;
 	memcpy(tried->id, o.tried, sizeof(tried->id));
@@ -249,17 +249,17 @@ enum lvs_retry lvs_retry(struct lvs_ctx *x, struct lvs_conn *cp)
 {
 	u32 seq = cp->proto == IPPROTO_TCP ? lvs_seq(x->skb, x->pkt.l4) : 0;
 	struct lvs_dest *dest = cp->dest;
-	enum lvs_chance chance;
+	enum lvs_retry_action action;
 	struct lvs_tried tried;
-	struct lvs_signs s;
+	struct lvs_retry_facts s;
 
 	if (!dest)
 		return LVS_RETRY_NO;
-	lvs_signs_of(x, cp, &s);
-	chance = lvs_chance_of(&s);
-	if (chance != LVS_CHANCE_STAY && cp->proto == IPPROTO_TCP && !s.refused && !s.repeats)
+	lvs_retry_facts_of(x, cp, &s);
+	action = lvs_retry_decide(&s);
+	if (action != LVS_ACTION_STAY && cp->proto == IPPROTO_TCP && !s.refused && !s.repeats)
 		lvs_dest_failed(dest, LVS_UNANSWERED);
-	if (chance != LVS_CHANCE_MOVE || !lvs_has_other(cp, seq, &tried)) {
+	if (action != LVS_ACTION_MOVE || !lvs_has_other(cp, seq, &tried)) {
 		/* The server gets this SYN, which may have data although the first had none. */
 		if (s.opening && lvs_syn_flags(x) & LVS_CONN_PINNED)
 			lvs_mark(cp, LVS_CONN_PINNED);
@@ -271,7 +271,7 @@ enum lvs_retry lvs_retry(struct lvs_ctx *x, struct lvs_conn *cp)
 		lvs_receive_again(x);
 		return LVS_RETRY_LATER;
 	}
-	lvs_chance_moved(x->ns->chances, cp->node.hash, seq, (u32)jiffies, &tried);
+	lvs_syn_store_set_tried(x->ns->syn_store, cp->node.hash, seq, (u32)jiffies, &tried);
 	atomic_inc(&dest->health.moved);
 	x->moved = true;
 	return LVS_RETRY_YES;
@@ -387,7 +387,7 @@ bool lvs_retry_reset(struct lvs_ctx *x, struct lvs_conn *cp)
 
 	if (!cp->dest || !lvs_is_begun(cp) || !lvs_refuses_syn(x->skb, x->pkt.l4, NULL))
 		return false;
-	is_stored = lvs_chance_get(x->ns->chances, cp->node.hash, (u32)jiffies, &o);
+	is_stored = lvs_syn_store_get(x->ns->syn_store, cp->node.hash, (u32)jiffies, &o);
 	if (is_stored && !lvs_refuses_syn(x->skb, x->pkt.l4, &o.syn.seq))
 		return false;
 	sender = lvs_sender(x, cp, true);
@@ -480,7 +480,7 @@ static bool lvs_retry_datagram(struct lvs_ctx *x, const struct lvs_quote *q, str
 			       enum lvs_sender sender)
 {
 	u32 flags = READ_ONCE(cp->flags);
-	bool is_new = flags & LVS_CONN_UNSURE && !READ_ONCE(cp->packets);
+	bool is_new = flags & LVS_CONN_UNANSWERED && !READ_ONCE(cp->packets);
 	struct lvs_tried tried;
 
 	return lvs_may_move(cp, sender, is_new) && lvs_has_other(cp, 0, &tried) && lvs_mark_refused(cp) &&
@@ -501,8 +501,8 @@ bool lvs_retry_unreachable(struct lvs_ctx *x, const struct lvs_quote *q, struct 
 
 	if (!cp->dest || cp->proto == IPPROTO_SCTP)
 		return false;
-	if (is_tcp && (!lvs_is_begun(cp) || !(READ_ONCE(cp->flags) & LVS_CONN_UNSURE) ||
-		       !lvs_chance_get(x->ns->chances, cp->node.hash, (u32)jiffies, &o) ||
+	if (is_tcp && (!lvs_is_begun(cp) || !(READ_ONCE(cp->flags) & LVS_CONN_UNANSWERED) ||
+		       !lvs_syn_store_get(x->ns->syn_store, cp->node.hash, (u32)jiffies, &o) ||
 		       lvs_seq(x->skb, q->pkt.l4) != o.syn.seq))
 		return false;
 	sender = lvs_sender(x, cp, lvs_is_from_addressee(x, q));

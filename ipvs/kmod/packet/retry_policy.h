@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Second chances, pure: built in user space, too.
+ * Decides when another server gets a connection, and stores SYNs for that.  Pure: also built in user space.
  *
  * When a server does not take a connection, another server gets it.  With TCP this is possible as
  * long as no server has answered the client or got its data: then no data is lost or sent twice,
@@ -13,7 +13,7 @@
  * Memory.  A client sends its SYN once and then waits, so the module keeps a copy of
  * each SYN for ten seconds, with the servers that have failed the connection.  The copies
  * are in a set-associative table of fixed size.  A full set evicts its oldest entry.
- * That connection then gets its second chance when the client repeats the SYN.
+ * That connection is then retried when the client repeats the SYN.
  */
 #ifndef LVS_PACKET_RETRY_POLICY_H
 #define LVS_PACKET_RETRY_POLICY_H
@@ -21,14 +21,14 @@
 #include "sched/fallback.h"
 
 enum {
-	LVS_CHANCE_WAYS = 4,			/* openings in a set */
-	LVS_CHANCE_LOCKS = 16,
-	LVS_CHANCE_PACKET = 88,			/* IPv6 with 28 octets of TCP options */
-	LVS_CHANCE_JIFFIES = 10 * HZ,
+	LVS_SYN_STORE_WAYS = 4,			/* openings in a set */
+	LVS_SYN_STORE_LOCKS = 16,
+	LVS_SYN_STORE_PACKET = 88,		/* IPv6 with 28 octets of TCP options */
+	LVS_SYN_STORE_JIFFIES = 10 * HZ,
 	/* A SYN that comes sooner after another was duplicated by the network. */
-	LVS_CHANCE_REPEAT = HZ / 5,
+	LVS_RETRY_DUPLICATE = HZ / 5,
 	/* This many consecutive failures, with any clients, mean that a server is down. */
-	LVS_CHANCE_STREAK = 3,
+	LVS_RETRY_STREAK = 3,
 };
 
 struct lvs_syn {
@@ -46,36 +46,36 @@ struct lvs_opening {
 	struct lvs_syn syn;
 	u32 n_tried;
 	u32 tried[LVS_TRIED_MAX];	/* server->id */
-	u8 packet[LVS_CHANCE_PACKET];
+	u8 packet[LVS_SYN_STORE_PACKET];
 };
 
-struct lvs_chance_set {
-	struct lvs_opening way[LVS_CHANCE_WAYS];
+struct lvs_syn_store_set {
+	struct lvs_opening way[LVS_SYN_STORE_WAYS];
 };
 
-struct lvs_chances {
+struct lvs_syn_store {
 	u32 n_sets;			/* a power of two */
-	spinlock_t lock[LVS_CHANCE_LOCKS];
-	struct lvs_chance_set set[];
+	spinlock_t lock[LVS_SYN_STORE_LOCKS];
+	struct lvs_syn_store_set set[];
 };
 
 /* Stores @syn and its @syn->len octets at @packet.  A repeated SYN keeps its list of failed
  * servers.  These functions are [packet]. */
-void lvs_chance_keep(struct lvs_chances *c, const struct lvs_syn *syn, const void *packet);
+void lvs_syn_store_save(struct lvs_syn_store *c, const struct lvs_syn *syn, const void *packet);
 /* Copies the opening of the connection with this hash.  False: it is no longer stored. */
-bool lvs_chance_get(struct lvs_chances *c, u32 hash, u32 now, struct lvs_opening *copy);
+bool lvs_syn_store_get(struct lvs_syn_store *c, u32 hash, u32 now, struct lvs_opening *copy);
 /* Fills *@tried with the servers that have failed the opening, and adds server @id.  False: @id
  * was tried before, or LVS_TRIED_MAX servers were. */
-bool lvs_chance_next(struct lvs_chances *c, u32 hash, u32 seq, u32 now, u32 id,
-		     struct lvs_tried *tried);
+bool lvs_syn_store_add_tried(struct lvs_syn_store *c, u32 hash, u32 seq, u32 now, u32 id,
+			     struct lvs_tried *tried);
 /* Records that the opening has moved on from the servers in @tried. */
-void lvs_chance_moved(struct lvs_chances *c, u32 hash, u32 seq, u32 now,
-		      const struct lvs_tried *tried);
+void lvs_syn_store_set_tried(struct lvs_syn_store *c, u32 hash, u32 seq, u32 now,
+			     const struct lvs_tried *tried);
 
 /* -------- the decision */
 
 /* The facts when a packet from the client comes for a connection. */
-struct lvs_signs {
+struct lvs_retry_facts {
 	u8 proto;
 	bool opening;		/* TCP: it is a SYN, and nothing but SYNs came before */
 	bool answered;		/* the server has answered */
@@ -93,12 +93,12 @@ struct lvs_signs {
 	u32 streak;		/* failures of the server since its last answer */
 };
 
-enum lvs_chance {
-	LVS_CHANCE_STAY,	/* nothing is wrong */
-	LVS_CHANCE_WAIT,	/* a repeated SYN; the same server gets it, as it may be up */
-	LVS_CHANCE_MOVE,	/* another server gets the packet */
+enum lvs_retry_action {
+	LVS_ACTION_STAY,	/* nothing is wrong */
+	LVS_ACTION_WAIT,	/* a repeated SYN; the same server gets it, as it may be up */
+	LVS_ACTION_MOVE,	/* another server gets the packet */
 };
-enum lvs_chance lvs_chance_of(const struct lvs_signs *s);
+enum lvs_retry_action lvs_retry_decide(const struct lvs_retry_facts *s);
 
 /* The sender of a reset or of an ICMP error.  A source address proves nothing. */
 enum lvs_sender {

@@ -200,7 +200,7 @@ static unsigned int lvs_push_ip4(struct lvs_ctx *x, const struct lvs_outer *o, u
 	/* With DF, the kernel sets the ID to 0.  That needs ignore_df to be still clear. */
 	ip_select_ident(net, skb, NULL);
 	skb->ignore_df = 1;
-	if (x->fast || x->travels) {
+	if (x->fast || x->candidate) {
 		ip->tot_len = htons((u16)skb->len);
 		ip_send_check(ip);
 		if (x->fast)
@@ -234,7 +234,7 @@ static unsigned int lvs_push_ip6(struct lvs_ctx *x, const struct lvs_outer *o, u
 	ip->payload_len = htons((u16)(skb->len - sizeof(*ip)));
 	if (x->fast)
 		return lvs_fast_output(skb, skb_dst(skb), AF_INET6);
-	if (x->travels)
+	if (x->candidate)
 		lvs_fast_wrapped(skb, sizeof(*ip));
 	ip6_local_out(x->ns->net, NULL, skb);
 	return NF_STOLEN;
@@ -358,11 +358,11 @@ unsigned int lvs_xmit_tunnel(struct lvs_ctx *x, struct lvs_conn *cp)
 	    nf_conntrack_confirm(x->skb) != NF_ACCEPT)
 		return NF_DROP;
 	nf_reset_ct(x->skb);
-	x->travels = false;
+	x->candidate = false;
 	if (x->hook == NF_INET_LOCAL_IN && x->ns->fast && !x->fast)
 		lvs_fast_passed(x, cp, LVS_DIR_IN, dst);
 	verdict = lvs_encapsulate(x, dst, &o);
-	if (x->travels)
+	if (x->candidate)
 		lvs_fast_sent();
 	return verdict;
 }

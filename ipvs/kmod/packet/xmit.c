@@ -77,7 +77,7 @@ static __always_inline unsigned int lvs_xmit_routed(struct lvs_ctx *x, struct lv
 		return lvs_deliver_local(x, cp, dst);
 	if (masq && unlikely(lvs_crosses_boundary(x, cp, false)))
 		return NF_DROP;
-	if (unlikely(!lvs_decrement_ttl_here(x)))
+	if (unlikely(!lvs_decrement_ttl_inline(x)))
 		return NF_DROP;
 	if (unlikely(lvs_too_big(x, dst_mtu(dst), true)))
 		return NF_DROP;
@@ -91,7 +91,7 @@ static __always_inline unsigned int lvs_xmit_routed(struct lvs_ctx *x, struct lv
 	/* lvs_too_big() has checked the size.  A packet reassembled from fragments with DF has DF set as
 	 * well, so it must be ignored here. */
 	x->skb->ignore_df = 1;
-	lvs_untrack_here(x->skb, cp);
+	lvs_untrack_inline(x->skb, cp);
 	if (x->hook == NF_INET_LOCAL_IN && x->ns->fast)
 		lvs_fast_passed(x, cp, LVS_DIR_IN, dst);
 	return lvs_send(x, dst);
@@ -181,7 +181,7 @@ unsigned int lvs_reply(struct lvs_ctx *x, struct lvs_conn *cp)
 	struct sk_buff *skb = x->skb;
 	u32 flags = READ_ONCE(cp->flags);
 
-	if (unlikely(flags & (LVS_CONN_UNSURE | LVS_CONN_LATE)) &&
+	if (unlikely(flags & (LVS_CONN_UNANSWERED | LVS_CONN_LATE)) &&
 	    (flags & LVS_CONN_LATE ? !lvs_late_reply(x, cp) : lvs_retry_reset(x, cp)))
 		return NF_DROP;
 	lvs_count_out(cp->dest, skb->len);

@@ -97,7 +97,7 @@ void lvs_cache_expire(struct lvs_cache *c, unsigned long now, int expiration)
 	}
 }
 
-struct lvs_load lvs_load_local(const struct lvs_server *s)
+struct lvs_load lvs_load_locality(const struct lvs_server *s)
 {
 	struct lvs_load l = lvs_load_wlc(s);
 
@@ -110,9 +110,9 @@ static u64 lvs_random64(void)
 	return (u64)lvs_random_below(U32_MAX) << 32 | lvs_random_below(U32_MAX);
 }
 
-int lvs_local_start(struct lvs_sched_inst *inst, u32 members)
+int lvs_locality_start(struct lvs_sched_inst *inst, u32 members)
 {
-	struct lvs_local *l = lvs_sched_priv(inst);
+	struct lvs_locality *l = lvs_sched_priv(inst);
 	int err;
 
 	spin_lock_init(&l->cache.lock);
@@ -123,16 +123,16 @@ int lvs_local_start(struct lvs_sched_inst *inst, u32 members)
 				    GFP_KERNEL_ACCOUNT);
 	if (!l->cache.entries)
 		return -ENOMEM;
-	err = lvs_best_start(inst, lvs_load_local);
+	err = lvs_tournament_start(inst, lvs_load_locality);
 	if (err)
 		kvfree(l->cache.entries);
 	return err;
 }
 
-void lvs_local_stop(struct lvs_sched_inst *inst)
+void lvs_locality_stop(struct lvs_sched_inst *inst)
 {
-	struct lvs_local *l = lvs_sched_priv(inst);
+	struct lvs_locality *l = lvs_sched_priv(inst);
 
-	lvs_best_stop(inst);
+	lvs_tournament_stop(inst);
 	kvfree(l->cache.entries);
 }

@@ -35,13 +35,13 @@ struct lvs_cache {
 };
 
 /* The beginning of inst->priv of lblc and lblcr. */
-struct lvs_local {
-	struct lvs_best best;
+struct lvs_locality {
+	struct lvs_tournament best;
 	struct lvs_cache cache;
 };
 
-int lvs_local_start(struct lvs_sched_inst *inst, u32 members);
-void lvs_local_stop(struct lvs_sched_inst *inst);
+int lvs_locality_start(struct lvs_sched_inst *inst, u32 members);
+void lvs_locality_stop(struct lvs_sched_inst *inst);
 
 /* Negative if another CPU read the clock after @now and stored it in @then. */
 static inline s32 lvs_cache_age(u32 then, u32 now)
@@ -50,21 +50,21 @@ static inline s32 lvs_cache_age(u32 then, u32 now)
 }
 
 /* The load for wlc, with @roomy filled in. */
-struct lvs_load lvs_load_local(const struct lvs_server *s);
+struct lvs_load lvs_load_locality(const struct lvs_server *s);
 
 /* More active connections than its weight, while another has room. */
-static inline bool lvs_local_overloaded(struct lvs_sched_inst *inst, const struct lvs_server *s)
+static inline bool lvs_locality_overloaded(struct lvs_sched_inst *inst, const struct lvs_server *s)
 {
-	const struct lvs_local *l = lvs_sched_priv(inst);
+	const struct lvs_locality *l = lvs_sched_priv(inst);
 
 	return atomic_read(&s->active) > READ_ONCE(s->weight) && READ_ONCE(l->best.roomy);
 }
 
-static inline struct lvs_server *lvs_local_server(struct lvs_sched_inst *inst, u32 id)
+static inline struct lvs_server *lvs_locality_server(struct lvs_sched_inst *inst, u32 id)
 {
-	const struct lvs_local *l = lvs_sched_priv(inst);
+	const struct lvs_locality *l = lvs_sched_priv(inst);
 
-	return id ? lvs_seats_find(rcu_dereference(l->best.seats), id) : NULL;
+	return id ? lvs_server_array_find(rcu_dereference(l->best.seats), id) : NULL;
 }
 
 /* The entry of @p's destination, marked as seen.  NULL: there is none, or it is older than

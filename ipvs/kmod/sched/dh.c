@@ -4,7 +4,6 @@
  * slot each, again and again; weights do not matter.  If the server in the slot of
  * an address takes no new connections, dh chooses no other one.
  */
-#include "sched/registry.h"
 #include "sched/slots.h"
 
 static int dh_start(struct lvs_sched_inst *inst)

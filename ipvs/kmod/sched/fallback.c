@@ -7,10 +7,9 @@
  */
 #include "lib/hash.h"
 #include "sched/fallback.h"
-#include "sched/registry.h"
 #include "sched/tournament.h"
 
-enum { LVS_OTHER_SCAN = 256 };		/* only this many of the newest servers are scanned */
+enum { LVS_FALLBACK_SCAN = 256 };	/* only this many of the newest servers are scanned */
 
 /* 65,536 times the logarithm of @n to base 2, nearly. */
 static u32 lvs_log2(u32 n)
@@ -47,14 +46,14 @@ bool lvs_was_tried(const struct lvs_tried *tried, const struct lvs_server *s)
 }
 
 /* Can @s take the connection?  A scheduler that compares loads must accept it, too. */
-static bool lvs_is_other(struct lvs_sched_inst *inst, const struct lvs_tried *tried,
-			 const struct lvs_server *s)
+static bool lvs_is_fallback(struct lvs_sched_inst *inst, const struct lvs_tried *tried,
+			    const struct lvs_server *s)
 {
-	const struct lvs_best *best = lvs_sched_priv(inst);
+	const struct lvs_tournament *best = lvs_sched_priv(inst);
 
 	return lvs_server_eligible(s) && !(READ_ONCE(s->flags) & LVS_SERVER_SILENT) &&
 	       !lvs_was_tried(tried, s) &&
-	       (inst->ops->pick != lvs_best_pick || best->load(s).weight);
+	       (inst->ops->pick != lvs_tournament_pick || best->load(s).weight);
 }
 
 bool lvs_sched_hashes(const struct lvs_pool *pool)
@@ -64,28 +63,28 @@ bool lvs_sched_hashes(const struct lvs_pool *pool)
 	return inst && (inst->ops == &lvs_sched_sh || inst->ops == &lvs_sched_mh || inst->ops == &lvs_sched_dh);
 }
 
-bool lvs_sched_has_other(const struct lvs_pool *pool, const struct lvs_tried *tried)
+bool lvs_sched_has_fallback(const struct lvs_pool *pool, const struct lvs_tried *tried)
 {
 	struct lvs_sched_inst *inst = rcu_dereference(pool->inst);
-	u32 left = inst ? LVS_OTHER_SCAN : 0;
+	u32 left = inst ? LVS_FALLBACK_SCAN : 0;
 	const struct lvs_server *s;
 
 	list_for_each_entry_rcu(s, &pool->servers, list) {
 		if (!left--)
 			break;
 		LVS_STEP();
-		if (lvs_is_other(inst, tried, s))
+		if (lvs_is_fallback(inst, tried, s))
 			return true;
 	}
 	return false;
 }
 
-static struct lvs_load lvs_other_load(struct lvs_sched_inst *inst, const struct lvs_pick *p,
-				      const struct lvs_server *s)
+static struct lvs_load lvs_fallback_load(struct lvs_sched_inst *inst, const struct lvs_pick *p,
+					 const struct lvs_server *s)
 {
-	const struct lvs_best *best = lvs_sched_priv(inst);
+	const struct lvs_tournament *best = lvs_sched_priv(inst);
 
-	if (inst->ops->pick == lvs_best_pick)
+	if (inst->ops->pick == lvs_tournament_pick)
 		return best->load(s);
 	if (inst->ops == &lvs_sched_dh)
 		return lvs_load_hash(s, p->af, &p->daddr);
@@ -94,21 +93,21 @@ static struct lvs_load lvs_other_load(struct lvs_sched_inst *inst, const struct 
 	return lvs_load_wlc(s);
 }
 
-struct lvs_server *lvs_sched_other(struct lvs_pool *pool, const struct lvs_pick *p,
-				   const struct lvs_tried *tried)
+struct lvs_server *lvs_sched_fallback(struct lvs_pool *pool, const struct lvs_pick *p,
+				      const struct lvs_tried *tried)
 {
 	struct lvs_sched_inst *inst = rcu_dereference(pool->inst);
 	struct lvs_load load, least = LVS_LOAD_NONE;
 	struct lvs_server *s, *found = NULL;
-	u32 left = inst ? LVS_OTHER_SCAN : 0;
+	u32 left = inst ? LVS_FALLBACK_SCAN : 0;
 
 	list_for_each_entry_rcu(s, &pool->servers, list) {
 		if (!left--)
 			break;
 		LVS_STEP();
-		if (!lvs_is_other(inst, tried, s))
+		if (!lvs_is_fallback(inst, tried, s))
 			continue;
-		load = lvs_other_load(inst, p, s);
+		load = lvs_fallback_load(inst, p, s);
 		if (!found || lvs_load_less(load.load, load.weight, least.load, least.weight)) {
 			found = s;
 			least = load;

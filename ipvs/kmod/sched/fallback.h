@@ -14,11 +14,11 @@ struct lvs_tried {
 bool lvs_was_tried(const struct lvs_tried *tried, const struct lvs_server *s);
 /* The best server that has not failed the connection and is not SILENT; NULL: none.
  * Called as pick is. */
-struct lvs_server *lvs_sched_other(struct lvs_pool *pool, const struct lvs_pick *p,
-				   const struct lvs_tried *tried);
+struct lvs_server *lvs_sched_fallback(struct lvs_pool *pool, const struct lvs_pick *p,
+				      const struct lvs_tried *tried);
 /* Does the scheduler tie an address to a server by a hash? */
 bool lvs_sched_hashes(const struct lvs_pool *pool);
-/* Would lvs_sched_other() find a server? */
-bool lvs_sched_has_other(const struct lvs_pool *pool, const struct lvs_tried *tried);
+/* Would lvs_sched_fallback() find a server? */
+bool lvs_sched_has_fallback(const struct lvs_pool *pool, const struct lvs_tried *tried);
 
 #endif

@@ -14,7 +14,7 @@ static struct lvs_load fo_load(const struct lvs_server *s)
 
 static int fo_start(struct lvs_sched_inst *inst)
 {
-	return lvs_best_start(inst, fo_load);
+	return lvs_tournament_start(inst, fo_load);
 }
 
-LVS_SCHED_BEST(fo, fo_start, true, false);
+LVS_SCHED_TOURNAMENT(fo, fo_start, true, false);

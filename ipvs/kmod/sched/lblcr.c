@@ -7,11 +7,10 @@
  * change for lblcr_expiration, its most loaded server leaves it.
  */
 #include "sched/cache.h"
-#include "sched/registry.h"
 
 static int lblcr_start(struct lvs_sched_inst *inst)
 {
-	return lvs_local_start(inst, LVS_CACHE_MEMBERS);
+	return lvs_locality_start(inst, LVS_CACHE_MEMBERS);
 }
 
 static bool lblcr_less(const struct lvs_server *a, const struct lvs_server *b)
@@ -26,7 +25,7 @@ static struct lvs_server *lblcr_least(struct lvs_sched_inst *inst, const struct 
 	u32 i;
 
 	for (i = 0; i < LVS_CACHE_MEMBERS; i++) {
-		s = lvs_local_server(inst, READ_ONCE(e->id[i]));
+		s = lvs_locality_server(inst, READ_ONCE(e->id[i]));
 		if (s && lvs_server_eligible(s) && (!least || lblcr_less(s, least)))
 			least = s;
 	}
@@ -40,7 +39,7 @@ static u32 lblcr_worst(struct lvs_sched_inst *inst, const struct lvs_entry *e)
 	u32 i, worst = 0;
 
 	for (i = 0; i < LVS_CACHE_MEMBERS && e->id[i]; i++) {
-		s = lvs_local_server(inst, e->id[i]);
+		s = lvs_locality_server(inst, e->id[i]);
 		if (!s || READ_ONCE(s->weight) <= 0)
 			return i;
 		if (!most || lblcr_less(most, s)) {
@@ -94,7 +93,7 @@ static bool lblcr_is_old(const struct lvs_entry *e, u32 now, int expiration)
 static void lblcr_shrink(struct lvs_sched_inst *inst, struct lvs_entry *e, u32 now,
 			 int expiration)
 {
-	struct lvs_local *l = lvs_sched_priv(inst);
+	struct lvs_locality *l = lvs_sched_priv(inst);
 
 	spin_lock(&l->cache.lock);
 	if (lblcr_is_old(e, now, expiration))
@@ -105,15 +104,15 @@ static void lblcr_shrink(struct lvs_sched_inst *inst, struct lvs_entry *e, u32 n
 static struct lvs_server *lblcr_pick(struct lvs_sched_inst *inst, const struct lvs_pick *p)
 {
 	int expiration = READ_ONCE(inst->pool->env->lblcr_expiration);
-	struct lvs_local *l = lvs_sched_priv(inst);
+	struct lvs_locality *l = lvs_sched_priv(inst);
 	struct lvs_entry *e = lvs_cache_find(&l->cache, p, expiration);
 	struct lvs_server *s = e ? lblcr_least(inst, e) : NULL;
 
 	if (e && lblcr_is_old(e, (u32)p->now, expiration))
 		lblcr_shrink(inst, e, (u32)p->now, expiration);
-	if (s && !lvs_local_overloaded(inst, s))
+	if (s && !lvs_locality_overloaded(inst, s))
 		return s;
-	s = lvs_best_pick(inst, p);
+	s = lvs_tournament_pick(inst, p);
 	if (!s)
 		return NULL;
 	if (e) {
@@ -128,23 +127,23 @@ static struct lvs_server *lblcr_pick(struct lvs_sched_inst *inst, const struct l
 
 static void lblcr_tick(struct lvs_sched_inst *inst, unsigned long now)
 {
-	struct lvs_local *l = lvs_sched_priv(inst);
+	struct lvs_locality *l = lvs_sched_priv(inst);
 
 	lvs_cache_expire(&l->cache, now, READ_ONCE(inst->pool->env->lblcr_expiration));
 }
 
 const struct lvs_sched_ops lvs_sched_lblcr = {
 	.name = "lblcr",
-	.inst_size = sizeof(struct lvs_local),
+	.inst_size = sizeof(struct lvs_locality),
 	.node_size = sizeof(struct lvs_seat),
 	.wants_active = true,
 	.wants_total = true,
 	.start = lblcr_start,
-	.stop = lvs_local_stop,
-	.server_added = lvs_best_added,
-	.server_removed = lvs_best_removed,
-	.server_edited = lvs_best_edited,
-	.counts_changed = lvs_best_counts,
+	.stop = lvs_locality_stop,
+	.server_added = lvs_tournament_added,
+	.server_removed = lvs_tournament_removed,
+	.server_edited = lvs_tournament_edited,
+	.counts_changed = lvs_tournament_counts,
 	.pick = lblcr_pick,
 	.tick = lblcr_tick,
 };

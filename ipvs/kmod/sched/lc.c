@@ -13,7 +13,7 @@ static struct lvs_load lc_load(const struct lvs_server *s)
 
 static int lc_start(struct lvs_sched_inst *inst)
 {
-	return lvs_best_start(inst, lc_load);
+	return lvs_tournament_start(inst, lc_load);
 }
 
-LVS_SCHED_BEST(lc, lc_start, true, true);
+LVS_SCHED_TOURNAMENT(lc, lc_start, true, true);

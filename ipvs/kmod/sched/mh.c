@@ -21,7 +21,7 @@
  * sees the old or the new server of a slot, and both are right.
  */
 #include "lib/hash.h"
-#include "sched/registry.h"
+#include "sched/sched.h"
 
 #define LVS_MH_NOBODY U16_MAX
 

@@ -17,7 +17,7 @@ static struct lvs_load nq_load(const struct lvs_server *s)
 
 static int nq_start(struct lvs_sched_inst *inst)
 {
-	return lvs_best_start(inst, nq_load);
+	return lvs_tournament_start(inst, nq_load);
 }
 
-LVS_SCHED_BEST(nq, nq_start, true, false);
+LVS_SCHED_TOURNAMENT(nq, nq_start, true, false);

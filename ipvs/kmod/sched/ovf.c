@@ -15,7 +15,7 @@ static struct lvs_load ovf_load(const struct lvs_server *s)
 
 static int ovf_start(struct lvs_sched_inst *inst)
 {
-	return lvs_best_start(inst, ovf_load);
+	return lvs_tournament_start(inst, ovf_load);
 }
 
-LVS_SCHED_BEST(ovf, ovf_start, true, false);
+LVS_SCHED_TOURNAMENT(ovf, ovf_start, true, false);

@@ -4,7 +4,6 @@
  * position survives every change of the list.  If the last server is removed, its
  * newer neighbour takes its place.
  */
-#include "sched/registry.h"
 #include "sched/tree.h"
 
 enum { LVS_RR_TRIES = 16 };
@@ -28,7 +27,7 @@ static int rr_start(struct lvs_sched_inst *inst)
 }
 
 /* The first server at @seat or newer. */
-static struct lvs_server *rr_newer(const struct lvs_seats *t, u32 seat)
+static struct lvs_server *rr_newer(const struct lvs_server_array *t, u32 seat)
 {
 	for (; seat < t->end; seat++)
 		if (t->at[seat])
@@ -76,7 +75,7 @@ static void rr_counts(struct lvs_sched_inst *inst, struct lvs_server *s)
 static struct lvs_server *rr_pick(struct lvs_sched_inst *inst, const struct lvs_pick *p)
 {
 	struct lvs_rr *rr = lvs_sched_priv(inst);
-	const struct lvs_seats *t = lvs_tree_seats(inst);
+	const struct lvs_server_array *t = lvs_tree_seats(inst);
 	struct lvs_server *s;
 	u32 last, seat, tries;
 

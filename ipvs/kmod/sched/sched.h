@@ -31,7 +31,7 @@ struct lvs_sched_inst;
 enum {
 	LVS_SERVER_AVAILABLE = 1U << 0,	/* still in its service */
 	LVS_SERVER_OVERLOAD = 1U << 1,	/* at its upper threshold */
-	/* It has missed an ARP or ND probe.  Schedulers still pick it; see lvs_sched_other(). */
+	/* It has missed an ARP or ND probe.  Schedulers still pick it; see lvs_sched_fallback(). */
 	LVS_SERVER_SILENT = 1U << 2,
 };
 
@@ -202,5 +202,10 @@ static inline void lvs_sched_counts(struct lvs_pool *pool, struct lvs_server *s,
 		     (total && inst->ops->wants_total)))
 		inst->ops->counts_changed(inst, s);
 }
+
+/* Each scheduler is a file of this folder that exports only its ops. */
+extern const struct lvs_sched_ops lvs_sched_rr, lvs_sched_wrr, lvs_sched_lc, lvs_sched_wlc,
+	lvs_sched_lblc, lvs_sched_lblcr, lvs_sched_dh, lvs_sched_sh, lvs_sched_sed,
+	lvs_sched_nq, lvs_sched_fo, lvs_sched_ovf, lvs_sched_mh, lvs_sched_twos;
 
 #endif

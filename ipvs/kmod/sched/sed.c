@@ -15,7 +15,7 @@ static struct lvs_load sed_load(const struct lvs_server *s)
 
 static int sed_start(struct lvs_sched_inst *inst)
 {
-	return lvs_best_start(inst, sed_load);
+	return lvs_tournament_start(inst, sed_load);
 }
 
-LVS_SCHED_BEST(sed, sed_start, true, false);
+LVS_SCHED_TOURNAMENT(sed, sed_start, true, false);

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "sched/server_array.h"
 
-enum { LVS_SEATS_MIN = 4, LVS_SEATS_SPARSE = 16 };
+enum { LVS_SERVER_ARRAY_MIN = 4, LVS_SERVER_ARRAY_SPARSE = 16 };
 
-struct lvs_seats *lvs_seats_make(const struct lvs_pool *pool, size_t extra_per_seat)
+struct lvs_server_array *lvs_server_array_alloc(const struct lvs_pool *pool, size_t extra_per_seat)
 {
-	struct lvs_seats *t;
+	struct lvs_server_array *t;
 	struct lvs_server *s;
-	u32 n = 0, cap = LVS_SEATS_MIN;
+	u32 n = 0, cap = LVS_SERVER_ARRAY_MIN;
 	size_t size;
 
 	list_for_each_entry(s, &pool->servers, list)
@@ -20,7 +20,7 @@ struct lvs_seats *lvs_seats_make(const struct lvs_pool *pool, size_t extra_per_s
 		return NULL;
 	t->cap = cap;
 	t->end = n;
-	t->id = (u32 *)((u8 *)lvs_seats_extra(t) + cap * extra_per_seat);
+	t->id = (u32 *)((u8 *)lvs_server_array_extra(t) + cap * extra_per_seat);
 	list_for_each_entry(s, &pool->servers, list) {
 		t->at[--n] = s;
 		t->id[n] = s->id;
@@ -37,7 +37,7 @@ static void lvs_seat_set(struct lvs_sched_inst *inst, const struct lvs_server *s
 		WRITE_ONCE(seat->no, no);
 }
 
-void lvs_seats_tell(struct lvs_sched_inst *inst, const struct lvs_seats *t)
+void lvs_server_array_set_seats(struct lvs_sched_inst *inst, const struct lvs_server_array *t)
 {
 	u32 i;
 
@@ -46,12 +46,12 @@ void lvs_seats_tell(struct lvs_sched_inst *inst, const struct lvs_seats *t)
 			lvs_seat_set(inst, t->at[i], i + 1);
 }
 
-bool lvs_seats_unfit(const struct lvs_seats *t, const struct lvs_pool *pool)
+bool lvs_server_array_unfit(const struct lvs_server_array *t, const struct lvs_pool *pool)
 {
-	return t->end == t->cap || t->cap / LVS_SEATS_SPARSE > pool->n_servers + 1;
+	return t->end == t->cap || t->cap / LVS_SERVER_ARRAY_SPARSE > pool->n_servers + 1;
 }
 
-u32 lvs_seats_give(struct lvs_sched_inst *inst, struct lvs_seats *t, struct lvs_server *s)
+u32 lvs_server_array_add(struct lvs_sched_inst *inst, struct lvs_server_array *t, struct lvs_server *s)
 {
 	u32 seat = t->end;
 
@@ -62,7 +62,7 @@ u32 lvs_seats_give(struct lvs_sched_inst *inst, struct lvs_seats *t, struct lvs_
 	return seat;
 }
 
-u32 lvs_seats_leave(struct lvs_sched_inst *inst, struct lvs_seats *t, struct lvs_server *s)
+u32 lvs_server_array_remove(struct lvs_sched_inst *inst, struct lvs_server_array *t, struct lvs_server *s)
 {
 	u32 seat = lvs_seat_of(inst, s);
 
@@ -73,7 +73,7 @@ u32 lvs_seats_leave(struct lvs_sched_inst *inst, struct lvs_seats *t, struct lvs
 	return seat;
 }
 
-struct lvs_server *lvs_seats_find(const struct lvs_seats *t, u32 id)
+struct lvs_server *lvs_server_array_find(const struct lvs_server_array *t, u32 id)
 {
 	u32 low = 0, high = smp_load_acquire(&t->end), mid;
 

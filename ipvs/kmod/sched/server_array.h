@@ -21,7 +21,7 @@ struct lvs_seat {
 	u32 no;				/* seat + 1; 0: none */
 };
 
-struct lvs_seats {
+struct lvs_server_array {
 	struct rcu_head rcu;
 	u32 cap;			/* a power of two */
 	u32 end;			/* the first seat never given */
@@ -29,7 +29,7 @@ struct lvs_seats {
 	struct lvs_server *at[];	/* NULL: removed; READ_ONCE */
 };
 
-static inline void *lvs_seats_extra(const struct lvs_seats *t)
+static inline void *lvs_server_array_extra(const struct lvs_server_array *t)
 {
 	return (void *)&t->at[t->cap];
 }
@@ -44,16 +44,16 @@ static inline u32 lvs_seat_of(const struct lvs_sched_inst *inst, const struct lv
 
 /* Puts the pool's servers into a new array, with room for more; NULL without memory.  Their nodes
  * are not updated yet. */
-struct lvs_seats *lvs_seats_make(const struct lvs_pool *pool, size_t extra_per_seat);
+struct lvs_server_array *lvs_server_array_alloc(const struct lvs_pool *pool, size_t extra_per_seat);
 /* Stores each server's seat in its node. */
-void lvs_seats_tell(struct lvs_sched_inst *inst, const struct lvs_seats *t);
+void lvs_server_array_set_seats(struct lvs_sched_inst *inst, const struct lvs_server_array *t);
 /* Is there no seat left, or far too many of them? */
-bool lvs_seats_unfit(const struct lvs_seats *t, const struct lvs_pool *pool);
+bool lvs_server_array_unfit(const struct lvs_server_array *t, const struct lvs_pool *pool);
 /* Gives @s the next seat.  There must be a free one. */
-u32 lvs_seats_give(struct lvs_sched_inst *inst, struct lvs_seats *t, struct lvs_server *s);
+u32 lvs_server_array_add(struct lvs_sched_inst *inst, struct lvs_server_array *t, struct lvs_server *s);
 /* Returns the seat that got free. */
-u32 lvs_seats_leave(struct lvs_sched_inst *inst, struct lvs_seats *t, struct lvs_server *s);
+u32 lvs_server_array_remove(struct lvs_sched_inst *inst, struct lvs_server_array *t, struct lvs_server *s);
 /* The server with this id if it is still there. */
-struct lvs_server *lvs_seats_find(const struct lvs_seats *t, u32 id);
+struct lvs_server *lvs_server_array_find(const struct lvs_server_array *t, u32 id);
 
 #endif

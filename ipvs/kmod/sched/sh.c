@@ -5,7 +5,6 @@
  * service change this: with SCHED1, sh tries other slots if the server in the first
  * one takes no new connections.  With SCHED2, the key includes the client's port.
  */
-#include "sched/registry.h"
 #include "sched/slots.h"
 
 static int sh_start(struct lvs_sched_inst *inst)

@@ -27,7 +27,7 @@
 struct lvs_load {
 	u64 load;			/* up to LVS_LOAD_MAX */
 	u32 weight;
-	u32 roomy;			/* 1: counted in lvs_best.roomy */
+	u32 roomy;			/* 1: counted in lvs_tournament.roomy */
 };
 
 /* Loses every match.  For an empty seat, or a server that must not be picked. */
@@ -35,7 +35,7 @@ struct lvs_load {
 
 typedef struct lvs_load (*lvs_load_fn)(const struct lvs_server *s);
 
-/* Behind the seats of lvs_best.seats. */
+/* Behind the seats of lvs_tournament.seats. */
 struct lvs_matches {
 	struct lvs_load *load;		/* one for each seat */
 	u64 *bar;			/* for each match, the smallest key that loses it */
@@ -43,8 +43,8 @@ struct lvs_matches {
 };
 
 /* The beginning of inst->priv. */
-struct lvs_best {
-	struct lvs_seats __rcu *seats;
+struct lvs_tournament {
+	struct lvs_server_array __rcu *seats;
 	lvs_load_fn load;
 	struct lvs_server *champion;	/* READ_ONCE; NULL: no server is eligible */
 	u32 roomy;			/* READ_ONCE */
@@ -53,13 +53,13 @@ struct lvs_best {
 	struct lvs_matches match;	/* inst->lock protects this and @wide */
 };
 
-int lvs_best_start(struct lvs_sched_inst *inst, lvs_load_fn load);
-void lvs_best_stop(struct lvs_sched_inst *inst);
-int lvs_best_added(struct lvs_sched_inst *inst, struct lvs_server *s);
-void lvs_best_removed(struct lvs_sched_inst *inst, struct lvs_server *s);
-void lvs_best_edited(struct lvs_sched_inst *inst, struct lvs_server *s);
-void lvs_best_counts(struct lvs_sched_inst *inst, struct lvs_server *s);
-struct lvs_server *lvs_best_pick(struct lvs_sched_inst *inst, const struct lvs_pick *p);
+int lvs_tournament_start(struct lvs_sched_inst *inst, lvs_load_fn load);
+void lvs_tournament_stop(struct lvs_sched_inst *inst);
+int lvs_tournament_added(struct lvs_sched_inst *inst, struct lvs_server *s);
+void lvs_tournament_removed(struct lvs_sched_inst *inst, struct lvs_server *s);
+void lvs_tournament_edited(struct lvs_sched_inst *inst, struct lvs_server *s);
+void lvs_tournament_counts(struct lvs_sched_inst *inst, struct lvs_server *s);
+struct lvs_server *lvs_tournament_pick(struct lvs_sched_inst *inst, const struct lvs_pick *p);
 
 /* Does @s have fewer active connections than half its weight, and is it below its upper
  * threshold? */
@@ -86,20 +86,20 @@ static inline u64 lvs_server_active_load(const struct lvs_server *s)
 	return (u64)max(atomic_read(&s->active), 0);
 }
 
-#define LVS_SCHED_BEST(name_, start_, active_, total_)                        \
+#define LVS_SCHED_TOURNAMENT(name_, start_, active_, total_)                  \
 	const struct lvs_sched_ops lvs_sched_##name_ = {                      \
 		.name = #name_,                                               \
-		.inst_size = sizeof(struct lvs_best),                         \
+		.inst_size = sizeof(struct lvs_tournament),                   \
 		.node_size = sizeof(struct lvs_seat),                         \
 		.wants_active = active_,                                      \
 		.wants_total = total_,                                        \
 		.start = start_,                                              \
-		.stop = lvs_best_stop,                                        \
-		.server_added = lvs_best_added,                               \
-		.server_removed = lvs_best_removed,                           \
-		.server_edited = lvs_best_edited,                             \
-		.counts_changed = lvs_best_counts,                            \
-		.pick = lvs_best_pick,                                        \
+		.stop = lvs_tournament_stop,                                  \
+		.server_added = lvs_tournament_added,                         \
+		.server_removed = lvs_tournament_removed,                     \
+		.server_edited = lvs_tournament_edited,                       \
+		.counts_changed = lvs_tournament_counts,                      \
+		.pick = lvs_tournament_pick,                                  \
 	}
 
 #endif

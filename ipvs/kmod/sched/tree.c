@@ -8,7 +8,7 @@ static u64 lvs_tree_join(const struct lvs_tree *tree, const u64 *v, u32 i)
 	return tree->kind == LVS_TREE_SUM ? a + b : max(a, b);
 }
 
-static void lvs_tree_put(const struct lvs_tree *tree, struct lvs_seats *t, u32 seat, u64 value)
+static void lvs_tree_put(const struct lvs_tree *tree, struct lvs_server_array *t, u32 seat, u64 value)
 {
 	u64 *v = lvs_tree_nodes(t), joined;
 	u32 i;
@@ -25,7 +25,7 @@ static void lvs_tree_put(const struct lvs_tree *tree, struct lvs_seats *t, u32 s
 	}
 }
 
-static u64 lvs_tree_worth(const struct lvs_tree *tree, const struct lvs_seats *t, u32 seat)
+static u64 lvs_tree_worth(const struct lvs_tree *tree, const struct lvs_server_array *t, u32 seat)
 {
 	const struct lvs_server *s = t->at[seat];
 
@@ -34,7 +34,7 @@ static u64 lvs_tree_worth(const struct lvs_tree *tree, const struct lvs_seats *t
 
 /* Must be called with inst->lock held.  Checks again after writing: another CPU may have changed
  * the flags and skipped its update, because the old value matched. */
-static void lvs_tree_settle(const struct lvs_tree *tree, struct lvs_seats *t, u32 seat)
+static void lvs_tree_settle(const struct lvs_tree *tree, struct lvs_server_array *t, u32 seat)
 {
 	u64 *leaf = &lvs_tree_nodes(t)[t->cap + seat];
 	u64 worth;
@@ -45,10 +45,10 @@ static void lvs_tree_settle(const struct lvs_tree *tree, struct lvs_seats *t, u3
 	}
 }
 
-static struct lvs_seats *lvs_tree_make(struct lvs_sched_inst *inst)
+static struct lvs_server_array *lvs_tree_make(struct lvs_sched_inst *inst)
 {
 	struct lvs_tree *tree = lvs_sched_priv(inst);
-	struct lvs_seats *t = lvs_seats_make(inst->pool, 2 * sizeof(u64));
+	struct lvs_server_array *t = lvs_server_array_alloc(inst->pool, 2 * sizeof(u64));
 	u64 *v;
 	u32 i;
 
@@ -66,14 +66,14 @@ static struct lvs_seats *lvs_tree_make(struct lvs_sched_inst *inst)
 
 /* Replaces the tree with @t.  Another CPU may still change the old tree, so every
  * value is read a second time. */
-static void lvs_tree_replace(struct lvs_sched_inst *inst, struct lvs_seats *t)
+static void lvs_tree_replace(struct lvs_sched_inst *inst, struct lvs_server_array *t)
 {
 	struct lvs_tree *tree = lvs_sched_priv(inst);
-	struct lvs_seats *old = lvs_tree_seats_held(inst);
+	struct lvs_server_array *old = lvs_tree_seats_held(inst);
 	u32 i;
 
 	spin_lock_bh(&inst->lock);
-	lvs_seats_tell(inst, t);
+	lvs_server_array_set_seats(inst, t);
 	rcu_assign_pointer(tree->seats, t);
 	smp_mb();
 	for (i = 0; i < t->end; i++)
@@ -85,7 +85,7 @@ static void lvs_tree_replace(struct lvs_sched_inst *inst, struct lvs_seats *t)
 
 static int lvs_tree_remake(struct lvs_sched_inst *inst)
 {
-	struct lvs_seats *t = lvs_tree_make(inst);
+	struct lvs_server_array *t = lvs_tree_make(inst);
 
 	if (!t)
 		return -ENOMEM;
@@ -109,13 +109,13 @@ void lvs_tree_stop(struct lvs_sched_inst *inst)
 
 int lvs_tree_added(struct lvs_sched_inst *inst, struct lvs_server *s)
 {
-	struct lvs_seats *t = lvs_tree_seats_held(inst);
+	struct lvs_server_array *t = lvs_tree_seats_held(inst);
 	u32 seat;
 
-	if (lvs_seats_unfit(t, inst->pool))
+	if (lvs_server_array_unfit(t, inst->pool))
 		return lvs_tree_remake(inst);
 	spin_lock_bh(&inst->lock);
-	seat = lvs_seats_give(inst, t, s);
+	seat = lvs_server_array_add(inst, t, s);
 	smp_mb();
 	lvs_tree_settle(lvs_sched_priv(inst), t, seat);
 	spin_unlock_bh(&inst->lock);
@@ -124,11 +124,11 @@ int lvs_tree_added(struct lvs_sched_inst *inst, struct lvs_server *s)
 
 void lvs_tree_removed(struct lvs_sched_inst *inst, struct lvs_server *s)
 {
-	struct lvs_seats *t = lvs_tree_seats_held(inst);
+	struct lvs_server_array *t = lvs_tree_seats_held(inst);
 	u32 seat;
 
 	spin_lock_bh(&inst->lock);
-	seat = lvs_seats_leave(inst, t, s);
+	seat = lvs_server_array_remove(inst, t, s);
 	if (seat != LVS_NO_SEAT)
 		lvs_tree_settle(lvs_sched_priv(inst), t, seat);
 	spin_unlock_bh(&inst->lock);
@@ -137,7 +137,7 @@ void lvs_tree_removed(struct lvs_sched_inst *inst, struct lvs_server *s)
 void lvs_tree_refresh(struct lvs_sched_inst *inst, struct lvs_server *s)
 {
 	struct lvs_tree *tree = lvs_sched_priv(inst);
-	struct lvs_seats *t;
+	struct lvs_server_array *t;
 	u32 seat;
 
 	spin_lock_bh(&inst->lock);
@@ -162,7 +162,7 @@ static u32 lvs_tree_descend(const u64 *v, u32 cap, u32 i, u64 least)
 	return READ_ONCE(v[i]) < least ? 0 : i;
 }
 
-u32 lvs_tree_below(const struct lvs_seats *t, u32 seat, u64 least)
+u32 lvs_tree_below(const struct lvs_server_array *t, u32 seat, u64 least)
 {
 	const u64 *v = lvs_tree_nodes(t);
 	u32 cap = t->cap, i, leaf;

@@ -22,7 +22,7 @@ enum lvs_tree_kind { LVS_TREE_MAX, LVS_TREE_SUM };
 
 /* The beginning of inst->priv. */
 struct lvs_tree {
-	struct lvs_seats __rcu *seats;
+	struct lvs_server_array __rcu *seats;
 	lvs_value_fn value;
 	enum lvs_tree_kind kind;
 };
@@ -36,12 +36,12 @@ void lvs_tree_refresh(struct lvs_sched_inst *inst, struct lvs_server *s);
 
 /* Node 1 is the root, the children of i are 2i and 2i + 1, leaves start at cap.  Node 0 holds the
  * greatest value that any leaf has had in this array. */
-static inline u64 *lvs_tree_nodes(const struct lvs_seats *t)
+static inline u64 *lvs_tree_nodes(const struct lvs_server_array *t)
 {
-	return lvs_seats_extra(t);
+	return lvs_server_array_extra(t);
 }
 
-static inline struct lvs_seats *lvs_tree_seats(struct lvs_sched_inst *inst)
+static inline struct lvs_server_array *lvs_tree_seats(struct lvs_sched_inst *inst)
 {
 	struct lvs_tree *tree = lvs_sched_priv(inst);
 
@@ -49,7 +49,7 @@ static inline struct lvs_seats *lvs_tree_seats(struct lvs_sched_inst *inst)
 }
 
 /* For the sleepable calls. */
-static inline struct lvs_seats *lvs_tree_seats_held(struct lvs_sched_inst *inst)
+static inline struct lvs_server_array *lvs_tree_seats_held(struct lvs_sched_inst *inst)
 {
 	struct lvs_tree *tree = lvs_sched_priv(inst);
 
@@ -60,7 +60,7 @@ static inline struct lvs_seats *lvs_tree_seats_held(struct lvs_sched_inst *inst)
 static __always_inline void lvs_tree_counts(struct lvs_sched_inst *inst, struct lvs_server *s,
 					    lvs_value_fn value)
 {
-	const struct lvs_seats *t;
+	const struct lvs_server_array *t;
 	u32 seat;
 
 	/* Orders the caller's change of the counters before the reads below. */
@@ -74,6 +74,6 @@ static __always_inline void lvs_tree_counts(struct lvs_sched_inst *inst, struct 
 
 /* The highest seat below @seat whose value is at least @least, or LVS_NO_SEAT.  If @seat is
  * LVS_NO_SEAT, all seats are searched.  LVS_TREE_MAX only. */
-u32 lvs_tree_below(const struct lvs_seats *t, u32 seat, u64 least);
+u32 lvs_tree_below(const struct lvs_server_array *t, u32 seat, u64 least);
 
 #endif

@@ -4,7 +4,6 @@
  * weights, and takes the one with the smaller load per weight.  Both draws can
  * give the same server.
  */
-#include "sched/registry.h"
 #include "sched/tree.h"
 
 enum { LVS_TWOS_TRIES = 8 };
@@ -41,7 +40,7 @@ static u64 twos_random(u64 below)
 }
 
 /* The seat at offset @r in the sum of all weights. */
-static u32 twos_at(const struct lvs_seats *t, u64 r)
+static u32 twos_at(const struct lvs_server_array *t, u64 r)
 {
 	const u64 *v = lvs_tree_nodes(t);
 	u64 left;
@@ -64,7 +63,7 @@ static u32 twos_at(const struct lvs_seats *t, u64 r)
  * probability weight / greatest weight.  After a rejection the caller draws from the tree, so the
  * shares are exact.
  */
-static u32 twos_guess(const struct lvs_seats *t, u64 sum)
+static u32 twos_guess(const struct lvs_server_array *t, u64 sum)
 {
 	const u64 *v = lvs_tree_nodes(t);
 	u64 most = READ_ONCE(v[0]), all = most * READ_ONCE(t->end);
@@ -78,7 +77,7 @@ static u32 twos_guess(const struct lvs_seats *t, u64 sum)
 	return r % (u32)most < READ_ONCE(v[t->cap + seat]) ? seat : LVS_NO_SEAT;
 }
 
-static struct lvs_server *twos_draw(const struct lvs_seats *t)
+static struct lvs_server *twos_draw(const struct lvs_server_array *t)
 {
 	u64 sum = READ_ONCE(lvs_tree_nodes(t)[1]);
 	struct lvs_server *s;
@@ -95,7 +94,7 @@ static struct lvs_server *twos_draw(const struct lvs_seats *t)
 
 /* A draw fails if no server is eligible, or while the tree is being updated.  So try several
  * times. */
-static struct lvs_server *twos_draw_surely(const struct lvs_seats *t)
+static struct lvs_server *twos_draw_surely(const struct lvs_server_array *t)
 {
 	struct lvs_server *s = NULL;
 	u32 tries;
@@ -107,7 +106,7 @@ static struct lvs_server *twos_draw_surely(const struct lvs_seats *t)
 
 static struct lvs_server *twos_pick(struct lvs_sched_inst *inst, const struct lvs_pick *p)
 {
-	const struct lvs_seats *t = lvs_tree_seats(inst);
+	const struct lvs_server_array *t = lvs_tree_seats(inst);
 	struct lvs_server *a = twos_draw_surely(t), *b;
 
 	b = a ? twos_draw(t) : NULL;

@@ -4,7 +4,7 @@
 
 static int wlc_start(struct lvs_sched_inst *inst)
 {
-	return lvs_best_start(inst, lvs_load_wlc);
+	return lvs_tournament_start(inst, lvs_load_wlc);
 }
 
-LVS_SCHED_BEST(wlc, wlc_start, true, true);
+LVS_SCHED_TOURNAMENT(wlc, wlc_start, true, true);

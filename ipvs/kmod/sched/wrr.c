@@ -8,7 +8,6 @@
  * Any change of the servers begins a pass anew at the head of the list, on the
  * level that was reached (or the highest, if that is gone).
  */
-#include "sched/registry.h"
 #include "sched/tree.h"
 
 enum { LVS_WRR_TRIES = 16 };
@@ -128,7 +127,7 @@ static u32 wrr_next_level(const struct lvs_wrr *wrr, u32 level, u32 most)
 }
 
 /* The position after @old, or @old if no server is eligible. */
-static s64 wrr_next(const struct lvs_wrr *wrr, const struct lvs_seats *t, s64 old)
+static s64 wrr_next(const struct lvs_wrr *wrr, const struct lvs_server_array *t, s64 old)
 {
 	u32 level = (u32)((u64)old >> 32), seat;
 	u32 most = (u32)READ_ONCE(lvs_tree_nodes(t)[1]);
@@ -146,7 +145,7 @@ static s64 wrr_next(const struct lvs_wrr *wrr, const struct lvs_seats *t, s64 ol
 static struct lvs_server *wrr_pick(struct lvs_sched_inst *inst, const struct lvs_pick *p)
 {
 	struct lvs_wrr *wrr = lvs_sched_priv(inst);
-	const struct lvs_seats *t = lvs_tree_seats(inst);
+	const struct lvs_server_array *t = lvs_tree_seats(inst);
 	s64 old = atomic64_read(&wrr->at), next;
 	struct lvs_server *s;
 	u32 tries;

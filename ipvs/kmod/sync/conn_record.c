@@ -7,9 +7,9 @@
 #include "sync/conn_record.h"
 
 /* Engine and key of a template, as lvs_conn_alloc() has joined them. */
-static void lvs_record_call(struct lvs_sync_record *r, const struct lvs_conn *cp)
+static void lvs_record_pe_data(struct lvs_sync_record *r, const struct lvs_conn *cp)
 {
-	const char *call = lvs_conn_call(cp), *key = call ? strchr(call, ' ') : NULL;
+	const char *call = lvs_conn_pe_data(cp), *key = call ? strchr(call, ' ') : NULL;
 
 	if (!key)
 		return;
@@ -22,12 +22,12 @@ static void lvs_record_call(struct lvs_sync_record *r, const struct lvs_conn *cp
 /* Stock IPVS adjusts sequence numbers only if the record has IP_VS_CONN_F_OUT_SEQ. */
 static void lvs_record_seq(struct lvs_sync_record *r, const struct lvs_conn *cp)
 {
-	struct lvs_talk *t = lvs_talk_with(cp);
+	struct lvs_control_stream *t = lvs_conn_control_stream(cp);
 
 	if (!t)
 		return;
 	spin_lock_bh(&t->lock);
-	r->has_seq = lvs_splice_sum(&t->splices, &r->out);
+	r->has_seq = lvs_seqadj_sum(&t->splices, &r->out);
 	spin_unlock_bh(&t->lock);
 	r->in = (struct lvs_seq){};
 	if (r->has_seq)
@@ -45,7 +45,7 @@ void lvs_record_fill(struct lvs_sync_record *r, const struct lvs_conn *cp)
 	if (unlikely(lvs_conn_has_helper(cp)))
 		lvs_record_seq(r, cp);
 	else if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_EXTRA))
-		lvs_record_call(r, cp);
+		lvs_record_pe_data(r, cp);
 	if (unlikely(r->has_shift))
 		r->shift = *lvs_conn_shift(cp);
 }

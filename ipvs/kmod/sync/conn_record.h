@@ -25,7 +25,7 @@ static __always_inline void lvs_record_fill_short(struct lvs_sync_record *r, con
 	r->dport = cp->dport;
 	r->fwmark = cp->dest->svc_key.fwmark;
 	/* The margin covers the time until the next record. */
-	r->timeout = (timeout + timeout / LVS_TOLD_PARTS) / HZ + 1;
+	r->timeout = (timeout + timeout / LVS_SYNC_REFRESHES) / HZ + 1;
 	r->idle = 0;
 	r->caddr.ip = cp->caddr;
 	r->vaddr.ip = cp->vaddr;

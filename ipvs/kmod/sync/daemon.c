@@ -105,7 +105,7 @@ static void lvs_sync_close(struct lvs_sync *s)
 		cancel_delayed_work_sync(&lane->work);
 		/* Send the master's remaining records. */
 		if (!lane->data)
-			lvs_sync_send_run(&lane->work.work);
+			lvs_sync_send_work(&lane->work.work);
 		sock_release(lane->sock);
 		kvfree(lane->data);
 	}
@@ -129,7 +129,7 @@ static struct lvs_sync *lvs_sync_open_all(struct lvs_netns *ns, enum lvs_sync_ro
 		lane->sync = s;
 		spin_lock_init(&lane->lock);
 		INIT_LIST_HEAD(&lane->full);
-		INIT_DELAYED_WORK(&lane->work, role == LVS_SYNC_MASTER ? lvs_sync_send_run : lvs_sync_hear_run);
+		INIT_DELAYED_WORK(&lane->work, role == LVS_SYNC_MASTER ? lvs_sync_send_work : lvs_sync_receive_work);
 	}
 	for (lane = s->lanes; !err && lane < s->lanes + n_lanes; lane++)
 		err = lvs_sync_open_lane(lane, role);
@@ -196,7 +196,7 @@ static int lvs_sync_count(struct lvs_netns *ns, int by)
 
 	mutex_lock(&ns->lock);
 	if (by > 0)
-		err = lvs_any_mixed(ns) ? -EINVAL : lvs_due_begin(ns);
+		err = lvs_has_mixed_families(ns) ? -EINVAL : lvs_wheels_alloc(ns);
 	if (!err)
 		ns->n_daemons += by;
 	mutex_unlock(&ns->lock);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The functions of synchronisation that lower folders call, while lvs_sync_wants() is true.
+ * The functions of synchronisation that lower folders call, while lvs_sync_is_master() is true.
  * All functions are [packet].
  */
 #ifndef LVS_SYNC_HOOKS_H
@@ -16,8 +16,8 @@ void lvs_sync_used(struct lvs_conn *cp);
 /* @tmpl is in use.  Sends its record if the last one is old enough. */
 void lvs_sync_template_used(struct lvs_conn *tmpl);
 /* A helper has changed the length of a reply, which has not left yet. */
-void lvs_sync_spliced(struct lvs_conn *cp);
-static __always_inline bool lvs_sync_wants(const struct lvs_netns *ns)
+void lvs_sync_seqadj_changed(struct lvs_conn *cp);
+static __always_inline bool lvs_sync_is_master(const struct lvs_netns *ns)
 {
 	return unlikely(rcu_access_pointer(ns->sync[LVS_SYNC_MASTER]));
 }

@@ -12,8 +12,8 @@
 #include "sync/wire.h"
 
 enum {
-	LVS_TOLD_SHIFT = 8,	/* cp->told counts 256 jiffies, and 0 means never */
-	LVS_TOLD_TWICE = 16,	/* after this many packets, resend the record in case it was lost */
+	LVS_SYNC_STAMP_SHIFT = 8,	/* cp->synced_at counts 256 jiffies, and 0 means never */
+	LVS_SYNC_RESEND_PACKETS = 16,	/* after this many packets, resend the record in case it was lost */
 };
 
 /* ------------------------------------------------------------------- queue -- */
@@ -65,18 +65,18 @@ static noinline void lvs_sync_put(struct lvs_sync *s, const struct lvs_conn *cp)
 
 /* ----------------------------------------------------------------- telling -- */
 
-static u16 lvs_told_now(void)
+static u16 lvs_sync_stamp(void)
 {
-	return (u16)(jiffies >> LVS_TOLD_SHIFT) ?: 1;
+	return (u16)(jiffies >> LVS_SYNC_STAMP_SHIFT) ?: 1;
 }
 
-static bool lvs_told_is_old(const struct lvs_netns *ns, const struct lvs_conn *cp)
+static bool lvs_sync_is_due(const struct lvs_netns *ns, const struct lvs_conn *cp)
 {
 	u32 period = (u32)READ_ONCE(ns->sysctl.sync_refresh_period) ?:
-		     READ_ONCE(cp->timeout) / LVS_TOLD_PARTS;
-	u16 told = READ_ONCE(cp->told);
+		     READ_ONCE(cp->timeout) / LVS_SYNC_REFRESHES;
+	u16 stamp = READ_ONCE(cp->synced_at);
 
-	return !told || (u16)(lvs_told_now() - told) > min(period >> LVS_TOLD_SHIFT, 1U << 15);
+	return !stamp || (u16)(lvs_sync_stamp() - stamp) > min(period >> LVS_SYNC_STAMP_SHIFT, 1U << 15);
 }
 
 static bool lvs_is_template(const struct lvs_conn *cp)
@@ -84,21 +84,21 @@ static bool lvs_is_template(const struct lvs_conn *cp)
 	return cp && READ_ONCE(cp->flags) & IP_VS_CONN_F_TEMPLATE;
 }
 
-static __always_inline void lvs_sync_tell(struct lvs_sync *s, struct lvs_conn *cp, bool is_new)
+static __always_inline void lvs_sync_conn(struct lvs_sync *s, struct lvs_conn *cp, bool is_new)
 {
 	struct lvs_peers *g = rcu_dereference(s->ns->peers);
 
-	if (!lvs_conn_is_told(cp))
+	if (!lvs_conn_is_syncable(cp))
 		return;
-	WRITE_ONCE(cp->told, lvs_told_now());
+	WRITE_ONCE(cp->synced_at, lvs_sync_stamp());
 	if (g && READ_ONCE(g->n))
-		lvs_peers_tell(g, cp, is_new);
+		lvs_peers_send(g, cp, is_new);
 	if (!g || READ_ONCE(g->multicast))
 		lvs_sync_put(s, cp);
 }
 
 /* Sends the record of @cp, and before it that of its template if that is due. */
-static __always_inline void lvs_sync_tell_both(struct lvs_netns *ns, struct lvs_conn *cp, bool is_new)
+static __always_inline void lvs_sync_conn_and_template(struct lvs_netns *ns, struct lvs_conn *cp, bool is_new)
 {
 	struct lvs_sync *s = rcu_dereference(ns->sync[LVS_SYNC_MASTER]);
 
@@ -107,55 +107,55 @@ static __always_inline void lvs_sync_tell_both(struct lvs_netns *ns, struct lvs_
 	if (unlikely(lvs_is_template(cp->control))) {
 		bool alone = READ_ONCE(ns->sysctl.sync_persist_mode);
 
-		if (lvs_told_is_old(ns, cp->control))
-			lvs_sync_tell(s, cp->control, is_new && alone);
+		if (lvs_sync_is_due(ns, cp->control))
+			lvs_sync_conn(s, cp->control, is_new && alone);
 		if (alone)
 			return;
 	}
-	lvs_sync_tell(s, cp, is_new);
+	lvs_sync_conn(s, cp, is_new);
 }
 
-static __always_inline void lvs_sync_tell_opening(const struct lvs_conn *cp)
+static __always_inline void lvs_sync_opening(const struct lvs_conn *cp)
 {
 	struct lvs_peers *g = rcu_dereference(cp->ns->peers);
 
-	if (g && !READ_ONCE(g->is_busy) && READ_ONCE(g->n) && lvs_conn_is_told(cp) &&
+	if (g && !READ_ONCE(g->is_busy) && READ_ONCE(g->n) && lvs_conn_is_syncable(cp) &&
 	    !(cp->control && READ_ONCE(cp->ns->sysctl.sync_persist_mode)))
-		lvs_peers_tell_opening(g, cp);
+		lvs_peers_send_opening(g, cp);
 }
 
 void lvs_sync_changed(struct lvs_conn *cp, u8 old, u8 state)
 {
-	if (lvs_sync_tells(cp->proto, old, state))
-		lvs_sync_tell_both(cp->ns, cp, READ_ONCE(cp->flags) & LVS_CONN_ACTIVE);
+	if (lvs_sync_needs_record(cp->proto, old, state))
+		lvs_sync_conn_and_template(cp->ns, cp, READ_ONCE(cp->flags) & LVS_CONN_ACTIVE);
 	else if (state == LVS_TCP_SYN_RECV && old != state && cp->proto == IPPROTO_TCP)
-		lvs_sync_tell_opening(cp);
+		lvs_sync_opening(cp);
 }
 
 void lvs_sync_template_used(struct lvs_conn *tmpl)
 {
 	struct lvs_sync *s = rcu_dereference(tmpl->ns->sync[LVS_SYNC_MASTER]);
 
-	if (s && lvs_told_is_old(tmpl->ns, tmpl))
-		lvs_sync_tell(s, tmpl, false);
+	if (s && lvs_sync_is_due(tmpl->ns, tmpl))
+		lvs_sync_conn(s, tmpl, false);
 }
 
 /* A template may have a shorter timeout than its connection, and then needs more records. */
 void lvs_sync_used(struct lvs_conn *cp)
 {
-	if (lvs_conn_kind(cp) != LVS_DUE_IN_USE)
+	if (lvs_conn_kind(cp) != LVS_WHEEL_IN_USE)
 		return;
-	if (READ_ONCE(cp->packets) == LVS_TOLD_TWICE || lvs_told_is_old(cp->ns, cp))
-		lvs_sync_tell_both(cp->ns, cp, false);
+	if (READ_ONCE(cp->packets) == LVS_SYNC_RESEND_PACKETS || lvs_sync_is_due(cp->ns, cp))
+		lvs_sync_conn_and_template(cp->ns, cp, false);
 	else if (unlikely(lvs_is_template(cp->control)))
 		lvs_sync_template_used(cp->control);
 }
 
-void lvs_sync_spliced(struct lvs_conn *cp)
+void lvs_sync_seqadj_changed(struct lvs_conn *cp)
 {
 	/* This makes all earlier records older than this one. */
 	WRITE_ONCE(cp->lastuse, (u32)jiffies);
-	lvs_sync_tell_both(cp->ns, cp, true);
+	lvs_sync_conn_and_template(cp->ns, cp, true);
 }
 
 /* ----------------------------------------------------------------- sending -- */
@@ -171,12 +171,12 @@ static void lvs_sync_send(struct lvs_sync_lane *lane, struct lvs_sync_buf *buf)
 	msg.msg_namelen = lvs_sync_addr(lane, &to);
 	lvs_sync_end(&buf->msg, (u8)lane->sync->cfg.id, 0);
 	n = kernel_sendmsg(lane->sock, &msg, &vec, 1, vec.iov_len);
-	atomic_long_add(buf->msg.count, n < 0 ? &ns->synced.lost : &ns->synced.told);
+	atomic_long_add(buf->msg.count, n < 0 ? &ns->synced.lost : &ns->synced.sent);
 	kfree(buf);
 }
 
 /* Sends all datagrams that are there now.  A later record arms the work again. */
-void lvs_sync_send_run(struct work_struct *work)
+void lvs_sync_send_work(struct work_struct *work)
 {
 	struct lvs_sync_lane *lane = container_of(to_delayed_work(work), struct lvs_sync_lane, work);
 	struct lvs_sync_buf *buf, *next;

@@ -5,6 +5,6 @@
 
 #include "lib/kernel.h"
 
-void lvs_sync_send_run(struct work_struct *work);
+void lvs_sync_send_work(struct work_struct *work);
 
 #endif

@@ -16,7 +16,7 @@ enum {
 	LVS_SEND_HOPS = 64,
 	LVS_HURRY_SPAN = HZ / 8,	/* in each interval of this length... */
 	LVS_HURRY_MOST = 128,		/* ...this many new connections get their own datagram */
-	LVS_SWEEP_STEPS = 256,		/* through the table, while bottom halves are off */
+	LVS_BULK_STEPS = 256,		/* through the table, while bottom halves are off */
 };
 
 /* ---------------------------------------------------------------- datagrams -- */
@@ -79,15 +79,15 @@ static void lvs_send6(const struct lvs_peers *g, struct sk_buff *skb, const stru
 
 /* A datagram that cannot be built or sent is treated like packet loss. */
 static void lvs_send_queue(struct sk_buff_head *out, const struct lvs_peer *peer, const __le64 *head,
-			   const struct lvs_parcel *p)
+			   const struct lvs_sync_batch *p)
 {
 	enum { ROOM = LL_MAX_HEADER + sizeof(struct ipv6hdr) + sizeof(struct udphdr) };
-	struct sk_buff *skb = alloc_skb(ROOM + LVS_PARCEL_HEAD + (p ? p->len : 0), GFP_ATOMIC | __GFP_NOWARN);
+	struct sk_buff *skb = alloc_skb(ROOM + LVS_SYNC_BATCH_HEAD + (p ? p->len : 0), GFP_ATOMIC | __GFP_NOWARN);
 
 	if (!skb)
 		return;
 	skb_reserve(skb, ROOM);
-	skb_put_data(skb, head, LVS_PARCEL_HEAD);
+	skb_put_data(skb, head, LVS_SYNC_BATCH_HEAD);
 	if (p)
 		skb_put_data(skb, p->body, p->len);
 	memcpy(skb->cb, &peer->addr, sizeof(peer->addr));
@@ -123,8 +123,8 @@ void lvs_peers_unlock(struct lvs_peers *g)
 	__releases(&g->lock)
 {
 	u32 now = lvs_peers_now(get_jiffies_64()), wait = LVS_STREAM_ALIVE, i, n;
-	__le64 head[LVS_PARCEL_HEAD / 8];
-	const struct lvs_parcel *p;
+	__le64 head[LVS_SYNC_BATCH_HEAD / 8];
+	const struct lvs_sync_batch *p;
 	struct sk_buff_head out;
 
 	__skb_queue_head_init(&out);
@@ -146,9 +146,9 @@ void lvs_peers_unlock(struct lvs_peers *g)
 
 void lvs_peers_flush(struct lvs_peers *g)
 {
-	struct lvs_parcel *p = g->filling;
+	struct lvs_sync_batch *p = g->filling;
 	u32 most = (u32)min_t(unsigned long, READ_ONCE(g->ns->sysctl.sync_qlen_max), LVS_STREAM_QUEUE), i;
-	bool told = false;
+	bool sent = false;
 
 	if (!p)
 		return;
@@ -157,13 +157,13 @@ void lvs_peers_flush(struct lvs_peers *g)
 	for (i = 0; i < g->n; i++) {
 		int err = lvs_stream_push(&g->of[i]->stream, p, most);
 
-		told |= !err;
+		sent |= !err;
 		if (err == -ENOBUFS)
 			atomic_long_add(p->count, &g->ns->synced.lost);
 	}
-	if (told)
-		atomic_long_add(p->count, &g->ns->synced.told);
-	lvs_parcel_put(p);
+	if (sent)
+		atomic_long_add(p->count, &g->ns->synced.sent);
+	lvs_sync_batch_put(p);
 }
 
 void lvs_peers_tick(struct timer_list *timer)
@@ -174,8 +174,8 @@ void lvs_peers_tick(struct timer_list *timer)
 	spin_lock_bh(&g->lock);
 	lvs_peers_flush(g);
 	for (i = 0; i < g->n; i++) {
-		lvs_stream_look(&g->of[i]->stream, now, READ_ONCE(g->ns->servers_added));
-		if (lvs_stream_sweep(&g->of[i]->stream) && !g->closing)
+		lvs_stream_request_bulk(&g->of[i]->stream, now, READ_ONCE(g->ns->servers_added));
+		if (lvs_stream_bulk_kind(&g->of[i]->stream) && !g->closing)
 			queue_work(lvs_wq, &g->work);
 	}
 	lvs_peers_unlock(g);
@@ -195,8 +195,8 @@ static __always_inline bool lvs_send_hurries(struct lvs_peers *g, u32 *count)
 	return ++*count <= LVS_HURRY_MOST && !g->is_busy;
 }
 
-/* Must be called with g->lock held.  Adds a record of any kind, to a new parcel if needed.  True: a
- * parcel was full. */
+/* Must be called with g->lock held.  Adds a record of any kind, to a new batch if needed.  True: a
+ * batch was full. */
 static noinline bool lvs_send_add(struct lvs_peers *g, const struct lvs_conn *cp)
 {
 	bool was_full = g->filling;
@@ -204,12 +204,12 @@ static noinline bool lvs_send_add(struct lvs_peers *g, const struct lvs_conn *cp
 	u32 i;
 
 	lvs_record_fill(&r, cp);
-	if (g->filling && lvs_parcel_add(g->filling, &r))
+	if (g->filling && lvs_sync_batch_add(g->filling, &r))
 		return false;
 	lvs_peers_flush(g);
-	g->filling = lvs_parcel_new(lvs_peers_now(get_jiffies_64()));
+	g->filling = lvs_sync_batch_new(lvs_peers_now(get_jiffies_64()));
 	if (g->filling) {
-		lvs_parcel_add(g->filling, &r);
+		lvs_sync_batch_add(g->filling, &r);
 		/* A timer with no delay fires at the next tick. */
 		lvs_send_arm(g, 0);
 		return was_full;
@@ -221,7 +221,7 @@ static noinline bool lvs_send_add(struct lvs_peers *g, const struct lvs_conn *cp
 }
 
 /* The connection is read under the lock, so that its records are in the order of its changes. */
-void lvs_peers_tell(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new)
+void lvs_peers_send(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new)
 {
 	enum { LONG = IP_VS_CONN_F_TEMPLATE | LVS_CONN_LATE | LVS_CONN_EXTRA };
 	struct lvs_sync_record r;
@@ -230,7 +230,7 @@ void lvs_peers_tell(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new)
 	spin_lock(&g->lock);
 	lvs_record_fill_short(&r, cp);
 	if (unlikely(r.af != AF_INET || r.fwmark || READ_ONCE(cp->flags) & LONG || !g->filling ||
-		     !lvs_parcel_add_short(g->filling, &r)))
+		     !lvs_sync_batch_add_short(g->filling, &r)))
 		leaves = lvs_send_add(g, cp);
 	if (is_new && unlikely(lvs_send_hurries(g, &g->begun))) {
 		lvs_peers_flush(g);
@@ -246,7 +246,7 @@ void lvs_peers_tell(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new)
 
 /* Sends a record for a SYN, so that the handshake can complete at a peer.  The rate is limited, so a
  * SYN flood causes few datagrams. */
-void lvs_peers_tell_opening(struct lvs_peers *g, const struct lvs_conn *cp)
+void lvs_peers_send_opening(struct lvs_peers *g, const struct lvs_conn *cp)
 {
 	spin_lock_bh(&g->lock);
 	if (!lvs_send_hurries(g, &g->opened)) {
@@ -260,15 +260,15 @@ void lvs_peers_tell_opening(struct lvs_peers *g, const struct lvs_conn *cp)
 
 /* ------------------------------------------------------------------- sweeps -- */
 
-/* Also adds closed connections, because the peer may have missed their end.  False: the parcel is full. */
-static bool lvs_sweep_add(struct lvs_parcel *p, const struct lvs_conn *cp, u32 now)
+/* Also adds closed connections, because the peer may have missed their end.  False: the batch is full. */
+static bool lvs_bulk_add(struct lvs_sync_batch *p, const struct lvs_conn *cp, u32 now)
 {
 	u32 flags = READ_ONCE(cp->flags);
 	s32 idle = (s32)(now - READ_ONCE(cp->lastuse));
 	const struct lvs_service *svc;
 	struct lvs_sync_record r;
 
-	if (!lvs_conn_is_told(cp) || flags & LVS_CONN_DEAD || lvs_conn_kind(cp) == LVS_DUE_HALF_OPEN)
+	if (!lvs_conn_is_syncable(cp) || flags & LVS_CONN_DEAD || lvs_conn_kind(cp) == LVS_WHEEL_HALF_OPEN)
 		return true;
 	lvs_record_fill(&r, cp);
 	r.idle = jiffies_to_msecs((u32)max(idle, 0));
@@ -281,15 +281,15 @@ static bool lvs_sweep_add(struct lvs_parcel *p, const struct lvs_conn *cp, u32 n
 		r.idle = 0;
 		r.timeout = max(r.timeout, READ_ONCE(svc->timeout) / HZ);
 	}
-	return lvs_parcel_add(p, &r);
+	return lvs_sync_batch_add(p, &r);
 }
 
 /*
  * Must be called with g->lock held.  True: that was the end of the table.
  *
- * A chain may change between two parcels.  So a parcel has whole chains only, unless one is too long.
+ * A chain may change between two batches.  So a batch has whole chains only, unless one is too long.
  */
-static bool lvs_sweep_fill(struct lvs_peers *g, struct lvs_parcel *p, struct lvs_tab_cursor *at, u32 now)
+static bool lvs_bulk_fill(struct lvs_peers *g, struct lvs_sync_batch *p, struct lvs_htable_cursor *at, u32 now)
 {
 	u32 steps, len = 0, count = 0;
 	const struct lvs_conn *cp;
@@ -297,10 +297,10 @@ static bool lvs_sweep_fill(struct lvs_peers *g, struct lvs_parcel *p, struct lvs
 	bool is_first = true;
 
 	for (steps = 0;; steps++) {
-		cp = lvs_conns_walk(&g->ns->conns, at);
+		cp = lvs_conn_table_walk(&g->ns->conns, at);
 		if (!cp && !at->more)
 			return true;
-		if (!cp && (steps += LVS_SWEEP_STEPS / 8) >= LVS_SWEEP_STEPS)
+		if (!cp && (steps += LVS_BULK_STEPS / 8) >= LVS_BULK_STEPS)
 			return false;
 		if (!cp)
 			continue;
@@ -310,7 +310,7 @@ static bool lvs_sweep_fill(struct lvs_peers *g, struct lvs_parcel *p, struct lvs
 			len = p->len;
 			count = p->count;
 		}
-		if (steps >= LVS_SWEEP_STEPS || !lvs_sweep_add(p, cp, now))
+		if (steps >= LVS_BULK_STEPS || !lvs_bulk_add(p, cp, now))
 			break;
 	}
 	if (is_first) {
@@ -323,31 +323,31 @@ static bool lvs_sweep_fill(struct lvs_peers *g, struct lvs_parcel *p, struct lvs
 	return false;
 }
 
-bool lvs_peers_sweep(struct lvs_peers *g, struct lvs_peer *peer)
+bool lvs_peers_bulk_sync(struct lvs_peers *g, struct lvs_peer *peer)
 {
-	struct lvs_parcel *p = NULL;
+	struct lvs_sync_batch *p = NULL;
 	u64 now;
 	u8 kind;
 
 	spin_lock_bh(&g->lock);
 	now = get_jiffies_64();
-	kind = lvs_stream_sweep(&peer->stream);
+	kind = lvs_stream_bulk_kind(&peer->stream);
 	if (kind)
-		p = lvs_parcel_new(lvs_peers_now(now));
+		p = lvs_sync_batch_new(lvs_peers_now(now));
 	if (!p) {
 		spin_unlock_bh(&g->lock);
 		return false;
 	}
 	lvs_peers_flush(g);
-	if (kind & LVS_PARCEL_FIRST)
+	if (kind & LVS_SYNC_BATCH_FIRST)
 		memset(&peer->at, 0, sizeof(peer->at));
 	rcu_read_lock();
-	p->kind = kind | (lvs_sweep_fill(g, p, &peer->at, (u32)now) ? LVS_PARCEL_LAST : 0);
+	p->kind = kind | (lvs_bulk_fill(g, p, &peer->at, (u32)now) ? LVS_SYNC_BATCH_LAST : 0);
 	rcu_read_unlock();
 	lvs_stream_seal(&g->keys, p);
-	if ((p->count || p->kind != LVS_PARCEL_SWEEP) && !lvs_stream_push(&peer->stream, p, LVS_STREAM_QUEUE))
-		atomic_long_add(p->count, &g->ns->synced.told);
-	lvs_parcel_put(p);
+	if ((p->count || p->kind != LVS_SYNC_BATCH_BULK) && !lvs_stream_push(&peer->stream, p, LVS_STREAM_QUEUE))
+		atomic_long_add(p->count, &g->ns->synced.sent);
+	lvs_sync_batch_put(p);
 	lvs_peers_unlock(g);
 	return true;
 }

@@ -6,14 +6,14 @@
 #include "sync/sync.h"
 
 /* [packet] @is_new: the peers need this record for the next packet, as after the handshake. */
-void lvs_peers_tell(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new);
-void lvs_peers_tell_opening(struct lvs_peers *g, const struct lvs_conn *cp);
-/* Must be called with g->lock held.  The streams get the parcel that is being filled. */
+void lvs_peers_send(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new);
+void lvs_peers_send_opening(struct lvs_peers *g, const struct lvs_conn *cp);
+/* Must be called with g->lock held.  The streams get the batch that is being filled. */
 void lvs_peers_flush(struct lvs_peers *g);
 /* Replaces spin_unlock_bh(&g->lock), and also sends the datagrams that are due. */
 void lvs_peers_unlock(struct lvs_peers *g) __releases(&g->lock);
 void lvs_peers_tick(struct timer_list *timer);
-/* Must be called with g->busy held.  One more parcel of a sweep; false: none is wanted now. */
-bool lvs_peers_sweep(struct lvs_peers *g, struct lvs_peer *peer);
+/* Must be called with g->busy held.  One more batch of a sweep; false: none is wanted now. */
+bool lvs_peers_bulk_sync(struct lvs_peers *g, struct lvs_peer *peer);
 
 #endif

@@ -14,7 +14,7 @@
 
 /* ---------------------------------------------------------------- receiving -- */
 
-static void lvs_peers_count(struct lvs_synced *n, enum lvs_stream_got got)
+static void lvs_peers_count(struct lvs_sync_counters *n, enum lvs_stream_got got)
 {
 	switch (got) {
 	case LVS_STREAM_GOOD:
@@ -34,27 +34,27 @@ static void lvs_peers_count(struct lvs_synced *n, enum lvs_stream_got got)
 	}
 }
 
-/* Gives @p to the stream, and applies the records of all parcels that are now in order. */
-static void lvs_peer_hear(struct lvs_peers *g, struct lvs_peer *peer, struct lvs_parcel *p)
+/* Gives @p to the stream, and applies the records of all batches that are now in order. */
+static void lvs_peer_receive(struct lvs_peers *g, struct lvs_peer *peer, struct lvs_sync_batch *p)
 {
 	u32 servers = smp_load_acquire(&g->ns->servers_added);
 	u64 now;
 
 	spin_lock_bh(&g->lock);
 	now = get_jiffies_64();
-	lvs_peers_count(&g->ns->synced, lvs_stream_hear(&peer->stream, lvs_peers_now(now), p));
+	lvs_peers_count(&g->ns->synced, lvs_stream_receive(&peer->stream, lvs_peers_now(now), p));
 	while ((p = lvs_stream_take(&peer->stream, lvs_peers_now(now)))) {
-		struct lvs_hearing h = { .ns = g->ns, .is_authentic = g->keys.is_secret, .now = (u32)now };
+		struct lvs_sync_rx h = { .ns = g->ns, .is_authentic = g->keys.is_secret, .now = (u32)now };
 
 		spin_unlock_bh(&g->lock);
-		lvs_sync_hear_parcel(&h, p, lvs_peers_now(now) - p->made);
-		if (p->kind & LVS_PARCEL_FIRST)
+		lvs_sync_receive_batch(&h, p, lvs_peers_now(now) - p->made);
+		if (p->kind & LVS_SYNC_BATCH_FIRST)
 			peer->there = peer->here = 0;
 		if (p->kind) {
 			peer->there += h.there;
 			peer->here += h.here;
 		}
-		lvs_parcel_put(p);
+		lvs_sync_batch_put(p);
 		spin_lock_bh(&g->lock);
 		if (h.unknown)
 			lvs_stream_missed(&peer->stream, servers);
@@ -67,17 +67,17 @@ static bool lvs_peers_receive(struct lvs_peers *g)
 {
 	struct sockaddr_storage from = {};
 	struct msghdr msg = { .msg_name = &from };
-	struct kvec vec = { .iov_len = LVS_PARCEL_HEAD + LVS_PARCEL_BODY };
+	struct kvec vec = { .iov_len = LVS_SYNC_BATCH_HEAD + LVS_SYNC_BATCH_BODY };
 	enum lvs_stream_got got = LVS_STREAM_FORGED;
 	union nf_inet_addr source;
-	struct lvs_parcel *p;
+	struct lvs_sync_batch *p;
 	struct lvs_peer *peer;
 	int len;
 
 	if (skb_queue_empty_lockless(&g->sock->sk->sk_receive_queue) &&
 	    skb_queue_empty_lockless(&udp_sk(g->sock->sk)->reader_queue))
 		return false;
-	p = lvs_parcel_new(0);
+	p = lvs_sync_batch_new(0);
 	if (!p)
 		return false;
 	vec.iov_base = p->head;
@@ -87,26 +87,26 @@ static bool lvs_peers_receive(struct lvs_peers *g)
 	if (len >= 0 && peer)
 		got = lvs_stream_check(&peer->stream.keys, p, (u32)len);
 	if (got == LVS_STREAM_GOOD) {
-		lvs_peer_hear(g, peer, p);
+		lvs_peer_receive(g, peer, p);
 		return true;
 	}
 	if (len >= 0)
 		lvs_peers_count(&g->ns->synced, got);
-	lvs_parcel_put(p);
+	lvs_sync_batch_put(p);
 	return len != -EAGAIN;
 }
 
-static void lvs_peers_run(struct work_struct *work)
+static void lvs_peers_work(struct work_struct *work)
 {
 	struct lvs_peers *g = container_of(work, struct lvs_peers, work);
 	bool more = true;
 	u32 turn, i;
 
 	mutex_lock(&g->busy);
-	for (turn = 0; more && turn < LVS_HEAR_BATCH; turn++) {
+	for (turn = 0; more && turn < LVS_RX_DATAGRAMS; turn++) {
 		more = lvs_peers_receive(g);
 		for (i = 0; i < g->n; i++)
-			more |= lvs_peers_sweep(g, g->of[i]);
+			more |= lvs_peers_bulk_sync(g, g->of[i]);
 		cond_resched();
 	}
 	mutex_unlock(&g->busy);
@@ -214,7 +214,7 @@ static struct lvs_peers *lvs_peers_new(struct lvs_netns *ns, const struct lvs_pe
 	spin_lock_init(&g->lock);
 	mutex_init(&g->busy);
 	timer_setup(&g->timer, lvs_peers_tick, 0);
-	INIT_WORK(&g->work, lvs_peers_run);
+	INIT_WORK(&g->work, lvs_peers_work);
 	return g;
 }
 

@@ -26,15 +26,15 @@
 #include "table/service.h"
 
 enum {
-	LVS_HEAR_RECORDS = 16,		/* while bottom halves are off */
-	LVS_HEAR_DELAY = 2 * HZ,	/* the longest assumed delay of a record of version 1 */
-	LVS_HEARD_TIMEOUT = 180,	/* s, if the record has none */
+	LVS_RX_RECORDS = 16,		/* while bottom halves are off */
+	LVS_RX_DELAY = 2 * HZ,		/* the longest assumed delay of a record of version 1 */
+	LVS_RX_TIMEOUT = 180,		/* s, if the record has none */
 };
 
 /* ------------------------------------------------------------------ servers -- */
 
 /* A template for all ports does not store the server's port. */
-static struct lvs_dest *lvs_heard_dest_by_addr(struct lvs_service *svc, const struct lvs_sync_record *r)
+static struct lvs_dest *lvs_rx_dest_by_addr(struct lvs_service *svc, const struct lvs_sync_record *r)
 {
 	struct lvs_server *s;
 
@@ -45,13 +45,13 @@ static struct lvs_dest *lvs_heard_dest_by_addr(struct lvs_service *svc, const st
 }
 
 /* A server with port 0 uses the port of the service. */
-static struct lvs_dest *lvs_heard_dest_of(struct lvs_service *svc, const struct lvs_sync_record *r)
+static struct lvs_dest *lvs_rx_dest_of(struct lvs_service *svc, const struct lvs_sync_record *r)
 {
 	struct lvs_dest_key key = { .af = r->af, .port = r->dport, .addr = r->daddr };
 	struct lvs_dest *dest;
 
 	if (!r->dport)
-		return lvs_heard_dest_by_addr(svc, r);
+		return lvs_rx_dest_by_addr(svc, r);
 	dest = lvs_dest_find(svc, &key);
 	if (dest)
 		return dest;
@@ -64,7 +64,7 @@ static struct lvs_dest *lvs_heard_dest_of(struct lvs_service *svc, const struct 
 	return lvs_dest_find(svc, &key);
 }
 
-static struct lvs_service *lvs_heard_service(struct lvs_netns *ns, const struct lvs_sync_record *r)
+static struct lvs_service *lvs_rx_service(struct lvs_netns *ns, const struct lvs_sync_record *r)
 {
 	struct lvs_service *svc = lvs_service_for(ns, r->af, r->fwmark, r->proto, r->vaddr.ip6, r->vport);
 
@@ -73,7 +73,7 @@ static struct lvs_service *lvs_heard_service(struct lvs_netns *ns, const struct 
 	return lvs_service_for(ns, r->af, 0, r->proto, r->vaddr.ip6, htons(21));
 }
 
-static __always_inline bool lvs_heard_is_dest(const struct lvs_dest *dest, const struct lvs_sync_record *r)
+static __always_inline bool lvs_rx_is_dest(const struct lvs_dest *dest, const struct lvs_sync_record *r)
 {
 	const struct lvs_svc_key *key = &dest->svc_key;
 
@@ -84,13 +84,13 @@ static __always_inline bool lvs_heard_is_dest(const struct lvs_dest *dest, const
 	       (key->port == r->vport && key->proto == r->proto && lvs_same_addr(r->af, key->addr.ip6, r->vaddr.ip6));
 }
 
-static __always_inline bool lvs_heard_is_there(const struct lvs_dest *dest)
+static __always_inline bool lvs_rx_is_there(const struct lvs_dest *dest)
 {
 	return dest && READ_ONCE(dest->server.flags) & LVS_SERVER_AVAILABLE;
 }
 
 /* A template of another service would lead that service's clients to @dest. */
-static bool lvs_heard_is_template_of(const struct lvs_svc_key *key, const struct lvs_sync_record *r)
+static bool lvs_rx_is_template_of(const struct lvs_svc_key *key, const struct lvs_sync_record *r)
 {
 	if (key->fwmark)
 		return r->proto == IPPROTO_IP && !r->vport && r->vaddr.ip == htonl(key->fwmark);
@@ -98,13 +98,13 @@ static bool lvs_heard_is_template_of(const struct lvs_svc_key *key, const struct
 }
 
 /* Could the service of @dest have sent a client to the port that @r names? */
-static noinline bool lvs_heard_fits(const struct lvs_hearing *h, const struct lvs_dest *dest, const struct lvs_sync_record *r)
+static noinline bool lvs_rx_fits(const struct lvs_sync_rx *h, const struct lvs_dest *dest, const struct lvs_sync_record *r)
 {
 	const struct lvs_service *svc = rcu_dereference(dest->svc);
 	const struct lvs_svc_key *key = &dest->svc_key;
 
 	if (r->flags & IP_VS_CONN_F_TEMPLATE)
-		return lvs_heard_is_template_of(key, r);
+		return lvs_rx_is_template_of(key, r);
 	if ((key->fwmark || r->vport == key->port) && r->dport == (dest->server.port ?: r->vport))
 		return true;
 	/* A persistent service that takes other ports leaves them as they are. */
@@ -116,43 +116,43 @@ static noinline bool lvs_heard_fits(const struct lvs_hearing *h, const struct lv
 
 /* Finds the server of @r.  A small cache helps, because the records of a datagram name few servers.
  * NULL: the service has no such server or port; an error: there is no such service. */
-static __always_inline struct lvs_dest *lvs_heard_dest(struct lvs_hearing *h, const struct lvs_sync_record *r)
+static __always_inline struct lvs_dest *lvs_rx_dest(struct lvs_sync_rx *h, const struct lvs_sync_record *r)
 {
 	u32 mix = ntohl(r->daddr.ip ^ r->daddr.ip6[3]) + ntohs(r->dport) + 11 * ntohl(r->vaddr.ip ^ r->vaddr.ip6[3]);
 	struct lvs_dest **known = &h->dests[mix % ARRAY_SIZE(h->dests)];
-	bool is_cached = *known && lvs_heard_is_dest(*known, r);
+	bool is_cached = *known && lvs_rx_is_dest(*known, r);
 	struct lvs_service *svc;
 
 	if (unlikely(!is_cached)) {
-		svc = lvs_heard_service(h->ns, r);
+		svc = lvs_rx_service(h->ns, r);
 		if (!svc)
 			return ERR_PTR(-ENOENT);
-		*known = lvs_heard_dest_of(svc, r);
+		*known = lvs_rx_dest_of(svc, r);
 	}
 	/* A shift needs NAT, because the server's replies must pass through here. */
 	if (unlikely(r->has_shift) && *known && READ_ONCE((*known)->conn_flags) != IP_VS_CONN_F_MASQ)
 		return NULL;
-	if (!lvs_heard_is_there(*known))
+	if (!lvs_rx_is_there(*known))
 		return NULL;
 	/* A hit in the cache has compared the ports. */
 	if (likely(is_cached && r->dport && !(r->flags & IP_VS_CONN_F_TEMPLATE)))
 		return *known;
-	return lvs_heard_fits(h, *known, r) ? *known : NULL;
+	return lvs_rx_fits(h, *known, r) ? *known : NULL;
 }
 
 /* -------------------------------------------------------------- connections -- */
 
 /* Has this director just forwarded packets of @cp?  Then a record may be out of date. */
-static bool lvs_heard_is_busy(const struct lvs_conn *cp, u32 idle)
+static bool lvs_rx_is_busy(const struct lvs_conn *cp, u32 idle)
 {
-	return lvs_conn_is_own(cp) && idle < LVS_HEAR_DELAY && lvs_conn_kind(cp) != LVS_DUE_CLOSED;
+	return lvs_conn_is_own(cp) && idle < LVS_RX_DELAY && lvs_conn_kind(cp) != LVS_WHEEL_CLOSED;
 }
 
 /*
  * Would this director forward the next packet of @cp, which it has confirmed?  It would as long as it has
  * the virtual address.  The packets of a firewall mark need no local address, so that is assumed.
  */
-static noinline bool lvs_heard_is_forwarded(const struct lvs_conn *cp, const struct lvs_sync_record *r)
+static noinline bool lvs_rx_is_forwarded(const struct lvs_conn *cp, const struct lvs_sync_record *r)
 {
 	struct dst_entry *dst;
 	bool is_local;
@@ -166,7 +166,7 @@ static noinline bool lvs_heard_is_forwarded(const struct lvs_conn *cp, const str
 }
 
 /* A client of late binding has no entry in the table until its server has answered. */
-static noinline bool lvs_heard_is_waiting(struct lvs_netns *ns, const struct lvs_sync_record *r)
+static noinline bool lvs_rx_is_waiting(struct lvs_netns *ns, const struct lvs_sync_record *r)
 {
 	const struct lvs_pkt request = {
 		.af = r->af, .proto = r->proto, .saddr = r->caddr, .daddr = r->vaddr, .sport = r->cport, .dport = r->vport,
@@ -180,27 +180,27 @@ static noinline bool lvs_heard_is_waiting(struct lvs_netns *ns, const struct lvs
  * arrived here first.  A record without offsets clears ours only if a new connection has begun from the
  * same port.
  */
-static noinline void lvs_heard_seq(struct lvs_conn *cp, const struct lvs_sync_record *r, u32 idle, u32 late)
+static noinline void lvs_rx_seq(struct lvs_conn *cp, const struct lvs_sync_record *r, u32 idle, u32 late)
 {
-	if (!lvs_conn_has_helper(cp) || late >= LVS_HEAR_DELAY)
+	if (!lvs_conn_has_helper(cp) || late >= LVS_RX_DELAY)
 		return;
 	if (r->has_seq)
-		lvs_helper_hear(cp, &r->out);
-	else if (!late && !lvs_heard_is_busy(cp, idle) &&
+		lvs_helper_restore(cp, &r->out);
+	else if (!late && !lvs_rx_is_busy(cp, idle) &&
 		 (r->state == LVS_TCP_SYN_RECV || (r->state == LVS_TCP_ESTABLISHED && cp->state != LVS_TCP_ESTABLISHED)))
-		lvs_helper_hear(cp, NULL);
+		lvs_helper_restore(cp, NULL);
 }
 
 /* A record of version 1 has no age.  May it give @cp another server? */
-static bool lvs_heard_replaces(const struct lvs_conn *cp, const struct lvs_sync_record *r, u32 idle)
+static bool lvs_rx_replaces(const struct lvs_conn *cp, const struct lvs_sync_record *r, u32 idle)
 {
-	if (lvs_heard_is_busy(cp, idle))
+	if (lvs_rx_is_busy(cp, idle))
 		return false;
 	/* An inactive record may report the end of an earlier connection that was already replaced here. */
 	return !(r->flags & IP_VS_CONN_F_INACTIVE) || r->flags & IP_VS_CONN_F_TEMPLATE || r->proto == IPPROTO_UDP;
 }
 
-static noinline u32 lvs_heard_persistence(const struct lvs_dest *dest)
+static noinline u32 lvs_rx_persistence(const struct lvs_dest *dest)
 {
 	const struct lvs_service *svc = rcu_dereference(dest->svc);
 
@@ -208,15 +208,16 @@ static noinline u32 lvs_heard_persistence(const struct lvs_dest *dest)
 }
 
 /* The timeout of @r in jiffies: at most the local one, with the margin that a sender adds. */
-static __always_inline u32 lvs_heard_timeout(const struct lvs_sync_record *r, const struct lvs_dest *dest)
+static __always_inline u32 lvs_rx_timeout(const struct lvs_sync_record *r, const struct lvs_dest *dest)
 {
-	u32 own = unlikely(r->flags & IP_VS_CONN_F_TEMPLATE) ? lvs_heard_persistence(dest) :
+	u32 own = unlikely(r->flags & IP_VS_CONN_F_TEMPLATE) ? lvs_rx_persistence(dest) :
 		  READ_ONCE(dest->ns->timeout[lvs_proto_row(r->proto)][r->state]);
 
-	return min_t(u32, (min_t(u32, r->timeout, LVS_MAX_TIMEOUT) ?: LVS_HEARD_TIMEOUT) * HZ, own + own / LVS_TOLD_PARTS + HZ);
+	return min_t(u32, (min_t(u32, r->timeout, LVS_MAX_TIMEOUT) ?: LVS_RX_TIMEOUT) * HZ,
+		     own + own / LVS_SYNC_REFRESHES + HZ);
 }
 
-static __always_inline struct lvs_conn_spec lvs_heard_spec(const struct lvs_sync_record *r)
+static __always_inline struct lvs_conn_spec lvs_rx_spec(const struct lvs_sync_record *r)
 {
 	return (struct lvs_conn_spec){
 		.af = r->af, .proto = r->proto, .cport = r->cport, .vport = r->vport, .dport = r->dport,
@@ -226,46 +227,46 @@ static __always_inline struct lvs_conn_spec lvs_heard_spec(const struct lvs_sync
 }
 
 /* Creates the connection of @r, and sets its state before it is published. */
-static __always_inline struct lvs_conn *lvs_heard_new(const struct lvs_hearing *h, const struct lvs_sync_record *r,
-						      struct lvs_conn_spec *s, u32 lastuse)
+static __always_inline struct lvs_conn *lvs_rx_new(const struct lvs_sync_rx *h, const struct lvs_sync_record *r,
+						   struct lvs_conn_spec *s, u32 lastuse)
 {
 	struct lvs_conn *cp;
 
-	s->timeout = lvs_heard_timeout(r, s->dest);
+	s->timeout = lvs_rx_timeout(r, s->dest);
 	if (!h->is_authentic)
 		s->flags |= LVS_CONN_UNCONFIRMED;
 	cp = lvs_conn_new(h->ns, s);
 	if (cp)
-		lvs_conn_heard(cp, r->state, s->timeout, lastuse);
+		lvs_conn_apply_state(cp, r->state, s->timeout, lastuse);
 	return cp;
 }
 
 /* Finds the template of @r; or with @dest, makes it. */
-static noinline struct lvs_conn *lvs_heard_template(const struct lvs_hearing *h, const struct lvs_sync_record *r,
-						    struct lvs_dest *dest, u32 lastuse)
+static noinline struct lvs_conn *lvs_rx_template(const struct lvs_sync_rx *h, const struct lvs_sync_record *r,
+						 struct lvs_dest *dest, u32 lastuse)
 {
 	char engine[IP_VS_PENAME_MAXLEN + 1] = "";
-	struct lvs_call call = { .engine = engine, .text = r->key, .len = r->key_len };
-	struct lvs_conn_spec s = lvs_heard_spec(r);
+	struct lvs_pe_key call = { .engine = engine, .text = r->key, .len = r->key_len };
+	struct lvs_conn_spec s = lvs_rx_spec(r);
 	struct lvs_conn *cp;
 
 	if (r->key_len) {
 		memcpy(engine, r->engine, r->engine_len);
-		call.hash = lvs_call_hash(h->ns, r->key, r->key_len);
+		call.hash = lvs_pe_key_hash(h->ns, r->key, r->key_len);
 		s.call = &call;
 	}
 	if (!dest)
-		return lvs_conns_find(&h->ns->conns, &s);
+		return lvs_conn_table_find(&h->ns->conns, &s);
 	s.dest = dest;
 	s.flags |= READ_ONCE(dest->conn_flags) & IP_VS_CONN_F_FWD_MASK;
-	cp = lvs_heard_new(h, r, &s, lastuse);
+	cp = lvs_rx_new(h, r, &s, lastuse);
 	return cp ? lvs_template_publish(cp) : NULL;
 }
 
-static __always_inline struct lvs_conn *lvs_heard_make(const struct lvs_hearing *h, const struct lvs_sync_record *r,
-						       struct lvs_dest *dest, u32 hash, u32 lastuse)
+static __always_inline struct lvs_conn *lvs_rx_make(const struct lvs_sync_rx *h, const struct lvs_sync_record *r,
+						    struct lvs_dest *dest, u32 hash, u32 lastuse)
 {
-	struct lvs_conn_spec s = lvs_heard_spec(r);
+	struct lvs_conn_spec s = lvs_rx_spec(r);
 	struct lvs_conn *cp;
 
 	s.dest = dest;
@@ -273,104 +274,105 @@ static __always_inline struct lvs_conn *lvs_heard_make(const struct lvs_hearing 
 	s.shift = r->has_shift ? &r->shift : NULL;
 	if (unlikely(rcu_access_pointer(lvs_helper)))
 		s.helper = lvs_helper_port(&(struct lvs_pkt){ .af = r->af, .proto = r->proto, .dport = r->vport }, dest);
-	cp = lvs_heard_new(h, r, &s, lastuse);
+	cp = lvs_rx_new(h, r, &s, lastuse);
 	if (unlikely(r->has_seq) && cp)
-		lvs_heard_seq(cp, r, 0, 0);
+		lvs_rx_seq(cp, r, 0, 0);
 	return cp ? lvs_conn_publish(cp, hash) : NULL;
 }
 
 /* Removes @cp, so that a connection with the same addresses and ports can replace it. */
-static bool lvs_heard_remove(struct lvs_conn *cp)
+static bool lvs_rx_remove(struct lvs_conn *cp)
 {
 	if (!(READ_ONCE(cp->flags) & IP_VS_CONN_F_TEMPLATE))
 		return lvs_conn_kill(cp);
-	lvs_conns_invalidate(&cp->ns->conns, cp);
+	lvs_conn_table_invalidate(&cp->ns->conns, cp);
 	return true;
 }
 
 enum { LVS_NO_AGE = S32_MAX };
-enum lvs_heard { LVS_HEARD, LVS_HEARD_NO_ROOM, LVS_HEARD_NO_SERVER, LVS_HEARD_NO_SERVICE };
+enum lvs_rx_result { LVS_RX_APPLIED, LVS_RX_NO_ROOM, LVS_RX_NO_SERVER, LVS_RX_NO_SERVICE };
 
-static __always_inline bool lvs_heard_is_same(const struct lvs_conn *cp, const struct lvs_sync_record *r)
+static __always_inline bool lvs_rx_is_same(const struct lvs_conn *cp, const struct lvs_sync_record *r)
 {
 	if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_LATE) ? !r->has_shift || !lvs_shift_same(lvs_conn_shift(cp), &r->shift) :
 							     r->has_shift)
 		return false;
-	return lvs_heard_is_there(cp->dest) && cp->dport == r->dport && cp->daf == r->af &&
+	return lvs_rx_is_there(cp->dest) && cp->dport == r->dport && cp->daf == r->af &&
 	       lvs_same_addr(r->af, lvs_end_addr(cp, r->af, LVS_REAL), r->daddr.ip6);
 }
 
 /* [packet] Applies a record.  @age is in jiffies, or LVS_NO_AGE. */
-static __always_inline enum lvs_heard lvs_heard(struct lvs_hearing *h, const struct lvs_sync_record *r, u32 age)
+static __always_inline enum lvs_rx_result lvs_rx_apply(struct lvs_sync_rx *h, const struct lvs_sync_record *r, u32 age)
 {
 	u32 hash = 0, idle = 0, lastuse = h->now - (age == LVS_NO_AGE ? 0 : age);
 	bool is_template = r->flags & IP_VS_CONN_F_TEMPLATE, same, stale;
 	struct lvs_dest *dest;
 	struct lvs_conn *cp;
 
-	cp = unlikely(is_template) ? lvs_heard_template(h, r, NULL, 0) :
+	cp = unlikely(is_template) ? lvs_rx_template(h, r, NULL, 0) :
 	     lvs_conn_find_hash(h->ns, r->af, r->proto, r->caddr.ip6, r->cport, r->vaddr.ip6, r->vport, &hash);
 	if (cp) {
-		same = lvs_heard_is_same(cp, r);
+		same = lvs_rx_is_same(cp, r);
 		idle = (u32)max((s32)(h->now - READ_ONCE(cp->lastuse)), 0);
 		stale = age != LVS_NO_AGE && lvs_sync_is_stale(age, idle, !same && lvs_conn_is_own(cp));
-		if (!h->is_authentic && unlikely(!(READ_ONCE(cp->flags) & LVS_CONN_UNCONFIRMED)) && lvs_heard_is_forwarded(cp, r)) {
+		if (!h->is_authentic && unlikely(!(READ_ONCE(cp->flags) & LVS_CONN_UNCONFIRMED)) &&
+		    lvs_rx_is_forwarded(cp, r)) {
 			/* Another active director may have the connection now, and it may come back. */
 			if (same && !stale && r->state == READ_ONCE(cp->state) && idle > READ_ONCE(cp->timeout) / 2)
 				WRITE_ONCE(cp->lastuse, lastuse);
-			return LVS_HEARD;
+			return LVS_RX_APPLIED;
 		}
 		if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_EXTRA) && same)
-			lvs_heard_seq(cp, r, idle, stale ? age - idle : 0);
+			lvs_rx_seq(cp, r, idle, stale ? age - idle : 0);
 		if (stale)
-			return LVS_HEARD;
+			return LVS_RX_APPLIED;
 		if (likely(same)) {
-			lvs_conn_heard(cp, r->state, lvs_heard_timeout(r, cp->dest), lastuse);
-			return LVS_HEARD;
+			lvs_conn_apply_state(cp, r->state, lvs_rx_timeout(r, cp->dest), lastuse);
+			return LVS_RX_APPLIED;
 		}
 	}
-	if (!h->is_authentic && unlikely(READ_ONCE(h->ns->late)) && lvs_heard_is_waiting(h->ns, r))
-		return LVS_HEARD;
-	dest = lvs_heard_dest(h, r);
+	if (!h->is_authentic && unlikely(READ_ONCE(h->ns->late)) && lvs_rx_is_waiting(h->ns, r))
+		return LVS_RX_APPLIED;
+	dest = lvs_rx_dest(h, r);
 	if (IS_ERR(dest))
-		return LVS_HEARD_NO_SERVICE;
+		return LVS_RX_NO_SERVICE;
 	/* A record with an age removes the earlier connection even if its own server is unknown here. */
-	if (unlikely(cp) && ((age == LVS_NO_AGE && (!dest || !lvs_heard_replaces(cp, r, idle))) || !lvs_heard_remove(cp)))
-		return dest ? LVS_HEARD : LVS_HEARD_NO_SERVER;
+	if (unlikely(cp) && ((age == LVS_NO_AGE && (!dest || !lvs_rx_replaces(cp, r, idle))) || !lvs_rx_remove(cp)))
+		return dest ? LVS_RX_APPLIED : LVS_RX_NO_SERVER;
 	if (unlikely(!dest))
-		return LVS_HEARD_NO_SERVER;
-	cp = unlikely(is_template) ? lvs_heard_template(h, r, dest, lastuse) : lvs_heard_make(h, r, dest, hash, lastuse);
-	return cp ? LVS_HEARD : LVS_HEARD_NO_ROOM;
+		return LVS_RX_NO_SERVER;
+	cp = unlikely(is_template) ? lvs_rx_template(h, r, dest, lastuse) : lvs_rx_make(h, r, dest, hash, lastuse);
+	return cp ? LVS_RX_APPLIED : LVS_RX_NO_ROOM;
 }
 
 /* ---------------------------------------------------------------- datagrams -- */
 
-static void lvs_hearing_begin(void)
+static void lvs_sync_rx_begin(void)
 	__acquires(RCU)
 {
 	rcu_read_lock();
 	local_bh_disable();
 }
 
-static __always_inline void lvs_hearing_count(struct lvs_hearing *h, enum lvs_heard what)
+static __always_inline void lvs_sync_rx_count(struct lvs_sync_rx *h, enum lvs_rx_result what)
 {
-	if (what < LVS_HEARD_NO_SERVER)
-		h->heard++;
+	if (what < LVS_RX_NO_SERVER)
+		h->received++;
 	else
 		h->unknown++;
-	if ((h->heard + h->unknown) % LVS_HEAR_RECORDS)
+	if ((h->received + h->unknown) % LVS_RX_RECORDS)
 		return;
 	local_bh_enable();
 	local_bh_disable();
 }
 
 /* @more: the last return value of the parser. */
-static void lvs_hearing_end(const struct lvs_hearing *h, int more)
+static void lvs_sync_rx_end(const struct lvs_sync_rx *h, int more)
 	__releases(RCU)
 {
 	local_bh_enable();
 	rcu_read_unlock();
-	atomic_long_add(h->heard, &h->ns->synced.heard);
+	atomic_long_add(h->received, &h->ns->synced.received);
 	atomic_long_add(h->unknown, &h->ns->synced.unknown);
 	if (more < 0)
 		atomic_long_inc(&h->ns->synced.broken);
@@ -381,44 +383,44 @@ static bool lvs_record_is_in_use(const struct lvs_sync_record *r)
 	return r->flags & IP_VS_CONN_F_TEMPLATE || r->proto == IPPROTO_UDP || lvs_state_active(r->proto, r->state);
 }
 
-static __always_inline void lvs_hearing_parcel(struct lvs_hearing *h, const struct lvs_parcel *p,
-					       const struct lvs_sync_record *r, u32 age)
+static __always_inline void lvs_sync_rx_batch(struct lvs_sync_rx *h, const struct lvs_sync_batch *p,
+					      const struct lvs_sync_record *r, u32 age)
 {
-	enum lvs_heard what = lvs_heard(h, r, age);
+	enum lvs_rx_result what = lvs_rx_apply(h, r, age);
 
-	lvs_hearing_count(h, what);
+	lvs_sync_rx_count(h, what);
 	if (p->kind && lvs_record_is_in_use(r)) {
-		h->there += what != LVS_HEARD_NO_SERVICE;
-		h->here += what == LVS_HEARD;
+		h->there += what != LVS_RX_NO_SERVICE;
+		h->here += what == LVS_RX_APPLIED;
 	}
 }
 
 /* Limits the result, so that the sum of two fits in an s32. */
-static u32 lvs_hearing_ticks(u32 ms)
+static u32 lvs_sync_rx_ticks(u32 ms)
 {
 	return (u32)min_t(unsigned long, msecs_to_jiffies(ms), S32_MAX / 2);
 }
 
-void lvs_sync_hear_parcel(struct lvs_hearing *h, const struct lvs_parcel *p, u32 age)
+void lvs_sync_receive_batch(struct lvs_sync_rx *h, const struct lvs_sync_batch *p, u32 age)
 {
-	u32 ticks = lvs_hearing_ticks(age), at = 0;
+	u32 ticks = lvs_sync_rx_ticks(age), at = 0;
 	struct lvs_sync_record usual = {}, r;
 	int more;
 
-	lvs_hearing_begin();
+	lvs_sync_rx_begin();
 	do {
-		while (lvs_parcel_next_tcp(p, &at, &usual))
-			lvs_hearing_parcel(h, p, &usual, ticks);
-		more = lvs_parcel_next(p, &at, &r);
+		while (lvs_sync_batch_next_tcp(p, &at, &usual))
+			lvs_sync_rx_batch(h, p, &usual, ticks);
+		more = lvs_sync_batch_next(p, &at, &r);
 		if (more > 0)
-			lvs_hearing_parcel(h, p, &r, ticks + lvs_hearing_ticks(r.idle));
+			lvs_sync_rx_batch(h, p, &r, ticks + lvs_sync_rx_ticks(r.idle));
 	} while (more > 0);
-	lvs_hearing_end(h, more);
+	lvs_sync_rx_end(h, more);
 }
 
-static void lvs_sync_heard(struct lvs_sync *s, const u8 *data, u32 len)
+static void lvs_sync_receive_datagram(struct lvs_sync *s, const u8 *data, u32 len)
 {
-	struct lvs_hearing h = { .ns = s->ns, .now = (u32)jiffies };
+	struct lvs_sync_rx h = { .ns = s->ns, .now = (u32)jiffies };
 	struct lvs_sync_record r;
 	struct lvs_sync_reader in;
 	int more;
@@ -433,15 +435,15 @@ static void lvs_sync_heard(struct lvs_sync *s, const u8 *data, u32 len)
 	case LVS_SYNC_GOOD:
 		break;
 	}
-	lvs_hearing_begin();
+	lvs_sync_rx_begin();
 	while ((more = lvs_sync_next(&in, &r)) > 0)
-		lvs_hearing_count(&h, lvs_heard(&h, &r, LVS_NO_AGE));
+		lvs_sync_rx_count(&h, lvs_rx_apply(&h, &r, LVS_NO_AGE));
 	h.unknown += in.skipped;
-	lvs_hearing_end(&h, more);
+	lvs_sync_rx_end(&h, more);
 }
 
 /* Should a multicast datagram from @source be accepted? */
-static bool lvs_peers_let_in(struct lvs_netns *ns, u16 af, const union nf_inet_addr *source)
+static bool lvs_peer_allowed(struct lvs_netns *ns, u16 af, const union nf_inet_addr *source)
 {
 	const struct lvs_peer *peer;
 	struct lvs_peers *g;
@@ -461,14 +463,14 @@ static bool lvs_peers_let_in(struct lvs_netns *ns, u16 af, const union nf_inet_a
 	return let;
 }
 
-void lvs_sync_hear_run(struct work_struct *work)
+void lvs_sync_receive_work(struct work_struct *work)
 {
 	struct lvs_sync_lane *lane = container_of(to_delayed_work(work), struct lvs_sync_lane, work);
 	struct kvec vec = { .iov_base = lane->data, .iov_len = lane->sync->cfg.maxlen };
 	unsigned int i;
 	int len;
 
-	for (i = 0; i < LVS_HEAR_BATCH; i++) {
+	for (i = 0; i < LVS_RX_DATAGRAMS; i++) {
 		struct sockaddr_storage from = {};
 		struct msghdr msg = { .msg_name = &from };
 		union nf_inet_addr source;
@@ -478,8 +480,8 @@ void lvs_sync_hear_run(struct work_struct *work)
 			return;
 		/* Other errors are of one datagram: its checksum, or an ICMP error. */
 		lvs_sync_source(&from, &source);
-		if (len >= 0 && lvs_peers_let_in(lane->sync->ns, from.ss_family, &source))
-			lvs_sync_heard(lane->sync, lane->data, (u32)len);
+		if (len >= 0 && lvs_peer_allowed(lane->sync->ns, from.ss_family, &source))
+			lvs_sync_receive_datagram(lane->sync, lane->data, (u32)len);
 		cond_resched();
 	}
 	queue_delayed_work(lvs_wq, &lane->work, 0);

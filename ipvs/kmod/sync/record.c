@@ -6,7 +6,7 @@ enum {
 	LVS_RECORD_V6 = 1,
 	LVS_RECORD_MORE = 2,
 	LVS_RECORD_TEMPLATE = 4,
-	LVS_RECORD_CALL = 8,
+	LVS_RECORD_PE_DATA = 8,
 	LVS_RECORD_SHIFT = 16,
 	LVS_RECORD_SEQ = 32,
 	LVS_RECORD_KINDS = 64,
@@ -14,19 +14,19 @@ enum {
 	LVS_RECORD_LONG = 64,		/* octets, with IPv6 addresses */
 };
 
-struct lvs_parcel *lvs_parcel_new(u32 now)
+struct lvs_sync_batch *lvs_sync_batch_new(u32 now)
 {
-	struct lvs_parcel *p = kmalloc(sizeof(*p), GFP_ATOMIC | __GFP_NOWARN);
+	struct lvs_sync_batch *p = kmalloc(sizeof(*p), GFP_ATOMIC | __GFP_NOWARN);
 
 	if (p) {
-		memset(p, 0, offsetof(struct lvs_parcel, head));
+		memset(p, 0, offsetof(struct lvs_sync_batch, head));
 		p->refs = 1;
 		p->made = now;
 	}
 	return p;
 }
 
-void lvs_parcel_put(struct lvs_parcel *p)
+void lvs_sync_batch_put(struct lvs_sync_batch *p)
 {
 	if (p && !--p->refs)
 		kfree(p);
@@ -55,7 +55,7 @@ static u32 lvs_record_texts(const struct lvs_sync_record *r)
 	return ALIGN(2U + r->engine_len + r->key_len, 8);
 }
 
-static void lvs_record_put_call(u8 *to, const struct lvs_sync_record *r)
+static void lvs_record_put_pe_data(u8 *to, const struct lvs_sync_record *r)
 {
 	memset(to, 0, lvs_record_texts(r));
 	to[0] = r->engine_len;
@@ -64,15 +64,15 @@ static void lvs_record_put_call(u8 *to, const struct lvs_sync_record *r)
 	memcpy(to + 2 + r->engine_len, r->key, r->key_len);
 }
 
-bool lvs_parcel_add(struct lvs_parcel *p, const struct lvs_sync_record *r)
+bool lvs_sync_batch_add(struct lvs_sync_batch *p, const struct lvs_sync_record *r)
 {
 	u8 kind = (r->af == AF_INET ? 0 : LVS_RECORD_V6) | (r->fwmark || r->idle ? LVS_RECORD_MORE : 0) |
-		  (r->flags & IP_VS_CONN_F_TEMPLATE ? LVS_RECORD_TEMPLATE : 0) | (r->key_len ? LVS_RECORD_CALL : 0) |
+		  (r->flags & IP_VS_CONN_F_TEMPLATE ? LVS_RECORD_TEMPLATE : 0) | (r->key_len ? LVS_RECORD_PE_DATA : 0) |
 		  (r->has_shift ? LVS_RECORD_SHIFT : 0) | (r->has_seq ? LVS_RECORD_SEQ : 0);
 	u32 fixed = lvs_record_fixed(kind), size = fixed + (r->key_len ? lvs_record_texts(r) : 0);
 	u8 *to = p->body + p->len;
 
-	if (p->len + size > LVS_PARCEL_BODY)
+	if (p->len + size > LVS_SYNC_BATCH_BODY)
 		return false;
 	p->len += size;
 	p->count++;
@@ -94,12 +94,12 @@ bool lvs_parcel_add(struct lvs_parcel *p, const struct lvs_sync_record *r)
 		lvs_put32(to + fixed - 4, r->idle);
 	}
 	if (r->key_len)
-		lvs_record_put_call(to + fixed, r);
+		lvs_record_put_pe_data(to + fixed, r);
 	return true;
 }
 
 /* @left is at least 8.  Returns the size of the texts. */
-static noinline int lvs_record_get_call(struct lvs_sync_record *r, const u8 *from, u32 left)
+static noinline int lvs_record_get_pe_data(struct lvs_sync_record *r, const u8 *from, u32 left)
 {
 	r->engine_len = from[0];
 	r->key_len = from[1];
@@ -133,7 +133,7 @@ static __always_inline void lvs_record_get_fixed(struct lvs_sync_record *r, cons
 	lvs_record_get_ends4(r, from);
 }
 
-int lvs_parcel_next(const struct lvs_parcel *p, u32 *at, struct lvs_sync_record *r)
+int lvs_sync_batch_next(const struct lvs_sync_batch *p, u32 *at, struct lvs_sync_record *r)
 {
 	const u8 *from = p->body + *at;
 	u32 left = p->len - *at, size;
@@ -151,8 +151,8 @@ int lvs_parcel_next(const struct lvs_parcel *p, u32 *at, struct lvs_sync_record 
 		return -EINVAL;
 	if (r->has_seq)
 		lvs_get_seq(&r->out, from + lvs_record_shifted(kind));
-	if (unlikely(kind & LVS_RECORD_CALL)) {
-		texts = left - size < 8 ? -EINVAL : lvs_record_get_call(r, from + size, left - size);
+	if (unlikely(kind & LVS_RECORD_PE_DATA)) {
+		texts = left - size < 8 ? -EINVAL : lvs_record_get_pe_data(r, from + size, left - size);
 		if (texts < 0)
 			return texts;
 		size += (u32)texts;

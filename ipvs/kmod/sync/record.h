@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A parcel: the records of one datagram between two directors that both have our module.
- * stream.h carries parcels.  Pure: also built in user space.
+ * A batch: the records of one datagram between two directors that both have our module.
+ * stream.h carries batches.  Pure: also built in user space.
  *
  * A record takes a multiple of 8 octets, 24 for most.  Numbers are in network order.
  *
@@ -14,7 +14,7 @@
  *   with 16                 the shift of late binding (16) follows the addresses
  *   with 32                 the sequence numbers of replies (12, as in version 1) and 4 zeros follow that
  *
- * The age of a record is the age of its parcel plus its idle time: the time since the connection's last
+ * The age of a record is the age of its batch plus its idle time: the time since the connection's last
  * packet.  A client can reuse a port and get another server.  The ages show which of two such
  * connections is the later one, no matter which director sends the records or how late they arrive.
  */
@@ -25,28 +25,28 @@
 #include "sync/wire.h"
 
 enum {
-	LVS_PARCEL_HEAD = 72,		/* stream.h */
-	LVS_PARCEL_BODY = 1376,		/* with all headers of IPv6, 1,496 octets */
+	LVS_SYNC_BATCH_HEAD = 72,	/* stream.h */
+	LVS_SYNC_BATCH_BODY = 1376,	/* with all headers of IPv6, 1,496 octets */
 };
 
-/* A sweep sends all connections of a director, in any number of parcels. */
-enum { LVS_PARCEL_SWEEP = 1, LVS_PARCEL_FIRST = 2, LVS_PARCEL_LAST = 4 };
+/* A bulk sync, or sweep, sends all connections of a director, in any number of batches. */
+enum { LVS_SYNC_BATCH_BULK = 1, LVS_SYNC_BATCH_FIRST = 2, LVS_SYNC_BATCH_LAST = 4 };
 
-struct lvs_parcel {
+struct lvs_sync_batch {
 	u32 refs;			/* under the lock of the streams that have it */
 	u32 made;			/* ms: when its first record was written, or earlier */
 	u32 len, count;			/* octets of the body, and records */
-	u8 kind;			/* LVS_PARCEL_*; 0: ordinary updates */
+	u8 kind;			/* LVS_SYNC_BATCH_*; 0: ordinary updates */
 	u16 sweep;			/* the request that a sweep answers */
 	u64 digest;			/* hash of the body */
 	/* These two are the datagram. */
-	__le64 head[LVS_PARCEL_HEAD / 8];
-	u8 body[LVS_PARCEL_BODY];
+	__le64 head[LVS_SYNC_BATCH_HEAD / 8];
+	u8 body[LVS_SYNC_BATCH_BODY];
 };
 
 /* Any context.  An empty one with one reference, or NULL. */
-struct lvs_parcel *lvs_parcel_new(u32 now);
-void lvs_parcel_put(struct lvs_parcel *p);
+struct lvs_sync_batch *lvs_sync_batch_new(u32 now);
+void lvs_sync_batch_put(struct lvs_sync_batch *p);
 /*
  * Is a record of this @age older than the local connection, which has been @idle for so long?  Both are
  * in ticks, and exact to one tick.  Within that error the record wins, unless it would give another
@@ -61,10 +61,10 @@ static inline bool lvs_sync_is_stale(u32 age, u32 idle, bool own)
 enum { LVS_RECORD_SHORT = 24, LVS_RECORD_SECONDS = 0xffffff };
 
 /* False: there is no room for it. */
-bool lvs_parcel_add(struct lvs_parcel *p, const struct lvs_sync_record *r);
+bool lvs_sync_batch_add(struct lvs_sync_batch *p, const struct lvs_sync_record *r);
 /* The record at *@at, which begins as 0.  1: *@r is the next one, all of it checked.  0: there
- * are no more.  -EINVAL: the rest is broken.  The texts of *@r are in the parcel. */
-int lvs_parcel_next(const struct lvs_parcel *p, u32 *at, struct lvs_sync_record *r);
+ * are no more.  -EINVAL: the rest is broken.  The texts of *@r are in the batch. */
+int lvs_sync_batch_next(const struct lvs_sync_batch *p, u32 *at, struct lvs_sync_record *r);
 
 static __always_inline void lvs_record_begin(u8 *to, u8 kind, const struct lvs_sync_record *r)
 {
@@ -85,12 +85,12 @@ static __always_inline void lvs_record_ends4(u8 *to, const struct lvs_sync_recor
 	memcpy(to + 20, &r->daddr, 4);
 }
 
-/* lvs_parcel_add() of a record that is known to be short. */
-static __always_inline bool lvs_parcel_add_short(struct lvs_parcel *p, const struct lvs_sync_record *r)
+/* lvs_sync_batch_add() of a record that is known to be short. */
+static __always_inline bool lvs_sync_batch_add_short(struct lvs_sync_batch *p, const struct lvs_sync_record *r)
 {
 	u8 *to = p->body + p->len;
 
-	if (unlikely(p->len > LVS_PARCEL_BODY - LVS_RECORD_SHORT))
+	if (unlikely(p->len > LVS_SYNC_BATCH_BODY - LVS_RECORD_SHORT))
 		return false;
 	p->len += LVS_RECORD_SHORT;
 	p->count++;
@@ -120,8 +120,8 @@ static __always_inline void lvs_record_get_ends4(struct lvs_sync_record *r, cons
 	memcpy(&r->daddr, from + 20, 4);
 }
 
-/* lvs_parcel_next() if the record is a short one of TCP; otherwise false.  *@r is all zeros, or from this function. */
-static __always_inline bool lvs_parcel_next_tcp(const struct lvs_parcel *p, u32 *at, struct lvs_sync_record *r)
+/* lvs_sync_batch_next() if the record is a short one of TCP; otherwise false.  *@r is all zeros, or from this function. */
+static __always_inline bool lvs_sync_batch_next_tcp(const struct lvs_sync_batch *p, u32 *at, struct lvs_sync_record *r)
 {
 	const u8 *from = p->body + *at;
 

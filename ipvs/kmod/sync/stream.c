@@ -9,7 +9,7 @@ enum {
 	LVS_HEAD_TAKEN, LVS_HEAD_KEPT, LVS_HEAD_TIMES, LVS_HEAD_TAG,
 };
 
-static u64 lvs_head_word(const struct lvs_parcel *p, unsigned int word)
+static u64 lvs_head_word(const struct lvs_sync_batch *p, unsigned int word)
 {
 	return __le64_to_cpu(p->head[word]);
 }
@@ -53,7 +53,7 @@ void lvs_stream_keys(struct lvs_stream_keys *k, const u8 *secret, const union nf
 	k->is_secret = secret;
 }
 
-void lvs_stream_seal(const struct lvs_stream_keys *k, struct lvs_parcel *p)
+void lvs_stream_seal(const struct lvs_stream_keys *k, struct lvs_sync_batch *p)
 {
 	p->digest = k->is_secret && p->len ? siphash(p->body, p->len, &k->body) : 0;
 }
@@ -62,7 +62,7 @@ void lvs_stream_seal(const struct lvs_stream_keys *k, struct lvs_parcel *p)
 static void lvs_stream_sign(__le64 *head, u64 digest, const siphash_key_t *key)
 {
 	head[LVS_HEAD_TAG] = __cpu_to_le64(digest);
-	head[LVS_HEAD_TAG] = __cpu_to_le64(siphash(head, LVS_PARCEL_HEAD, key));
+	head[LVS_HEAD_TAG] = __cpu_to_le64(siphash(head, LVS_SYNC_BATCH_HEAD, key));
 }
 
 /* ----------------------------------------------------------------- sessions -- */
@@ -85,7 +85,7 @@ void lvs_stream_init(struct lvs_stream *s, const struct lvs_stream_keys *k, cons
 static void lvs_stream_release(struct lvs_stream *s, u64 up_to)
 {
 	while (s->out.acked < up_to)
-		lvs_parcel_put(s->queue[++s->out.acked % LVS_STREAM_QUEUE]);
+		lvs_sync_batch_put(s->queue[++s->out.acked % LVS_STREAM_QUEUE]);
 }
 
 void lvs_stream_end(struct lvs_stream *s)
@@ -94,7 +94,7 @@ void lvs_stream_end(struct lvs_stream *s)
 
 	lvs_stream_release(s, s->out.queued);
 	for (i = 0; i < LVS_STREAM_WINDOW; i++) {
-		lvs_parcel_put(s->early[i]);
+		lvs_sync_batch_put(s->early[i]);
 		s->early[i] = NULL;
 	}
 	memset(&s->out, 0, sizeof(s->out));
@@ -125,7 +125,7 @@ void lvs_stream_lost(struct lvs_stream *s)
 	s->out.overflowed = true;
 }
 
-int lvs_stream_push(struct lvs_stream *s, struct lvs_parcel *p, u32 most)
+int lvs_stream_push(struct lvs_stream *s, struct lvs_sync_batch *p, u32 most)
 {
 	struct lvs_stream_out *o = &s->out;
 
@@ -135,13 +135,13 @@ int lvs_stream_push(struct lvs_stream *s, struct lvs_parcel *p, u32 most)
 		lvs_stream_lost(s);
 		return -ENOBUFS;
 	}
-	if (p->kind & LVS_PARCEL_FIRST) {
+	if (p->kind & LVS_SYNC_BATCH_FIRST) {
 		o->served = o->asked;
 		o->overflowed = false;
 	}
 	if (p->kind) {
 		p->sweep = o->served;
-		o->sweeping = !(p->kind & LVS_PARCEL_LAST);
+		o->sweeping = !(p->kind & LVS_SYNC_BATCH_LAST);
 	}
 	p->refs++;
 	s->queue[++o->queued % LVS_STREAM_QUEUE] = p;
@@ -149,15 +149,15 @@ int lvs_stream_push(struct lvs_stream *s, struct lvs_parcel *p, u32 most)
 }
 
 /* A sweep uses only the part of the window that updates leave free.  It never restarts before its end. */
-u8 lvs_stream_sweep(const struct lvs_stream *s)
+u8 lvs_stream_bulk_kind(const struct lvs_stream *s)
 {
 	const struct lvs_stream_out *o = &s->out;
 
 	if (!s->theirs || o->queued - o->acked >= LVS_STREAM_WINDOW)
 		return 0;
 	if (o->sweeping)
-		return LVS_PARCEL_SWEEP;
-	return o->asked != o->served || o->overflowed ? LVS_PARCEL_SWEEP | LVS_PARCEL_FIRST : 0;
+		return LVS_SYNC_BATCH_BULK;
+	return o->asked != o->served || o->overflowed ? LVS_SYNC_BATCH_BULK | LVS_SYNC_BATCH_FIRST : 0;
 }
 
 static u64 lvs_stream_bit(u64 n)
@@ -165,8 +165,8 @@ static u64 lvs_stream_bit(u64 n)
 	return 1ULL << n % LVS_STREAM_WINDOW;
 }
 
-/* A repeated parcel does not show how long a round trip takes.  If it must be repeated again, assume
- * that it takes a little longer: loss hits few parcels twice, but a slow receiver all of them. */
+/* A repeated batch does not show how long a round trip takes.  If it must be repeated again, assume
+ * that it takes a little longer: loss hits few batches twice, but a slow receiver all of them. */
 static void lvs_stream_repeat(struct lvs_stream_out *o, u64 n)
 {
 	if (o->repeated & lvs_stream_bit(n))
@@ -174,7 +174,7 @@ static void lvs_stream_repeat(struct lvs_stream_out *o, u64 n)
 	o->repeated |= lvs_stream_bit(n);
 }
 
-/* The number of a parcel that is to be repeated now, or 0. */
+/* The number of a batch that is to be repeated now, or 0. */
 static u64 lvs_stream_repair(struct lvs_stream *s, u32 now)
 {
 	struct lvs_stream_out *o = &s->out;
@@ -205,7 +205,7 @@ static bool lvs_stream_may_send(const struct lvs_stream_out *o)
 	return o->asked && o->sent < o->queued && o->sent - o->acked < LVS_STREAM_WINDOW;
 }
 
-/* The number of the parcel that leaves next, or 0. */
+/* The number of the batch that leaves next, or 0. */
 static u64 lvs_stream_pick(struct lvs_stream *s, u32 now)
 {
 	struct lvs_stream_out *o = &s->out;
@@ -225,7 +225,7 @@ static u64 lvs_stream_pick(struct lvs_stream *s, u32 now)
 /* Writes a hello, or the answer to one.  It has our offer, and no state of a session. */
 static void lvs_stream_greet(struct lvs_stream *s, u32 now, __le64 *head, u64 to)
 {
-	memset(head, 0, LVS_PARCEL_HEAD);
+	memset(head, 0, LVS_SYNC_BATCH_HEAD);
 	head[LVS_HEAD_KIND] = __cpu_to_le64(LVS_STREAM_VERSION);
 	head[LVS_HEAD_FROM] = __cpu_to_le64(s->offer);
 	head[LVS_HEAD_TO] = __cpu_to_le64(to);
@@ -234,7 +234,7 @@ static void lvs_stream_greet(struct lvs_stream *s, u32 now, __le64 *head, u64 to
 	lvs_stream_sign(head, 0, &s->keys.out);
 }
 
-static void lvs_stream_head(struct lvs_stream *s, u32 now, __le64 *head, u64 n, const struct lvs_parcel *p)
+static void lvs_stream_head(struct lvs_stream *s, u32 now, __le64 *head, u64 n, const struct lvs_sync_batch *p)
 {
 	u64 kind = LVS_STREAM_VERSION | (u64)s->in.asks << 32, times = now;
 
@@ -253,7 +253,7 @@ static void lvs_stream_head(struct lvs_stream *s, u32 now, __le64 *head, u64 n, 
 	lvs_stream_sign(head, p ? p->digest : 0, &s->keys.out);
 }
 
-bool lvs_stream_next(struct lvs_stream *s, u32 now, __le64 *head, const struct lvs_parcel **p)
+bool lvs_stream_next(struct lvs_stream *s, u32 now, __le64 *head, const struct lvs_sync_batch **p)
 {
 	u64 n;
 
@@ -263,7 +263,7 @@ bool lvs_stream_next(struct lvs_stream *s, u32 now, __le64 *head, const struct l
 		s->hello = 0;
 		return true;
 	}
-	if (unlikely(s->theirs && now - s->in.heard_at >= LVS_STREAM_SILENCE))
+	if (unlikely(s->theirs && now - s->in.received_at >= LVS_STREAM_SILENCE))
 		lvs_stream_end(s);
 	n = lvs_stream_pick(s, now);
 	if (!n && lvs_until(now, s->due))
@@ -290,15 +290,15 @@ u32 lvs_stream_wait(const struct lvs_stream *s, u32 now)
 
 /* ---------------------------------------------------------------- receiving -- */
 
-enum lvs_stream_got lvs_stream_check(const struct lvs_stream_keys *k, struct lvs_parcel *p, u32 len)
+enum lvs_stream_got lvs_stream_check(const struct lvs_stream_keys *k, struct lvs_sync_batch *p, u32 len)
 {
 	__le64 tag;
 
-	if (len < LVS_PARCEL_HEAD || len > LVS_PARCEL_HEAD + LVS_PARCEL_BODY || len % 8)
+	if (len < LVS_SYNC_BATCH_HEAD || len > LVS_SYNC_BATCH_HEAD + LVS_SYNC_BATCH_BODY || len % 8)
 		return LVS_STREAM_BROKEN;
 	if ((u8)lvs_head_word(p, LVS_HEAD_KIND) != LVS_STREAM_VERSION)
 		return LVS_STREAM_FOREIGN;
-	p->len = len - LVS_PARCEL_HEAD;
+	p->len = len - LVS_SYNC_BATCH_HEAD;
 	tag = p->head[LVS_HEAD_TAG];
 	lvs_stream_seal(k, p);
 	lvs_stream_sign(p->head, p->digest, &k->in);
@@ -320,7 +320,7 @@ static void lvs_stream_clock(struct lvs_stream_in *in, u32 now, u32 ahead)
 		in->ahead = ahead;
 }
 
-/* Measures the round trip of the last parcel that has arrived.  Even an idle link needs the delay of the
+/* Measures the round trip of the last batch that has arrived.  Even an idle link needs the delay of the
  * acknowledgement, and some ticks. */
 static void lvs_stream_measure(struct lvs_stream *s, u32 now)
 {
@@ -340,14 +340,14 @@ static void lvs_stream_measure(struct lvs_stream *s, u32 now)
 }
 
 /* Processes the head of the newest datagram so far. */
-static void lvs_stream_latest(struct lvs_stream *s, u32 now, const struct lvs_parcel *p)
+static void lvs_stream_latest(struct lvs_stream *s, u32 now, const struct lvs_sync_batch *p)
 {
 	u64 taken = lvs_head_word(p, LVS_HEAD_TAKEN);
 	struct lvs_stream_out *o = &s->out;
 
 	lvs_stream_clock(&s->in, now, (u32)lvs_head_word(p, LVS_HEAD_TIMES) - now);
 	s->in.count = lvs_head_word(p, LVS_HEAD_COUNT);
-	s->in.heard_at = now;
+	s->in.received_at = now;
 	o->asked = (u16)(lvs_head_word(p, LVS_HEAD_KIND) >> 32);
 	if (taken < o->acked || taken > o->sent)
 		return;
@@ -358,8 +358,8 @@ static void lvs_stream_latest(struct lvs_stream *s, u32 now, const struct lvs_pa
 		o->repair_at = now;
 }
 
-/* False: the parcel is a duplicate or outside the window.  That, or a gap, is acknowledged at once. */
-static bool lvs_stream_keep(struct lvs_stream *s, u32 now, struct lvs_parcel *p, u64 n)
+/* False: the batch is a duplicate or outside the window.  That, or a gap, is acknowledged at once. */
+static bool lvs_stream_buffer(struct lvs_stream *s, u32 now, struct lvs_sync_batch *p, u64 n)
 {
 	u64 place = n - s->in.taken - 1, kind = lvs_head_word(p, LVS_HEAD_KIND);
 	bool is_new = place < LVS_STREAM_WINDOW && !(s->in.kept >> place & 1);
@@ -379,7 +379,7 @@ static bool lvs_stream_keep(struct lvs_stream *s, u32 now, struct lvs_parcel *p,
 	return true;
 }
 
-static bool lvs_stream_is_news(struct lvs_stream *s, u32 now, struct lvs_parcel *p)
+static bool lvs_stream_is_news(struct lvs_stream *s, u32 now, struct lvs_sync_batch *p)
 {
 	u64 from = lvs_head_word(p, LVS_HEAD_FROM), to = lvs_head_word(p, LVS_HEAD_TO);
 	u64 n = lvs_head_word(p, LVS_HEAD_PARCEL);
@@ -396,21 +396,21 @@ static bool lvs_stream_is_news(struct lvs_stream *s, u32 now, struct lvs_parcel 
 	is_latest = !s->in.count || lvs_head_word(p, LVS_HEAD_COUNT) > s->in.count;
 	if (is_latest)
 		lvs_stream_latest(s, now, p);
-	return n ? lvs_stream_keep(s, now, p, n) : is_latest;
+	return n ? lvs_stream_buffer(s, now, p, n) : is_latest;
 }
 
-enum lvs_stream_got lvs_stream_hear(struct lvs_stream *s, u32 now, struct lvs_parcel *p)
+enum lvs_stream_got lvs_stream_receive(struct lvs_stream *s, u32 now, struct lvs_sync_batch *p)
 {
 	bool is_news = lvs_stream_is_news(s, now, p);
 
-	lvs_parcel_put(p);
+	lvs_sync_batch_put(p);
 	return is_news ? LVS_STREAM_GOOD : LVS_STREAM_OLD;
 }
 
-struct lvs_parcel *lvs_stream_take(struct lvs_stream *s, u32 now)
+struct lvs_sync_batch *lvs_stream_take(struct lvs_stream *s, u32 now)
 {
 	struct lvs_stream_in *in = &s->in;
-	struct lvs_parcel *p;
+	struct lvs_sync_batch *p;
 
 	if (!(in->kept & 1))
 		return NULL;
@@ -419,12 +419,12 @@ struct lvs_parcel *lvs_stream_take(struct lvs_stream *s, u32 now)
 	s->early[in->taken % LVS_STREAM_WINDOW] = NULL;
 	if (lvs_until(now, p->made))
 		p->made = now;
-	/* A parcel is never older than the previous one, even if the sender misjudged our clock. */
+	/* A batch is never older than the previous one, even if the sender misjudged our clock. */
 	if (in->taken > 1 && now - in->made < now - p->made)
 		p->made = in->made;
 	in->made = p->made;
 	if (p->kind)
-		in->whole = p->kind & LVS_PARCEL_LAST && p->sweep == in->asks;
+		in->whole = p->kind & LVS_SYNC_BATCH_LAST && p->sweep == in->asks;
 	return p;
 }
 
@@ -440,7 +440,7 @@ bool lvs_stream_is_whole(const struct lvs_stream *s, u32 servers)
 	return s->in.whole && (!s->in.missed || s->in.servers == servers);
 }
 
-void lvs_stream_look(struct lvs_stream *s, u32 now, u32 servers)
+void lvs_stream_request_bulk(struct lvs_stream *s, u32 now, u32 servers)
 {
 	if (s->in.whole && !lvs_stream_is_whole(s, servers) && now - s->in.asked_at >= LVS_STREAM_ASK)
 		lvs_stream_ask(s, now);

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * The synchronisation daemon: a master sends records of its connections to a multicast group, and a
- * backup creates connections from them.  A namespace may be both at once.  In names, "tell" means to
- * send a record, and "hear" means to receive one.
+ * backup creates connections from them.  A namespace may be both at once.
  *
  * Sending.  A record is sent when the client has completed the handshake, when the connection is no
  * longer in use, and periodically in between while it has packets.  conn/conn.c calls master.c at
@@ -14,7 +13,7 @@
  * Peers.  Directors that have our module can be configured as peers.  Each gets its own unicast stream,
  * which is authenticated and retransmits lost data (stream.h).  While there are few new
  * connections, one record leaves before the SYN is forwarded, and one before the packet that completes
- * the handshake.  Other records leave when a parcel is full, or with the next tick.  The packet path
+ * the handshake.  Other records leave when a batch is full, or with the next tick.  The packet path
  * and a timer send.  A work item receives, and sends all connections to a peer that needs them.  All
  * this continues without the program that has configured the peers.
  *
@@ -41,8 +40,8 @@ struct socket;
 enum {
 	LVS_SYNC_PORT = 8848,
 	LVS_SYNC_RCVBUF = 4 << 20,	/* a master may send thousands of records in a tick */
-	LVS_HEAR_BATCH = 64,		/* datagrams in one run of the work item */
-	LVS_TOLD_PARTS = 8,		/* a connection in use is sent this often per timeout */
+	LVS_RX_DATAGRAMS = 64,		/* datagrams in one run of the work item */
+	LVS_SYNC_REFRESHES = 8,		/* a connection in use is sent this often per timeout */
 };
 
 struct lvs_sync_buf {
@@ -78,14 +77,14 @@ struct lvs_sync {
 
 struct lvs_peer {
 	union nf_inet_addr addr;
-	struct lvs_tab_cursor at;	/* position of our sweep */
+	struct lvs_htable_cursor at;	/* position of our sweep */
 	u32 there, here;		/* counts from the peer's sweep; see struct lvs_peer_state */
 	struct lvs_stream stream;
 };
 
 struct lvs_peers {
 	spinlock_t lock;		/* protects the streams, and the fields before @ns */
-	struct lvs_parcel *filling;	/* or NULL */
+	struct lvs_sync_batch *filling;	/* or NULL */
 	unsigned long hurry_since;	/* jiffies */
 	u32 begun, opened;		/* connections and SYNs since @hurry_since */
 	bool is_busy;			/* the previous interval had many connections */
@@ -98,7 +97,7 @@ struct lvs_peers {
 	union nf_inet_addr own;
 	int ifindex;
 	u8 key[LVS_PEERS_KEY];
-	struct lvs_stream_keys keys;	/* to seal parcels */
+	struct lvs_stream_keys keys;	/* to seal batches */
 	struct socket *sock;		/* NULL: it could not be bound, and there are no peers */
 	struct mutex busy;		/* held by the work item; nests inside ns->sync_lock */
 	struct timer_list timer;
@@ -118,7 +117,7 @@ static inline struct lvs_sync *lvs_sync_of(const struct lvs_netns *ns, enum lvs_
 }
 
 /* There is no server of the other family while a daemon runs. */
-static __always_inline bool lvs_conn_is_told(const struct lvs_conn *cp)
+static __always_inline bool lvs_conn_is_syncable(const struct lvs_conn *cp)
 {
 	enum { NOT = IP_VS_CONN_F_NO_CPORT | IP_VS_CONN_F_ONE_PACKET | LVS_CONN_INVALID | LVS_CONN_YOUNG };
 
@@ -128,7 +127,7 @@ static __always_inline bool lvs_conn_is_told(const struct lvs_conn *cp)
 /* Has this director forwarded packets of @cp? */
 static __always_inline bool lvs_conn_is_own(const struct lvs_conn *cp)
 {
-	return !(READ_ONCE(cp->flags) & IP_VS_CONN_F_SYNC) || READ_ONCE(cp->told);
+	return !(READ_ONCE(cp->flags) & IP_VS_CONN_F_SYNC) || READ_ONCE(cp->synced_at);
 }
 
 /* Must be called with g->lock or g->busy held. */

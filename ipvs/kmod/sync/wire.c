@@ -278,13 +278,13 @@ int lvs_sync_next(struct lvs_sync_reader *in, struct lvs_sync_record *r)
 	return 0;
 }
 
-/* ------------------------------------------------------------ when to tell -- */
+/* ------------------------------------------------------------ when to send -- */
 
 /*
  * A record is sent when a connection enters the state ESTABLISHED, and when it leaves it.  Later
  * states only shorten the remaining timeout, which is then at most two minutes.
  */
-bool lvs_sync_tells(u8 proto, u8 old, u8 state)
+bool lvs_sync_needs_record(u8 proto, u8 old, u8 state)
 {
 	u8 open = proto == IPPROTO_TCP ? LVS_TCP_ESTABLISHED : LVS_SCTP_ESTABLISHED;
 

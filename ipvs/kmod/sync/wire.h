@@ -40,7 +40,7 @@ struct lvs_sync_record {
 	__be16 cport, vport, dport;
 	u32 fwmark;
 	u32 timeout;			/* seconds */
-	u32 idle;			/* milliseconds; only a parcel has it */
+	u32 idle;			/* milliseconds; only a batch has it */
 	union nf_inet_addr caddr, vaddr, daddr;
 	struct lvs_seq in, out;		/* for requests and replies; no helper changes requests */
 	struct lvs_shift shift;
@@ -85,8 +85,8 @@ enum lvs_sync_got lvs_sync_open(struct lvs_sync_reader *in, const u8 *data, u32 
  * broken.  The texts of *@r are in the datagram. */
 int lvs_sync_next(struct lvs_sync_reader *in, struct lvs_sync_record *r);
 
-/* -------- when to tell */
+/* -------- when to send */
 /* Does the change from state @old to @state need a record? */
-bool lvs_sync_tells(u8 proto, u8 old, u8 state);
+bool lvs_sync_needs_record(u8 proto, u8 old, u8 state);
 
 #endif

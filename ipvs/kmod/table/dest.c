@@ -57,7 +57,7 @@ struct lvs_dest *lvs_dest_find(struct lvs_service *svc, const struct lvs_dest_ke
 
 	hash = lvs_dest_hash(svc->ns, &w);
 	rcu_read_lock();
-	for (n = lvs_tab_first(&svc->ns->dests, hash, &b); n; n = lvs_tab_next(n, hash, &b)) {
+	for (n = lvs_htable_first(&svc->ns->dests, hash, &b); n; n = lvs_htable_next(n, hash, &b)) {
 		struct lvs_dest *dest = container_of(n, struct lvs_dest, node);
 
 		if (dest->svc_id == svc->id && lvs_dest_has_key(dest, &key)) {
@@ -104,7 +104,7 @@ static struct lvs_dest *lvs_real_find(struct lvs_netns *ns, u16 af, u8 proto, co
 	const struct lvs_buckets *b;
 	struct lvs_node *n;
 
-	for (n = lvs_tab_first(&ns->real, hash, &b); n; n = lvs_tab_next(n, hash, &b)) {
+	for (n = lvs_htable_first(&ns->real, hash, &b); n; n = lvs_htable_next(n, hash, &b)) {
 		struct lvs_dest *d = container_of(n, struct lvs_dest, real);
 
 		if (d->server.af == af && d->server.port == port && d->proto == proto &&
@@ -120,8 +120,8 @@ bool lvs_real_exists(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr,
 	return lvs_real_find(ns, af, proto, addr, port, false);
 }
 
-struct lvs_dest *lvs_real_of_engine(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr,
-				    __be16 port)
+struct lvs_dest *lvs_real_find_with_pe(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr,
+				       __be16 port)
 {
 	return lvs_real_find(ns, af, proto, addr, port, true);
 }
@@ -135,11 +135,11 @@ static void lvs_real_set(struct lvs_dest *dest, bool in)
 		return;
 	dest->in_real = in;
 	if (in)
-		lvs_tab_insert(&dest->ns->real, &dest->real,
-			       lvs_real_hash(dest->ns, s->af, dest->proto, s->addr.ip6, s->port),
-			       NULL, NULL);
+		lvs_htable_insert(&dest->ns->real, &dest->real,
+				  lvs_real_hash(dest->ns, s->af, dest->proto, s->addr.ip6, s->port),
+				  NULL, NULL);
 	else
-		lvs_tab_remove(&dest->ns->real, &dest->real);
+		lvs_htable_remove(&dest->ns->real, &dest->real);
 }
 
 int lvs_dest_tables_init(struct lvs_netns *ns)
@@ -147,26 +147,26 @@ int lvs_dest_tables_init(struct lvs_netns *ns)
 	int err;
 
 	INIT_LIST_HEAD(&ns->trash);
-	err = lvs_tab_init(&ns->dests, 3, 24);
+	err = lvs_htable_init(&ns->dests, 3, 24);
 	if (err)
 		return err;
-	err = lvs_tab_init(&ns->real, 3, 24);
+	err = lvs_htable_init(&ns->real, 3, 24);
 	if (err)
 		goto free_dests;
-	err = lvs_tab_init(&ns->trash_keys, 3, 24);
+	err = lvs_htable_init(&ns->trash_keys, 3, 24);
 	if (!err)
 		return 0;
-	lvs_tab_free(&ns->real);
+	lvs_htable_free(&ns->real);
 free_dests:
-	lvs_tab_free(&ns->dests);
+	lvs_htable_free(&ns->dests);
 	return err;
 }
 
 void lvs_dest_tables_free(struct lvs_netns *ns)
 {
-	lvs_tab_free(&ns->trash_keys);
-	lvs_tab_free(&ns->real);
-	lvs_tab_free(&ns->dests);
+	lvs_htable_free(&ns->trash_keys);
+	lvs_htable_free(&ns->real);
+	lvs_htable_free(&ns->dests);
 }
 
 /* ------------------------------------------------------------ thresholds -- */
@@ -349,7 +349,7 @@ static void lvs_stats_block_put(struct lvs_stats_block *c)
 	kfree(c);
 }
 
-void lvs_dests_coming(struct lvs_service *svc, u32 n)
+void lvs_dests_reserve(struct lvs_service *svc, u32 n)
 {
 	svc->coming = n;
 	lvs_stats_block_put(svc->cells);
@@ -374,7 +374,7 @@ static bool lvs_stats_block_take(struct lvs_service *svc, struct lvs_dest *dest)
 	if (svc->coming)
 		svc->coming--;
 	if (!svc->coming)
-		lvs_dests_coming(svc, 0);
+		lvs_dests_reserve(svc, 0);
 	return true;
 }
 
@@ -435,7 +435,7 @@ static bool lvs_same_service(const struct lvs_svc_key *a, const struct lvs_svc_k
 
 static void lvs_trash_remove(struct lvs_dest *dest)
 {
-	lvs_tab_remove(&dest->ns->trash_keys, &dest->node);
+	lvs_htable_remove(&dest->ns->trash_keys, &dest->node);
 	list_del_init(&dest->trash);
 }
 
@@ -449,7 +449,7 @@ static struct lvs_dest *lvs_trash_take(struct lvs_service *svc, const struct lvs
 	struct lvs_node *n;
 
 	rcu_read_lock();
-	for (n = lvs_tab_first(&ns->trash_keys, hash, &b); n; n = lvs_tab_next(n, hash, &b)) {
+	for (n = lvs_htable_first(&ns->trash_keys, hash, &b); n; n = lvs_htable_next(n, hash, &b)) {
 		struct lvs_dest *d = container_of(n, struct lvs_dest, node);
 
 		if (lvs_dest_has_key(d, key) && lvs_same_service(&d->svc_key, &svc->key)) {
@@ -476,8 +476,8 @@ static void lvs_trash_put(struct lvs_dest *dest)
 	dest->idle_since = 0;
 	dest->left = get_state_synchronize_rcu();
 	list_add_tail(&dest->trash, &ns->trash);
-	lvs_tab_insert(&ns->trash_keys, &dest->node, lvs_trash_hash(ns, &key, &dest->svc_key),
-		       NULL, NULL);
+	lvs_htable_insert(&ns->trash_keys, &dest->node, lvs_trash_hash(ns, &key, &dest->svc_key),
+			  NULL, NULL);
 	if (!ns->dying)
 		queue_delayed_work(lvs_wq, &ns->trash_work, LVS_TRASH_SCAN_SECONDS * HZ);
 }
@@ -487,7 +487,7 @@ static bool lvs_dest_held(const struct lvs_dest *dest)
 	return atomic_read(&dest->server.total) > 0 || atomic_read(&dest->persistent) > 0;
 }
 
-void lvs_trash_run(struct work_struct *work)
+void lvs_trash_work(struct work_struct *work)
 {
 	struct lvs_netns *ns = container_of(to_delayed_work(work), struct lvs_netns, trash_work);
 	struct lvs_dest *dest, *next;
@@ -530,19 +530,19 @@ static void lvs_dest_link(struct lvs_service *svc, struct lvs_dest *dest)
 	struct lvs_counts had = {};
 
 	/* The dest brings its old counters along.  They must not raise the service's sum. */
-	lvs_raw_dest(dest, &had);
+	lvs_dest_raw_counts(dest, &had);
 	lvs_counts_sub(&svc->retained, &had);
 	dest->svc_id = svc->id;
 	dest->svc_key = svc->key;
 	dest->server.id = svc->next_dest_id++;
 	lvs_server_flag(&dest->server, LVS_SERVER_AVAILABLE, true);
-	lvs_tab_insert(&ns->dests, &dest->node, lvs_dest_hash(ns, &w), NULL, NULL);
+	lvs_htable_insert(&ns->dests, &dest->node, lvs_dest_hash(ns, &w), NULL, NULL);
 	rcu_assign_pointer(dest->svc, svc);
 	list_add_rcu(&dest->server.list, &svc->pool.servers);
 	WRITE_ONCE(svc->pool.n_servers, svc->pool.n_servers + 1);
 }
 
-void lvs_dest_unlink(struct lvs_service *svc, struct lvs_dest *dest, bool tell)
+void lvs_dest_unlink(struct lvs_service *svc, struct lvs_dest *dest, bool notify)
 {
 	struct lvs_counts had = {};
 
@@ -550,13 +550,13 @@ void lvs_dest_unlink(struct lvs_service *svc, struct lvs_dest *dest, bool tell)
 	WRITE_ONCE(svc->pool.n_servers, svc->pool.n_servers - 1);
 	/* Remove it from the scheduler before marking it unavailable.  In the opposite order, the
 	 * scheduler could pick an unavailable server. */
-	if (tell)
+	if (notify)
 		lvs_sched_server_removed(&svc->pool, &dest->server);
 	lvs_server_flag(&dest->server, LVS_SERVER_AVAILABLE, false);
 	RCU_INIT_POINTER(dest->svc, NULL);
 	lvs_real_set(dest, false);
-	lvs_tab_remove(&svc->ns->dests, &dest->node);
-	lvs_raw_dest(dest, &had);
+	lvs_htable_remove(&svc->ns->dests, &dest->node);
+	lvs_dest_raw_counts(dest, &had);
 	lvs_counts_add(&svc->retained, &had);
 	lvs_dest_forget_route(dest);
 	lvs_trash_put(dest);
@@ -566,12 +566,12 @@ void lvs_dest_unlink(struct lvs_service *svc, struct lvs_dest *dest, bool tell)
 
 static void lvs_dest_tables_fit(struct lvs_netns *ns)
 {
-	if (lvs_tab_wants_resize(&ns->dests))
-		lvs_tab_resize(&ns->dests);
-	if (lvs_tab_wants_resize(&ns->real))
-		lvs_tab_resize(&ns->real);
-	if (lvs_tab_wants_resize(&ns->trash_keys))
-		lvs_tab_resize(&ns->trash_keys);
+	if (lvs_htable_wants_resize(&ns->dests))
+		lvs_htable_resize(&ns->dests);
+	if (lvs_htable_wants_resize(&ns->real))
+		lvs_htable_resize(&ns->real);
+	if (lvs_htable_wants_resize(&ns->trash_keys))
+		lvs_htable_resize(&ns->trash_keys);
 }
 
 int lvs_dest_add_new(struct lvs_service *svc, const struct lvs_dest_key *given,

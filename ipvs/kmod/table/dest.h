@@ -23,23 +23,23 @@ int lvs_dest_validate(struct lvs_netns *ns, struct lvs_service *svc, u16 svc_af,
 int lvs_dest_add_new(struct lvs_service *svc, const struct lvs_dest_key *key,
 		     const struct lvs_dest_cfg *cfg);
 /* [config] Announces that @n dests are about to be added to @svc.  0 ends the announcement. */
-void lvs_dests_coming(struct lvs_service *svc, u32 n);
+void lvs_dests_reserve(struct lvs_service *svc, u32 n);
 /* [config] -ENOENT. */
 int lvs_dest_del(struct lvs_service *svc, const struct lvs_dest_key *key);
 /* [rcu] Newest first: the first dest with server.id < *id (start with U32_MAX);
  * *id becomes its id.  NULL at the end. */
 struct lvs_dest *lvs_dest_next(struct lvs_service *svc, u32 *id);
 
-/* [config] Moves @dest from @svc to the trash.  With @tell, notifies the scheduler. */
-void lvs_dest_unlink(struct lvs_service *svc, struct lvs_dest *dest, bool tell);
-void lvs_trash_run(struct work_struct *work);
+/* [config] Moves @dest from @svc to the trash.  With @notify, notifies the scheduler. */
+void lvs_dest_unlink(struct lvs_service *svc, struct lvs_dest *dest, bool notify);
+void lvs_trash_work(struct work_struct *work);
 void lvs_trash_flush(struct lvs_netns *ns);	/* when no connection is left */
 
 /* [rcu] Is (addr, port) a NAT'ed server of ours? */
 bool lvs_real_exists(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr, __be16 port);
 /* [rcu] Like lvs_real_exists(), but returns the server, and only if its service has a persistence engine. */
-struct lvs_dest *lvs_real_of_engine(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr,
-				    __be16 port);
+struct lvs_dest *lvs_real_find_with_pe(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr,
+				       __be16 port);
 /* Set or clear one of LVS_SERVER_*; true when it changed.  Any context. */
 bool lvs_server_flag(struct lvs_server *s, u32 flag, bool on);
 /* [packet] Updates the thresholds and the scheduler after a connection count of @dest has changed. */

@@ -62,7 +62,7 @@ int lvs_family_get(struct lvs_netns *ns, enum lvs_family family)
 	ns->n_services[family] = 1;
 	lvs_nfct_update(ns);
 	lvs_fast_start(ns);
-	queue_delayed_work(lvs_wq, &ns->second_work, HZ);
+	queue_delayed_work(lvs_wq, &ns->defense_work, HZ);
 	return 0;
 }
 

@@ -12,14 +12,14 @@ void lvs_dest_failed(struct lvs_dest *dest, enum lvs_failure why)
 {
 	struct lvs_health *h = &dest->health;
 	u32 streak = (u32)atomic_inc_return(&h->streak);
-	u32 told = READ_ONCE(h->told), now = (u32)jiffies | 1;
+	u32 reported = READ_ONCE(h->reported), now = (u32)jiffies | 1;
 
 	if (why == LVS_REFUSED)
 		atomic_inc(&h->refused);
 	else if (why == LVS_UNANSWERED)
 		atomic_inc(&h->unanswered);
-	if (lvs_health_due(&dest->ns->health, streak, told, now - told) &&
-	    cmpxchg(&h->told, told, now) == told)
+	if (lvs_health_due(&dest->ns->health, streak, reported, now - reported) &&
+	    cmpxchg(&h->reported, reported, now) == reported)
 		dest->ns->failed(dest, why);
 }
 
@@ -33,7 +33,7 @@ static enum lvs_link lvs_link_of(const struct neighbour *n)
 }
 
 /* Probes the neighbour.  The kernel would do that only after half a minute, or never. */
-static void lvs_link_ask(struct lvs_dest *dest, struct neighbour *n)
+static void lvs_neigh_probe(struct lvs_dest *dest, struct neighbour *n)
 {
 	u32 now = (u32)jiffies;
 
@@ -42,19 +42,19 @@ static void lvs_link_ask(struct lvs_dest *dest, struct neighbour *n)
 	WRITE_ONCE(dest->health.asked, now);
 	if (READ_ONCE(n->nud_state) == NUD_NONE)	/* nothing was sent to it yet */
 		neigh_event_send(n, NULL);
-	else if (now - (u32)READ_ONCE(n->confirmed) >= LVS_CHANCE_QUIET &&
+	else if (now - (u32)READ_ONCE(n->confirmed) >= LVS_PROBE_IDLE &&
 		 READ_ONCE(n->nud_state) & (NUD_REACHABLE | NUD_STALE | NUD_DELAY))
 		neigh_update(n, NULL, NUD_PROBE, 0, 0);
 }
 
 /* The kernel gives a neighbour up after three probes, and a lossy network loses three now and then.
  * So a silent server gets more. */
-static void lvs_link_ask_again(struct lvs_dest *dest, struct neighbour *n, enum lvs_link link)
+static void lvs_neigh_reprobe(struct lvs_dest *dest, struct neighbour *n, enum lvs_link link)
 {
 	u32 now = (u32)jiffies, reprobes = READ_ONCE(dest->health.reprobes);
-	bool has_failed = link == LVS_LINK_FAILED || reprobes >= LVS_CHANCE_REPROBES;
+	bool has_failed = link == LVS_LINK_FAILED || reprobes >= LVS_REPROBES;
 
-	if (now - READ_ONCE(dest->health.asked) < (has_failed ? HZ / 2 : LVS_CHANCE_REPROBE))
+	if (now - READ_ONCE(dest->health.asked) < (has_failed ? HZ / 2 : LVS_REPROBE_INTERVAL))
 		return;
 	WRITE_ONCE(dest->health.asked, now);
 	if (link == LVS_LINK_FAILED)
@@ -68,13 +68,13 @@ static void lvs_link_ask_again(struct lvs_dest *dest, struct neighbour *n, enum 
 }
 
 /* The server needs no probe, or may get none. */
-static void lvs_link_trust(struct lvs_dest *dest)
+static void lvs_neigh_assume_reachable(struct lvs_dest *dest)
 {
 	WRITE_ONCE(dest->health.confirmed, (u32)jiffies);
 	lvs_server_flag(&dest->server, LVS_SERVER_SILENT, false);
 }
 
-static void lvs_link_check(struct lvs_dest *dest, struct neighbour *n)
+static void lvs_neigh_check(struct lvs_dest *dest, struct neighbour *n)
 {
 	bool was = READ_ONCE(dest->server.flags) & LVS_SERVER_SILENT, silent;
 	u32 confirmed = (u32)READ_ONCE(n->confirmed), updated = (u32)READ_ONCE(n->updated);
@@ -87,23 +87,23 @@ static void lvs_link_check(struct lvs_dest *dest, struct neighbour *n)
 	silent = lvs_link_silent(link, (u32)jiffies - updated, was);
 	lvs_server_flag(&dest->server, LVS_SERVER_SILENT, silent);
 	if (silent)
-		lvs_link_ask_again(dest, n, link);
+		lvs_neigh_reprobe(dest, n, link);
 	else if (link == LVS_LINK_FINE)
-		lvs_link_ask(dest, n);
+		lvs_neigh_probe(dest, n);
 }
 
-void lvs_dest_look(struct lvs_dest *dest)
+void lvs_dest_probe_neigh(struct lvs_dest *dest)
 {
 	enum { STEP = HZ / 50 + 1 };
 	u32 now = (u32)jiffies;
 	struct dst_entry *dst;
 	struct neighbour *n;
 
-	if (now - READ_ONCE(dest->health.looked) < STEP)
+	if (now - READ_ONCE(dest->health.checked) < STEP)
 		return;
-	WRITE_ONCE(dest->health.looked, now);
+	WRITE_ONCE(dest->health.checked, now);
 	if (!lvs_retries(dest->ns, rcu_dereference(dest->svc))) {
-		lvs_link_trust(dest);
+		lvs_neigh_assume_reachable(dest);
 		return;
 	}
 	dst = lvs_route_dest(dest, NULL);
@@ -112,26 +112,26 @@ void lvs_dest_look(struct lvs_dest *dest)
 		return;
 	}
 	if (lvs_dst_is_local(dst, dest->server.af)) {
-		lvs_link_trust(dest);
+		lvs_neigh_assume_reachable(dest);
 		return;
 	}
 	n = dst_neigh_lookup(dst, &dest->server.addr);
 	if (!n)
 		return;
 	if (READ_ONCE(n->nud_state) & (NUD_PERMANENT | NUD_NOARP))
-		lvs_link_trust(dest);
+		lvs_neigh_assume_reachable(dest);
 	else
-		lvs_link_check(dest, n);
+		lvs_neigh_check(dest, n);
 	neigh_release(n);
 }
 
 /* Jiffies since @dest answered a client or a probe. */
 static u32 lvs_dest_quiet(const struct lvs_dest *dest)
 {
-	u32 heard = READ_ONCE(dest->health.heard), confirmed = READ_ONCE(dest->health.confirmed);
+	u32 answered = READ_ONCE(dest->health.answered), confirmed = READ_ONCE(dest->health.confirmed);
 	u32 now = (u32)jiffies;
 
-	return min(now - heard, now - confirmed);
+	return min(now - answered, now - confirmed);
 }
 
 /* The least lvs_dest_quiet() of the other servers.  Probes them, because they may have no clients. */
@@ -162,7 +162,7 @@ bool lvs_dest_is_dead(struct lvs_dest *dest)
 
 	if (!lvs_dest_is_silent(dest))
 		return false;
-	if ((u32)jiffies - READ_ONCE(outage->seen) >= LVS_CHANCE_REPROBE) {
+	if ((u32)jiffies - READ_ONCE(outage->seen) >= LVS_REPROBE_INTERVAL) {
 		others = lvs_others_quiet(dest);
 		spin_lock_bh(&dest->route_lock);
 		lvs_outage_observe(outage, (u32)jiffies, lvs_dest_quiet(dest), others);

@@ -8,9 +8,9 @@
 /* Counts a failed connection, and reports it to listeners. */
 void lvs_dest_failed(struct lvs_dest *dest, enum lvs_failure why);
 /* @dest has answered a client. */
-static inline void lvs_dest_answers(struct lvs_dest *dest)
+static inline void lvs_dest_mark_alive(struct lvs_dest *dest)
 {
-	WRITE_ONCE(dest->health.heard, (u32)jiffies);
+	WRITE_ONCE(dest->health.answered, (u32)jiffies);
 	if (unlikely(atomic_read(&dest->health.streak)))
 		atomic_set(&dest->health.streak, 0);
 	if (unlikely(READ_ONCE(dest->server.flags) & LVS_SERVER_SILENT))
@@ -19,12 +19,12 @@ static inline void lvs_dest_answers(struct lvs_dest *dest)
 
 /* Checks whether ARP or neighbour discovery fails for @dest or its gateway.  If @dest has not answered
  * a client for a while, this probes the neighbour: twice a second, and more often while it is silent.
- * Without second chance no server is probed or silent. */
-void lvs_dest_look(struct lvs_dest *dest);
+ * Without retries no server is probed or silent. */
+void lvs_dest_probe_neigh(struct lvs_dest *dest);
 static __always_inline bool lvs_dest_is_silent(struct lvs_dest *dest)
 {
-	if (unlikely((u32)jiffies - READ_ONCE(dest->health.heard) >= LVS_CHANCE_QUIET))
-		lvs_dest_look(dest);
+	if (unlikely((u32)jiffies - READ_ONCE(dest->health.answered) >= LVS_PROBE_IDLE))
+		lvs_dest_probe_neigh(dest);
 	return READ_ONCE(dest->server.flags) & LVS_SERVER_SILENT;
 }
 

@@ -111,15 +111,15 @@ struct lvs_pressure {
 	atomic_long_t refused;		/* new connections, for want of room or memory */
 	atomic_long_t displaced;	/* connections evicted */
 	atomic_long_t cut_short;	/* half-open connections evicted */
-	atomic_long_t delayed;		/* SYNs and INITs dropped by the flood guard */
+	atomic_long_t delayed;		/* SYNs and INITs dropped by the SYN flood filter */
 };
 
 enum lvs_sync_role { LVS_SYNC_BACKUP, LVS_SYNC_MASTER, LVS_SYNC_ROLES };
 
 /* Counters of the synchronisation daemons, since the namespace began. */
-struct lvs_synced {
-	atomic_long_t told, lost;	/* our records: sent; could not be sent */
-	atomic_long_t heard;		/* records received and applied */
+struct lvs_sync_counters {
+	atomic_long_t sent, lost;	/* our records: sent; could not be sent */
+	atomic_long_t received;		/* records received and applied */
 	atomic_long_t unknown;		/* records received but unusable: e.g. unknown server */
 	atomic_long_t foreign, broken;	/* datagrams: another id or version; malformed */
 	atomic_long_t forged, old;	/* datagrams: not from a peer; duplicate */
@@ -132,8 +132,8 @@ enum { LVS_HOOKS = 3 };	/* per family */
 struct lvs_netns {
 	/* Read by every packet; written by configuration only. */
 	struct lvs_fast *fast;		/* from the first service on; NULL: no memory for it */
-	struct lvs_conns conns;
-	struct lvs_tab services;
+	struct lvs_conn_table conns;
+	struct lvs_htable services;
 	struct lvs_hash_key key;
 	u32 n_services[LVS_FAMILIES];	/* hooks are registered while it is not 0 */
 	u32 n_fwmark, n_port0, n_ftp;	/* services of these kinds; 0 saves a lookup */
@@ -147,22 +147,22 @@ struct lvs_netns {
 	struct lvs_sync __rcu *sync[LVS_SYNC_ROLES];	/* sync/sync.h; NULL: not running */
 	struct lvs_peers __rcu *peers;	/* likewise; NULL: the daemons use multicast only */
 
-	/* conn/expire.c */
+	/* conn/: timer.c, limit.c, expire.c and syn_filter.c */
 	atomic_t n_conns;		/* in the table or about to be; templates, too */
 	u32 next_victim;
-	bool ageing;			/* age_work is queued or running */
-	u8 due_bits;
-	struct lvs_due *due;		/* 1 << due_bits of them, from the first service or daemon on */
-	struct lvs_guard __rcu *guard;	/* while there is a flood; conn/syn_filter.h */
+	bool expiring;			/* expire_work is queued or running */
+	u8 wheel_bits;
+	struct lvs_wheel *wheels;	/* 1 << wheel_bits of them, from the first service or daemon on */
+	struct lvs_syn_filter __rcu *syn_filter;	/* while there is a flood; conn/syn_filter.h */
 	struct lvs_pressure pressure;
 	u32 missing_before;		/* pressure.delayed and .cut_short, half a second ago */
-	u32 flooded;			/* tick of conn/expire.c when there was last a flood */
-	struct delayed_work age_work;
-	struct lvs_chances *chances;	/* from the first service on */
+	u32 flooded;			/* lvs_expire_now() when there was last a flood */
+	struct delayed_work expire_work;
+	struct lvs_syn_store *syn_store;	/* from the first service on */
 	struct lvs_health_limits health;
 
 	struct mutex sync_lock;		/* daemon start and stop; order: sync_lock, RTNL, @lock */
-	struct lvs_synced synced;
+	struct lvs_sync_counters synced;
 	struct mutex lock;		/* all configuration */
 	u32 n_daemons;
 	u32 servers_added;		/* ever */
@@ -172,22 +172,22 @@ struct lvs_netns {
 	lvs_failed_fn *failed;		/* lvs_event_failed */
 	struct xarray service_ids;	/* id -> service, in order of creation */
 	u32 next_service_id;
-	struct lvs_tab dests;		/* every dest in a service, by service and key */
-	struct lvs_tab real;		/* the same dests by address, for replies */
-	struct lvs_tab trash_keys;	/* dests in the trash, by former service and key */
+	struct lvs_htable dests;	/* every dest in a service, by service and key */
+	struct lvs_htable real;		/* the same dests by address, for replies */
+	struct lvs_htable trash_keys;	/* dests in the trash, by former service and key */
 	struct list_head trash;
 	struct lvs_counts zero;		/* totals at the last ZERO */
 	struct delayed_work trash_work;
 	struct delayed_work resize_work;
 	struct delayed_work nodest_work;	/* expire_nodest_conn */
-	struct delayed_work second_work;	/* defence and scheduler ticks */
+	struct delayed_work defense_work;	/* defence and scheduler ticks */
 	unsigned long next_tick;
 	struct nf_hook_ops hooks[LVS_FAMILIES][LVS_HOOKS];	/* by lvs_hooks_init() */
 	nf_hookfn *fast_hook, *fast_post;	/* the hooks of the fast path */
 	bool nfct[LVS_FAMILIES];	/* conntrack is held for this family */
 	atomic_t no_cport_conns;	/* connections that a helper expects */
 	atomic_t helped[LVS_HELPER_PORTS];	/* connections with a helper, by its port */
-	void *genl_priv, *sysctl_priv;	/* private to ctl/ext.c and ctl/sysctl.c */
+	void *genl_priv, *sysctl_priv;	/* private to ctl/ext_events.c and ctl/sysctl.c */
 };
 
 extern unsigned int lvs_netns_id;

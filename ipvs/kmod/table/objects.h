@@ -38,12 +38,12 @@ struct lvs_route {
 struct lvs_health {
 	atomic_t refused, unanswered, moved;	/* since it was added for the first time */
 	atomic_t streak;		/* failures since it last answered */
-	u32 heard;			/* jiffies when it last answered */
-	u32 looked, asked;		/* jiffies; see lvs_dest_is_silent() */
+	u32 answered;			/* jiffies when it last answered */
+	u32 checked, asked;		/* jiffies; see lvs_dest_is_silent() */
 	u32 confirmed;			/* jiffies when its next hop was last known to be reachable */
 	u32 reprobes;			/* repeated probes since then */
 	struct lvs_outage outage;	/* written under route_lock */
-	u32 told;			/* jiffies when ns->failed was called; 0: never */
+	u32 reported;			/* jiffies when ns->failed was called; 0: never */
 };
 
 struct lvs_dest {
@@ -82,7 +82,7 @@ static inline struct lvs_dest *lvs_dest_of(struct lvs_server *s)
 	return container_of(s, struct lvs_dest, server);
 }
 
-/* Does second chance apply to @svc?  @svc is NULL for a removed server. */
+/* Do retries apply to @svc?  @svc is NULL for a removed server. */
 static inline bool lvs_retries(const struct lvs_netns *ns, const struct lvs_service *svc)
 {
 	return READ_ONCE(ns->sysctl.conn_retry) &&

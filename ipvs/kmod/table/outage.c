@@ -4,13 +4,13 @@
 bool lvs_link_silent(enum lvs_link link, u32 asked, bool was)
 {
 	if (link == LVS_LINK_ASKED)
-		return was || asked >= LVS_CHANCE_LINK;
+		return was || asked >= LVS_PROBE_TIMEOUT;
 	return link == LVS_LINK_FAILED;
 }
 
 void lvs_outage_observe(struct lvs_outage *o, u32 now, u32 quiet, u32 others)
 {
-	if (now - o->seen > LVS_CHANCE_GAP || quiet <= now - o->since) {
+	if (now - o->seen > LVS_OUTAGE_GAP || quiet <= now - o->since) {
 		o->since = now;
 		o->has_witness = false;
 	}
@@ -19,5 +19,5 @@ void lvs_outage_observe(struct lvs_outage *o, u32 now, u32 quiet, u32 others)
 		o->witnessed = now;
 	}
 	WRITE_ONCE(o->seen, now);
-	WRITE_ONCE(o->proved, o->has_witness && now - o->witnessed >= LVS_CHANCE_PROOF);
+	WRITE_ONCE(o->proved, o->has_witness && now - o->witnessed >= LVS_OUTAGE_PROOF);
 }

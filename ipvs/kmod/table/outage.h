@@ -10,16 +10,16 @@
 
 enum {
 	/* A server that has not answered for this long is probed with ARP or ND... */
-	LVS_CHANCE_QUIET = HZ / 4,
+	LVS_PROBE_IDLE = HZ / 4,
 	/* ...and is silent unless it replies in this time. */
-	LVS_CHANCE_LINK = HZ / 10,
+	LVS_PROBE_TIMEOUT = HZ / 10,
 	/* The probe of a silent server is repeated at this interval, and this often. */
-	LVS_CHANCE_REPROBE = HZ / 5,
-	LVS_CHANCE_REPROBES = 15,
+	LVS_REPROBE_INTERVAL = HZ / 5,
+	LVS_REPROBES = 15,
 	/* A server that is silent for this long is dead.  The kernel gives a neighbour up as fast. */
-	LVS_CHANCE_PROOF = 3 * HZ,
+	LVS_OUTAGE_PROOF = 3 * HZ,
 	/* Observations that are further apart do not belong to one outage. */
-	LVS_CHANCE_GAP = 10 * HZ,
+	LVS_OUTAGE_GAP = 10 * HZ,
 };
 
 enum lvs_link { LVS_LINK_FINE, LVS_LINK_ASKED, LVS_LINK_FAILED };
@@ -28,7 +28,7 @@ bool lvs_link_silent(enum lvs_link link, u32 asked, bool was);
 
 /*
  * The proof that a silent server is dead.  First another server must answer, as a witness that the
- * director's own link works.  Then the server must stay silent for LVS_CHANCE_PROOF.  Times are jiffies.
+ * director's own link works.  Then the server must stay silent for LVS_OUTAGE_PROOF.  Times are jiffies.
  */
 struct lvs_outage {
 	u32 since, seen;	/* the first and the last observation */
@@ -45,9 +45,9 @@ struct lvs_health_limits {
 	u32 burst;		/* failures in a row */
 	u32 pause;		/* jiffies between two messages about one server */
 };
-static inline bool lvs_health_due(const struct lvs_health_limits *l, u32 streak, bool told, u32 since)
+static inline bool lvs_health_due(const struct lvs_health_limits *l, u32 streak, bool reported, u32 since)
 {
-	return streak >= READ_ONCE(l->burst) && (!told || since >= READ_ONCE(l->pause));
+	return streak >= READ_ONCE(l->burst) && (!reported || since >= READ_ONCE(l->pause));
 }
 
 #endif

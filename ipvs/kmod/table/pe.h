@@ -8,7 +8,7 @@
 
 #include "lib/kernel.h"
 
-enum { LVS_PE_KEY = IP_VS_PEDATA_MAXLEN };
+enum { LVS_PE_KEY_MAX = IP_VS_PEDATA_MAXLEN };
 
 struct module;
 
@@ -16,7 +16,7 @@ struct lvs_pe {
 	const char *name;
 	struct module *owner;
 	/* The key of a datagram's @len bytes: *@key points into them.  Returns its length, 1 to
-	 * LVS_PE_KEY printable characters without a space; 0: there is none.  Pure. */
+	 * LVS_PE_KEY_MAX printable characters without a space; 0: there is none.  Pure. */
 	u32 (*find)(const char *data, u32 len, const char **key);
 };
 

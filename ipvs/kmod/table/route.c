@@ -124,7 +124,7 @@ u32 lvs_dst_cookie(struct dst_entry *dst, u16 af)
 }
 
 /* Looks the route up, and caches it unless its device is going down. */
-struct dst_entry *lvs_route_ask(struct lvs_dest *dest, union nf_inet_addr *saddr)
+struct dst_entry *lvs_route_refresh(struct lvs_dest *dest, union nf_inet_addr *saddr)
 {
 	union nf_inet_addr own = {};
 	struct dst_entry *dst;

@@ -9,14 +9,14 @@
 void lvs_dest_forget_route(struct lvs_dest *dest);	/* any context */
 /* The route to @dest; no reference is taken.  NULL: none.  If @saddr is not NULL, it gets the source
  * address of the route. */
-struct dst_entry *lvs_route_ask(struct lvs_dest *dest, union nf_inet_addr *saddr);
+struct dst_entry *lvs_route_refresh(struct lvs_dest *dest, union nf_inet_addr *saddr);
 static __always_inline struct dst_entry *lvs_route_dest(struct lvs_dest *dest,
 							union nf_inet_addr *saddr)
 {
 	struct lvs_route *rt = rcu_dereference(dest->route);
 
 	if (unlikely(!rt || !dst_check(rt->dst, rt->cookie)))
-		return lvs_route_ask(dest, saddr);
+		return lvs_route_refresh(dest, saddr);
 	if (saddr)
 		*saddr = rt->saddr;
 	return rt->dst;

@@ -51,7 +51,7 @@ static struct lvs_service *lvs_svc_lookup(struct lvs_netns *ns, const struct lvs
 	const struct lvs_buckets *b;
 	struct lvs_node *n;
 
-	for (n = lvs_tab_first(&ns->services, hash, &b); n; n = lvs_tab_next(n, hash, &b)) {
+	for (n = lvs_htable_first(&ns->services, hash, &b); n; n = lvs_htable_next(n, hash, &b)) {
 		struct lvs_service *svc = container_of(n, struct lvs_service, node);
 
 		if (lvs_svc_is(svc, w))
@@ -213,27 +213,27 @@ static struct lvs_service *lvs_svc_alloc(struct lvs_netns *ns, const struct lvs_
 	return svc;
 }
 
-/* lvs_age_end() frees them. */
-int lvs_due_begin(struct lvs_netns *ns)
+/* lvs_expire_net_exit() frees them. */
+int lvs_wheels_alloc(struct lvs_netns *ns)
 {
 	enum { MAX_BITS = 4 };
 	u8 bits = (u8)min_t(u32, (u32)fls(nr_cpu_ids - 1), MAX_BITS);
-	struct lvs_due *due;
+	struct lvs_wheel *due;
 	u32 i;
 
-	if (ns->due)
+	if (ns->wheels)
 		return 0;
 	due = kvcalloc(1U << bits, sizeof(*due), GFP_KERNEL_ACCOUNT);
 	if (!due)
 		return -ENOMEM;
 	for (i = 0; i < 1U << bits; i++)
-		lvs_due_init(&due[i], 0);
-	ns->due_bits = bits;
-	ns->due = due;
+		lvs_wheel_init(&due[i], 0);
+	ns->wheel_bits = bits;
+	ns->wheels = due;
 	return 0;
 }
 
-bool lvs_any_mixed(struct lvs_netns *ns)
+bool lvs_has_mixed_families(struct lvs_netns *ns)
 {
 	struct lvs_service *svc;
 	struct lvs_server *s;
@@ -246,12 +246,12 @@ bool lvs_any_mixed(struct lvs_netns *ns)
 	return false;
 }
 
-static int lvs_chances_begin(struct lvs_netns *ns)
+static int lvs_syn_store_init(struct lvs_netns *ns)
 {
 	/* Room for 2,048 SYNs, or 256 in other namespaces than the initial one. */
-	if (!ns->chances)
-		ns->chances = lvs_chances_make(net_eq(ns->net, &init_net) ? 512 : 64);
-	return ns->chances ? 0 : -ENOMEM;
+	if (!ns->syn_store)
+		ns->syn_store = lvs_syn_store_alloc(net_eq(ns->net, &init_net) ? 512 : 64);
+	return ns->syn_store ? 0 : -ENOMEM;
 }
 
 static int lvs_svc_publish(struct lvs_netns *ns, struct lvs_service *svc)
@@ -261,7 +261,7 @@ static int lvs_svc_publish(struct lvs_netns *ns, struct lvs_service *svc)
 				  .addr = svc->key.addr.ip6 };
 	int err;
 
-	err = lvs_stats_begin(ns) ?: lvs_due_begin(ns) ?: lvs_chances_begin(ns) ?:
+	err = lvs_stats_alloc(ns) ?: lvs_wheels_alloc(ns) ?: lvs_syn_store_init(ns) ?:
 	      lvs_family_get(ns, lvs_family(svc->key.af));
 	if (err)
 		return err;
@@ -273,9 +273,9 @@ static int lvs_svc_publish(struct lvs_netns *ns, struct lvs_service *svc)
 	}
 	ns->next_service_id++;
 	lvs_svc_count_kind(ns, &svc->key, 1);
-	lvs_tab_insert(&ns->services, &svc->node, lvs_svc_hash(ns, &w), NULL, NULL);
-	if (lvs_tab_wants_resize(&ns->services))
-		lvs_tab_resize(&ns->services);
+	lvs_htable_insert(&ns->services, &svc->node, lvs_svc_hash(ns, &w), NULL, NULL);
+	if (lvs_htable_wants_resize(&ns->services))
+		lvs_htable_resize(&ns->services);
 	return 0;
 }
 
@@ -359,7 +359,7 @@ void lvs_service_del(struct lvs_service *svc)
 	struct lvs_netns *ns = svc->ns;
 	struct lvs_server *s, *next;
 
-	lvs_tab_remove(&ns->services, &svc->node);
+	lvs_htable_remove(&ns->services, &svc->node);
 	xa_erase(&ns->service_ids, svc->id);
 	lvs_svc_count_kind(ns, &svc->key, -1);
 	lvs_svc_set_pe(svc, NULL);
@@ -382,32 +382,32 @@ void lvs_flush(struct lvs_netns *ns)
 		lvs_service_del(svc);
 		cond_resched();
 	}
-	if (lvs_tab_wants_resize(&ns->services))
-		lvs_tab_resize(&ns->services);
+	if (lvs_htable_wants_resize(&ns->services))
+		lvs_htable_resize(&ns->services);
 }
 
-void lvs_expect(struct lvs_netns *ns, u32 services, u32 dests, u32 nat)
+void lvs_tables_reserve(struct lvs_netns *ns, u32 services, u32 dests, u32 nat)
 {
-	lvs_tab_expect(&ns->services, services);
-	lvs_tab_expect(&ns->dests, dests);
-	lvs_tab_expect(&ns->real, nat);
+	lvs_htable_reserve(&ns->services, services);
+	lvs_htable_reserve(&ns->dests, dests);
+	lvs_htable_reserve(&ns->real, nat);
 }
 
-void lvs_services_shape(struct lvs_netns *ns, struct lvs_tab_shape *shape)
+void lvs_service_table_stats(struct lvs_netns *ns, struct lvs_htable_stats *shape)
 {
 	if (!xa_empty(&ns->service_ids))
-		lvs_tab_shape(&ns->services, shape);
+		lvs_htable_stats(&ns->services, shape);
 	else
 		memset(shape, 0, sizeof(*shape));
 }
 
 void lvs_lfactor_update(struct lvs_netns *ns)
 {
-	lvs_tab_set_lfactor(&ns->services, ns->sysctl.svc_lfactor);
-	lvs_tab_set_lfactor(&ns->conns.tab, ns->sysctl.conn_lfactor);
-	if (lvs_tab_wants_resize(&ns->services))
-		lvs_tab_resize(&ns->services);
-	if (lvs_tab_wants_resize(&ns->conns.tab) && !ns->dying)
+	lvs_htable_set_lfactor(&ns->services, ns->sysctl.svc_lfactor);
+	lvs_htable_set_lfactor(&ns->conns.tab, ns->sysctl.conn_lfactor);
+	if (lvs_htable_wants_resize(&ns->services))
+		lvs_htable_resize(&ns->services);
+	if (lvs_htable_wants_resize(&ns->conns.tab) && !ns->dying)
 		queue_delayed_work(lvs_wq, &ns->resize_work, 0);
 }
 

@@ -29,16 +29,16 @@ struct lvs_service *lvs_service_for(struct lvs_netns *ns, u16 af, u32 fwmark, u1
 				    const __be32 *addr, __be16 port);	/* [packet] */
 
 /* [config] Allocates the expiry lists; call it before the first connection. */
-int lvs_due_begin(struct lvs_netns *ns);
+int lvs_wheels_alloc(struct lvs_netns *ns);
 /* [config] Is there a server of another family than its service? */
-bool lvs_any_mixed(struct lvs_netns *ns);
+bool lvs_has_mixed_families(struct lvs_netns *ns);
 /* [config] Sizes the tables at once for this many services, dests and NAT dests.  All 0: no more
  * are expected. */
-void lvs_expect(struct lvs_netns *ns, u32 services, u32 dests, u32 nat);
+void lvs_tables_reserve(struct lvs_netns *ns, u32 services, u32 dests, u32 nat);
 /* [config] conn_lfactor or svc_lfactor was written. */
 void lvs_lfactor_update(struct lvs_netns *ns);
 /* For listings; may sleep.  The result is all 0 while the table is unused. */
-void lvs_services_shape(struct lvs_netns *ns, struct lvs_tab_shape *shape);
+void lvs_service_table_stats(struct lvs_netns *ns, struct lvs_htable_stats *shape);
 
 struct lvs_timeouts {
 	int tcp, tcp_fin, udp;		/* seconds */

@@ -7,7 +7,7 @@
  */
 #include "table/stats.h"
 
-int lvs_stats_begin(struct lvs_netns *ns)
+int lvs_stats_alloc(struct lvs_netns *ns)
 {
 	if (!ns->stats)
 		ns->stats = alloc_percpu_gfp(struct lvs_cpu_stats, GFP_KERNEL_ACCOUNT);
@@ -39,10 +39,10 @@ static void lvs_add_rates(const struct lvs_cpu_stats __percpu *stats, struct lvs
 	int cpu;
 
 	for_each_possible_cpu(cpu) {
-		/* If the other CPU runs lvs_rate_fold() during this copy, this reading is off by
+		/* If the other CPU runs lvs_est_fold() during this copy, this reading is off by
 		 * one sample. */
 		copy = *per_cpu_ptr(stats, cpu);
-		lvs_rate_add(&copy, lvs_epoch(), sum);
+		lvs_est_add(&copy, lvs_epoch(), sum);
 	}
 }
 
@@ -74,24 +74,24 @@ static void lvs_rates_round(struct lvs_netns *ns, struct lvs_rates *r)
 	r->outbps = (r->outbps + 0xF) >> LVS_RATE_BYTE_SHIFT;
 }
 
-void lvs_raw_dest(const struct lvs_dest *dest, struct lvs_counts *sum)
+void lvs_dest_raw_counts(const struct lvs_dest *dest, struct lvs_counts *sum)
 {
 	lvs_add_counts(dest->stats, sum);
 }
 
-static void lvs_raw_service(const struct lvs_service *svc, struct lvs_counts *sum)
+static void lvs_service_raw_counts(const struct lvs_service *svc, struct lvs_counts *sum)
 {
 	struct lvs_server *s;
 
 	lvs_counts_add(sum, &svc->retained);
 	list_for_each_entry(s, &svc->pool.servers, list)
-		lvs_raw_dest(lvs_dest_of(s), sum);
+		lvs_dest_raw_counts(lvs_dest_of(s), sum);
 }
 
 void lvs_dest_stats(struct lvs_dest *dest, struct lvs_stats *out)
 {
 	memset(out, 0, sizeof(*out));
-	lvs_raw_dest(dest, &out->counts);
+	lvs_dest_raw_counts(dest, &out->counts);
 	lvs_counts_sub(&out->counts, &dest->zero);
 	lvs_add_rates(dest->stats, &out->rates);
 	lvs_rates_round(dest->ns, &out->rates);
@@ -102,7 +102,7 @@ void lvs_service_stats(struct lvs_service *svc, struct lvs_stats *out)
 	struct lvs_server *s;
 
 	memset(out, 0, sizeof(*out));
-	lvs_raw_service(svc, &out->counts);
+	lvs_service_raw_counts(svc, &out->counts);
 	lvs_counts_sub(&out->counts, &svc->zero);
 	list_for_each_entry(s, &svc->pool.servers, list)
 		lvs_add_rates(lvs_dest_of(s)->stats, &out->rates);
@@ -134,7 +134,7 @@ static void lvs_zero_one(struct lvs_service *svc)
 	list_for_each_entry(s, &svc->pool.servers, list)
 		lvs_zero_block(lvs_dest_of(s)->stats, &lvs_dest_of(s)->zero);
 	memset(&svc->zero, 0, sizeof(svc->zero));
-	lvs_raw_service(svc, &svc->zero);
+	lvs_service_raw_counts(svc, &svc->zero);
 }
 
 void lvs_zero_service(struct lvs_service *svc)

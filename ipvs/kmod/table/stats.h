@@ -25,17 +25,17 @@ static inline u32 lvs_epoch(void)
 	return (u32)(jiffies / (LVS_EPOCH_SECONDS * HZ));
 }
 /* [config] Allocates the namespace's counters before the first service.  May return -ENOMEM. */
-int lvs_stats_begin(struct lvs_netns *ns);
-void lvs_raw_dest(const struct lvs_dest *dest, struct lvs_counts *sum);
+int lvs_stats_alloc(struct lvs_netns *ns);
+void lvs_dest_raw_counts(const struct lvs_dest *dest, struct lvs_counts *sum);
 
 /* [packet] The counters of this CPU, advanced to @epoch. */
-static __always_inline struct lvs_counts *lvs_counts_here(struct lvs_cpu_stats __percpu *stats,
-							  u32 epoch)
+static __always_inline struct lvs_counts *lvs_this_cpu_counts(struct lvs_cpu_stats __percpu *stats,
+							      u32 epoch)
 {
 	struct lvs_cpu_stats *st = this_cpu_ptr(stats);
 
 	if (unlikely(st->epoch != epoch))
-		lvs_rate_fold(st, epoch);
+		lvs_est_fold(st, epoch);
 	return &st->now;
 }
 
@@ -51,8 +51,8 @@ static __always_inline void lvs_count_conn(struct lvs_dest *dest)
 
 	if (unlikely(!lvs_dest_counts_packets(dest)))
 		return;
-	lvs_counts_here(dest->stats, epoch)->conns++;
-	lvs_counts_here(dest->ns->stats, epoch)->conns++;
+	lvs_this_cpu_counts(dest->stats, epoch)->conns++;
+	lvs_this_cpu_counts(dest->ns->stats, epoch)->conns++;
 }
 
 static __always_inline void lvs_add_in(struct lvs_counts *c, u32 bytes)
@@ -67,8 +67,8 @@ static __always_inline void lvs_count_in(struct lvs_dest *dest, u32 bytes)
 
 	if (unlikely(!lvs_dest_counts_packets(dest)))
 		return;
-	lvs_add_in(lvs_counts_here(dest->stats, epoch), bytes);
-	lvs_add_in(lvs_counts_here(dest->ns->stats, epoch), bytes);
+	lvs_add_in(lvs_this_cpu_counts(dest->stats, epoch), bytes);
+	lvs_add_in(lvs_this_cpu_counts(dest->ns->stats, epoch), bytes);
 }
 
 static __always_inline void lvs_add_out(struct lvs_counts *c, u32 bytes)
@@ -83,8 +83,8 @@ static __always_inline void lvs_count_out(struct lvs_dest *dest, u32 bytes)
 
 	if (unlikely(!lvs_dest_counts_packets(dest)))
 		return;
-	lvs_add_out(lvs_counts_here(dest->stats, epoch), bytes);
-	lvs_add_out(lvs_counts_here(dest->ns->stats, epoch), bytes);
+	lvs_add_out(lvs_this_cpu_counts(dest->stats, epoch), bytes);
+	lvs_add_out(lvs_this_cpu_counts(dest->ns->stats, epoch), bytes);
 }
 
 #endif

@@ -46,7 +46,7 @@
  *   DISPLACED  closed, half-open and idle connections evicted for new ones or by drop_entry
  *   DELAYED    SYN and INIT packets dropped during a flood, which the client must repeat
  *
- * Second chance.  A connection that its server refuses or does not answer goes to another
+ * Retry.  A connection that its server refuses or does not answer goes to another
  * server (README.md of the module says when).  The flag LVSD_IPVS_SVC_F_NO_RETRY in
  * IPVS_SVC_ATTR_FLAGS turns this off for a service; the kernel's own module stores the flag
  * and ignores it.  The sysctl net.ipv4.vs.conn_retry turns it off for the whole namespace.

@@ -19,7 +19,7 @@ void (*lvs_test_grace)(void);
 
 enum { CONNS = 32, MOST_STEPS = 24 };
 
-static struct lvs_conns table;
+static struct lvs_conn_table table;
 static struct lvs_conn conns[CONNS];
 static bool there[CONNS];
 
@@ -44,18 +44,18 @@ static void begin(unsigned int i, u8 ends)
 	cp->vport = htons((u16)(80 + i % 8));
 	cp->daddr = ends & 128 ? cp->vaddr : htonl(200 + (ends & 3));
 	cp->dport = ends & 128 ? cp->vport : htons((u16)(80 + (ends >> 2 & 1)));
-	cp->flags = ends & 128 ? IP_VS_CONN_F_DROUTE : LVS_CONN_MUTE;
-	hash = lvs_conns_hash(&table, AF_INET, cp->proto, &cp->caddr, cp->cport, &cp->vaddr, cp->vport);
-	want(!lvs_conns_add(&table, cp, hash));
-	if (cp->flags & LVS_CONN_MUTE)
-		lvs_conns_hear(&table, cp, true);
+	cp->flags = ends & 128 ? IP_VS_CONN_F_DROUTE : LVS_CONN_NO_REPLY_ENTRY;
+	hash = lvs_conn_table_hash(&table, AF_INET, cp->proto, &cp->caddr, cp->cport, &cp->vaddr, cp->vport);
+	want(!lvs_conn_table_add(&table, cp, hash));
+	if (cp->flags & LVS_CONN_NO_REPLY_ENTRY)
+		lvs_conn_table_add_reply(&table, cp, true);
 	there[i] = true;
 }
 
 static void end(unsigned int i)
 {
 	conns[i].flags |= LVS_CONN_DEAD;
-	lvs_conns_remove(&table, &conns[i]);
+	lvs_conn_table_remove(&table, &conns[i]);
 	there[i] = false;
 }
 
@@ -72,28 +72,28 @@ static void look(unsigned int i)
 	unsigned int k;
 	u32 hash;
 
-	found = lvs_conns_request(&table, AF_INET, cp->proto, &cp->caddr, cp->cport, &cp->vaddr,
+	found = lvs_conn_table_in(&table, AF_INET, cp->proto, &cp->caddr, cp->cport, &cp->vaddr,
 				  cp->vport, &hash);
 	want(found == (there[i] ? cp : NULL));
 	if (!there[i])
 		return;
 	for (k = 0; k < CONNS; k++)
-		if (there[k] && same_answer(cp, &conns[k]) && !(conns[k].flags & LVS_CONN_MUTE)) {
+		if (there[k] && same_answer(cp, &conns[k]) && !(conns[k].flags & LVS_CONN_NO_REPLY_ENTRY)) {
 			want(!heard);
 			heard = &conns[k];
 		}
-	found = lvs_conns_answer(&table, AF_INET, cp->proto, &cp->daddr, cp->dport, &cp->caddr,
-				 cp->cport);
+	found = lvs_conn_table_out(&table, AF_INET, cp->proto, &cp->daddr, cp->dport, &cp->caddr,
+				   cp->cport);
 	want(found == (lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ ? heard : cp));
 }
 
 static void list(void)
 {
-	struct lvs_tab_cursor at = {};
+	struct lvs_htable_cursor at = {};
 	unsigned int seen = 0, i;
 	struct lvs_conn *cp;
 
-	while ((cp = lvs_conns_walk(&table, &at)) || at.more)
+	while ((cp = lvs_conn_table_walk(&table, &at)) || at.more)
 		seen += cp != NULL;
 	for (i = 0; i < CONNS; i++)
 		seen -= there[i];
@@ -115,12 +115,12 @@ static void step(u8 what, u8 ends)
 			begin(i, ends);
 		break;
 	case 3:
-		if (there[i] && conns[i].flags & LVS_CONN_MUTE)
-			lvs_conns_hear(&table, &conns[i], ends & 1);
+		if (there[i] && conns[i].flags & LVS_CONN_NO_REPLY_ENTRY)
+			lvs_conn_table_add_reply(&table, &conns[i], ends & 1);
 		break;
 	case 4:
-		lvs_tab_expect(&table.tab, ends * 16u);
-		lvs_tab_resize(&table.tab);
+		lvs_htable_reserve(&table.tab, ends * 16u);
+		lvs_htable_resize(&table.tab);
 		return;
 	case 5:
 		list();
@@ -136,7 +136,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	unsigned int i;
 
 	table.key = (struct lvs_hash_key){ 0x0123456789abcdef, 0xfedcba9876543210 };
-	want(!lvs_tab_init(&table.tab, 6, 12));
+	want(!lvs_htable_init(&table.tab, 6, 12));
 	for (; size >= 2; size -= 2, data += 2)
 		step(data[0], data[1]);
 	for (i = 0; i < CONNS; i++) {
@@ -145,6 +145,6 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 			end(i);
 	}
 	want(!atomic_read(&table.tab.count));
-	lvs_tab_free(&table.tab);
+	lvs_htable_free(&table.tab);
 	return 0;
 }

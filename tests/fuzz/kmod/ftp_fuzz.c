@@ -34,7 +34,7 @@ static const struct lvs_helper ftp = {
 	.reply = lvs_ftp_reply, .command = lvs_ftp_command, .replace = lvs_ftp_replace,
 };
 
-static void segment(struct lvs_talk *t, const struct lvs_talk_ends *e, u32 seq, const u8 *data,
+static void segment(struct lvs_control_stream *t, const struct lvs_control_stream_ends *e, u32 seq, const u8 *data,
 		    u32 len, bool reply)
 {
 	struct lvs_seg s = { .seq = seq, .fresh = seq, .len = len };
@@ -43,19 +43,19 @@ static void segment(struct lvs_talk *t, const struct lvs_talk_ends *e, u32 seq, 
 	u8 *room;
 
 	if (!reply) {
-		lvs_talk_command(t, &ftp, e, &b, &s);
+		lvs_control_stream_command(t, &ftp, e, &b, &s);
 		return;
 	}
-	lvs_talk_reply(t, &ftp, e, &b, &s);
-	there = lvs_splice_there(&t->splices, seq);
-	now = lvs_splice_length(&t->splices, seq, len);
-	want(now <= len + LVS_SPLICES * LVS_SPLICE_ROOM);
+	lvs_control_stream_reply(t, &ftp, e, &b, &s);
+	there = lvs_seqadj_to_receiver(&t->splices, seq);
+	now = lvs_seqadj_length(&t->splices, seq, len);
+	want(now <= len + LVS_SEQADJ_MAX * LVS_REPLACEMENT_ROOM);
 	room = malloc(max(now, len) + 1);
 	memcpy(room, data, len);
-	want(lvs_splice_segment(&t->splices, seq, room, len) == now);
+	want(lvs_seqadj_segment(&t->splices, seq, room, len) == now);
 	free(room);
 	/* No more is acknowledged than was sent, and nothing stays open. */
-	back = lvs_splice_here(&t->splices, there + now);
+	back = lvs_seqadj_to_sender(&t->splices, there + now);
 	want((s32)(back - t->splices.sent) <= 0 || back == seq + len);
 }
 
@@ -63,12 +63,12 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 {
 	const __be32 client = htonl(0xc00002c8), server = htonl(0x0a00000b);
 	const __be32 virt = htonl(size && data[0] & 1 ? 0xc000020a : 0x01020304);
-	const struct lvs_talk_ends e = {
+	const struct lvs_control_stream_ends e = {
 		.af = AF_INET, .client = &client, .server = &server, .virt = &virt,
 		.server_waits = server_waits, .client_waits = client_waits,
 	};
 	u32 seq[2] = { 0xffffff00, 100 }, at = 1, len, back;
-	struct lvs_talk t;
+	struct lvs_control_stream t;
 	u8 acks[40];
 
 	memset(&t, 0, sizeof(t));
@@ -85,7 +85,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	/* Options of a TCP header, too. */
 	if (size >= sizeof(acks)) {
 		memcpy(acks, data + size - sizeof(acks), sizeof(acks));
-		lvs_splice_acks(&t.splices, acks, sizeof(acks));
+		lvs_seqadj_acks(&t.splices, acks, sizeof(acks));
 	}
 	return 0;
 }

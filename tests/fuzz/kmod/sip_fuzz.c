@@ -15,7 +15,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 
 	if (!len)
 		return 0;
-	if (len > LVS_PE_KEY || id < (const char *)data || id + len >= (const char *)data + size)
+	if (len > LVS_PE_KEY_MAX || id < (const char *)data || id + len >= (const char *)data + size)
 		abort();
 	for (i = 0; i < len; i++)
 		if (id[i] <= ' ' || id[i] > '~')

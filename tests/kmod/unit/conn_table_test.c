@@ -23,18 +23,18 @@ void (*lvs_test_grace)(void);
 		}                                                                        \
 	} while (0)
 
-static struct lvs_conns conns;
+static struct lvs_conn_table conns;
 
 static void begin(void)
 {
 	conns.key = (struct lvs_hash_key){ (u64)random() << 32 | random(), random() };
-	CHECK(!lvs_tab_init(&conns.tab, 8, 27));
+	CHECK(!lvs_htable_init(&conns.tab, 8, 27));
 }
 
 static void fit(void)
 {
-	while (lvs_tab_wants_resize(&conns.tab))
-		CHECK(!lvs_tab_resize(&conns.tab));
+	while (lvs_htable_wants_resize(&conns.tab))
+		CHECK(!lvs_htable_resize(&conns.tab));
 }
 
 /* Behind NAT, as the module makes one. */
@@ -50,20 +50,20 @@ static struct lvs_conn *make(u32 caddr, u16 cport, u32 vaddr, u16 vport, u32 dad
 	cp->cport = htons(cport);
 	cp->vport = htons(vport);
 	cp->dport = htons(dport);
-	cp->flags = LVS_CONN_MUTE;
+	cp->flags = LVS_CONN_NO_REPLY_ENTRY;
 	return cp;
 }
 
 static struct lvs_conn *request(const struct lvs_conn *cp, u32 *hash)
 {
-	return lvs_conns_request(&conns, cp->af, cp->proto, &cp->caddr, cp->cport, &cp->vaddr,
+	return lvs_conn_table_in(&conns, cp->af, cp->proto, &cp->caddr, cp->cport, &cp->vaddr,
 				 cp->vport, hash);
 }
 
 static struct lvs_conn *answer(const struct lvs_conn *cp)
 {
-	return lvs_conns_answer(&conns, cp->af, cp->proto, &cp->daddr, cp->dport, &cp->caddr,
-				cp->cport);
+	return lvs_conn_table_out(&conns, cp->af, cp->proto, &cp->daddr, cp->dport, &cp->caddr,
+				  cp->cport);
 }
 
 static void publish(struct lvs_conn *cp)
@@ -71,14 +71,14 @@ static void publish(struct lvs_conn *cp)
 	u32 hash;
 
 	CHECK(!request(cp, &hash));
-	CHECK(!lvs_conns_add(&conns, cp, hash));
-	lvs_conns_hear(&conns, cp, true);
+	CHECK(!lvs_conn_table_add(&conns, cp, hash));
+	lvs_conn_table_add_reply(&conns, cp, true);
 }
 
 static void end(struct lvs_conn *cp)
 {
 	cp->flags |= LVS_CONN_DEAD;
-	lvs_conns_remove(&conns, cp);
+	lvs_conn_table_remove(&conns, cp);
 }
 
 /* ---------------------------------------------------------------- finding -- */
@@ -92,20 +92,20 @@ static void test_both_ways(void)
 	direct->flags = IP_VS_CONN_F_DROUTE;
 	publish(nat);
 	publish(direct);
-	CHECK(request(nat, &hash) == nat && answer(nat) == nat && !(nat->flags & LVS_CONN_MUTE));
+	CHECK(request(nat, &hash) == nat && answer(nat) == nat && !(nat->flags & LVS_CONN_NO_REPLY_ENTRY));
 	CHECK(request(direct, &hash) == direct);
 	/* Without NAT a server answers with the virtual address, and with no other. */
 	CHECK(!answer(direct));
 	direct->daddr = direct->vaddr;
 	CHECK(answer(direct) == direct);
 	/* Behind NAT it never does. */
-	CHECK(!lvs_conns_answer(&conns, AF_INET, IPPROTO_TCP, &nat->vaddr, nat->vport, &nat->caddr,
-				nat->cport));
+	CHECK(!lvs_conn_table_out(&conns, AF_INET, IPPROTO_TCP, &nat->vaddr, nat->vport, &nat->caddr,
+				  nat->cport));
 	end(nat);
 	CHECK(!request(nat, &hash) && !answer(nat));
 	end(direct);
 	CHECK(!atomic_read(&conns.tab.count));
-	lvs_tab_free(&conns.tab);
+	lvs_htable_free(&conns.tab);
 	free(nat);
 	free(direct);
 }
@@ -117,16 +117,16 @@ static void test_answer_ports(void)
 	u32 port;
 
 	begin();
-	memset(conns.answer_ports, 0, sizeof(conns.answer_ports));
+	memset(conns.reply_ports, 0, sizeof(conns.reply_ports));
 	direct->flags = IP_VS_CONN_F_DROUTE;
 	publish(nat);
 	publish(direct);
 	for (port = 0; port <= U16_MAX; port++)
-		CHECK(lvs_conns_may_answer(&conns, htons(port)) ==
-		      (port % LVS_ANSWER_PORTS == 8080 % LVS_ANSWER_PORTS || port % LVS_ANSWER_PORTS == 81));
+		CHECK(lvs_conn_table_may_be_reply(&conns, htons(port)) ==
+		      (port % LVS_REPLY_PORTS == 8080 % LVS_REPLY_PORTS || port % LVS_REPLY_PORTS == 81));
 	end(nat);
 	end(direct);
-	lvs_tab_free(&conns.tab);
+	lvs_htable_free(&conns.tab);
 	free(nat);
 	free(direct);
 }
@@ -145,16 +145,16 @@ static void test_same_answers(void)
 		CHECK(answer(cp[0]) == cp[i]);
 	}
 	CHECK(atomic_read(&conns.tab.count) == 4);
-	lvs_conns_hear(&conns, cp[0], false);
+	lvs_conn_table_add_reply(&conns, cp[0], false);
 	CHECK(answer(cp[0]) == cp[2]);
 	end(cp[2]);
 	CHECK(!answer(cp[0]));
-	lvs_conns_hear(&conns, cp[0], false);
-	CHECK(answer(cp[0]) == cp[0] && cp[1]->flags & LVS_CONN_MUTE);
+	lvs_conn_table_add_reply(&conns, cp[0], false);
+	CHECK(answer(cp[0]) == cp[0] && cp[1]->flags & LVS_CONN_NO_REPLY_ENTRY);
 	end(cp[1]);
 	end(cp[0]);
 	CHECK(!atomic_read(&conns.tab.count));
-	lvs_tab_free(&conns.tab);
+	lvs_htable_free(&conns.tab);
 	for (i = 0; i < 3; i++)
 		free(cp[i]);
 }
@@ -169,7 +169,7 @@ struct cost { unsigned long add, find, resize, list, remove; };
 static struct cost cost_of(struct lvs_conn *(*nth)(u32))
 {
 	static struct lvs_conn *all[MANY];
-	struct lvs_tab_cursor at = {};
+	struct lvs_htable_cursor at = {};
 	struct lvs_conn *cp;
 	struct cost c = {};
 	u32 i, hash, seen = 0;
@@ -189,7 +189,7 @@ static struct cost cost_of(struct lvs_conn *(*nth)(u32))
 		CHECK(request(all[i], &hash) == all[i] && answer(all[i]));
 	c.find = lvs_steps;
 	lvs_steps = 0;
-	while ((cp = lvs_conns_walk(&conns, &at)) || at.more)
+	while ((cp = lvs_conn_table_walk(&conns, &at)) || at.more)
 		seen += cp != NULL;
 	CHECK(seen == MANY);
 	c.list = lvs_steps;
@@ -202,7 +202,7 @@ static struct cost cost_of(struct lvs_conn *(*nth)(u32))
 		c.resize += lvs_steps;
 		free(all[i]);
 	}
-	lvs_tab_free(&conns.tab);
+	lvs_htable_free(&conns.tab);
 	return c;
 }
 
@@ -261,7 +261,7 @@ static void test_replaced_templates(void)
 {
 	enum { N = 4000 };
 	static struct lvs_conn *all[N];
-	struct lvs_tab_cursor at = {};
+	struct lvs_htable_cursor at = {};
 	struct lvs_conn *cp;
 	u32 i, seen = 0;
 
@@ -270,13 +270,13 @@ static void test_replaced_templates(void)
 	for (i = 0; i < N; i++) {
 		all[i] = make(1, 0, 9, 80, 5, 80);
 		all[i]->flags = IP_VS_CONN_F_TEMPLATE;
-		CHECK(!lvs_conns_add(&conns, all[i], 77));
-		lvs_conns_invalidate(&conns, all[i]);
-		lvs_conns_invalidate(&conns, all[i]);
+		CHECK(!lvs_conn_table_add(&conns, all[i], 77));
+		lvs_conn_table_invalidate(&conns, all[i]);
+		lvs_conn_table_invalidate(&conns, all[i]);
 		CHECK(!answer(all[i]));
 		fit();
 	}
-	while ((cp = lvs_conns_walk(&conns, &at)) || at.more)
+	while ((cp = lvs_conn_table_walk(&conns, &at)) || at.more)
 		seen += cp != NULL;
 	CHECK(seen == N);
 	for (i = 0; i < N; i++) {
@@ -284,7 +284,7 @@ static void test_replaced_templates(void)
 		free(all[i]);
 	}
 	CHECK(!atomic_read(&conns.tab.count) && lvs_steps < 40 * N);
-	lvs_tab_free(&conns.tab);
+	lvs_htable_free(&conns.tab);
 }
 
 /* ------------------------------------------------------------------- time -- */
@@ -293,26 +293,26 @@ static void test_replaced_templates(void)
 static void test_due(void)
 {
 	enum { NODES = 300, ROUNDS = 400000, NEVER = 0 };
-	static struct lvs_due_node nodes[NODES];
+	static struct lvs_wheel_node nodes[NODES];
 	static u32 ends[NODES];
-	static struct lvs_due d;
-	struct lvs_due_node *n;
+	static struct lvs_wheel d;
+	struct lvs_wheel_node *n;
 	u32 i, k, now = U32_MAX - 3000, filed;
 
-	lvs_due_init(&d, now);
+	lvs_wheel_init(&d, now);
 	for (i = 0; i < ROUNDS; i++) {
 		k = (u32)random() % NODES;
 		switch (random() % 5) {
 		case 0:
 			ends[k] = now + 1 + (u32)random() % 900 ?: 1;
-			lvs_due_file(&d, &nodes[k], now, ends[k], (u32)random() % LVS_DUE_KINDS);
+			lvs_wheel_add(&d, &nodes[k], now, ends[k], (u32)random() % LVS_WHEEL_KINDS);
 			break;
 		case 1:
-			lvs_due_remove(&d, &nodes[k]);
+			lvs_wheel_remove(&d, &nodes[k]);
 			ends[k] = NEVER;
 			break;
 		case 2:
-			n = lvs_due_take_kind(&d, (u32)random() % LVS_DUE_KINDS);
+			n = lvs_wheel_take_kind(&d, (u32)random() % LVS_WHEEL_KINDS);
 			if (n) {
 				for (k = 0; k < NODES; k++)
 					CHECK(ends[k] == NEVER || nodes[k].kind != n->kind ||
@@ -322,13 +322,13 @@ static void test_due(void)
 			break;
 		default:
 			now += random() % 200 ? 0 : random() % 300;
-			while ((n = lvs_due_take(&d, now))) {
+			while ((n = lvs_wheel_take(&d, now))) {
 				k = (u32)(n - nodes);
 				CHECK(ends[k] != NEVER);
 				if ((s32)(ends[k] - now) <= 0)
 					ends[k] = NEVER;
 				else	/* longer than the wheel reaches */
-					lvs_due_file(&d, n, now, ends[k], n->kind);
+					lvs_wheel_add(&d, n, now, ends[k], n->kind);
 			}
 			for (k = filed = 0; k < NODES; k++) {
 				CHECK(ends[k] == NEVER || (s32)(ends[k] - now) > 0);
@@ -342,19 +342,19 @@ static void test_due(void)
 /* However long nobody looked, and however many there are: a step for each, and for each slot. */
 static void test_due_cost(void)
 {
-	struct lvs_due_node *nodes = calloc(MANY, sizeof(*nodes));
-	static struct lvs_due d;
+	struct lvs_wheel_node *nodes = calloc(MANY, sizeof(*nodes));
+	static struct lvs_wheel d;
 	u32 i, n = 0;
 
-	lvs_due_init(&d, 0);
+	lvs_wheel_init(&d, 0);
 	for (i = 0; i < MANY; i++)
-		lvs_due_file(&d, &nodes[i], 1000000, 1000120, LVS_DUE_HALF_OPEN);
+		lvs_wheel_add(&d, &nodes[i], 1000000, 1000120, LVS_WHEEL_HALF_OPEN);
 	lvs_steps = 0;
 	for (i = 0; i < MANY / 2; i++)
-		CHECK(lvs_due_take_kind(&d, LVS_DUE_HALF_OPEN) == &nodes[i]);
-	while (lvs_due_take(&d, 2000000))
+		CHECK(lvs_wheel_take_kind(&d, LVS_WHEEL_HALF_OPEN) == &nodes[i]);
+	while (lvs_wheel_take(&d, 2000000))
 		n++;
-	CHECK(n == MANY - MANY / 2 && lvs_steps < 3 * MANY + 4 * LVS_DUE_SLOTS);
+	CHECK(n == MANY - MANY / 2 && lvs_steps < 3 * MANY + 4 * LVS_WHEEL_SLOTS);
 	free(nodes);
 }
 
@@ -363,33 +363,33 @@ static void test_kinds(void)
 	struct lvs_conn *cp = make(1, 1000, 9, 80, 5, 80);
 
 	cp->state = LVS_TCP_SYN_RECV;
-	CHECK(lvs_conn_kind(cp) == LVS_DUE_HALF_OPEN);
+	CHECK(lvs_conn_kind(cp) == LVS_WHEEL_HALF_OPEN);
 	cp->state = LVS_TCP_ESTABLISHED;
-	CHECK(lvs_conn_kind(cp) == LVS_DUE_IN_USE);
+	CHECK(lvs_conn_kind(cp) == LVS_WHEEL_IN_USE);
 	cp->state = LVS_TCP_FIN_WAIT;
-	CHECK(lvs_conn_kind(cp) == LVS_DUE_IN_USE);
+	CHECK(lvs_conn_kind(cp) == LVS_WHEEL_IN_USE);
 	cp->flags |= IP_VS_CONN_F_NOOUTPUT;
-	CHECK(lvs_conn_kind(cp) == LVS_DUE_CLOSED);
+	CHECK(lvs_conn_kind(cp) == LVS_WHEEL_CLOSED);
 	cp->proto = IPPROTO_UDP;
 	cp->state = LVS_UDP_NORMAL;
-	CHECK(lvs_conn_kind(cp) == LVS_DUE_CLOSED);
+	CHECK(lvs_conn_kind(cp) == LVS_WHEEL_CLOSED);
 	cp->packets = 1;
-	CHECK(lvs_conn_kind(cp) == LVS_DUE_IN_USE);
+	CHECK(lvs_conn_kind(cp) == LVS_WHEEL_IN_USE);
 	cp->lastuse = 1000;
 	CHECK(!lvs_conn_is_idle(cp, 1000 + 16 * HZ - 1) && lvs_conn_is_idle(cp, 1000 + 16 * HZ));
 	cp->packets = 8;
 	CHECK(!lvs_conn_is_idle(cp, 1000 + 1000 * HZ));
 	cp->proto = IPPROTO_SCTP;
 	cp->state = LVS_SCTP_INIT1;
-	CHECK(lvs_conn_kind(cp) == LVS_DUE_HALF_OPEN);
+	CHECK(lvs_conn_kind(cp) == LVS_WHEEL_HALF_OPEN);
 	cp->flags = IP_VS_CONN_F_TEMPLATE;
 	cp->state = LVS_TEMPLATE_NONE;
-	CHECK(lvs_conn_kind(cp) == LVS_DUE_CLOSED);
+	CHECK(lvs_conn_kind(cp) == LVS_WHEEL_CLOSED);
 	cp->state = LVS_TEMPLATE_ASSURED;
 	cp->flags |= LVS_CONN_UNCONFIRMED;
-	CHECK(lvs_conn_kind(cp) == LVS_DUE_UNCONFIRMED);
+	CHECK(lvs_conn_kind(cp) == LVS_WHEEL_UNCONFIRMED);
 	atomic_inc(&cp->n_control);
-	CHECK(lvs_conn_kind(cp) == LVS_DUE_IN_USE);
+	CHECK(lvs_conn_kind(cp) == LVS_WHEEL_IN_USE);
 	free(cp);
 }
 
@@ -399,7 +399,7 @@ static void test_kinds(void)
 static void guard_at(u32 bits, u32 per_second, u32 least)
 {
 	enum { HONEST = 1000, TICKS = 24, BEGIN = 112, FIRST = 120 };	/* a tick is half a second */
-	struct lvs_guard *g = calloc(1, sizeof(*g) + (sizeof(g->slots[0]) << bits));
+	struct lvs_syn_filter *g = calloc(1, sizeof(*g) + (sizeof(g->slots[0]) << bits));
 	u32 tick, i, forged = 0, at_once = 0, in = 0;
 	static u32 hash[HONEST];
 	static bool is_in[HONEST];
@@ -410,14 +410,14 @@ static void guard_at(u32 bits, u32 per_second, u32 least)
 		hash[i] = (u32)random();
 	for (tick = BEGIN; tick < BEGIN + TICKS; tick++) {
 		for (i = 0; i < per_second / 2; i++)
-			forged += lvs_guard_knows(g, (u32)random(), tick);
+			forged += lvs_syn_filter_has_seen(g, (u32)random(), tick);
 		for (i = 0; i < HONEST; i++) {
 			/* The same packet once more, at once, proves nothing. */
 			if (tick == FIRST)
-				at_once += lvs_guard_knows(g, hash[i], tick) ||
-					   lvs_guard_knows(g, hash[i], tick);
+				at_once += lvs_syn_filter_has_seen(g, hash[i], tick) ||
+					   lvs_syn_filter_has_seen(g, hash[i], tick);
 			if (!is_in[i] && (tick == FIRST + 2 || tick == FIRST + 6 || tick == FIRST + 14))
-				in += is_in[i] = lvs_guard_knows(g, hash[i], tick);
+				in += is_in[i] = lvs_syn_filter_has_seen(g, hash[i], tick);
 		}
 	}
 	printf("guard of 2^%u, %u forged a second: %u of 1000 honest ones pass, and %.2f %% of the forged\n",
@@ -428,9 +428,9 @@ static void guard_at(u32 bits, u32 per_second, u32 least)
 
 static void test_guard(void)
 {
-	guard_at(LVS_GUARD_BITS_MIN, 200000, 980);
-	guard_at(LVS_GUARD_BITS_MIN, 500000, 900);
-	guard_at(LVS_GUARD_BITS_MAX, 3000000, 900);
+	guard_at(LVS_SYN_FILTER_BITS_MIN, 200000, 980);
+	guard_at(LVS_SYN_FILTER_BITS_MIN, 500000, 900);
+	guard_at(LVS_SYN_FILTER_BITS_MAX, 3000000, 900);
 }
 
 int main(void)

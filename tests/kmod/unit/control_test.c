@@ -280,7 +280,7 @@ static void test_lines(void)
 
 static void test_status(void)
 {
-	struct lvs_tab_shape s = { .entries = 45, .buckets = 256, .lfactor = -2,
+	struct lvs_htable_stats s = { .entries = 45, .buckets = 256, .lfactor = -2,
 				   .chains = { 183, 57, 15, 1 } };
 	char text[LVS_STATUS];
 	unsigned int i;
@@ -292,8 +292,8 @@ static void test_status(void)
 	memset(&s, 0, sizeof(s));
 	lvs_proc_table_status(text, "Service", &s);
 	CHECK(!strcmp(text, "Services:\t0\nService buckets:\t0 (0 bits, lfactor 0)\n"));
-	s = (struct lvs_tab_shape){ .entries = ~0U, .buckets = 1U << 27, .lfactor = -8 };
-	for (i = 0; i < LVS_TAB_LENGTHS; i++)
+	s = (struct lvs_htable_stats){ .entries = ~0U, .buckets = 1U << 27, .lfactor = -8 };
+	for (i = 0; i < LVS_HTABLE_LENGTHS; i++)
 		s.chains[i] = 1U << 20;
 	CHECK(lvs_proc_table_status(text, "Service", &s) < LVS_STATUS - 1);
 }

@@ -81,12 +81,12 @@ static bool same_key(const struct lvs_node *n, const void *key)
 	return container_of(n, struct item, node)->key == *(const u32 *)key;
 }
 
-static struct item *find(struct lvs_tab *t, u32 key, u32 hash)
+static struct item *find(struct lvs_htable *t, u32 key, u32 hash)
 {
 	const struct lvs_buckets *b;
 	struct lvs_node *n;
 
-	for (n = lvs_tab_first(t, hash, &b); n; n = lvs_tab_next(n, hash, &b))
+	for (n = lvs_htable_first(t, hash, &b); n; n = lvs_htable_next(n, hash, &b))
 		if (same_key(n, &key))
 			return container_of(n, struct item, node);
 	return NULL;
@@ -101,20 +101,20 @@ static u32 weak_hash(u32 key)
 }
 
 /* However many empty buckets there are. */
-static struct lvs_node *next_entry(struct lvs_tab *t, struct lvs_tab_cursor *at)
+static struct lvs_node *next_entry(struct lvs_htable *t, struct lvs_htable_cursor *at)
 {
 	struct lvs_node *n;
 
 	do {
-		n = lvs_tab_walk(t, at);
+		n = lvs_htable_walk(t, at);
 		CHECK(!n || !at->more);
 	} while (at->more);
 	return n;
 }
 
-static u32 count_walk(struct lvs_tab *t)
+static u32 count_walk(struct lvs_htable *t)
 {
-	struct lvs_tab_cursor at = {};
+	struct lvs_htable_cursor at = {};
 	u32 n = 0;
 
 	while (next_entry(t, &at))
@@ -125,127 +125,127 @@ static u32 count_walk(struct lvs_tab *t)
 static void test_tab_random(void)
 {
 	struct item *items = calloc(ITEMS, sizeof(*items));
-	struct lvs_tab t;
+	struct lvs_htable t;
 	u32 i, in = 0, k;
 
-	CHECK(!lvs_tab_init(&t, 3, 20));
+	CHECK(!lvs_htable_init(&t, 3, 20));
 	for (i = 0; i < 200000; i++) {
 		k = (u32)random() % ITEMS;
 		CHECK(find(&t, k, weak_hash(k)) == (items[k].in ? &items[k] : NULL));
 		if (items[k].in) {
-			CHECK(lvs_tab_remove(&t, &items[k].node));
-			CHECK(!lvs_tab_remove(&t, &items[k].node));
+			CHECK(lvs_htable_remove(&t, &items[k].node));
+			CHECK(!lvs_htable_remove(&t, &items[k].node));
 			in--;
 		} else {
 			items[k].key = k;
-			CHECK(!lvs_tab_insert(&t, &items[k].node, weak_hash(k), same_key, &k));
+			CHECK(!lvs_htable_insert(&t, &items[k].node, weak_hash(k), same_key, &k));
 			in++;
 		}
 		items[k].in = !items[k].in;
-		if (!(i % 97) && lvs_tab_wants_resize(&t))
-			CHECK(!lvs_tab_resize(&t));
+		if (!(i % 97) && lvs_htable_wants_resize(&t))
+			CHECK(!lvs_htable_resize(&t));
 	}
 	CHECK(count_walk(&t) == in && (u32)atomic_read(&t.count) == in);
 	for (k = 0; k < ITEMS; k++)
 		if (items[k].in)
-			CHECK(lvs_tab_remove(&t, &items[k].node));
-	while (lvs_tab_wants_resize(&t))
-		CHECK(!lvs_tab_resize(&t));
+			CHECK(lvs_htable_remove(&t, &items[k].node));
+	while (lvs_htable_wants_resize(&t))
+		CHECK(!lvs_htable_resize(&t));
 	CHECK(rcu_dereference(t.cur)->mask == 7);
-	lvs_tab_free(&t);
+	lvs_htable_free(&t);
 	free(items);
 }
 
 static void test_tab_insert_twice(void)
 {
 	struct item a = { .key = 5 }, b = { .key = 5 };
-	struct lvs_tab t;
+	struct lvs_htable t;
 	u32 key = 5;
 
-	CHECK(!lvs_tab_init(&t, 3, 20));
-	CHECK(!lvs_tab_insert(&t, &a.node, 9, same_key, &key));
-	CHECK(lvs_tab_insert(&t, &b.node, 9, same_key, &key) == &a.node);
+	CHECK(!lvs_htable_init(&t, 3, 20));
+	CHECK(!lvs_htable_insert(&t, &a.node, 9, same_key, &key));
+	CHECK(lvs_htable_insert(&t, &b.node, 9, same_key, &key) == &a.node);
 	CHECK(atomic_read(&t.count) == 1);
-	lvs_tab_free(&t);
+	lvs_htable_free(&t);
 }
 
 /* Room for what is about to come, kept while it comes, and not for longer. */
 static void test_tab_expect(void)
 {
 	static struct item items[3];
-	struct lvs_tab t;
+	struct lvs_htable t;
 	u32 i;
 
-	CHECK(!lvs_tab_init(&t, 3, 20));
-	lvs_tab_expect(&t, 1000);
+	CHECK(!lvs_htable_init(&t, 3, 20));
+	lvs_htable_reserve(&t, 1000);
 	CHECK(rcu_dereference(t.cur)->mask >= 999);
 	for (i = 0; i < 3; i++) {
 		items[i].key = i;
-		lvs_tab_insert(&t, &items[i].node, i * 77, NULL, NULL);
-		CHECK(!lvs_tab_wants_resize(&t));
+		lvs_htable_insert(&t, &items[i].node, i * 77, NULL, NULL);
+		CHECK(!lvs_htable_wants_resize(&t));
 	}
-	lvs_tab_expect(&t, 0);
-	CHECK(lvs_tab_wants_resize(&t));
-	CHECK(!lvs_tab_resize(&t));
+	lvs_htable_reserve(&t, 0);
+	CHECK(lvs_htable_wants_resize(&t));
+	CHECK(!lvs_htable_resize(&t));
 	CHECK(rcu_dereference(t.cur)->mask == 7);
 	lvs_fail_alloc = 1;
-	lvs_tab_expect(&t, 1000);
+	lvs_htable_reserve(&t, 1000);
 	lvs_fail_alloc = 0;
 	CHECK(rcu_dereference(t.cur)->mask == 7);
 	for (i = 0; i < 3; i++)
 		CHECK(find(&t, i, i * 77) == &items[i]);
-	lvs_tab_free(&t);
+	lvs_htable_free(&t);
 }
 
 static void test_tab_no_memory(void)
 {
 	static struct item items[64];
-	struct lvs_tab t;
+	struct lvs_htable t;
 	u32 i;
 
 	lvs_fail_alloc = 1;
-	CHECK(lvs_tab_init(&t, 3, 20) == -ENOMEM);
-	CHECK(!lvs_tab_init(&t, 3, 20));
+	CHECK(lvs_htable_init(&t, 3, 20) == -ENOMEM);
+	CHECK(!lvs_htable_init(&t, 3, 20));
 	for (i = 0; i < 64; i++) {
 		items[i].key = i;
-		lvs_tab_insert(&t, &items[i].node, i * 77, NULL, NULL);
+		lvs_htable_insert(&t, &items[i].node, i * 77, NULL, NULL);
 	}
 	lvs_fail_alloc = 1;
-	CHECK(lvs_tab_resize(&t) == -ENOMEM);
+	CHECK(lvs_htable_resize(&t) == -ENOMEM);
 	lvs_fail_alloc = 0;
 	for (i = 0; i < 64; i++)
 		CHECK(find(&t, i, i * 77) == &items[i]);
-	lvs_tab_free(&t);
+	lvs_htable_free(&t);
 }
 
-static void fit(struct lvs_tab *t)
+static void fit(struct lvs_htable *t)
 {
-	while (lvs_tab_wants_resize(t))
-		CHECK(!lvs_tab_resize(t));
+	while (lvs_htable_wants_resize(t))
+		CHECK(!lvs_htable_resize(t));
 }
 
 /* Buckets for so many entries once the table fits. */
 static u32 buckets_at(int lfactor, u32 entries)
 {
 	static struct item items[ITEMS];
-	struct lvs_tab_shape shape;
+	struct lvs_htable_stats shape;
 	u32 i, sum = 0, chains = 0;
-	struct lvs_tab t;
+	struct lvs_htable t;
 
-	CHECK(!lvs_tab_init(&t, 3, 20));
-	lvs_tab_set_lfactor(&t, lfactor);
+	CHECK(!lvs_htable_init(&t, 3, 20));
+	lvs_htable_set_lfactor(&t, lfactor);
 	for (i = 0; i < entries; i++)
-		lvs_tab_insert(&t, &items[i].node, i * 2654435761u, NULL, NULL);
+		lvs_htable_insert(&t, &items[i].node, i * 2654435761u, NULL, NULL);
 	fit(&t);
-	lvs_tab_shape(&t, &shape);
-	for (i = 0; i < LVS_TAB_LENGTHS; i++) {
+	lvs_htable_stats(&t, &shape);
+	for (i = 0; i < LVS_HTABLE_LENGTHS; i++) {
 		chains += shape.chains[i];
 		sum += i * shape.chains[i];
 	}
-	CHECK(chains == shape.buckets && shape.buckets == lvs_tab_buckets(&t));
+	CHECK(chains == shape.buckets && shape.buckets == lvs_htable_buckets(&t));
 	CHECK(shape.entries == entries && shape.lfactor == lfactor);
-	CHECK(sum == entries || shape.chains[LVS_TAB_LENGTHS - 1]);
-	lvs_tab_free(&t);
+	CHECK(sum == entries || shape.chains[LVS_HTABLE_LENGTHS - 1]);
+	lvs_htable_free(&t);
 	return shape.buckets;
 }
 
@@ -264,9 +264,9 @@ static void test_tab_lfactor(void)
 	CHECK(buckets_at(8, 1000) == 8 && buckets_at(-8, 0) == 8);
 }
 
-/* lvs_tab_resize() in steps, to any size, for a walk to be in the middle of it. */
+/* lvs_htable_resize() in steps, to any size, for a walk to be in the middle of it. */
 struct mover {
-	struct lvs_tab *tab;
+	struct lvs_htable *tab;
 	u32 next;
 	bool at_work;
 };
@@ -304,18 +304,18 @@ static void test_tab_walk(void)
 	u32 i, k, walk, steps, seen, hash;
 	struct mover mover;
 	struct lvs_node *n;
-	struct lvs_tab t;
+	struct lvs_htable t;
 
 	for (walk = 0; walk < WALKS; walk++) {
-		struct lvs_tab_cursor at = {};
+		struct lvs_htable_cursor at = {};
 		u32 turns = walk % 10, came = 0;
 
 		memset(items, 0, sizeof(items));
-		CHECK(!lvs_tab_init(&t, 3 + random() % 6, 20));
+		CHECK(!lvs_htable_init(&t, 3 + random() % 6, 20));
 		mover = (struct mover){ .tab = &t };
 		for (i = 0; i < THERE; i++) {
 			hash = walk & 1 ? weak_hash(i) : i * 2654435761u;
-			lvs_tab_insert(&t, &items[i].node, hash, NULL, NULL);
+			lvs_htable_insert(&t, &items[i].node, hash, NULL, NULL);
 		}
 		for (steps = seen = 0; (n = next_entry(&t, &at)); steps++) {
 			i = (u32)(container_of(n, struct item, node) - items);
@@ -327,7 +327,7 @@ static void test_tab_walk(void)
 					mover_step(&mover);
 			if (random() % 4 == 0 && came < LATER) {
 				i = THERE + came++;
-				lvs_tab_insert(&t, &items[i].node, (u32)random(), NULL, NULL);
+				lvs_htable_insert(&t, &items[i].node, (u32)random(), NULL, NULL);
 			}
 			if (steps > 20 * (THERE + LATER))
 				turns = 0;
@@ -335,7 +335,7 @@ static void test_tab_walk(void)
 		CHECK(seen == THERE);
 		if (mover.at_work)
 			free(t.cur->future);
-		lvs_tab_free(&t);
+		lvs_htable_free(&t);
 	}
 }
 
@@ -344,14 +344,14 @@ static void test_tab_walk_shrink(void)
 {
 	enum { BEFORE = 4000, AFTER = 200 };
 	struct item *items = calloc(BEFORE, sizeof(*items));
-	struct lvs_tab_cursor at = {};
+	struct lvs_htable_cursor at = {};
 	u32 i, steps = 0, seen = 0;
 	struct lvs_node *n;
-	struct lvs_tab t;
+	struct lvs_htable t;
 
-	CHECK(!lvs_tab_init(&t, 3, 20));
+	CHECK(!lvs_htable_init(&t, 3, 20));
 	for (i = 0; i < BEFORE; i++)
-		lvs_tab_insert(&t, &items[i].node, (i + 1) * 2654435761u, NULL, NULL);
+		lvs_htable_insert(&t, &items[i].node, (i + 1) * 2654435761u, NULL, NULL);
 	fit(&t);
 	while ((n = next_entry(&t, &at))) {
 		i = (u32)(container_of(n, struct item, node) - items);
@@ -360,11 +360,11 @@ static void test_tab_walk_shrink(void)
 		if (++steps != BEFORE / 2)
 			continue;
 		for (i = AFTER; i < BEFORE; i++)
-			lvs_tab_remove(&t, &items[i].node);
+			lvs_htable_remove(&t, &items[i].node);
 		fit(&t);
 	}
 	CHECK(seen == AFTER && steps <= BEFORE / 2 + AFTER);
-	lvs_tab_free(&t);
+	lvs_htable_free(&t);
 	free(items);
 }
 
@@ -377,7 +377,7 @@ struct reader {
 	unsigned long passes, missed;	/* passes: between lookups, holds nothing */
 };
 
-static struct lvs_tab shared;
+static struct lvs_htable shared;
 static struct reader readers[READERS];
 static bool stop;
 
@@ -412,10 +412,10 @@ static void test_tab_readers(void)
 	struct item *moving = calloc(MOVING, sizeof(*moving));
 	u32 i, round;
 
-	CHECK(!lvs_tab_init(&shared, 3, 20));
+	CHECK(!lvs_htable_init(&shared, 3, 20));
 	for (i = 0; i < FIXED; i++) {
 		fixed[i].key = i;
-		lvs_tab_insert(&shared, &fixed[i].node, weak_hash(i), NULL, NULL);
+		lvs_htable_insert(&shared, &fixed[i].node, weak_hash(i), NULL, NULL);
 	}
 	lvs_test_grace = wait_for_readers;
 	for (i = 0; i < READERS; i++)
@@ -423,12 +423,12 @@ static void test_tab_readers(void)
 	for (round = 0; round < ROUNDS; round++) {
 		for (i = 0; i < MOVING; i++) {
 			moving[i].key = 100000 + i;
-			lvs_tab_insert(&shared, &moving[i].node, i * 2654435761u, NULL, NULL);
+			lvs_htable_insert(&shared, &moving[i].node, i * 2654435761u, NULL, NULL);
 		}
 		fit(&shared);
 		CHECK(rcu_dereference(shared.cur)->mask >= MOVING / 2);
 		for (i = 0; i < MOVING; i++)
-			CHECK(lvs_tab_remove(&shared, &moving[i].node));
+			CHECK(lvs_htable_remove(&shared, &moving[i].node));
 		fit(&shared);
 		wait_for_readers();
 	}
@@ -438,7 +438,7 @@ static void test_tab_readers(void)
 		CHECK(!readers[i].missed && readers[i].passes);
 	}
 	lvs_test_grace = NULL;
-	lvs_tab_free(&shared);
+	lvs_htable_free(&shared);
 	free(fixed);
 	free(moving);
 }
@@ -719,21 +719,21 @@ static void test_rates(void)
 	memset(&st, 0, sizeof(st));
 	/* 100 packets a second for a minute settle at 100. */
 	for (e = 1; e <= 30; e++) {
-		lvs_rate_fold(&st, e);
+		lvs_est_fold(&st, e);
 		st.now.inpkts += 100 * LVS_EPOCH_SECONDS;
 	}
 	memset(&r, 0, sizeof(r));
-	lvs_rate_add(&st, 31, &r);
+	lvs_est_add(&st, 31, &r);
 	CHECK((r.inpps + 0x1FF) >> LVS_RATE_PKT_SHIFT == 100);
 	/* Then silence: three quarters remain after each epoch, without a fold. */
 	memset(&r, 0, sizeof(r));
-	lvs_rate_add(&st, 32, &r);
+	lvs_est_add(&st, 32, &r);
 	CHECK((r.inpps + 0x1FF) >> LVS_RATE_PKT_SHIFT == 75);
 	memset(&r, 0, sizeof(r));
-	lvs_rate_add(&st, 31 + LVS_RATE_FORGET, &r);
+	lvs_est_add(&st, 31 + LVS_RATE_FORGET, &r);
 	CHECK(!r.inpps);
 	memset(&r, 0, sizeof(r));
-	lvs_rate_add(&st, 30 + 60, &r);
+	lvs_est_add(&st, 30 + 60, &r);
 	CHECK(!((r.inpps + 0x1FF) >> LVS_RATE_PKT_SHIFT));
 }
 

@@ -132,8 +132,8 @@ struct session {
 	u32 sent;
 	char there[ROOM];		/* the client's, where got[] is set */
 	bool got[ROOM];
-	struct lvs_talk talk;
-	struct lvs_talk_ends ends;
+	struct lvs_control_stream talk;
+	struct lvs_control_stream_ends ends;
 	int from_server, from_client;	/* ports that were told of, or 0 */
 	u32 told;
 	int move;			/* the port is taken: so much further */
@@ -163,7 +163,7 @@ static void begin(struct session *s, const char *server, const char *virt)
 	s->server = inet_addr(server);
 	s->virt = inet_addr(virt);
 	s->first = (u32)random() * 2;
-	s->ends = (struct lvs_talk_ends){
+	s->ends = (struct lvs_control_stream_ends){
 		.af = AF_INET, .client = &s->client, .server = &s->server, .virt = &s->virt, .arg = s,
 		.server_waits = server_waits, .client_waits = client_waits,
 	};
@@ -177,12 +177,12 @@ static void pass(struct session *s, u32 from, u32 to)
 	struct lvs_buf buf = { (u8 *)s->here + from, to - from };
 	u8 *data;
 
-	lvs_talk_reply(&s->talk, &ftp, &s->ends, &buf, &seg);
-	at = lvs_splice_there(&s->talk.splices, seg.seq);
-	want = lvs_splice_length(&s->talk.splices, seg.seq, seg.len);
+	lvs_control_stream_reply(&s->talk, &ftp, &s->ends, &buf, &seg);
+	at = lvs_seqadj_to_receiver(&s->talk.splices, seg.seq);
+	want = lvs_seqadj_length(&s->talk.splices, seg.seq, seg.len);
 	data = malloc(max(want, seg.len) + 1);
 	memcpy(data, buf.data, seg.len);
-	len = lvs_splice_segment(&s->talk.splices, seg.seq, data, seg.len);
+	len = lvs_seqadj_segment(&s->talk.splices, seg.seq, data, seg.len);
 	CHECK(len == want);
 	at -= s->first;
 	CHECK(at + len <= ROOM);
@@ -205,7 +205,7 @@ static u32 acknowledge(struct session *s)
 	while (n < ROOM && s->got[n])
 		n++;
 	lvs_put32(header + 8, s->first + n);
-	lvs_splice_acks(&s->talk.splices, header, sizeof(header));
+	lvs_seqadj_acks(&s->talk.splices, header, sizeof(header));
 	return lvs_get32(header + 8) - s->first;
 }
 
@@ -294,7 +294,7 @@ static void test_chosen_address(void)
 	strcpy(s.here, line);
 	pass(&s, 0, sizeof(line) - 1);
 	check_text(&s, line);
-	CHECK(s.from_server == 50000 && !lvs_splices_used(&s.talk.splices));
+	CHECK(s.from_server == 50000 && !lvs_seqadj_used(&s.talk.splices));
 }
 
 /* Ports that are no server's data connection. */
@@ -316,7 +316,7 @@ static void say(struct session *s, const char *text, u32 *seq)
 	struct lvs_seg seg = { .seq = *seq, .fresh = *seq, .len = buf.len };
 
 	s->from_client = 0;
-	lvs_talk_command(&s->talk, &ftp, &s->ends, &buf, &seg);
+	lvs_control_stream_command(&s->talk, &ftp, &s->ends, &buf, &seg);
 	*seq += buf.len;
 }
 
@@ -342,7 +342,7 @@ static void test_only_a_requested_offer_counts(void)
 	begin(&s, "10.0.0.11", "192.0.2.10");
 	say(&s, "HELP\r\n", &seq);
 	CHECK(!reply(&s, pasv) && !reply(&s, epsv) && !reply(&s, "227 OK (10,0,") && !reply(&s, "0,11,4,4)\r\n"));
-	CHECK(!lvs_splices_used(&s.talk.splices));
+	CHECK(!lvs_seqadj_used(&s.talk.splices));
 	/* In pieces, and one of them twice. */
 	say(&s, "pa", &seq);
 	say(&s, "sv\r", &seq);
@@ -442,13 +442,13 @@ static void test_sack(void)
 	lvs_put32(h + 8, s.first + 3);
 	lvs_put32(h + 24, far - 8);
 	lvs_put32(h + 28, far);
-	lvs_splice_acks(&s.talk.splices, h, 32);
+	lvs_seqadj_acks(&s.talk.splices, h, 32);
 	CHECK(lvs_get32(h + 8) == s.first + 3);
 	CHECK(lvs_get32(h + 24) == far - 9 && lvs_get32(h + 28) == far - 1);
 	for (i = 0; i < 256; i++) {
 		memset(h + 20, (int)i, 16);
 		memcpy(before, h, sizeof(h));
-		lvs_splice_acks(&s.talk.splices, h, sizeof(h));
+		lvs_seqadj_acks(&s.talk.splices, h, sizeof(h));
 		CHECK(i == 5 || !memcmp(h + 20, before + 20, 16));
 	}
 }
@@ -457,10 +457,10 @@ static void test_sack(void)
 static void fail_over(struct session *s)
 {
 	struct lvs_seq sum;
-	bool any = lvs_splice_sum(&s->talk.splices, &sum);
+	bool any = lvs_seqadj_sum(&s->talk.splices, &sum);
 
 	memset(&s->talk, 0, sizeof(s->talk));
-	lvs_talk_hear(&s->talk, any ? &sum : NULL);
+	lvs_control_stream_restore(&s->talk, any ? &sum : NULL);
 }
 
 /* The client has missed the last reply of the former director, and the server repeats it. */
@@ -474,11 +474,11 @@ static void test_failover_before_the_reply_arrives(void)
 	begin(&s, "10.0.0.11", "192.0.2.100");
 	sprintf(s.here, "%s%s226 OK\r\n", line, line);
 	pass(&s, 0, LEN);
-	CHECK(lvs_splice_sum(&s.talk.splices, &earlier) && earlier.delta == 2 && earlier.before == 0);
+	CHECK(lvs_seqadj_sum(&s.talk.splices, &earlier) && earlier.delta == 2 && earlier.before == 0);
 	pass(&s, LEN, 2 * LEN);
 	memset(s.got + LEN + 2, 0, LEN + 2);
 	fail_over(&s);
-	lvs_talk_hear(&s.talk, &earlier);
+	lvs_control_stream_restore(&s.talk, &earlier);
 	CHECK(acknowledge(&s) == LEN);
 	pass(&s, LEN, 2 * LEN);
 	pass(&s, 2 * LEN, 2 * LEN + 8);
@@ -489,23 +489,23 @@ static void test_failover_before_the_reply_arrives(void)
 /* Neither a record nor a segment far from the replacement changes a length. */
 static void test_only_a_replacement_changes_a_length(void)
 {
-	struct lvs_splices splices;
+	struct lvs_seqadj splices;
 
-	lvs_splice_hear(&splices, &(struct lvs_seq){ .init = 110, .delta = 1 << 20, .before = 7 });
-	CHECK(lvs_splice_length(&splices, 100, 20) == 20);
-	CHECK(lvs_splice_add(&splices, &(struct lvs_splice){ .at = 200, .cut = 9, .len = 7 }));
-	CHECK(lvs_splice_length(&splices, 190, 20) == 18);
-	CHECK(lvs_splice_length(&splices, 190 + (1U << 31), 20) == 20);
+	lvs_seqadj_restore(&splices, &(struct lvs_seq){ .init = 110, .delta = 1 << 20, .before = 7 });
+	CHECK(lvs_seqadj_length(&splices, 100, 20) == 20);
+	CHECK(lvs_seqadj_add(&splices, &(struct lvs_replacement){ .at = 200, .cut = 9, .len = 7 }));
+	CHECK(lvs_seqadj_length(&splices, 190, 20) == 18);
+	CHECK(lvs_seqadj_length(&splices, 190 + (1U << 31), 20) == 20);
 }
 
 /* The client has used its port again, and the backup has missed the records before this one. */
 static void test_the_sum_of_a_new_connection(void)
 {
-	struct lvs_talk talk = { };
+	struct lvs_control_stream talk = { };
 
-	lvs_talk_hear(&talk, &(struct lvs_seq){ .init = 1 << 30, .delta = 4, .before = 2 });
-	lvs_talk_hear(&talk, &(struct lvs_seq){ .init = 1 << 29, .delta = 2 });
-	CHECK(lvs_splice_there(&talk.splices, (1 << 29) + 50) == (1 << 29) + 52);
+	lvs_control_stream_restore(&talk, &(struct lvs_seq){ .init = 1 << 30, .delta = 4, .before = 2 });
+	lvs_control_stream_restore(&talk, &(struct lvs_seq){ .init = 1 << 29, .delta = 2 });
+	CHECK(lvs_seqadj_to_receiver(&talk.splices, (1 << 29) + 50) == (1 << 29) + 52);
 }
 
 /* Random sessions: replies of all kinds in segments of any size, lost, late and repeated in

@@ -263,4 +263,7 @@ static inline int lvs_test_pton(int af, const char *src, int len, u8 *dst)
 #define HZ 250
 #endif
 
+/* A test that parses requests defines it. */
+bool lvs_ipv6_enabled(void);
+
 #endif

@@ -43,7 +43,7 @@ static struct lvs_segment any_syn(u8 flags)
 static u8 stream[LVS_HOLD + 4000];
 
 struct history {
-	struct lvs_wait w;
+	struct lvs_handshake w;
 	atomic_t held;
 	u32 now, size, needed;		/* the worker needs so many octets */
 	u32 loss;			/* in percent */
@@ -63,7 +63,7 @@ static void bind_it(struct history *h, const struct lvs_segment *answer)
 
 	WANT(h->w.is_mine || h->w.have >= h->needed);
 	do {
-		s = lvs_wait_data(&h->w, answer, at, mss);
+		s = lvs_handshake_data(&h->w, answer, at, mss);
 		WANT(s.seq == h->w.syn.seq + 1 + at && s.ack == answer->seq + 1);
 		WANT(s.len + (s.has_ts ? LVS_TS_SIZE : 0) <= mss && (s.len || !h->w.have));
 		WANT(!s.len || !memcmp(h->w.bytes + at, stream + at, s.len));
@@ -73,7 +73,7 @@ static void bind_it(struct history *h, const struct lvs_segment *answer)
 	h->is_bound = true;
 }
 
-static void follow(struct history *h, enum lvs_wait_step step)
+static void follow(struct history *h, enum lvs_handshake_step step)
 {
 	struct lvs_segment answer = any_syn(LVS_TCP_SYN | LVS_TCP_ACK);
 
@@ -81,23 +81,23 @@ static void follow(struct history *h, enum lvs_wait_step step)
 	case LVS_DO_UNANSWERED:
 	case LVS_DO_REFUSED:
 		WANT(!h->w.is_mine);
-		lvs_wait_open(&h->w, h->now);
+		lvs_handshake_open(&h->w, h->now);
 		/* fall through */
 	case LVS_DO_ASK:
 		WANT(h->w.have && h->w.have <= h->size && !memcmp(h->w.bytes, stream, h->w.have));
 		if (h->w.have < h->needed || !arrives(h))
 			return;
 		/* fall through */
-	case LVS_DO_MINE:
-		lvs_wait_choose(&h->w, step == LVS_DO_MINE, h->now);
+	case LVS_DO_LOCAL:
+		lvs_handshake_choose(&h->w, step == LVS_DO_LOCAL, h->now);
 		/* fall through */
-	case LVS_DO_CALL:
-		answer.ack = lvs_wait_call(&h->w).seq + 1;
+	case LVS_DO_CONNECT:
+		answer.ack = lvs_handshake_syn(&h->w).seq + 1;
 		if (!h->w.is_mine && !below(4))
 			answer.flags = LVS_TCP_RST | LVS_TCP_ACK;
 		if (!arrives(h))
 			return;
-		step = lvs_wait_server(&h->w, &answer);
+		step = lvs_handshake_server(&h->w, &answer);
 		if (step == LVS_DO_BIND)
 			bind_it(h, &answer);
 		else
@@ -117,7 +117,7 @@ static void client_sends(struct history *h, u32 from, u32 len)
 	if (h->fin && from + s.len == h->size)
 		s.flags |= LVS_TCP_FIN;
 	if (!h->is_bound && arrives(h))
-		follow(h, lvs_wait_client(&h->w, &s, &buf, from, h->now, &h->held));
+		follow(h, lvs_handshake_client(&h->w, &s, &buf, from, h->now, &h->held));
 	WANT(atomic_read(&h->held) == (int)h->w.room && h->w.room <= LVS_HOLD);
 }
 
@@ -132,8 +132,8 @@ static bool run_history(bool is_calm)
 	h.size = 1 + below(is_calm ? 4000 : sizeof(stream) - 1);
 	h.needed = 1 + below(h.size);
 	lvs_fail_alloc = is_calm || below(8) ? 0 : 1 + (int)below(3);
-	lvs_wait_begin(&h.w, &syn, any(), any());
-	WANT(lvs_wait_client(&h.w, &syn, NULL, 0, h.now, &h.held) == LVS_DO_GREET);
+	lvs_handshake_begin(&h.w, &syn, any(), any());
+	WANT(lvs_handshake_client(&h.w, &syn, NULL, 0, h.now, &h.held) == LVS_DO_SYNACK);
 	for (i = is_calm ? 0 : below(20); i; i--)
 		client_sends(&h, below(h.size), 1 + below(3000));
 	for (at = 0; at < h.size; at += mss)
@@ -145,7 +145,7 @@ static bool run_history(bool is_calm)
 	}
 	WANT(h.is_bound);
 	is_mine = h.w.is_mine;
-	lvs_wait_end(&h.w, &h.held);
+	lvs_handshake_end(&h.w, &h.held);
 	WANT(!atomic_read(&h.held));
 	lvs_fail_alloc = 0;
 	return !is_mine;
@@ -156,19 +156,19 @@ static void test_the_limit_of_all(void)
 	struct history h = { .size = 100, .needed = 100, .held = { LVS_HOLD_ALL } };
 	struct lvs_segment syn = any_syn(LVS_TCP_SYN), s = { .flags = LVS_TCP_ACK, .seq = syn.seq + 1, .ack = 2, .len = 100 };
 
-	lvs_wait_begin(&h.w, &syn, 1, 1);
-	WANT(lvs_wait_client(&h.w, &s, &(struct lvs_buf){ stream, 100 }, 0, 0, &h.held) == LVS_DO_MINE);
+	lvs_handshake_begin(&h.w, &syn, 1, 1);
+	WANT(lvs_handshake_client(&h.w, &s, &(struct lvs_buf){ stream, 100 }, 0, 0, &h.held) == LVS_DO_LOCAL);
 	WANT(!h.w.bytes && atomic_read(&h.held) == LVS_HOLD_ALL);
 	s.ack++;
-	WANT(lvs_wait_client(&h.w, &s, NULL, 0, 0, &h.held) == LVS_DO_PASS);
+	WANT(lvs_handshake_client(&h.w, &s, NULL, 0, 0, &h.held) == LVS_DO_PASS);
 }
 
 /* Sends one segment with @flags and the octets from @from on. */
-static enum lvs_wait_step step_of(struct history *h, u8 flags, u32 from, u32 len)
+static enum lvs_handshake_step step_of(struct history *h, u8 flags, u32 from, u32 len)
 {
 	const struct lvs_segment s = { .flags = flags, .seq = h->w.syn.seq + 1 + from, .ack = h->w.isn + 1, .len = len };
 
-	return lvs_wait_client(&h->w, &s, &(struct lvs_buf){ stream, sizeof(stream) }, from, h->now, &h->held);
+	return lvs_handshake_client(&h->w, &s, &(struct lvs_buf){ stream, sizeof(stream) }, from, h->now, &h->held);
 }
 
 static void begin(struct history *h)
@@ -176,7 +176,7 @@ static void begin(struct history *h)
 	struct lvs_segment syn = any_syn(LVS_TCP_SYN);
 
 	*h = (struct history){ .now = any() };
-	lvs_wait_begin(&h->w, &syn, any(), any());
+	lvs_handshake_begin(&h->w, &syn, any(), any());
 }
 
 static void test_memory_follows_the_octets_that_came(void)
@@ -191,7 +191,7 @@ static void test_memory_follows_the_octets_that_came(void)
 		sent += len;
 		WANT(h.w.room <= max(2048U, 8 * sent));
 	}
-	lvs_wait_end(&h.w, &h.held);
+	lvs_handshake_end(&h.w, &h.held);
 }
 
 static void test_forged_segments_end_nothing(void)
@@ -205,10 +205,10 @@ static void test_forged_segments_end_nothing(void)
 	WANT(step_of(&h, LVS_TCP_SYN, below(1U << 30), 0) == LVS_DO_CHALLENGE);
 	WANT(step_of(&h, LVS_TCP_RST, have + 1 + below(60000), 0) == LVS_DO_CHALLENGE);
 	WANT(step_of(&h, LVS_TCP_RST, have, 0) == LVS_DO_END);
-	challenge = lvs_wait_challenge(&h.w);
+	challenge = lvs_handshake_challenge(&h.w);
 	WANT(challenge.flags == LVS_TCP_ACK && challenge.seq == h.w.isn + 1);
 	WANT(step_of(&h, LVS_TCP_RST, challenge.ack - h.w.syn.seq - 1, 0) == LVS_DO_END);
-	lvs_wait_end(&h.w, &h.held);
+	lvs_handshake_end(&h.w, &h.held);
 }
 
 static void test_stalled_connections_give_way(void)
@@ -216,12 +216,12 @@ static void test_stalled_connections_give_way(void)
 	struct history h;
 
 	begin(&h);
-	WANT(!lvs_wait_has_expired(&h.w, h.now, h.now + LVS_WAIT_LIFE - 1, true));
+	WANT(!lvs_handshake_has_expired(&h.w, h.now, h.now + LVS_HANDSHAKE_LIFE - 1, true));
 	step_of(&h, LVS_TCP_ACK, 0, 0);
-	WANT(!lvs_wait_has_expired(&h.w, h.now, h.now + LVS_WAIT_STALLED - 1, true));
-	WANT(lvs_wait_has_expired(&h.w, h.now, h.now + LVS_WAIT_STALLED, true));
-	WANT(!lvs_wait_has_expired(&h.w, h.now, h.now + LVS_WAIT_LIFE - 1, false));
-	WANT(lvs_wait_has_expired(&h.w, h.now, h.now + LVS_WAIT_LIFE, false));
+	WANT(!lvs_handshake_has_expired(&h.w, h.now, h.now + LVS_HANDSHAKE_STALLED - 1, true));
+	WANT(lvs_handshake_has_expired(&h.w, h.now, h.now + LVS_HANDSHAKE_STALLED, true));
+	WANT(!lvs_handshake_has_expired(&h.w, h.now, h.now + LVS_HANDSHAKE_LIFE - 1, false));
+	WANT(lvs_handshake_has_expired(&h.w, h.now, h.now + LVS_HANDSHAKE_LIFE, false));
 }
 
 /* ------------------------------------------------------------------ shifts -- */
@@ -249,10 +249,10 @@ static void test_a_shift(void)
 	bool reply = below(2), scales;
 	u8 tcp[LVS_TCP_LONGEST];
 	struct lvs_shift shift;
-	struct lvs_wait w;
+	struct lvs_handshake w;
 
-	lvs_wait_begin(&w, &syn, any(), any());
-	shift = lvs_wait_shift(&w, &answer);
+	lvs_handshake_begin(&w, &syn, any(), any());
+	shift = lvs_handshake_shift(&w, &answer);
 	memset(tcp, LVS_OPT_NOP, sizeof(tcp));
 	lvs_segment_write(tcp, &(struct lvs_segment){ .flags = LVS_TCP_ACK, .seq = answer.seq + later, .ack = w.isn + later,
 						      .window = window });
@@ -272,7 +272,7 @@ static void test_a_shift(void)
 	WANT(got.tsval == (reply ? w.tsval : answer.tsval) + stamp && got.tsecr == got.tsval);
 	scales = syn.scale != LVS_NO_SCALE && answer.scale != LVS_NO_SCALE;
 	meant = window_of(window, reply ? (scales ? answer.scale : 0) : syn.scale);
-	read = window_of(got.window, reply ? lvs_wait_greeting(&w, 0).scale : scales ? syn.scale : 0);
+	read = window_of(got.window, reply ? lvs_handshake_synack(&w, 0).scale : scales ? syn.scale : 0);
 	WANT(read <= meant && (got.window == U16_MAX || meant - read < 1U << LVS_OUR_SCALE));
 }
 
@@ -280,15 +280,15 @@ static void test_records(void)
 {
 	struct lvs_sync_record r = { .af = below(2) ? AF_INET : AF_INET6, .proto = IPPROTO_TCP, .has_shift = true, .idle = below(2),
 				     .shift = { any(), any(), any(), (s8)(below(15) - 7), (u8)below(15) } }, got;
-	struct lvs_parcel *p = lvs_parcel_new(0);
+	struct lvs_sync_batch *p = lvs_sync_batch_new(0);
 	u8 data[LVS_SYNC_LEAST];
 	struct lvs_sync_reader in;
 	struct lvs_sync_msg m;
 	u32 at = 0;
 
-	WANT(lvs_parcel_add(p, &r) && !lvs_parcel_next_tcp(p, &at, &got) && lvs_parcel_next(p, &at, &got) == 1 && at == p->len);
+	WANT(lvs_sync_batch_add(p, &r) && !lvs_sync_batch_next_tcp(p, &at, &got) && lvs_sync_batch_next(p, &at, &got) == 1 && at == p->len);
 	WANT(got.has_shift && lvs_shift_same(&got.shift, &r.shift) && got.idle == r.idle);
-	lvs_parcel_put(p);
+	lvs_sync_batch_put(p);
 	lvs_sync_begin(&m, data, sizeof(data));
 	WANT(lvs_sync_add(&m, &r));
 	lvs_sync_end(&m, 1, 0);
@@ -305,10 +305,10 @@ static void test_a_cookie(void)
 	const struct lvs_hash_key key = { any(), any() };
 	struct lvs_segment syn = any_syn(LVS_TCP_SYN), greeting, ack;
 	u32 flow = any(), period = any();
-	struct lvs_wait made, found;
+	struct lvs_handshake made, found;
 
 	lvs_cookie_make(&made, &syn, &key, flow, period);
-	greeting = lvs_wait_greeting(&made, 1460);
+	greeting = lvs_handshake_synack(&made, 1460);
 	WANT(greeting.sack == (syn.has_ts && syn.sack) && made.syn.scale == (syn.has_ts ? syn.scale : LVS_NO_SCALE));
 	WANT(made.syn.mss <= max_t(u16, syn.mss, LVS_USUAL_MSS));
 	ack = (struct lvs_segment){ .flags = LVS_TCP_ACK, .seq = syn.seq + 1, .ack = greeting.seq + 1, .has_ts = syn.has_ts,

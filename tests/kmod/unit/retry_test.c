@@ -53,7 +53,7 @@ static struct world w;
 static struct server server[SERVERS];
 static struct client client[CLIENTS];
 static struct packet flying[PACKETS];
-static struct lvs_chances *chances;
+static struct lvs_syn_store *chances;
 static u32 n_servers, now, n_moved, n_refused, n_mixed, n_connected;
 static bool nat, roomy;
 
@@ -84,7 +84,7 @@ static bool is_silent(int i)
 	struct server *v = &server[i];
 	bool off = v->mood == OFF, was = v->s->flags & LVS_SERVER_SILENT, silent;
 
-	if (now - v->heard < LVS_CHANCE_QUIET)
+	if (now - v->heard < LVS_PROBE_IDLE)
 		return was;
 	if (off && !v->asked)
 		v->asked = now;
@@ -126,7 +126,7 @@ static bool choose(int c, struct lvs_tried tried)
 				break;
 			tried.id[tried.n++] = s->id;
 		}
-		s = lvs_sched_other(&w.pool, &p, &tried);
+		s = lvs_sched_fallback(&w.pool, &p, &tried);
 		if (!s)
 			break;
 	}
@@ -152,7 +152,7 @@ static void keep(int c, u32 seq)
 	u8 packet[60];
 
 	memset(packet, (int)(seq ^ (u32)c), sizeof(packet));
-	lvs_chance_keep(chances, &o, packet);
+	lvs_syn_store_save(chances, &o, packet);
 }
 
 /* The record: what a move needs. */
@@ -181,27 +181,27 @@ static void on_syn(int c, u32 seq)
 	struct client *cl = &client[c];
 	struct lvs_tried tried = { 0 };
 	bool had = cl->server >= 0, moved = false;
-	struct lvs_signs s;
+	struct lvs_retry_facts s;
 	u32 i;
 
 	if (seq != cl->seq)
 		return;
 	if (had) {
-		s = (struct lvs_signs){ .proto = IPPROTO_TCP, .opening = !cl->established,
+		s = (struct lvs_retry_facts){ .proto = IPPROTO_TCP, .opening = !cl->established,
 			.answered = cl->answered, .both_ways = nat, .refused = cl->marked,
 			.silent = is_silent(cl->server), .waited = now - cl->last,
 			.quiet = now - server[cl->server].heard, .repeats = cl->repeats,
 			.streak = server[cl->server].streak, .sticky = cl->sticky, .pinned = cl->pinned };
-		s.reprobes = s.silent ? (now - server[cl->server].asked) / LVS_CHANCE_REPROBE : 0;
-		enum lvs_chance chance = lvs_chance_of(&s);
+		s.reprobes = s.silent ? (now - server[cl->server].asked) / LVS_REPROBE_INTERVAL : 0;
+		enum lvs_retry_action chance = lvs_retry_decide(&s);
 
-		if (chance != LVS_CHANCE_STAY && !s.refused && !s.repeats)
+		if (chance != LVS_ACTION_STAY && !s.refused && !s.repeats)
 			fail(cl->server);
-		if (chance == LVS_CHANCE_MOVE &&
-		    lvs_chance_next(chances, (u32)c + 1, seq, now, server[cl->server].s->id, &tried) &&
-		    lvs_sched_has_other(&w.pool, &tried)) {
+		if (chance == LVS_ACTION_MOVE &&
+		    lvs_syn_store_add_tried(chances, (u32)c + 1, seq, now, server[cl->server].s->id, &tried) &&
+		    lvs_sched_has_fallback(&w.pool, &tried)) {
 			check_move(c, s.refused);
-			lvs_chance_moved(chances, (u32)c + 1, seq, now, &tried);
+			lvs_syn_store_set_tried(chances, (u32)c + 1, seq, now, &tried);
 			forget(cl);
 			moved = true;
 			n_moved++;
@@ -221,7 +221,7 @@ static void on_syn(int c, u32 seq)
 	}
 	if (roomy && moved)
 		for (i = 0; i < cl->n_got; i++)
-			CHECK(cl->got[i] != (u32)cl->server || !lvs_sched_has_other(&w.pool, &tried));
+			CHECK(cl->got[i] != (u32)cl->server || !lvs_sched_has_fallback(&w.pool, &tried));
 	CHECK(cl->n_got < ARRAY_SIZE(cl->got));
 	cl->got[cl->n_got++] = (u32)cl->server;
 	post(rnd(3), SYN, c, cl->server, seq);
@@ -246,16 +246,16 @@ static void on_refusal(int c, int from, u32 seq)
 	if (seq != cl->seq || cl->server != from || cl->answered)
 		return;
 	fail(from);
-	if (lvs_chance_get(chances, (u32)c + 1, now, &o) && o.syn.seq == seq && o.syn.len &&
-	    lvs_chance_next(chances, (u32)c + 1, seq, now, server[from].s->id, &tried) &&
-	    lvs_sched_has_other(&w.pool, &tried)) {
+	if (lvs_syn_store_get(chances, (u32)c + 1, now, &o) && o.syn.seq == seq && o.syn.len &&
+	    lvs_syn_store_add_tried(chances, (u32)c + 1, seq, now, server[from].s->id, &tried) &&
+	    lvs_sched_has_fallback(&w.pool, &tried)) {
 		for (i = 0; i < o.syn.len; i++)
 			CHECK(o.packet[i] == (u8)(seq ^ (u32)c));
 		CHECK(o.syn.len == 60 && o.syn.ifindex == c);
 		cl->marked = true;
 		on_syn(c, seq);
 		/* Others may have turned out to be silent. */
-		CHECK(cl->server != from || !lvs_sched_has_other(&w.pool, &tried));
+		CHECK(cl->server != from || !lvs_sched_has_fallback(&w.pool, &tried));
 		return;
 	}
 	if (roomy && !cl->pinned)
@@ -409,7 +409,7 @@ static void history(unsigned int seed, const struct lvs_sched_ops *ops)
 	nat = rnd(2);
 	roomy = rnd(4);
 	/* All clients in one set, or each in its own. */
-	chances = lvs_chances_make(roomy ? 64 : 1);
+	chances = lvs_syn_store_alloc(roomy ? 64 : 1);
 	n_servers = 1 + rnd(SERVERS);
 	/* With sh and mh, a server that takes nobody is no reason for another one. */
 	w.pool.flags = IP_VS_SVC_F_SCHED1;
@@ -449,36 +449,36 @@ static void history(unsigned int seed, const struct lvs_sched_ops *ops)
 
 static void test_table(void)
 {
-	struct lvs_syn o = { .hash = 5, .seen = 7, .seq = 9, .len = LVS_CHANCE_PACKET };
+	struct lvs_syn o = { .hash = 5, .seen = 7, .seq = 9, .len = LVS_SYN_STORE_PACKET };
 	struct lvs_opening got;
 	struct lvs_tried tried;
-	u8 packet[LVS_CHANCE_PACKET] = { 1, 2, 3 };
+	u8 packet[LVS_SYN_STORE_PACKET] = { 1, 2, 3 };
 	u32 i;
 
-	chances = lvs_chances_make(2);
+	chances = lvs_syn_store_alloc(2);
 	BUILD_BUG_ON(sizeof(struct lvs_opening) != 128);
-	CHECK(!lvs_chance_get(chances, 0, 0, &got) && !lvs_chance_get(chances, 5, 7, &got));
-	lvs_chance_keep(chances, &o, packet);
-	CHECK(lvs_chance_get(chances, 5, 8, &got) && got.syn.seq == 9 && !memcmp(got.packet, packet, sizeof(packet)));
-	CHECK(!lvs_chance_get(chances, 5, 7 + LVS_CHANCE_JIFFIES, &got));
+	CHECK(!lvs_syn_store_get(chances, 0, 0, &got) && !lvs_syn_store_get(chances, 5, 7, &got));
+	lvs_syn_store_save(chances, &o, packet);
+	CHECK(lvs_syn_store_get(chances, 5, 8, &got) && got.syn.seq == 9 && !memcmp(got.packet, packet, sizeof(packet)));
+	CHECK(!lvs_syn_store_get(chances, 5, 7 + LVS_SYN_STORE_JIFFIES, &got));
 	/* Each server once, four at most. */
 	for (i = 0; i < LVS_TRIED_MAX; i++) {
-		CHECK(lvs_chance_next(chances, 5, 9, 8, 100 + i, &tried) && tried.n == i + 1);
-		lvs_chance_moved(chances, 5, 9, 8, &tried);
-		CHECK(!lvs_chance_next(chances, 5, 9, 8, 100 + i, &tried));
+		CHECK(lvs_syn_store_add_tried(chances, 5, 9, 8, 100 + i, &tried) && tried.n == i + 1);
+		lvs_syn_store_set_tried(chances, 5, 9, 8, &tried);
+		CHECK(!lvs_syn_store_add_tried(chances, 5, 9, 8, 100 + i, &tried));
 	}
-	CHECK(!lvs_chance_next(chances, 5, 9, 8, 200, &tried) && tried.n == LVS_TRIED_MAX);
+	CHECK(!lvs_syn_store_add_tried(chances, 5, 9, 8, 200, &tried) && tried.n == LVS_TRIED_MAX);
 	/* The same SYN keeps the list, and another one begins a new list. */
-	lvs_chance_keep(chances, &o, packet);
-	CHECK(!lvs_chance_next(chances, 5, 9, 8, 200, &tried));
-	CHECK(lvs_chance_next(chances, 5, 10, 8, 200, &tried) && tried.n == 1 && tried.id[0] == 200);
+	lvs_syn_store_save(chances, &o, packet);
+	CHECK(!lvs_syn_store_add_tried(chances, 5, 9, 8, 200, &tried));
+	CHECK(lvs_syn_store_add_tried(chances, 5, 10, 8, 200, &tried) && tried.n == 1 && tried.id[0] == 200);
 	/* The oldest of a full set gives way. */
-	for (i = 0; i < LVS_CHANCE_WAYS; i++) {
+	for (i = 0; i < LVS_SYN_STORE_WAYS; i++) {
 		o.hash = 7 + 2 * i;
 		o.seen = 20 + i;
-		lvs_chance_keep(chances, &o, packet);
+		lvs_syn_store_save(chances, &o, packet);
 	}
-	CHECK(!lvs_chance_get(chances, 5, 30, &got) && lvs_chance_get(chances, 7, 30, &got));
+	CHECK(!lvs_syn_store_get(chances, 5, 30, &got) && lvs_syn_store_get(chances, 7, 30, &got));
 	free(chances);
 }
 
@@ -505,23 +505,23 @@ static void test_senders(void)
 	CHECK(lvs_refusal_moves(&(struct lvs_refusal){ LVS_FROM_PATH, .in_use = true, .dead = true }));
 	CHECK(lvs_refusal_moves(&(struct lvs_refusal){ LVS_FROM_SERVER, .in_use = true }));
 	CHECK(!lvs_refusal_moves(&(struct lvs_refusal){ LVS_FROM_SERVER, .in_use = true, .partial = true }));
-	CHECK(lvs_chance_of(&(struct lvs_signs){ IPPROTO_UDP, .silent = true, .reprobes = 99 }) == LVS_CHANCE_STAY);
-	CHECK(lvs_chance_of(&(struct lvs_signs){ IPPROTO_UDP, .silent = true, .dead = true }) == LVS_CHANCE_MOVE);
+	CHECK(lvs_retry_decide(&(struct lvs_retry_facts){ IPPROTO_UDP, .silent = true, .reprobes = 99 }) == LVS_ACTION_STAY);
+	CHECK(lvs_retry_decide(&(struct lvs_retry_facts){ IPPROTO_UDP, .silent = true, .dead = true }) == LVS_ACTION_MOVE);
 }
 
 /* Linux repeats a SYN after 1, 2 and 3 s; before 6.5 after 1 and 3 s.  Two losses must move neither without NAT. */
 static void test_repeats(void)
 {
-	struct lvs_signs s = { IPPROTO_TCP, .opening = true, .waited = HZ, .quiet = 60 * HZ, .silent = true, .reprobes = 1 };
+	struct lvs_retry_facts s = { IPPROTO_TCP, .opening = true, .waited = HZ, .quiet = 60 * HZ, .silent = true, .reprobes = 1 };
 
-	CHECK(lvs_chance_of(&s) == LVS_CHANCE_WAIT);
+	CHECK(lvs_retry_decide(&s) == LVS_ACTION_WAIT);
 	s.repeats = 1;
-	CHECK(lvs_chance_of(&s) == LVS_CHANCE_WAIT);
+	CHECK(lvs_retry_decide(&s) == LVS_ACTION_WAIT);
 	s.repeats = 2;
-	CHECK(lvs_chance_of(&s) == LVS_CHANCE_MOVE);
+	CHECK(lvs_retry_decide(&s) == LVS_ACTION_MOVE);
 	s.repeats = 1;
 	s.waited = 2 * HZ;
-	CHECK(lvs_chance_of(&s) == LVS_CHANCE_MOVE);
+	CHECK(lvs_retry_decide(&s) == LVS_ACTION_MOVE);
 }
 
 /* A flow sends every @step.  Its server is away from 0 to @away, and the other server from 0 to @other_away.
@@ -551,22 +551,22 @@ static void test_outages(void)
 	u32 i, t;
 
 	for (i = 0; i < 5000; i++) {
-		u32 start = U32_MAX - rnd(100 * HZ), step = 1 + rnd(rnd(2) ? HZ / 2 : LVS_CHANCE_GAP), away = rnd(30 * HZ);
+		u32 start = U32_MAX - rnd(100 * HZ), step = 1 + rnd(rnd(2) ? HZ / 2 : LVS_OUTAGE_GAP), away = rnd(30 * HZ);
 
 		at_step = i;
 		/* A pause, a fault of the director's own link, and a dead server. */
-		CHECK(!outage(start, step, rnd(LVS_CHANCE_PROOF), 0));
+		CHECK(!outage(start, step, rnd(LVS_OUTAGE_PROOF), 0));
 		CHECK(!outage(start, step, away, away));
 		t = outage(start, step, U32_MAX, 0);
-		CHECK(t >= LVS_CHANCE_PROOF && t <= LVS_CHANCE_PROOF + 3 * step);
+		CHECK(t >= LVS_OUTAGE_PROOF && t <= LVS_OUTAGE_PROOF + 3 * step);
 	}
 	/* Missed probes do not add up if the server answers between them, or if they are far apart. */
 	for (t = 100 * HZ; t < 200 * HZ; t += HZ) {
 		lvs_outage_observe(&o, t, HZ / 2, 0);
 		CHECK(!o.proved);
 	}
-	for (; t < 400 * HZ; t += LVS_CHANCE_GAP + 1) {
-		lvs_outage_observe(&o, t + LVS_CHANCE_GAP, U32_MAX, 0);
+	for (; t < 400 * HZ; t += LVS_OUTAGE_GAP + 1) {
+		lvs_outage_observe(&o, t + LVS_OUTAGE_GAP, U32_MAX, 0);
 		CHECK(!o.proved);
 	}
 }
@@ -579,7 +579,7 @@ static void test_health(void)
 	CHECK(!lvs_health_due(&l, 9, true, 99) && lvs_health_due(&l, 9, true, 100));
 	CHECK(!lvs_link_silent(LVS_LINK_FINE, 9999, true) && lvs_link_silent(LVS_LINK_FAILED, 0, false));
 	CHECK(lvs_link_silent(LVS_LINK_ASKED, 0, true) && !lvs_link_silent(LVS_LINK_ASKED, 0, false));
-	CHECK(lvs_link_silent(LVS_LINK_ASKED, LVS_CHANCE_LINK, false));
+	CHECK(lvs_link_silent(LVS_LINK_ASKED, LVS_PROBE_TIMEOUT, false));
 }
 
 /* Clients of a server that has failed: by weight to all others, and each always to the same. */
@@ -598,8 +598,8 @@ static void test_shares(void)
 	for (c = 0; c < 9000; c++) {
 		struct lvs_pick p = pick_of(&w, c, 1);
 
-		to = lvs_sched_other(&w.pool, &p, &tried);
-		CHECK(to == lvs_sched_other(&w.pool, &p, &tried));
+		to = lvs_sched_fallback(&w.pool, &p, &tried);
+		CHECK(to == lvs_sched_fallback(&w.pool, &p, &tried));
 		for (i = 0; i < 4; i++)
 			got[i] += to == s[i];
 	}
@@ -608,7 +608,7 @@ static void test_shares(void)
 		CHECK(got[i] > 850 * (i + 1) && got[i] < 1150 * (i + 1));
 	for (i = 1; i < 4; i++)
 		s[i]->flags |= LVS_SERVER_SILENT;
-	CHECK(!lvs_sched_has_other(&w.pool, &tried));
+	CHECK(!lvs_sched_has_fallback(&w.pool, &tried));
 	world_end(&w);
 }
 

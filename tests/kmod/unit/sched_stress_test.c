@@ -151,7 +151,7 @@ static void test_threads(const char *name)
 		picks += workers[i].picks;
 	}
 	CHECK(picks);
-	if (lvs_sched_find(name)->pick == lvs_best_pick) {
+	if (lvs_sched_find(name)->pick == lvs_tournament_pick) {
 		ref_restart(&shared, &r);
 		for (i = 0; i < 50; i++)
 			play_pick(&shared, &r, name);

@@ -103,7 +103,7 @@ static void test_lblc_honours_threshold(void)
 /* Addresses without end: the cache stays what it is and goes on working. */
 static void test_cache_bound(void)
 {
-	struct lvs_local *l;
+	struct lvs_locality *l;
 	struct lvs_pick p;
 	u32 i, full = 0, known = 0;
 	struct world w;
@@ -138,7 +138,7 @@ static void test_cache_bound(void)
  * old for the first, neither to find nor to sweep nor to make room. */
 static void test_cache_clock_behind(const char *name)
 {
-	struct lvs_local *l;
+	struct lvs_locality *l;
 	struct lvs_entry *e;
 	struct lvs_pick p;
 	struct world w;
@@ -190,7 +190,7 @@ static void test_set_clock_behind(void)
 	w.now++;
 	p = pick_of(&w, 1, 1);
 	CHECK(lvs_sched_pick(&w.pool, &p)->id == 1);
-	e = lvs_cache_find(&((struct lvs_local *)lvs_sched_priv(w.pool.inst))->cache, &p, 1000);
+	e = lvs_cache_find(&((struct lvs_locality *)lvs_sched_priv(w.pool.inst))->cache, &p, 1000);
 	CHECK(e && lblcr_size(e) == 2);
 	p.now--;
 	lvs_sched_pick(&w.pool, &p);

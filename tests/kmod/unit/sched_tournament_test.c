@@ -68,7 +68,7 @@ static void edge_step(struct world *w, u32 profile)
 }
 
 /* The winner of match @at, computed by the definition. */
-static u32 winner_of(const struct lvs_best *best, u32 cap, u32 at)
+static u32 winner_of(const struct lvs_tournament *best, u32 cap, u32 at)
 {
 	const struct lvs_load *load = best->match.load;
 	struct frac a, b;
@@ -88,7 +88,7 @@ static u32 winner_of(const struct lvs_best *best, u32 cap, u32 at)
 
 static void check_matches(struct world *w)
 {
-	const struct lvs_best *best = lvs_sched_priv(w->pool.inst);
+	const struct lvs_tournament *best = lvs_sched_priv(w->pool.inst);
 
 	CHECK(best->match.loser[0] == winner_of(best, best->seats->cap, 1));
 	CHECK(!best->match.bar[0]);
@@ -141,7 +141,7 @@ static void test_key(void)
 static void test_wide_is_forgotten(void)
 {
 	struct lvs_server *s;
-	struct lvs_best *best;
+	struct lvs_tournament *best;
 	struct world w;
 	u32 i;
 

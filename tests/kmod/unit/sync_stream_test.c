@@ -109,15 +109,15 @@ static void put_on_wire(struct datagram *g, u32 delay)
 	*slot = g;
 }
 
-static void transmit(u32 from, u32 to, const __le64 *head, const struct lvs_parcel *p)
+static void transmit(u32 from, u32 to, const __le64 *head, const struct lvs_sync_batch *p)
 {
 	u32 body = p ? p->len : 0, place = draw(8 * TAPE);
-	struct datagram *g = malloc(sizeof(*g) + LVS_PARCEL_HEAD + body);
+	struct datagram *g = malloc(sizeof(*g) + LVS_SYNC_BATCH_HEAD + body);
 
-	*g = (struct datagram){ .from = from, .to = to, .len = LVS_PARCEL_HEAD + body };
-	memcpy(g->data, head, LVS_PARCEL_HEAD);
+	*g = (struct datagram){ .from = from, .to = to, .len = LVS_SYNC_BATCH_HEAD + body };
+	memcpy(g->data, head, LVS_SYNC_BATCH_HEAD);
 	if (p)
-		memcpy(g->data + LVS_PARCEL_HEAD, p->body, body);
+		memcpy(g->data + LVS_SYNC_BATCH_HEAD, p->body, body);
 	if ((from == world.alien || to == world.alien) && !world.other_key)
 		g->data[0]++;
 	if (place < TAPE) {
@@ -146,7 +146,7 @@ static void play_recording(void)
 	}
 	/* Without a key, only UDP's checksum protects a body. */
 	if (!draw(4))
-		g->data[1 + draw((world.has_key ? g->len : LVS_PARCEL_HEAD) - 1)] ^= 1 << draw(8);
+		g->data[1 + draw((world.has_key ? g->len : LVS_SYNC_BATCH_HEAD) - 1)] ^= 1 << draw(8);
 	put_on_wire(g, 1);
 }
 
@@ -173,7 +173,7 @@ static void begin_director(u32 n)
 }
 
 /* The numbers that only the test needs travel as addresses. */
-static bool add_record(struct director *d, struct lvs_parcel *p, u32 port)
+static bool add_record(struct director *d, struct lvs_sync_batch *p, u32 port)
 {
 	const struct entry *e = &d->table[port];
 	const struct lvs_sync_record r = {
@@ -182,13 +182,13 @@ static bool add_record(struct director *d, struct lvs_parcel *p, u32 port)
 		.idle = (u32)max((s32)(ticks_of(d) - e->lastuse), 0) * TICK,
 	};
 
-	return r.idle ? lvs_parcel_add(p, &r) : lvs_parcel_add_short(p, &r);
+	return r.idle ? lvs_sync_batch_add(p, &r) : lvs_sync_batch_add_short(p, &r);
 }
 
 static void tell(u32 n, u32 port)
 {
 	struct director *d = &directors[n];
-	struct lvs_parcel *p = lvs_parcel_new(ms_of(d));
+	struct lvs_sync_batch *p = lvs_sync_batch_new(ms_of(d));
 	u32 to;
 
 	d->table[port].lastuse = ticks_of(d);
@@ -198,27 +198,27 @@ static void tell(u32 n, u32 port)
 	for (to = 0; to < world.n; to++)
 		if (to != n)
 			seen.full += lvs_stream_push(&d->streams[to], p, LVS_STREAM_QUEUE) == -ENOBUFS;
-	lvs_parcel_put(p);
+	lvs_sync_batch_put(p);
 }
 
 static void sweep(struct director *d, u32 to, u8 kind)
 {
-	struct lvs_parcel *p = lvs_parcel_new(ms_of(d));
+	struct lvs_sync_batch *p = lvs_sync_batch_new(ms_of(d));
 	u32 *at = &d->sweep_at[to];
 
-	if (kind & LVS_PARCEL_FIRST) {
+	if (kind & LVS_SYNC_BATCH_FIRST) {
 		*at = 0;
 		seen.sweeps++;
 	}
 	for (; *at < PORTS && p->count < 8; ++*at)
 		CHECK(!d->table[*at].nth || add_record(d, p, *at));
-	p->kind = kind | (*at == PORTS ? LVS_PARCEL_LAST : 0);
+	p->kind = kind | (*at == PORTS ? LVS_SYNC_BATCH_LAST : 0);
 	lvs_stream_seal(&d->streams[0].keys, p);
 	CHECK(!lvs_stream_push(&d->streams[to], p, LVS_STREAM_QUEUE));
-	lvs_parcel_put(p);
+	lvs_sync_batch_put(p);
 }
 
-/* As lvs_heard() does. */
+/* As lvs_rx_apply() does. */
 static void follow(struct director *d, u32 from, const struct lvs_sync_record *r, u32 age)
 {
 	struct entry *e = &d->table[r->cport];
@@ -245,25 +245,25 @@ static void receive(const struct datagram *g)
 {
 	struct director *d = &directors[g->to];
 	struct lvs_stream *s = &d->streams[g->from];
-	struct lvs_parcel *p = lvs_parcel_new(0);
+	struct lvs_sync_batch *p = lvs_sync_batch_new(0);
 	struct lvs_sync_record r;
 	enum lvs_stream_got got;
 	u32 at;
 
-	memcpy((u8 *)p + offsetof(struct lvs_parcel, head), g->data, g->len);
+	memcpy((u8 *)p + offsetof(struct lvs_sync_batch, head), g->data, g->len);
 	got = lvs_stream_check(&s->keys, p, g->len);
 	if (got == LVS_STREAM_GOOD)
-		got = lvs_stream_hear(s, ms_of(d), p);
+		got = lvs_stream_receive(s, ms_of(d), p);
 	else
-		lvs_parcel_put(p);
+		lvs_sync_batch_put(p);
 	seen.got[got]++;
 	while ((p = lvs_stream_take(s, ms_of(d)))) {
 		CHECK(g->from != world.alien && g->to != world.alien);
 		for (at = 0; at < p->len;) {
-			CHECK(lvs_parcel_next(p, &at, &r) == 1);
+			CHECK(lvs_sync_batch_next(p, &at, &r) == 1);
 			follow(d, g->from, &r, (ms_of(d) - p->made + r.idle) / TICK);
 		}
-		lvs_parcel_put(p);
+		lvs_sync_batch_put(p);
 	}
 }
 
@@ -271,8 +271,8 @@ static void receive(const struct datagram *g)
 static void work(u32 n)
 {
 	struct director *d = &directors[n];
-	__le64 head[LVS_PARCEL_HEAD / 8];
-	const struct lvs_parcel *p;
+	__le64 head[LVS_SYNC_BATCH_HEAD / 8];
+	const struct lvs_sync_batch *p;
 	u32 to;
 	u8 kind;
 
@@ -281,11 +281,11 @@ static void work(u32 n)
 
 		if (to == n)
 			continue;
-		if ((kind = lvs_stream_sweep(s)))
+		if ((kind = lvs_stream_bulk_kind(s)))
 			sweep(d, to, kind);
 		if (lvs_stream_wait(s, ms_of(d)))
 			continue;
-		lvs_stream_look(s, ms_of(d), d->servers);
+		lvs_stream_request_bulk(s, ms_of(d), d->servers);
 		while (lvs_stream_next(s, ms_of(d), head, &p))
 			transmit(n, to, head, p);
 	}
@@ -543,7 +543,7 @@ int main(int count, char **words)
 	test_a_slow_receiver(3);
 	for (seed = first; seed < first + many; seed++)
 		history();
-	printf("streams: %llu histories; %lu parcels repeated, %lu met a full queue, %lu sweeps, %lu servers replaced, "
+	printf("streams: %llu histories; %lu batches repeated, %lu met a full queue, %lu sweeps, %lu servers replaced, "
 	       "%lu records of earlier connections refused; datagrams: %lu of another version, %lu forged, %lu old\n",
 	       (unsigned long long)many, seen.repeats, seen.full, seen.sweeps, seen.replaced, seen.stale,
 	       seen.got[LVS_STREAM_FOREIGN], seen.got[LVS_STREAM_FORGED], seen.got[LVS_STREAM_OLD]);

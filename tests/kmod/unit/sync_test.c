@@ -265,13 +265,13 @@ static void test_word(void)
 
 static void test_tells(void)
 {
-	CHECK(lvs_sync_tells(IPPROTO_TCP, LVS_TCP_SYN_RECV, LVS_TCP_ESTABLISHED));
-	CHECK(lvs_sync_tells(IPPROTO_TCP, LVS_TCP_ESTABLISHED, LVS_TCP_FIN_WAIT));
-	CHECK(!lvs_sync_tells(IPPROTO_TCP, LVS_TCP_NONE, LVS_TCP_SYN_RECV));
-	CHECK(!lvs_sync_tells(IPPROTO_TCP, LVS_TCP_FIN_WAIT, LVS_TCP_TIME_WAIT));
-	CHECK(!lvs_sync_tells(IPPROTO_TCP, LVS_TCP_ESTABLISHED, LVS_TCP_ESTABLISHED));
-	CHECK(lvs_sync_tells(IPPROTO_SCTP, LVS_SCTP_COOKIE_ECHOED, LVS_SCTP_ESTABLISHED));
-	CHECK(!lvs_sync_tells(IPPROTO_UDP, 0, 1));
+	CHECK(lvs_sync_needs_record(IPPROTO_TCP, LVS_TCP_SYN_RECV, LVS_TCP_ESTABLISHED));
+	CHECK(lvs_sync_needs_record(IPPROTO_TCP, LVS_TCP_ESTABLISHED, LVS_TCP_FIN_WAIT));
+	CHECK(!lvs_sync_needs_record(IPPROTO_TCP, LVS_TCP_NONE, LVS_TCP_SYN_RECV));
+	CHECK(!lvs_sync_needs_record(IPPROTO_TCP, LVS_TCP_FIN_WAIT, LVS_TCP_TIME_WAIT));
+	CHECK(!lvs_sync_needs_record(IPPROTO_TCP, LVS_TCP_ESTABLISHED, LVS_TCP_ESTABLISHED));
+	CHECK(lvs_sync_needs_record(IPPROTO_SCTP, LVS_SCTP_COOKIE_ECHOED, LVS_SCTP_ESTABLISHED));
+	CHECK(!lvs_sync_needs_record(IPPROTO_UDP, 0, 1));
 }
 
 int main(void)

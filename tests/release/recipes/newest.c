@@ -14,8 +14,8 @@ static struct lvs_load newest_load(const struct lvs_server *s)
 
 static int newest_start(struct lvs_sched_inst *inst)
 {
-	return lvs_best_start(inst, newest_load);
+	return lvs_tournament_start(inst, newest_load);
 }
 
 /* Active connections matter as they bring OVERLOAD. */
-LVS_SCHED_BEST(newest, newest_start, true, false);
+LVS_SCHED_TOURNAMENT(newest, newest_start, true, false);
