@@ -123,16 +123,6 @@ Loaded conclude(std::vector<Value> files, std::span<const KindSpec> kinds, const
     return out;
 }
 
-Loaded parse_once(std::string_view text, std::string_view name, std::span<const KindSpec> kinds,
-                  const ReadFile& read_file, bool exact) {
-    Report report(name);
-    auto root = read_toml(text, exact, report);
-    if (!root) return {std::nullopt, report.take(), {}, {}};
-    std::vector<Value> files;
-    files.push_back(std::move(*root));
-    return conclude(std::move(files), kinds, read_file, report);
-}
-
 // ---- files ------------------------------------------------------------------------------------------------
 
 std::string unreadable(const Error& error) {
@@ -142,8 +132,7 @@ std::string unreadable(const Error& error) {
 // Reads the file, the files it includes, and the files that its checks name.
 class FileReader {
 public:
-    FileReader(const std::string& path, std::span<const KindSpec> kinds, bool exact)
-        : path_(path), kinds_(kinds), exact_(exact), report_(path) {}
+    FileReader(const std::string& path, std::span<const KindSpec> kinds) : path_(path), kinds_(kinds), report_(path) {}
 
     Loaded read() {
         read_file(path_, 0);
@@ -163,7 +152,7 @@ private:
     void read_file(const std::string& path, std::uint32_t number) {
         auto text = read_text(path);
         if (!text) return report_.add({0, 0, number}, unreadable(text.error()));
-        auto value = read_toml(*text, exact_, report_, number);
+        auto value = read_toml(*text, report_, number);
         sources_.files.push_back({path, std::move(*text)});
         if (!value) return;
         if (const auto* entry = find(std::get<Table>(value->data), "include"); entry != nullptr && number != 0)
@@ -194,7 +183,6 @@ private:
 
     const std::string& path_;
     std::span<const KindSpec> kinds_;
-    bool exact_;
     Report report_;
     std::vector<Value> files_;
     Sources sources_;
@@ -202,13 +190,11 @@ private:
 
 }  // namespace
 
-std::optional<Value> read_toml(std::string_view text, bool exact, Report& report, std::uint32_t file) {
+std::optional<Value> read_toml(std::string_view text, Report& report, std::uint32_t file) {
     if (text.size() > kMaxFileSize) {
         report.add({0, 0, file}, fmt::format("the file has {} bytes, expected at most {}", text.size(), kMaxFileSize));
         return std::nullopt;
     }
-    if (!exact)
-        if (auto plain = read_plain(text)) return plain;
     if (const auto place = find_too_deep(without_bom(text))) {
         report.add({place->line, place->column, file},
                    fmt::format("a key has more than {} parts; use fewer dots", kMaxKeyParts));
@@ -223,15 +209,16 @@ std::optional<Value> read_toml(std::string_view text, bool exact, Report& report
 }
 
 Loaded parse(std::string_view text, std::string_view file, std::span<const KindSpec> kinds, const ReadFile& read_file) {
-    auto loaded = parse_once(text, file, kinds, read_file, false);
-    if (loaded.config && loaded.warnings.empty()) return loaded;
-    return parse_once(text, file, kinds, read_file, true);
+    Report report(file);
+    auto root = read_toml(text, report);
+    if (!root) return {std::nullopt, report.take(), {}, {}};
+    std::vector<Value> files;
+    files.push_back(std::move(*root));
+    return conclude(std::move(files), kinds, read_file, report);
 }
 
 Loaded load(const std::string& path, std::span<const KindSpec> kinds) {
-    auto loaded = FileReader(path, kinds, false).read();
-    if (loaded.config && loaded.warnings.empty()) return loaded;
-    return FileReader(path, kinds, true).read();
+    return FileReader(path, kinds).read();
 }
 
 }  // namespace lvs::config

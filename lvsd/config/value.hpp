@@ -93,13 +93,8 @@ inline constexpr std::size_t kMaxNestedValues = 32;
 // The first key with more than kMaxKeyParts parts.
 [[nodiscard]] std::optional<Place> find_too_deep(std::string_view text);
 
-// Reads a plain text as toml++ would, in a tenth of its time. Returns nothing if the text has an error or anything
-// unusual; then toml++ must read it. Most large files are plain. The places are approximate: before reporting errors,
-// read the text again with toml++.
-[[nodiscard]] std::optional<Value> read_plain(std::string_view text);
-// Reads the text with read_plain(), else with toml++. `exact`: with toml++, for exact places. Returns nothing after it
-// has reported an error.
-[[nodiscard]] std::optional<Value> read_toml(std::string_view text, bool exact, Report& report, std::uint32_t file = 0);
+// Returns nothing after it has reported an error.
+[[nodiscard]] std::optional<Value> read_toml(std::string_view text, Report& report, std::uint32_t file = 0);
 
 // ---- a table read by its key table ------------------------------------------------------------------------
 

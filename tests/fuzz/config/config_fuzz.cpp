@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <string_view>
 
-#include "lvsd/config/value.hpp"
+#include "lvsd/config/config.hpp"
 #include "tests/unit/config/kinds.hpp"
 
 namespace {
@@ -27,8 +27,6 @@ void check_diagnostics(const Loaded& loaded, std::string_view text) {
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const std::string_view text(reinterpret_cast<const char*>(data), size);
-    Report report("fuzz");
-    LVS_ASSERT(!read_plain(text) || read_toml(text, true, report));
     const auto loaded = parse(text, "fuzz", test::kKinds);
     LVS_ASSERT(loaded.config.has_value() == loaded.diagnostics.empty());
     check_diagnostics(loaded, text);

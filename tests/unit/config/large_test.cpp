@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Large files are read by the quick reader. Nobody can tell: same services, same complaints, in the order of the file.
+// A large file gives the same services and the same errors as small ones, in the order of the file.
 #include <fmt/core.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lvsd/config/value.hpp"
+#include "lvsd/config/config.hpp"
 #include "tests/unit/config/kinds.hpp"
 
 namespace lvs::config {
@@ -48,7 +48,6 @@ std::string large(const std::map<int, std::string>& instead = {}) {
 
 TEST(LargeFile, IsWhatItsServicesAreOneByOne) {
     const auto text = large();
-    ASSERT_TRUE(read_plain(text).has_value());
     const auto loaded = parse(text, "f", kKinds);
     ASSERT_TRUE(loaded.config.has_value());
     const auto& services = loaded.config->services;
