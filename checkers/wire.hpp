@@ -12,7 +12,7 @@
 // for many checks in one message. The answer carries the sockets (SCM_RIGHTS), one for each entry without an error, in
 // the order of the entries. If a check has changed before its answer comes, the worker closes the socket.
 //
-// A message is a type byte and its body; numbers are little-endian, strings carry a 16-bit length. Both ends
+// A message is a type byte and its body, encoded with codec.hpp. No worker outlives its daemon, and both ends
 // come from one build, so there is no negotiation: Hello's version must be equal. The receiver refuses any message that
 // encode() could not have made. The daemon kills a worker that sends one.
 //

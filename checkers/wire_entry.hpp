@@ -1,34 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// One entry of a list message; private to wire*.cpp.
+// The rules of codec.hpp that wire.cpp and wire_spec.cpp share; private to these two.
 #pragma once
 
-#include <concepts>
-#include <optional>
-
 #include "checkers/wire.hpp"
-#include "lvsd/base/wire_bytes.hpp"
+#include "lvsd/base/codec.hpp"
 
 namespace lvs::checkers::wire {
 
-[[nodiscard]] inline CheckId get_id(WireReader& in) {
-    const auto id = in.number<std::uint32_t>();
-    if (id >= kMaxChecks) in.refuse();
-    return CheckId{id};
-}
+struct CommonRules {
+    static bool validate(CheckId id) { return id < CheckId{kMaxChecks}; }
+    static bool validate(Health health) { return health <= Health::down; }
+    static bool validate(Advice advice) { return advice <= Advice::maint; }
+};
 
-template <std::unsigned_integral T>
-void put_optional(WireWriter& out, const std::optional<T>& value) {
-    out.boolean(value.has_value());
-    if (value) out.number(*value);
-}
-template <std::unsigned_integral T>
-[[nodiscard]] std::optional<T> get_optional(WireReader& in) {
-    if (!in.boolean()) return std::nullopt;
-    return in.number<T>();
-}
-
-void put_entry(WireWriter& out, const CheckSpec& spec);
-void get_entry(WireReader& in, CheckSpec& spec);
+void write_spec(WireWriter& out, const CheckSpec& spec);
+void read_spec(WireReader& in, CheckSpec& spec);
 
 }  // namespace lvs::checkers::wire

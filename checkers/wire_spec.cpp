@@ -18,112 +18,30 @@ constexpr std::size_t kMaxText = 32768;
 constexpr std::size_t kMaxList = 64;
 constexpr std::size_t kMaxSpec = kMaxMessage / 2;
 
-template <class T, class Put>
-void put_list(WireWriter& out, const std::vector<T>& list, Put put) {
-    LVS_ASSERT(list.size() <= kMaxList);
-    out.number(static_cast<std::uint8_t>(list.size()));
-    for (const auto& entry : list)
-        put(entry);
-}
+// These bytes must stay the same across upgrades: see settings_of(). So a new alternative of ParamValue goes last.
+struct SpecRules : CommonRules {
+    using Count = std::uint8_t;
+    using CommonRules::validate;
+    static bool validate(const std::string& text) { return text.size() <= kMaxText; }
+    static bool validate(const Params& params) { return params.size() <= kMaxList; }
+    template <class T>
+    static bool validate(const std::vector<T>& list) {
+        return list.size() <= kMaxList;
+    }
 
-template <class T, class Get>
-std::vector<T> get_list(WireReader& in, Get get) {
-    std::vector<T> list(in.choice<std::size_t>(kMaxList));
-    for (auto& entry : list)
-        entry = get();
-    return list;
-}
+    static void write(WireWriter& out, const std::optional<Fwmark>& mark) { out.number(mark ? mark->value() : 0U); }
+    static void read(WireReader& in, std::optional<Fwmark>& mark) { mark = Fwmark::make(in.number<std::uint32_t>()); }
 
-// The alternatives of ParamValue by their index; the order is that of the variant.
-struct ValueWriter {
-    WireWriter& out;
-    void operator()(const std::string& value) const { out.text(value); }
-    void operator()(const FileText& value) const {
-        out.text(value.path);
-        out.text(value.text ? std::string_view(*value.text) : std::string_view());
+    static void write(WireWriter& out, const FileText& file) {
+        out.text(file.path);
+        out.text(file.text ? std::string_view(*file.text) : std::string_view());
     }
-    void operator()(bool value) const { out.boolean(value); }
-    void operator()(std::int64_t value) const { out.signed_number(value); }
-    void operator()(Duration value) const { out.duration(value); }
-    void operator()(const IpAddress& value) const { out.address(value); }
-    void operator()(const Endpoint& value) const { out.endpoint(value); }
-    void operator()(const Prefix& value) const { out.prefix(value); }
-    void operator()(const std::vector<std::string>& value) const {
-        put_list(out, value, [this](const std::string& entry) { out.text(entry); });
-    }
-    void operator()(const std::vector<Prefix>& value) const {
-        put_list(out, value, [this](const Prefix& entry) { out.prefix(entry); });
-    }
-    void operator()(const std::vector<StatusRange>& value) const {
-        put_list(out, value, [this](const StatusRange& entry) {
-            out.number(entry.first);
-            out.number(entry.last);
-        });
+    static void read(WireReader& in, FileText& file) {
+        file.path = in.text();
+        file.text = std::make_shared<const std::string>(in.text());
+        if (!validate(file.path) || !validate(*file.text)) in.refuse();
     }
 };
-
-static_assert(std::variant_size_v<ParamValue> == 11, "teach read_value() and ValueWriter the new alternative");
-
-StatusRange read_range(WireReader& in) {
-    const auto first = in.number<std::uint16_t>();
-    return {first, in.number<std::uint16_t>()};
-}
-
-FileText read_file(WireReader& in) {
-    FileText out;
-    out.path = in.text(kMaxText);
-    out.text = std::make_shared<const std::string>(in.text(kMaxText));
-    return out;
-}
-
-ParamValue read_value(WireReader& in) {
-    switch (in.choice<std::uint8_t>(10)) {
-        case 0:
-            return in.text(kMaxText);
-        case 1:
-            return in.boolean();
-        case 2:
-            return in.signed_number();
-        case 3:
-            return in.duration();
-        case 4:
-            return in.address();
-        case 5:
-            return in.endpoint();
-        case 6:
-            return in.prefix();
-        case 7:
-            return get_list<std::string>(in, [&in] { return in.text(kMaxText); });
-        case 8:
-            return get_list<Prefix>(in, [&in] { return in.prefix(); });
-        case 9:
-            return get_list<StatusRange>(in, [&in] { return read_range(in); });
-        case 10:
-            return read_file(in);
-    }
-    return {};
-}
-
-void put_params(WireWriter& out, const Params& params) {
-    LVS_ASSERT(params.size() <= kMaxList);
-    out.number(static_cast<std::uint8_t>(params.size()));
-    for (const auto& [key, value] : params) {
-        out.text(key);
-        out.number(static_cast<std::uint8_t>(value.index()));
-        std::visit(ValueWriter{out}, value);
-    }
-}
-
-Params get_params(WireReader& in) {
-    Params params;
-    for (auto left = in.choice<std::size_t>(kMaxList); left > 0 && in.ok(); --left) {
-        auto key = in.text(kMaxText);
-        // Keys must ascend, so each value has only one encoding and no key comes twice.
-        if (!params.empty() && key <= params.rbegin()->first) in.refuse();
-        params.emplace_hint(params.end(), std::move(key), read_value(in));
-    }
-    return params;
-}
 
 // Returns an upper bound for the encoded size of a value, or nothing if the value is too large to encode.
 struct ValueSize {
@@ -182,57 +100,32 @@ auto settings_of(Spec& spec) {
                     spec.via_server, params);
 }
 
-struct SettingWriter : ValueWriter {
-    using ValueWriter::operator();
-    void operator()(std::uint32_t value) const { out.number(value); }
-    void operator()(const std::optional<Fwmark>& value) const { out.number(value ? value->value() : std::uint32_t{0}); }
-    void operator()(const Params& value) const { put_params(out, value); }
-    void operator()(const std::optional<IpAddress>& value) const {
-        out.boolean(value.has_value());
-        if (value) out.address(*value);
-    }
-};
+template <class... T>
+void write_all(WireWriter& out, const std::tuple<T&...>& values) {
+    std::apply([&out](const auto&... each) { (Codec<SpecRules>::write(out, each), ...); }, values);
+}
 
-struct SettingReader {
-    WireReader& in;
-    void operator()(std::string& value) const { value = in.text(kMaxText); }
-    void operator()(Endpoint& value) const { value = in.endpoint(); }
-    void operator()(Duration& value) const { value = in.duration(); }
-    void operator()(std::uint32_t& value) const { value = in.number<std::uint32_t>(); }
-    void operator()(std::optional<Fwmark>& value) const { value = Fwmark::make(in.number<std::uint32_t>()); }
-    void operator()(Params& value) const { value = get_params(in); }
-    void operator()(std::optional<IpAddress>& value) const {
-        if (in.boolean()) value = in.address();
-    }
-};
-
-void put_settings(WireWriter& out, const CheckSpec& spec) {
-    out.number(static_cast<std::uint32_t>(spec.id));
-    out.number(static_cast<std::uint8_t>(spec.start));
-    std::apply([&out](const auto&... each) { (SettingWriter{{out}}(each), ...); }, settings_of(spec));
+template <class Spec>
+auto sent_members_of(Spec& spec) {
+    return std::tuple_cat(std::tie(spec.id, spec.start), settings_of(spec),
+                          std::tie(spec.initial_weight_percent, spec.initial_advice));
 }
 
 }  // namespace
 
-void put_entry(WireWriter& out, const CheckSpec& spec) {
-    put_settings(out, spec);
-    put_optional(out, spec.initial_weight_percent);
-    out.number(static_cast<std::uint8_t>(spec.initial_advice));
+void write_spec(WireWriter& out, const CheckSpec& spec) {
+    write_all(out, sent_members_of(spec));
 }
 
-void get_entry(WireReader& in, CheckSpec& spec) {
-    spec.id = get_id(in);
-    spec.start = in.choice<Health>(2);
-    std::apply([&in](auto&... each) { (SettingReader{in}(each), ...); }, settings_of(spec));
+void read_spec(WireReader& in, CheckSpec& spec) {
+    std::apply([&in](auto&... each) { (Codec<SpecRules>::read(in, each), ...); }, sent_members_of(spec));
     if (spec.kind.size() > kMaxKind || spec.interface.size() > kMaxInterface) in.refuse();
-    spec.initial_weight_percent = get_optional<std::uint16_t>(in);
-    spec.initial_advice = in.choice<Advice>(2);
 }
 
 Bytes encode_spec(const CheckSpec& spec) {
     Bytes bytes;
     WireWriter out(bytes);
-    put_settings(out, spec);
+    write_all(out, std::tuple_cat(std::tie(spec.id, spec.start), settings_of(spec)));
     return bytes;
 }
 

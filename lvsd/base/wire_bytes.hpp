@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Writes and reads the basic values of the messages in wire.hpp. After the first invalid value, ok() of a WireReader
-// stays false and all further values are zero.
+// Writes and reads the basic values of binary messages, for codec.hpp and the peer channel. After the first invalid
+// value, ok() of a WireReader stays false and all further values are zero.
 #pragma once
 
 #include <concepts>
 #include <cstdint>
 #include <limits>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
 
 #include "lvsd/base/base.hpp"
@@ -39,14 +37,6 @@ public:
         number(static_cast<std::uint8_t>(value.family()));
         out_.insert(out_.end(), value.bytes().begin(), value.bytes().end());
     }
-    void endpoint(const Endpoint& value) {
-        address(value.address);
-        number(value.port);
-    }
-    void prefix(const Prefix& value) {
-        address(value.address);
-        number(value.length);
-    }
 
 private:
     std::vector<std::uint8_t>& out_;
@@ -72,13 +62,10 @@ public:
         return static_cast<T>(value);
     }
     std::int64_t signed_number() { return static_cast<std::int64_t>(number<std::uint64_t>()); }
-    bool boolean() { return choice<std::uint8_t>(1) != 0; }
-    // A number in 0..last, as a T.
-    template <class T>
-    T choice(std::uint8_t last) {
+    bool boolean() {
         const auto value = number<std::uint8_t>();
-        if (value > last) refuse();
-        return static_cast<T>(ok_ ? value : 0);
+        if (value > 1) refuse();
+        return value == 1;
     }
     // Never negative, and small enough that sums and differences of two do not overflow.
     Duration duration() {
@@ -87,10 +74,8 @@ public:
         if (value < 0 || value > kLimit) refuse();
         return Duration(ok_ ? value : 0);
     }
-    std::string text(std::size_t limit) {
-        const auto size = number<std::uint16_t>();
-        if (size > limit) refuse();
-        const auto bytes = take(size);
+    std::string text() {
+        const auto bytes = take(number<std::uint16_t>());
         return {bytes.begin(), bytes.end()};
     }
     IpAddress address() {
@@ -98,16 +83,6 @@ public:
         if (family != 4 && family != 6) refuse();
         const auto bytes = take(family == 4 ? 4 : 16);
         return bytes.empty() ? IpAddress() : IpAddress::from_bytes(bytes);
-    }
-    Endpoint endpoint() {
-        const auto host = address();
-        return {host, number<std::uint16_t>()};
-    }
-    Prefix prefix() {
-        const auto host = address();
-        const auto length = number<std::uint8_t>();
-        if (length > host.max_prefix_length()) refuse();
-        return {host, length};
     }
 
 private:
@@ -121,29 +96,5 @@ private:
     std::span<const std::uint8_t> rest_;
     bool ok_ = true;
 };
-
-// A message is one of several structs: the number of the alternative, and the struct as `put` writes it.
-template <class Message, class Put>
-[[nodiscard]] std::vector<std::uint8_t> encode_variant(const Message& message, Put put) {
-    std::vector<std::uint8_t> bytes;
-    WireWriter out(bytes);
-    out.number(static_cast<std::uint8_t>(message.index()));
-    std::visit([&](const auto& body) { put(out, body); }, message);
-    return bytes;
-}
-
-// Nothing if the bytes are not one well-formed message. `get` reads a struct.
-template <class Message, class Get, std::size_t I = 0>
-[[nodiscard]] std::optional<Message> decode_variant(std::span<const std::uint8_t> bytes, Get get) {
-    if constexpr (I < std::variant_size_v<Message>) {
-        if (bytes.empty()) return std::nullopt;
-        if (bytes[0] != I) return decode_variant<Message, Get, I + 1>(bytes, get);
-        WireReader in(bytes.subspan(1));
-        std::variant_alternative_t<I, Message> body{};
-        get(in, body);
-        if (in.ok() && in.is_at_end()) return body;
-    }
-    return std::nullopt;
-}
 
 }  // namespace lvs

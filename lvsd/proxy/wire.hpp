@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The protocol between lvsd and lvsd-proxy: datagrams on a SOCK_SEQPACKET pair.
+// The protocol between lvsd and lvsd-proxy: datagrams on a SOCK_SEQPACKET pair, encoded with codec.hpp.
 //
 //   lvsd -> proxy   Orders, split into pieces. Put sets a virtual service with its routes, servers and weights; Drop
 //                   removes it. The pieces of the first Put of a service carry its listening sockets.

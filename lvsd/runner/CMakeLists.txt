@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # The language between the daemon and its runner; the daemon's end; the process that runs programs and reads files.
+find_package(Boost 1.81 CONFIG REQUIRED)
 lvs_library(lvs_runner command.cpp wire.cpp)
-target_link_libraries(lvs_runner PUBLIC lvs_base)
+target_link_libraries(lvs_runner PUBLIC lvs_base PRIVATE Boost::headers)
 lvs_library(lvs_runner_client io/client.cpp)
 target_link_libraries(lvs_runner_client PUBLIC lvs_runner lvs_runtime)
 lvs_library(lvs_runner_jobs io/jobs.cpp io/files.cpp)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The messages between the daemon and its runner: datagrams on a SOCK_SEQPACKET pair, encoded with wire_bytes.hpp.
+// The messages between the daemon and its runner: datagrams on a SOCK_SEQPACKET pair, encoded with codec.hpp.
 //
 //   daemon -> runner   Start (a program), Kill (it), Watch (a file), Unwatch (it)
 //   runner -> daemon   Hello (first message), Ended (of a program), FileRead (what a watched file holds now),

@@ -1,2 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-lvs_test(unit_base LIBS lvs_base SOURCES time_test.cpp address_test.cpp host_test.cpp log_test.cpp)
+find_package(Boost 1.81 CONFIG REQUIRED)
+lvs_test(unit_base LIBS lvs_base Boost::headers SOURCES time_test.cpp address_test.cpp codec_test.cpp host_test.cpp
+    log_test.cpp)

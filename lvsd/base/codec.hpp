@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Encodes the messages between lvsd and its workers. Boost.PFR finds the members of a struct, so a new member needs no
+// code here or in a protocol's wire.cpp. It does change the bytes: raise the protocol's kVersion.
+//
+//   number, enum      little-endian, in the size of its type      struct, pair, array   the members in their order
+//   bool              0 or 1                                      optional              a bool, then the value
+//   string            16 bits of length, then the bytes           variant               a byte of index, then the value
+//   Duration, Time    64 bits of nanoseconds, from 0 to 2^61      vector, map           a count, then the entries
+//
+// An attacker may control a worker, so the decoder trusts nothing. It accepts one encoding for each value. It reserves
+// no memory for a count: a list grows by one entry at a time, and each entry uses up input.
+//
+// `Rules` holds the particulars of one protocol:
+//
+//   Count             the unsigned type of a count
+//   validate(value)   false: the decoder refuses the message. Every enum needs one; other types may have one.
+//   write(), read()   optional; they replace the encoding of a type
+#pragma once
+
+#include <bit>
+#include <boost/pfr/core.hpp>
+#include <map>
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include "lvsd/base/wire_bytes.hpp"
+
+namespace lvs {
+
+template <class T, template <class...> class Template>
+inline constexpr bool kIsInstanceOf = false;
+template <template <class...> class Template, class... Arguments>
+inline constexpr bool kIsInstanceOf<Template<Arguments...>, Template> = true;
+
+template <class Rules>
+class Codec {
+public:
+    // A message is a variant. Its first byte is `first_type` plus the index of the alternative.
+    template <class Message>
+    [[nodiscard]] static std::vector<std::uint8_t> encode(const Message& message, std::uint8_t first_type = 0) {
+        std::vector<std::uint8_t> bytes;
+        WireWriter out(bytes);
+        write_variant(out, message, first_type);
+        return bytes;
+    }
+
+    // Fails with the text `error` unless the bytes are exactly one valid message.
+    template <class Message>
+    [[nodiscard]] static Result<Message> decode(std::span<const std::uint8_t> bytes, const char* error,
+                                                std::uint8_t first_type = 0) {
+        WireReader in(bytes);
+        Result<Message> message;
+        read_variant(in, *message, std::size_t{in.number<std::uint8_t>()} - first_type);
+        if (!in.ok() || !in.is_at_end()) message = fail(std::errc::bad_message, error);
+        return message;
+    }
+
+    template <class T>
+    static void write(WireWriter& out, const T& value) {
+        if constexpr (requires { Rules::write(out, value); }) {
+            Rules::write(out, value);
+        } else if constexpr (std::same_as<T, bool>) {
+            out.boolean(value);
+        } else if constexpr (std::integral<T> || std::is_enum_v<T>) {
+            out.number(static_cast<std::make_unsigned_t<T>>(value));
+        } else if constexpr (std::same_as<T, double>) {
+            out.number(std::bit_cast<std::uint64_t>(value));
+        } else if constexpr (std::same_as<T, Duration>) {
+            out.duration(value);
+        } else if constexpr (std::same_as<T, Time>) {
+            out.duration(value.time_since_epoch());
+        } else if constexpr (std::same_as<T, std::string>) {
+            out.text(value);
+        } else if constexpr (std::same_as<T, IpAddress>) {
+            out.address(value);
+        } else if constexpr (kIsInstanceOf<T, std::optional>) {
+            out.boolean(value.has_value());
+            if (value) write(out, *value);
+        } else if constexpr (kIsInstanceOf<T, std::variant>) {
+            write_variant(out, value, 0);
+        } else {
+            if constexpr (kHasCount<T>) {
+                LVS_ASSERT(std::in_range<typename Rules::Count>(value.size()));
+                out.number(static_cast<typename Rules::Count>(value.size()));
+            }
+            for_each_part(value, [&out](const auto& part) { write(out, part); });
+        }
+    }
+
+    // `value` must be newly constructed. It is meaningless unless in.ok() is still true afterwards.
+    template <class T>
+    static void read(WireReader& in, T& value) {
+        if constexpr (requires { Rules::read(in, value); }) {
+            Rules::read(in, value);
+        } else if constexpr (std::same_as<T, bool>) {
+            value = in.boolean();
+        } else if constexpr (std::integral<T> || std::is_enum_v<T>) {
+            value = static_cast<T>(in.number<std::make_unsigned_t<T>>());
+        } else if constexpr (std::same_as<T, double>) {
+            value = std::bit_cast<double>(in.number<std::uint64_t>());
+        } else if constexpr (std::same_as<T, Duration> || std::same_as<T, Time>) {
+            value = T(in.duration());
+        } else if constexpr (std::same_as<T, std::string>) {
+            value = in.text();
+        } else if constexpr (std::same_as<T, IpAddress>) {
+            value = in.address();
+        } else if constexpr (kIsInstanceOf<T, std::optional>) {
+            value.reset();
+            if (in.boolean()) read(in, value.emplace());
+        } else if constexpr (kIsInstanceOf<T, std::variant>) {
+            read_variant(in, value, in.number<std::uint8_t>());
+        } else if constexpr (kHasCount<T>) {
+            value.clear();
+            for (auto left = in.number<typename Rules::Count>(); left > 0 && in.ok(); --left)
+                read_entry(in, value);
+        } else {
+            for_each_part(value, [&in](auto& part) { read(in, part); });
+        }
+        if (!is_valid(value)) in.refuse();
+    }
+
+private:
+    template <class T>
+    static constexpr bool kHasCount = kIsInstanceOf<T, std::vector> || kIsInstanceOf<T, std::map>;
+
+    template <class T>
+    static bool is_valid(const T& value) {
+        if constexpr (std::is_enum_v<T> || requires { Rules::validate(value); }) return Rules::validate(value);
+        if constexpr (std::same_as<T, Prefix>) return value.length <= value.address.max_prefix_length();
+        return true;
+    }
+
+    template <class T, class Visit>
+    static void for_each_part(T& whole, Visit visit) {
+        if constexpr (std::ranges::range<T>) {
+            for (auto& entry : whole)
+                visit(entry);
+        } else if constexpr (kIsInstanceOf<std::remove_const_t<T>, std::pair>) {
+            visit(whole.first);
+            visit(whole.second);
+        } else {
+            boost::pfr::for_each_field(whole, visit);
+        }
+    }
+
+    template <class T>
+    static void read_entry(WireReader& in, std::vector<T>& list) {
+        static_assert(!std::is_empty_v<T>, "each entry must use up input");
+        read(in, list.emplace_back());
+    }
+
+    // Keys must ascend, so a map has only one encoding and no key comes twice.
+    template <class Key, class T, class Less>
+    static void read_entry(WireReader& in, std::map<Key, T, Less>& map) {
+        std::pair<Key, T> entry;
+        read(in, entry);
+        if (!map.empty() && entry.first <= map.rbegin()->first) in.refuse();
+        map.emplace_hint(map.end(), std::move(entry));
+    }
+
+    template <class Variant>
+    static void write_variant(WireWriter& out, const Variant& value, std::uint8_t first_type) {
+        out.number(static_cast<std::uint8_t>(first_type + value.index()));
+        std::visit([&out](const auto& alternative) { write(out, alternative); }, value);
+    }
+
+    template <std::size_t I = 0, class Variant>
+    static void read_variant(WireReader& in, Variant& value, std::size_t index) {
+        if constexpr (I == std::variant_size_v<Variant>)
+            in.refuse();
+        else if (index == I)
+            read(in, value.template emplace<I>());
+        else
+            read_variant<I + 1>(in, value, index);
+    }
+};
+
+}  // namespace lvs
