@@ -24,8 +24,8 @@
 
 #include "checkers/io/run.hpp"
 #include "checkers/lag.hpp"
-#include "checkers/timer_queue.hpp"
 #include "checkers/wire.hpp"
+#include "lvsd/base/timer_queue.hpp"
 
 namespace lvs::checkers {
 

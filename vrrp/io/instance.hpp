@@ -143,8 +143,7 @@ public:
     bool ran_before = false;     // it was running when the last reload came
     Verdict next_verdict;        // scratch: the argument for the next track()
 
-    std::size_t heap_place = SIZE_MAX;  // kept by the engine's timer heap
-    std::optional<Time> heap_time;
+    std::uint32_t timer = 0;  // its number in the engine's TimerQueue
 
 private:
     void perform(Time now);
@@ -236,8 +235,7 @@ private:
     int join_error_ = 0;
     Pacer restoring_{10, 10};
     std::uint32_t ups_ = 0;  // how often the interface came up
-    bool fault_ = false;
-    Verdict verdict_;  // from its own trackers and the trackers of its group
+    Verdict verdict_;        // from its own trackers and the trackers of its group
     struct HeardPeer {
         IpAddress address;
         std::uint8_t priority = 0;

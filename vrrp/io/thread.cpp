@@ -103,7 +103,7 @@ void Engine::become_realtime() {
 Time Engine::look_at_clock() {
     now_ = boottime_now();
     // No master has overslept unless a timer is two intervals late.
-    if (const auto* first = timers_.first(); first != nullptr && now_ - *first->heap_time > 2 * kMinInterval)
+    if (const auto first = timers_.next(); first && now_ - *first > 2 * kMinInterval)
         for (auto& [key, instance] : instances_)
             instance->after_stall(now_);
     return now_;
@@ -115,8 +115,7 @@ void Engine::wait() {
     timespec timeout{};
     const timespec* limit = nullptr;
     auto until = next_announcement();
-    if (const auto* first = timers_.first()) until = until ? std::min(*until, *first->heap_time) : *first->heap_time;
-    for (const auto due : {next_tracker(), reread_})
+    for (const auto due : {timers_.next(), next_tracker(), reread_})
         if (due) until = until ? std::min(*until, *due) : *due;
     if (until) {
         const auto left = std::max(Duration(0), *until - boottime_now()).count();
@@ -143,22 +142,26 @@ void Engine::dispatch(void* who) {
 
 void Engine::run_timers() {
     const Time now = look_at_clock();
-    const auto* first = timers_.first();
-    if (first == nullptr || *first->heap_time > now) return;
-    const Duration late = now - *first->heap_time;
+    const auto first = timers_.next();
+    if (!first || *first > now) return;
+    const Duration late = now - *first;
     lateness_.add(late);
     if (late > kLate) receive_all();  // read all waiting adverts before a timer decides
     // The number of rounds is limited, so that timers cannot starve commands and packets.
     for (auto left = 2 * instances_.size(); left > 0; --left) {
-        auto* due = timers_.first();
-        if (due == nullptr || *due->heap_time > now) break;
-        due->advance(std::max(now, *due->heap_time));
-        after(*due);
+        const auto due = timers_.pop(now);
+        if (!due) break;
+        auto& instance = *timer_owners_[*due];
+        instance.advance(now);
+        after(instance);
     }
 }
 
 void Engine::after(Instance& instance) {
-    timers_.set(instance, instance.deadline());
+    if (const auto deadline = instance.deadline())
+        timers_.set(instance.timer, *deadline);
+    else
+        timers_.clear(instance.timer);
     instance.remember();
     const auto listed = std::find(announcing_.begin(), announcing_.end(), &instance);
     if (instance.announcing() && listed == announcing_.end()) announcing_.push_back(&instance);
@@ -438,17 +441,31 @@ void Engine::drop_missing(const std::vector<std::pair<std::uint32_t, Router>>& r
             return router.first == key.first && has_election(router.second, key.second);
         });
     };
-    const Time now = now_;
     for (auto it = instances_.begin(); it != instances_.end();) {
         if (still_there(it->first)) {
             ++it;
             continue;
         }
-        it->second->retire(now);
-        timers_.set(*it->second, std::nullopt);
-        std::erase(announcing_, it->second.get());
+        retire(*it->second);
         it = instances_.erase(it);
     }
+}
+
+// Reserves the timer's memory now, so that setting the timer never allocates.
+void Engine::add_timer(Instance& instance) {
+    auto place = std::ranges::find(timer_owners_, nullptr);
+    if (place == timer_owners_.end()) place = timer_owners_.insert(place, nullptr);
+    *place = &instance;
+    instance.timer = static_cast<std::uint32_t>(place - timer_owners_.begin());
+    timers_.reserve(timer_owners_.size());
+}
+
+// Must precede the destruction of an instance.
+void Engine::retire(Instance& instance) {
+    instance.retire(now_);
+    timers_.clear(instance.timer);
+    timer_owners_[instance.timer] = nullptr;
+    std::erase(announcing_, &instance);
 }
 
 void Engine::apply_one(std::uint32_t id, Family family, const Router& router, bool starts_held) {
@@ -463,12 +480,9 @@ void Engine::apply_one(std::uint32_t id, Family family, const Router& router, bo
         return after(*instance);
     }
     const bool held = instance ? instance->held() : starts_held;
-    if (instance) {
-        instance->retire(now);
-        timers_.set(*instance, std::nullopt);
-        std::erase(announcing_, instance.get());
-    }
+    if (instance) retire(*instance);
     instance = std::make_unique<Instance>(*this, id, family, router);
+    add_timer(*instance);
     resolve(*instance);
     find_former(*instance);
     const auto first = add_handicap(*instance, verdict(*instance), instance->missing_device() != nullptr);

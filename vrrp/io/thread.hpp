@@ -11,8 +11,8 @@
 #include <set>
 #include <vector>
 
+#include "lvsd/base/timer_queue.hpp"
 #include "vrrp/io/instance.hpp"
-#include "vrrp/io/timers.hpp"
 
 namespace lvs::vrrp::io {
 
@@ -40,9 +40,7 @@ struct Command {
     std::string tracker;                                    // tracker
     bool good = false;                                      // tracker
     std::uint32_t rate = 0, burst = 0;                      // garp_rate
-    Priority priority = Priority::of(100);
-    bool fault = false;
-    std::promise<Snapshot> answer;  // snapshot
+    std::promise<Snapshot> answer;                          // snapshot
     std::unique_ptr<Command> next;
 };
 
@@ -86,6 +84,8 @@ private:
     void apply(Command& command);
     void drop_missing(const std::vector<std::pair<std::uint32_t, Router>>& routers);
     void apply_one(std::uint32_t id, Family family, const Router& router, bool starts_held);
+    void add_timer(Instance& instance);
+    void retire(Instance& instance);
     void on_links();
     void on_routes();
     void on_results();
@@ -138,7 +138,8 @@ private:
     std::map<std::pair<int, Family>, std::unique_ptr<AdvertPort>> ports_;
     std::map<Key, std::unique_ptr<Instance>> instances_;
     std::vector<Key> order_;  // the order of apply(), for snapshots
-    TimerHeap timers_;
+    TimerQueue timers_;
+    std::vector<Instance*> timer_owners_;  // by Instance::timer; null: free
     std::vector<Instance*> announcing_;
     std::map<int, Pacer> pacers_;  // by interface
     std::map<std::string, std::vector<Instance*>> groups_;

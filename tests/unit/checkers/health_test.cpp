@@ -5,7 +5,6 @@
 
 #include "checkers/checkers.hpp"
 #include "checkers/lag.hpp"
-#include "checkers/timer_queue.hpp"
 
 namespace lvs::checkers {
 namespace {
@@ -103,33 +102,6 @@ TEST(Schedule, TheFollowingStartLeavesHalfAnIntervalAtLeast) {
     EXPECT_EQ(schedule.following(grid - 100ms), grid + 2s);  // started by hand just before
     EXPECT_EQ(schedule.following(grid + 300ms), grid + 2s);  // started late: back on the grid
     EXPECT_EQ(schedule.following(grid - 1500ms), grid);
-}
-
-TEST(TimerQueue, GivesOwnersInTheOrderOfTheirTimes) {
-    TimerQueue queue;
-    std::multimap<Time, TimerQueue::Owner> expected;
-    for (TimerQueue::Owner owner = 0; owner < 500; ++owner)
-        queue.set(owner, at(1h));
-    for (TimerQueue::Owner owner = 0; owner < 500; ++owner) {
-        const auto due = at(std::chrono::milliseconds(owner * 7919 % 1009));
-        queue.set(owner, due);  // moved
-        if (owner % 3 == 0) {
-            queue.clear(owner);
-            queue.clear(owner);  // harmless
-        } else {
-            expected.emplace(due, owner);
-        }
-    }
-    EXPECT_EQ(queue.size(), expected.size());
-    EXPECT_FALSE(queue.pop(at(-1s)));
-    for (const auto& entry : expected) {
-        ASSERT_EQ(queue.next(), entry.first);
-        const auto owner = queue.pop(at(2s));
-        ASSERT_TRUE(owner);
-        EXPECT_EQ(*owner * 7919 % 1009, entry.first.time_since_epoch() / 1ms);
-    }
-    EXPECT_EQ(queue.next(), std::nullopt);
-    EXPECT_EQ(queue.pop(at(2s)), std::nullopt);
 }
 
 TEST(LagHistogram, QuantilesAreRightToATenth) {

@@ -4,6 +4,7 @@
 // that serves as an index. Equal times come out in no particular order.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <optional>
@@ -11,11 +12,17 @@
 
 #include "lvsd/base/base.hpp"
 
-namespace lvs::checkers {
+namespace lvs {
 
 class TimerQueue {
 public:
     using Owner = std::uint32_t;
+
+    // After this call, set() allocates no memory for owners below `owners`.
+    void reserve(std::size_t owners) {
+        if (owners > places_.size()) places_.resize(owners, kNone);
+        heap_.reserve(places_.capacity());
+    }
 
     void set(Owner owner, Time due) {
         if (owner >= places_.size()) places_.resize(owner + std::size_t{1}, kNone);
@@ -103,4 +110,4 @@ private:
     std::vector<std::uint32_t> places_;  // owner -> place in the heap
 };
 
-}  // namespace lvs::checkers
+}  // namespace lvs
