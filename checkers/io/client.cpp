@@ -300,8 +300,7 @@ Result<void> WorkerClient::on_message(std::size_t worker, const wire::FromWorker
         for (const auto& status : statuses->statuses)
             on_status(worker, status);
     } else if (const auto* heartbeat = std::get_if<wire::Heartbeat>(&message)) {
-        if (callbacks_.on_heartbeat) callbacks_.on_heartbeat(*heartbeat);
-        if (callbacks_.on_beat_of) callbacks_.on_beat_of(worker, *heartbeat);
+        if (callbacks_.on_heartbeat) callbacks_.on_heartbeat(worker, *heartbeat);
     } else if (const auto* ask = std::get_if<wire::Ask>(&message)) {
         on_ask(worker, *ask);
     } else {

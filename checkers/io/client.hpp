@@ -70,9 +70,8 @@ public:
         std::function<void(const Transition&)> on_transition;  // the health or the requested weight changed
         std::function<void(const Status&)> on_status;          // may be empty
         std::function<void(bool up, const std::string& reason)> on_worker;
-        std::function<void(const wire::Heartbeat&)> on_heartbeat;  // may be empty
-        // May be empty. As on_heartbeat, with the number of the worker, from 0.
-        std::function<void(std::size_t worker, const wire::Heartbeat&)> on_beat_of{};
+        // May be empty. Workers are numbered from 0.
+        std::function<void(std::size_t worker, const wire::Heartbeat&)> on_heartbeat{};
         // May be empty. Called before a socket is made. Returns 0 to allow it, or an errno to refuse it.
         std::function<int(const CheckSpec&)> refuse_socket{};
     };

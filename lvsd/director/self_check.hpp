@@ -30,7 +30,6 @@ public:
 
     // Records which features this configuration needs. A configuration without services needs none.
     void configure(const model::Config& config);
-    [[nodiscard]] bool needs_anything() const { return has_services_; }
     [[nodiscard]] bool needs_forwarding(Family family) const {
         return family == Family::ipv4 ? needs_forwarding4_ : needs_forwarding6_;
     }

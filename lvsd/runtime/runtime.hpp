@@ -13,7 +13,6 @@
 //   route.hpp            routes and forwarding of the kernel
 //   processes.hpp        running processes
 //   warden_link.hpp      the socket of the warden, which outlives lvsd
-//   do_both()            two pieces of work on two processors.
 //   ServiceManager       sd_notify: ready, reloading, stopping, status line, watchdog. Silent without systemd.
 //   use_stderr_log(),
 //   use_journal_log()    log sinks; main picks one before any thread starts.
@@ -37,9 +36,6 @@ namespace lvs {
 [[nodiscard]] std::int64_t wall_offset_ns();
 // Converts the monotonic time `then` to wall-clock time, with the current offset between the two clocks.
 [[nodiscard]] std::int64_t wall_clock_ns_of(Time then);
-
-// Runs both functions in parallel, `other` in its own thread, and waits for both. They must not share mutable data.
-void do_both(const std::function<void()>& one, const std::function<void()>& other);
 
 class ServiceManager {
 public:

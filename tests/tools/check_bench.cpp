@@ -229,7 +229,7 @@ int measure(const Request& request, std::uint16_t port) {
                              [&trouble](bool ready, const std::string& why) {
                                  if (!ready) std::fprintf(stderr, "check-bench: %s\n", (trouble = why).c_str());
                              },
-                         .on_heartbeat = [&totals](const wire::Heartbeat& beat) { totals.add(beat); }});
+                         .on_heartbeat = [&totals](std::size_t, const wire::Heartbeat& beat) { totals.add(beat); }});
     client.start();
     run_until(io, 10s, [&totals] { return totals.beats > 0; });
     if (client.pids().empty()) return std::fprintf(stderr, "check-bench: %s\n", trouble.c_str()), 1;

@@ -8,6 +8,7 @@
 //
 // Commands on stdin: `priority N`, `fault on|off`, `hold`, `release`, `failover`, `interval DURATION`, `add
 // ADDRESS`, `drop ADDRESS`, `status`. End of input is ignored; SIGTERM and SIGINT stop it in order.
+// `priority` and `fault` make the router follow a tracker that is down, so N is at most the configured priority.
 #include <fmt/format.h>
 #include <poll.h>
 #include <sys/signalfd.h>
@@ -60,6 +61,8 @@ struct Options {
 // Same as the option, with the next VRID and the next address, for tests with many routers.
 model::Config expand(const Options& options) {
     model::Config config;
+    config.trackers.emplace_back().name = "down";
+    config.trackers.back().target = "missing0";  // no such interface
     if (!options.group.empty()) config.sync_groups.push_back({.name = options.group, .routers = {}});
     for (std::uint32_t i = 0; i < options.copies; ++i) {
         auto router = options.router;
@@ -130,8 +133,10 @@ void command(VrrpService& speaker, Options& options, const std::string& line) {
     if (verb == "hold") return speaker.hold(router.name);
     if (verb == "release") return speaker.release(router.name);
     if (verb == "failover") return speaker.failover(router.name);
-    if (verb == "fault") return speaker.set_fault(router.name, value == "on");
-    if (verb == "priority") return speaker.set_priority(router.name, Priority::make(std::stoi(value)).value());
+    if (verb == "fault" || verb == "priority") router.track.clear();
+    if (verb == "fault" && value == "on") router.track.push_back({"down", 0});
+    if (verb == "priority" && std::stoi(value) < router.priority.value())
+        router.track.push_back({"down", std::stoi(value) - router.priority.value()});
     if (verb == "interval") router.advert_interval = parse_duration(value).value();
     if (verb == "add") router.addresses.push_back(parse_prefix(value).value());
     if (verb == "drop") std::erase(router.addresses, model::VirtualAddress(parse_prefix(value).value()));

@@ -196,7 +196,7 @@ std::optional<IpAddress> Instance::pick_source(const Link& link) const {
 Waiting Instance::missing(const Link* link, IpAddress& source) const {
     if (link == nullptr) return Waiting::interface;
     if (!link->up) return Waiting::link;
-    if (fault_ || verdict_.fault) return Waiting::fault;
+    if (verdict_.fault) return Waiting::fault;
     const auto found = pick_source(*link);
     if (!found) return Waiting::address;
     source = *found;
@@ -357,11 +357,6 @@ void Instance::advance(Time now) {
     update(now, host_.link(router_.interface));
 }
 
-void Instance::set_priority(Time now, Priority priority) {
-    machine_.handle(now, SetPriority{priority}, effects_);
-    perform(now);
-}
-
 // On a fault, the router stops before its priority changes. On recovery, the priority changes before it starts. So it
 // sends no advert with an intermediate priority.
 void Instance::track(Time now, const Verdict& verdict, const Link* link) {
@@ -391,12 +386,6 @@ void Instance::promote(Time now) {
 void Instance::demote(Time now) {
     machine_.handle(now, Demote{}, effects_);
     perform(now);
-}
-
-void Instance::set_fault(Time now, bool fault, const Link* link) {
-    if (fault == fault_) return;
-    fault_ = fault;
-    update(now, link);
 }
 
 bool Instance::absorb(Time now, const Router& router) {

@@ -93,8 +93,6 @@ public:
     void advance(Time now);
     void stop(Time now, Reason reason);
     void retire(Time now);  // stops for good
-    void set_priority(Time now, Priority priority);
-    void set_fault(Time now, bool fault, const Link* link);
     void track(Time now, const Verdict& verdict, const Link* link);
     void steer(Time now, const Input& input);                   // Hold, Release, Failover
     void prepare(Time now, const Verdict& verdict, bool held);  // before the first update()
@@ -235,7 +233,7 @@ private:
     int join_error_ = 0;
     Pacer restoring_{10, 10};
     std::uint32_t ups_ = 0;  // how often the interface came up
-    Verdict verdict_;        // from its own trackers and the trackers of its group
+    Verdict verdict_;  // from its own trackers and the trackers of its group
     struct HeardPeer {
         IpAddress address;
         std::uint8_t priority = 0;

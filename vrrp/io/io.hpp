@@ -195,10 +195,6 @@ public:
     void release(const std::string& router);
     void failover(const std::string& router);
 
-    // For callers that compute priority and fault themselves, without trackers.
-    void set_priority(const std::string& router, Priority priority);
-    void set_fault(const std::string& router, bool fault);
-
     [[nodiscard]] int event_fd() const;  // readable while there is something to drain
     [[nodiscard]] std::vector<Event> drain();
     // The number of events dropped because the queue was full. Use snapshot() to get the current state.

@@ -170,26 +170,6 @@ void VrrpService::failover(const std::string& router) {
     impl_->steer(router, Command::Kind::failover);
 }
 
-void VrrpService::set_priority(const std::string& router, Priority priority) {
-    const auto id = impl_->ids.find(router);
-    if (id == impl_->ids.end() || !impl_->running()) return;
-    auto command = std::make_unique<Command>();
-    command->kind = Command::Kind::priority;
-    command->router = id->second;
-    command->priority = priority;
-    impl_->send(std::move(command));
-}
-
-void VrrpService::set_fault(const std::string& router, bool fault) {
-    const auto id = impl_->ids.find(router);
-    if (id == impl_->ids.end() || !impl_->running()) return;
-    auto command = std::make_unique<Command>();
-    command->kind = Command::Kind::fault;
-    command->router = id->second;
-    command->fault = fault;
-    impl_->send(std::move(command));
-}
-
 int VrrpService::event_fd() const {
     return impl_->shared.events_ready.fd();
 }

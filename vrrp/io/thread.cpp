@@ -398,19 +398,6 @@ void Engine::carry_out(Command& command) {
             if (options_.roles != nullptr) options_.roles->clear();
             quit_ = true;
             return;
-        case Command::Kind::priority:
-        case Command::Kind::fault:
-            break;
-    }
-    for (const auto family : {Family::ipv4, Family::ipv6}) {
-        const auto found = instances_.find({command.router, family});
-        if (found == instances_.end()) continue;
-        auto& instance = *found->second;
-        if (command.kind == Command::Kind::priority)
-            instance.set_priority(now, command.priority);
-        else
-            instance.set_fault(now, command.fault, links_.find(instance.router().interface));
-        after(instance);
     }
 }
 

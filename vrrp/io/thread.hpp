@@ -19,8 +19,6 @@ namespace lvs::vrrp::io {
 struct Command {
     enum class Kind : std::uint8_t {
         apply,
-        priority,
-        fault,
         tracker,
         unable,
         hold,
@@ -36,11 +34,11 @@ struct Command {
     std::vector<model::Tracker> trackers;                   // apply
     std::set<std::uint32_t> held;                           // apply
     std::map<std::string, bool> known;                      // apply
-    std::uint32_t router = 0;                               // priority, fault, hold, release, failover
+    std::uint32_t router = 0;                               // hold, release, failover
     std::string tracker;                                    // tracker
     bool good = false;                                      // tracker
     std::uint32_t rate = 0, burst = 0;                      // garp_rate
-    std::promise<Snapshot> answer;                          // snapshot
+    std::promise<Snapshot> answer;  // snapshot
     std::unique_ptr<Command> next;
 };
 

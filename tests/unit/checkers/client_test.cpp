@@ -36,7 +36,7 @@ protected:
                         ++(up ? ready_ : lost_);
                         worker_reason_ = reason;
                     },
-                .on_heartbeat = [this](const wire::Heartbeat& heartbeat) { heartbeat_ = heartbeat; }});
+                .on_heartbeat = [this](std::size_t, const wire::Heartbeat& heartbeat) { heartbeat_ = heartbeat; }});
         client_->start();
     }
 

@@ -85,8 +85,7 @@ protected:
                          {.program = LVSD_CHECKER},
                          {.on_transition = [this](const Transition& change) { changes_.push_back(change); },
                           .on_status = [this](const Status& status) { statuses_[status.id] = status; },
-                          .on_worker = [](bool, const std::string&) {},
-                          .on_heartbeat = {}}};
+                          .on_worker = [](bool, const std::string&) {}}};
 };
 
 TEST_F(RunnerChecksTest, AScriptsExitStatusDecides) {

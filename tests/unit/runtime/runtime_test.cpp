@@ -77,14 +77,6 @@ TEST(Fd, ClosesOnceAndMoves) {
     EXPECT_EQ(read(read_end.get(), &byte, 1), 0);  // end of file: the write end is closed
 }
 
-TEST(DoBoth, IsDoneWithBothWhenItReturns) {
-    std::thread::id one, other;
-    do_both([&] { one = std::this_thread::get_id(); }, [&] { other = std::this_thread::get_id(); });
-    EXPECT_EQ(one, std::this_thread::get_id());
-    EXPECT_NE(other, std::thread::id());
-    EXPECT_NE(other, one);
-}
-
 TEST(ServiceManager, SpeaksToTheSocketInTheEnvironment) {
     const TempDir dir;
     const auto path = dir.file("notify");

@@ -29,8 +29,7 @@ Checks::Checks(asio::io_context& loop, const Options& options, const model::Glob
                {.on_transition = [this](const checkers::Transition& transition) { on_transition(transition); },
                 .on_status = [this](const checkers::Status& status) { on_status(status); },
                 .on_worker = [this](bool up, const std::string& reason) { on_worker(up, reason); },
-                .on_heartbeat = {},
-                .on_beat_of =
+                .on_heartbeat =
                     [this](std::size_t worker, const checkers::wire::Heartbeat& heartbeat) {
                         status_.on_heartbeat(worker, workers_.workers(), heartbeat, stats_);
                     },
