@@ -119,15 +119,18 @@ def _add_demo(commands) -> None:
 
 def _add_test(commands) -> None:
     parser = commands.add_parser(
-        "test", help="build and run every test",
+        "test", help="build and run the tests",
         description="Builds, runs the tests, prints a line for each and at the end `N passed, N failed` (and "
         "`, N skipped`). Exits 0 only if none failed. Logs stay in build/test-logs.")
-    parser.add_argument("--quick", action="store_true", help="only what takes seconds and needs no virtual machine")
-    parser.add_argument("--long", action="store_true", help="also what takes many minutes, for before a release")
+    sizes = parser.add_mutually_exclusive_group()
+    for name, text in (("quick", "only what takes seconds and needs no virtual machine"),
+                       ("full", "only the tests that CI runs after the plain command; about half an hour"),
+                       ("long", "every test, for before a release; hours")):
+        sizes.add_argument(f"--{name}", dest="run", action="store_const", const=name, default="short", help=text)
     parser.add_argument("--on", choices=releases.SUITES, default=releases.here(), help="build and test in a root of this "
                         "Debian release; the programs and the logs go to build/RELEASE")
     parser.add_argument("pattern", nargs="?", default="", metavar="PATTERN",
-                        help="only tests with this regular expression in their id, such as net/ or vrrp")
+                        help="only tests with this regular expression in their id, such as netns/ or vrrp")
     parser.set_defaults(function=_test)
 
 
@@ -153,8 +156,8 @@ def _prepare_machine() -> None:
 
 def _test(options) -> int:
     if options.on == releases.here():
-        return testing.run(options.quick, options.long, options.pattern)
-    flags = [f"--{name}" for name in ("quick", "long") if getattr(options, name)]
+        return testing.run(options.run, options.pattern)
+    flags = [] if options.run == "short" else [f"--{options.run}"]
     command = workshop.in_tree(options.on, (), TESTS / "lab", "test", *flags, "--", options.pattern)
     os.execvp(command[0], command)
 

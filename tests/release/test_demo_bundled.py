@@ -5,7 +5,7 @@ import pytest
 
 from release.test_demo import demo
 
-LAB = {"when": "long"}
+LAB = {"size": "long"}
 
 
 @pytest.mark.limit(900)

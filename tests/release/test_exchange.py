@@ -9,7 +9,7 @@ import pytest
 
 from labkit import build, packages
 
-LAB = {"when": "long"}
+LAB = {"size": "long"}
 
 HERE = Path(__file__).resolve().parent
 

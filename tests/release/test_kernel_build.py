@@ -19,7 +19,7 @@ SAID = re.compile(r"(warning|error): ")
 NOT_OURS = re.compile(r"^\S*/linux-headers-\S+:\d+:|pahole")
 NO_SPARSE = "sparse is not available or not up to date"
 
-LAB = {"when": "long"}
+LAB = {"size": "long"}
 pytestmark = pytest.mark.limit(600)
 
 

@@ -23,7 +23,8 @@ FEW = ("existence", "service_*", "nat_*", "sctp_states_oneway_10", "schedule_wrr
        "large_segments*", "fragmented_*", "sysctl_names_*")
 
 
-@pytest.fixture(scope="module", params=[("6.1", SOME), ("new", FEW)], ids=lambda param: param[0])
+@pytest.fixture(scope="module", params=[("6.1", SOME), pytest.param(("new", FEW), marks=pytest.mark.long)],
+                ids=lambda param: param[0])
 def transcripts(request, tmp_path_factory):
     """The transcripts of both modules; the first test asserts their differences."""
     folder = tmp_path_factory.mktemp("differential")

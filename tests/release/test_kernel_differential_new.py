@@ -8,7 +8,7 @@ import pytest
 
 from release.test_kernel_differential import SOME, TESTS, compare
 
-LAB = {"when": "long"}
+LAB = {"size": "long"}
 
 
 @pytest.mark.limit(3000)

@@ -6,7 +6,7 @@ import pytest
 from release.test_packages import *  # noqa: F403 (its tests and fixtures)
 from labkit import releases
 
-LAB = {"when": "long"}
+LAB = {"size": "long"}
 pytestmark = pytest.mark.limit(4000)
 
 

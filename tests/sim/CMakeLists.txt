@@ -23,11 +23,12 @@ endfunction()
 
 lvs_simulator(vrrp_sim 1000 LIBS lvs_vrrp SOURCES main.cpp sim.cpp model.cpp)
 lvs_simulator(vrrp_sim_fast 100000 LIBS sim_fast SOURCES main.cpp sim.cpp model.cpp)
-set_tests_properties(vrrp_sim_fast PROPERTIES LABELS whole)
+set_tests_properties(vrrp_sim_fast PROPERTIES LABELS full)
 
 # The cluster link.
 lvs_simulator(peers_sim 200 LIBS lvs_peers lvs_vrrp SOURCES peers_sim.cpp)
 lvs_simulator(peers_sim_fast 10000 LIBS sim_fast SOURCES peers_sim.cpp)
+set_tests_properties(peers_sim_fast PROPERTIES LABELS full)
 
 # The addresses that a routing daemon announces.
 lvs_simulator(announce_sim 20000 LIBS sim_fast SOURCES announce_sim.cpp)

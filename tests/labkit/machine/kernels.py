@@ -35,7 +35,6 @@ IMAGES = {
 }
 DEBIAN = ("6.1", "6.12")  # where everything is tried
 RELEASED = (*DEBIAN, "new")
-ALWAYS = ("6.1", "new")  # the oldest and the newest: every whole run of the tests boots them
 NAMES = (*RELEASED, "debug")
 
 # Compressed modules that a guest loads again and again are unpacked once here instead of under emulation.

@@ -58,6 +58,13 @@ def emulator(kernel: Kernel) -> Path:
     return module
 
 
+def build_all(name: str) -> None:
+    """Fetches the kernel, and builds both of our modules for it."""
+    kernel = kernels.ensure(name)
+    bundled(kernel)
+    emulator(kernel)
+
+
 def make(kernel: Kernel, *arguments, groups: tuple[str, ...] = (), shared: tuple[Path, ...] = ()):
     """make for modules of that kernel, with the compiler that its headers want; KDIR is told."""
     compiler = debug_kernel.compiler() if kernel.name == "debug" else ()

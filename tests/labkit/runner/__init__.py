@@ -2,6 +2,8 @@
 """The test runner.
 
     testing.py            `tests/lab test`
+    plan.py               which tests a run includes
+    tally.py              results, durations and the summary
     suites.py, gtest.py, pytest_lab.py      the kinds of test programs
     ahead.py              makes what later tests need
 """

@@ -49,21 +49,15 @@ def _last_word() -> str:
     return lines[-1].removeprefix("lab:").strip() if lines else "nothing is said yet"
 
 
-def _modules(name: str) -> None:
-    kernel = kernels.ensure(name)
-    modules.bundled(kernel)
-    modules.emulator(kernel)
-
-
 def main() -> int:
     priority.lower()  # the tests measure times
     try:
         long = "--long" in sys.argv
-        for name in kernels.RELEASED if long else kernels.ALWAYS:
-            _modules(name)
+        for name in kernels.RELEASED if long else kernels.DEBIAN:
+            modules.build_all(name)
         cleanroot.ensure(kernels.of(releases.here()))
         if long:
-            _modules("debug")
+            modules.build_all("debug")
     except LabError as error:
         say(str(error))
         return error.status

@@ -4,14 +4,14 @@ one JSON object per line after a marker, so that a run that is cut off (a kernel
 
 It also ends a test that takes longer than 120 s, or than @pytest.mark.limit(SECONDS) allows.
 
-With --leave-out-long it does not run a test that has @pytest.mark.long. @pytest.mark.long(unless=["rr", "mh"]) still runs
-the variants with these ids.
+It reports the size that a mark gives each test. The runner names the tests that must not run with --leave-out.
 """
 
 import json
 import os
 import signal
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -33,10 +33,12 @@ class TookTooLong(BaseException):
 
 
 def pytest_addoption(parser):
-    parser.addoption("--leave-out-long", action="store_true", help="do not run the tests that are marked long")
+    parser.addoption("--leave-out", type=Path, metavar="FILE", help="do not run the tests in this JSON list")
 
 
 def pytest_configure(config):
+    config.addinivalue_line("markers", "short(only): the test runs in the machine of the short run; or only these variants do")
+    config.addinivalue_line("markers", "full: the test needs the host for itself, and `lab test --full` runs it")
     config.addinivalue_line("markers", "long(unless): only `lab test --long` runs the test; the variants in `unless` always run")
     config.addinivalue_line("markers", "limit(seconds): end the test after so many seconds instead of 120")
     # A shell gives what it runs in the background SIGINT ignored, and everybody started from there inherits it: a test
@@ -45,23 +47,33 @@ def pytest_configure(config):
 
 
 def pytest_collection_modifyitems(config, items):
-    if not config.getoption("--leave-out-long"):
-        return
-    ids = {item.nodeid for item in items}
-    left_out = []
-    for item in items:
-        if mark := item.get_closest_marker("long"):
-            kept = {f"{item.nodeid.partition('[')[0]}[{variant}]" for variant in mark.kwargs.get("unless", ())}
-            if unknown := kept - ids:
-                raise pytest.UsageError(f"long(unless=...) names a variant that does not exist: {min(unknown)}")
-            if item.nodeid not in kept:
-                left_out.append(item)
-    items[:] = [item for item in items if item not in left_out]
-    _tell(kind="left out", ids=[item.nodeid for item in left_out])
+    if file := config.getoption("--leave-out"):
+        others = set(json.loads(file.read_text()))
+        items[:] = [item for item in items if item.nodeid not in others]
 
 
 def pytest_collection_finish(session):
-    _tell(kind="collected", ids=[item.nodeid for item in session.items])
+    tests = {item.nodeid: _size(item) for item in session.items}
+    _tell(kind="collected", tests=tests)
+    if session.config.getoption("--collect-only"):
+        for item in session.items:
+            if unknown := (_variants(item, "long", "unless") | _variants(item, "short", "only")) - tests.keys():
+                raise pytest.UsageError(f"a mark names a variant that does not exist: {min(unknown)}")
+
+
+def _variants(item, name: str, key: str) -> set[str]:
+    """The ids that an argument of a mark names."""
+    mark = item.get_closest_marker(name)
+    return {f"{item.nodeid.partition('[')[0]}[{variant}]" for variant in (mark.kwargs.get(key, ()) if mark else ())}
+
+
+def _size(item) -> str:
+    """Empty if the test has the size of its file."""
+    if item.get_closest_marker("long") and item.nodeid not in _variants(item, "long", "unless"):
+        return "long"
+    if item.get_closest_marker("short") and item.nodeid in (_variants(item, "short", "only") or {item.nodeid}):
+        return "short"
+    return "full" if item.get_closest_marker("full") else ""
 
 
 def pytest_collectreport(report):

@@ -1,42 +1,47 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The three kinds of test programs, each run so that every single test is counted."""
+"""The kinds of test programs, each run so that every single test is counted."""
 
 import json
 import os
 import re
 import subprocess
-import time
 from pathlib import Path
 from xml.etree import ElementTree
 
-from ..child import GIVES_WAY, reading
-from ..paths import LOGS, ROOT
+from ..child import reading
+from ..paths import LOGS, ROOT, TESTS, bin_dir
 from . import gtest
+from .plan import SIZES, Job, Selection, short_name
+from .tally import Result
 
 MARK = "@lab "  # begins a message of pytest_lab.py, which this module must not import: pytest may not be there yet
-SKIPPED_STATUS = 77
-WHEN = ("quick", "whole", "long")  # the kinds of run; each includes the tests of those before it
+PYTEST = ("/usr/bin/python3", "-m", "pytest", "-p", "labkit.runner.pytest_lab", "-p", "no:cacheprovider",
+          "--import-mode", "importlib", "-q")
 MAX_PATTERN = 60_000  # bytes in one command line argument; the kernel's limit is 128 KiB
 
 
 def _result(suite: str, name: str, outcome: str, seconds: float, text: str = ""):
-    from .testing import Result
     return Result(f"{suite}/{name}", outcome, seconds, text)
 
 
-def _when(test: dict) -> str:
+def _size(test: dict) -> str:
     labels = next((item["value"] for item in test.get("properties", ()) if item["name"] == "LABELS"), ())
-    return next((when for when in WHEN if when in labels), "quick")
+    return next((size for size in SIZES if size in labels), "quick")
 
 
-def ctest_suite(suite: str, directory: Path, tally, wanted, when: str = "whole") -> None:
-    """Runs each GoogleTest program as a whole, and the other tests with ctest. A label names the run that a test waits for."""
+def ctest_suite(suite: str, directory: Path, tally, selection: Selection) -> None:
+    """Runs each GoogleTest program as a whole, and the other tests with ctest. A label gives the size of a test."""
     if not (directory / "CTestTestfile.cmake").exists():
         return
     listed = subprocess.run(["ctest", "--test-dir", directory, "--show-only=json-v1"], stdout=subprocess.PIPE,
                             text=True, check=True)
-    named = [test for test in json.loads(listed.stdout)["tests"] if wanted.search(f"{suite}/{test['name']}")]
-    meant = [test for test in named if tally.admits(f"{suite}/{test['name']}", _when(test), when)]
+    meant = []
+    for test in json.loads(listed.stdout)["tests"]:
+        name = f"{suite}/{test['name']}"
+        if not selection.includes(_size(test)):
+            tally.leave_out(name, _size(test))
+        elif selection.matches(name):
+            meant.append(test)
     gtest.run([test for test in meant if gtest.filter_of(test)], lambda *result: tally.add(_result(suite, *result)))
     selected = [test["name"] for test in meant if not gtest.filter_of(test)]
     for chunk in _chunks(selected):
@@ -66,7 +71,7 @@ ENDED = re.compile(r"\s*\d+/\d+ Test\s+#\d+: (.*?) \.*\s*(\*\*\*)?(Passed|Failed
 
 def _ctest_run(suite: str, directory: Path, tally, arguments: list[str], expected: int) -> None:
     junit = LOGS / f"{suite}-{len(tally.results)}.xml"
-    command = [*GIVES_WAY, "ctest", "--test-dir", str(directory), "-j", str(os.cpu_count()), "--output-junit", str(junit),
+    command = ["ctest", "--test-dir", str(directory), "-j", str(os.cpu_count()), "--output-junit", str(junit),
                "--timeout", "300", *arguments]
     before = tally.told(suite)
     with open(LOGS / f"{suite}.log", "a") as log, reading(command) as running:
@@ -99,27 +104,13 @@ def _add_unpassed(suite: str, tally, case) -> None:
                       text or message))
 
 
-def lint_suite(suite: str, directory: Path, tally, wanted) -> None:
-    """Where the folder tells CMake about its scripts, ctest runs them already."""
-    if (directory / "CMakeLists.txt").exists() or not directory.is_dir():
-        return
-    for script in sorted(directory.iterdir()):
-        if not (script.is_file() and os.access(script, os.X_OK) and wanted.search(f"{suite}/{script.name}")):
-            continue
-        started = time.monotonic()
-        done = subprocess.run([script], cwd=ROOT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, errors="replace")
-        outcome = {0: "passed", SKIPPED_STATUS: "skipped"}.get(done.returncode, "failed")
-        tally.add(_result(suite, script.name, outcome, time.monotonic() - started, done.stdout))
-
-
 class PytestRun:
     """Turns the plugin's messages into results, and what never came into failures."""
 
     def __init__(self, suite: str, tally):
         self.suite = suite
         self.tally = tally
-        self.open: dict[str, float] = {}  # collected and not yet ended
+        self.open: dict[str, str] = {}  # the tests that are collected and have not ended, with their marks
         self.running = ""
         self.output: list[str] = []
 
@@ -130,10 +121,7 @@ class PytestRun:
             return
         message = json.loads(rest)
         if message["kind"] == "collected":
-            self.open = dict.fromkeys(message["ids"], 0.0)
-        elif message["kind"] == "left out":
-            for name in message["ids"]:
-                self.tally.leave_out(f"{self.suite}/{_short(name)}", "long")
+            self.open = message["tests"]
         elif message["kind"] == "begun":
             self.running = message["id"]
         elif message["kind"] == "ended":
@@ -151,38 +139,42 @@ class PytestRun:
             self._add(file, "failed", 0.0, f"{said}\nthe run ended with status {status}")
 
     def _add(self, name: str, outcome: str, seconds: float, text: str) -> None:
-        self.tally.add(_result(self.suite, _short(name), outcome, seconds, text))
+        self.tally.add(_result(self.suite, short_name(name), outcome, seconds, text))
 
 
-def _short(name: str) -> str:
-    """The suite says the folder already."""
-    return re.sub(r"^tests/(labkit/)?\w+/", "", name)
+def environment() -> dict[str, str]:
+    path = f"{bin_dir()}:/usr/sbin:/usr/bin:/sbin:/bin:{os.environ.get('PATH', '')}"
+    return dict(os.environ, PYTHONPATH=str(TESTS), PATH=path)
 
 
-def pytest_suite(suite: str, files: list[Path], tally, wanted, when: str, command, environment) -> None:
-    """Runs the files as one. command(arguments) gives the command line, which may be one that boots a machine."""
-    names = [str(file.relative_to(ROOT)) for file in files]
-    arguments = names if when == "long" else ["--leave-out-long", *names]
-    if wanted.pattern:
-        arguments = [test for name in names for test in _collect(name, suite, wanted, environment)]
-        if not arguments:
-            return
+def collect(suite: str, files: list[Path], tally) -> dict[Path, dict[str, str]]:
+    """The tests of each file, with their marks. A file that cannot be collected is a failed test.
+
+    This also compiles the test files for the machines; see bytecode.py."""
     run = PytestRun(suite, tally)
-    log_path = LOGS / f"{suite}-{files[0].stem}.log"
-    with open(log_path, "w") as log, reading(command(arguments), cwd=ROOT, env=environment) as running:
+    with reading([*PYTEST, "--rootdir", ROOT, "--collect-only", *files], cwd=ROOT, env=environment()) as running:
+        for line in running.stdout:
+            run.take(line)
+    if running.returncode != 0:
+        tally.add(_result(suite, "collection", "failed", 0.0, "".join(run.output)))
+    collected: dict[Path, dict[str, str]] = {}
+    for test, mark in run.open.items():
+        collected.setdefault(ROOT / test.partition("::")[0], {})[test] = mark
+    return collected
+
+
+def pytest_suite(job: Job, tally, prefix: list) -> None:
+    """Runs the job. `prefix` begins the command line; it may boot a machine."""
+    names = [str(file.relative_to(ROOT)) for file in job.tests]
+    log_path = LOGS / f"{job.suite}-{job.lane}-{short_name(names[0]).removesuffix('.py').replace('/', '-')}.log"
+    others = log_path.with_suffix(".json")
+    others.write_text(json.dumps(job.others))
+    run = PytestRun(job.suite, tally)
+    command = [*prefix, *PYTEST, "--rootdir", ROOT, f"--leave-out={others}", *names]
+    with open(log_path, "a") as log, reading(command, cwd=ROOT, env=environment()) as running:
         for line in running.stdout:
             log.write(line)
             log.flush()
             run.take(line)
+    others.unlink()
     run.finish(names[0], running.returncode)
-
-
-def _collect(name: str, suite: str, wanted, environment) -> list[str]:
-    """The ids in the file that match; if it cannot be collected, the file itself, so that the failure is seen."""
-    listed = subprocess.run(["/usr/bin/python3", "-m", "pytest", "--collect-only", "-q", "-p", "no:cacheprovider",
-                             "-p", "labkit.runner.pytest_lab", "--rootdir", str(ROOT), "--import-mode", "importlib", name],
-                            cwd=ROOT, env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
-    ids = [line.strip() for line in listed.stdout.splitlines() if "::" in line and MARK not in line]
-    if not ids and listed.returncode != 5:
-        return [name]
-    return [test for test in ids if wanted.search(f"{suite}/{_short(test)}")]

@@ -11,7 +11,7 @@ import pytest
 
 from labkit.paths import ROOT, TESTS
 
-LAB = {"when": "long"}
+LAB = {"size": "long"}
 
 # Most of the copy's objects come from the compiler's cache.
 pytestmark = pytest.mark.limit(3000)

@@ -8,7 +8,7 @@ import pytest
 
 from labkit.machine import kernels, modules
 
-LAB = {"when": "long", "beside": True}
+LAB = {"size": "long", "beside": True}
 COMMAND = Path(__file__).resolve().parents[2] / "lab"
 MODULE = """
 #include <linux/module.h>

@@ -15,6 +15,8 @@ from labkit import packages, topology
 from labkit.director import Director
 from labkit.waiting import wait_for
 
+LAB = {"size": "full"}
+
 ONE_OF_EACH = topology.dr(directors=1, servers=1, clients=0)
 RUNS = 5  # each check runs so often before the logs are read
 SAYS = {"ssh": "greeted", "mysql": "logged in", "postgres": "logged in", "redis": "answered PING", "memcached": "answered version",

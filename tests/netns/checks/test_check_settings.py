@@ -15,7 +15,7 @@ from labkit import topology
 from labkit.director import Director
 from labkit.waiting import wait_for
 
-LAB = {"when": "whole"}
+LAB = {"size": "short"}
 
 SMALL = topology.dr(directors=1, servers=1, clients=0)
 PEERS = Path(__file__).parents[1] / "_peers.py"
@@ -128,6 +128,7 @@ check = {{ kind = "tcp", interval = "1h", fast_interval = "100ms", fall = 3, sta
     assert server_of(director, "assumed")["state"] == "down"
 
 
+@pytest.mark.full
 def test_identical_checks_run_once_and_a_reload_leaves_them_alone(cluster, listener):
     """Twenty services with one server and one check: the packets of one."""
     target = cluster["s1"].address()
@@ -162,6 +163,7 @@ def test_identical_checks_run_once_and_a_reload_leaves_them_alone(cluster, liste
 # ---- several workers ------------------------------------------------------------------------------------------
 
 
+@pytest.mark.full
 def test_workers_share_the_checks_and_one_may_die(cluster, listener):
     target = cluster["s1"].address()
 

@@ -10,7 +10,7 @@ from labkit.director import Director
 from labkit.routers import DIRECTORS, VIP, config, holds, instance
 from labkit.waiting import wait_for
 
-LAB = {"when": "whole"}
+LAB = {"size": "short"}
 SOON = 10  # seconds; on a quiet machine it takes one
 
 

@@ -19,7 +19,7 @@ from labkit.keepalived import Keepalived
 from labkit.paths import ROOT
 from labkit.waiting import wait_for
 
-LAB = {"when": "whole"}
+LAB = {"size": "short"}
 
 DIRECTORS = topology.dr(directors=2, servers=0, clients=1)
 VIP = DIRECTORS.vip
@@ -265,6 +265,7 @@ def lvsctl(node, *words):
     return node.run([node.directory / "bin/lvsctl", *words], check=False)
 
 
+@pytest.mark.full
 def test_a_pair_moves_without_losing_the_address(cluster):
     d1, d2, c1 = cluster["d1"], cluster["d2"], cluster["c1"]
     holders = [Holder(d1), Holder(d2)]

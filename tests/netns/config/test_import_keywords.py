@@ -15,7 +15,7 @@ from labkit.director import Director
 from labkit.keepalived import Keepalived, effective, run_import, seconds
 from labkit.waiting import wait_for
 
-LAB = {"when": "whole"}
+LAB = {"size": "short"}
 
 # ---- every keyword
 

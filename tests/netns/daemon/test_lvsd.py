@@ -13,7 +13,7 @@ from labkit.director import Director
 from labkit.paths import ROOT
 from labkit.waiting import wait_for
 
-LAB = {"when": "whole", "alone": True}
+LAB = {"size": "full"}
 
 DIRECTORS = topology.dr(directors=2, servers=0, clients=1)
 VIP, VIP6 = DIRECTORS.vip, DIRECTORS.vip6

@@ -11,7 +11,7 @@ from labkit.director import Director
 from labkit.routers import DIRECTORS, VIP, config, holds, wait_master
 from labkit.waiting import wait_for
 
-LAB = {"when": "whole", "alone": True}
+LAB = {"size": "full"}
 PROMISED = 2.0  # seconds until a director knows what has happened to the other one
 
 

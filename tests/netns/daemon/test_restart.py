@@ -14,7 +14,7 @@ from labkit.routers import DIRECTORS, VIP, VIP6, Changes, config, everything_is_
     side, wait_master, wait_resumed, with_everything
 from labkit.waiting import wait_for
 
-LAB = {"when": "whole"}
+LAB = {"size": "short"}
 
 INTERVAL = "300ms"  # a busy machine needs time to wake the warden
 ENDS = {"restart": lambda director: director.process.stop(signal.SIGUSR2), "crash": Director.kill}

@@ -13,7 +13,7 @@ from labkit.director import Director
 from labkit.terminal import Terminal
 from labkit.waiting import wait_for
 
-LAB = {"when": "whole", "alone": True}
+LAB = {"size": "full"}
 
 ALONE = topology.dr(directors=1, servers=0, clients=1)
 SERVICES, SERVERS = 2000, 5

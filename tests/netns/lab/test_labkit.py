@@ -11,13 +11,14 @@ import threading
 
 import pytest
 
-from labkit import bench, build, child, locking, packages, progress
+from labkit import bench, build, child, locking, packages, priority, progress
 from labkit.machine import initramfs, kernels, vm
-from labkit.runner import gtest, suites, testing
+from labkit.runner import gtest, plan, suites, tally as tallies
+from labkit.runner.plan import Selection
 from labkit.demo.display import Display
 from labkit.demo.load import Failure, Interval, Load
 from labkit.demo.directors import Lvsd, View
-from labkit.paths import ROOT
+from labkit.paths import ROOT, TESTS
 from labkit.say import LabError
 from labkit.runner.suites import MARK
 
@@ -34,9 +35,6 @@ class Tally:
     def told(self, suite):
         return sum(name.startswith(f"{suite}/") for name, _ in self.results)
 
-    def admits(self, *_):
-        return True
-
 
 def pytest_run(*messages, status: int) -> list[tuple[str, str]]:
     tally = Tally()
@@ -47,7 +45,7 @@ def pytest_run(*messages, status: int) -> list[tuple[str, str]]:
     return tally.results
 
 
-COLLECTED = {"kind": "collected", "ids": ["tests/vm/test_x.py::a", "tests/vm/test_x.py::b"]}
+COLLECTED = {"kind": "collected", "tests": {"tests/vm/test_x.py::a": "", "tests/vm/test_x.py::b": ""}}
 
 
 def ended(name: str, outcome: str = "passed") -> dict:
@@ -87,24 +85,33 @@ def test_what_ctest_prints_is_understood():
 
 
 def test_a_summary_fails_when_nothing_ran(capsys):
-    assert testing.Tally().finish(1.0) == 1
+    assert tallies.Tally().finish(1.0) == 1
     assert capsys.readouterr().out.endswith("0 passed, 0 failed\n")
 
 
+EVERY = {"unit", "netns", "vm", "release", "selftest"}
+
+
 @pytest.mark.parametrize("pattern, suites", [
-    ("", {"unit", "lint", "netns", "vm", "selftest", "debug"}), ("vrrp", {"unit", "lint", "netns", "vm", "selftest", "debug"}),
-    ("netns/test_lvsd", {"netns"}), ("vm-6.1/", {"vm", "debug"}), ("selftest/test_run|netns/test_lvsd", {"selftest", "netns"}),
-    ("netns/a_(b|(c|d))|lint/e", {"netns", "lint"}), ("(netns/a|vm-6.1/b)", {"unit", "lint", "netns", "vm", "selftest", "debug"}),
-    ("netns/a|vrrp", {"unit", "lint", "netns", "vm", "selftest", "debug"})])
+    ("", EVERY), ("vrrp", EVERY), ("netns/daemon", {"netns"}), ("vm-6.1/", {"vm"}),
+    ("selftest/test_run|netns/daemon", {"selftest", "netns"}), ("netns/a_(b|(c|d))|unit/e", {"netns", "unit"}),
+    ("(netns/a|vm-6.1/b)", EVERY), ("netns/a|vrrp", EVERY)])
 def test_a_pattern_leaves_out_what_it_cannot_match_and_nothing_else(pattern, suites):
-    every = ("unit", "lint", "netns", "vm", "selftest", "debug")
-    assert {suite for suite in every if testing._may_match(pattern, suite)} == suites
+    assert set(filter(Selection("short", pattern).may_match, EVERY)) == suites
+
+
+def test_the_durations_of_files_are_recorded(tmp_path):
+    tally = tallies.Tally()
+    for name in ("netns/test_a.py::x", "netns/test_a.py::y", "unit/unit_b.Suite.Test"):
+        tally.add(tallies.Result(name, "passed", 1.5))
+    tallies.write_durations(tmp_path / "durations", tally.durations())
+    assert tallies.read_durations(tmp_path / "durations") == {"netns/test_a.py": 3.0, "unit/unit_b": 1.5}
 
 
 def test_the_last_line_counts_what_was_skipped(capsys):
-    tally = testing.Tally()
-    tally.add(testing.Result("unit/a", "passed", 0.1))
-    tally.add(testing.Result("unit/b", "skipped", 0.0, "needs the moon"))
+    tally = tallies.Tally()
+    tally.add(tallies.Result("unit/a", "passed", 0.1))
+    tally.add(tallies.Result("unit/b", "skipped", 0.0, "needs the moon"))
     assert tally.finish(1.0) == 0
     out = capsys.readouterr().out
     assert "needs the moon" in out
@@ -114,8 +121,8 @@ def test_the_last_line_counts_what_was_skipped(capsys):
 def test_what_a_file_needs_is_read_without_running_it(tmp_path):
     file = tmp_path / "test_x.py"
     file.write_text('import no_such_module\nLAB = {"kernels": ["6.12"], "systemd": True, "cpus": 1}\n')
-    assert testing.needs_of(file) == {"kernels": ["6.12"], "systemd": True, "cpus": 1}
-    assert testing._machine_options({"systemd": True, "icount": False, "cpus": 1}) == ["--systemd", "--cpus", "1"]
+    assert plan.needs_of(file) == {"kernels": ["6.12"], "systemd": True, "cpus": 1}
+    assert plan.machine_options(("6.1", ("systemd", True), ("cpus", 1))) == ["--kernel", "6.1", "--systemd", "--cpus", "1"]
 
 
 def test_files_that_need_the_same_share_a_machine(tmp_path):
@@ -125,9 +132,26 @@ def test_files_that_need_the_same_share_a_machine(tmp_path):
         files.append(tmp_path / f"test_{name}.py")
         files[-1].write_text(f"LAB = {needs}\n")
     a, b, c, d = files
-    assert testing.machines(files, ("6.1", "6.12")) == {
-        ("6.1",): [a, c], ("6.1", ("ipvs", "bundled")): [b], ("6.12",): [a], ("6.12", ("ipvs", "bundled")): [b]}
-    assert testing.machines(files, ("debug",)) == {("debug", ("ipvs", "bundled")): [d]}
+    jobs = plan.jobs("vm", {file: {file.name: ""} for file in files}, Selection("long"), None)
+    assert {job.machine: list(job.tests) for job in jobs} == {
+        ("6.1",): [a, c], ("6.1", ("ipvs", "bundled")): [b], ("6.12",): [a], ("6.12", ("ipvs", "bundled")): [b],
+        ("debug", ("ipvs", "bundled")): [d]}
+
+
+@pytest.mark.parametrize("suite", plan.FOLDERS)
+def test_the_short_and_the_full_run_repeat_nothing_and_the_long_run_has_everything(suite, monkeypatch):
+    monkeypatch.setattr(kernels, "series", lambda name: name)
+    tally = Tally()
+    collected = suites.collect(suite, sorted((TESTS / plan.FOLDERS[suite]).rglob("test_*.py")), tally)
+    assert collected and not tally.results
+    jobs = {run: plan.jobs(suite, collected, Selection(run), lambda *_: None) for run in plan.RUNS}
+    ran = {run: {(job.suite, test) for job in jobs[run] for tests in job.tests.values() for test in tests} for run in jobs}
+    assert not ran["short"] & ran["full"]
+    assert ran["quick"] <= ran["short"] and ran["short"] | ran["full"] <= ran["long"]
+    assert {test for _, test in ran["long"]} == {test for tests in collected.values() for test in tests}
+    if suite == "vm":
+        assert [job.machine for job in jobs["short"]] == [("6.1", ("ipvs", "bundled"), ("memory", 2048))]
+        assert {("vm-6.12", test) for _, test in ran["short"]} <= ran["full"]
 
 
 def test_the_newest_kernel_is_chosen_by_number_and_signed():
@@ -240,40 +264,13 @@ def test_two_labs_do_not_build_at_once(tmp_path, monkeypatch):
     assert most == [1, 1]
 
 
-def test_units_wait_for_machines_they_were_not_compiled_before(monkeypatch):
-    compiled, told = threading.Event(), []
-    monkeypatch.setattr(testing.build, "build", lambda *_, **__: compiled.wait(60))
-    monkeypatch.setattr(testing.build, "has_sources", lambda: True)
-    units = testing._Units(lambda: told.append("units"))
-
-    def machines():
-        units.begin_no_more()
-        compiled.set()
-        told.append("machines")
-
-    child.side_by_side(units.compile_and_run, machines)
-    units.run()
-    units.run()
-    assert told == ["machines", "units"]
-
-
-def test_units_that_have_begun_end_before_the_machines_begin(monkeypatch):
-    begun, told = threading.Event(), []
-    monkeypatch.setattr(testing.build, "has_sources", lambda: False)
-
-    def run_units():
-        begun.set()
-        told.append("units")
-
-    def machines():
-        assert begun.wait(60)
-        units.begin_no_more()
-        told.append("machines")
-
-    units = testing._Units(run_units)
-    child.side_by_side(units.compile_and_run, machines)
-    units.run()
-    assert told == ["units", "machines"]
+def test_work_that_gave_way_gets_the_usual_priority():
+    with child.reading([*child.GIVES_WAY, "sh", "-c", "echo begun; exec sleep 1000"]) as running:
+        running.stdout.readline()
+        priority.end_giving_way()
+        nice = os.getpriority(os.PRIO_PROCESS, running.pid)
+        running.kill()
+    assert nice == os.getpriority(os.PRIO_PROCESS, 0)
 
 
 def test_the_lock_of_the_cache_is_not_taken_twice(tmp_path, monkeypatch):
@@ -399,7 +396,7 @@ def ctest_folder(tmp_path, monkeypatch):
 
 def test_every_test_of_ctest_is_counted_as_what_it_is(ctest_folder):
     tally = Tally()
-    suites.ctest_suite("unit", ctest_folder, tally, re.compile(""))
+    suites.ctest_suite("unit", ctest_folder, tally, Selection("short"))
     assert dict(tally.results) == {f"unit/{name}": outcome for name, outcome in OUTCOMES.items()}
     assert len(tally.results) == len(OUTCOMES)
     assert "needs the moon" in tally.texts["unit/suite.skips"]
@@ -411,7 +408,7 @@ def test_every_test_of_ctest_is_counted_as_what_it_is(ctest_folder):
     ("fails|skips", ["suite.fails", "suite.skips"]), ("no such test", [])])
 def test_a_pattern_selects_tests_of_ctest(ctest_folder, pattern, names):
     tally = Tally()
-    suites.ctest_suite("unit", ctest_folder, tally, re.compile(pattern))
+    suites.ctest_suite("unit", ctest_folder, tally, Selection("short", pattern))
     assert sorted(name for name, _ in tally.results) == sorted(f"unit/{name}" for name in names)
 
 
@@ -472,27 +469,41 @@ def test_variants(name):
 MARKED = ("::test_alone", "::test_variants[a]", "::test_variants[b]")
 
 
-@pytest.mark.parametrize("when, kept, ran, left_out", [
-    ("whole", "b", {"::test_variants[b]": "passed"}, {"::test_alone", "::test_variants[a]"}),
-    ("long", "b", dict.fromkeys(MARKED, "passed"), set()),
-    ("whole", "misspelt", dict.fromkeys(MARKED, "failed"), set())])
-def test_long_tests_are_named_and_not_counted(tmp_path, monkeypatch, when, kept, ran, left_out):
-    for module, name in ((suites, "ROOT"), (suites, "LOGS"), (testing, "ROOT"), (testing, "LOGS")):
-        monkeypatch.setattr(module, name, tmp_path)
-    (tmp_path / "test_x.py").write_text(LONG.replace("KEPT", kept))
-    tally = testing.Tally()
-    testing._natively("netns", [tmp_path / "test_x.py"], tally, re.compile(""), when)
-    assert {result.id.removeprefix("netns/test_x.py"): result.outcome for result in tally.results} == ran
-    assert {name.removeprefix("netns/test_x.py") for name in tally.left_out} == left_out
+@pytest.fixture
+def marked_file(tmp_path, monkeypatch):
+    for name in ("ROOT", "LOGS"):
+        monkeypatch.setattr(suites, name, tmp_path)
+    return tmp_path / "test_x.py"
 
 
-@pytest.mark.parametrize("when, ran", [("quick", 1), ("whole", 2), ("long", 3)])
-def test_a_label_of_ctest_names_the_run(ctest_folder, when, ran):
+@pytest.mark.parametrize("selection, ran, left_out", [
+    (Selection("short"), MARKED[2:], MARKED[:2]), (Selection("full"), (), MARKED), (Selection("long"), MARKED, ()),
+    (Selection("short", "alone"), MARKED[:1], ())])
+def test_long_tests_are_named_and_not_counted(marked_file, selection, ran, left_out):
+    marked_file.write_text(LONG.replace("KEPT", "b"))
+    tally = tallies.Tally()
+    for job in plan.jobs("netns", suites.collect("netns", [marked_file], tally), selection, tally.leave_out):
+        suites.pytest_suite(job, tally, [])
+    assert {result.id.removeprefix("netns/test_x.py"): result.outcome for result in tally.results} == dict.fromkeys(ran, "passed")
+    assert {name.removeprefix("netns/test_x.py") for name in tally.left_out} == set(left_out)
+
+
+@pytest.mark.parametrize("text", [LONG.replace("KEPT", "misspelt"), "import no_such_module"], ids=["variant", "import"])
+def test_a_file_that_cannot_be_collected_is_a_failure(marked_file, text):
+    marked_file.write_text(text)
+    tally = Tally()
+    suites.collect("netns", [marked_file], tally)
+    assert ("netns/collection", "failed") in tally.results
+
+
+@pytest.mark.parametrize("selection, ran", [
+    (Selection("quick"), "a"), (Selection("short"), "a"), (Selection("full"), "b"), (Selection("long"), "abc"),
+    (Selection("short", "unit/"), "ab")])
+def test_a_label_of_ctest_names_the_run(ctest_folder, selection, ran):
     (ctest_folder / "CTestTestfile.cmake").write_text(
         'add_test(a "true")\nadd_test(b "true")\nadd_test(c "true")\n'
-        "set_tests_properties(b PROPERTIES LABELS whole)\nset_tests_properties(c PROPERTIES LABELS long)\n")
-    tally = testing.Tally()
-    suites.ctest_suite("unit", ctest_folder, tally, re.compile(""), when)
-    names = ["unit/a", "unit/b", "unit/c"]
-    assert sorted(result.id for result in tally.results) == names[:ran]
-    assert sorted(tally.left_out) == names[ran:]
+        "set_tests_properties(b PROPERTIES LABELS full)\nset_tests_properties(c PROPERTIES LABELS long)\n")
+    tally = tallies.Tally()
+    suites.ctest_suite("unit", ctest_folder, tally, selection)
+    assert sorted(result.id for result in tally.results) == [f"unit/{name}" for name in ran]
+    assert sorted(tally.left_out) == [f"unit/{name}" for name in "abc" if name not in ran]

@@ -130,6 +130,7 @@ def test_a_signal_leaves_nothing(number):
     assert remains(prefix, sleeper) == []
 
 
+@pytest.mark.full
 def test_the_next_lab_removes_what_a_killed_one_left():
     builder, prefix, sleeper = start_builder()
     builder.kill()

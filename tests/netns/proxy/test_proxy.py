@@ -16,7 +16,7 @@ from labkit import topology
 from labkit.director import Director
 from labkit.waiting import wait_for
 
-LAB = {"when": "whole"}
+LAB = {"size": "short"}
 
 NAT = topology.nat(directors=1, servers=2, clients=1)
 S1, S2 = (NAT.named(name).address() for name in ("s1", "s2"))

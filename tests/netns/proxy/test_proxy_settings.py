@@ -20,7 +20,7 @@ from _browser import Browser
 from netns.proxy.test_proxy import (BIG, CLIENT, NAT, S1, S2, VIP, cluster, curl, get, make_certificate, restart_processes,  # noqa: F401
                             service, state_of)
 
-LAB = {"when": "whole"}
+LAB = {"size": "short"}
 
 ORIGIN = ["/usr/bin/python3", Path(__file__).parents[1] / "_origin.py"]
 ONE, BOTH = f'servers = ["{S1}:8080"]', f'servers = ["{S1}:8080", "{S2}:8080"]'
@@ -355,6 +355,7 @@ def test_metrics_status_trace_and_log(cluster):
     wait_for(lambda: "lacks a file" not in director.screen(), 20, "the status is well again")
 
 
+@pytest.mark.full
 def test_a_browser_gets_a_page_and_a_websocket(cluster):
     start(cluster, service([f'{{ servers = ["{S1}:80"] }}', f'{{ path = "/ws", servers = ["{S2}:8081"] }}'], "tls", 443,
                            certificate(cluster)), "websocket")
@@ -390,6 +391,7 @@ def test_a_hundred_reloads_under_load_lose_no_connection(cluster):
 
 @pytest.mark.parametrize("count, request_text", [(20000, "GET / HTTP/1.1\r\nHost: a\r\n\r\n"), (10000, "GET / HTTP/1.1\r\nHo")],
                          ids=["idle", "half"])
+@pytest.mark.full
 def test_a_crowd_costs_little_memory_and_no_time(cluster, count, request_text):
     cluster["c1"].sysctl({"net.ipv4.ip_local_port_range": "2000 65000"})
     director = start(cluster, service([f'{{ servers = ["{S1}:80"] }}'], more='header_timeout = "5m"\nidle_timeout = "5m"'))

@@ -9,7 +9,7 @@ from labkit.director import Director
 from labkit.routers import DIRECTORS, VIP, config, holds, instance, side, wait_master
 from labkit.waiting import wait_for
 
-LAB = {"when": "whole"}
+LAB = {"size": "short"}
 
 SERVICE = f"""
 [virtual_service.web]

@@ -14,7 +14,7 @@ from labkit.director import Director
 from labkit.routers import DIRECTORS, VIP, config, holds, wait_master
 from labkit.waiting import wait_for
 
-LAB = {"when": "whole", "alone": True}
+LAB = {"size": "full"}
 pytestmark = pytest.mark.limit(400)  # the first test installs the browser
 PROMISED = 2.0  # seconds until a screen shows a change
 

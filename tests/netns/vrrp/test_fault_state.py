@@ -14,7 +14,7 @@ from labkit.director import Director
 from labkit.routers import DIRECTORS, VIP, VIP6, config, holds, instance, router, side, wait_master, wait_resumed
 from labkit.waiting import wait_for
 
-LAB = {"when": "whole"}
+LAB = {"size": "short"}
 
 INTERVAL = "200ms"
 MASTER_DOWN = 0.72  # seconds, for a backup of priority 100

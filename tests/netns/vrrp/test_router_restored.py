@@ -10,7 +10,7 @@ from labkit.routers import DIRECTORS, VIP, VIP6, config, everything_is_there, ho
     with_everything
 from labkit.waiting import wait_for
 
-LAB = {"when": "whole"}
+LAB = {"size": "short"}
 
 
 @pytest.fixture

@@ -17,7 +17,7 @@ from labkit.paths import ROOT
 from labkit.routers import DIRECTORS, VIP, config, holds, instance, wait_master
 from labkit.waiting import wait_for
 
-LAB = {"when": "whole"}
+LAB = {"size": "short"}
 
 
 @pytest.fixture
@@ -71,6 +71,7 @@ def test_a_script_without_privileges_decides(cluster, shared):
     wait_master(d2, d1)
 
 
+@pytest.mark.full
 def test_rise_and_fall_count_results_in_a_row(cluster, shared):
     """The script itself alternates: never two failures in a row are no failure."""
     d1 = cluster["d1"]
@@ -217,11 +218,11 @@ def test_a_preempt_delay_leaves_a_lower_master_in_place_for_a_while(cluster):
     d1, d2 = cluster["d1"], cluster["d2"]
     Director(d2, config(100)).start()
     wait_for(lambda: holds(d2), 20, "the lower one is master")
+    start = time.monotonic()
     first = Director(d1, config(150, extra='preempt_delay = "1500ms"')).start()
     wait_for(lambda: instance(first)["state"] == "backup", 20, "the higher one listens")
-    start = time.monotonic()
     wait_master(d1, d2)
-    assert time.monotonic() - start >= 1.0, "it was tolerated meanwhile"
+    assert time.monotonic() - start >= 1.5, "it was tolerated meanwhile"
     assert instance(first)["transitions"] == 1
 
 

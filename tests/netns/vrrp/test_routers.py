@@ -14,7 +14,7 @@ from labkit.routers import DIRECTORS, VIP, VIP6, config, everything_is_there, ho
     wait_master, with_everything
 from labkit.waiting import wait_for
 
-LAB = {"when": "whole"}
+LAB = {"size": "short"}
 
 
 @pytest.fixture

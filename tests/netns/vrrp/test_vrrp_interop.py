@@ -17,7 +17,7 @@ from labkit.director import Director
 from labkit.paths import bin_dir
 from labkit.waiting import wait_for
 
-LAB = {"when": "whole"}
+LAB = {"size": "short"}
 
 BIN = Path(os.environ.get("LVSD_BIN", bin_dir()))
 DIRECTORS = topology.dr(directors=2, servers=0, clients=1)

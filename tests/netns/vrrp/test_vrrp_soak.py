@@ -5,7 +5,7 @@ from pathlib import Path
 
 from labkit.loading import load
 
-LAB = {"when": "whole", "alone": True}
+LAB = {"size": "full"}
 
 BENCH = Path(__file__).resolve().parents[2] / "bench" / "vrrp_soak.py"
 

@@ -14,7 +14,7 @@ from labkit import active, bgp
 from labkit.active import ROUTER, VIP
 from labkit.waiting import wait_for
 
-LAB = {"when": "long", "kernels": ["6.1"], "ipvs": "bundled", "memory": 2048, "icount": True, "timeout": 3600}
+LAB = {"size": "long", "kernels": ["6.1"], "ipvs": "bundled", "memory": 2048, "icount": True, "timeout": 3600}
 
 CONNECTIONS = int(os.environ.get("LVSD_CONNECTIONS", "10000"))
 BFD_MS = 15  # three of these, and a director is dead

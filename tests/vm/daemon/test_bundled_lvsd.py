@@ -5,7 +5,7 @@ from pathlib import Path
 
 from labkit.loading import load
 
-LAB = {"when": "long", "ipvs": "bundled", "memory": 2048, "timeout": 900}
+LAB = {"size": "long", "ipvs": "bundled", "memory": 2048, "timeout": 900}
 
 stock = load(Path(__file__).with_name("test_lvsd.py"))
 globals().update({name: value for name, value in vars(stock).items() if name.startswith("test_") or name == "cluster"})

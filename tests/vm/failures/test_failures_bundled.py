@@ -49,6 +49,7 @@ def test_retry_false_lets_the_refusal_through(cluster):
     assert stock.connect_from_all(cluster) > 0
 
 
+@pytest.mark.short
 def test_lvsd_tells_when_the_table_is_full(cluster):
     director = stock.start_lvsd(cluster, stock.tcp("rr", ""), SELDOM)
     cluster["d1"].sysctl({"net.ipv4.vs.conn_max": 2})
@@ -58,6 +59,7 @@ def test_lvsd_tells_when_the_table_is_full(cluster):
     cluster["d1"].sysctl({"net.ipv4.vs.conn_max": 0})
 
 
+@pytest.mark.short
 def test_the_limit_follows_the_memory_and_binds_containers():
     knob = Path("/proc/sys/net/ipv4/vs/conn_max")
     most = int(knob.read_text())

@@ -113,6 +113,7 @@ def refusal(port, seq=1000):
 
 @pytest.mark.parametrize("six", [False, True], ids=["ipv4", "ipv6"])
 @pytest.mark.parametrize("scheduler", SCHEDULERS)
+@pytest.mark.short(only=["rr-ipv4", "wrr-ipv6", "wlc-ipv4", "mh-ipv6"])
 def test_a_refused_syn_goes_to_each_other_server(world, scheduler, six):
     """The client hears nothing of two refusals. The third server gets the very SYN, and its answer is the client's."""
     field = Field(world, six, scheduler=scheduler)
@@ -153,6 +154,7 @@ def test_it_can_be_turned_off(world, off):
 
 
 @pytest.mark.parametrize("six", [False, True], ids=["ipv4", "ipv6"])
+@pytest.mark.short(only=["ipv4"])
 def test_a_refused_datagram_goes_to_another_server(world, six):
     field = Field(world, six, "udp", "lc")
     [(first, sent)] = field.ask(udp(1000, 80, b"question"))
@@ -180,6 +182,7 @@ def test_what_follows_a_quote_is_no_data(world, six):
     assert [to for to, _ in field.ask(udp(1000, 80, b"next"))] != [first]
 
 
+@pytest.mark.short
 def test_persistence_follows(world):
     field = Field(world, flags=PERSISTENT, timeout=300)
     [(first, _)] = field.ask(tcp(1000, 80, SYN))
@@ -207,6 +210,7 @@ def test_an_unanswered_syn_with_nat(world, conntrack):
     assert field.health() == {first: [0, 1, 1, 1]}
 
 
+@pytest.mark.short
 def test_an_unanswered_syn_in_a_conntrack_zone(world):
     field = Field(world)
     field.sysctl("conntrack", 1)
@@ -260,6 +264,7 @@ def test_an_unanswered_syn_without_nat(world, method):
     assert list(field.health().values()) == [[0, 1, 1, 1]]
 
 
+@pytest.mark.short
 def test_a_client_of_ipv4_learns_the_mtu_of_a_tunnel_over_ipv6(world):
     field = Field(world, protocol="udp", method=TUNNEL)
     key = ("udp", VIP, 81)
@@ -507,6 +512,7 @@ def heard(ear):
     return out
 
 
+@pytest.mark.short
 def test_failures_are_reported(world):
     field = Field(world, weights=[1, 0, 0])
     ear = listen(field)

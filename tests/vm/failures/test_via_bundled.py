@@ -5,7 +5,7 @@ from pathlib import Path
 
 from labkit.loading import load
 
-LAB = {"when": "long", "ipvs": "bundled", "memory": 2048, "timeout": 900}
+LAB = {"size": "long", "ipvs": "bundled", "memory": 2048, "timeout": 900}
 
 stock = load(Path(__file__).with_name("test_via.py"))
 # The tests of the kernel's part. The rest is the daemon's, and tested with the kernel's own module.

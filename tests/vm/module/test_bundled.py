@@ -17,12 +17,14 @@ def sh(command):
     return subprocess.run(command, shell=True, check=True, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
 
 
+@pytest.mark.short
 def test_anyone_can_tell_which_module_is_loaded():
     assert Path("/sys/module/ip_vs/version").read_text().startswith("lvsd")
     sh("modprobe ip_vs_wlc; modprobe ip_vs_sh; modprobe xt_ipvs")
     assert Path("/sys/module/ip_vs/version").read_text().startswith("lvsd")
 
 
+@pytest.mark.short
 def test_the_example_of_the_lvs_documentation():
     sh("ipvsadm -A -t 207.175.44.110:80 -s rr; ipvsadm -a -t 207.175.44.110:80 -r 192.168.10.1:80 -m;"
        "ipvsadm -a -t 207.175.44.110:80 -r 192.168.10.2:80 -m")
@@ -61,6 +63,7 @@ def test_a_link_goes_while_servers_are_behind_it(two_ends, vip, server, method):
 
 
 @pytest.mark.limit(300)
+@pytest.mark.short
 def test_generation_events_and_batches():
     """Our second family; without services in this namespace, and none are left."""
     sh("ipvsadm -C")
@@ -73,6 +76,7 @@ def test_batches_under_traffic():
     assert "none of them lost" in sh(f"{sys.executable} {TESTS}/kmod/vm/batches.py --seconds 4")
 
 
+@pytest.mark.short
 def test_it_goes_and_comes_back():
     sh("ipvsadm -C")
     assert ipvs_modules.unload()

@@ -79,6 +79,7 @@ def allocations():
         (event / "filter").write_text("0\n")
 
 
+@pytest.mark.short
 def test_a_datagram_scheduled_alone_leaves_nothing_behind(allocations):
     """With one-packet scheduling the memory of one connection is all that any number of datagrams needs."""
     world = stage.World()

@@ -87,6 +87,7 @@ class Control:
 
 
 @pytest.mark.parametrize("flags, data", [(SYN, b""), (ACK, b""), (ACK, b"x")], ids=["syn", "ack", "data"])
+@pytest.mark.short(only=["data"])
 def test_a_stray_segment_does_not_disturb_an_ftp_session(helper, field, flags, data):
     control = Control(field)
     for _ in range(2):
@@ -106,6 +107,7 @@ def test_a_new_ftp_session_from_the_same_port_has_no_offsets(helper, field):
 
 
 @FAMILIES
+@pytest.mark.short
 def test_ftp_opens_a_port_only_on_request(helper, field, six):
     control = Control(field, six)
     control.command("HELP\r\n")
@@ -141,6 +143,7 @@ def test_a_control_port_is_no_data_port(helper, field):
 # ---- conn_max
 
 
+@pytest.mark.short
 def test_a_sip_template_counts_as_three_connections(field):
     field.sysctl("conn_max", 90)
     assert field.ipvsadm(f"-A -u {VIP}:5060 -s rr -p 60 --pe sip --ops").returncode == 0
@@ -159,6 +162,7 @@ UDP_SEGMENT = 103
 
 @FAMILIES
 @pytest.mark.parametrize("kind", TUNNELS)
+@pytest.mark.short(only=["ipip-ipv4", "gue-ipv6"])
 def test_only_plain_tcp_enters_a_tunnel_merged(field, six, kind):
     """The link takes merged packets, so a packet that leaves in segments was segmented by the module."""
     (client, vip, server), (tunnel, extra), header = ends(six), TUNNELS[kind], 40 if six else 20
@@ -227,6 +231,7 @@ def test_the_fast_path_does_not_take_rtnl(field):
 # ---- socket options
 
 
+@pytest.mark.short
 def test_socket_options_read_and_do_not_write(field):
     get_info, set_flush = 1153, 1157
     field.cluster(("tcp", VIP, 80), [SERVER])

@@ -21,6 +21,7 @@ LAB = {"ipvs": "bundled", "memory": 2048}
 SYSCTL = Path("/proc/sys/net/ipv4/vs")
 
 
+@pytest.mark.short
 def test_defaults_of_the_first_namespace():
     assert [(SYSCTL / name).read_text() for name in ("conn_lfactor", "svc_lfactor")] == ["-4\n", "-3\n"]
 
@@ -48,6 +49,7 @@ def status() -> dict[str, str]:
     return dict(line.split(":\t") for line in Path("/proc/thread-self/net/ip_vs_status").read_text().splitlines())
 
 
+@pytest.mark.short
 def test_a_table_is_as_large_as_the_sysctl_says(director):
     assert [(SYSCTL / name).read_text() for name in ("conn_lfactor", "svc_lfactor")] == ["-2\n", "-2\n"]
     assert Path("/proc/thread-self/net/ip_vs_status").stat().st_mode & 0o777 == 0o440

@@ -98,6 +98,7 @@ def director():
 
 @pytest.mark.parametrize("six", [False, True], ids=["ipv4", "ipv6"])
 @pytest.mark.parametrize("method", OPTION)
+@pytest.mark.short
 def test_a_flow_takes_it_after_a_few_packets(director, six, method):
     flow = Flow(director, six, method)
     flow.until_fast()
@@ -109,6 +110,7 @@ def test_a_flow_takes_it_after_a_few_packets(director, six, method):
         wait_for(lambda: flow.answers(10) == 10 and flow.fast() > before, 10, "the answers take it, too")
 
 
+@pytest.mark.short
 def test_every_packet_is_counted(director):
     flow = Flow(director)
     flow.until_fast()
@@ -131,6 +133,7 @@ def counted(flow: Flow, hook: str) -> int:
 
 
 @pytest.mark.parametrize("hook", HOOKS)
+@pytest.mark.short(only=["forward"])
 def test_a_rule_sees_every_packet(director, hook):
     """Set while the flow is on the fast path: no packet after it may be missed."""
     flow = Flow(director)
@@ -322,6 +325,7 @@ def test_rules_like_kube_proxys_hide_every_request(director, mode):
         assert link == "sa" and socket.inet_aton(flow.client) not in bytes.fromhex(frame)
 
 
+@pytest.mark.short
 def test_a_route_that_changes_holds_for_the_next_packet(director):
     flow = Flow(director)
     flow.until_fast()

@@ -17,7 +17,7 @@ from labkit.cluster import Cluster
 from labkit.director import Director
 from labkit.waiting import wait_for
 
-LAB = {"when": "long", "ipvs": "bundled", "memory": 2048, "timeout": 1800}
+LAB = {"size": "long", "ipvs": "bundled", "memory": 2048, "timeout": 1800}
 
 VERSIONS = pytest.mark.parametrize("version", [4, 6])
 SLOW = 40_000  # bytes per second, of the server s1

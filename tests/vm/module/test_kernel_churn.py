@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-LAB = {"when": "long", "ipvs": "bundled", "memory": 2048, "timeout": 900}
+LAB = {"size": "long", "ipvs": "bundled", "memory": 2048, "timeout": 900}
 CHURN = Path(__file__).resolve().parents[2] / "kmod/vm/churn.py"
 
 

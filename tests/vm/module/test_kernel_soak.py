@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-LAB = {"when": "long", "ipvs": "bundled", "memory": 2048, "timeout": 5400}
+LAB = {"size": "long", "ipvs": "bundled", "memory": 2048, "timeout": 5400}
 SOAK = Path(__file__).resolve().parents[2] / "kmod/vm/soak.py"
 
 

@@ -87,6 +87,7 @@ def greeting_of(session) -> list[str]:
 # ---- clients with a socket
 
 
+@pytest.mark.short
 def test_the_name_chooses_the_server_and_lvsd_says_how(site):
     for version in (4, 6):
         assert [site.ask(name, version) for name in ("www", "two")] == [site.bound("s1", version), site.bound("s2", version)]
@@ -137,6 +138,7 @@ def test_bytes_come_through_a_loss_of_two_percent(site, version, name, offload):
             set_checksum_offload(node, True)
 
 
+@pytest.mark.short
 def test_bound_connections_take_the_fast_path(site):
     def fast() -> int:
         (service,) = (each for each in site.director.status()["services"] if each["name"] == "tls4")

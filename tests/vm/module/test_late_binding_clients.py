@@ -15,7 +15,7 @@ from labkit.cluster import Cluster
 from labkit.late import NAT, Site
 from labkit.waiting import wait_for
 
-LAB = {"when": "long", "kernels": ["6.1"], "ipvs": "bundled", "memory": 4096, "timeout": 1800}
+LAB = {"size": "long", "kernels": ["6.1"], "ipvs": "bundled", "memory": 4096, "timeout": 1800}
 
 NAME = "two.example.org"
 CLIENTS = {

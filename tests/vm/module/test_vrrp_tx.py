@@ -183,6 +183,7 @@ def ask(cluster):
     family.close()
 
 
+@pytest.mark.short
 def test_commands_that_are_wrong_change_nothing(cluster, ask):
     good = advert(cluster["d1"].address(), "224.0.0.18")
     large = good[:2] + struct.pack("!H", 2000) + good[4:] + bytes(2000 - len(good))
@@ -196,6 +197,7 @@ def test_commands_that_are_wrong_change_nothing(cluster, ask):
     assert (ask("SET", PACKETS=good), ask("GET"), ask("DEL"), ask("GET")) == (0, 0, 0, errno.ESRCH)
 
 
+@pytest.mark.short
 def test_commands_make_the_module_speak_until_its_namespace_ends(cluster, ask):
     here, there = cluster["d1"], cluster["d2"]
     for to4, to6, mac in [("224.0.0.18", "ff02::12", None), ("224.0.0.18", "ff02::12", bytes.fromhex("00005e000133")),

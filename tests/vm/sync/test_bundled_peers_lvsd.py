@@ -6,6 +6,8 @@ import sys
 from contextlib import closing
 from pathlib import Path
 
+import pytest
+
 from labkit import topology
 from labkit.director import Director
 from labkit.loading import load
@@ -21,6 +23,7 @@ plain = load(Path(__file__).with_name("test_sync_lvsd.py"))
 config, concerns = plain.config, plain.concerns
 
 
+@pytest.mark.short
 def test_unicast_with_the_key_of_the_cluster(make_cluster, tmp_path):
     cluster = make_cluster(topology.dr(directors=2, servers=2))
     (tmp_path / "key").write_text("0123456789abcdef" * 2)

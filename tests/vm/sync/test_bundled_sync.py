@@ -43,6 +43,7 @@ def counted(one) -> dict[str, int]:
     return {COUNTERS[kind]: struct.unpack("=Q", value)[0] for kind, value in nl.parse(replies[0][1][4:]) if kind in COUNTERS}
 
 
+@pytest.mark.short
 def test_a_connection_is_told_with_its_handshake(director):
     """No data has passed, and nothing else comes."""
     director.ipvsadm("--start-daemon master --mcast-interface sa --syncid 7")

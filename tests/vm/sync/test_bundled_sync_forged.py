@@ -64,6 +64,7 @@ def at(server: str, port: int) -> list[tuple[bytes, int]]:
     return [(stage.mac_of(server), port)]
 
 
+@pytest.mark.short
 def test_a_record_opens_no_other_port(director, forge):
     shell(director, f"""ipvsadm -A -t {VIP}:21 -s rr; ipvsadm -a -t {VIP}:21 -r {SERVER}:21 -m
         ipvsadm -A -t {VIP}:82 -s rr; ipvsadm -a -t {VIP}:82 -r {SERVER}:82 -m

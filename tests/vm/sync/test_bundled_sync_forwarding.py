@@ -15,7 +15,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "kmod/vm"))
 
 from peers import Peers  # noqa: E402  (the path comes first)
 
-LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900, "when": "long"}
+LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900, "size": "long"}
 
 OPTION = {"nat": "-m", "dr": "-g", "tun": "-i"}
 

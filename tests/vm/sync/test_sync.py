@@ -156,6 +156,7 @@ def test_a_master_tells_its_connections(director):
 
 
 @pytest.mark.parametrize("sender", ["stock", "ours"])
+@pytest.mark.short(only=["stock"])
 def test_a_backup_takes_them_over(director, sender):
     director.ipvsadm("--start-daemon backup --mcast-interface sa --syncid 7")
     for text in json.loads((RECORDED / f"{sender}.json").read_text(encoding="ascii")):

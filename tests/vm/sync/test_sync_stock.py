@@ -5,7 +5,7 @@ from pathlib import Path
 
 from labkit.loading import load
 
-LAB = {"when": "long", "timeout": 900}
+LAB = {"size": "long", "timeout": 900}
 
 tests = load(Path(__file__).with_name("test_sync.py"))
 globals().update({name: value for name, value in vars(tests).items() if name.startswith("test_") or name == "director"})

@@ -1,0 +1,89 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The results of a run: a line for each test, the durations of the files, and the summary."""
+
+import re
+import threading
+from collections import Counter
+from dataclasses import dataclass
+from pathlib import Path
+
+from ..paths import LOGS
+from ..say import tail
+
+SLOWEST = 10  # files that the summary names
+EXPLAINED = 5  # failures: with no more than these, the summary repeats their last lines
+
+
+@dataclass
+class Result:
+    id: str
+    outcome: str  # passed, failed, skipped
+    seconds: float
+    text: str = ""  # why it was skipped, or what it said when it failed
+
+
+class Tally:
+    """Prints each result and keeps the count."""
+
+    def __init__(self):
+        self.results: list[Result] = []
+        self.left_out: dict[str, str] = {}  # the size of each test that belongs to another run
+        self.lock = threading.Lock()
+
+    def leave_out(self, name: str, size: str) -> None:
+        self.left_out[name] = size
+
+    def add(self, result: Result) -> None:
+        with self.lock:
+            self._add(result)
+
+    def _add(self, result: Result) -> None:
+        self.results.append(result)
+        word = {"passed": "ok", "failed": "FAILED", "skipped": "skipped"}[result.outcome]
+        why = f"  ({result.text.strip().splitlines()[-1]})" if result.outcome == "skipped" and result.text else ""
+        print(f"{word:8}{result.seconds:8.2f} s  {result.id}{why}", flush=True)
+        if result.outcome == "failed":
+            log = LOGS / (re.sub(r"[^\w.\[\]-]+", "_", result.id)[:150] + ".log")
+            log.write_text(result.text + "\n")
+            print(tail(result.text) + f"\n    (all of it: {log})", flush=True)
+
+    def told(self, suite: str) -> int:
+        """How many results there are of the suite; others may come at the same time."""
+        return sum(result.id.startswith(f"{suite}/") for result in self.results)
+
+    def count(self, outcome: str) -> int:
+        return sum(result.outcome == outcome for result in self.results)
+
+    def durations(self) -> Counter:
+        """The seconds of each file of pytest, and of each program of ctest."""
+        files = Counter()
+        for result in self.results:
+            files[result.id.partition("." if result.id.startswith("unit/") else "::")[0]] += result.seconds
+        return files
+
+    def finish(self, seconds: float) -> int:
+        failed = [result for result in self.results if result.outcome == "failed"]
+        print(f"\nin {seconds:.0f} s; the slowest files:")
+        for name, spent in self.durations().most_common(SLOWEST):
+            print(f"{spent:8.0f} s  {name}")
+        if self.left_out:
+            sizes = ", ".join(f"{count} {size}" for size, count in Counter(self.left_out.values()).items())
+            print(f"left to other runs: {sizes}; see left-out.txt in {LOGS}")
+        for result in failed:
+            print(f"FAILED  {result.id}")
+            if len(failed) <= EXPLAINED:
+                print(tail(result.text))
+        if not self.results:
+            print("no test matches")
+        skipped = f", {self.count('skipped')} skipped" if self.count("skipped") else ""
+        print(f"{self.count('passed')} passed, {len(failed)} failed{skipped}", flush=True)
+        return 1 if failed or not self.results else 0
+
+
+def read_durations(path: Path) -> dict[str, float]:
+    text = path.read_text() if path.exists() else ""
+    return {name: float(seconds) for seconds, name in re.findall(r"^ *(\d+\.\d) (.+)$", text, re.M)}
+
+
+def write_durations(path: Path, durations: Counter) -> None:
+    path.write_text("".join(f"{seconds:7.1f} {name}\n" for name, seconds in durations.most_common()))
