@@ -163,7 +163,7 @@ inline constexpr int kAnswersAreRefused = 76;  // ENOTUNIQ
 
 // Whether the run's socket needs a privilege the worker does not have: a mark, a device, ICMP. The daemon
 // makes such sockets (privileged_socket.hpp) and hands them to the worker ready-made, one for each run.
-[[nodiscard]] bool needs_made_socket(const CheckSpec& spec, Transport transport);
+[[nodiscard]] bool needs_privileged_socket(const CheckSpec& spec, Transport transport);
 
 // ---- health and schedule ----------------------------------------------------------------------------------
 

@@ -57,7 +57,7 @@ Result<PlanPtr> make_plan(std::string_view kind, const Params& params) {
     return found->make_plan(params);
 }
 
-bool needs_made_socket(const CheckSpec& spec, Transport transport) {
+bool needs_privileged_socket(const CheckSpec& spec, Transport transport) {
     if (transport == Transport::command || transport == Transport::file) return false;
     return spec.fwmark || !spec.interface.empty() || spec.via_server || transport == Transport::icmp;
 }

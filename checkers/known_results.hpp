@@ -13,7 +13,7 @@ namespace lvs::checkers {
 
 // Compares two of Transition or Status: true if health, weight and advice are equal.
 template <class One, class Other>
-[[nodiscard]] bool says_the_same(const One& a, const Other& b) {
+[[nodiscard]] bool is_same_result(const One& a, const Other& b) {
     return a.state == b.state && a.weight_percent == b.weight_percent && a.advice == b.advice;
 }
 
@@ -51,7 +51,7 @@ private:
     }
     static void note(Known& known, wire::Bytes key, const Transition& last) {
         const auto [at, is_new] = known.try_emplace(std::move(key), last);
-        if (!is_new && !says_the_same(at->second, last)) at->second = {};
+        if (!is_new && !is_same_result(at->second, last)) at->second = {};
     }
 
     Known by_question_;

@@ -5,7 +5,7 @@
 
 namespace lvs::ipvs {
 
-std::string describe(const SettingKept& kept) {
+std::string describe(const SysctlChange& kept) {
     const auto name = fmt::format("net.ipv4.vs.{}", kept.name);
     if (!kept.error) return fmt::format("{} is now {}; it was {}", name, kept.is, kept.was);
     if (kept.was.empty())

@@ -14,22 +14,23 @@ namespace lvs::ipvs {
 struct NotStored {  // the list of our services could not be read or written; lvsd continues without it
     Error error;
 };
-struct WasRead {  // the kernel's table, or some services of it
+struct TableRead {  // the kernel's table, or some services of it
     Duration took{};
     bool whole = false;
 };
-struct WasAsked {};  // the module was asked for its generation, instead of reading the table
-using ReconcileEvent = std::variant<Applied, Drifted, Troubled, Recovered, TookOver, NotStored, WasRead, WasAsked>;
+struct GenerationRead {};  // the module was asked for its generation, instead of reading the table
+using ReconcileEvent =
+    std::variant<Applied, Drifted, Troubled, Recovered, Adopted, NotStored, TableRead, GenerationRead>;
 
 inline constexpr std::string_view kSloppy = "sloppy_tcp";
 
 // Reports that a setting was changed or, with an error, that it could not be changed.
-struct SettingKept {
+struct SysctlChange {
     std::string_view name;  // "expire_nodest_conn"
     std::string was;        // the value before; empty: lvsd could not read it
     std::string is;         // the configured value
     std::error_code error;
 };
-[[nodiscard]] std::string describe(const SettingKept& kept);
+[[nodiscard]] std::string describe(const SysctlChange& kept);
 
 }  // namespace lvs::ipvs

@@ -116,30 +116,30 @@ std::set<ServiceKey> Reconcile::services_changed(const std::map<ServiceKey, std:
 void Reconcile::take_up(Time now, Scope scope, Effects& out) {
     if (scope && scope->empty()) return;  // nothing changes
     settled_ = false;
-    if (scope) postponed_ = next_look_;  // frequent changes must not keep the whole table from being checked
+    if (scope) postponed_ = next_check_;  // frequent changes must not keep the whole table from being checked
     if (scope && at_ && changed_.empty()) return begin_known(now, std::move(scope), out);
     if (scope) scope->merge(changed_);
     begin(now, std::move(scope), out);
 }
 
-void Reconcile::look_at(Time now, std::set<ServiceKey> keys, Effects& out) {
+void Reconcile::reconcile_services(Time now, std::set<ServiceKey> keys, Effects& out) {
     if (state_ != State::idle || !has_desired_ || keys.empty()) return;
     const bool known = is_known();
-    const auto next = next_look_;
+    const auto next = next_check_;
     begin(now, known ? Scope(std::move(keys)) : Scope(), out);
     if (known) postponed_ = next;
 }
 
 void Reconcile::set_interval(Time now, Duration interval) {
     options_.interval = interval;
-    if (next_look_ && !troubled_) next_look_ = std::min(*next_look_, now + interval);
+    if (next_check_ && !troubled_) next_check_ = std::min(*next_check_, now + interval);
 }
 
-void Reconcile::look_now(Time now, Effects& out) {
+void Reconcile::reconcile_now(Time now, Effects& out) {
     if (state_ == State::idle && has_desired_)
         begin(now, std::nullopt, out);
     else
-        look_again_ = true;
+        must_check_again_ = true;
 }
 
 void Reconcile::stop(Time now, OnStop what, Effects& out) {
@@ -163,7 +163,7 @@ void Reconcile::on_read(Time now, Result<Table> table, std::optional<Generation>
         read_at_ = now;
     } else if (at_ && !generation) {  // the module was replaced
         lose_track();
-        look_again_ = true;
+        must_check_again_ = true;
     }
     merge(std::move(*table));
     state_ == State::reading ? decide(now, out) : verify(now, out);
@@ -201,12 +201,13 @@ void Reconcile::on_generation(Time now, const Result<std::optional<Generation>>&
 void Reconcile::on_changes(Time now, const Changes& changes, Effects& out) {
     if (!has_desired_ || stopping_) return;
     if (state_ != State::idle) {
-        heard_.lost = heard_.lost || changes.lost || heard_.changes.size() > kMostHeard;
-        if (!heard_.lost) heard_.changes.insert(heard_.changes.end(), changes.changes.begin(), changes.changes.end());
+        deferred_.lost = deferred_.lost || changes.lost || deferred_.changes.size() > kMostHeard;
+        if (!deferred_.lost)
+            deferred_.changes.insert(deferred_.changes.end(), changes.changes.begin(), changes.changes.end());
         return;
     }
     take_changes(changes);
-    if (look_again_)
+    if (must_check_again_)
         begin(now, std::nullopt, out);
     else
         begin_changed(now, out);
@@ -217,7 +218,7 @@ void Reconcile::advance(Time now, Effects& out) {
     if (!due || now < *due) return;
     if (is_read_due(now)) return begin(now, std::nullopt, out);
     state_ = State::asking;
-    out.emplace_back(AskGeneration{});
+    out.emplace_back(ReadGeneration{});
 }
 
 // True if the whole table must be read. Asking for the generation is not enough for counters: they change without it.
@@ -227,7 +228,7 @@ bool Reconcile::is_read_due(Time now) const {
 }
 
 std::optional<Time> Reconcile::deadline() const {
-    return state_ == State::idle && has_desired_ ? next_look_ : std::nullopt;
+    return state_ == State::idle && has_desired_ ? next_check_ : std::nullopt;
 }
 
 // ---- the cycle ------------------------------------------------------------------------------------------
@@ -241,7 +242,7 @@ Scope Reconcile::scope_of_change() const {
 void Reconcile::begin(Time now, Scope scope, Effects& out) {
     state_ = State::reading;
     if (!scope) {
-        look_again_ = false;
+        must_check_again_ = false;
         lose_track();  // until it is read
     }
     scope_ = std::move(scope);
@@ -262,7 +263,7 @@ void Reconcile::begin_known(Time now, Scope scope, Effects& out) {
 
 void Reconcile::begin_changed(Time now, Effects& out) {
     if (changed_.empty()) return;
-    const auto next = next_look_;
+    const auto next = next_check_;
     begin(now, std::exchange(changed_, {}), out);
     postponed_ = next;
 }
@@ -271,7 +272,7 @@ void Reconcile::begin_changed(Time now, Effects& out) {
 void Reconcile::take_changes(const Changes& changes) {
     if (changes.lost) {
         lose_track();
-        look_again_ = true;
+        must_check_again_ = true;
     }
     for (const auto& change : changes.changes) {
         if (!at_ || change.generation <= *at_) continue;
@@ -283,7 +284,7 @@ void Reconcile::take_changes(const Changes& changes) {
         if (change.key) changed_.insert(*change.key);
     }
     const bool heard = changes.lost || !changes.changes.empty();
-    if (heard && !at_ && !troubled_) look_again_ = true;
+    if (heard && !at_ && !troubled_) must_check_again_ = true;
 }
 
 void Reconcile::lose_track() {
@@ -388,7 +389,7 @@ void Reconcile::finish_cycle(Time now, Effects& out) {
     state_ = State::idle;
     auto usual = now + (troubled_ && refused_.empty() ? retry_ : options_.interval);
     if (!refused_.empty()) usual = std::min(usual, std::max(now, retry_at_));
-    next_look_ = std::min(usual, std::exchange(postponed_, std::nullopt).value_or(usual));
+    next_check_ = std::min(usual, std::exchange(postponed_, std::nullopt).value_or(usual));
     if (stopping_ == OnStop::remove && !std::exchange(removing_, true)) {
         dirty_ = false;
         refused_.clear();  // these services must go too, and there is no later attempt
@@ -404,8 +405,8 @@ void Reconcile::finish_cycle(Time now, Effects& out) {
 
 // Handles changes that arrived during the last cycle.
 void Reconcile::begin_next(Time now, Effects& out) {
-    take_changes(std::exchange(heard_, {}));
-    if (std::exchange(look_again_, false)) return begin(now, std::nullopt, out);
+    take_changes(std::exchange(deferred_, {}));
+    if (std::exchange(must_check_again_, false)) return begin(now, std::nullopt, out);
     if (!std::exchange(dirty_, false)) return begin_changed(now, out);
     auto scope = scope_of_change();
     if (scope && scope->empty()) return settle(now, out);
@@ -415,7 +416,7 @@ void Reconcile::begin_next(Time now, Effects& out) {
 void Reconcile::own(Owned owned, Effects& out) {
     if (owned == owned_ && !store_failed_) return;
     store_failed_ = false;
-    TookOver taken;  // known_ still shows these services as they were before our first change
+    Adopted taken;  // known_ still shows these services as they were before our first change
     for (const auto& key : owned)
         if (!owned_.contains(key) && known_.contains(key)) taken.services.push_back(key);
     if (!taken.services.empty()) out.emplace_back(std::move(taken));

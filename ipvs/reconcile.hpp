@@ -119,7 +119,7 @@ struct StartRead {
 struct StartApply {
     Job job;
 };
-struct AskGeneration {};
+struct ReadGeneration {};
 struct Stopped {};
 
 // Effects that only report.
@@ -136,12 +136,12 @@ struct Troubled {  // the kernel is not as desired; tried again after `retry_aft
     Duration retry_after{};
 };
 struct Recovered {};  // the kernel is as desired again after trouble
-struct TookOver {     // desired services that another program had added; lvsd owns them from now on
+struct Adopted {      // desired services that another program had added; lvsd owns them from now on
     std::vector<ServiceKey> services;
 };
 
-using Effect = std::variant<StoreOwned, StartRead, StartApply, AskGeneration, Stopped, Applied, Drifted, Troubled,
-                            Recovered, TookOver>;
+using Effect = std::variant<StoreOwned, StartRead, StartApply, ReadGeneration, Stopped, Applied, Drifted, Troubled,
+                            Recovered, Adopted>;
 using Effects = std::vector<Effect>;
 
 struct ReconcileOptions {
@@ -157,9 +157,9 @@ public:
 
     void set_desired(Time now, Table desired, Effects& out);
     void set_interval(Time now, Duration interval);
-    void look_now(Time now, Effects& out);  // compare the whole table as soon as possible
+    void reconcile_now(Time now, Effects& out);  // compare the whole table as soon as possible
     // Reads and compares these services. Does nothing while a cycle runs.
-    void look_at(Time now, std::set<ServiceKey> keys, Effects& out);
+    void reconcile_services(Time now, std::set<ServiceKey> keys, Effects& out);
     // Like set_desired(), but changes only the named services. An empty value removes the service.
     void change_desired(Time now, std::map<ServiceKey, std::optional<Service>> changes, Effects& out);
     // For the next minute, every periodic check reads the table, so that the counters are current.
@@ -172,7 +172,7 @@ public:
     void on_read(Time now, Result<Table> table, Effects& out) { on_read(now, std::move(table), std::nullopt, out); }
     void on_applied(Time now, ApplyReport report, Effects& out);  // answers StartApply
     void on_generation(Time now, const Result<std::optional<Generation>>& generation,
-                       Effects& out);  // answers AskGeneration
+                       Effects& out);  // answers ReadGeneration
     void on_changes(Time now, const Changes& changes, Effects& out);
     void on_store_failed() { store_failed_ = true; }  // the next cycle stores the list again
 
@@ -220,11 +220,11 @@ private:
     Table known_;
     Owned owned_;
     State state_ = State::idle;
-    bool has_desired_ = false;  // false until the first desired table is set
-    bool dirty_ = false;        // desired_ changed after the running cycle decided
-    bool look_again_ = false;   // a full read was requested during a cycle
-    bool read_whole_ = false;   // known_ holds the whole table
-    bool settled_ = false;      // the kernel matches desired_, except for refused_
+    bool has_desired_ = false;       // false until the first desired table is set
+    bool dirty_ = false;             // desired_ changed after the running cycle decided
+    bool must_check_again_ = false;  // a full read was requested during a cycle
+    bool read_whole_ = false;        // known_ holds the whole table
+    bool settled_ = false;           // the kernel matches desired_, except for refused_
     bool troubled_ = false;
     bool store_failed_ = false;
     std::optional<OnStop> stopping_;
@@ -240,11 +240,11 @@ private:
     // The generation of known_, except for the services in changed_, which must be read again. Absent: unknown.
     std::optional<Generation> at_;
     std::set<ServiceKey> changed_;
-    Changes heard_;       // reported during a cycle, handled at its end
+    Changes deferred_;    // reported during a cycle, handled at its end
     unsigned stale_ = 0;  // consecutive applies that failed because another program changed the table first
     Time read_at_{};      // the last time everything was read
     std::optional<Time> counters_wanted_;
-    std::optional<Time> next_look_;
+    std::optional<Time> next_check_;
     std::optional<Time> postponed_;  // when the next full check was due before a partial read began
 };
 

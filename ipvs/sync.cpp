@@ -104,7 +104,7 @@ const model::VirtualService* mixed_service(const model::Config& config) {
     return at == config.services.end() ? nullptr : &*at;
 }
 
-bool Others::all_hear(const IpAddress& own) const {
+bool RemoteDirectors::all_reachable_from(const IpAddress& own) const {
     return !has_multicast &&
            std::ranges::all_of(unicast, [&own](const IpAddress& other) { return other.family() == own.family(); });
 }
@@ -130,10 +130,10 @@ std::optional<PeerState> PeersState::whole(const std::set<IpAddress>& of) const 
     return out;
 }
 
-std::optional<PeerSettings> plan_peers(const std::optional<IpAddress>& own, const Others& others,
+std::optional<PeerSettings> plan_peers(const std::optional<IpAddress>& own, const RemoteDirectors& others,
                                        const PeersState& actual) {
-    if (others.channel == Others::Channel::off) return PeerSettings{};
-    if (others.channel == Others::Channel::broken || !own) return std::nullopt;
+    if (others.channel == RemoteDirectors::Channel::off) return PeerSettings{};
+    if (others.channel == RemoteDirectors::Channel::broken || !own) return std::nullopt;
     PeerSettings out{.own = own, .key = others.key};
     const auto add = [&out](const IpAddress& peer) {
         if (peer.family() == out.own->family() && peer != out.own && out.peers.size() < kMaxPeers)
@@ -148,14 +148,15 @@ std::optional<PeerSettings> plan_peers(const std::optional<IpAddress>& own, cons
     };
     const bool all_answer = !out.peers.empty() && std::ranges::all_of(out.peers, is_up);
     const bool was_needed = actual.own && actual.multicast && actual.has_key == !out.key.empty();
-    out.multicast = !others.all_hear(*own) || (out.key.empty() && !all_answer) || (was_needed && !others.is_complete);
+    out.multicast =
+        !others.all_reachable_from(*own) || (out.key.empty() && !all_answer) || (was_needed && !others.is_complete);
     return out;
 }
 
-std::string why_unauthenticated(const std::optional<PeersState>& state, const Others& others) {
+std::string why_unauthenticated(const std::optional<PeersState>& state, const RemoteDirectors& others) {
     if (!state) return "the kernel's own IPVS module cannot use a key";
     if (state->has_key && !state->multicast) return {};
-    if (others.channel != Others::Channel::on) return "the cluster link is off";
+    if (others.channel != RemoteDirectors::Channel::on) return "the cluster link is off";
     if (others.key.empty()) return "there is no `key_file` in [cluster]";
     return state->own ? "another director needs multicast" : "this director has no address of its own there";
 }

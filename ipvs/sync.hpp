@@ -70,7 +70,7 @@ inline constexpr std::size_t kMaxPeers = 16, kPeerKeySize = 16;
 // The other directors, as lvsd knows them from the channel between directors. Between two directors with our module,
 // the daemons use unicast (kmod/sync/sync.h); sync_peers.hpp sets this up. The kernel keeps its peers while no lvsd
 // runs.
-struct Others {
+struct RemoteDirectors {
     // `off`: there is no channel, so nobody can be a peer. `broken`: its key cannot be read, or lvsd is stopping.
     enum class Channel : std::uint8_t { off, broken, on };
     Channel channel = Channel::off;
@@ -81,8 +81,8 @@ struct Others {
     bool is_complete = false;       // all directors have had time to report, and run the daemons
     bool is_new = false;            // this lvsd has just started, so a peer of the kernel may not have reported yet
     // True if all other directors can receive unicast from this address.
-    [[nodiscard]] bool all_hear(const IpAddress& own) const;
-    friend bool operator==(const Others&, const Others&) = default;
+    [[nodiscard]] bool all_reachable_from(const IpAddress& own) const;
+    friend bool operator==(const RemoteDirectors&, const RemoteDirectors&) = default;
 };
 
 struct PeerSettings {
@@ -114,11 +114,11 @@ struct PeersState {  // in the kernel
 // With a key, a peer stays while the kernel has a session with it. Without one, it stays only while it is in `others`, or
 // while this lvsd is new. So a restart of either lvsd does not interrupt synchronisation.
 // Multicast continues if a director needs it. Without a key, it also continues if no peer is known or a peer is silent.
-[[nodiscard]] std::optional<PeerSettings> plan_peers(const std::optional<IpAddress>& own, const Others& others,
+[[nodiscard]] std::optional<PeerSettings> plan_peers(const std::optional<IpAddress>& own, const RemoteDirectors& others,
                                                      const PeersState& actual);
 // Why the kernel accepts records without authentication; empty if it does not. `state` is absent with the kernel's own
 // module.
-[[nodiscard]] std::string why_unauthenticated(const std::optional<PeersState>& state, const Others& others);
+[[nodiscard]] std::string why_unauthenticated(const std::optional<PeersState>& state, const RemoteDirectors& others);
 // "by unicast to 192.0.2.3, authenticated". Empty if there is nothing to report.
 [[nodiscard]] std::string describe(const PeersState& state);
 

@@ -23,8 +23,8 @@
 
 namespace {
 
-constexpr int kUsage = 2;       // the exit status for a wrong command line, the same as lvsctl's
-constexpr int kNeedsALook = 2;  // the exit status of --import
+constexpr int kUsage = 2;        // the exit status for a wrong command line, the same as lvsctl's
+constexpr int kNeedsReview = 2;  // the exit status of --import
 
 struct Arguments {
     lvs::director::Options options;
@@ -150,7 +150,7 @@ int import_foreign(const Arguments& arguments) {
     fmt::print("{}", imported->toml);
     for (const auto& remark : imported->remarks)
         if (remark.matters) fmt::print(stderr, "{}\n", to_string(remark));
-    return imported->needs_a_look() ? kNeedsALook : 0;
+    return imported->needs_review() ? kNeedsReview : 0;
 }
 
 int run(const Arguments& arguments) {
@@ -168,8 +168,8 @@ int run(const Arguments& arguments) {
     if (arguments.exabgp != 0) return lvs::announce::run_exabgp(arguments.exabgp);
     auto loaded = lvs::director::load(arguments.options.config_path);
     if (loaded.config && arguments.check)
-        for (auto& doubt : lvs::director::doubts(loaded, arguments.options.config_path))
-            loaded.warnings.push_back(std::move(doubt));
+        for (auto& warning : lvs::director::preflight_warnings(loaded, arguments.options.config_path))
+            loaded.warnings.push_back(std::move(warning));
     if (arguments.check && arguments.json) {
         print_check(arguments.options.config_path, loaded);
         return check_status(arguments, loaded);

@@ -15,9 +15,9 @@ std::uint32_t add_words(std::span<const std::uint8_t> bytes, std::uint32_t sum) 
 
 }  // namespace
 
-std::uint32_t pseudo_header_sum(const Envelope& envelope, std::size_t length, std::uint8_t protocol) {
-    std::uint32_t sum = add_words(envelope.source.bytes(), 0);
-    sum = add_words(envelope.destination.bytes(), sum);
+std::uint32_t pseudo_header_sum(const IpHeader& ip_header, std::size_t length, std::uint8_t protocol) {
+    std::uint32_t sum = add_words(ip_header.source.bytes(), 0);
+    sum = add_words(ip_header.destination.bytes(), sum);
     return sum + static_cast<std::uint32_t>(length) + protocol;
 }
 

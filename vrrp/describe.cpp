@@ -91,7 +91,7 @@ std::string describe_waiting(Waiting waiting, const model::VirtualRouter* router
     return "?";
 }
 
-std::string explain(Reason reason, const std::optional<LastHeard>& other) {
+std::string explain(Reason reason, const std::optional<PeerAdvert>& other) {
     using enum Reason;
     // RFC 9568 6.4.2: a backup that preempts discards the master's adverts, until its timer says that the master is down.
     if (reason == master_down && other && other->is_discarded) reason = lower_priority;

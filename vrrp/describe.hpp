@@ -17,6 +17,6 @@ namespace lvs::vrrp {
 // "FAULT: interface eth0 is down"
 [[nodiscard]] std::string describe_waiting(Waiting waiting, const model::VirtualRouter* router);
 // Why a virtual router changed its state, for people: "took over: 192.0.2.3 was silent for 330 ms".
-[[nodiscard]] std::string explain(Reason reason, const std::optional<LastHeard>& other);
+[[nodiscard]] std::string explain(Reason reason, const std::optional<PeerAdvert>& other);
 
 }  // namespace lvs::vrrp

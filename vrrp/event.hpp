@@ -40,7 +40,7 @@ enum class Trouble : std::uint8_t {
 [[nodiscard]] std::string_view to_string(Trouble trouble);  // "address-add"
 
 // The other router that was heard last before a change of state, if one was heard in the old state.
-struct LastHeard {
+struct PeerAdvert {
     IpAddress address;
     std::uint8_t priority = 0;
     Duration silence{};         // from its last advert to the change
@@ -63,10 +63,10 @@ struct Event {
     int error = 0;  // trouble: errno
     Discard discard = Discard::truncated;
     std::optional<IpAddress> address = std::nullopt;
-    std::uint8_t heard_version = 0;                 // discarded: the advert's version; 0: not known
-    Duration heard_interval{};                      // discarded: the advert's interval
-    std::optional<LastHeard> other = std::nullopt;  // state
-    std::string device{};                           // trouble: an interface that an address or a route names
+    std::uint8_t heard_version = 0;                  // discarded: the advert's version; 0: not known
+    Duration heard_interval{};                       // discarded: the advert's interval
+    std::optional<PeerAdvert> other = std::nullopt;  // state
+    std::string device{};                            // trouble: an interface that an address or a route names
 };
 
 }  // namespace lvs::vrrp

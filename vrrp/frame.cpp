@@ -28,44 +28,45 @@ Mac group_mac(const IpAddress& group) {
     return {0x01, 0x00, 0x5e, static_cast<std::uint8_t>(bytes[1] & 0x7f), bytes[2], bytes[3]};
 }
 
-void write_ipv4(const Envelope& envelope, std::size_t message, std::span<std::uint8_t> out) {
+void write_ipv4(const IpHeader& ip_header, std::size_t message, std::span<std::uint8_t> out) {
     out[0] = 0x45;
     out[1] = kTrafficClass;
     put16(out, 2, kIpv4 + message);
     put16(out, 6, 0x4000);  // never fragmented
-    out[8] = envelope.ttl;
+    out[8] = ip_header.ttl;
     out[9] = kProtocol;
-    std::ranges::copy(envelope.source.bytes(), out.begin() + 12);
-    std::ranges::copy(envelope.destination.bytes(), out.begin() + 16);
+    std::ranges::copy(ip_header.source.bytes(), out.begin() + 12);
+    std::ranges::copy(ip_header.destination.bytes(), out.begin() + 16);
     put16(out, 10, checksum(out.first(kIpv4), 0));
 }
 
-void write_ipv6(const Envelope& envelope, std::size_t message, std::span<std::uint8_t> out) {
+void write_ipv6(const IpHeader& ip_header, std::size_t message, std::span<std::uint8_t> out) {
     out[0] = 0x60 | kTrafficClass >> 4;
     put16(out, 4, message);
     out[6] = kProtocol;
-    out[7] = envelope.ttl;
-    std::ranges::copy(envelope.source.bytes(), out.begin() + 8);
-    std::ranges::copy(envelope.destination.bytes(), out.begin() + 24);
+    out[7] = ip_header.ttl;
+    std::ranges::copy(ip_header.source.bytes(), out.begin() + 8);
+    std::ranges::copy(ip_header.destination.bytes(), out.begin() + 24);
 }
 
 }  // namespace
 
-std::size_t encode_packet(const Advert& advert, const Envelope& envelope, std::span<std::uint8_t> out) {
+std::size_t encode_packet(const Advert& advert, const IpHeader& ip_header, std::span<std::uint8_t> out) {
     const bool v4 = advert.family == Family::ipv4;
     const std::size_t header = v4 ? kIpv4 : kIpv6;
-    const auto message = out.size() < header ? 0 : encode(advert, envelope, out.subspan(header));
+    const auto message = out.size() < header ? 0 : encode(advert, ip_header, out.subspan(header));
     if (message == 0) return 0;
     std::fill_n(out.begin(), header, std::uint8_t{0});
-    (v4 ? write_ipv4 : write_ipv6)(envelope, message, out);
+    (v4 ? write_ipv4 : write_ipv6)(ip_header, message, out);
     return header + message;
 }
 
-std::size_t encode_frame(const Mac& from, const Advert& advert, const Envelope& envelope, std::span<std::uint8_t> out) {
-    if (out.size() < kEthernet || !envelope.destination.is_multicast()) return 0;
-    const auto packet = encode_packet(advert, envelope, out.subspan(kEthernet));
+std::size_t encode_frame(const Mac& from, const Advert& advert, const IpHeader& ip_header,
+                         std::span<std::uint8_t> out) {
+    if (out.size() < kEthernet || !ip_header.destination.is_multicast()) return 0;
+    const auto packet = encode_packet(advert, ip_header, out.subspan(kEthernet));
     if (packet == 0) return 0;
-    std::ranges::copy(group_mac(envelope.destination), out.begin());
+    std::ranges::copy(group_mac(ip_header.destination), out.begin());
     std::ranges::copy(from, out.begin() + 6);
     put16(out, 12, advert.family == Family::ipv4 ? 0x0800 : 0x86dd);
     return kEthernet + packet;

@@ -30,7 +30,7 @@ Duration Machine::master_down() const {
 void Machine::handle(Time now, const Input& input, Effects& out) {
     LVS_ASSERT(now >= last_);
     last_ = now;
-    if (overslept(now) && !std::holds_alternative<Stop>(input)) ask_first(now, out);
+    if (has_stalled(now) && !std::holds_alternative<Stop>(input)) listen_first(now, out);
     std::visit([&](const auto& one) { on(now, one, out); }, input);
 }
 
@@ -164,7 +164,7 @@ void Machine::configure(Time now, const Config& config, Effects& out) {
     const bool interval_changed = config.interval != config_.interval;
     const bool has_repeated = announce_step_ > config_.garp_repeat.count;
     const bool refresh_changed = config.refresh_interval != config_.refresh_interval;
-    if (overslept(now)) ask_first(now, out);
+    if (has_stalled(now)) listen_first(now, out);
     const auto before = priority_;
     config_ = config;
     priority_ = effective_priority();
@@ -202,19 +202,19 @@ void Machine::on(Time now, const Received& input, Effects& out) {
     ++counters_.adverts_received;
     if (input.advert.priority == 0) ++counters_.zero_received;
     if (state_ == State::backup)
-        hear_as_backup(now, input);
+        receive_as_backup(now, input);
     else
-        hear_as_master(now, input, out);
+        receive_as_master(now, input, out);
 }
 
 // (6.4.2)
-void Machine::hear_as_backup(Time now, const Received& input) {
+void Machine::receive_as_backup(Time now, const Received& input) {
     if (input.advert.priority == 0) return start_skew_timer(now, Reason::priority_zero);
     const bool fell = master_ == input.source && master_priority_ >= priority_.value();
     if (input.advert.priority >= priority_.value()) {
         lower_since_.reset();
         follow(now, input);
-    } else if (must_relieve(input)) {
+    } else if (must_preempt(input)) {
         if (master_ == input.source) start_skew_timer(now, Reason::lower_priority);
     } else if (tolerates_lower(now)) {
         follow(now, input);
@@ -232,7 +232,7 @@ void Machine::start_skew_timer(Time now, Reason reason) {
 }
 
 // True if the master has a handicap and this backup has none.
-bool Machine::must_relieve(const Received& input) const {
+bool Machine::must_preempt(const Received& input) const {
     if (held_ || input.advert.priority > kHandicapped || priority_.value() <= kHandicapped) return false;
     const bool has_fallen = master_ == input.source && master_priority_ > kHandicapped;
     return has_fallen || (config_.expects_handicaps && !yields_);
@@ -260,7 +260,7 @@ void Machine::follow(Time now, const Received& input) {
 }
 
 // (6.4.3)
-void Machine::hear_as_master(Time now, const Received& input, Effects& out) {
+void Machine::receive_as_master(Time now, const Received& input, Effects& out) {
     const auto& advert = input.advert;
     if (advert.priority == 0) return send(now, priority_.value(), out);
     const bool higher = advert.priority > priority_.value();
@@ -292,11 +292,11 @@ void Machine::reply_to_lower(Time now, Effects& out) {
 
 // Backups time out by the interval of the last advert. After such a long silence a master must listen before it sends
 // again, on any input. Only the owner may send at once.
-bool Machine::overslept(Time now) const {
+bool Machine::has_stalled(Time now) const {
     return state_ == State::master && priority_.value() != kOwner && now - last_sent_ > 3 * sent_interval_;
 }
 
-void Machine::ask_first(Time now, Effects& out) {
+void Machine::listen_first(Time now, Effects& out) {
     ++counters_.stalls;
     become_backup(now, Reason::stalled, config_.interval + skew(), out);
 }
@@ -314,8 +314,8 @@ Role Machine::role() const {
             .became_master = counters_.became_master};
 }
 
-void Machine::hand_over(Time now, Effects& out) {
-    if (overslept(now)) ask_first(now, out);
+void Machine::detach(Time now, Effects& out) {
+    if (has_stalled(now)) listen_first(now, out);
     if (state_ == State::master) send(now, priority_.value(), out);
 }
 
@@ -334,7 +334,7 @@ void Machine::resume(Time now, const IpAddress& source, const Role& role, Effect
         lower_since_ = role.lower_since;
         return;
     }
-    if (priority_.value() != kOwner && now - role.last_sent > 3 * role.interval) return ask_first(now, out);
+    if (priority_.value() != kOwner && now - role.last_sent > 3 * role.interval) return listen_first(now, out);
     become_master(now, Reason::resumed, out);
     counters_.became_master = role.became_master;
 }
@@ -360,7 +360,7 @@ void Machine::on_master_down(Time now, Effects& out) {
 }
 
 void Machine::on_advert_due(Time now, Effects& out) {
-    if (overslept(now)) return ask_first(now, out);
+    if (has_stalled(now)) return listen_first(now, out);
     const Time next = *timer_ + config_.interval;  // from the due time, so that lateness does not add up
     send(now, priority_.value(), out);
     if (next > now) timer_ = next;

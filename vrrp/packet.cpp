@@ -28,9 +28,9 @@ std::size_t message_size(Version version, Family family, std::size_t addresses) 
     return kHeader + addresses * address_size(family) + (version == Version::v2 ? kPassword : 0);
 }
 
-bool checksum_good(const Envelope& envelope, Bytes message, Advert& advert) {
+bool checksum_good(const IpHeader& ip_header, Bytes message, Advert& advert) {
     const bool plain = checksum(message, 0) == 0;
-    const bool pseudo = checksum(message, pseudo_header_sum(envelope, message.size(), kProtocol)) == 0;
+    const bool pseudo = checksum(message, pseudo_header_sum(ip_header, message.size(), kProtocol)) == 0;
     if (advert.version == Version::v2) return plain;
     if (advert.family == Family::ipv6) return pseudo;
     advert.checksum = pseudo ? Checksum::pseudo_header : Checksum::message;
@@ -66,12 +66,12 @@ bool is_carp(Bytes message) {
 }
 
 // The checks that only need the eight fixed bytes.
-std::optional<Discard> refuse_header(const Envelope& envelope, Bytes message) {
+std::optional<Discard> refuse_header(const IpHeader& ip_header, Bytes message) {
     const auto version = message[0] >> 4;
-    if (version != 3 && !(version == 2 && envelope.source.is_v4())) return Discard::version;
+    if (version != 3 && !(version == 2 && ip_header.source.is_v4())) return Discard::version;
     if ((message[0] & 0x0f) != kTypeAdvert) return Discard::type;
     if (message[1] == 0) return Discard::vrid;
-    if (message[3] == 0 && !envelope.may_be_empty) return Discard::no_addresses;
+    if (message[3] == 0 && !ip_header.may_be_empty) return Discard::no_addresses;
     return std::nullopt;
 }
 
@@ -82,19 +82,19 @@ IpAddress group_address(Family family) {
     return family == Family::ipv4 ? IpAddress::from_v4(0xe0000012) : IpAddress::from_bytes(v6);
 }
 
-std::expected<Advert, Discard> parse(const Envelope& envelope, Bytes message) {
-    if (envelope.ttl < envelope.minimum_ttl) return std::unexpected(Discard::ttl);
+std::expected<Advert, Discard> parse(const IpHeader& ip_header, Bytes message) {
+    if (ip_header.ttl < ip_header.minimum_ttl) return std::unexpected(Discard::ttl);
     if (message.size() < kHeader) return std::unexpected(Discard::truncated);
     if (is_carp(message)) return std::unexpected(Discard::carp);
-    if (const auto refused = refuse_header(envelope, message)) return std::unexpected(*refused);
+    if (const auto refused = refuse_header(ip_header, message)) return std::unexpected(*refused);
 
     Advert advert;
     advert.version = message[0] >> 4 == 2 ? Version::v2 : Version::v3;
-    advert.family = envelope.source.family();
+    advert.family = ip_header.source.family();
     const std::size_t size = message_size(advert.version, advert.family, message[3]);
     if (message.size() < size) return std::unexpected(Discard::truncated);
     message = message.first(size);
-    if (!checksum_good(envelope, message, advert)) return std::unexpected(Discard::checksum);
+    if (!checksum_good(ip_header, message, advert)) return std::unexpected(Discard::checksum);
 
     advert.vrid = *Vrid::make(message[1]);
     advert.priority = message[2];
@@ -114,14 +114,14 @@ std::expected<Ipv4Packet, Discard> split_ipv4(Bytes packet) {
     const std::size_t total = static_cast<std::size_t>(packet[2] << 8 | packet[3]);
     if (header < 20 || total < header || packet.size() < total) return std::unexpected(Discard::truncated);
     Ipv4Packet result;
-    result.envelope.source = IpAddress::from_bytes(packet.subspan(12, 4));
-    result.envelope.destination = IpAddress::from_bytes(packet.subspan(16, 4));
-    result.envelope.ttl = packet[8];
+    result.ip_header.source = IpAddress::from_bytes(packet.subspan(12, 4));
+    result.ip_header.destination = IpAddress::from_bytes(packet.subspan(16, 4));
+    result.ip_header.ttl = packet[8];
     result.message = packet.subspan(header, total - header);
     return result;
 }
 
-std::size_t encode(const Advert& advert, const Envelope& envelope, std::span<std::uint8_t> out) {
+std::size_t encode(const Advert& advert, const IpHeader& ip_header, std::span<std::uint8_t> out) {
     const std::size_t count = advert.addresses.size() / address_size(advert.family);
     const std::size_t size = message_size(advert.version, advert.family, count);
     if (count > kMaxAddresses || out.size() < size) return 0;
@@ -138,7 +138,7 @@ std::size_t encode(const Advert& advert, const Envelope& envelope, std::span<std
 
     const bool pseudo =
         advert.family == Family::ipv6 || (advert.version == Version::v3 && advert.checksum == Checksum::pseudo_header);
-    const auto sum = checksum(out, pseudo ? pseudo_header_sum(envelope, size, kProtocol) : 0);
+    const auto sum = checksum(out, pseudo ? pseudo_header_sum(ip_header, size, kProtocol) : 0);
     out[6] = static_cast<std::uint8_t>(sum >> 8);
     out[7] = static_cast<std::uint8_t>(sum);
     return size;

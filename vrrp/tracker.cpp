@@ -5,7 +5,7 @@
 
 namespace lvs::vrrp {
 
-bool Tracker::hear(Time now, bool good) {
+bool Tracker::update(Time now, bool good) {
     const auto said = good != config_.invert ? Health::up : Health::down;
     if (said == health_) {
         due_.reset();
@@ -28,7 +28,7 @@ bool Tracker::advance(Time now) {
     return true;
 }
 
-Verdict judge(std::span<const Weighed> trackers) {
+Verdict evaluate(std::span<const WeightedHealth> trackers) {
     Verdict verdict;
     for (const auto& tracker : trackers) {
         const bool up = tracker.health == Health::up;

@@ -7,7 +7,7 @@
 //                         and the time go in, effects come out. A router with IPv4 and IPv6 addresses is two
 //                         machines, for the RFC holds two elections.                                machine.cpp
 //   decide()              when the members of a sync group change state                          sync_group.cpp
-//   Tracker, judge()      how trackers change the priority or cause a fault                         tracker.cpp
+//   Tracker, evaluate()      how trackers change the priority or cause a fault                         tracker.cpp
 //   Pacer                 a token bucket for announcements                                            pacer.cpp
 //   parse(), encode()     adverts <-> bytes, all checks of section 7.1                               packet.cpp
 //   Policy, refuse()      peers and passwords: which senders a router accepts                        policy.cpp
@@ -134,7 +134,7 @@ struct Advert {
 };
 
 // The fields of the IP header that the checks need.
-struct Envelope {
+struct IpHeader {
     IpAddress source;
     IpAddress destination;
     std::uint8_t ttl = kTtl;
@@ -162,18 +162,18 @@ inline constexpr std::size_t kDiscards = 13;
 [[nodiscard]] std::string_view to_string(Discard discard);  // "no-addresses"
 
 // Checks everything that needs no configuration. The result points into `message`.
-[[nodiscard]] std::expected<Advert, Discard> parse(const Envelope& envelope, std::span<const std::uint8_t> message);
+[[nodiscard]] std::expected<Advert, Discard> parse(const IpHeader& ip_header, std::span<const std::uint8_t> message);
 
 // Splits a packet from an IPv4 raw socket into header and message. Bytes after the IP length are padding.
 struct Ipv4Packet {
-    Envelope envelope;
+    IpHeader ip_header;
     std::span<const std::uint8_t> message;
 };
 [[nodiscard]] std::expected<Ipv4Packet, Discard> split_ipv4(std::span<const std::uint8_t> packet);
 
 // Writes the message without IP header and returns its size; 0 when `out` is too small or there are too many
-// addresses. `envelope` is needed for pseudo-headers only.
-[[nodiscard]] std::size_t encode(const Advert& advert, const Envelope& envelope, std::span<std::uint8_t> out);
+// addresses. `ip_header` is needed for pseudo-headers only.
+[[nodiscard]] std::size_t encode(const Advert& advert, const IpHeader& ip_header, std::span<std::uint8_t> out);
 
 // ---- the senders that a router accepts --------------------------------------------------------------------
 
@@ -185,7 +185,7 @@ struct Policy {
 // The lowest TTL that parse() shall accept from this source.
 [[nodiscard]] std::uint8_t minimum_ttl(const Policy& policy, const IpAddress& source);
 // Returns the reason to discard the advert, or nothing if the policy accepts it.
-[[nodiscard]] std::optional<Discard> refuse(const Policy& policy, const Envelope& envelope, const Advert& advert);
+[[nodiscard]] std::optional<Discard> refuse(const Policy& policy, const IpHeader& ip_header, const Advert& advert);
 
 // ---- neighbour announcements: whole Ethernet frames -------------------------------------------------------
 
@@ -212,11 +212,11 @@ struct Claim {
 [[nodiscard]] std::optional<Claim> parse_claim(std::span<const std::uint8_t> frame);
 
 // Encodes an advert as a whole IP packet. Returns its size, or 0 if encode() fails.
-[[nodiscard]] std::size_t encode_packet(const Advert& advert, const Envelope& envelope, std::span<std::uint8_t> out);
+[[nodiscard]] std::size_t encode_packet(const Advert& advert, const IpHeader& ip_header, std::span<std::uint8_t> out);
 // encode_frame() encodes a multicast advert as a whole Ethernet frame, for routers that send from their virtual MAC. It
 // returns the size, or 0 if encode() fails.
 inline constexpr std::size_t kMaxAdvertFrame = 14 + 40 + kMaxAdvertSize;
-[[nodiscard]] std::size_t encode_frame(const Mac& from, const Advert& advert, const Envelope& envelope,
+[[nodiscard]] std::size_t encode_frame(const Mac& from, const Advert& advert, const IpHeader& ip_header,
                                        std::span<std::uint8_t> out);
 
 // ---- sync groups ------------------------------------------------------------------------------------------
@@ -247,7 +247,7 @@ public:
     };
     explicit Tracker(const Config& config, Health health = Health::unknown) : config_(config), health_(health) {}
     // Each returns whether health() changed.
-    [[nodiscard]] bool hear(Time now, bool good);
+    [[nodiscard]] bool update(Time now, bool good);
     [[nodiscard]] bool advance(Time now);  // does nothing before deadline()
     [[nodiscard]] std::optional<Time> deadline() const { return due_; }
     [[nodiscard]] Health health() const { return health_; }
@@ -261,7 +261,7 @@ private:
 
 // The effect of one tracker on a router. Weight 0: the router has a fault while the tracker is not up. A positive
 // weight is added to the priority while the tracker is up, a negative one while it is not up.
-struct Weighed {
+struct WeightedHealth {
     Health health = Health::unknown;
     std::int32_t weight = 0;
 };
@@ -270,7 +270,7 @@ struct Verdict {
     bool fault = false;
     friend bool operator==(const Verdict&, const Verdict&) = default;
 };
-[[nodiscard]] Verdict judge(std::span<const Weighed> trackers);
+[[nodiscard]] Verdict evaluate(std::span<const WeightedHealth> trackers);
 // The number to add to the priority of a director that can do only a part of its work. Priorities 1 to 254 become 1 to
 // 8 and keep their order. So a fully working director takes over. If there is none, the higher priority still wins.
 [[nodiscard]] constexpr std::int32_t handicap(Priority priority) {
@@ -432,10 +432,10 @@ public:
     // Replaces Start after a restart. `role` must be that of a master or a backup.
     void resume(Time now, const IpAddress& source, const Role& role, Effects& out);
     // Call it before the process ends. A master sends an advert, so the next process has three intervals to resume.
-    void hand_over(Time now, Effects& out);
+    void detach(Time now, Effects& out);
     [[nodiscard]] Role role() const;
     // True if this master has sent no advert for so long that a backup has probably taken over.
-    [[nodiscard]] bool overslept(Time now) const;
+    [[nodiscard]] bool has_stalled(Time now) const;
     // Notes that the kernel module has repeated this master's advert without a gap, most recently at `sent`.
     void note_advert(Time sent) { last_sent_ = std::max(last_sent_, sent); }
 
@@ -470,13 +470,13 @@ private:
     void on(Time now, const Demote& input, Effects& out);
 
     [[nodiscard]] bool acceptable(Time now, const Received& input);
-    void hear_as_backup(Time now, const Received& input);
-    void hear_as_master(Time now, const Received& input, Effects& out);
+    void receive_as_backup(Time now, const Received& input);
+    void receive_as_master(Time now, const Received& input, Effects& out);
     void follow(Time now, const Received& input);
     [[nodiscard]] bool tolerates_lower(Time now);
-    [[nodiscard]] bool must_relieve(const Received& input) const;
+    [[nodiscard]] bool must_preempt(const Received& input) const;
     void start_skew_timer(Time now, Reason reason);
-    void ask_first(Time now, Effects& out);
+    void listen_first(Time now, Effects& out);
     void note_contest(Time now);
     void reply_to_lower(Time now, Effects& out);
 

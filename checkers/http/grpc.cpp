@@ -55,7 +55,7 @@ public:
         const bool valid = exchange_.feed(bytes);
         if (exchange_.has_header() && exchange_.status() != 200)
             return Step::done(Verdict::bad(fmt::format("expected HTTP status 200, got {}", exchange_.status())));
-        if (exchange_.is_complete()) return Step::done(judge());
+        if (exchange_.is_complete()) return Step::done(evaluate());
         if (!valid) return Step::done(Verdict::bad("not a valid HTTP/2 response: " + exchange_.error()));
         if (received_ > kMaxAnswer) return Step::done(Verdict::bad("more than 128 KiB without an end"));
         return Step::send(output_ = exchange_.take_output());
@@ -71,8 +71,8 @@ private:
         return plan_.service.empty() ? "the server" : "service " + excerpt(plan_.service);
     }
 
-    [[nodiscard]] Verdict judge() const {
-        if (const auto& status = exchange_.grpc_status(); status != "0") return judge_status(status);
+    [[nodiscard]] Verdict evaluate() const {
+        if (const auto& status = exchange_.grpc_status(); status != "0") return evaluate_status(status);
         const auto serving = grpc::parse_health(as_bytes(exchange_.body()));
         if (!serving) return Verdict::bad("not a valid health response: " + serving.error().context);
         const auto word = grpc::serving_name(*serving);
@@ -80,7 +80,7 @@ private:
         return Verdict::bad(fmt::format("expected SERVING, got {}", word));
     }
 
-    [[nodiscard]] Verdict judge_status(const std::string& status) const {
+    [[nodiscard]] Verdict evaluate_status(const std::string& status) const {
         if (status.empty()) return Verdict::bad("not a gRPC response: no grpc-status");
         const auto name = grpc::status_name(status);
         if (name == "NOT_FOUND") return Verdict::bad(asked_for() + " is unknown to the server (NOT_FOUND)");

@@ -88,9 +88,9 @@ public:
 
     Step on_data(std::span<const std::uint8_t> bytes) override {
         received_ += bytes.size();
-        // judge() comes first: errors after the part of the answer that decides do not matter.
+        // evaluate() comes first: errors after the part of the answer that decides do not matter.
         const bool valid = exchange_->feed(bytes);
-        if (auto verdict = judge()) return Step::done(*std::move(verdict));
+        if (auto verdict = evaluate()) return Step::done(*std::move(verdict));
         if (!valid) return Step::done(Verdict::bad(not_http() + exchange_->error()));
         if (received_ > kMaxReceived) return Step::done(endless());
         return Step::send(output_ = exchange_->take_output());
@@ -101,7 +101,7 @@ public:
         if (!exchange_->finish())
             return Verdict::bad(fmt::format("connection closed after {} bytes, response incomplete", received_));
         finished_ = true;
-        return judge().value_or(Verdict::bad("connection closed, response incomplete"));
+        return evaluate().value_or(Verdict::bad("connection closed, response incomplete"));
     }
 
 private:
@@ -109,7 +109,7 @@ private:
         return plan_.version_2 ? "not a valid HTTP/2 response: " : "not a valid HTTP response: ";
     }
 
-    [[nodiscard]] std::optional<Verdict> judge() {
+    [[nodiscard]] std::optional<Verdict> evaluate() {
         if (!exchange_->has_header() || exchange_->status() < 200) return std::nullopt;
         if (!is_accepted())
             return Verdict::bad(fmt::format("expected {}, got {}", plan_.accepted_text, exchange_->status()));
@@ -117,11 +117,11 @@ private:
         if (!text_found_) text_found_ = is_text_found();
         const bool is_end = finished_ || exchange_->is_complete();
         if (!is_end && (!text_found_ || plan_.body_regex)) return std::nullopt;
-        return judge_body();
+        return evaluate_body();
     }
 
-    // Judges the body. No more of it will come.
-    [[nodiscard]] Verdict judge_body() const {
+    // Evaluates the body. No more of it will come.
+    [[nodiscard]] Verdict evaluate_body() const {
         if (!text_found_) return missing_text();
         if (!plan_.body_regex) return Verdict::good(fmt::format("got {} with the expected text", exchange_->status()));
         switch (plan_.body_regex->search(exchange_->body())) {
@@ -136,7 +136,7 @@ private:
     }
 
     [[nodiscard]] Verdict endless() const {
-        if (exchange_->has_header() && plan_.wants_body()) return judge_body();
+        if (exchange_->has_header() && plan_.wants_body()) return evaluate_body();
         return Verdict::bad("more than 512 KiB without an end");
     }
 

@@ -116,13 +116,13 @@ std::string plain_header(unsigned status, const BodyLength& body) {
 
 }  // namespace
 
-Http1Exchange::Http1Exchange(std::string request, bool keep_body)
-    : request_(std::move(request)), keep_body_(keep_body), body_(std::make_unique<BodyParser>()) {}
+Http1Exchange::Http1Exchange(std::string request, bool stores_body)
+    : request_(std::move(request)), stores_body_(stores_body), body_(std::make_unique<BodyParser>()) {}
 
 Http1Exchange::~Http1Exchange() = default;
 
 bool Http1Exchange::is_complete() const {
-    return has_header_ && (!keep_body_ || body_->is_done() || body_->body.size() == kMaxBody);
+    return has_header_ && (!stores_body_ || body_->is_done() || body_->body.size() == kMaxBody);
 }
 const std::string& Http1Exchange::body() const {
     return body_->body;
@@ -174,7 +174,7 @@ bool Http1Exchange::take_header(std::size_t size) {
     if (*status / 100 == 1 && *status != 101) return ++interim_ <= 8 || refuse("more than 8 interim responses");
     status_ = *status;
     has_header_ = true;
-    if (keep_body_) pending_.insert(0, plain_header(status_, read_fields(header)));
+    if (stores_body_) pending_.insert(0, plain_header(status_, read_fields(header)));
     return true;
 }
 
@@ -198,7 +198,7 @@ bool Http1Exchange::finish() {
     return true;
 }
 
-std::unique_ptr<HttpExchange> start_http1(const HttpRequest& request, std::string_view host, bool keep_body) {
+std::unique_ptr<HttpExchange> start_http1(const HttpRequest& request, std::string_view host, bool stores_body) {
     auto text = fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\n", request.method, request.path, host);
     if (!has_field(request.fields, "user-agent")) text += "User-Agent: lvsd\r\n";
     if (!has_field(request.fields, "accept")) text += "Accept: */*\r\n";
@@ -207,7 +207,7 @@ std::unique_ptr<HttpExchange> start_http1(const HttpRequest& request, std::strin
     const bool may_have_body = request.method != "GET" && request.method != "HEAD";
     if (may_have_body || !request.body.empty()) text += fmt::format("Content-Length: {}\r\n", request.body.size());
     text.append("Connection: close\r\n\r\n").append(request.body);
-    return std::make_unique<Http1Exchange>(std::move(text), keep_body);
+    return std::make_unique<Http1Exchange>(std::move(text), stores_body);
 }
 
 }  // namespace lvs::checkers

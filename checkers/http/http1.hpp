@@ -2,7 +2,7 @@
 //
 // HTTP/1.1 (RFC 9112): an answer read piece by piece, chunked coding removed.
 //
-// A check judges the health of a server, not its conformance. So this class parses the header leniently, and uses only
+// A check evaluates the health of a server, not its conformance. So this class parses the header leniently, and uses only
 // the status and the length of the body. Lines can end in LF alone (2.2), and a server can send a length with a chunked
 // body (6.3). The parser of Boost.Beast, which does no I/O, reads the body. Only http1.cpp includes Beast.
 #pragma once
@@ -15,8 +15,8 @@ namespace lvs::checkers {
 
 class Http1Exchange final : public HttpExchange {
 public:
-    // Without `keep_body` the answer is complete after its header.
-    Http1Exchange(std::string request, bool keep_body);
+    // Without `stores_body` the answer is complete after its header.
+    Http1Exchange(std::string request, bool stores_body);
     ~Http1Exchange() override;
 
     [[nodiscard]] std::string take_output() override { return std::exchange(request_, {}); }
@@ -35,7 +35,7 @@ private:
     [[nodiscard]] std::optional<std::size_t> header_size();
 
     std::string request_;
-    bool keep_body_;
+    bool stores_body_;
     bool has_header_ = false;
     unsigned status_ = 0;
     unsigned interim_ = 0;

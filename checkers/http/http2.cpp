@@ -43,7 +43,7 @@ struct Http2Exchange::Callbacks {
     static int on_data(nghttp2_session* /*session*/, std::uint8_t /*flags*/, std::int32_t /*stream*/,
                        const std::uint8_t* data, std::size_t size, void* user) {
         auto& out = self(user);
-        if (out.keep_body_) out.body_.append(text_of(data, std::min(size, kMaxBody - out.body_.size())));
+        if (out.stores_body_) out.body_.append(text_of(data, std::min(size, kMaxBody - out.body_.size())));
         return 0;
     }
 
@@ -119,8 +119,8 @@ struct Http2Exchange::Callbacks {
 };
 
 Http2Exchange::Http2Exchange(const HttpRequest& request, std::string_view authority, std::string_view scheme,
-                             bool keep_body)
-    : request_body_(request.body), keep_body_(keep_body) {
+                             bool stores_body)
+    : request_body_(request.body), stores_body_(stores_body) {
     LVS_ASSERT(nghttp2_session_client_new2(&session_, Callbacks::table(), this, Callbacks::options()) == 0);
     constexpr std::array<nghttp2_settings_entry, 3> kSettings{{{NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
                                                                {NGHTTP2_SETTINGS_HEADER_TABLE_SIZE, 0},
@@ -218,8 +218,8 @@ void Http2Exchange::explain(std::string_view text) {
 }
 
 std::unique_ptr<HttpExchange> start_http2(const HttpRequest& request, std::string_view authority,
-                                          std::string_view scheme, bool keep_body) {
-    return std::make_unique<Http2Exchange>(request, authority, scheme, keep_body);
+                                          std::string_view scheme, bool stores_body) {
+    return std::make_unique<Http2Exchange>(request, authority, scheme, stores_body);
 }
 
 }  // namespace lvs::checkers

@@ -14,7 +14,7 @@ namespace lvs::checkers {
 class Http2Exchange final : public HttpExchange {
 public:
     // `scheme` is "http" or "https".
-    Http2Exchange(const HttpRequest& request, std::string_view authority, std::string_view scheme, bool keep_body);
+    Http2Exchange(const HttpRequest& request, std::string_view authority, std::string_view scheme, bool stores_body);
     ~Http2Exchange() override;
 
     [[nodiscard]] std::string take_output() override;
@@ -43,7 +43,7 @@ private:
     std::string output_;
     std::string request_body_;
     std::size_t request_sent_ = 0;
-    bool keep_body_;
+    bool stores_body_;
     bool has_header_ = false;
     bool complete_ = false;
     unsigned status_ = 0;

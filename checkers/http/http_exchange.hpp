@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // One HTTP request and its answer, independent of the HTTP version. The result is a status and the beginning of the body.
-// http1.hpp and http2.hpp implement the versions; http.cpp and grpc.cpp judge the answer.
+// http1.hpp and http2.hpp implement the versions; http.cpp and grpc.cpp evaluate the answer.
 //
 // Both versions accept a header of at most 16 KiB, keep the first 64 KiB of the body, and skip interim (1xx) answers.
 #pragma once
@@ -58,11 +58,11 @@ private:
     std::string error_;
 };
 
-// `keep_body`: store the body for body().
+// `stores_body`: store the body for body().
 [[nodiscard]] std::unique_ptr<HttpExchange> start_http1(const HttpRequest& request, std::string_view host,
-                                                        bool keep_body);
+                                                        bool stores_body);
 // Field names are in lower case; `scheme` is "http" or "https".
 [[nodiscard]] std::unique_ptr<HttpExchange> start_http2(const HttpRequest& request, std::string_view authority,
-                                                        std::string_view scheme, bool keep_body);
+                                                        std::string_view scheme, bool stores_body);
 
 }  // namespace lvs::checkers

@@ -19,7 +19,7 @@ struct WorkerClient::Slot {
     std::optional<runner::Runner::WatchId> watch;
     std::optional<runner::WatchedFile> file;  // the file's last content
     bool has_command = false;                 // its command runs, or waits in the runner
-    Remembered* memory = nullptr;
+    SavedResult* memory = nullptr;
     Time since{};  // earlier results belong to another check that had this slot
 
     [[nodiscard]] Transport transport() {
@@ -98,7 +98,7 @@ void WorkerClient::use_memory(Results& memory) {
     memory.clear();
 }
 
-void WorkerClient::remember(const Slot& slot) {
+void WorkerClient::save_result(const Slot& slot) {
     const auto& last = slot.info.last;
     if (slot.memory == nullptr || last.is_assumed) return;
     *slot.memory = {identity(slot.spec), last.at, last.state, last.advice, last.weight_percent};
@@ -207,7 +207,7 @@ std::uint32_t WorkerClient::take_slot(const CheckSpec& spec, const Transition& i
                 .reason = {reason.data(), ::strnlen(reason.data(), reason.size())}};
     }
     if (memory_ != nullptr) slot->memory = &(*memory_->at(number) = {});
-    remember(*slot);
+    save_result(*slot);
     slot_of_[&slot->spec] = number;
     slots_[number] = std::move(slot);
     return number;
@@ -223,7 +223,7 @@ void WorkerClient::release_unused(const std::unordered_map<CheckId, std::uint32_
         auto& slot = slots_[number];
         if (!slot || !slot->users.empty()) continue;
         slot_of_.erase(&slot->spec);
-        let_go(*slot);
+        release_runner(*slot);
         if (slot->memory != nullptr) *slot->memory = {};
         slot.reset();
         free_slots_.push_back(number);
@@ -320,8 +320,8 @@ void WorkerClient::on_ask(std::size_t worker, const wire::Ask& ask) {
         if (!slot) continue;
         const auto transport = slot->transport();
         if (transport == Transport::command) run_command(static_cast<std::uint32_t>(number), *slot);
-        if (transport == Transport::file) tell_file(static_cast<std::uint32_t>(number), *slot);
-        if (!needs_made_socket(slot->spec, transport)) continue;
+        if (transport == Transport::file) send_file(static_cast<std::uint32_t>(number), *slot);
+        if (!needs_privileged_socket(slot->spec, transport)) continue;
         if (const int error = callbacks_.refuse_socket ? callbacks_.refuse_socket(slot->spec) : 0; error != 0) {
             answer.answers.push_back({id, static_cast<std::uint16_t>(error)});
             continue;
@@ -361,7 +361,7 @@ void WorkerClient::run_command(std::uint32_t number, Slot& slot) {
     runner_->run(key_of(slot.spec), std::move(command), std::move(done));
 }
 
-void WorkerClient::tell_file(std::uint32_t number, Slot& slot) {
+void WorkerClient::send_file(std::uint32_t number, Slot& slot) {
     if (!runner_) return;
     const auto workers = static_cast<std::uint32_t>(workers_.size());
     if (slot.watch) {
@@ -373,12 +373,12 @@ void WorkerClient::tell_file(std::uint32_t number, Slot& slot) {
         runner_->watch(slot.plan->file(), [self = std::weak_ptr(self_), this, number](const runner::WatchedFile& file) {
             if (self.expired()) return;
             slots_[number]->file = file;
-            tell_file(number, *slots_[number]);
+            send_file(number, *slots_[number]);
         });
 }
 
 // Ends the command and the file watch of a slot that will be removed.
-void WorkerClient::let_go(Slot& slot) const {
+void WorkerClient::release_runner(Slot& slot) const {
     if (!runner_ || !slot.plan) return;
     if (slot.plan->transport() == Transport::command) runner_->cancel(key_of(slot.spec));
     if (slot.watch) runner_->unwatch(*slot.watch);
@@ -392,7 +392,7 @@ WorkerClient::Slot* WorkerClient::slot_from(std::size_t worker, CheckId wire_id,
 
 void WorkerClient::on_change(std::size_t worker, Transition change) {
     auto* slot = slot_from(worker, change.id, change.at);
-    if (!slot || change.state == Health::unknown || says_the_same(change, slot->info.last)) return;
+    if (!slot || change.state == Health::unknown || is_same_result(change, slot->info.last)) return;
     take_change(*slot, std::move(change));
 }
 
@@ -401,7 +401,7 @@ void WorkerClient::take_change(Slot& slot, Transition change) {
     if (info.history.size() == kHistory) info.history.erase(info.history.begin());
     info.history.push_back(change);
     info.last = change;
-    remember(slot);
+    save_result(slot);
     const auto users = slot.users;  // a callback may call configure()
     for (const auto id : users) {
         change.id = id;
@@ -427,7 +427,7 @@ void WorkerClient::on_status(std::size_t worker, Status status) {
     auto* slot = slot_from(worker, wire_id, status.at);
     if (!slot) return;
     slot->info.status = status;
-    if (slot->info.last.is_assumed || !says_the_same(status, slot->info.last)) confirm(*slot, status);
+    if (slot->info.last.is_assumed || !is_same_result(status, slot->info.last)) confirm(*slot, status);
     slot = slot_from(worker, wire_id, status.at);
     if (!slot || !callbacks_.on_status) return;
     const auto users = slot->users;

@@ -44,7 +44,7 @@ struct CheckInfo {
 };
 
 // The last change of a check, for the next process.
-struct Remembered {
+struct SavedResult {
     static constexpr std::uint64_t kFormat = 1;
     static constexpr std::size_t kCapacity = wire::kMaxChecks;
     std::uint64_t identity = 0;
@@ -54,7 +54,7 @@ struct Remembered {
     std::optional<std::uint16_t> weight_percent{};
     std::array<char, 104> reason{};  // truncated, padded with NUL
 };
-using Results = SharedTable<Remembered>;
+using Results = SharedTable<SavedResult>;
 
 class WorkerClient {
 public:
@@ -120,8 +120,8 @@ private:
     [[nodiscard]] Result<void> on_message(std::size_t worker, const wire::FromWorker& message);
     void on_ask(std::size_t worker, const wire::Ask& ask);
     void run_command(std::uint32_t number, Slot& slot);
-    void tell_file(std::uint32_t number, Slot& slot);
-    void let_go(Slot& slot) const;
+    void send_file(std::uint32_t number, Slot& slot);
+    void release_runner(Slot& slot) const;
     void on_change(std::size_t worker, Transition change);
     void take_change(Slot& slot, Transition change);
     void confirm(Slot& slot, const Status& status);
@@ -130,7 +130,7 @@ private:
     [[nodiscard]] Slots add_slots(const std::vector<const CheckSpec*>& missing,
                                   std::unordered_map<CheckId, std::uint32_t>& wanted);
     [[nodiscard]] std::uint32_t take_slot(const CheckSpec& spec, const Transition& inherited);
-    void remember(const Slot& slot);
+    void save_result(const Slot& slot);
     void release_unused(const std::unordered_map<CheckId, std::uint32_t>& wanted);
     void send_puts(const Slots& numbers);
     void send_drops(const Slots& numbers);
@@ -142,8 +142,8 @@ private:
     bool is_started_ = false;
     runner::Runner* runner_ = nullptr;
     Results* memory_ = nullptr;
-    std::unordered_map<std::uint64_t, Remembered> former_;  // by identity
-    std::shared_ptr<WorkerClient*> self_;                   // the runner's callbacks hold it weakly
+    std::unordered_map<std::uint64_t, SavedResult> former_;  // by identity
+    std::shared_ptr<WorkerClient*> self_;                    // the runner's callbacks hold it weakly
     std::vector<std::unique_ptr<Supervisor>> workers_;
     std::vector<std::unique_ptr<Slot>> slots_;
     std::vector<std::uint32_t> free_slots_;

@@ -30,16 +30,16 @@ constexpr Duration kAskAgain = std::chrono::milliseconds(100);
 
 // While runs are under way, the driver polls its sockets at least this often. If a poll comes much later, this process
 // had no processor time or was overloaded. That delay does not count against the servers.
-constexpr Duration kLook = std::chrono::milliseconds(50);
+constexpr Duration kPollInterval = std::chrono::milliseconds(50);
 // How often one run can get more time because data arrived during such a delay. Without this limit, a server that sends
 // a byte now and then would never miss its deadline.
 constexpr int kMostGraces = 4;
 // A run that lasts this many times its timeout ends as unchecked.
-constexpr int kMostPatience = 30;
+constexpr int kMaxExtensions = 30;
 
 // The part of a pause between two polls that does not count for a deadline.
 Duration missed_in(Duration pause) {
-    return pause > 2 * kLook ? pause - kLook : Duration::zero();
+    return pause > 2 * kPollInterval ? pause - kPollInterval : Duration::zero();
 }
 
 std::uint64_t tag_of(std::uint32_t slot, std::uint32_t run) {
@@ -86,7 +86,7 @@ struct Driver::Check {
           timeout(spec.timeout),
           fast_interval(spec.fast_interval == Duration::zero() ? spec.interval : spec.fast_interval) {
         if (spec.source) binding = std::make_unique<Binding>(Binding{spec.source});
-        if (needs_made_socket(spec, plan->transport())) privileged = std::make_unique<PrivilegedSocket>();
+        if (needs_privileged_socket(spec, plan->transport())) privileged = std::make_unique<PrivilegedSocket>();
         last.weight_percent = spec.initial_weight_percent;
         last.advice = spec.initial_advice;
     }
@@ -222,14 +222,14 @@ void Driver::refuse(CheckId id, int error_number, Time now) {
     timers_.set(static_cast<std::uint32_t>(id), std::max(now, check->due - kAskAhead));
 }
 
-void Driver::tell(CheckId id, const runner::CommandEnd& end, Time now) {
+void Driver::deliver(CheckId id, const runner::CommandEnd& end, Time now) {
     auto* check = find(id);
     if (!check || !check->run || check->plan->transport() != Transport::command) return;
     auto verdict = check->run->on_command(end);
     finish(*check, std::move(verdict), now);
 }
 
-void Driver::tell(CheckId id, const runner::WatchedFile& file, Time now) {
+void Driver::deliver(CheckId id, const runner::WatchedFile& file, Time now) {
     auto* check = find(id);
     if (!check || check->plan->transport() != Transport::file) return;
     if (!check->run) begin(*check, now);
@@ -335,14 +335,14 @@ void Driver::change_watch(int fd, std::uint32_t events) const {
 
 void Driver::poll(Time until) {
     const auto next = std::min(until, timers_.next().value_or(until));
-    const auto longest = running_ != 0 ? kLook : std::chrono::minutes(1);
+    const auto longest = running_ != 0 ? kPollInterval : std::chrono::minutes(1);
     // Whole milliseconds, rounded up: starts that are close together share a wakeup.
     const auto wait = std::chrono::ceil<std::chrono::milliseconds>(
         std::clamp<Duration>(next - monotonic_now(), Duration::zero(), longest));
     std::array<epoll_event, 256> events;
     const auto count =
         epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()), static_cast<int>(wait.count()));
-    look(monotonic_now());
+    record_poll(monotonic_now());
     for (int i = 0; i < count; ++i)
         on_event(events.at(static_cast<std::size_t>(i)).data.u64, events.at(static_cast<std::size_t>(i)).events);
     for (int i = 0; i < kStartsPerPoll; ++i) {
@@ -354,8 +354,8 @@ void Driver::poll(Time until) {
 }
 
 // Adds the delay of this poll to missed_.
-void Driver::look(Time now) {
-    const auto missed = missed_in(now - std::exchange(looked_, now));
+void Driver::record_poll(Time now) {
+    const auto missed = missed_in(now - std::exchange(polled_, now));
     is_behind_ = missed != Duration::zero();
     missed_ += missed;
 }
@@ -363,12 +363,12 @@ void Driver::look(Time now) {
 // Returns the deadline of a run, extended by the delays of polls. If the run had an event right after such a delay, the
 // server gets time to answer again.
 Time Driver::deadline_of(Check& check, Time now) const {
-    const auto since_look = missed_in(now - looked_);  // the processor can be taken away in the middle of poll()
-    const auto deadline = check.started + check.timeout + missed_ + since_look - check.missed_before;
+    const auto since_poll = missed_in(now - polled_);  // the processor can be taken away in the middle of poll()
+    const auto deadline = check.started + check.timeout + missed_ + since_poll - check.missed_before;
     const bool is_missed = deadline <= now;
-    if (!is_missed || !is_behind_ || check.heard != looked_ || check.graces == kMostGraces) return deadline;
+    if (!is_missed || !is_behind_ || check.heard != polled_ || check.graces == kMostGraces) return deadline;
     ++check.graces;
-    return now + kLook;
+    return now + kPollInterval;
 }
 
 void Driver::on_event(std::uint64_t tag, std::uint32_t events) {
@@ -379,7 +379,7 @@ void Driver::on_event(std::uint64_t tag, std::uint32_t events) {
     // An event of a run that ended earlier in the same round is stale.
     auto* check = find(CheckId{static_cast<std::uint32_t>(tag)});
     if (!check || !check->run || check->run_number != tag >> 32U) return;
-    check->heard = looked_;
+    check->heard = polled_;
     if (auto verdict = check->run->on_event(events)) finish(*check, *std::move(verdict), monotonic_now());
 }
 
@@ -391,7 +391,7 @@ void Driver::on_timer(std::uint32_t slot, Time now) {
         const auto deadline = deadline_of(check, now);
         if (deadline <= now)
             finish(check, check.run->on_deadline(check.timeout), now);
-        else if (now - check.started < kMostPatience * check.timeout)
+        else if (now - check.started < kMaxExtensions * check.timeout)
             timers_.set(slot, deadline);
         else
             finish(check, Verdict::skipped("not checked: this host has too little processor time"), now);

@@ -38,7 +38,7 @@ public:
     };
 
     // on_change: the check's state or weight has changed. on_ask: the check needs a socket from the daemon, or the
-    // result of its command or file. Answer with give(), refuse() or tell(). Both callbacks may call only the driver's
+    // result of its command or file. Answer with give(), refuse() or deliver(). Both callbacks may call only the driver's
     // queries.
     explicit Driver(std::function<void(CheckId)> on_change, std::function<void(CheckId)> on_ask = {});
     ~Driver();
@@ -58,8 +58,8 @@ public:
     // These answer on_ask. The driver ignores an answer that it did not request.
     void give(CheckId id, Fd socket, Time now);
     void refuse(CheckId id, int error_number, Time now);
-    void tell(CheckId id, const runner::CommandEnd& end, Time now);
-    void tell(CheckId id, const runner::WatchedFile& file, Time now);  // also accepted without a request
+    void deliver(CheckId id, const runner::CommandEnd& end, Time now);
+    void deliver(CheckId id, const runner::WatchedFile& file, Time now);  // also accepted without a request
 
     // Watches one file descriptor for the owner of the driver. events: EPOLLIN, EPOLLOUT.
     [[nodiscard]] Result<void> watch(int fd, std::uint32_t events, std::function<void(std::uint32_t)> handler);
@@ -89,7 +89,7 @@ private:
     void finish(Check& check, Verdict verdict, Time now);
     void conclude(Check& check, Verdict verdict, Time now);
     void arm(Check& check, Time now);
-    void look(Time now);
+    void record_poll(Time now);
     [[nodiscard]] Time deadline_of(Check& check, Time now) const;
     void hurry(Check& check, Time now);
     void on_event(std::uint64_t tag, std::uint32_t events);
@@ -104,7 +104,7 @@ private:
     std::map<wire::Bytes, std::weak_ptr<const Plan>> plans_;
     std::size_t sweep_plans_at_ = 64;
     Time next_first_{};
-    Time looked_{};           // when the sockets were last polled
+    Time polled_{};           // when the sockets were last polled
     bool is_behind_ = false;  // that poll came too late
     Duration missed_{};       // the total time by which polls came too late
     std::uint32_t configured_ = 0;

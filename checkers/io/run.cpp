@@ -39,7 +39,7 @@ bool open_icmp_ears(int fd, Family family) {
 }
 
 // Without this option a UDP socket reports a closed port, but not a host or network that is unreachable.
-bool hear_all_errors(int fd, Family family) {
+bool enable_error_queue(int fd, Family family) {
     if (family == Family::ipv4) return set_option(fd, IPPROTO_IP, IP_RECVERR, 1);
     return set_option(fd, IPPROTO_IPV6, IPV6_RECVERR, 1);
 }
@@ -65,7 +65,7 @@ std::optional<Verdict> Run::open(const Endpoint& target, const Binding* binding,
     if (!fd_) return failed(errno);
     const linger abort_on_close{.l_onoff = 1, .l_linger = 0};
     if (type == SOCK_STREAM && plan_->closes_by_reset()) set_option(fd(), SOL_SOCKET, SO_LINGER, abort_on_close);
-    if (transport == Transport::udp && !hear_all_errors(fd(), target.address.family())) return failed(errno);
+    if (transport == Transport::udp && !enable_error_queue(fd(), target.address.family())) return failed(errno);
     if (binding && binding->source && !bind_source(fd(), *binding->source))
         return Verdict::skipped("not checked: cannot bind to the source: " + std::generic_category().message(errno));
     const bool is_icmp = transport == Transport::icmp;

@@ -16,11 +16,11 @@ namespace lvs::checkers {
 
 namespace {
 
-constexpr Duration kBeat = std::chrono::seconds(1);
+constexpr Duration kHeartbeatInterval = std::chrono::seconds(1);
 constexpr Duration kLookAtMemory = std::chrono::seconds(10);
 constexpr std::size_t kMemoryAtHand = std::size_t{2} << 20;
 constexpr Duration kAskTogether = std::chrono::milliseconds(10);
-constexpr std::uint32_t kStatusesPerBeat = 10'000;  // slots; 50,000 checks report every 5 s
+constexpr std::uint32_t kStatusesPerHeartbeat = 10'000;  // slots; 50,000 checks report every 5 s
 
 }  // namespace
 
@@ -39,9 +39,9 @@ Result<void> Worker::open(std::uint32_t max_files) {
 
 Result<void> Worker::run() {
     while (!stopped_) {
-        driver_.poll(asks_.empty() || link_full_ ? next_beat_ : std::min(next_beat_, asks_due_));
+        driver_.poll(asks_.empty() || link_full_ ? next_heartbeat_ : std::min(next_heartbeat_, asks_due_));
         std::ranges::copy(driver_.take_urgent(), std::back_inserter(urgent_));
-        if (const auto now = monotonic_now(); now >= next_beat_) beat(now);
+        if (const auto now = monotonic_now(); now >= next_heartbeat_) send_heartbeat(now);
         send_pending();
     }
     if (error_) return std::unexpected(*error_);
@@ -71,10 +71,10 @@ void Worker::receive() {
     }
     const auto message = wire::decode_to_worker({buffer.data(), static_cast<std::size_t>(size)});
     if (!message) return give_up(message.error());
-    obey(*message, sockets);
+    handle(*message, sockets);
 }
 
-void Worker::obey(const wire::ToWorker& message, std::vector<Fd>& sockets) {
+void Worker::handle(const wire::ToWorker& message, std::vector<Fd>& sockets) {
     const auto now = monotonic_now();
     if (const auto* put = std::get_if<wire::Put>(&message)) {
         for (const auto& spec : put->checks) {
@@ -87,18 +87,18 @@ void Worker::obey(const wire::ToWorker& message, std::vector<Fd>& sockets) {
             driver_.drop(id);
         }
     } else if (const auto* done = std::get_if<wire::CommandDone>(&message)) {
-        driver_.tell(done->id, done->end, now);
+        driver_.deliver(done->id, done->end, now);
     } else if (const auto* holds = std::get_if<wire::FileHolds>(&message)) {
-        driver_.tell(holds->id, holds->file, now);
+        driver_.deliver(holds->id, holds->file, now);
     } else if (const auto* urgent = std::get_if<wire::RunNow>(&message)) {
         for (const auto id : urgent->ids)
             driver_.run_now(id, now);
     } else {
-        hand_over(std::get<wire::Sockets>(message), sockets);
+        deliver_sockets(std::get<wire::Sockets>(message), sockets);
     }
 }
 
-void Worker::hand_over(const wire::Sockets& message, std::vector<Fd>& sockets) {
+void Worker::deliver_sockets(const wire::Sockets& message, std::vector<Fd>& sockets) {
     const auto now = monotonic_now();
     auto next = sockets.begin();
     for (const auto& answer : message.answers) {
@@ -125,8 +125,8 @@ bool Worker::send_asks(Time now) {
     return true;
 }
 
-void Worker::beat(Time now) {
-    next_beat_ = now + kBeat;
+void Worker::send_heartbeat(Time now) {
+    next_heartbeat_ = now + kHeartbeatInterval;
     if (link_full_) return;  // the queued messages show the daemon that the worker is alive
     const auto counters = driver_.take_counters();
     const wire::Heartbeat heartbeat{.at = now,
@@ -139,15 +139,15 @@ void Worker::beat(Time now) {
                                     .running = driver_.running(),
                                     .lag_counts = counters.lag.counts()};
     static_cast<void>(send(wire::encode(heartbeat)));
-    give_memory_back(now);
-    statuses_due_ = std::min(kStatusesPerBeat, driver_.slots());
+    trim_memory(now);
+    statuses_due_ = std::min(kStatusesPerHeartbeat, driver_.slots());
 }
 
 // Many slow connections at once need much memory. free() returns only the top of the heap to the kernel, so
 // malloc_trim() returns the rest.
-void Worker::give_memory_back(Time now) {
-    if (now < next_look_at_memory_) return;
-    next_look_at_memory_ = now + kLookAtMemory;
+void Worker::trim_memory(Time now) {
+    if (now < next_trim_) return;
+    next_trim_ = now + kLookAtMemory;
     if (mallinfo2().fordblks > kMemoryAtHand) malloc_trim(kMemoryAtHand / 2);
 }
 

@@ -22,12 +22,12 @@ public:
 private:
     void on_link(std::uint32_t events);
     void receive();
-    void obey(const wire::ToWorker& message, std::vector<Fd>& sockets);
-    void hand_over(const wire::Sockets& message, std::vector<Fd>& sockets);
+    void handle(const wire::ToWorker& message, std::vector<Fd>& sockets);
+    void deliver_sockets(const wire::Sockets& message, std::vector<Fd>& sockets);
     void ask(CheckId id);
     [[nodiscard]] bool send_asks(Time now);
-    void beat(Time now);
-    void give_memory_back(Time now);
+    void send_heartbeat(Time now);
+    void trim_memory(Time now);
     void send_pending();
     [[nodiscard]] bool send_changes();
     [[nodiscard]] bool send_urgent();
@@ -43,8 +43,8 @@ private:
     Time asks_due_{};                        // when asks_ is sent
     std::uint32_t next_status_ = 0;          // slot
     std::uint32_t statuses_due_ = 0;         // slots still to look at in this round
-    Time next_beat_{};
-    Time next_look_at_memory_{};
+    Time next_heartbeat_{};
+    Time next_trim_{};
     bool link_full_ = false;
     bool stopped_ = false;
     std::optional<Error> error_;

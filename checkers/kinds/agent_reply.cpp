@@ -55,7 +55,7 @@ Answer read_answer(std::string_view line) {
 
 }  // namespace
 
-Verdict judge_words(std::string_view line, std::string_view who) {
+Verdict evaluate_agent_reply(std::string_view line, std::string_view who) {
     const auto answer = read_answer(line);
     const auto said = fmt::format("{} says {}", who, excerpt(line));
     if (answer.advice != Advice::none) {  // the operator wants this, so it is no failure

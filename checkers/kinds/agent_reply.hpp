@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Judges a line in which an agent, a script or a file gives the state of a server, as for HAProxy's agent checks: up or
+// Evaluates a line in which an agent, a script or a file gives the state of a server, as for HAProxy's agent checks: up or
 // ready; down, fail, failed or stopped; drain; maint; a percentage of the configured weight, as in "75%". A line can
 // combine several words, separated by spaces, tabs and commas. Text after '#' is ignored.
 #pragma once
@@ -12,6 +12,6 @@
 namespace lvs::checkers {
 
 // `who`, as in "the agent", begins the reason.
-[[nodiscard]] Verdict judge_words(std::string_view line, std::string_view who);
+[[nodiscard]] Verdict evaluate_agent_reply(std::string_view line, std::string_view who);
 
 }  // namespace lvs::checkers

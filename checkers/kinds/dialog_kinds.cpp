@@ -184,7 +184,7 @@ Kind ssh_kind() {
          .keys = {},
          .servers = kSshServers,
          .port = 22,
-         .gentlest = std::chrono::seconds(2),
+         .min_interval = std::chrono::seconds(2),
          .too_often = "OpenSSH 10 refuses such clients; use a longer `interval`, or exempt this director with "
                       "PerSourcePenaltyExemptList in sshd_config"});
 }

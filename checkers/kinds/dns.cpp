@@ -104,12 +104,12 @@ private:
             case dns::Match::broken:
                 return Step::done(Verdict::bad("not a valid DNS response"));
             case dns::Match::answer:
-                return Step::done(judge(parsed.answer));
+                return Step::done(evaluate(parsed.answer));
         }
         return Step::wait();
     }
 
-    [[nodiscard]] Verdict judge(const dns::Answer& answer) const {
+    [[nodiscard]] Verdict evaluate(const dns::Answer& answer) const {
         if (answer.rcode != plan_.rcode)
             return Verdict::bad(
                 fmt::format("expected {}, got {}", dns::rcode_name(plan_.rcode), dns::rcode_name(answer.rcode)));
@@ -117,9 +117,9 @@ private:
         const auto& records = answer.records;
         if (std::find(records.begin(), records.end(), plan_.answer) != records.end())
             return Verdict::good("got " + excerpt(plan_.answer));
-        if (records.empty() || answer.is_cut)
+        if (records.empty() || answer.is_truncated)
             return Verdict::bad(fmt::format("expected {}, got {}", excerpt(plan_.answer),
-                                            answer.is_cut ? "a truncated response" : "no such record"));
+                                            answer.is_truncated ? "a truncated response" : "no such record"));
         return Verdict::bad(fmt::format("expected {}, got {}", excerpt(plan_.answer), excerpt(records.front())));
     }
 

@@ -197,7 +197,8 @@ Parsed parse_answer(std::span<const std::uint8_t> bytes, std::span<const std::ui
     in.skip(4);
     if (!in.ok()) return {.match = Match::broken, .answer = {}};
     if (id != asked.number16() || (flags & 0x8000U) == 0) return {.match = Match::other, .answer = {}};
-    Answer answer{.is_cut = (flags & 0x0200U) != 0, .rcode = static_cast<std::uint8_t>(flags & 0x0fU), .records = {}};
+    Answer answer{
+        .is_truncated = (flags & 0x0200U) != 0, .rcode = static_cast<std::uint8_t>(flags & 0x0fU), .records = {}};
     asked.skip(kHeader - 2);
     const auto name = asked.name();
     const auto type = asked.number16();
@@ -210,8 +211,8 @@ Parsed parse_answer(std::span<const std::uint8_t> bytes, std::span<const std::ui
     if (!same) return {.match = Match::other, .answer = {}};
     for (unsigned i = 0; i < std::min<unsigned>(answers, kMaxRecords) && in.ok(); ++i)
         read_record(in, static_cast<RecordType>(type), answer);
-    if (!in.ok() && !answer.is_cut) return {.match = Match::broken, .answer = {}};
-    answer.is_cut = answer.is_cut || answers > kMaxRecords;
+    if (!in.ok() && !answer.is_truncated) return {.match = Match::broken, .answer = {}};
+    answer.is_truncated = answer.is_truncated || answers > kMaxRecords;
     return {.match = Match::answer, .answer = std::move(answer)};
 }
 

@@ -32,7 +32,7 @@ enum class RecordType : std::uint16_t {
                                                                     RecordType type);
 
 struct Answer {
-    bool is_cut = false;  // the TC flag: the answer is truncated
+    bool is_truncated = false;  // the TC flag: the answer is truncated
     std::uint8_t rcode = 0;
     std::vector<std::string> records;  // for the queried type: an address, a name, "10 mail.example.org", a text
 };

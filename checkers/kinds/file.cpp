@@ -49,7 +49,7 @@ public:
         if (file.error != 0)
             return Verdict::skipped("not checked: cannot read the file: " +
                                     std::generic_category().message(file.error));
-        return judge_words(std::string_view(file.text).substr(0, file.text.find_first_of("\r\n")), "the file");
+        return evaluate_agent_reply(std::string_view(file.text).substr(0, file.text.find_first_of("\r\n")), "the file");
     }
 
 private:

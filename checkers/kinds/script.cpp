@@ -85,16 +85,16 @@ public:
         }
         if (end.number != 0) return Verdict::bad("the script " + to_string(end) + said(end));
         const auto line = first_line(end.output);
-        if (plan_.weight == Source::output && !line.empty()) return judge_first_line(line);
+        if (plan_.weight == Source::output && !line.empty()) return evaluate_first_line(line);
         return Verdict::good("the script succeeded" + said(end));
     }
 
 private:
     // The missing part of a cut line could say "down". Only a comment may be cut.
-    static Verdict judge_first_line(std::string_view line) {
+    static Verdict evaluate_first_line(std::string_view line) {
         if (line.ends_with(runner::CommandEnd::kCut) && !line.contains('#'))
             return Verdict::bad("expected a first line of at most 512 bytes, got " + excerpt(line));
-        return judge_words(line, "the script");
+        return evaluate_agent_reply(line, "the script");
     }
     static std::string said(const runner::CommandEnd& end) {
         const auto line = last_line(end.errors.empty() ? end.output : end.errors);

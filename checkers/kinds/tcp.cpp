@@ -10,7 +10,7 @@ namespace lvs::checkers {
 
 namespace {
 
-constexpr std::size_t kMaxLook = 16384;  // bytes searched for `expect`
+constexpr std::size_t kMaxSearched = 16384;  // bytes searched for `expect`
 
 constexpr std::array<std::string_view, 2> kCloses{"reset", "fin"};
 
@@ -60,10 +60,10 @@ public:
     Step on_data(std::span<const std::uint8_t> bytes) override {
         if (plan_.expect.empty()) return Step::done(Verdict::good("connected, answered"));
         const auto searched = seen_.size() < plan_.expect.size() ? 0 : seen_.size() - plan_.expect.size() + 1;
-        seen_ += as_text(bytes.first(std::min(bytes.size(), kMaxLook - seen_.size())));
+        seen_ += as_text(bytes.first(std::min(bytes.size(), kMaxSearched - seen_.size())));
         if (seen_.find(plan_.expect, searched) != std::string::npos)
             return Step::done(Verdict::good("got the expected text"));
-        if (seen_.size() == kMaxLook) return Step::done(Verdict::bad(wrong_answer("in the first 16 KiB")));
+        if (seen_.size() == kMaxSearched) return Step::done(Verdict::bad(wrong_answer("in the first 16 KiB")));
         return Step::wait();
     }
 

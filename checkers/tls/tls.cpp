@@ -139,7 +139,7 @@ public:
         const auto* connection =
             static_cast<SSL*>(X509_STORE_CTX_get_ex_data(verification, SSL_get_ex_data_X509_STORE_CTX_idx()));
         const auto demand = static_cast<const TlsProbe*>(SSL_get_app_data(connection))->demand();
-        return known_chains().judge(verification, demand, wall_clock()) ? 1 : 0;
+        return known_chains().verify(verification, demand, wall_clock()) ? 1 : 0;
     }
 
     Step on_connected() override { return step(handshake()); }
@@ -197,8 +197,8 @@ private:
         }
         shaken_ = true;
         if (const auto end = end_of(SSL_get0_peer_certificate(connection_.get()))) not_after_ = end;
-        if (auto trouble = judge_certificate()) return with_days(*std::move(trouble));
-        if (auto trouble = judge_protocol()) return with_days(*std::move(trouble));
+        if (auto trouble = evaluate_certificate()) return with_days(*std::move(trouble));
+        if (auto trouble = evaluate_protocol()) return with_days(*std::move(trouble));
         trusted_ = true;
         if (!inner_)
             return with_days(Verdict::good(fmt::format("{} handshake done", SSL_get_version(connection_.get()))));
@@ -239,7 +239,7 @@ private:
                reason == SSL_R_TLSV1_ALERT_INSUFFICIENT_SECURITY;
     }
 
-    [[nodiscard]] std::optional<Verdict> judge_certificate() const {
+    [[nodiscard]] std::optional<Verdict> evaluate_certificate() const {
         const auto days = not_after_ ? days_until(*not_after_) : 0;
         if (plan_.verify) {
             const auto result = SSL_get_verify_result(connection_.get());
@@ -256,7 +256,7 @@ private:
         return std::nullopt;
     }
 
-    [[nodiscard]] std::optional<Verdict> judge_protocol() const {
+    [[nodiscard]] std::optional<Verdict> evaluate_protocol() const {
         if (!plan_.alpn_required) return std::nullopt;
         const std::uint8_t* chosen = nullptr;
         unsigned size = 0;

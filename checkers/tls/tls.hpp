@@ -5,7 +5,7 @@
 //   tls_context   makes the SSL_CTX that all runs of a check share from keys and certificates
 //   tls_chains    keeps the certificates of servers, so that they are not decoded and verified again
 //   tls_sessions  keeps sessions, so that later handshakes with the same server are cheaper
-//   tls           the plan and its probe: handshake, judgement, then the inner probe's bytes
+//   tls           the plan and its probe: handshake, verification, then the inner probe's bytes
 //
 // Certificates are verified unless `verify = false` is set. The check trusts the configured authorities or else the
 // system's, and expects the server's name or else its address. It evaluates the result after the handshake and before

@@ -89,7 +89,7 @@ std::optional<std::time_t> end_of(const X509* certificate) {
     return timegm(&parts);
 }
 
-bool TlsChains::judge(X509_STORE_CTX* verification, std::string_view demand, std::time_t now) {
+bool TlsChains::verify(X509_STORE_CTX* verification, std::string_view demand, std::time_t now) {
     stop_skipping_keys();
     auto* chain = find_or_decode(X509_STORE_CTX_get0_untrusted(verification), demand);
     if (!chain) {

@@ -4,7 +4,7 @@
 //
 // OpenSSL 3.0 needs longer to decode the public key of one certificate than for all the arithmetic of a handshake.
 // Decoding cannot be turned off, but OpenSSL accepts a certificate whose key it cannot decode. So lvsd lets it read the
-// server's certificates in a library context without algorithms, and TlsChains::judge() replaces them with cached,
+// server's certificates in a library context without algorithms, and TlsChains::verify() replaces them with cached,
 // complete copies. OpenSSL then checks the server's signature with the key of the copy, in every handshake. Without the
 // copy the handshake fails.
 //
@@ -25,10 +25,10 @@
 
 namespace lvs::checkers {
 
-// Connections of this context read certificates without their keys. Its verify callback must call TlsChains::judge().
+// Connections of this context read certificates without their keys. Its verify callback must call TlsChains::verify().
 void skip_certificate_keys(SSL_CTX* context);
 // Restores OpenSSL's default library context. Call it after OpenSSL has read input, because a malformed message ends
-// the handshake before judge() can do so.
+// the handshake before verify() can do so.
 void stop_skipping_keys();
 // Call it after a failed handshake. Returns true if OpenSSL failed because a key was skipped; from then on no key is
 // skipped. So a release of OpenSSL that ignores the copies makes checks slower, but does not make servers fail.
@@ -41,7 +41,7 @@ public:
     explicit TlsChains(std::size_t max_memory = kMaxMemory) : max_memory_(max_memory) {}
     // Replaces X509_verify_cert(). `demand` is a cache key for the authorities and the name in `verification`.
     // If it is empty, the chain is not verified.
-    [[nodiscard]] bool judge(X509_STORE_CTX* verification, std::string_view demand, std::time_t now);
+    [[nodiscard]] bool verify(X509_STORE_CTX* verification, std::string_view demand, std::time_t now);
     [[nodiscard]] std::size_t memory() const { return memory_; }  // an estimate, in bytes
 
 private:

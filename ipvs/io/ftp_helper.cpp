@@ -48,27 +48,27 @@ std::string helper_trouble(std::string_view listed, const std::vector<std::uint1
         *lacking, fmt::join(wanted, ","));
 }
 
-Helper::Helper(asio::io_context& loop, std::string list)
-    : Helper(std::move(list),
-             [&loop](std::function<void()> done) { run_modprobe(loop, "ip_vs_ftp", std::move(done)); }) {}
+FtpHelper::FtpHelper(asio::io_context& loop, std::string list)
+    : FtpHelper(std::move(list),
+                [&loop](std::function<void()> done) { run_modprobe(loop, "ip_vs_ftp", std::move(done)); }) {}
 
-std::string Helper::look(const std::vector<std::uint16_t>& ports) const {
+std::string FtpHelper::read_trouble(const std::vector<std::uint16_t>& ports) const {
     return helper_trouble(read_file(list_).value_or(""), ports);
 }
 
-void Helper::keep(const std::vector<std::uint16_t>& ports, std::function<void(const std::string&)> tell) {
+void FtpHelper::reconcile(const std::vector<std::uint16_t>& ports, std::function<void(const std::string&)> report) {
     if (is_loading_) return;
-    if (look(ports).empty()) {
-        told_.clear();
+    if (read_trouble(ports).empty()) {
+        reported_.clear();
         return;
     }
     is_loading_ = true;
-    load_([this, alive = std::weak_ptr(alive_), ports, tell = std::move(tell)] {
+    load_([this, alive = std::weak_ptr(alive_), ports, report = std::move(report)] {
         if (alive.expired()) return;
         is_loading_ = false;
-        auto trouble = look(ports);
-        if (!trouble.empty() && trouble != told_) tell(trouble);
-        told_ = std::move(trouble);
+        auto trouble = read_trouble(ports);
+        if (!trouble.empty() && trouble != reported_) report(trouble);
+        reported_ = std::move(trouble);
     });
 }
 

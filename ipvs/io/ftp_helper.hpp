@@ -23,22 +23,22 @@ namespace lvs::ipvs {
 // content of /proc/net/ip_vs_app.
 [[nodiscard]] std::string helper_trouble(std::string_view listed, const std::vector<std::uint16_t>& ports);
 
-class Helper {
+class FtpHelper {
 public:
     using Load = std::function<void(std::function<void()> done)>;
 
-    explicit Helper(asio::io_context& loop, std::string list = "/proc/net/ip_vs_app");
-    Helper(std::string list, Load load) : list_(std::move(list)), load_(std::move(load)) {}
+    explicit FtpHelper(asio::io_context& loop, std::string list = "/proc/net/ip_vs_app");
+    FtpHelper(std::string list, Load load) : list_(std::move(list)), load_(std::move(load)) {}
 
-    // Call it after IPVS is loaded, and then periodically. It passes a lasting error to `tell` only once.
-    void keep(const std::vector<std::uint16_t>& ports, std::function<void(const std::string&)> tell);
+    // Call it after IPVS is loaded, and then periodically. It passes a lasting error to `report` only once.
+    void reconcile(const std::vector<std::uint16_t>& ports, std::function<void(const std::string&)> report);
 
 private:
-    [[nodiscard]] std::string look(const std::vector<std::uint16_t>& ports) const;
+    [[nodiscard]] std::string read_trouble(const std::vector<std::uint16_t>& ports) const;
 
     std::string list_;
     Load load_;
-    std::string told_;
+    std::string reported_;
     bool is_loading_ = false;
     std::shared_ptr<int> alive_ = std::make_shared<int>();  // modprobe may outlive this object
 };

@@ -10,20 +10,20 @@
 
 namespace lvs::ipvs {
 
-static_assert(model::kMaxBeatSize == LVSD_IPVS_BEAT_MAX_SIZE);
+static_assert(model::kMaxHeartbeatSize == LVSD_IPVS_BEAT_MAX_SIZE);
 
-void Heartbeat::look(Duration lease) {
+void Heartbeat::detect(Duration lease) {
     lease_ms_ = static_cast<std::uint32_t>(milliseconds_of(lease));
     const auto family = find_extension();
     if (family != 0 && !socket_.is_open()) {
         socket_ = open_plain_socket();
-        request_.reserve(model::kMaxBeatSize + 256);
+        request_.reserve(model::kMaxHeartbeatSize + 256);
     }
     family_ = socket_.is_open() ? family : std::uint16_t{0};
 }
 
 template <class Write>
-Heartbeat::Answer Heartbeat::ask(std::uint8_t command, const model::BeatKey& key, Write write_more) {
+Heartbeat::Answer Heartbeat::ask(std::uint8_t command, const model::HeartbeatKey& key, Write write_more) {
     auto family = family_.load();
     if (family == 0) return {};
     request_.clear();
@@ -43,7 +43,7 @@ Heartbeat::Answer Heartbeat::ask(std::uint8_t command, const model::BeatKey& key
     return {};
 }
 
-int Heartbeat::renew(const model::BeatKey& key, std::span<const std::uint8_t> packets,
+int Heartbeat::renew(const model::HeartbeatKey& key, std::span<const std::uint8_t> packets,
                      std::span<const std::uint8_t> mac, Duration interval) {
     const auto write = [&](codec::Writer& out) {
         out.bytes(LVSD_IPVS_ATTR_BEAT_PACKETS, packets.data(), packets.size());
@@ -54,11 +54,11 @@ int Heartbeat::renew(const model::BeatKey& key, std::span<const std::uint8_t> pa
     return ask(LVSD_IPVS_CMD_SET_BEAT, key, write).error;
 }
 
-void Heartbeat::end(const model::BeatKey& key) {
+void Heartbeat::end(const model::HeartbeatKey& key) {
     (void)ask(LVSD_IPVS_CMD_DEL_BEAT, key, [](codec::Writer&) {});
 }
 
-std::optional<Duration> Heartbeat::silence(const model::BeatKey& key) {
+std::optional<Duration> Heartbeat::silence(const model::HeartbeatKey& key) {
     return ask(LVSD_IPVS_CMD_GET_BEAT, key, [](codec::Writer&) {}).age;
 }
 

@@ -2,7 +2,7 @@
 //
 // Talks to the heartbeat of our kernel module (ipvs/kmod/vrrp_tx.c). Part of lvs_ipvs_io.
 //
-// The kernel answers a request before send() returns, so no call waits. The owner's thread calls look(), and the VRRP
+// The kernel answers a request before send() returns, so no call waits. The owner's thread calls detect(), and the VRRP
 // thread calls the rest.
 #pragma once
 
@@ -17,12 +17,12 @@ namespace lvs::ipvs {
 class Heartbeat final : public model::Heartbeat {
 public:
     // Finds out whether our module is loaded, without loading it. A `lease` of 0 turns the heartbeat off.
-    void look(Duration lease);
+    void detect(Duration lease);
 
-    [[nodiscard]] int renew(const model::BeatKey& key, std::span<const std::uint8_t> packets,
+    [[nodiscard]] int renew(const model::HeartbeatKey& key, std::span<const std::uint8_t> packets,
                             std::span<const std::uint8_t> mac, Duration interval) override;
-    void end(const model::BeatKey& key) override;
-    [[nodiscard]] std::optional<Duration> silence(const model::BeatKey& key) override;
+    void end(const model::HeartbeatKey& key) override;
+    [[nodiscard]] std::optional<Duration> silence(const model::HeartbeatKey& key) override;
     [[nodiscard]] bool is_on() const override { return family_ != 0; }
 
 private:
@@ -31,7 +31,7 @@ private:
         std::optional<Duration> age = std::nullopt;
     };
     template <class Write>
-    Answer ask(std::uint8_t command, const model::BeatKey& key, Write write_more);
+    Answer ask(std::uint8_t command, const model::HeartbeatKey& key, Write write_more);
 
     std::atomic<std::uint16_t> family_ = 0;  // the number of LVSD_IPVS; the members below are ready once it is set
     std::atomic<std::uint32_t> lease_ms_ = 0;

@@ -25,7 +25,7 @@ public:
         generation_.reset();
         session_.with_family([self = shared_from_this()](const Result<void>& found) {
             if (!found) return self->finish(std::unexpected(found.error()));
-            self->session_.has_extension() ? self->ask_generation() : self->read_table();
+            self->session_.has_extension() ? self->read_generation() : self->read_table();
         });
     }
 
@@ -36,7 +36,7 @@ private:
     void read_table() { scope_ ? read_named() : read_all(); }
 
     // Asks before reading, so the table that is read is at least as new as this generation.
-    void ask_generation() {
+    void read_generation() {
         session_.ask_extension(
             codec::encode_get_generation,
             [self = shared_from_this()](const codec::Message& message) {

@@ -25,8 +25,8 @@ Reconciler::Reconciler(asio::io_context& loop, KernelPort& kernel, StateStore& s
       events_(std::move(events)),
       machine_(options, load(store, events_)),
       timer_(loop),
-      aside_(loop),
-      patience_(loop),
+      blocking_worker_(loop),
+      store_timer_(loop),
       self_(std::make_shared<Reconciler*>(this)) {
     kernel_.watch([weak = std::weak_ptr(self_)](const Changes& changes) {
         const auto self = weak.lock();
@@ -39,7 +39,7 @@ Reconciler::Reconciler(asio::io_context& loop, KernelPort& kernel, StateStore& s
 
 // Waits until the state file is written, so that the next run can read it.
 Reconciler::~Reconciler() {
-    (void)aside_.wait(kPatience);
+    (void)blocking_worker_.wait(kStoreTimeout);
     self_.reset();
 }
 
@@ -60,15 +60,15 @@ void Reconciler::change_desired(std::map<ServiceKey, std::optional<Service>> cha
     perform(std::move(effects));
 }
 
-void Reconciler::look_at(std::set<ServiceKey> keys) {
+void Reconciler::reconcile_services(std::set<ServiceKey> keys) {
     Effects effects;
-    machine_.look_at(monotonic_now(), std::move(keys), effects);
+    machine_.reconcile_services(monotonic_now(), std::move(keys), effects);
     perform(std::move(effects));
 }
 
-void Reconciler::look_now() {
+void Reconciler::reconcile_now() {
     Effects effects;
-    machine_.look_now(monotonic_now(), effects);
+    machine_.reconcile_now(monotonic_now(), effects);
     perform(std::move(effects));
 }
 
@@ -102,12 +102,12 @@ void Reconciler::carry_out(Effect& effect) {
     if (std::holds_alternative<StoreOwned>(effect)) store();
     if (const auto* r = std::get_if<StartRead>(&effect)) read(*r);
     if (auto* a = std::get_if<StartApply>(&effect)) apply(*a);
-    if (std::holds_alternative<AskGeneration>(effect)) ask_generation();
+    if (std::holds_alternative<ReadGeneration>(effect)) read_generation();
     if (const auto* applied = std::get_if<Applied>(&effect)) events_(*applied);
     if (const auto* drifted = std::get_if<Drifted>(&effect)) events_(*drifted);
     if (const auto* troubled = std::get_if<Troubled>(&effect)) events_(*troubled);
     if (const auto* recovered = std::get_if<Recovered>(&effect)) events_(*recovered);
-    if (const auto* taken = std::get_if<TookOver>(&effect)) events_(*taken);
+    if (const auto* taken = std::get_if<Adopted>(&effect)) events_(*taken);
     if (std::holds_alternative<Stopped>(effect) && stopped_) std::exchange(stopped_, {})();
 }
 
@@ -116,7 +116,7 @@ void Reconciler::read(const StartRead& effect) {
                                    Result<Table> table, std::optional<Generation> generation) {
         const auto self = weak.lock();
         if (!self) return;
-        if (table) (*self)->events_(WasRead{monotonic_now() - begun, !scope});
+        if (table) (*self)->events_(TableRead{monotonic_now() - begun, !scope});
         Effects effects;
         // A kernel without IPVS has an empty table. After any other error the table is unknown.
         const bool is_missing = !table && table.error().code == std::errc::protocol_not_supported;
@@ -137,11 +137,11 @@ void Reconciler::apply(StartApply& effect) {
     });
 }
 
-void Reconciler::ask_generation() {
+void Reconciler::read_generation() {
     kernel_.generation([weak = std::weak_ptr(self_)](const Result<std::optional<Generation>>& generation) {
         const auto self = weak.lock();
         if (!self) return;
-        if (generation) (*self)->events_(WasAsked{});
+        if (generation) (*self)->events_(GenerationRead{});
         Effects effects;
         (*self)->machine_.on_generation(monotonic_now(), generation, effects);
         (*self)->perform(std::move(effects));
@@ -154,8 +154,8 @@ void Reconciler::store() {
     must_store_ = true;
     if (is_storing_) return;
     is_waiting_ = true;
-    patience_.expires_after(kPatience);
-    patience_.async_wait([weak = std::weak_ptr(self_)](const error_code& error) {
+    store_timer_.expires_after(kStoreTimeout);
+    store_timer_.async_wait([weak = std::weak_ptr(self_)](const error_code& error) {
         const auto self = weak.lock();
         if (!self || error || !(*self)->is_waiting_) return;
         (*self)->events_(NotStored{{std::make_error_code(std::errc::timed_out), "ipvs: the state directory"}});
@@ -167,7 +167,7 @@ void Reconciler::store() {
 void Reconciler::start_storing() {
     must_store_ = false;
     is_storing_ = true;
-    aside_.run(store_.storing(machine_.owned()), [this](const Result<void>& stored) { on_stored(stored); });
+    blocking_worker_.run(store_.storing(machine_.owned()), [this](const Result<void>& stored) { on_stored(stored); });
 }
 
 void Reconciler::on_stored(const Result<void>& stored) {
@@ -182,7 +182,7 @@ void Reconciler::on_stored(const Result<void>& stored) {
 
 void Reconciler::stop_waiting() {
     is_waiting_ = false;
-    patience_.cancel();
+    store_timer_.cancel();
     carry_out();
     arm();
 }

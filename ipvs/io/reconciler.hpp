@@ -35,9 +35,9 @@ public:
     void set_desired(Table desired);
     void set_interval(Duration interval);
     void change_desired(std::map<ServiceKey, std::optional<Service>> changes);
-    void look_now();
+    void reconcile_now();
     void want_counters() { machine_.want_counters(monotonic_now()); }
-    void look_at(std::set<ServiceKey> keys);
+    void reconcile_services(std::set<ServiceKey> keys);
     // Called whenever (part of) the kernel's table was read; the counters of table() are current only in that scope.
     // A kernel without IPVS counts as an empty table, so that drains end.
     void on_table(std::function<void(const Scope&)> handler) { on_table_ = std::move(handler); }
@@ -57,7 +57,7 @@ private:
     void carry_out(Effect& effect);
     void read(const StartRead& effect);
     void apply(StartApply& effect);
-    void ask_generation();
+    void read_generation();
     void store();
     void start_storing();
     void on_stored(const Result<void>& stored);
@@ -73,10 +73,10 @@ private:
     std::function<void(const Scope&)> on_table_;
     std::deque<Effect> effects_;  // to be carried out, in order
     bool is_carrying_out_ = false;
-    // Changes to the kernel wait until the list of our services is on disk, but at most for kPatience.
-    static constexpr Duration kPatience = std::chrono::seconds(3);
-    Aside aside_;
-    asio::steady_timer patience_;
+    // Changes to the kernel wait until the list of our services is on disk, but at most for kStoreTimeout.
+    static constexpr Duration kStoreTimeout = std::chrono::seconds(3);
+    BlockingWorker blocking_worker_;
+    asio::steady_timer store_timer_;
     bool is_storing_ = false, must_store_ = false, is_waiting_ = false;
     std::shared_ptr<Reconciler*> self_;  // handlers in flight hold it weakly; dies with this object
 };

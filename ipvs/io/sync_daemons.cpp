@@ -20,7 +20,7 @@ bool is_orphaned(const SyncDaemons& actual) {
 
 }  // namespace
 
-void SyncKeeper::keep(SyncDaemons desired) {
+void SyncDaemonReconciler::reconcile(SyncDaemons desired) {
     const bool is_new = desired != desired_;
     desired_ = std::move(desired);
     if (is_busy_) {
@@ -29,16 +29,16 @@ void SyncKeeper::keep(SyncDaemons desired) {
     }
     if (desired_.empty() && ours_.empty()) return finish({});  // the kernel may lack IPVS, so do not ask it
     is_busy_ = true;
-    look(true);
+    read_kernel(true);
 }
 
-void SyncKeeper::look(bool may_change) {
+void SyncDaemonReconciler::read_kernel(bool may_change) {
     kernel_.sync_daemons([self = std::weak_ptr(self_), may_change](const Result<SyncDaemons>& actual) {
         if (const auto alive = self.lock()) (*alive)->on_read(actual, may_change);
     });
 }
 
-void SyncKeeper::on_read(const Result<SyncDaemons>& actual, bool may_change) {
+void SyncDaemonReconciler::on_read(const Result<SyncDaemons>& actual, bool may_change) {
     if (!actual)
         return finish(fmt::format("the synchronisation daemons cannot be read: {}", to_string(actual.error())));
     const auto before = std::exchange(running_, {});
@@ -58,7 +58,7 @@ void SyncKeeper::on_read(const Result<SyncDaemons>& actual, bool may_change) {
             const auto alive = self.lock();
             if (!alive) return;
             if (!done) (*alive)->refusal_ = to_string(done.error());
-            (*alive)->look(false);
+            (*alive)->read_kernel(false);
         });
     }
     ours_ = running_;
@@ -72,13 +72,13 @@ void SyncKeeper::on_read(const Result<SyncDaemons>& actual, bool may_change) {
                        refusal_.empty() ? "another program changes the synchronisation daemons" : refusal_));
 }
 
-void SyncKeeper::finish(std::string trouble) {
+void SyncDaemonReconciler::finish(std::string trouble) {
     is_busy_ = false;
     if (trouble != trouble_) {
         trouble_ = std::move(trouble);
-        tell_(trouble_);
+        report_(trouble_);
     }
-    if (std::exchange(again_, false)) keep(SyncDaemons(desired_));
+    if (std::exchange(again_, false)) reconcile(SyncDaemons(desired_));
 }
 
 }  // namespace lvs::ipvs

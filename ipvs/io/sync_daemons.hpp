@@ -15,40 +15,40 @@
 
 namespace lvs::ipvs {
 
-class SyncKeeper {
+class SyncDaemonReconciler {
 public:
-    // `tell` gets each error once, and an empty text on recovery.
-    SyncKeeper(Kernel& kernel, std::function<void(const std::string&)> tell)
-        : kernel_(kernel), tell_(std::move(tell)), self_(std::make_shared<SyncKeeper*>(this)) {}
-    SyncKeeper(const SyncKeeper&) = delete;
-    SyncKeeper& operator=(const SyncKeeper&) = delete;
+    // `report` gets each error once, and an empty text on recovery.
+    SyncDaemonReconciler(Kernel& kernel, std::function<void(const std::string&)> report)
+        : kernel_(kernel), report_(std::move(report)), self_(std::make_shared<SyncDaemonReconciler*>(this)) {}
+    SyncDaemonReconciler(const SyncDaemonReconciler&) = delete;
+    SyncDaemonReconciler& operator=(const SyncDaemonReconciler&) = delete;
 
-    // The daemons of the former lvsd. Call it before the first keep().
-    void inherit(SyncDaemons daemons) { ours_ = std::move(daemons); }
+    // The daemons of the former lvsd. Call it before the first reconcile().
+    void restore(SyncDaemons daemons) { ours_ = std::move(daemons); }
     // Call it when the configuration has changed, and again from time to time.
-    void keep(SyncDaemons desired);
-    // The next keep() restarts the daemons. It does that by itself if their interface was deleted.
+    void reconcile(SyncDaemons desired);
+    // The next reconcile() restarts the daemons. It does that by itself if their interface was deleted.
     void mark_stale() { is_stale_ = again_ = true; }
     // Called when running() has changed.
     void on_change(std::function<void()> handler) { on_change_ = std::move(handler); }
     // Stops the daemons that lvsd has started.
-    void stop() { keep({}); }
+    void stop() { reconcile({}); }
     // The daemons that run as desired.
     [[nodiscard]] const SyncDaemons& running() const { return running_; }
 
 private:
-    void look(bool may_change);
+    void read_kernel(bool may_change);
     void on_read(const Result<SyncDaemons>& actual, bool may_change);
     void finish(std::string trouble);
 
     Kernel& kernel_;
-    std::function<void(const std::string&)> tell_;
+    std::function<void(const std::string&)> report_;
     std::function<void()> on_change_;
     SyncDaemons desired_, ours_, running_;
     std::string refusal_;  // the error of the last failed step
-    std::string trouble_;  // the last text passed to tell_
+    std::string trouble_;  // the last text passed to report_
     bool is_busy_ = false, again_ = false, is_stale_ = false;
-    std::shared_ptr<SyncKeeper*> self_;  // handlers in flight hold it weakly
+    std::shared_ptr<SyncDaemonReconciler*> self_;  // handlers in flight hold it weakly
 };
 
 }  // namespace lvs::ipvs

@@ -9,27 +9,27 @@
 
 namespace lvs::ipvs {
 
-void PeerKeeper::keep(std::string interface) {
+void SyncPeerReconciler::reconcile(std::string interface) {
     auto others = callbacks_.others();
     if (interface == interface_ && others == others_) return;
     if (interface != interface_) {
         found_.reset();
         address_.reset();
         is_ready_ = false;
-        weakness_.clear();
+        auth_warning_.clear();
     }
     interface_ = std::move(interface);
     others_ = std::move(others);
-    look(true);
+    read_kernel(true);
 }
 
-bool PeerKeeper::when_whole(std::function<void(const PeerState&)> handler) {
-    const bool waited = static_cast<bool>(std::exchange(when_whole_, std::move(handler)));
-    if (when_whole_) look(true);
+bool SyncPeerReconciler::when_synced(std::function<void(const PeerState&)> handler) {
+    const bool waited = static_cast<bool>(std::exchange(when_synced_, std::move(handler)));
+    if (when_synced_) read_kernel(true);
     return waited;
 }
 
-void PeerKeeper::look(bool may_change) {
+void SyncPeerReconciler::read_kernel(bool may_change) {
     if (may_change && is_busy_) {
         again_ = true;
         return;
@@ -41,16 +41,16 @@ void PeerKeeper::look(bool may_change) {
     });
 }
 
-void PeerKeeper::on_read(const Result<std::optional<PeersState>>& read, bool may_change) {
-    if (!read || interface_.empty()) return finish(address_, trouble_);  // SyncKeeper reports kernel errors
+void SyncPeerReconciler::on_read(const Result<std::optional<PeersState>>& read, bool may_change) {
+    if (!read || interface_.empty()) return finish(address_, trouble_);  // SyncDaemonReconciler reports kernel errors
     if (!*read) {
-        set_weakness(why_unauthenticated(std::nullopt, others_));
+        set_auth_warning(why_unauthenticated(std::nullopt, others_));
         return finish({}, {});
     }
     const auto& actual = **read;
     if (!may_change) return on_settled(actual);
     // A new interface may get its IPv4 address after its IPv6 address.
-    const bool is_other_family = found_ && !others_.has_multicast && !others_.all_hear(*found_);
+    const bool is_other_family = found_ && !others_.has_multicast && !others_.all_reachable_from(*found_);
     if (!found_ || silent_since_ || !refusal_.empty() || is_other_family) found_ = callbacks_.find_address(interface_);
     others_ = callbacks_.others();
     auto desired = plan_peers(found_, others_, actual);
@@ -61,35 +61,35 @@ void PeerKeeper::on_read(const Result<std::optional<PeersState>>& read, bool may
         if (!alive) return;
         const bool is_refused = !done && done.error().code != std::errc::no_such_process;  // the daemons have ended
         (*alive)->refusal_ = is_refused ? to_string(done.error()) : "";
-        (*alive)->look(false);
+        (*alive)->read_kernel(false);
     });
 }
 
-void PeerKeeper::on_settled(const PeersState& actual) {
-    constexpr auto kPatience = std::chrono::seconds(5);
-    set_weakness(why_unauthenticated(actual, others_));
+void SyncPeerReconciler::on_settled(const PeersState& actual) {
+    constexpr auto kSilenceLimit = std::chrono::seconds(5);
+    set_auth_warning(why_unauthenticated(actual, others_));
     if (!refusal_.empty())
         return finish({}, fmt::format("UDP port {} on {} cannot be opened for the connections of other directors: {}",
                                       kSyncPort, interface_, refusal_));
     if (auto way = describe(actual); way != way_ && !way.empty()) callbacks_.on_way(way_ = std::move(way));
     // If the read began before the handler was set, its result may be out of date.
-    if (const auto most = actual.whole(others_.present); most && when_whole_ && !again_)
-        std::exchange(when_whole_, {})(*most);
+    if (const auto most = actual.whole(others_.present); most && when_synced_ && !again_)
+        std::exchange(when_synced_, {})(*most);
     const auto silent = actual.silent(others_.present);
     silent_since_ = silent ? std::optional(silent_since_.value_or(monotonic_now())) : std::nullopt;
-    if (!silent || actual.multicast || monotonic_now() - *silent_since_ < kPatience) return finish(actual.own, {});
+    if (!silent || actual.multicast || monotonic_now() - *silent_since_ < kSilenceLimit) return finish(actual.own, {});
     finish(actual.own, fmt::format("connections are not sent to {}: it does not answer on UDP port {} of {}; check the "
                                    "firewalls of both directors",
                                    to_string(*silent), kSyncPort, interface_));
 }
 
-void PeerKeeper::set_weakness(std::string weakness) {
-    if (weakness == weakness_) return;
-    weakness_ = std::move(weakness);
+void SyncPeerReconciler::set_auth_warning(std::string auth_warning) {
+    if (auth_warning == auth_warning_) return;
+    auth_warning_ = std::move(auth_warning);
     callbacks_.on_change();
 }
 
-void PeerKeeper::finish(std::optional<IpAddress> address, std::string trouble) {
+void SyncPeerReconciler::finish(std::optional<IpAddress> address, std::string trouble) {
     using std::chrono::milliseconds;
     is_busy_ = false;
     const bool is_ready = !interface_.empty() && (is_ready_ || !again_);
@@ -99,12 +99,12 @@ void PeerKeeper::finish(std::optional<IpAddress> address, std::string trouble) {
     address_ = address;
     timer_.cancel();
     if (is_ready) {
-        timer_.expires_after(milliseconds(when_whole_ ? 20 : 1000));
+        timer_.expires_after(milliseconds(when_synced_ ? 20 : 1000));
         timer_.async_wait([self = std::weak_ptr(self_)](error_code error) {
-            if (const auto alive = self.lock(); alive && !error) (*alive)->look(true);
+            if (const auto alive = self.lock(); alive && !error) (*alive)->read_kernel(true);
         });
     }
-    if (std::exchange(again_, false)) look(true);
+    if (std::exchange(again_, false)) read_kernel(true);
     if (trouble != trouble_) callbacks_.on_trouble(trouble_ = std::move(trouble));
     if (has_changed) callbacks_.on_change();
 }

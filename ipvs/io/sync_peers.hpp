@@ -16,53 +16,56 @@
 
 namespace lvs::ipvs {
 
-class PeerKeeper {
+class SyncPeerReconciler {
 public:
     struct Callbacks {
-        std::function<Others()> others;
+        std::function<RemoteDirectors()> others;
         std::function<std::optional<IpAddress>(const std::string& interface)> find_address;  // this director's address
         std::function<void(const std::string&)> on_trouble;  // gets each error once, then "" on recovery
         std::function<void(const std::string&)> on_way;      // describe() has changed
-        std::function<void()> on_change;                     // is_ready(), address() or weakness() has changed
+        std::function<void()> on_change;                     // is_ready(), address() or auth_warning() has changed
     };
-    PeerKeeper(asio::io_context& loop, Kernel& kernel, Callbacks callbacks)
-        : kernel_(kernel), callbacks_(std::move(callbacks)), timer_(loop), self_(std::make_shared<PeerKeeper*>(this)) {}
-    PeerKeeper(const PeerKeeper&) = delete;
-    PeerKeeper& operator=(const PeerKeeper&) = delete;
+    SyncPeerReconciler(asio::io_context& loop, Kernel& kernel, Callbacks callbacks)
+        : kernel_(kernel),
+          callbacks_(std::move(callbacks)),
+          timer_(loop),
+          self_(std::make_shared<SyncPeerReconciler*>(this)) {}
+    SyncPeerReconciler(const SyncPeerReconciler&) = delete;
+    SyncPeerReconciler& operator=(const SyncPeerReconciler&) = delete;
 
-    // Both daemons run on `interface`; it is empty if they do not run. Also call this when Others may have changed.
-    void keep(std::string interface);
+    // Both daemons run on `interface`; it is empty if they do not run. Also call this when RemoteDirectors may have changed.
+    void reconcile(std::string interface);
     // Calls the handler once, when all present peers have sent all their connections. The argument is the peer with the
     // most connections. An empty handler cancels a waiting one. Returns true if a handler was waiting.
-    bool when_whole(std::function<void(const PeerState&)> handler);
+    bool when_synced(std::function<void(const PeerState&)> handler);
 
     [[nodiscard]] bool is_ready() const { return is_ready_; }  // the daemons run, and address() is known
     // The address on which this director receives unicast, if it does.
     [[nodiscard]] const std::optional<IpAddress>& address() const { return address_; }
     // why_unauthenticated() for the kernel's state. Empty while the daemons do not run.
-    [[nodiscard]] const std::string& weakness() const { return weakness_; }
+    [[nodiscard]] const std::string& auth_warning() const { return auth_warning_; }
     // True if the module itself sends all connections to every director that is present.
-    [[nodiscard]] bool reaches_all() const { return address_ && others_.all_hear(*address_); }
+    [[nodiscard]] bool reaches_all() const { return address_ && others_.all_reachable_from(*address_); }
 
 private:
-    void look(bool may_change);
+    void read_kernel(bool may_change);
     void on_read(const Result<std::optional<PeersState>>& actual, bool may_change);
     void on_settled(const PeersState& actual);
-    void set_weakness(std::string weakness);
+    void set_auth_warning(std::string auth_warning);
     void finish(std::optional<IpAddress> address, std::string trouble);
 
     Kernel& kernel_;
     Callbacks callbacks_;
     asio::steady_timer timer_;
     std::string interface_;
-    Others others_;
+    RemoteDirectors others_;
     std::optional<IpAddress> found_, address_;
     std::optional<PeerSettings> set_;  // the last settings sent; the kernel does not return the key
-    std::function<void(const PeerState&)> when_whole_;
-    std::string refusal_, trouble_, way_, weakness_;
+    std::function<void(const PeerState&)> when_synced_;
+    std::string refusal_, trouble_, way_, auth_warning_;
     std::optional<Time> silent_since_;  // since when a present peer has had no session
     bool is_busy_ = false, again_ = false, is_ready_ = false;
-    std::shared_ptr<PeerKeeper*> self_;  // handlers in flight hold it weakly
+    std::shared_ptr<SyncPeerReconciler*> self_;  // handlers in flight hold it weakly
 };
 
 }  // namespace lvs::ipvs

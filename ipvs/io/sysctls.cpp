@@ -13,20 +13,20 @@
 namespace lvs::ipvs {
 namespace {}  // namespace
 
-std::vector<SettingKept> Settings::keep(const WantedSettings& wanted) {
-    std::vector<SettingKept> out;
-    keep("expire_nodest_conn", wanted.expire_nodest_conn, out);
-    keep("expire_quiescent_template", wanted.expire_quiescent_template, out);
+std::vector<SysctlChange> Sysctls::reconcile(const DesiredSysctls& wanted) {
+    std::vector<SysctlChange> out;
+    reconcile("expire_nodest_conn", wanted.expire_nodest_conn, out);
+    reconcile("expire_quiescent_template", wanted.expire_quiescent_template, out);
     if (wanted.sloppy_tcp) {
-        keep(kSloppy, true, out);
+        reconcile(kSloppy, true, out);
     } else if (const auto found = found_.extract(kSloppy)) {
         (void)write(kSloppy, found.mapped());  // as in restore()
     }
     return out;
 }
 
-void Settings::keep(std::string_view name, bool wanted, std::vector<SettingKept>& out) {
-    SettingKept kept{.name = name, .was = {}, .is = wanted ? "1" : "0", .error = {}};
+void Sysctls::reconcile(std::string_view name, bool wanted, std::vector<SysctlChange>& out) {
+    SysctlChange kept{.name = name, .was = {}, .is = wanted ? "1" : "0", .error = {}};
     if (const auto found = read_file(fmt::format("{}/{}", directory_, name))) {
         kept.was = found->substr(0, found->find('\n'));
         found_.try_emplace(name, kept.was);
@@ -38,21 +38,21 @@ void Settings::keep(std::string_view name, bool wanted, std::vector<SettingKept>
     if (kept.was != kept.is && (!kept.error || kept.error != before)) out.push_back(std::move(kept));
 }
 
-std::optional<SettingKept> Settings::calm_templates() {
-    const SettingKept kept{.name = "sync_refresh_period", .was = "0", .is = "10", .error = {}};
+std::optional<SysctlChange> Sysctls::set_sync_refresh_period() {
+    const SysctlChange kept{.name = "sync_refresh_period", .was = "0", .is = "10", .error = {}};
     if (read_file(fmt::format("{}/{}", directory_, kept.name)) != kept.was + "\n" || write(kept.name, kept.is))
         return std::nullopt;
     found_.try_emplace(kept.name, kept.was);
     return kept;
 }
 
-void Settings::restore() {
+void Sysctls::restore() {
     for (const auto& [name, value] : found_)
-        (void)write(name, value);  // keep() has already reported a setting that cannot be written
+        (void)write(name, value);  // reconcile() has already reported a setting that cannot be written
     found_.clear();
 }
 
-std::error_code Settings::write(std::string_view name, const std::string& value) const {
+std::error_code Sysctls::write(std::string_view name, const std::string& value) const {
     const Fd fd(::open(fmt::format("{}/{}", directory_, name).c_str(), O_WRONLY | O_TRUNC | O_CLOEXEC));
     if (fd && ::write(fd.get(), value.c_str(), value.size()) == static_cast<ssize_t>(value.size())) return {};
     return {errno, std::generic_category()};

@@ -4,7 +4,7 @@
 // connections of a server that is removed or has weight 0. The third, sloppy_tcp, lets an active director take over the
 // connections of another. Part of lvs_ipvs_io.
 //
-// The sysctls exist only while the IPVS module is loaded. Call keep() after it was loaded, and again from time to time.
+// The sysctls exist only while the IPVS module is loaded. Call reconcile() after it was loaded, and again from time to time.
 #pragma once
 
 #include <map>
@@ -17,33 +17,33 @@
 
 namespace lvs::ipvs {
 
-struct WantedSettings {
+struct DesiredSysctls {
     bool expire_nodest_conn = true;
     bool expire_quiescent_template = true;
     bool sloppy_tcp = false;  // false: left as it was found
-    friend bool operator==(const WantedSettings&, const WantedSettings&) = default;
+    friend bool operator==(const DesiredSysctls&, const DesiredSysctls&) = default;
 };
 
-class Settings {
+class Sysctls {
 public:
-    explicit Settings(std::string directory = "/proc/sys/net/ipv4/vs") : directory_(std::move(directory)) {}
+    explicit Sysctls(std::string directory = "/proc/sys/net/ipv4/vs") : directory_(std::move(directory)) {}
 
     // Reads the sysctls and writes any that differ from the configuration. A lasting error is reported once.
-    [[nodiscard]] std::vector<SettingKept> keep(const WantedSettings& wanted);
+    [[nodiscard]] std::vector<SysctlChange> reconcile(const DesiredSysctls& wanted);
     // The kernel's own module sends a sync record for every packet of a persistent service unless sync_refresh_period
     // is set. If that sysctl is 0, this function sets it and returns the change.
-    [[nodiscard]] std::optional<SettingKept> calm_templates();
-    // Restores the values that the first keep() found. Call it before the IPVS table is emptied: expire_nodest_conn
+    [[nodiscard]] std::optional<SysctlChange> set_sync_refresh_period();
+    // Restores the values that the first reconcile() found. Call it before the IPVS table is emptied: expire_nodest_conn
     // would end the connections of the removed servers. Without it they continue when lvsd adds the servers again.
     void restore();
 
 private:
-    void keep(std::string_view name, bool wanted, std::vector<SettingKept>& out);
+    void reconcile(std::string_view name, bool wanted, std::vector<SysctlChange>& out);
     [[nodiscard]] std::error_code write(std::string_view name, const std::string& value) const;
 
     std::string directory_;
     std::map<std::string_view, std::error_code> troubles_;  // the last errors
-    std::map<std::string_view, std::string> found_;         // the values that the first keep() found
+    std::map<std::string_view, std::string> found_;         // the values that the first reconcile() found
 };
 
 }  // namespace lvs::ipvs

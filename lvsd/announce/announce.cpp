@@ -6,7 +6,7 @@
 namespace lvs::announce {
 namespace {
 
-constexpr std::array kBetter{Preference::others_first, Preference::full};  // the levels of Past::below
+constexpr std::array kBetter{Preference::low_preference, Preference::full};  // the levels of Past::below
 
 }  // namespace
 
@@ -14,7 +14,7 @@ std::string_view word_of(Preference preference) {
     switch (preference) {
         case Preference::withdrawn:
             return "withdrawn";
-        case Preference::others_first:
+        case Preference::low_preference:
             return "others first";
         case Preference::full:
             return "announced";
@@ -49,13 +49,13 @@ Announcements::Wanted Announcements::wanted(const std::vector<Offer>& offers, Pr
         if (!range.has_all && past == past_.end()) continue;
         const auto level = !range.has_any              ? past->second.wanted
                            : range.worst == range.best ? range.worst
-                                                       : std::min(range.best, Preference::others_first);
+                                                       : std::min(range.best, Preference::low_preference);
         out.emplace(address, std::min(level, limit));
     }
     return out;
 }
 
-Preference Announcements::judge(Time now, Past& past, Preference wanted) const {
+Preference Announcements::level_of(Time now, Past& past, Preference wanted) const {
     auto out = Preference::withdrawn;
     for (std::size_t i = 0; i < kBetter.size(); ++i) {
         const auto level = kBetter.at(i);
@@ -67,8 +67,8 @@ Preference Announcements::judge(Time now, Past& past, Preference wanted) const {
     return out;
 }
 
-std::vector<Announced> Announcements::look(Time now, Duration hold_down, const std::vector<Offer>& offers,
-                                           Preference limit, Preference cap) {
+std::vector<Announced> Announcements::update(Time now, Duration hold_down, const std::vector<Offer>& offers,
+                                             Preference limit, Preference cap) {
     hold_down_ = hold_down;
     cap_ = cap;
     std::map<IpAddress, Past> past;
@@ -76,7 +76,7 @@ std::vector<Announced> Announcements::look(Time now, Duration hold_down, const s
     for (const auto& [address, level] : wanted(offers, limit)) {
         const auto before = past_.find(address);
         auto& each = past[address] = before == past_.end() ? Past{.wanted = level, .below = {}} : before->second;
-        levels.emplace(address, std::min(judge(now, each, level), cap));
+        levels.emplace(address, std::min(level_of(now, each, level), cap));
     }
     std::vector<Announced> out;
     for (const auto& [address, level] : levels_)

@@ -24,8 +24,8 @@
 namespace lvs::announce {
 
 enum class Preference : std::uint8_t {
-    withdrawn,     // no route
-    others_first,  // a route with a worse metric: routers use it while no other director has a better one
+    withdrawn,       // no route
+    low_preference,  // a route with a worse metric: routers use it while no other director has a better one
     full,
 };
 [[nodiscard]] std::string_view word_of(Preference preference);
@@ -47,22 +47,22 @@ class Announcements {
 public:
     // `limit` and `cap` both bound the level of every address. The hold-down applies when `limit` rises, but not when
     // `cap` rises.
-    [[nodiscard]] std::vector<Announced> look(Time now, Duration hold_down, const std::vector<Offer>& offers,
-                                              Preference limit = Preference::full, Preference cap = Preference::full);
-    // When to call look() again if nothing else happens.
+    [[nodiscard]] std::vector<Announced> update(Time now, Duration hold_down, const std::vector<Offer>& offers,
+                                                Preference limit = Preference::full, Preference cap = Preference::full);
+    // When to call update() again if nothing else happens.
     [[nodiscard]] std::optional<Time> deadline() const;
     [[nodiscard]] const std::map<IpAddress, Preference>& levels() const { return levels_; }
 
 private:
     struct Past {
         Preference wanted = Preference::withdrawn;
-        // When the address last qualified for less than `others_first`, and less than `full`. Absent: never.
+        // When the address last qualified for less than `low_preference`, and less than `full`. Absent: never.
         std::array<std::optional<Time>, 2> below;
     };
     using Wanted = std::map<IpAddress, Preference>;
 
     [[nodiscard]] Wanted wanted(const std::vector<Offer>& offers, Preference limit);
-    [[nodiscard]] Preference judge(Time now, Past& past, Preference wanted) const;
+    [[nodiscard]] Preference level_of(Time now, Past& past, Preference wanted) const;
 
     Duration hold_down_{};
     Preference cap_ = Preference::full;

@@ -10,29 +10,29 @@ namespace lvs::announce {
 
 using peers::Membership;
 
-void Departure::leave(Time now, Duration patience) {
-    if (membership_ == Membership::leaving) end_ = std::min(end_, now + patience);
+void GracefulWithdrawal::leave(Time now, Duration timeout) {
+    if (membership_ == Membership::leaving) end_ = std::min(end_, now + timeout);
     if (membership_ != Membership::joined) return;
     membership_ = Membership::leaving;
-    begun_ = looked_ = busy_ = now;
-    end_ = now + patience;
+    begun_ = polled_ = busy_ = now;
+    end_ = now + timeout;
     reason_ = "routers are told to prefer other directors";
 }
 
-void Departure::leave_at_once() {
+void GracefulWithdrawal::leave_at_once() {
     if (std::exchange(membership_, Membership::left) != Membership::left) reason_ = "nothing was announced";
 }
 
-std::optional<Time> Departure::deadline() const {
+std::optional<Time> GracefulWithdrawal::deadline() const {
     if (membership_ != Membership::leaving) return std::nullopt;
-    return std::min(end_, looked_ + kLook);
+    return std::min(end_, polled_ + kPollInterval);
 }
 
 // The director has left when `bytes` has not changed for kQuiet, or when the time is up.
-void Departure::on_traffic(Time now, std::uint64_t bytes) {
+void GracefulWithdrawal::on_traffic(Time now, std::uint64_t bytes) {
     if (membership_ != Membership::leaving) return;
     const auto seconds_since = [now](Time then) { return (now - then) / std::chrono::seconds(1); };
-    looked_ = now;
+    polled_ = now;
     if (std::exchange(bytes_, bytes) != bytes) busy_ = now;
     const bool is_quiet = now - busy_ >= kQuiet;
     if (is_quiet || now >= end_) membership_ = Membership::left;
@@ -46,9 +46,9 @@ void Departure::on_traffic(Time now, std::uint64_t bytes) {
         reason_ = fmt::format("traffic still arrives after {}s", seconds_since(begun_));
 }
 
-Preference Departure::cap() const {
+Preference GracefulWithdrawal::cap() const {
     if (membership_ == Membership::joined) return Preference::full;
-    return membership_ == Membership::leaving ? Preference::others_first : Preference::withdrawn;
+    return membership_ == Membership::leaving ? Preference::low_preference : Preference::withdrawn;
 }
 
 }  // namespace lvs::announce

@@ -16,14 +16,14 @@
 
 namespace lvs::announce {
 
-class Departure {
+class GracefulWithdrawal {
 public:
     // The kernel's own IPVS adds up its counters every 2 s.
     static constexpr Duration kQuiet = std::chrono::milliseconds(2500);
-    static constexpr Duration kLook = std::chrono::milliseconds(250);
+    static constexpr Duration kPollInterval = std::chrono::milliseconds(250);
 
-    // `patience`: the longest wait for the traffic to leave. A second call can only shorten it.
-    void leave(Time now, Duration patience);
+    // `timeout`: the longest wait for the traffic to leave. A second call can only shorten it.
+    void leave(Time now, Duration timeout);
     void leave_at_once();  // nothing is announced, so there is nothing to wait for
     void join() { *this = {}; }
 
@@ -38,7 +38,7 @@ public:
 
 private:
     peers::Membership membership_ = peers::Membership::joined;
-    Time begun_{}, end_{}, looked_{}, busy_{};  // busy_: when the counter last moved
+    Time begun_{}, end_{}, polled_{}, busy_{};  // busy_: when the counter last moved
     std::optional<std::uint64_t> bytes_;
     std::string reason_;
 };

@@ -33,7 +33,7 @@ std::optional<std::string> plain_literal(std::string_view text) {
 
 }  // namespace
 
-std::optional<std::string> plain_host(std::string_view text) {
+std::optional<std::string> normalise_host(std::string_view text) {
     if (text.starts_with('[')) return plain_literal(text);
     if (const auto colon = text.find(':'); colon != std::string_view::npos) {
         if (colon == 0 || !is_port(text.substr(colon + 1))) return std::nullopt;
@@ -52,12 +52,12 @@ std::optional<std::string> plain_host(std::string_view text) {
     return is_good ? std::optional(std::move(out)) : std::nullopt;
 }
 
-std::optional<std::string> plain_pattern(std::string_view text) {
+std::optional<std::string> normalise_pattern(std::string_view text) {
     const bool is_wildcard = text.starts_with("*.");
     if (is_wildcard) text.remove_prefix(2);
     if (text.empty() || (!text.starts_with('[') && text.find(':') != std::string_view::npos) || text.ends_with(':'))
         return std::nullopt;
-    auto name = plain_host(text);
+    auto name = normalise_host(text);
     if (!name || (is_wildcard && name->starts_with('['))) return std::nullopt;
     return is_wildcard ? "*." + *name : name;
 }

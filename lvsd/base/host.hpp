@@ -14,9 +14,9 @@ inline constexpr std::size_t kMaxHost = 253;
 
 // Returns the host in lower case, without port and without one final dot. "" stays "". Returns nothing if the text is
 // neither a host name nor an address.
-[[nodiscard]] std::optional<std::string> plain_host(std::string_view text);
+[[nodiscard]] std::optional<std::string> normalise_host(std::string_view text);
 
 // As above, for a route: "*.example.org" stands for every name that ends with ".example.org". A port is an error.
-[[nodiscard]] std::optional<std::string> plain_pattern(std::string_view text);
+[[nodiscard]] std::optional<std::string> normalise_pattern(std::string_view text);
 
 }  // namespace lvs

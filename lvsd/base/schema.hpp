@@ -124,8 +124,8 @@ struct KindSpec {
     std::span<const ServerNote> servers = {};
     // Servers on this port tolerate only a few connections without a login. This also applies to tcp checks.
     std::uint16_t port = 0;
-    Duration gentlest{};              // minimum time between connections of all checks to one server; 0 = any
-    std::string_view too_often = {};  // for the warning about `gentlest`: the reason and the remedy
+    Duration min_interval{};          // minimum time between connections of all checks to one server; 0 = any
+    std::string_view too_often = {};  // for the warning about `min_interval`: the reason and the remedy
     std::string_view not_tcp = {};    // why a check of the kind tcp harms such a server
 };
 

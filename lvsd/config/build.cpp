@@ -305,7 +305,7 @@ private:
 
     void read_pattern(const Fields& fields, std::string_view key, std::string& name) {
         if (name.empty()) return;
-        if (auto plain = plain_pattern(name))
+        if (auto plain = normalise_pattern(name))
             name = *std::move(plain);
         else
             report_.add(fields.place_of(key), fmt::format("`{}` is {}, expected a host such as \"www.example.org\" or "

@@ -206,7 +206,7 @@ std::string comment_lines(std::string_view text) {
 class Printer {
 public:
     Printer(std::span<const KindSpec> kinds, Style style, std::span<const Comment> comments)
-        : kinds_(kinds), style_(style), comments_(comments), told_(comments.size(), false) {}
+        : kinds_(kinds), style_(style), comments_(comments), reported_(comments.size(), false) {}
 
     std::string print(const Config& config) {
         templates_expire_ = config.global.expire_quiescent_template;
@@ -226,7 +226,7 @@ public:
             print(service);
         std::string head;
         for (std::size_t i = 0; i < comments_.size(); ++i)
-            if (!told_[i]) head += comment_lines(comments_[i].text);
+            if (!reported_[i]) head += comment_lines(comments_[i].text);
         return head.empty() ? std::move(out_) : head + '\n' + out_;
     }
 
@@ -287,8 +287,8 @@ private:
         for (std::size_t i = 0; i < comments_.size(); ++i) {
             const auto& [of, at, text] = comments_[i];
             const bool has_key = std::ranges::any_of(settings, [&at](const auto& one) { return one.first == at; });
-            if (told_[i] || of != table || (has_key ? at != key : !key.empty())) continue;
-            told_[i] = true;
+            if (reported_[i] || of != table || (has_key ? at != key : !key.empty())) continue;
+            reported_[i] = true;
             out_ += comment_lines(text);
         }
     }
@@ -427,7 +427,7 @@ private:
     std::span<const KindSpec> kinds_;
     Style style_;
     std::span<const Comment> comments_;
-    std::vector<bool> told_;  // comments that are printed
+    std::vector<bool> reported_;  // comments that are printed
     std::string out_;
     bool templates_expire_ = false;
     bool is_shared_ = false;  // prints for the comparison between directors

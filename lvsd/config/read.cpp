@@ -134,7 +134,7 @@ std::optional<StatusRange> status_range(const Value& value) {
 // ---- values with their errors -----------------------------------------------------------------------------
 
 // `verb` is "contains" for an item of a list.
-void complain(const KeySpec& key, const Value& value, Report& report, std::string_view verb = "is") {
+void report_error(const KeySpec& key, const Value& value, Report& report, std::string_view verb = "is") {
     std::string hint;
     const auto* text = std::get_if<std::string>(&value.data);
     if (text && !key.choices.empty()) hint = suggest(*text, key.choices, '"');
@@ -167,7 +167,7 @@ std::optional<ParamValue> read_list(const KeySpec& key, Count count, const Value
         if (auto read = read_one(item))
             out.push_back(std::move(*read));
         else
-            complain(key, item, report, "contains");
+            report_error(key, item, report, "contains");
     }
     if (out.size() != list->size()) return std::nullopt;
     return out;
@@ -207,7 +207,7 @@ std::optional<ParamValue> read_ranges(const KeySpec& key, const Value& value, Re
     if (std::holds_alternative<List>(value.data))
         return read_list<StatusRange>(key, {1, kMaxList}, value, report, status_range);
     if (const auto one = status_range(value)) return std::vector{*one};
-    complain(key, value, report);
+    report_error(key, value, report);
     return std::nullopt;
 }
 
@@ -218,7 +218,7 @@ std::optional<ParamValue> read_scalar(const KeySpec& key, const Value& value, Re
     if (const auto* number = std::get_if<std::int64_t>(&value.data);
         number && key.type == ValueType::integer && in_range(key, *number))
         out = *number;
-    if (!out) complain(key, value, report);
+    if (!out) report_error(key, value, report);
     return out;
 }
 

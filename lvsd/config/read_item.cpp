@@ -35,12 +35,12 @@ public:
         while (at < words.size()) {
             const auto* key = find_key(words[at]);
             if (key == nullptr) return unknown(words[at]);
-            if (find(table_, key->key) != nullptr) return complain(fmt::format("`{}` is given twice", key->key));
+            if (find(table_, key->key) != nullptr) return report_error(fmt::format("`{}` is given twice", key->key));
             if (key->type == ValueType::boolean) {
                 table_.push_back({std::string(key->key), place_, {place_, true}});
                 ++at;
             } else if (at + 1 == words.size()) {
-                return complain(fmt::format("`{}` has no value, expected {}", key->key, expectation(*key)));
+                return report_error(fmt::format("`{}` has no value, expected {}", key->key, expectation(*key)));
             } else {
                 add(key->key, words[at + 1]);
                 at += 2;
@@ -77,7 +77,7 @@ private:
         table_.push_back({std::string(name), place_, std::move(value)});
     }
 
-    std::nullopt_t complain(const std::string& what) {
+    std::nullopt_t report_error(const std::string& what) {
         report_.add(place_, fmt::format("{}: {}", where_, what));
         return std::nullopt;
     }
@@ -86,8 +86,8 @@ private:
         std::vector<std::string_view> names;
         for (const auto& key : spec_.keys())
             names.push_back(key.key);
-        return complain(fmt::format("unknown word {}, expected one of {}{}", in_quotes(word), listed(names, '`'),
-                                    suggest(word, names, '`')));
+        return report_error(fmt::format("unknown word {}, expected one of {}{}", in_quotes(word), listed(names, '`'),
+                                        suggest(word, names, '`')));
     }
 
     const ItemSpec& spec_;

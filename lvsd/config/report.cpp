@@ -116,7 +116,7 @@ void Report::add(Place place, std::string message) {
         ++suppressed_;
         return;
     }
-    if (!told_.emplace(place, essence(message)).second) {
+    if (!reported_.emplace(place, essence(message)).second) {
         ++repeated_;
         return;
     }

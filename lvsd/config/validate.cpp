@@ -165,7 +165,7 @@ private:
     void check_on_failure(const ServiceDraft& draft) {
         const auto& service = draft.service;
         const bool is_udp = std::holds_alternative<Endpoint>(service.match) && has_flows(service);
-        if (is_udp && !global_.expire_nodest_conn && !std::exchange(told_of_nodest_, true))
+        if (is_udp && !global_.expire_nodest_conn && !std::exchange(warned_of_nodest_, true))
             report_.warn(draft.fields.place,
                          "with `expire_nodest_conn = false` in [global], UDP clients of a server that fails get no "
                          "response until they have been silent for some minutes; remove that setting");
@@ -276,7 +276,7 @@ private:
         for (const auto& draft : checks) {
             if (!draft.check.source) continue;
             const auto target = draft.check.address.value_or(server);
-            if (target.family() != draft.check.source->family() && told_.insert(draft.place).second)
+            if (target.family() != draft.check.source->family() && reported_.insert(draft.place).second)
                 report_.add(draft.place,
                             fmt::format("`source` {} cannot reach {}, expected an {} address",
                                         to_string(*draft.check.source), to_string(target), to_string(target.family())));
@@ -332,9 +332,9 @@ private:
     std::span<const KindSpec> kinds_;
     const Global& global_;
     Report& report_;
-    bool told_of_nodest_ = false;
+    bool warned_of_nodest_ = false;
     std::map<Key, const ServiceDraft*> matches_;
-    std::set<Place> told_;  // checks already reported: thousands of servers can share one
+    std::set<Place> reported_;  // checks already reported: thousands of servers can share one
 };
 
 // The router that a service follows must exist and have an address of the service's family.

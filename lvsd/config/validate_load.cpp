@@ -39,29 +39,29 @@ private:
     }
 
     void add(const KindSpec& kind, const CheckDraft& draft, const Endpoint& target) {
-        if (draft.check.kind == "tcp" && !kind.not_tcp.empty() && told_.insert(draft.place).second)
+        if (draft.check.kind == "tcp" && !kind.not_tcp.empty() && reported_.insert(draft.place).second)
             report_.warn(draft.place, fmt::format("a check of kind \"tcp\" on port {}: {}", target.port, kind.not_tcp));
-        if (kind.gentlest == Duration{} || draft.check.interval <= Duration{}) return;
+        if (kind.min_interval == Duration{} || draft.check.interval <= Duration{}) return;
         // Equal checks run once, whichever services have them.
         if (!runs_.emplace(target, draft.check).second) return;
         auto& load = loads_[{target.address, kind.kind}];
         load.per_second += 1e9 / static_cast<double>(draft.check.interval.count());
-        const auto most = 1e9 / static_cast<double>(kind.gentlest.count());
-        if (load.per_second <= most * 1.001 || std::exchange(load.is_told, true)) return;
+        const auto most = 1e9 / static_cast<double>(kind.min_interval.count());
+        if (load.per_second <= most * 1.001 || std::exchange(load.is_reported, true)) return;
         report_.warn(draft.place,
                      fmt::format("the checks of {} connect to its {} server more often than once in {}: {}",
-                                 to_string(target.address), kind.kind, to_string(kind.gentlest), kind.too_often));
+                                 to_string(target.address), kind.kind, to_string(kind.min_interval), kind.too_often));
     }
 
     struct Load {
         double per_second = 0;  // connections
-        bool is_told = false;
+        bool is_reported = false;
     };
     Report& report_;
     std::vector<const KindSpec*> sensitive_;
     std::map<std::pair<IpAddress, std::string_view>, Load> loads_;
     std::set<std::pair<Endpoint, Check>> runs_;
-    std::set<Place> told_;  // checks already reported: thousands of servers can share one
+    std::set<Place> reported_;  // checks already reported: thousands of servers can share one
 };
 
 }  // namespace

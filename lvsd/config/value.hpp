@@ -82,7 +82,7 @@ private:
     [[nodiscard]] std::vector<Diagnostic> sorted(std::vector<Noted>& notes) const;
     std::vector<Noted> diagnostics_;
     std::vector<Noted> warnings_;
-    std::set<std::pair<Place, std::string>> told_, warned_;
+    std::set<std::pair<Place, std::string>> reported_, warned_;
     std::size_t suppressed_ = 0;  // because there are too many
     std::size_t repeated_ = 0;
 };

@@ -9,78 +9,78 @@ namespace lvs::ctl {
 
 using namespace state;
 
-Tone tone_of(RouterState value) {
+Style style_of(RouterState value) {
     switch (value) {
         case RouterState::master:
-            return Tone::good;
+            return Style::good;
         case RouterState::backup:
-            return Tone::plain;
+            return Style::plain;
         case RouterState::initialize:
-            return Tone::warn;
+            return Style::warn;
         case RouterState::waiting:
-            return Tone::bad;
+            return Style::bad;
         case RouterState::stopped:
-            return Tone::dim;
+            return Style::dim;
     }
-    return Tone::plain;
+    return Style::plain;
 }
 
-Tone tone_of(ServerState value) {
+Style style_of(ServerState value) {
     switch (value) {
         case ServerState::up:
-            return Tone::good;
+            return Style::good;
         case ServerState::starting:
-            return Tone::warn;
+            return Style::warn;
         case ServerState::down:
-            return Tone::bad;
+            return Style::bad;
         case ServerState::draining:
-            return Tone::warn;
+            return Style::warn;
         case ServerState::maintenance:
-            return Tone::warn;
+            return Style::warn;
         case ServerState::standby:
-            return Tone::dim;
+            return Style::dim;
         case ServerState::sorry:
-            return Tone::bad;
+            return Style::bad;
     }
-    return Tone::plain;
+    return Style::plain;
 }
 
-Tone tone_of(ServiceState value) {
+Style style_of(ServiceState value) {
     switch (value) {
         case ServiceState::up:
-            return Tone::good;
+            return Style::good;
         case ServiceState::degraded:
-            return Tone::warn;
+            return Style::warn;
         case ServiceState::sorry:
-            return Tone::bad;
+            return Style::bad;
         case ServiceState::down:
-            return Tone::bad;
+            return Style::bad;
     }
-    return Tone::plain;
+    return Style::plain;
 }
 
-Tone tone_of(CheckState value) {
+Style style_of(CheckState value) {
     switch (value) {
         case CheckState::starting:
-            return Tone::warn;
+            return Style::warn;
         case CheckState::up:
-            return Tone::good;
+            return Style::good;
         case CheckState::down:
-            return Tone::bad;
+            return Style::bad;
     }
-    return Tone::plain;
+    return Style::plain;
 }
 
 Cell state_cell(RouterState value) {
-    return {std::string(value == RouterState::waiting ? "FAULT" : to_string(value)), tone_of(value)};
+    return {std::string(value == RouterState::waiting ? "FAULT" : to_string(value)), style_of(value)};
 }
 
 Cell number_cell(std::uint64_t value) {
-    return {fmt::format("{}", value), value == 0 ? Tone::dim : Tone::plain};
+    return {fmt::format("{}", value), value == 0 ? Style::dim : Style::plain};
 }
 
 Cell since_cell(WallTime since, WallTime now) {
-    return {since == WallTime{} ? "-" : short_span(now - since), Tone::plain};
+    return {since == WallTime{} ? "-" : short_span(now - since), Style::plain};
 }
 
 std::string priority_text(const RouterInstance& instance) {

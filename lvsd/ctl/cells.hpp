@@ -11,14 +11,14 @@
 
 namespace lvs::ctl {
 
-[[nodiscard]] Tone tone_of(state::RouterState value);
-[[nodiscard]] Tone tone_of(state::ServerState value);
-[[nodiscard]] Tone tone_of(state::ServiceState value);
-[[nodiscard]] Tone tone_of(state::CheckState value);
+[[nodiscard]] Style style_of(state::RouterState value);
+[[nodiscard]] Style style_of(state::ServerState value);
+[[nodiscard]] Style style_of(state::ServiceState value);
+[[nodiscard]] Style style_of(state::CheckState value);
 
 template <class E>
 [[nodiscard]] Cell state_cell(E value) {
-    return {std::string(state::to_string(value)), tone_of(value)};
+    return {std::string(state::to_string(value)), style_of(value)};
 }
 [[nodiscard]] Cell state_cell(state::RouterState value);  // FAULT for the state that JSON calls `waiting`
 
@@ -43,7 +43,7 @@ template <class E>
 [[nodiscard]] std::string role_text(const state::Snapshot& snapshot);    // "lb-a is master"
 [[nodiscard]] std::string member_text(const state::Snapshot& snapshot);  // "lb-a announces 192.0.2.10"
 [[nodiscard]] Cell peer_cell(const state::Peer& peer, state::WallTime now);
-[[nodiscard]] Cell concern_cell(const state::Concern& concern, state::WallTime now);
+[[nodiscard]] Cell alert_cell(const state::Alert& alert, state::WallTime now);
 [[nodiscard]] std::string totals_text(const state::Totals& totals);
 [[nodiscard]] std::string traffic_text(const state::Daemon& daemon, state::WallTime now);  // with its age, if it is old
 [[nodiscard]] std::string service_text(const state::Service& service, state::WallTime now);

@@ -42,7 +42,7 @@ public:
     }
     int run(const Context& context) override {
         const auto answer = ask(context.source, {"Plan", {absolute(file_)}, kLong});
-        if (!answer) return complain(answer.error());
+        if (!answer) return report_error(answer.error());
         const auto plan = json::parse(*answer);
         const int printed = context.json ? print(*answer + '\n') : print_paged(readable(plan), context.use_pager);
         if (printed != 0) return kFailed;
@@ -62,7 +62,7 @@ public:
     }
     int run(const Context& context) override {
         const auto answer = ask(context.source, {"Apply", {absolute(file_), force_}, kLong});
-        if (!answer) return complain(answer.error());
+        if (!answer) return report_error(answer.error());
         if (context.json) return print(*answer + '\n');
         const auto plan = json::parse(*answer);
         return print(plan.at("changes").as_bool() ? readable(plan) : "Nothing changed.\n");
@@ -135,7 +135,7 @@ public:
         const auto answer =
             ask(context.source,
                 {"OverrideServer", {target_, action, weight, microseconds(timeout_), microseconds(expires_), reason_}});
-        if (!answer) return complain(answer.error());
+        if (!answer) return report_error(answer.error());
         return context.json ? print(*answer + '\n') : report(json::parse(*answer), action);
     }
 
@@ -189,7 +189,7 @@ public:
         if (router_.empty())
             if (const int status = find_the_only_one(context); status != 0) return status;
         const auto answer = ask(context.source, {"OverrideRouter", {router_, std::string(action_)}, kLong});
-        if (!answer) return complain(answer.error());
+        if (!answer) return report_error(answer.error());
         if (context.json) return print(*answer + '\n');
         warn_unless_stored(json::parse(*answer));
         return print(printable(fmt::format("{}: {}", action_, router_)) + '\n');
@@ -198,7 +198,7 @@ public:
 private:
     int find_the_only_one(const Context& context) {
         const auto described = fetch_description(context.source);
-        if (!described) return complain(described.error());
+        if (!described) return report_error(described.error());
         const auto whole = json::parse(*described);
         const auto& routers = whole.at("routers").as_array();
         if (routers.size() != 1) {
@@ -237,14 +237,14 @@ struct Release : RouterCommand {
 
 // ---- this director among active ones ----------------------------------------------------------------------
 
-// Sends the order, and prints the membership until it is stable. Fails if it is then not `goal`.
-int change_membership(const Context& context, const Question& order, std::string_view goal) {
+// Sends the command, and prints the membership until it is stable. Fails if it is then not `goal`.
+int change_membership(const Context& context, const MethodCall& order, std::string_view goal) {
     const auto answer = ask(context.source, order);
-    if (!answer) return complain(answer.error());
+    if (!answer) return report_error(answer.error());
     warn_unless_stored(json::parse(*answer));
     for (std::string shown;; std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
         const auto overview = fetch_overview(context.source, {});
-        if (!overview) return complain(overview.error());
+        if (!overview) return report_error(overview.error());
         const auto& cluster = overview->cluster;
         const auto line = printable(member_text(*overview)) + '\n';
         if (!context.json && std::exchange(shown, line) != line && print(line) != 0) return kFailed;

@@ -53,14 +53,14 @@ std::unique_ptr<Command> make_command() {
 }
 
 // The tables, each in the file that implements its commands.
-[[nodiscard]] std::span<const CommandRow> show_commands();       // show.cpp
-[[nodiscard]] std::span<const CommandRow> watch_commands();      // watch.cpp
-[[nodiscard]] std::span<const CommandRow> change_commands();     // change.cpp
-[[nodiscard]] std::span<const CommandRow> config_commands();     // config_check.cpp
-[[nodiscard]] std::span<const CommandRow> doctor_commands();     // doctor_command.cpp
-[[nodiscard]] std::span<const CommandRow> trace_commands();      // trace_command.cpp
-[[nodiscard]] std::span<const CommandRow> top_commands();        // top_command.cpp
-[[nodiscard]] std::span<const CommandRow> hand_over_commands();  // switchover.cpp
+[[nodiscard]] std::span<const CommandRow> show_commands();        // show.cpp
+[[nodiscard]] std::span<const CommandRow> watch_commands();       // watch.cpp
+[[nodiscard]] std::span<const CommandRow> change_commands();      // change.cpp
+[[nodiscard]] std::span<const CommandRow> config_commands();      // config_check.cpp
+[[nodiscard]] std::span<const CommandRow> doctor_commands();      // doctor_command.cpp
+[[nodiscard]] std::span<const CommandRow> trace_commands();       // trace_command.cpp
+[[nodiscard]] std::span<const CommandRow> top_commands();         // top_command.cpp
+[[nodiscard]] std::span<const CommandRow> switchover_commands();  // switchover.cpp
 
 // ---- shared by the commands
 
@@ -69,6 +69,6 @@ std::unique_ptr<Command> make_command() {
 // Fetches the whole state. After an error it prints the error on standard error and returns nothing.
 [[nodiscard]] std::optional<state::Snapshot> fetch_snapshot(const Context& context);
 // Prints on standard error why lvsd refused, or that it cannot be reached and what to do. Returns kFailed.
-int complain(const Error& error);
+int report_error(const Error& error);
 
 }  // namespace lvs::ctl

@@ -36,34 +36,34 @@ namespace lvs::ctl {
 
 // ---- fetch ------------------------------------------------------------------------------------------------
 
-enum class Way : std::uint8_t { socket, system };
+enum class BusKind : std::uint8_t { socket, system };
 
 struct Source {
-    Way way = Way::socket;
+    BusKind way = BusKind::socket;
     std::string socket;  // path of the private socket
 };
 
 using Argument = std::variant<std::string, bool, std::uint32_t, std::uint64_t>;
-struct Question {  // a call of a Manager method that returns a string
+struct MethodCall {  // a call of a Manager method that returns a string
     const char* method = "";
     std::vector<Argument> arguments = {};
     std::uint64_t deadline_us = 10'000'000;
 };
 // Returns the answer. The error code operation_canceled means that lvsd refused; its reason is the error's context.
-[[nodiscard]] Result<std::string> ask(const Source& source, const Question& question);
+[[nodiscard]] Result<std::string> ask(const Source& source, const MethodCall& question);
 
 // Returns the JSON of Describe(). The error names the socket or bus that was tried.
 [[nodiscard]] Result<std::string> fetch_description(const Source& source);
 [[nodiscard]] Result<state::Overview> fetch_overview(const Source& source, const state::Selection& selection,
-                                                     std::uint64_t deadline_us = Question{}.deadline_us);
+                                                     std::uint64_t deadline_us = MethodCall{}.deadline_us);
 
 // ---- table ------------------------------------------------------------------------------------------------
 
-enum class Tone : std::uint8_t { plain, good, warn, bad, dim, bold };
+enum class Style : std::uint8_t { plain, good, warn, bad, dim, bold };
 
 struct Cell {
     std::string text;
-    Tone tone = Tone::plain;
+    Style style = Style::plain;
 };
 
 using Line = std::vector<Cell>;  // printable pieces, side by side
@@ -102,7 +102,7 @@ void wrap(Lines& out, const Cell& text, std::size_t width, std::string_view lead
 [[nodiscard]] std::string shorten(std::string_view utf8, std::size_t width);
 // `color` turns ANSI colours on.
 [[nodiscard]] std::string to_text(const Lines& lines, bool color);
-[[nodiscard]] std::string paint(std::string_view text, Tone tone, bool color);
+[[nodiscard]] std::string paint(std::string_view text, Style style, bool color);
 // Replaces control characters, including C1, by '?'.
 [[nodiscard]] std::string printable(std::string_view utf8);
 // The same for a text of several lines: line ends stay.
@@ -118,7 +118,7 @@ struct View {
     std::size_t width = kAnyWidth;  // the terminal's width
 };
 
-// This director, the others, the concerns, the totals, and the services of the overview.
+// This director, the others, the alerts, the totals, and the services of the overview.
 [[nodiscard]] std::string render_brief(const state::Overview& overview, const View& view);
 // One service with its servers.
 [[nodiscard]] std::string render_service(const state::Service& service, const View& view);

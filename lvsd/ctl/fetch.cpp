@@ -15,11 +15,11 @@ int append(sd_bus_message* call, const Argument& argument) {
     return sd_bus_message_append(call, "t", std::get<std::uint64_t>(argument));
 }
 
-std::expected<std::string, CallFailure> ask_at(const Source& source, const Question& question) {
+std::expected<std::string, CallFailure> ask_at(const Source& source, const MethodCall& question) {
     const auto connection = Connection::open(source);
     if (!connection) {
         const auto warden =
-            source.way == Way::socket ? call_warden(source.socket, std::chrono::seconds(1)) : std::nullopt;
+            source.way == BusKind::socket ? call_warden(source.socket, std::chrono::seconds(1)) : std::nullopt;
         return std::unexpected(CallFailure{connection.error(), warden ? warden->sentence : ""});
     }
     const auto fill = [&question](sd_bus_message* call) {
@@ -43,7 +43,7 @@ Result<std::string> refused(const CallFailure& failure) {
 }  // namespace
 
 // Never falls back from the socket to the system bus or the reverse, because another lvsd could answer there.
-Result<std::string> ask(const Source& source, const Question& question) {
+Result<std::string> ask(const Source& source, const MethodCall& question) {
     auto answer = ask_at(source, question);
     if (answer) return std::move(*answer);
     if (!answer.error().refusal.empty()) return refused(answer.error());

@@ -62,14 +62,14 @@ private:
 // Each for_...() returns the line about the rows that the limit left out, or nothing.
 
 template <class F>
-void look_at_services(const Snapshot& snapshot, const Filter& filter, F visit) {
+void each_service(const Snapshot& snapshot, const Filter& filter, F visit) {
     for (const auto& service : snapshot.services)
         if (matches(filter.services, service.name)) visit(service);
 }
 
 template <class F>
-void look_at_servers(const Snapshot& snapshot, const Filter& filter, F visit) {
-    look_at_services(snapshot, filter, [&](const Service& service) {
+void each_server(const Snapshot& snapshot, const Filter& filter, F visit) {
+    each_service(snapshot, filter, [&](const Service& service) {
         for (const auto& server : service.servers)
             if (matches(filter.servers, to_string(server.address))) visit(service, server);
     });
@@ -78,7 +78,7 @@ void look_at_servers(const Snapshot& snapshot, const Filter& filter, F visit) {
 template <class F>
 std::string for_services(const Snapshot& snapshot, const Filter& filter, F visit) {
     Room room(filter);
-    look_at_services(snapshot, filter, [&](const Service& service) {
+    each_service(snapshot, filter, [&](const Service& service) {
         if (passes(filter, service) && room.take()) visit(service);
     });
     return room.tail();
@@ -87,7 +87,7 @@ std::string for_services(const Snapshot& snapshot, const Filter& filter, F visit
 template <class F>
 std::string for_servers(const Snapshot& snapshot, const Filter& filter, F visit) {
     Room room(filter);
-    look_at_servers(snapshot, filter, [&](const Service& service, const Server& server) {
+    each_server(snapshot, filter, [&](const Service& service, const Server& server) {
         if (passes(filter, server) && room.take()) visit(service, server);
     });
     return room.tail();
@@ -106,7 +106,7 @@ std::string for_instances(const Snapshot& snapshot, const Filter& filter, F visi
 template <class F>
 std::string for_checks(const Snapshot& snapshot, const Filter& filter, F visit) {
     Room room(filter);
-    look_at_servers(snapshot, filter, [&](const Service& service, const Server& server) {
+    each_server(snapshot, filter, [&](const Service& service, const Server& server) {
         for (const auto& check : server.checks)
             if (passes(filter, check) && room.take()) visit(service, server, check);
     });
@@ -189,7 +189,7 @@ std::string services_table(const Snapshot& snapshot, const Filter& filter, const
                  {"REASON"}},
                 {"INACTIVE", "SCHEDULER", "OUT", "IN", "ACTIVE"});
     const auto tail = for_services(snapshot, filter, [&](const Service& service) {
-        table.add({{service.name, Tone::bold},
+        table.add({{service.name, Style::bold},
                    {match_text(service)},
                    state_cell(service.state),
                    since_cell(service.since, view.now),
@@ -198,9 +198,9 @@ std::string services_table(const Snapshot& snapshot, const Filter& filter, const
                    number_cell(service.active_connections),
                    number_cell(service.inactive_connections),
                    number_cell(service.traffic.connection_rate),
-                   {rate_text(service.traffic.in_byte_rate), Tone::dim},
-                   {rate_text(service.traffic.out_byte_rate), Tone::dim},
-                   {service.reason, Tone::dim}});
+                   {rate_text(service.traffic.in_byte_rate), Style::dim},
+                   {rate_text(service.traffic.out_byte_rate), Style::dim},
+                   {service.reason, Style::dim}});
     });
     return table.render(view.color, view.width) + tail;
 }
@@ -221,7 +221,7 @@ std::string servers_table(const Snapshot& snapshot, const Filter& filter, const 
                  {"REASON"}},
                 {"INACTIVE", "METHOD", "OUT", "IN", "CONN/S", "SINCE"});
     const auto tail = for_servers(snapshot, filter, [&](const Service& service, const Server& server) {
-        table.add({{service.name, Tone::bold},
+        table.add({{service.name, Style::bold},
                    {to_string(server.address) + (server.is_sorry ? " (sorry)" : "")},
                    state_cell(server.state),
                    since_cell(server.since, view.now),
@@ -230,19 +230,19 @@ std::string servers_table(const Snapshot& snapshot, const Filter& filter, const 
                    number_cell(server.active_connections),
                    number_cell(server.inactive_connections),
                    number_cell(server.traffic.connection_rate),
-                   {rate_text(server.traffic.in_byte_rate), Tone::dim},
-                   {rate_text(server.traffic.out_byte_rate), Tone::dim},
-                   {overrides_text(server, view.now), server.overrides.empty() ? Tone::dim : Tone::warn},
-                   {server.reason, Tone::dim}});
+                   {rate_text(server.traffic.in_byte_rate), Style::dim},
+                   {rate_text(server.traffic.out_byte_rate), Style::dim},
+                   {overrides_text(server, view.now), server.overrides.empty() ? Style::dim : Style::warn},
+                   {server.reason, Style::dim}});
     });
     return table.render(view.color, view.width) + tail;
 }
 
 namespace {
 
-Tone tone_of_tracker(std::string_view state) {
-    if (state == "up") return Tone::good;
-    return state == "down" ? Tone::bad : Tone::warn;
+Style tone_of_tracker(std::string_view state) {
+    if (state == "up") return Style::good;
+    return state == "down" ? Style::bad : Style::warn;
 }
 
 // The trackers of the routers that were asked for by name. Both IP families of a router have the same trackers.
@@ -254,11 +254,11 @@ std::string trackers_table(const Snapshot& snapshot, const Filter& filter, const
         if (router.instances.empty() || !matches(filter.routers, router.name)) continue;
         for (const auto& tracker : router.instances.front().trackers) {
             const auto effect = tracker.weight == 0 ? "fault" : fmt::format("{}", tracker.weight);
-            table.add({{router.name, Tone::bold},
+            table.add({{router.name, Style::bold},
                        {tracker.name},
                        {tracker.state, tone_of_tracker(tracker.state)},
                        {effect},
-                       {tracker.reason, Tone::dim}});
+                       {tracker.reason, Style::dim}});
             any = true;
         }
     }
@@ -284,7 +284,7 @@ std::string routers_table(const Snapshot& snapshot, const Filter& filter, const 
                  {"REASON"}},
                 {"SENT", "RECEIVED", "TIMES MASTER", "INTERVAL", "VRID", "INTERFACE", "MASTER"});
     const auto tail = for_instances(snapshot, filter, [&](const Router& router, const RouterInstance& instance) {
-        table.add({{router.name, Tone::bold},
+        table.add({{router.name, Style::bold},
                    {std::string(to_string(instance.family))},
                    state_cell(instance.state),
                    since_cell(instance.since, view.now),
@@ -297,7 +297,7 @@ std::string routers_table(const Snapshot& snapshot, const Filter& filter, const 
                    number_cell(instance.adverts_sent),
                    number_cell(instance.adverts_received),
                    {addresses_text(instance.addresses)},
-                   {instance.explanation, Tone::dim}});
+                   {instance.explanation, Style::dim}});
     });
     return table.render(view.color, view.width) + tail + trackers_table(snapshot, filter, view);
 }
@@ -323,7 +323,7 @@ void add_history(Table& table, const Check& check, const View& view) {
         table.add({blank(),
                    blank(),
                    blank(),
-                   {"  before", Tone::dim},
+                   {"  before", Style::dim},
                    state_cell(change.state),
                    since_cell(change.at, view.now),
                    {latency_text(change.latency)},
@@ -331,13 +331,13 @@ void add_history(Table& table, const Check& check, const View& view) {
                    blank(),
                    blank(),
                    blank(),
-                   {change.reason, Tone::dim}});
+                   {change.reason, Style::dim}});
     }
     if (!check.output.empty())
         table.add({blank(),
                    blank(),
                    blank(),
-                   {"  wrote", Tone::dim},
+                   {"  wrote", Style::dim},
                    blank(),
                    blank(),
                    blank(),
@@ -345,7 +345,7 @@ void add_history(Table& table, const Check& check, const View& view) {
                    blank(),
                    blank(),
                    blank(),
-                   {printable(one_line(check.output)), Tone::dim}});
+                   {printable(one_line(check.output)), Style::dim}});
 }
 
 }  // namespace
@@ -366,7 +366,7 @@ std::string checks_table(const Snapshot& snapshot, const Filter& filter, const V
                 {"LAG", "RUNS", "LAST RUN", "TARGET", "FAILED"});
     const auto tail =
         for_checks(snapshot, filter, [&](const Service& service, const Server& server, const Check& check) {
-            table.add({{service.name, Tone::bold},
+            table.add({{service.name, Style::bold},
                        {to_string(server.address)},
                        {check.kind},
                        {check.target},
@@ -377,7 +377,7 @@ std::string checks_table(const Snapshot& snapshot, const Filter& filter, const V
                        since_cell(check.last_run, view.now),
                        number_cell(check.runs),
                        number_cell(check.failures),
-                       {check.reason, Tone::dim}});
+                       {check.reason, Style::dim}});
             if (filter.history) add_history(table, check, view);
         });
     return table.render(view.color, view.width) + tail;

@@ -13,8 +13,8 @@ using namespace lvs;
 constexpr const char* kDefaultSocket = "/run/lvsd/lvsd.sock";
 
 constexpr std::span<const ctl::CommandRow> (*kTables[])() = {
-    ctl::show_commands,  ctl::top_commands,    ctl::trace_commands,     ctl::doctor_commands,
-    ctl::watch_commands, ctl::change_commands, ctl::hand_over_commands, ctl::config_commands};
+    ctl::show_commands,  ctl::top_commands,    ctl::trace_commands,      ctl::doctor_commands,
+    ctl::watch_commands, ctl::change_commands, ctl::switchover_commands, ctl::config_commands};
 
 struct Frame {
     CLI::App app{
@@ -64,7 +64,7 @@ void declare_commands(Frame& frame) {
 
 int run(Frame& frame) {
     auto& source = frame.context.source;
-    source.way = frame.system ? ctl::Way::system : ctl::Way::socket;
+    source.way = frame.system ? ctl::BusKind::system : ctl::BusKind::socket;
     if (source.socket.empty()) source.socket = kDefaultSocket;
     frame.context.use_pager = !frame.no_pager;
     return frame.chosen->run(frame.context);

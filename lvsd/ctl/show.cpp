@@ -26,7 +26,7 @@ public:
         if (!name_.empty()) return show_named(context);
         if (context.json) {
             const auto json = fetch_description(context.source);
-            return json ? print(*json + '\n') : complain(json.error());
+            return json ? print(*json + '\n') : report_error(json.error());
         }
         if (all_) {
             const auto snapshot = fetch_snapshot(context);
@@ -34,7 +34,7 @@ public:
         }
         const auto overview = fetch_overview(context.source, {.pattern = {}, .count = kServices});
         return overview ? print_paged(render_brief(*overview, view_of_terminal(kWidth)), context.use_pager)
-                        : complain(overview.error());
+                        : report_error(overview.error());
     }
 
 private:
@@ -44,7 +44,7 @@ private:
     int show_named(const Context& context) const {
         constexpr std::uint64_t kEvents = 1000;  // counted over all objects
         const auto overview = fetch_overview(context.source, {name_, state::Order::name, 0, UINT32_MAX, true});
-        if (!overview) return complain(overview.error());
+        if (!overview) return report_error(overview.error());
         const auto view = view_of_terminal(kWidth);
         std::set<std::string> names;
         for (const auto& router : overview->routers)
@@ -64,7 +64,7 @@ private:
         if (context.json) return print(to_json(*overview) + '\n');
         const auto events = past_events(context.source, kEvents);
         return events ? print_paged(text + last_events_text(*events, names, view), context.use_pager)
-                      : complain(events.error());
+                      : report_error(events.error());
     }
 
     std::string name_;
@@ -191,7 +191,7 @@ std::span<const CommandRow> show_commands() {
     return kShow;
 }
 
-int complain(const Error& error) {
+int report_error(const Error& error) {
     if (error.code == std::errc::operation_canceled) {  // the words of lvsd or its warden
         fmt::print(stderr, "lvsctl: {}\n", printable_lines(error.context));
         return kFailed;
@@ -209,7 +209,7 @@ int complain(const Error& error) {
 std::optional<state::Snapshot> fetch_snapshot(const Context& context) {
     const auto json = fetch_description(context.source);
     if (!json) {
-        complain(json.error());
+        report_error(json.error());
         return std::nullopt;
     }
     auto snapshot = state::parse_json(*json);

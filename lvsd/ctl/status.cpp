@@ -37,7 +37,7 @@ Cell connections_cell(std::uint64_t here, const Peer& peer) {
     const bool is_in_step = more - fewer <= more / 10;
     return {fmt::format("connections: {} here, {} at {}, {}", with_commas(here), with_commas(*peer.connections),
                         peer.name, is_in_step ? "in sync" : "not in sync when last counted"),
-            is_in_step ? Tone::plain : Tone::warn};
+            is_in_step ? Style::plain : Style::warn};
 }
 
 // This director and the others.
@@ -46,7 +46,7 @@ void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
     const auto& cluster = snapshot.cluster;
     wrap(out,
          {fmt::format("{}; lvsd {}, up {}", role_text(snapshot), daemon.version, short_span(view.now - daemon.started)),
-          Tone::bold},
+          Style::bold},
          view.width);
     if (!snapshot.routers.empty() && !cluster.membership.empty()) wrap(out, {member_text(snapshot)}, view.width);
     for (const auto& peer : cluster.peers) {
@@ -58,18 +58,18 @@ void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
                       worker_text(daemon.worker))},
          view.width);
     if (!cluster.peers.empty() && !cluster.authenticated)
-        wrap(out, {"the cluster link is not authenticated: see key_file in lvsd.toml(5)", Tone::dim}, view.width);
+        wrap(out, {"the cluster link is not authenticated: see key_file in lvsd.toml(5)", Style::dim}, view.width);
 }
 
-void append_concerns(Lines& out, const std::vector<Concern>& concerns, std::size_t most, const View& view) {
+void append_alerts(Lines& out, const std::vector<Alert>& alerts, std::size_t most, const View& view) {
     out.emplace_back();
-    if (concerns.empty()) return wrap(out, {"No alerts.", Tone::good}, view.width);
-    wrap(out, {"ALERTS", Tone::bold}, view.width);
-    for (const auto& concern : std::span(concerns).first(std::min(most, concerns.size()))) {
-        wrap(out, concern_cell(concern, view.now), view.width);
-        wrap(out, {concern.command, Tone::dim}, view.width, "  -> ", 5);
+    if (alerts.empty()) return wrap(out, {"No alerts.", Style::good}, view.width);
+    wrap(out, {"ALERTS", Style::bold}, view.width);
+    for (const auto& alert : std::span(alerts).first(std::min(most, alerts.size()))) {
+        wrap(out, alert_cell(alert, view.now), view.width);
+        wrap(out, {alert.command, Style::dim}, view.width, "  -> ", 5);
     }
-    if (concerns.size() > most) wrap(out, {"... and more: lvsctl doctor"}, view.width);
+    if (alerts.size() > most) wrap(out, {"... and more: lvsctl doctor"}, view.width);
 }
 
 std::string brief_routers(const std::vector<Router>& routers, const View& view) {
@@ -78,12 +78,12 @@ std::string brief_routers(const std::vector<Router>& routers, const View& view) 
     Table table({{"ROUTER"}, {"FAMILY"}, {"STATE"}, {"SINCE", true}, {"ADDRESSES"}, {"REASON"}});
     for (const auto& router : std::span(routers).first(std::min(kMost, routers.size())))
         for (const auto& instance : router.instances)
-            table.add({{router.name, Tone::bold},
+            table.add({{router.name, Style::bold},
                        {std::string(to_string(instance.family))},
                        state_cell(instance.state),
                        since_cell(instance.since, view.now),
                        {addresses_text(instance.addresses)},
-                       {instance.explanation, Tone::dim}});
+                       {instance.explanation, Style::dim}});
     auto lines = table.lines(view.width);
     if (routers.size() > kMost)
         wrap(lines, {fmt::format("... and {} more: lvsctl routers", routers.size() - kMost)}, view.width);
@@ -97,7 +97,7 @@ std::string brief_services(const Overview& overview, const View& view) {
         {{"SERVICE"}, {"ADDRESS"}, {"STATE"}, {"SINCE", true}, {"SERVERS", true}, {"ACTIVE", true}, {"CONN/S", true}},
         {"ACTIVE", "SINCE"});
     for (const auto& service : overview.services)
-        table.add({{service.name, Tone::bold},
+        table.add({{service.name, Style::bold},
                    {match_text(service)},
                    state_cell(service.state),
                    since_cell(service.since, view.now),
@@ -111,9 +111,10 @@ std::string brief_services(const Overview& overview, const View& view) {
     wrap(lines, {totals_text(totals)}, view.width);
     wrap(lines, {traffic_text(overview.daemon, view.now)}, view.width);
     if (totals.overrides != 0)
-        wrap(lines,
-             {fmt::format("overrides by operators: {}; see lvsctl servers --overridden", totals.overrides), Tone::warn},
-             view.width);
+        wrap(
+            lines,
+            {fmt::format("overrides by operators: {}; see lvsctl servers --overridden", totals.overrides), Style::warn},
+            view.width);
     return '\n' + to_text(lines, view.color);
 }
 
@@ -140,7 +141,7 @@ std::string routers_text(const std::vector<Router>& routers, const View& view) {
                 {"VRID", "INTERFACE", "MASTER"});
     for (const auto& router : routers)
         for (const auto& instance : router.instances)
-            table.add({{router.name, Tone::bold},
+            table.add({{router.name, Style::bold},
                        {std::string(to_string(instance.family))},
                        state_cell(instance.state),
                        since_cell(instance.since, view.now),
@@ -149,12 +150,12 @@ std::string routers_text(const std::vector<Router>& routers, const View& view) {
                        {fmt::format("{}", router.vrid)},
                        {instance.master ? to_string(*instance.master) : "-"},
                        {addresses_text(instance.addresses)},
-                       {instance.explanation, Tone::dim}});
+                       {instance.explanation, Style::dim}});
     return table.render(view.color, view.width);
 }
 
 void add_service(Table& table, const Service& service, const View& view) {
-    table.add({{service.name, Tone::bold},
+    table.add({{service.name, Style::bold},
                {match_text(service)},
                state_cell(service.state),
                since_cell(service.since, view.now),
@@ -163,8 +164,8 @@ void add_service(Table& table, const Service& service, const View& view) {
                number_cell(service.active_connections),
                number_cell(service.inactive_connections),
                number_cell(service.traffic.connection_rate),
-               {rate_text(service.traffic.in_byte_rate), Tone::dim},
-               {service.reason, Tone::dim}});
+               {rate_text(service.traffic.in_byte_rate), Style::dim},
+               {service.reason, Style::dim}});
 }
 
 // Adds a warning to the reason if a certificate of the server expires soon.
@@ -180,7 +181,7 @@ std::string reason_text(const Server& server) {
 }
 
 void add_server(Table& table, const Server& server, const View& view) {
-    table.add({{server.is_sorry ? "  sorry" : "  server", Tone::dim},
+    table.add({{server.is_sorry ? "  sorry" : "  server", Style::dim},
                {to_string(server.address)},
                state_cell(server.state),
                since_cell(server.since, view.now),
@@ -189,8 +190,8 @@ void add_server(Table& table, const Server& server, const View& view) {
                number_cell(server.active_connections),
                number_cell(server.inactive_connections),
                number_cell(server.traffic.connection_rate),
-               {rate_text(server.traffic.in_byte_rate), Tone::dim},
-               {reason_text(server), Tone::dim}});
+               {rate_text(server.traffic.in_byte_rate), Style::dim},
+               {reason_text(server), Style::dim}});
 }
 
 std::string services_text(const std::vector<Service>& services, const View& view) {
@@ -220,7 +221,7 @@ std::string overrides_text(const Snapshot& snapshot, const View& view) {
     bool any = false;
     const auto add = [&](const char* kind, const std::string& object, const std::string& what,
                          const std::string& reason) {
-        table.add({{kind, Tone::dim}, {object, Tone::bold}, {what, Tone::warn}, {reason, Tone::dim}});
+        table.add({{kind, Style::dim}, {object, Style::bold}, {what, Style::warn}, {reason, Style::dim}});
         any = true;
     };
     for (const auto& router : snapshot.routers)
@@ -266,14 +267,14 @@ Cell peer_cell(const Peer& peer, WallTime now) {
     if (peer.state == PeerState::stopped) text += fmt::format(" {} ago", short_span(now - peer.since));
     const bool is_fine = peer.state == PeerState::present && peer.ready && peer.same_config && peer.same_tables &&
                          peer.contested.empty();
-    return {text, is_fine ? Tone::good : Tone::warn};
+    return {text, is_fine ? Style::good : Style::warn};
 }
 
-Cell concern_cell(const Concern& concern, WallTime now) {
-    auto text = concern.what;
-    if (!concern.evidence.empty()) text += ": " + concern.evidence;
-    if (concern.since != WallTime{}) text += fmt::format(" ({} ago)", short_span(now - concern.since));
-    return {text, concern.is_urgent ? Tone::bad : Tone::warn};
+Cell alert_cell(const Alert& alert, WallTime now) {
+    auto text = alert.what;
+    if (!alert.evidence.empty()) text += ": " + alert.evidence;
+    if (alert.since != WallTime{}) text += fmt::format(" ({} ago)", short_span(now - alert.since));
+    return {text, alert.is_urgent ? Style::bad : Style::warn};
 }
 
 std::string totals_text(const Totals& totals) {
@@ -309,24 +310,24 @@ Table table_of_servers(std::span<const Server> servers, WallTime now) {
                    {weight_text(server)},
                    number_cell(server.active_connections),
                    number_cell(server.traffic.connection_rate),
-                   {reason, Tone::dim}});
+                   {reason, Style::dim}});
     }
     return table;
 }
 
 std::string render_brief(const Overview& overview, const View& view) {
-    constexpr std::size_t kMostConcerns = 6;
+    constexpr std::size_t kMaxAlerts = 6;
     Lines head;
     append_directors(head, overview, view);
-    append_concerns(head, overview.daemon.concerns, kMostConcerns, view);
+    append_alerts(head, overview.daemon.alerts, kMaxAlerts, view);
     return to_text(head, view.color) + brief_routers(overview.routers, view) + brief_services(overview, view);
 }
 
 std::string render_service(const Service& service, const View& view) {
     Lines head;
-    wrap(head, {service_text(service, view.now), tone_of(service.state)}, view.width);
+    wrap(head, {service_text(service, view.now), style_of(service.state)}, view.width);
     if (service.unheld)
-        wrap(head, {"no virtual router and no interface has " + to_string(*service.unheld), Tone::bad}, view.width);
+        wrap(head, {"no virtual router and no interface has " + to_string(*service.unheld), Style::bad}, view.width);
     if (!service.late_binding.empty()) wrap(head, {"late binding: " + service.late_binding}, view.width);
     if (service.fast_path) wrap(head, {fast_path_text(*service.fast_path)}, view.width);
     if (service.maglev) wrap(head, {fmt::format("Maglev table: checksum {}", *service.maglev)}, view.width);
@@ -339,7 +340,7 @@ std::string render_status(const Snapshot& snapshot, const View& view) {
     Lines head;
     append_directors(head, snapshot, view);
     wrap(head, {fmt::format("configuration {} from {}", config.generation, config.path)}, view.width);
-    append_concerns(head, snapshot.daemon.concerns, SIZE_MAX, view);
+    append_alerts(head, snapshot.daemon.alerts, SIZE_MAX, view);
     auto out = to_text(head, view.color);
     if (const auto overrides = overrides_text(snapshot, view); !overrides.empty()) out += '\n' + overrides;
     if (!snapshot.routers.empty()) out += '\n' + routers_text(snapshot.routers, view);

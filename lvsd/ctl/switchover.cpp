@@ -42,7 +42,7 @@ bool follow_others(const state::Snapshot& snapshot, const std::vector<std::strin
     });
 }
 
-class HandOver : public Command {
+class Switchover : public Command {
 public:
     void declare(CLI::App& app) override {
         app.add_option("--timeout", timeout_, "give up if the other director is not master after this time")
@@ -67,7 +67,7 @@ public:
             const std::string action = &router == routers.data() ? "hand-over" : "failover";
             const auto answer = ask(context.source, {"OverrideRouter", {router, action}, kTellingUs});
             if (answer) continue;
-            const int status = complain(answer.error());
+            const int status = report_error(answer.error());
             for (const auto& done : std::ranges::subrange(routers.data(), &router))
                 fmt::print(stderr, "lvsctl: {0} is handed over already; lvsctl release {0} takes it back\n",
                            printable(done));
@@ -96,15 +96,15 @@ private:
     std::string timeout_ = "30s";
 };
 
-constexpr std::array kHandOver{
+constexpr std::array kSwitchover{
     CommandRow{"switchover", "move all addresses and connections to the other director, and wait for it",
-               make_command<HandOver>},
-    CommandRow{"hand-over", "", make_command<HandOver>}};
+               make_command<Switchover>},
+    CommandRow{"hand-over", "", make_command<Switchover>}};
 
 }  // namespace
 
-std::span<const CommandRow> hand_over_commands() {
-    return kHandOver;
+std::span<const CommandRow> switchover_commands() {
+    return kSwitchover;
 }
 
 }  // namespace lvs::ctl

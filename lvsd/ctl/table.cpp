@@ -8,19 +8,19 @@ namespace {
 
 constexpr std::size_t kGap = 2;  // spaces between columns
 
-std::string_view escape_of(Tone tone) {
-    switch (tone) {
-        case Tone::plain:
+std::string_view escape_of(Style style) {
+    switch (style) {
+        case Style::plain:
             return "";
-        case Tone::good:
+        case Style::good:
             return "\x1b[32m";
-        case Tone::warn:
+        case Style::warn:
             return "\x1b[33m";
-        case Tone::bad:
+        case Style::bad:
             return "\x1b[1;31m";
-        case Tone::dim:
+        case Style::dim:
             return "\x1b[2m";
-        case Tone::bold:
+        case Style::bold:
             return "\x1b[1m";
     }
     return "";
@@ -47,8 +47,8 @@ std::size_t total_of(const std::vector<std::size_t>& widths) {
 
 }  // namespace
 
-std::string paint(std::string_view text, Tone tone, bool color) {
-    const auto escape = color ? escape_of(tone) : "";
+std::string paint(std::string_view text, Style style, bool color) {
+    const auto escape = color ? escape_of(style) : "";
     if (escape.empty() || text.empty()) return std::string(text);
     return std::string(escape) + std::string(text) + "\x1b[0m";
 }
@@ -93,7 +93,7 @@ void wrap(Lines& out, const Cell& text, std::size_t width, std::string_view lead
         if (begin.size() >= width) begin.clear();
         auto end = bytes_of(rest, std::max<std::size_t>(width - begin.size(), 1));
         if (const auto space = rest.rfind(' ', end); end < rest.size() && space != std::string_view::npos) end = space;
-        out.push_back({{begin + std::string(rest.substr(0, end)), text.tone}});
+        out.push_back({{begin + std::string(rest.substr(0, end)), text.style}});
         rest.remove_prefix(std::min(rest.find_first_not_of(' ', end), rest.size()));
     }
 }
@@ -102,7 +102,7 @@ std::string to_text(const Lines& lines, bool color) {
     std::string out;
     for (const auto& line : lines) {
         for (const auto& piece : line)
-            out += paint(piece.text, piece.tone, color);
+            out += paint(piece.text, piece.style, color);
         out.erase(out.find_last_not_of(' ') + 1);
         out += '\n';
     }
@@ -144,18 +144,18 @@ Lines Table::lines(std::size_t width, bool one_line_each) const {
             auto text = shorten(row[i].text, shown[i]);
             const auto fill = shown[i] - display_width(text);
             line.push_back({std::string(spaces + (columns_[i].right ? fill : 0), ' ')});
-            line.push_back({std::move(text), row[i].tone});
+            line.push_back({std::move(text), row[i].style});
             spaces = kGap + (columns_[i].right ? 0 : fill);
         }
         if (!has_sentences) return;
         if (may_wrap && display_width(row.back().text) > room) return wrap(out, row.back(), width, "    ", 4);
         if (!may_wrap && room < columns_.back().title.size()) return;
         line.push_back({std::string(spaces, ' ')});
-        line.push_back({shorten(row.back().text, room), row.back().tone});
+        line.push_back({shorten(row.back().text, room), row.back().style});
     };
     std::vector<Cell> titles;
     for (const auto& column : columns_)
-        titles.push_back({std::string(column.title), Tone::dim});
+        titles.push_back({std::string(column.title), Style::dim});
     append(titles, false);
     for (const auto& row : rows_)
         append(row, !one_line_each);

@@ -105,14 +105,14 @@ public:
         context_ = &context;
         view_ = view_of_terminal();
         auto connection = Connection::open(context.source);
-        if (!connection) return complain(connection.error());
+        if (!connection) return report_error(connection.error());
         if (!no_follow_)
             if (const auto subscribed = connection->subscribe("Event"); !subscribed)
-                return complain(subscribed.error());
+                return report_error(subscribed.error());
         const auto begin = read_after(*connection, UINT64_MAX, 0);
-        if (!begin) return complain(begin.error());
+        if (!begin) return report_error(begin.error());
         seen_ = begin->newest - std::min(begin->newest - begin->oldest + 1, last_);
-        if (const auto caught_up = catch_up(*connection); !caught_up) return complain(caught_up.error());
+        if (const auto caught_up = catch_up(*connection); !caught_up) return report_error(caught_up.error());
         return no_follow_ || output_lost_ ? (output_lost_ ? kFailed : kDone) : follow(*connection);
     }
 
@@ -141,7 +141,7 @@ private:
             WatchedEvent event;
             if (parse_event(signal->get(), event) < 0) continue;  // a newer lvsd may send events in another format
             if (event.event.sequence > seen_ + 1)
-                if (const auto caught_up = catch_up(connection); !caught_up) return complain(caught_up.error());
+                if (const auto caught_up = catch_up(connection); !caught_up) return report_error(caught_up.error());
             if (event.event.sequence > seen_) show(event);
         }
         return kFailed;

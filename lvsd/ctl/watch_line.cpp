@@ -18,20 +18,20 @@ std::string local_time(state::WallTime time) {
                        parts.tm_mday, parts.tm_hour, parts.tm_min, parts.tm_sec, ms % 1000);
 }
 
-Tone tone_of(Level level) {
+Style style_of(Level level) {
     switch (level) {
         case Level::error:
-            return Tone::bad;
+            return Style::bad;
         case Level::warning:
-            return Tone::warn;
+            return Style::warn;
         case Level::notice:
-            return Tone::bold;
+            return Style::bold;
         case Level::info:
-            return Tone::plain;
+            return Style::plain;
         case Level::debug:
-            return Tone::dim;
+            return Style::dim;
     }
-    return Tone::plain;
+    return Style::plain;
 }
 
 }  // namespace
@@ -52,8 +52,8 @@ std::string watch_line(const WatchedEvent& watched, const View& view) {
     add("reason", event.reason);
     return fmt::format("{}  {:>5}  {:<7}  {:<15}  {}{}\n", local_time(event.time), event.sequence,
                        to_string(event.level), printable(watched.name),
-                       paint(printable(event.message), tone_of(event.level), view.color),
-                       paint(extra, Tone::dim, view.color));
+                       paint(printable(event.message), style_of(event.level), view.color),
+                       paint(extra, Style::dim, view.color));
 }
 
 std::string last_events_text(const std::vector<WatchedEvent>& events, const std::set<std::string>& names,
@@ -65,10 +65,10 @@ std::string last_events_text(const std::vector<WatchedEvent>& events, const std:
             found.push_back(&event);
     if (found.empty()) return {};
     Lines out(1);
-    wrap(out, {"LAST EVENTS", Tone::dim}, view.width);
+    wrap(out, {"LAST EVENTS", Style::dim}, view.width);
     for (const auto* event : std::span(found).last(std::min(kMost, found.size()))) {
         const auto age = fmt::format("{:>6} ago  ", short_span(view.now - event->time));
-        wrap(out, {sentence(event->message, events::log_fields(*event)), tone_of(event->level)}, view.width, age,
+        wrap(out, {sentence(event->message, events::log_fields(*event)), style_of(event->level)}, view.width, age,
              age.size());
     }
     return to_text(out, view.color);

@@ -22,7 +22,7 @@ bool follows(Phase next, Phase now) {
 
 }  // namespace
 
-bool Life::enter(Phase next) {
+bool Lifecycle::enter(Phase next) {
     if (!follows(next, phase_)) return false;
     phase_ = next;
     has_served_ = has_served_ || next == Phase::serving;

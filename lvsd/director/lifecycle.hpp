@@ -18,7 +18,7 @@ enum class Phase : std::uint8_t {
     finishing,  // lvsd waits for the notify programs
 };
 
-class Life {
+class Lifecycle {
 public:
     // The only way to another phase. False: `next` does not follow the present one, and nothing changes.
     [[nodiscard]] bool enter(Phase next);

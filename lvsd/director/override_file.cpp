@@ -52,7 +52,7 @@ std::optional<std::array<std::string_view, kFields>> split(std::string_view line
     return out;
 }
 
-bool read_line(std::string_view line, std::int64_t offset, Orders& out) {
+bool read_line(std::string_view line, std::int64_t offset, StoredOverrides& out) {
     if (line == kLeave) return out.has_left = true;
     if (line.ends_with(kHold) && line.find('\t') == line.size() - kHold.size())
         return out.held.emplace(line.substr(0, line.size() - kHold.size())).second;
@@ -98,9 +98,9 @@ std::string encode_overrides(const OverrideMap& servers, const std::set<std::str
     return out;
 }
 
-Result<Orders> parse_overrides(std::string_view text, std::int64_t offset) {
+Result<StoredOverrides> parse_overrides(std::string_view text, std::int64_t offset) {
     if (!text.starts_with(kHead)) return fail(std::errc::bad_message, "overrides: no head line");
-    Orders out;
+    StoredOverrides out;
     text.remove_prefix(kHead.size());
     while (!text.empty()) {
         const auto end = text.find('\n');

@@ -14,7 +14,7 @@ namespace lvs::director {
 
 using OverrideMap = std::map<engine::ServerId, engine::Overrides>;
 
-struct Orders {
+struct StoredOverrides {
     OverrideMap servers;
     std::set<std::string> held;  // virtual routers that are not to be master here
     bool has_left = false;       // this director is to announce nothing
@@ -23,6 +23,6 @@ struct Orders {
 // Times are written as wall-clock times; `offset` is wall_offset_ns().
 [[nodiscard]] std::string encode_overrides(const OverrideMap& servers, const std::set<std::string>& held,
                                            std::int64_t offset, bool has_left = false);
-[[nodiscard]] Result<Orders> parse_overrides(std::string_view text, std::int64_t offset);
+[[nodiscard]] Result<StoredOverrides> parse_overrides(std::string_view text, std::int64_t offset);
 
 }  // namespace lvs::director

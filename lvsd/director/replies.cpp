@@ -75,7 +75,7 @@ std::string json_text(const engine::Plan& plan) {
     const json::object out{
         {"changes", !plan.empty()},
         {"notice", plan.notice},
-        {"guarded", plan.is_guarded},
+        {"guarded", plan.needs_force},
         {"addresses_removed", std::move(addresses)},
         {"servers_before", plan.before},
         {"servers_removed", plan.removed},
@@ -157,19 +157,19 @@ std::vector<engine::ServerId> servers_named(const engine::Engine& engine, const 
     return out;
 }
 
-std::expected<OverrideOrder, Answer> override_order(Time now, const dbus::Command& command) {
+std::expected<OverrideRequest, Answer> override_request(Time now, const dbus::Command& command) {
     const auto when = [now](Duration span) { return span > Duration{} ? std::optional(now + span) : std::nullopt; };
     const auto& action = command.action;
-    if (action == "enable" || action == "undrain") return OverrideOrder{};
-    if (action == "reset-weight") return OverrideOrder{.is_weight = true, .admin = {}, .weight = {}};
+    if (action == "enable" || action == "undrain") return OverrideRequest{};
+    if (action == "reset-weight") return OverrideRequest{.is_weight = true, .admin = {}, .weight = {}};
     if (action == "weight") {
         const auto weight = Weight::make(command.weight);
         if (!weight)
             return std::unexpected(
                 refuse("InvalidArgument", fmt::format("a weight is from {} to {}", Weight::kMin, Weight::kMax)));
-        return OverrideOrder{.is_weight = true,
-                             .admin = {},
-                             .weight = engine::WeightOverride{*weight, command.reason, when(command.expires)}};
+        return OverrideRequest{.is_weight = true,
+                               .admin = {},
+                               .weight = engine::WeightOverride{*weight, command.reason, when(command.expires)}};
     }
     engine::AdminOverride admin{engine::Admin::disabled, command.reason, when(command.expires), {}};
     if (action == "drain" || action == "maintenance") {
@@ -178,7 +178,7 @@ std::expected<OverrideOrder, Answer> override_order(Time now, const dbus::Comman
     } else if (action != "disable") {
         return std::unexpected(refuse("InvalidArgument", fmt::format("there is no action {}", action)));
     }
-    return OverrideOrder{.is_weight = false, .admin = admin, .weight = {}};
+    return OverrideRequest{.is_weight = false, .admin = admin, .weight = {}};
 }
 
 }  // namespace lvs::director

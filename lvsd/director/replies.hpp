@@ -27,11 +27,11 @@ namespace lvs::director {
 [[nodiscard]] std::vector<engine::ServerId> servers_named(const engine::Engine& engine, const std::string& target);
 
 // The change that an action on a server asks for.
-struct OverrideOrder {
+struct OverrideRequest {
     bool is_weight = false;  // selects `weight` or `admin`; if that one is empty, the override is dropped
     std::optional<engine::AdminOverride> admin;
     std::optional<engine::WeightOverride> weight;
 };
-[[nodiscard]] std::expected<OverrideOrder, dbus::Answer> override_order(Time now, const dbus::Command& command);
+[[nodiscard]] std::expected<OverrideRequest, dbus::Answer> override_request(Time now, const dbus::Command& command);
 
 }  // namespace lvs::director

@@ -8,8 +8,8 @@
 namespace lvs::director {
 namespace {
 
-constexpr std::array<Duration, 5> kPatience{std::chrono::seconds(3), std::chrono::seconds(10), std::chrono::seconds(3),
-                                            std::chrono::seconds(3), Duration{}};
+constexpr std::array<Duration, 5> kFaultDelays{std::chrono::seconds(3), std::chrono::seconds(10),
+                                               std::chrono::seconds(3), std::chrono::seconds(3), Duration{}};
 
 }  // namespace
 
@@ -33,7 +33,7 @@ model::Config with_balancing(const model::Config& config, bool yields) {
     return out;
 }
 
-void Ability::configure(const model::Config& config) {
+void SelfCheck::configure(const model::Config& config) {
     const bool has_others = !config.routers.empty() || config.announcing.table;
     has_services_ = !config.services.empty() && has_others && config.global.track_self_check;
     needs_ipvs_ = has_services_ && config.needs_ipvs();
@@ -48,25 +48,26 @@ void Ability::configure(const model::Config& config) {
         }
 }
 
-bool Ability::look(Time now, const Means& means) {
-    const std::array<bool, kFaults> is_there{needs_ipvs_ && !means.ipvs_error.empty(),
-                                             needs_checks_ && !means.checks_run, needs_forwarding4_ && !means.forwards4,
-                                             needs_forwarding6_ && !means.forwards6,
-                                             has_services_ && !means.proxy_error.empty()};
-    const std::array<std::string, kFaults> words{
-        "IPVS: " + means.ipvs_error, "the health checks cannot run", "net.ipv4.ip_forward is 0, but a service uses NAT",
-        "net.ipv6.conf.all.forwarding is 0, but a service uses NAT", means.proxy_error};
+bool SelfCheck::update(Time now, const Inputs& inputs) {
+    const std::array<bool, kFaults> is_there{
+        needs_ipvs_ && !inputs.ipvs_error.empty(), needs_checks_ && !inputs.checks_run,
+        needs_forwarding4_ && !inputs.forwards4, needs_forwarding6_ && !inputs.forwards6,
+        has_services_ && !inputs.proxy_error.empty()};
+    const std::array<std::string, kFaults> words{"IPVS: " + inputs.ipvs_error, "the health checks cannot run",
+                                                 "net.ipv4.ip_forward is 0, but a service uses NAT",
+                                                 "net.ipv6.conf.all.forwarding is 0, but a service uses NAT",
+                                                 inputs.proxy_error};
     std::string why;
     for (std::size_t i = 0; i < kFaults; ++i) {
         if (!is_there[i]) {
             since_[i].reset();
             continue;
         }
-        if (!since_[i]) since_[i] = has_looked_ ? now : now - kPatience[i];
-        if (now - *since_[i] < kPatience[i]) continue;
+        if (!since_[i]) since_[i] = has_updated_ ? now : now - kFaultDelays[i];
+        if (now - *since_[i] < kFaultDelays[i]) continue;
         why += (why.empty() ? "" : "; ") + words[i];
     }
-    has_looked_ = true;
+    has_updated_ = true;
     const bool changed = why.empty() != why_.empty();
     if (changed || !why.empty()) why_ = std::move(why);
     return changed;

@@ -18,10 +18,10 @@ inline constexpr const char* kBalancing = "lvsd/balancing";
 // Routers, groups and trackers of `config`, without its services. With `yields`, every router depends on kBalancing.
 [[nodiscard]] model::Config with_balancing(const model::Config& config, bool yields);
 
-class Ability {
+class SelfCheck {
 public:
     // The current reports of the parts.
-    struct Means {
+    struct Inputs {
         std::string ipvs_error;  // empty: the kernel has the table
         bool checks_run = true;
         bool forwards4 = true, forwards6 = true;
@@ -37,7 +37,7 @@ public:
     // Returns true if the director became able or unable. The first call decides at once. Later a fault counts only
     // after a delay, because the kernel may refuse a single command and the checker may be restarting. A fault of the
     // proxy counts at once.
-    [[nodiscard]] bool look(Time now, const Means& means);
+    [[nodiscard]] bool update(Time now, const Inputs& inputs);
     [[nodiscard]] const std::string& why() const { return why_; }  // empty: it can balance traffic
 
 private:
@@ -45,7 +45,7 @@ private:
 
     bool has_services_ = false;  // and another director could serve them
     bool needs_ipvs_ = false, needs_checks_ = false, needs_forwarding4_ = false, needs_forwarding6_ = false;
-    bool has_looked_ = false;
+    bool has_updated_ = false;
     std::array<std::optional<Time>, kFaults> since_;
     std::string why_;
 };

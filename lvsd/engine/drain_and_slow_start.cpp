@@ -123,7 +123,7 @@ void Engine::Impl::on_kernel(Time now, const ipvs::Table& table, Changes& out, c
             if (!quiet) server.quiet_since.reset();
             if (quiet && !server.quiet_since) server.quiet_since = now;
         }
-        judge_again(now, *service, out);
+        reselect(now, *service, out);
     }
 }
 
@@ -140,7 +140,7 @@ bool Engine::on_proxy(Time now, const Requests& requests, Changes& out) {
             if (!service->status.uses_ipvs() && now - status.drain->since >= kReported)
                 status.drain->connections = server.proxied;
         }
-        impl_->judge_again(now, *service, out);
+        impl_->reselect(now, *service, out);
     }
     return !services.empty();
 }
@@ -150,17 +150,17 @@ bool Engine::on_proxy(Time now, const Requests& requests, Changes& out) {
 void Engine::Impl::advance(Time now, Changes& out) {
     expire_overrides(now, out);
     while (!timers.empty() && timers.begin()->first.first <= now)
-        judge_again(now, *timers.begin()->second, out);
+        reselect(now, *timers.begin()->second, out);
 }
 
 // This can destroy `service`.
-void Engine::Impl::judge_again(Time now, Service& service, Changes& out) {
+void Engine::Impl::reselect(Time now, Service& service, Changes& out) {
     finish_drains(now, service, out);
-    Judge(slots, desired, &touched).all(now, service, out);
+    ServerSelector(slots, desired, &dirty).update_all(now, service, out);
     settle(now, service);
     if (!service.status.is_leaving || !service.servers.empty()) return;
     for (const auto& key : service.status.keys)
-        Judge(slots, desired, &touched).remove(key);
+        ServerSelector(slots, desired, &dirty).remove(key);
     forget(service);
     std::erase_if(leaving, [&service](const auto& each) { return each.get() == &service; });
 }

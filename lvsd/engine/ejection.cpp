@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Handles our kernel module's reports of failed client connections. engine.hpp has the rules, under "Suspects".
+// Handles our kernel module's reports of failed client connections. engine.hpp has the rules, under "Ejection".
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -27,7 +27,7 @@ std::string describe(Time now, const Failures& failures, ipvs::Failure failure) 
 }
 
 void note(Time now, Failures& failures, const ipvs::FailureReport& report) {
-    if (report.streak <= failures.streak || now - failures.last >= kCalm) failures.first = now;
+    if (report.streak <= failures.streak || now - failures.last >= kStreakTimeout) failures.first = now;
     failures.streak = report.streak;
     failures.last = now;
     failures.reason = describe(now, failures, report.failure);
@@ -57,25 +57,26 @@ std::vector<CheckId> Engine::Impl::on_failure(Time now, const ipvs::FailureRepor
     if (service == nullptr) return {};
     auto& status = service->status.servers[index];
     auto& server = service->servers[index];
-    if (server.standing != Standing::ready) return {};
-    const bool is_news = server.failures.streak == 0 || now - server.failures.last >= kCalm;
+    if (server.eligibility != Eligibility::ready) return {};
+    const bool is_news = server.failures.streak == 0 || now - server.failures.last >= kStreakTimeout;
     note(now, server.failures, report);
     const auto& of = *service->status.config;
     if (is_news) out.emplace_back(ServerFailed{of.name, status.address, server.failures.reason});
-    const bool is_believed = !server.failures.doubted || now - *server.failures.doubted >= kDoubt;
+    const bool is_believed = !server.failures.disproved || now - *server.failures.disproved >= kEjectionHoldOff;
     const bool comes_from_server = report.failure != ipvs::Failure::unanswered;
     const bool is_passive = of.passive_check && !of.is_proxied();  // the key has no effect with `routes`
-    const bool becomes_suspect =
-        is_passive && comes_from_server && is_believed && !status.checks.empty() && !server.failures.suspicion;
-    if (becomes_suspect)
-        Judge(slots, desired, &touched).suspect(now, *service, index, Suspicion{now, status.checks, false}, out);
-    else if (server.failures.suspicion)
-        Judge(slots, desired, &touched).one(now, *service, index, out);  // shows the new reason
+    const bool becomes_ejected =
+        is_passive && comes_from_server && is_believed && !status.checks.empty() && !server.failures.ejection;
+    if (becomes_ejected)
+        ServerSelector(slots, desired, &dirty)
+            .set_ejection(now, *service, index, Ejection{now, status.checks, false}, out);
+    else if (server.failures.ejection)
+        ServerSelector(slots, desired, &dirty).update_server(now, *service, index, out);  // shows the new reason
     time_ramps(now, *service);
     std::vector<CheckId> urgent;
     for (const auto id : status.checks) {
         auto& slot = slots.at(id);
-        if (!becomes_suspect && slot.hurried && now - *slot.hurried < kUrgentPause) continue;
+        if (!becomes_ejected && slot.hurried && now - *slot.hurried < kUrgentPause) continue;
         slot.hurried = now;
         urgent.push_back(id);
     }
@@ -87,21 +88,21 @@ void Engine::Impl::on_run(Time now, CheckId id, const Run& run, Changes& out) {
     if (found == slots.end()) return;
     for (const auto& [user, service] : found->second.users) {
         auto& server = service->servers[user.second];
-        auto& suspicion = server.failures.suspicion;
-        if (!suspicion || run.began < suspicion->since) continue;
-        if (!run.passed && !suspicion->is_proved) {
-            Judge(slots, desired, &touched)
-                .suspect(now, *service, user.second, Suspicion{suspicion->since, suspicion->open, true}, out);
+        auto& ejection = server.failures.ejection;
+        if (!ejection || run.began < ejection->since) continue;
+        if (!run.passed && !ejection->is_proved) {
+            ServerSelector(slots, desired, &dirty)
+                .set_ejection(now, *service, user.second, Ejection{ejection->since, ejection->open, true}, out);
             time_ramps(now, *service);
         }
         if (!run.passed) continue;
-        std::erase(suspicion->open, id);
-        if (!suspicion->open.empty() && !server.needs_any) continue;
-        if (!suspicion->is_proved) {
-            server.failures.doubted = now;
+        std::erase(ejection->open, id);
+        if (!ejection->open.empty() && !server.needs_any) continue;
+        if (!ejection->is_proved) {
+            server.failures.disproved = now;
             server.is_first = true;  // it was not really out, so it needs no slow start
         }
-        Judge(slots, desired, &touched).suspect(now, *service, user.second, std::nullopt, out);
+        ServerSelector(slots, desired, &dirty).set_ejection(now, *service, user.second, std::nullopt, out);
         time_ramps(now, *service);
     }
 }

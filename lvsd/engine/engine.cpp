@@ -19,7 +19,7 @@ void Engine::Impl::on_verdict(Time now, CheckId id, const Verdict& verdict, Chan
     slot.reason = verdict.reason;
     slot.percent = verdict.weight_percent;
     for (const auto& [user, service] : slot.users) {
-        Judge(slots, desired, &touched).one(now, *service, user.second, out);
+        ServerSelector(slots, desired, &dirty).update_server(now, *service, user.second, out);
         time_ramps(now, *service);
     }
 }
@@ -31,7 +31,7 @@ void Engine::Impl::on_reason(CheckId id, bool up, std::string_view reason) {
     if (slot.state != (up ? Health::up : Health::down) || slot.is_assumed || slot.reason == reason) return;
     slot.reason = reason;
     for (const auto& [user, service] : slot.users)
-        Judge(slots, desired, &touched).explain(*service, user.second);
+        ServerSelector(slots, desired, &dirty).explain(*service, user.second);
 }
 
 void Engine::Impl::on_role(Time now, std::string_view router, Family family, bool is_master, Changes& out) {
@@ -41,7 +41,7 @@ void Engine::Impl::on_role(Time now, std::string_view router, Family family, boo
         const auto& of = *service->status.config;
         if (of.active != model::Active::master || of.router != router || of.family != family) continue;
         service->status.is_active = is_master;
-        Judge(slots, desired, &touched).all(now, *service, out);
+        ServerSelector(slots, desired, &dirty).update_all(now, *service, out);
         time_ramps(now, *service);
     }
 }
@@ -81,8 +81,8 @@ void Engine::on_role(Time now, std::string_view router, Family family, bool is_m
     impl_->on_role(now, router, family, is_master, out);
 }
 
-void Engine::on_late_binding(Time now, Family family, LateMeans means, Changes& out) {
-    if (std::exchange(impl_->late_means[family], means) != means) impl_->update_late_binding(now, out);
+void Engine::on_late_binding(Time now, Family family, LateBindingSupport support, Changes& out) {
+    if (std::exchange(impl_->late_support[family], support) != support) impl_->update_late_binding(now, out);
 }
 
 void Engine::on_own_addresses(Time now, std::vector<Prefix> addresses, Changes& out) {
@@ -95,14 +95,15 @@ void Engine::Impl::update_late_binding(Time now, Changes& out) {
     for (auto& service : services) {
         auto& status = service->status;
         const auto late = late_of(*status.config, status.late);
-        if (std::exchange(status.late, late) != late) Judge(slots, desired, &touched).all(now, *service, out);
+        if (std::exchange(status.late, late) != late)
+            ServerSelector(slots, desired, &dirty).update_all(now, *service, out);
     }
 }
 
 bool Engine::binds_late() const {
     const auto is_late = [](const auto& service) { return service->status.late != Late::no; };
-    const auto can = [](const auto& entry) { return entry.second != LateMeans::none; };
-    return std::ranges::any_of(impl_->late_means, can) &&
+    const auto can = [](const auto& entry) { return entry.second != LateBindingSupport::none; };
+    return std::ranges::any_of(impl_->late_support, can) &&
            (std::ranges::any_of(impl_->services, is_late) || std::ranges::any_of(impl_->leaving, is_late));
 }
 
@@ -134,8 +135,8 @@ std::optional<Time> Engine::deadline() const {
 const ipvs::Table& Engine::desired() const {
     return impl_->desired;
 }
-std::set<ipvs::ServiceKey> Engine::take_touched() {
-    return std::exchange(impl_->touched, {});
+std::set<ipvs::ServiceKey> Engine::take_dirty() {
+    return std::exchange(impl_->dirty, {});
 }
 
 std::set<ipvs::ServiceKey> Engine::draining() const {

@@ -38,11 +38,11 @@
 // checked server and the forwarding method of that server (via.hpp). Via entries also exist while the service is not
 // active, so a backup knows the health of the servers when it takes over.
 //
-// Suspects. Our kernel module reports servers that refuse connections or do not answer them (on_failure). The engine
+// Ejection. Our kernel module reports servers that refuse connections or do not answer them (on_failure). The engine
 // returns the checks to run at once. In a service with `passive_check` and without routes, a server that refused a connection
-// or cannot be reached is a suspect. It gets no new connections until all of its checks (with require = any: one) have
-// passed in runs that began later, or until they mark it down. Suspects count for the quorum, and are used if no other
-// server can serve. After a check has disproved a report, the server does not become a suspect again for kDoubt.
+// or cannot be reached is ejected. It gets no new connections until all of its checks (with require = any: one) have
+// passed in runs that began later, or until they mark it down. Ejected servers count for the quorum, and are used if no other
+// server can serve. After a check has disproved a report, the server is not ejected again for kEjectionHoldOff.
 //
 // Equal checks of the same target run only once, and all servers that have this check share the result. A check keeps
 // its id across reloads as long as a server uses it. A server keeps its state and history across a reload as long as
@@ -197,7 +197,7 @@ struct ServerStatus {
 enum class Late : std::uint8_t { no, open, closed };  // closed: lvsd-proxy gets all new connections
 // The kernel's support for late binding. none: no support. keeps: it only keeps bound connections. when_asked: it binds
 // for services with `late_binding = "on"`. all: it binds for every service that allows it.
-enum class LateMeans : std::uint8_t { none, keeps, when_asked, all };
+enum class LateBindingSupport : std::uint8_t { none, existing_only, when_asked, all };
 struct ServiceStatus {
     const model::VirtualService* config = nullptr;  // valid until the next configure()
     std::vector<ipvs::ServiceKey> keys;             // one for each of its addresses
@@ -270,8 +270,8 @@ public:
     void on_run(Time now, CheckId id, const Run& run, Changes& out);
     // A virtual router became master of a family, or ceased to be.
     void on_role(Time now, std::string_view router, Family family, bool is_master, Changes& out);
-    void on_late_binding(Time now, Family family, LateMeans means, Changes& out);
-    // The addresses of this host with their networks, for model::looks_like_gateway().
+    void on_late_binding(Time now, Family family, LateBindingSupport support, Changes& out);
+    // The addresses of this host with their networks, for model::is_likely_gateway().
     void on_own_addresses(Time now, std::vector<Prefix> addresses, Changes& out);
     // An override for an unknown server takes effect when the server appears. An absent `value` removes the override.
     void set_admin(Time now, const ServerId& server, std::optional<AdminOverride> value, Changes& out);
@@ -282,7 +282,7 @@ public:
 
     [[nodiscard]] const ipvs::Table& desired() const;
     // The keys of desired() that changed since the last call.
-    [[nodiscard]] std::set<ipvs::ServiceKey> take_touched();
+    [[nodiscard]] std::set<ipvs::ServiceKey> take_dirty();
     // The services with draining servers. The caller should read them from the kernel soon and call on_kernel().
     [[nodiscard]] std::set<ipvs::ServiceKey> draining() const;
     [[nodiscard]] std::vector<CheckWanted> checks() const;  // by id

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The engine's data about a service and its servers, and the Judge that decides which servers are used. Private to
+// The engine's data about a service and its servers, and the ServerSelector that decides which servers are used. Private to
 // lvs_engine.
 //
-// The Judge works in two steps, so that a verdict costs little in a service with many servers. Judge::one() looks at
-// one server and updates the sums of its service. Judge::whole() uses the sums to choose the servers in use (Mode). It
+// The ServerSelector works in two steps, so that a verdict costs little in a service with many servers. ServerSelector::update_server() looks at
+// one server and updates the sums of its service. ServerSelector::update_service() uses the sums to choose the servers in use (Mode). It
 // updates all servers of the service only if the mode has changed or removed servers still drain.
 #pragma once
 
@@ -22,32 +22,32 @@ inline constexpr int kRampSteps = 10;
 // that are being set up.
 inline constexpr Duration kQuietTime = std::chrono::seconds(3);
 
-// A server is not suspected for this long after a check has disproved a report.
-inline constexpr Duration kDoubt = std::chrono::seconds(30);
+// A server is not ejected for this long after a check has disproved a report.
+inline constexpr Duration kEjectionHoldOff = std::chrono::seconds(30);
 // A check that runs because of reports runs at most this often.
 inline constexpr Duration kUrgentPause = std::chrono::seconds(1);
 // After this time without reports, the next report causes a new ServerFailed.
-inline constexpr Duration kCalm = std::chrono::seconds(10);
+inline constexpr Duration kStreakTimeout = std::chrono::seconds(10);
 
-enum class Standing : std::uint8_t {
+enum class Eligibility : std::uint8_t {
     out,      // not counted: leaving, or taken out by the operator
     unknown,  // no verdict yet
     ready,
     down,
 };
 
-struct Suspicion {
+struct Ejection {
     Time since{};
     std::vector<CheckId> open;  // checks that have not passed since
     bool is_proved = false;     // one of them has failed since
 };
 
 struct Failures {  // failed connections, as our kernel module reports them
-    std::optional<Suspicion> suspicion;
+    std::optional<Ejection> ejection;
     std::string reason;    // "refused 12 connections in 40ms"
     Time first{}, last{};  // times of the first and the last report of the current streak
     std::uint32_t streak = 0;
-    std::optional<Time> doubted;  // when a check disproved a report
+    std::optional<Time> disproved;  // when a check disproved a report
 };
 
 struct Server {
@@ -56,7 +56,7 @@ struct Server {
     bool in_use = false;      // served by the kernel when lvsd started
     bool is_back = false;     // was still in the table when a reload added it, and has no verdict yet
     bool is_first = false;    // in the first configuration, and has not served yet: no slow start
-    Standing standing = Standing::unknown;
+    Eligibility eligibility = Eligibility::unknown;
     Health health = Health::unknown;
     std::string reason;  // the reason from the deciding check
     bool serves = false;
@@ -69,11 +69,11 @@ struct Server {
 
 struct Sums {
     std::size_t total = 0;    // neither sorry nor out
-    std::size_t unknown = 0;  // Standing::unknown
+    std::size_t unknown = 0;  // Eligibility::unknown
     std::size_t ready = 0;
     std::size_t up = 0;  // passed their checks
     std::size_t serving = 0;
-    std::size_t suspects = 0;  // ready servers with a suspicion
+    std::size_t ejected = 0;  // ready servers that are ejected
     std::array<std::int64_t, kTiers> ready_weight{};
 };
 
@@ -82,7 +82,7 @@ struct Mode {
     bool panic = false;
     bool sorry = false;
     std::size_t last_tier = 0;
-    bool avoids_suspects = false;  // a server that is not a suspect can serve
+    bool avoids_ejected = false;  // a server that is not ejected can serve
     friend bool operator==(const Mode&, const Mode&) = default;
 };
 
@@ -94,7 +94,7 @@ struct Service {
     std::size_t configured = 0;  // servers[0, configured) are the configured ones, without the sorry server
     Sums sums;
     Mode mode;
-    bool judged = false;
+    bool is_evaluated = false;
     std::optional<Time> revived;                           // when the first server came back after an outage
     std::optional<Time> due;                               // the time of the next drain timeout or slow start step
     std::shared_ptr<const model::VirtualService> leaving;  // the last configuration of a removed service
@@ -126,24 +126,24 @@ struct ByCheck {
     }
 };
 
-// Updates the derived data of a service: standing, sums, mode, states, desired entries.
-class Judge {
+// Updates the derived data of a service: eligibility, sums, mode, states, desired entries.
+class ServerSelector {
 public:
-    Judge(const Slots& slots, ipvs::Table& desired, std::set<ipvs::ServiceKey>* touched)
-        : slots_(slots), desired_(desired), touched_(touched) {}
+    ServerSelector(const Slots& slots, ipvs::Table& desired, std::set<ipvs::ServiceKey>* dirty)
+        : slots_(slots), desired_(desired), dirty_(dirty) {}
 
-    void all(Time now, Service& service, Changes& out);
-    void one(Time now, Service& service, std::size_t index, Changes& out);
+    void update_all(Time now, Service& service, Changes& out);
+    void update_server(Time now, Service& service, std::size_t index, Changes& out);
     void explain(Service& service, std::size_t index);  // a check has another reason for its state
-    void suspect(Time now, Service& service, std::size_t index, std::optional<Suspicion> suspicion, Changes& out);
+    void set_ejection(Time now, Service& service, std::size_t index, std::optional<Ejection> ejection, Changes& out);
     void remove(const ipvs::ServiceKey& key);
 
 private:
-    void look(Service& service, std::size_t index);
-    void look_at_checks(ServerStatus& status, Server& server) const;
-    void whole(Time now, Service& service, std::optional<std::size_t> only, Changes& out);
+    void update_eligibility(Service& service, std::size_t index);
+    void update_health(ServerStatus& status, Server& server) const;
+    void update_service(Time now, Service& service, std::optional<std::size_t> only, Changes& out);
     void update(Time now, Service& service, std::size_t index, bool others, Changes& out);
-    void tell(const Service& service, const Mode& before, Changes& out) const;
+    void emit_changes(const Service& service, const Mode& before, Changes& out) const;
     void show_server(Time now, const Service& service, std::size_t index, Changes& out);
     void show_service(Time now, Service& service, Changes& out);
     static bool write_server(const ipvs::ServiceKey& key, ipvs::Service& entry, const Service& service,
@@ -151,11 +151,11 @@ private:
     static void write_servers(const ipvs::ServiceKey& key, ipvs::Service& entry, const Service& service);
     void write(Service& service, std::size_t index);
     void write_all(Service& service);
-    void touch(const ipvs::ServiceKey& key);
+    void mark_dirty(const ipvs::ServiceKey& key);
 
     const Slots& slots_;
     ipvs::Table& desired_;
-    std::set<ipvs::ServiceKey>* touched_;
+    std::set<ipvs::ServiceKey>* dirty_;
 };
 
 // drain_and_slow_start.cpp
@@ -170,7 +170,7 @@ void end_drain(ServerStatus& status, Server& server);
 [[nodiscard]] std::int32_t wanted_weight(const ServerStatus& status);
 
 // The state of the engine, with pointers to the services.
-struct Knowledge {
+struct EngineState {
     using Keys = std::set<ipvs::ServiceKey>;
 
     model::Config config;
@@ -183,18 +183,18 @@ struct Knowledge {
     std::size_t unknown_checks = 0;
     bool is_first = true;
     ipvs::Table desired;
-    Keys touched;
+    Keys dirty;
     ipvs::Table seen;
     std::map<ServerId, Overrides> overrides;
     std::set<std::pair<Time, ServerId>> expiries;
     std::map<std::pair<Time, std::uint64_t>, Service*> timers;
     std::set<Service*, BySerial> draining;
     std::map<std::pair<std::string, Family>, bool> roles;
-    std::map<Family, LateMeans> late_means;
+    std::map<Family, LateBindingSupport> late_support;
     std::vector<Prefix> own_addresses;
 };
 
-struct Engine::Impl : Knowledge {
+struct Engine::Impl : EngineState {
     Impl() = default;
     // A deep copy, for preview().
     Impl(const Impl& other);
@@ -245,7 +245,7 @@ struct Engine::Impl : Knowledge {
     void settle(Time now, Service& service);  // updates `timers` and `draining`; call it after a service has changed
     void time_ramps(Time now, Service& service);  // sets the timer for the next step of a slow start
     void forget(Service& service);
-    void judge_again(Time now, Service& service, Changes& out);
+    void reselect(Time now, Service& service, Changes& out);
     void finish_drains(Time now, Service& service, Changes& out);
     void expire_overrides(Time now, Changes& out);
     void note_expiry(const ServerId& server, const Overrides& value, bool is_there);
@@ -261,6 +261,6 @@ struct Engine::Impl : Knowledge {
 
 // Applies overrides to a server, when the server is built and when they change.
 void take_overrides(Time now, ServerStatus& status, Server& server, const Overrides& value);
-[[nodiscard]] Standing standing_of(const ServerStatus& status, const Server& server);
+[[nodiscard]] Eligibility eligibility_of(const ServerStatus& status, const Server& server);
 
 }  // namespace lvs::engine

@@ -80,7 +80,7 @@ void Engine::Impl::apply_overrides(Time now, const ServerId& id, Changes& out) {
     const auto given = overrides.find(id);
     take_overrides(now, service.status.servers[found->second], service.servers[found->second],
                    given == overrides.end() ? Overrides{} : given->second);
-    Judge(slots, desired, &touched).all(now, service, out);
+    ServerSelector(slots, desired, &dirty).update_all(now, service, out);
     settle(now, service);
 }
 

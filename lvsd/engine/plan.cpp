@@ -161,19 +161,19 @@ std::string notice_of(const Plan& plan) {
 
 }  // namespace
 
-bool guards(std::uint8_t percent, std::size_t removed, std::size_t before) {
-    return removed > kGuardFree && removed * 100 > std::size_t{percent} * before;
+bool exceeds_removal_limit(std::uint8_t percent, std::size_t removed, std::size_t before) {
+    return removed > kFreeRemovals && removed * 100 > std::size_t{percent} * before;
 }
 
-std::string reason_to_guard(std::uint8_t percent, const Plan& plan) {
+std::string reason_to_force(std::uint8_t percent, const Plan& plan) {
     if (percent >= 100) return {};
-    if (guards(percent, plan.removed, plan.before))
+    if (exceeds_removal_limit(percent, plan.removed, plan.before))
         return fmt::format("{} of {} servers would go, which is more than {}%", plan.removed, plan.before, percent);
     for (const auto& loss : plan.addresses_removed)
         if (!loss.needed.empty())
             return fmt::format("this director would lose {}, which it has as master, although {}",
                                to_string(loss.address), loss.needed);
-    if (guards(percent, plan.addresses_removed.size(), plan.addresses_before))
+    if (exceeds_removal_limit(percent, plan.addresses_removed.size(), plan.addresses_before))
         return fmt::format("{} of {} virtual addresses would go, which is more than {}%", plan.addresses_removed.size(),
                            plan.addresses_before, percent);
     return {};
@@ -194,7 +194,7 @@ Plan make_plan(Time now, const Engine& engine, const model::Config& next, const 
     out.removed = preview.servers_removed;
     out.before = preview.servers_before;
     plan_addresses(out, engine, next, interfaces);
-    out.is_guarded = !reason_to_guard(engine.config().global.max_removed_percent, out).empty();
+    out.needs_force = !reason_to_force(engine.config().global.max_removed_percent, out).empty();
     out.notice = notice_of(out);
     return out;
 }
@@ -222,7 +222,7 @@ std::vector<std::string> lines(const Plan& plan) {
         out.push_back(fmt::format("{} kernel: {}{}", sign_of(command.verb), ipvs::to_string(command),
                                   via == plan.vias.end() ? "" : ", for " + via->second));
     }
-    if (plan.is_guarded) out.emplace_back("! `max_removed_percent` forbids this: `lvsctl apply` needs --force");
+    if (plan.needs_force) out.emplace_back("! `max_removed_percent` forbids this: `lvsctl apply` needs --force");
     return out;
 }
 

@@ -36,7 +36,7 @@ struct Plan {
     std::size_t removed = 0, before = 0;                   // numbers of servers, including removed services
     std::vector<AddressLoss> addresses_removed;
     std::size_t addresses_before = 0;  // virtual addresses that this director has as master
-    bool is_guarded = false;           // needs to be forced
+    bool needs_force = false;          // needs to be forced
     std::string notice;                // a sentence: what clients would notice
     [[nodiscard]] bool empty() const { return kernel.empty() && routers.empty() && services.empty() && !global; }
 };
@@ -47,10 +47,10 @@ struct Plan {
                              const ipvs::Owned& owned, const std::set<std::string>& interfaces = {});
 
 // Whether a reload that removes `removed` of `before` servers has to be forced.
-inline constexpr std::size_t kGuardFree = 3;  // removing up to this many never needs force
-[[nodiscard]] bool guards(std::uint8_t percent, std::size_t removed, std::size_t before);
+inline constexpr std::size_t kFreeRemovals = 3;  // removing up to this many never needs force
+[[nodiscard]] bool exceeds_removal_limit(std::uint8_t percent, std::size_t removed, std::size_t before);
 // Why a plan has to be forced; empty: it need not be.
-[[nodiscard]] std::string reason_to_guard(std::uint8_t percent, const Plan& plan);
+[[nodiscard]] std::string reason_to_force(std::uint8_t percent, const Plan& plan);
 
 // One line per change: "+ add server ...".
 [[nodiscard]] std::vector<std::string> lines(const Plan& plan);

@@ -23,7 +23,7 @@ void note_servers(Preview& out, const model::VirtualService& before, const model
 
 }  // namespace
 
-Engine::Impl::Impl(const Impl& other) : Knowledge(other) {
+Engine::Impl::Impl(const Impl& other) : EngineState(other) {
     std::map<const Service*, Service*> twins;
     for (const auto& [from, to] : {std::pair(&other.services, &services), std::pair(&other.leaving, &leaving)})
         for (const auto& service : *from) {
@@ -64,10 +64,10 @@ Preview Engine::Impl::preview(Time now, const model::Config& next) const {
     }
     if (next.services == config.services && next.global.check_mark == config.global.check_mark) return out;
     Impl after(*this);
-    after.touched.clear();
+    after.dirty.clear();
     Changes ignored;
     after.configure(now, next, ignored);
-    for (const auto& key : after.touched) {
+    for (const auto& key : after.dirty) {
         const auto entry = after.desired.find(key);
         out.patch[key] = entry == after.desired.end() ? std::nullopt : std::optional(entry->second);
         const auto* label = after.vias.label(key);

@@ -16,10 +16,11 @@ Endpoint check_target(const model::Check& check, const Endpoint& server) {
 }
 
 // A removed server with traffic stays in the table until it has drained. A ready server that does not serve, such as a
-// suspect or one of a tier that is no longer needed, can still have connections.
+// server that is ejected or one of a tier that is no longer needed, can still have connections.
 bool has_traffic(const ServerStatus& status, const Server& server) {
-    if (server.is_back && server.standing == Standing::unknown) return true;
-    return server.serves || is_draining(status, server) || (server.standing == Standing::ready && !status.is_sorry);
+    if (server.is_back && server.eligibility == Eligibility::unknown) return true;
+    return server.serves || is_draining(status, server) ||
+           (server.eligibility == Eligibility::ready && !status.is_sorry);
 }
 
 bool is_in_table(const ipvs::Table& table, const ServiceStatus& service, const ServerStatus& server) {
@@ -136,12 +137,13 @@ bool Engine::Impl::is_active(const model::VirtualService& of) const {
 }
 
 Late Engine::Impl::late_of(const model::VirtualService& of, Late before) const {
-    const auto means = late_means.find(of.family);
-    if (!of.is_proxied() || means == late_means.end() || means->second == LateMeans::none) return Late::no;
+    const auto support = late_support.find(of.family);
+    if (!of.is_proxied() || support == late_support.end() || support->second == LateBindingSupport::none)
+        return Late::no;
     const bool is_asked = of.late_binding == model::LateBindingMode::on;
-    const auto needed = is_asked ? LateMeans::when_asked : LateMeans::all;
-    if (means->second >= needed && model::may_bind_late(of) &&
-        (is_asked || model::looks_like_gateway(config, of, own_addresses)))
+    const auto needed = is_asked ? LateBindingSupport::when_asked : LateBindingSupport::all;
+    if (support->second >= needed && model::may_bind_late(of) &&
+        (is_asked || model::is_likely_gateway(config, of, own_addresses)))
         return Late::open;
     const auto left = seen.find(service_keys(of).front());  // the entry that the previous lvsd left
     const bool was_late =
@@ -227,7 +229,7 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
         auto& status = service.status.servers[found->second];
         auto& server = service.servers[found->second];
         auto fresh = std::exchange(server, before.servers[i]);
-        server.failures.suspicion.reset();  // the reload may have changed its checks
+        server.failures.ejection.reset();  // the reload may have changed its checks
         server.dest = fresh.dest;
         server.needs_any = fresh.needs_any;
         status.state = old_status.state;
@@ -300,7 +302,7 @@ ViaMark Engine::Impl::enter(const ViaEntry& via) {
     auto& entry = desired[known.mark];
     if (!is_entry_of(via, entry)) {
         entry = via.entry;
-        touched.insert(known.mark);
+        dirty.insert(known.mark);
     }
     return {known.mark.mark, via.key.server.address, via.forward};
 }
@@ -309,7 +311,7 @@ void Engine::Impl::leave_via(const ViaKey& key, const Keys& live) {
     const auto mark = vias.leave(key);
     if (!mark || live.contains(*mark)) return;  // after a change of `check_mark`, a service can have this mark
     desired.erase(*mark);
-    touched.insert(*mark);
+    dirty.insert(*mark);
 }
 
 void Engine::Impl::intern_checks(Service& service) {
@@ -346,7 +348,7 @@ void Engine::Impl::purge_checks(const Keys& live) {
 void Engine::Impl::replace(Time now, std::unique_ptr<Service> service, Changes& out) {
     service->serial = next_serial++;
     intern_checks(*service);
-    Judge(slots, desired, &touched).all(now, *service, out);
+    ServerSelector(slots, desired, &dirty).update_all(now, *service, out);
     settle(now, *service);
     services.push_back(std::move(service));
 }
@@ -408,11 +410,11 @@ void Engine::Impl::leave_all(Time now, const Services& gone, const Keys& live, C
         if (left == nullptr) continue;
         if (left->servers.empty()) {
             for (const auto& key : left->status.keys)
-                Judge(slots, desired, &touched).remove(key);
+                ServerSelector(slots, desired, &dirty).remove(key);
             continue;
         }
         left->serial = next_serial++;
-        Judge(slots, desired, &touched).all(now, *left, out);
+        ServerSelector(slots, desired, &dirty).update_all(now, *left, out);
         settle(now, *left);
         leaving.push_back(std::move(left));
     }

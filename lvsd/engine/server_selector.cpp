@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Judges one service: computes the standing of each server, and chooses the servers that get connections.
+// Evaluates one service: computes the eligibility of each server, and chooses the servers that get connections.
 #include <fmt/format.h>
 
 #include "lvsd/engine/convert.hpp"
@@ -17,32 +17,32 @@ bool loses_clients(const model::VirtualService& config) {
 }
 
 // A report alone may steer new connections. Clients that use the server leave it only after a check has failed, too.
-bool is_suspect(const Service& service, std::size_t index) {
-    const auto& suspicion = service.servers[index].failures.suspicion;
-    return suspicion && (suspicion->is_proved || !loses_clients(*service.status.config));
+bool is_ejected(const Service& service, std::size_t index) {
+    const auto& ejection = service.servers[index].failures.ejection;
+    return ejection && (ejection->is_proved || !loses_clients(*service.status.config));
 }
 
 void count(Service& service, std::size_t index, bool in) {
     auto& sums = service.sums;
     const auto& status = service.status.servers[index];
     const auto& server = service.servers[index];
-    if (server.standing == Standing::out || status.is_sorry) return;
+    if (server.eligibility == Eligibility::out || status.is_sorry) return;
     const auto add = [in](std::size_t& sum, bool counts) {
         if (counts) in ? ++sum : --sum;
     };
-    const bool ready = server.standing == Standing::ready;
+    const bool ready = server.eligibility == Eligibility::ready;
     add(sums.total, true);
-    add(sums.unknown, server.standing == Standing::unknown);
+    add(sums.unknown, server.eligibility == Eligibility::unknown);
     add(sums.ready, ready);
     add(sums.up, ready && server.health == Health::up);
-    add(sums.suspects, ready && is_suspect(service, index));
+    add(sums.ejected, ready && is_ejected(service, index));
     if (ready) sums.ready_weight.at(status.tier) += in ? wanted_weight(status) : -wanted_weight(status);
 }
 
 bool is_sorry_ready(const Service& service) {
     if (!service.sorry) return false;
-    const auto standing = service.servers[*service.sorry].standing;
-    return standing == Standing::ready || standing == Standing::unknown;
+    const auto eligibility = service.servers[*service.sorry].eligibility;
+    return eligibility == Eligibility::ready || eligibility == Eligibility::unknown;
 }
 
 std::int64_t weight_of(const Sums& sums) {
@@ -73,19 +73,19 @@ bool has_quorum(const Service& service) {
     return weight_of(service.sums) >= needed;
 }
 
-// Whether `mode` selects this server. Ignores whether the server is a suspect.
+// Whether `mode` selects this server. Ignores whether the server is ejected.
 bool is_chosen(const Service& service, const Mode& mode, std::size_t index) {
     const auto& status = service.status.servers[index];
-    const auto standing = service.servers[index].standing;
-    if (standing == Standing::out) return false;
-    if (status.is_sorry) return mode.sorry && standing != Standing::down;
+    const auto eligibility = service.servers[index].eligibility;
+    if (eligibility == Eligibility::out) return false;
+    if (status.is_sorry) return mode.sorry && eligibility != Eligibility::down;
     if (mode.panic) return true;
-    return standing == Standing::ready && !mode.sorry && status.tier <= mode.last_tier;
+    return eligibility == Eligibility::ready && !mode.sorry && status.tier <= mode.last_tier;
 }
 
 bool has_others(const Service& service, const Mode& mode) {
     for (std::size_t i = 0; i < service.servers.size(); ++i)
-        if (!is_suspect(service, i) && wanted_weight(service.status.servers[i]) > 0 &&
+        if (!is_ejected(service, i) && wanted_weight(service.status.servers[i]) > 0 &&
             service.status.servers[i].asked_percent != 0 && is_chosen(service, mode, i))
             return true;
     return false;
@@ -104,19 +104,19 @@ Mode mode_of(const Service& service) {
         weight += sums.ready_weight.at(out.last_tier);
         if (weight >= quorum_of(config)) break;
     }
-    out.avoids_suspects = sums.suspects != 0 && !out.panic && has_others(service, out);
+    out.avoids_ejected = sums.ejected != 0 && !out.panic && has_others(service, out);
     return out;
 }
 
 bool is_avoided(const Service& service, std::size_t index) {
-    return service.mode.avoids_suspects && is_suspect(service, index);
+    return service.mode.avoids_ejected && is_ejected(service, index);
 }
 
 bool should_serve(const Service& service, std::size_t index) {
     return is_chosen(service, service.mode, index) && !is_avoided(service, index);
 }
 
-// Whether a failed or suspected server must leave the table, because with weight 0 it would keep its UDP flows.
+// Whether a failed or ejected server must leave the table, because with weight 0 it would keep its UDP flows.
 bool strands_flows(const Service& service, std::size_t index) {
     const auto& config = *service.status.config;
     const bool fails = service.servers[index].health == Health::down || is_avoided(service, index);
@@ -131,8 +131,8 @@ bool stays(const Service& service, std::size_t index) {
     const auto& config = *service.status.config;
     if (strands_flows(service, index)) return false;
     if (!server.serves && !is_draining(status, server)) {
-        if (server.standing == Standing::out || status.is_sorry) return false;
-        if (server.standing != Standing::ready && !server.is_back)
+        if (server.eligibility == Eligibility::out || status.is_sorry) return false;
+        if (server.eligibility != Eligibility::ready && !server.is_back)
             return config.on_failure == model::OnFailure::weight0;
     }
     return !model::refuses_at_zero(config);
@@ -165,7 +165,7 @@ Shown shown_taken_out(const ServerStatus& status, const Server& server) {
 }
 
 Shown shown_sorry(const Service& service, const Server& server) {
-    if (server.standing == Standing::down) return {ServerState::down, server.reason};
+    if (server.eligibility == Eligibility::down) return {ServerState::down, server.reason};
     if (service.mode.sorry)
         return {ServerState::sorry, service.sums.ready == 0 ? "no other server is up" : "no quorum"};
     return {ServerState::standby, "not needed"};
@@ -199,16 +199,16 @@ Shown shown(const Service& service, std::size_t index) {
 
 // ---- one server -------------------------------------------------------------------------------------------
 
-Standing standing_of(const ServerStatus& status, const Server& server) {
-    if (status.is_leaving || status.overrides.admin) return Standing::out;
-    if (server.health == Health::down) return Standing::down;
-    if (server.health == Health::up || server.in_use) return Standing::ready;
-    return Standing::unknown;
+Eligibility eligibility_of(const ServerStatus& status, const Server& server) {
+    if (status.is_leaving || status.overrides.admin) return Eligibility::out;
+    if (server.health == Health::down) return Eligibility::down;
+    if (server.health == Health::up || server.in_use) return Eligibility::ready;
+    return Eligibility::unknown;
 }
 
 // A server keeps its health until its checks have results. If all checks must pass, one failed check decides at once.
 // If any check is enough, one passed check decides at once.
-void Judge::look_at_checks(ServerStatus& status, Server& server) const {
+void ServerSelector::update_health(ServerStatus& status, Server& server) const {
     bool waiting = false;
     const CheckSlot* passing = nullptr;
     const CheckSlot* failing = nullptr;
@@ -238,27 +238,27 @@ void Judge::look_at_checks(ServerStatus& status, Server& server) const {
     server.is_back = false;
 }
 
-void Judge::look(Service& service, std::size_t index) {
+void ServerSelector::update_eligibility(Service& service, std::size_t index) {
     auto& status = service.status.servers[index];
     auto& server = service.servers[index];
-    if (!status.is_leaving) look_at_checks(status, server);
-    if (server.health == Health::down) server.failures.suspicion.reset();
-    server.standing = standing_of(status, server);
+    if (!status.is_leaving) update_health(status, server);
+    if (server.health == Health::down) server.failures.ejection.reset();
+    server.eligibility = eligibility_of(status, server);
 }
 
-void Judge::explain(Service& service, std::size_t index) {
+void ServerSelector::explain(Service& service, std::size_t index) {
     auto& status = service.status.servers[index];
     if (status.is_leaving) return;
-    look_at_checks(status, service.servers[index]);
+    update_health(status, service.servers[index]);
     status.reason = shown(service, index).reason;
 }
 
-void Judge::show_server(Time now, const Service& service, std::size_t index, Changes& out) {
+void ServerSelector::show_server(Time now, const Service& service, std::size_t index, Changes& out) {
     auto& status = const_cast<ServerStatus&>(service.status.servers[index]);
     auto [state, reason] = shown(service, index);
     status.reason = std::move(reason);
     if (status.state == state) return;
-    if (!status.is_leaving || service.judged)
+    if (!status.is_leaving || service.is_evaluated)
         out.emplace_back(ServerChanged{service.status.config->name, status.address, status.is_sorry, status.state,
                                        state, status.reason});
     status.state = state;
@@ -266,7 +266,7 @@ void Judge::show_server(Time now, const Service& service, std::size_t index, Cha
 }
 
 // Decides whether the server serves and with which weight, then updates its state and reason.
-void Judge::update(Time now, Service& service, std::size_t index, bool others, Changes& out) {
+void ServerSelector::update(Time now, Service& service, std::size_t index, bool others, Changes& out) {
     auto& status = service.status.servers[index];
     auto& server = service.servers[index];
     const auto& config = *service.status.config;
@@ -293,32 +293,33 @@ void Judge::update(Time now, Service& service, std::size_t index, bool others, C
 
 // ---- the service ------------------------------------------------------------------------------------------
 
-void Judge::all(Time now, Service& service, Changes& out) {
+void ServerSelector::update_all(Time now, Service& service, Changes& out) {
     const auto serving = service.sums.serving;
     service.sums = {};
     service.sums.serving = serving;
     for (std::size_t i = 0; i < service.servers.size(); ++i) {
-        look(service, i);
+        update_eligibility(service, i);
         count(service, i, true);
     }
-    whole(now, service, std::nullopt, out);
+    update_service(now, service, std::nullopt, out);
 }
 
-void Judge::one(Time now, Service& service, std::size_t index, Changes& out) {
+void ServerSelector::update_server(Time now, Service& service, std::size_t index, Changes& out) {
     count(service, index, false);
-    look(service, index);
+    update_eligibility(service, index);
     count(service, index, true);
-    whole(now, service, index, out);
+    update_service(now, service, index, out);
 }
 
-void Judge::suspect(Time now, Service& service, std::size_t index, std::optional<Suspicion> suspicion, Changes& out) {
+void ServerSelector::set_ejection(Time now, Service& service, std::size_t index, std::optional<Ejection> ejection,
+                                  Changes& out) {
     count(service, index, false);
-    service.servers[index].failures.suspicion = std::move(suspicion);
+    service.servers[index].failures.ejection = std::move(ejection);
     count(service, index, true);
-    whole(now, service, index, out);
+    update_service(now, service, index, out);
 }
 
-void Judge::whole(Time now, Service& service, std::optional<std::size_t> only, Changes& out) {
+void ServerSelector::update_service(Time now, Service& service, std::optional<std::size_t> only, Changes& out) {
     const auto before = service.mode;
     service.mode = mode_of(service);
     if (service.mode != before || service.has_leaving()) only.reset();
@@ -331,12 +332,12 @@ void Judge::whole(Time now, Service& service, std::optional<std::size_t> only, C
             update(now, service, i, others, out);
         write_all(service);
     }
-    tell(service, before, out);
+    emit_changes(service, before, out);
     show_service(now, service, out);
-    service.judged = true;
+    service.is_evaluated = true;
 }
 
-void Judge::tell(const Service& service, const Mode& before, Changes& out) const {
+void ServerSelector::emit_changes(const Service& service, const Mode& before, Changes& out) const {
     const auto& config = *service.status.config;
     if (service.status.is_leaving || !needs_servers(service)) return;
     if (service.mode.quorum != before.quorum)
@@ -348,12 +349,12 @@ void Judge::tell(const Service& service, const Mode& before, Changes& out) const
                          fmt::format("{} of {} servers are healthy", service.sums.ready, service.sums.total)});
 }
 
-void Judge::show_service(Time now, Service& service, Changes& out) {
+void ServerSelector::show_service(Time now, Service& service, Changes& out) {
     auto& status = service.status;
     const auto& sums = service.sums;
     status.has_quorum = service.mode.quorum;
     status.panics = service.mode.panic;
-    const auto avoided = service.mode.avoids_suspects ? sums.suspects : 0;
+    const auto avoided = service.mode.avoids_ejected ? sums.ejected : 0;
     status.servers_up = static_cast<std::uint32_t>(sums.up - std::min(sums.up, avoided));
     status.reason = needs_servers(service) ? fmt::format("{} of {} servers up", status.servers_up, sums.total)
                                            : "its routes need no server";
@@ -375,16 +376,17 @@ void Judge::show_service(Time now, Service& service, Changes& out) {
 
 // ---- the desired entries ----------------------------------------------------------------------------------
 
-void Judge::touch(const ipvs::ServiceKey& key) {
-    if (touched_ != nullptr) touched_->insert(touched_->end(), key);
+void ServerSelector::mark_dirty(const ipvs::ServiceKey& key) {
+    if (dirty_ != nullptr) dirty_->insert(dirty_->end(), key);
 }
 
-void Judge::remove(const ipvs::ServiceKey& key) {
-    if (desired_.erase(key) != 0) touch(key);
+void ServerSelector::remove(const ipvs::ServiceKey& key) {
+    if (desired_.erase(key) != 0) mark_dirty(key);
 }
 
 // Writes one server into a desired entry. Returns true if that changed the entry.
-bool Judge::write_server(const ipvs::ServiceKey& key, ipvs::Service& entry, const Service& service, std::size_t index) {
+bool ServerSelector::write_server(const ipvs::ServiceKey& key, ipvs::Service& entry, const Service& service,
+                                  std::size_t index) {
     const auto& status = service.status.servers[index];
     const auto& server = service.servers[index];
     const auto dest = dest_key(key, status);
@@ -401,13 +403,13 @@ bool Judge::write_server(const ipvs::ServiceKey& key, ipvs::Service& entry, cons
     return true;
 }
 
-void Judge::write(Service& service, std::size_t index) {
+void ServerSelector::write(Service& service, std::size_t index) {
     if (!service.status.is_active || !service.status.uses_ipvs()) return;
     for (const auto& key : service.status.keys)
-        if (write_server(key, desired_[key], service, index)) touch(key);
+        if (write_server(key, desired_[key], service, index)) mark_dirty(key);
 }
 
-void Judge::write_all(Service& service) {
+void ServerSelector::write_all(Service& service) {
     for (const auto& key : service.status.keys) {
         if (!service.status.is_active || !service.status.uses_ipvs()) {
             remove(key);
@@ -418,11 +420,11 @@ void Judge::write_all(Service& service) {
         if (service.status.late == Late::closed) entry.settings.flags |= ipvs::kLateClosed;
         entry.dests.clear();
         write_servers(key, entry, service);
-        touch(key);
+        mark_dirty(key);
     }
 }
 
-void Judge::write_servers(const ipvs::ServiceKey& key, ipvs::Service& entry, const Service& service) {
+void ServerSelector::write_servers(const ipvs::ServiceKey& key, ipvs::Service& entry, const Service& service) {
     // Leaving servers first: if one of them is the sorry server now, its new entry must replace the old one.
     const auto configured = service.configured + (service.sorry ? 1 : 0);
     for (std::size_t i = configured; i < service.servers.size(); ++i)

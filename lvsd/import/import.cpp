@@ -42,7 +42,7 @@ std::string to_string(const Remark& remark) {
     return fmt::format("{}:{}: {}", remark.file, remark.line, remark.text);
 }
 
-bool Imported::needs_a_look() const {
+bool Imported::needs_review() const {
     return !is_valid || !is_recognised || std::ranges::any_of(remarks, &Remark::matters);
 }
 

@@ -72,7 +72,7 @@ struct Imported {
     std::vector<Remark> remarks;
     bool is_valid = false;      // lvsd accepts it
     bool is_recognised = true;  // false: the text is not in this format
-    [[nodiscard]] bool needs_a_look() const;
+    [[nodiscard]] bool needs_review() const;
 };
 
 [[nodiscard]] Imported import_text(Format format, const SourceFile& file, std::span<const KindSpec> kinds,

@@ -129,8 +129,8 @@ std::string router_script(const Programs& programs, const NotifyName& name, cons
         auto commands = commands_when(programs, when, globals);
         const auto arguments =
             fmt::format(" {} {} {} $LVSD_EFFECTIVE_PRIORITY", name.type, shell_word(name.name), word);
-        const bool is_told = name.type != "GROUP" || when != "stop";
-        const auto any = is_told ? commands_when(programs, "any", globals, arguments) : "";
+        const bool is_reported = name.type != "GROUP" || when != "stop";
+        const auto any = is_reported ? commands_when(programs, "any", globals, arguments) : "";
         if (!commands.empty() && !any.empty()) commands += "; ";
         branches.emplace_back(pattern, commands + any);
     }

@@ -38,9 +38,9 @@ constexpr std::array kDaemon{
         "lvsd_concern", kGauge, "1 for each kind of thing that needs an operator; lvsctl status says what to do.",
         [](Samples& out, const DaemonRow& row) {
             std::set<std::string_view> told;
-            for (const auto& concern : row.snapshot.daemon.concerns)
-                if (told.insert(concern.kind).second)
-                    out.add(1, label("kind", concern.kind) + "," + label("urgent", concern.is_urgent ? "yes" : "no"));
+            for (const auto& alert : row.snapshot.daemon.alerts)
+                if (told.insert(alert.kind).second)
+                    out.add(1, label("kind", alert.kind) + "," + label("urgent", alert.is_urgent ? "yes" : "no"));
         }},
     Family<DaemonRow>{"lvsd_config_generation", kGauge, "Number of configurations applied since lvsd started.",
                       [](Samples& out, const DaemonRow& row) { out.add(row.snapshot.daemon.config.generation); }},

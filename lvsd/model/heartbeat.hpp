@@ -14,24 +14,24 @@
 
 namespace lvs::model {
 
-struct BeatKey {        // one virtual router of one family
+struct HeartbeatKey {   // one virtual router of one family
     int interface = 0;  // index
     Family family = Family::ipv4;
     std::uint8_t vrid = 0;
 };
 
-inline constexpr std::size_t kMaxBeatSize = 8192;  // bytes
+inline constexpr std::size_t kMaxHeartbeatSize = 8192;  // bytes
 
 class Heartbeat {
 public:
     virtual ~Heartbeat() = default;
     // lvsd has just sent these IP packets. `mac`: their source MAC address; empty: the interface's. Returns 0 or an
     // errno.
-    [[nodiscard]] virtual int renew(const BeatKey& key, std::span<const std::uint8_t> packets,
+    [[nodiscard]] virtual int renew(const HeartbeatKey& key, std::span<const std::uint8_t> packets,
                                     std::span<const std::uint8_t> mac, Duration interval) = 0;
-    virtual void end(const BeatKey& key) = 0;
+    virtual void end(const HeartbeatKey& key) = 0;
     // The time since the last advert of lvsd or the module. Absent: the module does not know this router.
-    [[nodiscard]] virtual std::optional<Duration> silence(const BeatKey& key) = 0;
+    [[nodiscard]] virtual std::optional<Duration> silence(const HeartbeatKey& key) = 0;
     [[nodiscard]] virtual bool is_on() const = 0;
 };
 

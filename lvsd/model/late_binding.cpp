@@ -34,7 +34,7 @@ bool may_bind_late(const VirtualService& service) {
     return decides_once(service) && late_obstacle(service).empty();
 }
 
-bool looks_like_gateway(const Config& config, const VirtualService& service, std::span<const Prefix> own) {
+bool is_likely_gateway(const Config& config, const VirtualService& service, std::span<const Prefix> own) {
     const auto is_gateway = [&service](const Prefix& network) {
         return !contains(network, std::get<Endpoint>(service.match).address) &&
                std::ranges::any_of(service.servers, [&network](const RealServer& server) {

@@ -18,6 +18,6 @@ namespace lvs::model {
 [[nodiscard]] bool may_bind_late(const VirtualService& service);
 // Whether this director looks like the gateway of the service's servers: it has an address in a network that contains a
 // server, but not the service's address. In a cluster only virtual addresses count; otherwise `own`, those of the host.
-[[nodiscard]] bool looks_like_gateway(const Config& config, const VirtualService& service, std::span<const Prefix> own);
+[[nodiscard]] bool is_likely_gateway(const Config& config, const VirtualService& service, std::span<const Prefix> own);
 
 }  // namespace lvs::model

@@ -78,7 +78,7 @@ struct RealServer {
 
 // Which requests of a service go to which of its servers.
 struct HttpRoute {
-    std::string host;  // normalised by plain_pattern(); empty: any
+    std::string host;  // normalised by normalise_pattern(); empty: any
     std::string path;  // a prefix if it ends with a slash; empty: any
     std::string sni;   // the same as `host`, for TLS that is passed through
     Redirect redirect = Redirect::none;

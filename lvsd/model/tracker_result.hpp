@@ -10,12 +10,12 @@
 namespace lvs::model {
 
 // The state of a tracker's target, before `invert` and the delays are applied.
-struct Finding {
+struct TrackerResult {
     bool good = false;
     std::string why{};     // "exited with status 7"; one clause, may be empty
     std::string output{};  // the tails of a script's stdout and stderr
     Duration took{};       // a script's run time
-    friend bool operator==(const Finding&, const Finding&) = default;
+    friend bool operator==(const TrackerResult&, const TrackerResult&) = default;
 };
 
 }  // namespace lvs::model

@@ -19,32 +19,32 @@
 
 namespace lvs::peers {
 
-class CatchUp {
+class BulkSync {
 public:
     static constexpr Duration kListen = std::chrono::milliseconds(500);  // how long a joiner looks for a master
     static constexpr unsigned kTries = 3;
     static constexpr std::uint32_t kFailed = UINT32_MAX;  // as a count: the master did not send its connections
 
     // `number` is not 0, and differs from that of every other start.
-    explicit CatchUp(std::uint64_t number) : number_(number) {}
+    explicit BulkSync(std::uint64_t number) : number_(number) {}
 
     bool begin(Time now);  // call it when the IPVS table has its servers; false: not the first call
     void end();            // ends the wait, so that the virtual routers can run
     // Asks the master for all connections once more, after synchronisation was interrupted. Nothing waits for them.
     // Call it only after end().
-    void ask_again() { said_.wants = number_ + ++tries_; }
+    void ask_again() { sync_state_.wants = number_ + ++tries_; }
     [[nodiscard]] bool has_begun() const { return begun_.has_value(); }
     [[nodiscard]] bool has_ended() const { return has_ended_; }
 
-    // Call it after every change. `is_on` as in Sharing. One job runs at a time, and on_done() gets its result.
-    enum class Job : std::uint8_t { none, tell, count };
-    [[nodiscard]] Job look(Time now, bool is_on, bool is_master, const std::vector<Member>& others);
+    // Call it after every change. `is_on` as in SyncState. One job runs at a time, and on_done() gets its result.
+    enum class Job : std::uint8_t { none, send, count };
+    [[nodiscard]] Job update(Time now, bool is_on, bool is_master, const std::vector<Member>& others);
     void on_done(std::uint32_t connections);
     // If both directors use our kernel module, the module sends all connections and repairs losses itself. The master
     // then answers kFailed at once. The joiner ends its count job with this call when its module has all connections.
-    void on_whole(std::uint32_t there, std::uint32_t here);
+    void on_synced(std::uint32_t there, std::uint32_t here);
 
-    [[nodiscard]] const Sharing& said() const { return said_; }
+    [[nodiscard]] const SyncState& sync_state() const { return sync_state_; }
     struct Outcome {
         std::string master;
         std::optional<std::uint32_t> there;  // the master's count; absent: it has not answered
@@ -63,7 +63,7 @@ private:
     bool has_ended_ = false;
     unsigned tries_ = 0;
     Job job_ = Job::none;
-    Sharing said_;
+    SyncState sync_state_;
     std::optional<Outcome> outcome_;
 };
 

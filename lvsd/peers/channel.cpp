@@ -10,9 +10,9 @@ namespace {
 // it sends its own hellos.
 constexpr std::uint64_t kEagerTicks = 5;
 constexpr Duration kLonelyInterval = std::chrono::seconds(2);
-constexpr std::uint8_t kHops = 255;                         // proves that no router forwarded the packet
-constexpr Duration kHaste = std::chrono::milliseconds(50);  // minimum gap between reports, or between challenges
-constexpr Duration kPatience = std::chrono::seconds(5);     // timeout for the answer to a challenge
+constexpr std::uint8_t kHops = 255;                              // proves that no router forwarded the packet
+constexpr Duration kHaste = std::chrono::milliseconds(50);       // minimum gap between reports, or between challenges
+constexpr Duration kChallengeTimeout = std::chrono::seconds(5);  // timeout for the answer to a challenge
 constexpr Duration kWrongKeyShown = std::chrono::seconds(10);
 constexpr std::size_t kMaxCandidates = 16;
 
@@ -66,13 +66,13 @@ void Channel::note_answer(const IpAddress& from) {
     if (std::ranges::find(settings_.peers, from) != settings_.peers.end()) add_once(answered_, from, kMaxTargets);
 }
 
-void Channel::set_outline(std::shared_ptr<const Outline> outline) {
-    outline_ = std::move(outline);
+void Channel::set_digest(std::shared_ptr<const ConfigDigest> digest) {
+    digest_ = std::move(digest);
 }
 
 // ---- our own state ----------------------------------------------------------------------------------------
 
-void Channel::say(Time now, Report report, std::vector<IpAddress> heard, Effects& out) {
+void Channel::set_report(Time now, Report report, std::vector<IpAddress> heard, Effects& out) {
     heard_ = std::move(heard);
     if (heard_.size() > kMaxTargets) heard_.resize(kMaxTargets);
     if (report.roles.size() > kMaxRoles) report.roles.resize(kMaxRoles);
@@ -85,7 +85,7 @@ void Channel::say(Time now, Report report, std::vector<IpAddress> heard, Effects
         if (role.role == RouterRole::master) mastered_.push_back(role.router);
     std::ranges::sort(mastered_);
     for (auto& known : known_) {
-        judge(now, known, out);
+        update_contests(now, known, out);
         compare(now, known, out);
     }
     if (now - sent_ >= kHaste)
@@ -102,13 +102,13 @@ void Channel::tick(Time now, Effects& out) {
         if (member.state == PeerState::present && now - member.heard > kSilence) {
             member.state = PeerState::gone;
             member.since = now;
-            out.tell.push_back({Notice::Kind::gone, member});
+            out.notices.push_back({Notice::Kind::gone, member});
         }
         known.forget_old(now);
-        judge(now, known, out);
+        update_contests(now, known, out);
         compare(now, known, out);
     }
-    std::erase_if(candidates_, [now](const Candidate& one) { return now - one.since > kPatience; });
+    std::erase_if(candidates_, [now](const Candidate& one) { return now - one.since > kChallengeTimeout; });
     send_hellos(now, out);
     send_reports(now, out);
     if (!known_.empty() || !candidates_.empty() || !heard_.empty()) lonely_ticks_ = 0;
@@ -178,7 +178,7 @@ bool Channel::is_expected(const IpAddress& sender) const {
 void Channel::remove_foreign(Time now, Effects& out) {
     std::erase_if(known_, [&](const Known& known) {
         const bool is_foreign = known.foreign_since && now - *known.foreign_since > kSilence;
-        if (is_foreign) out.tell.push_back({Notice::Kind::changed, known.member});
+        if (is_foreign) out.notices.push_back({Notice::Kind::changed, known.member});
         return is_foreign;
     });
 }
@@ -194,7 +194,8 @@ void Channel::on_stranger(Time now, const Arrival& arrival, const Message& messa
         if (admit(now, arrival, message, out))
             candidates_.erase(candidate);
         else
-            candidate->challenged = now + kPatience;  // otherwise two full directors would challenge each other forever
+            candidate->challenged =
+                now + kChallengeTimeout;  // otherwise two full directors would challenge each other forever
         return;
     }
     if (message.kind == Kind::bye) return;
@@ -245,10 +246,10 @@ bool Channel::admit(Time now, const Arrival& arrival, const Message& message, Ef
     known->member.state = PeerState::present;
     if (is_new) known->member.since = now;
     (void)known->window.accept(message.counter);
-    known->hear(now, arrival, message.hears);
+    known->record_arrival(now, arrival, message.hears);
     (void)known->learn(now, message.report);
     note_answer(arrival.source);
-    if (is_new) out.tell.push_back({Notice::Kind::present, known->member});
+    if (is_new) out.notices.push_back({Notice::Kind::present, known->member});
     send_report(now, known->session, 0, known->best_way(), kMaxRoles, out);
     compare(now, *known, out);
     return true;
@@ -261,7 +262,7 @@ Known* Channel::place_for(const IpAddress& address, std::uint64_t id) {
         return known.member.state != PeerState::present &&
                std::ranges::find(known.member.ways, address, &Way::address) != known.member.ways.end();
     };
-    const auto same = std::ranges::find(known_, id, [](const Known& known) { return known.member.said.id; });
+    const auto same = std::ranges::find(known_, id, [](const Known& known) { return known.member.last_report.id; });
     if (same != known_.end()) return &*same;
     if (const auto old = std::ranges::find_if(known_, has_address); old != known_.end()) {
         *old = Known{};
@@ -276,7 +277,7 @@ Known* Channel::place_for(const IpAddress& address, std::uint64_t id) {
 
 void Channel::on_member(Time now, const Arrival& arrival, const Message& message, Known& from, Effects& out) {
     auto& member = from.member;
-    from.hear(now, arrival, message.hears);
+    from.record_arrival(now, arrival, message.hears);
     note_answer(arrival.source);
     if (message.kind == Kind::report) {
         from.common_id = common_id(arrival, message);
@@ -284,46 +285,46 @@ void Channel::on_member(Time now, const Arrival& arrival, const Message& message
             is_of_cluster(arrival, message) ? std::nullopt : std::optional(from.foreign_since.value_or(now));
     }
     if (message.kind == Kind::report && message.counter == from.window.highest() && from.learn(now, message.report))
-        out.tell.push_back({Notice::Kind::changed, member});
+        out.notices.push_back({Notice::Kind::changed, member});
     if (message.kind == Kind::bye) {
         from.session = 0;
         member.state = PeerState::stopped;
         member.since = now;
-        out.tell.push_back({Notice::Kind::stopped, member});
+        out.notices.push_back({Notice::Kind::stopped, member});
     } else if (member.state != PeerState::present) {
         member.state = PeerState::present;
         member.since = now;
-        out.tell.push_back({Notice::Kind::present, member});
+        out.notices.push_back({Notice::Kind::present, member});
     }
     if (message.kind == Kind::challenge)
         send_report(now, message.from, message.nonce, {arrival.source, arrival.interface, now, {}}, 1, out);
-    if (message.kind == Kind::ask && outline_) {
+    if (message.kind == Kind::ask && digest_) {
         Message answer;
         answer.kind = Kind::answer;
         answer.branch = message.branch;
-        answer.sums = outline_->sums(message.branch);
-        answer.report.config = outline_->hash();
+        answer.sums = digest_->sums(message.branch);
+        answer.report.config = digest_->hash();
         send_to(from, answer, out);
     }
     if (message.kind == Kind::answer) on_answer(now, message, from, out);
-    judge(now, from, out);
+    update_contests(now, from, out);
     compare(now, from, out);
 }
 
 // ---- two masters ------------------------------------------------------------------------------------------
 
-void Channel::judge(Time now, Known& known, Effects& out) const {
+void Channel::update_contests(Time now, Known& known, Effects& out) const {
     const bool is_contested = known.contest(now, mastered_);
     if (is_contested == known.is_contested) return;
     known.is_contested = is_contested;
-    out.tell.push_back({is_contested ? Notice::Kind::contested : Notice::Kind::settled, known.member});
+    out.notices.push_back({is_contested ? Notice::Kind::contested : Notice::Kind::settled, known.member});
 }
 
 // ---- two configurations -----------------------------------------------------------------------------------
 
 // Starts the search for the difference when either hash has changed. Repeats an unanswered question.
 void Channel::compare(Time now, Known& with, Effects& out) {
-    const auto ours = report_.config, theirs = with.member.said.config;
+    const auto ours = report_.config, theirs = with.member.last_report.config;
     if (ours == 0 || theirs == 0 || with.member.state != PeerState::present) return;
     if (ours != with.ours || theirs != with.theirs) {
         with.ours = ours;
@@ -333,14 +334,14 @@ void Channel::compare(Time now, Known& with, Effects& out) {
         with.searched = now;
         with.member.difference.reset();
         with.is_searching = ours != theirs;
-        if (ours == theirs && with.is_told) out.tell.push_back({Notice::Kind::agrees, with.member});
-        if (ours == theirs) with.is_told = false;
+        if (ours == theirs && with.is_reported) out.notices.push_back({Notice::Kind::agrees, with.member});
+        if (ours == theirs) with.is_reported = false;
     }
-    if (with.is_searching && !with.is_told && now - with.searched > kSilence) {  // the peer may be unable to answer
-        with.is_told = true;
-        out.tell.push_back({Notice::Kind::differs, with.member});
+    if (with.is_searching && !with.is_reported && now - with.searched > kSilence) {  // the peer may be unable to answer
+        with.is_reported = true;
+        out.notices.push_back({Notice::Kind::differs, with.member});
     }
-    if (!with.is_searching || !outline_ || outline_->hash() != ours || now - with.asked < kInterval) return;
+    if (!with.is_searching || !digest_ || digest_->hash() != ours || now - with.asked < kInterval) return;
     with.asked = now;
     Message ask;
     ask.kind = Kind::ask;
@@ -349,10 +350,10 @@ void Channel::compare(Time now, Known& with, Effects& out) {
 }
 
 void Channel::on_answer(Time now, const Message& message, Known& from, Effects& out) {
-    if (!from.is_searching || !outline_ || message.branch != from.branch) return;
+    if (!from.is_searching || !digest_ || message.branch != from.branch) return;
     // The answer can describe a configuration that no report has announced yet. An earlier version sends no hash.
     if (message.report.config != 0 && message.report.config != from.theirs) return;
-    const auto next = outline_->compare(from.branch, message.sums);
+    const auto next = digest_->compare(from.branch, message.sums);
     if (const auto* branch = std::get_if<Branch>(&next)) {
         from.branch = *branch;
         from.asked = {};
@@ -364,9 +365,9 @@ void Channel::on_answer(Time now, const Message& message, Known& from, Effects& 
         return;
     }
     from.is_searching = false;
-    from.is_told = true;
+    from.is_reported = true;
     from.member.difference = *found;
-    out.tell.push_back({Notice::Kind::differs, from.member});
+    out.notices.push_back({Notice::Kind::differs, from.member});
 }
 
 // ---- sending ----------------------------------------------------------------------------------------------

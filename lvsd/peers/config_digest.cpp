@@ -38,13 +38,13 @@ auto within(const Items& items, Branch branch) {
 
 }  // namespace
 
-void Outline::add(std::string_view object, std::string_view key, std::string_view text) {
+void ConfigDigest::add(std::string_view object, std::string_view key, std::string_view text) {
     if (objects_.empty() || objects_.back() != object) objects_.emplace_back(object);
     const auto number = number_of(object, key);
     items_.push_back({number, mixed(number + hash_of(text)), static_cast<std::uint32_t>(objects_.size() - 1), key});
 }
 
-void Outline::finish() {
+void ConfigDigest::finish() {
     std::ranges::sort(items_, {}, &Item::number);
     std::size_t kept = 0;
     for (std::size_t i = 0; i < items_.size(); ++i) {
@@ -61,7 +61,7 @@ void Outline::finish() {
     if (hash_ == 0) hash_ = 1;
 }
 
-Sums Outline::sums(Branch branch) const {
+Sums ConfigDigest::sums(Branch branch) const {
     Sums out;
     const auto items = within(items_, branch);
     if (items.empty()) return out;
@@ -74,7 +74,7 @@ Sums Outline::sums(Branch branch) const {
     return out;
 }
 
-std::variant<std::monostate, Branch, Difference> Outline::compare(Branch branch, const Sums& theirs) const {
+std::variant<std::monostate, Branch, Difference> ConfigDigest::compare(Branch branch, const Sums& theirs) const {
     using Where = Difference::Where;
     const auto ours = sums(branch);
     const auto is_empty = [](const Sums& sums) { return sums.first.object.empty(); };

@@ -50,9 +50,9 @@ struct Difference {
     friend bool operator==(const Difference&, const Difference&) = default;
 };
 
-class Outline {
+class ConfigDigest {
 public:
-    // `key` must outlive the Outline: it is a name from a table of keys. Settings that are added with one name count as
+    // `key` must outlive the ConfigDigest: it is a name from a table of keys. Settings that are added with one name count as
     // one setting, whatever their order.
     void add(std::string_view object, std::string_view key, std::string_view text);
     void finish();  // after the last add()

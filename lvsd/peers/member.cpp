@@ -32,7 +32,7 @@ void Known::begin(std::uint64_t with_session, std::uint64_t with_nonce) {
     ours = theirs = 0;
 }
 
-void Known::hear(Time now, const Arrival& arrival, bool is_answer) {
+void Known::record_arrival(Time now, const Arrival& arrival, bool is_answer) {
     auto& ways = member.ways;
     auto way = std::ranges::find_if(ways, [&arrival](const Way& known) {
         return known.address == arrival.source && known.interface == arrival.interface;
@@ -59,8 +59,8 @@ bool Known::learn(Time now, const Report& report) {
     auto said = report;
     said.config_age = {};
     said.roles.clear();
-    if (said == member.said) return false;
-    member.said = std::move(said);
+    if (said == member.last_report) return false;
+    member.last_report = std::move(said);
     return true;
 }
 

@@ -49,10 +49,10 @@ struct Known {
     Branch branch;
     Time asked{}, searched{};
     bool is_searching = false;
-    bool is_told = false;  // the notice `differs` was sent
+    bool is_reported = false;  // the notice `differs` was sent
 
     void begin(std::uint64_t with_session, std::uint64_t with_nonce);  // forgets the previous session's state
-    void hear(Time now, const Arrival& arrival, bool is_answer);
+    void record_arrival(Time now, const Arrival& arrival, bool is_answer);
     bool learn(Time now, const Report& report);  // true: the report has changed
     void forget_old(Time now);
     [[nodiscard]] const Way& best_way() const;  // the way that was heard most recently

@@ -15,7 +15,7 @@ namespace {
 constexpr std::array<std::uint8_t, 4> kMagic{'L', 'V', 'S', 'p'};
 constexpr std::uint8_t kFormat = 1;
 constexpr std::size_t kTag = 40, kTagSize = 32;
-constexpr std::size_t kMaxName = 72, kMaxVersion = 32, kMaxObstacle = 200, kMaxConcern = 128;
+constexpr std::size_t kMaxName = 72, kMaxVersion = 32, kMaxObstacle = 200, kMaxAlert = 128;
 
 enum class Field : std::uint8_t {
     name = 1,
@@ -31,9 +31,9 @@ enum class Field : std::uint8_t {
     first_key = 11,
     hears = 12,
     id = 13,
-    concern = 14,
+    alert = 14,
     config_time = 15,
-    sharing = 16,
+    conn_sync = 16,
     unicast = 17,  // for version 2 of the sync datagrams; another version needs another field
     ids = 18,
     spot_check = 19,
@@ -108,14 +108,14 @@ void write_report(FieldWriter& to, const Report& report) {
         out.number(report.masters);
     });
     to.text(Field::obstacle, report.obstacle, kMaxObstacle);
-    to.text(Field::concern, report.concern, kMaxConcern);
+    to.text(Field::alert, report.alert, kMaxAlert);
     if (report.config_time != Duration{})
         to.field(Field::config_time, [&](WireWriter& out) { out.signed_number(report.config_time.count()); });
-    if (report.sharing.is_on)
-        to.field(Field::sharing, [&](WireWriter& out) {
-            out.number(report.sharing.wants);
-            out.number(report.sharing.told);
-            out.number(report.sharing.count);
+    if (report.conn_sync.is_on)
+        to.field(Field::conn_sync, [&](WireWriter& out) {
+            out.number(report.conn_sync.wants);
+            out.number(report.conn_sync.served);
+            out.number(report.conn_sync.count);
             out.number(report.connections);
         });
     if (report.unicast)
@@ -240,16 +240,16 @@ bool read_field(std::uint8_t type, std::span<const std::uint8_t> value, Message&
             out.report.config = from.number<std::uint64_t>();
             out.report.config_age = from.duration();
             return from.ok();
-        case Field::concern:
-            out.report.concern = text_of(value, kMaxConcern);
+        case Field::alert:
+            out.report.alert = text_of(value, kMaxAlert);
             return true;
         case Field::config_time:
             // A wrong clock is no reason to refuse the report.
             out.report.config_time = Duration(std::clamp<std::int64_t>(from.signed_number(), 0, INT64_MAX / 2));
             return from.ok();
-        case Field::sharing:
-            out.report.sharing = {true, from.number<std::uint64_t>(), from.number<std::uint64_t>(),
-                                  from.number<std::uint32_t>()};
+        case Field::conn_sync:
+            out.report.conn_sync = {true, from.number<std::uint64_t>(), from.number<std::uint64_t>(),
+                                    from.number<std::uint32_t>()};
             out.report.connections = from.number<std::uint64_t>();
             return from.ok();
         case Field::unicast:

@@ -2,7 +2,7 @@
 //
 // lvs_peers: the channel on which the directors of one cluster tell each other their state.
 //
-//   state of lvsd --say()--> Channel --Effects--> Driver --UDP--> the other directors
+//   state of lvsd --set_report()--> Channel --Effects--> Driver --UDP--> the other directors
 //                            members() --> status, metrics, D-Bus, events
 //
 // In VRRP a backup is silent, so a master does not know whether anybody would take over. On this channel every director
@@ -70,12 +70,12 @@ struct Role {
     return router_id(0, address);
 }
 
-struct Sharing {              // the state of connection synchronisation; bulk_sync.hpp uses it
-    bool is_on = false;       // its synchronisation daemons run
-    std::uint64_t wants = 0;  // the number of its request for all connections; 0: none
-    std::uint64_t told = 0;   // the last request of another director that it has served
-    std::uint32_t count = 0;  // how many connections it sent for that request
-    friend bool operator==(const Sharing&, const Sharing&) = default;
+struct SyncState {             // the state of connection synchronisation; bulk_sync.hpp uses it
+    bool is_on = false;        // its synchronisation daemons run
+    std::uint64_t wants = 0;   // the number of its request for all connections; 0: none
+    std::uint64_t served = 0;  // the last request of another director that it has served
+    std::uint32_t count = 0;   // how many connections it sent for that request
+    friend bool operator==(const SyncState&, const SyncState&) = default;
 };
 
 // Before a switchover, the master asks whether the others have a sample of its connections.
@@ -104,14 +104,14 @@ struct Report {            // the state that a director sends to the others
     std::uint64_t id = 0;  // the same after a restart, and different on every director
     std::string name;
     std::string version;
-    std::uint64_t config = 0;  // Outline::hash(); 0: not known
+    std::uint64_t config = 0;  // ConfigDigest::hash(); 0: not known
     Duration config_age{};     // the time since its files were changed
     std::uint32_t servers_up = 0, servers_total = 0;
     std::uint32_t routers = 0, masters = 0;  // its virtual routers, and how many of them are master
     std::string obstacle;                    // why it could not take over; empty: it is ready
-    std::string concern{};                   // a problem that needs an operator
+    std::string alert{};                     // a problem that needs an operator
     Duration config_time{};                  // when its files were changed, since 1970 by its own clock; 0: not known
-    Sharing sharing{};
+    SyncState conn_sync{};
     std::optional<IpAddress> unicast{};  // the unicast address of its sync daemons; absent: only multicast
     std::uint64_t connections = 0;       // active connections
     std::vector<Role> roles;
@@ -136,7 +136,7 @@ struct Member {  // another director
     PeerState state = PeerState::present;
     Time since{};  // when `state` last changed
     Time heard{};
-    Report said;          // its last report, without `roles` and `config_age`
+    Report last_report;   // its last report, without `roles` and `config_age`
     Time config_since{};  // when its files were changed, by our clock
     std::vector<Way> ways;
     std::vector<std::uint64_t> contested;  // routers of which both are master, for longer than kContest
@@ -199,7 +199,7 @@ struct Notice {  // an event that concerns another director
 
 struct Effects {
     std::vector<Datagram> send;
-    std::vector<Notice> tell;
+    std::vector<Notice> notices;
 };
 
 struct Arrival {
@@ -221,10 +221,10 @@ public:
     Channel& operator=(const Channel&) = delete;
 
     void configure(Settings settings);
-    // `outline` belongs to the configuration of the next report.
-    void set_outline(std::shared_ptr<const Outline> outline);
+    // `digest` belongs to the configuration of the next report.
+    void set_digest(std::shared_ptr<const ConfigDigest> digest);
     // Sets this director's report, and sends it if it has changed. `heard`: the senders of VRRP adverts.
-    void say(Time now, Report report, std::vector<IpAddress> heard, Effects& out);
+    void set_report(Time now, Report report, std::vector<IpAddress> heard, Effects& out);
     void receive(Time now, const Arrival& arrival, std::span<const std::uint8_t> bytes, Effects& out);
     // Call it at next(), after passing all pending datagrams to receive().
     void tick(Time now, Effects& out);
@@ -252,7 +252,7 @@ private:
     [[nodiscard]] bool is_repeated(const Message& challenge);
     void note_answer(const IpAddress& from);
     void compare(Time now, Known& with, Effects& out);
-    void judge(Time now, Known& known, Effects& out) const;
+    void update_contests(Time now, Known& known, Effects& out) const;
     void on_answer(Time now, const Message& message, Known& from, Effects& out);
 
     void send(Message message, const IpAddress& to, const std::string& interface, Effects& out);
@@ -267,7 +267,7 @@ private:
     std::uint64_t counter_ = 0;
     std::uint64_t last_nonce_ = 0;
     Settings settings_;
-    std::shared_ptr<const Outline> outline_;
+    std::shared_ptr<const ConfigDigest> digest_;
     Report report_;
     Time config_since_{};
     std::vector<std::uint64_t> mastered_;  // routers of which this director is master, sorted

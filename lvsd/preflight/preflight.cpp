@@ -49,13 +49,13 @@ std::string several(const std::string& first, std::size_t count) {
     return count < 2 ? first : fmt::format("{} and {} other{}", first, count - 1, count == 2 ? "" : "s");
 }
 
-class Doubter {
+class Preflight {
 public:
-    Doubter(const model::Config& config, const Surroundings& around, const std::string& path)
-        : config_(config), around_(around), firewall_(around.ruleset), path_(path), holders_(holders_of(config)) {}
+    Preflight(const model::Config& config, const HostFacts& facts, const std::string& path)
+        : config_(config), facts_(facts), firewall_(facts.ruleset), path_(path), holders_(holders_of(config)) {}
 
     std::vector<config::Diagnostic> run() {
-        if (!around_.interfaces.empty()) {
+        if (!facts_.interfaces.empty()) {
             check_interfaces();
             check_addresses();
             check_filter();
@@ -80,11 +80,11 @@ private:
 
     void check_interfaces() {
         std::vector<std::string_view> known;
-        for (const auto& [name, is_strict] : around_.interfaces)
+        for (const auto& [name, is_strict] : facts_.interfaces)
             if (name != "lo") known.emplace_back(name);
         std::set<std::string_view> told;
         const auto check = [&](const std::string& table, const std::string& interface) {
-            if (interface.empty() || around_.interfaces.contains(interface) || !told.insert(interface).second) return;
+            if (interface.empty() || facts_.interfaces.contains(interface) || !told.insert(interface).second) return;
             auto hint = config::suggest(interface, known, '"');
             if (hint.empty()) hint = "; while it is missing, this director cannot be master";
             add(fmt::format("[virtual_router.{}]: this machine has no interface {} now{}", table, interface, hint));
@@ -101,7 +101,7 @@ private:
         std::map<IpAddress, std::pair<std::string, std::size_t>> missing;  // first service, and count
         for (const auto& service : config_.services)
             for (const auto& at : addresses_of(service))
-                if (!holders_.contains(at.address) && !around_.local.contains(at.address))
+                if (!holders_.contains(at.address) && !facts_.local.contains(at.address))
                     ++missing.try_emplace(at.address, service.name, 0).first->second.second;
         for (const auto& [address, services] : missing)
             add(fmt::format(
@@ -112,20 +112,20 @@ private:
 
     // A strict rp_filter is harmless on the interface of the default route, and while it has dropped no packet.
     void check_filter() {
-        if (around_.filtered == 0 || around_.default_routes.empty()) return;
+        if (facts_.filtered == 0 || facts_.default_routes.empty()) return;
         std::set<std::string> told;
         for (const auto& service : config_.services)
             for (const auto& at : addresses_of(service)) {
                 const auto holder = holders_.find(at.address);
                 if (holder == holders_.end() || at.address.is_v6()) continue;
-                const auto found = around_.interfaces.find(holder->second);
-                if (found == around_.interfaces.end() || !found->second ||
-                    around_.default_routes.contains(found->first) || !told.insert(found->first).second)
+                const auto found = facts_.interfaces.find(holder->second);
+                if (found == facts_.interfaces.end() || !found->second ||
+                    facts_.default_routes.contains(found->first) || !told.insert(found->first).second)
                     continue;
                 add(fmt::format("[virtual_service.{}]: rp_filter is 1 on {} and the default route is on {}, so clients "
                                 "from other networks get no response on {}; {} packets were dropped",
-                                service.name, found->first, *around_.default_routes.begin(), found->first,
-                                around_.filtered),
+                                service.name, found->first, *facts_.default_routes.begin(), found->first,
+                                facts_.filtered),
                     fmt::format("sysctl -w net.ipv4.conf.{}.rp_filter=2", found->first));
             }
     }
@@ -137,14 +137,13 @@ private:
         std::set<std::string> told;
         for (const auto& service : config_.services)
             for (const auto& server : service.servers) {
-                const auto out = around_.tunnels.find(server.address.address);
-                if (server.forward != model::Forward::tun || out == around_.tunnels.end()) continue;
+                const auto out = facts_.tunnels.find(server.address.address);
+                if (server.forward != model::Forward::tun || out == facts_.tunnels.end()) continue;
                 for (const auto& at : addresses_of(service)) {
                     const auto in = holders_.find(at.address);
-                    if (in == holders_.end() || !around_.mtus.contains(in->second) ||
-                        !around_.mtus.contains(out->second))
+                    if (in == holders_.end() || !facts_.mtus.contains(in->second) || !facts_.mtus.contains(out->second))
                         continue;
-                    const auto wide = around_.mtus.at(in->second), narrow = around_.mtus.at(out->second);
+                    const auto wide = facts_.mtus.at(in->second), narrow = facts_.mtus.at(out->second);
                     if (narrow >= wide || !told.insert(out->second).second) continue;
                     add(fmt::format("[virtual_service.{}]: clients send packets of {} bytes on {}, but the tunnel on "
                                     "{} has an MTU of {}, so uploads hang for clients that get no ICMP errors",
@@ -155,7 +154,7 @@ private:
     }
 
     void check_kube_proxy() {
-        if (!around_.interfaces.contains(kKubeProxyDevice)) return;
+        if (!facts_.interfaces.contains(kKubeProxyDevice)) return;
         const auto flag = kube_proxy_flag(config_);
         if (flag.empty()) return;
         add(fmt::format(
@@ -252,7 +251,7 @@ private:
 
     // Conntrack cannot follow a connection if the replies bypass this director, or if it has missed the handshake.
     void check_invalid() {
-        const bool misses_beginning = !around_.picks_up && !sync_daemons().empty();
+        const bool misses_beginning = !facts_.picks_up && !sync_daemons().empty();
         for (const auto& service : config_.services) {
             const auto which = invalid_packets(service, misses_beginning);
             const auto all = addresses_of(service);
@@ -312,11 +311,11 @@ private:
         const auto found = std::ranges::find_if(config_.services, uses_nat);
         if (found == config_.services.end()) return;
         check_forwarding();
-        if (around_.conntrack && around_.ruleset.contains("flowtable "))
+        if (facts_.conntrack && facts_.ruleset.contains("flowtable "))
             add("nftables has a flowtable and net.ipv4.vs.conntrack is 1: connections through IPVS can hang, because "
                 "their "
                 "packets bypass it; do not add the traffic of virtual services to the flowtable");
-        if (!around_.conntrack && drops_invalid(around_.ruleset))
+        if (!facts_.conntrack && drops_invalid(facts_.ruleset))
             add("a forward chain of nftables drops packets with `ct state invalid` and net.ipv4.vs.conntrack is 0: it "
                 "drops the responses of the real servers; accept these responses before, or set that sysctl to 1",
                 "sysctl -w net.ipv4.vs.conntrack=1");
@@ -332,7 +331,7 @@ private:
                        });
             };
             const auto service = std::ranges::find_if(config_.services, needs);
-            const bool forwards = family == Family::ipv4 ? around_.forwards4 : around_.forwards6;
+            const bool forwards = family == Family::ipv4 ? facts_.forwards4 : facts_.forwards6;
             if (forwards || service == config_.services.end()) continue;
             const auto* sysctl = family == Family::ipv4 ? "net.ipv4.ip_forward" : "net.ipv6.conf.all.forwarding";
             add(fmt::format("[virtual_service.{}]: {} is 0, but this service uses NAT, so its clients get no response",
@@ -342,7 +341,7 @@ private:
     }
 
     const model::Config& config_;
-    const Surroundings& around_;
+    const HostFacts& facts_;
     const Firewall firewall_;
     const std::string& path_;
     std::map<IpAddress, std::string> holders_;
@@ -378,26 +377,26 @@ std::string kube_proxy_flag(const model::Config& config) {
     return fmt::format("--ipvs-exclude-cidrs={}", fmt::join(list, ","));
 }
 
-std::vector<config::Diagnostic> doubt_surroundings(const model::Config& config, const Surroundings& surroundings,
-                                                   const std::string& path) {
-    return Doubter(config, surroundings, path).run();
+std::vector<config::Diagnostic> host_warnings(const model::Config& config, const HostFacts& host_facts,
+                                              const std::string& path) {
+    return Preflight(config, host_facts, path).run();
 }
 
 void UnheldAddresses::configure(const model::Config& config) {
     const auto holders = holders_of(config);
-    std::set<IpAddress> doubtful;
+    std::set<IpAddress> candidates;
     for (const auto& service : config.services)
         for (const auto& at : addresses_of(service))
-            if (!holders.contains(at.address) && !at.address.is_unspecified()) doubtful.insert(at.address);
-    std::erase_if(unheld_, [&doubtful](const IpAddress& address) { return !doubtful.contains(address); });
-    doubtful_.assign(doubtful.begin(), doubtful.end());
+            if (!holders.contains(at.address) && !at.address.is_unspecified()) candidates.insert(at.address);
+    std::erase_if(unheld_, [&candidates](const IpAddress& address) { return !candidates.contains(address); });
+    candidates_.assign(candidates.begin(), candidates.end());
 }
 
-bool UnheldAddresses::look(bool (*is_local)(const IpAddress&)) {
+bool UnheldAddresses::poll(bool (*is_local)(const IpAddress&)) {
     constexpr std::size_t kAtOnce = 32;
     bool has_changed = false;
-    for (std::size_t i = 0; i < std::min(kAtOnce, doubtful_.size()); ++i) {
-        const auto& address = doubtful_[next_++ % doubtful_.size()];
+    for (std::size_t i = 0; i < std::min(kAtOnce, candidates_.size()); ++i) {
+        const auto& address = candidates_[next_++ % candidates_.size()];
         has_changed |= is_local(address) ? unheld_.erase(address) != 0 : unheld_.insert(address).second;
     }
     return has_changed && unheld_.size() <= kAtOnce;

@@ -14,7 +14,7 @@
 
 namespace lvs::preflight {
 
-struct Surroundings {
+struct HostFacts {
     std::string ruleset;     // as `nft list ruleset` prints it; empty: none, or not known
     bool conntrack = false;  // net.ipv4.vs.conntrack
     // By interface: whether it accepts a packet only if the route to its source uses the same interface (rp_filter 1).
@@ -37,9 +37,8 @@ inline constexpr const char* kKubeProxyDevice = "kube-ipvs0";
 [[nodiscard]] std::string kube_proxy_flag(const model::Config& config);
 
 // The warnings, with `path` as their file. Pure.
-[[nodiscard]] std::vector<config::Diagnostic> doubt_surroundings(const model::Config& config,
-                                                                 const Surroundings& surroundings,
-                                                                 const std::string& path);
+[[nodiscard]] std::vector<config::Diagnostic> host_warnings(const model::Config& config, const HostFacts& host_facts,
+                                                            const std::string& path);
 
 // Finds, while lvsd runs, the services with an address that no virtual router and no interface has. Pure.
 class UnheldAddresses {
@@ -47,11 +46,11 @@ public:
     void configure(const model::Config& config);
     // Checks the next batch of addresses, so the cost per call is bounded. Returns true if the result has changed and
     // deserves a new snapshot. With many unheld addresses it returns false, to avoid a snapshot every second.
-    bool look(bool (*is_local)(const IpAddress&));
+    bool poll(bool (*is_local)(const IpAddress&));
     [[nodiscard]] std::optional<IpAddress> of(const model::VirtualService& service) const;
 
 private:
-    std::vector<IpAddress> doubtful_;  // no virtual router has them; sorted
+    std::vector<IpAddress> candidates_;  // no virtual router has them; sorted
     std::size_t next_ = 0;
     std::set<IpAddress> unheld_;
 };

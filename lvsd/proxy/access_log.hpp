@@ -19,7 +19,7 @@ struct Access {
     std::uint64_t bytes = 0;           // sent to the client, without the response head
     Time since{};
     std::string server;       // empty: lvsd-proxy answered the request itself
-    std::uint64_t route = 0;  // part_of() the route; 0: no route matched
+    std::uint64_t route = 0;  // stats_key() of the route; 0: no route matched
 };
 
 // The result ends with a newline.

@@ -62,7 +62,7 @@ std::optional<std::string> name_in(Bytes extension) {
     if (!list.ok() || !list.is_at_end() || type != 0) return std::nullopt;
     const std::string_view text(reinterpret_cast<const char*>(name.data()), name.size());
     if (text.empty() || text.find(':') != std::string_view::npos) return std::nullopt;
-    return plain_host(text);
+    return normalise_host(text);
 }
 
 Hello read_message(Bytes message) {

@@ -17,7 +17,7 @@ inline constexpr std::size_t kMaxHello = 16384 + 5;
 struct Hello {
     enum class State : std::uint8_t {
         more,     // incomplete
-        named,    // `name` is the server name, normalised by plain_host()
+        named,    // `name` is the server name, normalised by normalise_host()
         unnamed,  // complete, without a valid name
         refused,  // no TLS, or too long
     };

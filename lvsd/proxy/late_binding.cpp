@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::uint16_t kInet = 2, kInet6 = 10;  // AF_INET, AF_INET6
 
-// The common start of a question and a verdict. In a question, the attribute DATA follows.
+// The common start of a bind request and a verdict. In a bind request, the attribute DATA follows.
 template <class Body>
 struct LateMessage {
     nlmsghdr head;
@@ -46,23 +46,23 @@ struct FirstBytes {
     std::optional<std::uint32_t> route{};  // absent: the bytes are invalid, or no route matches
 };
 
-FirstBytes read_first_hello(const Site& site, std::string_view bytes, Access& access) {
+FirstBytes read_first_hello(const ServiceConfig& config, std::string_view bytes, Access& access) {
     auto hello = read_hello({reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size()});
     if (hello.state == Hello::State::more || hello.state == Hello::State::refused)
         return {.is_whole = hello.state == Hello::State::refused};
     access.host = std::move(hello.name);
-    return {.route = site.router.find(access.host, "")};
+    return {.route = config.route_table.find(access.host, "")};
 }
 
-FirstBytes read_first_request(const Site& site, std::string_view bytes, Access& access) {
+FirstBytes read_first_request(const ServiceConfig& config, std::string_view bytes, Access& access) {
     static thread_local http::Request request;
     if (const int status = http::read_request(bytes, request); status != 200) return {.is_whole = status != 0};
-    if (site.settings.access_log != AccessLog::off) {
+    if (config.settings.access_log != AccessLog::off) {
         access.method = request.method;
         access.host = request.host;
         access.target = request.target;
     }
-    return {.route = site.router.find(request.host, request.path())};
+    return {.route = config.route_table.find(request.host, request.path())};
 }
 
 // True if the route only forwards requests, so that its connections can bypass lvsd-proxy.
@@ -76,7 +76,7 @@ bool is_plain(const Route& route) {
 
 }  // namespace
 
-std::optional<Question> read_question(std::string_view message) {
+std::optional<BindRequest> read_bind_request(std::string_view message) {
     struct {
         LateMessage<lvsd_ipvs_question> begin;
         nlattr data;
@@ -89,45 +89,46 @@ std::optional<Question> read_question(std::string_view message) {
     if (in.begin.head.nlmsg_type < NLMSG_MIN_TYPE || in.begin.generic.cmd != LVSD_IPVS_CMD_LATE_QUESTION ||
         in.data.nla_type != LVSD_IPVS_ATTR_DATA || size > message.size() || body.n_failed > std::size(body.failed))
         return std::nullopt;
-    Question out{.family = in.begin.head.nlmsg_type,
-                 .serial = body.serial,
-                 .client = from_kernel(body.client, body.af),
-                 .service = from_kernel(body.service, body.af),
-                 .failed = {},
-                 .bytes = message.substr(0, size)};
+    BindRequest out{.family = in.begin.head.nlmsg_type,
+                    .serial = body.serial,
+                    .client = from_kernel(body.client, body.af),
+                    .service = from_kernel(body.service, body.af),
+                    .failed = {},
+                    .bytes = message.substr(0, size)};
     for (const auto& server : std::span(body.failed).first(body.n_failed))
         out.failed.push_back(from_kernel(server, body.af));
     return out;
 }
 
-std::string verdict_message(const Question& question, const std::optional<Endpoint>& server) {
+std::string verdict_message(const BindRequest& bind_request, const std::optional<Endpoint>& server) {
     LateMessage<lvsd_ipvs_verdict> out{};
     out.head.nlmsg_len = sizeof out;
-    out.head.nlmsg_type = question.family;
+    out.head.nlmsg_type = bind_request.family;
     out.head.nlmsg_flags = NLM_F_REQUEST;
     out.generic.cmd = LVSD_IPVS_CMD_LATE_VERDICT;
     out.generic.version = LVSD_IPVS_GENL_VERSION;
     out.attribute = {.nla_len = sizeof out.attribute + sizeof out.body, .nla_type = LVSD_IPVS_ATTR_VERDICT};
-    out.body.serial = question.serial;
-    out.body.af = question.client.address.is_v4() ? kInet : kInet6;
-    out.body.client = for_kernel(question.client);
-    out.body.service = for_kernel(question.service);
+    out.body.serial = bind_request.serial;
+    out.body.af = bind_request.client.address.is_v4() ? kInet : kInet6;
+    out.body.client = for_kernel(bind_request.client);
+    out.body.service = for_kernel(bind_request.service);
     if (server) out.body.server = for_kernel(*server);
     return {reinterpret_cast<const char*>(&out), sizeof out};
 }
 
-std::optional<Binder::Verdict> Binder::decide(Time now, Site& site, const Question& question) {
-    auto& given = given_[question.serial % given_.size()];
-    if (given.server && given.serial == question.serial && given.client == question.client)
+std::optional<LateBinder::Verdict> LateBinder::decide(Time now, ServiceConfig& config,
+                                                      const BindRequest& bind_request) {
+    auto& given = given_[bind_request.serial % given_.size()];
+    if (given.server && given.serial == bind_request.serial && given.client == bind_request.client)
         return Verdict{.server = given.server, .is_repeated = true};
     Verdict out;
     const auto first =
-        (site.mode == Mode::tls ? read_first_hello : read_first_request)(site, question.bytes, out.access);
+        (config.mode == Mode::tls ? read_first_hello : read_first_request)(config, bind_request.bytes, out.access);
     if (!first.is_whole) return std::nullopt;
-    if (!first.route || !is_plain(site.routes[*first.route])) return out;
-    auto& route = site.routes[*first.route];
-    if (const auto* server = route.pool.choose(question.failed)) out.server = server->address;
-    given = {question.serial, question.client, out.server};
+    if (!first.route || !is_plain(config.routes[*first.route])) return out;
+    auto& route = config.routes[*first.route];
+    if (const auto* server = route.pool.choose(bind_request.failed)) out.server = server->address;
+    given = {bind_request.serial, bind_request.client, out.server};
     out.access.route = route.part;
     out.access.since = now;
     return out;

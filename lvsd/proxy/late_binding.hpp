@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The worker's part of late binding. Our kernel module sends the first bytes of a connection (a question), and the
+// The worker's part of late binding. Our kernel module sends the first bytes of a connection (a bind request), and the
 // worker replies with a server (a verdict). The connection then never reaches lvsd-proxy. ipvs/kmod/uapi/lvsd_ipvs.h
 // describes the messages.
 //
@@ -19,19 +19,19 @@
 
 namespace lvs::proxy {
 
-struct Question {
+struct BindRequest {
     std::uint16_t family = 0;  // the number of the netlink family
     std::uint32_t serial = 0;
     Endpoint client, service;
     std::vector<Endpoint> failed;  // the servers that refused this connection or did not answer
     std::string_view bytes;        // points into the message
 };
-// Returns nullopt if the message is not a valid question.
-[[nodiscard]] std::optional<Question> read_question(std::string_view message);
+// Returns nullopt if the message is not a valid bind request.
+[[nodiscard]] std::optional<BindRequest> read_bind_request(std::string_view message);
 // Without a server, the verdict is "mine".
-[[nodiscard]] std::string verdict_message(const Question& question, const std::optional<Endpoint>& server);
+[[nodiscard]] std::string verdict_message(const BindRequest& bind_request, const std::optional<Endpoint>& server);
 
-class Binder {
+class LateBinder {
 public:
     struct Verdict {
         std::optional<Endpoint> server{};  // absent: "mine"
@@ -39,7 +39,7 @@ public:
         bool is_repeated = false;  // the kernel asked again before it got the verdict; `access` is empty
     };
     // Returns nullopt if the decision needs more bytes.
-    [[nodiscard]] std::optional<Verdict> decide(Time now, Site& site, const Question& question);
+    [[nodiscard]] std::optional<Verdict> decide(Time now, ServiceConfig& config, const BindRequest& bind_request);
 
 private:
     struct Given {

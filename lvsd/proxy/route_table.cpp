@@ -15,7 +15,7 @@ bool is_beginning(std::string_view path) {
 
 }  // namespace
 
-Router::Router(const std::vector<Match>& routes) {
+RouteTable::RouteTable(const std::vector<Match>& routes) {
     for (std::uint32_t i = 0; i < routes.size(); ++i)
         hosts_[routes[i].host].push_back({routes[i].path, i});
     const auto rank = [](const Entry& entry) { return std::tuple(is_beginning(entry.path), -std::ssize(entry.path)); };
@@ -26,7 +26,7 @@ Router::Router(const std::vector<Match>& routes) {
         });
 }
 
-std::optional<std::uint32_t> Router::find_path(std::string_view pattern, std::string_view path) const {
+std::optional<std::uint32_t> RouteTable::find_path(std::string_view pattern, std::string_view path) const {
     const auto found = hosts_.find(pattern);
     if (found == hosts_.end()) return std::nullopt;
     for (const auto& entry : found->second)
@@ -35,7 +35,7 @@ std::optional<std::uint32_t> Router::find_path(std::string_view pattern, std::st
     return std::nullopt;
 }
 
-std::optional<std::uint32_t> Router::find(std::string_view host, std::string_view path) const {
+std::optional<std::uint32_t> RouteTable::find(std::string_view host, std::string_view path) const {
     if (!host.empty())
         if (const auto route = find_path(host, path)) return route;
     std::string pattern;
@@ -46,18 +46,18 @@ std::optional<std::uint32_t> Router::find(std::string_view host, std::string_vie
     return find_path("", path);
 }
 
-std::uint64_t part_of(const Match& route) {
+std::uint64_t stats_key(const Match& route) {
     return hash_of(route.host + route.path);
 }
 
-std::uint64_t part_of(const Endpoint& server) {
+std::uint64_t stats_key(const Endpoint& server) {
     const auto bytes = server.address.bytes();
     return mixed(hash_of({reinterpret_cast<const char*>(bytes.data()), bytes.size()}) + server.port);
 }
 
 const Member* Pool::find(std::uint64_t part) const {
     for (const auto& member : members_)
-        if (part_of(member.address) == part) return &member;
+        if (stats_key(member.address) == part) return &member;
     return nullptr;
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A Router finds the most specific route that matches a request. The order of the routes does not matter.
+// A RouteTable finds the most specific route that matches a request. The order of the routes does not matter.
 //
 //   host   an exact name wins, then "*.example.org", then "*.org", then a route without a host
 //   path   "/login" matches only this path; "/api/" matches every path with this prefix. An exact path wins, then the
@@ -26,16 +26,16 @@
 namespace lvs::proxy {
 
 struct Match {
-    std::string host;  // normalised by plain_pattern(); empty: any
+    std::string host;  // normalised by normalise_pattern(); empty: any
     std::string path;  // empty: any
     friend bool operator==(const Match&, const Match&) = default;
 };
 
-class Router {
+class RouteTable {
 public:
-    Router() = default;
-    explicit Router(const std::vector<Match>& routes);
-    // Returns the index of the route, or nullopt if none matches. `host` must be normalised by plain_host().
+    RouteTable() = default;
+    explicit RouteTable(const std::vector<Match>& routes);
+    // Returns the index of the route, or nullopt if none matches. `host` must be normalised by normalise_host().
     [[nodiscard]] std::optional<std::uint32_t> find(std::string_view host, std::string_view path) const;
 
 private:
@@ -60,8 +60,8 @@ struct Member {
 };
 
 // A hash that identifies a route or a server in counters and sticky cookies. It is the same on every director.
-[[nodiscard]] std::uint64_t part_of(const Match& route);
-[[nodiscard]] std::uint64_t part_of(const Endpoint& server);
+[[nodiscard]] std::uint64_t stats_key(const Match& route);
+[[nodiscard]] std::uint64_t stats_key(const Endpoint& server);
 
 class Pool {
 public:

@@ -22,14 +22,15 @@ bool Rewrite::has(const std::vector<std::string>& names, std::string_view name) 
     return std::ranges::any_of(names, [name](const std::string& each) { return http::is_same(each, name); });
 }
 
-Site::Site(Mode how, const std::vector<Route>& all, model::ProxySettings with) : mode(how), settings(std::move(with)) {
+ServiceConfig::ServiceConfig(Mode how, const std::vector<Route>& all, model::ProxySettings with)
+    : mode(how), settings(std::move(with)) {
     std::vector<Match> matches;
     for (const auto& route : all) {
         matches.push_back(route.match);
-        routes.push_back({route, part_of(route.match), Pool(route.servers), Rewrite(route.settings.request),
+        routes.push_back({route, stats_key(route.match), Pool(route.servers), Rewrite(route.settings.request),
                           Rewrite(route.settings.response)});
     }
-    router = Router(matches);
+    route_table = RouteTable(matches);
 }
 
 }  // namespace lvs::proxy

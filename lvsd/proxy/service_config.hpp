@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The routes and settings of one virtual service in a worker. A change creates a new Site; a running request keeps the
-// Site that it began with.
+// The routes and settings of one virtual service in a worker. A change creates a new ServiceConfig; a running request keeps the
+// ServiceConfig that it began with.
 #pragma once
 
 #include <vector>
@@ -40,17 +40,17 @@ private:
     bool logs_in_ = false;
 };
 
-struct Site {
-    struct Ready : Route {   // a route, prepared for requests
-        std::uint64_t part;  // the route's key in the counters: part_of(match)
+struct ServiceConfig {
+    struct PreparedRoute : Route {  // a route, prepared for requests
+        std::uint64_t part;         // the route's key in the counters: stats_key(match)
         Pool pool;
         Rewrite request, response;
     };
-    Site(Mode how, const std::vector<Route>& all, model::ProxySettings with = {});
+    ServiceConfig(Mode how, const std::vector<Route>& all, model::ProxySettings with = {});
     Mode mode;
     model::ProxySettings settings;
-    std::vector<Ready> routes;
-    Router router;
+    std::vector<PreparedRoute> routes;
+    RouteTable route_table;
     bool binds_late = false;  // the service uses late binding, and lvsd has turned `transparent` on for that reason
 };
 

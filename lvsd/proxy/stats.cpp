@@ -10,30 +10,30 @@ void Flow::add(const Flow& more) {
     out_bytes += more.out_bytes;
 }
 
-void Ledger::keep(const std::set<std::uint64_t>& parts) {
+void StatsTable::retain(const std::set<std::uint64_t>& parts) {
     std::erase_if(entries_, [&parts](const auto& entry) { return !parts.contains(entry.first); });
     for (const auto part : parts)
         entries_.try_emplace(part);
 }
 
-void Ledger::add(Time now, unsigned worker, std::uint64_t part, const Counts& counts) {
+void StatsTable::add(Time now, unsigned worker, std::uint64_t part, const Counts& counts) {
     const auto found = entries_.find(part);
     if (found == entries_.end()) return;
     auto& [sum, workers] = found->second;
     sum.flow.add(counts.flow);
     sum.duration.add(counts.duration);
-    for (std::size_t i = 0; i < sum.answers.size(); ++i)
-        sum.answers[i] += counts.answers[i];
+    for (std::size_t i = 0; i < sum.responses.size(); ++i)
+        sum.responses[i] += counts.responses[i];
     const auto open = workers[worker].active + counts.flow.opened;
     workers[worker] = {open - std::min(open, counts.flow.closed), counts.flow, now};
 }
 
-void Ledger::on_lost(unsigned worker) {
+void StatsTable::on_lost(unsigned worker) {
     for (auto& [part, entry] : entries_)
         entry.workers.erase(worker);
 }
 
-Ledger::Total Ledger::total(Time now, std::uint64_t part) const {
+StatsTable::Total StatsTable::total(Time now, std::uint64_t part) const {
     constexpr Duration kFresh = std::chrono::milliseconds(1500);  // a worker without traffic reports nothing
     const auto found = entries_.find(part);
     if (found == entries_.end()) return {};

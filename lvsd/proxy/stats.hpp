@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The traffic of services with routes. Once a second, each worker reports its counts since its last report, and lvsd adds
-// them up in a Ledger. So the sums outlive a worker. Pure.
+// them up in a StatsTable. So the sums outlive a worker. Pure.
 #pragma once
 
 #include <map>
@@ -19,23 +19,23 @@ struct Flow {
 };
 
 struct Counts {
-    Flow flow;                               // for a service or a server
-    std::array<std::uint64_t, 6> answers{};  // for a route, by the first digit of the status; 0: no status
-    Histogram duration{};                    // for a route: first request byte to last response byte
+    Flow flow;                                 // for a service or a server
+    std::array<std::uint64_t, 6> responses{};  // for a route, by the first digit of the status; 0: no status
+    Histogram duration{};                      // for a route: first request byte to last response byte
     friend bool operator==(const Counts&, const Counts&) = default;
 };
 
-inline constexpr std::uint64_t kWholeService = 0;  // the key of a route or a server is its part_of()
+inline constexpr std::uint64_t kWholeService = 0;  // the key of a route or a server is its stats_key()
 
 // The sums of one service.
-class Ledger {
+class StatsTable {
 public:
     struct Total : Counts {
         std::uint64_t active = 0;
         Flow rate;  // per second
     };
     // Sets the routes and servers that exist. Counts for other parts are dropped.
-    void keep(const std::set<std::uint64_t>& parts);
+    void retain(const std::set<std::uint64_t>& parts);
     void add(Time now, unsigned worker, std::uint64_t part, const Counts& counts);
     void on_lost(unsigned worker);  // the worker has died, so its connections are no longer active
     [[nodiscard]] Total total(Time now, std::uint64_t part) const;

@@ -20,39 +20,39 @@ struct Rules {
 
 }  // namespace
 
-Bytes encode(const Order& order) {
-    return Codec<Rules>::encode(order);
+Bytes encode(const Command& command) {
+    return Codec<Rules>::encode(command);
 }
 Bytes encode(const Report& report) {
     return Codec<Rules>::encode(report);
 }
-Result<Order> decode_order(std::span<const std::uint8_t> bytes) {
-    return Codec<Rules>::decode<Order>(bytes, "malformed proxy message");
+Result<Command> decode_command(std::span<const std::uint8_t> bytes) {
+    return Codec<Rules>::decode<Command>(bytes, "malformed proxy message");
 }
 Result<Report> decode_report(std::span<const std::uint8_t> bytes) {
     return Codec<Rules>::decode<Report>(bytes, "malformed proxy message");
 }
 
-std::vector<Bytes> pieces(std::span<const std::uint8_t> order) {
+std::vector<Bytes> pieces(std::span<const std::uint8_t> command) {
     std::vector<Bytes> out;
     do {
-        const auto part = order.first(std::min(order.size(), kPiece));
-        order = order.subspan(part.size());
+        const auto part = command.first(std::min(command.size(), kPiece));
+        command = command.subspan(part.size());
         auto& piece = out.emplace_back();
-        piece.push_back(order.empty() ? 1 : 0);
+        piece.push_back(command.empty() ? 1 : 0);
         piece.insert(piece.end(), part.begin(), part.end());
-    } while (!order.empty());
+    } while (!command.empty());
     return out;
 }
 
-Result<std::optional<Order>> Joiner::add(std::span<const std::uint8_t> piece) {
-    if (piece.empty() || piece[0] > 1 || bytes_.size() + piece.size() > kMaxOrder)
+Result<std::optional<Command>> Reassembler::add(std::span<const std::uint8_t> piece) {
+    if (piece.empty() || piece[0] > 1 || bytes_.size() + piece.size() > kMaxCommand)
         return fail(std::errc::bad_message, "malformed proxy message");
     bytes_.insert(bytes_.end(), piece.begin() + 1, piece.end());
     if (piece[0] == 0) return std::nullopt;
-    auto order = decode_order(std::exchange(bytes_, {}));
-    if (!order) return std::unexpected(order.error());
-    return *std::move(order);
+    auto command = decode_command(std::exchange(bytes_, {}));
+    if (!command) return std::unexpected(command.error());
+    return *std::move(command);
 }
 
 }  // namespace lvs::proxy::wire

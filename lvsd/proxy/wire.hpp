@@ -2,9 +2,9 @@
 //
 // The protocol between lvsd and lvsd-proxy: datagrams on a SOCK_SEQPACKET pair, encoded with codec.hpp.
 //
-//   lvsd -> proxy   Orders, split into pieces. Put sets a virtual service with its routes, servers and weights; Drop
+//   lvsd -> proxy   Commands, split into pieces. Put sets a virtual service with its routes, servers and weights; Drop
 //                   removes it. The pieces of the first Put of a service carry its listening sockets.
-//                   Share, Logs, Sockets, Files and Questions carry resources that the unprivileged worker cannot open.
+//                   Share, Logs, Sockets, Files and BindSocket carry resources that the unprivileged worker cannot open.
 //   proxy -> lvsd   Hello (first message), Alive (once a second, with its counts), WantSockets and WantFiles. These
 //                   messages contain no data from a client.
 //
@@ -28,7 +28,7 @@ namespace lvs::proxy::wire {
 inline constexpr std::uint32_t kVersion = 3;
 inline constexpr std::size_t kMaxCertificate = 60'000;
 inline constexpr std::size_t kPiece = std::size_t{32} * 1024;
-inline constexpr std::size_t kMaxOrder = std::size_t{64} << 20U;
+inline constexpr std::size_t kMaxCommand = std::size_t{64} << 20U;
 
 using Bytes = std::vector<std::uint8_t>;
 
@@ -46,7 +46,7 @@ struct Drop {
     std::uint32_t service = 0;
     friend bool operator==(const Drop&, const Drop&) = default;
 };
-struct Share {  // the first order; carries the shared memory of Limits
+struct Share {  // the first command; carries the shared memory of Limits
     std::uint32_t worker = 0, workers = 0;
     friend bool operator==(const Share&, const Share&) = default;
 };
@@ -62,10 +62,10 @@ struct Files {                                               // all files of rou
     std::vector<std::pair<std::string, std::string>> texts;  // path and text
     friend bool operator==(const Files&, const Files&) = default;
 };
-struct Questions {  // carries the netlink socket of late binding
-    friend bool operator==(const Questions&, const Questions&) = default;
+struct BindSocket {  // carries the netlink socket of late binding
+    friend bool operator==(const BindSocket&, const BindSocket&) = default;
 };
-using Order = std::variant<Put, Drop, Share, Logs, Sockets, Files, Questions>;
+using Command = std::variant<Put, Drop, Share, Logs, Sockets, Files, BindSocket>;
 
 struct Hello {
     std::uint32_t version = kVersion;
@@ -91,21 +91,21 @@ struct WantFiles {  // lvsd reads the folders again and answers with Files
 };
 using Report = std::variant<Hello, Alive, WantSockets, WantFiles>;
 
-[[nodiscard]] Bytes encode(const Order& order);
-[[nodiscard]] Result<Order> decode_order(std::span<const std::uint8_t> bytes);
+[[nodiscard]] Bytes encode(const Command& command);
+[[nodiscard]] Result<Command> decode_command(std::span<const std::uint8_t> bytes);
 [[nodiscard]] Bytes encode(const Report& report);
 [[nodiscard]] Result<Report> decode_report(std::span<const std::uint8_t> bytes);
 
-// The datagrams of an encoded order, each at most kPiece + 1 bytes.
-[[nodiscard]] std::vector<Bytes> pieces(std::span<const std::uint8_t> order);
-// A piece without data. It precedes an order and carries descriptors that do not fit into the order's first piece.
+// The datagrams of an encoded command, each at most kPiece + 1 bytes.
+[[nodiscard]] std::vector<Bytes> pieces(std::span<const std::uint8_t> command);
+// A piece without data. It precedes a command and carries descriptors that do not fit into the command's first piece.
 [[nodiscard]] inline Bytes empty_piece() {
     return {0};
 }
-class Joiner {
+class Reassembler {
 public:
-    // The order, once its last piece has come.
-    [[nodiscard]] Result<std::optional<Order>> add(std::span<const std::uint8_t> piece);
+    // The command, once its last piece has come.
+    [[nodiscard]] Result<std::optional<Command>> add(std::span<const std::uint8_t> piece);
 
 private:
     Bytes bytes_;

@@ -11,7 +11,7 @@
 
 namespace lvs {
 
-struct Aside::Shared {
+struct BlockingWorker::Shared {
     std::mutex mutex;
     std::condition_variable changed;
     std::deque<Job> jobs;
@@ -19,11 +19,11 @@ struct Aside::Shared {
     asio::io_context* loop = nullptr;  // null: the owner is gone
 };
 
-Aside::Aside(asio::io_context& loop) : shared_(std::make_shared<Shared>()) {
+BlockingWorker::BlockingWorker(asio::io_context& loop) : shared_(std::make_shared<Shared>()) {
     shared_->loop = &loop;
 }
 
-Aside::~Aside() {
+BlockingWorker::~BlockingWorker() {
     const std::scoped_lock lock(shared_->mutex);
     shared_->loop = nullptr;
     shared_->jobs.clear();
@@ -31,7 +31,7 @@ Aside::~Aside() {
 }
 
 // Signals are for the loop's thread: the new thread begins with all of them blocked.
-void Aside::add(Job job) {
+void BlockingWorker::add(Job job) {
     {
         const std::scoped_lock lock(shared_->mutex);
         shared_->jobs.push_back(std::move(job));
@@ -45,12 +45,12 @@ void Aside::add(Job job) {
     ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
 }
 
-bool Aside::wait(std::chrono::nanoseconds limit) const {
+bool BlockingWorker::wait(std::chrono::nanoseconds limit) const {
     std::unique_lock lock(shared_->mutex);
     return shared_->changed.wait_for(lock, limit, [this] { return shared_->jobs.empty() && !shared_->is_busy; });
 }
 
-void Aside::work(const std::shared_ptr<Shared>& shared) {
+void BlockingWorker::work(const std::shared_ptr<Shared>& shared) {
     ::pthread_setname_np(::pthread_self(), "aside");
     std::unique_lock lock(shared->mutex);
     while (true) {

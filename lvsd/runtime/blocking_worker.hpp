@@ -2,7 +2,7 @@
 //
 // A thread for calls that can block on a disk, a network file system or a name service. The loop goes on meanwhile.
 //
-//   aside.run([path] { return read_file(path); }, [](Result<std::string> text) { ... });
+//   worker.run([path] { return read_file(path); }, [](Result<std::string> text) { ... });
 //
 // The first function runs on the thread, the second on the loop with its result. Calls run one after another, in order.
 // A call that never returns holds up the later ones of this object and nothing else: the destructor does not wait for
@@ -20,12 +20,12 @@
 
 namespace lvs {
 
-class Aside {
+class BlockingWorker {
 public:
-    explicit Aside(asio::io_context& loop);
-    ~Aside();  // forgets the calls that wait; no second function runs afterwards
-    Aside(const Aside&) = delete;
-    Aside& operator=(const Aside&) = delete;
+    explicit BlockingWorker(asio::io_context& loop);
+    ~BlockingWorker();  // forgets the calls that wait; no second function runs afterwards
+    BlockingWorker(const BlockingWorker&) = delete;
+    BlockingWorker& operator=(const BlockingWorker&) = delete;
 
     template <class Call, class Done>
     void run(Call call, Done done) {

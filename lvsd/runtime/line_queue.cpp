@@ -17,7 +17,7 @@ LineQueue::LineQueue(std::function<void(Line)> take, std::function<Line(std::siz
 }
 
 void LineQueue::add(Line line) {
-    const std::lock_guard lock(mine_);
+    const std::lock_guard lock(mutex_);
     if (lines_.size() >= kMost) {
         ++lost_;
         return;
@@ -27,13 +27,13 @@ void LineQueue::add(Line line) {
     changed_.notify_all();
 }
 
-bool LineQueue::flush(Duration patience) {
-    std::unique_lock lock(mine_);
-    return changed_.wait_for(lock, patience, [this] { return lines_.empty() && !is_taking_; });
+bool LineQueue::flush(Duration timeout) {
+    std::unique_lock lock(mutex_);
+    return changed_.wait_for(lock, timeout, [this] { return lines_.empty() && !is_taking_; });
 }
 
 void LineQueue::run() {
-    std::unique_lock lock(mine_);
+    std::unique_lock lock(mutex_);
     for (;;) {
         changed_.wait(lock, [this] { return !lines_.empty(); });
         auto line = std::move(lines_.front());

@@ -27,7 +27,7 @@ public:
     LineQueue& operator=(const LineQueue&) = delete;
 
     void add(Line line);
-    bool flush(Duration patience);  // true: all lines were written
+    bool flush(Duration timeout);  // true: all lines were written
 
 private:
     ~LineQueue() = default;
@@ -35,7 +35,7 @@ private:
 
     std::function<void(Line)> take_;
     std::function<Line(std::size_t)> lost_line_;
-    std::mutex mine_;
+    std::mutex mutex_;
     std::condition_variable changed_;
     std::deque<Line> lines_;
     std::size_t lost_ = 0;

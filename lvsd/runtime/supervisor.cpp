@@ -27,7 +27,7 @@ namespace {
 constexpr int kLinkInChild = 3;
 constexpr Duration kOldAge = std::chrono::seconds(10);     // after this lifetime the restart delay is reset
 constexpr Duration kUsualDeath = std::chrono::seconds(1);  // how long stop() waits for a killed process
-constexpr Duration kMostPatience = std::chrono::minutes(1);
+constexpr Duration kMaxTimeout = std::chrono::minutes(1);
 constexpr unsigned kFailingDeaths = 3;
 constexpr int kLooksPerSilence = 4;
 constexpr std::size_t kMaxDying = 4;
@@ -131,7 +131,7 @@ Supervisor::Supervisor(asio::io_context& io, Program program, Callbacks callback
       process_(io),
       watchdog_(io),
       restart_(io),
-      patience_(program_.silence) {}
+      timeout_(program_.silence) {}
 
 Supervisor::~Supervisor() {
     stop();
@@ -208,7 +208,7 @@ void Supervisor::stop() {
     restart_.cancel();
 }
 
-void Supervisor::let_go() {
+void Supervisor::detach() {
     pid_ = 0;
     stop();
 }
@@ -221,14 +221,14 @@ void Supervisor::wait_for_grace() {
     await_end(program_.grace);
 }
 
-void Supervisor::await_end(Duration patience) {
+void Supervisor::await_end(Duration timeout) {
     if (!process_.is_open()) return;
     pollfd ended{.fd = process_.native_handle(), .events = POLLIN, .revents = 0};
-    static_cast<void>(::poll(&ended, 1, static_cast<int>(patience / std::chrono::milliseconds(1))));
+    static_cast<void>(::poll(&ended, 1, static_cast<int>(timeout / std::chrono::milliseconds(1))));
 }
 
 // The process has no state that must be saved, so it is killed without a request to stop.
-void Supervisor::kill_and_reap(Duration patience) {
+void Supervisor::kill_and_reap(Duration timeout) {
     ready_ = false;
     waiting_for_room_ = false;
     link_ended_ = false;
@@ -236,7 +236,7 @@ void Supervisor::kill_and_reap(Duration patience) {
     error_code ignored;
     link_.close(ignored);
     if (pid_ != 0) {
-        if (::kill(pid_, SIGKILL) == 0) await_end(patience);
+        if (::kill(pid_, SIGKILL) == 0) await_end(timeout);
         dying_.push_back(std::exchange(pid_, 0));
     }
     process_.close(ignored);
@@ -294,10 +294,10 @@ void Supervisor::on_watchdog(Time due) {
     if (now - due > std::chrono::seconds(1)) heard_ = now;
     if (std::exchange(is_heard_since_, false)) worked_before_ = work_of(pid_).time;
     const auto silence = now - heard_;
-    if (silence < patience_ || (silence < kMostPatience && is_starved(silence))) return arm_watchdog();
-    const auto reason = fmt::format("the {} has been silent for {}", program_.name, lvs::to_string(patience_));
-    const bool worked_long = now - spawned_ > 100 * patience_;
-    patience_ = worked_long ? program_.silence : std::max(patience_, std::min(2 * patience_, kMostPatience));
+    if (silence < timeout_ || (silence < kMaxTimeout && is_starved(silence))) return arm_watchdog();
+    const auto reason = fmt::format("the {} has been silent for {}", program_.name, lvs::to_string(timeout_));
+    const bool worked_long = now - spawned_ > 100 * timeout_;
+    timeout_ = worked_long ? program_.silence : std::max(timeout_, std::min(2 * timeout_, kMaxTimeout));
     lose(reason);
 }
 

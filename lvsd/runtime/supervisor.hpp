@@ -56,7 +56,7 @@ public:
 
     void start();
     void stop();
-    void let_go();  // as stop(), but the process lives on; it sees the end of its link
+    void detach();  // as stop(), but the process lives on; it sees the end of its link
     // Sends a message with its descriptors. Drops it while no process is ready; send the whole state in on_ready.
     void send(std::vector<std::uint8_t> message, std::vector<Fd> fds = {});
     [[nodiscard]] std::size_t unsent() const { return unsent_.size(); }  // messages
@@ -91,8 +91,8 @@ private:
     void flush();
     void lose(std::string reason);
     void wait_for_grace();
-    void await_end(Duration patience);
-    void kill_and_reap(Duration patience);
+    void await_end(Duration timeout);
+    void kill_and_reap(Duration timeout);
     void reap();
     [[nodiscard]] Duration next_delay();
 
@@ -109,7 +109,7 @@ private:
     std::vector<pid_t> dying_;  // killed and not yet reaped
     Time spawned_{};
     Time heard_{};                 // the last message, or the start
-    Duration patience_;            // how long the current process may be silent
+    Duration timeout_;             // how long the current process may be silent
     Duration worked_before_{};     // its CPU time at the first watchdog tick after `heard_`
     bool is_heard_since_ = false;  // a message has arrived since the last watchdog tick
     unsigned early_deaths_ = 0;

@@ -19,15 +19,15 @@ namespace lvs {
 }
 
 struct WardenCall {
-    Fd link;  // send and receive time out after `patience` of call_warden()
+    Fd link;  // send and receive time out after `timeout` of call_warden()
     std::string sentence;
 };
 
 // Absent: no warden answers. Anybody can bind an abstract name, so only root and our own user are trusted.
 [[nodiscard]] inline std::optional<WardenCall> call_warden(const std::string& private_socket,
-                                                           std::chrono::seconds patience) {
+                                                           std::chrono::seconds timeout) {
     Fd link(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0));
-    const timeval limit{.tv_sec = patience.count(), .tv_usec = 0};
+    const timeval limit{.tv_sec = timeout.count(), .tv_usec = 0};
     for (const int option : {SO_RCVTIMEO, SO_SNDTIMEO})
         (void)::setsockopt(link.get(), SOL_SOCKET, option, &limit, sizeof limit);
     const auto address = warden_address(private_socket);

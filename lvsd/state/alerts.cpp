@@ -10,28 +10,28 @@
 namespace lvs::state {
 namespace {
 
-struct ConcernKind {
+struct AlertKind {
     std::string_view word;
     bool is_urgent;
-    // For kinds that can have thousands of concerns: the text after "N more", and the command that lists them all.
+    // For kinds that can have thousands of alerts: the text after "N more", and the command that lists them all.
     std::string_view rest{}, list{};
 };
 
-constexpr ConcernKind kTwoMasters{"two-masters", true}, kCluster{"cluster", false}, kNoStandby{"no-standby", true},
+constexpr AlertKind kTwoMasters{"two-masters", true}, kCluster{"cluster", false}, kNoStandby{"no-standby", true},
     kAlone{"alone", false}, kPeer{"peer", false}, kClock{"clock", false}, kUnable{"unable", true},
     kTable{"table", true}, kFull{"full", true}, kChecker{"checker", true}, kRealTime{"real-time", false},
     kListen{"listen", true}, kSync{"sync", false}, kOwnCertificate{"own-certificate", false}, kProxy{"proxy", false},
     kInvalid{"config-invalid", true}, kNotLoaded{"config-not-loaded", false}, kRefused{"reload-refused", false},
     kLeft{"left", false}, kMember{"member", false}, kPending{"takeover-pending", false};
-constexpr ConcernKind kSyncExposed{"sync-exposed", false};
-constexpr ConcernKind kDrift{"drift", true};
-constexpr ConcernKind kHeld{"router-held", false, "virtual routers are held or handed over", "lvsctl routers"};
-constexpr ConcernKind kWaiting{"router-waiting", true, "virtual routers cannot be master", "lvsctl routers --down"};
-constexpr ConcernKind kUnheld{"address-unheld", true, "services have an address that nobody has", "lvsd --check"};
-constexpr ConcernKind kServiceDown{"service-down", true, "services have no server", "lvsctl services --down"};
-constexpr ConcernKind kServerDown{"server-down", false, "servers are down", "lvsctl servers --down"};
-constexpr ConcernKind kNoAnswers{"no-answers", true, "servers do not answer through this director", "lvsctl servers"};
-constexpr ConcernKind kCertificate{"certificate", false, "certificates expire soon", "lvsctl status --all"};
+constexpr AlertKind kSyncExposed{"sync-exposed", false};
+constexpr AlertKind kDrift{"drift", true};
+constexpr AlertKind kHeld{"router-held", false, "virtual routers are held or handed over", "lvsctl routers"};
+constexpr AlertKind kWaiting{"router-waiting", true, "virtual routers cannot be master", "lvsctl routers --down"};
+constexpr AlertKind kUnheld{"address-unheld", true, "services have an address that nobody has", "lvsd --check"};
+constexpr AlertKind kServiceDown{"service-down", true, "services have no server", "lvsctl services --down"};
+constexpr AlertKind kServerDown{"server-down", false, "servers are down", "lvsctl servers --down"};
+constexpr AlertKind kNoAnswers{"no-answers", true, "servers do not answer through this director", "lvsctl servers"};
+constexpr AlertKind kCertificate{"certificate", false, "certificates expire soon", "lvsctl status --all"};
 
 // A shell command that repeats the failed check.
 std::string command_to_try(const Server& server) {
@@ -56,7 +56,7 @@ class Search {
 public:
     explicit Search(const Snapshot& snapshot) : snapshot_(snapshot) {}
 
-    std::vector<Concern> run(const Troubles& troubles) {
+    std::vector<Alert> run(const Troubles& troubles) {
         if (!troubles.listen.empty())
             add(kListen, {}, "lvsd cannot listen for the clients of a service", troubles.listen,
                 "ss -ltnp  # stop the program that has the port");
@@ -64,7 +64,7 @@ public:
             add(kPending, {}, "a takeover is pending: the warden of the former lvsd still runs the virtual routers",
                 "this lvsd waits for its checks and for IPVS", "lvsctl checks");
         check_cluster(snapshot_.cluster);
-        check_ability(snapshot_.daemon);
+        check_unable(snapshot_.daemon);
         check_drift(troubles);
         check_config(snapshot_.daemon.config);
         for (const auto& router : snapshot_.routers)
@@ -73,8 +73,8 @@ public:
         for (const auto& service : snapshot_.services)
             check_service(service);
         for (const auto& [kind, count] : counts_)
-            if (count > kMostOfAKind)
-                add(*kind, {}, fmt::format("{} more {}", count - kMostOfAKind, kind->rest), "", kind->list);
+            if (count > kMaxAlertsPerKind)
+                add(*kind, {}, fmt::format("{} more {}", count - kMaxAlertsPerKind, kind->rest), "", kind->list);
         if (!troubles.sync.empty())
             add(kSync, {}, "connections are not synchronised, so a failover would break them", troubles.sync,
                 "ipvsadm -L --daemon");
@@ -87,18 +87,18 @@ public:
         if (!troubles.proxy.empty())
             add(kProxy, {}, "lvsd-proxy lacks a file or a socket", troubles.proxy,
                 "man lvsd.toml  # access_log_file, webroot, transparent");
-        std::stable_partition(out_.begin(), out_.end(), [](const Concern& each) { return each.is_urgent; });
+        std::stable_partition(out_.begin(), out_.end(), [](const Alert& each) { return each.is_urgent; });
         return std::move(out_);
     }
 
 private:
-    void add(const ConcernKind& kind, WallTime since, std::string_view what, std::string_view evidence,
+    void add(const AlertKind& kind, WallTime since, std::string_view what, std::string_view evidence,
              std::string_view command) {
         out_.push_back({std::string(what), std::string(evidence), std::string(command), std::string(kind.word),
                         kind.is_urgent, since});
     }
     // Counts one more. False: there are enough of this kind in the list.
-    bool count(const ConcernKind& kind) { return ++counts_[&kind] <= kMostOfAKind; }
+    bool count(const AlertKind& kind) { return ++counts_[&kind] <= kMaxAlertsPerKind; }
 
     void check_cluster(const Cluster& cluster) {
         for (const auto& warning : cluster.warnings)
@@ -159,14 +159,14 @@ private:
         const auto ask = "lvsctl doctor  # on " + peer.name;
         if (!peer.ready)
             add(kNoStandby, {}, fmt::format("director {} is not ready to take over", peer.name), peer.obstacle, ask);
-        if (!peer.concern.empty()) add(kPeer, {}, fmt::format("on {}: {}", peer.name, peer.concern), "", ask);
+        if (!peer.alert.empty()) add(kPeer, {}, fmt::format("on {}: {}", peer.name, peer.alert), "", ask);
         if (const auto apart = std::chrono::abs(peer.clock_ahead); apart >= kWrongClock)
             add(kClock, {}, fmt::format("the clock of {} differs, so the journals do not fit together", peer.name),
                 fmt::format("it is {} {}", in_words(apart), apart == peer.clock_ahead ? "ahead" : "behind"),
                 "timedatectl set-ntp true  # on both");
     }
 
-    void check_ability(const Daemon& daemon) {
+    void check_unable(const Daemon& daemon) {
         const auto& ipvs = daemon.ipvs;
         if (!daemon.unable.empty())
             add(kUnable, {}, "this director cannot balance traffic, so another one takes over if it can", daemon.unable,
@@ -269,13 +269,13 @@ private:
     }
 
     const Snapshot& snapshot_;
-    std::map<const ConcernKind*, std::size_t> counts_;
-    std::vector<Concern> out_;
+    std::map<const AlertKind*, std::size_t> counts_;
+    std::vector<Alert> out_;
 };
 
 }  // namespace
 
-std::vector<Concern> concerns_of(const Snapshot& snapshot, const Troubles& troubles) {
+std::vector<Alert> alerts_of(const Snapshot& snapshot, const Troubles& troubles) {
     return Search(snapshot).run(troubles);
 }
 
@@ -286,10 +286,10 @@ std::string membership_text(std::string_view membership, std::string_view announ
                        announces.empty() ? "addresses" : announces);
 }
 
-bool is_local(const Concern& concern) {
+bool is_local(const Alert& alert) {
     for (const auto* kind : {&kFull, &kChecker, &kRealTime, &kInvalid, &kNotLoaded, &kRefused, &kUnheld, &kListen,
                              &kSync, &kOwnCertificate, &kProxy, &kDrift})
-        if (concern.kind == kind->word) return true;
+        if (alert.kind == kind->word) return true;
     return false;
 }
 

@@ -3,19 +3,19 @@
 // Finds in the state everything that needs an operator. lvsctl status, top and doctor, the Cockpit page, D-Bus and the
 // metrics all show this one list, so no screen is green while another one is red. Pure.
 //
-// The texts of a concern contain no age, so it compares equal as long as it lasts. lvsd/dbus/api.md lists the kinds.
+// The texts of an alert contain no age, so it compares equal as long as it lasts. lvsd/dbus/api.md lists the kinds.
 #pragma once
 
 #include "lvsd/state/state.hpp"
 
 namespace lvs::state {
 
-inline constexpr std::size_t kMostOfAKind = 8;  // further concerns of a kind are summed up in one
+inline constexpr std::size_t kMaxAlertsPerKind = 8;  // further alerts of a kind are summed up in one
 
 // The urgent ones first.
-[[nodiscard]] std::vector<Concern> concerns_of(const Snapshot& snapshot, const Troubles& troubles);
+[[nodiscard]] std::vector<Alert> alerts_of(const Snapshot& snapshot, const Troubles& troubles);
 
-// Whether the other directors cannot see this concern themselves, so this director must tell them.
-[[nodiscard]] bool is_local(const Concern& concern);
+// Whether the other directors cannot see this alert themselves, so this director must tell them.
+[[nodiscard]] bool is_local(const Alert& alert);
 
 }  // namespace lvs::state

@@ -74,7 +74,7 @@ void fields(V& visit, S& s) {
     visit("ignored", s.ignored);
 }
 
-template <class V, Either<Concern> S>
+template <class V, Either<Alert> S>
 void fields(V& visit, S& s) {
     visit("kind", s.kind);
     visit("is_urgent", s.is_urgent);
@@ -110,7 +110,7 @@ void fields(V& visit, S& s) {
     visit("ipvs", s.ipvs);
     visit("vrrp", s.vrrp);
     visit("totals", s.totals);
-    visit("concerns", s.concerns);
+    visit("concerns", s.alerts);
 }
 
 template <class V, Either<RouterTracker> S>
@@ -189,7 +189,7 @@ void fields(V& visit, S& s) {
     visit("config_newer_us", s.config_newer);
     visit("difference", s.difference);
     visit("contested", s.contested);
-    visit("concern", s.concern);
+    visit("concern", s.alert);
     visit("clock_ahead_us", s.clock_ahead);
     visit("connections", s.connections);
     visit("ways", s.ways);

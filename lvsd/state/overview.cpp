@@ -75,7 +75,7 @@ void sum_up(Snapshot& snapshot, const Troubles& troubles) {
             sum.overrides += server.overrides.size();
     }
     snapshot.daemon.totals = sum;
-    snapshot.daemon.concerns = concerns_of(snapshot, troubles);
+    snapshot.daemon.alerts = alerts_of(snapshot, troubles);
 }
 
 }  // namespace lvs::state

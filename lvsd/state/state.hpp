@@ -113,14 +113,14 @@ struct VrrpStatus {
 };
 
 // Something that needs an operator. Every screen shows the same ones; alerts.hpp finds them.
-struct Concern {
+struct Alert {
     std::string what;
     std::string evidence;
     std::string command;     // fixes the problem, or shows details if a person must decide
     std::string kind{};      // a word for programs: "two-masters"
     bool is_urgent = false;  // clients notice it, or would after a failover or restart
     WallTime since{};        // zero: not known
-    friend bool operator==(const Concern&, const Concern&) = default;
+    friend bool operator==(const Alert&, const Alert&) = default;
 };
 
 struct Totals {  // sums over all services
@@ -144,7 +144,7 @@ struct Daemon {
     IpvsStatus ipvs;
     VrrpStatus vrrp;
     Totals totals;
-    std::vector<Concern> concerns;  // the urgent ones first
+    std::vector<Alert> alerts;  // the urgent ones first
     friend bool operator==(const Daemon&, const Daemon&) = default;
 };
 
@@ -238,7 +238,7 @@ struct Peer {  // another director of this cluster, as it reports itself on the 
     Duration config_newer{};                   // how much later its files were changed than ours; negative: earlier
     std::string difference;                    // "weight of www differs"; empty: none, or not found yet
     std::vector<std::string> contested;        // names of our routers of which both are master
-    std::string concern;                       // the first of its concerns that only it can see; empty: none
+    std::string alert;                         // the first of its alerts that only it can see; empty: none
     Duration clock_ahead{};                    // how far its clock is ahead of ours, in whole seconds; negative: behind
     std::optional<std::uint64_t> connections;  // its active ones; absent: it does not synchronise them
     std::vector<PeerWay> ways;
@@ -405,7 +405,7 @@ struct Overview : Snapshot {     // `services` has the selected ones
 };
 [[nodiscard]] Overview overview_of(const Snapshot& snapshot, const Selection& selection);
 
-// Persistent errors that appear in the state only as concerns. An empty string means no error.
+// Persistent errors that appear in the state only as alerts. An empty string means no error.
 struct Troubles {
     std::string listen;         // lvsd cannot listen on the address of a service with routes
     std::string sync;           // connection synchronisation fails
@@ -417,7 +417,7 @@ struct Troubles {
     // Why connections are synchronised without authentication on the network of the clients.
     std::string sync_exposed{};
 };
-// Computes `totals` and `concerns` of the daemon.
+// Computes `totals` and `alerts` of the daemon.
 void sum_up(Snapshot& snapshot, const Troubles& troubles = {});
 
 // The text that follows the name of a director: "announces 192.0.2.10", "has left".

@@ -12,15 +12,15 @@ constexpr Duration kShortestHang = std::chrono::seconds(5);  // a busy lvsd must
 
 }  // namespace
 
-std::optional<Charge> charge_of(const model::Config& config) {
+std::optional<WardenConfig> warden_config_of(const model::Config& config) {
     const bool has_proxy = std::ranges::any_of(config.services, &model::VirtualService::is_proxied);
-    const bool has_findings = has_checks(config) || !host_names_in(config).empty();  // the next lvsd needs them
-    if (config.routers.empty() && !config.announcing.table && !has_proxy && !has_findings) return std::nullopt;
-    return Charge{.lease = config.global.restart_lease, .table = config.announcing.table.value_or(0)};
+    const bool has_results = has_checks(config) || !host_names_in(config).empty();  // the next lvsd needs them
+    if (config.routers.empty() && !config.announcing.table && !has_proxy && !has_results) return std::nullopt;
+    return WardenConfig{.lease = config.global.restart_lease, .table = config.announcing.table.value_or(0)};
 }
 
-Duration longest_silence(const Charge& charge) {
-    return charge.table != 0 ? kShortestHang : Duration(std::chrono::hours(1));
+Duration longest_silence(const WardenConfig& config) {
+    return config.table != 0 ? kShortestHang : Duration(std::chrono::hours(1));
 }
 
 }  // namespace lvs::warden

@@ -7,11 +7,11 @@
 //   runs, and renews the lease              waits
 //   hangs for the lease                     removes the routes; lvsd adds them again when it goes on
 //   dismiss(): a planned stop               is killed
-//   crashes, or hand_over()                 runs the virtual routers for the lease (handoff.hpp), removes everything
-//                                           in its charge, and ends
+//   crashes, or detach()                 runs the virtual routers for the lease (handoff.hpp), removes everything
+//                                           that it guards, and ends
 //     and another lvsd starts meanwhile     ends without touching anything
 //
-// A running lvsd listens on an abstract socket that is named after its charge. Such names belong to the network
+// A running lvsd listens on an abstract socket that is named after its WardenConfig. Such names belong to the network
 // namespace. The warden trusts only a listener of its own user. A successor with another routing table has another
 // name, so the routes in the old table are still removed.
 //
@@ -24,16 +24,16 @@
 
 namespace lvs::warden {
 
-struct Charge {  // the settings of a warden
+struct WardenConfig {  // the settings of a warden
     Duration lease{};
     std::uint32_t table = 0;  // the routing table of announced addresses; 0: none
-    friend bool operator==(const Charge&, const Charge&) = default;
+    friend bool operator==(const WardenConfig&, const WardenConfig&) = default;
 };
 // Absent: there is nothing to guard, and no warden runs.
-[[nodiscard]] std::optional<Charge> charge_of(const model::Config& config);
+[[nodiscard]] std::optional<WardenConfig> warden_config_of(const model::Config& config);
 
 // The warden takes lvsd for hanging after this time. It then only withdraws routes, so without a table the time is long.
-[[nodiscard]] Duration longest_silence(const Charge& charge);
+[[nodiscard]] Duration longest_silence(const WardenConfig& config);
 
 // Messages of one byte: a sign of life, and the warden's reply if it has withdrawn the routes meanwhile.
 inline constexpr std::uint8_t kAlive = 'a', kLapsed = 'l';

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""House rules a machine can see: the licence line, the length of functions and files, plain text.
+"""House rules a machine can see: the licence line, the length of functions and files, plain text, verbs.
 
   style.py [--self-test]
 """
@@ -23,6 +23,8 @@ VAGUE = re.compile(r'\s*(?://|/?\*|#|""") ?(?:.*\. +)?(What|Who|Those|Of) (?!hap
 VAGUE_BEHIND_CODE = re.compile(r"\s*[^\s/#*].*(?:  #|\s//|\s/\*) (what|who|whose|whoever|those|of) ", re.I)
 NETLINK_OWNER = "lvsd/runtime/netlink.cpp"
 OPENS_NETLINK = re.compile(r"\bsocket\s*\(\s*[AP]F_NETLINK\b|\bnl_socket_alloc")
+CALLED = re.compile(r"\b[a-z_]\w*(?<!_)(?=\()")  # a name that ends with _ is a member in an initializer list
+VAGUE_VERB = re.compile(r"(?:^|_)(looks?|tells?|told|hears?|heard|keeps?(?!_alive)|touch|touches)(?:_|$)")
 CONTAINER = re.compile(r"\s*(\[\[[^\]]*\]\]\s*)*(inline\s+)?(template\s*<.*>\s*)?(namespace|class|struct|union|enum|extern)\b", re.S)
 
 
@@ -98,6 +100,12 @@ def check_cpp(path: Path, text: str) -> list[str]:
     return problems
 
 
+def check_verbs(path: Path, text: str) -> list[str]:
+    return [f"{path}:{number}: the function {name} has the vague verb {verb[1]}; say what it does (CONTRIBUTING.md)"
+            for number, line in enumerate(code_only(text).splitlines(), 1)
+            for name in CALLED.findall(line) if (verb := VAGUE_VERB.search(name))]
+
+
 def check_text(path: Path, text: str) -> list[str]:
     problems = [f"{path}:{number}: there is a blank at the end of the line"
                 for number, line in enumerate(text.splitlines(), 1) if line != line.rstrip()]
@@ -110,6 +118,8 @@ def check_text(path: Path, text: str) -> list[str]:
 
 def check(path: Path, text: str) -> list[str]:
     problems = check_licence(path, text) + check_text(path, text)
+    if path.suffix in CPP or (path.suffix in {".c", ".h"} and path.is_relative_to("ipvs/kmod")):
+        problems += check_verbs(path, text)
     return problems + (check_cpp(path, text) if path.suffix in CPP else [])
 
 
@@ -143,6 +153,10 @@ def self_test() -> int:
     expect("vague", check(cpp, spdx + "// What is left.\n"), "name the thing")
     expect("vague behind code", check(cpp, spdx + "int a;  //" + " what is left\n"), "name the thing")
     expect("vague later", check(cpp, spdx + "// It ends. What is left stays.\n"), "name the thing")
+    for name in ("look", "look_at", "may_tell", "hear", "last_heard", "keep_peers", "touch"):
+        expect(name, check(cpp, spdx + f"void {name}();\n"), "x.cpp:2", name, "vague verb")
+    expect("verb in the module", check(Path("ipvs/kmod/a.c"), spdx + "void lvs_dest_look(void);\n"), "vague verb look")
+    expect("good verbs", check(cpp, spdx + 'A::A() : heard_(lookup(keep_alive(), import_keepalived("look()"))) {}\n'))
     expect("tab", check(cpp, spdx + "\tint a;\n"), "tab")
     opens = spdx + "int a = ::socket(AF_NETLINK, SOCK_RAW, 0);\n"
     expect("netlink", check(cpp, opens), "opens a netlink socket")

@@ -32,7 +32,7 @@ struct Spell {  // the address deserved this until then
 
 class AnnounceSimulation {
 public:
-    AnnounceSimulation(std::uint64_t seed, bool with_transcript) : random_(seed), is_told_(with_transcript) {
+    AnnounceSimulation(std::uint64_t seed, bool with_transcript) : random_(seed), is_reported_(with_transcript) {
         hold_ = random_.chance(20) ? 0s : Duration(random_.between(1, 5000) * 1'000'000);
     }
 
@@ -44,7 +44,7 @@ public:
                 now_ += Duration(random_.between(0, 2000) * 1'000'000);
                 change();
             }
-            if (auto failure = look(); !failure.empty()) return failure;
+            if (auto failure = update(); !failure.empty()) return failure;
         }
         return "";
     }
@@ -83,12 +83,12 @@ private:
         for (const auto& [name, service] : services_)
             offers.push_back({name, service.addresses, service.has_results, service.preference});
         ++steps_;
-        return ours_.look(now, hold_, offers, limit_);
+        return ours_.update(now, hold_, offers, limit_);
     }
 
     // Nothing happens until the deadline, and then something does.
     std::string wait() {
-        if (!has_looked_) return "";
+        if (!has_updated_) return "";
         const auto due = ours_.deadline();
         if (due && *due <= now_) return "the deadline is over";
         const auto quiet = due ? *due - 1ns : now_ + 1h;
@@ -125,13 +125,13 @@ private:
         const auto count = [&said](Preference level) { return std::ranges::count(said, level); };
         const auto all = static_cast<std::ptrdiff_t>(said.size());
         if (count(Preference::withdrawn) == all) return Preference::withdrawn;
-        return std::min(limit_, count(Preference::full) == all ? Preference::full : Preference::others_first);
+        return std::min(limit_, count(Preference::full) == all ? Preference::full : Preference::low_preference);
     }
 
-    std::string look() {
+    std::string update() {
         const auto before = ours_.levels();
         const auto changes = ask(now_);
-        has_looked_ = true;
+        has_updated_ = true;
         for (auto& [name, service] : services_)
             service.had_results = service.had_results || service.has_results;
         std::map<IpAddress, Preference> levels;
@@ -149,7 +149,7 @@ private:
                 history_[address];
             deserved_[address] = *level;
             levels[address] = expected(address, *level);
-            if (is_told_)
+            if (is_reported_)
                 transcript_.push_back(fmt::format("{} {}: deserves {}, expected {}", now_.time_since_epoch().count(),
                                                   to_string(address), announce::word_of(*level),
                                                   announce::word_of(levels[address])));
@@ -167,8 +167,8 @@ private:
     }
 
     Random random_;
-    bool is_told_;
-    bool has_looked_ = false;
+    bool is_reported_;
+    bool has_updated_ = false;
     Duration hold_{};
     Time now_ = Time(1h);
     Preference limit_ = Preference::full;

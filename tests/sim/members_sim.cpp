@@ -2,7 +2,7 @@
 //
 // members_sim: random histories of active directors, routers and servers; program.hpp has its options.
 //
-// Each director decides with lvsd's own Announcements, Departure and CatchUp. Everything around them is a model: routers
+// Each director decides with lvsd's own Announcements, GracefulWithdrawal and BulkSync. Everything around them is a model: routers
 // that hear of routes late and spread flows by ordinary or resilient groups, a kernel with consistent hashing and
 // synchronised connections, the warden, checks that take their time. Directors start, leave, join, stop, crash and lose
 // power; servers fail, come back, and are given weight 0 or added. Every connection sends a packet in every step.
@@ -31,20 +31,20 @@ namespace {
 
 using namespace std::chrono_literals;
 using announce::Preference;
-using peers::CatchUp;
+using peers::BulkSync;
 using peers::Membership;
 
 constexpr std::size_t kDirectors = 4, kServers = 4, kRouters = 2, kFlows = 12;
 constexpr int kEvents = 12;
 constexpr Duration kStep = 250ms, kLease = 3s, kHoldDown = 1s, kPatience = 5s;
-constexpr Duration kCalm = 12s;  // longer than the lease, a start, a departure and the routers' delay together
+constexpr Duration kCalm = 12s;  // longer than the lease, a start, a withdrawal and the routers' delay together
 const IpAddress kAddress = IpAddress::from_v4(0xc000020a);
 
 struct Lvsd {
-    explicit Lvsd(std::uint64_t number) : catch_up(number) {}
-    CatchUp catch_up;
+    explicit Lvsd(std::uint64_t number) : bulk_sync(number) {}
+    BulkSync bulk_sync;
     announce::Announcements announcements;
-    announce::Departure departure;
+    announce::GracefulWithdrawal withdrawal;
     bool has_results = false, stops = false, has_caught_up = false;
 };
 
@@ -72,7 +72,7 @@ struct Flow {
 
 class MembersSimulation {
 public:
-    MembersSimulation(std::uint64_t seed, bool with_transcript) : random_(seed), is_told_(with_transcript) {
+    MembersSimulation(std::uint64_t seed, bool with_transcript) : random_(seed), is_reported_(with_transcript) {
         for (auto& router : routers_) {
             router.is_resilient = random_.chance(50);
             for (auto& way : router.heard)
@@ -101,7 +101,7 @@ public:
 private:
     std::size_t pick(std::size_t count) { return random_.next() % count; }
     void note(std::string_view what, std::size_t which) {
-        if (is_told_) transcript_.push_back(fmt::format("{} {} {}", now_.time_since_epoch() / 1ms, what, which));
+        if (is_reported_) transcript_.push_back(fmt::format("{} {} {}", now_.time_since_epoch() / 1ms, what, which));
     }
     void fail(std::string_view what, std::size_t which) {
         if (!failure_.empty()) return;
@@ -114,14 +114,14 @@ private:
     void start(std::size_t i) {
         note("start director", i);
         auto& director = directors_.at(i);
-        director.lvsd.emplace(++starts_ * CatchUp::kTries);
+        director.lvsd.emplace(++starts_ * BulkSync::kTries);
         director.lease_end.reset();
-        if (director.has_left) director.lvsd->departure.leave_at_once();
+        if (director.has_left) director.lvsd->withdrawal.leave_at_once();
     }
 
     void leave(Director& director) const {
-        auto& departure = director.lvsd->departure;
-        director.route == Preference::withdrawn ? departure.leave_at_once() : departure.leave(now_, kPatience);
+        auto& withdrawal = director.lvsd->withdrawal;
+        director.route == Preference::withdrawn ? withdrawal.leave_at_once() : withdrawal.leave(now_, kPatience);
     }
 
     void change_director(std::size_t i) {
@@ -131,8 +131,8 @@ private:
         note(std::array{"leave or join", "leave or join", "stop", "crash", "power cut"}.at(what), i);
         if (what <= 1 && !director.lvsd->stops) {
             director.has_left = !director.has_left;
-            director.has_left ? leave(director) : director.lvsd->departure.join();
-        } else if (what == 2 && director.lvsd->catch_up.has_ended()) {
+            director.has_left ? leave(director) : director.lvsd->withdrawal.join();
+        } else if (what == 2 && director.lvsd->bulk_sync.has_ended()) {
             director.lvsd->stops = true;
             leave(director);
         } else if (what == 3) {
@@ -156,8 +156,9 @@ private:
 
     [[nodiscard]] static peers::Member member_of(const Lvsd& lvsd) {
         peers::Member out;
-        out.said.sharing = lvsd.catch_up.said();
-        out.said.announcing.membership = lvsd.catch_up.has_ended() ? lvsd.departure.membership() : Membership::starting;
+        out.last_report.conn_sync = lvsd.bulk_sync.sync_state();
+        out.last_report.announcing.membership =
+            lvsd.bulk_sync.has_ended() ? lvsd.withdrawal.membership() : Membership::starting;
         return out;
     }
 
@@ -166,20 +167,20 @@ private:
         std::vector<peers::Member> others;
         for (const auto& other : directors_)
             if (other.lvsd && &other != &director) others.push_back(member_of(*other.lvsd));
-        (void)lvsd.catch_up.begin(now_);
-        const auto job = lvsd.catch_up.look(now_, true, member_of(lvsd).said.has_connections(), others);
-        if (job == CatchUp::Job::tell)
+        (void)lvsd.bulk_sync.begin(now_);
+        const auto job = lvsd.bulk_sync.update(now_, true, member_of(lvsd).last_report.has_connections(), others);
+        if (job == BulkSync::Job::send)
             for (const auto& [flow, server] : director.entries)
-                tell(flow, server);
-        if (job != CatchUp::Job::none) lvsd.catch_up.on_done(static_cast<std::uint32_t>(director.entries.size()));
-        if (!lvsd.catch_up.has_ended() || std::exchange(lvsd.has_caught_up, true)) return;
+                add_entry(flow, server);
+        if (job != BulkSync::Job::none) lvsd.bulk_sync.on_done(static_cast<std::uint32_t>(director.entries.size()));
+        if (!lvsd.bulk_sync.has_ended() || std::exchange(lvsd.has_caught_up, true)) return;
         // Nobody could tell it the connections, for the other lvsds are gone: it may break them.
-        if (!(lvsd.catch_up.outcome() && lvsd.catch_up.outcome()->there))
+        if (!(lvsd.bulk_sync.outcome() && lvsd.bulk_sync.outcome()->there))
             for (auto& flow : flows_)
                 if (!director.entries.contains(flow.id)) flow.server.reset();
     }
 
-    void tell(std::uint64_t flow, std::size_t server) {
+    void add_entry(std::uint64_t flow, std::size_t server) {
         for (auto& director : directors_)
             if (director.has_kernel) director.entries[flow] = server;
     }
@@ -193,16 +194,16 @@ private:
         }
         if (!lvsd.has_results) return;
         share(director);
-        if (!lvsd.catch_up.has_ended()) return;
-        if (lvsd.departure.deadline().value_or(Time::max()) <= now_) lvsd.departure.on_traffic(now_, director.bytes);
+        if (!lvsd.bulk_sync.has_ended()) return;
+        if (lvsd.withdrawal.deadline().value_or(Time::max()) <= now_) lvsd.withdrawal.on_traffic(now_, director.bytes);
         const auto level = std::ranges::count(director.usable, true) != 0 ? Preference::full : Preference::withdrawn;
-        (void)lvsd.announcements.look(now_, kHoldDown, {{"web", {kAddress}, true, level}}, Preference::full,
-                                      lvsd.departure.cap());
+        (void)lvsd.announcements.update(now_, kHoldDown, {{"web", {kAddress}, true, level}}, Preference::full,
+                                        lvsd.withdrawal.cap());
         director.route = lvsd.announcements.levels().at(kAddress);
         if (lvsd.announcements.deadline().value_or(Time::max()) <= now_) fail("the deadline is over", 0);
-        if (!lvsd.stops || lvsd.departure.membership() != Membership::left) return;
+        if (!lvsd.stops || lvsd.withdrawal.membership() != Membership::left) return;
         // After a stop without a wait, or with a wait in vain, the routers still have the route for a moment.
-        const bool is_clean = lvsd.departure.reason() == "the traffic has left";
+        const bool is_clean = lvsd.withdrawal.reason() == "the traffic has left";
         director = {.lvsd = {}, .was_cut = !is_clean, .has_left = director.has_left, .lease_end = {}, .entries = {}};
     }
 
@@ -225,7 +226,7 @@ private:
     }
 
     [[nodiscard]] static std::optional<std::size_t> next_hop(const Router& router, std::uint64_t flow) {
-        const auto best = std::max(best_of(router), Preference::others_first);
+        const auto best = std::max(best_of(router), Preference::low_preference);
         std::array<bool, kDirectors> hops{};
         for (std::size_t i = 0; i < kDirectors; ++i)
             hops.at(i) = router.heard.at(i).front() == best;
@@ -250,7 +251,7 @@ private:
         if (flow.server && server != flow.server) fail("a connection breaks at director", *hop);
         if (flow.server || !server || !well_.at(*server)) return;
         flow.server = server;
-        tell(flow.id, *server);
+        add_entry(flow.id, *server);
     }
 
     void reconnect(Flow& flow) {
@@ -292,7 +293,7 @@ private:
     }
 
     Random random_;
-    bool is_told_;
+    bool is_reported_;
     Time now_ = Time(1h);
     std::array<Director, kDirectors> directors_;
     std::array<Router, kRouters> routers_;

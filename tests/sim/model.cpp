@@ -54,8 +54,8 @@ void Model::stop() {
 }
 
 // The others have given it up: it was silent for three of the intervals it told them.
-bool Model::overslept(Time now) const {
-    return state_ == State::master && priority_ != 255 && now > spoke_at_ + told_ + told_ + told_;
+bool Model::has_stalled(Time now) const {
+    return state_ == State::master && priority_ != 255 && now > spoke_at_ + reported_ + reported_ + reported_;
 }
 
 void Model::ask() {
@@ -68,13 +68,13 @@ void Model::ask() {
 }
 
 // Before any input: whether it still is what it was.
-void Model::look_up(Time now) {
-    if (overslept(now)) ask();
+void Model::wake(Time now) {
+    if (has_stalled(now)) ask();
     must_be_ = state_;
 }
 
 void Model::configure(Time now, const Config& config) {
-    look_up(now);
+    wake(now);
     advert_by_ = std::min(advert_by_, now + config.interval);
     config_ = config;
     priority_ = config.priority.value();
@@ -82,18 +82,18 @@ void Model::configure(Time now, const Config& config) {
 }
 
 void Model::set_priority(Time now, std::uint8_t priority) {
-    look_up(now);
+    wake(now);
     if (priority_ != 255 && priority != 255) priority_ = priority;
 }
 
-void Model::hear(Time now, const Advert& advert, const IpAddress& from) {
-    look_up(now);
+void Model::receive(Time now, const Advert& advert, const IpAddress& from) {
+    wake(now);
     if (state_ == State::initialize || advert.version != config_.version || priority_ == 255) return;
     if (config_.version == Version::v2 && advert.interval != config_.interval) return;
     if (state_ == State::backup)
-        hear_in_backup(now, advert, from);
+        receive_in_backup(now, advert, from);
     else
-        hear_in_master(advert, from);
+        receive_in_master(advert, from);
     if (must_be_ == State::backup && state_ == State::master) {
         learned_ = advert.interval;
         listen(now);
@@ -109,7 +109,7 @@ bool Model::leaves_lower_alone(Time now) {
     return now - *lower_since_ < config_.preempt_delay;
 }
 
-void Model::hear_in_backup(Time now, const Advert& advert, const IpAddress& from) {
+void Model::receive_in_backup(Time now, const Advert& advert, const IpAddress& from) {
     if (advert.priority == 0) {
         if (takeover_at_) takeover_at_ = std::min(*takeover_at_, now + skew());
         zero_ = true;
@@ -134,7 +134,7 @@ void Model::hear_in_backup(Time now, const Advert& advert, const IpAddress& from
     listen(now);
 }
 
-void Model::hear_in_master(const Advert& advert, const IpAddress& from) {
+void Model::receive_in_master(const Advert& advert, const IpAddress& from) {
     must_answer_ = advert.priority == 0;
     const bool yields = advert.priority > priority_ || (advert.priority == priority_ && from > address_);
     if (advert.priority != 0 && yields) must_be_ = State::backup;
@@ -142,7 +142,7 @@ void Model::hear_in_master(const Advert& advert, const IpAddress& from) {
 
 std::string Model::check(Time now, const Machine& machine, State before, const Effects& effects) {
     if (auto wrong = check_order(machine, before, effects); !wrong.empty()) return wrong;
-    if (config_.grouped) return {};  // when a group moves is for the liveness phase to judge
+    if (config_.grouped) return {};  // when a group moves is for the liveness phase to evaluate
     if (must_be_ && machine.state() != *must_be_)
         return "must be " + std::string(to_string(*must_be_)) + ", is " + std::string(to_string(machine.state()));
     if (std::exchange(must_answer_, false) && effects.empty()) return "a goodbye was not answered";
@@ -215,9 +215,9 @@ std::string Model::check_time(Time now, const Machine& machine, State before, co
         if (before == State::master && now > advert_by_ + kExact && !late_) wrong = "an advert is overdue";
         for (const auto& effect : effects) {
             if (!std::holds_alternative<SendAdvert>(effect)) continue;
-            if (before == State::master && overslept(now)) wrong = "spoke before it asked";
+            if (before == State::master && has_stalled(now)) wrong = "spoke before it asked";
             spoke_at_ = now;
-            told_ = config_.interval;
+            reported_ = config_.interval;
             advert_by_ = now + config_.interval;
             late_ = false;
         }

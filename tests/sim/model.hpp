@@ -22,7 +22,7 @@ public:
     void stop();
     void configure(Time now, const Config& config);
     void set_priority(Time now, std::uint8_t priority);
-    void hear(Time now, const Advert& advert, const IpAddress& from);
+    void receive(Time now, const Advert& advert, const IpAddress& from);
     // The process did not run for a while: what follows next may be late or cautious.
     void woke_late() { late_ = true; }
 
@@ -33,13 +33,13 @@ private:
     [[nodiscard]] std::string check_order(const Machine& machine, State before, const Effects& effects) const;
     [[nodiscard]] std::string check_time(Time now, const Machine& machine, State before, const Effects& effects);
     [[nodiscard]] std::string check_takeover(Time now, const Effects& effects);
-    void hear_in_backup(Time now, const Advert& advert, const IpAddress& from);
-    void hear_in_master(const Advert& advert, const IpAddress& from);
+    void receive_in_backup(Time now, const Advert& advert, const IpAddress& from);
+    void receive_in_master(const Advert& advert, const IpAddress& from);
     [[nodiscard]] bool leaves_lower_alone(Time now);
     [[nodiscard]] Duration skew() const;
-    [[nodiscard]] bool overslept(Time now) const;
+    [[nodiscard]] bool has_stalled(Time now) const;
     void ask();
-    void look_up(Time now);
+    void wake(Time now);
     void listen(Time now);
 
     Config config_;
@@ -51,7 +51,7 @@ private:
     std::optional<Time> takeover_at_;  // backup: silence until here makes it master; unknown after a stall
     std::optional<Time> lower_since_;
     Time advert_by_{}, spoke_at_{};
-    Duration told_{};                                    // the interval of the last advert
+    Duration reported_{};                                // the interval of the last advert
     std::optional<std::pair<IpAddress, int>> followed_;  // the last master heard, and its priority then
     bool zero_ = false;
     bool fell_ = false;

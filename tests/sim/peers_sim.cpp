@@ -64,7 +64,7 @@ struct SentAdvert {
 
 class PeersSimulation {
 public:
-    PeersSimulation(std::uint64_t seed, bool with_transcript) : random_(seed), is_told_(with_transcript) {
+    PeersSimulation(std::uint64_t seed, bool with_transcript) : random_(seed), is_reported_(with_transcript) {
         key_ = random_.chance(40) ? "a secret" : "";
         networks_ = static_cast<std::size_t>(random_.between(1, 3));
         directors_.resize(static_cast<std::size_t>(random_.between(2, 4)));
@@ -105,7 +105,7 @@ private:
 
     void carry(std::size_t from, Effects& effects) {
         auto& director = directors_[from];
-        for (const auto& notice : effects.tell)
+        for (const auto& notice : effects.notices)
             check(from, notice);
         for (auto& datagram : effects.send) {
             if (director.is_later) add_news(datagram.bytes);
@@ -191,7 +191,7 @@ private:
         }
     }
 
-    void hear_adverts() {
+    void receive_adverts() {
         while (!adverts_.empty() && adverts_.begin()->first <= now_) {
             const auto sent = adverts_.extract(adverts_.begin()).mapped();
             vrrp::Received received;
@@ -203,13 +203,13 @@ private:
     }
 
     static void configure(Director& one) {
-        auto outline = std::make_shared<peers::Outline>();
+        auto digest = std::make_shared<peers::ConfigDigest>();
         for (int i = 0; i < kServices; ++i)
-            outline->add(fmt::format("service {}", i), "weight",
-                         std::to_string(one.weights.at(static_cast<std::size_t>(i))));
-        outline->finish();
-        one.report.config = outline->hash();
-        if (!one.is_earlier) one.channel->set_outline(outline);
+            digest->add(fmt::format("service {}", i), "weight",
+                        std::to_string(one.weights.at(static_cast<std::size_t>(i))));
+        digest->finish();
+        one.report.config = digest->hash();
+        if (!one.is_earlier) one.channel->set_digest(digest);
     }
 
     void say(std::size_t which) {
@@ -222,7 +222,7 @@ private:
         one.report.roles.push_back({kElected, is_master ? peers::RouterRole::master : peers::RouterRole::backup});
         one.said[serial_] = one.report;
         Effects effects;
-        one.channel->say(clock_of(one), one.report, {}, effects);
+        one.channel->set_report(clock_of(one), one.report, {}, effects);
         carry(which, effects);
     }
 
@@ -284,7 +284,7 @@ private:
         ++steps_;
         constexpr Duration kStep = 5ms;
         now_ += kStep;
-        hear_adverts();
+        receive_adverts();
         while (!packets_.empty() && packets_.begin()->first <= now_) {
             const auto packet = std::move(packets_.begin()->second);
             packets_.erase(packets_.begin());
@@ -321,7 +321,7 @@ private:
 
     template <class... Args>
     void note(fmt::format_string<Args...> format, Args&&... args) {
-        if (is_told_)
+        if (is_reported_)
             transcript_.push_back(fmt::format("{:>6} ", now_ / 1ms) + fmt::format(format, std::forward<Args>(args)...));
     }
     template <class... Args>
@@ -333,7 +333,7 @@ private:
         auto& one = directors_[which];
         std::set<std::string> names;
         for (const auto& member : one.channel->members()) {
-            const auto& said = member.said;
+            const auto& said = member.last_report;
             const auto other = std::ranges::find(directors_, said.name, &Director::name);
             if (other == directors_.end()) return fail("{} believes in {}", one.name, said.name);
             if (!names.insert(said.name).second) return fail("{} sees {} twice", one.name, said.name);
@@ -348,7 +348,7 @@ private:
     }
 
     void check(std::size_t which, const Notice& notice) {
-        const auto& name = notice.member.said.name;
+        const auto& name = notice.member.last_report.name;
         const auto kind = notice.kind;
         note("{} tells of {}: {}", directors_[which].name, name, static_cast<int>(kind));
         if (kind != Notice::Kind::present && kind != Notice::Kind::gone && kind != Notice::Kind::stopped) return;
@@ -383,12 +383,13 @@ private:
 
     void check_pair(const Director& one, const Director& other) {
         const auto members = one.channel->members();
-        const auto seen = std::ranges::find(members, other.name, [](const auto& member) { return member.said.name; });
+        const auto seen =
+            std::ranges::find(members, other.name, [](const auto& member) { return member.last_report.name; });
         const bool is_present = seen != members.end() && seen->state == State::present;
         if (is_present != (other.channel != nullptr))
             return fail("{} sees {} as {}", one.name, other.name, is_present ? "present" : "absent");
         if (!is_present) return;
-        if (seen->said.servers_total != other.report.servers_total)
+        if (seen->last_report.servers_total != other.report.servers_total)
             return fail("{} has an old report of {}", one.name, other.name);
         std::vector<std::uint64_t> both;
         std::ranges::set_intersection(masters(one), masters(other), std::back_inserter(both));
@@ -405,7 +406,7 @@ private:
     }
 
     Random random_;
-    bool is_told_;
+    bool is_reported_;
     std::string key_;
     std::size_t networks_ = 1;
     int loss_ = 0, double_ = 0;

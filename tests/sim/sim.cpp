@@ -19,7 +19,7 @@ const std::array<std::uint8_t, 4> kAddressList{192, 0, 2, 100};
 
 }  // namespace
 
-Simulation::Simulation(std::uint64_t seed, bool keep_transcript) : random_(seed), keep_transcript_(keep_transcript) {
+Simulation::Simulation(std::uint64_t seed, bool with_transcript) : random_(seed), with_transcript_(with_transcript) {
     make_nodes();
     make_faults();
 }
@@ -421,12 +421,12 @@ void Simulation::deliver(Node& node, std::size_t packet) {
         if (node.inbox.size() < kInboxBound) node.inbox.push_back(packet);
         return;
     }
-    const auto& [envelope, bytes, size] = packets_[packet];
-    const auto advert = parse(envelope, std::span(bytes).first(size));
+    const auto& [ip_header, bytes, size] = packets_[packet];
+    const auto advert = parse(ip_header, std::span(bytes).first(size));
     if (!advert) return fail(node, "a packet of ours does not parse: " + std::string(to_string(advert.error())));
-    note(node, fmt::format("hears priority {} from {}", advert->priority, to_string(envelope.source)));
-    node.model.hear(local(node, now_), *advert, envelope.source);
-    give(node, Received{*advert, envelope.source});
+    note(node, fmt::format("hears priority {} from {}", advert->priority, to_string(ip_header.source)));
+    node.model.receive(local(node, now_), *advert, ip_header.source);
+    give(node, Received{*advert, ip_header.source});
 }
 
 void Simulation::wake(Node& node) {
@@ -474,8 +474,8 @@ void Simulation::transmit(Node& node, std::uint8_t priority) {
                         .interval = node.machine->config().interval,
                         .addresses = kAddressList};
     Packet packet;
-    packet.envelope = {.source = node.address, .destination = group_address(kFamily)};
-    packet.size = encode(advert, packet.envelope, packet.bytes);
+    packet.ip_header = {.source = node.address, .destination = group_address(kFamily)};
+    packet.size = encode(advert, packet.ip_header, packet.bytes);
     packets_.push_back(packet);
     note(node, fmt::format("sends priority {}", priority));
     for (std::size_t to = 0; to < nodes_.size(); ++to)
@@ -528,7 +528,7 @@ void Simulation::schedule(Happening what, Time at) {
 }
 
 void Simulation::note(const Node& node, const std::string& text) {
-    if (!keep_transcript_) return;
+    if (!with_transcript_) return;
     transcript_.push_back(
         fmt::format("{:>14.6f} ms {} {}", static_cast<double>(now_.time_since_epoch().count()) / 1e6, node.name, text));
 }

@@ -40,7 +40,7 @@ struct Node {
 };
 
 struct Packet {
-    Envelope envelope;
+    IpHeader ip_header;
     std::array<std::uint8_t, 64> bytes{};
     std::size_t size = 0;
 };
@@ -77,7 +77,7 @@ struct Happening {
 
 class Simulation {
 public:
-    Simulation(std::uint64_t seed, bool keep_transcript);
+    Simulation(std::uint64_t seed, bool with_transcript);
     // Runs the simulation. Returns the first error, or an empty string.
     [[nodiscard]] std::string run();
     [[nodiscard]] const std::vector<std::string>& transcript() const { return transcript_; }
@@ -125,7 +125,7 @@ private:
     void fail(const Node& node, const std::string& what);
 
     Random random_;
-    bool keep_transcript_;
+    bool with_transcript_;
     Time now_{};
     std::vector<Node> nodes_;
     std::priority_queue<Happening, std::vector<Happening>, std::greater<>> queue_;

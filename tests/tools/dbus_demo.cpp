@@ -56,7 +56,7 @@ private:
                 const auto line = lines_.substr(0, end);
                 lines_.erase(0, end + 1);
                 if (line == "quit") return stop();
-                say(obey(line) ? "ok" : "what?");
+                say(handle(line) ? "ok" : "what?");
             }
             read();
         });
@@ -71,7 +71,7 @@ private:
         });
     }
 
-    bool obey(const std::string& line) {
+    bool handle(const std::string& line) {
         std::istringstream words(line);
         std::string verb, word;
         std::size_t i = 0, j = 0;

@@ -54,13 +54,13 @@ int main(int argc, char** argv) {
     auto same = config;
     measure("cold start of the engine", [&] {
         engine.configure(Time{}, config, changes);
-        return engine.take_touched().size();
+        return engine.take_dirty().size();
     });
     const auto checks = engine.checks();
     measure("first verdict of every check", [&] {
         for (const auto& wanted : checks)
             engine.on_verdict(Time{}, wanted.id, true, "fine", changes);
-        return engine.take_touched().size();
+        return engine.take_dirty().size();
     });
     const auto kernel = engine.desired();
     ipvs::Owned owned;
@@ -70,13 +70,13 @@ int main(int argc, char** argv) {
             [&] { return engine::make_plan(Time{}, engine, same, kernel, owned).kernel.size(); });
     measure("engine, nothing changed", [&] {
         engine.configure(Time{}, std::move(same), changes);
-        return engine.take_touched().size();
+        return engine.take_dirty().size();
     });
     measure("plan, one service changed",
             [&] { return engine::make_plan(Time{}, engine, changed, kernel, owned).kernel.size(); });
     measure("engine, one service changed", [&] {
         engine.configure(Time{}, changed, changes);
-        return engine.take_touched().size();
+        return engine.take_dirty().size();
     });
     return 0;
 }

@@ -42,20 +42,20 @@ void say(fmt::format_string<Args...> format, Args&&... args) {
     std::fflush(stdout);
 }
 
-class Keeper {
+class Tool {
 public:
-    Keeper(const std::string& path, Duration interval, bool load_module)
+    Tool(const std::string& path, Duration interval, bool load_module)
         : kernel_(loop_, {std::chrono::seconds(5), 64, load_module, {}}),
           store_(path, read_boot_id().value_or("none")),
           reconciler_(loop_, kernel_, store_, {interval, std::chrono::milliseconds(200), std::chrono::seconds(1)},
-                      [this](const ReconcileEvent& event) { tell(event); }),
+                      [this](const ReconcileEvent& event) { report(event); }),
           input_(loop_, ::dup(0)) {
         listen();
     }
     void run() { loop_.run(); }
 
 private:
-    void tell(const ReconcileEvent& event) {
+    void report(const ReconcileEvent& event) {
         if (const auto* applied = std::get_if<Applied>(&event))
             say("applied {} {}", applied->commands,
                 std::chrono::duration_cast<std::chrono::milliseconds>(applied->took).count());
@@ -82,11 +82,11 @@ private:
         for (auto end = text_.find('\n'); end != std::string::npos; end = text_.find('\n')) {
             std::istringstream line(text_.substr(0, end));
             text_.erase(0, end + 1);
-            obey(line);
+            handle(line);
         }
         return true;
     }
-    void obey(std::istream& line) {
+    void handle(std::istream& line) {
         std::string word;
         line >> word;
         if (word == "want") {
@@ -128,6 +128,6 @@ private:
 
 int main(int argc, char** argv) {
     if (argc < 3) return 2;
-    Keeper(argv[1], std::chrono::milliseconds(std::atoi(argv[2])), argc < 4).run();
+    Tool(argv[1], std::chrono::milliseconds(std::atoi(argv[2])), argc < 4).run();
     return 0;
 }

@@ -126,25 +126,25 @@ void AddressWriter::stop() {
     if (!thread_.joinable()) return;
     stopping_ = true;
     post({.kind = AddressJob::Kind::quit});
-    for (; !waiting_.empty(); hand_over())
+    for (; !waiting_.empty(); flush_waiting())
         std::this_thread::sleep_for(std::chrono::milliseconds(1));
     thread_.join();
 }
 
 void AddressWriter::post(AddressJob job) {
     if (!waiting_.empty() || !jobs_.push(job)) waiting_.push_back(std::move(job));
-    hand_over();
+    flush_waiting();
 }
 
 // If jobs_ is full, further jobs wait in waiting_, so the VRRP service never waits for the kernel.
-void AddressWriter::hand_over() {
+void AddressWriter::flush_waiting() {
     while (!waiting_.empty() && jobs_.push(waiting_.front()))
         waiting_.pop_front();
     jobs_ready_.notify();
 }
 
 bool AddressWriter::next(AddressResult& result) {
-    if (!waiting_.empty()) hand_over();
+    if (!waiting_.empty()) flush_waiting();
     return results_.pop(result);
 }
 

@@ -115,7 +115,7 @@ public:
     void clear_wakeup() const { results_ready_.clear(); }
 
 private:
-    void hand_over();
+    void flush_waiting();
     void run();
     [[nodiscard]] AddressResult carry_out(const AddressJob& job);
     [[nodiscard]] bool ready(AddressSet& set, bool up, AddressResult& result);
@@ -126,7 +126,7 @@ private:
     static void inherit(AddressSet& set, AddressSet& old_set);
 
     netlink::Socket netlink_;
-    DeviceKeeper devices_;
+    MacvlanManager devices_;
     std::optional<std::set<std::pair<int, Prefix>>> leftovers_;  // absent: the sweep is over
     Wakeup jobs_ready_, results_ready_;
     Ring<AddressJob, 4096> jobs_;

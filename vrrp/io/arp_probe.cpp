@@ -39,7 +39,7 @@ bool filter(int fd) {
 }  // namespace
 
 // The socket gets no packets before it is bound, so every packet goes through the filter.
-Result<void> ClaimSocket::open() {
+Result<void> ArpProbeSocket::open() {
     fd_ = Fd(::socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     if (!fd_ || !filter(fd_.get())) return fail_errno(errno, "open a socket for ARP");
     sockaddr_ll all{};
@@ -50,7 +50,7 @@ Result<void> ClaimSocket::open() {
     return {};
 }
 
-void ClaimSocket::ask(const std::string& interface, const IpAddress& address) const {
+void ArpProbeSocket::ask(const std::string& interface, const IpAddress& address) const {
     const auto index = interface_index(interface);
     ifreq request{};
     interface.copy(request.ifr_name, IFNAMSIZ - 1);
@@ -64,7 +64,7 @@ void ClaimSocket::ask(const std::string& interface, const IpAddress& address) co
     (void)::sendto(fd_.get(), frame.data(), frame.size(), MSG_DONTWAIT, reinterpret_cast<sockaddr*>(&to), sizeof to);
 }
 
-std::optional<ClaimSocket::Heard> ClaimSocket::next() const {
+std::optional<ArpProbeSocket::Received> ArpProbeSocket::next() const {
     for (int i = 0; i < kMostStrangeFrames; ++i) {
         std::array<std::uint8_t, kGarpSize> frame{};
         sockaddr_ll from{};
@@ -74,7 +74,7 @@ std::optional<ClaimSocket::Heard> ClaimSocket::next() const {
         if (got < 0) return std::nullopt;
         if (from.sll_pkttype == PACKET_OUTGOING) continue;
         if (const auto claim = parse_claim({frame.data(), static_cast<std::size_t>(got)}))
-            return Heard{.claim = *claim, .interface = from.sll_ifindex};
+            return Received{.claim = *claim, .interface = from.sll_ifindex};
     }
     return std::nullopt;
 }

@@ -12,9 +12,9 @@
 
 namespace lvs::vrrp {
 
-class ClaimSocket {
+class ArpProbeSocket {
 public:
-    struct Heard {
+    struct Received {
         Claim claim;
         int interface = 0;  // the interface index
     };
@@ -25,7 +25,7 @@ public:
     // Sends an ARP probe for the address on this interface. Does nothing if there is no such interface.
     void ask(const std::string& interface, const IpAddress& address) const;
     // Returns the next claim of another host, or nothing when none is waiting.
-    [[nodiscard]] std::optional<Heard> next() const;
+    [[nodiscard]] std::optional<Received> next() const;
 
 private:
     Fd fd_;

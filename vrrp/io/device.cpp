@@ -89,13 +89,13 @@ std::optional<ArpSettings> from_alias(const std::string& alias) {
 
 // ---- the public functions ---------------------------------------------------------------------------------
 
-Result<void> DeviceKeeper::open() {
+Result<void> MacvlanManager::open() {
     const auto opened = netlink_.open({.buffer = 64 * 1024, .timeout = std::chrono::seconds(5)});
     if (!opened) return fail_in("vrrp", opened.error());
     return {};
 }
 
-int DeviceKeeper::ensure(Device& device) {
+int MacvlanManager::ensure(Device& device) {
     if (device.index != 0) return 0;
     if (const int error = create(device); error != 0) return error;
     std::vector<std::uint32_t> settings;
@@ -112,12 +112,12 @@ int DeviceKeeper::ensure(Device& device) {
     return error;
 }
 
-int DeviceKeeper::set_up(const Device& device, bool up) {
+int MacvlanManager::set_up(const Device& device, bool up) {
     if (up && !left_.empty()) raised_.insert(device.index);
     return device.index == 0 ? ENODEV : set_up(device.index, up);
 }
 
-int DeviceKeeper::set_up(int index, bool up) {
+int MacvlanManager::set_up(int index, bool up) {
     const auto message = link_message(RTM_NEWLINK, 0, index);
     auto* body = static_cast<ifinfomsg*>(nlmsg_data(nlmsg_hdr(message.get())));
     body->ifi_change = IFF_UP;
@@ -125,14 +125,14 @@ int DeviceKeeper::set_up(int index, bool up) {
     return transact(message);
 }
 
-void DeviceKeeper::destroy(Device& device) {
+void MacvlanManager::destroy(Device& device) {
     if (device.index == 0) return;
     (void)remove(device.index);
     device.index = 0;
     leave_parent(device);
 }
 
-void DeviceKeeper::sweep() {
+void MacvlanManager::sweep() {
     for (const auto& device : std::exchange(left_, {})) {
         if (!raised_.contains(device.index)) (void)set_up(device.index, false);
         if (taken_.contains(device.index)) continue;
@@ -144,7 +144,7 @@ void DeviceKeeper::sweep() {
 
 // ---- the device -------------------------------------------------------------------------------------------
 
-int DeviceKeeper::create(Device& device) {
+int MacvlanManager::create(Device& device) {
     const auto existing = left_.empty() ? 0 : static_cast<int>(interface_index(device.name));
     if (std::ranges::find(left_, existing, &MarkedDevice::index) != left_.end()) {
         taken_.insert(device.index = existing);
@@ -168,8 +168,8 @@ int DeviceKeeper::create(Device& device) {
     return device.index == 0 ? ENODEV : 0;
 }
 
-int DeviceKeeper::configure(const Device& device, const std::string& alias, std::uint32_t rp_filter,
-                            std::uint32_t forwarding, std::uint32_t vrf) {
+int MacvlanManager::configure(const Device& device, const std::string& alias, std::uint32_t rp_filter,
+                              std::uint32_t forwarding, std::uint32_t vrf) {
     const auto message = link_message(RTM_SETLINK, 0, device.index);
     auto* m = message.get();
     nla_put_string(m, IFLA_IFALIAS, alias.c_str());
@@ -188,7 +188,7 @@ int DeviceKeeper::configure(const Device& device, const std::string& alias, std:
 
 // Turns off address generation and router advertisements, and all of IPv6 on a device for IPv4. A kernel without IPv6
 // has none of these files.
-int DeviceKeeper::configure_ipv6(const Device& device) {
+int MacvlanManager::configure_ipv6(const Device& device) {
     const std::string all = "/proc/sys/net/ipv6/conf/";
     const auto directory = all + device.name + "/";
     std::vector<std::pair<std::string, std::string>> values{{"addr_gen_mode", "1"}, {"accept_ra", "0"}};
@@ -203,14 +203,14 @@ int DeviceKeeper::configure_ipv6(const Device& device) {
     return 0;
 }
 
-int DeviceKeeper::remove(int index) {
+int MacvlanManager::remove(int index) {
     const auto message = link_message(RTM_DELLINK, 0, index);
     return transact(message);
 }
 
 // ---- the interface below ----------------------------------------------------------------------------------
 
-int DeviceKeeper::take_parent(const Device& device, std::vector<std::uint32_t>& settings) {
+int MacvlanManager::take_parent(const Device& device, std::vector<std::uint32_t>& settings) {
     const int error = read_settings(device.parent, settings);
     if (device.family != Family::ipv4) return error;
     auto& parent = parents_[device.parent];
@@ -222,7 +222,7 @@ int DeviceKeeper::take_parent(const Device& device, std::vector<std::uint32_t>& 
     return error;
 }
 
-void DeviceKeeper::leave_parent(const Device& device) {
+void MacvlanManager::leave_parent(const Device& device) {
     const auto found = parents_.find(device.parent);
     if (device.family != Family::ipv4 || found == parents_.end() || --found->second.users > 0) return;
     restore(device.parent, found->second.before);
@@ -230,7 +230,7 @@ void DeviceKeeper::leave_parent(const Device& device) {
 }
 
 // Restores only the settings that still have the values that lvsd set.
-void DeviceKeeper::restore(int parent, const ArpSettings& before) {
+void MacvlanManager::restore(int parent, const ArpSettings& before) {
     std::vector<std::uint32_t> settings;
     if (read_settings(parent, settings) != 0) return;
     const ArpSettings now{.ignore = setting(settings, IPV4_DEVCONF_ARP_IGNORE),
@@ -239,7 +239,7 @@ void DeviceKeeper::restore(int parent, const ArpSettings& before) {
                                   .announce = now.announce == kArp.announce ? before.announce : now.announce});
 }
 
-int DeviceKeeper::read_link(int index) {
+int MacvlanManager::read_link(int index) {
     const auto message = link_message(RTM_GETLINK, 0, index);
     nla_put_u32(message.get(), IFLA_EXT_MASK, RTEXT_FILTER_SKIP_STATS);
     link_.clear();
@@ -249,7 +249,7 @@ int DeviceKeeper::read_link(int index) {
     return answer.error == 0 && link_.empty() ? ENODATA : answer.error;
 }
 
-int DeviceKeeper::read_settings(int index, std::vector<std::uint32_t>& settings) {
+int MacvlanManager::read_settings(int index, std::vector<std::uint32_t>& settings) {
     if (const int error = read_link(index); error != 0) return error;
     auto* families = link_attribute(link_, IFLA_AF_SPEC);
     auto* inet =
@@ -264,7 +264,7 @@ int DeviceKeeper::read_settings(int index, std::vector<std::uint32_t>& settings)
 
 // Returns the index of the interface's VRF, or 0. The device must join the same VRF, so that the kernel looks up its
 // addresses in the same table.
-std::uint32_t DeviceKeeper::vrf_of(int index) {
+std::uint32_t MacvlanManager::vrf_of(int index) {
     const auto attribute = [this](int of, int which) {
         return read_link(of) == 0 ? link_attribute(link_, which) : nullptr;
     };
@@ -277,7 +277,7 @@ std::uint32_t DeviceKeeper::vrf_of(int index) {
     return kind != nullptr && nla_strcmp(kind, "vrf") == 0 ? above : 0;
 }
 
-int DeviceKeeper::write_settings(int index, const ArpSettings& settings) {
+int MacvlanManager::write_settings(int index, const ArpSettings& settings) {
     const auto message = link_message(RTM_SETLINK, 0, index);
     auto* m = message.get();
     auto* families = nla_nest_start(m, IFLA_AF_SPEC);

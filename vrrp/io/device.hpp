@@ -51,7 +51,7 @@ struct ArpSettings {
 [[nodiscard]] std::string to_alias(const ArpSettings& settings);
 [[nodiscard]] std::optional<ArpSettings> from_alias(const std::string& alias);
 
-class DeviceKeeper {
+class MacvlanManager {
 public:
     [[nodiscard]] Result<void> open();
     // Each returns 0 or an errno.

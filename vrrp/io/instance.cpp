@@ -14,7 +14,7 @@ namespace lvs::vrrp::io {
 namespace {
 
 constexpr Duration kLateAdvert = std::chrono::milliseconds(5);
-constexpr Duration kTellAgain = std::chrono::minutes(1);
+constexpr Duration kReportAgain = std::chrono::minutes(1);
 constexpr Duration kQueueDrains = std::chrono::milliseconds(5);
 
 }  // namespace
@@ -294,31 +294,31 @@ void Instance::stop(Time now, Reason reason) {
 
 // ---- inputs to the machine --------------------------------------------------------------------------------
 
-void Instance::receive(Time now, const Advert& advert, const Envelope& envelope) {
-    if (const auto why = vrrp::refuse(policy_, envelope, advert)) return refuse(now, *why, envelope.source, &advert);
+void Instance::receive(Time now, const Advert& advert, const IpHeader& ip_header) {
+    if (const auto why = vrrp::refuse(policy_, ip_header, advert)) return refuse(now, *why, ip_header.source, &advert);
     if (router_.checksum == model::AdvertChecksum::automatic && advert.version == Version::v3)
         checksum_ = advert.checksum;
     check_list(now, advert);
-    note_peer(now, envelope.source, advert.priority);
+    note_peer(now, ip_header.source, advert.priority);
     const auto before = machine_.counters().discarded;
-    machine_.handle(now, Received{advert, envelope.source}, effects_);
+    machine_.handle(now, Received{advert, ip_header.source}, effects_);
     perform(now);
     for (const auto why : {Discard::version, Discard::interval})
         if (machine_.counters().discarded[static_cast<std::size_t>(why)] != before[static_cast<std::size_t>(why)])
-            tell(now, why, envelope.source, &advert);
-    if (now >= strays_at_) look_for_strays(now);
+            emit_discard(now, why, ip_header.source, &advert);
+    if (now >= strays_at_) remove_strays(now);
 }
 
 void Instance::refuse(Time now, Discard discard, const IpAddress& source, const Advert* advert) {
     machine_.count(discard);
-    tell(now, discard, source, advert);
+    emit_discard(now, discard, source, advert);
 }
 
 // Reports a discarded advert. The reports are rate-limited, because any host on the network can cause them.
-void Instance::tell(Time now, Discard discard, const IpAddress& source, const Advert* advert) {
-    auto& last = told_[static_cast<std::size_t>(discard)];
-    if (last && now - *last < kTellAgain) return;
-    if (!host_.may_tell(now)) return;
+void Instance::emit_discard(Time now, Discard discard, const IpAddress& source, const Advert* advert) {
+    auto& last = reported_[static_cast<std::size_t>(discard)];
+    if (last && now - *last < kReportAgain) return;
+    if (!host_.may_emit(now)) return;
     last = now;
     host_.emit({.kind = Event::Kind::trouble,
                 .router = id_,
@@ -388,7 +388,7 @@ void Instance::demote(Time now) {
     perform(now);
 }
 
-bool Instance::absorb(Time now, const Router& router) {
+bool Instance::reconfigure(Time now, const Router& router) {
     if (router == router_) return true;
     const bool same_place = router.interface == router_.interface && router.vrid == router_.vrid &&
                             router.source4 == router_.source4 && router.source6 == router_.source6;
@@ -438,36 +438,36 @@ void Instance::on(Time now, const SendAdvert& effect) {
                   .addresses = wire_list_};
     advert.authenticated = policy_.password.has_value();
     if (policy_.password) advert.password = *policy_.password;
-    if (effect.priority == 0) end_beat();  // first, so that no advert of the module follows this one
+    if (effect.priority == 0) end_heartbeat();  // first, so that no advert of the module follows this one
     int error = policy_.peers.empty() ? transmit(advert, group_address(family_)) : 0;
     for (const auto& peer : policy_.peers)
         if (const int failed = transmit(advert, peer.address); failed != 0) error = failed;
     if (error != 0 && !link_lost_ && send_error_ == 0) trouble(now, Trouble::send, error);
     send_error_ = error;
-    if (effect.priority != 0) renew_beat(now, advert);
+    if (effect.priority != 0) renew_heartbeat(now, advert);
 }
 
 int Instance::transmit(const Advert& advert, const IpAddress& destination) {
     std::array<std::uint8_t, kMaxAdvertFrame> buffer;
-    const Envelope envelope{.source = machine_.source(), .destination = destination};
+    const IpHeader ip_header{.source = machine_.source(), .destination = destination};
     if (router_.virtual_mac && destination.is_multicast()) {  // RFC 9568 7.2: from the virtual MAC
-        const auto size = encode_frame(mac_, advert, envelope, buffer);
+        const auto size = encode_frame(mac_, advert, ip_header, buffer);
         return host_.send_frame(index_, {buffer.data(), size});
     }
-    const auto size = encode(advert, envelope, buffer);
-    return port_->socket.send(envelope.source, envelope.destination, {buffer.data(), size});
+    const auto size = encode(advert, ip_header, buffer);
+    return port_->socket.send(ip_header.source, ip_header.destination, {buffer.data(), size});
 }
 
 void Instance::on(Time, const AddAddresses&) {
     adding_ = true;
     set_->wanted = true;
-    told_failures_ = {};
+    reported_failures_ = {};
     restoring_again_.reset();
     post(AddressJob::Kind::add);
 }
 
 void Instance::on(Time, const RemoveAddresses&) {
-    end_beat();
+    end_heartbeat();
     next_announcement_ = SIZE_MAX;
     adding_ = missed_ = false;
     restore_at_.reset();
@@ -481,7 +481,7 @@ void Instance::on(Time, const Announce&) {
 void Instance::on(Time, const Ready&) {}
 
 void Instance::on(Time now, const StateChanged& effect) {
-    other_ = last_heard(now);
+    other_ = last_peer_advert(now);
     since_ = now;
     reason_ = effect.reason;
     list_differs_ = false;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Private to lvs_vrrp_io: an Instance runs one Machine on its interface and carries out its effects. The engine owns
+// Private to lvs_vrrp_io: an Instance runs one Machine on its interface and carries out its effects. The VrrpThread owns
 // it. VRRP thread only.
 #pragma once
 
@@ -32,7 +32,7 @@ struct RawEvent {
     std::optional<IpAddress> address = std::nullopt;
     std::uint8_t heard_version = 0;
     Duration heard_interval{};
-    std::optional<LastHeard> other = std::nullopt;
+    std::optional<PeerAdvert> other = std::nullopt;
     std::array<char, 16> device{};  // ends with a zero
     lvs::Time owners_time{};        // `time` by the owner's clock: emit() sets it
 };
@@ -48,7 +48,7 @@ struct AdvertPort {
     std::size_t users = 0;
 };
 
-// The engine's functions for its instances.
+// The VrrpThread's functions for its instances.
 class Host {
 public:
     virtual ~Host() = default;
@@ -60,7 +60,7 @@ public:
     [[nodiscard]] virtual const Link* link(const std::string& name) const = 0;
     virtual std::expected<std::size_t, int> send_frames(int index, std::span<const FrameSocket::Frame> frames) = 0;
     // Rate limit for events that other hosts or programs cause. True if one may be reported now.
-    [[nodiscard]] virtual bool may_tell(Time now) = 0;
+    [[nodiscard]] virtual bool may_emit(Time now) = 0;
     virtual int send_frame(int index, std::span<const std::uint8_t> frame) = 0;
     [[nodiscard]] virtual model::Heartbeat* heartbeat() const = 0;  // null: there is none
 };
@@ -89,7 +89,7 @@ public:
     [[nodiscard]] std::optional<Time> deadline() const;
 
     void update(Time now, const Link* link);  // nullptr: there is no such interface
-    void receive(Time now, const Advert& advert, const Envelope& envelope);
+    void receive(Time now, const Advert& advert, const IpHeader& ip_header);
     void advance(Time now);
     void stop(Time now, Reason reason);
     void retire(Time now);  // stops for good
@@ -100,7 +100,7 @@ public:
     [[nodiscard]] bool running() const { return machine_.running(); }
     [[nodiscard]] State state() const { return machine_.state(); }
     // Takes over a new configuration; false: this change needs a new instance.
-    [[nodiscard]] bool absorb(Time now, const Router& router);
+    [[nodiscard]] bool reconfigure(Time now, const Router& router);
     void on_result(Time now, const AddressResult& result);
     void restore(Time now);  // adds missing addresses, routes and rules again; rate-limited
     void on_address_removed(Time now, const PlacedAddress& address);
@@ -127,21 +127,21 @@ public:
 
     // Stalls and restarts: resume.cpp
     void after_stall(Time now);
-    void hand_over(Time now);
-    void remember() const;
+    void detach(Time now);
+    void save_role() const;
     [[nodiscard]] std::uint64_t routes_id() const { return set_ ? set_->routes_id() : 0; }
-    Remembered* memory = nullptr;           // where remember() writes
-    std::optional<Remembered> former;       // the first update() resumes it
+    SavedRole* memory = nullptr;            // where save_role() writes
+    std::optional<SavedRole> former;        // the first update() resumes it
     std::optional<Verdict> former_verdict;  // used until all trackers have reported
     Verdict own_verdict;                    // from its own trackers alone
 
-    // Kept by the engine: indexes into its list of trackers, with their weights.
+    // Kept by the VrrpThread: indexes into its list of trackers, with their weights.
     std::vector<std::pair<std::size_t, std::int32_t>> tracks;
-    bool lacked_device = false;  // at the engine's last check
+    bool lacked_device = false;  // at the VrrpThread's last check
     bool ran_before = false;     // it was running when the last reload came
     Verdict next_verdict;        // scratch: the argument for the next track()
 
-    std::uint32_t timer = 0;  // its number in the engine's TimerQueue
+    std::uint32_t timer = 0;  // its number in the VrrpThread's TimerQueue
 
 private:
     void perform(Time now);
@@ -152,14 +152,14 @@ private:
     void on(Time now, const Ready& effect);
     void on(Time now, const StateChanged& effect);
 
-    [[nodiscard]] model::BeatKey beat_key() const;
-    void renew_beat(Time now, const Advert& advert);
-    void end_beat();
+    [[nodiscard]] model::HeartbeatKey heartbeat_key() const;
+    void renew_heartbeat(Time now, const Advert& advert);
+    void end_heartbeat();
     [[nodiscard]] Time last_advert(Time now, Time own) const;
     [[nodiscard]] bool resume(Time now, const IpAddress& source);
 
     void note_peer(Time now, const IpAddress& source, std::uint8_t priority);
-    [[nodiscard]] std::optional<LastHeard> last_heard(Time now) const;
+    [[nodiscard]] std::optional<PeerAdvert> last_peer_advert(Time now) const;
     [[nodiscard]] Waiting missing(const Link* link, IpAddress& source) const;
     [[nodiscard]] std::optional<IpAddress> pick_source(const Link& link) const;
     [[nodiscard]] bool owns(const Link& link) const;
@@ -177,7 +177,7 @@ private:
         bool renamed = false;    // the MAC address of an interface changed
     };
     Found find_devices();
-    void tell_failures(Time now, const AddressResult& result);
+    void emit_failures(Time now, const AddressResult& result);
     void drop_device();
     [[nodiscard]] bool has(const PlacedAddress& address) const;
     void post(AddressJob::Kind kind, std::shared_ptr<AddressSet> old_set = nullptr);
@@ -186,8 +186,8 @@ private:
     void take_addresses(const Router& router);
     void take_policy(const Router& router);
     void check_list(Time now, const Advert& advert);
-    void tell(Time now, Discard discard, const IpAddress& source, const Advert* advert);
-    void look_for_strays(Time now);
+    void emit_discard(Time now, Discard discard, const IpAddress& source, const Advert* advert);
+    void remove_strays(Time now);
     void remove_stray(Time now, const Link& link, const LinkAddress& stray);
     [[nodiscard]] int transmit(const Advert& advert, const IpAddress& destination);  // 0 or an errno
     [[nodiscard]] FrameSocket::Frame announcement(const IpAddress& address, const Mac& mac) const;
@@ -226,21 +226,21 @@ private:
     bool missed_ = false;  // an entry was removed during an addition, so add all again
     Time strays_at_{};     // when a backup next checks whether it has a virtual address
     std::optional<Time> restore_at_;
-    Retry restoring_again_;               // back-off for failed additions
-    std::array<int, 3> told_failures_{};  // the errors of the last addition: device, address, route
+    Retry restoring_again_;                   // back-off for failed additions
+    std::array<int, 3> reported_failures_{};  // the errors of the last addition: device, address, route
     std::optional<Time> join_at_;
     Retry joining_again_;
     int join_error_ = 0;
     Pacer restoring_{10, 10};
     std::uint32_t ups_ = 0;  // how often the interface came up
-    Verdict verdict_;  // from its own trackers and the trackers of its group
+    Verdict verdict_;        // from its own trackers and the trackers of its group
     struct HeardPeer {
         IpAddress address;
         std::uint8_t priority = 0;
         Time heard{};
     };
     std::array<HeardPeer, kMaxPeers> peers_{};
-    std::optional<LastHeard> other_;
+    std::optional<PeerAdvert> other_;
     Duration latest_advert_{};
     std::uint64_t late_adverts_ = 0;
     bool link_lost_ = false;
@@ -248,10 +248,10 @@ private:
     Time announces_after_{};  // the queue of the interface was full
     Waiting waiting_ = Waiting::none;
     bool announced_waiting_ = false;
-    int send_error_ = 0, beat_error_ = 0;
+    int send_error_ = 0, heartbeat_error_ = 0;
     bool list_differs_ = false;
     std::uint64_t list_mismatches_ = 0;
-    std::array<std::optional<Time>, kDiscards> told_{};
+    std::array<std::optional<Time>, kDiscards> reported_{};
     Time since_{};
     Reason reason_ = Reason::started;
 };

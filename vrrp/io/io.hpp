@@ -34,7 +34,7 @@
 //   - start() also removes a killed lvsd's devices for virtual MACs (device.hpp), which have the mark kDeviceMark. It
 //     restores the sysctls of their parent interfaces.
 //   - stop() sends an advert of priority 0, removes the addresses and joins the threads.
-//   - hand_over() ends the threads and leaves everything in the kernel, as a crash does. If the next VrrpService gets
+//   - detach() ends the threads and leaves everything in the kernel, as a crash does. If the next VrrpService gets
 //     the same `roles`, the routers of its first apply() resume them. It removes only the leftovers that no master
 //     uses. A router keeps the priority that its trackers gave it until all of them have reported again.
 //   - With a `heartbeat`, our kernel module repeats a master's advert while this process sends none. After a stall or a
@@ -89,7 +89,7 @@ struct RouterStatus {
     Vrid vrid = Vrid::of(1);
     State state = State::initialize;
     Reason reason = Reason::started;  // the reason for the last state change
-    std::optional<LastHeard> other;   // the router heard last before that change
+    std::optional<PeerAdvert> other;  // the router heard last before that change
     Waiting waiting = Waiting::none;
     Priority priority = Priority::of(100);    // effective
     Duration interval{};                      // the master's, as learned
@@ -133,11 +133,11 @@ struct Snapshot {
 [[nodiscard]] std::uint64_t place_of(const model::VirtualRouter& router, Family family);
 
 // One router of one family, for the next process. The VRRP thread writes it after every step.
-struct Remembered {
+struct SavedRole {
     static constexpr std::uint64_t kFormat = 1;
     static constexpr std::size_t kCapacity = 8192;
     std::uint64_t place = 0;
-    model::BeatKey key{};
+    model::HeartbeatKey key{};
     Role role{};
     Time since{};
     Verdict verdict{};         // from its own trackers
@@ -145,7 +145,7 @@ struct Remembered {
     Checksum checksum = Checksum::message;
     bool held = false;
 };
-using Roles = SharedTable<Remembered>;
+using Roles = SharedTable<SavedRole>;
 
 struct VrrpServiceOptions {
     std::uint32_t garp_rate = 200'000;  // GARP and NA frames per second and interface
@@ -157,7 +157,7 @@ struct VrrpServiceOptions {
     Roles* roles = nullptr;
     model::Heartbeat* heartbeat = nullptr;
     // The owner has no trackers and no operator: their results and the holds stay as `roles` has them.
-    bool stands_in = false;
+    bool is_interim = false;
 };
 
 class VrrpService {
@@ -172,7 +172,7 @@ public:
     // Sends adverts of priority 0, removes the addresses and joins the threads. drain() still returns the last events.
     void stop();
     // Joins the threads without an advert of priority 0. The addresses stay for the process that gets `roles`.
-    void hand_over();
+    void detach();
 
     // Replaces the routers, sync groups and trackers by those of `config`. An invalid set (two routers with one
     // name, or with one VRID on the same interface and family, or with unknown trackers) changes nothing. A tracker
@@ -186,7 +186,7 @@ public:
     // For trackers that the VRRP service does not watch itself: all but those of interfaces and routers.
     void set_tracker(const std::string& tracker, bool good);
     // Gives every router but an owner a handicap, until this service ends. The next process does not inherit it.
-    void give_way();
+    void lower_priorities();
 
     // The operator's commands. Each applies to a router and its sync group. hold(): stay backup until release().
     // failover(): a master steps down and does not preempt the next master until release(). It takes over if that

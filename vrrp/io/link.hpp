@@ -48,7 +48,7 @@ public:
     [[nodiscard]] const Link* find(const std::string& name) const;
     [[nodiscard]] std::uint64_t overruns() const { return overruns_; }
     [[nodiscard]] std::uint64_t dumps() const { return dumps_; }  // how often everything was read
-    void forget();  // clears the lists of removed, duplicate and downed entries after the engine has handled them
+    void forget();  // clears the lists of removed, duplicate and downed entries after the VrrpThread has handled them
     // Marked addresses found by the first dump, and all addresses deleted since the last call.
     [[nodiscard]] std::vector<PlacedAddress>& leftovers() { return leftovers_; }
     [[nodiscard]] std::vector<PlacedAddress>& removed() { return removed_; }

@@ -17,12 +17,12 @@ void Instance::note_peer(Time now, const IpAddress& source, std::uint8_t priorit
     *(known != peers_.end() ? known : oldest) = {source, priority, now};
 }
 
-std::optional<LastHeard> Instance::last_heard(Time now) const {
+std::optional<PeerAdvert> Instance::last_peer_advert(Time now) const {
     const auto& last = *std::ranges::max_element(peers_, {}, &HeardPeer::heard);
     if (last.heard == Time{} || last.heard < since_) return std::nullopt;
     const auto silence = now - last.heard;
-    return LastHeard{last.address, last.priority, silence,
-                     last.priority < machine_.priority().value() && silence < 2 * machine_.master_interval()};
+    return PeerAdvert{last.address, last.priority, silence,
+                      last.priority < machine_.priority().value() && silence < 2 * machine_.master_interval()};
 }
 
 }  // namespace lvs::vrrp::io

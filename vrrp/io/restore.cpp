@@ -14,7 +14,7 @@ namespace lvs::vrrp::io {
 
 namespace {
 
-constexpr Duration kLookForStrays = std::chrono::minutes(1);
+constexpr Duration kStrayInterval = std::chrono::minutes(1);
 
 }  // namespace
 
@@ -36,8 +36,8 @@ void Instance::on_result(Time now, const AddressResult& result) {
         if (result.error != 0) trouble(now, Trouble::address_remove, result.error, result.failed);
         return;
     }
-    tell_failures(now, result);
-    if (result.restored && host_.may_tell(now)) trouble(now, Trouble::restored, 0, result.restored);
+    emit_failures(now, result);
+    if (result.restored && host_.may_emit(now)) trouble(now, Trouble::restored, 0, result.restored);
     const bool failed = result.device_error != 0 || result.error != 0 || result.route_error != 0;
     if (!failed) restoring_again_.reset();
     if (!result.complete && result.device_error == 0) return;
@@ -48,14 +48,14 @@ void Instance::on_result(Time now, const AddressResult& result) {
 }
 
 // Reports each error once, not at every retry.
-void Instance::tell_failures(Time now, const AddressResult& result) {
-    const auto& before = told_failures_;
+void Instance::emit_failures(Time now, const AddressResult& result) {
+    const auto& before = reported_failures_;
     if (result.device_error != 0 && result.device_error != before[0])
         trouble(now, Trouble::virtual_mac, result.device_error);
     if (result.error != 0 && result.error != before[1]) trouble(now, Trouble::address_add, result.error, result.failed);
     if (result.route_error != 0 && result.route_error != before[2])
         trouble(now, Trouble::route_add, result.route_error, result.failed_route);
-    told_failures_ = {result.device_error, result.error, result.route_error};
+    reported_failures_ = {result.device_error, result.error, result.route_error};
 }
 
 // Adds the addresses again at once, but limits the rate in case another program keeps removing them.
@@ -97,19 +97,19 @@ void Instance::on_address_removed(Time now, const PlacedAddress& address) {
 
 // Link::addresses omits the addresses with our mark. So a virtual address in it comes from the network configuration,
 // or from a keepalived that was killed.
-void Instance::look_for_strays(Time now) {
+void Instance::remove_strays(Time now) {
     const bool follows = machine_.state() == State::backup && machine_.master() && router_.priority.value() != kOwner;
     if (!follows || !set_) return;
-    strays_at_ = now + kLookForStrays;
-    const auto look = [&](const std::string& interface) {
+    strays_at_ = now + kStrayInterval;
+    const auto check_interface = [&](const std::string& interface) {
         const auto* link = host_.link(interface);
         if (link == nullptr) return;
         for (const auto& address : link->addresses)
             if (is_virtual(address.prefix.address)) remove_stray(now, *link, address);
     };
-    look(router_.interface);
+    check_interface(router_.interface);
     for (const auto& other : others_)
-        look(other.name);
+        check_interface(other.name);
 }
 
 // Does not remove an address with a lifetime (DHCP renews it), the source address of our adverts, or a primary IPv4
@@ -122,7 +122,7 @@ void Instance::remove_stray(Time now, const Link& link, const LinkAddress& stray
         });
     const bool is_safe =
         (stray.flags & IFA_F_PERMANENT) != 0 && stray.prefix.address != machine_.source() && !has_others;
-    if (!is_safe) return host_.may_tell(now) ? trouble(now, Trouble::stray_left, 0, stray.prefix.address) : void();
+    if (!is_safe) return host_.may_emit(now) ? trouble(now, Trouble::stray_left, 0, stray.prefix.address) : void();
     host_.post({.kind = AddressJob::Kind::remove_stray,
                 .router = id_,
                 .family = family_,

@@ -13,14 +13,14 @@ namespace lvs::vrrp::io {
 
 // ---- the heartbeat ----------------------------------------------------------------------------------------
 
-model::BeatKey Instance::beat_key() const {
+model::HeartbeatKey Instance::heartbeat_key() const {
     return {index_, family_, router_.vrid.value()};
 }
 
-void Instance::renew_beat(Time now, const Advert& advert) {
+void Instance::renew_heartbeat(Time now, const Advert& advert) {
     auto* heartbeat = host_.heartbeat();
     if (heartbeat == nullptr) return;
-    std::array<std::uint8_t, model::kMaxBeatSize> packets;
+    std::array<std::uint8_t, model::kMaxHeartbeatSize> packets;
     std::size_t size = 0;
     int error = 0;
     const auto add = [&](const IpAddress& destination) {
@@ -32,36 +32,36 @@ void Instance::renew_beat(Time now, const Advert& advert) {
     for (const auto& peer : policy_.peers)
         add(peer.address);
     const auto mac = std::span(mac_).first(router_.virtual_mac ? mac_.size() : 0);
-    if (error == 0) error = heartbeat->renew(beat_key(), {packets.data(), size}, mac, advert.interval);
-    if (error != 0) end_beat();  // the module must not keep repeating an older advert
-    if (std::exchange(beat_error_, error) == 0 && error != 0) trouble(now, Trouble::heartbeat, error);
+    if (error == 0) error = heartbeat->renew(heartbeat_key(), {packets.data(), size}, mac, advert.interval);
+    if (error != 0) end_heartbeat();  // the module must not keep repeating an older advert
+    if (std::exchange(heartbeat_error_, error) == 0 && error != 0) trouble(now, Trouble::heartbeat, error);
 }
 
-void Instance::end_beat() {
-    if (auto* heartbeat = host_.heartbeat()) heartbeat->end(beat_key());
+void Instance::end_heartbeat() {
+    if (auto* heartbeat = host_.heartbeat()) heartbeat->end(heartbeat_key());
 }
 
 // Returns the time of this router's last advert: the module's last one or `own`, whichever is later.
 Time Instance::last_advert(Time now, Time own) const {
     auto* heartbeat = host_.heartbeat();
-    const auto silence = heartbeat == nullptr ? std::nullopt : heartbeat->silence(beat_key());
+    const auto silence = heartbeat == nullptr ? std::nullopt : heartbeat->silence(heartbeat_key());
     return silence ? std::max(own, now - *silence) : own;
 }
 
 void Instance::after_stall(Time now) {
-    if (machine_.overslept(now)) machine_.note_advert(last_advert(now, Time{}));
+    if (machine_.has_stalled(now)) machine_.note_advert(last_advert(now, Time{}));
 }
 
-model::Heartbeat* Engine::heartbeat() const {
+model::Heartbeat* VrrpThread::heartbeat() const {
     return options_.heartbeat != nullptr && options_.heartbeat->is_on() ? options_.heartbeat : nullptr;
 }
 
 // ---- remembering ------------------------------------------------------------------------------------------
 
-void Instance::remember() const {
+void Instance::save_role() const {
     if (memory == nullptr) return;
     *memory = {.place = place_of(router_, family_),
-               .key = beat_key(),
+               .key = heartbeat_key(),
                .role = machine_.role(),
                .since = since_,
                .verdict = own_verdict,
@@ -70,19 +70,19 @@ void Instance::remember() const {
                .held = machine_.held()};
 }
 
-void Instance::hand_over(Time now) {
-    machine_.hand_over(now, effects_);
+void Instance::detach(Time now) {
+    machine_.detach(now, effects_);
     perform(now);
-    remember();
+    save_role();
 }
 
-void Engine::remember_all() {
+void VrrpThread::save_roles() {
     if (options_.roles == nullptr) return;
     options_.roles->clear();
     for (std::size_t index = 0; index < order_.size(); ++index) {
         auto& instance = *instances_.at(order_[index]);
         instance.memory = options_.roles->at(index);
-        instance.remember();
+        instance.save_role();
     }
 }
 
@@ -100,27 +100,27 @@ bool Instance::resume(Time now, const IpAddress& source) {
     return true;
 }
 
-void Engine::find_former(Instance& instance) const {
-    const auto found = std::ranges::find(former_, place_of(instance.router(), instance.family()), &Remembered::place);
+void VrrpThread::find_former(Instance& instance) const {
+    const auto found = std::ranges::find(former_, place_of(instance.router(), instance.family()), &SavedRole::place);
     if (found == former_.end()) return;
     instance.former = *found;
     instance.former_verdict = found->verdict;
 }
 
 // Runs after the first configuration. Removes the leftovers of the former process that no master uses.
-void Engine::end_resuming() {
+void VrrpThread::end_resuming() {
     if (former_.empty()) return;
     bool has_routes = false, has_all_routes = true;
     for (const auto& former : std::exchange(former_, {})) {
         if (former.role.state != State::master) continue;
-        const auto heir = std::ranges::find_if(instances_, [&](const auto& entry) {
+        const auto successor = std::ranges::find_if(instances_, [&](const auto& entry) {
             return entry.second->state() == State::master && entry.second->former &&
                    entry.second->former->place == former.place;
         });
-        const bool is_master = heir != instances_.end();
+        const bool is_master = successor != instances_.end();
         if (!is_master && heartbeat() != nullptr) heartbeat()->end(former.key);
         has_routes = has_routes || former.routes != 0;
-        has_all_routes = has_all_routes && former.routes == (is_master ? heir->second->routes_id() : 0);
+        has_all_routes = has_all_routes && former.routes == (is_master ? successor->second->routes_id() : 0);
     }
     for (auto& [key, instance] : instances_)
         instance->former.reset();

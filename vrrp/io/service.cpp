@@ -25,7 +25,7 @@ struct VrrpService::Impl {
     VrrpServiceOptions options;
     io::Shared shared;
     Fd guard;  // taken by the one VrrpService of this network namespace
-    std::unique_ptr<io::Engine> engine;
+    std::unique_ptr<io::VrrpThread> engine;
     std::thread thread;
     std::map<std::string, std::uint32_t> ids;
     std::map<std::uint32_t, std::string> names;  // never shrinks: late events keep their name
@@ -84,7 +84,7 @@ Result<void> VrrpService::Impl::take_guard() {
 Result<void> VrrpService::start() {
     LVS_ASSERT(!impl_->running());
     if (auto taken = impl_->take_guard(); !taken) return taken;
-    impl_->engine = std::make_unique<io::Engine>(impl_->options, impl_->shared);
+    impl_->engine = std::make_unique<io::VrrpThread>(impl_->options, impl_->shared);
     if (auto opened = impl_->engine->open(); !opened) {
         impl_->engine.reset();
         impl_->guard = Fd();
@@ -113,8 +113,8 @@ void VrrpService::stop() {
     if (impl_->running()) impl_->end(Command::Kind::stop, snapshot());
 }
 
-void VrrpService::hand_over() {
-    if (impl_->running()) impl_->end(Command::Kind::hand_over, snapshot());
+void VrrpService::detach() {
+    if (impl_->running()) impl_->end(Command::Kind::detach, snapshot());
 }
 
 Result<void> VrrpService::apply(const model::Config& config, const std::set<std::string>& held,
@@ -153,7 +153,7 @@ void VrrpService::set_tracker(const std::string& tracker, bool good) {
     impl_->send(std::move(command));
 }
 
-void VrrpService::give_way() {
+void VrrpService::lower_priorities() {
     if (!impl_->running()) return;
     auto command = std::make_unique<Command>();
     command->kind = Command::Kind::unable;

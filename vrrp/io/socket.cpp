@@ -38,12 +38,12 @@ IpAddress from_in6(const in6_addr& address) {
     return IpAddress::from_bytes({address.s6_addr, 16});
 }
 
-void read_control(msghdr& message, Envelope& envelope) {
+void read_control(msghdr& message, IpHeader& ip_header) {
     for (auto* header = CMSG_FIRSTHDR(&message); header != nullptr; header = CMSG_NXTHDR(&message, header)) {
         if (header->cmsg_level != IPPROTO_IPV6) continue;
-        if (header->cmsg_type == IPV6_HOPLIMIT) envelope.ttl = static_cast<std::uint8_t>(control_value<int>(header));
+        if (header->cmsg_type == IPV6_HOPLIMIT) ip_header.ttl = static_cast<std::uint8_t>(control_value<int>(header));
         if (header->cmsg_type == IPV6_PKTINFO)
-            envelope.destination = from_in6(control_value<in6_pktinfo>(header).ipi6_addr);
+            ip_header.destination = from_in6(control_value<in6_pktinfo>(header).ipi6_addr);
     }
 }
 
@@ -154,13 +154,13 @@ bool AdvertSocket::receive(std::expected<Datagram, Discard>& out) {
     if (family_ == Family::ipv4) {
         const auto packet = split_ipv4(bytes);
         if (packet)
-            out = Datagram{packet->envelope, packet->message};
+            out = Datagram{packet->ip_header, packet->message};
         else
             out = std::unexpected(packet.error());
         return true;
     }
-    Datagram datagram{.envelope = {.source = from_in6(from.sin6_addr), .destination = {}, .ttl = 0}, .message = bytes};
-    read_control(header, datagram.envelope);
+    Datagram datagram{.ip_header = {.source = from_in6(from.sin6_addr), .destination = {}, .ttl = 0}, .message = bytes};
+    read_control(header, datagram.ip_header);
     out = datagram;
     return true;
 }

@@ -12,7 +12,7 @@ namespace lvs::vrrp::io {
 
 // A received packet; points into the socket's buffer until the next receive.
 struct Datagram {
-    Envelope envelope;
+    IpHeader ip_header;
     std::span<const std::uint8_t> message;
 };
 

@@ -30,9 +30,9 @@ bool lock_memory() {
 
 }  // namespace
 
-Engine::Engine(VrrpServiceOptions options, Shared& shared) : options_(options), shared_(shared) {}
+VrrpThread::VrrpThread(VrrpServiceOptions options, Shared& shared) : options_(options), shared_(shared) {}
 
-Result<void> Engine::open() {
+Result<void> VrrpThread::open() {
     epoll_ = Fd(::epoll_create1(EPOLL_CLOEXEC));
     if (!epoll_) return fail_errno(errno, "vrrp: epoll");
     if (auto done = links_.open(); !done) return done;
@@ -47,7 +47,7 @@ Result<void> Engine::open() {
     return {};
 }
 
-Result<void> Engine::clear_leftovers() {
+Result<void> VrrpThread::clear_leftovers() {
     if (auto done = addresses_.open(); !done) return done;
     std::vector<MarkedDevice> devices;
     for (const auto& [index, device] : links_.devices())
@@ -62,17 +62,17 @@ Result<void> Engine::clear_leftovers() {
     return clear_routes();
 }
 
-bool Engine::watch(int fd, void* who) {
+bool VrrpThread::watch(int fd, void* who) {
     epoll_event event{.events = EPOLLIN, .data = {.ptr = who}};
     return ::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, fd, &event) == 0;
 }
 
 // ---- the loop ---------------------------------------------------------------------------------------------
 
-void Engine::run() {
+void VrrpThread::run() {
     become_realtime();
     for (wait(); !quit_; wait()) {
-        if (reread_ && *reread_ <= look_at_clock()) on_links();
+        if (reread_ && *reread_ <= read_clock()) on_links();
         run_timers();
         run_trackers();
         announce();
@@ -81,7 +81,7 @@ void Engine::run() {
     on_results();
 }
 
-void Engine::become_realtime() {
+void VrrpThread::become_realtime() {
     ::prctl(PR_SET_TIMERSLACK, 1UL, 0UL, 0UL, 0UL);
     const auto report = [this](Trouble trouble, int error) {
         emit({.kind = Event::Kind::trouble, .time = boottime_now(), .trouble = trouble, .error = error});
@@ -100,7 +100,7 @@ void Engine::become_realtime() {
 
 // Call it between two steps, never within one. A step can call a machine several times (when a sync group changes
 // state), and time must not run backwards for any machine.
-Time Engine::look_at_clock() {
+Time VrrpThread::read_clock() {
     now_ = boottime_now();
     // No master has overslept unless a timer is two intervals late.
     if (const auto first = timers_.next(); first && now_ - *first > 2 * kMinInterval)
@@ -110,7 +110,7 @@ Time Engine::look_at_clock() {
 }
 
 // Sleeps until an event arrives or the next timer is due, and handles the events.
-void Engine::wait() {
+void VrrpThread::wait() {
     std::array<epoll_event, 64> events;
     timespec timeout{};
     const timespec* limit = nullptr;
@@ -125,12 +125,12 @@ void Engine::wait() {
     const int count = ::epoll_pwait2(epoll_.get(), events.data(), static_cast<int>(events.size()), limit, nullptr);
     ++wakeups_;
     for (int i = 0; i < count && !quit_; ++i) {
-        look_at_clock();
+        read_clock();
         dispatch(events[static_cast<std::size_t>(i)].data.ptr);
     }
 }
 
-void Engine::dispatch(void* who) {
+void VrrpThread::dispatch(void* who) {
     if (who == &shared_) return take_commands();
     if (who == &links_) return on_links();
     if (who == &routes_) return on_routes();
@@ -140,8 +140,8 @@ void Engine::dispatch(void* who) {
     if (known != ports_.end()) receive(*known->second);
 }
 
-void Engine::run_timers() {
-    const Time now = look_at_clock();
+void VrrpThread::run_timers() {
+    const Time now = read_clock();
     const auto first = timers_.next();
     if (!first || *first > now) return;
     const Duration late = now - *first;
@@ -157,12 +157,12 @@ void Engine::run_timers() {
     }
 }
 
-void Engine::after(Instance& instance) {
+void VrrpThread::after(Instance& instance) {
     if (const auto deadline = instance.deadline())
         timers_.set(instance.timer, *deadline);
     else
         timers_.clear(instance.timer);
-    instance.remember();
+    instance.save_role();
     const auto listed = std::find(announcing_.begin(), announcing_.end(), &instance);
     if (instance.announcing() && listed == announcing_.end()) announcing_.push_back(&instance);
     if (instance.router().group.empty() || moving_) return;
@@ -174,26 +174,26 @@ void Engine::after(Instance& instance) {
 }
 
 // Sends one batch of announcements for each router that has some pending. Adverts go out between the batches.
-void Engine::announce() {
+void VrrpThread::announce() {
     if (announcing_.empty()) return;
-    const Time now = look_at_clock();
+    const Time now = read_clock();
     std::erase_if(announcing_, [&](Instance* instance) {
         return !instance->announce(pacer(instance->index()), now, kAnnounceBudget);
     });
 }
 
-Pacer& Engine::pacer(int index) {
+Pacer& VrrpThread::pacer(int index) {
     return pacers_.try_emplace(index, options_.garp_rate, options_.garp_burst).first->second;
 }
 
-void Engine::set_garp_rate(std::uint32_t per_second, std::uint32_t burst) {
+void VrrpThread::set_garp_rate(std::uint32_t per_second, std::uint32_t burst) {
     if (per_second == options_.garp_rate && burst == options_.garp_burst) return;
     options_.garp_rate = per_second;
     options_.garp_burst = burst;
     pacers_.clear();
 }
 
-std::optional<Time> Engine::next_announcement() {
+std::optional<Time> VrrpThread::next_announcement() {
     std::optional<Time> next;
     for (const auto* instance : announcing_) {
         const auto at = std::max(pacer(instance->index()).ready_at(kAnnounceSlice), instance->announces_after());
@@ -205,13 +205,13 @@ std::optional<Time> Engine::next_announcement() {
 // ---- sync groups ------------------------------------------------------------------------------------------
 
 // Rebuilds the sync groups after a change of the configuration.
-void Engine::regroup() {
+void VrrpThread::regroup() {
     groups_.clear();
     for (auto& [key, instance] : instances_)
         if (!instance->router().group.empty()) groups_[instance->router().group].push_back(instance.get());
 }
 
-void Engine::move_group(std::vector<Instance*>& group) {
+void VrrpThread::move_group(std::vector<Instance*>& group) {
     members_.clear();
     for (const auto* instance : group)
         members_.push_back(instance->member());
@@ -228,12 +228,12 @@ void Engine::move_group(std::vector<Instance*>& group) {
 
 // ---- packets ----------------------------------------------------------------------------------------------
 
-void Engine::receive_all() {
+void VrrpThread::receive_all() {
     for (auto& [key, port] : ports_)
         receive(*port);
 }
 
-void Engine::receive(AdvertPort& port) {
+void VrrpThread::receive(AdvertPort& port) {
     std::expected<Datagram, Discard> packet;
     for (std::size_t n = 0; n < kReceiveBound && port.socket.receive(packet); ++n) {
         const auto count = [&](Discard why) { ++discarded_[static_cast<std::size_t>(why)]; };
@@ -244,22 +244,22 @@ void Engine::receive(AdvertPort& port) {
         const std::size_t vrid = packet->message.size() > 1 ? packet->message[1] : 0U;
         Instance* instance = port.by_vrid[vrid];
         if (instance != nullptr) {
-            packet->envelope.minimum_ttl = minimum_ttl(instance->policy(), packet->envelope.source);
-            packet->envelope.may_be_empty = instance->router().addresses.empty();
+            packet->ip_header.minimum_ttl = minimum_ttl(instance->policy(), packet->ip_header.source);
+            packet->ip_header.may_be_empty = instance->router().addresses.empty();
         }
-        const auto advert = parse(packet->envelope, packet->message);
+        const auto advert = parse(packet->ip_header, packet->message);
         if (instance == nullptr) {
             count(advert ? Discard::vrid : advert.error());
         } else if (!advert) {
-            instance->refuse(now_, advert.error(), packet->envelope.source);
+            instance->refuse(now_, advert.error(), packet->ip_header.source);
         } else {
-            instance->receive(now_, *advert, packet->envelope);
+            instance->receive(now_, *advert, packet->ip_header);
             after(*instance);
         }
     }
 }
 
-AdvertPort* Engine::join(Instance& instance, const Link& link, int& error) {
+AdvertPort* VrrpThread::join(Instance& instance, const Link& link, int& error) {
     auto& port = ports_[{link.index, instance.family()}];
     if (!port) {
         auto socket = AdvertSocket::open(instance.family(), link.index, link.name);
@@ -276,7 +276,7 @@ AdvertPort* Engine::join(Instance& instance, const Link& link, int& error) {
     return port.get();
 }
 
-void Engine::filter(AdvertPort& port) {
+void VrrpThread::filter(AdvertPort& port) {
     std::array<std::uint8_t, 255> vrids{};
     std::size_t count = 0;
     for (std::size_t vrid = 1; vrid < port.by_vrid.size(); ++vrid)
@@ -284,7 +284,7 @@ void Engine::filter(AdvertPort& port) {
     port.socket.only({vrids.data(), count});
 }
 
-void Engine::leave(Instance& instance, AdvertPort& port) {
+void VrrpThread::leave(Instance& instance, AdvertPort& port) {
     auto& place = port.by_vrid[instance.router().vrid.value()];
     if (place == &instance) place = nullptr;
     if (--port.users == 0)
@@ -293,17 +293,17 @@ void Engine::leave(Instance& instance, AdvertPort& port) {
         filter(port);
 }
 
-std::expected<std::size_t, int> Engine::send_frames(int index, std::span<const FrameSocket::Frame> frames) {
+std::expected<std::size_t, int> VrrpThread::send_frames(int index, std::span<const FrameSocket::Frame> frames) {
     return frames_.send(index, frames);
 }
 
-int Engine::send_frame(int index, std::span<const std::uint8_t> frame) {
+int VrrpThread::send_frame(int index, std::span<const std::uint8_t> frame) {
     return frames_.send_one(index, frame);
 }
 
 // ---- interfaces and addresses -----------------------------------------------------------------------------
 
-void Engine::on_links() {
+void VrrpThread::on_links() {
     const bool changed = links_.read();
     const Time now = now_;
     reread_ = links_.is_stale() ? std::optional(now + kReread) : std::nullopt;
@@ -335,7 +335,7 @@ void Engine::on_links() {
     links_.forget();
 }
 
-void Engine::on_routes() {
+void VrrpThread::on_routes() {
     const auto gone = routes_.read();
     const Time now = now_;
     for (auto& [key, instance] : instances_) {
@@ -345,7 +345,7 @@ void Engine::on_routes() {
     }
 }
 
-void Engine::on_results() {
+void VrrpThread::on_results() {
     addresses_.clear_wakeup();
     AddressResult result;
     while (addresses_.next(result)) {
@@ -358,21 +358,21 @@ void Engine::on_results() {
 
 // ---- commands ---------------------------------------------------------------------------------------------
 
-void Engine::take_commands() {
+void VrrpThread::take_commands() {
     shared_.commands_ready.clear();
     for (auto command = shared_.commands.take(); command; command = std::move(command->next)) {
-        look_at_clock();
+        read_clock();
         carry_out(*command);
     }
 }
 
-void Engine::carry_out(Command& command) {
+void VrrpThread::carry_out(Command& command) {
     const Time now = now_;
     switch (command.kind) {
         case Command::Kind::apply:
             return apply(command);
         case Command::Kind::tracker:
-            return hear(now, command.tracker, command.good);
+            return set_tracker(now, command.tracker, command.good);
         case Command::Kind::unable:
             is_unable_ = true;
             return retrack(now);
@@ -386,9 +386,9 @@ void Engine::carry_out(Command& command) {
             return set_garp_rate(command.rate, command.burst);
         case Command::Kind::snapshot:
             return command.answer.set_value(snapshot());
-        case Command::Kind::hand_over:
+        case Command::Kind::detach:
             for (auto& [key, instance] : instances_)
-                instance->hand_over(now);
+                instance->detach(now);
             quit_ = true;
             return;
         case Command::Kind::stop:
@@ -401,7 +401,7 @@ void Engine::carry_out(Command& command) {
     }
 }
 
-void Engine::apply(Command& command) {
+void VrrpThread::apply(Command& command) {
     const auto& routers = command.routers;
     groups_.clear();  // no group changes state while its members change
     take_trackers(now_, command.trackers, command.known);
@@ -417,12 +417,12 @@ void Engine::apply(Command& command) {
     for (auto& [name, group] : groups_)
         move_group(group);
     end_resuming();
-    remember_all();
+    save_roles();
 }
 
 // Stops the routers that the new configuration does not have, before new ones start: a VRID may have moved from one
 // router to another.
-void Engine::drop_missing(const std::vector<std::pair<std::uint32_t, Router>>& routers) {
+void VrrpThread::drop_missing(const std::vector<std::pair<std::uint32_t, Router>>& routers) {
     const auto still_there = [&](const Key& key) {
         return std::any_of(routers.begin(), routers.end(), [&](const auto& router) {
             return router.first == key.first && has_election(router.second, key.second);
@@ -439,7 +439,7 @@ void Engine::drop_missing(const std::vector<std::pair<std::uint32_t, Router>>& r
 }
 
 // Reserves the timer's memory now, so that setting the timer never allocates.
-void Engine::add_timer(Instance& instance) {
+void VrrpThread::add_timer(Instance& instance) {
     auto place = std::ranges::find(timer_owners_, nullptr);
     if (place == timer_owners_.end()) place = timer_owners_.insert(place, nullptr);
     *place = &instance;
@@ -448,19 +448,19 @@ void Engine::add_timer(Instance& instance) {
 }
 
 // Must precede the destruction of an instance.
-void Engine::retire(Instance& instance) {
+void VrrpThread::retire(Instance& instance) {
     instance.retire(now_);
     timers_.clear(instance.timer);
     timer_owners_[instance.timer] = nullptr;
     std::erase(announcing_, &instance);
 }
 
-void Engine::apply_one(std::uint32_t id, Family family, const Router& router, bool starts_held) {
+void VrrpThread::apply_one(std::uint32_t id, Family family, const Router& router, bool starts_held) {
     const Time now = now_;
     order_.emplace_back(id, family);
     auto& instance = instances_[{id, family}];
     const bool ran_before = instance && instance->running();
-    if (instance && instance->absorb(now, router)) {
+    if (instance && instance->reconfigure(now, router)) {
         instance->ran_before = ran_before;
         resolve(*instance);
         instance->update(now, links_.find(router.interface));  // it may name other interfaces now
@@ -473,12 +473,12 @@ void Engine::apply_one(std::uint32_t id, Family family, const Router& router, bo
     resolve(*instance);
     find_former(*instance);
     const auto first = add_handicap(*instance, verdict(*instance), instance->missing_device() != nullptr);
-    instance->prepare(now, first, options_.stands_in && instance->former ? instance->former->held : held);
+    instance->prepare(now, first, options_.is_interim && instance->former ? instance->former->held : held);
     instance->update(now, links_.find(router.interface));
     after(*instance);
 }
 
-void Engine::emit(RawEvent event) {
+void VrrpThread::emit(RawEvent event) {
     if (event.kind == Event::Kind::state) roles_changed_ = true;
     event.seq = ++seq_;
     event.owners_time = to_monotonic(event.time);
@@ -486,7 +486,7 @@ void Engine::emit(RawEvent event) {
     shared_.events_ready.notify();
 }
 
-Snapshot Engine::snapshot() const {
+Snapshot VrrpThread::snapshot() const {
     Snapshot result;
     for (const auto& key : order_)
         result.routers.push_back(instances_.at(key)->status());

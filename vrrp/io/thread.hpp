@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Private to lvs_vrrp_io: the VRRP thread's loop. The owner's thread creates the Engine and then communicates with it
+// Private to lvs_vrrp_io: the VRRP thread's loop. The owner's thread creates the VrrpThread and then communicates with it
 // only through Shared.
 #pragma once
 
@@ -26,7 +26,7 @@ struct Command {
         failover,
         garp_rate,
         snapshot,
-        hand_over,
+        detach,
         stop
     };
     Kind kind = Kind::stop;
@@ -38,7 +38,7 @@ struct Command {
     std::string tracker;                                    // tracker
     bool good = false;                                      // tracker
     std::uint32_t rate = 0, burst = 0;                      // garp_rate
-    std::promise<Snapshot> answer;  // snapshot
+    std::promise<Snapshot> answer;                          // snapshot
     std::unique_ptr<Command> next;
 };
 
@@ -51,9 +51,9 @@ struct Shared {
     std::atomic<std::uint64_t> events_lost = 0;
 };
 
-class Engine final : public Host {
+class VrrpThread final : public Host {
 public:
-    Engine(VrrpServiceOptions options, Shared& shared);
+    VrrpThread(VrrpServiceOptions options, Shared& shared);
     [[nodiscard]] Result<void> open();  // owner's thread, before run()
     void run();                         // until Command::stop
 
@@ -66,13 +66,13 @@ private:
     void post(AddressJob job) override { addresses_.post(std::move(job)); }
     [[nodiscard]] const Link* link(const std::string& name) const override { return links_.find(name); }
     std::expected<std::size_t, int> send_frames(int index, std::span<const FrameSocket::Frame> frames) override;
-    bool may_tell(Time now) override { return telling_.take(now, 1) == 1; }
+    bool may_emit(Time now) override { return event_limit_.take(now, 1) == 1; }
     int send_frame(int index, std::span<const std::uint8_t> frame) override;
     [[nodiscard]] model::Heartbeat* heartbeat() const override;
     [[nodiscard]] Result<void> clear_leftovers();
 
     void become_realtime();
-    Time look_at_clock();
+    Time read_clock();
     void wait();
     void dispatch(void* who);
     [[nodiscard]] bool watch(int fd, void* who);
@@ -106,7 +106,7 @@ private:
     };
     void take_trackers(Time now, std::vector<model::Tracker>& configs, const std::map<std::string, bool>& known);
     void resolve(Instance& instance) const;
-    void hear(Time now, const std::string& tracker, bool good);
+    void set_tracker(Time now, const std::string& tracker, bool good);
     [[nodiscard]] bool watch_interfaces(Time now);
     [[nodiscard]] bool watch_routers(Time now);
     [[nodiscard]] std::optional<Time> next_tracker() const;
@@ -120,7 +120,7 @@ private:
     // Restarts: resume.cpp
     void find_former(Instance& instance) const;
     void end_resuming();
-    void remember_all();
+    void save_roles();
 
     void after(Instance& instance);  // must follow every call into an instance
     [[nodiscard]] Snapshot snapshot() const;
@@ -141,11 +141,11 @@ private:
     std::vector<Instance*> announcing_;
     std::map<int, Pacer> pacers_;  // by interface
     std::map<std::string, std::vector<Instance*>> groups_;
-    std::vector<Member> members_;     // scratch
-    std::vector<Remembered> former_;  // until the first apply()
+    std::vector<Member> members_;    // scratch
+    std::vector<SavedRole> former_;  // until the first apply()
     std::vector<Watched> trackers_;
-    std::vector<Weighed> weighed_;  // scratch
-    bool roles_changed_ = false;    // since the router trackers were last updated
+    std::vector<WeightedHealth> weighted_;  // scratch
+    bool roles_changed_ = false;            // since the router trackers were last updated
     bool is_unable_ = false;
     bool moving_ = false;
     bool quit_ = false;
@@ -153,7 +153,7 @@ private:
     std::uint64_t seq_ = 0, wakeups_ = 0, overruns_ = 0, dumps_ = 0;
     std::optional<Time> reread_;  // when to retry reading the interfaces
     Lateness lateness_;
-    Pacer telling_{1, 16};  // limits the rate of events that other hosts or programs cause
+    Pacer event_limit_{1, 16};  // limits the rate of events that other hosts or programs cause
     std::array<std::uint64_t, kDiscards> discarded_{};
 };
 

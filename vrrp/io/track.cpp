@@ -28,7 +28,8 @@ bool watches_the_same(const model::Tracker& a, const model::Tracker& b) {
 
 // A tracker that watches the same thing as before keeps its health, even if its delays changed. A reload must not cause
 // a fault.
-void Engine::take_trackers(Time now, std::vector<model::Tracker>& configs, const std::map<std::string, bool>& known) {
+void VrrpThread::take_trackers(Time now, std::vector<model::Tracker>& configs,
+                               const std::map<std::string, bool>& known) {
     const auto before = std::exchange(trackers_, {});
     for (auto& config : configs) {
         const auto same =
@@ -41,14 +42,14 @@ void Engine::take_trackers(Time now, std::vector<model::Tracker>& configs, const
         else
             trackers_.push_back({std::move(config), Tracker(delays, same->tracker.health()), same->late});
         const auto first = known.find(trackers_.back().config.name);
-        if (same == before.end() && first != known.end()) (void)trackers_.back().tracker.hear(now, first->second);
+        if (same == before.end() && first != known.end()) (void)trackers_.back().tracker.update(now, first->second);
     }
-    weighed_.reserve(trackers_.size());
+    weighted_.reserve(trackers_.size());
     (void)watch_interfaces(now);
     if (former_.empty()) (void)watch_routers(now);  // after a restart, apply() does this when the routers have resumed
 }
 
-void Engine::resolve(Instance& instance) const {
+void VrrpThread::resolve(Instance& instance) const {
     instance.tracks.clear();
     for (const auto& track : instance.router().track) {
         const auto found = std::find_if(trackers_.begin(), trackers_.end(),
@@ -60,15 +61,15 @@ void Engine::resolve(Instance& instance) const {
 
 // ---- inputs to the trackers -------------------------------------------------------------------------------
 
-void Engine::hear(Time now, const std::string& tracker, bool good) {
+void VrrpThread::set_tracker(Time now, const std::string& tracker, bool good) {
     bool changed = false;
     for (auto& watched : trackers_)
         if (is_external(watched.config) && watched.config.name == tracker)
-            changed = watched.tracker.hear(now, good) || changed;
+            changed = watched.tracker.update(now, good) || changed;
     if (changed) retrack(now);
 }
 
-bool Engine::watch_interfaces(Time now) {
+bool VrrpThread::watch_interfaces(Time now) {
     bool changed = false;
     for (auto& watched : trackers_) {
         if (watched.config.kind != TrackerKind::interface) continue;
@@ -77,12 +78,12 @@ bool Engine::watch_interfaces(Time now) {
         const bool has_address =
             !address || (link != nullptr && std::any_of(link->addresses.begin(), link->addresses.end(),
                                                         [&](const auto& a) { return a.prefix.address == *address; }));
-        changed = watched.tracker.hear(now, link != nullptr && link->up && has_address) || changed;
+        changed = watched.tracker.update(now, link != nullptr && link->up && has_address) || changed;
     }
     return changed;
 }
 
-bool Engine::watch_routers(Time now) {
+bool VrrpThread::watch_routers(Time now) {
     bool changed = false;
     for (auto& watched : trackers_) {
         if (watched.config.kind != TrackerKind::router) continue;
@@ -92,22 +93,22 @@ bool Engine::watch_routers(Time now) {
             exists = true;
             is_master = is_master && instance->state() == State::master;
         }
-        changed = watched.tracker.hear(now, exists && is_master) || changed;
+        changed = watched.tracker.update(now, exists && is_master) || changed;
     }
     return changed;
 }
 
-std::optional<Time> Engine::next_tracker() const {
+std::optional<Time> VrrpThread::next_tracker() const {
     std::optional<Time> next;
     for (const auto& watched : trackers_)
         if (const auto due = watched.tracker.deadline()) next = next ? std::min(*next, *due) : *due;
     return next;
 }
 
-void Engine::run_trackers() {
+void VrrpThread::run_trackers() {
     const auto due = next_tracker();
     if (!due && !roles_changed_) return;
-    const Time now = look_at_clock();
+    const Time now = read_clock();
     bool changed = false;
     for (auto& watched : trackers_)
         changed = watched.tracker.advance(now) || changed;
@@ -119,32 +120,32 @@ void Engine::run_trackers() {
 
 // ---- effects on the routers -------------------------------------------------------------------------------
 
-Verdict Engine::verdict(Instance& instance) {
+Verdict VrrpThread::verdict(Instance& instance) {
     const auto is_silent = [this](const auto& track) {
         return trackers_[track.first].tracker.health() == Health::unknown;
     };
-    if (instance.former_verdict && (options_.stands_in || std::ranges::any_of(instance.tracks, is_silent)))
+    if (instance.former_verdict && (options_.is_interim || std::ranges::any_of(instance.tracks, is_silent)))
         return instance.own_verdict = *instance.former_verdict;
     instance.former_verdict.reset();
-    weighed_.clear();
+    weighted_.clear();
     for (const auto& [place, weight] : instance.tracks) {
         const auto& watched = trackers_[place];
         const auto health = watched.tracker.health();
         // A router that ran before the reload ignores a new tracker until its first report.
         if (health == Health::unknown && watched.late && instance.ran_before) continue;
-        weighed_.push_back({health, weight});
+        weighted_.push_back({health, weight});
     }
-    return instance.own_verdict = judge(weighed_);
+    return instance.own_verdict = evaluate(weighted_);
 }
 
 // Handicaps are not part of Instance::own_verdict, because the next process must not inherit them.
-Verdict Engine::add_handicap(const Instance& instance, const Verdict& verdict, bool lacks_device) const {
+Verdict VrrpThread::add_handicap(const Instance& instance, const Verdict& verdict, bool lacks_device) const {
     const auto priority = instance.router().priority;
     const bool is_handicapped = lacks_device || (is_unable_ && priority.value() != kOwner);
     return is_handicapped ? with_handicap(verdict, priority) : verdict;
 }
 
-void Engine::update_devices(Time now, Instance& instance) {
+void VrrpThread::update_devices(Time now, Instance& instance) {
     const auto* device = instance.missing_device();
     if (std::exchange(instance.lacked_device, device != nullptr) == (device != nullptr)) return;
     RawEvent event{.kind = Event::Kind::trouble,
@@ -158,7 +159,7 @@ void Engine::update_devices(Time now, Instance& instance) {
 
 // In a sync group the weights of all routers count for every member, so that all elections have the same result. A
 // handicap counts for every member, too. A fault applies to one router only; the group then steps down with it.
-void Engine::retrack(Time now) {
+void VrrpThread::retrack(Time now) {
     for (auto& [key, instance] : instances_) {
         update_devices(now, *instance);
         instance->next_verdict = verdict(*instance);
@@ -188,7 +189,7 @@ void Engine::retrack(Time now) {
 // ---- the operator -----------------------------------------------------------------------------------------
 
 // Applies the input to both families of the router and to all members of its sync group.
-void Engine::steer(Time now, std::uint32_t router, const Input& input) {
+void VrrpThread::steer(Time now, std::uint32_t router, const Input& input) {
     const auto is_meant = [&](const Instance& instance) { return instance.id() == router; };
     const auto moves_along = [&](const Instance& instance) {
         const auto group = groups_.find(instance.router().group);

@@ -33,7 +33,7 @@ Preference preference_of(const engine::ServiceStatus& status) {
         status.state != ServiceState::sorry && (rule == model::Announce::all      ? status.state == ServiceState::up
                                                 : rule == model::Announce::quorum ? status.has_quorum
                                                                                   : can_serve);
-    return is_full ? Preference::full : Preference::others_first;
+    return is_full ? Preference::full : Preference::low_preference;
 }
 
 bool has_results(const engine::ServiceStatus& status) {
@@ -95,30 +95,31 @@ bool adopts_connections(const model::Config& config) {
 
 Announcer::Announcer(asio::io_context& loop, Callbacks callbacks) : callbacks_(std::move(callbacks)), timer_(loop) {}
 
-void Announcer::look(const engine::Engine& engine, bool is_able) {
+void Announcer::reconcile(const engine::Engine& engine, bool is_able) {
     const auto& config = engine.config();
     const auto& wanted = config.announcing;
     if (table_ && table_ != wanted.table) leave_table();
     if (!wanted.table) return;
-    const auto changes = announcements_.look(monotonic_now(), wanted.hold_down, offers_of(engine.service_list()),
-                                             is_able ? Preference::full : Preference::others_first, departure_.cap());
+    const auto changes =
+        announcements_.update(monotonic_now(), wanted.hold_down, offers_of(engine.service_list()),
+                              is_able ? Preference::full : Preference::low_preference, withdrawal_.cap());
     apply(*wanted.table);
     for (const auto& change : changes)
-        callbacks_.tell(announced_event(change));
+        callbacks_.emit(announced_event(change));
     arm(config.global.reconcile_interval);
 }
 
 void Announcer::apply(std::uint32_t table) {
-    std::set<SignalRoute> routes;
+    std::set<ExportRoute> routes;
     for (const auto& [address, level] : announcements_.levels())
         if (level != Preference::withdrawn)
-            routes.insert({address, level == Preference::full ? kFullMetric : kOthersFirstMetric});
+            routes.insert({address, level == Preference::full ? kFullMetric : kLowPreferenceMetric});
     table_ = table;
-    const auto kept = keep_signal_routes(table, routes);
+    const auto kept = reconcile_export_routes(table, routes);
     auto trouble = kept ? "" : to_string(kept.error());
     if (trouble == trouble_) return;
     trouble_ = std::move(trouble);
-    callbacks_.tell(
+    callbacks_.emit(
         trouble_.empty()
             ? events::daemon_event(ev::announce_failed, Level::notice, "the routes to announce are right again")
             : events::daemon_event(ev::announce_failed, Level::error, trouble_ + ", trying again"));
@@ -134,21 +135,22 @@ void Announcer::leave_table() {
 // The timer also runs without a deadline, to repair routes that other programs have changed.
 void Announcer::arm(Duration interval) {
     const auto now = monotonic_now();
-    const auto due = std::min(
-        {announcements_.deadline().value_or(Time::max()), departure_.deadline().value_or(Time::max()), now + interval});
+    const auto due = std::min({announcements_.deadline().value_or(Time::max()),
+                               withdrawal_.deadline().value_or(Time::max()), now + interval});
     timer_.expires_after(std::max(Duration{}, due - now));
     timer_.async_wait([this](error_code error) {
         if (!error) callbacks_.on_due();
     });
 }
 
-void Announcer::leave(Duration patience) {
-    if (summary() == kNothingAnnounced) return departure_.leave_at_once();
-    departure_.leave(monotonic_now(), patience);
+void Announcer::leave(Duration timeout) {
+    if (summary() == kNothingAnnounced) return withdrawal_.leave_at_once();
+    withdrawal_.leave(monotonic_now(), timeout);
 }
 
-void Announcer::count_traffic(const engine::Engine& engine, const proxy::Proxy& proxy, ipvs::Reconciler& reconciler) {
-    if (departure_.deadline().value_or(Time::max()) > monotonic_now()) return;
+void Announcer::count_traffic(const engine::Engine& engine, const proxy::ProxyManager& proxy,
+                              ipvs::Reconciler& reconciler) {
+    if (withdrawal_.deadline().value_or(Time::max()) > monotonic_now()) return;
     std::uint64_t bytes = 0;
     std::set<ipvs::ServiceKey> keys;
     for (const auto* service : engine.service_list()) {
@@ -160,17 +162,17 @@ void Announcer::count_traffic(const engine::Engine& engine, const proxy::Proxy& 
     for (const auto& key : keys)
         if (const auto found = reconciler.table().find(key); found != reconciler.table().end())
             bytes += found->second.counters.in_bytes;
-    if (!keys.empty()) reconciler.look_at(std::move(keys));
-    departure_.on_traffic(monotonic_now(), bytes);
-    if (departure_.membership() == peers::Membership::left)
-        callbacks_.tell(
-            events::daemon_event(ev::announcement, Level::notice, "this director leaves: " + departure_.reason()));
+    if (!keys.empty()) reconciler.reconcile_services(std::move(keys));
+    withdrawal_.on_traffic(monotonic_now(), bytes);
+    if (withdrawal_.membership() == peers::Membership::left)
+        callbacks_.emit(
+            events::daemon_event(ev::announcement, Level::notice, "this director leaves: " + withdrawal_.reason()));
 }
 
 void Announcer::describe(const model::Config& config, state::Cluster& out) const {
     if (!config.announcing.table) return;
-    out.membership = to_string(table_ ? departure_.membership() : peers::Membership::starting);
-    out.membership_reason = departure_.reason();
+    out.membership = to_string(table_ ? withdrawal_.membership() : peers::Membership::starting);
+    out.membership_reason = withdrawal_.reason();
     out.announces = summary();
 }
 
@@ -179,7 +181,7 @@ void Announcer::stop(std::uint32_t table) {
     if (table_) leave_table();
 }
 
-void Announcer::hand_over() {
+void Announcer::detach() {
     timer_.cancel();
     table_.reset();
 }
@@ -193,9 +195,9 @@ std::map<std::string, std::string> Announcer::shown(const engine::Engine& engine
             const auto found = announcements_.levels().find(address);
             worst = std::min(worst, found == announcements_.levels().end() ? Preference::withdrawn : found->second);
         }
-        out.emplace(offer.service, !trouble_.empty()                   ? "not announced: " + trouble_
-                                   : worst == Preference::others_first ? "announced, others first"
-                                                                       : std::string(word_of(worst)));
+        out.emplace(offer.service, !trouble_.empty()                     ? "not announced: " + trouble_
+                                   : worst == Preference::low_preference ? "announced, others first"
+                                                                         : std::string(word_of(worst)));
     }
     return out;
 }

@@ -31,30 +31,30 @@ inline constexpr std::string_view kNothingAnnounced = "nothing";
 class Announcer {
 public:
     struct Callbacks {
-        std::function<void(events::Event)> tell;
-        std::function<void()> on_due;  // call look()
+        std::function<void(events::Event)> emit;
+        std::function<void()> on_due;  // call reconcile()
     };
     Announcer(asio::io_context& loop, Callbacks callbacks);
 
     // Call this when the servers, the configuration or `is_able` may have changed. A director that cannot balance
-    // traffic announces at most Preference::others_first.
-    void look(const engine::Engine& engine, bool is_able);
+    // traffic announces at most Preference::low_preference.
+    void reconcile(const engine::Engine& engine, bool is_able);
 
-    // See Departure. The next look() changes the routes.
-    void leave(Duration patience);
-    void join() { departure_.join(); }
-    // Counts the traffic of the announced services, if a departure asks for that now. Uses the kernel's counters that
+    // See GracefulWithdrawal. The next reconcile() changes the routes.
+    void leave(Duration timeout);
+    void join() { withdrawal_.join(); }
+    // Counts the traffic of the announced services, if a withdrawal asks for that now. Uses the kernel's counters that
     // the previous count requested, and requests new ones.
-    void count_traffic(const engine::Engine& engine, const proxy::Proxy& proxy, ipvs::Reconciler& reconciler);
-    // `none` until the first look() with a table.
+    void count_traffic(const engine::Engine& engine, const proxy::ProxyManager& proxy, ipvs::Reconciler& reconciler);
+    // `none` until the first reconcile() with a table.
     [[nodiscard]] peers::Membership membership() const {
-        return table_ ? departure_.membership() : peers::Membership::none;
+        return table_ ? withdrawal_.membership() : peers::Membership::none;
     }
 
     // The two ways to end. stop() withdraws everything, also the routes that the last lvsd has left in `table`, unless that
-    // is 0. hand_over() leaves the routes to the lease (warden_client.hpp).
+    // is 0. detach() leaves the routes to the lease (warden_client.hpp).
     void stop(std::uint32_t table);
-    void hand_over();
+    void detach();
 
     // By service: "announced", as the status shows it. Empty without a table.
     [[nodiscard]] std::map<std::string, std::string> shown(const engine::Engine& engine) const;
@@ -69,7 +69,7 @@ private:
     Callbacks callbacks_;
     asio::steady_timer timer_;
     Announcements announcements_;
-    Departure departure_;
+    GracefulWithdrawal withdrawal_;
     std::optional<std::uint32_t> table_;  // the routing table that holds our routes
     std::string trouble_;
 };

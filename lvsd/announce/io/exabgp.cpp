@@ -29,7 +29,7 @@ std::string exabgp_route(const IpAddress& address) {
 }
 
 Result<void> print_changes(std::uint32_t table, Metrics& told) {
-    const auto routes = read_signal_routes(table);
+    const auto routes = read_export_routes(table);
     if (!routes) return std::unexpected(routes.error());
     Metrics now;
     for (const auto& route : *routes)
@@ -39,7 +39,7 @@ Result<void> print_changes(std::uint32_t table, Metrics& told) {
     for (const auto& [address, metric] : now)
         if (const auto before = told.find(address); before == told.end() || before->second != metric)
             fmt::print("announce {}{}\n", exabgp_route(address),
-                       metric >= kOthersFirstMetric ? " community [65535:0]" : "");  // RFC 8326
+                       metric >= kLowPreferenceMetric ? " community [65535:0]" : "");  // RFC 8326
     told = std::move(now);
     if (std::fflush(stdout) != 0) return fail_errno(errno, "write to ExaBGP");
     return {};

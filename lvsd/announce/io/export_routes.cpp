@@ -17,7 +17,7 @@ namespace lvs::announce {
 namespace {
 
 struct Step {
-    SignalRoute route;
+    ExportRoute route;
     bool add = false;
 };
 
@@ -28,12 +28,12 @@ public:
 
     Result<void> open() { return netlink_.open({.strict = true}); }
 
-    Result<std::set<SignalRoute>> read() {
-        std::set<SignalRoute> out;
+    Result<std::set<ExportRoute>> read() {
+        std::set<ExportRoute> out;
         for (const auto family : {AF_INET, AF_INET6}) {
             rtmsg header{};
             header.rtm_family = static_cast<std::uint8_t>(family);
-            header.rtm_protocol = kSignalProtocol;
+            header.rtm_protocol = kExportProtocol;
             const auto request = start(RTM_GETROUTE, NLM_F_DUMP, header);
             const auto take = [this, &out](nlmsghdr& message) {
                 if (message.nlmsg_type == RTM_NEWROUTE) add(&message, out);
@@ -76,7 +76,7 @@ private:
         rtmsg header{};
         header.rtm_family = address.is_v4() ? AF_INET : AF_INET6;
         header.rtm_dst_len = address.max_prefix_length();
-        header.rtm_protocol = kSignalProtocol;
+        header.rtm_protocol = kExportProtocol;
         header.rtm_type = RTN_BLACKHOLE;
         auto out = start(step.add ? RTM_NEWROUTE : RTM_DELROUTE, step.add ? NLM_F_CREATE | NLM_F_EXCL : 0, header);
         nla_put(out.get(), RTA_DST, static_cast<int>(bytes.size()), bytes.data());
@@ -85,7 +85,7 @@ private:
     }
 
     // An older kernel lists the routes of all tables.
-    void add(nlmsghdr* message, std::set<SignalRoute>& found) const {
+    void add(nlmsghdr* message, std::set<ExportRoute>& found) const {
         std::array<nlattr*, RTA_MAX + 1> attributes{};
         if (nlmsg_parse(message, sizeof(rtmsg), attributes.data(), RTA_MAX, nullptr) < 0) return;
         const auto* route = static_cast<const rtmsg*>(nlmsg_data(message));
@@ -93,7 +93,7 @@ private:
         const auto* table = attributes[RTA_TABLE];
         const auto* metric = attributes[RTA_PRIORITY];
         const int size = route->rtm_family == AF_INET ? 4 : 16;
-        if (route->rtm_protocol != kSignalProtocol || table == nullptr || nla_get_u32(table) != table_ ||
+        if (route->rtm_protocol != kExportProtocol || table == nullptr || nla_get_u32(table) != table_ ||
             to == nullptr || nla_len(to) != size || route->rtm_dst_len != size * 8)
             return;
         found.insert({IpAddress::from_bytes({static_cast<const std::uint8_t*>(nla_data(to)), std::size_t(size)}),
@@ -106,13 +106,13 @@ private:
 
 }  // namespace
 
-Result<std::set<SignalRoute>> read_signal_routes(std::uint32_t table) {
+Result<std::set<ExportRoute>> read_export_routes(std::uint32_t table) {
     RouteSocket socket(table);
     if (auto open = socket.open(); !open) return std::unexpected(open.error());
     return socket.read();
 }
 
-Result<void> keep_signal_routes(std::uint32_t table, const std::set<SignalRoute>& desired) {
+Result<void> reconcile_export_routes(std::uint32_t table, const std::set<ExportRoute>& desired) {
     RouteSocket socket(table);
     if (auto open = socket.open(); !open) return open;
     const auto present = socket.read();

@@ -12,23 +12,23 @@
 
 namespace lvs::announce {
 
-inline constexpr std::uint8_t kSignalProtocol = 0x6d;  // 109; the routes of virtual routers have 108
+inline constexpr std::uint8_t kExportProtocol = 0x6d;  // 109; the routes of virtual routers have 108
 
 // Routing daemons prefer the lower one.
-inline constexpr std::uint32_t kFullMetric = 100, kOthersFirstMetric = 1000;
+inline constexpr std::uint32_t kFullMetric = 100, kLowPreferenceMetric = 1000;
 
-struct SignalRoute {  // to one address; a blackhole, because it leads nowhere
+struct ExportRoute {  // to one address; a blackhole, because it leads nowhere
     IpAddress address;
     std::uint32_t metric = 0;
-    friend auto operator<=>(const SignalRoute&, const SignalRoute&) = default;
+    friend auto operator<=>(const ExportRoute&, const ExportRoute&) = default;
 };
 
-[[nodiscard]] Result<std::set<SignalRoute>> read_signal_routes(std::uint32_t table);  // needs no privileges
+[[nodiscard]] Result<std::set<ExportRoute>> read_export_routes(std::uint32_t table);  // needs no privileges
 
 // Makes our routes in `table` equal to `desired`, and reads them back to verify. Returns an error if they still differ.
 //
 // If the metric of an address changes, the old route is removed before the new one is added: FRR 8.4 would drop both in the
 // other order. The kernel gets both in one message, so a routing daemon learns of both at once and withdraws nothing.
-[[nodiscard]] Result<void> keep_signal_routes(std::uint32_t table, const std::set<SignalRoute>& desired);
+[[nodiscard]] Result<void> reconcile_export_routes(std::uint32_t table, const std::set<ExportRoute>& desired);
 
 }  // namespace lvs::announce

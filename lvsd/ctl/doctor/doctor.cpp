@@ -26,8 +26,8 @@ public:
                 "systemctl start lvsd; journalctl -u lvsd -n 20");
             return std::move(out_);
         }
-        for (const auto& concern : facts_.now->daemon.concerns)
-            if (!is_told(concern)) out_.push_back(concern);
+        for (const auto& alert : facts_.now->daemon.alerts)
+            if (!is_reported(alert)) out_.push_back(alert);
         for (const auto& router : facts_.now->routers)
             for (const auto& instance : router.instances) {
                 const auto name = fmt::format("virtual router {} ({})", router.name, to_string(instance.family));
@@ -64,13 +64,13 @@ private:
                                         : warning.command);
     }
 
-    [[nodiscard]] bool is_told(const Concern& concern) const {
-        const auto& kind = concern.kind;
+    [[nodiscard]] bool is_reported(const Alert& alert) const {
+        const auto& kind = alert.kind;
         return (kind == "config-invalid" && !facts_.file.errors.empty()) ||
                (kind == "address-unheld" && is_warned("no virtual router and no interface has")) ||
                (kind == "two-masters" && is_warned("drops adverts of other directors")) ||
-               (kind == "unable" && concern.evidence.contains("forward") && is_warned("this service uses NAT")) ||
-               (kind == "router-waiting" && concern.evidence.ends_with("does not exist") &&
+               (kind == "unable" && alert.evidence.contains("forward") && is_warned("this service uses NAT")) ||
+               (kind == "router-waiting" && alert.evidence.ends_with("does not exist") &&
                 is_warned("has no interface"));
     }
 
@@ -160,7 +160,7 @@ std::string findings_text(const std::vector<Finding>& findings, const View& view
     for (std::size_t i = 0; i < findings.size(); ++i) {
         const auto& finding = findings[i];
         if (i != 0) out.emplace_back();
-        wrap(out, {finding.what, Tone::bold}, view.width, fmt::format("{}. ", i + 1), 3);
+        wrap(out, {finding.what, Style::bold}, view.width, fmt::format("{}. ", i + 1), 3);
         if (finding.since != WallTime{})
             wrap(out, {short_span(view.now - finding.since) + " ago"}, view.width, "   when:     ", 13);
         wrap(out, {finding.evidence}, view.width, "   evidence: ", 13);

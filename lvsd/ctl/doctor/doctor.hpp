@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // lvsctl doctor: lists the faults of this director, each with its evidence and a command that fixes it. It covers the
-// symptoms in etc/doc/troubleshooting.md, using the concerns in the state, a check of the machine, and a comparison of
+// symptoms in etc/doc/troubleshooting.md, using the alerts in the state, a check of the machine, and a comparison of
 // two snapshots. Pure; doctor_command.cpp gathers the facts. Private to lvs_ctl.
 #pragma once
 
@@ -14,9 +14,9 @@
 
 namespace lvs::ctl {
 
-using Finding = state::Concern;
+using Finding = state::Alert;
 
-struct CheckedFile {  // as `lvsd --check --json` judges it
+struct CheckedFile {  // as `lvsd --check --json` evaluates it
     struct Remark {
         std::string message, place, command;
     };

@@ -48,14 +48,14 @@ public:
 
     int run(const Context& context) override {
         Facts facts;
-        facts.earlier = look(context, facts.unreachable);
+        facts.earlier = read_snapshot(context, facts.unreachable);
         const auto began = std::chrono::steady_clock::now();
         if (path_.empty()) path_ = facts.earlier ? facts.earlier->daemon.config.path : "/etc/lvsd/lvsd.toml";
         facts.file.path = path_;
         if (!check_file(facts.file)) return kFailed;
         if (facts.earlier) {
             std::this_thread::sleep_until(began + kBetweenLooks);
-            facts.now = look(context, facts.unreachable);
+            facts.now = read_snapshot(context, facts.unreachable);
             if (auto events = past_events(context.source, kEvents)) facts.events = std::move(*events);
         }
         const auto findings = diagnose(facts);
@@ -66,7 +66,7 @@ public:
     }
 
 private:
-    static std::optional<state::Snapshot> look(const Context& context, std::string& why) {
+    static std::optional<state::Snapshot> read_snapshot(const Context& context, std::string& why) {
         const auto text = fetch_description(context.source);
         auto snapshot = text ? state::parse_json(*text) : std::unexpected(text.error());
         if (snapshot) return std::move(*snapshot);

@@ -49,7 +49,7 @@ void Top::on_answer(Result<state::Overview> answer) {
 }
 
 void Top::on_done(const Result<std::string>& answer) {
-    if (!answer) note_ = {"refused: " + answer.error().context, Tone::bad};
+    if (!answer) note_ = {"refused: " + answer.error().context, Style::bad};
 }
 
 // ---- keys -------------------------------------------------------------------------------------------------
@@ -61,12 +61,12 @@ void Top::move(std::ptrdiff_t by) {
     first = std::clamp(first, at - std::min(at, page() - 1), at);
 }
 
-std::optional<Question> Top::on_key(int key) {
+std::optional<MethodCall> Top::on_key(int key) {
     note_ = {};
     if (const auto order = std::exchange(pending_, {})) {
         if (key != 'y') return std::nullopt;
-        note_ = {fmt::format("done: {} {}", order->action, order->server), Tone::good};
-        return Question{
+        note_ = {fmt::format("done: {} {}", order->action, order->server), Style::good};
+        return MethodCall{
             "OverrideServer",
             {order->server, order->action, 0U, std::uint64_t{0}, std::uint64_t{0}, std::string("by lvsctl top")}};
     }
@@ -119,17 +119,17 @@ void Top::on_service_key(int key) {
 // ---- the screen -------------------------------------------------------------------------------------------
 
 std::vector<Cell> Top::head(state::WallTime now) const {
-    Cell who{role_text(shown_), Tone::bold}, needs{"No alerts.", Tone::good};
+    Cell who{role_text(shown_), Style::bold}, needs{"No alerts.", Style::good};
     for (const auto& peer : shown_.cluster.peers)
         who.text += "; " + peer_cell(peer, now).text;
-    if (const auto& concerns = shown_.daemon.concerns; !concerns.empty()) {
-        needs = concern_cell(concerns.front(), now);
-        if (concerns.size() > 1) needs.text = fmt::format("1 of {}: {}", concerns.size(), needs.text);
+    if (const auto& alerts = shown_.daemon.alerts; !alerts.empty()) {
+        needs = alert_cell(alerts.front(), now);
+        if (alerts.size() > 1) needs.text = fmt::format("1 of {}: {}", alerts.size(), needs.text);
     }
     Cell what{totals_text(shown_.daemon.totals)};
     if (!filter_.empty()) what.text += fmt::format("; {} match {}", shown_.matching, filter_);
-    if (!service_.empty()) what = {service_ + " is no longer in the configuration", Tone::warn};
-    if (const auto* service = opened()) what = {service_text(*service, now), tone_of(service->state)};
+    if (!service_.empty()) what = {service_ + " is no longer in the configuration", Style::warn};
+    if (const auto* service = opened()) what = {service_text(*service, now), style_of(service->state)};
     return {who, needs, {traffic_text(shown_.daemon, now)}, what};
 }
 
@@ -149,7 +149,7 @@ Table Top::table(state::WallTime now) const {
                {"LAST MINUTE"}},
               {"ADDRESS", "OUT", "IN"});
     for (const auto& service : shown_.services)
-        out.add({{service.name, Tone::bold},
+        out.add({{service.name, Style::bold},
                  {match_text(service)},
                  state_cell(service.state),
                  {fmt::format("{}/{}", service.servers_up, service.servers_total)},
@@ -157,21 +157,21 @@ Table Top::table(state::WallTime now) const {
                  number_cell(service.traffic.connection_rate),
                  {rate_text(service.traffic.in_byte_rate)},
                  {rate_text(service.traffic.out_byte_rate)},
-                 {curve_text(service.recent_rates, is_utf8_), Tone::good}});
+                 {curve_text(service.recent_rates, is_utf8_), Style::good}});
     return out;
 }
 
 Cell Top::foot() const {
-    if (pending_) return {fmt::format("{} {}? y/n", pending_->action, pending_->server), Tone::bad};
-    if (is_typing_) return {"filter by name or address: " + filter_, Tone::bold};
+    if (pending_) return {fmt::format("{} {}? y/n", pending_->action, pending_->server), Style::bad};
+    if (is_typing_) return {"filter by name or address: " + filter_, Style::bold};
     if (!note_.text.empty()) return note_;
-    if (!service_.empty()) return {"arrows select   d drain   e enable   Esc back   q quit", Tone::dim};
+    if (!service_.empty()) return {"arrows select   d drain   e enable   Esc back   q quit", Style::dim};
     return {fmt::format("arrows select   Enter open   / filter   s sort (by {})   q quit", to_string(order_)),
-            Tone::dim};
+            Style::dim};
 }
 
 Top::Screen Top::screen(state::WallTime now) const {
-    const auto line_of = [this](const Cell& cell) { return Line{{shorten(printable(cell.text), width_), cell.tone}}; };
+    const auto line_of = [this](const Cell& cell) { return Line{{shorten(printable(cell.text), width_), cell.style}}; };
     Screen out;
     for (const auto& cell : head(now))
         out.lines.push_back(line_of(cell));
@@ -179,10 +179,10 @@ Top::Screen Top::screen(state::WallTime now) const {
     if (!failure_.empty()) {
         for (auto& line : out.lines)
             for (auto& piece : line)
-                piece.tone = Tone::dim;
+                piece.style = Style::dim;
         out.lines[1] =
             line_of({fmt::format("lvsd does not answer, this is {} old: {}", short_span(now - shown_.taken), failure_),
-                     Tone::bad});
+                     Style::bad});
     }
     if (rows() != 0) out.selected = kHeadLines + 1 + cursor_.at - cursor_.first;
     out.lines.resize(std::max<std::size_t>(height_, 1) - 1);

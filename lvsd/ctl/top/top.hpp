@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsctl top: turns key presses and lvsd's answers into screen contents and orders. Pure; top_command.cpp drives the
+// lvsctl top: turns key presses and lvsd's answers into screen contents and commands. Pure; top_command.cpp drives the
 // terminal. Private to lvs_ctl.
 //
 // lvsd selects and sorts the services, and sends only those that fit on the screen. If it does not answer, the last
@@ -25,8 +25,8 @@ public:
     // Ask lvsd for this every second, and whenever it has changed.
     [[nodiscard]] state::Selection selection() const;
     void on_answer(Result<state::Overview> answer);
-    // Returns an order that the operator has confirmed. on_done() gets lvsd's answer to it.
-    [[nodiscard]] std::optional<Question> on_key(int key);
+    // Returns a command that the operator has confirmed. on_done() gets lvsd's answer to it.
+    [[nodiscard]] std::optional<MethodCall> on_key(int key);
     void on_done(const Result<std::string>& answer);
     [[nodiscard]] bool has_ended() const { return has_ended_; }
 
@@ -40,7 +40,7 @@ private:
     struct Cursor {
         std::size_t first = 0, at = 0;  // row indexes: the first visible row, and the selected row
     };
-    struct Pending {  // an order; it names its server, so rows may move while the operator reads the question
+    struct Pending {  // a command; it names its server, so rows may move while the operator reads the question
         std::string action, server;
     };
 
@@ -65,7 +65,7 @@ private:
     std::string service_;  // the open service; empty: the list is shown
     Cursor cursor_, list_cursor_;
     std::optional<Pending> pending_;
-    Cell note_;  // the result of the last order, until the next key
+    Cell note_;  // the result of the last command, until the next key
 };
 
 }  // namespace lvs::ctl

@@ -18,9 +18,9 @@
 namespace lvs::ctl {
 namespace {
 
-int attributes_of(Tone tone) {
-    const auto weight = tone == Tone::dim ? A_DIM : tone == Tone::bold || tone == Tone::bad ? A_BOLD : A_NORMAL;
-    return static_cast<int>(weight) | (tone < Tone::dim ? COLOR_PAIR(static_cast<int>(tone)) : 0);
+int attributes_of(Style style) {
+    const auto weight = style == Style::dim ? A_DIM : style == Style::bold || style == Style::bad ? A_BOLD : A_NORMAL;
+    return static_cast<int>(weight) | (style < Style::dim ? COLOR_PAIR(static_cast<int>(style)) : 0);
 }
 
 void prepare_terminal(bool color) {
@@ -30,9 +30,9 @@ void prepare_terminal(bool color) {
     keypad(stdscr, true);
     set_escdelay(100);  // milliseconds
     if (!color || start_color() != OK || use_default_colors() != OK) return;
-    init_pair(static_cast<short>(Tone::good), COLOR_GREEN, -1);
-    init_pair(static_cast<short>(Tone::warn), COLOR_YELLOW, -1);
-    init_pair(static_cast<short>(Tone::bad), COLOR_RED, -1);
+    init_pair(static_cast<short>(Style::good), COLOR_GREEN, -1);
+    init_pair(static_cast<short>(Style::warn), COLOR_YELLOW, -1);
+    init_pair(static_cast<short>(Style::bad), COLOR_RED, -1);
 }
 
 void draw(const Top::Screen& screen) {
@@ -40,7 +40,7 @@ void draw(const Top::Screen& screen) {
     for (std::size_t row = 0; row < screen.lines.size(); ++row) {
         wmove(stdscr, static_cast<int>(row), 0);
         for (const auto& piece : screen.lines[row]) {
-            wattrset(stdscr, row == screen.selected ? static_cast<int>(A_REVERSE) : attributes_of(piece.tone));
+            wattrset(stdscr, row == screen.selected ? static_cast<int>(A_REVERSE) : attributes_of(piece.style));
             waddstr(stdscr, piece.text.c_str());
         }
     }
@@ -65,13 +65,13 @@ bool has_hung_up() {
 void run_top(Top& top, const Source& source) {
     using std::chrono::steady_clock;
     constexpr auto kEvery = std::chrono::seconds(1);
-    constexpr std::uint64_t kPatienceUs = 2'000'000;
+    constexpr std::uint64_t kTimeoutUs = 2'000'000;
     auto asked = top.selection();
     auto due = steady_clock::now() + kEvery;
     while (!top.has_ended() && !has_hung_up()) {
         while (top.selection() != asked || steady_clock::now() >= due) {
             asked = top.selection();
-            top.on_answer(fetch_overview(source, asked, kPatienceUs));
+            top.on_answer(fetch_overview(source, asked, kTimeoutUs));
             due = steady_clock::now() + kEvery;
         }
         draw(top.screen(view_of_terminal().now));
@@ -111,7 +111,7 @@ public:
         if (first) run_top(top, context.source);
         endwin();
         delscreen(terminal);
-        return first ? kDone : complain(first.error());
+        return first ? kDone : report_error(first.error());
     }
 };
 

@@ -41,7 +41,7 @@ bool give_up_root() {
 
 }  // namespace
 
-Result<void> capture(const IpAddress& address, Duration time, const std::function<void(const Sighting&)>& each) {
+Result<void> capture(const IpAddress& address, Duration time, const std::function<void(const CapturedPacket&)>& each) {
     using std::chrono::steady_clock;
     const Fd socket(::socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, htons(ETH_P_ALL)));
     auto filter = filter_for(address);

@@ -51,21 +51,21 @@ bool is_at(const Endpoint& end, const Endpoint& wanted) {
 
 }  // namespace
 
-bool Journey::is_client(const Endpoint& end) const {
+bool PacketTrace::is_client(const Endpoint& end) const {
     return is_at(end, {client_.address, client_.port.value_or(0)});
 }
 
 // A firewall mark is not in the packet.
-bool Journey::is_service(const Endpoint& end) const {
+bool PacketTrace::is_service(const Endpoint& end) const {
     return !service_.address || is_at(end, *service_.address);
 }
 
-bool Journey::is_server(const Endpoint& end) const {
+bool PacketTrace::is_server(const Endpoint& end) const {
     return std::ranges::any_of(service_.servers, [&end](const auto& server) { return is_at(end, server.address); });
 }
 
-void Journey::add(const Sighting& sighting) {
-    const auto outer = read_headers(sighting.bytes);
+void PacketTrace::add(const CapturedPacket& captured) {
+    const auto outer = read_headers(captured.bytes);
     if (!outer) return;
     const bool is_tunnel = outer->from.address != client_.address && outer->to.address != client_.address;
     const auto packet = is_tunnel ? read_inner(*outer) : outer;
@@ -75,33 +75,33 @@ void Journey::add(const Sighting& sighting) {
     if (word == "?" || (service_.address && word != service_.protocol)) return;
     const unsigned flags = protocol == IPPROTO_TCP && payload.size() > 13 ? payload[13] : 0;
     const auto count = [&](Leg leg, const std::string& words) {
-        ++counts_[{leg, words + " on " + sighting.interface}];
+        ++counts_[{leg, words + " on " + captured.interface}];
     };
-    if (is_client(from) && sighting.is_leaving) balanced_.insert(from.port);
-    if (is_client(from) && !sighting.is_leaving && is_service(to)) {
+    if (is_client(from) && captured.is_leaving) balanced_.insert(from.port);
+    if (is_client(from) && !captured.is_leaving && is_service(to)) {
         count(Leg::from_client, "came from the client");
         has_opened_ |= (flags & TH_SYN) != 0;
         has_gone_on_ |= (flags & (TH_SYN | TH_RST | TH_ACK)) == TH_ACK;
-    } else if (is_client(from) && sighting.is_leaving && is_server(to)) {
+    } else if (is_client(from) && captured.is_leaving && is_server(to)) {
         count(Leg::to_server, "went to server " + to_string(to));
         is_nat_ = true;
-    } else if (is_client(from) && sighting.is_leaving && is_service(to)) {
+    } else if (is_client(from) && captured.is_leaving && is_service(to)) {
         count(Leg::to_server, is_tunnel ? "went into the tunnel to " + to_string(outer->to.address)
                                         : "went to a server by direct routing");
-    } else if (is_client(to) && !sighting.is_leaving && is_server(from)) {
+    } else if (is_client(to) && !captured.is_leaving && is_server(from)) {
         count(Leg::from_server, "came from server " + to_string(from));
-    } else if (is_client(to) && sighting.is_leaving &&
+    } else if (is_client(to) && captured.is_leaving &&
                (service_.address ? is_service(from) : balanced_.contains(to.port))) {
         count(Leg::to_client, "went to the client");
         was_reset_ |= (flags & TH_RST) != 0;
     }
 }
 
-bool Journey::has(Leg leg) const {
+bool PacketTrace::has(Leg leg) const {
     return std::ranges::any_of(counts_, [leg](const auto& each) { return each.first.first == leg; });
 }
 
-std::string Journey::verdict() const {
+std::string PacketTrace::verdict() const {
     if (!has(Leg::from_client))
         return "No packet of this client came here. It sent none, or they go to another host: see lvsctl status on "
                "both directors.";
@@ -124,15 +124,15 @@ std::string Journey::verdict() const {
     return "The packets go to the server, which answers the client directly.";
 }
 
-std::string Journey::text(const View& view) const {
+std::string PacketTrace::text(const View& view) const {
     Lines out;
     for (const auto& [leg, count] : counts_)
         wrap(out, {leg.second}, view.width, fmt::format("{:>7} ", count), 8);
-    wrap(out, {verdict(), Tone::bold}, view.width, "", 0);
+    wrap(out, {verdict(), Style::bold}, view.width, "", 0);
     return to_text(out, view.color);
 }
 
-std::string Journey::json() const {
+std::string PacketTrace::json() const {
     std::string legs;
     for (const auto& [leg, count] : counts_)
         legs += fmt::format("{}{{\"what\":{},\"packets\":{}}}", legs.empty() ? "" : ",", state::json_text(leg.second),

@@ -13,17 +13,17 @@
 
 namespace lvs::ctl {
 
-struct Sighting {
+struct CapturedPacket {
     bool is_leaving = false;
     std::string interface;
     std::span<const std::uint8_t> bytes;  // from the IP header on; can be cut anywhere
 };
 
 // Pure.
-class Journey {
+class PacketTrace {
 public:
-    Journey(Client client, state::Service service) : client_(client), service_(std::move(service)) {}
-    void add(const Sighting& sighting);
+    PacketTrace(Client client, state::Service service) : client_(client), service_(std::move(service)) {}
+    void add(const CapturedPacket& captured);
     [[nodiscard]] std::string verdict() const;
     [[nodiscard]] std::string text(const View& view) const;
     [[nodiscard]] std::string json() const;
@@ -46,6 +46,6 @@ private:
 // For the duration `time`, calls `each` with the headers of every packet that contains `address`. Needs CAP_NET_RAW to
 // start, and drops root permanently before it reads a packet. In capture.cpp.
 [[nodiscard]] Result<void> capture(const IpAddress& address, Duration time,
-                                   const std::function<void(const Sighting&)>& each);
+                                   const std::function<void(const CapturedPacket&)>& each);
 
 }  // namespace lvs::ctl

@@ -300,7 +300,7 @@ std::optional<Url> parse_url(std::string_view text) {
     text.remove_prefix(text.find('/') + 2);
     text = text.substr(0, text.find_first_of("?#"));
     const auto authority = text.substr(0, text.find('/')), path = text.substr(authority.size());
-    const auto host = plain_host(authority);
+    const auto host = normalise_host(authority);
     const bool has_port = authority.contains(':') && !authority.ends_with(']');
     const auto port = parse_number(has_port ? authority.substr(authority.rfind(':') + 1) : is_encrypted ? "443" : "80");
     if (!host || host->empty() || !port || *port > 0xffff) return std::nullopt;
@@ -312,7 +312,7 @@ Traced trace(const Url& url, const Service& service) {
     for (const auto& route : service.routes)
         matches.push_back({route.host, route.path});
     Traced out;
-    const auto found = proxy::Router(matches).find(url.host, url.path);
+    const auto found = proxy::RouteTable(matches).find(url.host, url.path);
     if (!found) {
         out.why = service.routes.at(0).action == "tls" ? "No route matches: the client gets a TLS alert."
                                                        : "No route matches: the response is 404.";

@@ -80,12 +80,12 @@ private:
     }
 
     int follow(const Context& context, const Client& client, const state::Service& service) const {
-        Journey journey(client, service);
+        PacketTrace packet_trace(client, service);
         fmt::print(stderr, "Watching the packets of {} for {} s. Let it try {} now.\n", client_, seconds_,
                    printable(service.name));
         const auto done = capture(client.address, std::chrono::seconds(seconds_),
-                                  [&journey](const Sighting& each) { journey.add(each); });
-        if (done) return print(context.json ? journey.json() : journey.text(view_of_terminal()));
+                                  [&packet_trace](const CapturedPacket& each) { packet_trace.add(each); });
+        if (done) return print(context.json ? packet_trace.json() : packet_trace.text(view_of_terminal()));
         fmt::print(stderr, "lvsctl: cannot {}; run this as root\n", to_string(done.error()));
         return kFailed;
     }

@@ -139,10 +139,10 @@ struct Wire<std::vector<state::RouterTracker>> {
     }
 };
 template <>
-struct Wire<std::vector<state::Concern>> {
+struct Wire<std::vector<state::Alert>> {
     static constexpr const char* signature = "a(sbtsss)";
-    static int append(sd_bus_message* m, const std::vector<state::Concern>& v) {
-        return append_array(m, "(sbtsss)", v, [m](const state::Concern& c) {
+    static int append(sd_bus_message* m, const std::vector<state::Alert>& v) {
+        return append_array(m, "(sbtsss)", v, [m](const state::Alert& c) {
             return sd_bus_message_append(m, "(sbtsss)", c.kind.c_str(), static_cast<int>(c.is_urgent),
                                          microseconds(c.since.time_since_epoch()), state::to_utf8(c.what).c_str(),
                                          state::to_utf8(c.evidence).c_str(), state::to_utf8(c.command).c_str());

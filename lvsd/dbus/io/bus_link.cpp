@@ -42,7 +42,7 @@ Result<void> BusLink::connect() {
     int r = sd_bus_add_filter(raw, nullptr, on_name_signal, this);
     if (r >= 0) r = sd_bus_request_name_async(raw, nullptr, kBusName, SD_BUS_NAME_QUEUE, on_name_reply, this);
     if (r < 0) return fail_errno(-r, "ask for the bus name");
-    link_ = std::make_shared<Link>(loop_, shown_, Link::Role::bus, std::move(bus), std::move(socket), Fd(),
+    link_ = std::make_shared<Link>(loop_, published_, Link::Role::bus, std::move(bus), std::move(socket), Fd(),
                                    [this](const std::string& why) { on_lost(why); });
     return link_->start();
 }

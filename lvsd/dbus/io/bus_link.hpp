@@ -9,7 +9,7 @@ namespace lvs::dbus {
 
 class BusLink {
 public:
-    BusLink(asio::io_context& loop, Shown& shown) : loop_(loop), shown_(shown), retry_(loop) {}
+    BusLink(asio::io_context& loop, Published& published) : loop_(loop), published_(published), retry_(loop) {}
     ~BusLink() { stop(); }
     BusLink(const BusLink&) = delete;
     BusLink& operator=(const BusLink&) = delete;
@@ -31,7 +31,7 @@ private:
     static int on_name_signal(sd_bus_message* m, void* userdata, sd_bus_error* error);
 
     asio::io_context& loop_;
-    Shown& shown_;
+    Published& published_;
     asio::steady_timer retry_;
     Duration retry_delay_ = kRetryFirst;
     std::shared_ptr<Link> link_;         // a running handler also holds a reference

@@ -7,10 +7,10 @@
 namespace lvs::dbus {
 
 struct BusServer::Impl {
-    explicit Impl(asio::io_context& loop) : bus(loop, shown), listener(loop, shown) {
-        shown.objects = std::make_unique<const Objects>(std::make_shared<const state::Snapshot>(), nullptr);
+    explicit Impl(asio::io_context& loop) : bus(loop, published), listener(loop, published) {
+        published.objects = std::make_unique<const Objects>(std::make_shared<const state::Snapshot>(), nullptr);
     }
-    Shown shown;  // declared first: `bus` and `listener` refer to it
+    Published published;  // declared first: `bus` and `listener` refer to it
     BusLink bus;
     Listener listener;
 };
@@ -28,16 +28,16 @@ Result<void> BusServer::listen(const std::string& path) {
 
 void BusServer::update(std::shared_ptr<const state::Snapshot> snapshot) {
     LVS_ASSERT(snapshot != nullptr);
-    auto& shown = impl_->shown.objects;
-    const auto before = std::exchange(shown, std::make_unique<const Objects>(std::move(snapshot), shown.get()));
-    const auto changes = difference(*before, *shown);
+    auto& published = impl_->published.objects;
+    const auto before = std::exchange(published, std::make_unique<const Objects>(std::move(snapshot), published.get()));
+    const auto changes = difference(*before, *published);
     if (changes.empty()) return;
     impl_->bus.notify(changes);
     impl_->listener.notify(changes);
 }
 
 void BusServer::show_events(const events::Stream& stream) {
-    impl_->shown.events = &stream;
+    impl_->published.events = &stream;
 }
 
 void BusServer::on_event() {
@@ -46,11 +46,11 @@ void BusServer::on_event() {
 }
 
 void BusServer::on_call(std::function<void(bool is_screen)> handler) {
-    impl_->shown.before_answer = std::move(handler);
+    impl_->published.before_answer = std::move(handler);
 }
 
 void BusServer::on_command(CommandHandler handler) {
-    impl_->shown.on_command = std::move(handler);
+    impl_->published.on_command = std::move(handler);
 }
 
 void BusServer::stop() {

@@ -18,9 +18,9 @@ constexpr auto kNoTimeout = UINT64_MAX;
 
 }  // namespace
 
-Link::Link(asio::io_context& loop, Shown& shown, Role role, BusPtr bus, Fd socket, Fd feed, Closed on_closed)
+Link::Link(asio::io_context& loop, Published& published, Role role, BusPtr bus, Fd socket, Fd feed, Closed on_closed)
     : loop_(loop),
-      shown_(shown),
+      published_(published),
       role_(role),
       bus_(std::move(bus)),
       socket_(loop, socket.release()),
@@ -30,7 +30,7 @@ Link::Link(asio::io_context& loop, Shown& shown, Role role, BusPtr bus, Fd socke
       on_closed_(std::move(on_closed)) {}
 
 Link::~Link() {
-    if (role_ == Role::client && subscribed_) --shown_.subscribers;
+    if (role_ == Role::client && subscribed_) --published_.subscribers;
 }
 
 Result<void> Link::start() {
@@ -55,8 +55,8 @@ void Link::stop() {
 
 bool Link::subscribe() {
     if (subscribed_) return true;
-    if (shown_.subscribers >= kSubscribersMax) return false;
-    ++shown_.subscribers;
+    if (published_.subscribers >= kSubscribersMax) return false;
+    ++published_.subscribers;
     subscribed_ = true;
     begin_events();
     return true;
@@ -86,7 +86,7 @@ void Link::notify(std::span<const Change> changes) {
 }
 
 void Link::begin_events() {
-    if (shown_.events != nullptr) told_event_ = shown_.events->newest();
+    if (published_.events != nullptr) sent_event_ = published_.events->newest();
 }
 
 void Link::on_event() {
@@ -124,13 +124,13 @@ int Link::process_requests() {
         if (r < 0) return r;
         if (r > 0) continue;
         if (unsent() > 0 || !deferred_.empty()) return 0;
-        r = hand_over();
+        r = feed_bus();
         if (r <= 0) return r;
     }
     return 1;
 }
 
-int Link::hand_over() {
+int Link::feed_bus() {
     if (inbox_.empty()) {
         const int r = read_client();
         if (r <= 0) return r;
@@ -166,13 +166,13 @@ int Link::send_signals() {
 
 // A slow receiver can miss events. It sees that as a gap in the sequence numbers.
 int Link::send_events() {
-    if (!subscribed_ || shown_.events == nullptr) return 0;
+    if (!subscribed_ || published_.events == nullptr) return 0;
     for (int i = 0; i < kTurn; ++i) {
-        const auto* event = shown_.events->first_after(told_event_);
+        const auto* event = published_.events->first_after(sent_event_);
         if (event == nullptr || unsent() >= kQueueMax) return 0;
         const int r = emit_event(bus_.get(), *event);
         if (r < 0) return r;
-        told_event_ = event->sequence;
+        sent_event_ = event->sequence;
     }
     return 1;
 }

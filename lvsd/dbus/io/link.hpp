@@ -29,7 +29,7 @@ namespace lvs::dbus {
 using BusPtr = std::unique_ptr<sd_bus, Freer<sd_bus_close_unref>>;
 
 // The current objects, which all Links share. Owned by BusServer, outlives every Link.
-struct Shown {
+struct Published {
     std::unique_ptr<const Objects> objects;
     const events::Stream* events = nullptr;  // null: there are none
     std::size_t subscribers = 0;
@@ -52,7 +52,7 @@ public:
 
     // `socket` is a second descriptor of sd-bus's connection. The Link waits on it, and reads a client's bytes from it.
     // It passes these bytes to sd-bus through `feed`, which is not set for the bus.
-    Link(asio::io_context& loop, Shown& shown, Role role, BusPtr bus, Fd socket, Fd feed, Closed on_closed);
+    Link(asio::io_context& loop, Published& published, Role role, BusPtr bus, Fd socket, Fd feed, Closed on_closed);
     ~Link();
     Link(const Link&) = delete;
     Link& operator=(const Link&) = delete;
@@ -63,8 +63,8 @@ public:
     void stop();
 
     [[nodiscard]] sd_bus* bus() const { return bus_.get(); }
-    [[nodiscard]] const Objects& objects() const { return *shown_.objects; }
-    [[nodiscard]] const Shown& shown() const { return shown_; }
+    [[nodiscard]] const Objects& objects() const { return *published_.objects; }
+    [[nodiscard]] const Published& published() const { return published_; }
     [[nodiscard]] Role role() const { return role_; }
     // On the bus, its policy has decided. On the private socket, the client's user and groups decide.
     [[nodiscard]] bool may_change() const { return role_ == Role::bus || may_change_; }
@@ -85,7 +85,7 @@ private:
     void begin_events();  // skips earlier events; ReadEvents() still returns them
     int emit(const Outbox::Item& item);
     int read_client();
-    int hand_over();  // > 0: bytes were handed to sd-bus
+    int feed_bus();  // > 0: bytes were handed to sd-bus
     [[nodiscard]] bool wants_input() const;
     void arm();
     void arm_read();
@@ -96,7 +96,7 @@ private:
     void lose(int error, const char* what);
 
     asio::io_context& loop_;
-    Shown& shown_;
+    Published& published_;
     Role role_;
     BusPtr bus_;
     asio::posix::stream_descriptor socket_;
@@ -109,7 +109,7 @@ private:
     std::list<std::unique_ptr<sd_bus_message, decltype(&sd_bus_message_unref)>> deferred_;
     FrameGuard guard_;
     std::vector<std::uint8_t> inbox_;  // read from the client, not yet handed over; at most kChunk
-    std::uint64_t told_event_ = 0;     // the last one sent; the rest waits in the stream until the receiver reads
+    std::uint64_t sent_event_ = 0;     // the last one sent; the rest waits in the stream until the receiver reads
     bool subscribed_ = false;
     bool may_change_ = false;
     bool reading_ = false;  // a wait is pending

@@ -26,12 +26,12 @@ int send_answer(const Link& link, sd_bus_message* m, const Answer& answer) {
 }
 
 int perform(Link& link, sd_bus_message* m, const Command& command) {
-    if (!link.shown().on_command) return refuse(m, "NotReady", "lvsd is starting");
-    link.shown().on_command(command, link.defer(m, send_answer));
+    if (!link.published().on_command) return refuse(m, "NotReady", "lvsd is starting");
+    link.published().on_command(command, link.defer(m, send_answer));
     return 1;
 }
 
-Polkit::Question question_of(const Command& command) {
+Polkit::Request request_of(const Command& command) {
     switch (command.verb) {
         case Command::Verb::plan:
             return {kMayApply, "plan", command.target};
@@ -55,7 +55,7 @@ int ask_polkit(Link& link, sd_bus_message* m, const Command& command) {
         else
             (void)sd_bus_reply_method_errorf(call, refusal.error.c_str(), "%s", refusal.text.c_str());
     };
-    if (link.polkit().ask(m, question_of(command), done)) return 1;
+    if (link.polkit().ask(m, request_of(command), done)) return 1;
     return refuse(m, "LimitsExceeded", "Too many calls wait for polkit");
 }
 

@@ -59,8 +59,8 @@ int read_events(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
     std::uint32_t max = 0;
     int r = sd_bus_message_read(m, "tu", &after, &max);
     if (r < 0) return r;
-    const auto& shown = link_of(m).shown();
-    const auto& stream = shown.events != nullptr ? *shown.events : kNone;
+    const auto& published = link_of(m).published();
+    const auto& stream = published.events != nullptr ? *published.events : kNone;
     sd_bus_message* raw = nullptr;
     r = sd_bus_message_new_method_return(m, &raw);
     const MessagePtr reply(raw, sd_bus_message_unref);

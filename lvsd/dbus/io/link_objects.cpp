@@ -128,8 +128,8 @@ std::size_t size_of_all(const Objects& objects) {
 int before_objects(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
     const auto& link = *static_cast<Link*>(userdata);
     const bool is_call = sd_bus_message_is_method_call(m, nullptr, nullptr) > 0;
-    if (is_call && link.shown().before_answer)
-        link.shown().before_answer(sd_bus_message_is_method_call(m, nullptr, "Overview") > 0);
+    if (is_call && link.published().before_answer)
+        link.published().before_answer(sd_bus_message_is_method_call(m, nullptr, "Overview") > 0);
     if (!is_call || link.role() != Link::Role::bus) return 0;
     if (link.unsent() > Link::kQueueMax)
         return sd_bus_reply_method_errorf(m, kLimitsExceeded, "Too many answers are waiting to be read");

@@ -186,8 +186,8 @@ Result<std::shared_ptr<Link>> Listener::make_link(Fd socket, std::uint64_t id) {
     if (r >= 0) r = sd_bus_negotiate_fds(raw, 0);
     if (r >= 0) r = sd_bus_start(raw);
     if (r < 0) return fail_errno(-r, "client");
-    return std::make_shared<Link>(loop_, shown_, Link::Role::client, std::move(bus), std::move(ours), std::move(feed),
-                                  [this, id](const std::string&) { clients_.erase(id); });
+    return std::make_shared<Link>(loop_, published_, Link::Role::client, std::move(bus), std::move(ours),
+                                  std::move(feed), [this, id](const std::string&) { clients_.erase(id); });
 }
 
 }  // namespace lvs::dbus

@@ -17,7 +17,8 @@ public:
     static constexpr std::size_t kClientsPerUserMax = 8;  // root may have all
     static constexpr std::size_t kClientsReserved = 8;    // the last places are for users who may change the state
 
-    Listener(asio::io_context& loop, Shown& shown) : loop_(loop), shown_(shown), acceptor_(loop), pause_(loop) {}
+    Listener(asio::io_context& loop, Published& published)
+        : loop_(loop), published_(published), acceptor_(loop), pause_(loop) {}
     ~Listener() { stop(); }
     Listener(const Listener&) = delete;
     Listener& operator=(const Listener&) = delete;
@@ -40,7 +41,7 @@ private:
     [[nodiscard]] Result<std::shared_ptr<Link>> make_link(Fd socket, std::uint64_t id);
 
     asio::io_context& loop_;
-    Shown& shown_;
+    Published& published_;
     asio::local::stream_protocol::acceptor acceptor_;
     asio::steady_timer pause_;  // after a failed accept (no descriptors left), before the next
     std::string path_;

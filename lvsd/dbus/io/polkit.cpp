@@ -37,18 +37,18 @@ Polkit::Refusal refusal_of(sd_bus_message* answer) {
     return {kNotAuthorized, "polkit does not allow it"};
 }
 
-int append_question(sd_bus_message* m, sd_bus_message* call, const Polkit::Question& question) {
+int append_request(sd_bus_message* m, sd_bus_message* call, const Polkit::Request& request) {
     constexpr std::uint32_t kAllowInteraction = 1;
     const bool interactive = sd_bus_message_get_allow_interactive_authorization(call) > 0;
     return sd_bus_message_append(m, "(sa{sv})sa{ss}us", "system-bus-name", 1, "name", "s",
-                                 sd_bus_message_get_sender(call), question.action, 2, "verb",
-                                 state::to_utf8(question.verb).c_str(), "target",
-                                 state::to_utf8(question.target).c_str(), interactive ? kAllowInteraction : 0U, "");
+                                 sd_bus_message_get_sender(call), request.action, 2, "verb",
+                                 state::to_utf8(request.verb).c_str(), "target", state::to_utf8(request.target).c_str(),
+                                 interactive ? kAllowInteraction : 0U, "");
 }
 
 }  // namespace
 
-bool Polkit::ask(sd_bus_message* call, const Question& question, Done done) {
+bool Polkit::ask(sd_bus_message* call, const Request& request, Done done) {
     if (waiting_.size() >= kWaitingMax) return false;
     auto* bus = sd_bus_message_get_bus(call);
     sd_bus_message* raw = nullptr;
@@ -56,7 +56,7 @@ bool Polkit::ask(sd_bus_message* call, const Question& question, Done done) {
         sd_bus_message_new_method_call(bus, &raw, "org.freedesktop.PolicyKit1", "/org/freedesktop/PolicyKit1/Authority",
                                        "org.freedesktop.PolicyKit1.Authority", "CheckAuthorization");
     const std::unique_ptr<sd_bus_message, Freer<sd_bus_message_unref>> asked(raw);
-    if (r >= 0) r = append_question(raw, call, question);
+    if (r >= 0) r = append_request(raw, call, request);
     if (r < 0) return false;
     const auto number = ++next_;
     auto& entry = waiting_[number];
@@ -65,7 +65,7 @@ bool Polkit::ask(sd_bus_message* call, const Question& question, Done done) {
     entry.call.reset(sd_bus_message_ref(call));
     entry.done = std::move(done);
     sd_bus_slot* slot = nullptr;
-    r = sd_bus_call_async(bus, &slot, raw, on_answer, &entry, kPatienceUs);
+    r = sd_bus_call_async(bus, &slot, raw, on_answer, &entry, kTimeoutUs);
     entry.slot.reset(slot);
     if (r < 0) waiting_.erase(number);
     return r >= 0;

@@ -29,9 +29,9 @@ inline constexpr const char* kMayFailover = "org.linuxvirtualserver.lvsd.overrid
 class Polkit {
 public:
     static constexpr std::size_t kWaitingMax = 64;
-    static constexpr std::uint64_t kPatienceUs = 120'000'000;  // a person may be typing a password
+    static constexpr std::uint64_t kTimeoutUs = 120'000'000;  // a person may be typing a password
 
-    struct Question {
+    struct Request {
         const char* action = kMayApply;
         std::string verb, target;  // for polkit rules: action.lookup("verb")
     };
@@ -44,7 +44,7 @@ public:
 
     // Keeps `call` and later passes it to `done`, never from inside ask(). False: too many calls wait, or sending
     // failed.
-    [[nodiscard]] bool ask(sd_bus_message* call, const Question& question, Done done);
+    [[nodiscard]] bool ask(sd_bus_message* call, const Request& request, Done done);
     // Drops all waiting calls without an answer. Call it before the bus is closed, because the calls hold references to
     // the bus.
     void forget() { waiting_.clear(); }

@@ -104,7 +104,7 @@ constexpr Property kManager[] = {
     of<part::daemon, &Daemon::pid>("ProcessId", kConst),
     of<part::daemon, &Daemon::started>("Started", kConst),
     of<part::daemon, &Daemon::unable>("Unable", kSignal),
-    of<part::daemon, &Daemon::concerns>("Concerns", kSignal),
+    of<part::daemon, &Daemon::alerts>("Concerns", kSignal),
     of<part::config, &ConfigStatus::path>("ConfigPath", kSignal),
     of<part::config, &ConfigStatus::generation>("ConfigGeneration", kSignal),
     of<part::config, &ConfigStatus::loaded>("ConfigLoaded", kSignal),

@@ -6,19 +6,19 @@
 namespace lvs::director {
 
 void ChangeBacklog::add(Time now, const engine::Changes& changes) {
-    const bool told_later = !changes_.empty();
+    const bool emitted_later = !changes_.empty();
     for (const auto& change : changes)
         changes_.emplace_back(change, now);
-    if (!told_later) tell_some(kAtOnce);
+    if (!emitted_later) emit_some(kAtOnce);
 }
 
-void ChangeBacklog::tell_some(std::size_t most) {
+void ChangeBacklog::emit_some(std::size_t most) {
     for (; most > 0 && !changes_.empty(); --most) {
         const auto [change, when] = std::move(changes_.front());
         changes_.pop_front();
-        tell_(std::visit([](const auto& which) { return event_of(which); }, change), when);
+        emit_(std::visit([](const auto& which) { return event_of(which); }, change), when);
     }
-    if (!changes_.empty()) asio::post(loop_, [this] { tell_some(kInATurn); });
+    if (!changes_.empty()) asio::post(loop_, [this] { emit_some(kInATurn); });
 }
 
 }  // namespace lvs::director

@@ -20,16 +20,16 @@ public:
     static constexpr std::size_t kAtOnce = 64;
     static constexpr std::size_t kInATurn = 8;
 
-    using Tell = std::function<void(events::Event, Time)>;
-    ChangeBacklog(asio::io_context& loop, Tell tell) : loop_(loop), tell_(std::move(tell)) {}
+    using Emit = std::function<void(events::Event, Time)>;
+    ChangeBacklog(asio::io_context& loop, Emit emit) : loop_(loop), emit_(std::move(emit)) {}
     void add(Time now, const engine::Changes& changes);
-    void tell_all() { tell_some(changes_.size()); }
+    void emit_all() { emit_some(changes_.size()); }
 
 private:
-    void tell_some(std::size_t most);
+    void emit_some(std::size_t most);
 
     asio::io_context& loop_;
-    Tell tell_;
+    Emit emit_;
     std::deque<std::pair<engine::Change, Time>> changes_;  // in order
 };
 

@@ -32,12 +32,12 @@ void CheckerStatus::on_worker(bool up, bool all_run, state::WallTime now) {
 // The metrics show the sums of all workers, and the worst lag of any.
 void CheckerStatus::on_heartbeat(std::size_t worker, std::size_t workers, const checkers::wire::Heartbeat& heartbeat,
                                  metrics::Stats& stats) {
-    beats_.resize(workers);
-    beats_.at(worker) = heartbeat;
+    heartbeats_.resize(workers);
+    heartbeats_.at(worker) = heartbeat;
     stats.checks_started += heartbeat.started;
     stats.checks_unchecked += heartbeat.unchecked;
     stats.check_lag = {};
-    for (const auto& beat : beats_) {
+    for (const auto& beat : heartbeats_) {
         stats.check_lag.p50 = std::max(stats.check_lag.p50, beat.lag_p50);
         stats.check_lag.p99 = std::max(stats.check_lag.p99, beat.lag_p99);
         stats.check_lag.max = std::max(stats.check_lag.max, beat.lag_max);

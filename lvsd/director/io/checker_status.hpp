@@ -25,7 +25,7 @@ public:
 
 private:
     state::WorkerStatus status_;
-    std::vector<checkers::wire::Heartbeat> beats_;  // the last of each worker
+    std::vector<checkers::wire::Heartbeat> heartbeats_;  // the last of each worker
 };
 
 }  // namespace lvs::director

@@ -22,27 +22,27 @@ std::int64_t changed_ns(const config::Sources& sources) {
     return out;
 }
 
-Reading with_fresh_files(Reading out) {
+LoadedConfig with_fresh_files(LoadedConfig out) {
     out.files.changed_ns = changed_ns(*out.files.sources);
     out.files.key = read_key(out.files.cluster);
-    out.news = out.files.certificates.look(wall_clock_ns());
+    out.news = out.files.certificates.reload(wall_clock_ns());
     return out;
 }
 
 // Skips parsing if the sources are unchanged. The channel's key file is not among the sources, so it is checked
 // separately; load() reports its errors.
-Reading read_all(const std::string& path, const Files& before) {
+LoadedConfig read_all(const std::string& path, const Files& before) {
     const auto& sources = *before.sources;
     if (!sources.files.empty() && sources.files.front().path == path && config::is_current(sources) &&
         read_key(before.cluster))
         return with_fresh_files({{}, true, before});
     auto loaded = load(path);
-    return loaded.config ? read_named_files(std::move(loaded), before) : Reading{std::move(loaded)};
+    return loaded.config ? read_named_files(std::move(loaded), before) : LoadedConfig{std::move(loaded)};
 }
 
 }  // namespace
 
-Reading read_named_files(config::Loaded loaded, Files before) {
+LoadedConfig read_named_files(config::Loaded loaded, Files before) {
     before.sources = std::make_shared<const config::Sources>(std::move(loaded.sources));
     before.cluster = loaded.config->cluster;
     before.certificates.configure(*loaded.config);
@@ -56,25 +56,25 @@ void ConfigReader::read(std::string path, Done done) {
 
 void ConfigReader::begin() {
     const auto path = queue_.front().first;
-    if (!aside_) aside_.emplace(loop_);
+    if (!blocking_worker_) blocking_worker_.emplace(loop_);
     if (threads_.use_count() <= kMostHanging)
-        aside_->run([path, before = in_force_, counted = threads_] { return read_all(path, before); },
-                    [this](Reading reading) { end(std::move(reading)); });
-    timer_.expires_after(kPatience);
+        blocking_worker_->run([path, before = in_force_, counted = threads_] { return read_all(path, before); },
+                              [this](LoadedConfig candidate) { end(std::move(candidate)); });
+    timer_.expires_after(kTimeout);
     timer_.async_wait([this, path, due = timer_.expiry()](error_code error) {
         if (error || timer_.expiry() != due) return;
-        aside_.reset();  // its thread may hang for ever
-        Reading late;
+        blocking_worker_.reset();  // its thread may hang for ever
+        LoadedConfig late;
         late.loaded.diagnostics.push_back({path, 0, 0,
-                                           "this file and those it names could not be read in " + to_string(kPatience) +
+                                           "this file and those it names could not be read in " + to_string(kTimeout) +
                                                "; check their disk or network file system"});
         end(std::move(late));
     });
 }
 
-void ConfigReader::end(Reading reading) {
+void ConfigReader::end(LoadedConfig candidate) {
     timer_.expires_at({});
-    queue_.front().second(std::move(reading));
+    queue_.front().second(std::move(candidate));
     queue_.pop_front();
     if (!queue_.empty()) begin();
 }

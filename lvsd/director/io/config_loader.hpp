@@ -20,7 +20,7 @@ struct Files {
     CertificateFiles certificates;
 };
 
-struct Reading {
+struct LoadedConfig {
     config::Loaded loaded;
     bool is_same = false;  // the sources are those in force, so they were not parsed and `loaded` is empty
     Files files{};
@@ -28,28 +28,28 @@ struct Reading {
 };
 
 // Reads the other files of a valid configuration. This blocks.
-[[nodiscard]] Reading read_named_files(config::Loaded loaded, Files before = {});
+[[nodiscard]] LoadedConfig read_named_files(config::Loaded loaded, Files before = {});
 
 class ConfigReader {
 public:
-    static constexpr Duration kPatience = std::chrono::seconds(20);  // callers of D-Bus wait 25 s
-    using Done = std::function<void(Reading)>;
+    static constexpr Duration kTimeout = std::chrono::seconds(20);  // callers of D-Bus wait 25 s
+    using Done = std::function<void(LoadedConfig)>;
     ConfigReader(asio::io_context& loop, const Files& in_force) : loop_(loop), in_force_(in_force), timer_(loop) {}
 
-    // Reads are queued: each begins after `done` of the previous one. A read times out after kPatience with a
+    // Reads are queued: each begins after `done` of the previous one. A read times out after kTimeout with a
     // diagnostic.
     void read(std::string path, Done done);
     [[nodiscard]] std::size_t waiting() const { return queue_.size(); }
 
 private:
     void begin();
-    void end(Reading reading);
+    void end(LoadedConfig candidate);
 
     asio::io_context& loop_;
     const Files& in_force_;
     std::deque<std::pair<std::string, Done>> queue_;
     asio::steady_timer timer_;
-    std::optional<Aside> aside_;
+    std::optional<BlockingWorker> blocking_worker_;
     std::shared_ptr<int> threads_ = std::make_shared<int>();  // use_count() counts the reader threads
 };
 

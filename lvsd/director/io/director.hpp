@@ -46,9 +46,9 @@
 
 namespace lvs::director {
 
-class Daemon {
+class Director {
 public:
-    Daemon(asio::io_context& loop, const Options& options);
+    Director(asio::io_context& loop, const Options& options);
 
     [[nodiscard]] Result<void> start(config::Loaded loaded);
 
@@ -66,7 +66,7 @@ private:
 
     // Reload.
     void reload();
-    void put_in_force(Reading reading);
+    void commit_config(LoadedConfig candidate);
     void apply_routers();
 
     // Reports of the parts.
@@ -76,21 +76,21 @@ private:
     void read_roles();
 
     // Every event passes through here. It gets a sequence number and goes to the log, D-Bus and the notifier.
-    void tell(events::Event event) { tell(std::move(event), monotonic_now()); }
-    void tell(events::Event event, Time when);
+    void emit(events::Event event) { emit(std::move(event), monotonic_now()); }
+    void emit(events::Event event, Time when);
 
     // The state snapshot: publish.cpp.
-    void touch();    // something changed: show it soon
-    void refresh();  // a caller asks: show it now
+    void schedule_publish();  // something changed: show it soon
+    void refresh();           // a caller asks: show it now
     void count_for_screen();
-    [[nodiscard]] Display::Snapshot show();
+    [[nodiscard]] StatusPublisher::Snapshot show();
 
     // From one lvsd to the next: restart.cpp.
-    void inherit(const model::Config& config);
+    void restore(const model::Config& config);
     void take_over_routers();
-    void give_estate();
-    [[nodiscard]] bool can_hand_over() const;
-    void hand_over();
+    void update_handoff();
+    [[nodiscard]] bool can_detach() const;
+    void detach();
 
     // One of several active directors: membership.cpp.
     void announce();
@@ -103,39 +103,40 @@ private:
     void end_loop();
 
     // The engine: control.cpp.
-    void after_engine(const engine::Changes& changes);
+    void apply_engine_changes(const engine::Changes& changes);
     void push_desired();
-    void follow_names();
-    void keep_sync();
+    void apply_resolved_names();
+    void reconcile_sync();
     void configure_proxy();
-    void look_at_late_binding(const model::Config& config, engine::Changes& changes);
+    void update_late_binding(const model::Config& config, engine::Changes& changes);
     [[nodiscard]] bool uses_ipvs() const { return engine_.config().needs_ipvs() || engine_.binds_late(); }
     void arm_engine();
     void watch_drains();
     void on_certificates(const CertificateFiles::News& news);
     void on_table(const ipvs::Scope& scope);
     void on_role(const std::string& router, Family family, bool is_master);
-    void look_at_ability();
-    void watch_ability();
+    void update_self_check();
+    void arm_self_check();
 
     // Commands of callers: commands.cpp.
     void on_command(const dbus::Command& command, dbus::Reply reply);
-    [[nodiscard]] dbus::Answer plan_or_apply(const dbus::Command& command, const std::string& path, Reading reading);
+    [[nodiscard]] dbus::Answer plan_or_apply(const dbus::Command& command, const std::string& path,
+                                             LoadedConfig candidate);
     void note_refusal(const std::vector<config::Diagnostic>& why);
-    void take_over(Reading reading);
+    void commit_reload(LoadedConfig candidate);
     void override_servers(const dbus::Command& command, const dbus::Reply& reply);
     void command_router(const dbus::Command& command, const dbus::Reply& reply);
-    void store_orders(std::function<void(bool is_stored)> done = {});
+    void store_overrides(std::function<void(bool is_stored)> done = {});
 
     asio::io_context& loop_;
     Options options_;
-    warden::Handover handover_;  // outlives the routers and the checks
-    Life life_;
-    Facts facts_;
+    warden::HandoffStore handoff_store_;  // outlives the routers and the checks
+    Lifecycle lifecycle_;
+    Observed observed_;
     metrics::Stats stats_;
     ServiceManager manager_;
     asio::signal_set signals_;
-    LoopWatch loop_watch_;
+    Watchdog watchdog_;
     asio::steady_timer hold_timer_;  // the routers wait no longer than this
     asio::steady_timer stop_timer_;
 
@@ -145,18 +146,18 @@ private:
     Files files_;
     ConfigReader reader_{loop_, files_};
     std::optional<model::Config> written_;  // only with host names
-    HostNames host_names_;
+    Resolver resolver_;
     engine::Engine engine_;
     asio::steady_timer engine_timer_;
     asio::steady_timer drain_timer_;
     bool drain_armed_ = false;
     bool push_scheduled_ = false;
-    LastingOrders orders_;
+    OverrideStore override_store_;
 
     std::optional<Checks> checks_;  // exists together with reconciler_
 
     CertificateWatch certificate_watch_;
-    proxy::Proxy proxy_;
+    proxy::ProxyManager proxy_;
 
     std::optional<ipvs::Kernel> kernel_;
     std::unique_ptr<ipvs::FileStore> store_;
@@ -164,25 +165,25 @@ private:
     std::optional<KernelWatch> kernel_watch_;  // exists together with kernel_
 
     Routers routers_;
-    Conflicts conflicts_;
-    Ability ability_;
-    asio::steady_timer ability_timer_;
+    AddressConflictDetector conflicts_;
+    SelfCheck self_check_;
+    asio::steady_timer self_check_timer_;
     announce::Announcer announcer_;
     Warden warden_{loop_,
-                   {.tell = [this](events::Event event) { tell(std::move(event)); },
+                   {.emit = [this](events::Event event) { emit(std::move(event)); },
                     .on_lapse = [this] { announce(); },
                     .on_ready = [this] { start_routers_if_ready(); }}};
     std::function<void()> stop_after_leaving_;  // set by the first stop() of a director that announces addresses
-    Directors directors_;
-    std::optional<Sharing> sharing_;  // exists together with kernel_
-    DiskWatch disk_watch_;
+    PeerChannel peer_channel_;
+    std::optional<ConnSync> conn_sync_;  // exists together with kernel_
+    ConfigFileWatch config_file_watch_;
 
     events::Stream stream_;
     ChangeBacklog backlog_;
     std::optional<dbus::BusServer> bus_;
     Notifier notifier_;
     metrics::Server metrics_;
-    Display display_;
+    StatusPublisher publisher_;
     RecentRates recent_rates_;
     std::string last_status_;  // the status line last sent to systemd; empty: send it again
 };

@@ -20,7 +20,7 @@ std::set<std::string> group_of(const model::Config& config, const std::string& r
 
 }  // namespace
 
-Result<void> LastingOrders::load(engine::Engine& engine) {
+Result<void> OverrideStore::load(engine::Engine& engine) {
     const auto text = read_file(path_);
     if (!text && text.error().code == std::errc::no_such_file_or_directory) return {};
     auto parsed = text ? parse_overrides(*text, wall_offset_ns()) : std::unexpected(text.error());
@@ -37,25 +37,27 @@ Result<void> LastingOrders::load(engine::Engine& engine) {
 }
 
 // Only the timer's handler calls `done`. A finished write cancels the timer, so the handler runs early.
-void LastingOrders::store(const engine::Engine& engine, std::function<void(const Result<void>&)> done) {
-    const auto timer = std::make_shared<asio::steady_timer>(loop_, kPatience);
+void OverrideStore::store(const engine::Engine& engine, std::function<void(const Result<void>&)> done) {
+    const auto timer = std::make_shared<asio::steady_timer>(loop_, kTimeout);
     const auto result = std::make_shared<Result<void>>(fail(std::errc::timed_out, "write " + path_));
     timer->async_wait([timer, result, done = std::move(done)](error_code) { done(*result); });
-    aside_.run([path = path_, text = encode_overrides(engine.overrides(), held_, wall_offset_ns(),
-                                                      has_left_)] { return write_file_atomically(path, text); },
-               [weak = std::weak_ptr(timer), result](Result<void> written) {
-                   *result = std::move(written);
-                   if (const auto waiting = weak.lock()) waiting->cancel();
-               });
+    blocking_worker_.run(
+        [path = path_, text = encode_overrides(engine.overrides(), held_, wall_offset_ns(), has_left_)] {
+            return write_file_atomically(path, text);
+        },
+        [weak = std::weak_ptr(timer), result](Result<void> written) {
+            *result = std::move(written);
+            if (const auto waiting = weak.lock()) waiting->cancel();
+        });
 }
 
-bool LastingOrders::hold(const model::Config& config, const std::string& router) {
+bool OverrideStore::hold(const model::Config& config, const std::string& router) {
     const auto before = held_.size();
     held_.merge(group_of(config, router));
     return held_.size() != before;
 }
 
-bool LastingOrders::release(const model::Config& config, const std::string& router) {
+bool OverrideStore::release(const model::Config& config, const std::string& router) {
     std::size_t released = 0;
     for (const auto& name : group_of(config, router))
         released += held_.erase(name);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The operator's persistent orders: overrides of servers (kept by the engine) and held virtual routers (kept by this
+// The operator's persistent overrides: those of servers (kept by the engine) and held virtual routers (kept by this
 // class). Both are stored in one file of the state directory (override_file.hpp).
 #pragma once
 
@@ -12,14 +12,15 @@
 
 namespace lvs::director {
 
-class LastingOrders {
+class OverrideStore {
 public:
-    LastingOrders(asio::io_context& loop, std::string path) : loop_(loop), path_(std::move(path)), aside_(loop) {}
-    ~LastingOrders() { static_cast<void>(aside_.wait(kPatience)); }
+    OverrideStore(asio::io_context& loop, std::string path)
+        : loop_(loop), path_(std::move(path)), blocking_worker_(loop) {}
+    ~OverrideStore() { static_cast<void>(blocking_worker_.wait(kTimeout)); }
 
-    // Gives the engine, which has no servers yet, the overrides of the file. No file: no orders.
+    // Gives the engine, which has no servers yet, the overrides of the file. No file: no overrides.
     [[nodiscard]] Result<void> load(engine::Engine& engine);
-    // Fails as well if the disk takes longer than kPatience. The file is then written later, if that is possible.
+    // Fails as well if the disk takes longer than kTimeout. The file is then written later, if that is possible.
     void store(const engine::Engine& engine, std::function<void(const Result<void>&)> done);
 
     // Virtual routers that are not to be master here.
@@ -33,11 +34,11 @@ public:
     void set_left(bool has_left) { has_left_ = has_left; }
 
 private:
-    static constexpr Duration kPatience = std::chrono::seconds(1);
+    static constexpr Duration kTimeout = std::chrono::seconds(1);
 
     asio::io_context& loop_;
     std::string path_;
-    Aside aside_;
+    BlockingWorker blocking_worker_;
     std::set<std::string> held_;
     bool has_left_ = false;
 };

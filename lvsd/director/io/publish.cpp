@@ -6,55 +6,55 @@
 
 namespace lvs::director {
 
-void Daemon::touch() {
-    if (life_.is_running()) display_.on_change(waits_for_kernel());
+void Director::schedule_publish() {
+    if (lifecycle_.is_running()) publisher_.on_change(waits_for_kernel());
 }
 
 // Counters change constantly and trigger no snapshot, so a caller's request triggers one.
-void Daemon::refresh() {
-    if (!life_.is_running() || display_.is_fresh()) return;
+void Director::refresh() {
+    if (!lifecycle_.is_running() || publisher_.is_fresh()) return;
     reconciler_->want_counters();
-    display_.show();
+    publisher_.show();
 }
 
 // lvsctl gets the last counters and their age at once. This starts a new read for its next request.
-void Daemon::count_for_screen() {
-    if (life_.is_running() && uses_ipvs() && kernel_watch_->begin_counting()) reconciler_->look_now();
+void Director::count_for_screen() {
+    if (lifecycle_.is_running() && uses_ipvs() && kernel_watch_->begin_counting()) reconciler_->reconcile_now();
 }
 
-Display::Snapshot Daemon::show() {
-    facts_.wall_offset_ns = steady_offset(facts_.wall_offset_ns, wall_offset_ns());
-    facts_.ipvs = kernel_watch_->status();
-    facts_.ipvs.refused = reconciler_->refused().size();
-    facts_.ipvs.sync = sharing_->interface();
-    facts_.troubles.sync = sharing_->trouble();
-    facts_.troubles.sync_exposed = sharing_->exposure();
-    facts_.troubles.drift = kernel_watch_->repeated_drift();
+StatusPublisher::Snapshot Director::show() {
+    observed_.wall_offset_ns = steady_offset(observed_.wall_offset_ns, wall_offset_ns());
+    observed_.ipvs = kernel_watch_->status();
+    observed_.ipvs.refused = reconciler_->refused().size();
+    observed_.ipvs.sync = conn_sync_->interface();
+    observed_.troubles.sync = conn_sync_->trouble();
+    observed_.troubles.sync_exposed = conn_sync_->exposure();
+    observed_.troubles.drift = kernel_watch_->repeated_drift();
     const auto& config = engine_.config();
-    facts_.ipvs.available =
+    observed_.ipvs.available =
         uses_ipvs() ? !kernel_watch_->has_failed() && reconciler_->is_settled() : !config.services.empty();
     if (!uses_ipvs() && !config.services.empty())  // the counts of lvsd-proxy are always fresh
-        facts_.ipvs.counted = state::WallTime(Duration(wall_clock_ns()));
-    facts_.unable = ability_.why();
-    facts_.troubles.is_resuming = handover_.resumes();
-    facts_.announced = announcer_.shown(engine_);
-    facts_.faults.clear();
-    for (const auto& [tracker, finding] : routers_.findings())
-        facts_.faults.emplace(tracker, finding.why);
-    facts_.cluster = directors_.status(facts_.wall_offset_ns);
-    announcer_.describe(config, facts_.cluster);
-    facts_.worker = checks_->measure();
-    auto snapshot =
-        std::make_shared<state::Snapshot>(build_snapshot(facts_, engine_, &checks_->workers(), &reconciler_->table(),
-                                                         life_.has_served() ? routers_.service() : nullptr, &proxy_));
-    recent_rates_.fill(facts_.ipvs.counted, snapshot->services);
-    if (auto line = status_line(*snapshot); life_.has_served() && line != last_status_) {
+        observed_.ipvs.counted = state::WallTime(Duration(wall_clock_ns()));
+    observed_.unable = self_check_.why();
+    observed_.troubles.is_resuming = handoff_store_.resumes();
+    observed_.announced = announcer_.shown(engine_);
+    observed_.faults.clear();
+    for (const auto& [tracker, result] : routers_.results())
+        observed_.faults.emplace(tracker, result.why);
+    observed_.cluster = peer_channel_.status(observed_.wall_offset_ns);
+    announcer_.describe(config, observed_.cluster);
+    observed_.worker = checks_->measure();
+    auto snapshot = std::make_shared<state::Snapshot>(
+        build_snapshot(observed_, engine_, &checks_->workers(), &reconciler_->table(),
+                       lifecycle_.has_served() ? routers_.service() : nullptr, &proxy_));
+    recent_rates_.fill(observed_.ipvs.counted, snapshot->services);
+    if (auto line = status_line(*snapshot); lifecycle_.has_served() && line != last_status_) {
         manager_.status(line);
         last_status_ = std::move(line);
     }
     bus_->update(snapshot);
-    directors_.show(*snapshot, facts_.wall_offset_ns);
-    sharing_->look();
+    peer_channel_.show(*snapshot, observed_.wall_offset_ns);
+    conn_sync_->reconcile();
     return snapshot;
 }
 

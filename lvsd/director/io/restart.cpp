@@ -8,47 +8,50 @@ namespace lvs::director {
 
 // Call this before the first configuration is applied. Otherwise services that follow a router, and servers with host
 // names, would be removed from the kernel for a moment.
-void Daemon::inherit(const model::Config& config) {
-    checks_->workers().use_memory(handover_.results());
-    host_names_.inherit(handover_.take_hosts());
-    sharing_->inherit(handover_.take_daemons());
-    for (auto& listener : handover_.take_listeners())
+void Director::restore(const model::Config& config) {
+    checks_->workers().use_memory(handoff_store_.results());
+    resolver_.restore(handoff_store_.take_hosts());
+    conn_sync_->restore(handoff_store_.take_daemons());
+    for (auto& listener : handoff_store_.take_listeners())
         proxy_.adopt(std::move(listener));
     engine::Changes none;
     for (const auto& router : config.routers)
         for (const auto family : {Family::ipv4, Family::ipv6})
-            if (handover_.was_master(router, family)) engine_.on_role(monotonic_now(), router.name, family, true, none);
+            if (handoff_store_.was_master(router, family))
+                engine_.on_role(monotonic_now(), router.name, family, true, none);
 }
 
-void Daemon::take_over_routers() {
-    const bool is_pending = handover_.is_pending();
-    engine_.config().routers.empty() ? handover_.end_lease() : handover_.take_over();
+void Director::take_over_routers() {
+    const bool is_pending = handoff_store_.is_pending();
+    engine_.config().routers.empty() ? handoff_store_.end_lease() : handoff_store_.take_over();
     apply_routers();
     if (is_pending && routers_.service() != nullptr) read_roles();
     checks_->workers().forget_former();
-    give_estate();
+    update_handoff();
 }
 
-void Daemon::give_estate() {
-    if (life_.phase() != Phase::serving) return;
-    auto estate = handover_.estate(engine_.config(), proxy_.listeners(), host_names_.known(), sharing_->own_daemons());
-    if (!estate)
-        tell(events::daemon_event(
+void Director::update_handoff() {
+    if (lifecycle_.phase() != Phase::serving) return;
+    auto handoff =
+        handoff_store_.make_handoff(engine_.config(), proxy_.listeners(), resolver_.known(), conn_sync_->own_daemons());
+    if (!handoff)
+        emit(events::daemon_event(
             ev::start, Level::warning,
-            "cannot " + to_string(estate.error()) + ", so a restart of lvsd will move the addresses"));
-    warden_.give(std::move(estate).value_or(warden::Estate{}));
+            "cannot " + to_string(handoff.error()) + ", so a restart of lvsd will move the addresses"));
+    warden_.set_handoff(std::move(handoff).value_or(warden::Handoff{}));
 }
 
-bool Daemon::can_hand_over() const {
-    return handover_.is_pending() || (warden_.has_estate() && engine_.config().global.restart_lease != Duration{});
+bool Director::can_detach() const {
+    return handoff_store_.is_pending() ||
+           (warden_.has_handoff() && engine_.config().global.restart_lease != Duration{});
 }
 
 // The warden takes over as soon as the routers have ended. IPVS and the announcements stay as they are.
-void Daemon::hand_over() {
-    routers_.hand_over();
-    warden_.hand_over();
-    announcer_.hand_over();
-    proxy_.hand_over();
+void Director::detach() {
+    routers_.detach();
+    warden_.detach();
+    announcer_.detach();
+    proxy_.detach();
 }
 
 }  // namespace lvs::director

@@ -45,11 +45,11 @@ std::string_view header_of(std::string_view text) {
 
 // A warning can begin with a TOML table header. This function gives it the file and the line of that header. It scans
 // each file only once, because there can be a warning for every service.
-void locate(std::vector<config::Diagnostic>& doubts, const config::Sources& sources) {
+void locate(std::vector<config::Diagnostic>& warnings, const config::Sources& sources) {
     std::unordered_multimap<std::string_view, config::Diagnostic*> open;
-    for (auto& doubt : doubts)
-        if (const auto header = header_of(doubt.message); doubt.line == 0 && !header.empty())
-            open.emplace(header, &doubt);
+    for (auto& warning : warnings)
+        if (const auto header = header_of(warning.message); warning.line == 0 && !header.empty())
+            open.emplace(header, &warning);
     for (const auto& file : sources.files) {
         std::string_view rest = file.text;
         for (std::uint32_t number = 1; !rest.empty() && !open.empty(); ++number) {
@@ -78,20 +78,20 @@ config::Loaded load(const std::string& path) {
     return loaded;
 }
 
-std::vector<config::Diagnostic> doubts(const config::Loaded& loaded, const std::string& path) {
-    auto out = preflight::doubt_programs(*loaded.config, path);
-    for (auto& doubt : doubt_certificates(*loaded.config, path))
-        out.push_back(std::move(doubt));
-    for (auto& doubt : preflight::doubt_surroundings(*loaded.config, preflight::look_around(*loaded.config), path))
-        out.push_back(std::move(doubt));
+std::vector<config::Diagnostic> preflight_warnings(const config::Loaded& loaded, const std::string& path) {
+    auto out = preflight::program_warnings(*loaded.config, path);
+    for (auto& warning : certificate_warnings(*loaded.config, path))
+        out.push_back(std::move(warning));
+    for (auto& warning : preflight::host_warnings(*loaded.config, preflight::read_host_facts(*loaded.config), path))
+        out.push_back(std::move(warning));
     locate(out, loaded.sources);
     return out;
 }
 
 int run(const Options& options, config::Loaded loaded) {
     asio::io_context loop(1);
-    Daemon daemon(loop, options);
-    if (const auto started = daemon.start(std::move(loaded)); !started) {
+    Director director(loop, options);
+    if (const auto started = director.start(std::move(loaded)); !started) {
         log(Level::error, ev::start, to_string(started.error()));
         return 1;
     }

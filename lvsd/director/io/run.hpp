@@ -4,7 +4,7 @@
 // protocols are in the other folders.
 //
 //   signals, timers ─┐
-//   checker worker  ─┼─► Daemon (main thread, one io_context) ─► engine ─► reconciler ─► kernel
+//   checker worker  ─┼─► Director (main thread, one io_context) ─► engine ─► reconciler ─► kernel
 //   VRRP events     ─┘                                        └► snapshot ─► D-Bus, private socket, status line
 //
 // Order of starting: checker, IPVS, VRRP. The virtual routers wait until the table is in the kernel, every server has
@@ -44,7 +44,7 @@ inline constexpr Duration kRouterHold = std::chrono::seconds(10);
 
 // Warnings about things outside of the configuration that keep it from working, such as programs that cannot run. For
 // `lvsd --check` only: it reads the file system and the user database, and runs nft(8). `loaded` has a configuration.
-[[nodiscard]] std::vector<config::Diagnostic> doubts(const config::Loaded& loaded, const std::string& path);
+[[nodiscard]] std::vector<config::Diagnostic> preflight_warnings(const config::Loaded& loaded, const std::string& path);
 
 // Runs until SIGTERM, SIGINT or SIGUSR2. Returns the exit status of the process.
 [[nodiscard]] int run(const Options& options, config::Loaded loaded);  // `loaded` must have a configuration

@@ -327,21 +327,22 @@ std::int64_t steady_offset(std::int64_t before_ns, std::int64_t measured_ns) {
     return std::abs(measured_ns - before_ns) < kSet ? before_ns : measured_ns;
 }
 
-state::Snapshot build_snapshot(const Facts& facts, const engine::Engine& engine, const checkers::WorkerClient* checkers,
-                               const ipvs::Table* kernel, const vrrp::VrrpService* vrrp, const proxy::Proxy* proxy) {
+state::Snapshot build_snapshot(const Observed& observed, const engine::Engine& engine,
+                               const checkers::WorkerClient* checkers, const ipvs::Table* kernel,
+                               const vrrp::VrrpService* vrrp, const proxy::ProxyManager* proxy) {
     state::Snapshot out;
-    const Wall wall{facts.wall_offset_ns};
+    const Wall wall{observed.wall_offset_ns};
     out.taken = state::WallTime(Duration(wall_clock_ns()));
-    out.server_traffic = facts.server_traffic;
+    out.server_traffic = observed.server_traffic;
     out.daemon.version = LVSD_VERSION;
-    out.daemon.hostname = facts.hostname;
+    out.daemon.hostname = observed.hostname;
     out.daemon.pid = static_cast<std::uint32_t>(getpid());
-    out.daemon.started = state::WallTime(Duration(facts.started_ns));
-    out.daemon.unable = facts.unable;
-    out.daemon.config = facts.config;
-    out.daemon.worker = facts.worker;
-    out.daemon.ipvs = facts.ipvs;
-    out.cluster = facts.cluster;
+    out.daemon.started = state::WallTime(Duration(observed.started_ns));
+    out.daemon.unable = observed.unable;
+    out.daemon.config = observed.config;
+    out.daemon.worker = observed.worker;
+    out.daemon.ipvs = observed.ipvs;
+    out.cluster = observed.cluster;
     out.daemon.ipvs.services = engine.desired().size() - engine.vias();
     out.daemon.ipvs.via_entries = engine.vias();
     for (const auto& [key, service] : engine.desired())
@@ -349,30 +350,30 @@ state::Snapshot build_snapshot(const Facts& facts, const engine::Engine& engine,
     if (vrrp != nullptr) {
         const auto known = vrrp->snapshot();
         out.daemon.vrrp = vrrp_status(known);
-        out.routers = routers(engine.config(), known, facts.faults, wall);
+        out.routers = routers(engine.config(), known, observed.faults, wall);
         for (const auto& router : known.routers)
             if (out.daemon.unable.empty() && !router.missing_device.empty())
                 out.daemon.unable = fmt::format("virtual router {}: {}", router.name, device_fault(router));
     } else {
-        out.routers = routers(engine.config(), {}, facts.faults, wall);
+        out.routers = routers(engine.config(), {}, observed.faults, wall);
     }
     const ServiceBuilder build(engine, checkers, kernel, wall);
     out.services.reserve(engine.config().services.size());
     for (const auto* status : engine.service_list()) {
         out.services.push_back(build(*status));
         if (proxy != nullptr && status->config->is_proxied()) show_routes(*status->config, *proxy, out.services.back());
-        out.services.back().unheld = facts.unheld.of(*status->config);
-        out.services.back().fast_path = facts.fast_shares.of(status->keys);
-        out.services.back().late_binding = facts.late_binding.shown(*status);
-        out.services.back().maglev = facts.maglev.of(status->keys);
-        if (status->config->passive_check && facts.ipvs.module == "stock")
+        out.services.back().unheld = observed.unheld.of(*status->config);
+        out.services.back().fast_path = observed.fast_shares.of(status->keys);
+        out.services.back().late_binding = observed.late_binding.shown(*status);
+        out.services.back().maglev = observed.maglev.of(status->keys);
+        if (status->config->passive_check && observed.ipvs.module == "stock")
             out.services.back().reason += "; `passive_check` needs lvsd's IPVS module";
-        const auto announced = facts.announced.find(status->config->name);
-        if (announced == facts.announced.end()) continue;
+        const auto announced = observed.announced.find(status->config->name);
+        if (announced == observed.announced.end()) continue;
         out.services.back().announced = announced->second;
         out.services.back().reason += "; " + announced->second;
     }
-    state::sum_up(out, facts.troubles);
+    state::sum_up(out, observed.troubles);
     return out;
 }
 

@@ -18,7 +18,7 @@
 namespace lvs::director {
 
 // Further inputs of the snapshot, which the daemon itself keeps.
-struct Facts {
+struct Observed {
     std::string hostname;
     std::int64_t started_ns = 0;
     std::int64_t wall_offset_ns = 0;  // wall clock minus monotonic, see steady_offset()
@@ -27,7 +27,7 @@ struct Facts {
     state::IpvsStatus ipvs;
     bool server_traffic = true;                    // as in state::Snapshot
     std::string unable;                            // as in state::Daemon
-    std::map<std::string, std::string> faults;     // by tracker: the reason of its last finding
+    std::map<std::string, std::string> faults;     // by tracker: the reason of its last result
     std::map<std::string, std::string> announced;  // by service: the state of its announcement
     state::Cluster cluster;
     preflight::UnheldAddresses unheld;
@@ -41,8 +41,8 @@ struct Facts {
 // and would change every timestamp in every snapshot.
 [[nodiscard]] std::int64_t steady_offset(std::int64_t before_ns, std::int64_t measured_ns);
 
-[[nodiscard]] state::Snapshot build_snapshot(const Facts& facts, const engine::Engine& engine,
+[[nodiscard]] state::Snapshot build_snapshot(const Observed& observed, const engine::Engine& engine,
                                              const checkers::WorkerClient* checkers, const ipvs::Table* kernel,
-                                             const vrrp::VrrpService* vrrp, const proxy::Proxy* proxy = nullptr);
+                                             const vrrp::VrrpService* vrrp, const proxy::ProxyManager* proxy = nullptr);
 
 }  // namespace lvs::director

@@ -7,22 +7,22 @@
 
 namespace lvs::director {
 
-std::optional<Duration> ShowTimes::on_change(bool waits_for_kernel) {
+std::optional<Duration> PublishTimes::on_change(bool waits_for_kernel) {
     const auto wanted = waits_for_kernel && !has_shown_ ? Planned::first : Planned::soon;
     if (planned_ >= wanted) return std::nullopt;
     planned_ = wanted;
     return wanted == Planned::first ? kFirst : kSoon;
 }
 
-void ShowTimes::on_shown(Time now, Duration took) {
+void PublishTimes::on_shown(Time now, Duration took) {
     planned_ = Planned::no;
     has_shown_ = true;
     fresh_until_ = now + std::min(kFreshFor, 10 * took);
 }
 
-Display::Display(asio::io_context& loop, Show show) : timer_(loop), show_(std::move(show)) {}
+StatusPublisher::StatusPublisher(asio::io_context& loop, Show show) : timer_(loop), show_(std::move(show)) {}
 
-void Display::on_change(bool waits_for_kernel) {
+void StatusPublisher::on_change(bool waits_for_kernel) {
     const auto after = times_.on_change(waits_for_kernel);
     if (!after) return;
     timer_.expires_after(*after);
@@ -31,7 +31,7 @@ void Display::on_change(bool waits_for_kernel) {
     });
 }
 
-void Display::show() {
+void StatusPublisher::show() {
     timer_.cancel();
     const auto begun = monotonic_now();
     times_.on_shown(begun, took_);
@@ -39,7 +39,7 @@ void Display::show() {
     took_ = monotonic_now() - begun;
 }
 
-bool Display::is_fresh() const {
+bool StatusPublisher::is_fresh() const {
     return times_.is_fresh(monotonic_now());
 }
 

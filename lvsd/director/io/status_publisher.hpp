@@ -15,7 +15,7 @@
 namespace lvs::director {
 
 // The timing rules. Pure.
-class ShowTimes {
+class PublishTimes {
 public:
     static constexpr Duration kSoon = std::chrono::milliseconds(20);  // a burst of changes is shown once
     static constexpr Duration kFirst = std::chrono::seconds(5);       // at the start the kernel's table comes first
@@ -37,11 +37,11 @@ private:
     Time fresh_until_{};
 };
 
-class Display {
+class StatusPublisher {
 public:
     using Snapshot = std::shared_ptr<const state::Snapshot>;
     using Show = std::function<Snapshot()>;  // builds a snapshot and publishes it
-    Display(asio::io_context& loop, Show show);
+    StatusPublisher(asio::io_context& loop, Show show);
 
     void on_change(bool waits_for_kernel);
     void show();
@@ -53,7 +53,7 @@ public:
 private:
     asio::steady_timer timer_;
     Show show_;
-    ShowTimes times_;
+    PublishTimes times_;
     Duration took_{};  // time to build the last snapshot
     Snapshot shown_;
 };

@@ -8,17 +8,17 @@ constexpr auto kProbeInterval = std::chrono::milliseconds(500);
 
 }  // namespace
 
-void LoopWatch::start() {
+void Watchdog::start() {
     answer_watchdog();
     measure_delay();
 }
 
-void LoopWatch::stop() {
+void Watchdog::stop() {
     watchdog_.cancel();
     probe_.cancel();
 }
 
-void LoopWatch::answer_watchdog() {
+void Watchdog::answer_watchdog() {
     const auto interval = ServiceManager::watchdog_interval();
     if (!interval) return;
     manager_.keep_alive();
@@ -29,7 +29,7 @@ void LoopWatch::answer_watchdog() {
 }
 
 // A late timer shows that the loop or the machine was busy.
-void LoopWatch::measure_delay() {
+void Watchdog::measure_delay() {
     const auto due = monotonic_now() + kProbeInterval;
     probe_.expires_after(kProbeInterval);
     probe_.async_wait([this, due](error_code error) {

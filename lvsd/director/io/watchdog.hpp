@@ -9,9 +9,9 @@
 
 namespace lvs::director {
 
-class LoopWatch {
+class Watchdog {
 public:
-    LoopWatch(asio::io_context& loop, ServiceManager& manager, Histogram& delay)
+    Watchdog(asio::io_context& loop, ServiceManager& manager, Histogram& delay)
         : manager_(manager), delay_(delay), watchdog_(loop), probe_(loop) {}
     void start();
     void stop();

@@ -111,7 +111,7 @@ Peer peer_of(const peers::Member& member, const ClusterView& view) {
         return time == Time{} ? state::WallTime{}
                               : state::WallTime(time.time_since_epoch() + Duration(view.wall_offset_ns));
     };
-    const auto& said = member.said;
+    const auto& said = member.last_report;
     Peer out;
     out.name = said.name;
     out.state = member.state;
@@ -121,8 +121,8 @@ Peer peer_of(const peers::Member& member, const ClusterView& view) {
     out.routers = said.routers;
     out.masters = said.masters;
     out.obstacle = said.obstacle;
-    out.concern = said.concern;
-    if (said.sharing.is_on && out.state == PeerState::present) out.connections = said.connections;
+    out.alert = said.alert;
+    if (said.conn_sync.is_on && out.state == PeerState::present) out.connections = said.connections;
     if (said.config_time != Duration{})
         out.clock_ahead =
             std::chrono::round<std::chrono::seconds>(said.config_time - wall(member.config_since).time_since_epoch());
@@ -210,12 +210,12 @@ void fill_report(peers::Report& report, const state::Snapshot& snapshot) {
     report.obstacle = obstacle_of(snapshot);
     report.announcing = announcing_of(snapshot);
     report.connections = snapshot.daemon.totals.ipvs_connections();
-    const auto& concerns = snapshot.daemon.concerns;
-    const auto local = std::ranges::find_if(concerns, state::is_local);
-    report.concern = local == concerns.end() ? "" : local->what;
+    const auto& alerts = snapshot.daemon.alerts;
+    const auto local = std::ranges::find_if(alerts, state::is_local);
+    report.alert = local == alerts.end() ? "" : local->what;
 }
 
-std::vector<IpAddress> heard_by_vrrp(const state::Snapshot& snapshot) {
+std::vector<IpAddress> advert_senders(const state::Snapshot& snapshot) {
     std::vector<IpAddress> out;
     for (const auto& router : snapshot.routers)
         for (const auto& instance : router.instances)
@@ -274,16 +274,16 @@ std::optional<bool> faces_clients(const model::Config& config, const std::string
     return std::nullopt;
 }
 
-ipvs::Others others_of(const std::vector<peers::Member>& members, Time now, Duration lease) {
-    ipvs::Others out{.channel = ipvs::Others::Channel::on, .is_complete = true};
+ipvs::RemoteDirectors remote_directors_of(const std::vector<peers::Member>& members, Time now, Duration lease) {
+    ipvs::RemoteDirectors out{.channel = ipvs::RemoteDirectors::Channel::on, .is_complete = true};
     for (const auto& member : members) {
         const bool is_present = member.state == PeerState::present;
         if (!is_present && now - member.heard > lease + peers::kSilence) continue;
-        const auto& unicast = member.said.unicast;
+        const auto& unicast = member.last_report.unicast;
         if (unicast) out.unicast.insert(*unicast);
         if (unicast && is_present) out.present.insert(*unicast);
-        out.has_multicast |= member.said.sharing.is_on && !unicast;
-        out.is_complete &= member.said.sharing.is_on;
+        out.has_multicast |= member.last_report.conn_sync.is_on && !unicast;
+        out.is_complete &= member.last_report.conn_sync.is_on;
     }
     return out;
 }

@@ -18,7 +18,7 @@ namespace lvs::director {
 
 // Copies from the snapshot: roles, servers, and why this director could not take over.
 void fill_report(peers::Report& report, const state::Snapshot& snapshot);
-[[nodiscard]] std::vector<IpAddress> heard_by_vrrp(const state::Snapshot& snapshot);
+[[nodiscard]] std::vector<IpAddress> advert_senders(const state::Snapshot& snapshot);
 // The interfaces of the routers and of their addresses.
 [[nodiscard]] std::vector<peers::Link> links_of(const model::Config& config);
 
@@ -28,7 +28,8 @@ void fill_report(peers::Report& report, const state::Snapshot& snapshot);
 // virtual router has the address of some service.
 [[nodiscard]] std::optional<bool> faces_clients(const model::Config& config, const std::string& interface);
 // The requests of the other directors. A silent one counts for `lease` longer, because its lvsd may be restarting.
-[[nodiscard]] ipvs::Others others_of(const std::vector<peers::Member>& members, Time now, Duration lease);
+[[nodiscard]] ipvs::RemoteDirectors remote_directors_of(const std::vector<peers::Member>& members, Time now,
+                                                        Duration lease);
 
 struct ClusterView {  // local facts for the sentences
     Time now{};

@@ -164,7 +164,7 @@ Event router_trouble(const Error& error) {
     return make(ev::vrrp_trouble, Level::error, Subject::router, "", to_string(error));
 }
 
-Event router_order(const std::string& router, const std::string& action) {
+Event router_command_event(const std::string& router, const std::string& action) {
     auto out =
         make(ev::override_changed, Level::notice, Subject::router, router, fmt::format("{}: {}", router, action));
     out.details = {{"router", router}, {"override", action}};
@@ -202,7 +202,7 @@ Event event_of(const ipvs::Recovered& /*recovered*/) {
     return table_event(ev::ipvs_applied, Level::notice, "the kernel's IPVS table matches the configuration again");
 }
 
-std::vector<Event> events_of(const ipvs::TookOver& taken) {
+std::vector<Event> events_of(const ipvs::Adopted& taken) {
     constexpr std::size_t kMost = 20;
     std::vector<Event> out;
     const auto count = taken.services.size();
@@ -224,7 +224,7 @@ Event event_of(const ipvs::NotStored& unstored) {
         to_string(unstored.error) + "; lvsd continues, but after a crash its IPVS entries may stay in the kernel");
 }
 
-Event event_of(const ipvs::SettingKept& kept) {
+Event event_of(const ipvs::SysctlChange& kept) {
     auto out = table_event(ev::ipvs_setting, kept.error ? Level::warning : Level::notice, describe(kept));
     out.details = {{"setting", "net.ipv4.vs." + text(kept.name)}, {"was", kept.was}, {"wanted", kept.is}};
     return out;
@@ -315,15 +315,15 @@ Event check_event(const std::string& kind, const std::string& target, std::strin
     return out;
 }
 
-Event event_of(const model::Tracker& tracker, const model::Finding& finding) {
-    const bool is_up = finding.good != tracker.invert;
+Event event_of(const model::Tracker& tracker, const model::TrackerResult& result) {
+    const bool is_up = result.good != tracker.invert;
     auto out = events::daemon_event(ev::tracker_state, is_up ? Level::notice : Level::warning,
                                     fmt::format("tracker {} is {}", tracker.name, is_up ? "up" : "down"),
                                     {{"tracker", tracker.name}});
     out.to = is_up ? "up" : "down";
-    out.reason = finding.why;
-    if (finding.took != Duration{}) out.details.emplace_back("took", in_words(finding.took));
-    if (!finding.output.empty()) out.details.emplace_back("output", finding.output);
+    out.reason = result.why;
+    if (result.took != Duration{}) out.details.emplace_back("took", in_words(result.took));
+    if (!result.output.empty()) out.details.emplace_back("output", result.output);
     return out;
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Makes events (lvsd/state/events.hpp) from the reports of the other parts. Daemon::tell() adds the time to every
+// Makes events (lvsd/state/events.hpp) from the reports of the other parts. Director::emit() adds the time to every
 // event. Pure.
 #pragma once
 
@@ -28,7 +28,7 @@ namespace lvs::director {
 // `router`: the configuration of the event's router, if it is known.
 [[nodiscard]] events::Event event_of(const vrrp::Event& event, const model::VirtualRouter* router = nullptr);
 
-[[nodiscard]] events::Event router_order(const std::string& router, const std::string& action);
+[[nodiscard]] events::Event router_command_event(const std::string& router, const std::string& action);
 [[nodiscard]] events::Event event_of(const ipvs::Applied& applied);
 // Names the server whose checks use an IPVS entry, as Engine::via() does. Null: the entry is an ordinary service.
 using ViaLabel = std::function<const std::string*(const ipvs::ServiceKey&)>;
@@ -36,9 +36,9 @@ using ViaLabel = std::function<const std::string*(const ipvs::ServiceKey&)>;
 [[nodiscard]] std::vector<events::Event> events_of(const ipvs::Drifted& drifted, const ViaLabel& via_of = {});
 [[nodiscard]] events::Event event_of(const ipvs::Recovered& recovered);
 // One event for each service, up to a limit.
-[[nodiscard]] std::vector<events::Event> events_of(const ipvs::TookOver& taken);
+[[nodiscard]] std::vector<events::Event> events_of(const ipvs::Adopted& taken);
 [[nodiscard]] events::Event event_of(const ipvs::NotStored& unstored);
-[[nodiscard]] events::Event event_of(const ipvs::SettingKept& kept);
+[[nodiscard]] events::Event event_of(const ipvs::SysctlChange& kept);
 [[nodiscard]] events::Event helper_event(const std::string& trouble);
 // An empty `trouble` means that synchronisation works again.
 [[nodiscard]] events::Event sync_event(const std::string& trouble);
@@ -58,7 +58,7 @@ using ViaLabel = std::function<const std::string*(const ipvs::ServiceKey&)>;
 [[nodiscard]] events::Event check_event(const std::string& kind, const std::string& target, std::string_view from,
                                         std::string_view to, const std::string& reason);
 
-[[nodiscard]] events::Event event_of(const model::Tracker& tracker, const model::Finding& finding);
+[[nodiscard]] events::Event event_of(const model::Tracker& tracker, const model::TrackerResult& result);
 // `why` is empty if this director can balance traffic.
 [[nodiscard]] events::Event unable_event(const std::string& why);
 

@@ -14,7 +14,7 @@ void measure(const ipvs::ReconcileEvent& event, metrics::Stats& stats) {
         stats.apply_duration.observe(applied->took);
         stats.commands += applied->commands;
     }
-    if (const auto* read = std::get_if<ipvs::WasRead>(&event))
+    if (const auto* read = std::get_if<ipvs::TableRead>(&event))
         (read->whole ? stats.read_duration : stats.read_part_duration).observe(read->took);
     if (std::holds_alternative<ipvs::Troubled>(event)) ++stats.apply_failures;
 }
@@ -22,13 +22,13 @@ void measure(const ipvs::ReconcileEvent& event, metrics::Stats& stats) {
 }  // namespace
 
 bool shows_ipvs(const ipvs::ReconcileEvent& event) {
-    const auto* read = std::get_if<ipvs::WasRead>(&event);
-    return (read != nullptr && read->whole) || std::holds_alternative<ipvs::WasAsked>(event) ||
+    const auto* read = std::get_if<ipvs::TableRead>(&event);
+    return (read != nullptr && read->whole) || std::holds_alternative<ipvs::GenerationRead>(event) ||
            std::holds_alternative<ipvs::Applied>(event) || std::holds_alternative<ipvs::Recovered>(event);
 }
 
-bool is_look(const ipvs::ReconcileEvent& event) {
-    return std::holds_alternative<ipvs::WasRead>(event) || std::holds_alternative<ipvs::WasAsked>(event);
+bool is_read_only(const ipvs::ReconcileEvent& event) {
+    return std::holds_alternative<ipvs::TableRead>(event) || std::holds_alternative<ipvs::GenerationRead>(event);
 }
 
 void RepeatedDrift::on_drift(const ipvs::Drifted& drifted, Time now, Duration interval) {
@@ -42,7 +42,7 @@ void RepeatedDrift::on_drift(const ipvs::Drifted& drifted, Time now, Duration in
 std::vector<events::Event> KernelStatus::on_event(const ipvs::ReconcileEvent& event, state::WallTime now,
                                                   const ViaLabel& via_of, metrics::Stats& stats) {
     measure(event, stats);
-    if (const auto* read = std::get_if<ipvs::WasRead>(&event); read != nullptr && read->whole) {
+    if (const auto* read = std::get_if<ipvs::TableRead>(&event); read != nullptr && read->whole) {
         status_.counted = now;
         reading_takes_ = read->took;
     }
@@ -56,24 +56,24 @@ std::vector<events::Event> KernelStatus::on_event(const ipvs::ReconcileEvent& ev
     }
     if (const auto* troubled = std::get_if<ipvs::Troubled>(&event)) {
         status_.last_error = describe(*troubled);
-        return not_told_yet(events_of(*troubled));
+        return unreported(events_of(*troubled));
     }
     if (const auto* recovered = std::get_if<ipvs::Recovered>(&event)) {
         status_.last_error.clear();
-        told_troubles_.clear();
+        reported_troubles_.clear();
         status_.module.clear();  // another module may be loaded now
         return {event_of(*recovered)};
     }
-    if (const auto* taken = std::get_if<ipvs::TookOver>(&event)) return events_of(*taken);
+    if (const auto* taken = std::get_if<ipvs::Adopted>(&event)) return events_of(*taken);
     if (const auto* unstored = std::get_if<ipvs::NotStored>(&event)) return {event_of(*unstored)};
     return {};
 }
 
 // The reconciler repeats an error with every attempt. Log the error only once.
-std::vector<events::Event> KernelStatus::not_told_yet(std::vector<events::Event> troubles) {
-    const auto before = std::exchange(told_troubles_, {});
+std::vector<events::Event> KernelStatus::unreported(std::vector<events::Event> troubles) {
+    const auto before = std::exchange(reported_troubles_, {});
     std::erase_if(troubles, [&](const events::Event& each) {
-        return before.contains(*told_troubles_.insert(sentence(each.message, events::log_fields(each))).first);
+        return before.contains(*reported_troubles_.insert(sentence(each.message, events::log_fields(each))).first);
     });
     return troubles;
 }
@@ -87,7 +87,7 @@ bool KernelStatus::begin_counting(Time now) {
 
 bool KernelStatus::wants_version(const ipvs::ReconcileEvent& event) const {
     // After a restart the kernel's table can be right already. Then there is a read, but nothing to apply.
-    const bool answered = is_look(event) || std::holds_alternative<ipvs::Applied>(event) ||
+    const bool answered = is_read_only(event) || std::holds_alternative<ipvs::Applied>(event) ||
                           std::holds_alternative<ipvs::Recovered>(event);
     return answered && status_.module.empty();
 }
@@ -100,17 +100,17 @@ void KernelStatus::on_version(bool is_ours, std::uint32_t version) {
 std::optional<events::Event> KernelStatus::on_limits(const ipvs::Limits& limits, Time now, state::WallTime wall) {
     constexpr auto kPause = std::chrono::minutes(10);
     auto& limit = status_.limit;
-    if (told_refused_ && limits.refused != limit.refused && limits.refused != 0) limit.last_refused = wall;
+    if (reported_refused_ && limits.refused != limit.refused && limits.refused != 0) limit.last_refused = wall;
     limit.connections = limits.connections;
     limit.most = limits.most;
     limit.refused = limits.refused;
     limit.displaced = limits.displaced;
     limit.delayed = limits.delayed;
-    if (!told_refused_) told_refused_ = limits.refused;      // ignore refusals before the first read
-    if (limits.refused < *told_refused_) told_refused_ = 0;  // the module was loaded anew
-    if (limits.refused == *told_refused_ || (told_at_ && now - *told_at_ < kPause)) return std::nullopt;
-    told_at_ = now;
-    return refused_connections(limits.refused - std::exchange(told_refused_, limits.refused).value(), limits);
+    if (!reported_refused_) reported_refused_ = limits.refused;      // ignore refusals before the first read
+    if (limits.refused < *reported_refused_) reported_refused_ = 0;  // the module was loaded anew
+    if (limits.refused == *reported_refused_ || (reported_at_ && now - *reported_at_ < kPause)) return std::nullopt;
+    reported_at_ = now;
+    return refused_connections(limits.refused - std::exchange(reported_refused_, limits.refused).value(), limits);
 }
 
 }  // namespace lvs::director

@@ -19,7 +19,7 @@ namespace lvs::director {
 // Whether the event proves that IPVS is available. The reconciler causes such an event in every interval.
 [[nodiscard]] bool shows_ipvs(const ipvs::ReconcileEvent& event);
 // Whether the event only reports a read or a query, without a change.
-[[nodiscard]] bool is_look(const ipvs::ReconcileEvent& event);
+[[nodiscard]] bool is_read_only(const ipvs::ReconcileEvent& event);
 
 // Decides whether another program keeps changing our entries. That begins with the second repair within ten minutes. It
 // ends after two minutes without a repair, or after two comparisons of the table if they take longer.
@@ -51,14 +51,14 @@ public:
     [[nodiscard]] const state::IpvsStatus& status() const { return status_; }
 
 private:
-    [[nodiscard]] std::vector<events::Event> not_told_yet(std::vector<events::Event> troubles);
+    [[nodiscard]] std::vector<events::Event> unreported(std::vector<events::Event> troubles);
 
-    std::set<std::string> told_troubles_;
+    std::set<std::string> reported_troubles_;
     Time counting_at_{};
     Duration reading_takes_{};
     state::IpvsStatus status_;
-    std::optional<std::uint64_t> told_refused_;  // limit.refused at the last event; absent: not read yet
-    std::optional<Time> told_at_;
+    std::optional<std::uint64_t> reported_refused_;  // limit.refused at the last event; absent: not read yet
+    std::optional<Time> reported_at_;
 };
 
 }  // namespace lvs::director

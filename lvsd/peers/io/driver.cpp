@@ -39,8 +39,8 @@ struct Driver::Port {
     asio::posix::stream_descriptor watched;
 };
 
-Driver::Driver(asio::io_context& loop, Tell tell)
-    : loop_(loop), tell_(std::move(tell)), channel_(new_session()), timer_(loop) {}
+Driver::Driver(asio::io_context& loop, Notify notify)
+    : loop_(loop), notify_(std::move(notify)), channel_(new_session()), timer_(loop) {}
 Driver::~Driver() = default;
 
 void Driver::configure(Settings settings, std::uint16_t port) {
@@ -52,10 +52,10 @@ void Driver::configure(Settings settings, std::uint16_t port) {
     arm();
 }
 
-void Driver::say(Report report, std::vector<IpAddress> heard) {
+void Driver::set_report(Report report, std::vector<IpAddress> heard) {
     if (!is_running_) return;
     Effects effects;
-    channel_.say(monotonic_now(), std::move(report), std::move(heard), effects);
+    channel_.set_report(monotonic_now(), std::move(report), std::move(heard), effects);
     carry_out(effects);
     arm();
 }
@@ -112,8 +112,8 @@ void Driver::carry_out(const Effects& effects) {
         if (index == 0 && !datagram.interface.empty()) continue;  // that interface is gone
         if (auto* port = port_for(datagram.to.family())) port->socket.send(datagram.to, index, datagram.bytes);
     }
-    for (const auto& notice : effects.tell)
-        tell_(notice);
+    for (const auto& notice : effects.notices)
+        notify_(notice);
 }
 
 void Driver::arm() {

@@ -18,14 +18,14 @@ class Socket;
 
 class Driver {
 public:
-    using Tell = std::function<void(const Notice&)>;
-    Driver(asio::io_context& loop, Tell tell);
+    using Notify = std::function<void(const Notice&)>;
+    Driver(asio::io_context& loop, Notify notify);
     ~Driver();
 
     // Starts the channel, or applies new settings to a running one. The known members are kept.
     void configure(Settings settings, std::uint16_t port);
-    void set_outline(std::shared_ptr<const Outline> outline) { channel_.set_outline(std::move(outline)); }
-    void say(Report report, std::vector<IpAddress> heard);
+    void set_digest(std::shared_ptr<const ConfigDigest> digest) { channel_.set_digest(std::move(digest)); }
+    void set_report(Report report, std::vector<IpAddress> heard);
     void stop();  // sends a bye; configure() starts the channel again
 
     [[nodiscard]] bool is_running() const { return is_running_; }
@@ -43,7 +43,7 @@ private:
     void on_timer();
 
     asio::io_context& loop_;
-    Tell tell_;
+    Notify notify_;
     Channel channel_;
     Settings settings_;
     std::uint16_t number_ = 0;

@@ -63,7 +63,7 @@ std::vector<std::pair<Prefix, std::string>> read_addresses() {
     return out;
 }
 
-void read_interfaces(Surroundings& out) {
+void read_interfaces(HostFacts& out) {
     const Fd any(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
     for (const auto& name : interface_names()) {
         out.interfaces[name] = is_strict(name);
@@ -148,8 +148,8 @@ LinkState read_link_state(const std::string& interface) {
     return out;
 }
 
-Surroundings look_around(const model::Config& config) {
-    Surroundings out;
+HostFacts read_host_facts(const model::Config& config) {
+    HostFacts out;
     const auto conntrack = read_file("/proc/sys/net/ipv4/vs/conntrack");
     out.conntrack = conntrack && conntrack->starts_with('1');
     out.picks_up = !read_file("/proc/sys/net/netfilter/nf_conntrack_tcp_loose").value_or("").starts_with('0');

@@ -85,9 +85,9 @@ std::string text_of(const std::vector<std::string>& argv) {
     return fmt::format("{}", fmt::join(argv, " "));
 }
 
-class Doubts {
+class ProgramCheck {
 public:
-    explicit Doubts(std::string path) : path_(std::move(path)) {}
+    explicit ProgramCheck(std::string path) : path_(std::move(path)) {}
 
     void check(const std::string& where, const std::vector<std::string>& argv, const User& user) {
         if (argv.empty() || argv.front().empty()) return;
@@ -141,30 +141,30 @@ std::optional<std::string> signalled_process(std::string_view command) {
     return std::nullopt;
 }
 
-std::vector<config::Diagnostic> doubt_programs(const model::Config& config, const std::string& path) {
-    Doubts doubts(path);
+std::vector<config::Diagnostic> program_warnings(const model::Config& config, const std::string& path) {
+    ProgramCheck programs(path);
     const auto checker = find_user(config.global.checker_user);
     const auto notified = find_user(config.notify.user);
     for (const auto& tracker : config.trackers)
-        doubts.check_tracker(tracker, tracker.user.empty() ? checker : find_user(tracker.user));
-    doubts.check("[notify]", config.notify.command, notified);
+        programs.check_tracker(tracker, tracker.user.empty() ? checker : find_user(tracker.user));
+    programs.check("[notify]", config.notify.command, notified);
     for (const auto& router : config.routers)
-        doubts.check(fmt::format("[virtual_router.{}]: `notify`", router.name), router.notify, notified);
+        programs.check(fmt::format("[virtual_router.{}]: `notify`", router.name), router.notify, notified);
     std::set<model::Check> seen;  // thousands of servers can share one
     for (const auto& service : config.services) {
         const auto where = [&service](const char* key) {
             return fmt::format("[virtual_service.{}]: {}", service.name, key);
         };
-        if (!service.notify.empty()) doubts.check(where("`notify`"), service.notify, notified);
+        if (!service.notify.empty()) programs.check(where("`notify`"), service.notify, notified);
         for (const auto& server : service.servers)
             for (const auto& check : server.checks) {
                 const auto* command = param<std::vector<std::string>>(check.params, "command");
                 if (command == nullptr || !seen.insert(check).second) continue;
                 const auto* user = param<std::string>(check.params, "user");
-                doubts.check(where("check"), *command, user == nullptr ? checker : find_user(*user));
+                programs.check(where("check"), *command, user == nullptr ? checker : find_user(*user));
             }
     }
-    return doubts.take();
+    return programs.take();
 }
 
 }  // namespace lvs::preflight

@@ -8,8 +8,8 @@
 namespace lvs::proxy {
 
 // nghttp2 has checked the characters of fields, the status, and the body against its Content-Length.
-struct Upstream::Callbacks {
-    static Upstream& of(void* self) { return *static_cast<Upstream*>(self); }
+struct H2ClientCodec::Callbacks {
+    static H2ClientCodec& of(void* self) { return *static_cast<H2ClientCodec*>(self); }
 
     static int on_field(nghttp2_session* /*session*/, const nghttp2_frame* frame, const std::uint8_t* name_bytes,
                         std::size_t name_size, const std::uint8_t* value_bytes, std::size_t value_size,
@@ -18,7 +18,7 @@ struct Upstream::Callbacks {
         auto& call = of(self).call_;
         const auto name = as_text(name_bytes, name_size), value = as_text(value_bytes, value_size);
         if (frame->hd.type != NGHTTP2_HEADERS || call.fields.size() > http::kMaxHead ||
-            of(self).answer_.size() > kMaxUnpacked)
+            of(self).response_.size() > kMaxUnpacked)
             return NGHTTP2_ERR_CALLBACK_FAILURE;
         call.is_grpc |= name == "content-type" && value.starts_with("application/grpc");
         if (name == ":status")
@@ -36,16 +36,16 @@ struct Upstream::Callbacks {
         if (frame->hd.type == NGHTTP2_HEADERS && !call.has_head) of(self).end_head(!ends_stream(frame));
         if (!ends_stream(frame)) return 0;
         call.is_answered = true;
-        if (call.is_chunked) of(self).answer_.append("0\r\n").append(call.fields).append("\r\n");
-        of(self).has_ended_ |= call.is_old;
+        if (call.is_chunked) of(self).response_.append("0\r\n").append(call.fields).append("\r\n");
+        of(self).has_ended_ |= call.is_http10;
         return 0;
     }
 
     static int on_data(nghttp2_session* /*session*/, std::uint8_t /*flags*/, std::int32_t /*id*/,
                        const std::uint8_t* bytes, std::size_t size, void* self) {
         const bool is_chunk = of(self).call_.is_chunked && size != 0;
-        if (is_chunk) of(self).answer_ += fmt::format("{:x}\r\n", size);
-        of(self).answer_.append(as_text(bytes, size)).append(is_chunk ? "\r\n" : "");
+        if (is_chunk) of(self).response_ += fmt::format("{:x}\r\n", size);
+        of(self).response_.append(as_text(bytes, size)).append(is_chunk ? "\r\n" : "");
         return 0;
     }
 
@@ -61,7 +61,7 @@ struct Upstream::Callbacks {
     }
 };
 
-Upstream::Upstream() {
+H2ClientCodec::H2ClientCodec() {
     nghttp2_session_callbacks* callbacks = nullptr;
     LVS_ASSERT(nghttp2_session_callbacks_new(&callbacks) == 0);
     nghttp2_session_callbacks_set_on_header_callback(callbacks, Callbacks::on_field);
@@ -76,11 +76,11 @@ Upstream::Upstream() {
     nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0, kConnectionWindow);
 }
 
-Upstream::~Upstream() {
+H2ClientCodec::~H2ClientCodec() {
     nghttp2_session_del(session_);
 }
 
-void Upstream::on_request(std::string_view bytes) {
+void H2ClientCodec::on_request(std::string_view bytes) {
     static thread_local http::Request request;
     if (call_.id == 0) {
         has_ended_ |= http::read_request(bytes, request) != 200;
@@ -90,7 +90,7 @@ void Upstream::on_request(std::string_view bytes) {
                            as_field("te", "trailers")};
         add_fields(fields, request);
         call_.body = http::Body(request);
-        call_.is_old = request.minor == 0;
+        call_.is_http10 = request.minor == 0;
         call_.is_head = request.method == "HEAD";
         const nghttp2_data_provider content{.source = {}, .read_callback = Callbacks::read_content};
         call_.id = nghttp2_submit_request(session_, nullptr, fields.data(), fields.size(),
@@ -102,33 +102,33 @@ void Upstream::on_request(std::string_view bytes) {
     nghttp2_session_resume_data(session_, call_.id);
 }
 
-void Upstream::write(Output& to_server) {
+void H2ClientCodec::write(Output& to_server) {
     if (!has_ended_ && (!write_frames(session_, to_server) || nghttp2_session_want_read(session_) == 0))
         has_ended_ = true;
 }
 
-std::string Upstream::on_server(std::string_view bytes) {
+std::string H2ClientCodec::on_server(std::string_view bytes) {
     if (!has_ended_ &&
         nghttp2_session_mem_recv(session_, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size()) < 0)
         has_ended_ = true;
-    return std::exchange(answer_, {});
+    return std::exchange(response_, {});
 }
 
 // A gRPC response is chunked even if it has a length, because gRPC needs trailers and only chunks can carry them.
-void Upstream::end_head(bool has_body) {
+void H2ClientCodec::end_head(bool has_body) {
     call_.has_head = !call_.status.starts_with('1');
     const bool needs_end = call_.has_head && !call_.is_head && call_.status != "204" && call_.status != "304";
     const auto length = std::exchange(call_.length, {});
-    call_.is_chunked = needs_end && has_body && !call_.is_old && (length.empty() || call_.is_grpc);
-    answer_ += fmt::format("HTTP/1.1 {} \r\n{}", call_.status, std::exchange(call_.fields, {}));
+    call_.is_chunked = needs_end && has_body && !call_.is_http10 && (length.empty() || call_.is_grpc);
+    response_ += fmt::format("HTTP/1.1 {} \r\n{}", call_.status, std::exchange(call_.fields, {}));
     if (call_.is_chunked)
-        answer_ += "Transfer-Encoding: chunked\r\n";
+        response_ += "Transfer-Encoding: chunked\r\n";
     else if (!length.empty() || (needs_end && !has_body))
-        answer_ += fmt::format("Content-Length: {}\r\n", length.empty() ? "0" : length);
-    answer_ += "\r\n";
+        response_ += fmt::format("Content-Length: {}\r\n", length.empty() ? "0" : length);
+    response_ += "\r\n";
 }
 
-bool Upstream::begin_next() {
+bool H2ClientCodec::begin_next() {
     if (has_ended_ || (call_.id != 0 && !call_.is_closed)) return false;
     call_ = {};
     return nghttp2_session_check_request_allowed(session_) != 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// HTTP/2 to a server, without TLS (RFC 9113 3.3), as gRPC needs it. It takes the HTTP/1.1 request that a Session writes, and
+// HTTP/2 to a server, without TLS (RFC 9113 3.3), as gRPC needs it. It takes the HTTP/1.1 request that a Stream writes, and
 // gives the answer back as HTTP/1.1, with its trailers. Both bodies can flow at the same time.
 //
 // A connection carries one request at a time, like one with HTTP/1.1. So a slow client delays nobody else, and TCP is the
@@ -15,12 +15,12 @@ struct nghttp2_session;
 
 namespace lvs::proxy {
 
-class Upstream {
+class H2ClientCodec {
 public:
-    Upstream();
-    ~Upstream();
-    Upstream(const Upstream&) = delete;
-    Upstream& operator=(const Upstream&) = delete;
+    H2ClientCodec();
+    ~H2ClientCodec();
+    H2ClientCodec(const H2ClientCodec&) = delete;
+    H2ClientCodec& operator=(const H2ClientCodec&) = delete;
 
     [[nodiscard]] bool wants_request() const { return call_.content.is_empty(); }
     void on_request(std::string_view bytes);  // the first call has the whole head
@@ -37,7 +37,7 @@ private:
         http::Body body;      // the request body
         Output content;
         std::string status, length, fields;  // from the current header block
-        bool is_old = false, is_head = false, is_grpc = false;
+        bool is_http10 = false, is_head = false, is_grpc = false;
         bool has_head = false, is_chunked = false, is_answered = false, is_closed = false;
     };
     struct Callbacks;
@@ -45,7 +45,7 @@ private:
 
     nghttp2_session* session_ = nullptr;
     Call call_;
-    std::string answer_;
+    std::string response_;
     bool has_ended_ = false;
 };
 

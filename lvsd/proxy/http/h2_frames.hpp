@@ -33,7 +33,7 @@ inline bool ends_stream(const nghttp2_frame* frame) {
 inline void add_fields(std::vector<nghttp2_nv>& out, const http::Head& head) {
     out.reserve(out.size() + head.count);
     for (const auto& [name, value] : head.fields())
-        if (http::is_same(name, "content-length") || !http::is_of_connection(head, name))
+        if (http::is_same(name, "content-length") || !http::is_hop_by_hop(head, name))
             out.push_back(as_field(name, value));
 }
 

@@ -17,8 +17,8 @@ bool is_request(const nghttp2_frame* frame) {
 }  // namespace
 
 // nghttp2 has checked the characters of fields, the pseudo-fields, and the body against its Content-Length.
-struct Http2::Callbacks {
-    static Http2& of(void* self) { return *static_cast<Http2*>(self); }
+struct H2ServerCodec::Callbacks {
+    static H2ServerCodec& of(void* self) { return *static_cast<H2ServerCodec*>(self); }
 
     static int on_begin(nghttp2_session* session, const nghttp2_frame* frame, void* self) {
         if (!is_request(frame)) return 0;
@@ -35,7 +35,7 @@ struct Http2::Callbacks {
         auto* stream = of(self).find(frame->hd.stream_id);
         if (stream == nullptr || !is_request(frame)) return 0;
         const auto name = as_text(name_bytes, name_size), value = as_text(value_bytes, value_size);
-        // The Session answers a head that is a little too long with 431.
+        // The Stream answers a head that is a little too long with 431.
         if ((stream->head_size += name_size + value_size + 4) > 2 * http::kMaxHead)
             return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
         stream->has_length |= name == "content-length";
@@ -67,7 +67,7 @@ struct Http2::Callbacks {
         if (stream->is_chunked) stream->request += fmt::format("{:x}\r\n", size);
         stream->request.append(as_text(bytes, size)).append(stream->is_chunked ? "\r\n" : "");
         stream->owed += size;
-        of(self).due_ = of(self).now_ + of(self).patience_;
+        of(self).due_ = of(self).now_ + of(self).timeout_;
         return 0;
     }
 
@@ -75,7 +75,7 @@ struct Http2::Callbacks {
     static int on_sent(nghttp2_session* session, const nghttp2_frame* frame, void* self) {
         const auto id = frame->hd.stream_id;
         if (frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA)
-            of(self).due_ = of(self).now_ + of(self).patience_;
+            of(self).due_ = of(self).now_ + of(self).timeout_;
         if (!ends_stream(frame) || nghttp2_session_get_stream_remote_close(session, id) != 0) return 0;
         return nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, id, NGHTTP2_NO_ERROR);
     }
@@ -103,7 +103,7 @@ struct Http2::Callbacks {
 
 // ---- the connection -----------------------------------------------------------------------------------------
 
-Http2::Http2(Time now, Duration patience) : patience_(patience), now_(now), due_(now + patience) {
+H2ServerCodec::H2ServerCodec(Time now, Duration timeout) : timeout_(timeout), now_(now), due_(now + timeout) {
     nghttp2_session_callbacks* callbacks = nullptr;
     nghttp2_option* options = nullptr;
     LVS_ASSERT(nghttp2_session_callbacks_new(&callbacks) == 0 && nghttp2_option_new(&options) == 0);
@@ -124,75 +124,75 @@ Http2::Http2(Time now, Duration patience) : patience_(patience), now_(now), due_
     nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0, kConnectionWindow);
 }
 
-Http2::~Http2() {
+H2ServerCodec::~H2ServerCodec() {
     nghttp2_session_del(session_);
 }
 
-void Http2::on_client(Time now, std::string_view bytes) {
+void H2ServerCodec::on_client(Time now, std::string_view bytes) {
     now_ = now;
     has_failed_ = has_failed_ || nghttp2_session_mem_recv(session_, reinterpret_cast<const std::uint8_t*>(bytes.data()),
                                                           bytes.size()) < 0;
 }
 
 // The first call after the timeout sends GOAWAY. The next call drops a client that has not read the GOAWAY.
-void Http2::on_time(Time now) {
+void H2ServerCodec::on_time(Time now) {
     if (now < due_ || has_failed_) return;
     has_failed_ = std::exchange(is_late_, true);
     nghttp2_session_terminate_session(session_, NGHTTP2_NO_ERROR);
 }
 
-void Http2::take_no_more() {
+void H2ServerCodec::drain() {
     if (std::exchange(is_closing_, true)) return;
     nghttp2_submit_goaway(session_, NGHTTP2_FLAG_NONE, nghttp2_session_get_last_proc_stream_id(session_),
                           NGHTTP2_NO_ERROR, nullptr, 0);
 }
 
-bool Http2::write(Time now) {
+bool H2ServerCodec::write(Time now) {
     now_ = now;
     const auto before = to_client.bytes.size();
     has_failed_ = has_failed_ || !write_frames(session_, to_client);
     return to_client.bytes.size() != before;
 }
 
-bool Http2::wants_client() const {
+bool H2ServerCodec::wants_client() const {
     return !has_failed_ && to_client.rest().size() < kMaxFrames;
 }
 
-bool Http2::is_over() const {
+bool H2ServerCodec::is_over() const {
     return has_failed_ || (to_client.is_empty() && nghttp2_session_want_read(session_) == 0 &&
                            nghttp2_session_want_write(session_) == 0);
 }
 
 // ---- the streams --------------------------------------------------------------------------------------------
 
-Http2::Stream* Http2::find(Id id) {
+H2ServerCodec::StreamState* H2ServerCodec::find(Id id) {
     const auto found = streams_.find(id);
     return found == streams_.end() ? nullptr : &found->second;
 }
 
-// `Connection: close` makes the Session end after this request, whatever follows it.
-void Http2::end_head(Id id, Stream& stream, bool has_body) {
+// `Connection: close` makes the Stream end after this request, whatever follows it.
+void H2ServerCodec::end_head(Id id, StreamState& stream, bool has_body) {
     stream.is_chunked = has_body && !stream.has_length;
     if (!stream.cookies.empty()) stream.request += "cookie: " + std::exchange(stream.cookies, {}) + "\r\n";
     stream.request =
         fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\nConnection: close\r\n{}{}\r\n", stream.method, stream.path,
                     stream.authority, stream.request, stream.is_chunked ? "Transfer-Encoding: chunked\r\n" : "");
     opened_.push_back(id);
-    due_ = now_ + patience_;
+    due_ = now_ + timeout_;
 }
 
-std::string Http2::take_request(Id id) {
+std::string H2ServerCodec::take_request(Id id) {
     auto& stream = streams_.at(id);
     if (stream.owed != 0) nghttp2_session_consume(session_, id, std::exchange(stream.owed, 0));
     return std::exchange(stream.request, {});
 }
 
-void Http2::on_answer(Id id, std::string_view bytes) {
+void H2ServerCodec::on_response(Id id, std::string_view bytes) {
     static thread_local http::Response response;
     auto& stream = streams_.at(id);
     while (!stream.body && !bytes.empty()) {
-        if (http::read_response(bytes, stream.method, response) != 200) return on_answer_end(id);
-        answer(id, stream, response);
+        if (http::read_response(bytes, stream.method, response) != 200) return on_response_end(id);
+        submit_response(id, stream, response);
         bytes.remove_prefix(response.size);
     }
     if (!stream.body) return;
@@ -201,7 +201,7 @@ void Http2::on_answer(Id id, std::string_view bytes) {
     nghttp2_session_resume_data(session_, id);
 }
 
-void Http2::answer(Id id, Stream& stream, const http::Response& response) {
+void H2ServerCodec::submit_response(Id id, StreamState& stream, const http::Response& response) {
     const auto status = std::to_string(response.status);
     std::vector fields{as_field(":status", status)};
     add_fields(fields, response);
@@ -217,13 +217,13 @@ void Http2::answer(Id id, Stream& stream, const http::Response& response) {
                             stream.body.emplace(response).is_done() ? nullptr : &content);
 }
 
-void Http2::refuse(Id id) {
+void H2ServerCodec::refuse(Id id) {
     nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, id, NGHTTP2_REFUSED_STREAM);
 }
 
-void Http2::on_answer_end(Id id, bool is_cut) {
+void H2ServerCodec::on_response_end(Id id, bool is_truncated) {
     auto& stream = streams_.at(id);
-    stream.has_ended |= !is_cut && stream.body && stream.body->ends_with_connection();
+    stream.has_ended |= !is_truncated && stream.body && stream.body->ends_with_connection();
     if (stream.has_ended)
         nghttp2_session_resume_data(session_, id);
     else

@@ -108,9 +108,9 @@ Outcome take_field(Field field, Head& out, Seen& seen) {
             if (!is_same(field.name, "connection")) break;
             each_word(field.value, [&out](std::string_view word) {
                 if (is_same(word, "close"))
-                    out.keeps_open = false, out.closes = true;
+                    out.keep_alive = false, out.closes = true;
                 else if (is_same(word, "keep-alive"))
-                    out.keeps_open = !out.closes;
+                    out.keep_alive = !out.closes;
                 else if (is_same(word, "upgrade"))
                     out.upgrades = true;
                 else
@@ -191,7 +191,7 @@ int read_request_line(std::string_view line, Request& out) {
     const auto version = read_version(line.substr(last + 1));
     if (!version) return line.substr(last + 1).starts_with("HTTP/") ? 505 : 400;
     out.minor = *version;
-    out.keeps_open = out.minor == 1;
+    out.keep_alive = out.minor == 1;
     if (out.method == "CONNECT") return 501;
     return split_target(out) ? 200 : 400;
 }
@@ -227,11 +227,11 @@ int read_request(std::string_view bytes, Request& out) {
             break;
     }
     if (!seen.has_host && out.minor == 1) return 400;
-    auto host = plain_host(seen.host);
+    auto host = normalise_host(seen.host);
     if (!host) return 400;
     if (out.authority.empty()) {
         out.authority = seen.host;
-    } else if (host = plain_host(out.authority); !host) {  // the target overrides Host: RFC 9112 3.2.2
+    } else if (host = normalise_host(out.authority); !host) {  // the target overrides Host: RFC 9112 3.2.2
         return 400;
     }
     out.host = *std::move(host);
@@ -251,7 +251,7 @@ int read_response(std::string_view bytes, std::string_view method, Response& out
     out.status = static_cast<int>(*status);
     out.reason = line.size() > 13 ? line.substr(13) : std::string_view{};
     out.minor = *version;
-    out.keeps_open = out.minor == 1;
+    out.keep_alive = out.minor == 1;
     Seen seen;
     const auto read = read_fields(lines, out, seen);
     if (read == Outcome::more) return 0;
@@ -270,7 +270,7 @@ bool exceeds_limits(std::string_view head) {
     return head.size() > kMaxHead || lines > kMaxFields + 2;  // the first and the last line are no fields
 }
 
-bool is_of_connection(const Head& head, std::string_view name) {
+bool is_hop_by_hop(const Head& head, std::string_view name) {
     const auto is = [name](std::string_view known) { return is_same(name, known); };
     switch (name.size()) {
         case 2:
@@ -319,12 +319,12 @@ bool authenticates_connection(const Field& field) {
 
 std::string_view cookie_of(const Head& head, std::string_view name) {
     std::string_view out;
-    const auto look = [&out, name](std::string_view pair) {
+    const auto match_pair = [&out, name](std::string_view pair) {
         if (out.empty() && pair.starts_with(name) && pair.substr(name.size()).starts_with('='))
             out = pair.substr(name.size() + 1);
     };
     for (const auto& field : head.fields())
-        if (is_same(field.name, "cookie")) each_word(field.value, look, ';');
+        if (is_same(field.name, "cookie")) each_word(field.value, match_pair, ';');
     return out;
 }
 

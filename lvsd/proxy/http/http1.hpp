@@ -39,7 +39,7 @@ struct Head {
     std::uint8_t minor = 1;
     Framing framing = Framing::none;
     std::uint64_t length = 0;
-    bool keeps_open = true;     // the sender wants a persistent connection (keep-alive)
+    bool keep_alive = true;     // the sender wants a persistent connection (keep-alive)
     bool closes = false;        // `Connection: close`
     bool upgrades = false;      // `Connection: upgrade`, with `Upgrade`
     bool names_fields = false;  // `Connection` has names of other fields
@@ -56,7 +56,7 @@ struct Head {
 struct Request : Head {
     std::string_view method;
     std::string_view target;     // "/path?query" or "*"
-    std::string host;            // normalised by plain_host()
+    std::string host;            // normalised by normalise_host()
     std::string_view authority;  // the host as the client wrote it
     [[nodiscard]] std::string_view path() const { return target.substr(0, target.find('?')); }
 };
@@ -78,7 +78,7 @@ struct Response : Head {
 [[nodiscard]] bool is_same(std::string_view a, std::string_view b);
 
 // True: the field is hop-by-hop (RFC 9110 7.6.1), or the proxy generates it.
-[[nodiscard]] bool is_of_connection(const Head& head, std::string_view name);
+[[nodiscard]] bool is_hop_by_hop(const Head& head, std::string_view name);
 
 // True: the field offers or uses a scheme that authenticates the connection and not the request: NTLM, Negotiate
 // (RFC 4559), Nego2 or Kerberos. After such a login, the server takes every request on that connection for the user's.

@@ -93,25 +93,25 @@ void Output::clear() {
     sent_ = 0;
 }
 
-Session::Session(const Site& site, const IpAddress& client, bool is_encrypted, Time now)
-    : mode_(site.mode),
+Stream::Stream(const ServiceConfig& config, const IpAddress& client, bool is_encrypted, Time now)
+    : mode_(config.mode),
       is_encrypted_(is_encrypted),
       client_(to_string(client)),
-      site_(&site),
-      due_(now + site.settings.header_timeout) {}
+      config_(&config),
+      due_(now + config.settings.header_timeout) {}
 
-bool Session::is_over() const {
+bool Stream::is_over() const {
     return phase_ == Phase::over && to_client.is_empty() && to_server.is_empty();
 }
 
-bool Session::wants_client() const {
+bool Stream::wants_client() const {
     if (client_ended_) return false;
     if (phase_ == Phase::over) return lingers_;
     if (server_ != Use::busy) return false;  // begin_next() comes first
     return to_server.rest().size() < kMaxWaiting && to_client.rest().size() < kMaxWaiting && in_.size() < kMaxHello;
 }
 
-void Session::end() {
+void Stream::end() {
     if (phase_ != Phase::tunnel) {  // a tunnel still delivers the client's last bytes to the server
         to_server.clear();
         server_ = Use::spent;
@@ -122,16 +122,16 @@ void Session::end() {
 
 // ---- the client ---------------------------------------------------------------------------------------------
 
-void Session::on_client(Time now, std::string_view bytes, const Site& site) {
-    site_ = &site;
+void Stream::on_client(Time now, std::string_view bytes, const ServiceConfig& config) {
+    config_ = &config;
     switch (phase_) {
         case Phase::head:
             if (in_.empty()) {
-                const auto used = begin(now, bytes, site);
+                const auto used = begin(now, bytes, config);
                 in_.assign(bytes.substr(used));
             } else {
                 in_.append(bytes);
-                read_heads(now, site);
+                read_heads(now, config);
             }
             return;
         case Phase::asking:
@@ -145,68 +145,68 @@ void Session::on_client(Time now, std::string_view bytes, const Site& site) {
         }
         case Phase::tunnel:
             to_server.bytes.append(bytes);
-            due_ = now + site_->settings.stream_timeout;
+            due_ = now + config_->settings.stream_timeout;
             return;
         case Phase::over:
             return;
     }
 }
 
-void Session::check_request_body() {
+void Stream::check_request_body() {
     const auto most = current().settings.max_body;
     if (!request_body_.is_bad() && (most == 0 || request_body_.size() <= most)) return;
-    is_cut_ = reads_answer_;
-    reads_answer_ ? end() : answer(request_body_.is_bad() ? 400 : 413);
+    is_truncated_ = has_response_head_;
+    has_response_head_ ? end() : respond(request_body_.is_bad() ? 400 : 413);
 }
 
-void Session::take_route(std::uint32_t route) {
+void Stream::take_route(std::uint32_t route) {
     route_ = route;
     silence_ = current().settings.timeout;
     access_->route = current().part;
 }
 
-void Session::read_heads(Time now, const Site& site) {
-    const auto used = begin(now, in_, site);
+void Stream::read_heads(Time now, const ServiceConfig& config) {
+    const auto used = begin(now, in_, config);
     in_.erase(0, used);
     if (in_.empty() && in_.capacity() > kSmall) in_.shrink_to_fit();
 }
 
 // Returns the number of bytes consumed.
-std::size_t Session::begin(Time now, std::string_view bytes, const Site& site) {
+std::size_t Stream::begin(Time now, std::string_view bytes, const ServiceConfig& config) {
     if (bytes.empty()) return 0;
     if (!access_) access_.emplace().since = now;
-    const auto used = mode_ == Mode::tls ? begin_tls(bytes, site) : begin_request(bytes, site);
+    const auto used = mode_ == Mode::tls ? begin_tls(bytes, config) : begin_request(bytes, config);
     if (phase_ != Phase::head)
         due_ = now + (phase_ == Phase::over ? kLinger : silence_);
     else if (in_.empty() && used == 0)
-        due_ = now + site.settings.header_timeout;  // the first bytes of a head
+        due_ = now + config.settings.header_timeout;  // the first bytes of a head
     return phase_ == Phase::over ? bytes.size() : used;
 }
 
-std::size_t Session::begin_request(std::string_view bytes, const Site& site) {
+std::size_t Stream::begin_request(std::string_view bytes, const ServiceConfig& config) {
     static thread_local http::Request request;
     const int status = http::read_request(bytes, request);
     if (status == 0) return 0;
-    keeps_open_ = false;
+    keep_alive_ = false;
     is_head_ = false;
     if (status != 200) {
-        answer(status);
+        respond(status);
         return bytes.size();
     }
-    if (site.settings.access_log != AccessLog::off) {
+    if (config.settings.access_log != AccessLog::off) {
         access_->method = request.method;
         access_->host = request.host;
         access_->target = request.target;
     }
     is_head_ = request.method == "HEAD";
-    is_old_ = request.minor == 0;
-    keeps_open_ = request.keeps_open && !is_last_;
+    is_http10_ = request.minor == 0;
+    keep_alive_ = request.keep_alive && !is_last_;
     request_body_ = http::Body(request);
-    const auto route = site.router.find(request.host, request.path());
+    const auto route = config.route_table.find(request.host, request.path());
     if (route) take_route(*route);
-    if (!route || site.routes[*route].redirects) {
-        keeps_open_ = keeps_open_ && request_body_.is_done();
-        route ? redirect(request) : answer(404);
+    if (!route || config.routes[*route].redirects) {
+        keep_alive_ = keep_alive_ && request_body_.is_done();
+        route ? redirect(request) : respond(404);
         return request.size;
     }
     const auto& settings = current().settings;
@@ -221,7 +221,7 @@ std::size_t Session::begin_request(std::string_view bytes, const Site& site) {
     // Upstream parses this head again, with the fields that the proxy has added.
     if (settings.server_protocol == model::ServerProtocol::http2 && file_.empty() &&
         http::exceeds_limits(to_server.bytes)) {
-        answer(431);
+        respond(431);
         return request.size;
     }
     const auto rest = bytes.substr(request.size);
@@ -233,10 +233,10 @@ std::size_t Session::begin_request(std::string_view bytes, const Site& site) {
     return request.size + size;
 }
 
-std::size_t Session::begin_tls(std::string_view bytes, const Site& site) {
+std::size_t Stream::begin_tls(std::string_view bytes, const ServiceConfig& config) {
     const auto hello = read_hello({reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size()});
     if (hello.state == Hello::State::more) return 0;
-    const auto route = hello.state == Hello::State::refused ? std::nullopt : site.router.find(hello.name, "");
+    const auto route = hello.state == Hello::State::refused ? std::nullopt : config.route_table.find(hello.name, "");
     if (!route) {
         if (hello.state != Hello::State::refused) to_client.bytes.append(kUnknownName);
         end();
@@ -248,15 +248,15 @@ std::size_t Session::begin_tls(std::string_view bytes, const Site& site) {
     request_body_ = {};
     phase_ = Phase::asking;
     phase_after_choice_ = Phase::tunnel;
-    repeats_ = false;
+    is_retryable_ = false;
     return bytes.size();
 }
 
-void Session::write_request(const http::Request& request) {
+void Stream::write_request(const http::Request& request) {
     to_server.rewind();
     auto& out = to_server.bytes;
     const auto& rules = current().request;
-    add(out, {request.method, " ", request.target, is_old_ ? " HTTP/1.0\r\n" : " HTTP/1.1\r\n"});
+    add(out, {request.method, " ", request.target, is_http10_ ? " HTTP/1.0\r\n" : " HTTP/1.1\r\n"});
     if (!rules.sets("host")) add(out, {"Host: ", request.authority, "\r\n"});
     std::string chain;
     reuse_ = rules.logs_in() ? Reuse::login : Reuse::shared;
@@ -267,12 +267,12 @@ void Session::write_request(const http::Request& request) {
             add(chain, {field.value, ", "});
             continue;
         }
-        if (http::is_of_connection(request, field.name) || http::is_same(field.name, "x-forwarded-proto")) continue;
+        if (http::is_hop_by_hop(request, field.name) || http::is_same(field.name, "x-forwarded-proto")) continue;
         add(out, {field.name, ": ", field.value, "\r\n"});
     }
     add_framing(out, request);
     write_forwarded(request, chain);
-    upgrades_ = request.upgrades && !is_old_ && request_body_.is_done();
+    upgrades_ = request.upgrades && !is_http10_ && request_body_.is_done();
     if (upgrades_) add(out, {"Connection: upgrade\r\nUpgrade: ", request.upgrade, "\r\n"});
     add(out, {rules.lines(), "\r\n"});
     // Many servers do not read the body of these methods, and take it for the beginning of the next request.
@@ -280,27 +280,27 @@ void Session::write_request(const http::Request& request) {
     if (upgrades_ || (!request_body_.is_done() && std::ranges::find(bodiless, request.method) != bodiless.end()))
         restrict_reuse(Reuse::client);
     const auto safe = {"GET", "HEAD", "OPTIONS", "PUT", "DELETE", "TRACE"};  // RFC 9110 9.2.2
-    repeats_ = request_body_.is_done() && std::ranges::find(safe, request.method) != safe.end();
-    to_server.keeps = request_body_.is_done();
-    has_answer_ = reads_answer_ = false;
+    is_retryable_ = request_body_.is_done() && std::ranges::find(safe, request.method) != safe.end();
+    to_server.retains = request_body_.is_done();
+    has_response_ = has_response_head_ = false;
     server_in_.clear();  // the previous server may have failed in the middle of a head
     server_stays_ = true;
 }
 
 // `chain`: the addresses that the client itself has sent.
-void Session::write_forwarded(const http::Request& request, std::string_view chain) {
+void Stream::write_forwarded(const http::Request& request, std::string_view chain) {
     auto& out = to_server.bytes;
     const auto& rules = current().request;
     const std::string_view scheme = is_encrypted_ ? "https" : "http";
     if (!rules.sets("x-forwarded-for")) add(out, {"X-Forwarded-For: ", chain, client_, "\r\n"});
     if (!rules.sets("x-forwarded-proto")) add(out, {"X-Forwarded-Proto: ", scheme, "\r\n"});
-    if (!site_->settings.forwarded || rules.sets("forwarded")) return;
+    if (!config_->settings.forwarded || rules.sets("forwarded")) return;
     const bool is_v6 = client_.contains(':');
     add(out, {"Forwarded: for=", is_v6 ? "\"[" : "", client_, is_v6 ? "]\"" : "", ";host=\"", request.authority,
               "\";proto=", scheme, "\r\n"});
 }
 
-void Session::on_client_end(Time now) {
+void Stream::on_client_end(Time now) {
     client_ended_ = true;
     if (phase_ == Phase::tunnel || (phase_ == Phase::asking && phase_after_choice_ == Phase::tunnel)) {
         if (ends_client_) return end();
@@ -308,45 +308,45 @@ void Session::on_client_end(Time now) {
         due_ = now + silence_;
         return;
     }
-    keeps_open_ = false;
+    keep_alive_ = false;
     if (phase_ == Phase::head || !request_body_.is_done()) end();
 }
 
-void Session::on_client_took(Time now, std::size_t size) {
+void Stream::on_client_took(Time now, std::size_t size) {
     to_client.on_sent(size);
     if (size != 0 && !to_client.is_empty()) due_ = std::max(due_, now + silence_);  // the client is slow but alive
 }
 
 // ---- the server ---------------------------------------------------------------------------------------------
 
-void Session::on_server_chosen(std::uint64_t part) {
+void Stream::on_server_chosen(std::uint64_t part) {
     chosen_ = part;
     phase_ = phase_after_choice_;
     if (phase_ == Phase::tunnel) to_server.bytes.append(std::exchange(in_, {}));  // received while connecting
 }
 
-bool Session::can_repeat() const {
-    if (has_answer_ || phase_ == Phase::over) return false;
-    return !to_server.has_begun() || (to_server.keeps && repeats_);
+bool Stream::can_retry() const {
+    if (has_response_ || phase_ == Phase::over) return false;
+    return !to_server.has_begun() || (to_server.retains && is_retryable_);
 }
 
-void Session::repeat() {
+void Stream::retry() {
     to_server.rewind();
     server_in_.clear();
     if (phase_ != Phase::asking) phase_after_choice_ = phase_;
     phase_ = Phase::asking;
 }
 
-void Session::on_server(Time now, std::string_view bytes) {
-    if (!std::exchange(has_answer_, true)) {
-        to_server.keeps = false;
+void Stream::on_server(Time now, std::string_view bytes) {
+    if (!std::exchange(has_response_, true)) {
+        to_server.retains = false;
         to_server.release();
     }
     due_ = now + silence_;
-    while (phase_ == Phase::busy && !reads_answer_ && !bytes.empty())
+    while (phase_ == Phase::busy && !has_response_head_ && !bytes.empty())
         if (!take_response_head(bytes)) return;
     if (phase_ == Phase::tunnel) {
-        due_ = now + site_->settings.stream_timeout;
+        due_ = now + config_->settings.stream_timeout;
         to_client.bytes.append(bytes);
         if (access_) access_->bytes += bytes.size();
         return;
@@ -356,11 +356,11 @@ void Session::on_server(Time now, std::string_view bytes) {
     if (access_) access_->bytes += size;
     to_client.bytes.append(bytes.substr(0, size));
     if (response_body_.is_bad()) return end();
-    if (reads_answer_ && response_body_.is_done()) end_exchange(size == bytes.size());
+    if (has_response_head_ && response_body_.is_done()) end_exchange(size == bytes.size());
 }
 
 // Consumes one response head from `bytes`. False: the head is incomplete or invalid.
-bool Session::take_response_head(std::string_view& bytes) {
+bool Stream::take_response_head(std::string_view& bytes) {
     static thread_local http::Response response;
     const auto before = server_in_.size();
     std::string joined;
@@ -376,22 +376,22 @@ bool Session::take_response_head(std::string_view& bytes) {
         return false;
     }
     if (status != 200 || (response.status == 101 && !upgrades_)) {
-        answer(502);
+        respond(502);
         return false;
     }
     bytes.remove_prefix(std::min(bytes.size(), response.size - before));
     if (access_) access_->status = response.status;
     if (response.status >= 200) {
-        reads_answer_ = true;
+        has_response_head_ = true;
         response_body_ = http::Body(response);
         const bool is_open =
-            response_body_.ends_with_connection() || (is_old_ && response.framing == http::Framing::chunked);
-        keeps_open_ = keeps_open_ && !is_open && request_body_.is_done();
-        server_stays_ = response.keeps_open && !is_old_;
+            response_body_.ends_with_connection() || (is_http10_ && response.framing == http::Framing::chunked);
+        keep_alive_ = keep_alive_ && !is_open && request_body_.is_done();
+        server_stays_ = response.keep_alive && !is_http10_;
         // A careless server sends the omitted body all the same, or redirects and refuses without reading the request's.
-        if (response.omits_body || (response.status >= 300 && !repeats_)) restrict_reuse(Reuse::client);
+        if (response.omits_body || (response.status >= 300 && !is_retryable_)) restrict_reuse(Reuse::client);
     }
-    if (response.status >= 200 || !is_old_) write_response(response);
+    if (response.status >= 200 || !is_http10_) write_response(response);
     if (response.status == 101) {
         phase_ = Phase::tunnel;
         ends_server_ = client_ended_;
@@ -400,14 +400,13 @@ bool Session::take_response_head(std::string_view& bytes) {
     return true;
 }
 
-void Session::write_response(const http::Response& response) {
+void Stream::write_response(const http::Response& response) {
     auto& out = to_client.bytes;
     add(out, {"HTTP/1.1 ", fmt::format_int(response.status).c_str(), " ", response.reason, "\r\n"});
     for (const auto& field : response.fields()) {
         if (http::authenticates_connection(field)) restrict_reuse(Reuse::client);  // an offer is no login yet
         const bool is_length = http::is_same(field.name, "content-length");        // kept even in a response to HEAD
-        if ((!is_length && http::is_of_connection(response, field.name)) || current().response.drops(field.name))
-            continue;
+        if ((!is_length && http::is_hop_by_hop(response, field.name)) || current().response.drops(field.name)) continue;
         add(out, {field.name, ": ", field.value, "\r\n"});
     }
     if (response.status >= 200 || response.status == 101) {
@@ -420,20 +419,20 @@ void Session::write_response(const http::Response& response) {
     if (response.framing == http::Framing::chunked) out += "Transfer-Encoding: chunked\r\n";
     if (response.status == 101)
         add(out, {"Connection: upgrade\r\nUpgrade: ", response.upgrade, "\r\n"});
-    else if (response.status >= 200 && !keeps_open_)
+    else if (response.status >= 200 && !keep_alive_)
         out += "Connection: close\r\n";
-    else if (response.status >= 200 && is_old_)
+    else if (response.status >= 200 && is_http10_)
         out += "Connection: keep-alive\r\n";
     out += "\r\n";
 }
 
-void Session::on_server_lost(Time now) {
+void Stream::on_server_lost(Time now) {
     to_server.clear();
-    is_cut_ = phase_ == Phase::busy && reads_answer_;
-    phase_ == Phase::tunnel || is_cut_ ? end() : on_server_end(now);
+    is_truncated_ = phase_ == Phase::busy && has_response_head_;
+    phase_ == Phase::tunnel || is_truncated_ ? end() : on_server_end(now);
 }
 
-void Session::on_server_end(Time now) {
+void Stream::on_server_end(Time now) {
     if (phase_ == Phase::tunnel) {
         ends_client_ = true;
         due_ = now + silence_;
@@ -441,15 +440,15 @@ void Session::on_server_end(Time now) {
         return;
     }
     if (phase_ != Phase::busy) return;
-    if (reads_answer_ && response_body_.ends_with_connection()) return end_exchange(false);
-    reads_answer_ ? end() : answer(502);
+    if (has_response_head_ && response_body_.ends_with_connection()) return end_exchange(false);
+    has_response_head_ ? end() : respond(502);
 }
 
-void Session::end_exchange(bool server_can_go_on) {
+void Stream::end_exchange(bool server_can_go_on) {
     const bool is_whole = request_body_.is_done();
     server_ = server_stays_ && server_can_go_on && is_whole && to_server.is_empty() ? Use::free : Use::spent;
     to_server.clear();
-    if (!keeps_open_ || !is_whole) {
+    if (!keep_alive_ || !is_whole) {
         const auto use = server_;
         lingers_ = !is_whole;
         end();
@@ -459,70 +458,70 @@ void Session::end_exchange(bool server_can_go_on) {
     phase_ = Phase::head;
 }
 
-void Session::begin_next(Time now, const Site& site) {
-    site_ = &site;
+void Stream::begin_next(Time now, const ServiceConfig& config) {
+    config_ = &config;
     server_ = Use::busy;
     if (phase_ != Phase::head) return;
-    due_ = now + site.settings.idle_timeout;
-    if (!in_.empty()) read_heads(now, site);
+    due_ = now + config.settings.idle_timeout;
+    if (!in_.empty()) read_heads(now, config);
 }
 
 // ---- answers of the proxy itself ----------------------------------------------------------------------------
 
-void Session::on_no_server(Time now) {
+void Stream::on_no_server(Time now) {
     due_ = now + silence_;
     if (mode_ == Mode::tls) return end();
-    const auto& page = site_->settings.maintenance_page;
-    page.empty() ? answer(503) : answer(503, {}, "text/html; charset=utf-8", page);
+    const auto& page = config_->settings.maintenance_page;
+    page.empty() ? respond(503) : respond(503, {}, "text/html; charset=utf-8", page);
 }
 
-void Session::on_file(const std::string* text) {
-    text != nullptr ? answer(200, {}, "text/plain", *text) : answer(404);
+void Stream::on_file(const std::string* text) {
+    text != nullptr ? respond(200, {}, "text/plain", *text) : respond(404);
 }
 
-void Session::answer(int status, std::string_view extra) {
-    answer(status, extra, "text/plain", fmt::format("{} {}\n", status, reason_of(status)));
+void Stream::respond(int status, std::string_view extra) {
+    respond(status, extra, "text/plain", fmt::format("{} {}\n", status, reason_of(status)));
 }
 
-// If the connection stays open after this response, the session returns to the phase `head`.
-void Session::answer(int status, std::string_view extra, std::string_view type, std::string_view text) {
+// If the connection stays open after this response, the stream returns to the phase `head`.
+void Stream::respond(int status, std::string_view extra, std::string_view type, std::string_view text) {
     if (access_) {
         access_->status = status;
         access_->bytes = is_head_ ? 0 : text.size();
     }
     lingers_ = !request_body_.is_done() || phase_ == Phase::head;
     // The last condition stops a client that pipelines many requests and reads no response.
-    keeps_open_ = keeps_open_ && request_body_.is_done() && !client_ended_ && wants_server();
+    keep_alive_ = keep_alive_ && request_body_.is_done() && !client_ended_ && wants_server();
     fmt::format_to(
         std::back_inserter(to_client.bytes), "HTTP/1.1 {} {}\r\nContent-Type: {}\r\nContent-Length: {}\r\n{}{}\r\n{}",
         status, reason_of(status), type, text.size(), extra,
-        keeps_open_ ? (is_old_ ? "Connection: keep-alive\r\n" : "") : "Connection: close\r\n", is_head_ ? "" : text);
+        keep_alive_ ? (is_http10_ ? "Connection: keep-alive\r\n" : "") : "Connection: close\r\n", is_head_ ? "" : text);
     to_server.clear();
     server_ = Use::spent;
-    if (keeps_open_)
+    if (keep_alive_)
         phase_ = Phase::head;
     else
         end();
 }
 
-void Session::redirect(const http::Request& request) {
-    if (request.host.empty()) return answer(400);
+void Stream::redirect(const http::Request& request) {
+    if (request.host.empty()) return respond(400);
     const bool is_get = request.method == "GET" || is_head_;
-    answer(is_get ? 301 : 308, fmt::format("Location: https://{}{}\r\n", request.host, request.target));
+    respond(is_get ? 301 : 308, fmt::format("Location: https://{}{}\r\n", request.host, request.target));
 }
 
-void Session::on_time(Time now) {
+void Stream::on_time(Time now) {
     if (now < due_) return;
     if (phase_ == Phase::head && !in_.empty() && mode_ == Mode::http) {
-        keeps_open_ = is_head_ = false;
+        keep_alive_ = is_head_ = false;
         due_ = now + kLinger;
-        return answer(408);
+        return respond(408);
     }
-    if ((phase_ == Phase::asking || phase_ == Phase::busy) && !reads_answer_ && mode_ == Mode::http) {
+    if ((phase_ == Phase::asking || phase_ == Phase::busy) && !has_response_head_ && mode_ == Mode::http) {
         due_ = now + silence_;
-        return answer(request_body_.is_done() ? 504 : 408);
+        return respond(request_body_.is_done() ? 504 : 408);
     }
-    is_cut_ |= phase_ == Phase::busy && reads_answer_;
+    is_truncated_ |= phase_ == Phase::busy && has_response_head_;
     end();
     lingers_ = false;
     to_server.clear();

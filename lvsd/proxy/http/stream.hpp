@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The state machine of one client connection. It uses no socket and no clock. It takes bytes from the client and from
+// The state machine of one HTTP/2 stream, or of one client connection with another protocol.
+// It uses no socket and no clock. It takes bytes from the client and from
 // the server, fills the output buffers for both, and says when it needs a server.
 //
 //   HTTP  reads the request head, finds its route, asks for a server, rewrites the head, and forwards the request and
@@ -28,18 +29,18 @@
 
 namespace lvs::proxy {
 
-// An output buffer. While `keeps` is set, it retains the sent bytes, so that they can be sent again.
+// An output buffer. While `retains` is set, it keeps the sent bytes, so that they can be sent again.
 class Output {
 public:
     std::string bytes;
-    bool keeps = false;
+    bool retains = false;
     [[nodiscard]] std::string_view rest() const { return std::string_view(bytes).substr(sent_); }
     [[nodiscard]] bool is_empty() const { return sent_ == bytes.size(); }
     [[nodiscard]] bool has_begun() const { return has_begun_; }  // something was written, kept or not
     void on_sent(std::size_t size) {
         sent_ += size;
         has_begun_ = has_begun_ || size != 0;
-        if (!keeps) release();
+        if (!retains) release();
     }
     void rewind() {
         sent_ = 0;
@@ -53,13 +54,13 @@ private:
     bool has_begun_ = false;
 };
 
-class Session {
+class Stream {
 public:
-    // The session keeps a pointer to the Site that was passed last. Pass another Site only between requests.
-    Session(const Site& site, const IpAddress& client, bool is_encrypted, Time now);
+    // The stream keeps a pointer to the ServiceConfig that was passed last. Pass another ServiceConfig only between requests.
+    Stream(const ServiceConfig& config, const IpAddress& client, bool is_encrypted, Time now);
 
     // ---- what happened
-    void on_client(Time now, std::string_view bytes, const Site& site);
+    void on_client(Time now, std::string_view bytes, const ServiceConfig& config);
     void on_client_end(Time now);
     void on_client_took(Time now, std::size_t size);  // the driver has sent `size` bytes of `to_client`
     void on_server(Time now, std::string_view bytes);
@@ -68,21 +69,21 @@ public:
     void on_no_server(Time now);    // no server is available for this request, or all have failed
     void on_time(Time now);         // at or after due()
     // The driver has taken the server back: look for the next request in what the client has sent already.
-    void begin_next(Time now, const Site& site);
-    void take_no_more() { is_last_ = true; }  // the next request is the last one
+    void begin_next(Time now, const ServiceConfig& config);
+    void drain() { is_last_ = true; }  // the next request is the last one
 
     // ---- what to do
     Output to_client, to_server;
     [[nodiscard]] bool is_between() const { return phase_ == Phase::head && in_.empty(); }  // no request has begun
     [[nodiscard]] bool needs_server() const { return phase_ == Phase::asking; }
-    [[nodiscard]] std::uint64_t sticky() const { return sticky_; }  // part_of() the server in the cookie, or 0
+    [[nodiscard]] std::uint64_t sticky() const { return sticky_; }  // stats_key() of the server in the cookie, or 0
     void on_server_chosen(std::uint64_t part = 0);
     // If not empty, the request is answered from this file and not by a server.
     [[nodiscard]] const std::string& file() const { return file_; }
     void on_file(const std::string* text);  // null: there is no such file
     [[nodiscard]] std::uint32_t route() const { return route_; }
-    [[nodiscard]] bool can_repeat() const;  // the request can be retried on another server
-    void repeat();                          // rewinds the request and asks for another server
+    [[nodiscard]] bool can_retry() const;  // the request can be retried on another server
+    void retry();                          // rewinds the request and asks for another server
     enum class Use : std::uint8_t { busy, free, spent };
     // The state of the server connection. free: it can serve another request. spent: the driver must close it.
     [[nodiscard]] Use server() const { return server_; }
@@ -98,7 +99,7 @@ public:
     [[nodiscard]] bool is_over() const;  // the driver must close both connections
     // Lingering close: the driver keeps the client connection open until the client closes it, or until due().
     [[nodiscard]] bool lingers() const { return lingers_; }
-    [[nodiscard]] bool is_cut() const { return is_cut_; }  // the session ended in the middle of the response
+    [[nodiscard]] bool is_truncated() const { return is_truncated_; }  // the stream ended in the middle of the response
     [[nodiscard]] bool wants_client() const;
     [[nodiscard]] bool wants_server() const { return to_client.rest().size() < kMaxWaiting; }
     [[nodiscard]] Time due() const { return due_; }
@@ -110,20 +111,20 @@ private:
     static constexpr std::size_t kMaxWaiting = 64 * 1024;
     enum class Phase : std::uint8_t { head, asking, busy, tunnel, over };
 
-    std::size_t begin(Time now, std::string_view bytes, const Site& site);
-    std::size_t begin_request(std::string_view bytes, const Site& site);
-    std::size_t begin_tls(std::string_view bytes, const Site& site);
-    void read_heads(Time now, const Site& site);
+    std::size_t begin(Time now, std::string_view bytes, const ServiceConfig& config);
+    std::size_t begin_request(std::string_view bytes, const ServiceConfig& config);
+    std::size_t begin_tls(std::string_view bytes, const ServiceConfig& config);
+    void read_heads(Time now, const ServiceConfig& config);
     void write_request(const http::Request& request);
     void write_response(const http::Response& response);
     bool take_response_head(std::string_view& bytes);
     void write_forwarded(const http::Request& request, std::string_view chain);
     void check_request_body();
     void restrict_reuse(Reuse reuse) { reuse_ = std::max(reuse_, reuse); }
-    [[nodiscard]] const Site::Ready& current() const { return site_->routes[route_]; }
+    [[nodiscard]] const ServiceConfig::PreparedRoute& current() const { return config_->routes[route_]; }
     void take_route(std::uint32_t route);
-    void answer(int status, std::string_view extra = {});
-    void answer(int status, std::string_view extra, std::string_view type, std::string_view text);
+    void respond(int status, std::string_view extra = {});
+    void respond(int status, std::string_view extra, std::string_view type, std::string_view text);
     void redirect(const http::Request& request);
     void end_exchange(bool server_can_go_on);
     void end();
@@ -134,16 +135,16 @@ private:
     Use server_ = Use::busy;
     Reuse reuse_ = Reuse::shared;
     bool is_encrypted_;
-    bool keeps_open_ = true;  // the client connection stays open after this response
+    bool keep_alive_ = true;  // the client connection stays open after this response
     bool is_last_ = false;
-    bool is_head_ = false;  // the method HEAD
-    bool is_old_ = false;   // HTTP/1.0
+    bool is_head_ = false;    // the method HEAD
+    bool is_http10_ = false;  // HTTP/1.0
     bool upgrades_ = false;
-    bool repeats_ = false;       // the method allows to send the request again
-    bool server_stays_ = true;   // the server connection stays open after this response
-    bool has_answer_ = false;    // the server has sent bytes for this request
-    bool reads_answer_ = false;  // the head of the final response has been parsed
-    bool is_cut_ = false;
+    bool is_retryable_ = false;       // the method allows to send the request again
+    bool server_stays_ = true;        // the server connection stays open after this response
+    bool has_response_ = false;       // the server has sent bytes for this request
+    bool has_response_head_ = false;  // the head of the final response has been parsed
+    bool is_truncated_ = false;
     bool client_ended_ = false;
     bool ends_client_ = false;
     bool ends_server_ = false;
@@ -156,7 +157,7 @@ private:
     std::string file_;
     std::uint64_t sticky_ = 0, chosen_ = 0;
     std::optional<Access> access_;
-    const Site* site_;
+    const ServiceConfig* config_;
     Duration silence_ = model::RouteSettings{}.timeout;  // the inactivity timeout of the latest route
     Time due_;
 };

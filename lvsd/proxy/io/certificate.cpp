@@ -48,7 +48,7 @@ std::vector<std::string> names_of(X509* certificate) {
         const auto* name = sk_GENERAL_NAME_value(names.get(), i);
         if (name->type != GEN_DNS) continue;
         const auto* text = reinterpret_cast<const char*>(ASN1_STRING_get0_data(name->d.dNSName));
-        if (auto plain = plain_pattern({text, static_cast<std::size_t>(ASN1_STRING_length(name->d.dNSName))}))
+        if (auto plain = normalise_pattern({text, static_cast<std::size_t>(ASN1_STRING_length(name->d.dNSName))}))
             out.push_back(*std::move(plain));
     }
     return out;
@@ -102,7 +102,7 @@ Certificates::Certificates(const std::vector<std::string>& texts) {
 int Certificates::choose(SSL* connection, int* /*alert*/, void* self) {
     const auto& names = static_cast<const Certificates*>(self)->by_name_;
     const char* text = SSL_get_servername(connection, TLSEXT_NAMETYPE_host_name);
-    const auto name = plain_host(text == nullptr ? "" : text);
+    const auto name = normalise_host(text == nullptr ? "" : text);
     if (!name || name->empty()) return SSL_TLSEXT_ERR_OK;
     auto found = names.find(*name);
     // A wildcard in a certificate stands for one label (RFC 6125 6.4.3).

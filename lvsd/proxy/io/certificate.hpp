@@ -23,7 +23,7 @@ namespace lvs::proxy {
 
 struct Certificate {
     TlsContext context;
-    std::vector<std::string> names;  // normalised by plain_pattern()
+    std::vector<std::string> names;  // normalised by normalise_pattern()
     std::int64_t expires = 0;        // seconds since 1970
 };
 // An error says what is wrong with the file.

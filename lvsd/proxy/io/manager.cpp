@@ -19,7 +19,7 @@ namespace {
 
 constexpr int kBacklog = 4096;
 
-Supervisor::Program program_of(const Proxy::Options& options) {
+Supervisor::Program program_of(const ProxyManager::Options& options) {
     return {.path = options.program,
             .arguments = {"--user", options.user},
             .name = "proxy",
@@ -47,23 +47,23 @@ Result<Fd> listen_on(const Endpoint& endpoint) {
     return fd;
 }
 
-void send_order(Supervisor& worker, const wire::Bytes& order, std::vector<Fd> fds = {}) {
+void send_command(Supervisor& worker, const wire::Bytes& command, std::vector<Fd> fds = {}) {
     std::vector<Fd> some;
     for (auto& fd : fds) {
         if (some.size() == kMaxFdsPerMessage) worker.send(wire::empty_piece(), std::exchange(some, {}));
         some.push_back(std::move(fd));
     }
-    for (auto& piece : wire::pieces(order))
+    for (auto& piece : wire::pieces(command))
         worker.send(std::move(piece), std::exchange(some, {}));
 }
 
 }  // namespace
 
-Proxy::Proxy(asio::io_context& io, Options options, Callbacks callbacks)
+ProxyManager::ProxyManager(asio::io_context& io, Options options, Callbacks callbacks)
     : io_(io), options_(std::move(options)), callbacks_(std::move(callbacks)) {}
-Proxy::~Proxy() = default;
+ProxyManager::~ProxyManager() = default;
 
-void Proxy::start() {
+void ProxyManager::start() {
     limits_ = Fd(memfd_create("limits", MFD_CLOEXEC));
     if (!limits_ || ftruncate(limits_.get(), static_cast<off_t>(options_.workers * Limits::kRowBytes)) != 0)
         return callbacks_.on_worker(false, to_string(fail_errno(errno, "make shared memory").error()));
@@ -87,20 +87,20 @@ void Proxy::start() {
     }
 }
 
-void Proxy::adopt(Fd listener) {
+void ProxyManager::adopt(Fd listener) {
     sockaddr_storage address{};
     socklen_t size = sizeof address;
     if (::getsockname(listener.get(), reinterpret_cast<sockaddr*>(&address), &size) == 0)
         listeners_.emplace(endpoint_of(address), std::move(listener));
 }
 
-void Proxy::hand_over() {
+void ProxyManager::detach() {
     for (auto& worker : workers_)
-        worker->let_go();
+        worker->detach();
     stop();
 }
 
-void Proxy::stop() {
+void ProxyManager::stop() {
     for (auto& worker : workers_)
         worker->stop();
     workers_.clear();
@@ -109,7 +109,7 @@ void Proxy::stop() {
 }
 
 // Opens the missing listening sockets, and appends each address that has one to `out`.
-void Proxy::listen(const Service& service, std::vector<Endpoint>& out) {
+void ProxyManager::listen(const Service& service, std::vector<Endpoint>& out) {
     for (const auto& address : service.addresses) {
         if (!listeners_.contains(address)) {
             auto listener = listen_on(address);
@@ -126,7 +126,7 @@ void Proxy::listen(const Service& service, std::vector<Endpoint>& out) {
     }
 }
 
-bool Proxy::configure(std::vector<Service> services) {
+bool ProxyManager::configure(std::vector<Service> services) {
     const auto before = listeners_.size();
     note_needs(services);
     if (workers_.empty() && !services.empty()) start();
@@ -141,28 +141,28 @@ bool Proxy::configure(std::vector<Service> services) {
         names.insert(service.name);
         auto& known = services_[service.name];
         if (known.id == 0) known.id = next_id_++;
-        ledgers_[known.id].keep(service.parts);
+        stats_[known.id].retain(service.parts);
         in_use.insert(addresses.begin(), addresses.end());
-        if (service.is_starting && known.order.empty()) continue;
-        auto order = wire::encode(wire::Put{.service = known.id,
-                                            .name = service.name,
-                                            .mode = service.mode,
-                                            .settings = service.settings,
-                                            .certificates = service.certificates,
-                                            .routes = service.routes,
-                                            .late = service.binds_late ? addresses : std::vector<Endpoint>{}});
+        if (service.is_starting && known.command.empty()) continue;
+        auto command = wire::encode(wire::Put{.service = known.id,
+                                              .name = service.name,
+                                              .mode = service.mode,
+                                              .settings = service.settings,
+                                              .certificates = service.certificates,
+                                              .routes = service.routes,
+                                              .late = service.binds_late ? addresses : std::vector<Endpoint>{}});
         const bool moves = addresses != known.addresses;
-        if (!moves && order == known.order) continue;
+        if (!moves && command == known.command) continue;
         known.addresses = std::move(addresses);
-        known.order = std::move(order);
+        known.command = std::move(command);
         for (const auto& worker : workers_)
             send(*worker, known, moves);
     }
     std::erase_if(services_, [&](const auto& entry) {
         if (names.contains(entry.first)) return false;
         for (const auto& worker : workers_)
-            send_order(*worker, wire::encode(wire::Drop{entry.second.id}));
-        ledgers_.erase(entry.second.id);
+            send_command(*worker, wire::encode(wire::Drop{entry.second.id}));
+        stats_.erase(entry.second.id);
         return true;
     });
     std::erase_if(refused_, [&](const auto& entry) { return !wanted.contains(entry.first); });
@@ -170,75 +170,75 @@ bool Proxy::configure(std::vector<Service> services) {
     return closed != 0 || listeners_.size() != before;
 }
 
-std::string Proxy::obstacle() const {
+std::string ProxyManager::obstacle() const {
     if (!refused_.empty()) return "lvsd-proxy cannot " + refusal();
     const bool is_failing = !services_.empty() && std::ranges::all_of(workers_, &Supervisor::is_failing);
     return is_failing ? "lvsd-proxy cannot start, or ends again and again" : "";
 }
 
-void Proxy::send(Supervisor& worker, const Known& known, bool with_sockets) const {
-    if (!worker.is_ready() || known.order.empty()) return;  // send_all() runs when the worker becomes ready
+void ProxyManager::send(Supervisor& worker, const Known& known, bool with_sockets) const {
+    if (!worker.is_ready() || known.command.empty()) return;  // send_all() runs when the worker becomes ready
     std::vector<Fd> sockets;
     if (with_sockets)
         for (const auto& address : known.addresses)
             sockets.push_back(copy_of(listeners_.at(address)));
-    send_order(worker, known.order, std::move(sockets));
+    send_command(worker, known.command, std::move(sockets));
 }
 
-void Proxy::send_all(unsigned number) const {
+void ProxyManager::send_all(unsigned number) const {
     auto& worker = *workers_[number];
     std::vector<Fd> memory;
     memory.push_back(copy_of(limits_));
-    send_order(worker, wire::encode(wire::Share{number, options_.workers}), std::move(memory));
+    send_command(worker, wire::encode(wire::Share{number, options_.workers}), std::move(memory));
     send_logs(worker);
     for (const auto& [name, known] : services_)
         send(worker, known, true);
-    send_questions(worker);
+    send_bind_socket(worker);
 }
 
 // Only the worker keeps the socket, so the kernel stops asking when the worker ends.
-void Proxy::send_questions(Supervisor& worker) const {
+void ProxyManager::send_bind_socket(Supervisor& worker) const {
     if (!worker.is_ready() || !callbacks_.join_late_binding) return;
     std::vector<Fd> socket;
     if (socket.emplace_back(callbacks_.join_late_binding()))
-        send_order(worker, wire::encode(wire::Questions{}), std::move(socket));
+        send_command(worker, wire::encode(wire::BindSocket{}), std::move(socket));
 }
 
-void Proxy::join_late_binding() const {
+void ProxyManager::join_late_binding() const {
     for (const auto& worker : workers_)
-        send_questions(*worker);
+        send_bind_socket(*worker);
 }
 
 // ---- reports of the workers ---------------------------------------------------------------------------------
 
-Result<void> Proxy::on_report(unsigned worker, std::span<const std::uint8_t> bytes) {
+Result<void> ProxyManager::on_report(unsigned worker, std::span<const std::uint8_t> bytes) {
     const auto report = wire::decode_report(bytes);
     if (!report) return std::unexpected(report.error());
     if (const auto* alive = std::get_if<wire::Alive>(&*report))
         for (const auto& [service, part, counts] : alive->counted)
-            if (const auto found = ledgers_.find(service); found != ledgers_.end())
+            if (const auto found = stats_.find(service); found != stats_.end())
                 found->second.add(monotonic_now(), worker, part, counts);
     if (const auto* wish = std::get_if<wire::WantSockets>(&*report)) give_sockets(*workers_[worker], wish->is_v6);
     if (std::holds_alternative<wire::WantFiles>(*report)) give_files(worker);
     return {};
 }
 
-void Proxy::on_lost(unsigned worker) {
+void ProxyManager::on_lost(unsigned worker) {
     constexpr auto kRow = static_cast<off_t>(Limits::kRowBytes);
     static_cast<void>(fallocate(limits_.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, worker * kRow, kRow));
-    for (auto& [id, ledger] : ledgers_)
-        ledger.on_lost(worker);
+    for (auto& [id, stats] : stats_)
+        stats.on_lost(worker);
 }
 
-Ledger::Total Proxy::total(const std::string& service, std::uint64_t part) const {
+StatsTable::Total ProxyManager::total(const std::string& service, std::uint64_t part) const {
     const auto found = services_.find(service);
-    return found == services_.end() ? Ledger::Total{} : ledgers_.at(found->second.id).total(monotonic_now(), part);
+    return found == services_.end() ? StatsTable::Total{} : stats_.at(found->second.id).total(monotonic_now(), part);
 }
 
 // ---- files and sockets for the workers ----------------------------------------------------------------------
 
 // A server keeps its slot in Limits for as long as lvsd runs, because running requests still decrement that slot.
-void Proxy::note_needs(std::vector<Service>& services) {
+void ProxyManager::note_needs(std::vector<Service>& services) {
     const auto logs = std::exchange(log_paths_, {}), folders = std::exchange(folders_, {});
     is_transparent_ = false;
     for (auto& service : services) {
@@ -255,16 +255,16 @@ void Proxy::note_needs(std::vector<Service>& services) {
     }
     if (folders != folders_) folder_error_.clear();
     if (!is_transparent_) socket_error_.clear();
-    if (logs != log_paths_) look_at_logs();
+    if (logs != log_paths_) reopen_logs();
 }
 
-std::string Proxy::trouble() const {
+std::string ProxyManager::trouble() const {
     for (const auto* error : {&socket_error_, &folder_error_, &log_error_})
         if (!error->empty()) return "cannot " + *error;
     return {};
 }
 
-void Proxy::give_sockets(Supervisor& worker, bool is_v6) {
+void ProxyManager::give_sockets(Supervisor& worker, bool is_v6) {
     constexpr std::size_t kAtOnce = 64;
     if (!is_transparent_ || worker.unsent() != 0) return;  // the worker will ask again
     std::vector<Fd> sockets;
@@ -277,10 +277,10 @@ void Proxy::give_sockets(Supervisor& worker, bool is_v6) {
         else
             socket_error_ = to_string(fail_errno(errno, "make a socket for `transparent`").error());
     }
-    send_order(worker, wire::encode(wire::Sockets{is_v6}), std::move(sockets));
+    send_command(worker, wire::encode(wire::Sockets{is_v6}), std::move(sockets));
 }
 
-void Proxy::give_files(unsigned worker) {
+void ProxyManager::give_files(unsigned worker) {
     if (!reading_.insert(worker).second) return;
     const auto read = [folders = folders_] {
         std::pair<wire::Files, std::string> out;
@@ -288,14 +288,14 @@ void Proxy::give_files(unsigned worker) {
             if (const auto done = read_folder(folder, out.first); !done) out.second = to_string(done.error());
         return out;
     };
-    aside_.run(read, [this, worker](auto result) {
+    blocking_worker_.run(read, [this, worker](auto result) {
         reading_.erase(worker);
         folder_error_ = result.second;
-        if (worker < workers_.size()) send_order(*workers_[worker], wire::encode(std::move(result.first)));
+        if (worker < workers_.size()) send_command(*workers_[worker], wire::encode(std::move(result.first)));
     });
 }
 
-void Proxy::look_at_logs() {
+void ProxyManager::reopen_logs() {
     if ((log_paths_.empty() && logs_.empty() && log_error_.empty()) || std::exchange(opens_logs_, true)) return;
     const auto open_all = [paths = log_paths_] {
         std::pair<std::map<std::string, LogFile>, std::string> out;
@@ -306,7 +306,7 @@ void Proxy::look_at_logs() {
                 out.second = to_string(file.error());
         return out;
     };
-    aside_.run(open_all, [this](auto result) {
+    blocking_worker_.run(open_all, [this](auto result) {
         opens_logs_ = false;
         log_error_ = result.second;
         if (result.first == logs_) return;
@@ -316,14 +316,14 @@ void Proxy::look_at_logs() {
     });
 }
 
-void Proxy::send_logs(Supervisor& worker) const {
-    wire::Logs order;
+void ProxyManager::send_logs(Supervisor& worker) const {
+    wire::Logs command;
     std::vector<Fd> files;
     for (const auto& [path, file] : logs_) {
-        order.paths.push_back(path);
+        command.paths.push_back(path);
         files.push_back(copy_of(file.fd));
     }
-    send_order(worker, wire::encode(order), std::move(files));
+    send_command(worker, wire::encode(command), std::move(files));
 }
 
 }  // namespace lvs::proxy

@@ -38,15 +38,16 @@ struct Service {
     std::vector<Endpoint> addresses;
     Mode mode = Mode::http;
     model::ProxySettings settings;
-    std::set<std::uint64_t> parts{kWholeService};  // counter keys: also part_of() of each route and server, up or down
-    bool is_encrypted = false;                     // terminates TLS; lvsd listens only if there is a certificate
+    std::set<std::uint64_t> parts{
+        kWholeService};         // counter keys: also stats_key() of each route and server, up or down
+    bool is_encrypted = false;  // terminates TLS; lvsd listens only if there is a certificate
     std::vector<std::string> certificates;
     std::vector<Route> routes;
     bool is_starting = false;  // no check of its servers has run: new clients wait
     bool binds_late = false;
 };
 
-class Proxy {
+class ProxyManager {
 public:
     struct Options {
         std::string program = "/usr/libexec/lvsd/lvsd-proxy";
@@ -60,10 +61,10 @@ public:
         std::function<Fd()> join_late_binding{};  // a socket for one worker, or none
     };
 
-    Proxy(asio::io_context& io, Options options, Callbacks callbacks);
-    ~Proxy();
-    Proxy(const Proxy&) = delete;
-    Proxy& operator=(const Proxy&) = delete;
+    ProxyManager(asio::io_context& io, Options options, Callbacks callbacks);
+    ~ProxyManager();
+    ProxyManager(const ProxyManager&) = delete;
+    ProxyManager& operator=(const ProxyManager&) = delete;
 
     // Takes the complete list of services and sends the changes to the workers. The first service starts the workers.
     // Returns whether listeners() has changed.
@@ -75,27 +76,27 @@ public:
     // Why clients get no answer: an address cannot be listened on, or all workers keep failing. Empty: neither.
     [[nodiscard]] std::string obstacle() const;
     // Opens the access logs anew, because one may have been rotated. Call it every second.
-    void look_at_logs();
+    void reopen_logs();
     // The error of a log, a folder or a socket that the workers need, or empty.
     [[nodiscard]] std::string trouble() const;
-    [[nodiscard]] Ledger::Total total(const std::string& service, std::uint64_t part) const;
+    [[nodiscard]] StatsTable::Total total(const std::string& service, std::uint64_t part) const;
     [[nodiscard]] const std::map<Endpoint, Fd>& listeners() const { return listeners_; }
     // Takes over a listening socket and its accept queue from the previous lvsd. Call it before the first configure().
     void adopt(Fd listener);
-    void hand_over();  // the processes take no more clients, and end when their connections have ended
+    void detach();  // the processes take no more clients, and end when their connections have ended
     void stop();
 
 private:
     struct Known {
         std::uint32_t id = 0;
         std::vector<Endpoint> addresses;  // the addresses that have a listening socket
-        wire::Bytes order;                // the last wire::Put that was sent to the workers
+        wire::Bytes command;              // the last wire::Put that was sent to the workers
     };
     void start();
     void listen(const Service& service, std::vector<Endpoint>& out);
     void send(Supervisor& worker, const Known& known, bool with_sockets) const;
     void send_all(unsigned number) const;
-    void send_questions(Supervisor& worker) const;
+    void send_bind_socket(Supervisor& worker) const;
     void send_logs(Supervisor& worker) const;
     void note_needs(std::vector<Service>& services);
     [[nodiscard]] Result<void> on_report(unsigned worker, std::span<const std::uint8_t> bytes);
@@ -111,7 +112,7 @@ private:
     std::map<Endpoint, Fd> listeners_;
     std::map<Endpoint, std::string> refused_;  // addresses that lvsd cannot listen on, each with its error
     std::uint32_t next_id_ = 1;
-    std::map<std::uint32_t, Ledger> ledgers_;                          // by id
+    std::map<std::uint32_t, StatsTable> stats_;                        // by id
     Fd limits_;                                                        // the memory that the workers share
     std::map<std::pair<std::string, Endpoint>, std::uint16_t> slots_;  // slots in limits_, by service and server
     std::set<std::string> folders_, log_paths_;
@@ -119,7 +120,7 @@ private:
     std::set<unsigned> reading_;  // workers that wait for files
     bool is_transparent_ = false, opens_logs_ = false;
     std::string log_error_, folder_error_, socket_error_;
-    Aside aside_{io_};
+    BlockingWorker blocking_worker_{io_};
 };
 
 }  // namespace lvs::proxy

@@ -54,7 +54,7 @@ Result<void> Worker::open(std::uint32_t max_files) {
     if (!epoll_) return fail_errno(errno, "proxy: epoll_create1");
     epoll_event event{.events = EPOLLIN, .data = {.ptr = nullptr}};
     if (epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, link_.get(), &event) != 0) return fail_errno(errno, "proxy: epoll_ctl");
-    say(wire::Hello{});
+    send_report(wire::Hello{});
     return {};
 }
 
@@ -98,8 +98,8 @@ void Worker::poll() {
             accept(static_cast<Listener&>(source));
         } else if (source.kind == Source::Kind::client) {
             work(static_cast<Client&>(source));
-        } else if (source.kind == Source::Kind::questions) {
-            answer_questions();
+        } else if (source.kind == Source::Kind::bind_socket) {
+            handle_bind_requests();
         } else {
             auto& server = static_cast<Server&>(source);
             if (!server.is_connected) on_connected(server);
@@ -119,8 +119,8 @@ void Worker::poll() {
 
 void Worker::on_second(Time now) {
     next_second_ = now + seconds(1);
-    for (auto& stock : stocks_)
-        stock.is_ordered = false;  // ask again if lvsd could not create sockets
+    for (auto& pool : socket_pools_)
+        pool.is_requested = false;  // ask again if lvsd could not create sockets
     for (auto* listener : std::exchange(paused_, {}))
         if (const auto watched = watch(*listener, kAccept); !watched) error_ = watched.error();
     for (std::size_t i = 0; i < sources_.size(); ++i) {
@@ -134,7 +134,7 @@ void Worker::on_second(Time now) {
             if (server.exchange != nullptr) count(server);
             if (server.exchange == nullptr && !server.has_login() && now - server.since >= kIdleServer) close(server);
             if (server.exchange != nullptr && !server.is_connected &&
-                now - server.since >= server.exchange->site->settings.connect_timeout) {
+                now - server.since >= server.exchange->config->settings.connect_timeout) {
                 auto& exchange = *server.exchange;
                 lose_server(exchange);
                 work(exchange.owner);
@@ -146,15 +146,15 @@ void Worker::on_second(Time now) {
 
 void Worker::on_time(Client& client) {
     bool is_due = false;
-    const auto look = [&](auto& machine) {
+    const auto run_timer = [&](auto& machine) {
         is_due |= now_ >= machine.due();
         machine.on_time(now_);
     };
-    if (client.streams.empty()) client.http2 ? look(*client.http2) : look(client.session);
-    for (auto& [id, stream] : client.streams)
-        look(stream.session);
+    if (client.streams.empty()) client.http2 ? run_timer(*client.http2) : run_timer(client.stream);
+    for (auto& [id, exchange] : client.streams)
+        run_timer(exchange.stream);
     const bool must_end = end_ || client.is_outdated();
-    if (must_end) client.http2 ? client.http2->take_no_more() : client.session.take_no_more();
+    if (must_end) client.http2 ? client.http2->drain() : client.stream.drain();
     if (is_due || (must_end && client.http2)) work(client);
 }
 
@@ -177,10 +177,11 @@ void Worker::accept(Listener& listener) {
             return;
         }
         send_at_once(socket.get());
-        auto& added = keep(std::make_unique<Client>(std::move(socket), listener.service, endpoint_of(from), now_));
+        auto& added =
+            add_source(std::make_unique<Client>(std::move(socket), listener.service, endpoint_of(from), now_));
         added.certificates = listener.service->certificates;
         added.flow.opened = 1;
-        for (const auto& network : added.site->settings.proxy_protocol_from)
+        for (const auto& network : added.config->settings.proxy_protocol_from)
             added.owes_header |= contains(network, added.from.address);
         ++clients_;
         if (added.certificates) added.tls = added.certificates->accept(added.fd.get());
@@ -198,8 +199,8 @@ void Worker::close(Client& client) {
     give_back(client);
     if (client.tls && !client.is_shut) static_cast<void>(SSL_shutdown(client.tls.get()));
     ERR_clear_error();
-    for (auto& [id, stream] : client.streams)
-        give_back(stream);
+    for (auto& [id, exchange] : client.streams)
+        give_back(exchange);
     while (!client.idle.empty())
         close(*client.idle.back());
     client.flow.closed = 1;
@@ -225,28 +226,28 @@ void Worker::work(Client& client) {
         again = write_client(client) || again;
         if (!client.fd) return;
     }
-    if (client.http2 ? !client.http2->is_over() : !client.session.is_over()) return;
-    const bool lingers = client.http2 ? client.http2->lingers() : client.session.lingers();
+    if (client.http2 ? !client.http2->is_over() : !client.stream.is_over()) return;
+    const bool lingers = client.http2 ? client.http2->lingers() : client.stream.lingers();
     if (!lingers || client.has_ended) return close(client);
     shut(client);
 }
 
 bool Worker::work_session(Client& client) {
-    auto& session = client.session;
-    const bool reads_next = session.server() != Session::Use::busy && client.can_read;
-    while (session.server() != Session::Use::busy) {
+    auto& stream = client.stream;
+    const bool reads_next = stream.server() != Stream::Use::busy && client.can_read;
+    while (stream.server() != Stream::Use::busy) {
         give_back(client);
-        client.renew_site();
-        session.begin_next(now_, *client.site);
+        client.renew_config();
+        stream.begin_next(now_, *client.config);
     }
-    if (session.needs_server() && client.server == nullptr) connect(client);
+    if (stream.needs_server() && client.server == nullptr) connect(client);
     const bool wrote = write_server(client);
     return read_server(client) || wrote || reads_next;
 }
 
 bool Worker::work_streams(Client& client) {
     auto& http2 = *client.http2;
-    client.renew_site();
+    client.renew_config();
     for (const auto id : http2.take_opened()) {
         if (!http2.is_open(id)) continue;
         // Each stream needs a socket to a server. max_clients_ reserves only one such socket for two clients.
@@ -254,36 +255,36 @@ bool Worker::work_streams(Client& client) {
             http2.refuse(id);
             continue;
         }
-        client.streams.emplace(
-            id, Exchange{client, client.site, Session(*client.site, client.from.address, client.tls != nullptr, now_)});
+        client.streams.emplace(id, Exchange{client, client.config,
+                                            Stream(*client.config, client.from.address, client.tls != nullptr, now_)});
         ++streams_;
     }
     bool again = false;
     for (auto next = client.streams.begin(); next != client.streams.end();) {
         const auto each = next++;
-        auto& [id, stream] = *each;
+        auto& [id, exchange] = *each;
         if (http2.is_open(id)) {
-            again |= work_stream(http2, id, stream);
-            if (!stream.session.is_over()) continue;
-            http2.on_answer_end(id, stream.session.is_cut());
+            again |= work_stream(http2, id, exchange);
+            if (!exchange.stream.is_over()) continue;
+            http2.on_response_end(id, exchange.stream.is_truncated());
         }
-        give_back(stream);
+        give_back(exchange);
         client.streams.erase(each);
         --streams_;
     }
     return http2.write(now_) || again;
 }
 
-bool Worker::work_stream(Http2& http2, Http2::Id id, Exchange& stream) {
-    auto& session = stream.session;
-    if (session.wants_client())
-        if (const auto bytes = http2.take_request(id); !bytes.empty()) session.on_client(now_, bytes, *stream.site);
-    if (session.needs_server() && stream.server == nullptr) connect(stream);
-    bool again = write_server(stream);
-    if (http2.wants_answer(id)) again |= read_server(stream);
-    if (const auto bytes = session.to_client.rest(); !bytes.empty()) {
-        http2.on_answer(id, bytes);
-        session.on_client_took(now_, bytes.size());
+bool Worker::work_stream(H2ServerCodec& http2, H2ServerCodec::Id id, Exchange& exchange) {
+    auto& stream = exchange.stream;
+    if (stream.wants_client())
+        if (const auto bytes = http2.take_request(id); !bytes.empty()) stream.on_client(now_, bytes, *exchange.config);
+    if (stream.needs_server() && exchange.server == nullptr) connect(exchange);
+    bool again = write_server(exchange);
+    if (http2.wants_response(id)) again |= read_server(exchange);
+    if (const auto bytes = stream.to_client.rest(); !bytes.empty()) {
+        http2.on_response(id, bytes);
+        stream.on_client_took(now_, bytes.size());
     }
     return again;
 }
@@ -335,29 +336,28 @@ bool Worker::read_header(Client& client) {
     static_cast<void>(::recv(client.fd.get(), buffer_.data(), header.size, 0));
     client.owes_header = false;
     if (header.ends) std::tie(client.from, client.to) = *header.ends;
-    client.session = Session(*client.site, client.from.address, client.tls != nullptr, now_);
+    client.stream = Stream(*client.config, client.from.address, client.tls != nullptr, now_);
     return true;
 }
 
 bool Worker::read_client(Client& client) {
-    if (!client.can_read || !(client.http2 ? client.http2->wants_client() : client.session.wants_client()))
-        return false;
+    if (!client.can_read || !(client.http2 ? client.http2->wants_client() : client.stream.wants_client())) return false;
     if (client.owes_header) return read_header(client);
     const auto size = receive(client);
     if (size > 0) {
         const std::string_view bytes(buffer_.data(), static_cast<std::size_t>(size));
         client.flow.in_bytes += bytes.size();
-        if (!std::exchange(client.has_spoken, true) && client.site->mode == Mode::http) {
+        if (!std::exchange(client.has_spoken, true) && client.config->mode == Mode::http) {
             if (client.tls) ERR_clear_error();  // a handshake can succeed and leave errors
             if (client.tls ? speaks_http2(client.tls.get()) : bytes.starts_with("PRI * HTTP/2.0"))
-                client.http2 = std::make_unique<Http2>(now_, client.site->settings.idle_timeout);
+                client.http2 = std::make_unique<H2ServerCodec>(now_, client.config->settings.idle_timeout);
         }
         if (client.http2) {
             client.http2->on_client(now_, bytes);
             return true;
         }
-        if (client.session.is_between()) client.renew_site();  // it may have changed since
-        client.session.on_client(now_, bytes, *client.site);
+        if (client.stream.is_between()) client.renew_config();  // it may have changed since
+        client.stream.on_client(now_, bytes, *client.config);
         return true;
     }
     client.can_read = false;
@@ -366,12 +366,12 @@ bool Worker::read_client(Client& client) {
         return false;
     }
     client.has_ended = true;
-    client.session.on_client_end(now_);
+    client.stream.on_client_end(now_);
     return true;
 }
 
 bool Worker::write_client(Client& client) {
-    auto& output = client.http2 ? client.http2->to_client : client.session.to_client;
+    auto& output = client.http2 ? client.http2->to_client : client.stream.to_client;
     if (client.can_write && !output.is_empty()) {
         const auto rest = output.rest();
         const auto asked = rest.size();
@@ -379,7 +379,7 @@ bool Worker::write_client(Client& client) {
         if (size >= 0) {
             const auto sent = static_cast<std::size_t>(size);
             client.flow.out_bytes += sent;
-            client.http2 ? output.on_sent(sent) : client.session.on_client_took(now_, sent);
+            client.http2 ? output.on_sent(sent) : client.stream.on_client_took(now_, sent);
             if (sent < asked && !client.tls) client.can_write = false;
             return output.is_empty() || client.tls;
         }
@@ -390,7 +390,7 @@ bool Worker::write_client(Client& client) {
             return false;
         }
     }
-    if (output.is_empty() && client.session.ends_client() && !client.session.is_over()) shut(client);
+    if (output.is_empty() && client.stream.ends_client() && !client.stream.is_over()) shut(client);
     return false;
 }
 

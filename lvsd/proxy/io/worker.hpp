@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The layer 7 worker process. It drives each Session with sockets and epoll, and never blocks. The Session decides.
+// The layer 7 worker process. It drives each Stream with sockets and epoll, and never blocks. The Stream decides.
 //
 //   Client     a connection of a client
-//   Exchange   a Session and its server: one for each connection, or with HTTP/2 one for each stream
+//   Exchange   a Stream and its server: one for each connection, or with HTTP/2 one for each request
 //   Server     a connection to a server: of one exchange, or idle and waiting for the next one
 //
-// Clients share the idle connections to servers, except for those that carry something of one client (Session::Reuse).
+// Clients share the idle connections to servers, except for those that carry something of one client (Stream::Reuse).
 // Such a connection waits in the list of its Client, and closes with it.
 //
 // Every socket is registered once, edge-triggered. A flag remembers whether it may have more to read or room to write, so a
@@ -15,11 +15,11 @@
 // A request waits in one queue if its servers are at their limit, or if it needs a socket or a file from lvsd. While any waits,
 // the worker retries the queue every millisecond, because other workers do not signal when a server has capacity again.
 //
-// A Put from lvsd replaces the Site of a service. Running requests keep the old Site. If the service is
-// dropped or changes its mode, each of its connections keeps the old Site and closes after its next response.
+// A Put from lvsd replaces the ServiceConfig of a service. Running requests keep the old ServiceConfig. If the service is
+// dropped or changes its mode, each of its connections keeps the old ServiceConfig and closes after its next response.
 //
 // When lvsd has ended, the process accepts no more clients and closes each connection after its next response. The
-// process exits when the last connection has ended, or after kLastCall.
+// process exits when the last connection has ended, or after kDrainTimeout.
 #pragma once
 
 #include <array>
@@ -39,7 +39,7 @@ namespace lvs::proxy {
 
 class Worker {
 public:
-    static constexpr Duration kLastCall = std::chrono::hours(1);
+    static constexpr Duration kDrainTimeout = std::chrono::hours(1);
 
     explicit Worker(Fd link);
     ~Worker();
@@ -62,9 +62,9 @@ private:
         Fd file;
         std::string lines{};  // written at the end of this turn
     };
-    struct Stock {  // spare sockets for `transparent`
+    struct SocketPool {  // spare sockets for `transparent`
         std::vector<Fd> sockets;
-        bool is_ordered = false;
+        bool is_requested = false;
     };
     enum class Outcome : std::uint8_t { done, failed, waits };
 
@@ -72,22 +72,22 @@ private:
     void poll();
     void on_second(Time now);
     template <class T>
-    T& keep(std::unique_ptr<T> source);
+    T& add_source(std::unique_ptr<T> source);
     void release(Source& source);  // closes the descriptor now, and frees the memory at the end of this turn
 
     void on_link();
-    void begin_last_call();
-    void obey(wire::Put& order);
-    void obey(wire::Drop& order);
-    void obey(wire::Share& order);
-    void obey(wire::Logs& order);
-    void obey(wire::Sockets& order);
-    void obey(wire::Files& order);
-    void obey(wire::Questions& order);
-    void answer_questions();
-    void end_questions();
+    void begin_drain();
+    void handle(wire::Put& command);
+    void handle(wire::Drop& command);
+    void handle(wire::Share& command);
+    void handle(wire::Logs& command);
+    void handle(wire::Sockets& command);
+    void handle(wire::Files& command);
+    void handle(wire::BindSocket& command);
+    void handle_bind_requests();
+    void close_bind_socket();
     void stop_listening(Service& service);
-    bool say(const wire::Report& report);  // false: the link has no room
+    bool send_report(const wire::Report& report);  // false: the link has no room
     void report();
     static void count(Client& client);
     static void count(Server& server);
@@ -97,7 +97,7 @@ private:
     void work(Client& client);
     [[nodiscard]] bool work_session(Client& client);
     [[nodiscard]] bool work_streams(Client& client);
-    [[nodiscard]] bool work_stream(Http2& http2, Http2::Id id, Exchange& stream);
+    [[nodiscard]] bool work_stream(H2ServerCodec& http2, H2ServerCodec::Id id, Exchange& exchange);
     void on_time(Client& client);
     [[nodiscard]] bool read_client(Client& client);
     [[nodiscard]] bool read_server(Exchange& exchange);
@@ -122,7 +122,7 @@ private:
     [[nodiscard]] static ssize_t send(Client& client, std::string_view bytes);
     void shut(Client& client);
     void note(Exchange& exchange);
-    void log(const Service& service, const Site& site, std::string_view client, const Access& access);
+    void log(const Service& service, const ServiceConfig& config, std::string_view client, const Access& access);
     void write_log();
     void close(Server& server);
 
@@ -136,25 +136,25 @@ private:
     bool is_over_ = false;
     std::optional<Time> end_;  // the exit deadline; set when lvsd is gone
     std::optional<Error> error_;
-    wire::Joiner joiner_;
-    std::vector<Fd> sockets_;                                     // descriptors received with the current order
+    wire::Reassembler reassembler_;
+    std::vector<Fd> sockets_;                                     // descriptors received with the current command
     std::map<std::uint32_t, std::shared_ptr<Service>> services_;  // owners: this map and the connections
     std::vector<std::unique_ptr<Source>> sources_;                // by descriptor
     std::vector<std::unique_ptr<Source>> released_;
     std::vector<Listener*> paused_;                 // until the next second
     std::vector<Client*> unfinished_;               // clients to continue in the next turn
-    std::unordered_map<std::uint64_t, Idle> idle_;  // by part_of() the server
+    std::unordered_map<std::uint64_t, Idle> idle_;  // by stats_key() of the server
     std::vector<Exchange*> queue_;                  // the oldest first
     std::vector<wire::Counted> unreported_;
-    Source* questions_ = nullptr;  // the netlink socket of late binding
+    Source* bind_socket_ = nullptr;  // the netlink socket of late binding
     std::map<Endpoint, Service*> late_;
-    Binder binder_;
+    LateBinder binder_;
     Limits limits_;
-    std::array<Stock, 2> stocks_;  // IPv4 and IPv6
+    std::array<SocketPool, 2> socket_pools_;  // IPv4 and IPv6
     std::map<std::string, std::string> files_;
-    Time files_time_{}, files_ordered_{};  // the request times of `files_` and of the next Files
-    std::map<std::string, Log> logs_;      // by path
-    std::string log_;                      // for standard error
+    Time files_time_{}, files_requested_{};  // the request times of `files_` and of the next Files
+    std::map<std::string, Log> logs_;        // by path
+    std::string log_;                        // for standard error
     std::array<char, 65536> buffer_;
 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A Worker's orders from lvsd, late binding questions from the kernel, reports to lvsd, and access logs.
+// A Worker's commands from lvsd, bind requests from the kernel, reports to lvsd, and access logs.
 #include <openssl/err.h>
 #include <sys/mman.h>
 
@@ -9,27 +9,27 @@
 
 namespace lvs::proxy {
 
-// ---- orders -------------------------------------------------------------------------------------------------
+// ---- commands -----------------------------------------------------------------------------------------------
 
 void Worker::on_link() {
     static std::array<std::uint8_t, wire::kPiece + 2> piece;
     const auto size = receive_message(link_.get(), piece, sockets_);
     if (size < 0 && would_block()) return;
-    if (size <= 0) return begin_last_call();
-    auto order = joiner_.add({piece.data(), static_cast<std::size_t>(size)});
-    if (!order) {
-        error_ = order.error();
+    if (size <= 0) return begin_drain();
+    auto command = reassembler_.add({piece.data(), static_cast<std::size_t>(size)});
+    if (!command) {
+        error_ = command.error();
         is_over_ = true;
-    } else if (*order) {
-        std::visit([this](auto& body) { obey(body); }, **order);
+    } else if (*command) {
+        std::visit([this](auto& body) { handle(body); }, **command);
         sockets_.clear();
     }
 }
 
-void Worker::begin_last_call() {
-    end_ = now_ + kLastCall;
+void Worker::begin_drain() {
+    end_ = now_ + kDrainTimeout;
     link_.reset();
-    end_questions();
+    close_bind_socket();
     for (auto& [id, service] : services_)
         stop_listening(*service);
 }
@@ -43,100 +43,101 @@ void Worker::stop_listening(Service& service) {
     }
 }
 
-void Worker::obey(wire::Put& order) {
-    auto& service = services_[order.service];
+void Worker::handle(wire::Put& command) {
+    auto& service = services_[command.service];
     if (!service) service = std::make_shared<Service>();
-    service->name = std::move(order.name);
-    if (order.certificates != service->texts) {  // new Certificates invalidate the resumable TLS sessions
-        service->texts = std::move(order.certificates);
+    service->name = std::move(command.name);
+    if (command.certificates != service->texts) {  // new Certificates invalidate the resumable TLS sessions
+        service->texts = std::move(command.certificates);
         service->certificates = service->texts.empty() ? nullptr : std::make_shared<const Certificates>(service->texts);
         ERR_clear_error();
     }
-    service->site = std::make_shared<Site>(order.mode, order.routes, std::move(order.settings));
-    service->site->binds_late = !order.late.empty();
+    service->config = std::make_shared<ServiceConfig>(command.mode, command.routes, std::move(command.settings));
+    service->config->binds_late = !command.late.empty();
     std::erase_if(late_, [&service](const auto& entry) { return entry.second == service.get(); });
-    for (const auto& address : order.late)
+    for (const auto& address : command.late)
         late_[address] = service.get();
     if (!sockets_.empty()) stop_listening(*service);
     for (auto& socket : sockets_) {
-        auto& listener = keep(std::make_unique<Listener>(std::move(socket), service));
+        auto& listener = add_source(std::make_unique<Listener>(std::move(socket), service));
         service->listeners.push_back(&listener);
         if (const auto watched = watch(listener, kAccept); !watched) error_ = watched.error();
     }
 }
 
-void Worker::obey(wire::Drop& order) {
-    const auto service = services_.extract(order.service);
+void Worker::handle(wire::Drop& command) {
+    const auto service = services_.extract(command.service);
     if (!service) return;
     service.mapped()->is_dropped = true;
     stop_listening(*service.mapped());
     std::erase_if(late_, [&service](const auto& entry) { return entry.second == service.mapped().get(); });
 }
 
-void Worker::obey(wire::Share& order) {
-    void* table =
-        ::mmap(nullptr, order.workers * Limits::kRowBytes, PROT_READ | PROT_WRITE, MAP_SHARED, sockets_.at(0).get(), 0);
+void Worker::handle(wire::Share& command) {
+    void* table = ::mmap(nullptr, command.workers * Limits::kRowBytes, PROT_READ | PROT_WRITE, MAP_SHARED,
+                         sockets_.at(0).get(), 0);
     LVS_ASSERT(table != MAP_FAILED);
-    limits_ = Limits({static_cast<Limits::Cell*>(table), order.workers * Limits::kSlots}, order.worker);
+    limits_ = Limits({static_cast<Limits::Cell*>(table), command.workers * Limits::kSlots}, command.worker);
 }
 
-void Worker::obey(wire::Logs& order) {
-    if (sockets_.size() != order.paths.size()) return;  // this process had no descriptors left
+void Worker::handle(wire::Logs& command) {
+    if (sockets_.size() != command.paths.size()) return;  // this process had no descriptors left
     write_log();
     logs_.clear();
     for (std::size_t i = 0; i < sockets_.size(); ++i)
-        logs_.emplace(order.paths[i], Log{std::move(sockets_[i])});
+        logs_.emplace(command.paths[i], Log{std::move(sockets_[i])});
 }
 
-void Worker::obey(wire::Sockets& order) {
-    auto& stock = stocks_[order.is_v6 ? 1 : 0];
-    stock.is_ordered = sockets_.empty();
-    std::ranges::move(sockets_, std::back_inserter(stock.sockets));
+void Worker::handle(wire::Sockets& command) {
+    auto& pool = socket_pools_[command.is_v6 ? 1 : 0];
+    pool.is_requested = sockets_.empty();
+    std::ranges::move(sockets_, std::back_inserter(pool.sockets));
 }
 
-void Worker::obey(wire::Files& order) {
-    files_ = {order.texts.begin(), order.texts.end()};
-    files_time_ = files_ordered_;
+void Worker::handle(wire::Files& command) {
+    files_ = {command.texts.begin(), command.texts.end()};
+    files_time_ = files_requested_;
 }
 
 // ---- late binding -------------------------------------------------------------------------------------------
 
-void Worker::obey(wire::Questions& /*order*/) {
-    end_questions();
+void Worker::handle(wire::BindSocket& /*order*/) {
+    close_bind_socket();
     if (sockets_.empty()) return;  // this process had no descriptors left
-    questions_ = &keep(std::make_unique<Source>(Source::Kind::questions, std::move(sockets_.front())));
-    if (!watch(*questions_, EPOLLIN)) end_questions();
+    bind_socket_ = &add_source(std::make_unique<Source>(Source::Kind::bind_socket, std::move(sockets_.front())));
+    if (!watch(*bind_socket_, EPOLLIN)) close_bind_socket();
 }
 
-void Worker::end_questions() {
-    if (questions_ != nullptr) release(*std::exchange(questions_, nullptr));
+void Worker::close_bind_socket() {
+    if (bind_socket_ != nullptr) release(*std::exchange(bind_socket_, nullptr));
 }
 
-// The kernel asks again if a question or a verdict is lost.
-void Worker::answer_questions() {
-    constexpr int kQuestionsPerTurn = 64;
-    for (int i = 0; i < kQuestionsPerTurn; ++i) {
-        const auto size = ::recv(questions_->fd.get(), buffer_.data(), buffer_.size(), MSG_DONTWAIT);
+// The kernel asks again if a bind request or a verdict is lost.
+void Worker::handle_bind_requests() {
+    constexpr int kBindRequestsPerTurn = 64;
+    for (int i = 0; i < kBindRequestsPerTurn; ++i) {
+        const auto size = ::recv(bind_socket_->fd.get(), buffer_.data(), buffer_.size(), MSG_DONTWAIT);
         if (size <= 0) return;
-        const auto question = read_question({buffer_.data(), static_cast<std::size_t>(size)});
-        if (!question) continue;
-        const auto found = late_.find(question->service);
-        auto verdict = found == late_.end() ? Binder::Verdict{} : binder_.decide(now_, *found->second->site, *question);
+        const auto bind_request = read_bind_request({buffer_.data(), static_cast<std::size_t>(size)});
+        if (!bind_request) continue;
+        const auto found = late_.find(bind_request->service);
+        auto verdict =
+            found == late_.end() ? LateBinder::Verdict{} : binder_.decide(now_, *found->second->config, *bind_request);
         if (!verdict) continue;
-        const auto message = verdict_message(*question, verdict->server);
-        static_cast<void>(::send(questions_->fd.get(), message.data(), message.size(), MSG_DONTWAIT));
+        const auto message = verdict_message(*bind_request, verdict->server);
+        static_cast<void>(::send(bind_socket_->fd.get(), message.data(), message.size(), MSG_DONTWAIT));
         if (!verdict->server || verdict->is_repeated) continue;
         auto& service = *found->second;
-        if (question->failed.empty()) ++service.counts[verdict->access.route].answers[0];
-        if (service.site->settings.access_log == AccessLog::off) continue;
+        if (bind_request->failed.empty()) ++service.counts[verdict->access.route].responses[0];
+        if (service.config->settings.access_log == AccessLog::off) continue;
         verdict->access.server = to_string(*verdict->server);
-        log(service, *service.site, to_string(question->client.address), verdict->access);
+        log(service, *service.config, to_string(bind_request->client.address), verdict->access);
     }
 }
 
 // ---- reports ------------------------------------------------------------------------------------------------
 
-bool Worker::say(const wire::Report& report) {
+bool Worker::send_report(const wire::Report& report) {
     return send_message(link_.get(), wire::encode(report)) >= 0;  // on_link() sees the end of the link
 }
 
@@ -157,7 +158,7 @@ void Worker::report() {
                 unreported_.push_back({id, part, counts});
     do {
         const auto some = std::span(unreported_).last(std::min(unreported_.size(), wire::kMaxCounted));
-        if (!say(wire::Alive{{some.begin(), some.end()}})) return;
+        if (!send_report(wire::Alive{{some.begin(), some.end()}})) return;
         unreported_.resize(unreported_.size() - some.size());
     } while (!unreported_.empty());
 }
@@ -165,23 +166,23 @@ void Worker::report() {
 // ---- the log ------------------------------------------------------------------------------------------------
 
 void Worker::note(Exchange& exchange) {
-    auto access = exchange.session.take_access();
+    auto access = exchange.stream.take_access();
     if (!access) return;
     auto& service = *exchange.owner.service;
     if (access->route != 0) {
         auto& counts = service.counts[access->route];
-        ++counts.answers.at(static_cast<std::size_t>(access->status / 100));
+        ++counts.responses.at(static_cast<std::size_t>(access->status / 100));
         counts.duration.observe(now_ - access->since);
     }
-    if (exchange.site->settings.access_log == AccessLog::off) return;
+    if (exchange.config->settings.access_log == AccessLog::off) return;
     if (exchange.server != nullptr) access->server = to_string(exchange.server->address);
-    log(service, *exchange.site, exchange.session.client(), *access);
+    log(service, *exchange.config, exchange.stream.client(), *access);
 }
 
-void Worker::log(const Service& service, const Site& site, std::string_view client, const Access& access) {
-    const auto file = logs_.find(site.settings.access_log_file);
+void Worker::log(const Service& service, const ServiceConfig& config, std::string_view client, const Access& access) {
+    const auto file = logs_.find(config.settings.access_log_file);
     auto& lines = file == logs_.end() ? log_ : file->second.lines;
-    lines += access_line(site.settings.access_log, service.name, client, access, now_);
+    lines += access_line(config.settings.access_log, service.name, client, access, now_);
     if (lines.size() > buffer_.size()) write_log();
 }
 

@@ -14,7 +14,7 @@ constexpr std::ptrdiff_t kLoginsPerClient = 4;  // idle connections with a login
 constexpr std::size_t kMaxTries = 3;            // servers for one request
 constexpr std::size_t kStreamRead = 16384;      // a client can have a hundred streams, and read none
 constexpr std::size_t kMaxQueue = 2048;
-constexpr std::size_t kLowStock = 32;
+constexpr std::size_t kFewSockets = 32;
 constexpr Duration kFilesPause = std::chrono::milliseconds(100);  // rate limit for asking lvsd to read files
 
 Endpoint local_end_of(int socket) {
@@ -31,8 +31,8 @@ Endpoint local_end_of(int socket) {
 void Worker::connect(Exchange& exchange) {
     if (exchange.queued || serve(exchange)) return;
     // Requests for files are queued only while the queue is less than half full.
-    if (queue_.size() >= (exchange.session.file().empty() ? kMaxQueue : kMaxQueue / 2))
-        return exchange.session.on_no_server(now_);
+    if (queue_.size() >= (exchange.stream.file().empty() ? kMaxQueue : kMaxQueue / 2))
+        return exchange.stream.on_no_server(now_);
     exchange.queued = now_;
     queue_.push_back(&exchange);
 }
@@ -40,31 +40,32 @@ void Worker::connect(Exchange& exchange) {
 void Worker::work_queue() {
     limits_.forget_waiting();
     bool needs_files = false;
-    const Site::Ready* full = nullptr;  // later requests of this route need not try
+    const ServiceConfig::PreparedRoute* full = nullptr;  // later requests of this route need not try
     std::erase_if(queue_, [&](Exchange* each) {
-        auto& session = each->session;
-        const auto* route = &each->site->routes.at(session.route());
-        if (session.needs_server() && (route == full || !serve(*each))) {
+        auto& stream = each->stream;
+        const auto* route = &each->config->routes.at(stream.route());
+        if (stream.needs_server() && (route == full || !serve(*each))) {
             if (pinned_server(*each) == nullptr && each->failed.empty()) full = route;
-            needs_files |= !session.file().empty();
-            if (now_ - *each->queued < each->site->settings.queue_timeout) return false;
-            session.on_no_server(now_);
+            needs_files |= !stream.file().empty();
+            if (now_ - *each->queued < each->config->settings.queue_timeout) return false;
+            stream.on_no_server(now_);
         }
         each->queued.reset();
         work_later(each->owner);
         return true;
     });
-    if (needs_files && files_ordered_ == files_time_ && now_ - files_time_ >= kFilesPause && say(wire::WantFiles{}))
-        files_ordered_ = now_;
+    if (needs_files && files_requested_ == files_time_ && now_ - files_time_ >= kFilesPause &&
+        send_report(wire::WantFiles{}))
+        files_requested_ = now_;
 }
 
 // The server of the client's cookie or of its latest login; null: any will do. The cookie comes first, so that all
 // connections of a browser end up at one server. But the steps of a login stay together.
 const Member* Worker::pinned_server(const Exchange& exchange) {
-    const auto& session = exchange.session;
-    const auto& pool = exchange.site->routes.at(session.route()).pool;
-    const auto* sticky = session.sticky() != 0 ? pool.find(session.sticky()) : nullptr;
-    if (sticky != nullptr && session.reuse() != Session::Reuse::login) return sticky;
+    const auto& stream = exchange.stream;
+    const auto& pool = exchange.config->routes.at(stream.route()).pool;
+    const auto* sticky = stream.sticky() != 0 ? pool.find(stream.sticky()) : nullptr;
+    if (sticky != nullptr && stream.reuse() != Stream::Reuse::login) return sticky;
     for (const auto* each : exchange.owner.idle | std::views::reverse)
         if (const auto* member = each->has_login() ? pool.find(each->part) : nullptr) return member;
     return sticky;
@@ -72,15 +73,15 @@ const Member* Worker::pinned_server(const Exchange& exchange) {
 
 // Gives the request a server or an answer. False: it must wait.
 bool Worker::serve(Exchange& exchange) {
-    auto& session = exchange.session;
+    auto& stream = exchange.stream;
     const auto since = exchange.queued.value_or(now_);
-    if (!session.file().empty()) {
+    if (!stream.file().empty()) {
         if (files_time_ < since) return false;  // the file may be newer than the list
-        const auto found = files_.find(session.file());
-        session.on_file(found == files_.end() ? nullptr : &found->second);
+        const auto found = files_.find(stream.file());
+        stream.on_file(found == files_.end() ? nullptr : &found->second);
         return true;
     }
-    auto& pool = exchange.site->routes.at(session.route()).pool;
+    auto& pool = exchange.config->routes.at(stream.route()).pool;
     auto avoided = exchange.failed;
     std::vector<std::uint16_t> full;
     while (exchange.failed.size() < kMaxTries) {
@@ -101,36 +102,36 @@ bool Worker::serve(Exchange& exchange) {
     }
     for (const auto slot : full)
         limits_.wait(slot, since);
-    if (full.empty()) session.on_no_server(now_);
+    if (full.empty()) stream.on_no_server(now_);
     return full.empty();
 }
 
 Worker::Outcome Worker::attach(Exchange& exchange, const Endpoint& address) {
-    const auto& site = *exchange.site;
+    const auto& config = *exchange.config;
     const bool is_http2 =
-        site.routes[exchange.session.route()].settings.server_protocol == model::ServerProtocol::http2;
+        config.routes[exchange.stream.route()].settings.server_protocol == model::ServerProtocol::http2;
     const bool is_private =
-        site.mode == Mode::tls || site.settings.transparent || site.settings.proxy_protocol != ProxyProtocol::off;
-    auto& idle = is_private ? exchange.owner.idle : idle_[part_of(address)];
-    const auto latest_of = [&](const Idle& list, Session::Reuse reuse) {
+        config.mode == Mode::tls || config.settings.transparent || config.settings.proxy_protocol != ProxyProtocol::off;
+    auto& idle = is_private ? exchange.owner.idle : idle_[stats_key(address)];
+    const auto latest_of = [&](const Idle& list, Stream::Reuse reuse) {
         const auto found = std::find_if(list.rbegin(), list.rend(), [&](const Server* each) {
             return each->reuse >= reuse && each->address == address && (each->http2 != nullptr) == is_http2;
         });
         return found == list.rend() ? nullptr : *found;
     };
-    auto* found = latest_of(exchange.owner.idle, Session::Reuse::login);
-    if (found == nullptr) found = latest_of(exchange.owner.idle, Session::Reuse::client);
-    if (found == nullptr) found = latest_of(idle, Session::Reuse::shared);
+    auto* found = latest_of(exchange.owner.idle, Stream::Reuse::login);
+    if (found == nullptr) found = latest_of(exchange.owner.idle, Stream::Reuse::client);
+    if (found == nullptr) found = latest_of(idle, Stream::Reuse::shared);
     if (exchange.may_reuse && found != nullptr) {
         exchange.server = found;
         auto& list = *found->home;
         list.erase(std::prev(std::find(list.rbegin(), list.rend(), found).base()));
         exchange.server->is_reused = true;
-        exchange.session.on_server_chosen(exchange.server->part);
+        exchange.stream.on_server_chosen(exchange.server->part);
     } else {
         if (const auto outcome = dial(exchange, address); outcome != Outcome::done) return outcome;
         exchange.server->home = &idle;
-        if (is_http2) exchange.server->http2 = std::make_unique<Upstream>();
+        if (is_http2) exchange.server->http2 = std::make_unique<H2ClientCodec>();
     }
     exchange.server->exchange = &exchange;
     exchange.server->flow.opened = 1;
@@ -138,15 +139,15 @@ Worker::Outcome Worker::attach(Exchange& exchange, const Endpoint& address) {
 }
 
 Worker::Outcome Worker::dial(Exchange& exchange, const Endpoint& address) {
-    const auto& settings = exchange.site->settings;
+    const auto& settings = exchange.config->settings;
     const auto& client = exchange.owner;
     const bool is_v6 = !address.address.is_v4();
     Fd socket;
     // A loopback server cannot answer a client's address. The module binds no connection to it either.
-    if (settings.transparent && !(exchange.site->binds_late && address.address.is_loopback())) {
+    if (settings.transparent && !(exchange.config->binds_late && address.address.is_loopback())) {
         if (client.from.address.is_unspecified()) return Outcome::failed;  // bind() would choose our own address
-        auto& [sockets, is_ordered] = stocks_[is_v6 ? 1 : 0];
-        if (sockets.size() < kLowStock && !is_ordered) is_ordered = say(wire::WantSockets{is_v6});
+        auto& [sockets, is_requested] = socket_pools_[is_v6 ? 1 : 0];
+        if (sockets.size() < kFewSockets && !is_requested) is_requested = send_report(wire::WantSockets{is_v6});
         if (sockets.empty()) return Outcome::waits;
         socket = std::move(sockets.back());
         sockets.pop_back();
@@ -166,7 +167,7 @@ Worker::Outcome Worker::dial(Exchange& exchange, const Endpoint& address) {
     if (settings.proxy_protocol != ProxyProtocol::off)
         server->own.bytes =
             proxy_header(settings.proxy_protocol, client.from, client.to ? *client.to : local_end_of(client.fd.get()));
-    exchange.server = &keep(std::move(server));
+    exchange.server = &add_source(std::move(server));
     return Outcome::done;
 }
 
@@ -184,7 +185,7 @@ void Worker::on_connected(Server& server) {
         return;
     }
     server.is_connected = true;
-    exchange.session.on_server_chosen(server.part);
+    exchange.stream.on_server_chosen(server.part);
 }
 
 // The connection failed. The request is sent again if that is safe. A server that only closed an idle connection has not
@@ -195,10 +196,10 @@ void Worker::lose_server(Exchange& exchange) {
     else
         exchange.failed.push_back(exchange.server->address);
     close(*exchange.server);
-    if (exchange.session.can_repeat())
-        exchange.session.repeat();
+    if (exchange.stream.can_retry())
+        exchange.stream.retry();
     else
-        exchange.session.on_server_lost(now_);
+        exchange.stream.on_server_lost(now_);
 }
 
 // False: the connection has failed.
@@ -214,7 +215,7 @@ bool Worker::flush(Server& server, Output& output) {
 }
 
 bool Worker::write_server(Exchange& exchange) {
-    auto& output = exchange.session.to_server;
+    auto& output = exchange.stream.to_server;
     auto* server = exchange.server;
     if (server == nullptr || !server->is_connected) return false;
     const auto waiting = output.rest().size();
@@ -235,7 +236,7 @@ bool Worker::write_server(Exchange& exchange) {
         lose_server(exchange);
         return true;
     }
-    if (output.is_empty() && exchange.session.ends_server() && !std::exchange(server->is_shut, true))
+    if (output.is_empty() && exchange.stream.ends_server() && !std::exchange(server->is_shut, true))
         ::shutdown(server->fd.get(), SHUT_WR);
     return server->flow.in_bytes != written || output.rest().size() != waiting;
 }
@@ -255,7 +256,7 @@ void Worker::on_idle(Server& server) {
 
 bool Worker::read_server(Exchange& exchange) {
     auto* server = exchange.server;
-    if (server == nullptr || !server->is_connected || !server->can_read || !exchange.session.wants_server())
+    if (server == nullptr || !server->is_connected || !server->can_read || !exchange.stream.wants_server())
         return false;
     const auto room = exchange.owner.http2 ? kStreamRead : buffer_.size();
     const auto size = ::recv(server->fd.get(), buffer_.data(), room, 0);
@@ -264,21 +265,21 @@ bool Worker::read_server(Exchange& exchange) {
         const std::string_view bytes(buffer_.data(), static_cast<std::size_t>(size));
         server->flow.out_bytes += bytes.size();
         if (!server->http2)
-            exchange.session.on_server(now_, bytes);
+            exchange.stream.on_server(now_, bytes);
         else if (const auto answer = server->http2->on_server(bytes); !answer.empty())
-            exchange.session.on_server(now_, answer);
+            exchange.stream.on_server(now_, answer);
         return true;
     }
     server->can_read = false;
     if (size < 0 && would_block()) return false;
-    if (exchange.session.can_repeat() || size < 0)
+    if (exchange.stream.can_retry() || size < 0)
         lose_server(exchange);
     else
-        exchange.session.on_server_end(now_);
+        exchange.stream.on_server_end(now_);
     return true;
 }
 
-// The session is done with its server.
+// The stream is done with its server.
 void Worker::give_back(Exchange& exchange) {
     note(exchange);
     exchange.failed.clear();
@@ -286,9 +287,9 @@ void Worker::give_back(Exchange& exchange) {
     if (std::exchange(exchange.queued, std::nullopt)) std::erase(queue_, &exchange);
     auto* server = exchange.server;
     if (server == nullptr) return;
-    server->reuse = std::max(server->reuse, exchange.session.reuse());
-    if (server->reuse != Session::Reuse::shared) server->home = &exchange.owner.idle;
-    const bool is_free = exchange.session.server() == Session::Use::free && server->is_connected && !server->can_read;
+    server->reuse = std::max(server->reuse, exchange.stream.reuse());
+    if (server->reuse != Stream::Reuse::shared) server->home = &exchange.owner.idle;
+    const bool is_free = exchange.stream.server() == Stream::Use::free && server->is_connected && !server->can_read;
     if (!is_free || server->home->size() >= kIdlePerServer || (server->http2 && !server->http2->begin_next()))
         return close(*server);
     detach(*server);

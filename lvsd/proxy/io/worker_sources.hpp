@@ -34,13 +34,13 @@ struct Worker::Service {
     std::unordered_map<std::uint64_t, Counts> counts;  // by part; not yet reported
     std::vector<std::string> texts;                    // the PEM texts of `certificates`
     std::shared_ptr<const Certificates> certificates;  // owners: this service and handshakes; null: no TLS ends here
-    std::shared_ptr<Site> site;                        // owners: this service and requests under way
+    std::shared_ptr<ServiceConfig> config;             // owners: this service and requests under way
     std::vector<Listener*> listeners;
     bool is_dropped = false;
 };
 
 struct Worker::Source {
-    enum class Kind : std::uint8_t { listener, client, server, questions };
+    enum class Kind : std::uint8_t { listener, client, server, bind_socket };
     Source(Kind which, Fd socket) : kind(which), fd(std::move(socket)) {}
     virtual ~Source() = default;
     Kind kind;
@@ -59,8 +59,8 @@ struct Worker::Listener : Source {
 
 struct Worker::Exchange {
     Client& owner;
-    std::shared_ptr<Site> site;  // the Site of the current request
-    Session session;
+    std::shared_ptr<ServiceConfig> config;  // the ServiceConfig of the current request
+    Stream stream;
     Server* server = nullptr;
     std::vector<Endpoint> failed{};  // servers that failed for this request
     std::optional<Time> queued{};    // when the request entered the queue
@@ -70,13 +70,13 @@ struct Worker::Exchange {
 struct Worker::Client : Source, Exchange {
     Client(Fd socket, const std::shared_ptr<Service>& of, const Endpoint& peer, Time now)
         : Source(Kind::client, std::move(socket)),
-          Exchange{*this, of->site, Session(*of->site, peer.address, of->certificates != nullptr, now)},
+          Exchange{*this, of->config, Stream(*of->config, peer.address, of->certificates != nullptr, now)},
           service(of),
           from(peer) {}
     // True if the service is gone or has another mode.
-    [[nodiscard]] bool is_outdated() const { return service->is_dropped || service->site->mode != site->mode; }
-    void renew_site() {
-        if (service->site->mode == site->mode) site = service->site;  // a Session cannot change its mode
+    [[nodiscard]] bool is_outdated() const { return service->is_dropped || service->config->mode != config->mode; }
+    void renew_config() {
+        if (service->config->mode == config->mode) config = service->config;  // a Stream cannot change its mode
     }
     std::shared_ptr<Service> service;
     Endpoint from;
@@ -84,8 +84,8 @@ struct Worker::Client : Source, Exchange {
     Idle idle;                   // idle server connections that only this client may reuse
     bool owes_header = false;    // the PROXY protocol header has not arrived yet
     bool has_spoken = false;
-    std::unique_ptr<Http2> http2;  // if set, `streams` replace the client's own Exchange
-    std::map<Http2::Id, Exchange> streams;
+    std::unique_ptr<H2ServerCodec> http2;  // if set, `streams` replace the client's own Exchange
+    std::map<H2ServerCodec::Id, Exchange> streams;
     std::shared_ptr<const Certificates> certificates;
     TlsConnection tls;
     bool is_shut = false;  // the connection is shut down for writing
@@ -93,14 +93,14 @@ struct Worker::Client : Source, Exchange {
 
 struct Worker::Server : Source {
     Server(Fd socket, const Endpoint& to, Time now)
-        : Source(Kind::server, std::move(socket)), address(to), part(part_of(to)), since(now) {}
-    [[nodiscard]] bool has_login() const { return reuse == Session::Reuse::login; }
+        : Source(Kind::server, std::move(socket)), address(to), part(stats_key(to)), since(now) {}
+    [[nodiscard]] bool has_login() const { return reuse == Stream::Reuse::login; }
     Endpoint address;
     std::uint64_t part;
-    Session::Reuse reuse = Session::Reuse::shared;
+    Stream::Reuse reuse = Stream::Reuse::shared;
     Idle* home = nullptr;               // the list that holds this connection while it is idle
     std::optional<std::uint16_t> slot;  // the slot in Limits that counts the current request
-    std::unique_ptr<Upstream> http2;
+    std::unique_ptr<H2ClientCodec> http2;
     Output own;                    // the PROXY protocol header and HTTP/2 frames to send
     Exchange* exchange = nullptr;  // null: idle
     Time since;                    // when it began to connect or became idle
@@ -110,7 +110,7 @@ struct Worker::Server : Source {
 };
 
 template <class T>
-T& Worker::keep(std::unique_ptr<T> source) {
+T& Worker::add_source(std::unique_ptr<T> source) {
     const auto at = static_cast<std::size_t>(source->fd.get());
     if (at >= sources_.size()) sources_.resize(at + 1);
     return static_cast<T&>(*(sources_[at] = std::move(source)));

@@ -16,7 +16,7 @@ namespace lvs::runner {
 namespace {
 
 // inotify watches the folder, not the file, so it also reports when a rename replaces the file. The folder is found by
-// resolving all symbolic links; look_again() notices when a link changes. IN_MODIFY is left out, so that a write in
+// resolving all symbolic links; rescan() notices when a link changes. IN_MODIFY is left out, so that a write in
 // progress is not reported.
 constexpr std::uint32_t kEvents = IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_CREATE | IN_DELETE | IN_ATTRIB |
                                   IN_DELETE_SELF | IN_MOVE_SELF | IN_ONLYDIR;
@@ -67,12 +67,12 @@ Result<int> Files::open() {
 void Files::watch(std::uint32_t id, const std::string& path) {
     auto& entry = entries_[id] = {};
     entry.path = path;
-    look(id, entry);
+    refresh(id, entry);
 }
 
-void Files::look(std::uint32_t id, Entry& entry) {
+void Files::refresh(std::uint32_t id, Entry& entry) {
     follow(entry);
-    tell(id, entry);
+    report(id, entry);
 }
 
 // Files in the same folder share one watch: inotify returns the same watch descriptor again.
@@ -102,7 +102,7 @@ void Files::leave(int folder_watch) {
     if (folder_watch >= 0) inotify_rm_watch(inotify_.get(), folder_watch);
 }
 
-void Files::tell(std::uint32_t id, Entry& entry) {
+void Files::report(std::uint32_t id, Entry& entry) {
     auto text = read_small_file(entry.path);
     entry.is_unfinished = !text;
     if (!text || entry.told == text) return;
@@ -123,25 +123,25 @@ void Files::on_readable() {
             if (folder_gone) entry.folder_watch = -1;
             const bool concerned = event.len != 0 && entry.name == event.name;
             if (concerned && (event.mask & IN_CREATE) != 0 && is_unwritten(entry.path))
-                follow(entry);  // so that look_again() does not read it either
+                follow(entry);  // so that rescan() does not read it either
             else if (lost || folder_gone || concerned)
-                look(id, entry);
+                refresh(id, entry);
         }
     }
 }
 
 // Compares only inode numbers, not the content: a process may be writing the file, and inotify reports when it closes
 // it.
-void Files::look_again() {
+void Files::rescan() {
     for (auto& [id, entry] : entries_)
-        if (entry.folder_watch < 0 || entry.number != number_of(entry.path)) look(id, entry);
+        if (entry.folder_watch < 0 || entry.number != number_of(entry.path)) refresh(id, entry);
 }
 
 // inotify reports a close a moment before the kernel stops counting that writer, so no event may follow.
 bool Files::read_unfinished() {
     bool is_left = false;
     for (auto& [id, entry] : entries_) {
-        if (entry.is_unfinished) tell(id, entry);
+        if (entry.is_unfinished) report(id, entry);
         is_left = is_left || entry.is_unfinished;
     }
     return is_left;

@@ -204,7 +204,7 @@ void Jobs::read_outputs(Job& job) const {
     read_tail(job.errors, job.end.errors);
 }
 
-void Jobs::look(Time now) {
+void Jobs::update(Time now) {
     for (const auto& [pid, job] : jobs_)
         read_outputs(*job);
     reap(now);

@@ -28,7 +28,7 @@ public:
     void start(std::uint32_t job, const Command& command, Time now);
     void kill(std::uint32_t job);
     // Reads the output of the programs, and reaps the programs that have ended.
-    void look(Time now);
+    void update(Time now);
     void on_deadlines(Time now);
     [[nodiscard]] std::optional<Time> next_deadline() const;
     [[nodiscard]] std::size_t running() const { return jobs_.size(); }
@@ -57,7 +57,7 @@ public:
     void unwatch(std::uint32_t id);
     void on_readable();
     // Finds changes that inotify does not report: a missing folder has appeared, or a symbolic link has a new target.
-    void look_again();
+    void rescan();
     // Reads the files again that were being written at the last read. Returns true if some still are.
     bool read_unfinished();
 
@@ -71,10 +71,10 @@ private:
         std::optional<WatchedFile> told{};
         bool is_unfinished = false;
     };
-    void look(std::uint32_t id, Entry& entry);
+    void refresh(std::uint32_t id, Entry& entry);
     void follow(Entry& entry);
     void leave(int folder_watch);
-    void tell(std::uint32_t id, Entry& entry);
+    void report(std::uint32_t id, Entry& entry);
 
     Read read_;
     Fd inotify_;

@@ -27,7 +27,7 @@ using namespace lvs;
 using namespace lvs::runner;
 
 constexpr int kLink = 3;
-constexpr Duration kBeat = std::chrono::seconds(1);
+constexpr Duration kHeartbeatInterval = std::chrono::seconds(1);
 constexpr int kUnfinishedPauseMs = 20;  // between two reads of a file that is being written
 constexpr std::uint64_t kLinkTag = 1;
 constexpr std::uint64_t kFilesTag = 2;
@@ -38,12 +38,14 @@ public:
     Result<void> open() {
         epoll_ = Fd(epoll_create1(EPOLL_CLOEXEC));
         if (!epoll_) return fail_errno(errno, "epoll_create1");
-        jobs_.emplace(epoll_.get(), [this](std::uint32_t job, const CommandEnd& end) { say(wire::Ended{job, end}); });
+        jobs_.emplace(epoll_.get(), [this](std::uint32_t job, const CommandEnd& end) {
+            send_to_daemon(wire::Ended{job, end});
+        });
         const auto inotify = files_.open();
         if (!inotify) return std::unexpected(inotify.error());
         add(*inotify, EPOLLIN, kFilesTag);
         add(kLink, EPOLLIN, kLinkTag);
-        say(wire::Hello{});
+        send_to_daemon(wire::Hello{});
         return {};
     }
 
@@ -52,8 +54,8 @@ public:
             poll();
             const auto now = monotonic_now();
             jobs_->on_deadlines(now);
-            jobs_->look(now);
-            if (now >= next_beat_) beat(now);
+            jobs_->update(now);
+            if (now >= next_heartbeat_) beat(now);
         }
     }
 
@@ -66,7 +68,7 @@ private:
 
     void poll() {
         const auto longest = files_.read_unfinished() ? kUnfinishedPauseMs : 1000;
-        const auto next = std::min(next_beat_, jobs_->next_deadline().value_or(next_beat_));
+        const auto next = std::min(next_heartbeat_, jobs_->next_deadline().value_or(next_heartbeat_));
         const auto wait = std::chrono::ceil<std::chrono::milliseconds>(next - monotonic_now()).count();
         std::array<epoll_event, 64> events;
         const int count = epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()),
@@ -94,16 +96,16 @@ private:
                 is_over_ = true;
                 return;
             }
-            obey(*message);
+            handle(*message);
         }
     }
 
-    void obey(const wire::ToRunner& message) {
+    void handle(const wire::ToRunner& message) {
         if (const auto* start = std::get_if<wire::Start>(&message)) {
             if (validate(start->command))
                 jobs_->start(start->job, start->command, monotonic_now());
             else
-                say(wire::Ended{start->job, {.how = CommandEnd::How::not_started, .number = EINVAL}});
+                send_to_daemon(wire::Ended{start->job, {.how = CommandEnd::How::not_started, .number = EINVAL}});
         } else if (const auto* kill = std::get_if<wire::Kill>(&message)) {
             jobs_->kill(kill->job);
         } else if (const auto* watch = std::get_if<wire::Watch>(&message)) {
@@ -114,13 +116,13 @@ private:
     }
 
     void beat(Time now) {
-        next_beat_ = now + kBeat;
-        files_.look_again();
-        if (unsent_.empty()) say(wire::Alive{});
+        next_heartbeat_ = now + kHeartbeatInterval;
+        files_.rescan();
+        if (unsent_.empty()) send_to_daemon(wire::Alive{});
     }
 
     // The queue is bounded by what the daemon has asked for.
-    void say(const wire::FromRunner& message) {
+    void send_to_daemon(const wire::FromRunner& message) {
         unsent_.push_back(wire::encode(message));
         flush();
     }
@@ -143,9 +145,9 @@ private:
 
     Fd epoll_;
     std::optional<Jobs> jobs_;
-    Files files_{[this](std::uint32_t watch, const WatchedFile& file) { say(wire::FileRead{watch, file}); }};
+    Files files_{[this](std::uint32_t watch, const WatchedFile& file) { send_to_daemon(wire::FileRead{watch, file}); }};
     std::deque<wire::Bytes> unsent_;
-    Time next_beat_{};
+    Time next_heartbeat_{};
     bool is_full_ = false;
     bool is_over_ = false;
 };

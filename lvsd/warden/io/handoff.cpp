@@ -14,27 +14,29 @@
 namespace lvs::warden {
 namespace {
 
-constexpr std::chrono::seconds kWardenPatience{3};
+constexpr std::chrono::seconds kWardenTimeout{3};
 
 bool has_message(const Fd& link) {
     pollfd waiter{.fd = link.get(), .events = POLLIN, .revents = 0};
-    return ::poll(&waiter, 1, milliseconds_of(kWardenPatience)) > 0;
+    return ::poll(&waiter, 1, milliseconds_of(kWardenTimeout)) > 0;
 }
 
-// Returns an empty estate if the warden did not send all of it.
-Estate fetch_estate(const Fd& link) {
-    Estate estate;
-    std::array<std::uint8_t, 1> message{kWantEstate};
+// Returns an empty handoff if the warden did not send all of it.
+Handoff fetch_handoff(const Fd& link) {
+    Handoff handoff;
+    std::array<std::uint8_t, 1> message{kWantHandoff};
     if (send_message(link.get(), message) < 0) return {};
-    while (has_message(link) && receive_message(link.get(), message, estate) > 0)
-        if (message[0] == kLastPiece && estate.size() >= kFirstListener) return estate;
+    while (has_message(link) && receive_message(link.get(), message, handoff) > 0)
+        if (message[0] == kLastPiece && handoff.size() >= kFirstListener) return handoff;
     return {};
 }
 
-Result<Fd> open_door(const std::string& private_socket) {
-    Fd door(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+Result<Fd> open_control_socket(const std::string& private_socket) {
+    Fd control_socket(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     const auto name = warden_address(private_socket);
-    if (door && ::bind(door.get(), name.get(), name.size) == 0 && ::listen(door.get(), SOMAXCONN) == 0) return door;
+    if (control_socket && ::bind(control_socket.get(), name.get(), name.size) == 0 &&
+        ::listen(control_socket.get(), SOMAXCONN) == 0)
+        return control_socket;
     return fail_errno(errno, "make the warden's socket");
 }
 
@@ -57,66 +59,66 @@ Result<Fd> file_with(std::string_view text) {
 
 }  // namespace
 
-void send_estate(const Estate& estate, const std::function<void(std::uint8_t kind, std::vector<Fd> fds)>& send) {
+void send_handoff(const Handoff& handoff, const std::function<void(std::uint8_t kind, std::vector<Fd> fds)>& send) {
     std::vector<Fd> piece;
-    for (const auto& fd : estate) {
+    for (const auto& fd : handoff) {
         if (piece.size() == kMaxFdsPerMessage) send(kPiece, std::exchange(piece, {}));
         piece.push_back(copy_of(fd));
     }
     send(kLastPiece, std::move(piece));
 }
 
-Result<void> Handover::open(const std::string& private_socket) {
+Result<void> HandoffStore::open(const std::string& private_socket) {
     private_socket_ = private_socket;
-    auto call = call_warden(private_socket, kWardenPatience);
-    auto estate = call ? fetch_estate(call->link) : Estate{};
-    if (!estate.empty()) former_ = std::move(call->link);
-    estate.resize(std::max<std::size_t>(estate.size(), kFirstListener));
-    auto roles = vrrp::Roles::open(std::move(estate[kRoles]));
-    auto results = checkers::Results::open(std::move(estate[kResults]));
+    auto call = call_warden(private_socket, kWardenTimeout);
+    auto handoff = call ? fetch_handoff(call->link) : Handoff{};
+    if (!handoff.empty()) former_ = std::move(call->link);
+    handoff.resize(std::max<std::size_t>(handoff.size(), kFirstListener));
+    auto roles = vrrp::Roles::open(std::move(handoff[kRoles]));
+    auto results = checkers::Results::open(std::move(handoff[kResults]));
     if (!roles || !results) return std::unexpected(roles ? results.error() : roles.error());
     roles_ = *std::move(roles);
     results_ = *std::move(results);
-    door_ = std::move(estate[kDoor]);
-    if (estate[kRouters]) {
-        const auto text = read_file(fmt::format("/proc/self/fd/{}", estate[kRouters].get())).value_or("");
+    control_socket_ = std::move(handoff[kControlSocket]);
+    if (handoff[kRouters]) {
+        const auto text = read_file(fmt::format("/proc/self/fd/{}", handoff[kRouters].get())).value_or("");
         hosts_ = parse_addresses(text);
         daemons_ = ipvs::parse_daemons(text);
     }
-    std::move(estate.begin() + kFirstListener, estate.end(), std::back_inserter(listeners_));
+    std::move(handoff.begin() + kFirstListener, handoff.end(), std::back_inserter(listeners_));
     return {};
 }
 
-bool Handover::was_master(const model::VirtualRouter& router, Family family) const {
+bool HandoffStore::was_master(const model::VirtualRouter& router, Family family) const {
     const auto records = roles_->records();
-    const auto found = std::ranges::find(records, vrrp::place_of(router, family), &vrrp::Remembered::place);
+    const auto found = std::ranges::find(records, vrrp::place_of(router, family), &vrrp::SavedRole::place);
     return found != records.end() && found->role.state == vrrp::State::master;
 }
 
 // The warden answers by closing the link.
-void Handover::tell_former(std::uint8_t message) {
+void HandoffStore::send_to_warden(std::uint8_t message) {
     if (const Fd link = std::move(former_); link && send_message(link.get(), {&message, 1}) > 0)
         (void)has_message(link);
 }
 
-Result<Estate> Handover::estate(const model::Config& config, const std::map<Endpoint, Fd>& listeners,
-                                const model::HostAddresses& hosts, const ipvs::SyncDaemons& daemons) {
-    if (!door_) {
-        auto door = open_door(private_socket_);
-        if (!door) return std::unexpected(door.error());
-        door_ = *std::move(door);
+Result<Handoff> HandoffStore::make_handoff(const model::Config& config, const std::map<Endpoint, Fd>& listeners,
+                                           const model::HostAddresses& hosts, const ipvs::SyncDaemons& daemons) {
+    if (!control_socket_) {
+        auto control_socket = open_control_socket(private_socket_);
+        if (!control_socket) return std::unexpected(control_socket.error());
+        control_socket_ = *std::move(control_socket);
     }
     auto text =
         file_with(print_addresses(hosts) + ipvs::print_daemons(daemons) + config::print_brief(routers_of(config), {}));
     if (!text) return std::unexpected(text.error());
-    Estate estate(kFirstListener);
-    estate[kDoor] = copy_of(door_);
-    estate[kRoles] = copy_of(roles_->file());
-    estate[kResults] = copy_of(results_->file());
-    estate[kRouters] = *std::move(text);
+    Handoff handoff(kFirstListener);
+    handoff[kControlSocket] = copy_of(control_socket_);
+    handoff[kRoles] = copy_of(roles_->file());
+    handoff[kResults] = copy_of(results_->file());
+    handoff[kRouters] = *std::move(text);
     for (const auto& [address, socket] : listeners)
-        estate.push_back(copy_of(socket));
-    return estate;
+        handoff.push_back(copy_of(socket));
+    return handoff;
 }
 
 }  // namespace lvs::warden

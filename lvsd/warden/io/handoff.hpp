@@ -3,16 +3,16 @@
 // Lets lvsd restart, or crash, without moving an address.
 //
 //   old lvsd                      its warden (warden_client.hpp)                new lvsd
-//   gives the estate     ------>  keeps it
-//   ends                          StandIn: runs the virtual routers
-//                                 gives the estate              ------>  open(): checks, sockets and IPVS get ready
+//   gives the handoff    ------>  keeps it
+//   ends                          InterimVrrp: runs the virtual routers
+//                                 gives the handoff             ------>  open(): checks, sockets and IPVS get ready
 //                                 ends without priority 0       <------  take_over(): the routers resume their roles
 //   or nobody comes:              sends priority 0 when the lease ends, and removes the addresses
 //
 // Between two lvsd nobody accepts the clients of lvsd-proxy. So if there are listening sockets, the warden lowers the
 // priorities as soon as the next lvsd has failed to start, or has not come within kProxyPause.
 //
-// The estate is a list of descriptors: the socket on which the warden accepts (lvsd/runtime/warden_link.hpp), the roles of
+// The handoff is a list of descriptors: the socket on which the warden accepts (lvsd/runtime/warden_link.hpp), the roles of
 // the routers and the results of the checks as shared memory, the routers as TOML, and the listening sockets of
 // lvsd-proxy. IPVS stays in the kernel. Two versions of lvsd must agree on this order and on the messages below.
 // The TOML begins with the addresses of host names and with our synchronisation daemons. They are comments, so a
@@ -33,30 +33,30 @@
 
 namespace lvs::warden {
 
-using Estate = std::vector<Fd>;
-enum EstatePart : std::uint8_t { kDoor, kRoles, kResults, kRouters, kFirstListener };
+using Handoff = std::vector<Fd>;
+enum HandoffPart : std::uint8_t { kControlSocket, kRoles, kResults, kRouters, kFirstListener };
 
-// Messages of one byte. An estate travels in pieces, because a message carries a limited number of descriptors.
+// Messages of one byte. A handoff travels in pieces, because a message carries a limited number of descriptors.
 inline constexpr std::uint8_t kPiece = 'p', kLastPiece = 'e';
-inline constexpr std::uint8_t kWantEstate = 'w', kYield = 'y', kEndLease = 's',
+inline constexpr std::uint8_t kWantHandoff = 'w', kYield = 'y', kEndLease = 's',
                               kStartFailed = 'f';  // from the new lvsd
-void send_estate(const Estate& estate, const std::function<void(std::uint8_t kind, std::vector<Fd> fds)>& send);
+void send_handoff(const Handoff& handoff, const std::function<void(std::uint8_t kind, std::vector<Fd> fds)>& send);
 
-// The warden waits this long for a new lvsd that has taken the estate, even beyond the lease.
+// The warden waits this long for a new lvsd that has taken the handoff, even beyond the lease.
 inline constexpr Duration kPreparation = std::chrono::seconds(30);
 // Longer than a restart by systemd after a crash. A failover after it is within the default master-down interval.
 inline constexpr Duration kProxyPause = std::chrono::milliseconds(2500);
 
-class Handover {
+class HandoffStore {
 public:
-    // Takes the estate of the former lvsd, if a warden has one. Otherwise it begins a new one.
+    // Takes the handoff of the former lvsd, if a warden has one. Otherwise it begins a new one.
     [[nodiscard]] Result<void> open(const std::string& private_socket);
     [[nodiscard]] bool is_pending() const { return static_cast<bool>(former_); }  // that warden still runs the routers
     [[nodiscard]] bool resumes() const { return is_pending() && !roles_->records().empty(); }
     [[nodiscard]] bool was_master(const model::VirtualRouter& router, Family family) const;
     // Both return when that warden's routers have ended. After end_lease() they have sent adverts with priority 0.
-    void take_over() { tell_former(resumes() ? kYield : kEndLease); }
-    void end_lease() { tell_former(kEndLease); }
+    void take_over() { send_to_warden(resumes() ? kYield : kEndLease); }
+    void end_lease() { send_to_warden(kEndLease); }
 
     [[nodiscard]] vrrp::Roles& roles() { return *roles_; }
     [[nodiscard]] checkers::Results& results() { return *results_; }
@@ -65,14 +65,14 @@ public:
     [[nodiscard]] ipvs::SyncDaemons take_daemons() { return std::exchange(daemons_, {}); }
 
     // For our own warden.
-    [[nodiscard]] Result<Estate> estate(const model::Config& config, const std::map<Endpoint, Fd>& listeners,
-                                        const model::HostAddresses& hosts, const ipvs::SyncDaemons& daemons);
+    [[nodiscard]] Result<Handoff> make_handoff(const model::Config& config, const std::map<Endpoint, Fd>& listeners,
+                                               const model::HostAddresses& hosts, const ipvs::SyncDaemons& daemons);
 
 private:
-    void tell_former(std::uint8_t message);
+    void send_to_warden(std::uint8_t message);
 
     std::string private_socket_;
-    Fd former_, door_;
+    Fd former_, control_socket_;
     std::optional<vrrp::Roles> roles_;
     std::optional<checkers::Results> results_;
     std::vector<Fd> listeners_;

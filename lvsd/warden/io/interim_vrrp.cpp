@@ -23,35 +23,35 @@ constexpr int kTriesToStart = 1000;
 }  // namespace
 
 // The routers are read now, so that no time is lost when lvsd ends.
-void StandIn::take(std::uint8_t kind, std::vector<Fd> fds) {
+void InterimVrrp::take(std::uint8_t kind, std::vector<Fd> fds) {
     std::ranges::move(fds, std::back_inserter(pieces_));
     if (kind != kLastPiece) return;
-    estate_ = std::exchange(pieces_, {});
-    if (estate_.size() < kFirstListener) return estate_.clear();
-    const auto text = read_file(fmt::format("/proc/self/fd/{}", estate_[kRouters].get()));
+    handoff_ = std::exchange(pieces_, {});
+    if (handoff_.size() < kFirstListener) return handoff_.clear();
+    const auto text = read_file(fmt::format("/proc/self/fd/{}", handoff_[kRouters].get()));
     auto loaded = config::parse(text.value_or("?"), "the virtual routers of lvsd", {});
     for (const auto& error : loaded.diagnostics)
         log(Level::error, ev::vrrp_trouble, "the warden cannot read " + config::to_string(error));
     config_ = std::move(loaded.config).value_or(model::Config{});
 }
 
-void StandIn::begin(Duration lease) {
+void InterimVrrp::begin(Duration lease) {
     if (!is_active()) return;
     end_ = monotonic_now() + lease;
-    if (estate_.size() > kFirstListener && config_.global.track_self_check)
-        gives_way_at_ = monotonic_now() + kProxyPause;
+    if (handoff_.size() > kFirstListener && config_.global.track_self_check)
+        lower_priorities_at_ = monotonic_now() + kProxyPause;
     if (const auto started = start_routers(lease); !started)
         log(Level::error, ev::vrrp_trouble, "the warden cannot run the virtual routers: " + to_string(started.error()));
     log(Level::notice, ev::stop, sentence());
 }
 
-Result<void> StandIn::start_routers(Duration lease) {
-    auto roles = vrrp::Roles::open(copy_of(estate_[kRoles]));
+Result<void> InterimVrrp::start_routers(Duration lease) {
+    auto roles = vrrp::Roles::open(copy_of(handoff_[kRoles]));
     if (!roles) return std::unexpected(roles.error());
     roles_ = *std::move(roles);
     if (config_.routers.empty()) return {};
-    heartbeat_.look(lease);
-    vrrp_.emplace(vrrp::VrrpServiceOptions{.roles = &*roles_, .heartbeat = &heartbeat_, .stands_in = true});
+    heartbeat_.detect(lease);
+    vrrp_.emplace(vrrp::VrrpServiceOptions{.roles = &*roles_, .heartbeat = &heartbeat_, .is_interim = true});
     auto started = vrrp_->start();
     for (int tries = 1; !started && started.error().code == std::errc::address_in_use && tries < kTriesToStart;
          ++tries) {
@@ -61,14 +61,14 @@ Result<void> StandIn::start_routers(Duration lease) {
     return started ? vrrp_->apply(config_) : started;
 }
 
-bool StandIn::is_master() const {
-    return roles_ && std::ranges::any_of(roles_->records(), [](const vrrp::Remembered& router) {
+bool InterimVrrp::is_master() const {
+    return roles_ && std::ranges::any_of(roles_->records(), [](const vrrp::SavedRole& router) {
                return router.role.state == vrrp::State::master;
            });
 }
 
-std::string StandIn::sentence() const {
-    if (heir_) return "lvsd is starting again; its takeover from the warden is pending";
+std::string InterimVrrp::sentence() const {
+    if (successor_) return "lvsd is starting again; its takeover from the warden is pending";
     const auto left = in_words(std::max(Duration{}, end_ - monotonic_now()));
     if (!is_master()) return fmt::format("lvsd has ended; its warden waits {} for the next one", left);
     return fmt::format(
@@ -77,66 +77,68 @@ std::string StandIn::sentence() const {
         left);
 }
 
-void StandIn::serve(Duration most) {
+void InterimVrrp::serve(Duration most) {
     std::vector<pollfd> waiters;
     for (const auto& caller : callers_)
         waiters.push_back({.fd = caller.get(), .events = POLLIN, .revents = 0});
-    if (is_active()) waiters.push_back({.fd = estate_[kDoor].get(), .events = POLLIN, .revents = 0});
-    const auto end = [this] { return heir_ ? std::max(end_, heir_->second) : end_; };
+    if (is_active()) waiters.push_back({.fd = handoff_[kControlSocket].get(), .events = POLLIN, .revents = 0});
+    const auto end = [this] { return successor_ ? std::max(end_, successor_->second) : end_; };
     if (is_active()) most = std::clamp(end() - monotonic_now(), Duration{}, most);
     ::poll(waiters.data(), waiters.size(), milliseconds_of(most));
     if (!is_active()) return;
     accept();
     std::erase_if(callers_, [this](const Fd& caller) { return !listen_to(caller); });
-    give_way_if_due();
+    lower_priorities_if_due();
     log_events();
     if (monotonic_now() < end()) return;
     if (is_master() && end_ != Time{})
         log(Level::warning, ev::stop, "lvsd has not started again, so the warden gives up the virtual addresses");
     vrrp_.reset();
-    estate_.clear();
+    handoff_.clear();
     callers_.clear();  // last: a new lvsd waits for this
 }
 
-// A new lvsd that has taken the estate runs its own proxy.
-void StandIn::give_way_if_due() {
-    if (has_given_way_ || heir_ || end_ == Time{} || !gives_way_at_ || monotonic_now() < *gives_way_at_) return;
-    has_given_way_ = true;
-    if (vrrp_) vrrp_->give_way();
+// A new lvsd that has taken the handoff runs its own proxy.
+void InterimVrrp::lower_priorities_if_due() {
+    if (has_lowered_priorities_ || successor_ || end_ == Time{} || !lower_priorities_at_ ||
+        monotonic_now() < *lower_priorities_at_)
+        return;
+    has_lowered_priorities_ = true;
+    if (vrrp_) vrrp_->lower_priorities();
     log(Level::error, ev::director_unable,
         "lvsd has not started again, and nobody serves the services with routes; another director takes over if it "
         "can");
 }
 
-void StandIn::accept() {
-    Fd caller(::accept4(estate_[kDoor].get(), nullptr, nullptr, SOCK_CLOEXEC));
+void InterimVrrp::accept() {
+    Fd caller(::accept4(handoff_[kControlSocket].get(), nullptr, nullptr, SOCK_CLOEXEC));
     if (!caller) return;
     const auto text = sentence();
     (void)::send(caller.get(), text.data(), text.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
     if (is_own_or_root(caller.get())) callers_.push_back(std::move(caller));
 }
 
-bool StandIn::listen_to(const Fd& caller) {
+bool InterimVrrp::listen_to(const Fd& caller) {
     std::uint8_t message = 0;
     const auto size = ::recv(caller.get(), &message, 1, MSG_DONTWAIT);
     if (size < 0 && errno == EAGAIN) return true;
-    if (size <= 0 && heir_ && heir_->first == caller.get()) heir_.reset();
-    if (message == kWantEstate) {
-        heir_ = {caller.get(), monotonic_now() + kPreparation};
-        send_estate(estate_, [&caller](std::uint8_t kind, const std::vector<Fd>& fds) {
+    if (size <= 0 && successor_ && successor_->first == caller.get()) successor_.reset();
+    if (message == kWantHandoff) {
+        successor_ = {caller.get(), monotonic_now() + kPreparation};
+        send_handoff(handoff_, [&caller](std::uint8_t kind, const std::vector<Fd>& fds) {
             (void)send_message(caller.get(), {&kind, 1}, fds);
         });
     }
-    if (message == kStartFailed && gives_way_at_) gives_way_at_ = monotonic_now();
-    if (message == kYield && vrrp_) vrrp_->hand_over();
+    if (message == kStartFailed && lower_priorities_at_) lower_priorities_at_ = monotonic_now();
+    if (message == kYield && vrrp_) vrrp_->detach();
     if (message == kYield || message == kEndLease) {
-        heir_.reset();
+        successor_.reset();
         end_ = {};
     }
     return size > 0;
 }
 
-void StandIn::log_events() {
+void InterimVrrp::log_events() {
     if (!vrrp_) return;
     for (const auto& event : vrrp_->drain()) {
         const bool is_state = event.kind == vrrp::Event::Kind::state;

@@ -8,33 +8,33 @@
 
 namespace lvs::warden {
 
-class StandIn {
+class InterimVrrp {
 public:
-    void take(std::uint8_t kind, std::vector<Fd> fds);  // a piece of the estate
+    void take(std::uint8_t kind, std::vector<Fd> fds);  // a piece of the handoff
     void begin(Duration lease);                         // lvsd has ended
-    [[nodiscard]] bool is_active() const { return !estate_.empty(); }
-    [[nodiscard]] bool has_given_way() const { return has_given_way_; }  // no proxy has come
-    void serve(Duration most);  // serves callers; ends the stand-in when the lease is over
+    [[nodiscard]] bool is_active() const { return !handoff_.empty(); }
+    [[nodiscard]] bool has_lowered_priorities() const { return has_lowered_priorities_; }  // no proxy has come
+    void serve(Duration most);  // serves callers; stops the routers when the lease is over
 
 private:
     [[nodiscard]] Result<void> start_routers(Duration lease);
     void accept();
     [[nodiscard]] bool listen_to(const Fd& caller);  // false: the caller has disconnected
-    void give_way_if_due();
+    void lower_priorities_if_due();
     void log_events();
     [[nodiscard]] bool is_master() const;  // true if any router is master
     [[nodiscard]] std::string sentence() const;
 
-    Estate estate_, pieces_;
+    Handoff handoff_, pieces_;
     model::Config config_;
     std::optional<vrrp::Roles> roles_;
     ipvs::Heartbeat heartbeat_;
     std::optional<vrrp::VrrpService> vrrp_;
     std::vector<Fd> callers_;  // only our own user and root
     Time end_{};
-    std::optional<Time> gives_way_at_;  // absent: this warden never gives way
-    bool has_given_way_ = false;
-    std::optional<std::pair<int, Time>> heir_;  // the caller that took the estate, and its deadline
+    std::optional<Time> lower_priorities_at_;  // absent: this warden never gives way
+    bool has_lowered_priorities_ = false;
+    std::optional<std::pair<int, Time>> successor_;  // the caller that took the handoff, and its deadline
 };
 
 }  // namespace lvs::warden

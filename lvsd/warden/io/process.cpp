@@ -20,11 +20,11 @@ namespace lvs::warden {
 namespace {
 
 constexpr int kLinkToLvsd = 3;  // see Supervisor
-constexpr Duration kSuccessorLook = std::chrono::milliseconds(50);
+constexpr Duration kSuccessorPoll = std::chrono::milliseconds(50);
 
 // `parent` may still listen for a moment while it dies.
-bool has_successor(const Charge& charge, pid_t parent) {
-    const auto name = claim_name(charge);
+bool has_successor(const WardenConfig& config, pid_t parent) {
+    const auto name = claim_name(config);
     const auto socket = claim_socket();
     ucred listener{};
     socklen_t size = sizeof listener;
@@ -33,9 +33,9 @@ bool has_successor(const Charge& charge, pid_t parent) {
            listener.pid != parent;
 }
 
-bool withdraw(const Charge& charge, const std::string& why) {
-    if (charge.table == 0) return true;
-    const auto done = announce::keep_signal_routes(charge.table, {});
+bool withdraw(const WardenConfig& config, const std::string& why) {
+    if (config.table == 0) return true;
+    const auto done = announce::reconcile_export_routes(config.table, {});
     if (done)
         log(Level::warning, ev::announcement, why + ": all addresses are withdrawn");
     else
@@ -44,18 +44,19 @@ bool withdraw(const Charge& charge, const std::string& why) {
 }
 
 // The routers then prefer the other directors, and use this one only if there is none.
-void put_others_first(const Charge& charge) {
-    const auto routes = announce::read_signal_routes(charge.table);
-    std::set<announce::SignalRoute> wanted;
-    for (const auto& route : routes.value_or(std::set<announce::SignalRoute>{}))
-        wanted.insert({route.address, announce::kOthersFirstMetric});
-    const auto done = routes ? announce::keep_signal_routes(charge.table, wanted) : std::unexpected(routes.error());
+void set_low_preference(const WardenConfig& config) {
+    const auto routes = announce::read_export_routes(config.table);
+    std::set<announce::ExportRoute> wanted;
+    for (const auto& route : routes.value_or(std::set<announce::ExportRoute>{}))
+        wanted.insert({route.address, announce::kLowPreferenceMetric});
+    const auto done =
+        routes ? announce::reconcile_export_routes(config.table, wanted) : std::unexpected(routes.error());
     if (!done) log(Level::error, ev::announce_failed, to_string(done.error()));
 }
 
-// The lease has ended, and lvsd is gone. Everything in the charge is removed here.
-bool clear(const Charge& charge) {
-    return withdraw(charge, fmt::format("lvsd has ended and did not start again within {}", to_string(charge.lease)));
+// The lease has ended, and lvsd is gone. This removes the addresses and the routes.
+bool clear(const WardenConfig& config) {
+    return withdraw(config, fmt::format("lvsd has ended and did not start again within {}", to_string(config.lease)));
 }
 
 void answer(std::uint8_t message) {
@@ -63,22 +64,22 @@ void answer(std::uint8_t message) {
 }
 
 // Returns when lvsd has closed the link.
-void watch_lvsd(const Charge& charge, StandIn& stand_in) {
-    const auto patience = std::max(charge.lease, longest_silence(charge));
+void watch_lvsd(const WardenConfig& config, InterimVrrp& interim) {
+    const auto timeout = std::max(config.lease, longest_silence(config));
     bool has_lapsed = false;
     answer(kAlive);
     for (;;) {
         pollfd link{.fd = kLinkToLvsd, .events = POLLIN, .revents = 0};
-        const int ready = ::poll(&link, 1, has_lapsed ? -1 : milliseconds_of(patience));
+        const int ready = ::poll(&link, 1, has_lapsed ? -1 : milliseconds_of(timeout));
         if (ready == 0) {
             has_lapsed = true;
-            (void)withdraw(charge, fmt::format("lvsd has been silent for {}", to_string(patience)));
+            (void)withdraw(config, fmt::format("lvsd has been silent for {}", to_string(timeout)));
         }
         if (ready <= 0) continue;
         std::uint8_t message = 0;
         std::vector<Fd> fds;
         if (receive_message(kLinkToLvsd, {&message, 1}, fds) <= 0) return;
-        if (message != kAlive) stand_in.take(message, std::move(fds));
+        if (message != kAlive) interim.take(message, std::move(fds));
         answer(std::exchange(has_lapsed, false) ? kLapsed : kAlive);
     }
 }
@@ -99,8 +100,8 @@ void detach() {
 
 }  // namespace
 
-SocketAddress claim_name(const Charge& charge) {
-    return abstract_address(fmt::format("lvsd-warden-{}", charge.table));
+SocketAddress claim_name(const WardenConfig& config) {
+    return abstract_address(fmt::format("lvsd-warden-{}", config.table));
 }
 
 Fd claim_socket() {
@@ -115,20 +116,21 @@ int run_warden(const std::vector<std::string>& words) {
         fmt::print(stderr, "lvsd: only lvsd itself uses --parent, to start its warden\n");
         return 2;
     }
-    const Charge charge{std::chrono::milliseconds(*lease), static_cast<std::uint32_t>(*table)};
+    const WardenConfig config{std::chrono::milliseconds(*lease), static_cast<std::uint32_t>(*table)};
     detach();
-    StandIn stand_in;
+    InterimVrrp interim;
     set_priority(1);
-    watch_lvsd(charge, stand_in);
-    const auto end = monotonic_now() + charge.lease;
-    stand_in.begin(charge.lease);
+    watch_lvsd(config, interim);
+    const auto end = monotonic_now() + config.lease;
+    interim.begin(config.lease);
     set_priority(0);
-    bool is_done = true, are_others_first = false;
-    for (bool has_routes = charge.table != 0; has_routes || stand_in.is_active();) {
-        has_routes = has_routes && !has_successor(charge, static_cast<pid_t>(*parent));
-        if (monotonic_now() >= end && std::exchange(has_routes, false)) is_done = clear(charge);
-        if (has_routes && stand_in.has_given_way() && !std::exchange(are_others_first, true)) put_others_first(charge);
-        stand_in.serve(kSuccessorLook);
+    bool is_done = true, have_low_preference = false;
+    for (bool has_routes = config.table != 0; has_routes || interim.is_active();) {
+        has_routes = has_routes && !has_successor(config, static_cast<pid_t>(*parent));
+        if (monotonic_now() >= end && std::exchange(has_routes, false)) is_done = clear(config);
+        if (has_routes && interim.has_lowered_priorities() && !std::exchange(have_low_preference, true))
+            set_low_preference(config);
+        interim.serve(kSuccessorPoll);
     }
     return is_done ? 0 : 1;
 }

@@ -16,7 +16,7 @@ namespace lvs::warden {
 [[nodiscard]] int run_warden(const std::vector<std::string>& words);
 
 // The abstract socket on which a running lvsd listens, and an unconnected socket for it.
-[[nodiscard]] SocketAddress claim_name(const Charge& charge);
+[[nodiscard]] SocketAddress claim_name(const WardenConfig& config);
 [[nodiscard]] Fd claim_socket();
 
 }  // namespace lvs::warden

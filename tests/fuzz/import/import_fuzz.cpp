@@ -20,7 +20,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         const auto imported = import_text(format, {"dir/file", text}, lvs::checkers::kinds(), options);
         const auto loaded = lvs::config::parse(imported.toml, "f", lvs::checkers::kinds());
         LVS_ASSERT(loaded.config.has_value() == imported.is_valid);
-        LVS_ASSERT(imported.is_valid || imported.needs_a_look());
+        LVS_ASSERT(imported.is_valid || imported.needs_review());
     }
     return 0;
 }

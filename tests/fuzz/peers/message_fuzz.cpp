@@ -37,7 +37,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     Report report;
     report.id = 1;
     report.roles = {{51, RouterRole::master}};
-    channel.say(now, report, {}, effects);
+    channel.set_report(now, report, {}, effects);
     Message known;
     known.from = kTheirs;
     known.counter = 1;

@@ -12,6 +12,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const auto half = read_hello(bytes.first(size / 2));
     LVS_ASSERT(half.state == Hello::State::more || (half.state == whole.state && half.name == whole.name));
     LVS_ASSERT((whole.state == Hello::State::named) == !whole.name.empty());
-    LVS_ASSERT(lvs::plain_host(whole.name) == whole.name);
+    LVS_ASSERT(lvs::normalise_host(whole.name) == whole.name);
     return 0;
 }

@@ -8,9 +8,9 @@
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace lvs::proxy::wire;
     const std::span bytes(data, size);
-    if (const auto order = decode_order(bytes)) LVS_ASSERT(std::ranges::equal(encode(*order), bytes));
+    if (const auto command = decode_command(bytes)) LVS_ASSERT(std::ranges::equal(encode(*command), bytes));
     if (const auto report = decode_report(bytes)) LVS_ASSERT(std::ranges::equal(encode(*report), bytes));
-    Joiner joiner;
+    Reassembler joiner;
     static_cast<void>(joiner.add(bytes));
     return 0;
 }

@@ -5,16 +5,16 @@
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace lvs::proxy;
-    static const Site site(Mode::http, {Route{}});
-    Session session(site, lvs::IpAddress(), false, {});
-    session.on_client({}, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nx", site);
-    session.on_server_chosen();
-    Upstream upstream;
+    static const ServiceConfig config(Mode::http, {Route{}});
+    Stream stream(config, lvs::IpAddress(), false, {});
+    stream.on_client({}, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nx", config);
+    stream.on_server_chosen();
+    H2ClientCodec upstream;
     Output frames;
-    upstream.on_request(session.to_server.rest());
+    upstream.on_request(stream.to_server.rest());
     upstream.write(frames);
-    session.on_server({}, upstream.on_server({reinterpret_cast<const char*>(data), size}));
+    stream.on_server({}, upstream.on_server({reinterpret_cast<const char*>(data), size}));
     upstream.write(frames);
-    LVS_ASSERT(!upstream.begin_next() || session.server() != Session::Use::busy);
+    LVS_ASSERT(!upstream.begin_next() || stream.server() != Stream::Use::busy);
     return 0;
 }

@@ -11,13 +11,13 @@ namespace {
 using namespace lvs;
 using namespace lvs::vrrp;
 
-void check(const Envelope& envelope, std::span<const std::uint8_t> message) {
-    const auto advert = parse(envelope, message);
+void check(const IpHeader& ip_header, std::span<const std::uint8_t> message) {
+    const auto advert = parse(ip_header, message);
     if (!advert) return;
     std::array<std::uint8_t, kMaxAdvertSize + 8> buffer;
-    const auto size = encode(*advert, envelope, buffer);
+    const auto size = encode(*advert, ip_header, buffer);
     LVS_ASSERT(size > 0 && size <= message.size());
-    const auto again = parse(envelope, std::span(buffer).first(size));
+    const auto again = parse(ip_header, std::span(buffer).first(size));
     LVS_ASSERT(again.has_value());
     LVS_ASSERT(again->vrid == advert->vrid && again->priority == advert->priority);
     LVS_ASSERT(again->interval == advert->interval && again->version == advert->version);
@@ -31,7 +31,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (size == 0) return 0;
     const std::span<const std::uint8_t> bytes(data + 1, size - 1);
     if ((data[0] & 1) == 0) {
-        if (const auto packet = split_ipv4(bytes)) check(packet->envelope, packet->message);
+        if (const auto packet = split_ipv4(bytes)) check(packet->ip_header, packet->message);
         return 0;
     }
     const auto source = IpAddress::parse("fe80::1");

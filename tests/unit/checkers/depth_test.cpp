@@ -42,7 +42,7 @@ TEST(HttpRequest, FieldsOfTheExchangeAreNotForTheUser) {
     EXPECT_TRUE(make_plan("http", {{"headers", std::vector{"X-A:b"s, "Authorization: Basic YTpi"s}}}));
 }
 
-std::string judge_body(const std::string& pattern, std::string_view body, bool closed = true) {
+std::string evaluate_body(const std::string& pattern, std::string_view body, bool closed = true) {
     std::string first;
     for (const std::size_t piece : {std::string::npos, std::size_t{1}}) {
         ProbeRun run("http", {{"body_regex", pattern}});
@@ -55,12 +55,12 @@ std::string judge_body(const std::string& pattern, std::string_view body, bool c
 }
 
 TEST(HttpRegex, TheBodyMustMatch) {
-    EXPECT_EQ(judge_body("^state: (ok|fine)$", "state: fine"), "ok: got 200 with a matching body");
-    EXPECT_EQ(judge_body("^state: (ok|fine)$", "state: bad"),
+    EXPECT_EQ(evaluate_body("^state: (ok|fine)$", "state: fine"), "ok: got 200 with a matching body");
+    EXPECT_EQ(evaluate_body("^state: (ok|fine)$", "state: bad"),
               "failed: expected a body that matches body_regex, got 'state: bad'");
-    EXPECT_EQ(judge_body("(?i)OK", "all ok\n"), "ok: got 200 with a matching body");
-    EXPECT_EQ(judge_body("ok", "all ok", false), "undecided");  // the end may be asked about
-    EXPECT_EQ(judge_body("\\xff\\x00", "\xff\0"s), "ok: got 200 with a matching body");
+    EXPECT_EQ(evaluate_body("(?i)OK", "all ok\n"), "ok: got 200 with a matching body");
+    EXPECT_EQ(evaluate_body("ok", "all ok", false), "undecided");  // the end may be asked about
+    EXPECT_EQ(evaluate_body("\\xff\\x00", "\xff\0"s), "ok: got 200 with a matching body");
 }
 
 TEST(HttpRegex, TextAndPatternAreBothNeeded) {
@@ -72,9 +72,9 @@ TEST(HttpRegex, TextAndPatternAreBothNeeded) {
 }
 
 TEST(HttpRegex, AnExplodingSearchEnds) {
-    EXPECT_TRUE(judge_body("^(a+)+$", std::string(60'000, 'a') + "b")
+    EXPECT_TRUE(evaluate_body("^(a+)+$", std::string(60'000, 'a') + "b")
                     .starts_with("failed: body_regex needs too many steps for the body 'aaa"));
-    EXPECT_TRUE(judge_body("(.|\\n)*z", std::string(60'000, 'a')).starts_with("failed: "));
+    EXPECT_TRUE(evaluate_body("(.|\\n)*z", std::string(60'000, 'a')).starts_with("failed: "));
 }
 
 TEST(HttpRegex, PatternsAreBounded) {

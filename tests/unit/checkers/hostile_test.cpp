@@ -122,7 +122,7 @@ TEST_F(Hostile, DripsForEver) {
     against_every_kind(150ms, [](const Kind& kind) { return drips(kind.polite + kind.endless, 2ms); });
 }
 
-// Kinds whose first words are for the client to say are answered at once: what comes is judged all the same.
+// Kinds whose first words are for the client to say are answered at once: what comes is evaluated all the same.
 TEST_F(Hostile, FloodsForEver) {
     against_every_kind(20s, [](const Kind& kind) { return floods(kind.polite, kind.endless); });
 }

@@ -45,7 +45,7 @@ void talk(ProbeRun& run, Http2Server& server, std::size_t piece) {
     }
 }
 
-std::string judge(std::string_view kind, const Params& params, const Http2Answer& answer) {
+std::string evaluate(std::string_view kind, const Params& params, const Http2Answer& answer) {
     std::string first;
     for (const std::size_t piece : {std::string::npos, std::size_t{1}, std::size_t{7}}) {
         ProbeRun run(kind, params);
@@ -58,7 +58,7 @@ std::string judge(std::string_view kind, const Params& params, const Http2Answer
 }
 
 // The result over bytes that are what they are, whatever the probe says.
-std::string judge_bytes(std::string_view bytes, std::string_view kind = "http") {
+std::string evaluate_bytes(std::string_view bytes, std::string_view kind = "http") {
     std::string first;
     for (const std::size_t piece : {std::string::npos, std::size_t{1}, std::size_t{7}}) {
         ProbeRun run(kind, kind == "http" ? version_2() : Params{});
@@ -90,43 +90,43 @@ TEST(Http2, AFieldOfTheUserReplacesTheDefault) {
 }
 
 TEST(Http2, TheStatusDecides) {
-    EXPECT_EQ(judge("http", version_2(), {}), "ok: got 200");
-    EXPECT_EQ(judge("http", version_2(), {.header = {{":status", "503"}}}), "failed: expected 200-299, got 503");
-    EXPECT_EQ(judge("http", version_2({{"method", "HEAD"s}}), {.header = {{":status", "301"}}}),
+    EXPECT_EQ(evaluate("http", version_2(), {}), "ok: got 200");
+    EXPECT_EQ(evaluate("http", version_2(), {.header = {{":status", "503"}}}), "failed: expected 200-299, got 503");
+    EXPECT_EQ(evaluate("http", version_2({{"method", "HEAD"s}}), {.header = {{":status", "301"}}}),
               "failed: expected 200-299, got 301");
 }
 
 TEST(Http2, FindsTheTextInTheBody) {
     const auto params = version_2({{"body", "all well"s}});
-    EXPECT_EQ(judge("http", params, {.body = "<p>all well</p>"}), "ok: got 200 with the expected text");
-    EXPECT_EQ(judge("http", params, {.body = "<p>all wel</p>"}),
+    EXPECT_EQ(evaluate("http", params, {.body = "<p>all well</p>"}), "ok: got 200 with the expected text");
+    EXPECT_EQ(evaluate("http", params, {.body = "<p>all wel</p>"}),
               "failed: expected 'all well' in the body, got '<p>all wel</p>'");
-    EXPECT_EQ(judge("http", params, {.body = "", .trailer = {{"x", "y"}}}),
+    EXPECT_EQ(evaluate("http", params, {.body = "", .trailer = {{"x", "y"}}}),
               "failed: expected 'all well' in the body, got ''");
 }
 
 TEST(Http2, ABodyLargerThanTheWindowIsReadToTheBound) {
     const auto params = version_2({{"body", "not there"s}});
-    const auto result = judge("http", params, {.body = std::string(200'000, 'x')});
+    const auto result = evaluate("http", params, {.body = std::string(200'000, 'x')});
     EXPECT_TRUE(result.starts_with("failed: expected 'not there' in the body, got 'xxx")) << result;
 }
 
 TEST(Http2, NamesAServerThatSpeaksSomethingElse) {
-    EXPECT_EQ(judge_bytes("HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n"),
+    EXPECT_EQ(evaluate_bytes("HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n"),
               "failed: not a valid HTTP/2 response: it does not begin with SETTINGS");
-    EXPECT_TRUE(judge_bytes("220 smtp.example.org ESMTP ready\r\n").starts_with("failed: not a valid HTTP/2"));
+    EXPECT_TRUE(evaluate_bytes("220 smtp.example.org ESMTP ready\r\n").starts_with("failed: not a valid HTTP/2"));
 }
 
 TEST(Http2, TakesBareFrames) {
-    EXPECT_EQ(judge_bytes(kSettings + frame(1, 5, 1, kOkHeader)), "ok: got 200");
-    EXPECT_EQ(judge_bytes(kSettings + frame(1, 4, 1, kOkHeader)), "ok: got 200");
-    EXPECT_EQ(judge_bytes(kSettings), "undecided");
+    EXPECT_EQ(evaluate_bytes(kSettings + frame(1, 5, 1, kOkHeader)), "ok: got 200");
+    EXPECT_EQ(evaluate_bytes(kSettings + frame(1, 4, 1, kOkHeader)), "ok: got 200");
+    EXPECT_EQ(evaluate_bytes(kSettings), "undecided");
 }
 
 TEST(Http2, AResetOrAGoodbyeIsNamed) {
-    EXPECT_EQ(judge_bytes(kSettings + frame(3, 0, 1, "\0\0\0\7"s)),
+    EXPECT_EQ(evaluate_bytes(kSettings + frame(3, 0, 1, "\0\0\0\7"s)),
               "failed: not a valid HTTP/2 response: stream reset, REFUSED_STREAM");
-    EXPECT_EQ(judge_bytes(kSettings + frame(7, 0, 0, "\0\0\0\0\0\0\0\x0b"s)),
+    EXPECT_EQ(evaluate_bytes(kSettings + frame(7, 0, 0, "\0\0\0\0\0\0\0\x0b"s)),
               "failed: not a valid HTTP/2 response: the server sent GOAWAY, ENHANCE_YOUR_CALM");
 }
 
@@ -139,7 +139,7 @@ TEST(Http2, EndlessHeadersEnd) {
     auto bytes = kSettings + frame(1, 0, 1, kOkHeader + many);
     for (int i = 0; i < 5; ++i)
         bytes += frame(9, 0, 1, many);
-    EXPECT_EQ(judge_bytes(bytes), "failed: not a valid HTTP/2 response: a header larger than 16 KiB");
+    EXPECT_EQ(evaluate_bytes(bytes), "failed: not a valid HTTP/2 response: a header larger than 16 KiB");
     bytes = kSettings + frame(1, 0, 1, kOkHeader);
     for (int i = 0; i < 1000; ++i)
         bytes += frame(9, 0, 1, field);
@@ -151,11 +151,11 @@ TEST(Http2, EndlessHeadersEnd) {
 
 TEST(Http2, InterimAnswersArePassedOverButNotForEver) {
     const auto interim = frame(1, 4, 1, "\x08\x03"s + "103");
-    EXPECT_EQ(judge_bytes(kSettings + interim + frame(1, 5, 1, kOkHeader)), "ok: got 200");
+    EXPECT_EQ(evaluate_bytes(kSettings + interim + frame(1, 5, 1, kOkHeader)), "ok: got 200");
     std::string many;
     for (int i = 0; i < 9; ++i)
         many += interim;
-    EXPECT_EQ(judge_bytes(kSettings + many), "failed: not a valid HTTP/2 response: more than 8 interim responses");
+    EXPECT_EQ(evaluate_bytes(kSettings + many), "failed: not a valid HTTP/2 response: more than 8 interim responses");
 }
 
 // A server cannot make the check send more bytes than the server has sent.
@@ -200,23 +200,24 @@ TEST(Grpc, AsksForTheService) {
 }
 
 TEST(Grpc, OnlyServingIsHealthy) {
-    EXPECT_EQ(judge("grpc", {}, health_answer(1)), "ok: got SERVING");
-    EXPECT_EQ(judge("grpc", {}, health_answer(0)), "failed: expected SERVING, got UNKNOWN");
-    EXPECT_EQ(judge("grpc", {}, health_answer(2)), "failed: expected SERVING, got NOT_SERVING");
-    EXPECT_EQ(judge("grpc", {}, health_answer(9)), "failed: expected SERVING, got 9");
+    EXPECT_EQ(evaluate("grpc", {}, health_answer(1)), "ok: got SERVING");
+    EXPECT_EQ(evaluate("grpc", {}, health_answer(0)), "failed: expected SERVING, got UNKNOWN");
+    EXPECT_EQ(evaluate("grpc", {}, health_answer(2)), "failed: expected SERVING, got NOT_SERVING");
+    EXPECT_EQ(evaluate("grpc", {}, health_answer(9)), "failed: expected SERVING, got 9");
 }
 
 TEST(Grpc, TheStatusOfTheCallIsNamed) {
     const auto only = [](const char* status, const char* message = "") {
         return Http2Answer{.header = {{":status", "200"}, {"grpc-status", status}, {"grpc-message", message}}};
     };
-    EXPECT_EQ(judge("grpc", {{"service", "x"s}}, only("5")),
+    EXPECT_EQ(evaluate("grpc", {{"service", "x"s}}, only("5")),
               "failed: service 'x' is unknown to the server (NOT_FOUND)");
-    EXPECT_EQ(judge("grpc", {}, only("12")), "failed: the server does not offer the health protocol (UNIMPLEMENTED)");
-    EXPECT_EQ(judge("grpc", {}, only("14", "try later")), "failed: the call failed: UNAVAILABLE 'try later'");
-    EXPECT_EQ(judge("grpc", {}, {.body = "hello"}), "failed: not a gRPC response: no grpc-status");
-    EXPECT_EQ(judge("grpc", {}, {.header = {{":status", "404"}}}), "failed: expected HTTP status 200, got 404");
-    EXPECT_EQ(judge("grpc", {}, health_answer(1, "99")), "failed: the call failed: grpc-status '99'");
+    EXPECT_EQ(evaluate("grpc", {}, only("12")),
+              "failed: the server does not offer the health protocol (UNIMPLEMENTED)");
+    EXPECT_EQ(evaluate("grpc", {}, only("14", "try later")), "failed: the call failed: UNAVAILABLE 'try later'");
+    EXPECT_EQ(evaluate("grpc", {}, {.body = "hello"}), "failed: not a gRPC response: no grpc-status");
+    EXPECT_EQ(evaluate("grpc", {}, {.header = {{":status", "404"}}}), "failed: expected HTTP status 200, got 404");
+    EXPECT_EQ(evaluate("grpc", {}, health_answer(1, "99")), "failed: the call failed: grpc-status '99'");
 }
 
 TEST(Grpc, ReadsMessagesAsTheyAre) {

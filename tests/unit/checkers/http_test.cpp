@@ -15,7 +15,7 @@ std::string answer(std::string_view head, std::string_view body = {}) {
 }
 
 // The result must not depend on how the bytes arrive.
-std::string judge(const Params& params, std::string_view bytes, bool closed = false) {
+std::string evaluate(const Params& params, std::string_view bytes, bool closed = false) {
     std::string first;
     for (const std::size_t piece : {std::string_view::npos, std::size_t{1}, std::size_t{7}}) {
         ProbeRun run("http", params);
@@ -49,99 +49,101 @@ TEST(Http, NamesTheAddressWhenNoHostIsGiven) {
 }
 
 TEST(Http, TheStatusDecidesAsSoonAsTheHeaderIsComplete) {
-    EXPECT_EQ(judge({}, answer("200 OK", "hello")), "ok: got 200");
-    EXPECT_EQ(judge({}, answer("204 No Content")), "ok: got 204");
-    EXPECT_EQ(judge({}, answer("503 Service Unavailable")), "failed: expected 200-299, got 503");
-    EXPECT_EQ(judge({}, answer("301 Moved")), "failed: expected 200-299, got 301");
-    EXPECT_EQ(judge({}, "HTTP/1.0 200 OK\r\n\r\n"), "ok: got 200");
-    EXPECT_EQ(judge({}, "HTTP/1.1 200 OK\r\nX: y\r\n"), "undecided");
+    EXPECT_EQ(evaluate({}, answer("200 OK", "hello")), "ok: got 200");
+    EXPECT_EQ(evaluate({}, answer("204 No Content")), "ok: got 204");
+    EXPECT_EQ(evaluate({}, answer("503 Service Unavailable")), "failed: expected 200-299, got 503");
+    EXPECT_EQ(evaluate({}, answer("301 Moved")), "failed: expected 200-299, got 301");
+    EXPECT_EQ(evaluate({}, "HTTP/1.0 200 OK\r\n\r\n"), "ok: got 200");
+    EXPECT_EQ(evaluate({}, "HTTP/1.1 200 OK\r\nX: y\r\n"), "undecided");
 }
 
 TEST(Http, AcceptsTheStatusesAskedFor) {
     const Params params{{"status", std::vector<StatusRange>{{200, 200}, {300, 399}}}};
-    EXPECT_EQ(judge(params, answer("302 Found")), "ok: got 302");
-    EXPECT_EQ(judge(params, answer("201 Created")), "failed: expected 200, 300-399, got 201");
+    EXPECT_EQ(evaluate(params, answer("302 Found")), "ok: got 302");
+    EXPECT_EQ(evaluate(params, answer("201 Created")), "failed: expected 200, 300-399, got 201");
 }
 
 TEST(Http, FindsTheTextInTheBody) {
-    EXPECT_EQ(judge(kWithBody, answer("200 OK", "<p>all well</p>")), "ok: got 200 with the expected text");
-    EXPECT_EQ(judge(kWithBody, answer("200 OK", "<p>all wel</p>\nmore")),
+    EXPECT_EQ(evaluate(kWithBody, answer("200 OK", "<p>all well</p>")), "ok: got 200 with the expected text");
+    EXPECT_EQ(evaluate(kWithBody, answer("200 OK", "<p>all wel</p>\nmore")),
               "failed: expected 'all well' in the body, got '<p>all wel</p>'");
-    EXPECT_EQ(judge(kWithBody, answer("200 OK")), "failed: expected 'all well' in the body, got ''");
-    EXPECT_EQ(judge(kWithBody, answer("500 Oops", "all well")), "failed: expected 200-299, got 500");
-    EXPECT_EQ(judge(kWithBody, "HTTP/1.1 200 OK\r\nContent-Length: 20\r\n\r\nall wel"), "undecided");
-    EXPECT_EQ(judge(kWithBody, "HTTP/1.1 200 OK\r\nContent-Length: 20\r\n\r\nall wel", true),
+    EXPECT_EQ(evaluate(kWithBody, answer("200 OK")), "failed: expected 'all well' in the body, got ''");
+    EXPECT_EQ(evaluate(kWithBody, answer("500 Oops", "all well")), "failed: expected 200-299, got 500");
+    EXPECT_EQ(evaluate(kWithBody, "HTTP/1.1 200 OK\r\nContent-Length: 20\r\n\r\nall wel"), "undecided");
+    EXPECT_EQ(evaluate(kWithBody, "HTTP/1.1 200 OK\r\nContent-Length: 20\r\n\r\nall wel", true),
               "failed: connection closed after 46 bytes, response incomplete");
 }
 
 TEST(Http, ReadsABodyThatEndsWithTheConnection) {
-    EXPECT_EQ(judge(kWithBody, "HTTP/1.1 200 OK\r\n\r\nnot so well", true),
+    EXPECT_EQ(evaluate(kWithBody, "HTTP/1.1 200 OK\r\n\r\nnot so well", true),
               "failed: expected 'all well' in the body, got 'not so well'");
-    EXPECT_EQ(judge(kWithBody, "HTTP/1.1 200 OK\r\n\r\nit is all well", true), "ok: got 200 with the expected text");
+    EXPECT_EQ(evaluate(kWithBody, "HTTP/1.1 200 OK\r\n\r\nit is all well", true), "ok: got 200 with the expected text");
 }
 
 TEST(Http, ReadsAChunkedBody) {
     const std::string head = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
-    EXPECT_EQ(judge(kWithBody, head + "4;a=b\r\nall \r\n4\r\nwell\r\n0\r\n\r\n"), "ok: got 200 with the expected text");
-    EXPECT_EQ(judge(kWithBody, head + "4\r\nall \r\n0\r\nTrailer: x\r\n\r\n"),
+    EXPECT_EQ(evaluate(kWithBody, head + "4;a=b\r\nall \r\n4\r\nwell\r\n0\r\n\r\n"),
+              "ok: got 200 with the expected text");
+    EXPECT_EQ(evaluate(kWithBody, head + "4\r\nall \r\n0\r\nTrailer: x\r\n\r\n"),
               "failed: expected 'all well' in the body, got 'all '");
-    EXPECT_TRUE(judge(kWithBody, head + "zz\r\nall well\r\n").starts_with("failed: not a valid HTTP response: "));
+    EXPECT_TRUE(evaluate(kWithBody, head + "zz\r\nall well\r\n").starts_with("failed: not a valid HTTP response: "));
 }
 
 TEST(Http, ABrokenBodyDoesNotMatterWhenTheHeaderDecides) {
-    EXPECT_EQ(judge({}, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\no\r%\n1;x=y\r\nk\r\n"),
+    EXPECT_EQ(evaluate({}, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\no\r%\n1;x=y\r\nk\r\n"),
               "ok: got 200");
 }
 
 // curl and HAProxy accept these answers, too.
 TEST(Http, JudgesTheServerAndNotItsGrammar) {
-    EXPECT_EQ(judge({}, "HTTP/1.1 200 OK\nServer: x\n\n"), "ok: got 200");
-    EXPECT_EQ(judge({}, "HTTP/1.1 200 OK\nServer: x\r\n\r\n"), "ok: got 200");
-    EXPECT_EQ(judge({}, "HTTP/1.1 200\r\n\r\n"), "ok: got 200");
-    EXPECT_EQ(judge({}, "HTTP/1.1 200 OK\r\nbad header\r\nContent-Length: x\r\n\r\n"), "ok: got 200");
-    EXPECT_EQ(judge({}, "HTTP/1.1 503 Busy\nServer: x\n\n"), "failed: expected 200-299, got 503");
+    EXPECT_EQ(evaluate({}, "HTTP/1.1 200 OK\nServer: x\n\n"), "ok: got 200");
+    EXPECT_EQ(evaluate({}, "HTTP/1.1 200 OK\nServer: x\r\n\r\n"), "ok: got 200");
+    EXPECT_EQ(evaluate({}, "HTTP/1.1 200\r\n\r\n"), "ok: got 200");
+    EXPECT_EQ(evaluate({}, "HTTP/1.1 200 OK\r\nbad header\r\nContent-Length: x\r\n\r\n"), "ok: got 200");
+    EXPECT_EQ(evaluate({}, "HTTP/1.1 503 Busy\nServer: x\n\n"), "failed: expected 200-299, got 503");
     const std::string both = "HTTP/1.1 200 OK\r\nContent-Length: 3\r\ntransfer-encoding: Chunked\r\n\r\n";
-    EXPECT_EQ(judge({}, both), "ok: got 200");
-    EXPECT_EQ(judge(kWithBody, both + "8\r\nall well\r\n0\r\n\r\n"), "ok: got 200 with the expected text");
-    EXPECT_EQ(judge(kWithBody, "HTTP/1.1 200 OK\nContent-Length: 8\n\nall well"), "ok: got 200 with the expected text");
+    EXPECT_EQ(evaluate({}, both), "ok: got 200");
+    EXPECT_EQ(evaluate(kWithBody, both + "8\r\nall well\r\n0\r\n\r\n"), "ok: got 200 with the expected text");
+    EXPECT_EQ(evaluate(kWithBody, "HTTP/1.1 200 OK\nContent-Length: 8\n\nall well"),
+              "ok: got 200 with the expected text");
     const std::string two = "HTTP/1.1 200 OK\r\nContent-Length: 3\r\nContent-Length: 8\r\n\r\nall well";
-    EXPECT_EQ(judge(kWithBody, two), "ok: got 200 with the expected text");
+    EXPECT_EQ(evaluate(kWithBody, two), "ok: got 200 with the expected text");
 }
 
 TEST(Http, PassesOverInterimAnswers) {
-    EXPECT_EQ(judge({}, "HTTP/1.1 103 Early Hints\r\nLink: </x>\r\n\r\n" + answer("200 OK")), "ok: got 200");
+    EXPECT_EQ(evaluate({}, "HTTP/1.1 103 Early Hints\r\nLink: </x>\r\n\r\n" + answer("200 OK")), "ok: got 200");
     std::string many;
     for (int i = 0; i < 9; ++i)
         many += "HTTP/1.1 100 Continue\r\n\r\n";
-    EXPECT_EQ(judge({}, many), "failed: not a valid HTTP response: more than 8 interim responses");
+    EXPECT_EQ(evaluate({}, many), "failed: not a valid HTTP response: more than 8 interim responses");
 }
 
 TEST(Http, AHeadRequestHasNoBody) {
-    EXPECT_EQ(judge({{"method", std::string("HEAD")}}, "HTTP/1.1 200 OK\r\nContent-Length: 999\r\n\r\n"),
+    EXPECT_EQ(evaluate({{"method", std::string("HEAD")}}, "HTTP/1.1 200 OK\r\nContent-Length: 999\r\n\r\n"),
               "ok: got 200");
 }
 
 TEST(Http, RefusesWhatIsNotHttp) {
     for (const auto* const text : {"SSH-2.0-OpenSSH\r\n", "220 smtp.example.org ESMTP\r\n", "HTTP/9.9 200 OK\r\n\r\n",
                                    "HTTP/1.1 2x0 OK\r\n\r\n", "HTTP/1.1\r\n\r\n", "HTTP/1.1 2000 OK\r\n\r\n"})
-        EXPECT_TRUE(judge({}, text).starts_with("failed: not a valid HTTP response: ")) << judge({}, text);
+        EXPECT_TRUE(evaluate({}, text).starts_with("failed: not a valid HTTP response: ")) << evaluate({}, text);
 }
 
 TEST(Http, EndlessHeadersEnd) {
     std::string header = "HTTP/1.1 200 OK\r\n";
     while (header.size() <= 16384)
         header += "X-More: and more\r\n";
-    EXPECT_EQ(judge({}, header), "failed: not a valid HTTP response: a header larger than 16 KiB");
-    EXPECT_EQ(judge({}, "HTTP/1.1 200 OK\r\nX: " + std::string(20000, 'y')),
+    EXPECT_EQ(evaluate({}, header), "failed: not a valid HTTP response: a header larger than 16 KiB");
+    EXPECT_EQ(evaluate({}, "HTTP/1.1 200 OK\r\nX: " + std::string(20000, 'y')),
               "failed: not a valid HTTP response: a header larger than 16 KiB");
 }
 
 TEST(Http, AHugeBodyIsNotReadToItsEnd) {
     const auto body = std::string(Http1Exchange::kMaxBody - 8, 'x') + "all well";
-    EXPECT_EQ(judge(kWithBody, "HTTP/1.1 200 OK\r\n\r\n" + body), "ok: got 200 with the expected text");
-    EXPECT_TRUE(judge(kWithBody, "HTTP/1.1 200 OK\r\n\r\nx" + body)
+    EXPECT_EQ(evaluate(kWithBody, "HTTP/1.1 200 OK\r\n\r\n" + body), "ok: got 200 with the expected text");
+    EXPECT_TRUE(evaluate(kWithBody, "HTTP/1.1 200 OK\r\n\r\nx" + body)
                     .starts_with("failed: expected 'all well' in the body, got 'xxx"));
-    EXPECT_EQ(judge({}, "HTTP/1.1 200 OK\r\nContent-Length: 99999999999\r\n\r\n"), "ok: got 200");
+    EXPECT_EQ(evaluate({}, "HTTP/1.1 200 OK\r\nContent-Length: 99999999999\r\n\r\n"), "ok: got 200");
 }
 
 TEST(Http, SmallChunksCannotGoOnForEver) {
@@ -161,7 +163,8 @@ TEST(Http, SaysHowFarItCame) {
     EXPECT_EQ(ProbeRun("http", {}).connect().say("HTTP/1.1 200 OK\r\n").error(ECONNRESET).result(),
               "failed: connection reset after 17 bytes");
     EXPECT_EQ(ProbeRun("http", {}).connect().close().result(), "failed: connection closed before any response");
-    EXPECT_EQ(judge({}, "HTTP/1.1 200 OK\r\nX", true), "failed: connection closed after 18 bytes, response incomplete");
+    EXPECT_EQ(evaluate({}, "HTTP/1.1 200 OK\r\nX", true),
+              "failed: connection closed after 18 bytes, response incomplete");
 }
 
 TEST(Http, KeysCannotSmuggleASecondRequest) {

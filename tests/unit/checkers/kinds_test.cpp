@@ -9,7 +9,7 @@
 namespace lvs::checkers {
 namespace {
 
-std::string judge(std::string_view kind, const Params& params, std::string_view bytes, bool closed = false) {
+std::string evaluate(std::string_view kind, const Params& params, std::string_view bytes, bool closed = false) {
     std::string first;
     for (const std::size_t piece : {std::string_view::npos, std::size_t{1}}) {
         ProbeRun run(kind, params);
@@ -63,7 +63,7 @@ std::string a_record(unsigned last, unsigned type = 1) {
 }
 const Params kWww{{"name", std::string("www.Example.org.")}, {"answer", std::string("192.0.2.80")}};
 
-std::string dns_judge(const Params& params, const std::string& message) {
+std::string evaluate_dns(const Params& params, const std::string& message) {
     return ProbeRun("dns", params).connect().say(message).result();
 }
 
@@ -76,21 +76,22 @@ TEST(Dns, AsksTheQuestion) {
 }
 
 TEST(Dns, LooksForTheRecord) {
-    EXPECT_EQ(dns_judge(kWww, dns_answer(0, 2, a_record(9) + a_record(80))), "ok: got '192.0.2.80'");
-    EXPECT_EQ(dns_judge(kWww, dns_answer(0, 1, a_record(9))), "failed: expected '192.0.2.80', got '192.0.2.9'");
-    EXPECT_EQ(dns_judge(kWww, dns_answer(0, 1, a_record(80, 99))), "failed: expected '192.0.2.80', got no such record");
-    EXPECT_EQ(dns_judge(kWww, dns_answer(3, 0, "")), "failed: expected NOERROR, got NXDOMAIN");
-    EXPECT_EQ(dns_judge({{"name", std::string("www.example.org")}}, dns_answer(0, 0, "")), "ok: got NOERROR");
-    EXPECT_EQ(
-        dns_judge({{"name", std::string("www.example.org")}, {"rcode", std::string("NXDOMAIN")}}, dns_answer(3, 0, "")),
-        "ok: got NXDOMAIN");
+    EXPECT_EQ(evaluate_dns(kWww, dns_answer(0, 2, a_record(9) + a_record(80))), "ok: got '192.0.2.80'");
+    EXPECT_EQ(evaluate_dns(kWww, dns_answer(0, 1, a_record(9))), "failed: expected '192.0.2.80', got '192.0.2.9'");
+    EXPECT_EQ(evaluate_dns(kWww, dns_answer(0, 1, a_record(80, 99))),
+              "failed: expected '192.0.2.80', got no such record");
+    EXPECT_EQ(evaluate_dns(kWww, dns_answer(3, 0, "")), "failed: expected NOERROR, got NXDOMAIN");
+    EXPECT_EQ(evaluate_dns({{"name", std::string("www.example.org")}}, dns_answer(0, 0, "")), "ok: got NOERROR");
+    EXPECT_EQ(evaluate_dns({{"name", std::string("www.example.org")}, {"rcode", std::string("NXDOMAIN")}},
+                           dns_answer(3, 0, "")),
+              "ok: got NXDOMAIN");
 }
 
 TEST(Dns, FindsTheRecordAtTheEndOfALongAnswer) {
     std::string others;
     for (int i = 0; i < 199; ++i)
         others += a_record(9);
-    EXPECT_EQ(dns_judge(kWww, dns_answer(0, 200, others + a_record(80))), "ok: got '192.0.2.80'");
+    EXPECT_EQ(evaluate_dns(kWww, dns_answer(0, 200, others + a_record(80))), "ok: got '192.0.2.80'");
 }
 
 TEST(Dns, PassesOverAnswersToOtherQuestions) {
@@ -107,11 +108,11 @@ TEST(Dns, PassesOverAnswersToOtherQuestions) {
 TEST(Dns, RefusesBrokenMessages) {
     const auto whole = dns_answer(0, 1, a_record(80));
     for (std::size_t size = 0; size < whole.size(); ++size)
-        EXPECT_NE(dns_judge(kWww, whole.substr(0, size)), "ok: got '192.0.2.80'");
-    EXPECT_EQ(dns_judge(kWww, "short"), "failed: not a valid DNS response");
+        EXPECT_NE(evaluate_dns(kWww, whole.substr(0, size)), "ok: got '192.0.2.80'");
+    EXPECT_EQ(evaluate_dns(kWww, "short"), "failed: not a valid DNS response");
     // A name that points at itself, or forwards.
     for (const unsigned target : {33U, 40U, 255U})
-        EXPECT_EQ(dns_judge(kWww, dns_answer(0, 1, bytes({0xc0, target, 0, 1, 0, 1, 0, 0, 0, 0, 0, 0}))),
+        EXPECT_EQ(evaluate_dns(kWww, dns_answer(0, 1, bytes({0xc0, target, 0, 1, 0, 1, 0, 0, 0, 0, 0, 0}))),
                   "failed: not a valid DNS response");
 }
 
@@ -123,7 +124,7 @@ TEST(Dns, ReadsTheRecordTypes) {
     const auto expect = [&](const char* type_name, unsigned type, const std::string& data, const char* text) {
         const Params params{
             {"name", std::string("www.example.org")}, {"type", std::string(type_name)}, {"answer", std::string(text)}};
-        EXPECT_EQ(dns_judge(params, dns_answer(0, 1, record(type, data), kId, question(type))),
+        EXPECT_EQ(evaluate_dns(params, dns_answer(0, 1, record(type, data), kId, question(type))),
                   "ok: got '" + std::string(text) + "'");
     };
     expect("MX", 15, bytes({0, 10, 4}) + "MAIL" + bytes({0xc0, 16}), "10 mail.example.org");
@@ -144,8 +145,8 @@ TEST(Dns, OverTcpALengthGoesBefore) {
         return bytes({0, static_cast<unsigned>(message.size())}) + message;
     };
     const auto other = framed(dns_answer(0, 1, a_record(80), "xx"));
-    EXPECT_EQ(judge("dns", params, other + framed(dns_answer(0, 1, a_record(80)))), "ok: got '192.0.2.80'");
-    EXPECT_EQ(judge("dns", params, other, true), "failed: connection closed after 51 bytes");
+    EXPECT_EQ(evaluate("dns", params, other + framed(dns_answer(0, 1, a_record(80)))), "ok: got '192.0.2.80'");
+    EXPECT_EQ(evaluate("dns", params, other, true), "failed: connection closed after 51 bytes");
 }
 
 TEST(Dns, RefusesWhatIsNoName) {
@@ -164,7 +165,7 @@ TEST(Smtp, GreetsAndSaysEhlo) {
     EXPECT_EQ(run.say("250-mail.example.org\r\n250-STARTTLS\r\n250 OK\r\n").result(), "undecided");
     EXPECT_EQ(run.sent(), "EHLO director.example.org\r\nQUIT\r\n");
     EXPECT_EQ(run.say("221 bye\r\n").result(), "ok: greeted and answered EHLO");
-    EXPECT_EQ(judge("smtp", {}, "220 x\r\n250 y\r\n", true), "ok: greeted and answered EHLO");
+    EXPECT_EQ(evaluate("smtp", {}, "220 x\r\n250 y\r\n", true), "ok: greeted and answered EHLO");
 }
 
 // RFC 5321 3.2
@@ -173,21 +174,21 @@ TEST(Smtp, AServerWithoutEhloGetsHelo) {
     run.connect().say("220 x\r\n").say("502 what\r\n").say("250 y\r\n").say("221 bye\r\n");
     EXPECT_EQ(run.sent(), "EHLO d\r\nHELO d\r\nQUIT\r\n");
     EXPECT_EQ(run.result(), "ok: greeted and answered HELO");
-    EXPECT_EQ(judge("smtp", {{"starttls", true}}, "220 x\r\n500 what\r\n250 y\r\n"),
+    EXPECT_EQ(evaluate("smtp", {{"starttls", true}}, "220 x\r\n500 what\r\n250 y\r\n"),
               "failed: the server does not offer STARTTLS");
 }
 
 TEST(Smtp, NamesTheWrongReply) {
-    EXPECT_EQ(judge("smtp", {}, "554 go away\r\n"), "failed: expected 220 as greeting, got '554 go away'");
-    EXPECT_EQ(judge("smtp", {}, "220 x\r\n421 busy\r\n"), "failed: expected 250 to EHLO, got '421 busy'");
-    EXPECT_EQ(judge("smtp", {}, "220 x\r\n502 what\r\n502 no\r\n"), "failed: expected 250 to HELO, got '502 no'");
-    EXPECT_EQ(judge("smtp", {}, "HTTP/1.1 400 Bad\r\n"), "failed: expected an SMTP reply, got 'HTTP/1.1 400 Bad'");
-    EXPECT_EQ(judge("smtp", {}, std::string(2000, '2')), "failed: an SMTP reply without an end");
+    EXPECT_EQ(evaluate("smtp", {}, "554 go away\r\n"), "failed: expected 220 as greeting, got '554 go away'");
+    EXPECT_EQ(evaluate("smtp", {}, "220 x\r\n421 busy\r\n"), "failed: expected 250 to EHLO, got '421 busy'");
+    EXPECT_EQ(evaluate("smtp", {}, "220 x\r\n502 what\r\n502 no\r\n"), "failed: expected 250 to HELO, got '502 no'");
+    EXPECT_EQ(evaluate("smtp", {}, "HTTP/1.1 400 Bad\r\n"), "failed: expected an SMTP reply, got 'HTTP/1.1 400 Bad'");
+    EXPECT_EQ(evaluate("smtp", {}, std::string(2000, '2')), "failed: an SMTP reply without an end");
     std::string endless;
     while (endless.size() < 17000)
         endless += "220-and more\r\n";
-    EXPECT_EQ(judge("smtp", {}, endless), "failed: an SMTP reply without an end");
-    EXPECT_EQ(judge("smtp", {}, "220 x\r\n", true), "failed: connection closed after 7 bytes");
+    EXPECT_EQ(evaluate("smtp", {}, endless), "failed: an SMTP reply without an end");
+    EXPECT_EQ(evaluate("smtp", {}, "220 x\r\n", true), "failed: connection closed after 7 bytes");
     EXPECT_FALSE(make_plan("smtp", {{"helo", std::string("a\r\nb")}}));
 }
 
@@ -200,16 +201,16 @@ std::optional<std::uint16_t> agent_weight(std::string_view line) {
 }
 
 TEST(Agent, SaysHowTheServerIs) {
-    EXPECT_EQ(judge("agent", {}, "up\n"), "ok: the agent says 'up'");
-    EXPECT_EQ(judge("agent", {}, "75%\r\n"), "ok: the agent says '75%'");
-    EXPECT_EQ(judge("agent", {}, "up 50% # half\n"), "ok: the agent says 'up 50% # half'");
-    EXPECT_EQ(judge("agent", {}, "maint\n"), "ok: the agent says 'maint'");
-    EXPECT_EQ(judge("agent", {}, "down,#why\n"), "failed: the agent says 'down,#why'");
-    EXPECT_EQ(judge("agent", {}, "drain", true), "ok: the agent says 'drain'");
-    EXPECT_EQ(judge("agent", {}, "maybe\n"), "failed: expected up, down, drain, maint or a percentage, got 'maybe'");
-    EXPECT_EQ(judge("agent", {}, "\n"), "failed: expected up, down, drain, maint or a percentage, got ''");
-    EXPECT_EQ(judge("agent", {}, std::string(2000, 'x')), "failed: expected one line, got more than 1 KiB");
-    EXPECT_EQ(judge("agent", {}, "", true), "failed: connection closed before any response");
+    EXPECT_EQ(evaluate("agent", {}, "up\n"), "ok: the agent says 'up'");
+    EXPECT_EQ(evaluate("agent", {}, "75%\r\n"), "ok: the agent says '75%'");
+    EXPECT_EQ(evaluate("agent", {}, "up 50% # half\n"), "ok: the agent says 'up 50% # half'");
+    EXPECT_EQ(evaluate("agent", {}, "maint\n"), "ok: the agent says 'maint'");
+    EXPECT_EQ(evaluate("agent", {}, "down,#why\n"), "failed: the agent says 'down,#why'");
+    EXPECT_EQ(evaluate("agent", {}, "drain", true), "ok: the agent says 'drain'");
+    EXPECT_EQ(evaluate("agent", {}, "maybe\n"), "failed: expected up, down, drain, maint or a percentage, got 'maybe'");
+    EXPECT_EQ(evaluate("agent", {}, "\n"), "failed: expected up, down, drain, maint or a percentage, got ''");
+    EXPECT_EQ(evaluate("agent", {}, std::string(2000, 'x')), "failed: expected one line, got more than 1 KiB");
+    EXPECT_EQ(evaluate("agent", {}, "", true), "failed: connection closed before any response");
 }
 
 TEST(Agent, AsksForAWeight) {

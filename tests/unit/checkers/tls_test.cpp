@@ -30,7 +30,7 @@ Params trusting(const Pem& pem, Params more = {}) {
     return more;
 }
 
-std::string judge(const Pem& pem, const Params& params, std::string_view kind = "https") {
+std::string evaluate(const Pem& pem, const Params& params, std::string_view kind = "https") {
     std::string first;
     for (const std::size_t piece : {std::string::npos, std::size_t{1}, std::size_t{100}}) {
         ProbeRun run(kind, params);
@@ -61,9 +61,9 @@ TEST_F(Tls, HttpsChecksCertificateAndAnswer) {
 }
 
 TEST_F(Tls, TheHandshakeAloneIsACheckToo) {
-    EXPECT_EQ(judge(good(), {{"ca", good().certificate}}, "tls"),
+    EXPECT_EQ(evaluate(good(), {{"ca", good().certificate}}, "tls"),
               "ok: TLSv1.3 handshake done");  // by its address
-    EXPECT_EQ(judge(good(), {{"ca", good().certificate}, {"server_name", std::string("www.example.org")}}, "tls"),
+    EXPECT_EQ(evaluate(good(), {{"ca", good().certificate}, {"server_name", std::string("www.example.org")}}, "tls"),
               "ok: TLSv1.3 handshake done");
 }
 
@@ -80,13 +80,13 @@ TEST_F(Tls, AServerNeedNotHaveThePreferredCipher) {
 }
 
 TEST_F(Tls, VerifiesByDefault) {
-    EXPECT_EQ(judge(good(), {}), "failed: certificate not trusted: self-signed certificate");
-    EXPECT_EQ(judge(good(), {{"verify", false}}), "ok: got 200");
-    EXPECT_EQ(judge(good(), trusting(good(), {{"server_name", std::string("other.example.org")}})),
+    EXPECT_EQ(evaluate(good(), {}), "failed: certificate not trusted: self-signed certificate");
+    EXPECT_EQ(evaluate(good(), {{"verify", false}}), "ok: got 200");
+    EXPECT_EQ(evaluate(good(), trusting(good(), {{"server_name", std::string("other.example.org")}})),
               "failed: certificate is not for 'other.example.org'");
     const auto stranger = make_certificate(-1, 30);
-    EXPECT_TRUE(judge(good(), trusting(stranger)).starts_with("failed: certificate not trusted: "))
-        << judge(good(), trusting(stranger));
+    EXPECT_TRUE(evaluate(good(), trusting(stranger)).starts_with("failed: certificate not trusted: "))
+        << evaluate(good(), trusting(stranger));
 }
 
 TEST_F(Tls, NothingIsSentToAServerThatIsNotTrusted) {
@@ -99,14 +99,14 @@ TEST_F(Tls, NothingIsSentToAServerThatIsNotTrusted) {
 
 TEST_F(Tls, TellsTheDaysOfACertificate) {
     const auto expired = make_certificate(-30, -3);
-    EXPECT_EQ(judge(expired, trusting(expired)), "failed: certificate expired 3 days ago");
-    EXPECT_EQ(judge(expired, {{"verify", false}}), "ok: got 200");
+    EXPECT_EQ(evaluate(expired, trusting(expired)), "failed: certificate expired 3 days ago");
+    EXPECT_EQ(evaluate(expired, {{"verify", false}}), "ok: got 200");
     const auto future = make_certificate(2, 30);
-    EXPECT_EQ(judge(future, trusting(future)), "failed: certificate not trusted: certificate is not yet valid");
-    EXPECT_EQ(judge(good(), trusting(good(), {{"min_days", std::int64_t{31}}})),
+    EXPECT_EQ(evaluate(future, trusting(future)), "failed: certificate not trusted: certificate is not yet valid");
+    EXPECT_EQ(evaluate(good(), trusting(good(), {{"min_days", std::int64_t{31}}})),
               "failed: certificate expires in 30 days, expected at least 31");
-    EXPECT_EQ(judge(good(), trusting(good(), {{"min_days", std::int64_t{30}}})), "ok: got 200");
-    EXPECT_EQ(judge(good(), {{"verify", false}, {"min_days", std::int64_t{31}}}),
+    EXPECT_EQ(evaluate(good(), trusting(good(), {{"min_days", std::int64_t{30}}})), "ok: got 200");
+    EXPECT_EQ(evaluate(good(), {{"verify", false}, {"min_days", std::int64_t{31}}}),
               "failed: certificate expires in 30 days, expected at least 31");
 }
 
@@ -134,7 +134,7 @@ TEST_F(Tls, TheProtocolAskedForMustBeChosen) {
         EXPECT_EQ(run.result(), *chosen == '\0' ? "failed: expected ALPN 'h2' or 'x', the server chose none"
                                                 : "ok: TLSv1.3 handshake done");
     }
-    EXPECT_EQ(judge(good(), trusting(good(), {{"http", std::string("2")}})),
+    EXPECT_EQ(evaluate(good(), trusting(good(), {{"http", std::string("2")}})),
               "failed: expected ALPN 'h2', the server chose none");
 }
 
@@ -243,7 +243,7 @@ TEST_F(Resumption, NotWithAnotherServerNorWhenToldNotTo) {
 TEST_F(Resumption, AServerThatIsNotTrustedIsNotRemembered) {
     const auto plan = *make_plan("https", {});
     TlsServer first(good(), kOk);
-    first.use_tls_1_2();  // the ticket comes before the judgement
+    first.use_tls_1_2();  // the ticket comes before the verification
     run_once(plan, first);
     EXPECT_EQ(result_, "failed: certificate not trusted: self-signed certificate");
     TlsServer again(first, kOk);
@@ -351,7 +351,7 @@ int verify(TlsChains& chains, const Pem& chain, const Pem* root, std::time_t now
     auto* verification = X509_STORE_CTX_new();
     X509_STORE_CTX_init(verification, nullptr, sk_X509_value(sent, 0), sent);
     X509_STORE_CTX_set0_trusted_stack(verification, trusted);
-    const bool is_good = chains.judge(verification, "demand", now);
+    const bool is_good = chains.verify(verification, "demand", now);
     const int error = X509_STORE_CTX_get_error(verification);
     EXPECT_EQ(is_good, error == X509_V_OK);
     X509_STORE_CTX_free(verification);

@@ -468,7 +468,7 @@ TEST(Errors, ATimeoutCanOutlastTheInterval) {
               "3:58: `fast_interval` is 1.5s, expected at most the `interval` of 1s\n");
 }
 
-TEST(Errors, HostNames) {
+TEST(Errors, Resolver) {
     const auto server = [](std::string_view text) {
         return in_service(fmt::format("address = '192.0.2.1:80'\nservers = [{}]", text));
     };
@@ -487,7 +487,7 @@ TEST(Errors, HostNames) {
 TEST(Errors, WhatTheKindItselfRefuses) {
     EXPECT_EQ(in_check("{ kind = 'http', path = '?' }"),
               "3:33: check in [virtual_service.s]: path must not begin with `?`\n");
-    // Not asked while keys are wrong: it would judge half of them.
+    // Not asked while keys are wrong: it would evaluate half of them.
     EXPECT_EQ(in_check("{ kind = 'http', path = '' }"),
               "3:33: `path` is \"\", expected a string of 1 to 1024 characters\n");
 }

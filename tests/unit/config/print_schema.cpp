@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // print_schema | print_schema manual: what is made from the tables and the kinds of the tests, for scripts to
-// judge.
+// evaluate.
 #include <fmt/core.h>
 
 #include "tests/unit/config/kinds.hpp"

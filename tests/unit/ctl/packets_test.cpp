@@ -34,7 +34,7 @@ protected:
         EXPECT_THAT(journey_.text({}), testing::HasSubstr(words));
     }
 
-    Journey journey_{*parse_client("203.0.113.7"), state::sample_service("web")};
+    PacketTrace journey_{*parse_client("203.0.113.7"), state::sample_service("web")};
 };
 
 TEST_F(Journeys, WithNatEachLegMovesTheEnd) {

@@ -19,11 +19,11 @@ TEST(CtlStatus, ReadsAtAGlance) {
     auto snapshot = state::sample();
     snapshot.services.pop_back();
     state::sum_up(snapshot);
-    for (const auto* concern :
+    for (const auto* alert :
          {"last reload refused: 3:1: unknown key \"prioritty\"", "add server 10.0.0.1:80: No such file or directory",
           "\nlb-b has another configuration (12 minutes newer): weight of www differs\n"})
-        EXPECT_TRUE(render_status(snapshot, {}).contains(concern)) << concern;
-    snapshot.daemon.concerns.resize(1);
+        EXPECT_TRUE(render_status(snapshot, {}).contains(alert)) << alert;
+    snapshot.daemon.alerts.resize(1);
     const auto expected =
         "director1 is master; lvsd 0.1.0, up 1m40s\n"
         "lvsd on lb-b was stopped 1m ago\n"

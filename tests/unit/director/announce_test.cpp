@@ -22,10 +22,10 @@ struct Announce : testing::Test {
     static announce::Offer offer(const std::string& service, announce::Preference preference, bool has_results = true) {
         return {service, {kAddress}, has_results, preference};
     }
-    announce::Preference look(Duration after, const std::vector<announce::Offer>& offers,
-                              announce::Preference limit = full) {
+    announce::Preference update(Duration after, const std::vector<announce::Offer>& offers,
+                                announce::Preference limit = full) {
         now_ += after;
-        (void)announcements_.look(now_, 10s, offers, limit);
+        (void)announcements_.update(now_, 10s, offers, limit);
         const auto found = announcements_.levels().find(kAddress);
         return found == announcements_.levels().end() ? withdrawn : found->second;
     }
@@ -34,68 +34,69 @@ struct Announce : testing::Test {
 };
 
 TEST_F(Announce, BeginsWithTheFirstResults) {
-    EXPECT_EQ(look(0s, {offer("a", full, false)}), withdrawn);
-    EXPECT_EQ(look(1s, {offer("a", full), offer("b", full, false)}), withdrawn);
-    EXPECT_EQ(look(1s, {offer("a", full), offer("b", full)}), full);
+    EXPECT_EQ(update(0s, {offer("a", full, false)}), withdrawn);
+    EXPECT_EQ(update(1s, {offer("a", full), offer("b", full, false)}), withdrawn);
+    EXPECT_EQ(update(1s, {offer("a", full), offer("b", full)}), full);
 }
 
 TEST_F(Announce, GetsWorseAtOnceAndBetterAfterTheHoldDown) {
-    EXPECT_EQ(look(0s, {offer("a", full)}), full);
-    EXPECT_EQ(look(1s, {offer("a", withdrawn)}), withdrawn);
-    EXPECT_EQ(look(1s, {offer("a", full)}), withdrawn);
+    EXPECT_EQ(update(0s, {offer("a", full)}), full);
+    EXPECT_EQ(update(1s, {offer("a", withdrawn)}), withdrawn);
+    EXPECT_EQ(update(1s, {offer("a", full)}), withdrawn);
     EXPECT_EQ(announcements_.deadline(), now_ + 10s);
-    EXPECT_EQ(look(5s, {offer("a", others_first)}), withdrawn);
-    EXPECT_EQ(look(1s, {offer("a", full)}), withdrawn);
-    EXPECT_EQ(look(4s, {offer("a", full)}), others_first) << "it deserved at least this for ten seconds";
-    EXPECT_EQ(look(6s - 1ns, {offer("a", full)}), others_first);
-    EXPECT_EQ(look(1ns, {offer("a", full)}), full);
+    EXPECT_EQ(update(5s, {offer("a", low_preference)}), withdrawn);
+    EXPECT_EQ(update(1s, {offer("a", full)}), withdrawn);
+    EXPECT_EQ(update(4s, {offer("a", full)}), low_preference) << "it deserved at least this for ten seconds";
+    EXPECT_EQ(update(6s - 1ns, {offer("a", full)}), low_preference);
+    EXPECT_EQ(update(1ns, {offer("a", full)}), full);
     EXPECT_EQ(announcements_.deadline(), std::nullopt);
 }
 
 TEST_F(Announce, OneFailedServiceDoesNotTakeTheOthersWithIt) {
-    EXPECT_EQ(look(0s, {offer("a", full), offer("b", withdrawn)}), others_first);
-    EXPECT_EQ(look(1s, {offer("a", withdrawn), offer("b", withdrawn)}), withdrawn);
+    EXPECT_EQ(update(0s, {offer("a", full), offer("b", withdrawn)}), low_preference);
+    EXPECT_EQ(update(1s, {offer("a", withdrawn), offer("b", withdrawn)}), withdrawn);
 }
 
 TEST_F(Announce, NoLevelIsAboveTheLimit) {
-    EXPECT_EQ(look(0s, {offer("a", full)}, others_first), others_first);
-    EXPECT_EQ(look(1s, {offer("a", withdrawn)}, others_first), withdrawn);
+    EXPECT_EQ(update(0s, {offer("a", full)}, low_preference), low_preference);
+    EXPECT_EQ(update(1s, {offer("a", withdrawn)}, low_preference), withdrawn);
 }
 
 TEST_F(Announce, NoHoldDownFollowsACap) {
-    EXPECT_EQ(look(0s, {offer("a", full)}), full);
-    (void)announcements_.look(now_, 10s, {offer("a", full)}, full, withdrawn);
+    EXPECT_EQ(update(0s, {offer("a", full)}), full);
+    (void)announcements_.update(now_, 10s, {offer("a", full)}, full, withdrawn);
     EXPECT_EQ(announce::summary_of(announcements_.levels()), "nothing");
-    EXPECT_EQ(look(1s, {offer("a", full)}), full);
+    EXPECT_EQ(update(1s, {offer("a", full)}), full);
 }
 
 TEST(AnnouncedAddresses, AreCountedIfTheyAreMany) {
-    std::map<IpAddress, announce::Preference> levels{{kAddress, full}, {IpAddress::from_v4(1), others_first}};
+    std::map<IpAddress, announce::Preference> levels{{kAddress, full}, {IpAddress::from_v4(1), low_preference}};
     EXPECT_EQ(announce::summary_of(levels), "0.0.0.1 (low preference), 192.0.2.10");
     for (std::uint32_t i = 2; i < 100; ++i)
         levels.emplace(IpAddress::from_v4(i), i % 2 == 0 ? full : withdrawn);
     EXPECT_EQ(announce::summary_of(levels), "51 addresses (1 low preference)");
 }
 
-TEST(Departure, EndsWhenTheTrafficHasLeftOrTheTimeIsUp) {
+TEST(GracefulWithdrawal, EndsWhenTheTrafficHasLeftOrTheTimeIsUp) {
     for (const Duration traffic : {0s, 4s, 60s}) {
-        announce::Departure departure;
+        announce::GracefulWithdrawal withdrawal;
         Time now{};
-        departure.leave(now, 30s);
-        departure.leave(now, 10s);
-        departure.leave(now, 20s);
-        while (const auto due = departure.deadline()) {
-            EXPECT_EQ(departure.cap(), others_first);
+        withdrawal.leave(now, 30s);
+        withdrawal.leave(now, 10s);
+        withdrawal.leave(now, 20s);
+        while (const auto due = withdrawal.deadline()) {
+            EXPECT_EQ(withdrawal.cap(), low_preference);
             now = *due;
-            departure.on_traffic(now, static_cast<std::uint64_t>(std::min(now - Time{}, traffic).count()));
+            withdrawal.on_traffic(now, static_cast<std::uint64_t>(std::min(now - Time{}, traffic).count()));
         }
-        EXPECT_EQ(now - Time{},
-                  std::min<Duration>(std::max(traffic, announce::Departure::kLook) + announce::Departure::kQuiet, 10s));
-        EXPECT_EQ(departure.reason(),
+        EXPECT_EQ(now - Time{}, std::min<Duration>(std::max(traffic, announce::GracefulWithdrawal::kPollInterval) +
+                                                       announce::GracefulWithdrawal::kQuiet,
+                                                   10s));
+        EXPECT_EQ(withdrawal.reason(),
                   traffic < 10s ? "the traffic has left" : "waited 10s in vain for the traffic to leave");
-        EXPECT_EQ(departure.cap(), withdrawn);
-        departure.join();
-        EXPECT_EQ(departure.cap(), full);
+        EXPECT_EQ(withdrawal.cap(), withdrawn);
+        withdrawal.join();
+        EXPECT_EQ(withdrawal.cap(), full);
     }
 }
 
@@ -129,7 +130,7 @@ TEST_F(Offers, NoneWithoutTheKey) {
 
 TEST_F(Offers, FollowTheRule) {
     using enum model::Announce;
-    for (const auto& [rule, with_one] : {std::pair{quorum, others_first}, {any, full}, {all, others_first}}) {
+    for (const auto& [rule, with_one] : {std::pair{quorum, low_preference}, {any, full}, {all, low_preference}}) {
         SCOPED_TRACE(model::to_string(rule));
         engine_ = {};
         configure(rule);

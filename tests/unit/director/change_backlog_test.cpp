@@ -36,7 +36,7 @@ TEST(ChangeBacklog, AtTheEndNothingIsLeft) {
     std::size_t told = 0;
     ChangeBacklog backlog(loop, [&](const events::Event&, Time) { ++told; });
     backlog.add(Time(1s), many(1000));
-    backlog.tell_all();
+    backlog.emit_all();
     EXPECT_EQ(told, 1000U);
     loop.run();
     EXPECT_EQ(told, 1000U);

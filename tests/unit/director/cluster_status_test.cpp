@@ -31,10 +31,10 @@ struct ClusterStatus : testing::Test {
         own.version = "1";
         own.config = 7;
         own.servers_up = own.servers_total = 4;
-        member.said = own;
-        member.said.id = 2;
-        member.said.name = "lb-b";
-        member.said.routers = 1;
+        member.last_report = own;
+        member.last_report.id = 2;
+        member.last_report.name = "lb-b";
+        member.last_report.routers = 1;
         member.heard = kNow;
         member.ways = {{*IpAddress::parse("10.0.0.3"), "eth1", kNow, kNow},
                        {*IpAddress::parse("192.0.2.3"), "eth0", kNow, {}}};
@@ -52,16 +52,16 @@ struct ClusterStatus : testing::Test {
 TEST_F(ClusterStatus, AHealthyPairNeedsOneLine) {
     EXPECT_EQ(peer().summary, "lb-b standby, ready, same configuration");
     EXPECT_THAT(warnings(), IsEmpty());
-    member.said.masters = 1;
+    member.last_report.masters = 1;
     EXPECT_EQ(peer().summary, "lb-b master, ready, same configuration");
-    member.said.routers = 2;
+    member.last_report.routers = 2;
     EXPECT_EQ(peer().summary, "lb-b master of 1 of 2 virtual routers, ready, same configuration");
 }
 
 TEST_F(ClusterStatus, WhatIsDifferentIsSaid) {
-    member.said.obstacle = "web waits for its link";
-    member.said.servers_up = 1;
-    member.said.version = "2";
+    member.last_report.obstacle = "web waits for its link";
+    member.last_report.servers_up = 1;
+    member.last_report.version = "2";
     EXPECT_EQ(
         peer().summary,
         "lb-b standby, NOT READY: web waits for its link, same configuration, sees 1 of 4 servers up (here 4), lvsd 2");
@@ -71,7 +71,7 @@ TEST_F(ClusterStatus, WhatIsDifferentIsSaid) {
 }
 
 TEST_F(ClusterStatus, AnotherConfigurationIsNamed) {
-    member.said.config = 8;
+    member.last_report.config = 8;
     member.config_since = kNow - 8min;
     EXPECT_THAT(warnings(), ElementsAre("lb-b has another configuration (12 minutes newer)"));
     member.difference = {{"service www", "weight"}, peers::Difference::Where::both};
@@ -100,7 +100,7 @@ TEST_F(ClusterStatus, TwoMastersAreExplainedByTheNetworks) {
 
 TEST_F(ClusterStatus, DirectorsWithOneNameAreToldApart) {
     auto other = member;
-    member.said.name = "lb-a";
+    member.last_report.name = "lb-a";
     const auto both = peers_of({member, other, other}, view());
     EXPECT_EQ(both[0].name, "lb-a (10.0.0.3)");
     EXPECT_EQ(both[1].name, "lb-b");
@@ -152,15 +152,16 @@ TEST(ClusterWishes, EndWithTheirDirector) {
     const Time heard{std::chrono::hours(1)};
     const Duration lease = std::chrono::seconds(10);
     std::vector<peers::Member> members(2);
-    members[0].said.unicast = IpAddress::parse("192.0.2.3");
+    members[0].last_report.unicast = IpAddress::parse("192.0.2.3");
     for (auto& member : members) {
-        member.said.sharing.is_on = true;
+        member.last_report.conn_sync.is_on = true;
         member.state = peers::PeerState::gone;
         member.heard = heard;
     }
-    const auto restarting = others_of(members, heard + lease, lease);
+    const auto restarting = remote_directors_of(members, heard + lease, lease);
     EXPECT_TRUE(restarting.has_multicast && restarting.unicast.size() == 1 && restarting.present.empty());
-    EXPECT_EQ(others_of(members, heard + lease + std::chrono::seconds(2), lease), others_of({}, heard, lease));
+    EXPECT_EQ(remote_directors_of(members, heard + lease + std::chrono::seconds(2), lease),
+              remote_directors_of({}, heard, lease));
 }
 
 TEST(ClientNetwork, IsWhereTheAddressOfAServiceLives) {

@@ -14,32 +14,32 @@ namespace {
 
 constexpr std::array kAll{Phase::reading, Phase::preparing, Phase::serving, Phase::stopping, Phase::finishing};
 
-Life life_in(Phase phase) {
-    Life life;
+Lifecycle lifecycle_in(Phase phase) {
+    Lifecycle lifecycle;
     for (const auto next : {Phase::preparing, Phase::serving, Phase::stopping, Phase::finishing})
-        if (life.phase() != phase) {
-            EXPECT_TRUE(life.enter(next));
+        if (lifecycle.phase() != phase) {
+            EXPECT_TRUE(lifecycle.enter(next));
         }
-    EXPECT_EQ(life.phase(), phase);
-    return life;
+    EXPECT_EQ(lifecycle.phase(), phase);
+    return lifecycle;
 }
 
-TEST(Life, HasTheseTransitionsAndNoOthers) {
+TEST(Lifecycle, HasTheseTransitionsAndNoOthers) {
     const std::set<std::pair<Phase, Phase>> allowed{
         {Phase::reading, Phase::preparing},  {Phase::preparing, Phase::serving}, {Phase::reading, Phase::stopping},
         {Phase::preparing, Phase::stopping}, {Phase::serving, Phase::stopping},  {Phase::stopping, Phase::finishing},
     };
     for (const auto from : kAll)
         for (const auto to : kAll) {
-            auto life = life_in(from);
+            auto lifecycle = lifecycle_in(from);
             const bool is_allowed = allowed.contains({from, to});
-            EXPECT_EQ(life.enter(to), is_allowed) << static_cast<int>(from) << " to " << static_cast<int>(to);
-            EXPECT_EQ(life.phase(), is_allowed ? to : from);
+            EXPECT_EQ(lifecycle.enter(to), is_allowed) << static_cast<int>(from) << " to " << static_cast<int>(to);
+            EXPECT_EQ(lifecycle.phase(), is_allowed ? to : from);
         }
 }
 
-TEST(Life, CallersAreAnsweredBetweenStartAndStop) {
-    const auto running = [](Phase phase) { return life_in(phase).is_running(); };
+TEST(Lifecycle, CallersAreAnsweredBetweenStartAndStop) {
+    const auto running = [](Phase phase) { return lifecycle_in(phase).is_running(); };
     EXPECT_FALSE(running(Phase::reading));
     EXPECT_TRUE(running(Phase::preparing));
     EXPECT_TRUE(running(Phase::serving));
@@ -47,13 +47,13 @@ TEST(Life, CallersAreAnsweredBetweenStartAndStop) {
     EXPECT_FALSE(running(Phase::finishing));
 }
 
-TEST(Life, RemembersWhetherTheRoutersWereStarted) {
-    Life early;
+TEST(Lifecycle, RemembersWhetherTheRoutersWereStarted) {
+    Lifecycle early;
     ASSERT_TRUE(early.enter(Phase::preparing));
     ASSERT_TRUE(early.enter(Phase::stopping));
     EXPECT_FALSE(early.has_served());
-    EXPECT_TRUE(life_in(Phase::stopping).has_served());
-    EXPECT_TRUE(life_in(Phase::stopping).is_ending());
+    EXPECT_TRUE(lifecycle_in(Phase::stopping).has_served());
+    EXPECT_TRUE(lifecycle_in(Phase::stopping).is_ending());
 }
 
 }  // namespace

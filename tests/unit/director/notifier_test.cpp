@@ -148,8 +148,9 @@ protected:
         std::filesystem::temp_directory_path() / ("lvsd-unit-notify-" + std::to_string(::getpid()));
     asio::io_context io_{1};
     metrics::Stats::Notify stats_;
-    std::vector<Event> told_;
-    Notifier notifier_{io_, LVSD_RUNNER, stats_, [this](Event what) { told_.push_back(std::move(what)); }, kMaxWaiting};
+    std::vector<Event> reported_;
+    Notifier notifier_{io_, LVSD_RUNNER, stats_, [this](Event what) { reported_.push_back(std::move(what)); },
+                       kMaxWaiting};
 };
 
 TEST_F(NotifierTest, ProgramsOfOneObjectRunInOrder) {
@@ -164,17 +165,17 @@ TEST_F(NotifierTest, ProgramsOfOneObjectRunInOrder) {
         EXPECT_EQ(got, expected);
     }
     EXPECT_EQ(runs("ok"), 20U);
-    EXPECT_THAT(told_, IsEmpty());
+    EXPECT_THAT(reported_, IsEmpty());
 }
 
 TEST_F(NotifierTest, AFailureIsToldWithItsWords) {
     configure("echo no such thing >&2; exit 3");
     happen(9, "web");
     ASSERT_TRUE(idle());
-    ASSERT_EQ(told_.size(), 1U);
-    EXPECT_EQ(told_[0].id, &ev::notify_failed);
-    EXPECT_THAT(told_[0].reason, HasSubstr("no such thing"));
-    EXPECT_THAT(told_[0].details, Contains(std::pair<std::string, std::string>("for_sequence", "9")));
+    ASSERT_EQ(reported_.size(), 1U);
+    EXPECT_EQ(reported_[0].id, &ev::notify_failed);
+    EXPECT_THAT(reported_[0].reason, HasSubstr("no such thing"));
+    EXPECT_THAT(reported_[0].details, Contains(std::pair<std::string, std::string>("for_sequence", "9")));
     EXPECT_EQ(runs("failed"), 1U);
 }
 
@@ -183,7 +184,7 @@ TEST_F(NotifierTest, ATimeoutIsToldAsSuch) {
     happen(1, "web");
     ASSERT_TRUE(idle());
     EXPECT_EQ(runs("timeout"), 1U);
-    ASSERT_EQ(told_.size(), 1U);
+    ASSERT_EQ(reported_.size(), 1U);
 }
 
 TEST_F(NotifierTest, RunsTooManyAreLeftOutAndToldTwice) {
@@ -197,13 +198,13 @@ TEST_F(NotifierTest, RunsTooManyAreLeftOutAndToldTwice) {
         io_.run_for(5ms);
     }
     EXPECT_GT(stats_.dropped, 0U);
-    ASSERT_EQ(told_.size(), 1U) << "the first one is told at once";
-    EXPECT_EQ(told_[0].id, &ev::notify_lost);
+    ASSERT_EQ(reported_.size(), 1U) << "the first one is told at once";
+    EXPECT_EQ(reported_[0].id, &ev::notify_lost);
     configure("true");  // a waiting program runs with its old command
     std::ofstream(gate).close();
     ASSERT_TRUE(idle());
-    ASSERT_EQ(told_.size(), 2U) << "how many there were is told when the queue is empty";
-    EXPECT_THAT(told_[1].details,
+    ASSERT_EQ(reported_.size(), 2U) << "how many there were is told when the queue is empty";
+    EXPECT_THAT(reported_[1].details,
                 Contains(std::pair<std::string, std::string>("runs", std::to_string(stats_.dropped))));
     EXPECT_EQ(runs("ok") + stats_.dropped, kMany);
 }

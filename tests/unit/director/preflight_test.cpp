@@ -20,10 +20,10 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-std::vector<std::string> texts(const std::vector<config::Diagnostic>& doubts) {
+std::vector<std::string> texts(const std::vector<config::Diagnostic>& warnings) {
     std::vector<std::string> out;
-    for (const auto& doubt : doubts)
-        out.push_back(doubt.message);
+    for (const auto& warning : warnings)
+        out.push_back(warning.message);
     return out;
 }
 
@@ -56,39 +56,39 @@ protected:
         std::ofstream(folder_ / name) << text;
         std::filesystem::permissions(folder_ / name, static_cast<std::filesystem::perms>(mode));
     }
-    std::vector<std::string> doubts(const std::string& script, const std::string& user = "nobody") {
+    std::vector<std::string> warnings_for(const std::string& script, const std::string& user = "nobody") {
         model::Config config;
         config.global.checker_user = user;
         auto& tracker = config.trackers.emplace_back();
         tracker.name = "ready";
         tracker.kind = model::TrackerKind::script;
         tracker.script = {script};
-        return texts(preflight::doubt_programs(config, "f"));
+        return texts(preflight::program_warnings(config, "f"));
     }
 
     std::filesystem::path folder_ = "/tmp/lvsd-doubts." + std::to_string(::getpid());
 };
 
 TEST_F(Programs, ThatCanRunCauseNoWarning) {
-    EXPECT_THAT(doubts(folder_ / "good"), IsEmpty());
-    EXPECT_THAT(doubts("/bin/true"), IsEmpty());
+    EXPECT_THAT(warnings_for(folder_ / "good"), IsEmpty());
+    EXPECT_THAT(warnings_for("/bin/true"), IsEmpty());
 }
 
 TEST_F(Programs, ThatCannotRunAreNamedWithTheReason) {
     if (::geteuid() != 0) GTEST_SKIP() << "this needs root";
-    EXPECT_THAT(doubts(folder_ / "missing"), ElementsAre(HasSubstr("missing does not exist")));
-    EXPECT_THAT(doubts(folder_ / "data"), ElementsAre(HasSubstr("user nobody may not run")));
-    EXPECT_THAT(doubts(folder_ / "closed/good"), ElementsAre(HasSubstr("because of the permissions of")));
-    EXPECT_THAT(doubts(folder_ / "closed/good", "root"), IsEmpty());
-    EXPECT_THAT(doubts(folder_ / "good", "no-such-user"), IsEmpty()) << "it runs as nobody";
+    EXPECT_THAT(warnings_for(folder_ / "missing"), ElementsAre(HasSubstr("missing does not exist")));
+    EXPECT_THAT(warnings_for(folder_ / "data"), ElementsAre(HasSubstr("user nobody may not run")));
+    EXPECT_THAT(warnings_for(folder_ / "closed/good"), ElementsAre(HasSubstr("because of the permissions of")));
+    EXPECT_THAT(warnings_for(folder_ / "closed/good", "root"), IsEmpty());
+    EXPECT_THAT(warnings_for(folder_ / "good", "no-such-user"), IsEmpty()) << "it runs as nobody";
 }
 
 TEST_F(Programs, ThatSignalOthersAlwaysFail) {
-    EXPECT_THAT(doubts(folder_ / "looks"), ElementsAre(HasSubstr("use `process = \"haproxy\"` instead")));
-    EXPECT_THAT(doubts(folder_ / "looks", "root"), IsEmpty());
+    EXPECT_THAT(warnings_for(folder_ / "looks"), ElementsAre(HasSubstr("use `process = \"haproxy\"` instead")));
+    EXPECT_THAT(warnings_for(folder_ / "looks", "root"), IsEmpty());
 }
 
-// ---- surroundings -------------------------------------------------------------------------------------------
+// ---- the host ------------------------------------------------------------------------------------------------
 
 constexpr const char* kDrops = R"(table inet filter {
 	chain input {
@@ -112,32 +112,31 @@ model::Config with(model::Forward forward, const char* address = "192.0.2.10:80"
     return engine::config_of({web});
 }
 
-TEST(Surroundings, AFirewallThatDropsWhatItDoesNotKnow) {
+TEST(HostFacts, AFirewallThatDropsWhatItDoesNotKnow) {
     const auto nat = with(model::Forward::nat);
-    EXPECT_THAT(texts(preflight::doubt_surroundings(nat, {kDrops, false}, "f")),
-                ElementsAre(HasSubstr("ct state invalid")));
-    EXPECT_THAT(preflight::doubt_surroundings(nat, {kDrops, true}, "f"), IsEmpty());
-    EXPECT_THAT(preflight::doubt_surroundings(with(model::Forward::dr), {kDrops, false}, "f"), IsEmpty());
+    EXPECT_THAT(texts(preflight::host_warnings(nat, {kDrops, false}, "f")), ElementsAre(HasSubstr("ct state invalid")));
+    EXPECT_THAT(preflight::host_warnings(nat, {kDrops, true}, "f"), IsEmpty());
+    EXPECT_THAT(preflight::host_warnings(with(model::Forward::dr), {kDrops, false}, "f"), IsEmpty());
     std::string input(kDrops);
     input.replace(input.find("hook forward"), 12, "hook prerout");
-    EXPECT_THAT(preflight::doubt_surroundings(nat, {input, false}, "f"), IsEmpty());
+    EXPECT_THAT(preflight::host_warnings(nat, {input, false}, "f"), IsEmpty());
     const std::string map =
         "\tchain forward {\n\t\ttype filter hook forward priority 0; policy accept;\n"
         "\t\tct state vmap { established : accept, invalid : drop }\n";
-    EXPECT_EQ(preflight::doubt_surroundings(nat, {map, false}, "f").size(), 1U);
+    EXPECT_EQ(preflight::host_warnings(nat, {map, false}, "f").size(), 1U);
 }
 
-TEST(Surroundings, AFlowtable) {
+TEST(HostFacts, AFlowtable) {
     const auto nat = with(model::Forward::nat);
-    EXPECT_THAT(texts(preflight::doubt_surroundings(nat, {kFlows, true}, "f")), ElementsAre(HasSubstr("flowtable")));
-    EXPECT_THAT(preflight::doubt_surroundings(nat, {kFlows, false}, "f"), IsEmpty());
+    EXPECT_THAT(texts(preflight::host_warnings(nat, {kFlows, true}, "f")), ElementsAre(HasSubstr("flowtable")));
+    EXPECT_THAT(preflight::host_warnings(nat, {kFlows, false}, "f"), IsEmpty());
 }
 
-TEST(Surroundings, PersistentFtp) {
+TEST(HostFacts, PersistentFtp) {
     auto ftp = with(model::Forward::dr, "192.0.2.10:21");
-    EXPECT_THAT(preflight::doubt_surroundings(ftp, preflight::Surroundings{}, "f"), IsEmpty());
+    EXPECT_THAT(preflight::host_warnings(ftp, preflight::HostFacts{}, "f"), IsEmpty());
     ftp.services.front().persistence = std::chrono::minutes(5);
-    EXPECT_THAT(texts(preflight::doubt_surroundings(ftp, preflight::Surroundings{}, "f")),
+    EXPECT_THAT(texts(preflight::host_warnings(ftp, preflight::HostFacts{}, "f")),
                 ElementsAre(HasSubstr("port from 1024 on")));
 }
 
@@ -153,24 +152,24 @@ protected:
         router.addresses = {*parse_prefix("192.0.2.10/24")};
         around_.interfaces = {{"lo", false}, {"eth0", false}, {"eth1", false}};
     }
-    std::vector<config::Diagnostic> doubts() { return preflight::doubt_surroundings(config_, around_, "f"); }
+    std::vector<config::Diagnostic> warnings_for() { return preflight::host_warnings(config_, around_, "f"); }
 
     model::Config config_;
-    preflight::Surroundings around_;
+    preflight::HostFacts around_;
 };
 
 TEST_F(Machine, ThatFitsCausesNoWarning) {
-    EXPECT_THAT(texts(doubts()), IsEmpty());
+    EXPECT_THAT(texts(warnings_for()), IsEmpty());
 }
 
 TEST_F(Machine, WithoutTheInterface) {
     config_.routers.front().interface = "eht0";
     config_.routers.front().addresses.push_back(*parse_prefix("192.0.2.11/24"));
-    EXPECT_THAT(texts(doubts()),
+    EXPECT_THAT(texts(warnings_for()),
                 ElementsAre("[virtual_router.web]: this machine has no interface eht0 now, did you mean "
                             "\"eth0\"?"));
     config_.routers.front().interface = "wan";
-    EXPECT_THAT(texts(doubts()), ElementsAre(HasSubstr("cannot be master")));
+    EXPECT_THAT(texts(warnings_for()), ElementsAre(HasSubstr("cannot be master")));
 }
 
 TEST_F(Machine, AServiceOnAnAddressThatNobodyHas) {
@@ -180,33 +179,33 @@ TEST_F(Machine, AServiceOnAnAddressThatNobodyHas) {
         other.match = *parse_endpoint(name[0] == 'b' ? "192.0.2.11:80" : "192.0.2.11:81");
         config_.services.push_back(other);
     }
-    EXPECT_THAT(texts(doubts()),
+    EXPECT_THAT(texts(warnings_for()),
                 ElementsAre(HasSubstr("no interface has 192.0.2.11, so no client reaches this service and "
                                       "1 other;")));
     around_.local.insert(*IpAddress::parse("192.0.2.11"));
-    EXPECT_THAT(texts(doubts()), IsEmpty());
+    EXPECT_THAT(texts(warnings_for()), IsEmpty());
 }
 
 TEST_F(Machine, ThatDoesNotForward) {
     around_.forwards6 = false;
-    EXPECT_THAT(texts(doubts()), IsEmpty());
+    EXPECT_THAT(texts(warnings_for()), IsEmpty());
     around_.forwards4 = false;
-    const auto all = doubts();
+    const auto all = warnings_for();
     ASSERT_EQ(all.size(), 1U);
     EXPECT_THAT(all.front().message, HasSubstr("net.ipv4.ip_forward is 0, but this service uses NAT"));
     EXPECT_EQ(all.front().command, "sysctl -w net.ipv4.ip_forward=1");
     config_.services.front().servers.front().forward = model::Forward::dr;
-    EXPECT_THAT(texts(doubts()), IsEmpty());
+    EXPECT_THAT(texts(warnings_for()), IsEmpty());
 }
 
 TEST_F(Machine, WithAStrictFilterAwayFromTheDefaultRoute) {
     around_.interfaces["eth0"] = true;
     around_.default_routes = {"eth1"};
-    EXPECT_THAT(texts(doubts()), IsEmpty()) << "nothing was dropped";
+    EXPECT_THAT(texts(warnings_for()), IsEmpty()) << "nothing was dropped";
     around_.filtered = 12;
-    EXPECT_THAT(texts(doubts()), ElementsAre(HasSubstr("12 packets were dropped")));
+    EXPECT_THAT(texts(warnings_for()), ElementsAre(HasSubstr("12 packets were dropped")));
     around_.default_routes.insert("eth0");
-    EXPECT_THAT(texts(doubts()), IsEmpty());
+    EXPECT_THAT(texts(warnings_for()), IsEmpty());
 }
 
 TEST_F(Machine, WithLateBindingBehindARuleAgainstInvalidPackets) {
@@ -214,9 +213,9 @@ TEST_F(Machine, WithLateBindingBehindARuleAgainstInvalidPackets) {
         "table inet filter {\n\tchain input {\n\t\ttype filter hook input priority filter; policy accept;\n"
         "\t\tct state invalid drop\n\t}\n}\n";
     config_.services.front().routes.emplace_back();
-    EXPECT_THAT(texts(doubts()), IsEmpty());
+    EXPECT_THAT(texts(warnings_for()), IsEmpty());
     config_.services.front().late_binding = model::LateBindingMode::on;
-    EXPECT_THAT(texts(doubts()), ElementsAre(HasSubstr("With late binding")));
+    EXPECT_THAT(texts(warnings_for()), ElementsAre(HasSubstr("With late binding")));
 }
 
 TEST_F(Machine, ThatIsOneOfSeveralAndHasAServerOfTheOtherFamily) {
@@ -224,14 +223,14 @@ TEST_F(Machine, ThatIsOneOfSeveralAndHasAServerOfTheOtherFamily) {
     config_.announcing.table = 112;
     config_.sync.interface = "eth0";
     config_.services.front().servers.front().address = *parse_endpoint("[2001:db8::1]:80");
-    EXPECT_THAT(texts(doubts()), testing::Contains(HasSubstr("another IP family")));
+    EXPECT_THAT(texts(warnings_for()), testing::Contains(HasSubstr("another IP family")));
 }
 
 TEST_F(Machine, WithAFirewallThatKeepsEverythingOut) {
     around_.ruleset =
         "table inet filter {\n\tchain input {\n\t\ttype filter hook input priority filter; policy drop;\n"
         "\t\tct state established,related accept\n\t\tiif \"lo\" accept\n\t}\n}\n";
-    const auto all = doubts();
+    const auto all = warnings_for();
     EXPECT_THAT(texts(all), ElementsAre(HasSubstr("drops adverts of other directors on eth0 (IP protocol 112"),
                                         HasSubstr("drops messages of other directors on eth0 (UDP port 8849"),
                                         HasSubstr("that other directors send on eth0 (UDP port 8848"),
@@ -239,9 +238,9 @@ TEST_F(Machine, WithAFirewallThatKeepsEverythingOut) {
     EXPECT_EQ(all.front().command, "nft insert rule inet filter input meta l4proto 112 accept");
     EXPECT_EQ(all.back().command, "nft insert rule inet filter input tcp dport 80 accept");
     config_.services.front().routes.emplace_back();
-    EXPECT_THAT(texts(doubts()), testing::Not(testing::Contains(HasSubstr("UDP port 8848"))));
+    EXPECT_THAT(texts(warnings_for()), testing::Not(testing::Contains(HasSubstr("UDP port 8848"))));
     config_.services.front().late_binding = model::LateBindingMode::on;
-    EXPECT_THAT(texts(doubts()), testing::Contains(HasSubstr("UDP port 8848"))) << "bound connections are told";
+    EXPECT_THAT(texts(warnings_for()), testing::Contains(HasSubstr("UDP port 8848"))) << "bound connections are told";
 }
 
 // ---- rules of nftables --------------------------------------------------------------------------------------

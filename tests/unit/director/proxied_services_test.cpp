@@ -23,19 +23,20 @@ model::HttpRoute route(const std::string& host, std::vector<Endpoint> servers) {
 
 struct Proxied : testing::Test {
     Proxied() {
-        auto site = engine::service("site", engine::kVip, {server("10.0.0.1:80", 3), server("10.0.0.2:80")});
-        site.routes = {route("a.org", {kOne}), route("", {kOne, kTwo}), route("b.org", {})};
-        site.routes[2].redirect = model::Redirect::https;
-        site.sorry_server = server("10.0.0.9:80", 1, {});
-        engine_.configure(now_,
-                          engine::config_of({site, engine::service("plain", "192.0.2.10:81", {server("10.0.0.1:80")})}),
-                          changes_);
+        auto service_config = engine::service("site", engine::kVip, {server("10.0.0.1:80", 3), server("10.0.0.2:80")});
+        service_config.routes = {route("a.org", {kOne}), route("", {kOne, kTwo}), route("b.org", {})};
+        service_config.routes[2].redirect = model::Redirect::https;
+        service_config.sorry_server = server("10.0.0.9:80", 1, {});
+        engine_.configure(
+            now_,
+            engine::config_of({service_config, engine::service("plain", "192.0.2.10:81", {server("10.0.0.1:80")})}),
+            changes_);
     }
     void say(const Endpoint& address, bool is_up) {
         for (const auto& check : engine_.checks())
             if (check.target == address) engine_.on_verdict(now_, check.id, is_up, "", changes_);
     }
-    proxy::Service site() {
+    proxy::Service service_config() {
         auto all = proxied_services(engine_, CertificateFiles());
         EXPECT_EQ(all.size(), 1U);
         return all.front();
@@ -47,10 +48,10 @@ struct Proxied : testing::Test {
 };
 
 TEST_F(Proxied, HaveTheWeightsOfTheEngine) {
-    EXPECT_TRUE(site().is_starting);
+    EXPECT_TRUE(service_config().is_starting);
     say(kOne, true);
     say(kTwo, true);
-    const auto all = site();
+    const auto all = service_config();
     EXPECT_FALSE(all.is_starting);
     EXPECT_EQ(all.addresses, std::vector{*parse_endpoint(engine::kVip)});
     ASSERT_EQ(all.routes.size(), 3U);
@@ -64,8 +65,8 @@ TEST_F(Proxied, HaveTheWeightsOfTheEngine) {
 TEST_F(Proxied, GiveARouteWithoutServersTheSorryServer) {
     say(kOne, false);
     say(kTwo, true);
-    EXPECT_EQ(site().routes[0].servers, (Members{{kSorry, 1}}));
-    EXPECT_EQ(site().routes[1].servers, (Members{{kTwo, 1}}));
+    EXPECT_EQ(service_config().routes[0].servers, (Members{{kSorry, 1}}));
+    EXPECT_EQ(service_config().routes[1].servers, (Members{{kTwo, 1}}));
 }
 
 TEST_F(Proxied, AreNotInTheTableOfTheKernel) {
@@ -115,26 +116,26 @@ TEST_F(Proxied, late_binding_puts_the_service_into_the_kernel_and_no_reload_take
     say(kOne, true);
     say(kTwo, true);
     reload(model::LateBindingMode::on);
-    EXPECT_FALSE(engine_.desired().contains(key) || site().binds_late) << "the kernel cannot";
-    engine_.on_late_binding(now_, Family::ipv4, engine::LateMeans::when_asked, changes_);
-    EXPECT_TRUE(site().binds_late && engine_.binds_late());
+    EXPECT_FALSE(engine_.desired().contains(key) || service_config().binds_late) << "the kernel cannot";
+    engine_.on_late_binding(now_, Family::ipv4, engine::LateBindingSupport::when_asked, changes_);
+    EXPECT_TRUE(service_config().binds_late && engine_.binds_late());
     EXPECT_EQ(engine_.desired().at(key).settings.flags, ipvs::kLate);
     EXPECT_EQ(engine_.desired().at(key).settings.scheduler, "none");
 
     config.services[0].servers.pop_back();
     config.services[0].routes[1].servers = {kOne};
     reload(model::LateBindingMode::off);
-    EXPECT_FALSE(site().binds_late);
+    EXPECT_FALSE(service_config().binds_late);
     EXPECT_EQ(engine_.desired().at(key).settings.flags, ipvs::kLate | ipvs::kLateClosed);
     EXPECT_EQ(engine_.desired().at(key).dests.at({kTwo}).settings.weight, 0) << "it drains";
 
     engine::Engine next;
     next.kernel_seen(engine_.desired());
-    next.on_late_binding(now_, Family::ipv4, engine::LateMeans::keeps, changes_);
+    next.on_late_binding(now_, Family::ipv4, engine::LateBindingSupport::existing_only, changes_);
     next.configure(now_, config, changes_);
     EXPECT_TRUE(next.desired().contains(key)) << "after a restart";
 
-    engine_.on_late_binding(now_, Family::ipv4, engine::LateMeans::none, changes_);
+    engine_.on_late_binding(now_, Family::ipv4, engine::LateBindingSupport::none, changes_);
     EXPECT_FALSE(engine_.desired().contains(key) || engine_.binds_late());
 }
 
@@ -142,12 +143,12 @@ struct ProxiedLate : Proxied {
     ProxiedLate() {
         config_.services[0].routes = {route("", {kOne, kTwo})};
         config_.services[0].routes[0].sni = "a.org";
-        engine_.on_late_binding(now_, Family::ipv4, engine::LateMeans::all, changes_);
+        engine_.on_late_binding(now_, Family::ipv4, engine::LateBindingSupport::all, changes_);
         engine_.on_own_addresses(now_, {Prefix{kSorry.address, 24}}, changes_);
     }
     proxy::Service reloaded() {
         engine_.configure(now_, config_, changes_);
-        return site();
+        return service_config();
     }
     model::Config config_ = engine_.config();
 };
@@ -162,11 +163,11 @@ TEST_F(ProxiedLate, a_single_director_uses_it_by_default_only_with_a_network_for
     EXPECT_TRUE(reloaded().binds_late);
     const auto vip = parse_endpoint(engine::kVip)->address;
     engine_.on_own_addresses(now_, {Prefix{vip, 0}}, changes_);
-    EXPECT_FALSE(site().binds_late) << "the servers are in the network of the clients";
+    EXPECT_FALSE(service_config().binds_late) << "the servers are in the network of the clients";
     engine_.on_own_addresses(now_, {Prefix{vip, 24}}, changes_);
-    EXPECT_FALSE(site().binds_late) << "the servers are behind a router";
+    EXPECT_FALSE(service_config().binds_late) << "the servers are behind a router";
     engine_.on_own_addresses(now_, {Prefix{vip, 24}, Prefix{kSorry.address, 24}}, changes_);
-    EXPECT_TRUE(site().binds_late);
+    EXPECT_TRUE(service_config().binds_late);
 }
 
 TEST_F(ProxiedLate, a_cluster_uses_it_by_default_only_with_a_gateway_address) {
@@ -190,7 +191,7 @@ TEST_F(ProxiedLate, a_refused_client_takes_no_server_from_the_others) {
     say(kTwo, true);
     const ipvs::AddressKey key{model::Protocol::tcp, *parse_endpoint(engine::kVip)};
     EXPECT_FALSE(engine_.on_failure(now_, {key, {kOne}, ipvs::Failure::refused, 1}, changes_).empty());
-    EXPECT_EQ(site().routes[0].servers, (Members{{kOne, 3}, {kTwo, 1}}));
+    EXPECT_EQ(service_config().routes[0].servers, (Members{{kOne, 3}, {kTwo, 1}}));
 }
 
 }  // namespace

@@ -41,31 +41,31 @@ TEST(ServersNamed, FindsAnOverrideWhoseServerIsGone) {
     EXPECT_TRUE(servers_named(engine, "web/10.0.0.9").empty());
 }
 
-TEST(OverrideOrder, IsWhatTheActionSays) {
+TEST(OverrideRequest, IsWhatTheActionSays) {
     dbus::Command command;
     command.action = "drain";
     command.timeout = 30s;
     command.expires = 60s;
-    const auto drain = override_order(Time(100s), command);
+    const auto drain = override_request(Time(100s), command);
     ASSERT_TRUE(drain && drain->admin);
     EXPECT_EQ(drain->admin->mode, engine::Admin::draining);
     EXPECT_EQ(drain->admin->deadline, Time(130s));
     EXPECT_EQ(drain->admin->expires, Time(160s));
     command.action = "undrain";
-    const auto undrain = override_order(Time(100s), command);
+    const auto undrain = override_request(Time(100s), command);
     ASSERT_TRUE(undrain);
     EXPECT_FALSE(undrain->is_weight);
     EXPECT_FALSE(undrain->admin);
     command.action = "weight";
     command.weight = 65'536;
-    EXPECT_EQ(override_order(Time{}, command).error().error_name, "InvalidArgument");
+    EXPECT_EQ(override_request(Time{}, command).error().error_name, "InvalidArgument");
     command.weight = 5;
-    EXPECT_EQ(override_order(Time{}, command)->weight->weight, Weight::of(5));
+    EXPECT_EQ(override_request(Time{}, command)->weight->weight, Weight::of(5));
     command.action = "reset-weight";
-    EXPECT_TRUE(override_order(Time{}, command)->is_weight);
-    EXPECT_FALSE(override_order(Time{}, command)->weight);
+    EXPECT_TRUE(override_request(Time{}, command)->is_weight);
+    EXPECT_FALSE(override_request(Time{}, command)->weight);
     command.action = "explode";
-    EXPECT_EQ(override_order(Time{}, command).error().error_text, "there is no action explode");
+    EXPECT_EQ(override_request(Time{}, command).error().error_text, "there is no action explode");
 }
 
 }  // namespace

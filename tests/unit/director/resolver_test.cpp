@@ -16,7 +16,7 @@ model::RealServer server(const std::string& address, const std::string& host = "
     return out;
 }
 
-TEST(HostNames, BecomeAddresses) {
+TEST(Resolver, BecomeAddresses) {
     model::Config config;
     model::VirtualService service;
     service.servers = {server("10.0.0.1:80"), server("0.0.0.0:80", "web"), server("0.0.0.0:81", "web"),
@@ -33,7 +33,7 @@ TEST(HostNames, BecomeAddresses) {
     EXPECT_FALSE(out.services[0].sorry_server);
 }
 
-TEST(HostNames, AreFollowedIfOneServerWantsIt) {
+TEST(Resolver, AreFollowedIfOneServerWantsIt) {
     model::Config config;
     config.services.resize(2);
     config.services[0].servers = {server("0.0.0.0:80", "web", model::Resolve::follow), server("10.0.0.1:80")};
@@ -44,12 +44,12 @@ TEST(HostNames, AreFollowedIfOneServerWantsIt) {
     EXPECT_EQ(names.at({"web", Family::ipv6}), model::Resolve::start);
 }
 
-TEST(HostNames, AMappedAddressOfAFormerLvsdIsNotInherited) {
+TEST(Resolver, AMappedAddressOfAFormerLvsdIsNotInherited) {
     EXPECT_TRUE(warden::parse_addresses("# host web ::ffff:192.0.2.99\n").empty());
 }
 
 // The text is fixed, because another version of lvsd reads it.
-TEST(HostNames, AddressesReachTheNextLvsdAsComments) {
+TEST(Resolver, AddressesReachTheNextLvsdAsComments) {
     const model::HostAddresses known{{{"web", Family::ipv4}, *IpAddress::parse("10.0.0.2")},
                                      {{"web", Family::ipv6}, *IpAddress::parse("2001:db8::1")}};
     const std::string text = "# host web 10.0.0.2\n# host web 2001:db8::1\n";

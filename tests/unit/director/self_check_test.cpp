@@ -25,67 +25,67 @@ Time at(Duration span) {
     return Time{} + 1h + span;
 }
 
-const Ability::Means kNoIpvs{.ipvs_error = "ipvs: there is no IPVS"};
-const Ability::Means kNoForwarding{.ipvs_error = {}, .forwards4 = false};
+const SelfCheck::Inputs kNoIpvs{.ipvs_error = "ipvs: there is no IPVS"};
+const SelfCheck::Inputs kNoForwarding{.ipvs_error = {}, .forwards4 = false};
 
-TEST(Ability, TheFirstLookDecidesAtOnce) {
-    Ability ability;
-    ability.configure(config(model::Forward::dr));
-    EXPECT_TRUE(ability.look(at(0s), kNoIpvs));
-    EXPECT_THAT(ability.why(), HasSubstr("there is no IPVS"));
-    EXPECT_TRUE(ability.look(at(1s), {}));
-    EXPECT_EQ(ability.why(), "");
+TEST(SelfCheck, TheFirstLookDecidesAtOnce) {
+    SelfCheck self_check;
+    self_check.configure(config(model::Forward::dr));
+    EXPECT_TRUE(self_check.update(at(0s), kNoIpvs));
+    EXPECT_THAT(self_check.why(), HasSubstr("there is no IPVS"));
+    EXPECT_TRUE(self_check.update(at(1s), {}));
+    EXPECT_EQ(self_check.why(), "");
 }
 
-TEST(Ability, LaterAFaultHasToLast) {
-    Ability ability;
-    ability.configure(config(model::Forward::dr));
-    EXPECT_FALSE(ability.look(at(0s), {}));
-    EXPECT_FALSE(ability.look(at(1s), kNoIpvs));
-    EXPECT_FALSE(ability.look(at(2s), {}));
-    EXPECT_FALSE(ability.look(at(3s), kNoIpvs));
-    EXPECT_FALSE(ability.look(at(5s), kNoIpvs));
-    EXPECT_TRUE(ability.look(at(6s), kNoIpvs));
-    EXPECT_FALSE(ability.look(at(7s), kNoIpvs)) << "it is known";
+TEST(SelfCheck, LaterAFaultHasToLast) {
+    SelfCheck self_check;
+    self_check.configure(config(model::Forward::dr));
+    EXPECT_FALSE(self_check.update(at(0s), {}));
+    EXPECT_FALSE(self_check.update(at(1s), kNoIpvs));
+    EXPECT_FALSE(self_check.update(at(2s), {}));
+    EXPECT_FALSE(self_check.update(at(3s), kNoIpvs));
+    EXPECT_FALSE(self_check.update(at(5s), kNoIpvs));
+    EXPECT_TRUE(self_check.update(at(6s), kNoIpvs));
+    EXPECT_FALSE(self_check.update(at(7s), kNoIpvs)) << "it is known";
 }
 
-TEST(Ability, OnlyWhatTheConfigurationNeedsCounts) {
-    Ability ability;
-    ability.configure(config(model::Forward::dr));
-    EXPECT_FALSE(ability.look(at(0s), kNoForwarding)) << "direct routing needs no forwarding";
-    ability.configure(config(model::Forward::nat));
-    EXPECT_FALSE(ability.look(at(1s), kNoForwarding));
-    EXPECT_TRUE(ability.look(at(5s), kNoForwarding));
-    EXPECT_THAT(ability.why(), HasSubstr("ip_forward"));
-    ability.configure({});
-    EXPECT_TRUE(ability.look(at(6s), kNoForwarding)) << "without services nothing is needed";
+TEST(SelfCheck, OnlyWhatTheConfigurationNeedsCounts) {
+    SelfCheck self_check;
+    self_check.configure(config(model::Forward::dr));
+    EXPECT_FALSE(self_check.update(at(0s), kNoForwarding)) << "direct routing needs no forwarding";
+    self_check.configure(config(model::Forward::nat));
+    EXPECT_FALSE(self_check.update(at(1s), kNoForwarding));
+    EXPECT_TRUE(self_check.update(at(5s), kNoForwarding));
+    EXPECT_THAT(self_check.why(), HasSubstr("ip_forward"));
+    self_check.configure({});
+    EXPECT_TRUE(self_check.update(at(6s), kNoForwarding)) << "without services nothing is needed";
     auto off = config(model::Forward::nat);
     off.global.track_self_check = false;
-    ability.configure(off);
-    EXPECT_FALSE(ability.look(at(100s), kNoIpvs));
+    self_check.configure(off);
+    EXPECT_FALSE(self_check.update(at(100s), kNoIpvs));
 }
 
-TEST(Ability, ChecksThatCannotRunCountWhereThereAreChecks) {
-    const Ability::Means means{.ipvs_error = {}, .checks_run = false};
+TEST(SelfCheck, ChecksThatCannotRunCountWhereThereAreChecks) {
+    const SelfCheck::Inputs inputs{.ipvs_error = {}, .checks_run = false};
     auto checked = config(model::Forward::dr);
-    Ability without, with;
+    SelfCheck without, with;
     without.configure(checked);
-    EXPECT_FALSE(without.look(at(0s), means));
+    EXPECT_FALSE(without.update(at(0s), inputs));
     checked.services.front().servers.front().checks.emplace_back();
     with.configure(checked);
-    EXPECT_TRUE(with.look(at(0s), means));
+    EXPECT_TRUE(with.update(at(0s), inputs));
     EXPECT_THAT(with.why(), HasSubstr("the health checks cannot run"));
 }
 
-TEST(Ability, AFaultOfTheProxyCountsAtOnce) {
+TEST(SelfCheck, AFaultOfTheProxyCountsAtOnce) {
     auto proxied = config(model::Forward::nat);
     proxied.services.front().routes.emplace_back();
-    Ability ability;
-    ability.configure(proxied);
-    EXPECT_FALSE(ability.look(at(0s), kNoIpvs)) << "the proxy needs no IPVS";
-    EXPECT_TRUE(ability.look(at(1s), {.ipvs_error = {}, .proxy_error = "no port"}));
-    EXPECT_EQ(ability.why(), "no port");
-    EXPECT_TRUE(ability.look(at(1s), {}));
+    SelfCheck self_check;
+    self_check.configure(proxied);
+    EXPECT_FALSE(self_check.update(at(0s), kNoIpvs)) << "the proxy needs no IPVS";
+    EXPECT_TRUE(self_check.update(at(1s), {.ipvs_error = {}, .proxy_error = "no port"}));
+    EXPECT_EQ(self_check.why(), "no port");
+    EXPECT_TRUE(self_check.update(at(1s), {}));
 }
 
 TEST(Balancing, PositiveWeightsDoNotMakeUpForIt) {

@@ -10,30 +10,30 @@ using namespace std::chrono_literals;
 
 constexpr bool kWaits = true;
 
-TEST(ShowTimes, ABurstOfChangesIsShownOnce) {
-    ShowTimes times;
-    EXPECT_EQ(times.on_change(!kWaits), ShowTimes::kSoon);
+TEST(PublishTimes, ABurstOfChangesIsShownOnce) {
+    PublishTimes times;
+    EXPECT_EQ(times.on_change(!kWaits), PublishTimes::kSoon);
     EXPECT_EQ(times.on_change(!kWaits), std::nullopt);
     EXPECT_EQ(times.on_change(kWaits), std::nullopt);
     times.on_shown(Time(1s));
-    EXPECT_EQ(times.on_change(!kWaits), ShowTimes::kSoon);
+    EXPECT_EQ(times.on_change(!kWaits), PublishTimes::kSoon);
 }
 
-TEST(ShowTimes, AtTheStartTheKernelComesFirst) {
-    ShowTimes times;
-    EXPECT_EQ(times.on_change(kWaits), ShowTimes::kFirst);
+TEST(PublishTimes, AtTheStartTheKernelComesFirst) {
+    PublishTimes times;
+    EXPECT_EQ(times.on_change(kWaits), PublishTimes::kFirst);
     EXPECT_EQ(times.on_change(kWaits), std::nullopt);
-    EXPECT_EQ(times.on_change(!kWaits), ShowTimes::kSoon) << "its table is written: no reason to wait any longer";
+    EXPECT_EQ(times.on_change(!kWaits), PublishTimes::kSoon) << "its table is written: no reason to wait any longer";
     times.on_shown(Time(1s));
-    EXPECT_EQ(times.on_change(kWaits), ShowTimes::kSoon) << "something is shown already, so it is kept up to date";
+    EXPECT_EQ(times.on_change(kWaits), PublishTimes::kSoon) << "something is shown already, so it is kept up to date";
 }
 
-TEST(ShowTimes, WhoAsksSoonAgainGetsTheSame) {
-    ShowTimes times;
+TEST(PublishTimes, WhoAsksSoonAgainGetsTheSame) {
+    PublishTimes times;
     EXPECT_FALSE(times.is_fresh(Time(10s)));
     times.on_shown(Time(10s));
-    EXPECT_TRUE(times.is_fresh(Time(10s) + ShowTimes::kFreshFor - 1ns));
-    EXPECT_FALSE(times.is_fresh(Time(10s) + ShowTimes::kFreshFor));
+    EXPECT_TRUE(times.is_fresh(Time(10s) + PublishTimes::kFreshFor - 1ns));
+    EXPECT_FALSE(times.is_fresh(Time(10s) + PublishTimes::kFreshFor));
     times.on_shown(Time(20s));
     times.expire();
     EXPECT_FALSE(times.is_fresh(Time(20s)));

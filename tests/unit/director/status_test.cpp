@@ -77,7 +77,7 @@ TEST(KernelStatus, KnowsTroubleUntilItIsOver) {
     const auto on = [&](const ipvs::ReconcileEvent& event) { return status.on_event(event, {}, {}, stats).size(); };
     EXPECT_EQ(on(ipvs::Applied{.commands = 3, .took = 2ms}), 1U);
     EXPECT_TRUE(status.wants_version(ipvs::Applied{}));
-    EXPECT_TRUE(status.wants_version(ipvs::WasRead{})) << "nothing is applied if the table is right at the start";
+    EXPECT_TRUE(status.wants_version(ipvs::TableRead{})) << "nothing is applied if the table is right at the start";
     EXPECT_FALSE(status.wants_version(ipvs::Drifted{}));
     status.on_version(true, 0x010203);
     EXPECT_EQ(status.status().version, "1.2.3");
@@ -113,19 +113,19 @@ TEST(KernelStatus, TellsOfRefusedConnectionsNowAndThen) {
     KernelStatus status;
     const auto at = [](int minutes) { return Time(std::chrono::minutes(minutes)); };
     const auto wall = [](int minutes) { return state::WallTime(std::chrono::minutes(minutes)); };
-    const auto told = [&](std::uint64_t refused, int minute) {
+    const auto reported = [&](std::uint64_t refused, int minute) {
         const auto event =
             status.on_limits({.connections = 5, .most = 5, .refused = refused}, at(minute), wall(minute));
         return event ? event->details.at(0).second : "";
     };
-    EXPECT_EQ(told(7, 1), "") << "that was before";
+    EXPECT_EQ(reported(7, 1), "") << "that was before";
     EXPECT_EQ(status.status().limit.last_refused, state::WallTime{});
-    EXPECT_EQ(told(9, 2), "2");
-    EXPECT_EQ(told(12, 3), "") << "too soon";
+    EXPECT_EQ(reported(9, 2), "2");
+    EXPECT_EQ(reported(12, 3), "") << "too soon";
     EXPECT_EQ(status.status().limit.last_refused, wall(3));
-    EXPECT_EQ(told(12, 12), "3") << "nothing is lost";
-    EXPECT_EQ(told(12, 40), "");
-    EXPECT_EQ(told(4, 50), "4") << "a module that was loaded anew counts from 0";
+    EXPECT_EQ(reported(12, 12), "3") << "nothing is lost";
+    EXPECT_EQ(reported(12, 40), "");
+    EXPECT_EQ(reported(4, 50), "4") << "a module that was loaded anew counts from 0";
     EXPECT_EQ(status.status().limit.last_refused, wall(50));
     EXPECT_EQ(status.status().limit.refused, 4U);
 }

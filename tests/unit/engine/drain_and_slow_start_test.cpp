@@ -513,20 +513,20 @@ TEST(EnginePreview, SaysWhatConfigureThenDoes) {
         expected.erase(key);
         if (value) expected.emplace(key, *value);
     }
-    (void)story.engine.take_touched();
+    (void)story.engine.take_dirty();
     Changes changes;
     story.engine.configure(story.now, next, changes);
     EXPECT_TRUE(ipvs::same_settings(expected, story.engine.desired()));
-    for (const auto& key : story.engine.take_touched())
+    for (const auto& key : story.engine.take_dirty())
         EXPECT_TRUE(preview.patch.contains(key)) << ipvs::to_string(key);
 }
 
 TEST(EnginePreview, OfTheSameConfigurationIsEmpty) {
     Story story({web(unchecked(3))});
     EXPECT_TRUE(story.engine.preview(story.now, config_of({web(unchecked(3))})).patch.empty());
-    (void)story.engine.take_touched();
+    (void)story.engine.take_dirty();
     story.reload({web(unchecked(3))});
-    EXPECT_TRUE(story.engine.take_touched().empty());
+    EXPECT_TRUE(story.engine.take_dirty().empty());
 }
 
 // ---- where weight 0 harms clients -------------------------------------------------------------------------

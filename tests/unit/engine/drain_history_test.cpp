@@ -61,7 +61,7 @@ struct Model {
     }
 
     // Decides which servers are in use from now on.
-    void judge(Time now) {
+    void evaluate(Time now) {
         int total = 0, unknown = 0, ready = 0, weight = 0;
         for (const auto& s : servers) {
             if (s.admin) continue;
@@ -147,7 +147,7 @@ public:
         for (int i = 0; i < steps && !testing::Test::HasFailure(); ++i) {
             pass(Duration(1 + random_() % std::uint64_t{2'000'000'000}));
             act();
-            model_.judge(now_);
+            model_.evaluate(now_);
             compare();
         }
     }
@@ -180,7 +180,7 @@ private:
         if (pick(3) == 0) of.protocol = model::Protocol::udp;
         if (pick(2) == 0) of.sorry_server = server("10.0.0.99:80", 1, {});
         engine_.configure(now_, config_of({of}), changes_);
-        model_.judge(now_);
+        model_.evaluate(now_);
         compare();
     }
 
@@ -191,12 +191,12 @@ private:
             now_ = std::max(now_, *engine_.deadline());
             engine_.advance(now_, changes_);
             model_.pass(now_);
-            model_.judge(now_);
+            model_.evaluate(now_);
         }
         now_ = end;
         engine_.advance(now_, changes_);
         model_.pass(now_);
-        model_.judge(now_);
+        model_.evaluate(now_);
         compare();
     }
 
@@ -229,12 +229,12 @@ private:
                 break;
             }
             default:
-                look_at_kernel();
+                read_kernel();
         }
     }
 
     // The kernel has what was desired; some of those that drain have no connection left.
-    void look_at_kernel() {
+    void read_kernel() {
         auto table = engine_.desired();
         for (auto& [key, entry] : table)
             for (auto& [dest, value] : entry.dests)

@@ -53,7 +53,7 @@ public:
     Changes changes;
 };
 
-TEST(Suspects, AreOutUntilACheckHasPassed) {
+TEST(Ejections, AreOutUntilACheckHasPassed) {
     Cluster cluster(2);
     cluster.changes.clear();
     EXPECT_THAT(cluster.fails(0), ElementsAre(cluster.check(0)));
@@ -69,7 +69,7 @@ TEST(Suspects, AreOutUntilACheckHasPassed) {
     EXPECT_EQ(cluster.status(0).state, ServerState::up);
 }
 
-TEST(Suspects, FinishTheirSlowStart) {
+TEST(Ejections, FinishTheirSlowStart) {
     Cluster cluster(2);
     cluster.of.slow_start = 10s;
     cluster.of.servers.at(0).weight = Weight::of(100);
@@ -84,7 +84,7 @@ TEST(Suspects, FinishTheirSlowStart) {
     EXPECT_EQ(cluster.table(), "10.0.0.1:80=100 10.0.0.2:80=1");
 }
 
-TEST(Suspects, GoDownWithTheirChecks) {
+TEST(Ejections, GoDownWithTheirChecks) {
     Cluster cluster(2);
     cluster.fails(0);
     cluster.now += 5ms;
@@ -96,7 +96,7 @@ TEST(Suspects, GoDownWithTheirChecks) {
     EXPECT_EQ(cluster.table(), "10.0.0.1:80=1 10.0.0.2:80=1");
 }
 
-TEST(Suspects, DrainWhenAReloadRemovesThemAndSoDoStandbyServers) {
+TEST(Ejections, DrainWhenAReloadRemovesThemAndSoDoStandbyServers) {
     Cluster cluster(3);
     cluster.of.servers.at(2).tier = 1;
     cluster.configure();
@@ -109,7 +109,7 @@ TEST(Suspects, DrainWhenAReloadRemovesThemAndSoDoStandbyServers) {
 }
 
 // Any client can repeat its SYN without need.
-TEST(Suspects, AreNotMadeByClients) {
+TEST(Ejections, AreNotMadeByClients) {
     Cluster cluster(2);
     EXPECT_THAT(cluster.fails(0, ipvs::Failure::unanswered), SizeIs(1));
     EXPECT_EQ(cluster.table(), "10.0.0.1:80=1 10.0.0.2:80=1");
@@ -117,7 +117,7 @@ TEST(Suspects, AreNotMadeByClients) {
     EXPECT_EQ(cluster.table(), "10.0.0.1:80=0 10.0.0.2:80=1");
 }
 
-TEST(Suspects, WithoutPassiveAServerIsOnlyCheckedAtOnce) {
+TEST(Ejections, WithoutPassiveAServerIsOnlyCheckedAtOnce) {
     Cluster cluster(2, false);
     cluster.changes.clear();
     EXPECT_THAT(cluster.fails(0), SizeIs(1));
@@ -133,7 +133,7 @@ TEST(Suspects, WithoutPassiveAServerIsOnlyCheckedAtOnce) {
 }
 
 // Without its server, a persistent client or a UDP flow would go to another one for good.
-TEST(Suspects, LoseClientsOnlyAfterACheckHasFailed) {
+TEST(Ejections, LoseClientsOnlyAfterACheckHasFailed) {
     using Change = void (*)(model::VirtualService&);
     const auto persistent = [](model::VirtualService& of) { of.persistence = 1min; };
     const auto hashed = [](model::VirtualService& of) { of.scheduler = "dh"; };
@@ -160,7 +160,7 @@ TEST(Suspects, LoseClientsOnlyAfterACheckHasFailed) {
     }
 }
 
-TEST(Suspects, TheReasonCounts) {
+TEST(Ejections, TheReasonCounts) {
     Cluster cluster(2);
     cluster.fails(0);
     cluster.now += 40ms;
@@ -168,7 +168,7 @@ TEST(Suspects, TheReasonCounts) {
     EXPECT_EQ(cluster.status(0).reason, "refused 12 connections in 40ms; waiting for its checks");
 }
 
-TEST(Suspects, TheLastServerStays) {
+TEST(Ejections, TheLastServerStays) {
     Cluster cluster(2);
     cluster.fails(0);
     cluster.fails(1);
@@ -181,7 +181,7 @@ TEST(Suspects, TheLastServerStays) {
 }
 
 // A virtual router can follow the quorum, and no client may move that.
-TEST(Suspects, CountForTheQuorum) {
+TEST(Ejections, CountForTheQuorum) {
     Cluster cluster(2);
     cluster.of.quorum = 2;
     cluster.configure();
@@ -190,7 +190,7 @@ TEST(Suspects, CountForTheQuorum) {
     EXPECT_EQ(cluster.engine.has_quorum("web"), true);
 }
 
-TEST(Suspects, ComeBackWithTheirFullWeight) {
+TEST(Ejections, ComeBackWithTheirFullWeight) {
     Cluster cluster(2);
     cluster.of.slow_start = 10s;
     for (auto& each : cluster.of.servers)
@@ -204,7 +204,7 @@ TEST(Suspects, ComeBackWithTheirFullWeight) {
 }
 
 // A firewall in front of the server can refuse one client while it serves all others.
-TEST(Suspects, AReportThatACheckDisprovedCountsLess) {
+TEST(Ejections, AReportThatACheckDisprovedCountsLess) {
     Cluster cluster(2);
     cluster.fails(0);
     cluster.now += 5ms;
@@ -223,7 +223,7 @@ TEST(Suspects, AReportThatACheckDisprovedCountsLess) {
     EXPECT_EQ(cluster.table(), "10.0.0.1:80=0 10.0.0.2:80=1");
 }
 
-TEST(Suspects, UnknownServersAndThoseWithoutChecksAreLeftAlone) {
+TEST(Ejections, UnknownServersAndThoseWithoutChecksAreLeftAlone) {
     Cluster cluster(2);
     cluster.of.servers[0].checks.clear();
     cluster.of.servers.push_back(server("10.0.0.3:80"));
@@ -237,10 +237,10 @@ TEST(Suspects, UnknownServersAndThoseWithoutChecksAreLeftAlone) {
 
 struct ModelServer {
     bool healthy = true, proved = false;
-    std::optional<Time> suspected, doubted;
+    std::optional<Time> ejected, disproved;
 };
 
-TEST(Suspects, RandomHistories) {
+TEST(Ejections, RandomHistories) {
     for (unsigned seed = 1; seed <= 300; ++seed) {
         std::mt19937 random(seed);
         const auto pick = [&random](unsigned below) { return random() % below; };
@@ -254,32 +254,32 @@ TEST(Suspects, RandomHistories) {
             auto& s = model.at(i);
             if (pick(3) == 0) {
                 s.healthy = pick(3) != 0;
-                if (!s.healthy) s.suspected.reset();
+                if (!s.healthy) s.ejected.reset();
                 cluster.verdict(i, s.healthy);
             } else if (pick(2) == 0) {
-                const bool believed = !s.doubted || now - *s.doubted >= 30s;
-                if (s.healthy && believed && !s.suspected) {
-                    s.suspected = now;
+                const bool believed = !s.disproved || now - *s.disproved >= 30s;
+                if (s.healthy && believed && !s.ejected) {
+                    s.ejected = now;
                     s.proved = false;
                 }
                 cluster.fails(i);
             } else {
                 const bool passed = pick(2) == 0;
                 const auto took = Duration(random() % std::uint64_t{9'000'000'000});
-                if (s.suspected && now - took >= *s.suspected) {
+                if (s.ejected && now - took >= *s.ejected) {
                     s.proved = s.proved || !passed;
-                    if (passed && !s.proved) s.doubted = now;
-                    if (passed) s.suspected.reset();
+                    if (passed && !s.proved) s.disproved = now;
+                    if (passed) s.ejected.reset();
                 }
                 cluster.runs(i, passed, took);
             }
             bool others = false;
             for (const auto& each : model)
-                others = others || (each.healthy && !each.suspected);
+                others = others || (each.healthy && !each.ejected);
             std::string want;
             for (std::size_t k = 0; k < kServers; ++k)
                 want += (k == 0 ? "" : " ") + to_string(cluster.of.servers[k].address) + "=" +
-                        (model.at(k).healthy && !(others && model.at(k).suspected) ? "1" : "0");
+                        (model.at(k).healthy && !(others && model.at(k).ejected) ? "1" : "0");
             ASSERT_EQ(cluster.table(), want) << "seed " << seed << ", step " << step;
         }
     }

@@ -93,12 +93,12 @@ TEST_F(PlanTest, TheGuardWatchesTheShareThatGoes) {
         ten.push_back(server("10.0.0." + std::to_string(i) + ":80"));
     start(config_of({web(ten)}));
     const std::vector<model::RealServer> five(ten.begin(), ten.begin() + 5), four(ten.begin(), ten.begin() + 4);
-    EXPECT_FALSE(make_plan(now, engine, config_of({web(five)}), kernel, owned).is_guarded);
-    EXPECT_TRUE(make_plan(now, engine, config_of({web(four)}), kernel, owned).is_guarded);
-    EXPECT_TRUE(make_plan(now, engine, config_of({}), kernel, owned).is_guarded);
-    EXPECT_FALSE(guards(0, 3, 3));
-    EXPECT_TRUE(guards(0, 4, 1000));
-    EXPECT_FALSE(guards(100, 1000, 1000));
+    EXPECT_FALSE(make_plan(now, engine, config_of({web(five)}), kernel, owned).needs_force);
+    EXPECT_TRUE(make_plan(now, engine, config_of({web(four)}), kernel, owned).needs_force);
+    EXPECT_TRUE(make_plan(now, engine, config_of({}), kernel, owned).needs_force);
+    EXPECT_FALSE(exceeds_removal_limit(0, 3, 3));
+    EXPECT_TRUE(exceeds_removal_limit(0, 4, 1000));
+    EXPECT_FALSE(exceeds_removal_limit(100, 1000, 1000));
 }
 
 class AddressPlan : public PlanTest {
@@ -127,27 +127,27 @@ TEST_F(AddressPlan, AMistypedInterfaceIsHeldBackOnTheMaster) {
     auto next = before;
     next.routers.front().interface = "eht0";
     const auto plan = planned(next);
-    EXPECT_TRUE(plan.is_guarded);
-    EXPECT_EQ(reason_to_guard(50, plan),
+    EXPECT_TRUE(plan.needs_force);
+    EXPECT_EQ(reason_to_force(50, plan),
               "this director would lose 192.0.2.10, which it has as master, although this machine "
               "has no interface eht0");
     EXPECT_EQ(plan.notice,
               "Clients would notice: this director gives up 192.0.2.10, although this machine has no interface "
               "eht0.");
     next.routers.front().interface = "eth1";
-    EXPECT_FALSE(planned(next).is_guarded);
+    EXPECT_FALSE(planned(next).needs_force);
     next.routers.front().interface = "eht0";
     become(false);
-    EXPECT_FALSE(planned(next).is_guarded) << "a backup has nothing to lose";
+    EXPECT_FALSE(planned(next).needs_force) << "a backup has nothing to lose";
 }
 
 TEST_F(AddressPlan, AnAddressThatAServiceNeedsIsHeldBack) {
     auto next = before;
     next.routers.front().addresses = {*parse_prefix("192.0.2.11/24")};
-    EXPECT_TRUE(planned(next).is_guarded);
+    EXPECT_TRUE(planned(next).needs_force);
     EXPECT_EQ(planned(next).addresses_removed.front().needed, "virtual service web uses it");
     next.services.clear();
-    EXPECT_FALSE(planned(next).is_guarded) << "it goes with its service";
+    EXPECT_FALSE(planned(next).needs_force) << "it goes with its service";
     EXPECT_EQ(planned(next).notice,
               "Clients would notice: this director gives up 192.0.2.10; web takes no new connections.");
 }
@@ -158,9 +158,9 @@ TEST_F(AddressPlan, ManyAddressesAreHeldBackAsServersAre) {
     start(before);
     auto next = before;
     next.routers.front().addresses.resize(6);
-    EXPECT_FALSE(planned(next).is_guarded);
+    EXPECT_FALSE(planned(next).needs_force);
     next.routers.front().addresses.resize(5);
-    EXPECT_TRUE(planned(next).is_guarded);
+    EXPECT_TRUE(planned(next).needs_force);
 }
 
 TEST_F(AddressPlan, ClientsNoticeNothingOfANewServer) {

@@ -126,10 +126,10 @@ TEST_F(ThroughTest, AnotherForwardingChangesTheWayAndKeepsTheCheck) {
     Changes changes;
     engine.on_verdict(now, engine.checks().front().id, true, "fine", changes);
     EXPECT_EQ(engine.services().front().servers.front().reason, "tcp through the service (dr): fine");
-    static_cast<void>(engine.take_touched());
+    static_cast<void>(engine.take_dirty());
     configure({service("web", kVip, {far_server("10.0.0.1:80", model::Forward::tun)})});
     EXPECT_THAT(vias(), ElementsAre("FWM 16777216 IPv4 10.0.0.1:80 2"));
-    EXPECT_TRUE(engine.take_touched().contains(ipvs::FwmarkKey{Family::ipv4, kBase}));
+    EXPECT_TRUE(engine.take_dirty().contains(ipvs::FwmarkKey{Family::ipv4, kBase}));
     EXPECT_EQ(checks(), before);
     EXPECT_FALSE(engine.is_waiting_for_verdicts());
 }

@@ -261,8 +261,8 @@ TEST(ImportGlobals, WhatHasNoCounterpart) {
               "interface and id\n"
               "keepalived.conf:5: enable_snmp_vrrp: lvsd has no SNMP; see [metrics], or D-Bus\n");
     EXPECT_THAT(imported.toml, HasSubstr("# router_id: "));
-    EXPECT_TRUE(imported.needs_a_look());
-    EXPECT_FALSE(import(instance(kAddress)).needs_a_look());
+    EXPECT_TRUE(imported.needs_review());
+    EXPECT_FALSE(import(instance(kAddress)).needs_review());
 }
 
 TEST(ImportGlobals, MailNeedsALookOnlyIfKeepalivedSendsSome) {
@@ -307,7 +307,7 @@ TEST(ImportAccount, DifferencesNeedALook) {
 
 TEST(ImportAccount, RemarksHaveNoPassword) {
     const auto imported = import(instance("authentication {\nauth_type PASS\nauth_pass one hidden\n}"));
-    EXPECT_TRUE(imported.needs_a_look());
+    EXPECT_TRUE(imported.needs_review());
     EXPECT_THAT(imported.toml, testing::Not(HasSubstr("hidden")));
 }
 
@@ -315,7 +315,7 @@ TEST(ImportAccount, ManyNotesDoNotHideALook) {
     std::string text;
     for (int i = 0; i < 2100; ++i)
         text += "vrrp_script s" + std::to_string(i) + " {\n}\n";
-    EXPECT_TRUE(import(text + "net_namespace x\n" + instance("priority 1 2")).needs_a_look());
+    EXPECT_TRUE(import(text + "net_namespace x\n" + instance("priority 1 2")).needs_review());
     EXPECT_THAT(complaints(import(text)), HasSubstr("too many remarks"));
 }
 

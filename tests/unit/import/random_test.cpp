@@ -162,7 +162,7 @@ TEST(ImportRandomFiles, AreValidOrSayWhyNot) {
         const auto again = config::parse(imported.toml, "f", checkers::kinds());
         ASSERT_EQ(again.config.has_value(), imported.is_valid) << "seed " << seed;
         if (imported.is_valid) continue;
-        ASSERT_TRUE(imported.needs_a_look()) << "seed " << seed;
+        ASSERT_TRUE(imported.needs_review()) << "seed " << seed;
         ASSERT_THAT(imported.toml, testing::StartsWith("# LOOK: lvsd refuses the result: ")) << "seed " << seed;
         ASSERT_EQ(imported.toml.find("not valid TOML"), std::string::npos) << "seed " << seed << "\n" << imported.toml;
     }

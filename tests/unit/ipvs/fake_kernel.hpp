@@ -49,7 +49,7 @@ public:
     void vandalise(const ServiceKey& key, std::optional<Service> service) {
         table.erase(key);
         if (service) table.emplace(key, std::move(*service));
-        tell(key);
+        report(key);
     }
 
     std::size_t largest_batch = 0;
@@ -74,7 +74,7 @@ public:
         return ends[1];
     }
 
-    void tell(const ServiceKey& key) {
+    void report(const ServiceKey& key) {
         ++generation;
         if (extension == 0 || !listener_ || lose_events) return;
         codec::Bytes service;
@@ -178,7 +178,7 @@ private:
         table = std::move(next);
         steps += step;
         for (const auto& key : changed)
-            tell(key);
+            report(key);
         answer_extension(LVSD_IPVS_CMD_BATCH, generation, std::nullopt);
         return 0;
     }
@@ -256,7 +256,7 @@ private:
             return put_numbers(IPVS_CMD_SET_CONFIG, {900, 120, 300}, IPVS_CMD_ATTR_TIMEOUT_TCP);
         if (permission_error != 0) return permission_error;
         const int error = change(request);
-        if (const auto named = codec::parse_service(request); error == 0 && named) tell(named->first);
+        if (const auto named = codec::parse_service(request); error == 0 && named) report(named->first);
         return error;
     }
 

@@ -36,8 +36,8 @@ protected:
     ~HelperTest() override { std::remove(path_.c_str()); }
 
     void list(const std::string& text) const { std::ofstream(path_) << text; }
-    void keep() {
-        helper_.keep({21}, [this](const std::string& trouble) { told_.push_back(trouble); });
+    void reconcile() {
+        helper_.reconcile({21}, [this](const std::string& trouble) { reported_.push_back(trouble); });
     }
     void loaded() { std::exchange(done_, nullptr)(); }
 
@@ -46,38 +46,38 @@ protected:
     std::string path_ = name_;
     std::function<void()> done_;
     int loads_ = 0;
-    std::vector<std::string> told_;
-    Helper helper_{path_, [this](std::function<void()> done) {
-                       ++loads_;
-                       done_ = std::move(done);
-                   }};
+    std::vector<std::string> reported_;
+    FtpHelper helper_{path_, [this](std::function<void()> done) {
+                          ++loads_;
+                          done_ = std::move(done);
+                      }};
 };
 
 TEST_F(HelperTest, IsLoadedWhenItIsMissing) {
     list(kHeading);
-    keep();
-    keep();  // while it is loading
+    reconcile();
+    reconcile();  // while it is loading
     list(std::string(kHeading) + kFtp);
     loaded();
-    keep();
+    reconcile();
     EXPECT_EQ(loads_, 1);
-    EXPECT_THAT(told_, IsEmpty());
+    EXPECT_THAT(reported_, IsEmpty());
 }
 
 TEST_F(HelperTest, TroubleIsToldOnceUntilItIsOver) {
     list(kHeading);
     for (int i = 0; i < 3; ++i) {
-        keep();
+        reconcile();
         loaded();
     }
     EXPECT_EQ(loads_, 3);
-    EXPECT_THAT(told_, ElementsAre(HasSubstr("no FTP helper")));
+    EXPECT_THAT(reported_, ElementsAre(HasSubstr("no FTP helper")));
     list(std::string(kHeading) + kFtp);
-    keep();
+    reconcile();
     list(kHeading);
-    keep();
+    reconcile();
     loaded();
-    EXPECT_EQ(told_.size(), 2U);
+    EXPECT_EQ(reported_.size(), 2U);
 }
 
 }  // namespace

@@ -35,7 +35,7 @@ std::string words(const Effects& effects) {
         if (std::holds_alternative<Drifted>(effect)) out += "drifted ";
         if (std::holds_alternative<Troubled>(effect)) out += "troubled ";
         if (std::holds_alternative<Recovered>(effect)) out += "recovered ";
-        if (std::holds_alternative<TookOver>(effect)) out += "took-over ";
+        if (std::holds_alternative<Adopted>(effect)) out += "took-over ";
         if (std::holds_alternative<Stopped>(effect)) out += "stopped ";
     }
     if (!out.empty()) out.pop_back();
@@ -158,7 +158,7 @@ TEST_F(ReconcileTest, AChangeDoesNotDelayTheCheckOfTheWholeTable) {
 TEST_F(ReconcileTest, SaysWhatItTakesFromOthers) {
     EXPECT_EQ(want(one(kWeb)), "read-all");
     EXPECT_EQ(read(one(kWeb, 7)), "took-over store apply");
-    EXPECT_EQ(last<TookOver>().services, std::vector{kWeb});
+    EXPECT_EQ(last<Adopted>().services, std::vector{kWeb});
     EXPECT_EQ(applied(), "read-some");
     EXPECT_EQ(read(one(kWeb)), "applied") << "it is ours by now";
     auto both = one(kWeb);
@@ -224,7 +224,7 @@ TEST_F(ReconcileTest, ARefusedServiceIsTriedLaterAndDriftOfOthersIsRepairedMeanw
     EXPECT_EQ(read(one(kWeb)), "troubled");
     EXPECT_EQ(machine_.refused(), std::set{kMail});
     EXPECT_FALSE(machine_.is_settled());
-    EXPECT_EQ(after([&](Effects& out) { machine_.look_now(now_, out); }), "read-all");
+    EXPECT_EQ(after([&](Effects& out) { machine_.reconcile_now(now_, out); }), "read-all");
     EXPECT_EQ(read(Table{}), "drifted apply");
     EXPECT_EQ(last<StartApply>().job.commands.size(), 2U) << "not what is refused: its time has not come";
     applied();
@@ -385,7 +385,7 @@ public:
     void calm_down() {
         module_present_ = true;
         faults_ = false;
-        take([this](Effects& out) { machine_->look_now(now_, out); });
+        take([this](Effects& out) { machine_->reconcile_now(now_, out); });
         for (int i = 0; i < 400 && !(pending_.empty() && machine_->is_settled()); ++i) {
             if (pending_.empty()) now_ = std::max(now_, machine_->deadline().value_or(now_));
             step();

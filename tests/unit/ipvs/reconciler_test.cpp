@@ -75,9 +75,9 @@ TEST_F(ReconcilerTest, MakesTheKernelAsDesiredAndRepairsIt) {
     fake_.table.clear();
     ASSERT_TRUE(wait([this] { return count<Applied>() == 2; }));
     EXPECT_EQ(count<Drifted>(), 1U);
-    EXPECT_GE(count<WasRead>(), 3U) << "before, to see what was written, and again";
-    EXPECT_TRUE(std::get<WasRead>(events_.front()).whole);
-    EXPECT_GT(std::get<WasRead>(events_.front()).took, 0s);
+    EXPECT_GE(count<TableRead>(), 3U) << "before, to see what was written, and again";
+    EXPECT_TRUE(std::get<TableRead>(events_.front()).whole);
+    EXPECT_GT(std::get<TableRead>(events_.front()).took, 0s);
     EXPECT_TRUE(same_settings(fake_.table, desired));
     EXPECT_TRUE(same_settings(reconciler_->table(), desired));
 }
@@ -144,7 +144,7 @@ TEST_F(ReconcilerTest, AKernelWithoutIpvsHasAnEmptyTable) {
     fake_.family = 0;
     std::vector<Scope> scopes;
     reconciler_->on_table([&scopes](const Scope& scope) { scopes.push_back(scope); });
-    reconciler_->look_at({desired.begin()->first});
+    reconciler_->reconcile_services({desired.begin()->first});
     ASSERT_TRUE(wait([&scopes] { return !scopes.empty(); }));
     EXPECT_FALSE(scopes.front().has_value());
     EXPECT_TRUE(reconciler_->table().empty());
@@ -206,7 +206,7 @@ TEST_F(OurModule, ALookAtAnUnchangedTableIsOneQuestion) {
     };
     ASSERT_TRUE(wait([&questions] { return questions >= 5; }));
     EXPECT_EQ(reads, 0U);
-    EXPECT_GE(count<WasAsked>(), 4U);
+    EXPECT_GE(count<GenerationRead>(), 4U);
     reconciler_->want_counters();
     EXPECT_TRUE(wait([&reads] { return reads > 0; }));
 }
@@ -217,7 +217,7 @@ TEST_F(OurModule, TellsWhichServicesWereRead) {
     const std::set<ServiceKey> keys{desired.begin()->first};
     std::vector<Scope> scopes;
     reconciler_->on_table([&scopes](const Scope& scope) { scopes.push_back(scope); });
-    reconciler_->look_at(keys);
+    reconciler_->reconcile_services(keys);
     ASSERT_TRUE(wait([&scopes] { return !scopes.empty(); }));
     EXPECT_TRUE(scopes.front() == Scope(keys));
 }

@@ -99,8 +99,8 @@ TEST(Sync, OurDaemonsReachTheNextLvsdAsComments) {
 
 const IpAddress kOwn = *IpAddress::parse("192.0.2.2"), kPeer = *IpAddress::parse("192.0.2.3");
 
-Others ours(std::string key) {
-    return {.channel = Others::Channel::on,
+RemoteDirectors ours(std::string key) {
+    return {.channel = RemoteDirectors::Channel::on,
             .key = std::move(key),
             .unicast = {kPeer},
             .present = {kPeer},
@@ -115,7 +115,7 @@ TEST(SyncPeers, WithAKeyOnlyAnotherDirectorOpensMulticast) {
     const PeerSettings closed{.own = kOwn, .key = "k", .multicast = false, .peers = {kPeer}};
     EXPECT_EQ(plan_peers(kOwn, ours("k"), {}), closed);
     EXPECT_EQ(plan_peers(kOwn, ours("k"), running(true, false)), closed);
-    EXPECT_FALSE(plan_peers(kOwn, {.channel = Others::Channel::on, .key = "k"}, {})->multicast);
+    EXPECT_FALSE(plan_peers(kOwn, {.channel = RemoteDirectors::Channel::on, .key = "k"}, {})->multicast);
     auto mixed = ours("k");
     mixed.has_multicast = true;
     EXPECT_TRUE(plan_peers(kOwn, mixed, running(true, true))->multicast);
@@ -125,14 +125,14 @@ TEST(SyncPeers, WithAKeyOnlyAnotherDirectorOpensMulticast) {
 }
 
 TEST(SyncPeers, WithoutAKeyMulticastGoesOnUntilAllAnswer) {
-    EXPECT_TRUE(plan_peers(kOwn, {.channel = Others::Channel::on, .is_complete = true}, {})->multicast);
+    EXPECT_TRUE(plan_peers(kOwn, {.channel = RemoteDirectors::Channel::on, .is_complete = true}, {})->multicast);
     EXPECT_TRUE(plan_peers(kOwn, ours(""), running(false, false))->multicast);
     EXPECT_FALSE(plan_peers(kOwn, ours(""), running(false, true))->multicast);
     EXPECT_EQ(plan_peers(kOwn, {}, running(false, true)), PeerSettings{}) << "without the channel";
 }
 
 TEST(SyncPeers, WithoutAKeyASessionEndsWithItsDirector) {
-    Others nobody{.channel = Others::Channel::on, .is_complete = true};
+    RemoteDirectors nobody{.channel = RemoteDirectors::Channel::on, .is_complete = true};
     EXPECT_TRUE(plan_peers(kOwn, nobody, running(false, true))->peers.empty());
     nobody.is_new = true;
     EXPECT_TRUE(plan_peers(kOwn, nobody, running(false, true))->peers.contains(kPeer));
@@ -150,7 +150,7 @@ TEST(SyncPeers, OnlyAKeyWithoutMulticastAuthenticates) {
 }
 
 TEST(SyncPeers, ANewProcessChangesNothingThatRuns) {
-    Others none_yet{.channel = Others::Channel::on, .key = "k"};
+    RemoteDirectors none_yet{.channel = RemoteDirectors::Channel::on, .key = "k"};
     auto actual = running(true, true);
     for (const bool multicast : {false, true}) {
         actual.multicast = multicast;
@@ -159,7 +159,7 @@ TEST(SyncPeers, ANewProcessChangesNothingThatRuns) {
     none_yet.is_complete = true;
     EXPECT_FALSE(plan_peers(kOwn, none_yet, actual)->multicast);
     EXPECT_TRUE(plan_peers(kOwn, none_yet, running(true, false))->peers.empty());
-    EXPECT_EQ(plan_peers(kOwn, {.channel = Others::Channel::broken}, actual), std::nullopt);
+    EXPECT_EQ(plan_peers(kOwn, {.channel = RemoteDirectors::Channel::broken}, actual), std::nullopt);
 }
 
 TEST(SyncRecords, TellConnectionsInUseAndTemplates) {
@@ -170,22 +170,22 @@ TEST(SyncRecords, TellConnectionsInUseAndTemplates) {
     marked.settings.persistence_seconds = 256;
     marked.dests[{{*IpAddress::parse("10.0.0.2"), 0}}].settings.forward = Forward::dr;
     SyncRecords records(table, 0x33);
-    const auto told = [&records](const char* line) {
+    const auto reported = [&records](const char* line) {
         records.add(proc::parse_connection(line).value());
         std::string out;
         for (const auto byte : records.take())
             out += fmt::format("{}{:02x}", out.size() % 9 == 8 ? " " : "", byte);
         return out;
     };
-    EXPECT_EQ(told("TCP CB007107 1234 C000020A 0050 0A000001 1F90 ESTABLISHED 15"),
+    EXPECT_EQ(reported("TCP CB007107 1234 C000020A 0050 0A000001 1F90 ESTABLISHED 15"),
               "0033002c 01010000 00060024 00000000 00011234 00501f90 00000000 00000010 cb007107 c000020a 0a000001");
-    EXPECT_EQ(told("UDP CB007107 1234 C000020B 0035 0A000002 0035 UDP 15"),
+    EXPECT_EQ(reported("UDP CB007107 1234 C000020B 0035 0A000002 0035 UDP 15"),
               "0033002c 01010000 00110024 00000183 00001234 00350035 00000007 00000010 cb007107 c000020b 0a000002");
-    EXPECT_EQ(told("IP  CB007107 0000 00000007 0000 0A000002 0000 ASSURED 15"),
+    EXPECT_EQ(reported("IP  CB007107 0000 00000007 0000 0A000002 0000 ASSURED 15"),
               "0033002c 01010000 00000024 00001083 00010000 00000000 00000007 00000100 cb007107 00000007 0a000002");
-    EXPECT_EQ(told("TCP CB007107 1234 C000020A 0050 0A000001 1F90 TIME_WAIT 15"), "");
-    EXPECT_EQ(told("TCP CB007107 1234 C000020A 0050 0A000009 1F90 ESTABLISHED 15"), "") << "a removed server";
-    EXPECT_EQ(told("IP  CB007107 0000 00000007 0000 0A000002 0000 ASSURED 15 sip call-1"), "");
+    EXPECT_EQ(reported("TCP CB007107 1234 C000020A 0050 0A000001 1F90 TIME_WAIT 15"), "");
+    EXPECT_EQ(reported("TCP CB007107 1234 C000020A 0050 0A000009 1F90 ESTABLISHED 15"), "") << "a removed server";
+    EXPECT_EQ(reported("IP  CB007107 0000 00000007 0000 0A000002 0000 ASSURED 15 sip call-1"), "");
 }
 
 }  // namespace

@@ -42,9 +42,9 @@ protected:
         fs::create_symlink("/proc/sys/kernel/cap_last_cap", path(name));
     }
     [[nodiscard]] std::string get(const char* name) const { return read_file(path(name)).value_or("?"); }
-    std::string keep(const WantedSettings& wanted = {}) {
+    std::string reconcile(const DesiredSysctls& wanted = {}) {
         std::string out;
-        for (const auto& kept : settings_.keep(wanted))
+        for (const auto& kept : settings_.reconcile(wanted))
             out += describe(kept) + "\n";
         return out;
     }
@@ -54,59 +54,61 @@ protected:
 private:
     char name_[32] = "/tmp/lvsd-unit-ipvs-XXXXXX";
     std::string folder_ = mkdtemp(name_);
-    Settings settings_{folder_};
+    Sysctls settings_{folder_};
 };
 
 TEST_F(SettingsTest, WhatDiffersIsWrittenAndTold) {
-    EXPECT_EQ(keep(),
+    EXPECT_EQ(reconcile(),
               "net.ipv4.vs.expire_nodest_conn is now 1; it was 0\n"
               "net.ipv4.vs.expire_quiescent_template is now 1; it was 0\n");
     EXPECT_EQ(get(kNodest) + get(kQuiescent), "11");
     put(kNodest, "2\n");
-    EXPECT_EQ(keep(), "net.ipv4.vs.expire_nodest_conn is now 1; it was 2\n");
-    EXPECT_EQ(keep({.expire_nodest_conn = true, .expire_quiescent_template = false}),
+    EXPECT_EQ(reconcile(), "net.ipv4.vs.expire_nodest_conn is now 1; it was 2\n");
+    EXPECT_EQ(reconcile({.expire_nodest_conn = true, .expire_quiescent_template = false}),
               "net.ipv4.vs.expire_quiescent_template is now 0; it was 1\n");
     EXPECT_EQ(get(kNodest) + get(kQuiescent), "10");
 }
 
 TEST_F(SettingsTest, WhatIsEqualIsNotWritten) {
     put(kNodest, "1\n");
-    EXPECT_EQ(keep({.expire_nodest_conn = true, .expire_quiescent_template = false}), "");
+    EXPECT_EQ(reconcile({.expire_nodest_conn = true, .expire_quiescent_template = false}), "");
     EXPECT_EQ(get(kNodest) + get(kQuiescent), "1\n0\n") << "with the ends of lines that lvsd does not write";
 }
 
 TEST_F(SettingsTest, WhatIsMissingIsToldOnceAndDoesNotHinderTheOther) {
     fs::remove(path(kNodest));
-    EXPECT_THAT(keep(), AllOf(StartsWith("net.ipv4.vs.expire_nodest_conn cannot be read: No such file or directory; "),
-                              HasSubstr("\nnet.ipv4.vs.expire_quiescent_template is now 1; it was 0\n")));
+    EXPECT_THAT(reconcile(),
+                AllOf(StartsWith("net.ipv4.vs.expire_nodest_conn cannot be read: No such file or directory; "),
+                      HasSubstr("\nnet.ipv4.vs.expire_quiescent_template is now 1; it was 0\n")));
     EXPECT_FALSE(fs::exists(path(kNodest))) << "nothing is made that the kernel does not have";
-    EXPECT_EQ(keep(), "");
+    EXPECT_EQ(reconcile(), "");
     put(kNodest, "0\n");
-    EXPECT_EQ(keep(), "net.ipv4.vs.expire_nodest_conn is now 1; it was 0\n");
+    EXPECT_EQ(reconcile(), "net.ipv4.vs.expire_nodest_conn is now 1; it was 0\n");
     fs::remove(path(kNodest));
-    EXPECT_THAT(keep(), HasSubstr("cannot be read")) << "it worked in between";
+    EXPECT_THAT(reconcile(), HasSubstr("cannot be read")) << "it worked in between";
 }
 
 TEST_F(SettingsTest, WhatCannotBeWrittenIsToldOnceForEachReason) {
     put(kQuiescent, "1\n");
     protect(kNodest);
     const auto value = get(kNodest).substr(0, get(kNodest).find('\n'));
-    EXPECT_THAT(keep(), AllOf(StartsWith("net.ipv4.vs.expire_nodest_conn cannot be set to 1: "),
-                              HasSubstr("; it is still " + value +
-                                        ". Let lvsd write to /proc/sys/net, or set it with sysctl, or accept its value "
-                                        "with `expire_nodest_conn = false` in [global]\n")));
-    EXPECT_EQ(keep(), "");
+    EXPECT_THAT(reconcile(),
+                AllOf(StartsWith("net.ipv4.vs.expire_nodest_conn cannot be set to 1: "),
+                      HasSubstr("; it is still " + value +
+                                ". Let lvsd write to /proc/sys/net, or set it with sysctl, or accept its value "
+                                "with `expire_nodest_conn = false` in [global]\n")));
+    EXPECT_EQ(reconcile(), "");
     fs::remove(path(kNodest));
-    EXPECT_THAT(keep(), HasSubstr("cannot be read: No such file")) << "another reason";
+    EXPECT_THAT(reconcile(), HasSubstr("cannot be read: No such file")) << "another reason";
     protect(kNodest);
-    EXPECT_THAT(keep(), HasSubstr("cannot be set"));
+    EXPECT_THAT(reconcile(), HasSubstr("cannot be set"));
     put(kNodest, "1\n");
-    EXPECT_EQ(keep(), "") << "somebody else did it";
+    EXPECT_EQ(reconcile(), "") << "somebody else did it";
     protect(kNodest);
-    EXPECT_THAT(keep(), HasSubstr("cannot be set"));
+    EXPECT_THAT(reconcile(), HasSubstr("cannot be set"));
 }
 
-TEST(SettingKept, HasItsReason) {
+TEST(SysctlChange, HasItsReason) {
     EXPECT_EQ(
         describe({.name = "expire_quiescent_template",
                   .was = "1",
@@ -119,9 +121,9 @@ TEST(SettingKept, HasItsReason) {
 
 TEST_F(SettingsTest, AStopPutsBackWhatTheFirstLookFound) {
     put(kQuiescent, "1\n");
-    (void)keep();
+    (void)reconcile();
     put(kQuiescent, "0\n");  // somebody
-    (void)keep();
+    (void)reconcile();
     restore();
     EXPECT_EQ(get(kNodest), "0");
     EXPECT_EQ(get(kQuiescent), "1");

@@ -15,7 +15,7 @@ public:
         nodes_[0].machine.end();
         nodes_[0].has = kAll;
         for (auto& node : nodes_)
-            node.others[0].said.masters = 1;
+            node.others[0].last_report.masters = 1;
     }
 
     void run() {
@@ -29,18 +29,18 @@ public:
             const auto& outcome = node.machine.outcome();
             const bool is_whole = outcome && outcome->is_whole();
             ASSERT_TRUE(!is_whole || node.has == kAll);
-            ASSERT_TRUE(is_whole || dies_at_ < kSteps || node.losses >= CatchUp::kTries) << "it gave up too early";
+            ASSERT_TRUE(is_whole || dies_at_ < kSteps || node.losses >= BulkSync::kTries) << "it gave up too early";
         }
-        ASSERT_LE(tellings_, 2 * CatchUp::kTries);
+        ASSERT_LE(tellings_, 2 * BulkSync::kTries);
     }
 
 private:
     static constexpr unsigned kSteps = 200;
     static constexpr std::uint32_t kAll = 100;
     struct Node {
-        CatchUp machine;
+        BulkSync machine;
         std::vector<Member> others = std::vector<Member>(3);
-        CatchUp::Job job = CatchUp::Job::none;
+        BulkSync::Job job = BulkSync::Job::none;
         std::uint32_t has = 0, losses = 0;
     };
 
@@ -48,20 +48,20 @@ private:
         auto& node = nodes_[i];
         const Time now(step * std::chrono::milliseconds(50));
         if (random_() % 4 == 0) node.machine.begin(now);
-        if (const auto job = node.machine.look(now, true, i == 0, node.others); job != CatchUp::Job::none) {
-            EXPECT_EQ(std::exchange(node.job, job), CatchUp::Job::none);
-            EXPECT_EQ(job == CatchUp::Job::tell, i == 0);
+        if (const auto job = node.machine.update(now, true, i == 0, node.others); job != BulkSync::Job::none) {
+            EXPECT_EQ(std::exchange(node.job, job), BulkSync::Job::none);
+            EXPECT_EQ(job == BulkSync::Job::send, i == 0);
         }
-        if (node.job != CatchUp::Job::none && random_() % 3 == 0) {
-            if (std::exchange(node.job, CatchUp::Job::none) == CatchUp::Job::tell) tell();
+        if (node.job != BulkSync::Job::none && random_() % 3 == 0) {
+            if (std::exchange(node.job, BulkSync::Job::none) == BulkSync::Job::send) send();
             node.machine.on_done(node.has);
         }
         for (auto& other : nodes_)
             if (&other != &node && (step == 0 || random_() % 3 != 0))
-                other.others[i].said.sharing = node.machine.said();
+                other.others[i].last_report.conn_sync = node.machine.sync_state();
     }
 
-    void tell() {
+    void send() {
         ++tellings_;
         for (auto& node : std::span(nodes_).subspan(1))
             random_() % 2 == 0 ? node.has = kAll : ++node.losses;
@@ -69,10 +69,10 @@ private:
 
     std::mt19937 random_;
     std::size_t dies_at_, tellings_ = 0;
-    std::array<Node, 3> nodes_{Node{CatchUp(100)}, Node{CatchUp(200)}, Node{CatchUp(300)}};
+    std::array<Node, 3> nodes_{Node{BulkSync(100)}, Node{BulkSync(200)}, Node{BulkSync(300)}};
 };
 
-TEST(CatchUp, RandomHistories) {
+TEST(BulkSync, RandomHistories) {
     for (unsigned seed = 0; seed < 2000 && !HasFailure(); ++seed) {
         SCOPED_TRACE(seed);
         Joining(seed).run();
@@ -83,11 +83,11 @@ TEST(SpotCheck, EveryDirectorThatCouldTakeOverMustHaveTheSamples) {
     using enum SpotCheckResult::Kind;
     const SpotCheck own{.asks = 5, .samples = {11, 22, 33}};
     std::vector<Member> others(1);
-    auto& said = others[0].said;
+    auto& said = others[0].last_report;
     EXPECT_EQ(result_of(own, others).kind, unsynchronised) << "it has no virtual router";
     said.routers = 1;
     EXPECT_EQ(result_of(own, others).kind, unsynchronised);
-    said.sharing.is_on = true;
+    said.conn_sync.is_on = true;
     EXPECT_EQ(result_of(own, others).kind, complete) << "an earlier version";
     said.spot_check = SpotCheck{.answers = 4};
     EXPECT_EQ(result_of(own, others).kind, waiting);
@@ -99,11 +99,11 @@ TEST(SpotCheck, EveryDirectorThatCouldTakeOverMustHaveTheSamples) {
 
 TEST(SpotCheck, EachQuestionIsAnsweredOnce) {
     std::vector<Member> others(2);
-    others[0].said.spot_check = SpotCheck{.asks = 5};
+    others[0].last_report.spot_check = SpotCheck{.asks = 5};
     EXPECT_EQ(next_question({}, others)->asks, 5U);
-    others[1].said.spot_check = SpotCheck{.asks = 6};
+    others[1].last_report.spot_check = SpotCheck{.asks = 6};
     EXPECT_EQ(next_question({.answers = 5}, others), nullptr);
-    others[0].said.spot_check->asks = 0;
+    others[0].last_report.spot_check->asks = 0;
     EXPECT_EQ(next_question({.answers = 5}, others)->asks, 6U);
 }
 

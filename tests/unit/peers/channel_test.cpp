@@ -56,7 +56,7 @@ protected:
     }
     void say(Node& node) {
         Effects effects;
-        node.channel->say(now_, node.report, node.heard, effects);
+        node.channel->set_report(now_, node.report, node.heard, effects);
         carry(node, effects);
     }
     void run(Duration time) {
@@ -69,7 +69,7 @@ protected:
             }
     }
     void carry(Node& from, Effects& effects) {
-        for (auto& notice : effects.tell)
+        for (auto& notice : effects.notices)
             from.told.push_back(std::move(notice));
         for (auto& datagram : effects.send) {
             from.sent.push_back(datagram.bytes);
@@ -125,10 +125,10 @@ TEST_F(Peers, TwoDirectorsFindEachOther) {
     b.report.obstacle = "web waits: link";
     say(b);
     run(kSecond);
-    EXPECT_EQ(only(a).said.name, "lb-b");
-    EXPECT_EQ(only(a).said.servers_up, 3U);
-    EXPECT_EQ(only(a).said.obstacle, "web waits: link");
-    EXPECT_EQ(only(b).said.name, "lb-a");
+    EXPECT_EQ(only(a).last_report.name, "lb-b");
+    EXPECT_EQ(only(a).last_report.servers_up, 3U);
+    EXPECT_EQ(only(a).last_report.obstacle, "web waits: link");
+    EXPECT_EQ(only(b).last_report.name, "lb-a");
     EXPECT_EQ(a.count(NoticeKind::present), 1);
     EXPECT_GT(only(a).ways.at(0).answered, Time{}) << "each knows that the other one hears it";
 }
@@ -152,7 +152,7 @@ TEST_F(Peers, AChangeIsToldAtOnce) {
     run(kSecond);
     b.report.masters = 1;
     say(b);
-    EXPECT_EQ(only(a).said.masters, 1U);
+    EXPECT_EQ(only(a).last_report.masters, 1U);
 }
 
 TEST_F(Peers, ASilentDirectorIsGoneAndComesBack) {
@@ -209,7 +209,7 @@ TEST_F(Peers, RecordingsAreRefused) {
     say(b);
     for (const auto& bytes : recorded)
         deliver(a, {b.address, "eth0", 255}, bytes);
-    EXPECT_EQ(only(a).said.servers_up, 9U);
+    EXPECT_EQ(only(a).last_report.servers_up, 9U);
     start(a);  // it has forgotten all counters
     a.told.clear();
     nodes_.back().channel.reset();
@@ -281,7 +281,7 @@ TEST_F(Peers, DirectorsOfOtherClustersAreIgnored) {
     run(kSecond);
     add("lb-b");
     run(kSecond);
-    EXPECT_EQ(only(a).said.name, "lb-b");
+    EXPECT_EQ(only(a).last_report.name, "lb-b");
     EXPECT_GT(ignored(a, Ignored::cluster), 0U);
     EXPECT_TRUE(nodes_.at(1).channel->members().empty());
 }
@@ -374,8 +374,8 @@ TEST_F(Peers, ADeadMasterIsNoSecondMaster) {
     EXPECT_EQ(a.count(NoticeKind::contested), 0);
 }
 
-std::shared_ptr<const Outline> outline(std::string_view weight) {
-    auto out = std::make_shared<Outline>();
+std::shared_ptr<const ConfigDigest> digest(std::string_view weight) {
+    auto out = std::make_shared<ConfigDigest>();
     for (const auto* service : {"service www", "service mail", "service dns"}) {
         out->add(service, "", "");
         out->add(service, "weight", service == std::string("service www") ? weight : "1");
@@ -388,8 +388,8 @@ TEST_F(Peers, TheDifferenceOfTheConfigurationsIsNamed) {
     auto& a = add("lb-a");
     auto& b = add("lb-b");
     const auto use = [this](Node& node, std::string_view weight, Duration age) {
-        const auto settings = outline(weight);
-        node.channel->set_outline(settings);
+        const auto settings = digest(weight);
+        node.channel->set_digest(settings);
         node.report.config = settings->hash();
         node.report.config_age = age;
         say(node);
@@ -414,7 +414,7 @@ TEST_F(Peers, TheDifferenceOfTheConfigurationsIsNamed) {
 TEST_F(Peers, ADifferenceThatCannotBeNamedIsToldAllTheSame) {
     auto& a = add("lb-a");
     auto& b = add("lb-b");
-    b.report.config = 2;  // without an outline it cannot answer
+    b.report.config = 2;  // without a digest it cannot answer
     say(b);
     run(3 * kSecond);
     EXPECT_EQ(a.count(NoticeKind::differs), 1);

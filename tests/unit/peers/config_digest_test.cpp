@@ -11,8 +11,8 @@ namespace {
 using Where = Difference::Where;
 using Texts = std::map<std::pair<std::string, std::string_view>, std::string>;
 
-Outline outline_of(const Texts& settings) {
-    Outline out;
+ConfigDigest digest_of(const Texts& settings) {
+    ConfigDigest out;
     for (const auto& [name, text] : settings)
         out.add(name.first, name.second, text);
     out.finish();
@@ -20,7 +20,7 @@ Outline outline_of(const Texts& settings) {
 }
 
 // As the channel does it: every step is a question and an answer.
-std::optional<Difference> search(const Outline& ours, const Outline& theirs, int* steps = nullptr) {
+std::optional<Difference> search(const ConfigDigest& ours, const ConfigDigest& theirs, int* steps = nullptr) {
     Branch branch;
     for (int step = 1; step <= 18; ++step) {
         const auto next = ours.compare(branch, theirs.sums(branch));
@@ -44,8 +44,8 @@ Texts large(int services) {
     return out;
 }
 
-TEST(Outline, EqualSettingsHaveEqualHashesInAnyOrder) {
-    Outline one, other;
+TEST(ConfigDigest, EqualSettingsHaveEqualHashesInAnyOrder) {
+    ConfigDigest one, other;
     one.add("service www", "weight", "1");
     one.add("service www", "weight", "2");
     one.add("router web", "vrid", "51");
@@ -56,54 +56,54 @@ TEST(Outline, EqualSettingsHaveEqualHashesInAnyOrder) {
     other.finish();
     EXPECT_EQ(one.hash(), other.hash());
     EXPECT_FALSE(search(one, other));
-    Outline empty;
+    ConfigDigest empty;
     empty.finish();
     EXPECT_NE(empty.hash(), 0U) << "0 means that a director does not know its hash";
 }
 
 // Two versions of lvsd must come to the same hash, so it can never change.
-TEST(Outline, TheHashIsTheSameInEveryVersion) {
+TEST(ConfigDigest, TheHashIsTheSameInEveryVersion) {
     EXPECT_EQ(hash_of(""), 0xf52a15e9a9b5e89bU);
     EXPECT_EQ(hash_of("weight"), 0xcdf48d121f94c035U);
 }
 
-TEST(Outline, NamesTheSettingThatDiffers) {
+TEST(ConfigDigest, NamesTheSettingThatDiffers) {
     const auto settings = large(2000);
-    const auto ours = outline_of(settings);
+    const auto ours = digest_of(settings);
     for (const int which : {0, 7, 1999}) {
         auto changed = settings;
         const auto service = "service s" + std::to_string(which);
         changed[{service, "weight"}] = "other";
         int steps = 0;
-        EXPECT_EQ(search(ours, outline_of(changed), &steps), (Difference{{service, "weight"}, Where::both}));
+        EXPECT_EQ(search(ours, digest_of(changed), &steps), (Difference{{service, "weight"}, Where::both}));
         EXPECT_LE(steps, 16);
     }
 }
 
-TEST(Outline, AnObjectThatOnlyOneHasIsNamedAsAWhole) {
+TEST(ConfigDigest, AnObjectThatOnlyOneHasIsNamedAsAWhole) {
     const auto settings = large(500);
     auto more = settings;
     more[{"service new", ""}] = "";
     more[{"service new", "address"}] = "192.0.2.1:80";
-    const auto small = outline_of(settings), big = outline_of(more);
+    const auto small = digest_of(settings), big = digest_of(more);
     EXPECT_EQ(search(small, big), (Difference{{"service new", ""}, Where::there}));
     EXPECT_EQ(search(big, small), (Difference{{"service new", ""}, Where::here}));
-    const Outline nothing = outline_of({});
+    const ConfigDigest nothing = digest_of({});
     EXPECT_EQ(search(nothing, big)->where, Where::there);
     EXPECT_EQ(search(big, nothing)->where, Where::here);
 }
 
-TEST(Outline, AKeyThatOnlyOneHasIsADifference) {
+TEST(ConfigDigest, AKeyThatOnlyOneHasIsADifference) {
     const auto settings = large(500);
     auto more = settings;
     more[{"service s9", "persistence"}] = "5m";
-    const auto found = search(outline_of(settings), outline_of(more));
+    const auto found = search(digest_of(settings), digest_of(more));
     EXPECT_EQ(found, (Difference{{"service s9", "persistence"}, Where::there}));
 }
 
 // An answer can hold anything; the search ends all the same.
-TEST(Outline, SumsOfAnotherWorldEndTheSearch) {
-    const auto ours = outline_of(large(100));
+TEST(ConfigDigest, SumsOfAnotherWorldEndTheSearch) {
+    const auto ours = digest_of(large(100));
     Sums wrong;
     for (auto& sum : wrong.below)
         sum = {.count = 1000, .hash = 1};
@@ -119,8 +119,8 @@ TEST(Outline, SumsOfAnotherWorldEndTheSearch) {
     EXPECT_LE(steps, 16);
 }
 
-TEST(Outline, AHashForABranchWithoutSettingsNamesNoneOfOurs) {
-    const auto ours = outline_of(large(1));
+TEST(ConfigDigest, AHashForABranchWithoutSettingsNamesNoneOfOurs) {
+    const auto ours = digest_of(large(1));
     for (std::size_t digit = 0; digit < 16; ++digit) {
         auto wrong = ours.sums({});
         if (wrong.below.at(digit).count != 0) continue;

@@ -52,9 +52,9 @@ TEST(PeerMessage, EveryKindIsReadAsItWasWritten) {
 TEST(PeerMessage, AnnouncedAddressesGiveWayToManyRoles) {
     auto message = sample(Kind::report);
     auto& report = message.report;
-    report.name = report.version = report.obstacle = report.concern = std::string(500, 'x');
+    report.name = report.version = report.obstacle = report.alert = std::string(500, 'x');
     report.config_time = std::chrono::hours(1);
-    report.sharing.is_on = true;
+    report.conn_sync.is_on = true;
     report.unicast = IpAddress::parse("2001:db8::1");
     report.spot_check->samples.resize(kMaxSamples);
     message.ids.resize(kIdsPerMessage);

@@ -45,7 +45,7 @@ protected:
         return out;
     }
 
-    Http2 http2_{Time{}, kPatience};
+    H2ServerCodec http2_{Time{}, kPatience};
 };
 
 TEST_F(Streams, BecomeRequestsAndBack) {
@@ -56,25 +56,25 @@ TEST_F(Streams, BecomeRequestsAndBack) {
     EXPECT_EQ(http2_.take_request(1),
               "POST /x HTTP/1.1\r\nHost: a\r\nConnection: close\r\naccept: */*\r\ncookie: a=1; b=2\r\n"
               "Transfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\n\r\n");
-    http2_.on_answer(1, "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nab");
-    EXPECT_FALSE(http2_.wants_answer(1));
+    http2_.on_response(1, "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nab");
+    EXPECT_FALSE(http2_.wants_response(1));
     EXPECT_EQ(got(kData), "ab");
-    http2_.on_answer(1, "c\r\n0\r\n\r\n");
+    http2_.on_response(1, "c\r\n0\r\n\r\n");
     EXPECT_EQ(got(kData), "c");
     EXPECT_FALSE(http2_.is_open(1));
 }
 
 TEST_F(Streams, AnAnswerThatWasCutDoesNotLookWhole) {
     open(1, kEnd);
-    http2_.on_answer(1, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n");
-    http2_.on_answer_end(1);
+    http2_.on_response(1, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n");
+    http2_.on_response_end(1);
     EXPECT_EQ(got(kReset), std::string("\0\0\0\2", 4));
 }
 
 TEST_F(Streams, NorDoesOneWithoutALength) {
     open(1, kEnd);
-    http2_.on_answer(1, "HTTP/1.1 200 OK\r\n\r\na");
-    http2_.on_answer_end(1, true);
+    http2_.on_response(1, "HTTP/1.1 200 OK\r\n\r\na");
+    http2_.on_response_end(1, true);
     EXPECT_EQ(got(kReset), std::string("\0\0\0\2", 4));
 }
 
@@ -97,14 +97,14 @@ TEST_F(Streams, ABodyWaitsForItsServer) {
 TEST_F(Streams, TooManyAreNotOpened) {
     for (int id = 1; id < 400; id += 2)
         open(id, kEnd);
-    EXPECT_EQ(http2_.take_opened().size(), Http2::kMaxStreams);
+    EXPECT_EQ(http2_.take_opened().size(), H2ServerCodec::kMaxStreams);
 }
 
 TEST_F(Streams, TooManyWithoutAnAnswerEndTheConnection) {
-    for (int n = 0; n <= int{Http2::kMaxUnanswered}; ++n) {
+    for (int n = 0; n <= int{H2ServerCodec::kMaxUnanswered}; ++n) {
         ASSERT_FALSE(http2_.is_over());
         open(2 * n + 1, kEnd);
-        if (http2_.is_open(2 * n + 1)) http2_.on_answer_end(2 * n + 1);
+        if (http2_.is_open(2 * n + 1)) http2_.on_response_end(2 * n + 1);
         got(kReset);
     }
     EXPECT_TRUE(http2_.is_over());
@@ -119,19 +119,19 @@ TEST_F(Streams, OneThatIsRefusedLeavesTheConnectionOpen) {
 
 TEST_F(Streams, NoneIsOpenedWhileTheGoAwayWaits) {
     open(1, kEnd);
-    http2_.take_no_more();
+    http2_.drain();
     open(3, kEnd);
     EXPECT_EQ(http2_.take_opened(), std::vector{1});
     EXPECT_EQ(got(kGoAway), std::string("\0\0\0\1\0\0\0\0", 8));
-    http2_.on_answer(1, "HTTP/1.1 204 No Content\r\n\r\n");
+    http2_.on_response(1, "HTTP/1.1 204 No Content\r\n\r\n");
     EXPECT_NE(got(kHeaders), "");
     EXPECT_TRUE(http2_.is_over());
 }
 
 TEST_F(Streams, TheConnectionLingersAfterTheLastOne) {
     open(1, kEnd);
-    http2_.take_no_more();
-    http2_.on_answer(1, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok");
+    http2_.drain();
+    http2_.on_response(1, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok");
     EXPECT_EQ(got(kData), "ok");
     send(kPing, 0, 0, "12345678");
     EXPECT_EQ(got(kPing), "");

@@ -35,12 +35,12 @@ TEST(Http, reads_a_request) {
     EXPECT_EQ(request.authority, "WWW.Example.org:8080");
     EXPECT_EQ(request.size, text.size() - 4);
     EXPECT_EQ(request.framing, Framing::none);
-    EXPECT_TRUE(request.keeps_open);
+    EXPECT_TRUE(request.keep_alive);
     ASSERT_EQ(request.count, 4U);
     EXPECT_EQ(request.all[1].value, "text/html");
     EXPECT_EQ(request.all[2].value, "");
-    EXPECT_TRUE(is_of_connection(request, "x-one"));
-    EXPECT_FALSE(is_of_connection(request, "Accept"));
+    EXPECT_TRUE(is_hop_by_hop(request, "x-one"));
+    EXPECT_FALSE(is_hop_by_hop(request, "Accept"));
     for (std::size_t size = 0; size < request.size; ++size)
         ASSERT_EQ(status_of(std::string_view(text).substr(0, size)), 0) << size;
 }
@@ -60,16 +60,16 @@ TEST(Http, reads_other_forms_of_the_target) {
 }
 
 TEST(Http, knows_when_a_client_goes_on) {
-    const auto keeps = [](std::string_view line, std::string_view field) {
+    const auto is_keep_alive = [](std::string_view line, std::string_view field) {
         Request request;
         EXPECT_EQ(read_request(fmt::format("GET / {}\r\nHost: a\r\n{}\r\n", line, field), request), 200);
-        return request.keeps_open;
+        return request.keep_alive;
     };
-    EXPECT_TRUE(keeps("HTTP/1.1", ""));
-    EXPECT_FALSE(keeps("HTTP/1.1", "Connection: Close\r\n"));
-    EXPECT_FALSE(keeps("HTTP/1.1", "Connection: close, keep-alive\r\n"));
-    EXPECT_FALSE(keeps("HTTP/1.0", ""));
-    EXPECT_TRUE(keeps("HTTP/1.0", "Connection: keep-alive\r\n"));
+    EXPECT_TRUE(is_keep_alive("HTTP/1.1", ""));
+    EXPECT_FALSE(is_keep_alive("HTTP/1.1", "Connection: Close\r\n"));
+    EXPECT_FALSE(is_keep_alive("HTTP/1.1", "Connection: close, keep-alive\r\n"));
+    EXPECT_FALSE(is_keep_alive("HTTP/1.0", ""));
+    EXPECT_TRUE(is_keep_alive("HTTP/1.0", "Connection: keep-alive\r\n"));
 }
 
 TEST(Http, finds_the_length) {
@@ -159,7 +159,7 @@ TEST(Http, reads_responses) {
     EXPECT_EQ(response.framing, Framing::none);
     ASSERT_EQ(read("HTTP/1.0 200\r\n\r\n"), 200);
     EXPECT_EQ(response.framing, Framing::until_close);
-    EXPECT_FALSE(response.keeps_open);
+    EXPECT_FALSE(response.keep_alive);
     EXPECT_EQ(read("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n"), 0);
     for (const auto* bad :
          {"HTTP/1.1 20 OK\r\n\r\n", "HTTP/1.1 2000 OK\r\n\r\n", "HTTP/1.1 099 OK\r\n\r\n", "SSH-2.0-x\r\n",

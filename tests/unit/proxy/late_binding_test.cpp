@@ -12,18 +12,18 @@ namespace lvs::proxy {
 namespace {
 
 struct LateChoice : testing::Test {
-    static Site site_of(const Endpoint& one, const Endpoint& two) {
+    static ServiceConfig config_of(const Endpoint& one, const Endpoint& two) {
         Route sticky{.match = {"", "/shop/"}, .servers = {{one}}};
         sticky.settings.sticky_cookie = "server";
         return {Mode::http, {{.match = {"", "/"}, .servers = {{one}, {two}}}, sticky}};
     }
     // "more", "mine" or the server.
     std::string verdict(std::string_view bytes, std::vector<Endpoint> failed = {}) {
-        Question question;
-        question.serial = ++serial_;
-        question.failed = std::move(failed);
-        question.bytes = bytes;
-        const auto out = binder_.decide(now_, site_, question);
+        BindRequest bind_request;
+        bind_request.serial = ++serial_;
+        bind_request.failed = std::move(failed);
+        bind_request.bytes = bytes;
+        const auto out = binder_.decide(now_, config_, bind_request);
         return !out ? "more" : out->server ? to_string(*out->server) : "mine";
     }
     bool is_used(const Endpoint& server) {
@@ -32,8 +32,8 @@ struct LateChoice : testing::Test {
 
     static constexpr std::string_view kGet = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
     Endpoint one_ = *parse_endpoint("10.0.0.1:80"), two_ = *parse_endpoint("10.0.0.2:80");
-    Site site_ = site_of(one_, two_);
-    Binder binder_;
+    ServiceConfig config_ = config_of(one_, two_);
+    LateBinder binder_;
     std::uint32_t serial_ = 0;
     Time now_{std::chrono::hours(1)};
 };
@@ -79,14 +79,14 @@ TEST(LateMessages, a_verdict_names_the_connection_of_its_question) {
     in.second = {.nla_len = 7, .nla_type = LVSD_IPVS_ATTR_DATA};
     std::memcpy(in.data, "GET", 4);
     const std::string_view message(reinterpret_cast<const char*>(&in), sizeof in);
-    const auto question = read_question(message);
-    ASSERT_TRUE(question);
-    EXPECT_EQ(to_string(question->client), "192.0.2.1:1024");
-    EXPECT_EQ(question->bytes, "GET");
-    EXPECT_EQ(question->failed.size(), 1U);
-    EXPECT_FALSE(read_question(message.substr(0, message.size() - 2)));
+    const auto bind_request = read_bind_request(message);
+    ASSERT_TRUE(bind_request);
+    EXPECT_EQ(to_string(bind_request->client), "192.0.2.1:1024");
+    EXPECT_EQ(bind_request->bytes, "GET");
+    EXPECT_EQ(bind_request->failed.size(), 1U);
+    EXPECT_FALSE(read_bind_request(message.substr(0, message.size() - 2)));
 
-    const auto answer = verdict_message(*question, std::nullopt);
+    const auto answer = verdict_message(*bind_request, std::nullopt);
     lvsd_ipvs_verdict out{};
     std::memcpy(&out, answer.data() + answer.size() - sizeof out, sizeof out);
     EXPECT_EQ(out.serial, 7U);

@@ -9,7 +9,7 @@
 namespace lvs::proxy {
 namespace {
 
-TEST(Router, prefers_the_more_specific_route) {
+TEST(RouteTable, prefers_the_more_specific_route) {
     const std::vector<Match> routes{
         {"", ""},                          // 0
         {"*.org", ""},                     // 1
@@ -19,9 +19,9 @@ TEST(Router, prefers_the_more_specific_route) {
         {"www.example.org", "/api/v2/x"},  // 5
         {"", "/health"},                   // 6
     };
-    const Router router(routes);
-    const auto find = [&router](std::string_view host, std::string_view path) {
-        return router.find(host, path).value();
+    const RouteTable route_table(routes);
+    const auto find = [&route_table](std::string_view host, std::string_view path) {
+        return route_table.find(host, path).value();
     };
     EXPECT_EQ(find("www.example.org", "/api/v2/x"), 5U);
     EXPECT_EQ(find("www.example.org", "/api/v2/xy"), 4U);
@@ -35,11 +35,11 @@ TEST(Router, prefers_the_more_specific_route) {
     EXPECT_EQ(find("wwwexample.org", "/"), 1U);
 }
 
-TEST(Router, says_when_nothing_matches) {
-    const Router router(std::vector<Match>{{"a.org", "/x/"}});
-    EXPECT_EQ(router.find("a.org", "/"), std::nullopt);
-    EXPECT_EQ(router.find("b.org", "/x/"), std::nullopt);
-    EXPECT_EQ(Router().find("a.org", "/"), std::nullopt);
+TEST(RouteTable, says_when_nothing_matches) {
+    const RouteTable route_table(std::vector<Match>{{"a.org", "/x/"}});
+    EXPECT_EQ(route_table.find("a.org", "/"), std::nullopt);
+    EXPECT_EQ(route_table.find("b.org", "/x/"), std::nullopt);
+    EXPECT_EQ(RouteTable().find("a.org", "/"), std::nullopt);
 }
 
 Endpoint at(std::uint16_t port) {

@@ -12,18 +12,18 @@ namespace {
 
 using namespace std::chrono_literals;
 
-TEST(Ledger, KeepsTheSumsOfALostWorkerButNotItsConnections) {
-    Ledger ledger;
-    ledger.keep({1});
-    ledger.add(Time(1s), 0, 1, {{.opened = 5, .closed = 2}});
-    ledger.add(Time(2s), 1, 1, {{.opened = 4}});
-    ledger.add(Time(2s), 1, 2, {{.opened = 9}});
-    EXPECT_EQ(ledger.total(Time(3s), 1).active, 7U);
-    EXPECT_EQ(ledger.total(Time(3s), 1).rate.opened, 4U);
-    EXPECT_EQ(ledger.total(Time(3s), 2).flow.opened, 0U) << "no such part";
-    ledger.on_lost(1);
-    EXPECT_EQ(ledger.total(Time(3s), 1).active, 3U);
-    EXPECT_EQ(ledger.total(Time(3s), 1).flow.opened, 9U);
+TEST(StatsTable, KeepsTheSumsOfALostWorkerButNotItsConnections) {
+    StatsTable stats;
+    stats.retain({1});
+    stats.add(Time(1s), 0, 1, {{.opened = 5, .closed = 2}});
+    stats.add(Time(2s), 1, 1, {{.opened = 4}});
+    stats.add(Time(2s), 1, 2, {{.opened = 9}});
+    EXPECT_EQ(stats.total(Time(3s), 1).active, 7U);
+    EXPECT_EQ(stats.total(Time(3s), 1).rate.opened, 4U);
+    EXPECT_EQ(stats.total(Time(3s), 2).flow.opened, 0U) << "no such part";
+    stats.on_lost(1);
+    EXPECT_EQ(stats.total(Time(3s), 1).active, 3U);
+    EXPECT_EQ(stats.total(Time(3s), 1).flow.opened, 9U);
 }
 
 TEST(Limits, GiveAFreePlaceToTheOldestRequestOfAnyWorker) {

@@ -370,16 +370,17 @@ TEST_F(RunnerTest, StopEndsEverythingItRuns) {
 class WatchTest : public RunnerTest {
 protected:
     void watch(const std::string& name) {
-        id_ = runner_->watch(path(name), [this](const WatchedFile& file) { told_.push_back(file); });
+        id_ = runner_->watch(path(name), [this](const WatchedFile& file) { reported_.push_back(file); });
     }
     [[nodiscard]] bool holds(const std::string& text) {
-        return eventually([&] { return !told_.empty() && told_.back().error == 0 && told_.back().text == text; });
+        return eventually(
+            [&] { return !reported_.empty() && reported_.back().error == 0 && reported_.back().text == text; });
     }
     [[nodiscard]] bool fails(int error) {
-        return eventually([&] { return !told_.empty() && told_.back().error == error; });
+        return eventually([&] { return !reported_.empty() && reported_.back().error == error; });
     }
     Runner::WatchId id_{};
-    std::vector<WatchedFile> told_;
+    std::vector<WatchedFile> reported_;
 };
 
 TEST_F(WatchTest, EveryWayToChangeAFileIsSeen) {
@@ -398,8 +399,8 @@ TEST_F(WatchTest, EveryWayToChangeAFileIsSeen) {
     fs::rename(path("state"), path("away"));
     ASSERT_TRUE(fails(ENOENT));
     // Writing in place is two steps; who looks in between is told of the empty file, too.
-    EXPECT_GE(told_.size(), 6U);
-    EXPECT_LE(told_.size(), 8U);
+    EXPECT_GE(reported_.size(), 6U);
+    EXPECT_LE(reported_.size(), 8U);
 }
 
 TEST_F(WatchTest, ANewFileIsReadWhenItsWriterClosesIt) {
@@ -407,11 +408,11 @@ TEST_F(WatchTest, ANewFileIsReadWhenItsWriterClosesIt) {
     watch("state");
     watch("later");
     ASSERT_TRUE(result(shell("true")).is_success());
-    ASSERT_EQ(told_.size(), 2U);  // both are missing
+    ASSERT_EQ(reported_.size(), 2U);  // both are missing
     std::ofstream writer(path("state"));
     write("later", "x");  // inotify keeps the order, so the runner has seen the new file when it reports this one
     ASSERT_TRUE(holds("x"));
-    EXPECT_EQ(told_.size(), 3U);
+    EXPECT_EQ(reported_.size(), 3U);
     writer.close();
     ASSERT_TRUE(holds(""));
     fs::remove(path("state"));
@@ -427,12 +428,12 @@ TEST_F(WatchTest, AFileWithAWriterAndWithoutALineIsNotReported) {
     watch("empty");
     watch("half");
     ASSERT_TRUE(result(shell("true")).is_success());
-    EXPECT_EQ(told_.size(), 0U);
+    EXPECT_EQ(reported_.size(), 0U);
     half << " 50%\n" << std::flush;
     ASSERT_TRUE(holds("up 50%\n"));
     empty.close();
     ASSERT_TRUE(holds(""));
-    EXPECT_EQ(told_.size(), 2U);
+    EXPECT_EQ(reported_.size(), 2U);
 }
 
 TEST_F(WatchTest, AFolderMayComeLaterAndGo) {
@@ -503,10 +504,10 @@ TEST_F(WatchTest, SurvivesTheRunnerAndEndsWithUnwatch) {
     write("state", "down");
     ASSERT_TRUE(holds("down"));
     runner_->unwatch(id_);
-    const auto before = told_.size();
+    const auto before = reported_.size();
     write("state", "up");
     EXPECT_TRUE(result(shell("true")).is_success());
-    EXPECT_EQ(told_.size(), before);
+    EXPECT_EQ(reported_.size(), before);
 }
 
 // ---- the messages ----

@@ -48,9 +48,9 @@ TEST(Allocation, NoneInAnElectionNorInPeace) {
         now = *machine.deadline();
         machine.advance(now, effects);
         const Advert advert{.priority = static_cast<std::uint8_t>(i % 200 + 1), .addresses = list};
-        const Envelope envelope{.source = other, .destination = group_address(Family::ipv4)};
-        const auto size = encode(advert, envelope, buffer);
-        const auto heard = parse(envelope, std::span(buffer).first(size));
+        const IpHeader ip_header{.source = other, .destination = group_address(Family::ipv4)};
+        const auto size = encode(advert, ip_header, buffer);
+        const auto heard = parse(ip_header, std::span(buffer).first(size));
         effects.clear();
         machine.handle(now, Received{*heard, other}, effects);
         (void)encode_garp({}, own);

@@ -43,7 +43,7 @@ public:
         return {effects.begin(), effects.end()};
     }
     EffectList start() { return give(Start{own}); }
-    EffectList hear(int priority, const IpAddress& from, Duration interval = 1s) {
+    EffectList receive(int priority, const IpAddress& from, Duration interval = 1s) {
         Advert advert;
         advert.version = machine.config().version;
         advert.priority = static_cast<std::uint8_t>(priority);

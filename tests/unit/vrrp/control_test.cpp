@@ -9,7 +9,7 @@ namespace {
 Bench backup_of(int master_priority, Config config = {}) {
     Bench bench(config);
     bench.start();
-    bench.hear(master_priority, bench.higher);
+    bench.receive(master_priority, bench.higher);
     bench.pass(500ms);
     return bench;
 }
@@ -69,9 +69,9 @@ TEST(FallenMaster, IsReplacedAfterTheSkew) {
         config.interval = 10ms;
         Bench bench(config);
         bench.start();
-        bench.hear(254, bench.higher, 10ms);
+        bench.receive(254, bench.higher, 10ms);
         bench.pass(5ms);
-        bench.hear(priority - 1, bench.higher, 10ms);
+        bench.receive(priority - 1, bench.higher, 10ms);
         EXPECT_LE(bench.left(), 10ms);
         const auto effects = bench.pass(bench.left());
         ASSERT_EQ(bench.state(), State::master);
@@ -82,7 +82,7 @@ TEST(FallenMaster, IsReplacedAfterTheSkew) {
 TEST(FallenMaster, AStrangerOfLowerPriorityHastensNothing) {
     auto bench = backup_of(150);
     const auto left = bench.left();
-    bench.hear(50, bench.lower);
+    bench.receive(50, bench.lower);
     EXPECT_EQ(bench.left(), left);
 }
 
@@ -91,7 +91,7 @@ TEST(FallenMaster, OneThatWasLowerFromTheBeginningIsOutwaited) {
     Bench bench(Bench::with_priority(200));
     bench.start();
     const auto left = bench.left();
-    bench.hear(100, bench.higher);
+    bench.receive(100, bench.higher);
     EXPECT_EQ(bench.left(), left);
 }
 
@@ -99,7 +99,7 @@ TEST(FallenMaster, IsKeptWithoutPreemption) {
     Config config;
     config.preempt = false;
     auto bench = backup_of(150, config);
-    bench.hear(50, bench.higher);
+    bench.receive(50, bench.higher);
     EXPECT_GT(bench.left(), 3s);
 }
 
@@ -107,7 +107,7 @@ TEST(FallenMaster, IsKeptForThePreemptDelay) {
     Config config;
     config.preempt_delay = 10s;
     auto bench = backup_of(150, config);
-    bench.hear(50, bench.higher);
+    bench.receive(50, bench.higher);
     EXPECT_GT(bench.left(), 3s);
 }
 
@@ -117,10 +117,10 @@ TEST(FallenMaster, WithAHandicapIsReplacedWithoutPreemptionAndWithoutDelay) {
     delayed.preempt_delay = 10s;
     for (const auto& config : {patient, delayed}) {
         auto bench = backup_of(150, config);
-        bench.hear(kHandicapped + 1, bench.higher);
+        bench.receive(kHandicapped + 1, bench.higher);
         EXPECT_GT(bench.left(), 3s);
-        bench.hear(kHandicapped, bench.higher);
-        bench.hear(kHandicapped, bench.higher);
+        bench.receive(kHandicapped, bench.higher);
+        bench.receive(kHandicapped, bench.higher);
         EXPECT_LT(bench.left(), 1s);
     }
 }
@@ -132,7 +132,7 @@ TEST(FallenMaster, WithAHandicapIsKeptByAHeldBackupAndByOneWithAHandicap) {
     for (const auto& input : {Input(Hold{}), Input(Adjust{-92})}) {
         auto bench = backup_of(150, config);
         bench.give(input);
-        bench.hear(4, bench.higher);
+        bench.receive(4, bench.higher);
         EXPECT_GT(bench.left(), 3s);
     }
 }
@@ -145,7 +145,7 @@ TEST(LowMaster, IsReplacedWithoutPreemptionOnlyWhereHandicapsAreExpected) {
         Bench bench(config);
         bench.start();
         for (int i = 0; i < 5; ++i) {
-            bench.hear(4, bench.higher);
+            bench.receive(4, bench.higher);
             bench.pass(1s);
         }
         EXPECT_EQ(bench.state(), expects ? State::master : State::backup);
@@ -159,19 +159,19 @@ TEST(LowMaster, IsKeptAfterAFailoverUnlessItFallsLater) {
     bench.make_master();
     bench.give(Failover{});
     for (const int priority : {4, 4, 50}) {
-        bench.hear(priority, bench.higher);
+        bench.receive(priority, bench.higher);
         EXPECT_GT(bench.left(), 3s);
         bench.pass(1s);
     }
-    bench.hear(2, bench.higher);
+    bench.receive(2, bench.higher);
     EXPECT_LT(bench.left(), 1s);
 }
 
 TEST(FallenMaster, ThatRecoversIsFollowedAgain) {
     auto bench = backup_of(150);
-    bench.hear(50, bench.higher);
+    bench.receive(50, bench.higher);
     EXPECT_LT(bench.left(), 1s);
-    bench.hear(150, bench.higher);
+    bench.receive(150, bench.higher);
     EXPECT_GT(bench.left(), 3s);
 }
 
@@ -190,9 +190,9 @@ TEST(Hold, AMasterSaysGoodbyeAndStaysAway) {
 TEST(Hold, ABackupDoesNotTakeOverFromAnybody) {
     auto bench = backup_of(150);
     bench.give(Hold{});
-    bench.hear(0, bench.higher);
+    bench.receive(0, bench.higher);
     EXPECT_TRUE(bench.pass(1h).empty());
-    bench.hear(50, bench.higher);
+    bench.receive(50, bench.higher);
     EXPECT_TRUE(bench.pass(1h).empty());
 }
 
@@ -246,7 +246,7 @@ TEST(Failover, HandsOverAndLeavesTheNextMasterAlone) {
                                                   StateChanged{State::master, State::backup, Reason::failover}}));
     for (int i = 0; i < 100; ++i) {
         bench.pass(1s);
-        bench.hear(100, bench.lower);
+        bench.receive(100, bench.lower);
     }
     EXPECT_EQ(bench.state(), State::backup);
     EXPECT_TRUE(bench.machine.yields());
@@ -261,7 +261,7 @@ TEST(Failover, IsOverAfterARelease) {
     bench.give(Failover{});
     bench.give(Release{});
     while (bench.state() != State::master) {
-        bench.hear(100, bench.lower);
+        bench.receive(100, bench.lower);
         bench.pass(500ms);
         ASSERT_LT(bench.now, Time(24h)) << "it preempts again";
     }
@@ -300,7 +300,7 @@ TEST(Repeats, MayBeNoneAtAll) {
     bench.start();
     bench.pass(bench.left());
     EXPECT_EQ(count_announcements(bench.pass(10s)), 1);
-    bench.hear(50, bench.lower);
+    bench.receive(50, bench.lower);
     EXPECT_EQ(count_announcements(bench.pass(1s)), 1) << "again after a contest";
 }
 

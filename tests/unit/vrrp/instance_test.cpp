@@ -40,7 +40,7 @@ struct FakeHost : Host {
         sent += batch.size();
         return batch.size();
     }
-    bool may_tell(Time) override { return true; }
+    bool may_emit(Time) override { return true; }
     [[nodiscard]] model::Heartbeat* heartbeat() const override { return nullptr; }
     int send_frame(int, std::span<const std::uint8_t> frame) override {
         frames.emplace_back(frame.begin(), frame.end());
@@ -134,7 +134,7 @@ TEST_F(InstanceTest, ARestorationThatFallsDueWhileAReloadAddsAddressesWaitsForTh
         instance->on_address_removed(now, {.index = 9, .prefix = *parse_prefix("10.0.0.1/24")});
         added();
     }
-    ASSERT_TRUE(instance->absorb(now, router({"10.0.0.1/24", "10.0.0.2/24"})));
+    ASSERT_TRUE(instance->reconfigure(now, router({"10.0.0.1/24", "10.0.0.2/24"})));
     const auto jobs = host.jobs.size();
     const auto end = now + 5s;
     for (int turns = 0; now < end; ++turns) {
@@ -152,7 +152,7 @@ TEST_F(InstanceTest, AnAdvertOfAReloadTellsTheIntervalOfFromNowOn) {
     const auto before = host.frames.size();
     spec.advert_interval = 3s;
     spec.priority = Priority::of(150);
-    ASSERT_TRUE(instance->absorb(now, spec));
+    ASSERT_TRUE(instance->reconfigure(now, spec));
     ASSERT_GT(host.frames.size(), before) << "the new priority is told at once";
     for (auto at = before; at < host.frames.size(); ++at) {
         const auto* advert = host.frames[at].data() + 14 + 20;  // after Ethernet and IPv4
@@ -182,18 +182,18 @@ TEST_F(InstanceTest, AnAddressWhoseInterfaceIsDownKeepsNobodyWaitingAndIsAnnounc
 TEST_F(InstanceTest, ABackupRemovesAnAddressOfTheMasterUnlessOthersDependOnIt) {
     const auto removals = [this] { return std::ranges::count(host.jobs, AddressJob::Kind::remove_stray); };
     const Advert advert{.priority = 200, .interval = 200ms, .addresses = {}};
-    const Envelope envelope{.source = *IpAddress::parse("192.0.2.9"), .destination = *IpAddress::parse("224.0.0.18")};
+    const IpHeader ip_header{.source = *IpAddress::parse("192.0.2.9"), .destination = *IpAddress::parse("224.0.0.18")};
     host.main.addresses.push_back({.prefix = *parse_prefix("192.0.2.1/32"), .flags = IFA_F_PERMANENT, .mark = 0});
     instance.emplace(host, 1U, Family::ipv4, router({"192.0.2.1/24"}));
     instance->update(now, &host.main);
     EXPECT_EQ(removals(), 0) << "there may be no master";
-    instance->receive(now, advert, envelope);
+    instance->receive(now, advert, ip_header);
     EXPECT_EQ(removals(), 1);
-    instance->receive(now, advert, envelope);
+    instance->receive(now, advert, ip_header);
     EXPECT_EQ(removals(), 1) << "the kernel is about to do it";
     host.main.addresses.back().flags = 0;  // with a lifetime: DHCP would renew it
     instance->update(now, &host.main);
-    instance->receive(now, advert, envelope);
+    instance->receive(now, advert, ip_header);
     EXPECT_EQ(removals(), 1);
     EXPECT_EQ(host.troubles(Trouble::stray_left), 1U);
 }

@@ -8,7 +8,7 @@ namespace {
 
 TEST(Machine, SaysNothingBeforeStartAndAfterStop) {
     Bench bench;
-    EXPECT_TRUE(bench.hear(200, bench.higher).empty());
+    EXPECT_TRUE(bench.receive(200, bench.higher).empty());
     EXPECT_TRUE(bench.give(Stop{}).empty());
     EXPECT_TRUE(bench.pass(1h).empty());
     EXPECT_EQ(bench.machine.counters().discarded[static_cast<std::size_t>(Discard::not_running)], 1U);
@@ -24,7 +24,7 @@ TEST(Machine, IgnoresASecondStart) {
 TEST(Machine, IgnoresItsOwnAdverts) {
     Bench bench;
     bench.make_master();
-    EXPECT_TRUE(bench.hear(100, bench.own).empty());
+    EXPECT_TRUE(bench.receive(100, bench.own).empty());
     EXPECT_EQ(bench.machine.counters().discarded[static_cast<std::size_t>(Discard::source)], 1U);
 }
 
@@ -72,7 +72,7 @@ TEST(PreemptDelay, ToleratesALowerMasterThatLong) {
     bench.start();
     Duration waited{};
     while (bench.state() == State::backup && waited < 1min) {
-        bench.hear(100, bench.higher);
+        bench.receive(100, bench.higher);
         bench.pass(500ms);
         waited += 500ms;
     }
@@ -86,11 +86,11 @@ TEST(PreemptDelay, StartsAgainAfterAHigherMaster) {
     config.preempt_delay = 2s;
     Bench bench(config);
     bench.start();
-    bench.hear(100, bench.higher);
+    bench.receive(100, bench.higher);
     bench.pass(1s);
-    bench.hear(210, bench.higher);
+    bench.receive(210, bench.higher);
     bench.pass(1500ms);
-    bench.hear(100, bench.higher);
+    bench.receive(100, bench.higher);
     EXPECT_GT(bench.left(), 3s);  // tolerated: the timer was set again
 }
 
@@ -114,7 +114,7 @@ TEST(Late, AMasterThatSleptAsksWhateverComesFirst) {
         return bench;
     };
     auto hears = slept();
-    EXPECT_EQ(hears.hear(50, hears.higher), asks);
+    EXPECT_EQ(hears.receive(50, hears.higher), asks);
     auto told = slept();
     EXPECT_EQ(told.give(SetPriority{Priority::of(200)}), asks);
     auto reloaded = slept();
@@ -131,7 +131,7 @@ TEST(Late, AMasterThatSleptLeavesTheNextOneAloneWhenItDoesNotPreempt) {
     Bench bench(config);
     bench.make_master();
     bench.now += 1min;
-    bench.hear(50, bench.higher);  // it took over meanwhile
+    bench.receive(50, bench.higher);  // it took over meanwhile
     EXPECT_EQ(bench.state(), State::backup);
     EXPECT_EQ(bench.machine.master(), bench.higher);
     EXPECT_GT(bench.left(), 3s);
@@ -197,7 +197,7 @@ TEST(Announcements, NoRefreshWhenSwitchedOff) {
 TEST(Announcements, ComeAgainAfterASecondMaster) {
     Bench bench;
     bench.make_master();
-    bench.hear(50, bench.lower);
+    bench.receive(50, bench.lower);
     EXPECT_EQ(count_announcements(bench.pass(10ms)), 1);
     EXPECT_GE(count_announcements(bench.pass(6s)), 3);
 }
@@ -207,7 +207,7 @@ TEST(Announcements, AFloodOfLowerAdvertsDoesNotSetTheirRate) {
     bench.make_master();
     int announced = 0;
     for (int i = 0; i < 10'000; ++i) {
-        bench.hear(50, bench.lower);
+        bench.receive(50, bench.lower);
         announced += count_announcements(bench.pass(1ms));
     }
     EXPECT_LE(announced, 8);
@@ -218,7 +218,7 @@ TEST(Announcements, AContestDuringTheBurstsIsAnsweredByAnotherRound) {
     Bench bench;
     bench.start();
     bench.pass(bench.left() + 2s);  // master, between the bursts at 1 s and 5 s
-    bench.hear(50, bench.lower);
+    bench.receive(50, bench.lower);
     EXPECT_EQ(count_announcements(bench.pass(10s)), 4);  // at 5 s, and 100 ms, 1 s, 5 s after that
 }
 
@@ -239,7 +239,7 @@ TEST(Group, AMasterOnTheWireEndsReadiness) {
     Bench bench(config);
     bench.start();
     bench.pass(1h);
-    bench.hear(100, bench.higher);
+    bench.receive(100, bench.higher);
     EXPECT_FALSE(bench.machine.ready());
     EXPECT_TRUE(bench.machine.deadline().has_value());
 }

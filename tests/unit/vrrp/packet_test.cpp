@@ -16,8 +16,8 @@ using Bytes = std::vector<std::uint8_t>;
 
 const IpAddress kSource4 = *IpAddress::parse("192.0.2.1");
 const IpAddress kSource6 = *IpAddress::parse("fe80::1");
-const Envelope kEnvelope4{.source = kSource4, .destination = group_address(Family::ipv4)};
-const Envelope kEnvelope6{.source = kSource6, .destination = group_address(Family::ipv6)};
+const IpHeader kEnvelope4{.source = kSource4, .destination = group_address(Family::ipv4)};
+const IpHeader kEnvelope6{.source = kSource6, .destination = group_address(Family::ipv6)};
 
 // VRID 51, priority 150, 1 s, 192.0.2.100.
 const Bytes kPlain4{0x31, 0x33, 0x96, 0x01, 0x00, 0x64, 0x76, 0x02, 0xc0, 0x00, 0x02, 0x64};
@@ -29,14 +29,14 @@ const Bytes kIpv6{0x31, 0x33, 0x96, 0x02, 0x00, 0x0a, 0x0c, 0x57, 0xfe, 0x80, 0,
 const Bytes kV2{0x21, 0x01, 0x64, 0x01, 0x01, 0x01, 0x7b, 0x4b, 0xc0, 0x00,
                 0x02, 0x64, 0x73, 0x65, 0x63, 0x72, 0x65, 0x74, 0x00, 0x00};
 
-Bytes encoded(const Advert& advert, const Envelope& envelope) {
+Bytes encoded(const Advert& advert, const IpHeader& ip_header) {
     Bytes out(kMaxAdvertSize);
-    out.resize(encode(advert, envelope, out));
+    out.resize(encode(advert, ip_header, out));
     return out;
 }
 
-Discard refusal(const Bytes& bytes, const Envelope& envelope = kEnvelope4) {
-    const auto result = parse(envelope, bytes);
+Discard refusal(const Bytes& bytes, const IpHeader& ip_header = kEnvelope4) {
+    const auto result = parse(ip_header, bytes);
     EXPECT_FALSE(result.has_value());
     return result ? Discard::not_running : result.error();
 }
@@ -101,15 +101,15 @@ TEST(Rfc3768_5_3, AVersion2AdvertIsReadAndWritten) {
 }
 
 TEST(Rfc9568_5_1_1_3, ATtlBelow255IsDiscarded) {
-    auto envelope = kEnvelope4;
-    envelope.ttl = 254;
-    EXPECT_EQ(refusal(kPlain4, envelope), Discard::ttl);
+    auto ip_header = kEnvelope4;
+    ip_header.ttl = 254;
+    EXPECT_EQ(refusal(kPlain4, ip_header), Discard::ttl);
 }
 
 TEST(Rfc9568_5_1_2_3, AHopLimitBelow255IsDiscarded) {
-    auto envelope = kEnvelope6;
-    envelope.ttl = 254;
-    EXPECT_EQ(refusal(kIpv6, envelope), Discard::ttl);
+    auto ip_header = kEnvelope6;
+    ip_header.ttl = 254;
+    EXPECT_EQ(refusal(kIpv6, ip_header), Discard::ttl);
 }
 
 TEST(Rfc9568_5_2_1, AnUnknownVersionIsDiscarded) {
@@ -143,10 +143,10 @@ TEST(Rfc9568_5_2_5, AnAdvertWithoutAddressesIsIgnored) {
 TEST(Parse, AnAdvertWithoutAddressesForARouterWithout) {
     Advert advert;
     advert.priority = 150;
-    auto envelope = kEnvelope4;
-    envelope.may_be_empty = true;
-    const auto bytes = encoded(advert, envelope);
-    const auto read = parse(envelope, bytes);
+    auto ip_header = kEnvelope4;
+    ip_header.may_be_empty = true;
+    const auto bytes = encoded(advert, ip_header);
+    const auto read = parse(ip_header, bytes);
     ASSERT_TRUE(read.has_value());
     EXPECT_EQ(read->priority, 150);
     EXPECT_TRUE(read->addresses.empty());
@@ -219,9 +219,9 @@ TEST(SplitIpv4, FindsTheMessageBehindOptionsAndBeforePadding) {
     const auto split = split_ipv4(packet);
     ASSERT_TRUE(split.has_value());
     EXPECT_EQ(Bytes(split->message.begin(), split->message.end()), (Bytes{0xaa, 0xbb, 0xcc, 0xdd}));
-    EXPECT_EQ(split->envelope.source, kSource4);
-    EXPECT_EQ(split->envelope.destination, group_address(Family::ipv4));
-    EXPECT_EQ(split->envelope.ttl, 255);
+    EXPECT_EQ(split->ip_header.source, kSource4);
+    EXPECT_EQ(split->ip_header.destination, group_address(Family::ipv4));
+    EXPECT_EQ(split->ip_header.ttl, 255);
 }
 
 TEST(SplitIpv4, RefusesImpossibleLengths) {
@@ -292,8 +292,8 @@ TEST(Rfc9568_7_2, AFrameComesFromTheVirtualMac) {
     EXPECT_EQ(frame, expected);
     const auto split = split_ipv4(std::span(frame).subspan(14));
     ASSERT_TRUE(split.has_value());
-    EXPECT_EQ(split->envelope.ttl, 255);
-    EXPECT_TRUE(parse(split->envelope, split->message).has_value());
+    EXPECT_EQ(split->ip_header.ttl, 255);
+    EXPECT_TRUE(parse(split->ip_header, split->message).has_value());
 }
 
 TEST(Rfc9568_7_2, AFrameOfIpv6GoesToTheMacOfTheGroup) {

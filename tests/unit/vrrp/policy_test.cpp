@@ -15,8 +15,8 @@ using namespace std::chrono_literals;
 const IpAddress kPeer = *IpAddress::parse("192.0.2.2");
 const IpAddress kStranger = *IpAddress::parse("192.0.2.66");
 const IpAddress kOwn = *IpAddress::parse("192.0.2.1");
-const Envelope kMulticast{.source = kPeer, .destination = group_address(Family::ipv4)};
-const Envelope kUnicast{.source = kPeer, .destination = kOwn};
+const IpHeader kMulticast{.source = kPeer, .destination = group_address(Family::ipv4)};
+const IpHeader kUnicast{.source = kPeer, .destination = kOwn};
 
 TEST(Policy, MulticastWithoutPeers) {
     EXPECT_EQ(refuse({}, kMulticast, {}), std::nullopt);

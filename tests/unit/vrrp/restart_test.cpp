@@ -47,11 +47,11 @@ TEST(Restart, AFailoverOfTheOperatorLasts) {
     Bench bench;
     bench.make_master();
     bench.give(Failover{});
-    bench.hear(50, bench.lower);
+    bench.receive(50, bench.lower);
     restart(bench, 1s);
     for (int i = 0; i < 10; ++i) {
         bench.pass(1s);
-        bench.hear(50, bench.lower);
+        bench.receive(50, bench.lower);
     }
     EXPECT_EQ(bench.state(), State::backup);
 }
@@ -104,7 +104,7 @@ private:
     void leave(std::size_t which, int longest_gap) {
         if (random_() % 2 == 0) {  // otherwise a crash
             Effects effects;
-            routers_[which].machine.hand_over(routers_[which].now, effects);
+            routers_[which].machine.detach(routers_[which].now, effects);
             deliver(which, {effects.begin(), effects.end()});
         }
         away_[which] = 1 + static_cast<int>(random_() % static_cast<unsigned>(longest_gap));
@@ -129,7 +129,8 @@ private:
             const auto* change = std::get_if<StateChanged>(&effect);
             changes += change != nullptr && change->reason != Reason::resumed;
             if (const auto* advert = std::get_if<SendAdvert>(&effect); advert != nullptr && away_[1 - from] == 0)
-                changes += deliver(1 - from, routers_[1 - from].hear(advert->priority, routers_[from].own, kInterval));
+                changes +=
+                    deliver(1 - from, routers_[1 - from].receive(advert->priority, routers_[from].own, kInterval));
         }
         return changes;
     }

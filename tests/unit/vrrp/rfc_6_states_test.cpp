@@ -34,7 +34,7 @@ TEST(Rfc9568_6_1, TheOwnerPreemptsEvenWithoutPreemptMode) {
     config.grouped = true;  // an owner that has to wait in backup
     Bench bench(config);
     bench.start();
-    bench.hear(254, bench.higher);
+    bench.receive(254, bench.higher);
     EXPECT_EQ(bench.pass(0s), (EffectList{Ready{}}));
 }
 
@@ -55,7 +55,7 @@ TEST(Rfc9568_6_4_1, OthersBecomeBackupForAMasterDownInterval) {
 TEST(Rfc9568_6_4_1, ARestartForgetsTheLearnedInterval) {
     Bench bench(slow(128, 1s));
     bench.start();
-    bench.hear(200, bench.higher, 10s);
+    bench.receive(200, bench.higher, 10s);
     bench.give(Stop{});
     bench.start();
     EXPECT_EQ(bench.left(), 3500ms);
@@ -79,8 +79,8 @@ TEST(Rfc9568_6_4_2, ShutdownGoesToInitializeWithoutAWord) {
 TEST(Rfc9568_6_4_2, PriorityZeroLeavesOnlyTheSkew) {
     Bench bench(slow(128, 1s));
     bench.start();
-    bench.hear(200, bench.higher);
-    EXPECT_TRUE(bench.hear(0, bench.higher).empty());
+    bench.receive(200, bench.higher);
+    EXPECT_TRUE(bench.receive(0, bench.higher).empty());
     EXPECT_EQ(bench.left(), 500ms);
     const auto effects = bench.pass(500ms);
     ASSERT_FALSE(effects.empty());
@@ -90,17 +90,17 @@ TEST(Rfc9568_6_4_2, PriorityZeroLeavesOnlyTheSkew) {
 TEST(Rfc9568_6_4_2, ARepeatedPriorityZeroDoesNotDelayTheTakeover) {
     Bench bench(slow(128, 1s));
     bench.start();
-    bench.hear(0, bench.higher);
+    bench.receive(0, bench.higher);
     bench.pass(300ms);
-    bench.hear(0, bench.higher);
+    bench.receive(0, bench.higher);
     EXPECT_EQ(bench.left(), 200ms);
 }
 
 TEST(Rfc9568_6_4_2, PriorityZeroUsesTheLearnedIntervalForTheSkew) {
     Bench bench(slow(128, 1s));
     bench.start();
-    bench.hear(200, bench.higher, 10s);
-    bench.hear(0, bench.higher, 10s);
+    bench.receive(200, bench.higher, 10s);
+    bench.receive(0, bench.higher, 10s);
     EXPECT_EQ(bench.left(), 5s);
 }
 
@@ -108,7 +108,7 @@ TEST(Rfc9568_6_4_2, AHigherPriorityIsFollowedAndItsIntervalLearned) {
     Bench bench(slow(128, 1s));
     bench.start();
     bench.pass(3s);
-    EXPECT_TRUE(bench.hear(129, bench.lower, 2s).empty());
+    EXPECT_TRUE(bench.receive(129, bench.lower, 2s).empty());
     EXPECT_EQ(bench.machine.master_interval(), 2s);
     EXPECT_EQ(bench.left(), 7s);
     EXPECT_EQ(bench.machine.master(), bench.lower);
@@ -119,7 +119,7 @@ TEST(Rfc9568_6_4_2, AnEqualPriorityIsFollowedWhateverItsAddress) {
         Bench bench(slow(128, 1s));
         bench.start();
         bench.pass(3s);
-        bench.hear(128, from);
+        bench.receive(128, from);
         EXPECT_EQ(bench.left(), 3500ms);
     }
 }
@@ -128,7 +128,7 @@ TEST(Rfc9568_6_4_2, ALowerPriorityIsDiscardedWhenPreempting) {
     Bench bench(slow(128, 1s));
     bench.start();
     bench.pass(3s);
-    bench.hear(127, bench.higher, 5s);
+    bench.receive(127, bench.higher, 5s);
     EXPECT_EQ(bench.left(), 500ms);
     EXPECT_EQ(bench.machine.master_interval(), 1s);
 }
@@ -139,7 +139,7 @@ TEST(Rfc9568_6_4_2, ALowerPriorityIsFollowedWhenNotPreempting) {
     Bench bench(config);
     bench.start();
     bench.pass(3s);
-    bench.hear(1, bench.lower, 2s);
+    bench.receive(1, bench.lower, 2s);
     EXPECT_EQ(bench.left(), 7s);
 }
 
@@ -162,7 +162,7 @@ TEST(Rfc9568_6_4_3, PriorityZeroIsAnsweredAtOnceAndRestartsTheTimer) {
     bench.make_master();
     bench.pass(1s);
     bench.pass(bench.left() / 2);
-    EXPECT_EQ(bench.hear(0, bench.higher), (EffectList{SendAdvert{128}}));
+    EXPECT_EQ(bench.receive(0, bench.higher), (EffectList{SendAdvert{128}}));
     EXPECT_EQ(bench.left(), 1s);
     EXPECT_EQ(bench.state(), State::master);
 }
@@ -170,7 +170,7 @@ TEST(Rfc9568_6_4_3, PriorityZeroIsAnsweredAtOnceAndRestartsTheTimer) {
 TEST(Rfc9568_6_4_3, AHigherPriorityIsYieldedTo) {
     Bench bench(slow(128, 1s));
     bench.make_master();
-    EXPECT_EQ(bench.hear(129, bench.lower, 2s),
+    EXPECT_EQ(bench.receive(129, bench.lower, 2s),
               (EffectList{RemoveAddresses{}, StateChanged{State::master, State::backup, Reason::higher_priority}}));
     EXPECT_EQ(bench.left(), 7s);
     EXPECT_EQ(bench.machine.master_interval(), 2s);
@@ -179,14 +179,14 @@ TEST(Rfc9568_6_4_3, AHigherPriorityIsYieldedTo) {
 TEST(Rfc9568_6_4_3, AnEqualPriorityWithAHigherAddressIsYieldedTo) {
     Bench bench(slow(128, 1s));
     bench.make_master();
-    EXPECT_EQ(bench.hear(128, bench.higher),
+    EXPECT_EQ(bench.receive(128, bench.higher),
               (EffectList{RemoveAddresses{}, StateChanged{State::master, State::backup, Reason::higher_address}}));
 }
 
 TEST(Rfc9568_6_4_3, AnEqualPriorityWithALowerAddressIsNot) {
     Bench bench(slow(128, 1s));
     bench.make_master();
-    bench.hear(128, bench.lower);
+    bench.receive(128, bench.lower);
     EXPECT_EQ(bench.state(), State::master);
 }
 
@@ -194,16 +194,16 @@ TEST(Rfc9568_6_4_3, AddressesAreComparedAsUnsignedNumbersInNetworkOrder) {
     Bench bench(slow(128, 1s));
     bench.own = *IpAddress::parse("10.0.0.200");
     bench.make_master();
-    bench.hear(128, *IpAddress::parse("9.255.255.255"));
+    bench.receive(128, *IpAddress::parse("9.255.255.255"));
     EXPECT_EQ(bench.state(), State::master);
-    bench.hear(128, *IpAddress::parse("192.0.0.1"));
+    bench.receive(128, *IpAddress::parse("192.0.0.1"));
     EXPECT_EQ(bench.state(), State::backup);
 }
 
 TEST(Rfc9568_6_4_3, ALowerMasterIsToldAtOnce) {
     Bench bench(slow(128, 1s));
     bench.make_master();
-    EXPECT_EQ(bench.hear(127, bench.higher), (EffectList{SendAdvert{128}}));
+    EXPECT_EQ(bench.receive(127, bench.higher), (EffectList{SendAdvert{128}}));
     EXPECT_EQ(bench.state(), State::master);
 }
 
@@ -212,7 +212,7 @@ TEST(Rfc9568_6_4_3, AFloodOfLowerAdvertsDoesNotSetOurRate) {
     bench.make_master();
     int sent = 0;
     for (int i = 0; i < 1000; ++i) {
-        sent += count_adverts(bench.hear(1, bench.higher));
+        sent += count_adverts(bench.receive(1, bench.higher));
         sent += count_adverts(bench.pass(1ms));
     }
     EXPECT_LE(sent, 4);
@@ -222,7 +222,7 @@ TEST(Rfc9568_6_4_3, AFloodOfLowerAdvertsDoesNotSetOurRate) {
 TEST(Rfc9568_7_1, TheOwnerDiscardsEveryAdvert) {
     Bench bench(Bench::with_priority(255));
     bench.start();
-    EXPECT_TRUE(bench.hear(255, bench.higher).empty());
+    EXPECT_TRUE(bench.receive(255, bench.higher).empty());
     EXPECT_EQ(bench.state(), State::master);
     EXPECT_EQ(bench.machine.counters().discarded[static_cast<std::size_t>(Discard::owner)], 1U);
 }
@@ -245,7 +245,7 @@ TEST(Rfc3768_7_1, Version2DiscardsAnotherInterval) {
     Bench bench(config);
     bench.start();
     bench.pass(1s);
-    bench.hear(200, bench.higher, 2s);
+    bench.receive(200, bench.higher, 2s);
     EXPECT_EQ(bench.left(), 2500ms);
     EXPECT_EQ(bench.machine.counters().discarded[static_cast<std::size_t>(Discard::interval)], 1U);
 }
@@ -254,7 +254,7 @@ TEST(Rfc9568_8_3_1, APreemptingRouterTakesOverFromALowerMaster) {
     Bench bench(slow(200, 100ms));
     bench.start();
     for (int i = 0; i < 3; ++i) {
-        bench.hear(100, bench.higher, 100ms);
+        bench.receive(100, bench.higher, 100ms);
         bench.pass(100ms);
     }
     EXPECT_EQ(bench.state(), State::backup);

@@ -11,10 +11,10 @@ namespace lvs::director {
 namespace {
 
 constexpr Duration kAskEvery = std::chrono::seconds(5);
-constexpr std::size_t kAskAtOnce = 64;                     // addresses
-constexpr Duration kSettled = std::chrono::seconds(3);     // until then the last master may still have the addresses
-constexpr Duration kTellAgain = std::chrono::minutes(10);  // between warnings about one host and address
-constexpr std::size_t kMostTold = 1024;                    // a host can claim with any number of MAC addresses
+constexpr std::size_t kAskAtOnce = 64;                       // addresses
+constexpr Duration kSettled = std::chrono::seconds(3);       // until then the last master may still have the addresses
+constexpr Duration kReportAgain = std::chrono::minutes(10);  // between warnings about one host and address
+constexpr std::size_t kMostTold = 1024;                      // a host can claim with any number of MAC addresses
 constexpr std::size_t kClaimsAtOnce = 64;
 
 std::string to_text(const vrrp::Mac& mac) {
@@ -23,9 +23,10 @@ std::string to_text(const vrrp::Mac& mac) {
 
 }  // namespace
 
-Conflicts::Conflicts(asio::io_context& loop, Tell tell) : tell_(std::move(tell)), readable_(loop), timer_(loop) {}
+AddressConflictDetector::AddressConflictDetector(asio::io_context& loop, Emit emit)
+    : emit_(std::move(emit)), readable_(loop), timer_(loop) {}
 
-void Conflicts::configure(const model::Config& config) {
+void AddressConflictDetector::configure(const model::Config& config) {
     addresses_.clear();
     for (const auto& router : config.routers)
         for (const auto* list : {&router.addresses, &router.excluded})
@@ -35,7 +36,7 @@ void Conflicts::configure(const model::Config& config) {
                                                 vrrp::virtual_mac(Family::ipv4, router.vrid)};
 }
 
-void Conflicts::on_role(const std::string& router, bool is_master) {
+void AddressConflictDetector::on_role(const std::string& router, bool is_master) {
     if (!is_master) {
         masters_.erase(router);
         return;
@@ -48,18 +49,18 @@ void Conflicts::on_role(const std::string& router, bool is_master) {
     ask();
 }
 
-void Conflicts::stop() {
+void AddressConflictDetector::stop() {
     timer_.cancel();
     if (readable_.is_open()) readable_.close();
 }
 
-bool Conflicts::is_held(const Address& address) const {
+bool AddressConflictDetector::is_held(const Address& address) const {
     const auto master = masters_.find(address.router);
     return master != masters_.end() && monotonic_now() - master->second >= kSettled;
 }
 
 // Probes the addresses in batches, so that ten thousand addresses cause no ARP flood.
-void Conflicts::ask() {
+void AddressConflictDetector::ask() {
     auto next = asked_ ? addresses_.upper_bound(*asked_) : addresses_.begin();
     for (std::size_t i = 0; i < std::min(kAskAtOnce, addresses_.size()); ++i, ++next) {
         if (next == addresses_.end()) next = addresses_.begin();
@@ -72,28 +73,28 @@ void Conflicts::ask() {
     });
 }
 
-void Conflicts::listen() {
+void AddressConflictDetector::listen() {
     readable_.async_wait(asio::posix::stream_descriptor::wait_read, [this](error_code error) {
         if (error) return;
         for (std::size_t i = 0; i < kClaimsAtOnce; ++i) {
-            const auto heard = socket_.next();
-            if (!heard) break;
-            on_claim(*heard);
+            const auto received = socket_.next();
+            if (!received) break;
+            on_claim(*received);
         }
         listen();
     });
 }
 
-void Conflicts::on_claim(const vrrp::ClaimSocket::Heard& heard) {
-    const auto& [address, mac] = heard.claim;
+void AddressConflictDetector::on_claim(const vrrp::ArpProbeSocket::Received& received) {
+    const auto& [address, mac] = received.claim;
     const auto ours = addresses_.find(address);
     if (ours == addresses_.end() || mac == ours->second.mac || !is_held(ours->second)) return;
     const auto now = monotonic_now();
-    const auto told = told_.find({address, mac});
-    if (told != told_.end() && now - told->second < kTellAgain) return;
+    const auto told = reported_.find({address, mac});
+    if (told != reported_.end() && now - told->second < kReportAgain) return;
     if (vrrp::is_own_mac(mac)) return;
-    if (told_.size() >= kMostTold) told_.clear();
-    told_[{address, mac}] = now;
+    if (reported_.size() >= kMostTold) reported_.clear();
+    reported_[{address, mac}] = now;
     const auto& [router, interface, virtual_mac] = ours->second;
     auto event = events::daemon_event(
         ev::address_conflict, Level::warning,
@@ -102,7 +103,7 @@ void Conflicts::on_claim(const vrrp::ClaimSocket::Heard& heard) {
         {{"router", router}, {"address", to_string(address)}, {"interface", interface}, {"mac", to_text(mac)}});
     event.subject = events::Subject::router;
     event.object = router;
-    tell_(std::move(event));
+    emit_(std::move(event));
 }
 
 }  // namespace lvs::director

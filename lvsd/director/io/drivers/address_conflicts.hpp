@@ -17,10 +17,10 @@
 
 namespace lvs::director {
 
-class Conflicts {
+class AddressConflictDetector {
 public:
-    using Tell = std::function<void(events::Event)>;
-    Conflicts(asio::io_context& loop, Tell tell);
+    using Emit = std::function<void(events::Event)>;
+    AddressConflictDetector(asio::io_context& loop, Emit emit);
 
     void configure(const model::Config& config);
     void on_role(const std::string& router, bool is_master);  // the role of the router's IPv4 instance
@@ -34,15 +34,15 @@ private:
 
     void ask();  // sends ARP requests for the next batch of addresses
     void listen();
-    void on_claim(const vrrp::ClaimSocket::Heard& heard);
+    void on_claim(const vrrp::ArpProbeSocket::Received& received);
     [[nodiscard]] bool is_held(const Address& address) const;  // its router has been master for kSettled
 
-    Tell tell_;
+    Emit emit_;
     std::map<IpAddress, Address> addresses_;
-    std::map<std::string, Time> masters_;                   // when each router became master
-    std::map<std::pair<IpAddress, vrrp::Mac>, Time> told_;  // when each conflict was last reported
-    std::optional<IpAddress> asked_;                        // the address that was probed last
-    vrrp::ClaimSocket socket_;
+    std::map<std::string, Time> masters_;                       // when each router became master
+    std::map<std::pair<IpAddress, vrrp::Mac>, Time> reported_;  // when each conflict was last reported
+    std::optional<IpAddress> asked_;                            // the address that was probed last
+    vrrp::ArpProbeSocket socket_;
     asio::posix::stream_descriptor readable_;
     asio::steady_timer timer_;
     bool is_running_ = false;

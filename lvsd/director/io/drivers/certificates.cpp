@@ -20,7 +20,7 @@ namespace {
 constexpr std::int64_t kSecond = 1'000'000'000;  // in nanoseconds
 constexpr std::int64_t kDay = 86400;             // in seconds
 constexpr std::int64_t kWarnDays = 14;
-constexpr Duration kCertificateLook = std::chrono::seconds(5);
+constexpr Duration kCertificatePoll = std::chrono::seconds(5);
 
 std::vector<std::string> matching(const std::string& pattern) {
     glob_t found{};
@@ -64,7 +64,7 @@ std::map<std::string, state::WallTime> CertificateFiles::expiries() const {
     return out;
 }
 
-CertificateFiles::News CertificateFiles::look(std::int64_t wall_ns) {
+CertificateFiles::News CertificateFiles::reload(std::int64_t wall_ns) {
     now_ = wall_ns / kSecond;
     const auto told = std::exchange(faults_, {});
     auto found = std::exchange(found_, {});
@@ -160,27 +160,27 @@ std::vector<config::Diagnostic> lost_certificates(const model::Config& before, c
 }
 
 void CertificateWatch::arm() {
-    timer_.expires_after(kCertificateLook);
+    timer_.expires_after(kCertificatePoll);
     if (files_.is_empty()) return;
     timer_.async_wait([this](error_code error) {
         if (error) return;
-        auto look = [copy = files_]() mutable {
-            auto found = copy.look(wall_clock_ns());
+        auto read_copy = [copy = files_]() mutable {
+            auto found = copy.reload(wall_clock_ns());
             return std::pair(std::move(copy), std::move(found));
         };
-        aside_.run(std::move(look), [this, due = timer_.expiry()](auto result) {
-            if (life_.is_ending() || timer_.expiry() != due) return;  // a reload has read them since
+        blocking_worker_.run(std::move(read_copy), [this, due = timer_.expiry()](auto result) {
+            if (lifecycle_.is_ending() || timer_.expiry() != due) return;  // a reload has read them since
             files_ = std::move(result.first);
-            on_look_(result.second);
+            on_reload_(result.second);
         });
     });
 }
 
-std::vector<config::Diagnostic> doubt_certificates(const model::Config& config, const std::string& path) {
+std::vector<config::Diagnostic> certificate_warnings(const model::Config& config, const std::string& path) {
     std::vector<config::Diagnostic> out;
     CertificateFiles files;
     files.configure(config);
-    const auto news = files.look(wall_clock_ns());
+    const auto news = files.reload(wall_clock_ns());
     for (const auto& fault : news.faults)
         out.push_back({path, 0, 0, fault});
     return out;

@@ -3,7 +3,7 @@
 // The certificate files of the services. lvsd reads them at a reload, and checks them for changes every few seconds. If
 // a file becomes unusable, lvsd keeps its last usable text.
 //
-// Owner: Daemon. `lvsd --check` uses a temporary instance.
+// Owner: Director. `lvsd --check` uses a temporary instance.
 #pragma once
 
 #include <functional>
@@ -29,7 +29,7 @@ public:
         std::vector<std::string> faults;  // new faults only: "certificate PATH: ..."
     };
     // Finds and reads the files. This blocks, so CertificateWatch uses a copy of this object on another thread.
-    [[nodiscard]] News look(std::int64_t wall_ns);
+    [[nodiscard]] News reload(std::int64_t wall_ns);
     // The usable texts of a service, in the order of its patterns and then by name.
     [[nodiscard]] std::vector<std::string> texts(const model::VirtualService& service) const;
     // The names of the services that end TLS and had no certificate, or only expired ones, at the last look.
@@ -62,9 +62,13 @@ private:
 // Polls the certificate files in force. Thread: the loop.
 class CertificateWatch {
 public:
-    using OnLook = std::function<void(const CertificateFiles::News&)>;
-    CertificateWatch(asio::io_context& loop, CertificateFiles& files, const Life& life, OnLook on_look)
-        : files_(files), life_(life), on_look_(std::move(on_look)), aside_(loop), timer_(loop) {}
+    using OnReload = std::function<void(const CertificateFiles::News&)>;
+    CertificateWatch(asio::io_context& loop, CertificateFiles& files, const Lifecycle& lifecycle, OnReload on_reload)
+        : files_(files),
+          lifecycle_(lifecycle),
+          on_reload_(std::move(on_reload)),
+          blocking_worker_(loop),
+          timer_(loop) {}
 
     // Looks once, in a few seconds, if any files are configured. The result of a look that has already begun is dropped.
     void arm();
@@ -72,9 +76,9 @@ public:
 
 private:
     CertificateFiles& files_;
-    const Life& life_;
-    OnLook on_look_;
-    Aside aside_;
+    const Lifecycle& lifecycle_;
+    OnReload on_reload_;
+    BlockingWorker blocking_worker_;
     asio::steady_timer timer_;
 };
 
@@ -88,6 +92,7 @@ private:
                                                                 const std::string& path);
 
 // The faults of all files, for `lvsd --check`.
-[[nodiscard]] std::vector<config::Diagnostic> doubt_certificates(const model::Config& config, const std::string& path);
+[[nodiscard]] std::vector<config::Diagnostic> certificate_warnings(const model::Config& config,
+                                                                   const std::string& path);
 
 }  // namespace lvs::director

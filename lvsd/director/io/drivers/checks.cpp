@@ -15,15 +15,15 @@ engine::CheckId engine_id(checkers::CheckId id) {
 }  // namespace
 
 Checks::Checks(asio::io_context& loop, const Options& options, const model::Global& global, engine::Engine& engine,
-               ipvs::Reconciler& reconciler, const Life& life, metrics::Stats& stats, Callbacks callbacks)
+               ipvs::Reconciler& reconciler, const Lifecycle& lifecycle, metrics::Stats& stats, Callbacks callbacks)
     : engine_(engine),
       reconciler_(reconciler),
-      life_(life),
+      lifecycle_(lifecycle),
       stats_(stats),
       callbacks_(std::move(callbacks)),
       runner_(loop, {.program = options.runner_path},
               [this](bool up, const std::string& reason) {
-                  if (!life_.is_ending()) callbacks_.tell(runner_event(up, reason));
+                  if (!lifecycle_.is_ending()) callbacks_.emit(runner_event(up, reason));
               }),
       workers_(loop, {.program = options.checker_path, .user = global.checker_user, .workers = global.checker_workers},
                {.on_transition = [this](const checkers::Transition& transition) { on_transition(transition); },
@@ -34,7 +34,7 @@ Checks::Checks(asio::io_context& loop, const Options& options, const model::Glob
                         status_.on_heartbeat(worker, workers_.workers(), heartbeat, stats_);
                     },
                 .refuse_socket = [this](const checkers::CheckSpec& spec) { return refuse_socket(spec); }}),
-      via_sockets_(callbacks_.tell) {
+      via_sockets_(callbacks_.emit) {
     workers_.use_runner(&runner_);
 }
 
@@ -53,14 +53,14 @@ void Checks::configure() {
 }
 
 void Checks::on_transition(const checkers::Transition& transition) {
-    if (transition.state == model::Health::unknown || life_.is_ending()) return;
-    if (auto told = names_.on_transition(transition)) callbacks_.tell(std::move(*told));
+    if (transition.state == model::Health::unknown || lifecycle_.is_ending()) return;
+    if (auto told = names_.on_transition(transition)) callbacks_.emit(std::move(*told));
     const auto id = engine_id(transition.id);
     // A check with `via` may have failed because another program removed its IPVS entry. Verify the entry now, not at
     // the next interval.
     const auto* wanted = engine_.check(id);
     if (wanted != nullptr && wanted->via_mark && transition.state == model::Health::down)
-        reconciler_.look_at({ipvs::FwmarkKey{wanted->target.address.family(), wanted->via_mark->mark}});
+        reconciler_.reconcile_services({ipvs::FwmarkKey{wanted->target.address.family(), wanted->via_mark->mark}});
     engine::Changes changes;
     engine_.on_verdict(monotonic_now(), id,
                        {.up = transition.state == model::Health::up,
@@ -71,10 +71,10 @@ void Checks::on_transition(const checkers::Transition& transition) {
     callbacks_.on_verdict(changes);
 }
 
-// The result of one check run. By itself it triggers no snapshot. The engine needs it for suspect servers.
+// The result of one check run. By itself it triggers no snapshot. The engine needs it for ejected servers.
 void Checks::on_status(const checkers::Status& status) {
     if (const auto* kind = names_.kind(status.id)) stats_.check_duration[*kind].observe(status.latency);
-    if (status.outcome == checkers::Outcome::unchecked || life_.is_ending()) return;
+    if (status.outcome == checkers::Outcome::unchecked || lifecycle_.is_ending()) return;
     if (status.against == 0) engine_.on_reason(engine_id(status.id), status.state == model::Health::up, status.reason);
     engine::Changes changes;
     engine_.on_run(monotonic_now(), engine_id(status.id),
@@ -96,7 +96,7 @@ void Checks::on_failures(const std::vector<ipvs::FailureReport>& reports) {
 
 void Checks::on_worker(bool up, const std::string& reason) {
     status_.on_worker(up, workers_.ready() == workers_.workers(), wall_now());
-    callbacks_.tell(worker_event(up, reason));
+    callbacks_.emit(worker_event(up, reason));
     callbacks_.on_worker();
 }
 

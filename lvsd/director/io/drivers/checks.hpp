@@ -23,13 +23,13 @@ namespace lvs::director {
 class Checks {
 public:
     struct Callbacks {
-        std::function<void(events::Event)> tell;
+        std::function<void(events::Event)> emit;
         std::function<void(const engine::Changes&)> on_verdict;  // the engine has a new verdict of a check
         std::function<void(const engine::Changes&)> on_changes;  // after a single run, or after failed connections
         std::function<void()> on_worker;                         // a worker has started or was lost
     };
     Checks(asio::io_context& loop, const Options& options, const model::Global& global, engine::Engine& engine,
-           ipvs::Reconciler& reconciler, const Life& life, metrics::Stats& stats, Callbacks callbacks);
+           ipvs::Reconciler& reconciler, const Lifecycle& lifecycle, metrics::Stats& stats, Callbacks callbacks);
 
     // Call it when the engine has a new configuration. The first check starts the workers.
     void configure();
@@ -50,7 +50,7 @@ private:
 
     engine::Engine& engine_;
     ipvs::Reconciler& reconciler_;
-    const Life& life_;
+    const Lifecycle& lifecycle_;
     metrics::Stats& stats_;
     Callbacks callbacks_;
     // Checks have their own runner, so a hanging check script delays no notify program or tracker. Its process starts

@@ -57,7 +57,7 @@ std::optional<Duration> ViaSockets::let_answers_in(const checkers::CheckSpec& sp
         if (!is_expected && is_strict(interface)) return std::nullopt;
         const auto accepting = accept_local(interface);
         if (accepting == Accepting::now)
-            tell_(events::daemon_event(
+            emit_(events::daemon_event(
                 ev::check_accept_local, Level::notice,
                 fmt::format("net.ipv4.conf.{}.accept_local is set, for responses to checks through services",
                             interface),

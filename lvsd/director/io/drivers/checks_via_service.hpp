@@ -18,8 +18,8 @@ namespace lvs::director {
 
 class ViaSockets {
 public:
-    using Tell = std::function<void(events::Event)>;
-    explicit ViaSockets(Tell tell) : tell_(std::move(tell)) {}
+    using Emit = std::function<void(events::Event)>;
+    explicit ViaSockets(Emit emit) : emit_(std::move(emit)) {}
 
     // Returns 0 if the check may have a socket. Otherwise EAGAIN (the kernel's table has no entry for the check yet),
     // ENETUNREACH (no route) or kAnswersAreRefused.
@@ -28,7 +28,7 @@ public:
 private:
     [[nodiscard]] std::optional<Duration> let_answers_in(const checkers::CheckSpec& spec);
 
-    Tell tell_;
+    Emit emit_;
     std::map<std::pair<IpAddress, IpAddress>, Time> ready_;  // by service and server: verified until then
 };
 

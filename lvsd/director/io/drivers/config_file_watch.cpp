@@ -48,55 +48,55 @@ Compared compare_disk(const std::string& path, const config::Sources& in_force) 
     return out;
 }
 
-DiskWatch::DiskWatch(asio::io_context& loop, std::string path, OnChange on_change)
+ConfigFileWatch::ConfigFileWatch(asio::io_context& loop, std::string path, OnChange on_change)
     : path_(std::move(path)),
       on_change_(std::move(on_change)),
       kernel_(std::make_shared<Fd>(::inotify_init1(IN_CLOEXEC | IN_NONBLOCK))),
       changes_(loop),
       timer_(loop),
-      aside_(loop) {
+      blocking_worker_(loop) {
     if (*kernel_) changes_.assign(::dup(kernel_->get()));
     if (changes_.is_open()) listen();
 }
 
-void DiskWatch::configure(Sources in_force) {
+void ConfigFileWatch::configure(Sources in_force) {
     in_force_ = std::move(in_force);
     seen_ = {};
     if (std::exchange(found_, {}) != OnDisk{}) on_change_(found_);
-    look();
+    start_read();
 }
 
-void DiskWatch::stop() {
+void ConfigFileWatch::stop() {
     timer_.cancel();
     if (changes_.is_open()) changes_.close();
 }
 
 // It does not matter which file has changed.
-void DiskWatch::listen() {
+void ConfigFileWatch::listen() {
     changes_.async_wait(asio::posix::stream_descriptor::wait_read, [this](error_code error) {
         if (error) return;
         std::array<char, 4096> events{};
         while (::read(kernel_->get(), events.data(), events.size()) > 0) {
         }
-        look_soon();
+        schedule_read();
         listen();
     });
 }
 
 // Waits briefly, so that an editor's writes, renames and removals cause only one check.
-void DiskWatch::look_soon() {
+void ConfigFileWatch::schedule_read() {
     if (!in_force_ || std::exchange(is_planned_, true)) return;
     timer_.expires_after(kSettle);
     timer_.async_wait([this](error_code error) {
         is_planned_ = false;
-        if (!error) look();
+        if (!error) start_read();
     });
 }
 
 // Also adds inotify watches for the folders.
-DiskWatch::Marks DiskWatch::marks_of(const Question& about, const Compared* compared) {
+ConfigFileWatch::FileStamps ConfigFileWatch::stamps_of(const Request& about, const Compared* compared) {
     constexpr std::uint32_t kFileReplaced = IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE;
-    Marks out;
+    FileStamps out;
     const auto watch = [&about](const std::filesystem::path& folder) {
         (void)::inotify_add_watch(about.kernel->get(), folder.empty() ? "." : folder.c_str(), kFileReplaced);
     };
@@ -120,26 +120,26 @@ DiskWatch::Marks DiskWatch::marks_of(const Question& about, const Compared* comp
     return out;
 }
 
-DiskWatch::Seen DiskWatch::look_at(Question about) {
+ConfigFileWatch::Seen ConfigFileWatch::read_files(Request about) {
     auto& seen = about.seen;
-    if (seen.compared && marks_of(about, seen.compared.get()) == seen.marks) return seen;
-    const auto before = marks_of(about, nullptr);  // before reading, so that no later change is missed
+    if (seen.compared && stamps_of(about, seen.compared.get()) == seen.stamps) return seen;
+    const auto before = stamps_of(about, nullptr);  // before reading, so that no later change is missed
     seen.compared = std::make_shared<const Compared>(compare_disk(about.path, *about.in_force));
-    seen.marks = marks_of(about, seen.compared.get());
-    if (!std::equal(before.begin(), before.end(), seen.marks.begin()))
-        seen.marks.clear();  // saved meanwhile: read again
+    seen.stamps = stamps_of(about, seen.compared.get());
+    if (!std::equal(before.begin(), before.end(), seen.stamps.begin()))
+        seen.stamps.clear();  // saved meanwhile: read again
     return seen;
 }
 
-void DiskWatch::look() {
-    aside_.run([about = Question{path_, in_force_, kernel_, seen_}] { return look_at(about); },
-               [this, in_force = in_force_](Seen seen) {
-                   if (in_force != in_force_) return;  // a reload happened meanwhile
-                   seen_ = std::move(seen);
-                   if (seen_.compared->found == found_) return;
-                   found_ = seen_.compared->found;
-                   on_change_(found_);
-               });
+void ConfigFileWatch::start_read() {
+    blocking_worker_.run([about = Request{path_, in_force_, kernel_, seen_}] { return read_files(about); },
+                         [this, in_force = in_force_](Seen seen) {
+                             if (in_force != in_force_) return;  // a reload happened meanwhile
+                             seen_ = std::move(seen);
+                             if (seen_.compared->found == found_) return;
+                             found_ = seen_.compared->found;
+                             on_change_(found_);
+                         });
 }
 
 }  // namespace lvs::director

@@ -31,34 +31,34 @@ struct Compared {
 };
 [[nodiscard]] Compared compare_disk(const std::string& path, const config::Sources& in_force);
 
-class DiskWatch {
+class ConfigFileWatch {
 public:
     using Sources = std::shared_ptr<const config::Sources>;
     using OnChange = std::function<void(const OnDisk&)>;
     // `path`: the file that lvsd reads when it starts.
-    DiskWatch(asio::io_context& loop, std::string path, OnChange on_change);
+    ConfigFileWatch(asio::io_context& loop, std::string path, OnChange on_change);
 
     void configure(Sources in_force);
     void stop();
 
 private:
     // Path, mtime, size and inode number of each file. They reveal a file that was written or replaced.
-    using Marks = std::vector<std::tuple<std::string, std::int64_t, std::int64_t, std::uint64_t>>;
+    using FileStamps = std::vector<std::tuple<std::string, std::int64_t, std::int64_t, std::uint64_t>>;
     struct Seen {
-        Marks marks;
+        FileStamps stamps;
         std::shared_ptr<const Compared> compared;
     };
-    struct Question {
+    struct Request {
         std::string path;
         Sources in_force;
         std::shared_ptr<Fd> kernel;  // the thread may outlive this object
         Seen seen;
     };
-    static Marks marks_of(const Question& about, const Compared* compared);
-    static Seen look_at(Question about);
+    static FileStamps stamps_of(const Request& about, const Compared* compared);
+    static Seen read_files(Request about);
     void listen();
-    void look_soon();
-    void look();
+    void schedule_read();
+    void start_read();
 
     std::string path_;
     OnChange on_change_;
@@ -69,7 +69,7 @@ private:
     Sources in_force_;
     Seen seen_;
     OnDisk found_;
-    Aside aside_;
+    BlockingWorker blocking_worker_;
 };
 
 }  // namespace lvs::director

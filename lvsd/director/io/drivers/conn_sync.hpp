@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Shares the connections with the other directors. It runs the kernel's synchronisation daemons, tells our module its
-// peers, and does the jobs of peers::CatchUp while a director joins. It watches the daemons' interface, and all
+// peers, and does the jobs of peers::BulkSync while a director joins. It watches the daemons' interface, and all
 // connections are sent again after an interruption.
 //
 // Owner: the daemon. Thread: the loop; the table of connections is read in another thread.
@@ -23,23 +23,23 @@
 
 namespace lvs::director {
 
-class Sharing {
+class ConnSync {
 public:
     struct Callbacks {
-        std::function<void(events::Event)> tell;
+        std::function<void(events::Event)> emit;
         std::function<void()> on_change;   // the status has changed
         std::function<void()> on_daemons;  // own_daemons() has changed
     };
-    Sharing(asio::io_context& loop, ipvs::Kernel& kernel, const engine::Engine& engine, Directors& directors,
-            const Life& life, Callbacks callbacks);
+    ConnSync(asio::io_context& loop, ipvs::Kernel& kernel, const engine::Engine& engine, PeerChannel& peer_channel,
+             const Lifecycle& lifecycle, Callbacks callbacks);
 
     // Starts and stops the daemons as the configuration asks. Call it only while IPVS is loaded: it would load IPVS.
-    void keep_daemons();
-    void stop_daemons() { sync_keeper_.stop(); }
-    void inherit(ipvs::SyncDaemons former) { sync_keeper_.inherit(std::move(former)); }
-    [[nodiscard]] const ipvs::SyncDaemons& own_daemons() const { return sync_keeper_.running(); }
+    void reconcile_daemons();
+    void stop_daemons() { daemon_reconciler_.stop(); }
+    void restore(ipvs::SyncDaemons former) { daemon_reconciler_.restore(std::move(former)); }
+    [[nodiscard]] const ipvs::SyncDaemons& own_daemons() const { return daemon_reconciler_.running(); }
     [[nodiscard]] bool is_wanted() const;
-    [[nodiscard]] bool runs_a_daemon() const { return !sync_keeper_.running().empty(); }
+    [[nodiscard]] bool runs_a_daemon() const { return !daemon_reconciler_.running().empty(); }
     [[nodiscard]] std::string interface() const;  // empty unless the daemons of both roles run
     [[nodiscard]] const std::string& trouble() const;
     // Why synchronisation is not authenticated on the network of the clients: "eth0: there is no ...". Empty if it is
@@ -47,13 +47,13 @@ public:
     [[nodiscard]] std::string exposure() const;
 
     // Updates the module's peers, and starts the next job for a director that joins, this one or another.
-    void look();
+    void reconcile();
 
     // This director joins. It waits for the connections of the master before it starts its virtual routers.
-    [[nodiscard]] bool begin_catch_up();  // false: it has begun before
-    [[nodiscard]] bool has_begun_catch_up() const { return catch_up_.has_begun(); }
-    [[nodiscard]] bool is_catching_up(std::function<void()> ask_again);  // true: ask_again() is called soon
-    void end_catch_up();
+    [[nodiscard]] bool begin_bulk_sync();  // false: it has begun before
+    [[nodiscard]] bool has_begun_bulk_sync() const { return bulk_sync_.has_begun(); }
+    [[nodiscard]] bool awaits_bulk_sync(std::function<void()> ask_again);  // true: ask_again() is called soon
+    void end_bulk_sync();
 
     // Sends all connections before a planned failover. The kernel's own module may have left out young and idle ones.
     void send_all(std::function<void()> done);
@@ -70,7 +70,7 @@ private:
         Time deadline{};  // for the answers of this round
     };
 
-    void keep_peers();
+    void reconcile_peers();
     void watch_link();
     void update_link();
     void on_trouble(std::string& of, const std::string& trouble);
@@ -85,8 +85,8 @@ private:
     asio::io_context& loop_;
     ipvs::Kernel& kernel_;
     const engine::Engine& engine_;
-    Directors& directors_;
-    const Life& life_;
+    PeerChannel& peer_channel_;
+    const Lifecycle& lifecycle_;
     Callbacks callbacks_;
     std::string daemon_trouble_, link_trouble_, peer_trouble_;
     std::string wanted_on_;  // the interface of the desired daemons; empty: none
@@ -97,11 +97,11 @@ private:
     peers::SpotCheck spot_check_;
     bool is_answering_ = false;
     std::optional<Verification> verification_;
-    ipvs::SyncKeeper sync_keeper_;
-    std::optional<ipvs::PeerKeeper> peer_keeper_;
-    peers::CatchUp catch_up_;
-    asio::steady_timer catch_up_timer_{loop_}, link_timer_{loop_}, verification_timer_{loop_};
-    Aside aside_{loop_};
+    ipvs::SyncDaemonReconciler daemon_reconciler_;
+    std::optional<ipvs::SyncPeerReconciler> peer_reconciler_;
+    peers::BulkSync bulk_sync_;
+    asio::steady_timer bulk_sync_timer_{loop_}, link_timer_{loop_}, verification_timer_{loop_};
+    BlockingWorker blocking_worker_{loop_};
 };
 
 }  // namespace lvs::director

@@ -18,30 +18,30 @@
 
 namespace lvs::director {
 
-[[nodiscard]] ipvs::WantedSettings settings_of(const model::Config& config);
+[[nodiscard]] ipvs::DesiredSysctls settings_of(const model::Config& config);
 
 class KernelWatch {
 public:
     struct Callbacks {
-        std::function<void(events::Event)> tell;
+        std::function<void(events::Event)> emit;
         std::function<void()> on_change;  // the status has changed
         std::function<void()> on_module;  // the module has answered; it may be a new one
     };
-    // Writes `fast_shares`, `maglev` and `troubles.kube_proxy` of `facts`. `reconciler` is made after this object,
+    // Writes `fast_shares`, `maglev` and `troubles.kube_proxy` of `observed`. `reconciler` is made after this object,
     // because its constructor can already report an event.
     KernelWatch(asio::io_context& loop, ipvs::Kernel& kernel, const std::optional<ipvs::Reconciler>& reconciler,
-                const engine::Engine& engine, const Life& life, Facts& facts, Callbacks callbacks);
+                const engine::Engine& engine, const Lifecycle& lifecycle, Observed& observed, Callbacks callbacks);
 
     // Sets the sysctls and loads the helper. Call it only while IPVS is loaded.
-    void keep_settings();
-    // Call it while a synchronisation daemon runs. See ipvs::Settings::calm_templates().
-    void calm_templates();
-    void restore_settings() { settings_.restore(); }
+    void reconcile_sysctls();
+    // Call it while a synchronisation daemon runs. See ipvs::Sysctls::set_sync_refresh_period().
+    void set_sync_refresh_period();
+    void restore_sysctls() { settings_.restore(); }
 
     // Updates the status, emits the events, and starts the queries that are due.
     void on_event(const ipvs::ReconcileEvent& event, metrics::Stats& stats);
     // Finds out whether lvsd's module or the stock module is loaded, and its version.
-    void ask_version();
+    void read_version();
     void warn_of_passive();
 
     [[nodiscard]] bool begin_counting() { return status_.begin_counting(monotonic_now()); }
@@ -51,22 +51,22 @@ public:
     [[nodiscard]] const state::IpvsStatus& status() const { return status_.status(); }
 
 private:
-    void keep_helper();
-    void ask_limits();
-    void ask_fast_paths();
-    void ask_maglev();
+    void reconcile_helper();
+    void read_limits();
+    void read_fast_paths();
+    void read_maglev();
 
     ipvs::Kernel& kernel_;
     const std::optional<ipvs::Reconciler>& reconciler_;
     const engine::Engine& engine_;
-    const Life& life_;
-    Facts& facts_;
+    const Lifecycle& lifecycle_;
+    Observed& observed_;
     Callbacks callbacks_;
-    ipvs::Settings settings_;
-    ipvs::Helper helper_;
+    ipvs::Sysctls settings_;
+    ipvs::FtpHelper helper_;
     KernelStatus status_;
     RepeatedDrift drift_;
-    unsigned maglev_wishes_ = 0;  // calls of ask_maglev() since the pending query began
+    unsigned maglev_requests_ = 0;  // calls of read_maglev() since the pending query began
 };
 
 }  // namespace lvs::director

@@ -65,14 +65,14 @@ NotifyPlan::NotifyPlan(const model::Config& config, std::string user)
 }
 
 const NotifyPlan::Argv* NotifyPlan::own_command(const Event& event) const {
-    const auto look = [](const auto& commands, std::string_view name) -> const Argv* {
+    const auto find_command = [](const auto& commands, std::string_view name) -> const Argv* {
         const auto found = commands.find(name);
         return found == commands.end() ? nullptr : &found->second;
     };
     const std::string_view object = event.object;
-    if (event.subject == Subject::router) return look(routers_, object);
-    if (event.subject == Subject::service) return look(services_, object);
-    if (event.subject == Subject::server) return look(services_, object.substr(0, object.find(' ')));
+    if (event.subject == Subject::router) return find_command(routers_, object);
+    if (event.subject == Subject::service) return find_command(services_, object);
+    if (event.subject == Subject::server) return find_command(services_, object.substr(0, object.find(' ')));
     return nullptr;
 }
 
@@ -116,13 +116,13 @@ std::string notify_key(const Event& event) {
 
 // ---- running commands -------------------------------------------------------------------------------------
 
-Notifier::Notifier(asio::io_context& loop, std::string runner_path, metrics::Stats::Notify& stats, Tell tell,
+Notifier::Notifier(asio::io_context& loop, std::string runner_path, metrics::Stats::Notify& stats, Emit emit,
                    std::size_t max_waiting)
     : loop_(loop),
       runner_path_(std::move(runner_path)),
       max_waiting_(max_waiting),
       stats_(stats),
-      tell_(std::move(tell)) {}
+      emit_(std::move(emit)) {}
 
 void Notifier::configure(const model::Config& config) {
     plan_ = NotifyPlan(config, or_nobody(config.notify.user));
@@ -150,22 +150,22 @@ void Notifier::on_end(std::uint64_t sequence, const std::string& program, const 
     stats_.waiting = runner_->waiting();
     if (end.how == CommandEnd::How::not_started && end.number == ENOBUFS) return on_lost();
     ++stats_.runs[word(end.how, end.is_success())];
-    if (lost_since_told_ != 0 && stats_.waiting == 0)
-        tell_(events::daemon_event(ev::notify_lost, Level::warning,
+    if (lost_since_report_ != 0 && stats_.waiting == 0)
+        emit_(events::daemon_event(ev::notify_lost, Level::warning,
                                    "notify programs were too slow, some runs were left out",
-                                   {{"runs", fmt::format("{}", std::exchange(lost_since_told_, 0))}}));
+                                   {{"runs", fmt::format("{}", std::exchange(lost_since_report_, 0))}}));
     if (end.is_success()) return;
     auto told = events::daemon_event(ev::notify_failed, Level::warning, fmt::format("{} {}", program, to_string(end)),
                                      {{"program", program}, {"for_sequence", fmt::format("{}", sequence)}});
     told.reason = end.errors;
-    tell_(std::move(told));
+    emit_(std::move(told));
 }
 
 // Logs only the first dropped run. on_end() logs the total when the queue is empty again.
 void Notifier::on_lost() {
     ++stats_.dropped;
-    if (lost_since_told_++ == 0)
-        tell_(events::daemon_event(ev::notify_lost, Level::warning, "notify programs are too slow, runs are left out",
+    if (lost_since_report_++ == 0)
+        emit_(events::daemon_event(ev::notify_lost, Level::warning, "notify programs are too slow, runs are left out",
                                    {{"waiting", fmt::format("{}", stats_.waiting)}}));
 }
 

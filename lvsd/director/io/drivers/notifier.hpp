@@ -58,8 +58,8 @@ class Notifier {
 public:
     static constexpr std::size_t kMaxWaiting = 1024;
 
-    using Tell = std::function<void(events::Event)>;
-    Notifier(asio::io_context& loop, std::string runner_path, metrics::Stats::Notify& stats, Tell tell,
+    using Emit = std::function<void(events::Event)>;
+    Notifier(asio::io_context& loop, std::string runner_path, metrics::Stats::Notify& stats, Emit emit,
              std::size_t max_waiting = kMaxWaiting);
 
     void configure(const model::Config& config);  // queued commands keep their old settings
@@ -78,11 +78,11 @@ private:
     std::string runner_path_;
     std::size_t max_waiting_;
     metrics::Stats::Notify& stats_;
-    Tell tell_;
+    Emit emit_;
     NotifyPlan plan_;
     std::unique_ptr<runner::Runner> runner_;  // made when first needed
     std::size_t under_way_ = 0;               // given to the runner, not ended
-    std::uint64_t lost_since_told_ = 0;
+    std::uint64_t lost_since_report_ = 0;
     asio::steady_timer idle_timer_{loop_};
 };
 

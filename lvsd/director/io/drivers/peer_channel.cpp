@@ -14,8 +14,8 @@ namespace {
 constexpr std::size_t kShortestKey = 16;
 constexpr Duration kFirstAnswer = std::chrono::seconds(2);  // for the first answer of a configured peer
 
-std::shared_ptr<const peers::Outline> outline_of(const model::Config& config) {
-    auto out = std::make_shared<peers::Outline>();
+std::shared_ptr<const peers::ConfigDigest> digest_of(const model::Config& config) {
+    auto out = std::make_shared<peers::ConfigDigest>();
     config::each_shared_setting(config, checkers::kinds(),
                                 [&out](auto object, auto key, auto text) { out->add(object, key, text); });
     out->finish();
@@ -37,13 +37,13 @@ Result<std::string> read_key(const model::Cluster& cluster) {
     return key;
 }
 
-Directors::Directors(asio::io_context& loop, std::string place, std::string hostname, Callbacks callbacks)
+PeerChannel::PeerChannel(asio::io_context& loop, std::string place, std::string hostname, Callbacks callbacks)
     : place_(read_file("/etc/machine-id").value_or("") + std::move(place)),
       hostname_(std::move(hostname)),
       callbacks_(std::move(callbacks)),
       driver_(loop, [this](const peers::Notice& notice) { on_notice(notice); }) {}
 
-void Directors::configure(const model::Config& config, std::int64_t changed_ns, Result<std::string> key) {
+void PeerChannel::configure(const model::Config& config, std::int64_t changed_ns, Result<std::string> key) {
     config_ = config.cluster;
     report_.name = config_.name.empty() ? hostname_ : config_.name;
     restart_lease_ = config.global.restart_lease;
@@ -63,77 +63,77 @@ void Directors::configure(const model::Config& config, std::int64_t changed_ns, 
     sync_key_ = is_authenticated_ ? peers::derive_key(settings.key, "connections").substr(0, ipvs::kPeerKeySize) : "";
 
     const auto now = monotonic_now();
-    const auto outline = outline_of(config);
+    const auto digest = digest_of(config);
     if (!driver_.is_running()) started_ = now;
     config_since_ = now - Duration(std::max<std::int64_t>(wall_clock_ns() - changed_ns, 0));
     report_.config_time = {};
     report_.version = LVSD_VERSION;
     report_.id = hash_of(place_ + hostname_);
-    report_.config = outline->hash();
+    report_.config = digest->hash();
     if (config.announcing.table && report_.announcing.membership == peers::Membership::none)
         report_.announcing.membership = peers::Membership::starting;
     if (report_.roles.empty() && !report_.has_connections()) report_.obstacle = "it is starting";
     driver_.configure(std::move(settings), config_.port);
-    driver_.set_outline(outline);
+    driver_.set_digest(digest);
     report_.config_age = now - config_since_;
-    driver_.say(report_, {});
+    driver_.set_report(report_, {});
 }
 
-void Directors::show(const state::Snapshot& snapshot, std::int64_t wall_offset_ns) {
+void PeerChannel::show(const state::Snapshot& snapshot, std::int64_t wall_offset_ns) {
     if (!driver_.is_running()) return;
     routers_ = snapshot.routers;
     fill_report(report_, snapshot);
     report_.config_time = config_since_.time_since_epoch() + Duration(wall_offset_ns);
-    heard_ = heard_by_vrrp(snapshot);
-    say();
+    heard_ = advert_senders(snapshot);
+    send_report();
 }
 
-void Directors::say() {
+void PeerChannel::send_report() {
     report_.config_age = monotonic_now() - config_since_;
-    driver_.say(report_, heard_);
+    driver_.set_report(report_, heard_);
 }
 
-peers::CatchUp::Job Directors::look(peers::CatchUp& catch_up, bool is_on) {
+peers::BulkSync::Job PeerChannel::update_bulk_sync(peers::BulkSync& bulk_sync, bool is_on) {
     if (!driver_.is_running()) {
-        catch_up.end();
-        return peers::CatchUp::Job::none;
+        bulk_sync.end();
+        return peers::BulkSync::Job::none;
     }
-    const auto job = catch_up.look(monotonic_now(), is_on, report_.has_connections(), driver_.channel().members());
-    if (std::exchange(report_.sharing, catch_up.said()) != catch_up.said()) say();
+    const auto job = bulk_sync.update(monotonic_now(), is_on, report_.has_connections(), driver_.channel().members());
+    if (std::exchange(report_.conn_sync, bulk_sync.sync_state()) != bulk_sync.sync_state()) send_report();
     return job;
 }
 
-ipvs::Others Directors::others() const {
-    using Channel = ipvs::Others::Channel;
+ipvs::RemoteDirectors PeerChannel::others() const {
+    using Channel = ipvs::RemoteDirectors::Channel;
     if (!driver_.is_running()) return {.channel = trouble_.empty() ? Channel::off : Channel::broken};
     const auto now = monotonic_now();
-    auto out = others_of(members(), now, restart_lease_);
+    auto out = remote_directors_of(members(), now, restart_lease_);
     out.key = sync_key_;
     out.is_complete &= now - started_ > kFirstAnswer;
     out.is_new = now - started_ <= kFirstAnswer + restart_lease_;
     return out;
 }
 
-std::vector<peers::Member> Directors::members() const {
+std::vector<peers::Member> PeerChannel::members() const {
     return driver_.is_running() ? driver_.channel().members() : std::vector<peers::Member>{};
 }
 
-void Directors::set_spot_check(const peers::SpotCheck& spot_check) {
+void PeerChannel::set_spot_check(const peers::SpotCheck& spot_check) {
     report_.spot_check = spot_check;
-    if (driver_.is_running()) say();
+    if (driver_.is_running()) send_report();
 }
 
 // A report with running sync daemons and no unicast address asks for multicast. So when the daemons stop, this sends
-// nothing, and look() sends both changes together.
-void Directors::hear_at(const std::optional<IpAddress>& unicast, bool is_on) {
-    if (std::exchange(report_.unicast, unicast) != unicast && is_on && driver_.is_running()) say();
+// nothing, and update() sends both changes together.
+void PeerChannel::set_unicast_address(const std::optional<IpAddress>& unicast, bool is_on) {
+    if (std::exchange(report_.unicast, unicast) != unicast && is_on && driver_.is_running()) send_report();
 }
 
-ClusterView Directors::view(std::int64_t wall_offset_ns) const {
+ClusterView PeerChannel::view(std::int64_t wall_offset_ns) const {
     return {monotonic_now(), wall_offset_ns, report_, config_since_, routers_};
 }
 
-state::Cluster Directors::status(std::int64_t wall_offset_ns) const {
+state::Cluster PeerChannel::status(std::int64_t wall_offset_ns) const {
     state::Cluster out;
     out.name = report_.name;
     if (!trouble_.empty()) out.warnings.push_back("the cluster link is off: " + trouble_);
@@ -169,14 +169,15 @@ state::Cluster Directors::status(std::int64_t wall_offset_ns) const {
     return out;
 }
 
-void Directors::on_notice(const peers::Notice& notice) {
+void PeerChannel::on_notice(const peers::Notice& notice) {
     const auto about = view(0);
     const auto all = driver_.channel().members();
-    const auto found = std::ranges::find(all, notice.member.said.id, [](const auto& member) { return member.said.id; });
+    const auto found =
+        std::ranges::find(all, notice.member.last_report.id, [](const auto& member) { return member.last_report.id; });
     if (found != all.end()) {
         const auto shown = peers_of(all, about);
         auto event = event_of(notice.kind, shown.at(static_cast<std::size_t>(found - all.begin())), about);
-        if (event) callbacks_.tell(std::move(*event));
+        if (event) callbacks_.emit(std::move(*event));
     }
     callbacks_.on_change();
 }

@@ -18,31 +18,31 @@ namespace lvs::director {
 // The secret of `key_file`; empty without one. An error says what to do.
 [[nodiscard]] Result<std::string> read_key(const model::Cluster& cluster);
 
-class Directors {
+class PeerChannel {
 public:
     struct Callbacks {
-        std::function<void(events::Event)> tell;
+        std::function<void(events::Event)> emit;
         std::function<void()> on_change;  // there is something new to show
     };
     // `place`: the directory of lvsd's state. Two directors on one machine have different ones.
-    Directors(asio::io_context& loop, std::string place, std::string hostname, Callbacks callbacks);
+    PeerChannel(asio::io_context& loop, std::string place, std::string hostname, Callbacks callbacks);
 
     // `changed_ns`: when the files of the configuration were changed, by the wall clock.
     void configure(const model::Config& config, std::int64_t changed_ns, Result<std::string> key);
     void show(const state::Snapshot& snapshot, std::int64_t wall_offset_ns);  // to the others
     [[nodiscard]] state::Cluster status(std::int64_t wall_offset_ns) const;
-    // Gives `catch_up` the reports of the other directors, and sends them its request or answer.
-    [[nodiscard]] peers::CatchUp::Job look(peers::CatchUp& catch_up, bool is_on);
-    // others(): how the other directors want to receive synchronised connections. hear_at(): how this director does.
-    [[nodiscard]] ipvs::Others others() const;
-    void hear_at(const std::optional<IpAddress>& unicast, bool is_on);
+    // Gives `bulk_sync` the reports of the other directors, and sends them its request or answer.
+    [[nodiscard]] peers::BulkSync::Job update_bulk_sync(peers::BulkSync& bulk_sync, bool is_on);
+    // others(): how the other directors want to receive synchronised connections. set_unicast_address(): how this director does.
+    [[nodiscard]] ipvs::RemoteDirectors others() const;
+    void set_unicast_address(const std::optional<IpAddress>& unicast, bool is_on);
     [[nodiscard]] std::vector<peers::Member> members() const;  // none while the channel is off
     [[nodiscard]] bool has_connections() const { return report_.has_connections(); }
     void set_spot_check(const peers::SpotCheck& spot_check);  // sends it to the others
     void stop() { driver_.stop(); }
 
 private:
-    void say();
+    void send_report();
     void on_notice(const peers::Notice& notice);
     [[nodiscard]] ClusterView view(std::int64_t wall_offset_ns) const;
 

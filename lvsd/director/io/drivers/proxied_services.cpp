@@ -44,7 +44,7 @@ proxy::Match match_of(const model::HttpRoute& route) {
 }
 
 // Adds the proxy's counters. With late binding, `out` already has the kernel's counters.
-void add_traffic(state::Traffic& out, const proxy::Ledger::Total& total) {
+void add_traffic(state::Traffic& out, const proxy::StatsTable::Total& total) {
     out.connections += total.flow.opened;
     out.in_bytes += total.flow.in_bytes;
     out.out_bytes += total.flow.out_bytes;
@@ -58,9 +58,9 @@ state::HttpRoute shown_route(const model::HttpRoute& route, const proxy::Counts&
                          route.settings.sticky_cookie, route.servers};
     if (route.redirect != model::Redirect::none) out.action = "redirect";
     if (!route.settings.webroot.empty()) out.action = "folder";
-    for (std::size_t i = 1; i < counts.answers.size(); ++i)
-        out.requests.emplace_back(std::to_string(i) + "xx", counts.answers[i]);
-    out.requests.emplace_back("none", counts.answers[0]);
+    for (std::size_t i = 1; i < counts.responses.size(); ++i)
+        out.requests.emplace_back(std::to_string(i) + "xx", counts.responses[i]);
+    out.requests.emplace_back("none", counts.responses[0]);
     out.duration = counts.duration;
     return out;
 }
@@ -107,9 +107,9 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
         // server sees.
         service.settings.transparent |= service.binds_late;
         for (const auto& server : status->servers)
-            service.parts.insert(proxy::part_of(server.address));
+            service.parts.insert(proxy::stats_key(server.address));
         for (const auto& route : config.routes)
-            service.parts.insert(proxy::part_of(match_of(route)));
+            service.parts.insert(proxy::stats_key(match_of(route)));
         service.is_encrypted = !config.certificates.empty();
         service.certificates = certificates.texts(config);
         const auto weights = weights_of(*status);
@@ -119,20 +119,20 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
     return out;
 }
 
-void show_routes(const model::VirtualService& config, const proxy::Proxy& proxy, state::Service& out) {
+void show_routes(const model::VirtualService& config, const proxy::ProxyManager& proxy, state::Service& out) {
     const auto whole = proxy.total(config.name, proxy::kWholeService);
     add_traffic(out.traffic, whole);
     out.active_connections += whole.active;
     for (auto& server : out.servers) {
-        const auto total = proxy.total(config.name, proxy::part_of(server.address));
+        const auto total = proxy.total(config.name, proxy::stats_key(server.address));
         add_traffic(server.traffic, total);
         server.active_connections += static_cast<std::uint32_t>(total.active);
     }
     for (const auto& route : config.routes)
-        out.routes.push_back(shown_route(route, proxy.total(config.name, proxy::part_of(match_of(route)))));
+        out.routes.push_back(shown_route(route, proxy.total(config.name, proxy::stats_key(match_of(route)))));
 }
 
-bool LateBinding::look(const model::Config& config, bool has_entries) {
+bool LateBinding::detect(const model::Config& config, bool has_entries) {
     const bool is_wanted = has_entries || std::ranges::any_of(config.services, &model::VirtualService::is_proxied);
     const auto found = is_wanted ? ipvs::find_extension() : std::uint16_t{0};
     // The lookup can fail for lack of file descriptors, and that must not end the bound connections. Only our module
@@ -150,10 +150,10 @@ bool LateBinding::look(const model::Config& config, bool has_entries) {
     return is_new;
 }
 
-engine::LateMeans LateBinding::means(Family family) const {
-    using enum engine::LateMeans;
+engine::LateBindingSupport LateBinding::support(Family family) const {
+    using enum engine::LateBindingSupport;
     if (!is_known_) return none;
-    if (!forwards_.at(family == Family::ipv4 ? 0 : 1) || has_early_demux_) return keeps;
+    if (!forwards_.at(family == Family::ipv4 ? 0 : 1) || has_early_demux_) return existing_only;
     return is_tracked_ ? when_asked : all;
 }
 
@@ -170,7 +170,8 @@ std::string LateBinding::shown(const engine::ServiceStatus& status) const {
     if (extension_ == 0) return "not used, lvsd's IPVS module is not loaded";
     if (!is_known_) return "not used, lvsd's IPVS module is too old";
     if (has_early_demux_) return "not used, lvsd cannot set net.ipv4.tcp_early_demux to 0";
-    if (means(config.family) == engine::LateMeans::keeps) return "not used, the director does not forward packets";
+    if (support(config.family) == engine::LateBindingSupport::existing_only)
+        return "not used, the director does not forward packets";
     if (is_tracked_) return "not used, a firewall tracks connections; see the guide late-binding.md";
     return "not used, the director has no gateway address for the servers; see the guide late-binding.md";
 }

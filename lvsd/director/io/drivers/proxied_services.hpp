@@ -16,15 +16,15 @@ namespace lvs::director {
                                                            const CertificateFiles& certificates);
 
 // Fills in the routes and the traffic of such a service.
-void show_routes(const model::VirtualService& config, const proxy::Proxy& proxy, state::Service& out);
+void show_routes(const model::VirtualService& config, const proxy::ProxyManager& proxy, state::Service& out);
 
 // Finds out whether the kernel can bind connections late.
 class LateBinding {
 public:
     // Never loads the module, but keeps net.ipv4.tcp_early_demux at 0 if a service may use late binding. `has_entries`:
     // the engine uses late binding now. Returns true if the proxy's workers need new sockets.
-    bool look(const model::Config& config, bool has_entries);
-    [[nodiscard]] engine::LateMeans means(Family family) const;
+    bool detect(const model::Config& config, bool has_entries);
+    [[nodiscard]] engine::LateBindingSupport support(Family family) const;
     [[nodiscard]] const std::vector<Prefix>& own_addresses() const { return own_addresses_; }
     [[nodiscard]] bool is_there() const { return is_known_; }
     [[nodiscard]] Fd join() const;

@@ -31,7 +31,7 @@ std::string describe_failed_lookup(const model::HostKey& key, const runner::Comm
 
 }  // namespace
 
-void HostNames::configure(const model::Config& config, runner::Runner& runner) {
+void Resolver::configure(const model::Config& config, runner::Runner& runner) {
     runner_ = &runner;
     const auto wanted = host_names_in(config);
     std::erase_if(names_, [&wanted](const auto& entry) { return !wanted.contains(entry.first); });
@@ -43,51 +43,51 @@ void HostNames::configure(const model::Config& config, runner::Runner& runner) {
     ask_later();
 }
 
-bool HostNames::is_waiting() const {
+bool Resolver::is_waiting() const {
     return std::ranges::any_of(names_, [](const auto& entry) { return !entry.second.was_asked; });
 }
 
-void HostNames::stop() {
+void Resolver::stop() {
     timer_.cancel();
     names_.clear();
 }
 
-void HostNames::ask(const model::HostKey& key) {
+void Resolver::ask(const model::HostKey& key) {
     const auto& [name, family] = key;
     const auto* version = family == Family::ipv4 ? "4" : "6";
     const auto task = fmt::format("host/{}/{}", version, name);
-    runner::Command command{.argv = {resolver_, name, version}, .timeout = kTimeout};  // it drops its privileges itself
+    runner::Command command{.argv = {program_, name, version}, .timeout = kTimeout};  // it drops its privileges itself
     if (const auto current = known_.find(key); current != known_.end())
         command.argv.push_back(to_string(current->second));
     runner_->cancel(task);
     runner_->run(task, std::move(command), [this, key](const runner::CommandEnd& end) { on_answer(key, end); });
 }
 
-void HostNames::on_answer(const model::HostKey& key, const runner::CommandEnd& end) {
+void Resolver::on_answer(const model::HostKey& key, const runner::CommandEnd& end) {
     const auto name = names_.find(key);
     if (name == names_.end()) return;
     const auto before = known_.find(key);
     const auto current = before == known_.end() ? std::nullopt : std::optional(before->second);
     const auto choice = end.is_success() ? runner::parse_choice(end.output, key.second) : std::nullopt;
     const bool is_first = !std::exchange(name->second.was_asked, true);
-    const auto tell = [&](Level level, std::string message) {
-        callbacks_.tell(events::daemon_event(ev::host_name, level, std::move(message), {{"host", key.first}}));
+    const auto emit = [&](Level level, std::string message) {
+        callbacks_.emit(events::daemon_event(ev::host_name, level, std::move(message), {{"host", key.first}}));
     };
     const bool had_failed = std::exchange(name->second.has_failed, !choice);
-    if (!choice && !had_failed) tell(Level::warning, describe_failed_lookup(key, end, current));
+    if (!choice && !had_failed) emit(Level::warning, describe_failed_lookup(key, end, current));
     const bool is_new = choice && choice->address != current;
     if (is_new) {
         known_.insert_or_assign(key, choice->address);
-        tell(Level::notice, fmt::format("{} is {}", key.first, to_string(choice->address)));
+        emit(Level::notice, fmt::format("{} is {}", key.first, to_string(choice->address)));
     }
     if (choice && !std::exchange(name->second.has_several, choice->count > 1) && choice->count > 1)
-        tell(Level::warning, fmt::format("{} has {} addresses, but a name is one server: lvsd uses only {}, even if it "
+        emit(Level::warning, fmt::format("{} has {} addresses, but a name is one server: lvsd uses only {}, even if it "
                                          "is down; write one server for each address",
                                          key.first, choice->count, to_string(choice->address)));
     if (is_new || is_first) callbacks_.on_change();
 }
 
-void HostNames::ask_later() {
+void Resolver::ask_later() {
     if (names_.empty()) return timer_.cancel(), void();
     timer_.expires_after(kAskAgain);
     timer_.async_wait([this](error_code error) {

@@ -22,18 +22,18 @@
 
 namespace lvs::director {
 
-class HostNames {
+class Resolver {
 public:
     struct Callbacks {
         std::function<void()> on_change;  // known() has other addresses, or a first lookup has ended
-        std::function<void(events::Event event)> tell;
+        std::function<void(events::Event event)> emit;
     };
-    // `resolver`: the absolute path of lvsd-resolver.
-    HostNames(asio::io_context& loop, std::string resolver, Callbacks callbacks)
-        : resolver_(std::move(resolver)), callbacks_(std::move(callbacks)), timer_(loop) {}
+    // `program`: the absolute path of lvsd-resolver.
+    Resolver(asio::io_context& loop, std::string program, Callbacks callbacks)
+        : program_(std::move(program)), callbacks_(std::move(callbacks)), timer_(loop) {}
 
     // Takes the addresses of the former lvsd. Call it before the first configure().
-    void inherit(model::HostAddresses known) { known_ = std::move(known); }
+    void restore(model::HostAddresses known) { known_ = std::move(known); }
     // Looks all names up, also those with a known address. `runner` outlives this object, or stop() is called first.
     void configure(const model::Config& config, runner::Runner& runner);
     [[nodiscard]] bool empty() const { return names_.empty(); }
@@ -53,7 +53,7 @@ private:
     void on_answer(const model::HostKey& key, const runner::CommandEnd& end);
     void ask_later();
 
-    std::string resolver_;
+    std::string program_;
     Callbacks callbacks_;
     asio::steady_timer timer_;
     runner::Runner* runner_ = nullptr;

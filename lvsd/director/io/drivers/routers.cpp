@@ -11,8 +11,8 @@
 
 namespace lvs::director {
 
-Routers::Routers(asio::io_context& loop, const HostNames& host_names, std::string runner_path, Callbacks callbacks)
-    : loop_(loop), host_names_(host_names), runner_path_(std::move(runner_path)), callbacks_(std::move(callbacks)) {}
+Routers::Routers(asio::io_context& loop, const Resolver& resolver, std::string runner_path, Callbacks callbacks)
+    : loop_(loop), resolver_(resolver), runner_path_(std::move(runner_path)), callbacks_(std::move(callbacks)) {}
 
 Result<void> Routers::start(vrrp::Roles& roles) {
     vrrp_.emplace(vrrp::VrrpServiceOptions{.roles = &roles, .heartbeat = &heartbeat_});
@@ -40,7 +40,7 @@ void Routers::watch_events() {
 Result<void> Routers::apply(const engine::Engine& engine, const std::set<std::string>& held) {
     if (!vrrp_) return {};
     const auto& config = engine.config();
-    look_for_module(config.global.restart_lease);
+    detect_module(config.global.restart_lease);
     vrrp_->set_garp_rate(config.global.garp_rate, config.global.garp_burst);
     const auto wanted = with_balancing(config, config.global.track_self_check && !config.services.empty());
     if (auto applied = vrrp_->apply(wanted, held, {{kBalancing, unable_.empty()}}); !applied) return applied;
@@ -48,7 +48,7 @@ Result<void> Routers::apply(const engine::Engine& engine, const std::set<std::st
     if (!trackers_) make_trackers();
     // A tracker believes its first result at once. So that must be the current result of the service it watches now.
     trackers_->drop_service_trackers();
-    tell_services(engine);
+    update_service_trackers(engine);
     trackers_->configure(config.trackers);
     return {};
 }
@@ -59,8 +59,8 @@ void Routers::set_unable(const std::string& why) {
     if (vrrp_ && was_able != why.empty()) vrrp_->set_tracker(kBalancing, why.empty());
 }
 
-std::map<std::string, model::Finding> Routers::findings() const {
-    auto out = trackers_ ? trackers_->findings() : std::map<std::string, model::Finding>();
+std::map<std::string, model::TrackerResult> Routers::results() const {
+    auto out = trackers_ ? trackers_->results() : std::map<std::string, model::TrackerResult>();
     out[kBalancing] = {.good = unable_.empty(), .why = unable_};
     return out;
 }
@@ -78,8 +78,8 @@ bool Routers::steer(const std::string& router, const std::string& action) {
     return true;
 }
 
-void Routers::hand_over() {
-    if (vrrp_) vrrp_->hand_over();
+void Routers::detach() {
+    if (vrrp_) vrrp_->detach();
 }
 
 void Routers::stop() {
@@ -97,14 +97,15 @@ void Routers::stop() {
 
 void Routers::make_trackers() {
     trackers_.emplace(
-        loop_, [this](const model::Tracker& tracker, const model::Finding& finding) { on_finding(tracker, finding); },
+        loop_,
+        [this](const model::Tracker& tracker, const model::TrackerResult& result) { on_result(tracker, result); },
         [this](const model::Tracker& tracker, TrackerSources::Done done) { run_script(tracker, std::move(done)); });
 }
 
-void Routers::on_finding(const model::Tracker& tracker, const model::Finding& finding) {
-    vrrp_->set_tracker(tracker.name, finding.good);
-    const auto [told, is_new] = told_.try_emplace(tracker.name, !tracker.invert);  // no event if it starts as up
-    if (std::exchange(told->second, finding.good) != finding.good) callbacks_.on_tracker(tracker, finding);
+void Routers::on_result(const model::Tracker& tracker, const model::TrackerResult& result) {
+    vrrp_->set_tracker(tracker.name, result.good);
+    const auto [told, is_new] = reported_.try_emplace(tracker.name, !tracker.invert);  // no event if it starts as up
+    if (std::exchange(told->second, result.good) != result.good) callbacks_.on_tracker(tracker, result);
 }
 
 // A reload does not cancel a running script. If its tracker is gone by then, the result is ignored.
@@ -115,21 +116,21 @@ void Routers::run_script(const model::Tracker& tracker, TrackerSources::Done don
     runner_->run("tracker/" + tracker.name, std::move(command),
                  [done = std::move(done)](const runner::CommandEnd& end) {
                      if (end.is_own_fault()) return done(std::nullopt);
-                     done(model::Finding{.good = end.is_success(),
-                                         .why = end.is_success() ? "" : "the script " + to_string(end),
-                                         .output = end.output + end.errors,
-                                         .took = end.took});
+                     done(model::TrackerResult{.good = end.is_success(),
+                                               .why = end.is_success() ? "" : "the script " + to_string(end),
+                                               .output = end.output + end.errors,
+                                               .took = end.took});
                  });
 }
 
 // Only the quorum counts: a sorry server is no reason to keep an address. A service that a reload has added is reported
 // only when it has its quorum or all its servers were looked up and checked.
-void Routers::tell_services(const engine::Engine& engine) {
+void Routers::update_service_trackers(const engine::Engine& engine) {
     const auto is_service = [](const auto& tracker) { return tracker.kind == model::Tracker::Kind::service; };
     if (!trackers_) return;
     if (std::ranges::none_of(engine.config().trackers, is_service)) return trackers_->forget_services({});
     std::set<std::string_view> kept;
-    const bool is_resolving = host_names_.is_waiting();  // then some servers are not in the engine yet
+    const bool is_resolving = resolver_.is_waiting();  // then some servers are not in the engine yet
     const auto is_starting = [](const auto& server) { return server.state == engine::ServerState::starting; };
     for (const auto* service : engine.service_list()) {
         if (service->is_leaving) continue;

@@ -35,7 +35,7 @@ std::string why_not_found(const std::string& name) {
            " is not among the others";
 }
 
-model::Finding judge_text(const std::string& text) {
+model::TrackerResult evaluate_text(const std::string& text) {
     const auto word = text.substr(0, text.find_first_of(" \t\r\n"));
     if (word == "0" || word == "down") return {.good = false, .why = "the file says " + word};
     return {.good = true};
@@ -47,22 +47,22 @@ bool can_become_down(std::string_view text) {
 
 }  // namespace
 
-FileSample look_at_file(const std::string& path) {
+FileSample read_tracked_file(const std::string& path) {
     constexpr std::size_t kEnough = 16;
     const Fd fd = open_without_waiting(path);
     if (!fd) return {{.good = false, .why = "the file cannot be read: " + std::generic_category().message(errno)}};
-    if (const auto text = beginning_of(fd, kEnough); !can_become_down(text)) return {judge_text(text)};
+    if (const auto text = beginning_of(fd, kEnough); !can_become_down(text)) return {evaluate_text(text)};
     const ReadLease lease(fd.get());
-    if (lease.writers() == Writers::some) return {.finding = {}, .settles_in = std::nullopt};
+    if (lease.writers() == Writers::some) return {.result = {}, .settles_in = std::nullopt};
     (void)::lseek(fd.get(), 0, SEEK_SET);
     const auto text = beginning_of(fd, kEnough);
-    if (!can_become_down(text)) return {judge_text(text)};
-    return {judge_text(text), lease.writers() == Writers::none ? kSettling : kBlindSettling};
+    if (!can_become_down(text)) return {evaluate_text(text)};
+    return {evaluate_text(text), lease.writers() == Writers::none ? kSettling : kBlindSettling};
 }
 
-TrackerSources::TrackerSources(asio::io_context& loop, Tell tell, Run run)
+TrackerSources::TrackerSources(asio::io_context& loop, Report report, Run run)
     : loop_(loop),
-      tell_(std::move(tell)),
+      report_(std::move(report)),
       run_(std::move(run)),
       folders_(loop),
       poll_(loop),
@@ -79,27 +79,27 @@ void TrackerSources::configure(const std::vector<model::Tracker>& trackers) {
     };
     std::erase_if(processes_, is_other);
     std::erase_if(scripts_, is_other);
-    std::erase_if(findings_, [&](const auto& entry) {
+    std::erase_if(results_, [&](const auto& entry) {
         return std::ranges::find(trackers_, entry.first, &model::Tracker::name) == trackers_.end();
     });
     watch_folders();
-    look_at_files();
+    read_files();
     for (const auto& tracker : trackers_)
         begin(tracker);
 }
 
 void TrackerSources::begin(const model::Tracker& tracker) {
-    if (tracker.kind == Kind::service) tell_service(tracker);
+    if (tracker.kind == Kind::service) report_service(tracker);
     if (tracker.kind == Kind::process) {
         auto& process = processes_[tracker.name];
-        const auto known = findings_.find(tracker.name);
-        if (process) return known == findings_.end() ? void() : tell_(tracker, known->second);
+        const auto known = results_.find(tracker.name);
+        if (process) return known == results_.end() ? void() : report_(tracker, known->second);
         process = std::make_shared<Process>(loop_, tracker);
-        look_for(process);
+        search_process(process);
     }
     if (tracker.kind == Kind::script) {
         auto& script = scripts_[tracker.name];
-        if (script) return script->told ? tell_(tracker, *script->told) : void();
+        if (script) return script->told ? report_(tracker, *script->told) : void();
         script = std::make_shared<Script>(loop_, tracker);
         run_script(script);
     }
@@ -109,45 +109,45 @@ void TrackerSources::stop() {
     configure({});
 }
 
-void TrackerSources::tell(const model::Tracker& tracker, model::Finding finding) {
-    tell_(tracker, findings_[tracker.name] = std::move(finding));
+void TrackerSources::report(const model::Tracker& tracker, model::TrackerResult result) {
+    report_(tracker, results_[tracker.name] = std::move(result));
 }
 
 // ---- files ------------------------------------------------------------------------------------------------
 
 // Only one read runs at a time, so a hanging file system gets no further requests.
-void TrackerSources::look_at_files() {
+void TrackerSources::read_files() {
     std::set<std::string> paths;
     for (const auto& tracker : trackers_)
         if (tracker.kind == Kind::file) paths.insert(tracker.target);
     if (paths.empty()) return;
-    must_look_again_ = is_looking_at_files_;
-    if (std::exchange(is_looking_at_files_, true)) return;
+    must_read_again_ = is_reading_files_;
+    if (std::exchange(is_reading_files_, true)) return;
     file_thread_.run(
         [paths] {
             std::map<std::string, FileSample> found;
             for (const auto& path : paths)
-                found.emplace(path, look_at_file(path));
+                found.emplace(path, read_tracked_file(path));
             return found;
         },
         [this](const std::map<std::string, FileSample>& found) { on_files(found); });
 }
 
-// The last finding stands while a file is being written.
+// The last result stands while a file is being written.
 void TrackerSources::on_files(const std::map<std::string, FileSample>& found) {
-    is_looking_at_files_ = false;
+    is_reading_files_ = false;
     std::erase_if(settling_, [&found](const auto& entry) { return !found.contains(entry.first); });
     for (const auto& tracker : std::vector(trackers_)) {
         const auto file = found.find(tracker.target);
         if (tracker.kind != Kind::file || file == found.end()) continue;
         if (has_settled(file->first, file->second)) {
-            tell(tracker, file->second.finding);
+            report(tracker, file->second.result);
             continue;
         }
-        findings_.try_emplace(tracker.name, model::Finding{.why = "the file is being written"});
+        results_.try_emplace(tracker.name, model::TrackerResult{.why = "the file is being written"});
         await_poll(kSettling);
     }
-    if (std::exchange(must_look_again_, false)) look_at_files();
+    if (std::exchange(must_read_again_, false)) read_files();
 }
 
 bool TrackerSources::has_settled(const std::string& path, const FileSample& sample) {
@@ -186,7 +186,7 @@ void TrackerSources::await_change() {
         std::array<char, 4096> events{};
         while (::read(folders_.native_handle(), events.data(), events.size()) > 0) {
         }
-        look_at_files();
+        read_files();
         await_change();
     });
 }
@@ -195,14 +195,14 @@ void TrackerSources::await_poll(Duration pause) {
     poll_.expires_after(pause);
     poll_.async_wait([this, generation = generation_](error_code error) {
         if (error || generation != generation_) return;
-        look_at_files();
+        read_files();
         await_poll(kPoll);
     });
 }
 
 // ---- processes --------------------------------------------------------------------------------------------
 
-void TrackerSources::look_for(const ProcessPtr& process) {
+void TrackerSources::search_process(const ProcessPtr& process) {
     const auto search = [name = process->tracker.target] {
         const int pid = find_process(name);
         return std::pair(pid, pid == 0 ? why_not_found(name) : "");
@@ -214,15 +214,15 @@ void TrackerSources::look_for(const ProcessPtr& process) {
 
 void TrackerSources::on_process(const ProcessPtr& process, int pid, const std::string& why_not) {
     if (pid != 0) return await_end(process, pid);
-    tell(process->tracker, {.good = false, .why = why_not});
-    look_again(process, process->tracker.interval);
+    report(process->tracker, {.good = false, .why = why_not});
+    search_later(process, process->tracker.interval);
 }
 
-void TrackerSources::look_again(const ProcessPtr& process, Duration after) {
+void TrackerSources::search_later(const ProcessPtr& process, Duration after) {
     process->timer.expires_after(after);
     process->timer.async_wait([this, weak = std::weak_ptr(process)](error_code error) {
         const auto still = weak.lock();
-        if (!error && still) look_for(still);
+        if (!error && still) search_process(still);
     });
 }
 
@@ -230,15 +230,15 @@ void TrackerSources::look_again(const ProcessPtr& process, Duration after) {
 void TrackerSources::await_end(const ProcessPtr& process, int pid) {
     const auto fd = static_cast<int>(::syscall(SYS_pidfd_open, pid, 0U));
     if (fd < 0)
-        return look_again(process, std::min<Duration>(process->tracker.interval, std::chrono::milliseconds(100)));
+        return search_later(process, std::min<Duration>(process->tracker.interval, std::chrono::milliseconds(100)));
     process->running.assign(fd);
-    tell(process->tracker, {.good = true});
+    report(process->tracker, {.good = true});
     process->running.async_wait(asio::posix::stream_descriptor::wait_read,
                                 [this, weak = std::weak_ptr(process)](error_code error) {
                                     const auto still = weak.lock();
                                     if (error || !still) return;
                                     still->running.close();
-                                    look_for(still);
+                                    search_process(still);
                                 });
 }
 
@@ -252,23 +252,23 @@ void TrackerSources::run_script(const ScriptPtr& script) {
         if (!error && still) run_script(still);
     });
     if (std::exchange(script->is_running, true)) return;
-    run_(script->tracker, [this, weak = std::weak_ptr(script)](std::optional<model::Finding> result) {
-        if (const auto still = weak.lock()) on_script(*still, std::move(result));
+    run_(script->tracker, [this, weak = std::weak_ptr(script)](std::optional<model::TrackerResult> run_result) {
+        if (const auto still = weak.lock()) on_script(*still, std::move(run_result));
     });
 }
 
 // The first result decides at once. A run without a result changes nothing.
-void TrackerSources::on_script(Script& script, std::optional<model::Finding> result) {
+void TrackerSources::on_script(Script& script, std::optional<model::TrackerResult> run_result) {
     script.is_running = false;
-    if (!result) return;
-    const bool good = result->good;
-    findings_[script.tracker.name] = *result;
+    if (!run_result) return;
+    const bool good = run_result->good;
+    results_[script.tracker.name] = *run_result;
     script.streak = good == script.last ? script.streak + 1 : 1;
     script.last = good;
     const auto enough = good ? script.tracker.rise : script.tracker.fall;
     if (script.told && (good == script.told->good || script.streak < enough)) return;
-    script.told = std::move(result);
-    tell_(script.tracker, *script.told);
+    script.told = std::move(run_result);
+    report_(script.tracker, *script.told);
 }
 
 // ---- services ---------------------------------------------------------------------------------------------
@@ -276,7 +276,7 @@ void TrackerSources::on_script(Script& script, std::optional<model::Finding> res
 void TrackerSources::set_service(const std::string& service, bool good) {
     services_[service] = good;
     for (const auto& tracker : trackers_)
-        if (tracker.kind == Kind::service && tracker.target == service) tell_service(tracker);
+        if (tracker.kind == Kind::service && tracker.target == service) report_service(tracker);
 }
 
 void TrackerSources::forget_services(const std::set<std::string_view>& but) {
@@ -285,14 +285,14 @@ void TrackerSources::forget_services(const std::set<std::string_view>& but) {
 
 void TrackerSources::drop_service_trackers() {
     for (const auto& tracker : trackers_)
-        if (tracker.kind == Kind::service) findings_.erase(tracker.name);
+        if (tracker.kind == Kind::service) results_.erase(tracker.name);
     std::erase_if(trackers_, [](const model::Tracker& tracker) { return tracker.kind == Kind::service; });
 }
 
-void TrackerSources::tell_service(const model::Tracker& tracker) {
+void TrackerSources::report_service(const model::Tracker& tracker) {
     const auto known = services_.find(tracker.target);
     if (known == services_.end()) return;
-    tell(tracker, {.good = known->second, .why = known->second ? "" : "the service has no quorum"});
+    report(tracker, {.good = known->second, .why = known->second ? "" : "the service has no quorum"});
 }
 
 }  // namespace lvs::director

@@ -6,7 +6,7 @@
 // lvsd reads a file when its folder changes (inotify), and also once per second, because the folder can be missing or
 // on a file system without inotify. It notices the end of a process at once (pidfd), and a new process at the next
 // search. Files and processes are searched in threads of their own. If a file system does not answer, the loop and the
-// other kinds of trackers go on, and the last finding stands.
+// other kinds of trackers go on, and the last result stands.
 #pragma once
 
 #include <cstdint>
@@ -28,23 +28,23 @@
 namespace lvs::director {
 
 struct FileSample {
-    model::Finding finding;
-    // The finding counts only when all samples have agreed for this long. It is zero unless more text could turn the
+    model::TrackerResult result;
+    // The result counts only when all samples have agreed for this long. It is zero unless more text could turn the
     // content into "down". Absent: the file has a writer as well, so this sample does not count at all.
     std::optional<Duration> settles_in = Duration{};
 };
-// The finding is bad if the file cannot be opened, or says "0" or "down". May block on the file system.
-[[nodiscard]] FileSample look_at_file(const std::string& path);
+// The result is bad if the file cannot be opened, or says "0" or "down". May block on the file system.
+[[nodiscard]] FileSample read_tracked_file(const std::string& path);
 
 class TrackerSources {
 public:
-    using Tell = std::function<void(const model::Tracker& tracker, const model::Finding& finding)>;
+    using Report = std::function<void(const model::Tracker& tracker, const model::TrackerResult& result)>;
     // Receives the result of a script. It is empty if the run failed through no fault of the script.
-    using Done = std::function<void(std::optional<model::Finding> finding)>;
+    using Done = std::function<void(std::optional<model::TrackerResult> result)>;
     // Runs the script of a tracker once, without privileges and within its timeout; `done` comes later, or
     // never.
     using Run = std::function<void(const model::Tracker& tracker, Done done)>;
-    TrackerSources(asio::io_context& loop, Tell tell, Run run);
+    TrackerSources(asio::io_context& loop, Report report, Run run);
 
     // Replaces the trackers, and reports every known state again. An unchanged tracker keeps its running script and its
     // results.
@@ -55,9 +55,9 @@ public:
     // set_service() then reports nothing until the next configure().
     void drop_service_trackers();
     [[nodiscard]] bool knows_service(const std::string& service) const { return services_.contains(service); }
-    // The last finding about each tracker. For a script it is that of its last run, also while `rise` or `fall` is not
+    // The last result of each tracker. For a script it is that of its last run, also while `rise` or `fall` is not
     // reached.
-    [[nodiscard]] const std::map<std::string, model::Finding>& findings() const { return findings_; }
+    [[nodiscard]] const std::map<std::string, model::TrackerResult>& results() const { return results_; }
     void stop();
 
 private:
@@ -73,7 +73,7 @@ private:
         asio::steady_timer timer;
         Script(asio::io_context& loop, model::Tracker which) : tracker(std::move(which)), timer(loop) {}
         bool is_running = false;
-        std::optional<model::Finding> told = std::nullopt;
+        std::optional<model::TrackerResult> told = std::nullopt;
         bool last = false;  // the last result; `streak` counts how often in a row
         std::uint32_t streak = 0;
     };
@@ -84,22 +84,22 @@ private:
 
     void begin(const model::Tracker& tracker);
     void run_script(const ScriptPtr& script);
-    void on_script(Script& script, std::optional<model::Finding> result);
-    void tell(const model::Tracker& tracker, model::Finding finding);
-    void look_at_files();
+    void on_script(Script& script, std::optional<model::TrackerResult> run_result);
+    void report(const model::Tracker& tracker, model::TrackerResult result);
+    void read_files();
     void on_files(const std::map<std::string, FileSample>& found);
     [[nodiscard]] bool has_settled(const std::string& path, const FileSample& sample);
     void watch_folders();
     void await_change();
     void await_poll(Duration pause);
-    void look_for(const ProcessPtr& process);
+    void search_process(const ProcessPtr& process);
     void on_process(const ProcessPtr& process, int pid, const std::string& why_not);
-    void look_again(const ProcessPtr& process, Duration after);
+    void search_later(const ProcessPtr& process, Duration after);
     void await_end(const ProcessPtr& process, int pid);
-    void tell_service(const model::Tracker& tracker);
+    void report_service(const model::Tracker& tracker);
 
     asio::io_context& loop_;
-    Tell tell_;
+    Report report_;
     Run run_;
     std::vector<model::Tracker> trackers_;
     asio::posix::stream_descriptor folders_;  // inotify
@@ -107,9 +107,9 @@ private:
     std::map<std::string, Time> settling_;         // by path: since when its content could be the beginning of "down"
     std::map<std::string, ProcessPtr> processes_;  // by tracker
     std::map<std::string, ScriptPtr> scripts_;
-    std::map<std::string, model::Finding> findings_;  // by tracker
-    Aside file_thread_, process_thread_;
-    bool is_looking_at_files_ = false, must_look_again_ = false;
+    std::map<std::string, model::TrackerResult> results_;  // by tracker
+    BlockingWorker file_thread_, process_thread_;
+    bool is_reading_files_ = false, must_read_again_ = false;
     std::uint64_t generation_ = 0;  // counts configure(); older file handlers do nothing
     std::map<std::string, bool> services_;
 };

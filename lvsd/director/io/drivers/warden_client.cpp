@@ -13,12 +13,12 @@ namespace lvs::director {
 Warden::Warden(asio::io_context& loop, Callbacks callbacks)
     : loop_(loop), callbacks_(std::move(callbacks)), timer_(loop) {}
 
-void Warden::keep(const std::optional<warden::Charge>& charge) {
-    if (std::exchange(charge_, charge) == charge) return;
+void Warden::reconcile(const std::optional<warden::WardenConfig>& config) {
+    if (std::exchange(config_, config) == config) return;
     timer_.cancel();
     claim_.reset();
     process_.reset();
-    if (!charge_) return;
+    if (!config_) return;
     start();
     claim();  // after start(), because the previous warden stops guarding the routes when it sees the claim
     renew();
@@ -30,55 +30,55 @@ void Warden::start() {
         return Result<void>{};
     };
     const auto on_lost = [this](const std::string& reason) {
-        callbacks_.tell(events::daemon_event(ev::worker_lost, Level::warning, reason + ", starting another one"));
+        callbacks_.emit(events::daemon_event(ev::worker_lost, Level::warning, reason + ", starting another one"));
     };
     const auto on_ready = [this] {
-        pass_estate();
+        forward_handoff();
         callbacks_.on_ready();
     };
     process_.emplace(loop_,
                      Supervisor::Program{.path = "/proc/self/exe",  // this version, also after an upgrade
-                                         .arguments = {"--warden", std::to_string(milliseconds_of(charge_->lease)),
-                                                       std::to_string(charge_->table)},
+                                         .arguments = {"--warden", std::to_string(milliseconds_of(config_->lease)),
+                                                       std::to_string(config_->table)},
                                          .name = "warden",
-                                         .silence = warden::longest_silence(*charge_)},
+                                         .silence = warden::longest_silence(*config_)},
                      Supervisor::Callbacks{
                          .on_hello = on_message, .on_ready = on_ready, .on_message = on_message, .on_lost = on_lost});
     process_->start();
 }
 
-void Warden::give(warden::Estate estate) {
-    estate_ = std::move(estate);
-    if (process_) pass_estate();
+void Warden::set_handoff(warden::Handoff handoff) {
+    handoff_ = std::move(handoff);
+    if (process_) forward_handoff();
 }
 
-void Warden::pass_estate() {
-    warden::send_estate(estate_,
-                        [this](std::uint8_t kind, std::vector<Fd> fds) { process_->send({kind}, std::move(fds)); });
+void Warden::forward_handoff() {
+    warden::send_handoff(handoff_,
+                         [this](std::uint8_t kind, std::vector<Fd> fds) { process_->send({kind}, std::move(fds)); });
 }
 
 void Warden::claim() {
-    if (charge_->table == 0) return;
-    const auto name = warden::claim_name(*charge_);
+    if (config_->table == 0) return;
+    const auto name = warden::claim_name(*config_);
     claim_ = warden::claim_socket();
     if (::bind(claim_.get(), name.get(), name.size) == 0 && ::listen(claim_.get(), SOMAXCONN) == 0) return;
     const Error error{{errno, std::generic_category()},
-                      fmt::format("take over routing table {} from the last lvsd", charge_->table)};
-    callbacks_.tell(
+                      fmt::format("take over routing table {} from the last lvsd", config_->table)};
+    callbacks_.emit(
         events::daemon_event(ev::announce_failed, Level::error, to_string(error) + "; does another lvsd run?"));
 }
 
 void Warden::renew() {
     process_->send({warden::kAlive});
-    timer_.expires_after(warden::longest_silence(*charge_) / 5);
+    timer_.expires_after(warden::longest_silence(*config_) / 5);
     timer_.async_wait([this](error_code error) {
         if (!error && process_) renew();
     });
 }
 
-void Warden::hand_over() {
+void Warden::detach() {
     claim_.reset();
-    if (process_) process_->let_go();
+    if (process_) process_->detach();
     dismiss();
 }
 

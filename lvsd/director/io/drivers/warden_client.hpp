@@ -21,33 +21,33 @@ namespace lvs::director {
 class Warden {
 public:
     struct Callbacks {
-        std::function<void(events::Event)> tell;
+        std::function<void(events::Event)> emit;
         std::function<void()> on_lapse;  // lvsd hung, and the warden has removed the routes
         std::function<void()> on_ready;
     };
     Warden(asio::io_context& loop, Callbacks callbacks);
 
-    void keep(const std::optional<warden::Charge>& charge);  // starts, replaces or dismisses the process
-    void dismiss() { keep(std::nullopt); }
-    void hand_over();  // the lease begins now
-    void give(warden::Estate estate);
+    void reconcile(const std::optional<warden::WardenConfig>& config);  // starts, replaces or dismisses the process
+    void dismiss() { reconcile(std::nullopt); }
+    void detach();  // the lease begins now
+    void set_handoff(warden::Handoff handoff);
     [[nodiscard]] bool is_starting() const { return process_ && !process_->is_ready(); }
-    [[nodiscard]] bool has_estate() const { return !estate_.empty() && process_ && !is_starting(); }
-    [[nodiscard]] std::uint32_t table() const { return charge_ ? charge_->table : 0; }
+    [[nodiscard]] bool has_handoff() const { return !handoff_.empty() && process_ && !is_starting(); }
+    [[nodiscard]] std::uint32_t table() const { return config_ ? config_->table : 0; }
 
 private:
     void start();
-    void pass_estate();
+    void forward_handoff();
     void claim();
     void renew();
 
     asio::io_context& loop_;
     Callbacks callbacks_;
-    std::optional<warden::Charge> charge_;
+    std::optional<warden::WardenConfig> config_;
     std::optional<Supervisor> process_;
     asio::steady_timer timer_;
     Fd claim_;
-    warden::Estate estate_;
+    warden::Handoff handoff_;
 };
 
 }  // namespace lvs::director

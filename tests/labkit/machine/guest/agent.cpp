@@ -283,7 +283,7 @@ void load_ipvs(const Run& run) {
 
 }  // namespace
 
-void tell_host(const std::string& line) {
+void send_to_host(const std::string& line) {
     if (control_port < 0) return;
     const std::string text = line + "\n";
     [[maybe_unused]] const ssize_t size = write(control_port, text.data(), text.size());
@@ -301,13 +301,13 @@ void run_agent(const Run& run) {
     load_ipvs(run);
     const int signals = open_child_signals();
     signal(SIGPIPE, SIG_IGN);
-    tell_host("started");
+    send_to_host("started");
     Command command = run.terminal ? start_on_terminal(run) : start_on_pipes(run);
     const int status = serve(command, signals);
     sync();
     const unsigned long long err = command.pumps.size() > 2 ? command.pumps[2].bytes() : 0;
-    tell_host("exit " + std::to_string(status) + " " + std::to_string(command.pumps[1].bytes()) + " " +
-              std::to_string(err));
+    send_to_host("exit " + std::to_string(status) + " " + std::to_string(command.pumps[1].bytes()) + " " +
+                 std::to_string(err));
     sleep(10);  // the host ends the machine as soon as it has everything
     reboot(RB_POWER_OFF);
     _exit(0);

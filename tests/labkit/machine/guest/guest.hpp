@@ -67,6 +67,6 @@ void enter_host_root(const Run& run);
 [[noreturn]] void run_agent(const Run& run);
 
 // Sends one line over the control port; silently nothing while it is not open.
-void tell_host(const std::string& line);
+void send_to_host(const std::string& line);
 
 }  // namespace lab

@@ -21,7 +21,7 @@ void fail(const std::string& text) {
         [[maybe_unused]] const ssize_t written = write(console, line.data(), line.size());
         close(console);
     }
-    tell_host("fail " + text);
+    send_to_host("fail " + text);
     sleep(1);  // lets the host read the line before the machine is gone
     reboot(RB_AUTOBOOT);
     _exit(125);
