@@ -100,7 +100,7 @@ private:
     std::function<void(std::uint32_t)> on_watched_;
     Fd epoll_;
     std::vector<std::unique_ptr<Check>> checks_;  // by id
-    TimerQueue timers_;                           // by id
+    TimerQueue<Time> timers_;                     // by id
     std::map<wire::Bytes, std::weak_ptr<const Plan>> plans_;
     std::size_t sweep_plans_at_ = 64;
     Time next_first_{};

@@ -14,6 +14,7 @@
 
 namespace lvs {
 
+template <class When>  // a time point of the owner's clock
 class TimerQueue {
 public:
     using Owner = std::uint32_t;
@@ -24,7 +25,7 @@ public:
         heap_.reserve(places_.capacity());
     }
 
-    void set(Owner owner, Time due) {
+    void set(Owner owner, When due) {
         if (owner >= places_.size()) places_.resize(owner + std::size_t{1}, kNone);
         auto place = places_[owner];
         if (place == kNone) {
@@ -46,13 +47,13 @@ public:
         sink(rise(place));
     }
 
-    [[nodiscard]] std::optional<Time> next() const {
+    [[nodiscard]] std::optional<When> next() const {
         if (heap_.empty()) return std::nullopt;
         return heap_.front().due;
     }
 
     // Removes the earliest timer if it is due at `now`, and returns its owner.
-    [[nodiscard]] std::optional<Owner> pop(Time now) {
+    [[nodiscard]] std::optional<Owner> pop(When now) {
         if (heap_.empty() || heap_.front().due > now) return std::nullopt;
         const auto owner = heap_.front().owner;
         clear(owner);
@@ -65,7 +66,7 @@ private:
     static constexpr std::uint32_t kNone = std::numeric_limits<std::uint32_t>::max();
     static constexpr std::uint32_t kArity = 4;
     struct Entry {
-        Time due;
+        When due;
         Owner owner;
     };
 

@@ -58,7 +58,7 @@ def words(code: str) -> set[str]:
 
 
 class Module:
-    """What each file includes, defines and uses."""
+    """The includes, definitions and uses of each file."""
 
     def __init__(self, texts: dict[str, str]):
         self.includes = {name: INCLUDE.findall(text) for name, text in texts.items()}

@@ -136,7 +136,7 @@ private:
     std::map<std::pair<int, Family>, std::unique_ptr<AdvertPort>> ports_;
     std::map<Key, std::unique_ptr<Instance>> instances_;
     std::vector<Key> order_;  // the order of apply(), for snapshots
-    TimerQueue timers_;
+    TimerQueue<Time> timers_;
     std::vector<Instance*> timer_owners_;  // by Instance::timer; null: free
     std::vector<Instance*> announcing_;
     std::map<int, Pacer> pacers_;  // by interface

@@ -11,12 +11,12 @@ namespace {
 using namespace std::chrono_literals;
 
 TEST(TimerQueue, GivesOwnersInTheOrderOfTheirTimes) {
-    TimerQueue queue;
+    TimerQueue<Time> queue;
     queue.reserve(100);  // the other owners make it grow
-    std::multimap<Time, TimerQueue::Owner> expected;
-    for (TimerQueue::Owner owner = 0; owner < 500; ++owner)
+    std::multimap<Time, TimerQueue<Time>::Owner> expected;
+    for (TimerQueue<Time>::Owner owner = 0; owner < 500; ++owner)
         queue.set(owner, Time(1h));
-    for (TimerQueue::Owner owner = 0; owner < 500; ++owner) {
+    for (TimerQueue<Time>::Owner owner = 0; owner < 500; ++owner) {
         const auto due = Time(std::chrono::milliseconds(owner * 7919 % 1009));
         queue.set(owner, due);  // moved
         if (owner % 3 == 0) {
