@@ -95,10 +95,10 @@ def test_an_unfinished_run_is_refused(tmp_path):
 
 def test_an_accepted_difference_is_counted_and_a_stale_one_is_named():
     rules = (accepted.Rule("a", "*/errno", "for the test", lambda stock, ours: ours == "EPERM"),
-             accepted.Rule("*", "*/nothing", "never"))
+             accepted.Rule("*", "*/nothing", "never", lambda stock, ours: True))
     text = io.StringIO()
     assert compare.compare({"a": transcript()}, {"a": transcript(errno="EPERM")}, text, rules=rules) == 0
-    assert "1 accepted differences" in text.getvalue() and "never seen: * */nothing" in text.getvalue()
+    assert "1 accepted differences" in text.getvalue() and "never seen: * (never)" in text.getvalue()
     assert compare.compare({"a": transcript()}, {"a": transcript(errno="EINVAL")}, io.StringIO(), rules=rules) == 1
     assert compare.compare({"b": transcript()}, {"b": transcript(errno="EPERM")}, io.StringIO(), rules=rules) == 1
 

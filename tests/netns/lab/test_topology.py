@@ -88,7 +88,8 @@ def test_removing_leaves_nothing():
 
 
 BUILDER = """
-import sys, time
+import signal, sys, time
+signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell starts background jobs with this signal ignored
 sys.path.insert(0, sys.argv[1])
 from labkit import topology
 from labkit.cluster import Cluster
