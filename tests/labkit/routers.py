@@ -11,16 +11,18 @@ from .waiting import wait_for
 DIRECTORS = topology.dr(directors=2, servers=0, clients=1)
 VIP, VIP6 = DIRECTORS.vip, DIRECTORS.vip6
 MARK = "108"  # our routing protocol number
+# A master gives way after a pause of three intervals. A virtual machine that compiles can pause for half a second as a whole.
+INTERVAL = "250ms"
 
 
-def router(name, vrid, addresses, *, interface="eth0", priority=100, interval="50ms", extra=""):
+def router(name, vrid, addresses, *, interface="eth0", priority=100, interval=INTERVAL, extra=""):
     """The table of one virtual router."""
     quoted = ", ".join(f'"{address}"' for address in addresses)
     return (f'[virtual_router.{name}]\ninterface = "{interface}"\nvrid = {vrid}\npriority = {priority}\n'
             f'advert_interval = "{interval}"\naddresses = [{quoted}]\n{extra}\n')
 
 
-def config(priority, *, interval="50ms", addresses=(f"{VIP}/24",), extra="", more=""):
+def config(priority, *, interval=INTERVAL, addresses=(f"{VIP}/24",), extra="", more=""):
     return router("web", 51, addresses, priority=priority, interval=interval, extra=extra) + f"{more}\n"
 
 

@@ -47,7 +47,7 @@ def test_addresses_routes_and_devices_stay(cluster, end):
     node = cluster["d1"]
     side(node)
     side(cluster["d2"])
-    first, second = pair(cluster, lambda priority: with_everything(priority).replace('"50ms"', f'"{INTERVAL}"\nvirtual_mac = true')
+    first, second = pair(cluster, lambda priority: with_everything(priority).replace('"250ms"', f'"{INTERVAL}"\nvirtual_mac = true')
                          .replace(" dad", ""))
     wait_for(lambda: holds(node, VIP6) and ours(node, "rule", "-6") and ours(node, "rule"), 20, "the master has everything")
     took_over = instance(second)["transitions"]
@@ -82,7 +82,7 @@ def test_a_router_that_tracks_another_one_stays_master(cluster):
 def test_a_restart_applies_another_file(cluster):
     node = cluster["d1"]
     side(node)
-    text = with_everything(150).replace("50ms", INTERVAL)
+    text = with_everything(150).replace("250ms", INTERVAL)
     director = Director(node, text).start()
     wait_for(lambda: everything_is_there(node), 20, "the master has everything")
     changes = Changes(node)

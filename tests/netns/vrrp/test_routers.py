@@ -92,7 +92,7 @@ def test_an_interface_is_watched_for_carrier_and_address(cluster):
 
 def test_one_router_depends_on_another(cluster):
     d1, d2 = cluster["d1"], cluster["d2"]
-    other = ('[virtual_router.other]\ninterface = "eth0"\nvrid = 52\npriority = {}\nadvert_interval = "50ms"\n'
+    other = ('[virtual_router.other]\ninterface = "eth0"\nvrid = 52\npriority = {}\nadvert_interval = "250ms"\n'
              'addresses = ["10.77.0.201/24"]\ntrack = ["web"]\n[tracker.web]\nrouter = "web"\n')
     first = Director(d1, config(150, more=other.format(50))).start()
     Director(d2, config(100, more=other.format(200))).start()
@@ -124,7 +124,7 @@ def test_both_families_of_a_router_move_together(cluster):
 def test_a_group_moves_together_and_adds_its_weights(cluster, tmp_path):
     d1, d2 = cluster["d1"], cluster["d2"]
     drain = tmp_path / "drain"
-    more = ('[virtual_router.inside]\ninterface = "eth0"\nvrid = 53\npriority = {}\nadvert_interval = "50ms"\n'
+    more = ('[virtual_router.inside]\ninterface = "eth0"\nvrid = 53\npriority = {}\nadvert_interval = "250ms"\n'
             'addresses = ["10.77.0.202/24"]\n{}\n[sync_group.site]\nrouters = ["web", "inside"]\n')
     tracker = f'[tracker.drain]\nfile = "{drain}"\ninvert = true\n'
     first = Director(d1, config(150, more=more.format(150, 'track = ["drain weight -80"]') + tracker)).start()

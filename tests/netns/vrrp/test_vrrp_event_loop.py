@@ -79,7 +79,7 @@ def test_a_tracker_takes_both_families_away_and_brings_them_back(node):
 def test_a_master_that_hears_a_lower_one_when_it_wakes_up_late(make_cluster):
     """The lower one speaks in place of a stranger: it does not hear the master."""
     cluster = make_cluster(TWO)
-    master = Director(cluster["d1"], config(150)).start()
+    master = Director(cluster["d1"], config(150, interval="50ms")).start()
     wait_roles(master, "master")
     first = pid(master)
     cluster["d2"].run(["nft", "add table ip t; add chain ip t in { type filter hook input priority 0; }; "
