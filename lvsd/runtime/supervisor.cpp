@@ -233,10 +233,11 @@ void Supervisor::kill_and_reap(Duration timeout) {
     waiting_for_room_ = false;
     link_ended_ = false;
     unsent_.clear();
+    const bool is_killed = pid_ != 0 && ::kill(pid_, SIGKILL) == 0;  // first: a warden acts when its link closes
     error_code ignored;
     link_.close(ignored);
     if (pid_ != 0) {
-        if (::kill(pid_, SIGKILL) == 0) await_end(timeout);
+        if (is_killed) await_end(timeout);
         dying_.push_back(std::exchange(pid_, 0));
     }
     process_.close(ignored);
