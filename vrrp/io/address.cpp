@@ -266,7 +266,8 @@ void AddressWriter::add(AddressSet& set, AddressSet* old_set, AddressResult& res
 // If another program already has the same route, this is an error. The same rule is not an error, because it has the
 // effect we want.
 void AddressWriter::add_routes(AddressSet& set, AddressResult& result) {
-    for (std::size_t i = 0; i < set.our_routes_.size() && set.wanted.load(); ++i) {
+    // A resumed master may give way before it gets here. The former process's routes must then go with this set.
+    for (std::size_t i = 0; i < set.our_routes_.size() && (set.wanted.load() || leftovers_); ++i) {
         const int error = netlink_.request(set.plan_.routes[i].add).error;
         const bool is_rule =
             reinterpret_cast<const nlmsghdr*>(set.plan_.routes[i].add.data())->nlmsg_type == RTM_NEWRULE;
