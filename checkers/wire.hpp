@@ -61,6 +61,14 @@ struct Status {
     friend bool operator==(const Status&, const Status&) = default;
 };
 
+// The results of a check: its last change, its last status and earlier changes.
+struct CheckInfo {
+    Transition last;
+    Status status;
+    std::vector<Transition> history;  // oldest first, at most WorkerClient::kHistory, `last` included
+    std::string output;               // the last part of stdout and stderr from a script's last run
+};
+
 }  // namespace lvs::checkers
 
 namespace lvs::checkers::wire {

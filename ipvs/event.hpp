@@ -11,18 +11,23 @@
 
 namespace lvs::ipvs {
 
-struct NotStored {  // the list of our services could not be read or written; lvsd continues without it
-    Error error;
-};
 struct TableRead {  // the kernel's table, or some services of it
     Duration took{};
     bool whole = false;
 };
 struct GenerationRead {};  // the module was asked for its generation, instead of reading the table
-using ReconcileEvent =
-    std::variant<Applied, Drifted, Troubled, Recovered, Adopted, NotStored, TableRead, GenerationRead>;
+using ReconcileEvent = std::variant<Applied, Drifted, Troubled, Recovered, Adopted, TableRead, GenerationRead>;
 
 inline constexpr std::string_view kSloppy = "sloppy_tcp";
+
+struct DesiredSysctls {
+    bool expire_nodest_conn = true;
+    bool expire_quiescent_template = true;
+    bool sloppy_tcp = false;  // false: left as it was found
+    friend bool operator==(const DesiredSysctls&, const DesiredSysctls&) = default;
+};
+
+using SysctlValues = std::map<std::string, std::string, std::less<>>;  // by name: "expire_nodest_conn"
 
 // Reports that a setting was changed or, with an error, that it could not be changed.
 struct SysctlChange {

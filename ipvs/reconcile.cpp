@@ -30,6 +30,13 @@ Owned keys_of(const Table& table) {
     return out;
 }
 
+Table part_of(const Table& table, const std::set<ServiceKey>& keys) {
+    Table out;
+    for (const auto& key : keys)
+        if (const auto found = table.find(key); found != table.end()) out.insert(out.end(), *found);
+    return out;
+}
+
 // True if `table` has `service` under `key` already. An absent service: true if `table` lacks the key.
 bool has_already(const Table& table, const ServiceKey& key, const std::optional<Service>& service) {
     const auto found = table.find(key);
@@ -41,36 +48,7 @@ bool has_already(const Table& table, const ServiceKey& key, const std::optional<
            std::ranges::equal(service->dests, found->second.dests, same_dest);
 }
 
-std::string head_line(std::string_view boot_id) {
-    return fmt::format("lvsd owned 1 {}\n", boot_id);
-}
-
 }  // namespace
-
-std::string encode_owned(const Owned& owned, std::string_view boot_id) {
-    auto out = head_line(boot_id);
-    for (const auto& key : owned)
-        out += to_string(key) + '\n';
-    return out;
-}
-
-Result<Owned> parse_owned(std::string_view text, std::string_view boot_id) {
-    const auto end_of_head = text.find('\n');
-    if (!text.starts_with("lvsd owned 1 ") || end_of_head == std::string_view::npos)
-        return fail(std::errc::bad_message, "ipvs: the notes of the former run have no head line");
-    Owned out;
-    if (text.substr(0, end_of_head + 1) != head_line(boot_id)) return out;
-    for (auto rest = text.substr(end_of_head + 1); !rest.empty();) {
-        const auto end = rest.find('\n');
-        const auto line = rest.substr(0, end);
-        const auto key = parse_service_key(line);
-        if (!key || end == std::string_view::npos)
-            return fail(std::errc::bad_message, fmt::format("ipvs: in the notes of the former run: \"{}\"", line));
-        out.insert(*key);
-        rest.remove_prefix(end + 1);
-    }
-    return out;
-}
 
 // ---- inputs ---------------------------------------------------------------------------------------------
 
@@ -115,6 +93,7 @@ std::set<ServiceKey> Reconcile::services_changed(const std::map<ServiceKey, std:
 
 void Reconcile::take_up(Time now, Scope scope, Effects& out) {
     if (scope && scope->empty()) return;  // nothing changes
+    is_rest_right_ = scope && is_settled();
     settled_ = false;
     if (scope) postponed_ = next_check_;  // frequent changes must not keep the whole table from being checked
     if (scope && at_ && changed_.empty()) return begin_known(now, std::move(scope), out);
@@ -242,6 +221,7 @@ Scope Reconcile::scope_of_change() const {
 void Reconcile::begin(Time now, Scope scope, Effects& out) {
     state_ = State::reading;
     if (!scope) {
+        is_rest_right_ = false;
         must_check_again_ = false;
         lose_track();  // until it is read
     }
@@ -304,9 +284,13 @@ void Reconcile::merge(Table table) {
 }
 
 void Reconcile::decide(Time now, Effects& out) {
+    // A change of one weight must not cost more in a large table.
+    constexpr std::size_t kSmall = 16;
+    const bool is_partial = std::exchange(is_rest_right_, false) && !dirty_ && scope_->size() <= kSmall;
+    const auto part = is_partial ? part_of(desired_, *scope_) : Table();
     dirty_ = false;  // this cycle uses the newest desired table
     renewed_.clear();
-    auto commands = diff(desired_, known_, owned_);
+    auto commands = is_partial ? diff(part, part_of(known_, *scope_), owned_) : diff(desired_, known_, owned_);
     if (now < retry_at_) drop_refused(commands);
     if (std::exchange(settled_, false)) {
         auto drift = commands;
@@ -315,9 +299,7 @@ void Reconcile::decide(Time now, Effects& out) {
     }
     if (now >= retry_at_) refused_.clear();
     if (commands.empty()) return settle(now, out);
-    auto owned = keys_of(desired_);
-    owned.insert(owned_.begin(), owned_.end());
-    own(std::move(owned), out);
+    own(is_partial ? part : desired_, out);
     commands_ = commands.size();
     scope_ = services_of(commands);
     state_ = State::applying;
@@ -370,7 +352,8 @@ void Reconcile::settle(Time now, Effects& out) {
     if (!refused_.empty()) return finish_cycle(now, out);  // settled, except for the refused services
     if (std::exchange(troubled_, false)) out.emplace_back(Recovered{});
     retry_ = {};
-    own(keys_of(desired_), out);
+    own(desired_, out);
+    if (owned_.size() != desired_.size()) owned_ = keys_of(desired_);
     finish_cycle(now, out);
 }
 
@@ -387,6 +370,7 @@ void Reconcile::trouble(Time now, std::optional<Error> error, Effects& out) {
 
 void Reconcile::finish_cycle(Time now, Effects& out) {
     state_ = State::idle;
+    is_rest_right_ = false;
     auto usual = now + (troubled_ && refused_.empty() ? retry_ : options_.interval);
     if (!refused_.empty()) usual = std::min(usual, std::max(now, retry_at_));
     next_check_ = std::min(usual, std::exchange(postponed_, std::nullopt).value_or(usual));
@@ -413,15 +397,15 @@ void Reconcile::begin_next(Time now, Effects& out) {
     take_up(now, std::move(scope), out);
 }
 
-void Reconcile::own(Owned owned, Effects& out) {
-    if (owned == owned_ && !store_failed_) return;
-    store_failed_ = false;
+void Reconcile::own(const Table& services, Effects& out) {
     Adopted taken;  // known_ still shows these services as they were before our first change
-    for (const auto& key : owned)
-        if (!owned_.contains(key) && known_.contains(key)) taken.services.push_back(key);
+    auto hint = owned_.begin();
+    for (const auto& [key, service] : services) {
+        const auto before = owned_.size();
+        hint = std::next(owned_.insert(hint, key));
+        if (owned_.size() != before && known_.contains(key)) taken.services.push_back(key);
+    }
     if (!taken.services.empty()) out.emplace_back(std::move(taken));
-    owned_ = std::move(owned);
-    out.emplace_back(StoreOwned{owned_});
 }
 
 }  // namespace lvs::ipvs

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Keeps the kernel's IPVS table equal to the desired one. This file has the decisions and the two interfaces they need.
+// Keeps the kernel's IPVS table equal to the desired one. This file has the decisions and the interface they need.
 //
 //   Reconcile     a state machine without I/O (lvs_ipvs). It requests reads, issues commands, remembers which
 //                 services are ours, and reports results. Reconciler (reconciler.hpp) drives it on the loop.
 //   KernelPort    reads and changes a kernel's table; Kernel (netlink.hpp), and fakes in tests.
-//   StateStore    remembers across restarts which services are ours; FileStore (reconciler.hpp).
 //
 // Our kernel module numbers the changes of its table and reports each one (ipvs.hpp, Generation). While Reconcile knows
 // the current number, it need not read the table. To check the table, it asks only for the number. To change the table,
@@ -20,9 +19,9 @@
 // cycle wait for the next one, so a burst of changes costs two cycles. Entries that are already correct are not
 // written.
 //
-// Ownership: Reconcile stores the key of a service before it writes the service to the kernel, and removes the key
-// after the service has gone from the kernel. So if lvsd dies, the next lvsd finds all its services in the stored list.
-// It keeps those that are still desired and deletes the others. It never changes services that are not in the list.
+// Ownership: a service is ours from the moment it is desired until it has gone from the kernel. The director passes this
+// list to the next lvsd (lvsd/director/handoff.hpp). That one keeps the services that are still desired and deletes
+// the others. It never changes services that are not in the list.
 //
 // Drift: after the kernel's table has matched the desired one, any later difference comes from another program. It is
 // reported and repaired.
@@ -92,27 +91,9 @@ public:
     virtual void watch(ChangesHandler handler) = 0;          // the handler may never be called
 };
 
-class StateStore {
-public:
-    virtual ~StateStore() = default;
-    [[nodiscard]] virtual Result<Owned> load() = 0;
-    // Returns a function that stores `owned`. The function may block on the disk, so it runs on another thread and may
-    // outlive this object.
-    [[nodiscard]] virtual std::function<Result<void>()> storing(const Owned& owned) const = 0;
-};
-
-// The stored list of our services: a first line that names the boot, then one key per line. A list of another boot
-// counts as empty: after a boot the kernel has none of our services, and a service with the same key belongs to another
-// program.
-[[nodiscard]] std::string encode_owned(const Owned& owned, std::string_view boot_id);
-[[nodiscard]] Result<Owned> parse_owned(std::string_view text, std::string_view boot_id);
-
 // ---- the machine ----------------------------------------------------------------------------------------
 
 // Effects that request an action. The driver must carry them out in order.
-struct StoreOwned {
-    Owned owned;
-};
 struct StartRead {
     Scope scope;
 };
@@ -140,8 +121,8 @@ struct Adopted {      // desired services that another program had added; lvsd o
     std::vector<ServiceKey> services;
 };
 
-using Effect = std::variant<StoreOwned, StartRead, StartApply, ReadGeneration, Stopped, Applied, Drifted, Troubled,
-                            Recovered, Adopted>;
+using Effect =
+    std::variant<StartRead, StartApply, ReadGeneration, Stopped, Applied, Drifted, Troubled, Recovered, Adopted>;
 using Effects = std::vector<Effect>;
 
 struct ReconcileOptions {
@@ -174,7 +155,6 @@ public:
     void on_generation(Time now, const Result<std::optional<Generation>>& generation,
                        Effects& out);  // answers ReadGeneration
     void on_changes(Time now, const Changes& changes, Effects& out);
-    void on_store_failed() { store_failed_ = true; }  // the next cycle stores the list again
 
     void advance(Time now, Effects& out);
     [[nodiscard]] std::optional<Time> deadline() const;
@@ -211,7 +191,7 @@ private:
     void finish_cycle(Time now, Effects& out);
     // True if known_ is good enough to compute which services a change of the desired table affects.
     [[nodiscard]] bool is_known() const { return read_whole_ && (!troubled_ || !refused_.empty()); }
-    void own(Owned owned, Effects& out);
+    void own(const Table& services, Effects& out);
     [[nodiscard]] Scope scope_of_change() const;
     void take_up(Time now, Scope scope, Effects& out);
 
@@ -225,8 +205,8 @@ private:
     bool must_check_again_ = false;  // a full read was requested during a cycle
     bool read_whole_ = false;        // known_ holds the whole table
     bool settled_ = false;           // the kernel matches desired_, except for refused_
+    bool is_rest_right_ = false;     // the kernel matches desired_ outside of scope_
     bool troubled_ = false;
-    bool store_failed_ = false;
     std::optional<OnStop> stopping_;
     bool removing_ = false;             // the final cycle, which removes our services, has begun
     Scope scope_;                       // the scope of the running read

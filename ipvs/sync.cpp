@@ -21,10 +21,6 @@ std::optional<SyncDaemon> found(const SyncDaemons& daemons, SyncRole role) {
     return at == daemons.end() ? std::nullopt : std::optional(at->second);
 }
 
-std::string_view daemon_prefix(SyncRole role) {
-    return role == SyncRole::master ? "# sync master " : "# sync backup ";
-}
-
 }  // namespace
 
 bool wants_sync(const model::Config& config) {
@@ -47,29 +43,6 @@ SyncDaemons desired_sync(const model::Config& config, bool binds_late) {
     const SyncDaemon daemon{.interface = sync.interface.empty() ? router->interface : sync.interface,
                             .id = sync.id != 0 ? sync.id : usual_id};
     return {{SyncRole::master, daemon}, {SyncRole::backup, daemon}};
-}
-
-std::string print_daemons(const SyncDaemons& daemons) {
-    std::string out;
-    for (const auto& [role, daemon] : daemons)
-        out += fmt::format("{}{} {}\n", daemon_prefix(role), daemon.id, daemon.interface);
-    return out;
-}
-
-SyncDaemons parse_daemons(std::string_view text) {
-    SyncDaemons out;
-    const auto lines = lines_of(text);
-    for (const auto role : {SyncRole::master, SyncRole::backup}) {
-        const auto prefix = daemon_prefix(role);
-        const auto at = std::ranges::find_if(lines, [prefix](auto each) { return each.starts_with(prefix); });
-        if (at == lines.end()) continue;
-        const auto line = at->substr(prefix.size());
-        const auto space = line.find(' ');
-        if (space == std::string_view::npos) continue;
-        if (const auto id = parse_number(line.substr(0, space)))
-            out[role] = {.interface = std::string(line.substr(space + 1)), .id = static_cast<std::uint32_t>(*id)};
-    }
-    return out;
 }
 
 SyncPlan plan_sync(const SyncDaemons& desired, const SyncDaemons& actual, const SyncDaemons& ours, bool is_stale) {

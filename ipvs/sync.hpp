@@ -35,11 +35,6 @@ using SyncDaemons = std::map<SyncRole, SyncDaemon>;
 // `binds_late`: services with routes are in the kernel, too.
 [[nodiscard]] SyncDaemons desired_sync(const model::Config& config, bool binds_late = false);
 
-// One lvsd tells the next which daemons are ours, as comments of TOML: "# sync master 51 eth0". The parser skips all
-// other lines.
-[[nodiscard]] std::string print_daemons(const SyncDaemons& daemons);
-[[nodiscard]] SyncDaemons parse_daemons(std::string_view text);
-
 struct SyncStep {
     SyncRole role = SyncRole::master;
     std::optional<SyncDaemon> start;  // absent: stop it

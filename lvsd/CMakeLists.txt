@@ -9,7 +9,7 @@ endforeach()
 
 find_package(CLI11 REQUIRED)
 add_executable(lvsd main.cpp)
-target_link_libraries(lvsd PRIVATE lvs_director lvs_import CLI11::CLI11)
+target_link_libraries(lvsd PRIVATE lvs_director_io lvs_import CLI11::CLI11)
 target_compile_definitions(lvsd PRIVATE LVSD_LIBEXECDIR="${LVSD_LIBEXECDIR}")
 install(TARGETS lvsd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 

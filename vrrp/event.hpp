@@ -67,6 +67,7 @@ struct Event {
     Duration heard_interval{};                       // discarded: the advert's interval
     std::optional<PeerAdvert> other = std::nullopt;  // state
     std::string device{};                            // trouble: an interface that an address or a route names
+    bool is_of_removed = false;                      // a reload has removed the router; another one may have its name
 };
 
 }  // namespace lvs::vrrp

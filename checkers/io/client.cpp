@@ -80,6 +80,14 @@ void WorkerClient::make_workers() {
 void WorkerClient::set_workers(unsigned count) {
     if (count == workers_.size()) return;
     options_.workers = count;
+    replace_workers();
+}
+
+void WorkerClient::set_user(const std::string& user) {
+    if (std::exchange(options_.user, user) != user) replace_workers();
+}
+
+void WorkerClient::replace_workers() {
     workers_.clear();
     make_workers();
     if (is_started_) start();

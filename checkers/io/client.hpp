@@ -35,14 +35,6 @@
 
 namespace lvs::checkers {
 
-// The results of a check: its last change, its last status and earlier changes.
-struct CheckInfo {
-    Transition last;
-    Status status;
-    std::vector<Transition> history;  // oldest first, at most WorkerClient::kHistory, `last` included
-    std::string output;               // the last part of stdout and stderr from a script's last run
-};
-
 // The last change of a check, for the next process.
 struct SavedResult {
     static constexpr std::uint64_t kFormat = 1;
@@ -97,8 +89,9 @@ public:
     void stop();
 
     [[nodiscard]] const CheckInfo* find(CheckId id) const;
-    // Changes the number of workers and restarts them. The checks keep their health, history and schedule.
+    // Change the number of workers or their user, and restart them. The checks keep their health, history and schedule.
     void set_workers(unsigned count);
+    void set_user(const std::string& user);
     [[nodiscard]] unsigned workers() const { return static_cast<unsigned>(workers_.size()); }
     [[nodiscard]] std::size_t checks_run() const { return slot_of_.size(); }  // after merging
     [[nodiscard]] unsigned ready() const;                                     // workers that run and have said hello
@@ -116,6 +109,7 @@ private:
     using SlotIndex = std::unordered_map<const CheckSpec*, std::uint32_t, SpecHash, SameSpec>;
 
     void make_workers();
+    void replace_workers();
     void on_ready(std::size_t worker);
     [[nodiscard]] Result<void> on_message(std::size_t worker, const wire::FromWorker& message);
     void on_ask(std::size_t worker, const wire::Ask& ask);

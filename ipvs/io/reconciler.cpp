@@ -7,26 +7,12 @@
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::ipvs {
-namespace {
 
-Owned load(StateStore& store, const Reconciler::Events& events) {
-    auto owned = store.load();
-    if (owned) return std::move(*owned);
-    events(NotStored{owned.error()});
-    return {};
-}
-
-}  // namespace
-
-Reconciler::Reconciler(asio::io_context& loop, KernelPort& kernel, StateStore& store, ReconcileOptions options,
-                       Events events)
+Reconciler::Reconciler(asio::io_context& loop, KernelPort& kernel, Owned owned, ReconcileOptions options, Events events)
     : kernel_(kernel),
-      store_(store),
       events_(std::move(events)),
-      machine_(options, load(store, events_)),
+      machine_(options, std::move(owned)),
       timer_(loop),
-      blocking_worker_(loop),
-      store_timer_(loop),
       self_(std::make_shared<Reconciler*>(this)) {
     kernel_.watch([weak = std::weak_ptr(self_)](const Changes& changes) {
         const auto self = weak.lock();
@@ -35,12 +21,6 @@ Reconciler::Reconciler(asio::io_context& loop, KernelPort& kernel, StateStore& s
         (*self)->machine_.on_changes(monotonic_now(), changes, effects);
         (*self)->perform(std::move(effects));
     });
-}
-
-// Waits until the state file is written, so that the next run can read it.
-Reconciler::~Reconciler() {
-    (void)blocking_worker_.wait(kStoreTimeout);
-    self_.reset();
 }
 
 void Reconciler::set_desired(Table desired) {
@@ -90,7 +70,7 @@ void Reconciler::perform(Effects effects) {
 
 void Reconciler::carry_out() {
     if (std::exchange(is_carrying_out_, true)) return;
-    while (!effects_.empty() && !is_waiting_) {
+    while (!effects_.empty()) {
         auto effect = std::move(effects_.front());
         effects_.pop_front();
         carry_out(effect);
@@ -99,7 +79,6 @@ void Reconciler::carry_out() {
 }
 
 void Reconciler::carry_out(Effect& effect) {
-    if (std::holds_alternative<StoreOwned>(effect)) store();
     if (const auto* r = std::get_if<StartRead>(&effect)) read(*r);
     if (auto* a = std::get_if<StartApply>(&effect)) apply(*a);
     if (std::holds_alternative<ReadGeneration>(effect)) read_generation();
@@ -148,45 +127,6 @@ void Reconciler::read_generation() {
     });
 }
 
-// Stores the newest list, not the one in the effect, because an event handler may have changed it since. If an earlier
-// write is still running, effects do not wait for this one.
-void Reconciler::store() {
-    must_store_ = true;
-    if (is_storing_) return;
-    is_waiting_ = true;
-    store_timer_.expires_after(kStoreTimeout);
-    store_timer_.async_wait([weak = std::weak_ptr(self_)](const error_code& error) {
-        const auto self = weak.lock();
-        if (!self || error || !(*self)->is_waiting_) return;
-        (*self)->events_(NotStored{{std::make_error_code(std::errc::timed_out), "ipvs: the state directory"}});
-        (*self)->stop_waiting();
-    });
-    start_storing();
-}
-
-void Reconciler::start_storing() {
-    must_store_ = false;
-    is_storing_ = true;
-    blocking_worker_.run(store_.storing(machine_.owned()), [this](const Result<void>& stored) { on_stored(stored); });
-}
-
-void Reconciler::on_stored(const Result<void>& stored) {
-    is_storing_ = false;
-    if (!stored) {
-        machine_.on_store_failed();
-        events_(NotStored{stored.error()});
-    }
-    if (must_store_) start_storing();
-    if (is_waiting_) stop_waiting();
-}
-
-void Reconciler::stop_waiting() {
-    is_waiting_ = false;
-    store_timer_.cancel();
-    carry_out();
-    arm();
-}
-
 void Reconciler::arm() {
     const auto due = machine_.deadline();
     if (!due) {
@@ -201,25 +141,6 @@ void Reconciler::arm() {
         (*self)->machine_.advance(monotonic_now(), effects);
         (*self)->perform(std::move(effects));
     });
-}
-
-// ---- the stored list of our services --------------------------------------------------------------------
-
-Result<Owned> FileStore::load() {
-    const auto text = read_file(path_);
-    if (text) return parse_owned(*text, boot_id_);
-    if (text.error().code == std::errc::no_such_file_or_directory) return Owned{};
-    return std::unexpected(text.error());
-}
-
-std::function<Result<void>()> FileStore::storing(const Owned& owned) const {
-    return [path = path_, text = encode_owned(owned, boot_id_)] { return write_file_atomically(path, text); };
-}
-
-Result<std::string> read_boot_id() {
-    auto text = read_file("/proc/sys/kernel/random/boot_id");
-    if (text && text->ends_with('\n')) text->pop_back();
-    return text;
 }
 
 }  // namespace lvs::ipvs

@@ -3,9 +3,8 @@
 // Drives Reconcile (reconcile.hpp) on the daemon's loop: carries out its effects, arms its timer, and reports events to
 // main. Part of lvs_ipvs_io.
 //
-// Owner: main, which also owns the port and the store; both outlive this object. Thread: the loop. A separate thread
-// writes the list of our services. The event handler is called from the loop or from inside the calls below. It may
-// call this object but must not destroy it.
+// Owner: main, which also owns the port; it outlives this object. Thread: the loop. The event handler is called from the
+// loop or from inside the calls below. It may call this object but must not destroy it.
 #pragma once
 
 #include <deque>
@@ -17,7 +16,6 @@
 #include "ipvs/event.hpp"
 #include "ipvs/reconcile.hpp"
 #include "lvsd/runtime/asio.hpp"
-#include "lvsd/runtime/blocking_worker.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::ipvs {
@@ -26,11 +24,10 @@ class Reconciler {
 public:
     using Events = std::function<void(const ReconcileEvent&)>;
 
-    // Loads the list that the previous run stored. `events` may get NotStored before the constructor returns.
-    Reconciler(asio::io_context& loop, KernelPort& kernel, StateStore& store, ReconcileOptions options, Events events);
+    // `owned`: the services that the former lvsd has left in the kernel.
+    Reconciler(asio::io_context& loop, KernelPort& kernel, Owned owned, ReconcileOptions options, Events events);
     Reconciler(const Reconciler&) = delete;
     Reconciler& operator=(const Reconciler&) = delete;
-    ~Reconciler();
 
     void set_desired(Table desired);
     void set_interval(Duration interval);
@@ -58,14 +55,9 @@ private:
     void read(const StartRead& effect);
     void apply(StartApply& effect);
     void read_generation();
-    void store();
-    void start_storing();
-    void on_stored(const Result<void>& stored);
-    void stop_waiting();
     void arm();
 
     KernelPort& kernel_;
-    StateStore& store_;
     Events events_;
     Reconcile machine_;
     asio::steady_timer timer_;
@@ -73,27 +65,7 @@ private:
     std::function<void(const Scope&)> on_table_;
     std::deque<Effect> effects_;  // to be carried out, in order
     bool is_carrying_out_ = false;
-    // Changes to the kernel wait until the list of our services is on disk, but at most for kStoreTimeout.
-    static constexpr Duration kStoreTimeout = std::chrono::seconds(3);
-    BlockingWorker blocking_worker_;
-    asio::steady_timer store_timer_;
-    bool is_storing_ = false, must_store_ = false, is_waiting_ = false;
     std::shared_ptr<Reconciler*> self_;  // handlers in flight hold it weakly; dies with this object
 };
-
-// Stores the list in a file, which it replaces atomically.
-class FileStore final : public StateStore {
-public:
-    FileStore(std::string path, std::string boot_id) : path_(std::move(path)), boot_id_(std::move(boot_id)) {}
-    [[nodiscard]] Result<Owned> load() override;  // no file: nothing is ours
-    [[nodiscard]] std::function<Result<void>()> storing(const Owned& owned) const override;
-
-private:
-    std::string path_;
-    std::string boot_id_;
-};
-
-// Differs after every boot of this machine.
-[[nodiscard]] Result<std::string> read_boot_id();
 
 }  // namespace lvs::ipvs

@@ -33,6 +33,8 @@ public:
     void on_change(std::function<void()> handler) { on_change_ = std::move(handler); }
     // Stops the daemons that lvsd has started.
     void stop() { reconcile({}); }
+    // The daemons that this lvsd or a former one has started, and that may still run.
+    [[nodiscard]] const SyncDaemons& ours() const { return ours_; }
     // The daemons that run as desired.
     [[nodiscard]] const SyncDaemons& running() const { return running_; }
 

@@ -11,7 +11,6 @@
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::ipvs {
-namespace {}  // namespace
 
 std::vector<SysctlChange> Sysctls::reconcile(const DesiredSysctls& wanted) {
     std::vector<SysctlChange> out;
@@ -19,7 +18,7 @@ std::vector<SysctlChange> Sysctls::reconcile(const DesiredSysctls& wanted) {
     reconcile("expire_quiescent_template", wanted.expire_quiescent_template, out);
     if (wanted.sloppy_tcp) {
         reconcile(kSloppy, true, out);
-    } else if (const auto found = found_.extract(kSloppy)) {
+    } else if (const auto found = found_.extract(std::string(kSloppy))) {
         (void)write(kSloppy, found.mapped());  // as in restore()
     }
     return out;
@@ -29,7 +28,7 @@ void Sysctls::reconcile(std::string_view name, bool wanted, std::vector<SysctlCh
     SysctlChange kept{.name = name, .was = {}, .is = wanted ? "1" : "0", .error = {}};
     if (const auto found = read_file(fmt::format("{}/{}", directory_, name))) {
         kept.was = found->substr(0, found->find('\n'));
-        found_.try_emplace(name, kept.was);
+        found_.try_emplace(std::string(name), kept.was);
         if (kept.was != kept.is) kept.error = write(name, kept.is);
     } else {
         kept.error = found.error().code;
@@ -42,7 +41,7 @@ std::optional<SysctlChange> Sysctls::set_sync_refresh_period() {
     const SysctlChange kept{.name = "sync_refresh_period", .was = "0", .is = "10", .error = {}};
     if (read_file(fmt::format("{}/{}", directory_, kept.name)) != kept.was + "\n" || write(kept.name, kept.is))
         return std::nullopt;
-    found_.try_emplace(kept.name, kept.was);
+    found_.try_emplace(std::string(kept.name), kept.was);
     return kept;
 }
 

@@ -17,13 +17,6 @@
 
 namespace lvs::ipvs {
 
-struct DesiredSysctls {
-    bool expire_nodest_conn = true;
-    bool expire_quiescent_template = true;
-    bool sloppy_tcp = false;  // false: left as it was found
-    friend bool operator==(const DesiredSysctls&, const DesiredSysctls&) = default;
-};
-
 class Sysctls {
 public:
     explicit Sysctls(std::string directory = "/proc/sys/net/ipv4/vs") : directory_(std::move(directory)) {}
@@ -36,6 +29,9 @@ public:
     // Restores the values that the first reconcile() found. Call it before the IPVS table is emptied: expire_nodest_conn
     // would end the connections of the removed servers. Without it they continue when lvsd adds the servers again.
     void restore();
+    // The values for restore(). inherit() takes those of the former lvsd; call it before the first reconcile().
+    [[nodiscard]] const SysctlValues& found() const { return found_; }
+    void inherit(SysctlValues found) { found_ = std::move(found); }
 
 private:
     void reconcile(std::string_view name, bool wanted, std::vector<SysctlChange>& out);
@@ -43,7 +39,7 @@ private:
 
     std::string directory_;
     std::map<std::string_view, std::error_code> troubles_;  // the last errors
-    std::map<std::string_view, std::string> found_;         // the values that the first reconcile() found
+    SysctlValues found_;                                    // the values that the first reconcile() found
 };
 
 }  // namespace lvs::ipvs

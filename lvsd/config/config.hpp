@@ -103,9 +103,19 @@ struct Changes {
     }
     friend bool operator==(const Changes&, const Changes&) = default;
 };
-// The keys of a router and their values, as print_effective() writes them.
-using Settings = std::vector<std::pair<std::string_view, std::string>>;
-[[nodiscard]] Settings settings_of(const VirtualRouter& router);
+// A key that has another value, or a part that comes or goes. Values are written as in the file, but secrets are hidden.
+struct KeyChange {
+    std::string part;  // "global", "server 10.0.0.1:80", "check", "route example.org/"; empty: the object itself
+    std::string key;   // empty: the part as a whole
+    std::string before, after;  // empty: not set, or not there
+    bool is_local = false;      // the directors of a cluster may have different values
+    bool needs_restart = false;
+};
+[[nodiscard]] std::string to_string(const KeyChange& change);  // "check: port: 80 -> 8080"
+[[nodiscard]] std::vector<KeyChange> changed_keys(const VirtualRouter& before, const VirtualRouter& after);
+[[nodiscard]] std::vector<KeyChange> changed_keys(const VirtualService& before, const VirtualService& after);
+// The same for everything but the routers and the services.
+[[nodiscard]] std::vector<KeyChange> changed_keys(const Config& before, const Config& after);
 // Calls take(object, key, text) for every setting that should be the same on all directors of a cluster and is not the
 // default: ("service www", "scheduler", "\"mh\""). It also calls take() once with an empty key for each named object.
 // The settings of a server have its service as `object`. `key` points to a literal. Renamed keys

@@ -50,7 +50,61 @@ void append(std::string& out, std::string_view what, const NameChanges& changes)
     if (count > kMaxNamed) out += fmt::format(" and {} more", count - kMaxNamed);
 }
 
+// Every user may ask for a plan. These keys can hold passwords and tokens.
+bool is_secret(std::string_view key) {
+    return key == "password" || key == "send" || key == "body" || key == "command" || key == "script" ||
+           key == "notify" || key.contains("headers");
+}
+
+void compare_part(std::vector<KeyChange>& out, const std::string& part, const FlatSettings::mapped_type& before,
+                  const FlatSettings::mapped_type& after) {
+    auto all = before;
+    all.insert(after.begin(), after.end());
+    for (const auto& [key, setting] : all) {
+        const auto text_in = [&name = key](const auto& settings) {
+            return settings.contains(name) ? settings.at(name).text : std::string();
+        };
+        KeyChange change{part, key, text_in(before), text_in(after), setting.is_local, setting.needs_restart};
+        if (change.before == change.after) continue;
+        for (auto* text : {&change.before, &change.after})
+            if (is_secret(key) && !text->empty()) *text = "(hidden)";
+        out.push_back(std::move(change));
+    }
+}
+
+template <class T>
+std::vector<KeyChange> compare_flat(const T& old_object, const T& new_object) {
+    const auto before = flat_settings(old_object), after = flat_settings(new_object);
+    std::vector<KeyChange> out;
+    for (const auto& [part, settings] : before)
+        if (const auto found = after.find(part); found != after.end())
+            compare_part(out, part, settings, found->second);
+        else
+            out.push_back({.part = part, .key = "", .before = part, .after = ""});
+    for (const auto& [part, settings] : after)
+        if (!before.contains(part)) out.push_back({.part = part, .key = "", .before = "", .after = part});
+    return out;
+}
+
 }  // namespace
+
+std::vector<KeyChange> changed_keys(const VirtualRouter& before, const VirtualRouter& after) {
+    return compare_flat(before, after);
+}
+std::vector<KeyChange> changed_keys(const VirtualService& before, const VirtualService& after) {
+    return compare_flat(before, after);
+}
+std::vector<KeyChange> changed_keys(const Config& before, const Config& after) {
+    return compare_flat(before, after);
+}
+
+std::string to_string(const KeyChange& change) {
+    if (change.key.empty()) return (change.after.empty() ? "- " : "+ ") + change.part;
+    const auto shown = [](const std::string& text) { return text.empty() ? "default" : text; };
+    return fmt::format("{}{}{}: {} -> {}{}", change.part, change.part.empty() ? "" : ": ", change.key,
+                       shown(change.before), shown(change.after),
+                       change.needs_restart ? " (only after a restart of lvsd)" : "");
+}
 
 Changes diff(const Config& before, const Config& after) {
     bool global = false;

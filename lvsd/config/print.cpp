@@ -54,6 +54,8 @@ bool is_absent(const KeySpec& key, const ParamValue& value) {
     return list != nullptr && list->empty();
 }
 
+using Settings = std::vector<std::pair<std::string_view, std::string>>;  // keys and their printed values
+
 // The printed value of a key without a member; empty: the key is left out.
 using Plain = std::function<std::string(std::string_view key)>;
 
@@ -187,6 +189,26 @@ std::string target_of(const Tracker& tracker, std::string_view key) {
     return tracker.kind == Tracker::Kind::script ? toml_list(tracker.script, toml_text) : toml_text(tracker.target);
 }
 
+// ---- flat lists -------------------------------------------------------------------------------------------
+
+void add_flat(FlatSettings& out, const std::string& part, const Members& members, const void* object,
+              const Plain& plain = none) {
+    auto& settings = out[part];
+    for (auto& [key, text] : values_of(members, object, members.defaults(), plain)) {
+        const auto& access = members.access(*std::ranges::find(members.keys(), key, &KeySpec::key));
+        settings[std::string(key)] = {std::move(text), access.local, access.needs_restart};
+    }
+}
+
+void add_flat(FlatSettings& out, const std::string& whose, const std::vector<Check>& checks) {
+    for (std::size_t i = 0; i < checks.size(); ++i) {
+        const auto part = (i == 0 ? "check" : fmt::format("check {}", i + 1)) + whose;
+        add_flat(out, part, model::check_members(), &checks[i]);
+        for (const auto& [key, value] : checks[i].params)
+            out[part][key].text = std::visit(ValuePrinter{}, value);
+    }
+}
+
 // ---- the whole --------------------------------------------------------------------------------------------
 
 constexpr std::size_t kWidth = 100;  // line width for comments and lists of servers
@@ -228,6 +250,43 @@ public:
         for (std::size_t i = 0; i < comments_.size(); ++i)
             if (!reported_[i]) head += comment_lines(comments_[i].text);
         return head.empty() ? std::move(out_) : head + '\n' + out_;
+    }
+
+    FlatSettings flat(const VirtualService& service) {
+        FlatSettings out;
+        add_flat(out, "", model::service_members(), &service, [&](std::string_view key) {
+            return key.starts_with("address") || key == "fwmark" || key == "family" ? part_of_service(service, key)
+                                                                                    : "";
+        });
+        const bool shared = share_checks(service);
+        if (shared) add_flat(out, "", service.servers.front().checks);
+        const auto add_server = [&out](const std::string& part, const RealServer& server, bool with_checks) {
+            add_flat(out, part, model::server_members(), &server);
+            if (with_checks) add_flat(out, " of " + part, server.checks);
+        };
+        for (const auto& server : service.servers)
+            add_server("server " + written_address(server), server, !shared);
+        if (const auto& sorry = service.sorry_server)
+            add_server("sorry server " + written_address(*sorry), *sorry, true);
+        for (const auto& route : service.routes)
+            add_flat(out, "route " + name_of(route), model::http_route_members(), &route, [&](std::string_view key) {
+                return key == "servers" ? toml_list(route.servers, toml_text_of<Endpoint>) : "";
+            });
+        return out;
+    }
+
+    static FlatSettings flat(const Config& config) {
+        FlatSettings out;
+        const Plain listen = [&config](std::string_view /*key*/) { return listen_of(config.metrics); };
+        each_singleton([&](std::string_view name, const Members& members, auto member) {
+            add_flat(out, std::string(name), members, &(config.*member), name == "metrics" ? listen : Plain(none));
+        });
+        for (const auto& group : config.sync_groups)
+            add_flat(out, "sync group " + group.name, model::sync_group_members(), &group);
+        for (const auto& tracker : config.trackers)
+            add_flat(out, "tracker " + tracker.name, model::tracker_members(), &tracker,
+                     [&tracker](std::string_view key) { return target_of(tracker, key); });
+        return out;
     }
 
     void each_shared_setting(const Config& config, const TakeSetting& take) {
@@ -452,8 +511,19 @@ std::string toml_header(std::string_view name) {
     return consists_of(name, "A-Za-z0-9_-") ? std::string(name) : toml_text(name);
 }
 
-Settings settings_of(const VirtualRouter& router) {
-    return settings_in(router, Style::full);
+FlatSettings flat_settings(const VirtualRouter& router) {
+    FlatSettings out;
+    add_flat(out, "", model::router_members(), &router,
+             [&router](std::string_view key) { return list_of_router(router, key, Style::brief); });
+    return out;
+}
+
+FlatSettings flat_settings(const VirtualService& service) {
+    return Printer({}, Style::full, {}).flat(service);
+}
+
+FlatSettings flat_settings(const Config& config) {
+    return Printer::flat(config);
 }
 
 std::string print_effective(const Config& config, std::span<const KindSpec> kinds) {

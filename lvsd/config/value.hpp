@@ -175,6 +175,17 @@ void each_singleton(auto visit) {
     visit("announce", model::announce_members(), &Config::announcing);
 }
 
+// ---- all settings as a flat list, for diff.cpp (print.cpp) ------------------------------------------------
+
+struct Setting {
+    std::string text;
+    bool is_local = false, needs_restart = false;
+};
+using FlatSettings = std::map<std::string, std::map<std::string, Setting>>;  // by KeyChange::part and key
+[[nodiscard]] FlatSettings flat_settings(const VirtualRouter& router);
+[[nodiscard]] FlatSettings flat_settings(const VirtualService& service);
+[[nodiscard]] FlatSettings flat_settings(const Config& config);  // without routers and services
+
 // ---- the file as objects, before the rules of validate.cpp ------------------------------------------------
 
 struct CheckDraft {

@@ -29,6 +29,9 @@ std::string readable(const json::value& plan) {
         out += printable(std::string_view(notice)) + '\n';
     for (const auto& line : plan.at("lines").as_array())
         out += printable(json::value_to<std::string>(line)) + '\n';
+    if (const auto* checks = plan.as_object().if_contains("checks"))
+        for (const auto& check : checks->as_array())
+            out += "  " + printable(std::string_view(check.at("text").as_string())) + '\n';
     return out.empty() ? "Nothing would change.\n" : out;
 }
 
@@ -57,7 +60,8 @@ class Apply : public Command {
 public:
     void declare(CLI::App& app) override {
         app.add_option("FILE", file_, "configuration file; default: the file lvsd was started with");
-        app.add_flag("--force", force_, "apply it even if it removes more servers than `max_removed_percent` allows");
+        app.add_flag("--force", force_,
+                     "apply it even if it removes many servers, or the last server or certificate of a service");
         app.footer("If the file has errors, nothing changes. The next reload applies the file lvsd was started with.");
     }
     int run(const Context& context) override {

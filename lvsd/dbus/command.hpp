@@ -20,9 +20,10 @@ struct Command {
         action;  // server: "drain", "weight", ...; router: "failover", "hold", "release"; member: "leave", "join"
     std::string reason;
     bool force = false;  // apply: even if it removes more servers than `max_removed_percent` allows; leave: even alone
-    std::uint32_t weight = 0;  // server, "weight"
-    Duration timeout{};        // server, "drain" and "maintenance": connections left then are cut; 0 = never
-    Duration expires{};        // server: the override ends then; 0 = never
+    std::uint32_t weight = 0;   // server, "weight"
+    Duration timeout{};         // server, "drain" and "maintenance": connections left then are cut; 0 = never
+    Duration expires{};         // server: the override ends then; 0 = never
+    bool is_authorized = true;  // plan: false if any user may ask for it; lvsd then runs no new check
 };
 
 struct Answer {

@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
-lvs_library(lvs_director lifecycle.cpp named_checks.cpp override_file.cpp replies.cpp self_check.cpp
-    status/cluster_status.cpp status/event_of.cpp status/kernel_status.cpp status/traffic.cpp io/change_backlog.cpp
-    io/checker_status.cpp io/commands.cpp io/config_loader.cpp io/control.cpp io/director.cpp io/membership.cpp
-    io/override_store.cpp io/publish.cpp io/restart.cpp io/run.cpp io/snapshot.cpp io/status_publisher.cpp
-    io/watchdog.cpp io/drivers/address_conflicts.cpp io/drivers/certificates.cpp io/drivers/checks.cpp
-    io/drivers/checks_via_service.cpp io/drivers/config_file_watch.cpp io/drivers/conn_sync.cpp
-    io/drivers/kernel_watch.cpp io/drivers/notifier.cpp io/drivers/peer_channel.cpp io/drivers/proxied_services.cpp
-    io/drivers/resolver.cpp io/drivers/routers.cpp io/drivers/trackers.cpp io/drivers/warden_client.cpp)
-target_link_libraries(lvs_director PUBLIC lvs_config lvs_engine lvs_state lvs_metrics_io lvs_dbus lvs_runtime
-    lvs_peers_io lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io lvs_resolver lvs_announce
-    lvs_preflight lvs_warden PRIVATE Boost::json)
+lvs_library(lvs_director certificates.cpp commands.cpp derive.cpp director.cpp handoff.cpp host_names.cpp
+    named_checks.cpp old_handoff.cpp phases.cpp proxied_services.cpp reload.cpp replies.cpp self_check.cpp
+    status/cluster_status.cpp status/event_of.cpp status/kernel_status.cpp status/snapshot.cpp status/traffic.cpp)
+target_link_libraries(lvs_director PUBLIC lvs_config lvs_engine lvs_state lvs_metrics lvs_peers lvs_checkers lvs_proxy
+    lvs_vrrp lvs_runner lvs_resolver lvs_announce lvs_preflight lvs_warden PRIVATE Boost::json)
+lvs_library(lvs_director_io io/change_backlog.cpp io/checker_status.cpp io/config_loader.cpp io/main_loop.cpp
+    io/reconcile.cpp io/run.cpp io/status_publisher.cpp io/watchdog.cpp io/drivers/address_conflicts.cpp
+    io/drivers/certificates.cpp io/drivers/checks.cpp io/drivers/checks_via_service.cpp
+    io/drivers/config_file_watch.cpp io/drivers/conn_sync.cpp io/drivers/exports.cpp io/drivers/host.cpp
+    io/drivers/kernel.cpp io/drivers/notifier.cpp io/drivers/peer_channel.cpp io/drivers/routers.cpp
+    io/drivers/state_file.cpp io/drivers/trackers.cpp io/drivers/warden_client.cpp)
+target_link_libraries(lvs_director_io PUBLIC lvs_director lvs_metrics_io lvs_dbus lvs_runtime lvs_peers_io
+    lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io)

@@ -64,11 +64,49 @@ json::array kernel(const std::vector<ipvs::Command>& commands, const std::map<ip
     return out;
 }
 
+json::array details(const std::vector<config::KeyChange>& keys) {
+    json::array out;
+    for (const auto& change : keys)
+        out.emplace_back(to_string(change));
+    return out;
+}
+
+json::array changed_keys(const engine::Plan& plan) {
+    json::array out;
+    const auto add = [&out](const std::string& object, const std::vector<config::KeyChange>& keys) {
+        for (const auto& [part, key, before, after, is_local, needs_restart] : keys)
+            out.push_back({{"object", object},
+                           {"part", part},
+                           {"key", key},
+                           {"old", before},
+                           {"new", after},
+                           {"needs_restart", needs_restart}});
+    };
+    add("", plan.settings);
+    for (const auto& router : plan.routers)
+        add("virtual_router." + router.name, router.keys);
+    for (const auto& service : plan.services)
+        add("virtual_service." + service.name, service.keys);
+    return out;
+}
+
 std::string json_text(const engine::Plan& plan) {
-    json::array routers;
+    json::array routers, checks;
     for (const auto& router : plan.routers)
         routers.push_back(
-            {{"change", std::string(1, router.sign)}, {"name", router.name}, {"details", names(router.details)}});
+            {{"change", std::string(1, router.sign)}, {"name", router.name}, {"details", details(router.keys)}});
+    for (const auto& sum : plan.trials)
+        checks.push_back({{"service", sum.service},
+                          {"servers", sum.servers},
+                          {"passed", sum.passed},
+                          {"untried", sum.untried},
+                          {"text", to_string(sum)}});
+    const auto services = [&plan](char sign) {
+        json::array out;
+        for (const auto& service : plan.services)
+            if (service.sign == sign) out.emplace_back(service.name);
+        return out;
+    };
     json::array addresses;
     for (const auto& loss : plan.addresses_removed)
         addresses.push_back({{"address", to_string(loss.address)}, {"router", loss.router}, {"needed", loss.needed}});
@@ -79,39 +117,37 @@ std::string json_text(const engine::Plan& plan) {
         {"addresses_removed", std::move(addresses)},
         {"servers_before", plan.before},
         {"servers_removed", plan.removed},
-        {"global", plan.global},
+        {"global", !plan.settings.empty()},
+        {"keys", changed_keys(plan)},
+        {"checks", std::move(checks)},
         {"routers", std::move(routers)},
-        {"services",
-         {{"added", names(plan.services.added)},
-          {"removed", names(plan.services.removed)},
-          {"changed", names(plan.services.changed)}}},
+        {"services", {{"added", services('+')}, {"removed", services('-')}, {"changed", services('~')}}},
         {"servers", {{"added", json_of(plan.servers_added)}, {"removed", json_of(plan.servers_removed)}}},
         {"kernel", kernel(plan.kernel, plan.vias)},
         {"lines", names(engine::lines(plan))}};
     return json::serialize(out);
 }
 
+// "SERVICE/SERVER" or "SERVER". SERVER is an address or a host name, with or without a port.
 struct Target {
-    std::string service;  // empty: all
-    IpAddress address;
-    std::optional<std::uint16_t> port;
-};
-
-std::optional<Target> parse_target(const std::string& text) {
-    Target out;
-    const auto slash = text.rfind('/');
-    if (slash != std::string::npos) out.service = text.substr(0, slash);
-    const auto server = slash == std::string::npos ? text : text.substr(slash + 1);
-    if (const auto endpoint = parse_endpoint(server)) {
-        out.address = endpoint->address;
-        out.port = endpoint->port;
-        return out;
+    explicit Target(const std::string& text) {
+        const auto slash = text.rfind('/');
+        if (slash != std::string::npos) service = text.substr(0, slash);
+        server = text.substr(slash + 1);
+        endpoint = parse_endpoint(server);
+        address = IpAddress::parse(server);
     }
-    const auto address = IpAddress::parse(server);
-    if (!address) return std::nullopt;
-    out.address = *address;
-    return out;
-}
+    [[nodiscard]] bool has_port(const Endpoint& at, const std::string& host) const {
+        return endpoint == at || (!host.empty() && server == fmt::format("{}:{}", host, at.port));
+    }
+    [[nodiscard]] bool names(const Endpoint& at, const std::string& host) const {
+        return has_port(at, host) || address == at.address || (!host.empty() && server == host);
+    }
+
+    std::string service, server;  // an empty service: all
+    std::optional<Endpoint> endpoint;
+    std::optional<IpAddress> address;
+};
 
 }  // namespace
 
@@ -141,18 +177,17 @@ Answer member_answer(const std::string& action, bool is_stored) {
 
 std::vector<engine::ServerId> servers_named(const engine::Engine& engine, const std::string& target) {
     std::vector<engine::ServerId> out;
-    const auto wanted = parse_target(target);
-    if (!wanted) return out;
-    for (const auto* service : engine.service_list()) {
-        if (service->is_leaving || (!wanted->service.empty() && service->config->name != wanted->service)) continue;
-        for (const auto& server : service->servers)
-            if (!server.is_leaving && server.address.address == wanted->address &&
-                (!wanted->port || server.address.port == *wanted->port))
-                out.emplace_back(service->config->name, server.address);
+    const Target wanted(target);
+    for (const auto& service : engine.config().services) {
+        if (!wanted.service.empty() && service.name != wanted.service) continue;
+        const auto add = [&](const model::RealServer& server) {
+            if (wanted.names(server.address, server.host)) out.emplace_back(service.name, server.address);
+        };
+        std::ranges::for_each(service.servers, add);
+        if (service.sorry_server) add(*service.sorry_server);
     }
     for (const auto& [server, value] : engine.overrides())
-        if (out.empty() && server.first == wanted->service && server.second.address == wanted->address &&
-            server.second.port == wanted->port)
+        if (out.empty() && server.first == wanted.service && wanted.has_port(server.second, value.host))
             out.push_back(server);
     return out;
 }

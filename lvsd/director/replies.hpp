@@ -22,8 +22,8 @@ namespace lvs::director {
 [[nodiscard]] dbus::Answer router_answer(const std::string& router, const std::string& action, bool is_stored);
 [[nodiscard]] dbus::Answer member_answer(const std::string& action, bool is_stored);
 
-// `target` is "SERVICE/SERVER", or "SERVER" for that server in every service. Without a port, every port matches. A
-// removed server that still has an override is found too, so that the override can be dropped.
+// `target` is "SERVICE/SERVER", or "SERVER" for that server in every service. SERVER is an address or a host name.
+// Without a port, every port matches. A removed server that still has an override is found too, so that the override can be dropped.
 [[nodiscard]] std::vector<engine::ServerId> servers_named(const engine::Engine& engine, const std::string& target);
 
 // The change that an action on a server asks for.

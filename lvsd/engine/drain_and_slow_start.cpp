@@ -155,6 +155,7 @@ void Engine::Impl::advance(Time now, Changes& out) {
 
 // This can destroy `service`.
 void Engine::Impl::reselect(Time now, Service& service, Changes& out) {
+    ++generation;
     finish_drains(now, service, out);
     ServerSelector(slots, desired, &dirty).update_all(now, service, out);
     settle(now, service);

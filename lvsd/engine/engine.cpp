@@ -13,6 +13,7 @@ void Engine::Impl::on_verdict(Time now, CheckId id, const Verdict& verdict, Chan
     const auto found = slots.find(id);
     if (found == slots.end()) return;
     auto& slot = found->second;
+    ++generation;
     if (slot.state == Health::unknown) --unknown_checks;
     slot.state = verdict.up ? Health::up : Health::down;
     slot.is_assumed = verdict.is_assumed;
@@ -37,6 +38,7 @@ void Engine::Impl::on_reason(CheckId id, bool up, std::string_view reason) {
 void Engine::Impl::on_role(Time now, std::string_view router, Family family, bool is_master, Changes& out) {
     auto& known = roles[{std::string(router), family}];
     if (std::exchange(known, is_master) == is_master) return;
+    ++generation;
     for (auto& service : services) {
         const auto& of = *service->status.config;
         if (of.active != model::Active::master || of.router != router || of.family != family) continue;
@@ -54,10 +56,13 @@ Engine::Engine(Engine&&) noexcept = default;
 Engine& Engine::operator=(Engine&&) noexcept = default;
 
 void Engine::configure(Time now, model::Config config, Changes& out) {
+    ++impl_->generation;
     impl_->configure(now, std::move(config), out);
 }
-Preview Engine::preview(Time now, const model::Config& config) const {
-    return impl_->preview(now, config);
+void Engine::restore(std::vector<KnownService> services, OverrideMap overrides, ipvs::Owned owned) {
+    impl_->former_services = std::move(services);
+    impl_->overrides = std::move(overrides);
+    impl_->former_owned = std::move(owned);
 }
 void Engine::kernel_seen(const ipvs::Table& table) {
     impl_->seen = table;
@@ -72,10 +77,13 @@ void Engine::on_reason(CheckId id, bool up, std::string_view reason) {
     impl_->on_reason(id, up, reason);
 }
 std::vector<CheckId> Engine::on_failure(Time now, const ipvs::FailureReport& report, Changes& out) {
+    ++impl_->generation;
     return impl_->on_failure(now, report, out);
 }
 void Engine::on_run(Time now, CheckId id, const Run& run, Changes& out) {
+    const auto before = out.size();
     impl_->on_run(now, id, run, out);
+    if (out.size() != before) ++impl_->generation;
 }
 void Engine::on_role(Time now, std::string_view router, Family family, bool is_master, Changes& out) {
     impl_->on_role(now, router, family, is_master, out);
@@ -92,6 +100,7 @@ void Engine::on_own_addresses(Time now, std::vector<Prefix> addresses, Changes& 
 }
 
 void Engine::Impl::update_late_binding(Time now, Changes& out) {
+    ++generation;
     for (auto& service : services) {
         auto& status = service->status;
         const auto late = late_of(*status.config, status.late);
@@ -132,6 +141,12 @@ std::optional<Time> Engine::deadline() const {
     return due;
 }
 
+std::uint64_t Engine::generation() const {
+    return impl_->generation;
+}
+bool Engine::has_drains() const {
+    return !impl_->draining.empty();
+}
 const ipvs::Table& Engine::desired() const {
     return impl_->desired;
 }
@@ -159,6 +174,11 @@ const CheckWanted* Engine::check(CheckId id) const {
     return found == impl_->slots.end() ? nullptr : &found->second.wanted;
 }
 
+bool Engine::has_check(const CheckWanted& wanted) const {
+    const auto* found = check(wanted.id);
+    return found != nullptr && found->target == wanted.target && found->check == wanted.check;
+}
+
 const std::string* Engine::via(const ipvs::ServiceKey& key) const {
     return impl_->vias.label(key);
 }
@@ -172,7 +192,7 @@ bool Engine::is_waiting_for_verdicts() const {
 const model::Config& Engine::config() const {
     return impl_->config;
 }
-const std::map<ServerId, Overrides>& Engine::overrides() const {
+const OverrideMap& Engine::overrides() const {
     return impl_->overrides;
 }
 
@@ -181,14 +201,16 @@ bool Engine::is_master(std::string_view router, Family family) const {
     return found != impl_->roles.end() && found->second;
 }
 
-std::optional<bool> Engine::has_quorum(std::string_view service) const {
-    const auto found = impl_->by_name.find(service);
-    return found == impl_->by_name.end() ? std::nullopt : std::optional(found->second->mode.quorum);
+const ServiceStatus* Engine::service(std::string_view name) const {
+    const auto found = impl_->by_name.find(name);
+    return found == impl_->by_name.end() ? nullptr : &found->second->status;
 }
 
-bool Engine::has_server(const ServerId& server) const {
-    const auto found = impl_->by_name.find(server.first);
-    return found != impl_->by_name.end() && found->second->index.contains(server.second);
+std::vector<KnownService> Engine::known_services() const {
+    std::vector<KnownService> out;
+    for (const auto* service : service_list())
+        out.push_back({{service->config->name, service->keys}, service->config->drain_timeout, service->is_leaving});
+    return out;
 }
 
 std::vector<const ServiceStatus*> Engine::service_list() const {

@@ -46,18 +46,20 @@
 //
 // Equal checks of the same target run only once, and all servers that have this check share the result. A check keeps
 // its id across reloads as long as a server uses it. A server keeps its state and history across a reload as long as
-// its service still has its address.
+// its service still has its address. Overrides and roles follow a service, a host name or a router that gets another
+// name or address (lvsd/model/identity.hpp).
 //
 // All lookups use keys. A verdict updates only the servers that use the check. A reload compares every service and
 // rebuilds only the changed ones, in O(n log n) at most. preview() runs configure() on a copy, so a plan always matches
 // the reload.
 //
-// Files: engine.cpp (verdicts, roles, queries), reload.cpp (a new configuration), preview.cpp and plan.cpp (the changes
-// that a reload would make), via.cpp (via entries), server_selector.cpp (chooses the servers of one service), drain_and_slow_start.cpp (drains,
-// slow start, timers), overrides.cpp (overrides by the operator), ejection.cpp (failed connections), convert.cpp (IPVS
-// keys and settings).
+// Files: engine.cpp (verdicts, roles, queries), reload.cpp (a new configuration), leaving.cpp (servers and services
+// that it no longer has), preview.cpp, plan.cpp and notice.cpp (the changes that a reload would make), via.cpp (via
+// entries), server_selector.cpp (chooses the servers of one service), drain_and_slow_start.cpp (drains, slow start,
+// timers), overrides.cpp (overrides by the operator), ejection.cpp (failed connections), convert.cpp (IPVS keys and
+// settings).
 //
-// Owner: main. Thread: the loop.
+// Owner: the director.
 #pragma once
 
 #include <cstdint>
@@ -73,6 +75,7 @@
 
 #include "ipvs/ipvs.hpp"
 #include "lvsd/base/base.hpp"
+#include "lvsd/model/identity.hpp"
 #include "lvsd/model/model.hpp"
 #include "lvsd/model/states.hpp"
 
@@ -112,16 +115,33 @@ struct AdminOverride {
     std::string reason;
     std::optional<Time> expires;   // the override ends at this time
     std::optional<Time> deadline;  // draining, maintenance: connections left then are cut
+    friend bool operator==(const AdminOverride&, const AdminOverride&) = default;
 };
 struct WeightOverride {
     Weight weight = Weight::of(1);
     std::string reason;
     std::optional<Time> expires;
+    friend bool operator==(const WeightOverride&, const WeightOverride&) = default;
 };
 struct Overrides {
     std::optional<AdminOverride> admin;
     std::optional<WeightOverride> weight;
+    std::string host{};  // the server's host name: the overrides follow it to another address; empty: it has none
     [[nodiscard]] bool empty() const { return !admin && !weight; }
+    friend bool operator==(const Overrides&, const Overrides&) = default;
+};
+using OverrideMap = std::map<ServerId, Overrides>;
+
+// ---- from one lvsd to the next ----------------------------------------------------------------------------
+
+using ServiceIdentity = model::Identity<ipvs::ServiceKey>;
+[[nodiscard]] std::vector<ServiceIdentity> identities_of(const std::vector<model::VirtualService>& services);
+
+struct KnownService {
+    ServiceIdentity identity;
+    Duration drain_timeout{};
+    bool is_leaving = false;  // a reload has removed it
+    friend bool operator==(const KnownService&, const KnownService&) = default;
 };
 
 // ---- changes ----------------------------------------------------------------------------------------------
@@ -151,13 +171,14 @@ struct PanicChanged {  // the service starts or stops using servers that fail th
     bool panics = false;
     std::string reason;
 };
-struct OverrideEnded {  // it expired
+struct OverrideEnded {
     ServerId server;
-    std::string what;  // "weight", "maintenance"
+    std::string what;         // "weight", "maintenance"
+    bool has_expired = true;  // false: its service is gone, and another service has taken the name
 };
-struct OverrideMoved {  // a reload has renamed the service
+struct OverrideMoved {  // the service has another name, or the host name another address
     ServerId server;
-    std::string former;  // the former name of the service
+    ServerId former;
 };
 struct ServerFailed {  // client connections failed; sent again only after a time without reports
     std::string service;
@@ -229,7 +250,16 @@ struct Run {  // one run of a check
 
 // The changes a configuration would make, by service key; absent: the key is removed.
 using Patch = std::map<ipvs::ServiceKey, std::optional<ipvs::Service>>;
+struct Trial {  // one run of a check that only a new configuration has
+    CheckWanted check;
+    bool passed = false;
+    std::string reason;
+    std::optional<std::uint16_t> weight_percent{};
+};
+class Engine;
 struct Preview {
+    std::shared_ptr<const Engine> after;  // the engine after the reload and the trials; null: no service changes
+    model::Predecessors predecessors;     // one for each new service
     Patch patch;
     std::map<ipvs::ServiceKey, std::string> vias;  // the via entries in `patch`, with their names from via()
     std::vector<ServerId> added, removed;          // without the servers of added or removed services
@@ -247,9 +277,12 @@ public:
     // Replaces the configuration. Servers and checks that stay keep their health.
     void configure(Time now, model::Config config, Changes& out);
     // The changes that configure() would make to the desired table.
-    [[nodiscard]] Preview preview(Time now, const model::Config& config) const;
+    [[nodiscard]] Preview preview(Time now, const model::Config& config, const std::vector<Trial>& trials = {}) const;
     // The kernel's table before this process changed it. Call this before the first configure(), or never.
     void kernel_seen(const ipvs::Table& table);
+    // The state of the former lvsd. Call this before the first configure(), or never. Entries of `owned` that the
+    // configuration lacks drain like removed services.
+    void restore(std::vector<KnownService> services, OverrideMap overrides, ipvs::Owned owned);
     // Takes the connection counts of draining servers from the kernel's table. `fresh`: the services that were just
     // read; absent: all. The counts of other services can be older than the drain.
     void on_kernel(Time now, const ipvs::Table& table, Changes& out, const ipvs::Scope& fresh = std::nullopt);
@@ -280,13 +313,17 @@ public:
     void advance(Time now, Changes& out);
     [[nodiscard]] std::optional<Time> deadline() const;
 
+    // Rises whenever the state or the weight of a server may have changed.
+    [[nodiscard]] std::uint64_t generation() const;
     [[nodiscard]] const ipvs::Table& desired() const;
     // The keys of desired() that changed since the last call.
     [[nodiscard]] std::set<ipvs::ServiceKey> take_dirty();
     // The services with draining servers. The caller should read them from the kernel soon and call on_kernel().
     [[nodiscard]] std::set<ipvs::ServiceKey> draining() const;
+    [[nodiscard]] bool has_drains() const;
     [[nodiscard]] std::vector<CheckWanted> checks() const;  // by id
     [[nodiscard]] const CheckWanted* check(CheckId id) const;
+    [[nodiscard]] bool has_check(const CheckWanted& wanted) const;  // with this id and these settings
     // The name of an entry of desired() that only a check through a service uses: "the check of 10.0.0.11:80 through
     // web". Null: the key is not such an entry.
     [[nodiscard]] const std::string* via(const ipvs::ServiceKey& key) const;
@@ -295,10 +332,9 @@ public:
     [[nodiscard]] bool binds_late() const;  // a service with routes has an entry in desired()
     [[nodiscard]] const model::Config& config() const;
     [[nodiscard]] bool is_master(std::string_view router, Family family) const;
-    // Absent: there is no such service.
-    [[nodiscard]] std::optional<bool> has_quorum(std::string_view service) const;
-    [[nodiscard]] const std::map<ServerId, Overrides>& overrides() const;
-    [[nodiscard]] bool has_server(const ServerId& server) const;
+    [[nodiscard]] const ServiceStatus* service(std::string_view name) const;  // null: it is not configured
+    [[nodiscard]] std::vector<KnownService> known_services() const;           // for restore()
+    [[nodiscard]] const OverrideMap& overrides() const;
 
     [[nodiscard]] std::vector<ServiceStatus> services() const;  // in file order, then removed services that drain
     [[nodiscard]] std::vector<const ServiceStatus*> service_list() const;  // valid until anything changes

@@ -98,6 +98,7 @@ struct Service {
     std::optional<Time> revived;                           // when the first server came back after an outage
     std::optional<Time> due;                               // the time of the next drain timeout or slow start step
     std::shared_ptr<const model::VirtualService> leaving;  // the last configuration of a removed service
+    std::optional<ipvs::ServiceSettings> found;            // a removed service of the former lvsd: its entry's settings
     std::map<Endpoint, std::size_t> index;                 // positions in `servers`, without leaving servers
 
     [[nodiscard]] bool has_leaving() const { return servers.size() > configured + (sorry ? 1 : 0); }
@@ -169,6 +170,14 @@ void end_drain(ServerStatus& status, Server& server);
 // The weight of the operator's override, or else the configured weight.
 [[nodiscard]] std::int32_t wanted_weight(const ServerStatus& status);
 
+// leaving.cpp
+// Whether a removed server stays in the table until it has drained.
+[[nodiscard]] bool has_traffic(const ipvs::Table& table, const Service& service, std::size_t index);
+[[nodiscard]] bool is_in_table(const ipvs::Table& table, const ServiceStatus& service, const ServerStatus& server);
+[[nodiscard]] Duration drain_time(const ServiceStatus& before, const ServiceStatus& after);
+void add_leaving(Time now, Service& service, const ServerStatus& status, const Server& server, Duration timeout);
+void drain_sorry(Time now, Service& service, Duration timeout);
+
 // The state of the engine, with pointers to the services.
 struct EngineState {
     using Keys = std::set<ipvs::ServiceKey>;
@@ -184,8 +193,12 @@ struct EngineState {
     bool is_first = true;
     ipvs::Table desired;
     Keys dirty;
+    std::uint64_t generation = 0;
+    // From the former lvsd, until the first configuration.
     ipvs::Table seen;
-    std::map<ServerId, Overrides> overrides;
+    std::vector<KnownService> former_services;
+    ipvs::Owned former_owned;
+    OverrideMap overrides;
     std::set<std::pair<Time, ServerId>> expiries;
     std::map<std::pair<Time, std::uint64_t>, Service*> timers;
     std::set<Service*, BySerial> draining;
@@ -204,13 +217,8 @@ struct Engine::Impl : EngineState {
     [[nodiscard]] static CheckSlot slot_for(const model::RealServer& server, const model::Check& check,
                                             const std::optional<ViaEntry>& via);
     using Services = std::vector<std::unique_ptr<Service>>;
-    struct Former {  // the services before a reload, as positions in `services`
-        std::map<std::string_view, std::size_t> by_name;
-        std::map<ipvs::ServiceKey, std::size_t> by_key;  // only services whose name is no longer configured
-    };
 
     void configure(Time now, model::Config config, Changes& out);
-    [[nodiscard]] Preview preview(Time now, const model::Config& config) const;
     void on_verdict(Time now, CheckId id, const Verdict& verdict, Changes& out);
     void on_reason(CheckId id, bool up, std::string_view reason);
     [[nodiscard]] std::vector<CheckId> on_failure(Time now, const ipvs::FailureReport& report, Changes& out);
@@ -221,20 +229,23 @@ struct Engine::Impl : EngineState {
     void set_overrides(Time now, const ServerId& server, Overrides value, Changes& out);
     void advance(Time now, Changes& out);
 
-    [[nodiscard]] Former former(const model::Config& next) const;
-    [[nodiscard]] std::optional<std::size_t> find_former(const Former& former,
-                                                         const model::VirtualService& config) const;
     [[nodiscard]] std::unique_ptr<Service> build(Time now, const model::VirtualService& config,
                                                  const Service* before) const;
     void add_server(Time now, Service& service, const model::RealServer& server, bool is_sorry) const;
     void take_over(Time now, Service& service, const Service& before) const;
     [[nodiscard]] std::unique_ptr<Service> leave(Time now, const Service& before, const Keys& live) const;
+    void drain_remains(Time now, Service& service, const Service* before) const;
+    void leave_former(Time now, const Keys& live, Changes& out);
+    void add_to_leaving(Time now, std::unique_ptr<Service> service, Changes& out);
+    void shrink_leaving(const Keys& live);
+    void name_leaving();
+    void move_roles(const std::vector<model::VirtualRouter>& before);
     void leave_all(Time now, const Services& gone, const Keys& live, Changes& out);
     void replace(Time now, std::unique_ptr<Service> service, Changes& out);
     [[nodiscard]] bool is_active(const model::VirtualService& config) const;
     [[nodiscard]] Late late_of(const model::VirtualService& of, Late before) const;
     void update_late_binding(Time now, Changes& out);
-    [[nodiscard]] bool was_in_use(const ipvs::ServiceKey& key, const Endpoint& server) const;
+    [[nodiscard]] bool was_in_use(const ServiceStatus& service, const ServerStatus& server) const;
     [[nodiscard]] CheckId intern(const model::VirtualService& service, const model::RealServer& server,
                                  const model::Check& check);
     ViaMark enter(const ViaEntry& via);
@@ -250,7 +261,8 @@ struct Engine::Impl : EngineState {
     void expire_overrides(Time now, Changes& out);
     void note_expiry(const ServerId& server, const Overrides& value, bool is_there);
     void note_overrides(const ServerId& server, Overrides value);  // does not apply them
-    void move_overrides(const std::string& from, const std::string& to, Changes& out);
+    void move_overrides(const std::vector<ServiceIdentity>& before, const model::Predecessors& predecessors,
+                        Changes& out);
     void apply_overrides(Time now, const ServerId& id, Changes& out);
 
     Services services;

@@ -1,9 +1,35 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Overrides set by operators.
+#include <algorithm>
+#include <utility>
+
 #include "lvsd/engine/impl.hpp"
 
 namespace lvs::engine {
+namespace {
+
+template <class Fits>
+const model::RealServer* find_real_server(const model::VirtualService& service, Fits fits) {
+    const auto found = std::ranges::find_if(service.servers, fits);
+    if (found != service.servers.end()) return &*found;
+    return service.sorry_server && fits(*service.sorry_server) ? &*service.sorry_server : nullptr;
+}
+
+// The server's address in `service`: that of its host name if the service has this name, or else the same as before.
+// Updates the host name in `value`.
+Endpoint follow_host(const model::VirtualService& service, const Endpoint& address, Overrides& value) {
+    const auto* named = find_real_server(service, [&](const model::RealServer& server) {
+        return !value.host.empty() && server.host == value.host && server.address.port == address.port &&
+               server.address.address.family() == address.address.family();
+    });
+    if (named != nullptr) return named->address;
+    const auto* same = find_real_server(service, [&](const auto& server) { return server.address == address; });
+    if (same != nullptr) value.host = same->host;
+    return address;
+}
+
+}  // namespace
 
 std::string_view to_string(Admin mode) {
     switch (mode) {
@@ -54,21 +80,40 @@ void Engine::Impl::note_overrides(const ServerId& server, Overrides value) {
 }
 
 void Engine::Impl::set_overrides(Time now, const ServerId& server, Overrides value, Changes& out) {
+    if (const auto named = by_name.find(server.first); named != by_name.end() && value.host.empty())
+        (void)follow_host(*named->second->status.config, server.second, value);
     note_overrides(server, std::move(value));
+    ++generation;
     apply_overrides(now, server, out);
 }
 
-// Call this before the renamed service is built: its servers then take their overrides.
-void Engine::Impl::move_overrides(const std::string& from, const std::string& to, Changes& out) {
-    std::vector<Endpoint> addresses;
-    for (const auto& entry : overrides)
-        if (entry.first.first == from) addresses.push_back(entry.first.second);
-    for (const auto& address : addresses) {
-        const ServerId old_id{from, address}, new_id{to, address};
-        note_overrides(new_id, overrides.at(old_id));
-        note_overrides(old_id, Overrides{});
-        out.emplace_back(OverrideMoved{new_id, from});
+// Call this before the new services are built: their servers then take their overrides.
+void Engine::Impl::move_overrides(const std::vector<ServiceIdentity>& before, const model::Predecessors& predecessors,
+                                  Changes& out) {
+    if (overrides.empty()) return;
+    std::map<std::string_view, const model::VirtualService*> successors;  // by former name; null: another has the name
+    for (std::size_t i = 0; i < predecessors.size(); ++i) {
+        successors.emplace(config.services[i].name, predecessors[i] ? nullptr : &config.services[i]);
+        if (predecessors[i]) successors.insert_or_assign(before[*predecessors[i]].name, &config.services[i]);
     }
+    OverrideMap moved, stayed;
+    for (auto [id, value] : std::exchange(overrides, {})) {
+        const auto successor = successors.find(id.first);
+        if (successor != successors.end() && successor->second == nullptr) {
+            if (value.admin) out.emplace_back(OverrideEnded{id, std::string(to_string(value.admin->mode)), false});
+            if (value.weight) out.emplace_back(OverrideEnded{id, "weight", false});
+            continue;
+        }
+        auto next = id;
+        if (successor != successors.end())
+            next = {successor->second->name, follow_host(*successor->second, id.second, value)};
+        if (next != id) out.emplace_back(OverrideMoved{next, id});
+        (next != id ? moved : stayed).emplace(std::move(next), std::move(value));
+    }
+    moved.merge(stayed);  // a server that moves onto an address takes the place of an older override there
+    expiries.clear();
+    for (auto& [id, value] : moved)
+        note_overrides(id, std::move(value));
 }
 
 void Engine::Impl::apply_overrides(Time now, const ServerId& id, Changes& out) {

@@ -11,39 +11,26 @@ namespace {
 
 using model::VirtualRouter;
 
-std::vector<std::string> differences(const VirtualRouter& before, const VirtualRouter& after) {
-    const auto as_map = [](const VirtualRouter& router) {
-        const auto settings = config::settings_of(router);
-        return std::map(settings.begin(), settings.end());
-    };
-    const auto had = as_map(before), has = as_map(after);
-    std::vector<std::string> out;
-    for (const auto& [key, value] : has) {
-        const auto old = had.find(key);
-        if (old == had.end())
-            out.push_back(fmt::format("{}: {}", key, value));
-        else if (old->second != value)
-            out.push_back(fmt::format("{}: {} -> {}", key, old->second, value));
+template <class Object>
+std::vector<ObjectPlan> plan_objects(const std::vector<Object>& before, const std::vector<Object>& after,
+                                     const model::Predecessors& predecessors, std::size_t most_detailed) {
+    std::vector<bool> stays(before.size());
+    std::vector<ObjectPlan> out, changed;
+    for (const auto position : predecessors)
+        if (position) stays[*position] = true;
+    for (std::size_t i = 0; i < before.size(); ++i)
+        if (!stays[i]) out.push_back({'-', before[i].name});
+    for (std::size_t i = 0; i < after.size(); ++i) {
+        const auto& next = after[i];
+        if (!predecessors[i]) out.push_back({'+', next.name});
+        if (!predecessors[i] || before[*predecessors[i]] == next) continue;
+        const auto& former = before[*predecessors[i]];
+        auto& keys = changed.emplace_back(ObjectPlan{'~', next.name}).keys;
+        if (changed.size() > most_detailed) continue;
+        keys = config::changed_keys(former, next);
+        if (former.name != next.name) keys.insert(keys.begin(), {"", "name", former.name, next.name});
     }
-    for (const auto& [key, value] : had)
-        if (!has.contains(key)) out.push_back(fmt::format("{}: {} -> default", key, value));
-    return out;
-}
-
-std::vector<RouterPlan> plan_routers(const model::Config& before, const model::Config& after,
-                                     const config::NameChanges& changes) {
-    std::map<std::string_view, const VirtualRouter*> had, has;
-    for (const auto& router : before.routers)
-        had.emplace(router.name, &router);
-    for (const auto& router : after.routers)
-        has.emplace(router.name, &router);
-    std::vector<RouterPlan> out;
-    for (const auto& name : changes.removed)
-        out.push_back({'-', name, {}});
-    for (const auto& name : changes.added)
-        out.push_back({'+', name, {}});
-    for (const auto& name : changes.changed)
-        out.push_back({'~', name, differences(*had.at(name), *has.at(name))});
+    std::ranges::move(changed, std::back_inserter(out));
     return out;
 }
 
@@ -73,10 +60,6 @@ char sign_of(ipvs::Verb verb) {
     }
     return '?';
 }
-
-}  // namespace
-
-namespace {
 
 // ---- virtual addresses ------------------------------------------------------------------------------------
 
@@ -124,41 +107,6 @@ void plan_addresses(Plan& out, const Engine& engine, const model::Config& next,
                  });
 }
 
-// ---- what clients notice ----------------------------------------------------------------------------------
-
-// "a", "a and b", "a, b and 3 more".
-std::string enumerate(const std::vector<std::string>& names) {
-    constexpr std::size_t kMost = 3;
-    std::string out;
-    for (std::size_t i = 0; i < names.size(); ++i) {
-        const bool is_last = i + 1 == names.size();
-        if (i + 1 >= kMost && !is_last) return out + fmt::format(" and {} more", names.size() - i);
-        out += (i == 0 ? "" : is_last ? " and " : ", ") + names[i];
-    }
-    return out;
-}
-
-std::string notice_of(const Plan& plan) {
-    if (plan.empty()) return {};
-    std::vector<std::string> parts, addresses, servers;
-    for (const auto& loss : plan.addresses_removed)
-        addresses.push_back(to_string(loss.address));
-    if (!addresses.empty()) {
-        const auto& needed = plan.addresses_removed.front().needed;
-        parts.push_back(fmt::format("this director gives up {}{}", enumerate(addresses),
-                                    needed.empty() ? "" : fmt::format(", although {}", needed)));
-    }
-    if (!plan.services.removed.empty())
-        parts.push_back(fmt::format("{} {} no new connections", enumerate(plan.services.removed),
-                                    plan.services.removed.size() == 1 ? "takes" : "take"));
-    for (const auto& [service, server] : plan.servers_removed)
-        servers.push_back(fmt::format("{} of {}", to_string(server), service));
-    if (!servers.empty())
-        parts.push_back(fmt::format("connections to {} must end within `drain_timeout`", enumerate(servers)));
-    if (parts.empty()) return "Clients would notice nothing.";
-    return fmt::format("Clients would notice: {}.", fmt::join(parts, "; "));
-}
-
 }  // namespace
 
 bool exceeds_removal_limit(std::uint8_t percent, std::size_t removed, std::size_t before) {
@@ -176,43 +124,53 @@ std::string reason_to_force(std::uint8_t percent, const Plan& plan) {
     if (exceeds_removal_limit(percent, plan.addresses_removed.size(), plan.addresses_before))
         return fmt::format("{} of {} virtual addresses would go, which is more than {}%", plan.addresses_removed.size(),
                            plan.addresses_before, percent);
+    if (!plan.unserved.empty()) return plan.unserved.front();
     return {};
 }
 
-Plan make_plan(Time now, const Engine& engine, const model::Config& next, const ipvs::Table& kernel,
-               const ipvs::Owned& owned, const std::set<std::string>& interfaces) {
-    const auto changes = config::diff(engine.config(), next);
-    auto preview = engine.preview(now, next);
+Plan make_plan(Time now, const Engine& engine, const model::Config& next, const PlanFacts& facts) {
+    const auto& before = engine.config();
+    const auto preview = engine.preview(now, next, facts.trials);
     Plan out;
-    out.kernel = plan_kernel(preview.patch, kernel, owned);
-    out.vias = std::move(preview.vias);
-    out.routers = plan_routers(engine.config(), next, changes.routers);
-    out.services = changes.services;
-    out.global = changes.global;
-    out.servers_added = std::move(preview.added);
-    out.servers_removed = std::move(preview.removed);
+    out.kernel = plan_kernel(preview.patch, facts.kernel, facts.owned);
+    out.vias = preview.vias;
+    out.settings = config::changed_keys(before, next);
+    out.routers =
+        plan_objects(before.routers, next.routers,
+                     model::predecessors(identities_of(before.routers), identities_of(next.routers)), SIZE_MAX);
+    out.services = plan_objects(before.services, next.services, preview.predecessors, kMaxDetailed);
+    out.servers_added = preview.added;
+    out.servers_removed = preview.removed;
     out.removed = preview.servers_removed;
     out.before = preview.servers_before;
-    plan_addresses(out, engine, next, interfaces);
-    out.needs_force = !reason_to_force(engine.config().global.max_removed_percent, out).empty();
-    out.notice = notice_of(out);
+    out.unresolved = facts.unresolved;
+    plan_addresses(out, engine, next, facts.interfaces);
+    add_notice(out, engine, preview, facts.trials);
+    out.needs_force = !reason_to_force(before.global.max_removed_percent, out).empty();
     return out;
+}
+
+std::string to_string(const TrialSummary& summary) {
+    const auto& [service, servers, passed, untried, reason] = summary;
+    if (untried == servers) return service + ": the new checks were not tried";
+    return fmt::format("{}: with the new checks {} of {} servers pass{}{}", service, passed, servers,
+                       reason.empty() ? "" : fmt::format(" ({})", reason),
+                       untried == 0 ? "" : fmt::format("; {} were not tried", untried));
 }
 
 std::vector<std::string> lines(const Plan& plan) {
     std::vector<std::string> out;
-    if (plan.global) out.emplace_back("~ global settings");
-    for (const auto& router : plan.routers) {
-        out.push_back(fmt::format("{} virtual router {}", router.sign, router.name));
-        for (const auto& detail : router.details)
-            out.push_back("    " + detail);
-    }
-    for (const auto& name : plan.services.removed)
-        out.push_back("- virtual service " + name);
-    for (const auto& name : plan.services.added)
-        out.push_back("+ virtual service " + name);
-    for (const auto& name : plan.services.changed)
-        out.push_back("~ virtual service " + name);
+    const auto add_keys = [&out](const std::vector<config::KeyChange>& keys) {
+        for (const auto& change : keys)
+            if (!change.key.empty() || !change.part.starts_with("server ")) out.push_back("    " + to_string(change));
+    };
+    if (!plan.settings.empty()) out.emplace_back("~ global settings");
+    add_keys(plan.settings);
+    for (const auto& [kind, objects] : {std::pair("router", &plan.routers), std::pair("service", &plan.services)})
+        for (const auto& object : *objects) {
+            out.push_back(fmt::format("{} virtual {} {}", object.sign, kind, object.name));
+            add_keys(object.keys);
+        }
     for (const auto& [service, server] : plan.servers_removed)
         out.push_back(fmt::format("- server {} of {}, once its connections are gone", to_string(server), service));
     for (const auto& [service, server] : plan.servers_added)
@@ -222,6 +180,8 @@ std::vector<std::string> lines(const Plan& plan) {
         out.push_back(fmt::format("{} kernel: {}{}", sign_of(command.verb), ipvs::to_string(command),
                                   via == plan.vias.end() ? "" : ", for " + via->second));
     }
+    for (const auto& name : plan.unresolved)
+        out.push_back(fmt::format("! {} has no address, so its server is not used", name));
     if (plan.needs_force) out.emplace_back("! `max_removed_percent` forbids this: `lvsctl apply` needs --force");
     return out;
 }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // A plan lists the changes that a new configuration would make. It compares the engine's preview with the kernel's
-// current IPVS table, so it also shows changes that other programs have made to the table. Pure. Part of lvs_engine.
+// current IPVS table, so it also shows changes that other programs have made to the table. notice.cpp derives what
+// clients would notice.
 #pragma once
 
 #include <map>
@@ -14,11 +15,12 @@
 
 namespace lvs::engine {
 
-struct RouterPlan {
+struct ObjectPlan {   // a virtual router or a virtual service
     char sign = '~';  // '+' added, '-' removed, '~' changed
     std::string name;
-    std::vector<std::string> details;  // "priority: 100 -> 150"
+    std::vector<config::KeyChange> keys{};  // empty for changed services after the first kMaxDetailed
 };
+inline constexpr std::size_t kMaxDetailed = 100;
 
 struct AddressLoss {  // a virtual address that this director has as master, and would lose
     std::string router;
@@ -26,25 +28,44 @@ struct AddressLoss {  // a virtual address that this director has as master, and
     std::string needed;  // why it is still needed: "interface eht0 does not exist"; empty: it is not
 };
 
+struct TrialSummary {  // the servers of one service that have new or changed checks
+    std::string service;
+    std::size_t servers = 0, passed = 0, untried = 0;
+    std::string reason{};  // why the first server failed
+};
+
 struct Plan {
-    std::vector<ipvs::Command> kernel;             // in the order in which they would be carried out
-    std::map<ipvs::ServiceKey, std::string> vias;  // the names of the via entries in `kernel`
-    std::vector<RouterPlan> routers;
-    config::NameChanges services;  // includes changes that the kernel does not see: checks, quorum
-    bool global = false;
+    std::vector<ipvs::Command> kernel;                     // in the order in which they would be carried out
+    std::map<ipvs::ServiceKey, std::string> vias;          // the names of the via entries in `kernel`
+    std::vector<config::KeyChange> settings;               // outside of routers and services
+    std::vector<ObjectPlan> routers, services;             // with changes that the kernel does not see: checks, quorum
     std::vector<ServerId> servers_added, servers_removed;  // only in services that stay
     std::size_t removed = 0, before = 0;                   // numbers of servers, including removed services
     std::vector<AddressLoss> addresses_removed;
-    std::size_t addresses_before = 0;  // virtual addresses that this director has as master
-    bool needs_force = false;          // needs to be forced
-    std::string notice;                // a sentence: what clients would notice
-    [[nodiscard]] bool empty() const { return kernel.empty() && routers.empty() && services.empty() && !global; }
+    std::size_t addresses_before = 0;     // virtual addresses that this director has as master
+    std::vector<std::string> unresolved;  // host names without an address
+    std::vector<CheckWanted> new_checks;  // the checks that a trial can run
+    std::vector<TrialSummary> trials;
+    bool depends_on_trials = false;     // a working service or route has only servers with new checks afterwards
+    std::vector<std::string> unserved;  // sentences: a working service or route loses its last server or TLS
+    bool needs_force = false;
+    std::string notice;  // a sentence: what clients would notice
+    [[nodiscard]] bool empty() const {
+        return kernel.empty() && routers.empty() && services.empty() && settings.empty();
+    }
 };
 
-// `kernel`: the table as last read. `owned`: lvsd's entries in it. `interfaces`: the interfaces of this machine, empty
-// if not known.
-[[nodiscard]] Plan make_plan(Time now, const Engine& engine, const model::Config& next, const ipvs::Table& kernel,
-                             const ipvs::Owned& owned, const std::set<std::string>& interfaces = {});
+struct PlanFacts {
+    const ipvs::Table& kernel;              // as last read
+    const ipvs::Owned& owned;               // lvsd's entries in it
+    std::set<std::string> interfaces{};     // on this machine; empty: not known
+    std::vector<Trial> trials{};            // the results of Plan::new_checks
+    std::vector<std::string> unresolved{};  // host names of the new configuration without an address
+};
+// `next` has addresses in place of host names.
+[[nodiscard]] Plan make_plan(Time now, const Engine& engine, const model::Config& next, const PlanFacts& facts);
+// A step of make_plan(): fills in the notice, and the members about checks and unserved services.
+void add_notice(Plan& plan, const Engine& engine, const Preview& preview, const std::vector<Trial>& trials);
 
 // Whether a reload that removes `removed` of `before` servers has to be forced.
 inline constexpr std::size_t kFreeRemovals = 3;  // removing up to this many never needs force
@@ -54,5 +75,7 @@ inline constexpr std::size_t kFreeRemovals = 3;  // removing up to this many nev
 
 // One line per change: "+ add server ...".
 [[nodiscard]] std::vector<std::string> lines(const Plan& plan);
+// "web: with the new checks 0 of 3 servers pass (tcp: connection refused)".
+[[nodiscard]] std::string to_string(const TrialSummary& summary);
 
 }  // namespace lvs::engine

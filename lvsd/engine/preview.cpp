@@ -48,32 +48,40 @@ Engine::Impl::Impl(const Impl& other) : EngineState(other) {
         draining.insert(twins.at(service));
 }
 
-Preview Engine::Impl::preview(Time now, const model::Config& next) const {
+Preview Engine::preview(Time now, const model::Config& next, const std::vector<Trial>& trials) const {
     Preview out;
-    const auto known = former(next);
-    std::set<std::size_t> found;
-    for (const auto& of : next.services) {
-        const auto position = find_former(known, of);
-        if (position && found.insert(*position).second) note_servers(out, *services[*position]->status.config, of);
+    const auto& before = config();
+    out.predecessors = model::predecessors(identities_of(before.services), identities_of(next.services));
+    for (const auto& service : before.services)
+        out.servers_before += service.servers.size();
+    out.servers_removed = out.servers_before;
+    for (std::size_t i = 0; i < next.services.size(); ++i) {
+        if (!out.predecessors[i]) continue;
+        const auto& predecessor = before.services[*out.predecessors[i]];
+        out.servers_removed -= predecessor.servers.size();
+        if (predecessor.servers != next.services[i].servers) note_servers(out, predecessor, next.services[i]);
     }
-    out.servers_removed = out.removed.size();
-    for (std::size_t i = 0; i < services.size(); ++i) {
-        const auto count = services[i]->status.config->servers.size();
-        out.servers_before += count;
-        if (!found.contains(i)) out.servers_removed += count;
-    }
-    if (next.services == config.services && next.global.check_mark == config.global.check_mark) return out;
-    Impl after(*this);
-    after.dirty.clear();
+    out.servers_removed += out.removed.size();
+    const auto follows_router = [](const auto& service) { return service.active == model::Active::master; };
+    if (next.services == before.services && next.global.check_mark == before.global.check_mark &&
+        (next.routers == before.routers || std::ranges::none_of(next.services, follows_router)))
+        return out;
+    auto after = std::make_shared<Engine>();
+    after->impl_ = std::make_unique<Impl>(*impl_);
+    (void)after->take_dirty();
     Changes ignored;
-    after.configure(now, next, ignored);
-    for (const auto& key : after.dirty) {
-        const auto entry = after.desired.find(key);
-        out.patch[key] = entry == after.desired.end() ? std::nullopt : std::optional(entry->second);
-        const auto* label = after.vias.label(key);
-        if (label == nullptr) label = vias.label(key);
+    after->configure(now, next, ignored);
+    for (const auto& key : after->take_dirty()) {
+        const auto entry = after->desired().find(key);
+        out.patch[key] = entry == after->desired().end() ? std::nullopt : std::optional(entry->second);
+        const auto* label = after->via(key);
+        if (label == nullptr) label = via(key);
         if (label != nullptr) out.vias[key] = *label;
     }
+    for (const auto& trial : trials)
+        if (after->has_check(trial.check))
+            after->on_verdict(now, trial.check.id, {trial.passed, trial.reason, trial.weight_percent}, ignored);
+    out.after = std::move(after);
     return out;
 }
 

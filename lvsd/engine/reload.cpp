@@ -15,86 +15,8 @@ Endpoint check_target(const model::Check& check, const Endpoint& server) {
     return {check.address.value_or(server.address), check.port.value_or(server.port)};
 }
 
-// A removed server with traffic stays in the table until it has drained. A ready server that does not serve, such as a
-// server that is ejected or one of a tier that is no longer needed, can still have connections.
-bool has_traffic(const ServerStatus& status, const Server& server) {
-    if (server.is_back && server.eligibility == Eligibility::unknown) return true;
-    return server.serves || is_draining(status, server) ||
-           (server.eligibility == Eligibility::ready && !status.is_sorry);
-}
-
-bool is_in_table(const ipvs::Table& table, const ServiceStatus& service, const ServerStatus& server) {
-    return std::ranges::any_of(service.keys, [&](const ipvs::ServiceKey& key) {
-        const auto entry = table.find(key);
-        return entry != table.end() && entry->second.dests.contains(dest_key(key, server));
-    });
-}
-
-void add_leaving(Time now, Service& service, const ServerStatus& status, const Server& server, Duration timeout) {
-    auto left = status;
-    left.is_leaving = true;
-    left.is_sorry = false;
-    left.checks.clear();
-    left.overrides = {};
-    left.asked_percent.reset();
-    auto& kept = service.servers.emplace_back(server);
-    if (!is_draining(status, server)) begin_drain(now, left, kept, now + timeout);
-    if (!left.drain->deadline) left.drain->deadline = now + timeout;
-    kept.serves = false;
-    kept.failures = {};
-    kept.ramp_since.reset();
-    service.status.servers.push_back(std::move(left));
-}
-
-// A server that becomes the sorry server keeps its connections as long as a removed one. An override has priority.
-void drain_sorry(Time now, Service& service, Duration timeout) {
-    auto& status = service.status.servers[*service.sorry];
-    if (!status.overrides.admin) begin_drain(now, status, service.servers[*service.sorry], now + timeout);
-}
-
-// lvsd-proxy keeps the connections of removed servers by itself.
-Duration drain_time(const ServiceStatus& before, const ServiceStatus& after) {
-    return before.uses_ipvs() && after.uses_ipvs() ? after.config->drain_timeout : Duration{};
-}
-
-// Drains servers that are in the kernel's entry but not in the configuration. The previous lvsd may have been draining
-// them.
-void drain_remains(Time now, Service& service, const ipvs::Table& kernel) {
-    const auto& status = service.status;
-    const auto entry = kernel.find(status.key), last = kernel.find(status.keys.back());
-    const auto timeout = drain_time(status, status);
-    if (entry == kernel.end() || timeout == Duration{}) return;
-    auto remains = entry->second.dests;
-    if (service.sorry) {
-        const auto sorry = remains.find(dest_key(status.key, status.servers[*service.sorry]));
-        if (sorry != remains.end() && sorry->second.settings.weight == 0) drain_sorry(now, service, timeout);
-    }
-    for (const auto& server : status.servers)
-        remains.erase(dest_key(status.key, server));
-    for (const auto& [key, dest] : remains) {
-        if (last == entry && dest.active_connections + dest.inactive_connections == 0) continue;
-        ServerStatus left;
-        left.address = key.address;
-        left.state = ServerState::draining;
-        left.since = now;
-        left.forward = dest.settings.forward;
-        left.follows_port = last != kernel.end() && !last->second.dests.contains(key);
-        Server server;
-        server.dest = dest.settings;
-        add_leaving(now, service, left, server, timeout);
-    }
-}
-
 const model::RealServer& server_at(const model::VirtualService& service, std::size_t index) {
     return index < service.servers.size() ? service.servers[index] : *service.sorry_server;
-}
-
-std::set<ipvs::ServiceKey> keys_of(const model::Config& config) {
-    std::set<ipvs::ServiceKey> out;
-    for (const auto& service : config.services)
-        for (auto& key : service_keys(service))
-            out.insert(out.end(), key);  // often they are in order
-    return out;
 }
 
 // `check_mark` is a global setting, but changing it changes every service that has via checks.
@@ -104,30 +26,27 @@ bool is_unchanged(const model::VirtualService& before, const model::VirtualServi
 
 }  // namespace
 
-// ---- finding the previous services ------------------------------------------------------------------------
-
-Engine::Impl::Former Engine::Impl::former(const model::Config& next) const {
-    if (services.empty()) return {};
-    std::set<std::string_view> names;
-    for (const auto& service : next.services)
-        names.insert(service.name);
-    Former out;
-    for (std::size_t i = 0; i < services.size(); ++i) {
-        const auto& status = services[i]->status;
-        if (names.contains(status.config->name))
-            out.by_name.emplace(status.config->name, i);
-        else
-            for (const auto& key : status.keys)
-                out.by_key.emplace(key, i);
-    }
+std::vector<ServiceIdentity> identities_of(const std::vector<model::VirtualService>& services) {
+    std::vector<ServiceIdentity> out;
+    out.reserve(services.size());
+    for (const auto& service : services)
+        out.push_back({service.name, service_keys(service)});
     return out;
 }
 
-// By name; a service that only changed its name is found by its key.
-std::optional<std::size_t> Engine::Impl::find_former(const Former& former, const model::VirtualService& of) const {
-    if (const auto found = former.by_name.find(of.name); found != former.by_name.end()) return found->second;
-    const auto found = former.by_key.find(service_keys(of).front());
-    return found == former.by_key.end() ? std::nullopt : std::optional(found->second);
+// ---- roles and late binding -------------------------------------------------------------------------------
+
+// A router that keeps its interface and VRID keeps its role. Every other router starts as a backup.
+void Engine::Impl::move_roles(const std::vector<model::VirtualRouter>& before) {
+    if (is_first || before == config.routers) return;
+    std::set<model::Election> masters;
+    for (const auto& [name, elections] : model::identities_of(before))
+        for (const auto& election : elections)
+            if (roles[{name, election.family}]) masters.insert(election);
+    roles.clear();
+    for (const auto& [name, elections] : model::identities_of(config.routers))
+        for (const auto& election : elections)
+            roles[{name, election.family}] = masters.contains(election);
 }
 
 bool Engine::Impl::is_active(const model::VirtualService& of) const {
@@ -151,11 +70,14 @@ Late Engine::Impl::late_of(const model::VirtualService& of, Late before) const {
     return was_late ? Late::closed : Late::no;
 }
 
-bool Engine::Impl::was_in_use(const ipvs::ServiceKey& key, const Endpoint& server) const {
-    const auto service = seen.find(key);
-    if (service == seen.end()) return false;
-    const auto dest = service->second.dests.find({server});
-    return dest != service->second.dests.end() && dest->second.settings.weight > 0;
+bool Engine::Impl::was_in_use(const ServiceStatus& service, const ServerStatus& server) const {
+    const auto& table = is_first ? seen : desired;  // the address may come from another service
+    return std::ranges::any_of(service.keys, [&](const ipvs::ServiceKey& key) {
+        const auto entry = table.find(key);
+        if (entry == table.end()) return false;
+        const auto dest = entry->second.dests.find(dest_key(key, server));
+        return dest != entry->second.dests.end() && dest->second.settings.weight > 0;
+    });
 }
 
 // ---- building a service -----------------------------------------------------------------------------------
@@ -174,7 +96,7 @@ void Engine::Impl::add_server(Time now, Service& service, const model::RealServe
     server.dest = dest_settings(of, 0);
     server.needs_any = of.require == model::Require::any;
     server.is_first = is_first;
-    server.in_use = !is_sorry && was_in_use(service.status.key, of.address);
+    server.in_use = !is_sorry && was_in_use(service.status, status);
     server.is_back = !is_sorry && is_in_table(desired, service.status, status);
     const auto position = service.servers.size();
     service.index.emplace(of.address, position);
@@ -201,7 +123,8 @@ std::unique_ptr<Service> Engine::Impl::build(Time now, const model::VirtualServi
     for (const auto& server : of.servers)
         add_server(now, *service, server, false);
     if (of.sorry_server) add_server(now, *service, *of.sorry_server, true);
-    before != nullptr ? take_over(now, *service, *before) : drain_remains(now, *service, seen);
+    if (before != nullptr) take_over(now, *service, *before);
+    drain_remains(now, *service, before);
     return service;
 }
 
@@ -219,7 +142,7 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
         const bool stays = found != service.index.end() && !old_status.is_leaving &&
                            service.status.servers[found->second].is_sorry == old_status.is_sorry;
         if (!stays) {
-            if (!shares_key || timeout <= Duration{} || !has_traffic(old_status, before.servers[i])) continue;
+            if (!shares_key || timeout <= Duration{} || !has_traffic(desired, before, i)) continue;
             if (found == service.index.end())
                 add_leaving(now, service, old_status, before.servers[i], timeout);
             else if (service.sorry == found->second)
@@ -236,32 +159,9 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
         status.reason = old_status.reason;
         status.since = old_status.since;
         status.drain = old_status.drain;
+        take_overrides(now, status, server, std::exchange(status.overrides, old_status.overrides));
         if (server.serves) ++service.sums.serving;
     }
-}
-
-// Keeps a service that was removed from the configuration while its servers drain, for the keys no other service uses.
-std::unique_ptr<Service> Engine::Impl::leave(Time now, const Service& before, const Keys& live) const {
-    auto service = std::make_unique<Service>();
-    auto was = std::make_unique<model::VirtualService>(*before.status.config);
-    was->servers.clear();
-    was->sorry_server.reset();
-    service->status.config = was.get();
-    service->leaving = std::move(was);
-    service->status.is_leaving = true;
-    service->status.since = now;
-    service->status.is_active = before.status.is_active;
-    service->status.late = before.status.late == Late::no ? Late::no : Late::closed;
-    for (const auto& key : before.status.keys)
-        if (!live.contains(key) && vias.label(key) == nullptr) service->status.keys.push_back(key);
-    if (service->status.keys.empty()) return nullptr;
-    service->status.key = service->status.keys.front();
-    const auto timeout = drain_time(before.status, service->status);
-    if (timeout > Duration{} && before.status.is_active)
-        for (std::size_t i = 0; i < before.servers.size(); ++i)
-            if (has_traffic(before.status.servers[i], before.servers[i]))
-                add_leaving(now, *service, before.status.servers[i], before.servers[i], timeout);
-    return service;
 }
 
 // ---- checks -----------------------------------------------------------------------------------------------
@@ -356,69 +256,43 @@ void Engine::Impl::replace(Time now, std::unique_ptr<Service> service, Changes& 
 void Engine::Impl::configure(Time now, model::Config next, Changes& out) {
     const auto before = std::exchange(config, std::move(next));  // kept until the end: old services point into it
     const bool same_marks = before.global.check_mark == config.global.check_mark;
-    const auto known = former(config);
-    const auto live = keys_of(config);
-    // Addresses that are in the configuration again are no longer leaving.
-    std::erase_if(leaving, [&](const auto& service) {
-        auto& keys = service->status.keys;
-        std::erase_if(keys, [&live](const auto& key) { return live.contains(key); });
-        if (keys.empty())
-            forget(*service);
-        else
-            service->status.key = keys.front();
-        return keys.empty();
-    });
+    auto former = identities_of(before.services);
+    for (const auto& service : former_services)
+        if (!service.is_leaving) former.push_back(service.identity);
+    const auto present = identities_of(config.services);
+    const auto predecessors = model::predecessors(former, present);
+    Keys live;
+    for (const auto& service : present)
+        live.insert(service.keys.begin(), service.keys.end());
+    move_overrides(former, predecessors, out);
+    move_roles(before.routers);
+    shrink_leaving(live);
     auto old = std::exchange(services, {});
     services.reserve(config.services.size());
-    Services gone;
-    for (const auto& of : config.services) {
-        const auto position =
-            known.by_name.contains(of.name) || !known.by_key.empty() ? find_former(known, of) : std::nullopt;
-        auto* former_service = position ? old[*position].get() : nullptr;
-        if (former_service != nullptr && is_unchanged(*former_service->status.config, of, same_marks) &&
-            late_of(of, former_service->status.late) == former_service->status.late) {
-            former_service->status.config = &of;
-            services.push_back(std::move(old[*position]));
-            continue;
-        }
-        if (former_service != nullptr && former_service->status.config->name != of.name)
-            move_overrides(former_service->status.config->name, of.name, out);
-        replace(now, build(now, of, former_service), out);
-        if (former_service != nullptr) {
-            forget(*former_service);
-            gone.push_back(std::move(old[*position]));
+    for (std::size_t i = 0; i < config.services.size(); ++i) {
+        const auto& of = config.services[i];
+        auto* predecessor = predecessors[i] && !is_first ? old[*predecessors[i]].get() : nullptr;
+        auto* status = predecessor == nullptr ? nullptr : &predecessor->status;
+        if (status != nullptr && is_unchanged(*status->config, of, same_marks) && is_active(of) == status->is_active &&
+            late_of(of, status->late) == status->late) {
+            status->config = &of;
+            services.push_back(std::move(old[*predecessors[i]]));
+        } else {
+            replace(now, build(now, of, predecessor), out);
         }
     }
-    for (auto& service : old)
-        if (service) {
-            forget(*service);
-            gone.push_back(std::move(service));
-        }
-    leave_all(now, gone, live, out);
+    std::erase(old, nullptr);
+    leave_all(now, old, live, out);
+    leave_former(now, live, out);
     by_name.clear();
     for (auto& service : services)
         by_name.emplace(service->status.config->name, service.get());
+    name_leaving();
     is_first = false;
     by_key.clear();
-    seen.clear();  // the kernel's initial table matters only for the first configuration
-}
-
-void Engine::Impl::leave_all(Time now, const Services& gone, const Keys& live, Changes& out) {
-    for (const auto& service : gone) {
-        drop_checks(*service);
-        auto left = leave(now, *service, live);
-        if (left == nullptr) continue;
-        if (left->servers.empty()) {
-            for (const auto& key : left->status.keys)
-                ServerSelector(slots, desired, &dirty).remove(key);
-            continue;
-        }
-        left->serial = next_serial++;
-        ServerSelector(slots, desired, &dirty).update_all(now, *left, out);
-        settle(now, *left);
-        leaving.push_back(std::move(left));
-    }
-    if (!gone.empty()) purge_checks(live);
+    seen.clear();
+    former_services.clear();
+    former_owned.clear();
 }
 
 }  // namespace lvs::engine

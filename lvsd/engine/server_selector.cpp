@@ -416,7 +416,7 @@ void ServerSelector::write_all(Service& service) {
             continue;
         }
         auto& entry = desired_.try_emplace(desired_.end(), key)->second;
-        entry.settings = service_settings(*service.status.config);
+        entry.settings = service.found ? *service.found : service_settings(*service.status.config);
         if (service.status.late == Late::closed) entry.settings.flags |= ipvs::kLateClosed;
         entry.dests.clear();
         write_servers(key, entry, service);

@@ -264,6 +264,7 @@ constexpr std::array kService{
     Family<ServiceRow>{"lvsd_service_up", kGauge, "1 if it needs no server, or one is up that is not the sorry server.",
                        [](Samples& out, const ServiceRow& row) {
                            const auto state = row.service.state;
+                           if (row.service.is_leaving) return;
                            out.add(state == state::ServiceState::up || state == state::ServiceState::degraded ? 1 : 0);
                        }},
     Family<ServiceRow>{"lvsd_service_state", kGauge, "The state, as a label; always 1.",

@@ -37,7 +37,8 @@ Config with_addresses(Config config, const HostAddresses& known) {
         };
         for (auto& server : std::exchange(service.servers, {}))
             if (!is_unusable(server)) service.servers.push_back(std::move(server));
-        if (service.sorry_server && is_unusable(*service.sorry_server)) service.sorry_server.reset();
+        auto& sorry = service.sorry_server;
+        if (sorry && (sorry->host.empty() ? taken.contains(sorry->address) : is_unusable(*sorry))) sorry.reset();
     }
     return config;
 }

@@ -108,9 +108,9 @@ constexpr std::array kGlobal{
         {.key = "max_removed_percent",
          .min = 0,
          .max = 100,
-         .doc = "lvsd refuses a reload that removes more than this percentage of the servers, and more than three. "
-                "On a master the same holds for virtual addresses; an address that is still needed must not go at all. "
-                "`lvsctl apply --force` overrides that. With 100 lvsd refuses none.",
+         .doc = "lvsd refuses a reload that removes more than this percentage of the servers or of a master's virtual "
+                "addresses, and more than three. An address that is still needed must not go, nor the last server of a "
+                "working service or route. `lvsctl apply --force` overrides that. With 100 lvsd refuses none.",
          .example = "20",
          .former = "guard"}),
     member<&Global::garp_rate>({.key = "garp_rate",
@@ -414,7 +414,7 @@ constexpr std::array kService{
     plain_key(
         {.key = "sorry_server",
          .type = ValueType::server,
-         .doc = "The server that is used while no other server is up. The checks of the service do not apply to it.",
+         .doc = "It serves while no other server is up, and then loses its connections. It has only its own checks.",
          .example = R"("10.0.0.99:80")"}),
 };
 
@@ -563,12 +563,12 @@ constexpr std::array kMetrics{
                    "absolute path of a unix socket. For a scraper on another machine use an address that stays on this "
                    "director. Everybody who can connect can read the metrics. Default: off.",
                .example = R"("127.0.0.1:9107")"}),
-    member<&Metrics::server_traffic>(
+    at_restart(member<&Metrics::server_traffic>(
         {.key = "server_traffic",
          .doc = "Whether the metrics and the D-Bus objects have the packets, bytes and connections of each real "
                 "server. With thousands of servers, `false` makes them much smaller. The traffic of the virtual "
                 "services is always there. A change takes effect at the next start of lvsd.",
-         .example = "false"}),
+         .example = "false"})),
 };
 
 }  // namespace

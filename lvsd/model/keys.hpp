@@ -116,6 +116,7 @@ struct Access {
     bool (*matters)(const void* object) = nullptr;  // true: the key has an effect and is printed; null: always
     bool brief = false;                             // printed only where it is not the default
     bool local = false;                             // the directors of one cluster may have different values
+    bool needs_restart = false;                     // a reload does not apply it, and says so
 };
 
 struct Member {
@@ -192,6 +193,10 @@ constexpr Member member(KeySpec key) {
 }
 [[nodiscard]] constexpr Member local(Member member) {
     member.access.local = true;
+    return member;
+}
+[[nodiscard]] constexpr Member at_restart(Member member) {
+    member.access.needs_restart = true;
     return member;
 }
 template <class S, bool (*Matters)(const S&)>

@@ -20,4 +20,9 @@ namespace lvs::model {
 // server, but not the service's address. In a cluster only virtual addresses count; otherwise `own`, those of the host.
 [[nodiscard]] bool is_likely_gateway(const Config& config, const VirtualService& service, std::span<const Prefix> own);
 
+// A service with routes makes lvsd load the IPVS module only if this is true.
+[[nodiscard]] inline bool asks_for_late_binding(const Config& config) {
+    return std::ranges::count(config.services, LateBindingMode::on, &VirtualService::late_binding) != 0;
+}
+
 }  // namespace lvs::model

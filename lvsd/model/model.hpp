@@ -87,6 +87,12 @@ struct HttpRoute {
     friend bool operator==(const HttpRoute&, const HttpRoute&) = default;
 };
 
+// "example.org/api/". A route for every host begins with "*".
+[[nodiscard]] inline std::string name_of(const HttpRoute& route) {
+    const auto& host = route.sni.empty() ? route.host : route.sni;
+    return (host.empty() ? "*" : host) + route.path;
+}
+
 struct VirtualService {
     std::string name;
     std::variant<Endpoint, Fwmark> match = Endpoint{};  // the virtual address, or packets with a firewall mark

@@ -24,7 +24,7 @@ constexpr AlertKind kTwoMasters{"two-masters", true}, kCluster{"cluster", false}
     kInvalid{"config-invalid", true}, kNotLoaded{"config-not-loaded", false}, kRefused{"reload-refused", false},
     kLeft{"left", false}, kMember{"member", false}, kPending{"takeover-pending", false};
 constexpr AlertKind kSyncExposed{"sync-exposed", false};
-constexpr AlertKind kDrift{"drift", true};
+constexpr AlertKind kDrift{"drift", true}, kStateFile{"state-file", false};
 constexpr AlertKind kHeld{"router-held", false, "virtual routers are held or handed over", "lvsctl routers"};
 constexpr AlertKind kWaiting{"router-waiting", true, "virtual routers cannot be master", "lvsctl routers --down"};
 constexpr AlertKind kUnheld{"address-unheld", true, "services have an address that nobody has", "lvsd --check"};
@@ -71,7 +71,7 @@ public:
             for (const auto& instance : router.instances)
                 check_router(router, instance);
         for (const auto& service : snapshot_.services)
-            check_service(service);
+            if (!service.is_leaving) check_service(service);
         for (const auto& [kind, count] : counts_)
             if (count > kMaxAlertsPerKind)
                 add(*kind, {}, fmt::format("{} more {}", count - kMaxAlertsPerKind, kind->rest), "", kind->list);
@@ -87,6 +87,12 @@ public:
         if (!troubles.proxy.empty())
             add(kProxy, {}, "lvsd-proxy lacks a file or a socket", troubles.proxy,
                 "man lvsd.toml  # access_log_file, webroot, transparent");
+        if (!troubles.unstored.empty())
+            add(kStateFile, {}, "lvsd cannot store its state, so a reboot would lose overrides and holds",
+                troubles.unstored, "df /var/lib/lvsd  # or the directory of --state-dir");
+        if (!troubles.damage.empty())
+            add(kStateFile, {}, "the stored state was damaged, so overrides or holds may be lost", troubles.damage,
+                "lvsctl servers; lvsctl routers  # check them, then: systemctl reload lvsd");
         std::stable_partition(out_.begin(), out_.end(), [](const Alert& each) { return each.is_urgent; });
         return std::move(out_);
     }
@@ -288,7 +294,7 @@ std::string membership_text(std::string_view membership, std::string_view announ
 
 bool is_local(const Alert& alert) {
     for (const auto* kind : {&kFull, &kChecker, &kRealTime, &kInvalid, &kNotLoaded, &kRefused, &kUnheld, &kListen,
-                             &kSync, &kOwnCertificate, &kProxy, &kDrift})
+                             &kSync, &kOwnCertificate, &kProxy, &kDrift, &kStateFile})
         if (alert.kind == kind->word) return true;
     return false;
 }

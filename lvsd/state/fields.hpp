@@ -318,6 +318,7 @@ void fields(V& visit, S& s) {
     visit("announced", s.announced);
     visit("maglev", s.maglev);
     visit("late_binding", s.late_binding);
+    visit("leaving", s.is_leaving);
     visit("routes", s.routes);
     visit("servers", s.servers);
 }

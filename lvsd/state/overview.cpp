@@ -61,8 +61,9 @@ Overview overview_of(const Snapshot& snapshot, const Selection& selection) {
 }
 
 void sum_up(Snapshot& snapshot, const Troubles& troubles) {
-    Totals sum{.services = snapshot.services.size()};
+    Totals sum;
     for (const auto& service : snapshot.services) {
+        sum.services += service.is_leaving ? 0 : 1;
         sum.services_up += service.state == ServiceState::up ? 1 : 0;
         sum.servers += service.servers_total;
         sum.servers_up += service.servers_up;

@@ -374,6 +374,7 @@ struct Service {
     std::string announced;                    // "announced", "withdrawn", ...; empty without `announce`
     std::optional<std::uint32_t> maglev;      // the checksum of its table; absent: not mh of our kernel module
     std::string late_binding;                 // "used", or "not used, " and why; empty: not asked for
+    bool is_leaving = false;                  // a reload has removed it, and its servers drain
     std::vector<HttpRoute> routes;
     std::vector<Server> servers;
     friend bool operator==(const Service&, const Service&) = default;
@@ -416,6 +417,8 @@ struct Troubles {
     std::string kube_proxy{};   // with `drift`, if kube-proxy runs in IPVS mode: the flag that stops it
     // Why connections are synchronised without authentication on the network of the clients.
     std::string sync_exposed{};
+    std::string unstored{};  // the state directory does not take the handoff
+    std::string damage{};    // the handoff that lvsd found there was damaged
 };
 // Computes `totals` and `alerts` of the daemon.
 void sum_up(Snapshot& snapshot, const Troubles& troubles = {});

@@ -66,14 +66,16 @@ int main(int argc, char** argv) {
     ipvs::Owned owned;
     for (const auto& [key, service] : kernel)
         owned.insert(owned.end(), key);
-    measure("plan, nothing changed",
-            [&] { return engine::make_plan(Time{}, engine, same, kernel, owned).kernel.size(); });
+    measure("plan, nothing changed", [&] {
+        return engine::make_plan(Time{}, engine, same, {kernel, owned}).kernel.size();
+    });
     measure("engine, nothing changed", [&] {
         engine.configure(Time{}, std::move(same), changes);
         return engine.take_dirty().size();
     });
-    measure("plan, one service changed",
-            [&] { return engine::make_plan(Time{}, engine, changed, kernel, owned).kernel.size(); });
+    measure("plan, one service changed", [&] {
+        return engine::make_plan(Time{}, engine, changed, {kernel, owned}).kernel.size();
+    });
     measure("engine, one service changed", [&] {
         engine.configure(Time{}, changed, changes);
         return engine.take_dirty().size();

@@ -15,6 +15,7 @@
 
 #include <array>
 #include <cstdlib>
+#include <fstream>
 #include <sstream>
 
 #include "ipvs/io/netlink.hpp"
@@ -46,8 +47,8 @@ class Tool {
 public:
     Tool(const std::string& path, Duration interval, bool load_module)
         : kernel_(loop_, {std::chrono::seconds(5), 64, load_module, {}}),
-          store_(path, read_boot_id().value_or("none")),
-          reconciler_(loop_, kernel_, store_, {interval, std::chrono::milliseconds(200), std::chrono::seconds(1)},
+          path_(path),
+          reconciler_(loop_, kernel_, noted(), {interval, std::chrono::milliseconds(200), std::chrono::seconds(1)},
                       [this](const ReconcileEvent& event) { report(event); }),
           input_(loop_, ::dup(0)) {
         listen();
@@ -55,13 +56,28 @@ public:
     void run() { loop_.run(); }
 
 private:
+    // The file has every service that a run has wanted.
+    [[nodiscard]] Owned noted() const {
+        Owned out;
+        const auto text = read_file(path_).value_or("");
+        for (const auto line : lines_of(text))
+            if (const auto key = parse_service_key(line)) out.insert(*key);
+        return out;
+    }
+    void want(Table table) {
+        std::ofstream notes(path_, std::ios::app);
+        for (const auto& [key, service] : table)
+            notes << to_string(key) << '\n';
+        notes.close();
+        reconciler_.set_desired(std::move(table));
+    }
+
     void report(const ReconcileEvent& event) {
         if (const auto* applied = std::get_if<Applied>(&event))
             say("applied {} {}", applied->commands,
                 std::chrono::duration_cast<std::chrono::milliseconds>(applied->took).count());
         if (const auto* drifted = std::get_if<Drifted>(&event)) say("drifted {}", drifted->repairs.size());
         if (std::holds_alternative<Recovered>(event)) say("recovered");
-        if (const auto* lost = std::get_if<NotStored>(&event)) say("not-stored {}", to_string(lost->error));
         if (const auto* troubled = std::get_if<Troubled>(&event)) {
             if (troubled->error) say("troubled {}", to_string(*troubled->error));
             for (const auto& refused : troubled->errors)
@@ -93,7 +109,7 @@ private:
             std::uint32_t services = 0, servers = 0;
             std::int32_t weight = 0;
             line >> services >> servers >> weight;
-            reconciler_.set_desired(made_up_table(services, servers, weight));
+            want(made_up_table(services, servers, weight));
             await_settled();
         } else if (word == "info") {
             kernel_.info([](const Result<codec::Info>& info) {
@@ -117,7 +133,7 @@ private:
 
     asio::io_context loop_;
     Kernel kernel_;
-    FileStore store_;
+    std::string path_;
     Reconciler reconciler_;
     asio::posix::stream_descriptor input_;
     asio::steady_timer poll_{loop_};

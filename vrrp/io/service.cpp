@@ -12,6 +12,7 @@
 #include <set>
 #include <thread>
 
+#include "lvsd/model/identity.hpp"
 #include "lvsd/runtime/socket_address.hpp"
 #include "vrrp/io/thread.hpp"
 
@@ -27,8 +28,9 @@ struct VrrpService::Impl {
     Fd guard;  // taken by the one VrrpService of this network namespace
     std::unique_ptr<io::VrrpThread> engine;
     std::thread thread;
-    std::map<std::string, std::uint32_t> ids;
-    std::map<std::uint32_t, std::string> names;  // never shrinks: late events keep their name
+    std::map<std::string, std::uint32_t> ids;            // from the last apply()
+    std::map<model::Election, std::uint32_t> elections;  // likewise
+    std::map<std::uint32_t, std::string> names;          // never shrinks: late events keep their name
     std::uint32_t last_id = 0;
     Snapshot last;  // the state just before the thread stopped
 
@@ -37,11 +39,7 @@ struct VrrpService::Impl {
         shared.commands.put(std::move(command));
         shared.commands_ready.notify();
     }
-    std::uint32_t id_of(const std::string& name) {
-        const auto [it, is_new] = ids.try_emplace(name, last_id + 1);
-        if (is_new) names.emplace(++last_id, name);
-        return it->second;
-    }
+    void assign_ids(const std::vector<model::VirtualRouter>& routers);
     Event translate(const io::RawEvent& raw) const;
     Result<void> take_guard();
     void steer(const std::string& router, Command::Kind kind);
@@ -71,6 +69,24 @@ void VrrpService::Impl::steer(const std::string& router, Command::Kind kind) {
     command->kind = kind;
     command->router = id->second;
     send(std::move(command));
+}
+
+void VrrpService::Impl::assign_ids(const std::vector<model::VirtualRouter>& routers) {
+    const auto before = std::exchange(elections, {});
+    std::set<std::uint32_t> taken;
+    ids.clear();
+    for (const auto& [name, keys] : model::identities_of(routers)) {
+        std::uint32_t id = 0;
+        for (const auto& key : keys)
+            if (const auto found = before.find(key);
+                id == 0 && found != before.end() && taken.insert(found->second).second)
+                id = found->second;
+        if (id == 0) id = ++last_id;
+        ids[name] = id;
+        names[id] = name;
+        for (const auto& key : keys)
+            elections[key] = id;
+    }
 }
 
 Result<void> VrrpService::Impl::take_guard() {
@@ -124,8 +140,9 @@ Result<void> VrrpService::apply(const model::Config& config, const std::set<std:
     if (!routers) return std::unexpected(routers.error());
     auto command = std::make_unique<Command>();
     command->kind = Command::Kind::apply;
+    impl_->assign_ids(config.routers);
     for (auto& router : *routers) {
-        const auto id = impl_->id_of(router.name);
+        const auto id = impl_->ids.at(router.name);
         if (held.contains(router.name)) command->held.insert(id);
         command->routers.emplace_back(id, std::move(router));
     }
@@ -176,6 +193,7 @@ int VrrpService::event_fd() const {
 
 Event VrrpService::Impl::translate(const io::RawEvent& raw) const {
     const auto name = names.find(raw.router);
+    const auto id = name == names.end() ? ids.end() : ids.find(name->second);
     return {.kind = raw.kind,
             .seq = raw.seq,
             .time = raw.owners_time,
@@ -193,7 +211,8 @@ Event VrrpService::Impl::translate(const io::RawEvent& raw) const {
             .heard_version = raw.heard_version,
             .heard_interval = raw.heard_interval,
             .other = raw.other,
-            .device = raw.device.data()};
+            .device = raw.device.data(),
+            .is_of_removed = id == ids.end() || id->second != raw.router};
 }
 
 std::vector<Event> VrrpService::drain() {

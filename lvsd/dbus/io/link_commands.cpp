@@ -62,7 +62,11 @@ int ask_polkit(Link& link, sd_bus_message* m, const Command& command) {
 int carry_out(sd_bus_message* m, const Command& command) {
     auto& link = link_of(m);
     // Every user may plan a reload of lvsd's own file.
-    if (command.verb == Command::Verb::plan && command.target.empty()) return perform(link, m, command);
+    if (command.verb == Command::Verb::plan && command.target.empty()) {
+        auto plan = command;
+        plan.is_authorized = link.may_change();
+        return perform(link, m, plan);
+    }
     if (!link.may_change())
         return refuse(m, "NotAuthorized", fmt::format("Only root and members of the group {} may do this", kGroup));
     return link.role() == Link::Role::bus ? ask_polkit(link, m, command) : perform(link, m, command);

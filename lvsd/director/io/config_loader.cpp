@@ -3,8 +3,10 @@
 
 #include <sys/stat.h>
 
+#include "lvsd/director/io/drivers/certificates.hpp"
 #include "lvsd/director/io/drivers/peer_channel.hpp"
 #include "lvsd/director/io/run.hpp"
+#include "lvsd/preflight/io/host_facts.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::director {
@@ -22,61 +24,52 @@ std::int64_t changed_ns(const config::Sources& sources) {
     return out;
 }
 
-LoadedConfig with_fresh_files(LoadedConfig out) {
+ConfigLoaded with_fresh_files(ConfigLoaded out) {
     out.files.changed_ns = changed_ns(*out.files.sources);
     out.files.key = read_key(out.files.cluster);
-    out.news = out.files.certificates.reload(wall_clock_ns());
+    out.news = CertificateReader::reload(out.files.certificates, wall_clock_ns());
+    out.interfaces = preflight::interface_names();
     return out;
 }
 
 // Skips parsing if the sources are unchanged. The channel's key file is not among the sources, so it is checked
 // separately; load() reports its errors.
-LoadedConfig read_all(const std::string& path, const Files& before) {
+ConfigLoaded read_all(const std::string& path, const Files& before) {
     const auto& sources = *before.sources;
     if (!sources.files.empty() && sources.files.front().path == path && config::is_current(sources) &&
         read_key(before.cluster))
         return with_fresh_files({{}, true, before});
     auto loaded = load(path);
-    return loaded.config ? read_named_files(std::move(loaded), before) : LoadedConfig{std::move(loaded)};
+    return loaded.config ? read_named_files(std::move(loaded), before) : ConfigLoaded{std::move(loaded)};
 }
 
 }  // namespace
 
-LoadedConfig read_named_files(config::Loaded loaded, Files before) {
+ConfigLoaded read_named_files(config::Loaded loaded, Files before) {
     before.sources = std::make_shared<const config::Sources>(std::move(loaded.sources));
     before.cluster = loaded.config->cluster;
     before.certificates.configure(*loaded.config);
     return with_fresh_files({std::move(loaded), false, std::move(before)});
 }
 
-void ConfigReader::read(std::string path, Done done) {
-    queue_.emplace_back(std::move(path), std::move(done));
-    if (queue_.size() == 1) begin();
-}
-
-void ConfigReader::begin() {
-    const auto path = queue_.front().first;
+void ConfigReader::read(const std::string& path, const Files& in_force) {
     if (!blocking_worker_) blocking_worker_.emplace(loop_);
     if (threads_.use_count() <= kMostHanging)
-        blocking_worker_->run([path, before = in_force_, counted = threads_] { return read_all(path, before); },
-                              [this](LoadedConfig candidate) { end(std::move(candidate)); });
+        blocking_worker_->run([path, before = in_force, counted = threads_] { return read_all(path, before); },
+                              [this](ConfigLoaded candidate) {
+                                  timer_.expires_at({});
+                                  done_(std::move(candidate));
+                              });
     timer_.expires_after(kTimeout);
     timer_.async_wait([this, path, due = timer_.expiry()](error_code error) {
         if (error || timer_.expiry() != due) return;
         blocking_worker_.reset();  // its thread may hang for ever
-        LoadedConfig late;
+        ConfigLoaded late;
         late.loaded.diagnostics.push_back({path, 0, 0,
                                            "this file and those it names could not be read in " + to_string(kTimeout) +
                                                "; check their disk or network file system"});
-        end(std::move(late));
+        done_(std::move(late));
     });
-}
-
-void ConfigReader::end(LoadedConfig candidate) {
-    timer_.expires_at({});
-    queue_.front().second(std::move(candidate));
-    queue_.pop_front();
-    if (!queue_.empty()) begin();
 }
 
 }  // namespace lvs::director

@@ -9,10 +9,9 @@
 
 #include "lvsd/base/log.hpp"
 #include "lvsd/base/messages.hpp"
-#include "lvsd/director/io/director.hpp"
 #include "lvsd/director/io/drivers/certificates.hpp"
 #include "lvsd/director/io/drivers/peer_channel.hpp"
-#include "lvsd/director/io/drivers/resolver.hpp"
+#include "lvsd/director/io/main_loop.hpp"
 #include "lvsd/preflight/io/host_facts.hpp"
 #include "lvsd/preflight/io/programs.hpp"
 #include "lvsd/preflight/preflight.hpp"
@@ -90,8 +89,8 @@ std::vector<config::Diagnostic> preflight_warnings(const config::Loaded& loaded,
 
 int run(const Options& options, config::Loaded loaded) {
     asio::io_context loop(1);
-    Director director(loop, options);
-    if (const auto started = director.start(std::move(loaded)); !started) {
+    MainLoop main_loop(loop, options);
+    if (const auto started = main_loop.start(std::move(loaded)); !started) {
         log(Level::error, ev::start, to_string(started.error()));
         return 1;
     }

@@ -1,23 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvs_director: connects the parts of the daemon. It passes the results of one part to the others. The decisions and the
-// protocols are in the other folders.
-//
-//   signals, timers ─┐
-//   checker worker  ─┼─► Director (main thread, one io_context) ─► engine ─► reconciler ─► kernel
-//   VRRP events     ─┘                                        └► snapshot ─► D-Bus, private socket, status line
-//
-// Order of starting: checker, IPVS, VRRP. The virtual routers wait until the table is in the kernel, every server has
-// its first check result, and then until the master has synchronised its connections. Each wait lasts at most
-// kRouterHold. So a director that comes back does not take an address that it cannot serve. Order of stopping:
-// announced traffic leaves, then VRRP (the peer takes over at once), then the IPVS entries, then the rest. After
-// SIGUSR2 the addresses and the entries stay for the next lvsd (handoff.hpp).
-//
-// Folders:
-//   lvsd/director           pure: the phases, the self-check, replies to callers, the format of the override file
-//   lvsd/director/status    pure: makes events and the parts of the status from the reports of the other parts
-//   lvsd/director/io        the main loop (director.hpp), and how it loads, stores and publishes
-//   lvsd/director/io/drivers   one file for each part that the main loop drives: checks, routers, trackers, ...
+// The entry points of lvsd: check a configuration, run the director (director.hpp), clean up after it.
 #pragma once
 
 #include <string>
@@ -36,8 +19,6 @@ struct Options {
     std::string resolver_path;  // the program that looks up host names
     std::string proxy_path;     // the program that serves services with routes
 };
-
-inline constexpr Duration kRouterHold = std::chrono::seconds(10);
 
 // Loads and validates the configuration. Both `lvsd --check` and a reload use this function.
 [[nodiscard]] config::Loaded load(const std::string& path);

@@ -126,13 +126,17 @@ Event event_of(const engine::OverrideEnded& change) {
     const auto& [service, server] = change.server;
     const auto address = to_string(server);
     auto out = make(ev::override_changed, Level::notice, Subject::server, service + " " + address,
-                    fmt::format("{}: the override of {} has run out", address, change.what));
+                    fmt::format("{}: the override of {} {}", address, change.what,
+                                change.has_expired ? "has run out" : "has ended: its service is gone"));
     out.details = {{"service", service}, {"server", address}, {"override", change.what}};
     return out;
 }
 
 Event event_of(const engine::OverrideMoved& change) {
-    return override_event(change.server, "keep", "the service was called " + change.former);
+    const auto& [service, address] = change.former;
+    return override_event(change.server, "keep",
+                          service != change.server.first ? "the service was called " + service
+                                                         : "the server had the address " + to_string(address));
 }
 
 Event event_of(const vrrp::Event& event, const model::VirtualRouter* router) {
@@ -216,12 +220,6 @@ std::vector<Event> events_of(const ipvs::Adopted& taken) {
         out.push_back(table_event(ev::ipvs_taken_over, Level::warning,
                                   fmt::format("taking over {} more IPVS services of another program", count - kMost)));
     return out;
-}
-
-Event event_of(const ipvs::NotStored& unstored) {
-    return table_event(
-        ev::ipvs_failed, Level::warning,
-        to_string(unstored.error) + "; lvsd continues, but after a crash its IPVS entries may stay in the kernel");
 }
 
 Event event_of(const ipvs::SysctlChange& kept) {

@@ -37,7 +37,6 @@ using ViaLabel = std::function<const std::string*(const ipvs::ServiceKey&)>;
 [[nodiscard]] events::Event event_of(const ipvs::Recovered& recovered);
 // One event for each service, up to a limit.
 [[nodiscard]] std::vector<events::Event> events_of(const ipvs::Adopted& taken);
-[[nodiscard]] events::Event event_of(const ipvs::NotStored& unstored);
 [[nodiscard]] events::Event event_of(const ipvs::SysctlChange& kept);
 [[nodiscard]] events::Event helper_event(const std::string& trouble);
 // An empty `trouble` means that synchronisation works again.

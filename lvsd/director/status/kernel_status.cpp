@@ -65,7 +65,6 @@ std::vector<events::Event> KernelStatus::on_event(const ipvs::ReconcileEvent& ev
         return {event_of(*recovered)};
     }
     if (const auto* taken = std::get_if<ipvs::Adopted>(&event)) return events_of(*taken);
-    if (const auto* unstored = std::get_if<ipvs::NotStored>(&event)) return {event_of(*unstored)};
     return {};
 }
 

@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <set>
 
+#include "lvsd/model/identity.hpp"
 #include "lvsd/proxy/limits.hpp"
 #include "lvsd/runtime/clock.hpp"
 #include "lvsd/runtime/fd_link.hpp"
@@ -126,8 +127,37 @@ void ProxyManager::listen(const Service& service, std::vector<Endpoint>& out) {
     }
 }
 
+// A service is known by its addresses. With another name it keeps its id, and so its connections and counters.
+void ProxyManager::follow_renames(const std::vector<Service>& services) {
+    const auto is_known = [this](const Service& service) {
+        const auto found = services_.find(service.name);
+        return found != services_.end() && found->second.addresses == service.addresses;
+    };
+    if (std::ranges::all_of(services, is_known)) return;
+    std::vector<model::Identity<Endpoint>> before, after;
+    for (const auto& [name, known] : services_)
+        before.push_back({name, known.addresses});
+    for (const auto& service : services)
+        after.push_back({service.name, service.addresses});
+    const auto predecessors = model::predecessors(before, after);
+    auto former = std::exchange(services_, {});
+    for (std::size_t i = 0; i < after.size(); ++i)
+        if (predecessors[i])
+            services_[after[i].name] = std::move(former.extract(before[*predecessors[i]].name).mapped());
+    for (auto& [name, known] : former)
+        services_["/" + name] = std::move(known);  // no service has this name, so configure() drops it
+}
+
+std::vector<pid_t> ProxyManager::pids() const {
+    std::vector<pid_t> out;
+    for (const auto& worker : workers_)
+        if (const auto pid = worker->pid()) out.push_back(*pid);
+    return out;
+}
+
 bool ProxyManager::configure(std::vector<Service> services) {
     const auto before = listeners_.size();
+    follow_renames(services);
     note_needs(services);
     if (workers_.empty() && !services.empty()) start();
     std::set<std::string> names;

@@ -26,26 +26,13 @@
 #include <vector>
 
 #include "lvsd/proxy/io/files.hpp"
+#include "lvsd/proxy/service.hpp"
 #include "lvsd/proxy/wire.hpp"
 #include "lvsd/runtime/blocking_worker.hpp"
 #include "lvsd/runtime/fd.hpp"
 #include "lvsd/runtime/supervisor.hpp"
 
 namespace lvs::proxy {
-
-struct Service {
-    std::string name;
-    std::vector<Endpoint> addresses;
-    Mode mode = Mode::http;
-    model::ProxySettings settings;
-    std::set<std::uint64_t> parts{
-        kWholeService};         // counter keys: also stats_key() of each route and server, up or down
-    bool is_encrypted = false;  // terminates TLS; lvsd listens only if there is a certificate
-    std::vector<std::string> certificates;
-    std::vector<Route> routes;
-    bool is_starting = false;  // no check of its servers has run: new clients wait
-    bool binds_late = false;
-};
 
 class ProxyManager {
 public:
@@ -81,6 +68,7 @@ public:
     [[nodiscard]] std::string trouble() const;
     [[nodiscard]] StatsTable::Total total(const std::string& service, std::uint64_t part) const;
     [[nodiscard]] const std::map<Endpoint, Fd>& listeners() const { return listeners_; }
+    [[nodiscard]] std::vector<pid_t> pids() const;
     // Takes over a listening socket and its accept queue from the previous lvsd. Call it before the first configure().
     void adopt(Fd listener);
     void detach();  // the processes take no more clients, and end when their connections have ended
@@ -93,6 +81,7 @@ private:
         wire::Bytes command;              // the last wire::Put that was sent to the workers
     };
     void start();
+    void follow_renames(const std::vector<Service>& services);
     void listen(const Service& service, std::vector<Endpoint>& out);
     void send(Supervisor& worker, const Known& known, bool with_sockets) const;
     void send_all(unsigned number) const;

@@ -5,6 +5,7 @@
 #include <poll.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "lvsd/config/config.hpp"
 #include "lvsd/runtime/fd_link.hpp"
@@ -22,8 +23,8 @@ bool has_message(const Fd& link) {
 }
 
 // Returns an empty handoff if the warden did not send all of it.
-Handoff fetch_handoff(const Fd& link) {
-    Handoff handoff;
+Descriptors fetch_handoff(const Fd& link) {
+    Descriptors handoff;
     std::array<std::uint8_t, 1> message{kWantHandoff};
     if (send_message(link.get(), message) < 0) return {};
     while (has_message(link) && receive_message(link.get(), message, handoff) > 0)
@@ -59,7 +60,7 @@ Result<Fd> file_with(std::string_view text) {
 
 }  // namespace
 
-void send_handoff(const Handoff& handoff, const std::function<void(std::uint8_t kind, std::vector<Fd> fds)>& send) {
+void send_handoff(const Descriptors& handoff, const std::function<void(std::uint8_t kind, std::vector<Fd> fds)>& send) {
     std::vector<Fd> piece;
     for (const auto& fd : handoff) {
         if (piece.size() == kMaxFdsPerMessage) send(kPiece, std::exchange(piece, {}));
@@ -71,7 +72,7 @@ void send_handoff(const Handoff& handoff, const std::function<void(std::uint8_t 
 Result<void> HandoffStore::open(const std::string& private_socket) {
     private_socket_ = private_socket;
     auto call = call_warden(private_socket, kWardenTimeout);
-    auto handoff = call ? fetch_handoff(call->link) : Handoff{};
+    auto handoff = call ? fetch_handoff(call->link) : Descriptors{};
     if (!handoff.empty()) former_ = std::move(call->link);
     handoff.resize(std::max<std::size_t>(handoff.size(), kFirstListener));
     auto roles = vrrp::Roles::open(std::move(handoff[kRoles]));
@@ -80,13 +81,16 @@ Result<void> HandoffStore::open(const std::string& private_socket) {
     roles_ = *std::move(roles);
     results_ = *std::move(results);
     control_socket_ = std::move(handoff[kControlSocket]);
-    if (handoff[kRouters]) {
-        const auto text = read_file(fmt::format("/proc/self/fd/{}", handoff[kRouters].get())).value_or("");
-        hosts_ = parse_addresses(text);
-        daemons_ = ipvs::parse_daemons(text);
-    }
+    if (handoff[kRouters]) text_ = read_file(fmt::format("/proc/self/fd/{}", handoff[kRouters].get())).value_or("");
     std::move(handoff.begin() + kFirstListener, handoff.end(), std::back_inserter(listeners_));
     return {};
+}
+
+std::pair<std::string, std::optional<std::string>> HandoffStore::take_texts() {
+    const auto text = std::exchange(text_, {});
+    const auto end = text.find(kStateFollows);
+    if (end == std::string::npos) return {text, std::nullopt};
+    return {text.substr(0, end), text.substr(end + kStateFollows.size())};
 }
 
 bool HandoffStore::was_master(const model::VirtualRouter& router, Family family) const {
@@ -101,17 +105,16 @@ void HandoffStore::send_to_warden(std::uint8_t message) {
         (void)has_message(link);
 }
 
-Result<Handoff> HandoffStore::make_handoff(const model::Config& config, const std::map<Endpoint, Fd>& listeners,
-                                           const model::HostAddresses& hosts, const ipvs::SyncDaemons& daemons) {
+Result<Descriptors> HandoffStore::make_handoff(const model::Config& config, const std::map<Endpoint, Fd>& listeners,
+                                               std::string_view state) {
     if (!control_socket_) {
         auto control_socket = open_control_socket(private_socket_);
         if (!control_socket) return std::unexpected(control_socket.error());
         control_socket_ = *std::move(control_socket);
     }
-    auto text =
-        file_with(print_addresses(hosts) + ipvs::print_daemons(daemons) + config::print_brief(routers_of(config), {}));
+    auto text = file_with(config::print_brief(routers_of(config), {}).append(kStateFollows).append(state));
     if (!text) return std::unexpected(text.error());
-    Handoff handoff(kFirstListener);
+    Descriptors handoff(kFirstListener);
     handoff[kControlSocket] = copy_of(control_socket_);
     handoff[kRoles] = copy_of(roles_->file());
     handoff[kResults] = copy_of(results_->file());

@@ -15,8 +15,7 @@
 // The handoff is a list of descriptors: the socket on which the warden accepts (lvsd/runtime/warden_link.hpp), the roles of
 // the routers and the results of the checks as shared memory, the routers as TOML, and the listening sockets of
 // lvsd-proxy. IPVS stays in the kernel. Two versions of lvsd must agree on this order and on the messages below.
-// The TOML begins with the addresses of host names and with our synchronisation daemons. They are comments, so a
-// version that does not know them skips them.
+// The director's own state (lvsd/director/handoff.hpp) follows the TOML, after the line kStateFollows.
 #pragma once
 
 #include <functional>
@@ -26,21 +25,21 @@
 #include <vector>
 
 #include "checkers/io/client.hpp"
-#include "ipvs/sync.hpp"
 #include "lvsd/runtime/fd.hpp"
-#include "lvsd/warden/host_lines.hpp"
 #include "vrrp/io/io.hpp"
 
 namespace lvs::warden {
 
-using Handoff = std::vector<Fd>;
+using Descriptors = std::vector<Fd>;
 enum HandoffPart : std::uint8_t { kControlSocket, kRoles, kResults, kRouters, kFirstListener };
+
+inline constexpr std::string_view kStateFollows = "\n# the state of the director follows\n";
 
 // Messages of one byte. A handoff travels in pieces, because a message carries a limited number of descriptors.
 inline constexpr std::uint8_t kPiece = 'p', kLastPiece = 'e';
 inline constexpr std::uint8_t kWantHandoff = 'w', kYield = 'y', kEndLease = 's',
                               kStartFailed = 'f';  // from the new lvsd
-void send_handoff(const Handoff& handoff, const std::function<void(std::uint8_t kind, std::vector<Fd> fds)>& send);
+void send_handoff(const Descriptors& handoff, const std::function<void(std::uint8_t kind, std::vector<Fd> fds)>& send);
 
 // The warden waits this long for a new lvsd that has taken the handoff, even beyond the lease.
 inline constexpr Duration kPreparation = std::chrono::seconds(30);
@@ -61,12 +60,12 @@ public:
     [[nodiscard]] vrrp::Roles& roles() { return *roles_; }
     [[nodiscard]] checkers::Results& results() { return *results_; }
     [[nodiscard]] std::vector<Fd> take_listeners() { return std::exchange(listeners_, {}); }
-    [[nodiscard]] model::HostAddresses take_hosts() { return std::exchange(hosts_, {}); }
-    [[nodiscard]] ipvs::SyncDaemons take_daemons() { return std::exchange(daemons_, {}); }
+    // The routers as TOML, and the director's state. An older lvsd gives no state.
+    [[nodiscard]] std::pair<std::string, std::optional<std::string>> take_texts();
 
     // For our own warden.
-    [[nodiscard]] Result<Handoff> make_handoff(const model::Config& config, const std::map<Endpoint, Fd>& listeners,
-                                               const model::HostAddresses& hosts, const ipvs::SyncDaemons& daemons);
+    [[nodiscard]] Result<Descriptors> make_handoff(const model::Config& config, const std::map<Endpoint, Fd>& listeners,
+                                                   std::string_view state);
 
 private:
     void send_to_warden(std::uint8_t message);
@@ -76,8 +75,7 @@ private:
     std::optional<vrrp::Roles> roles_;
     std::optional<checkers::Results> results_;
     std::vector<Fd> listeners_;
-    model::HostAddresses hosts_;
-    ipvs::SyncDaemons daemons_;
+    std::string text_;
 };
 
 }  // namespace lvs::warden

@@ -28,8 +28,9 @@ void InterimVrrp::take(std::uint8_t kind, std::vector<Fd> fds) {
     if (kind != kLastPiece) return;
     handoff_ = std::exchange(pieces_, {});
     if (handoff_.size() < kFirstListener) return handoff_.clear();
-    const auto text = read_file(fmt::format("/proc/self/fd/{}", handoff_[kRouters].get()));
-    auto loaded = config::parse(text.value_or("?"), "the virtual routers of lvsd", {});
+    const auto text = read_file(fmt::format("/proc/self/fd/{}", handoff_[kRouters].get())).value_or("?");
+    auto loaded =
+        config::parse(std::string_view(text).substr(0, text.find(kStateFollows)), "the virtual routers of lvsd", {});
     for (const auto& error : loaded.diagnostics)
         log(Level::error, ev::vrrp_trouble, "the warden cannot read " + config::to_string(error));
     config_ = std::move(loaded.config).value_or(model::Config{});
@@ -40,7 +41,10 @@ void InterimVrrp::begin(Duration lease) {
     end_ = monotonic_now() + lease;
     if (handoff_.size() > kFirstListener && config_.global.track_self_check)
         lower_priorities_at_ = monotonic_now() + kProxyPause;
-    if (const auto started = start_routers(lease); !started)
+    const auto started = start_routers(lease);
+    // lvsd has died while two wardens had the handoff. The other one runs the routers, and waits for the next lvsd.
+    if (!started && started.error().code == std::errc::address_in_use) return handoff_.clear();
+    if (!started)
         log(Level::error, ev::vrrp_trouble, "the warden cannot run the virtual routers: " + to_string(started.error()));
     log(Level::notice, ev::stop, sentence());
 }

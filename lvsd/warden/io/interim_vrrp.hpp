@@ -25,7 +25,7 @@ private:
     [[nodiscard]] bool is_master() const;  // true if any router is master
     [[nodiscard]] std::string sentence() const;
 
-    Handoff handoff_, pieces_;
+    Descriptors handoff_, pieces_;
     model::Config config_;
     std::optional<vrrp::Roles> roles_;
     ipvs::Heartbeat heartbeat_;

@@ -90,9 +90,9 @@ def test_a_file_that_hangs_delays_only_its_reload(master):
 
 def test_a_state_file_that_hangs_holds_up_nothing_else(master):
     """Nobody reads the pipe, so lvsd cannot even open it."""
-    pipe = master.state / "overrides.new"
+    pipe = master.state / "handoff.new"
     os.mkfifo(pipe)
     held = ctl(master, "hold", "web")
     assert "is in force, but lvsd could not store it" in held.stdout + held.stderr
     master.accept(master.config.read_text().replace("150", "160"))
-    assert pipe.is_fifo() and not (master.state / "overrides").exists()
+    assert pipe.is_fifo() and not (master.state / "handoff").exists()

@@ -216,9 +216,8 @@ def test_a_reload_counts_for_open_connections(cluster):
     assert ask() == "s2 "
 
 
-@pytest.mark.parametrize("config", [TWO.replace(".site]", ".other]"), service([f'{{ sni = "www.example.org", servers = ["{S1}:443"] }}'])],
-                         ids=["renamed", "sni"])
-def test_a_connection_that_gets_no_more_reloads_closes_after_an_answer(cluster, config):
+def test_a_connection_that_gets_no_more_reloads_closes_after_an_answer(cluster):
+    config = service([f'{{ sni = "www.example.org", servers = ["{S1}:443"] }}'])
     director = started(cluster, TWO)
     answers = []
     with cluster["c1"].in_namespace(lambda: socket.create_connection((VIP, 80), timeout=20)) as client:
@@ -228,6 +227,8 @@ def test_a_connection_that_gets_no_more_reloads_closes_after_an_answer(cluster, 
             return b"Connection: close" in answers[-1]
 
         assert not ask()
+        director.accept(TWO.replace(".site]", ".other]"))
+        assert not ask(), "a new name changes nothing"
         director.accept(config)
         wait_for(ask, 20, "the connection closes")
     assert all(answer.startswith(b"HTTP/1.1 200 ") for answer in answers), answers

@@ -175,7 +175,7 @@ def test_a_director_without_a_certificate_gives_way(cluster, tmp_path):
     (tmp_path / "cut.pem").write_text(good[:700])
     for pattern in ("cut.pem", "none*.pem"):
         first.config.write_text(secure(tmp_path, 150, pattern))
-        for words in (["plan"], ["apply", "--force"]):
+        for words in (["plan"], ["apply"]):
             done = first.node.run(["lvsctl", "--socket", first.socket, *words], check=False)
             assert done.returncode != 0 and "would have no usable certificate" in done.stderr and pattern in done.stderr
     assert first.status()["daemon"]["config"]["generation"] == 3 and holds(first.node) and answers(cluster, "https")

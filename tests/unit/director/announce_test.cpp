@@ -6,7 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lvsd/announce/io/announcer.hpp"
+#include "lvsd/announce/announcer.hpp"
 #include "tests/unit/engine/builder.hpp"
 
 namespace lvs::director {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/director/io/drivers/proxied_services.hpp"
+#include "lvsd/director/proxied_services.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

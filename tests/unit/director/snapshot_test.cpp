@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/director/io/snapshot.hpp"
+#include "lvsd/director/status/snapshot.hpp"
 
 #include <gtest/gtest.h>
 
@@ -34,7 +34,7 @@ TEST(Snapshot, CountsOfAServiceAreThoseOfAllItsAddresses) {
         dest.inactive_connections = 7;
         dest.counters.in_bytes = 11;
     }
-    const auto service = build_snapshot({}, engine, nullptr, &kernel, nullptr).services.at(0);
+    const auto service = build_snapshot({.table = &kernel}, engine).services.at(0);
     EXPECT_EQ(service.traffic.connections, 6U);
     EXPECT_EQ(service.active_connections, 10U);
     EXPECT_EQ(service.servers.at(0).inactive_connections, 14U);

@@ -99,12 +99,12 @@ TEST(EngineQuorum, IsCountedByWeightAndHasHysteresis) {
     of.quorum = 2;
     of.quorum_hysteresis = 1;
     Story story({of});
-    EXPECT_EQ(story.engine.has_quorum("web"), false);
-    EXPECT_EQ(story.engine.has_quorum("other"), std::nullopt);
+    EXPECT_EQ(story.engine.service("web")->has_quorum, false);
+    EXPECT_EQ(story.engine.service("other"), nullptr);
     EXPECT_THAT(story.verdict("10.0.0.1:80", true), Not(Contains("web quorum")));  // 2, needs 3
     EXPECT_THAT(story.verdict("10.0.0.2:80", true), Contains("web quorum"));
     EXPECT_THAT(story.verdict("10.0.0.1:80", false), Not(Contains("web no quorum")));  // 1, lost below 1
-    EXPECT_EQ(story.engine.has_quorum("web"), true);
+    EXPECT_EQ(story.engine.service("web")->has_quorum, true);
     EXPECT_THAT(story.verdict("10.0.0.2:80", false), Contains("web no quorum"));
 }
 
@@ -289,7 +289,7 @@ TEST(EngineDrain, OneAddressOfALeavingServiceIsTakenAndTheOtherDrainsOn) {
     auto back = web({server("10.0.0.2:80", 1, {})});
     back.name = "back";
     story.reload({other, back});
-    EXPECT_EQ(story.table(), "10.0.0.2:80=1");
+    EXPECT_EQ(story.table(), "10.0.0.1:80=0 10.0.0.2:80=1");
     EXPECT_EQ(story.table("192.0.2.11:80"), "10.0.0.1:80=0");
     story.wait(61s);
     EXPECT_EQ(story.table(), "10.0.0.2:80=1");
@@ -459,7 +459,7 @@ TEST(EngineRole, AServiceThatFollowsARouterIsInTheKernelOnTheMasterOnly) {
     of.router = "front";
     Story story({of});
     EXPECT_EQ(story.table(), "absent");
-    EXPECT_EQ(story.engine.has_quorum("web"),
+    EXPECT_EQ(story.engine.service("web")->has_quorum,
               true);  // a router may track it, or they would wait for each other
     Changes changes;
     story.engine.on_role(story.now, "front", Family::ipv6, true, changes);

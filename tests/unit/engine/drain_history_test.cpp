@@ -250,7 +250,7 @@ private:
 
     void compare() {
         EXPECT_EQ(dests(engine_, kVip, model_.of.protocol), model_.table(now_));
-        EXPECT_EQ(engine_.has_quorum("s"), model_.quorum);
+        EXPECT_EQ(engine_.service("s")->has_quorum, model_.quorum);
         seen["quorum"] += model_.quorum ? 1 : 0;
         seen["panic"] += model_.panic ? 1 : 0;
         seen["sorry"] += model_.sorry ? 1 : 0;

@@ -187,7 +187,7 @@ TEST(Ejections, CountForTheQuorum) {
     cluster.configure();
     cluster.fails(0);
     EXPECT_EQ(cluster.table(), "10.0.0.1:80=0 10.0.0.2:80=1");
-    EXPECT_EQ(cluster.engine.has_quorum("web"), true);
+    EXPECT_EQ(cluster.engine.service("web")->has_quorum, true);
 }
 
 TEST(Ejections, ComeBackWithTheirFullWeight) {

@@ -278,7 +278,7 @@ TEST(Engine, AReloadKeepsWhatStays) {
     Changes changes;
     engine.configure(at(5s), config_of({web}), changes);
     EXPECT_EQ(check_of(engine, "10.0.0.1:80"), id);
-    EXPECT_EQ(dests(engine, kVip), "10.0.0.1:80=9 10.0.0.3:80=0");
+    EXPECT_EQ(dests(engine, kVip), "10.0.0.1:80=9 10.0.0.2:80=0 10.0.0.3:80=0") << "a server that is down drains, too";
     EXPECT_THAT(words(changes), IsEmpty());
     EXPECT_EQ(engine.services().at(0).servers.at(0).since, at(1s));
     EXPECT_TRUE(engine.is_waiting_for_verdicts());
@@ -337,7 +337,7 @@ TEST(Engine, ASorryServerThatBecomesAServerKeepsItsConnections) {
     EXPECT_EQ(reloaded(engine, {next}), "10.0.0.99:80=1");
     next.sorry_server.reset();
     next.servers.push_back(server("10.0.0.99:80"));
-    EXPECT_EQ(reloaded(engine, {next}), "10.0.0.99:80=0");
+    EXPECT_EQ(reloaded(engine, {next}), "10.0.0.99:80=1") << "it was in use, so it serves until its first verdict";
 }
 
 TEST(Engine, ADrainedSorryServerKeepsItsConnections) {

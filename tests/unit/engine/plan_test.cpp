@@ -25,7 +25,7 @@ protected:
             owned.insert(key);
     }
     std::vector<std::string> plan(const model::Config& next) {
-        return lines(make_plan(now, engine, next, kernel, owned));
+        return lines(make_plan(now, engine, next, {kernel, owned}));
     }
 
     Engine engine;
@@ -46,7 +46,8 @@ TEST_F(PlanTest, NothingChangesNothing) {
 TEST_F(PlanTest, AServerComesOneGoesOneGetsAnotherWeight) {
     start(config_of({web({server("10.0.0.1:80"), server("10.0.0.2:80")})}));
     EXPECT_THAT(plan(config_of({web({server("10.0.0.1:80", 5), server("10.0.0.3:80")})})),
-                ElementsAre("~ virtual service web", "- server 10.0.0.2:80 of web, once its connections are gone",
+                ElementsAre("~ virtual service web", "    server 10.0.0.1:80: weight: 1 -> 5",
+                            "- server 10.0.0.2:80 of web, once its connections are gone",
                             "+ server 10.0.0.3:80 of web, once its checks pass",
                             "~ kernel: set server 10.0.0.1:80 of TCP 192.0.2.10:80 (nat, weight 5)",
                             "~ kernel: set server 10.0.0.2:80 of TCP 192.0.2.10:80 (nat, weight 0)",
@@ -59,7 +60,7 @@ TEST_F(PlanTest, AServiceGoesAndTheKernelIsNotAsItShouldBe) {
     start(config_of({web({server("10.0.0.1:80")}), quick}));
     kernel.at(ipvs::AddressKey{ipvs::Protocol::tcp, *parse_endpoint(kVip)}).dests.clear();  // somebody was there
     EXPECT_THAT(plan(config_of({web({server("10.0.0.1:80", 2)})})),
-                ElementsAre("- virtual service b", "~ virtual service web",
+                ElementsAre("- virtual service b", "~ virtual service web", "    server 10.0.0.1:80: weight: 1 -> 2",
                             "+ kernel: add server 10.0.0.1:80 to TCP 192.0.2.10:80 (nat, weight 2)",
                             "- kernel: delete service TCP 192.0.2.11:80"));
 }
@@ -76,7 +77,7 @@ TEST_F(PlanTest, RoutersAreComparedSettingBySetting) {
     router.preempt = false;
     after.routers = {router};
     EXPECT_THAT(plan(after), ElementsAre("~ virtual router front", "    preempt: true -> false",
-                                         "    priority: 100 -> 150", "    preempt_delay: \"0s\" -> default"));
+                                         "    preempt_delay: \"0s\" -> default", "    priority: 100 -> 150"));
     EXPECT_THAT(plan({}), ElementsAre("- virtual router front"));
 }
 
@@ -84,7 +85,7 @@ TEST_F(PlanTest, AChangeTheKernelDoesNotSeeIsAChange) {
     start(config_of({web({server("10.0.0.1:80")})}));
     auto next = web({server("10.0.0.1:80")});
     next.panic_threshold = 30;
-    EXPECT_THAT(plan(config_of({next})), ElementsAre("~ virtual service web"));
+    EXPECT_THAT(plan(config_of({next})), ElementsAre("~ virtual service web", "    panic_threshold: 0 -> 30"));
 }
 
 TEST_F(PlanTest, TheGuardWatchesTheShareThatGoes) {
@@ -93,9 +94,9 @@ TEST_F(PlanTest, TheGuardWatchesTheShareThatGoes) {
         ten.push_back(server("10.0.0." + std::to_string(i) + ":80"));
     start(config_of({web(ten)}));
     const std::vector<model::RealServer> five(ten.begin(), ten.begin() + 5), four(ten.begin(), ten.begin() + 4);
-    EXPECT_FALSE(make_plan(now, engine, config_of({web(five)}), kernel, owned).needs_force);
-    EXPECT_TRUE(make_plan(now, engine, config_of({web(four)}), kernel, owned).needs_force);
-    EXPECT_TRUE(make_plan(now, engine, config_of({}), kernel, owned).needs_force);
+    EXPECT_FALSE(make_plan(now, engine, config_of({web(five)}), {kernel, owned}).needs_force);
+    EXPECT_TRUE(make_plan(now, engine, config_of({web(four)}), {kernel, owned}).needs_force);
+    EXPECT_TRUE(make_plan(now, engine, config_of({}), {kernel, owned}).needs_force);
     EXPECT_FALSE(exceeds_removal_limit(0, 3, 3));
     EXPECT_TRUE(exceeds_removal_limit(0, 4, 1000));
     EXPECT_FALSE(exceeds_removal_limit(100, 1000, 1000));
@@ -117,7 +118,7 @@ protected:
         engine.on_role(now, "front", Family::ipv4, is_master, changes);
     }
     Plan planned(const model::Config& next) {
-        return make_plan(now, engine, next, kernel, owned, {"lo", "eth0", "eth1"});
+        return make_plan(now, engine, next, {kernel, owned, {"lo", "eth0", "eth1"}});
     }
 
     model::Config before;
@@ -149,7 +150,7 @@ TEST_F(AddressPlan, AnAddressThatAServiceNeedsIsHeldBack) {
     next.services.clear();
     EXPECT_FALSE(planned(next).needs_force) << "it goes with its service";
     EXPECT_EQ(planned(next).notice,
-              "Clients would notice: this director gives up 192.0.2.10; web takes no new connections.");
+              "Clients would notice: this director gives up 192.0.2.10; no new connections to web.");
 }
 
 TEST_F(AddressPlan, ManyAddressesAreHeldBackAsServersAre) {
@@ -170,7 +171,60 @@ TEST_F(AddressPlan, ClientsNoticeNothingOfANewServer) {
     EXPECT_EQ(planned(before).notice, "");
     next.services.front().servers.erase(next.services.front().servers.begin());
     EXPECT_EQ(planned(next).notice,
-              "Clients would notice: connections to 10.0.0.1:80 of web must end within `drain_timeout`.");
+              "Clients would notice: connections to 10.0.0.1:80 of web must end within `drain_timeout`; the new checks "
+              "of web were not tried.");
+}
+
+TEST_F(AddressPlan, ANewNameIsOnlyALabel) {
+    auto next = before;
+    next.routers.front().name = "outside";
+    next.services.front().name = "www";
+    EXPECT_EQ(planned(next).notice, "Clients would notice nothing.");
+    EXPECT_THAT(lines(planned(next)), ElementsAre("~ virtual router outside", "    name: front -> outside",
+                                                  "~ virtual service www", "    name: web -> www"));
+}
+
+TEST_F(AddressPlan, AnotherPortProtocolOrVridIsNoticed) {
+    auto port = before, udp = before, vrid = before;
+    port.services.front().match = *parse_endpoint("192.0.2.10:81");
+    udp.services.front().protocol = model::Protocol::udp;
+    vrid.routers.front().vrid = Vrid::of(7);
+    for (const auto& next : {port, udp})
+        EXPECT_EQ(planned(next).notice, "Clients would notice: no new connections to TCP 192.0.2.10:80.");
+    EXPECT_THAT(planned(vrid).notice, testing::HasSubstr("both can be master of front"));
+}
+
+TEST_F(AddressPlan, TheLastServerNeedsForce) {
+    auto zero = before, checked = before;
+    zero.services.front().servers.front().weight = Weight::of(0);
+    EXPECT_EQ(reason_to_force(50, planned(zero)), "web would have no server for its clients");
+    checked.services.front().servers.front().checks.front().port = 81;
+    const auto untried = planned(checked);
+    ASSERT_EQ(untried.new_checks.size(), 1U);
+    EXPECT_TRUE(untried.depends_on_trials && !untried.needs_force);
+    for (const bool passed : {true, false}) {
+        const auto plan =
+            make_plan(now, engine, checked, {kernel, owned, {}, {{untried.new_checks.front(), passed, "tried"}}});
+        EXPECT_EQ(plan.needs_force, !passed);
+        EXPECT_EQ(plan.trials.front().passed, passed ? 1U : 0U);
+    }
+}
+
+TEST_F(PlanTest, TheLastCertificateNeedsForce) {
+    auto site = web({server("10.0.0.1:80")});
+    site.routes.emplace_back().servers = {site.servers.front().address};
+    const auto plain = config_of({site});
+    site.certificates = {"/etc/lvsd/site.pem"};
+    start(config_of({site}));
+    EXPECT_EQ(reason_to_force(50, make_plan(now, engine, plain, {kernel, owned})), "web would have no certificate");
+}
+
+TEST_F(AddressPlan, APasswordIsHidden) {
+    before.routers.front().version = 2;
+    start(before);
+    auto next = before;
+    next.routers.front().password = "secret";
+    EXPECT_THAT(lines(planned(next)), ElementsAre("~ virtual router front", testing::EndsWith("-> (hidden)")));
 }
 
 }  // namespace

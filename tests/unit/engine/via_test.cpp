@@ -33,7 +33,7 @@ protected:
         auto config = config_of(std::move(services));
         config.global.check_mark = base;
         Changes changes;
-        planned = make_plan(now, engine, config, engine.desired(), {}).vias;
+        planned = make_plan(now, engine, config, {engine.desired(), {}}).vias;
         auto patch = engine.preview(now, config).patch;
         const auto before = engine.desired();
         engine.configure(now, std::move(config), changes);
@@ -174,7 +174,7 @@ TEST_F(ThroughTest, DatagramsAreForgottenWhereTheAnswerDoesNotComeBackThroughIpv
 
 TEST_F(ThroughTest, ThePlanSaysWhatTheEntriesAreFor) {
     const auto config = config_of({service("web", kVip, {far_server("10.0.0.1:80")})});
-    const auto told = lines(make_plan(now, engine, config, {}, {}));
+    const auto told = lines(make_plan(now, engine, config, {{}, {}}));
     EXPECT_THAT(told, testing::Contains(
                           "+ kernel: add service FWM 16777216 IPv4 (rr), for the check of 10.0.0.1:80 through web"));
 }

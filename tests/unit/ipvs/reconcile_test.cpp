@@ -29,7 +29,6 @@ std::string words(const Effects& effects) {
     std::string out;
     for (const auto& effect : effects) {
         if (const auto* r = std::get_if<StartRead>(&effect)) out += r->scope ? "read-some " : "read-all ";
-        if (std::holds_alternative<StoreOwned>(effect)) out += "store ";
         if (std::holds_alternative<StartApply>(effect)) out += "apply ";
         if (std::holds_alternative<Applied>(effect)) out += "applied ";
         if (std::holds_alternative<Drifted>(effect)) out += "drifted ";
@@ -94,8 +93,8 @@ protected:
 TEST_F(ReconcileTest, ReadsNotesWritesReadsBack) {
     EXPECT_EQ(machine_.deadline(), std::nullopt) << "nothing to do before there is a desired table";
     EXPECT_EQ(want(one(kWeb)), "read-all");
-    EXPECT_EQ(read(Table{}), "store apply") << "noted as ours before it is written";
-    EXPECT_EQ(last<StoreOwned>().owned, Owned{kWeb});
+    EXPECT_EQ(read(Table{}), "apply") << "noted as ours before it is written";
+    EXPECT_EQ(machine_.owned(), Owned{kWeb});
     EXPECT_EQ(applied(), "read-some");
     EXPECT_EQ(read(one(kWeb)), "applied");
     EXPECT_EQ(last<Applied>().commands, 2U);
@@ -157,14 +156,14 @@ TEST_F(ReconcileTest, AChangeDoesNotDelayTheCheckOfTheWholeTable) {
 
 TEST_F(ReconcileTest, SaysWhatItTakesFromOthers) {
     EXPECT_EQ(want(one(kWeb)), "read-all");
-    EXPECT_EQ(read(one(kWeb, 7)), "took-over store apply");
+    EXPECT_EQ(read(one(kWeb, 7)), "took-over apply");
     EXPECT_EQ(last<Adopted>().services, std::vector{kWeb});
     EXPECT_EQ(applied(), "read-some");
     EXPECT_EQ(read(one(kWeb)), "applied") << "it is ours by now";
     auto both = one(kWeb);
     both.merge(one(kMail));
     EXPECT_EQ(want(both), "read-some");
-    EXPECT_EQ(read(one(kMail)), "took-over store") << "also if nothing of it has to change";
+    EXPECT_EQ(read(one(kMail)), "took-over") << "also if nothing of it has to change";
 }
 
 TEST_F(ReconcileTest, ReclaimsWhatAFormerRunLeft) {
@@ -173,8 +172,8 @@ TEST_F(ReconcileTest, ReclaimsWhatAFormerRunLeft) {
     const ServiceKey foreign = FwmarkKey{Family::ipv4, 9};
     kernel[foreign];
     EXPECT_EQ(want(one(kWeb)), "read-all");
-    EXPECT_EQ(read(kernel), "store apply");
-    EXPECT_EQ(last<StoreOwned>().owned, (Owned{kWeb, kMail})) << "not forgotten before it is gone";
+    EXPECT_EQ(read(kernel), "apply");
+    EXPECT_EQ(machine_.owned(), (Owned{kWeb, kMail})) << "not forgotten before it is gone";
     const auto commands = last<StartApply>().job.commands;
     EXPECT_EQ(to_string(commands.back()), "delete service TCP 192.0.2.20:25");
     for (const auto& command : commands)
@@ -183,8 +182,8 @@ TEST_F(ReconcileTest, ReclaimsWhatAFormerRunLeft) {
     EXPECT_EQ(applied(), "read-some");
     auto read_back = kernel;
     read_back.erase(foreign);  // the scope is what was touched
-    EXPECT_EQ(read(read_back), "applied store");
-    EXPECT_EQ(last<StoreOwned>().owned, Owned{kWeb});
+    EXPECT_EQ(read(read_back), "applied");
+    EXPECT_EQ(machine_.owned(), Owned{kWeb});
 }
 
 TEST_F(ReconcileTest, TroubleIsToldAndTriedAgainLaterAndLater) {
@@ -199,7 +198,7 @@ TEST_F(ReconcileTest, TroubleIsToldAndTriedAgainLaterAndLater) {
         EXPECT_EQ(read(failure()), "troubled");
     }
     at(30s);
-    EXPECT_EQ(read(Table{}), "store apply");
+    EXPECT_EQ(read(Table{}), "apply");
     EXPECT_EQ(applied(), "read-some");
     EXPECT_EQ(read(one(kWeb)), "applied recovered");
     EXPECT_EQ(machine_.deadline(), now_ + 10s);
@@ -209,7 +208,7 @@ TEST_F(ReconcileTest, AModuleThatComesIsNotWaitedFor) {
     want(one(kWeb));
     read(fail(std::errc::protocol_not_supported, "ipvs: none"));
     EXPECT_EQ(after([&](Effects& out) { machine_.on_changes(now_, {true, {}}, out); }), "read-all");
-    EXPECT_EQ(read(Table{}), "store apply");
+    EXPECT_EQ(read(Table{}), "apply");
 }
 
 TEST_F(ReconcileTest, ARefusedServiceIsTriedLaterAndDriftOfOthersIsRepairedMeanwhile) {
@@ -291,22 +290,13 @@ TEST_F(ReconcileTest, AFatalErrorSkipsTheReadBack) {
     EXPECT_EQ(applied(report), "troubled");
 }
 
-TEST_F(ReconcileTest, NotesThatCouldNotBeWrittenAreWrittenLater) {
-    settle(one(kWeb));
-    machine_.on_store_failed();
-    at(10s);
-    EXPECT_EQ(read(one(kWeb)), "store");
-    at(10s);
-    EXPECT_EQ(read(one(kWeb)), "");
-}
-
 TEST_F(ReconcileTest, StopRemovesWhatIsOursOrKeepsIt) {
     settle(one(kWeb));
     EXPECT_EQ(stop(OnStop::remove), "read-some");
     EXPECT_EQ(read(one(kWeb)), "apply");
     EXPECT_EQ(applied(), "read-some");
-    EXPECT_EQ(read(Table{}), "applied store stopped");
-    EXPECT_EQ(last<StoreOwned>().owned, Owned{});
+    EXPECT_EQ(read(Table{}), "applied stopped");
+    EXPECT_EQ(machine_.owned(), Owned{});
     EXPECT_EQ(machine_.deadline(), std::nullopt);
     EXPECT_EQ(want(one(kWeb)), "") << "nothing happens after the stop";
 
@@ -336,17 +326,6 @@ TEST_F(ReconcileTest, StopWaitsForTheRunningCycleAndGivesUpAfterOneTry) {
     EXPECT_EQ(stop(OnStop::remove), "");
     EXPECT_EQ(read(one(kWeb)), "read-some") << "not ours yet, so nothing to write, only to remove";
     EXPECT_EQ(read(fail(std::errc::io_error, "x")), "troubled stopped");
-}
-
-TEST(OwnedNotes, ReadBackAndKnowTheirBoot) {
-    const Owned owned{kWeb, FwmarkKey{Family::ipv6, 7}};
-    EXPECT_EQ(encode_owned(owned, "b1"), "lvsd owned 1 b1\nTCP 192.0.2.10:80\nFWM 7 IPv6\n");
-    EXPECT_EQ(parse_owned(encode_owned(owned, "b1"), "b1"), owned);
-    EXPECT_EQ(parse_owned(encode_owned(owned, "b1"), "b2"), Owned{});
-    EXPECT_EQ(parse_owned(encode_owned({}, "b1"), "b1"), Owned{});
-    for (const auto* text : {"", "x", "lvsd owned 1 b1", "lvsd owned 2 b1\n", "lvsd owned 1 b1\nTCP 192.0.2.10:80",
-                             "lvsd owned 1 b1\nnonsense\n", "lvsd owned 1 b1\n\n"})
-        EXPECT_FALSE(parse_owned(text, "b1").has_value()) << text;
 }
 
 // ---- histories ------------------------------------------------------------------------------------------
@@ -427,6 +406,7 @@ private:
     void take(Input input) {
         Effects effects;
         input(effects);
+        note(machine_->owned());
         for (auto& effect : effects)
             pending_.push_back(std::move(effect));
     }
@@ -438,7 +418,6 @@ private:
         }
         auto effect = std::move(pending_.front());
         pending_.erase(pending_.begin());
-        if (const auto* s = std::get_if<StoreOwned>(&effect)) note(s->owned);
         if (const auto* r = std::get_if<StartRead>(&effect)) read(r->scope);
         if (auto* a = std::get_if<StartApply>(&effect)) apply(a->job.commands);
     }

@@ -18,21 +18,10 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class Folder {
-public:
-    Folder() { path_ = mkdtemp(name_); }
-    ~Folder() { std::filesystem::remove_all(path_); }
-    [[nodiscard]] std::string file(const char* name) const { return path_ + "/" + name; }
-
-private:
-    char name_[32] = "/tmp/lvsd-unit-ipvs-XXXXXX";
-    std::string path_;
-};
-
 class ReconcilerTest : public ::testing::Test {
 protected:
     void start(Duration interval = 1h) {
-        reconciler_.emplace(loop_, kernel_, store_, ReconcileOptions{interval, 10ms, 50ms},
+        reconciler_.emplace(loop_, kernel_, owned_, ReconcileOptions{interval, 10ms, 50ms},
                             [this](const ReconcileEvent& event) { events_.push_back(event); });
     }
     template <class Condition>
@@ -55,12 +44,11 @@ protected:
         return wait([this] { return reconciler_->is_settled(); });
     }
 
-    Folder folder_;
     asio::io_context loop_;
     test::FakeKernel fake_{loop_};
     Kernel kernel_{loop_,
                    {5s, 64, false, [this] { return fake_.connect(); }, [this] { return fake_.connect_watch(); }}};
-    FileStore store_{folder_.file("owned"), "boot"};
+    Owned owned_;  // by the former run
     std::optional<Reconciler> reconciler_;
     std::vector<ReconcileEvent> events_;
 };
@@ -88,6 +76,7 @@ TEST_F(ReconcilerTest, TheNextRunReclaimsWhatAKilledOneLeft) {
     start();
     reconciler_->set_desired(test::RandomTables(5).table(40));
     ASSERT_TRUE(settle());
+    owned_ = reconciler_->owned();
     reconciler_.reset();  // no stop: the kernel keeps everything
     start();
     Table desired;
@@ -108,19 +97,7 @@ TEST_F(ReconcilerTest, StopRemovesOursAndForgetsThem) {
     reconciler_->stop(OnStop::remove, [&stopped] { stopped = true; });
     ASSERT_TRUE(wait([&stopped] { return stopped; }));
     EXPECT_EQ(fake_.table.size(), 1U);
-    EXPECT_EQ(store_.load(), Owned{});
-}
-
-TEST_F(ReconcilerTest, GoesOnWithoutNotesAndSaysSo) {
-    std::ofstream(folder_.file("owned")) << "nonsense";
-    start();
-    EXPECT_EQ(count<NotStored>(), 1U);
-    std::filesystem::remove_all(folder_.file("owned"));
-    std::filesystem::create_directories(folder_.file("owned") + "/in the way");
-    reconciler_->set_desired(test::RandomTables(5).table(4));
-    ASSERT_TRUE(settle());
-    EXPECT_GE(count<NotStored>(), 2U);
-    EXPECT_TRUE(same_settings(fake_.table, test::RandomTables(5).table(4)));
+    EXPECT_EQ(reconciler_->owned(), Owned{});
 }
 
 TEST_F(ReconcilerTest, WaitsForTheModuleAndRecovers) {
@@ -287,17 +264,6 @@ TEST_F(ReconcilerTest, MayBeDestroyedWhileAReadIsUnderWay) {
     reconciler_.reset();
     loop_.run_for(20ms);
     EXPECT_TRUE(events_.empty());
-}
-
-TEST(FileStore, KeepsNotesOfThisBootOnly) {
-    const Folder folder;
-    const Owned owned{test::RandomTables::key(1), test::RandomTables::key(3)};
-    EXPECT_EQ(FileStore(folder.file("owned"), "b1").load(), Owned{});
-    ASSERT_TRUE(FileStore(folder.file("owned"), "b1").storing(owned)().has_value());
-    EXPECT_EQ(FileStore(folder.file("owned"), "b1").load(), owned);
-    EXPECT_EQ(FileStore(folder.file("owned"), "b2").load(), Owned{});
-    EXPECT_FALSE(FileStore(folder.file("no/such/folder"), "b1").storing(owned)().has_value());
-    EXPECT_EQ(read_boot_id()->size(), 36U);
 }
 
 }  // namespace

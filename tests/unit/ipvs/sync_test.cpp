@@ -86,17 +86,6 @@ TEST(Sync, DaemonsWhoseInterfaceWasMadeAgainAreRestarted) {
     EXPECT_EQ(plan_sync(both(kWanted), both(backup), {}, true).steps.size(), 4U);
 }
 
-// The text is fixed, because another version of lvsd reads it.
-TEST(Sync, OurDaemonsReachTheNextLvsdAsComments) {
-    const SyncDaemons half{{SyncRole::master, kWanted}, {SyncRole::backup, kOther}};
-    const std::string text = "# sync master 51 eth0\n# sync backup 3 eth1\n";
-    EXPECT_EQ(print_daemons(half), text);
-    EXPECT_EQ(parse_daemons(text), half);
-    EXPECT_EQ(parse_daemons("# host web 10.0.0.2\n" + text + "[virtual_router.web]\n"), half);
-    EXPECT_TRUE(parse_daemons("[virtual_router.web]\n").empty());
-    EXPECT_TRUE(parse_daemons("# sync master x eth0\n# sync backup 3").empty());
-}
-
 const IpAddress kOwn = *IpAddress::parse("192.0.2.2"), kPeer = *IpAddress::parse("192.0.2.3");
 
 RemoteDirectors ours(std::string key) {

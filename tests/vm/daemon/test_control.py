@@ -285,13 +285,13 @@ def test_a_full_disk_stops_nothing_and_is_said(lvsd, tiny_disk):
     override(lvsd, "weight", "s1/10.9.1.1:80", "5")
     changed = {**TWO_HELD, "192.0.2.1:80": ("wlc", {"10.9.1.1:80": 5, "10.9.1.2:80": 1})}
     wait_for(lambda: table() == changed, 20, "the weight is set")
-    kept = (tiny_disk / "overrides").read_bytes()
+    kept = (tiny_disk / "handoff").read_bytes()
     fill(tiny_disk)
     override(lvsd, "weight", "s1/10.9.1.2:80", "7")
     more = {**TWO_HELD, "192.0.2.1:80": ("wlc", {"10.9.1.1:80": 5, "10.9.1.2:80": 7})}
     wait_for(lambda: table() == more, 20, "a weight is set without room to remember it")
     assert "override-lost" in lvsd.log()
-    assert (tiny_disk / "overrides").read_bytes() == kept, "what was remembered is whole"
+    assert (tiny_disk / "handoff").read_bytes() == kept, "what was remembered is whole"
     lvsd.write(TWO + service(4, [1]))
     lvsd.process.send_signal(signal.SIGHUP)
     wait_for(lambda: table() == {**more, **held(4, [1])}, 20, "a reload without room for notes")

@@ -96,7 +96,7 @@ def test_it_runs_and_tells_how_it_is(service):
 
 
 def test_host_names_are_looked_up_from_within_the_unit(service):
-    CONFIG.write_text(GOOD.replace('"10.88.0.1:8088"]', '"localhost:8088", "none.invalid:8088"]\nresolve = "start"'))
+    CONFIG.write_text(GOOD.replace('"10.88.0.1:8088"]', '"10.88.0.1:8088", "localhost:8088", "none.invalid:8088"]\nresolve = "start"'))
     run("systemctl", "reload", "lvsd")
     for text in ("localhost is 127.0.0.1", "the server is not used: no name server gave a response"):
         wait_for(lambda: text in run("journalctl", "-u", "lvsd", "--no-pager", "-n", "40").stdout, 30, f"lvsd logs: {text}")

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 #include <unistd.h>
+#include <memory>
 
 #include "lvsd/base/messages.hpp"
 #include "lvsd/runtime/runtime.hpp"
@@ -11,7 +12,8 @@ namespace lvs::director {
 namespace {
 
 constexpr Duration kAskEvery = std::chrono::seconds(5);
-constexpr std::size_t kAskAtOnce = 64;                       // addresses
+constexpr std::size_t kAskAtOnce = 64;  // addresses
+constexpr Duration kRoleDelay = std::chrono::milliseconds(250);
 constexpr Duration kSettled = std::chrono::seconds(3);       // until then the last master may still have the addresses
 constexpr Duration kReportAgain = std::chrono::minutes(10);  // between warnings about one host and address
 constexpr std::size_t kMostTold = 1024;                      // a host can claim with any number of MAC addresses
@@ -36,13 +38,11 @@ void AddressConflictDetector::configure(const model::Config& config) {
                                                 vrrp::virtual_mac(Family::ipv4, router.vrid)};
 }
 
-void AddressConflictDetector::on_role(const std::string& router, bool is_master) {
-    if (!is_master) {
-        masters_.erase(router);
-        return;
-    }
-    masters_.try_emplace(router, monotonic_now());
-    if (std::exchange(is_running_, true)) return;
+void AddressConflictDetector::set_masters(const std::set<std::string>& routers) {
+    std::erase_if(masters_, [&routers](const auto& entry) { return !routers.contains(entry.first); });
+    for (const auto& router : routers)
+        masters_.try_emplace(router, monotonic_now());
+    if (routers.empty() || std::exchange(is_running_, true)) return;
     if (!socket_.open()) return;  // without CAP_NET_RAW there is no VRRP either, which is reported
     readable_.assign(::dup(socket_.fd()));
     listen();
@@ -103,7 +103,12 @@ void AddressConflictDetector::on_claim(const vrrp::ArpProbeSocket::Received& rec
         {{"router", router}, {"address", to_string(address)}, {"interface", interface}, {"mac", to_text(mac)}});
     event.subject = events::Subject::router;
     event.object = router;
-    emit_(std::move(event));
+    // A director that takes over announces the address at once. Its claim can arrive before our new role is known here.
+    const auto pause = std::make_shared<asio::steady_timer>(timer_.get_executor(), kRoleDelay);
+    pause->async_wait([this, pause, claim = std::pair(address, mac), event = std::move(event)](error_code) {
+        const auto still = addresses_.find(claim.first);
+        still != addresses_.end() && is_held(still->second) ? emit_(event) : (void)reported_.erase(claim);
+    });
 }
 
 }  // namespace lvs::director

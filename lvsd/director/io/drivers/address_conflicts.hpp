@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -23,7 +24,7 @@ public:
     AddressConflictDetector(asio::io_context& loop, Emit emit);
 
     void configure(const model::Config& config);
-    void on_role(const std::string& router, bool is_master);  // the role of the router's IPv4 instance
+    void set_masters(const std::set<std::string>& routers);  // the IPv4 masters
     void stop();
 
 private:

@@ -37,13 +37,7 @@ std::string expiry_fault(std::int64_t left) {
 
 }  // namespace
 
-void CertificateFiles::configure(const model::Config& config) {
-    patterns_.clear();
-    for (const auto& service : config.services)
-        patterns_.insert(service.certificates.begin(), service.certificates.end());
-}
-
-void CertificateFiles::read(const std::string& path, File& file) {
+void CertificateReader::read(const std::string& path, CertificateFiles::File& file) {
     std::ifstream in(path);
     std::stringstream text;
     text << in.rdbuf();
@@ -57,28 +51,21 @@ void CertificateFiles::read(const std::string& path, File& file) {
         file.fault = certificate.error().context;
 }
 
-std::map<std::string, state::WallTime> CertificateFiles::expiries() const {
-    std::map<std::string, state::WallTime> out;
-    for (const auto& [path, file] : files_)  // WallTime ends in the year 2262, certificates in 9999
-        out.emplace(path, std::chrono::seconds(std::clamp<std::int64_t>(file.expires, 0, INT64_MAX / kSecond)));
-    return out;
-}
-
-CertificateFiles::News CertificateFiles::reload(std::int64_t wall_ns) {
-    now_ = wall_ns / kSecond;
-    const auto told = std::exchange(faults_, {});
-    auto found = std::exchange(found_, {});
+CertificateFiles::News CertificateReader::reload(CertificateFiles& files, std::int64_t wall_ns) {
+    files.now_ = wall_ns / kSecond;
+    const auto told = std::exchange(files.faults_, {});
+    auto found = std::exchange(files.found_, {});
     std::set<std::string> in_use;
-    News news;
-    for (const auto& pattern : patterns_) {
-        auto& paths = found_[pattern] = matching(pattern);
+    CertificateFiles::News news;
+    for (const auto& pattern : files.patterns_) {
+        auto& paths = files.found_[pattern] = matching(pattern);
         if (paths.empty() && found.contains(pattern)) paths = found[pattern];  // all files are gone: keep their texts
-        if (paths.empty()) faults_.insert(fmt::format("certificate {}: there is no such file", pattern));
+        if (paths.empty()) files.faults_.insert(fmt::format("certificate {}: there is no such file", pattern));
         news.has_changed |= !found.contains(pattern) || found[pattern] != paths;
         for (const auto& path : paths) {
             in_use.insert(path);
             struct stat about {};
-            auto& file = files_[path];
+            auto& file = files.files_[path];
             const auto changed =
                 ::stat(path.c_str(), &about) == 0 ? about.st_ctim.tv_sec * kSecond + about.st_ctim.tv_nsec : 1;
             if (std::exchange(file.changed_ns, changed) == changed) continue;
@@ -87,91 +74,29 @@ CertificateFiles::News CertificateFiles::reload(std::int64_t wall_ns) {
             news.has_changed = true;
         }
     }
-    std::erase_if(files_, [&in_use](const auto& entry) { return !in_use.contains(entry.first); });
-    for (const auto& [path, file] : files_)
-        if (const auto fault = file.fault.empty() ? expiry_fault(file.expires - now_) : file.fault; !fault.empty())
-            faults_.insert(fmt::format("certificate {}: {}", path, fault));
-    std::ranges::set_difference(faults_, told, std::back_inserter(news.faults));
+    std::erase_if(files.files_, [&in_use](const auto& entry) { return !in_use.contains(entry.first); });
+    for (const auto& [path, file] : files.files_)
+        if (const auto fault = file.fault.empty() ? expiry_fault(file.expires - files.now_) : file.fault;
+            !fault.empty())
+            files.faults_.insert(fmt::format("certificate {}: {}", path, fault));
+    std::ranges::set_difference(files.faults_, told, std::back_inserter(news.faults));
     return news;
 }
 
-std::vector<std::string> CertificateFiles::texts(const model::VirtualService& service) const {
-    std::vector<std::string> out;
-    for (const auto& pattern : service.certificates) {
-        const auto found = found_.find(pattern);
-        if (found == found_.end()) continue;
-        for (const auto& path : found->second)
-            if (const auto& text = files_.at(path).text; !text.empty()) out.push_back(text);
-    }
-    return out;
-}
-
-bool CertificateFiles::has_valid_file(const std::string& pattern) const {
-    const auto found = found_.find(pattern);
-    return found != found_.end() && std::ranges::any_of(found->second, [this](const std::string& path) {
-               const auto& file = files_.at(path);
-               return !file.text.empty() && file.expires >= now_;
-           });
-}
-
-std::set<std::string> CertificateFiles::services_without(const model::Config& config) const {
-    const auto is_valid = [this](const std::string& pattern) { return has_valid_file(pattern); };
-    std::set<std::string> out;
-    for (const auto& service : config.services)
-        if (!service.certificates.empty() && std::ranges::none_of(service.certificates, is_valid))
-            out.insert(service.name);
-    return out;
-}
-
-std::set<std::string> CertificateFiles::unusable() const {
-    std::set<std::string> out;
-    for (const auto& [path, file] : files_)
-        if (file.text.empty()) out.insert(path);
-    return out;
-}
-
-std::string CertificateFiles::obstacle(const model::Config& config) const {
-    if (const auto names = services_without(config); !names.empty())
-        return "lvsd-proxy has no usable certificate for virtual service " + *names.begin();
-    const auto lost = std::ranges::find_if(files_, [](const auto& entry) { return entry.second.is_lost; });
-    return lost == files_.end() ? "" : "lvsd-proxy cannot use the certificate " + lost->first;
-}
-
-std::vector<config::Diagnostic> lost_certificates(const model::Config& before, const CertificateFiles& files_before,
-                                                  const model::Config& next, const CertificateFiles& next_files,
-                                                  const std::string& path) {
-    const auto known = files_before.services_without(before);
-    std::vector<config::Diagnostic> out;
-    for (const auto& name : next_files.services_without(next))
-        if (!known.contains(name))
-            out.push_back({path, 0, 0,
-                           fmt::format("[virtual_service.{}] would have no usable certificate; `certificates` must "
-                                       "name a file with a valid certificate and its key",
-                                       name)});
-    const auto was_unusable = files_before.unusable();
-    for (const auto& file : next_files.unusable())
-        if (!was_unusable.contains(file))
-            out.push_back(
-                {path, 0, 0, fmt::format("{} is not usable; repair it, or remove it from `certificates`", file)});
-    if (!out.empty())
-        for (const auto& fault : next_files.faults())
-            out.push_back({path, 0, 0, fault});
-    return out;
-}
-
-void CertificateWatch::arm() {
+void CertificateReader::watch(const CertificateFiles& files) {
     timer_.expires_after(kCertificatePoll);
-    if (files_.is_empty()) return;
-    timer_.async_wait([this](error_code error) {
+    if (files.is_empty()) return;
+    timer_.async_wait([this, files](error_code error) {
         if (error) return;
-        auto read_copy = [copy = files_]() mutable {
-            auto found = copy.reload(wall_clock_ns());
-            return std::pair(std::move(copy), std::move(found));
+        const auto read_copy = [files] {
+            CertificatesRead out{files, {}};
+            out.news = reload(out.files, wall_clock_ns());
+            return out;
         };
-        blocking_worker_.run(std::move(read_copy), [this, due = timer_.expiry()](auto result) {
-            if (lifecycle_.is_ending() || timer_.expiry() != due) return;  // a reload has read them since
-            files_ = std::move(result.first);
-            on_reload_(result.second);
+        blocking_worker_.run(read_copy, [this, due = timer_.expiry()](CertificatesRead result) {
+            if (timer_.expiry() != due) return;  // a reload has read them since
+            watch(result.files);
+            on_read_(std::move(result));
         });
     });
 }
@@ -180,7 +105,7 @@ std::vector<config::Diagnostic> certificate_warnings(const model::Config& config
     std::vector<config::Diagnostic> out;
     CertificateFiles files;
     files.configure(config);
-    const auto news = files.reload(wall_clock_ns());
+    const auto news = CertificateReader::reload(files, wall_clock_ns());
     for (const auto& fault : news.faults)
         out.push_back({path, 0, 0, fault});
     return out;

@@ -1,95 +1,33 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The certificate files of the services. lvsd reads them at a reload, and checks them for changes every few seconds. If
-// a file becomes unusable, lvsd keeps its last usable text.
-//
-// Owner: Director. `lvsd --check` uses a temporary instance.
+// Reads the certificate files: at a reload, and every few seconds for changes. Thread: the loop.
 #pragma once
 
 #include <functional>
-#include <map>
-#include <set>
-#include <string>
-#include <vector>
 
-#include "lvsd/config/config.hpp"
-#include "lvsd/director/lifecycle.hpp"
+#include "lvsd/director/input.hpp"
 #include "lvsd/runtime/blocking_worker.hpp"
-#include "lvsd/state/state.hpp"
 
 namespace lvs::director {
 
-class CertificateFiles {
+class CertificateReader {
 public:
-    // Takes the file patterns from `certificates` of all services.
-    void configure(const model::Config& config);
-    [[nodiscard]] bool is_empty() const { return patterns_.empty(); }
-    struct News {
-        bool has_changed = false;
-        std::vector<std::string> faults;  // new faults only: "certificate PATH: ..."
-    };
-    // Finds and reads the files. This blocks, so CertificateWatch uses a copy of this object on another thread.
-    [[nodiscard]] News reload(std::int64_t wall_ns);
-    // The usable texts of a service, in the order of its patterns and then by name.
-    [[nodiscard]] std::vector<std::string> texts(const model::VirtualService& service) const;
-    // The names of the services that end TLS and had no certificate, or only expired ones, at the last look.
-    [[nodiscard]] std::set<std::string> services_without(const model::Config& config) const;
-    // The files that exist, but have never had a usable text.
-    [[nodiscard]] std::set<std::string> unusable() const;
-    // Why another director may serve TLS better, or empty: a service has no certificate, or a file has been unusable since
-    // the first look. A file that appears later does not count, because somebody may be copying it.
-    [[nodiscard]] std::string obstacle(const model::Config& config) const;
-    [[nodiscard]] const std::set<std::string>& faults() const { return faults_; }  // at the last look
-    [[nodiscard]] std::map<std::string, state::WallTime> expiries() const;         // by file
+    // Finds and reads the files. This blocks.
+    [[nodiscard]] static CertificateFiles::News reload(CertificateFiles& files, std::int64_t wall_ns);
+
+    CertificateReader(asio::io_context& loop, std::function<void(CertificatesRead)> on_read)
+        : on_read_(std::move(on_read)), blocking_worker_(loop), timer_(loop) {}
+    // Reads a copy of `files` every few seconds, on another thread. The result of a read that has begun is dropped.
+    void watch(const CertificateFiles& files);
+    void stop() { timer_.expires_at({}); }
 
 private:
-    struct File {
-        std::int64_t changed_ns = 0;  // the file's ctime at the last read
-        std::string text;             // the last usable content
-        std::int64_t expires = 0;     // expiry of `text`, in seconds since 1970
-        std::string fault;            // why the file is not usable now
-        bool is_lost = false;         // it has been unusable since the first look
-    };
-    static void read(const std::string& path, File& file);
-    [[nodiscard]] bool has_valid_file(const std::string& pattern) const;
+    static void read(const std::string& path, CertificateFiles::File& file);
 
-    std::int64_t now_ = 0;  // the time of the last look, in seconds since 1970
-    std::set<std::string> patterns_, faults_;
-    std::map<std::string, File> files_;
-    std::map<std::string, std::vector<std::string>> found_;  // by pattern
-};
-
-// Polls the certificate files in force. Thread: the loop.
-class CertificateWatch {
-public:
-    using OnReload = std::function<void(const CertificateFiles::News&)>;
-    CertificateWatch(asio::io_context& loop, CertificateFiles& files, const Lifecycle& lifecycle, OnReload on_reload)
-        : files_(files),
-          lifecycle_(lifecycle),
-          on_reload_(std::move(on_reload)),
-          blocking_worker_(loop),
-          timer_(loop) {}
-
-    // Looks once, in a few seconds, if any files are configured. The result of a look that has already begun is dropped.
-    void arm();
-    void stop() { timer_.cancel(); }
-
-private:
-    CertificateFiles& files_;
-    const Lifecycle& lifecycle_;
-    OnReload on_reload_;
+    std::function<void(CertificatesRead)> on_read_;
     BlockingWorker blocking_worker_;
     asio::steady_timer timer_;
 };
-
-// The errors of a reload from `before` to `next`: one for each service that would lose its certificate or come without
-// one, and for each unusable file that it would add. Faults that exist already do not count, so that a first start can be
-// followed by other changes.
-[[nodiscard]] std::vector<config::Diagnostic> lost_certificates(const model::Config& before,
-                                                                const CertificateFiles& files_before,
-                                                                const model::Config& next,
-                                                                const CertificateFiles& next_files,
-                                                                const std::string& path);
 
 // The faults of all files, for `lvsd --check`.
 [[nodiscard]] std::vector<config::Diagnostic> certificate_warnings(const model::Config& config,

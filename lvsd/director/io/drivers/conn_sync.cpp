@@ -12,20 +12,19 @@
 
 namespace lvs::director {
 
-ConnSync::ConnSync(asio::io_context& loop, ipvs::Kernel& kernel, const engine::Engine& engine,
-                   PeerChannel& peer_channel, const Lifecycle& lifecycle, Callbacks callbacks)
+ConnSync::ConnSync(asio::io_context& loop, ipvs::Kernel& kernel, const Desired& desired, PeerChannel& peer_channel,
+                   Callbacks callbacks)
     : loop_(loop),
       kernel_(kernel),
-      engine_(engine),
+      desired_(desired),
       peer_channel_(peer_channel),
-      lifecycle_(lifecycle),
       callbacks_(std::move(callbacks)),
       daemon_reconciler_(kernel, [this](const std::string& trouble) { on_trouble(daemon_trouble_, trouble); }),
       bulk_sync_(static_cast<std::uint64_t>(wall_clock_ns())) {
+    daemon_reconciler_.restore(desired.handoff->sync_daemons);
     daemon_reconciler_.on_change([this, had_both = false]() mutable {
         has_gap_ |= std::exchange(had_both, !interface().empty());
-        if (lifecycle_.is_running()) reconcile_peers();  // until then, new daemons accept multicast
-        callbacks_.on_daemons();
+        if (desired_.is_running()) reconcile_peers();  // until then, new daemons accept multicast
         callbacks_.on_change();
     });
 }
@@ -49,10 +48,10 @@ std::string ConnSync::exposure() const {
 }
 
 void ConnSync::reconcile_daemons() {
-    auto desired = ipvs::desired_sync(engine_.config(), engine_.binds_late());
+    auto desired = desired_.kernel.value.sync_daemons;
     const auto name = desired.empty() ? "" : desired.begin()->second.interface;
     if (std::exchange(wanted_on_, name) != name) watch_link();
-    const auto is_known = name.empty() ? false : faces_clients(engine_.config(), name);
+    const auto is_known = name.empty() ? false : faces_clients(*desired_.config, name);
     const bool faces = is_known ? *is_known : preflight::is_uplink(name);
     if (std::exchange(faces_clients_, faces) != faces) callbacks_.on_change();
     update_link();
@@ -63,7 +62,7 @@ void ConnSync::watch_link() {
     link_timer_.expires_after(std::chrono::seconds(1));
     if (wanted_on_.empty()) return;
     link_timer_.async_wait([this](error_code error) {
-        if (error || lifecycle_.is_ending()) return;
+        if (error || desired_.is_ending()) return;
         watch_link();
         if (preflight::read_link_state(wanted_on_) != link_) reconcile_daemons();
     });
@@ -92,10 +91,6 @@ void ConnSync::resend_after_gap() {
     if (peer_channel_.has_connections()) send_all([] {});
 }
 
-bool ConnSync::is_wanted() const {
-    return !ipvs::desired_sync(engine_.config(), engine_.binds_late()).empty();
-}
-
 std::string ConnSync::interface() const {
     const auto& daemons = daemon_reconciler_.running();
     return daemons.size() == 2 ? daemons.begin()->second.interface : "";
@@ -103,14 +98,14 @@ std::string ConnSync::interface() const {
 
 void ConnSync::reconcile_peers() {
     const auto others = [this] {
-        return lifecycle_.is_running() ? peer_channel_.others()
-                                       : ipvs::RemoteDirectors{.channel = ipvs::RemoteDirectors::Channel::broken};
+        return desired_.is_running() ? peer_channel_.others()
+                                     : ipvs::RemoteDirectors{.channel = ipvs::RemoteDirectors::Channel::broken};
     };
     const auto find_address = [this](const std::string& name) {
-        return preflight::own_address(engine_.config(), name);
+        return preflight::own_address(*desired_.config, name);
     };
     const auto on_peer_trouble = [this](const std::string& trouble) {
-        if (lifecycle_.is_running()) on_trouble(peer_trouble_, trouble);
+        if (desired_.is_running()) on_trouble(peer_trouble_, trouble);
     };
     const auto on_way = [this](const std::string& way) {
         callbacks_.emit(events::daemon_event(ev::ipvs_setting, Level::info, "connections are sent " + way));
@@ -126,28 +121,36 @@ void ConnSync::reconcile_peers() {
     peer_channel_.set_unicast_address(peer_reconciler_->address(), peer_reconciler_->is_ready());
 }
 
-bool ConnSync::begin_bulk_sync() {
-    return bulk_sync_.begin(monotonic_now());
+void ConnSync::on_phase() {
+    if (desired_.phase == Phase::catching_up && bulk_sync_.begin(monotonic_now())) await_bulk_sync();
+    if (desired_.phase == Phase::taking_over) end_bulk_sync();
 }
 
-bool ConnSync::awaits_bulk_sync(std::function<void()> ask_again) {
-    constexpr auto kLookAgain = std::chrono::milliseconds(50);
+void ConnSync::await_bulk_sync() {
+    if (desired_.phase != Phase::catching_up) return;
     reconcile();
-    if (bulk_sync_.has_ended()) return false;
-    bulk_sync_timer_.expires_after(kLookAgain);
-    bulk_sync_timer_.async_wait([ask_again = std::move(ask_again)](error_code error) {
-        if (!error) ask_again();
+    if (bulk_sync_.has_ended()) return callbacks_.on_change();
+    bulk_sync_timer_.expires_after(std::chrono::milliseconds(50));
+    bulk_sync_timer_.async_wait([this](error_code error) {
+        if (!error) await_bulk_sync();
     });
-    return true;
+}
+
+// The pause lets this director's report be updated first.
+void ConnSync::reconcile_soon() {
+    if (std::exchange(is_planned_, true)) return;
+    soon_timer_.expires_after(std::chrono::milliseconds(25));
+    soon_timer_.async_wait([this](error_code error) {
+        is_planned_ = false;
+        if (!error) reconcile();
+    });
 }
 
 // The services that the other director has, too.
 ipvs::Table ConnSync::shared_table() const {
-    auto table = engine_.desired();
-    std::erase_if(table, [this](const auto& entry) { return engine_.via(entry.first) != nullptr; });
-    for (const auto* service : engine_.service_list())  // a backup does not have these
-        for (const auto& key : service->keys)
-            if (service->config->active == model::Active::master) table.erase(key);
+    auto table = *desired_.table;
+    for (const auto& key : desired_.unsynchronised)
+        table.erase(key);
     return table;
 }
 
@@ -164,7 +167,7 @@ void ConnSync::send_all(std::function<void()> done) {
 
 void ConnSync::send_and_verify(Verified done) {
     if (verification_) return done("another switchover is in progress");
-    if (!is_wanted()) return done({});
+    if (desired_.kernel.value.sync_daemons.empty()) return done({});
     verification_ = Verification{std::move(done)};
     sample();
 }
@@ -246,7 +249,7 @@ void ConnSync::answer_spot_check() {
 
 void ConnSync::reconcile() {
     using Job = peers::BulkSync::Job;
-    if (!lifecycle_.is_running()) return;
+    if (!desired_.is_running()) return;
     const auto& daemons = daemon_reconciler_.running();
     reconcile_peers();
     resend_after_gap();

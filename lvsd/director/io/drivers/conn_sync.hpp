@@ -4,7 +4,7 @@
 // peers, and does the jobs of peers::BulkSync while a director joins. It watches the daemons' interface, and all
 // connections are sent again after an interruption.
 //
-// Owner: the daemon. Thread: the loop; the table of connections is read in another thread.
+// Owner: the main loop. Thread: the loop; the table of connections is read in another thread.
 #pragma once
 
 #include <functional>
@@ -13,9 +13,8 @@
 
 #include "ipvs/io/sync_daemons.hpp"
 #include "ipvs/io/sync_peers.hpp"
+#include "lvsd/director/desired.hpp"
 #include "lvsd/director/io/drivers/peer_channel.hpp"
-#include "lvsd/director/lifecycle.hpp"
-#include "lvsd/engine/engine.hpp"
 #include "lvsd/preflight/io/host_facts.hpp"
 #include "lvsd/preflight/preflight.hpp"
 #include "lvsd/runtime/blocking_worker.hpp"
@@ -27,18 +26,15 @@ class ConnSync {
 public:
     struct Callbacks {
         std::function<void(events::Event)> emit;
-        std::function<void()> on_change;   // the status has changed
-        std::function<void()> on_daemons;  // own_daemons() has changed
+        std::function<void()> on_change;  // the status has changed
     };
-    ConnSync(asio::io_context& loop, ipvs::Kernel& kernel, const engine::Engine& engine, PeerChannel& peer_channel,
-             const Lifecycle& lifecycle, Callbacks callbacks);
+    ConnSync(asio::io_context& loop, ipvs::Kernel& kernel, const Desired& desired, PeerChannel& peer_channel,
+             Callbacks callbacks);
 
     // Starts and stops the daemons as the configuration asks. Call it only while IPVS is loaded: it would load IPVS.
     void reconcile_daemons();
     void stop_daemons() { daemon_reconciler_.stop(); }
-    void restore(ipvs::SyncDaemons former) { daemon_reconciler_.restore(std::move(former)); }
-    [[nodiscard]] const ipvs::SyncDaemons& own_daemons() const { return daemon_reconciler_.running(); }
-    [[nodiscard]] bool is_wanted() const;
+    [[nodiscard]] const ipvs::SyncDaemons& own_daemons() const { return daemon_reconciler_.ours(); }
     [[nodiscard]] bool runs_a_daemon() const { return !daemon_reconciler_.running().empty(); }
     [[nodiscard]] std::string interface() const;  // empty unless the daemons of both roles run
     [[nodiscard]] const std::string& trouble() const;
@@ -46,14 +42,13 @@ public:
     // authenticated, on another network, or off.
     [[nodiscard]] std::string exposure() const;
 
-    // Updates the module's peers, and starts the next job for a director that joins, this one or another.
-    void reconcile();
+    // Updates the module's peers, and starts the next job for a director that joins, this one or another. A burst of calls
+    // does that once.
+    void reconcile_soon();
 
-    // This director joins. It waits for the connections of the master before it starts its virtual routers.
-    [[nodiscard]] bool begin_bulk_sync();  // false: it has begun before
-    [[nodiscard]] bool has_begun_bulk_sync() const { return bulk_sync_.has_begun(); }
-    [[nodiscard]] bool awaits_bulk_sync(std::function<void()> ask_again);  // true: ask_again() is called soon
-    void end_bulk_sync();
+    // This director joins: it gets the connections of the master while its phase is `catching_up`.
+    void on_phase();
+    [[nodiscard]] bool has_caught_up() const { return bulk_sync_.has_ended(); }
 
     // Sends all connections before a planned failover. The kernel's own module may have left out young and idle ones.
     void send_all(std::function<void()> done);
@@ -70,6 +65,9 @@ private:
         Time deadline{};  // for the answers of this round
     };
 
+    void reconcile();
+    void await_bulk_sync();
+    void end_bulk_sync();
     void reconcile_peers();
     void watch_link();
     void update_link();
@@ -84,9 +82,8 @@ private:
 
     asio::io_context& loop_;
     ipvs::Kernel& kernel_;
-    const engine::Engine& engine_;
+    const Desired& desired_;
     PeerChannel& peer_channel_;
-    const Lifecycle& lifecycle_;
     Callbacks callbacks_;
     std::string daemon_trouble_, link_trouble_, peer_trouble_;
     std::string wanted_on_;  // the interface of the desired daemons; empty: none
@@ -95,12 +92,12 @@ private:
     bool faces_clients_ = false;
     bool has_gap_ = false;  // records may have been lost
     peers::SpotCheck spot_check_;
-    bool is_answering_ = false;
+    bool is_answering_ = false, is_planned_ = false;
     std::optional<Verification> verification_;
     ipvs::SyncDaemonReconciler daemon_reconciler_;
     std::optional<ipvs::SyncPeerReconciler> peer_reconciler_;
     peers::BulkSync bulk_sync_;
-    asio::steady_timer bulk_sync_timer_{loop_}, link_timer_{loop_}, verification_timer_{loop_};
+    asio::steady_timer bulk_sync_timer_{loop_}, soon_timer_{loop_}, link_timer_{loop_}, verification_timer_{loop_};
     BlockingWorker blocking_worker_{loop_};
 };
 

@@ -11,8 +11,8 @@
 
 namespace lvs::director {
 
-Routers::Routers(asio::io_context& loop, const Resolver& resolver, std::string runner_path, Callbacks callbacks)
-    : loop_(loop), resolver_(resolver), runner_path_(std::move(runner_path)), callbacks_(std::move(callbacks)) {}
+Routers::Routers(asio::io_context& loop, std::string runner_path, Callbacks callbacks)
+    : loop_(loop), runner_path_(std::move(runner_path)), callbacks_(std::move(callbacks)) {}
 
 Result<void> Routers::start(vrrp::Roles& roles) {
     vrrp_.emplace(vrrp::VrrpServiceOptions{.roles = &roles, .heartbeat = &heartbeat_});
@@ -37,45 +37,32 @@ void Routers::watch_events() {
     });
 }
 
-Result<void> Routers::apply(const engine::Engine& engine, const std::set<std::string>& held) {
+Result<void> Routers::reconcile(const DesiredRouters& desired, const Results& results) {
     if (!vrrp_) return {};
-    const auto& config = engine.config();
+    const auto& config = desired.config;
     detect_module(config.global.restart_lease);
     vrrp_->set_garp_rate(config.global.garp_rate, config.global.garp_burst);
-    const auto wanted = with_balancing(config, config.global.track_self_check && !config.services.empty());
-    if (auto applied = vrrp_->apply(wanted, held, {{kBalancing, unable_.empty()}}); !applied) return applied;
+    if (auto applied = vrrp_->apply(config, desired.held, {{kBalancing, results.at(kBalancing).good}}); !applied)
+        return applied;
     script_user_ = config.global.checker_user;
     if (!trackers_) make_trackers();
-    // A tracker believes its first result at once. So that must be the current result of the service it watches now.
-    trackers_->drop_service_trackers();
-    update_service_trackers(engine);
+    set_results(desired, results);
     trackers_->configure(config.trackers);
     return {};
 }
 
-void Routers::set_unable(const std::string& why) {
-    const bool was_able = unable_.empty();
-    unable_ = why;
-    if (vrrp_ && was_able != why.empty()) vrrp_->set_tracker(kBalancing, why.empty());
+void Routers::set_results(const DesiredRouters& desired, const Results& results) {
+    for (const auto& tracker : desired.config.trackers)
+        if (const auto result = results.find(tracker.name); vrrp_ && result != results.end())
+            tracker.name == kBalancing ? vrrp_->set_tracker(kBalancing, result->second.good)
+                                       : on_result(tracker, result->second);
 }
 
-std::map<std::string, model::TrackerResult> Routers::results() const {
-    auto out = trackers_ ? trackers_->results() : std::map<std::string, model::TrackerResult>();
-    out[kBalancing] = {.good = unable_.empty(), .why = unable_};
-    return out;
-}
-
-bool Routers::steer(const std::string& router, const std::string& action) {
-    if (action == "hold") {
-        vrrp_->hold(router);
-    } else if (action == "release") {
-        vrrp_->release(router);
-    } else if (action == "failover") {
-        vrrp_->failover(router);
-    } else {
-        return false;
-    }
-    return true;
+void Routers::steer(const Steer& steer) {
+    if (!vrrp_) return;
+    if (steer.action == Steer::Action::hold) vrrp_->hold(steer.router);
+    if (steer.action == Steer::Action::release) vrrp_->release(steer.router);
+    if (steer.action == Steer::Action::failover) vrrp_->failover(steer.router);
 }
 
 void Routers::detach() {
@@ -121,26 +108,6 @@ void Routers::run_script(const model::Tracker& tracker, TrackerSources::Done don
                                                .output = end.output + end.errors,
                                                .took = end.took});
                  });
-}
-
-// Only the quorum counts: a sorry server is no reason to keep an address. A service that a reload has added is reported
-// only when it has its quorum or all its servers were looked up and checked.
-void Routers::update_service_trackers(const engine::Engine& engine) {
-    const auto is_service = [](const auto& tracker) { return tracker.kind == model::Tracker::Kind::service; };
-    if (!trackers_) return;
-    if (std::ranges::none_of(engine.config().trackers, is_service)) return trackers_->forget_services({});
-    std::set<std::string_view> kept;
-    const bool is_resolving = resolver_.is_waiting();  // then some servers are not in the engine yet
-    const auto is_starting = [](const auto& server) { return server.state == engine::ServerState::starting; };
-    for (const auto* service : engine.service_list()) {
-        if (service->is_leaving) continue;
-        const auto& name = service->config->name;
-        const bool is_new =
-            !trackers_->knows_service(name) && (is_resolving || std::ranges::any_of(service->servers, is_starting));
-        if (service->has_quorum || !is_new) trackers_->set_service(name, service->has_quorum);
-        kept.insert(name);
-    }
-    trackers_->forget_services(kept);
 }
 
 }  // namespace lvs::director

@@ -11,9 +11,8 @@
 #include <string>
 
 #include "ipvs/io/heartbeat.hpp"
-#include "lvsd/director/io/drivers/resolver.hpp"
+#include "lvsd/director/desired.hpp"
 #include "lvsd/director/io/drivers/trackers.hpp"
-#include "lvsd/engine/engine.hpp"
 #include "lvsd/runner/io/client.hpp"
 #include "lvsd/runtime/asio.hpp"
 #include "vrrp/io/io.hpp"
@@ -28,22 +27,18 @@ public:
         // A tracker has changed between good and bad.
         std::function<void(const model::Tracker&, const model::TrackerResult&)> on_tracker;
     };
-    // `resolver` outlives this object.
-    Routers(asio::io_context& loop, const Resolver& resolver, std::string runner_path, Callbacks callbacks);
+    Routers(asio::io_context& loop, std::string runner_path, Callbacks callbacks);
 
     [[nodiscard]] Result<void> start(vrrp::Roles& roles);
     [[nodiscard]] const vrrp::VrrpService* service() const { return vrrp_ ? &*vrrp_ : nullptr; }  // null: not started
 
-    // Brings routers and trackers in line with the engine's configuration. Does nothing before start().
-    [[nodiscard]] Result<void> apply(const engine::Engine& engine, const std::set<std::string>& held);
-    // `why` says why this director cannot balance traffic (self_check.hpp); empty: it can.
-    void set_unable(const std::string& why);
-    // The last result of each tracker that is not an interface or a router.
-    [[nodiscard]] std::map<std::string, model::TrackerResult> results() const;
-    // Tells the service trackers which services have their quorum.
-    void update_service_trackers(const engine::Engine& engine);
-    // Carries out "hold", "release" or "failover". Call it only after start(). Returns false for any other action.
-    [[nodiscard]] bool steer(const std::string& router, const std::string& action);
+    using Results = std::map<std::string, model::TrackerResult>;  // by tracker
+    // These three do nothing before start(). `results`: those of the trackers that the director judges itself.
+    [[nodiscard]] Result<void> reconcile(const DesiredRouters& desired, const Results& results);
+    void set_results(const DesiredRouters& desired, const Results& results);
+    void steer(const Steer& steer);
+    // The last result of each file, process and script.
+    [[nodiscard]] Results results() const { return trackers_ ? trackers_->results() : Results(); }
     // The peer takes over now. Events of the stop are reported before this returns.
     void stop();
     void detach();  // before stop(): the addresses stay for the next process
@@ -56,7 +51,6 @@ private:
     void on_result(const model::Tracker& tracker, const model::TrackerResult& result);
 
     asio::io_context& loop_;
-    const Resolver& resolver_;
     std::string runner_path_;
     Callbacks callbacks_;
     ipvs::Heartbeat heartbeat_;
@@ -67,7 +61,6 @@ private:
     std::unique_ptr<runner::Runner> runner_;  // made for the first script of a tracker
     std::string script_user_;
     std::map<std::string, bool> reported_;  // by tracker: good
-    std::string unable_;
 };
 
 }  // namespace lvs::director

@@ -89,7 +89,6 @@ void TrackerSources::configure(const std::vector<model::Tracker>& trackers) {
 }
 
 void TrackerSources::begin(const model::Tracker& tracker) {
-    if (tracker.kind == Kind::service) report_service(tracker);
     if (tracker.kind == Kind::process) {
         auto& process = processes_[tracker.name];
         const auto known = results_.find(tracker.name);
@@ -269,30 +268,6 @@ void TrackerSources::on_script(Script& script, std::optional<model::TrackerResul
     if (script.told && (good == script.told->good || script.streak < enough)) return;
     script.told = std::move(run_result);
     report_(script.tracker, *script.told);
-}
-
-// ---- services ---------------------------------------------------------------------------------------------
-
-void TrackerSources::set_service(const std::string& service, bool good) {
-    services_[service] = good;
-    for (const auto& tracker : trackers_)
-        if (tracker.kind == Kind::service && tracker.target == service) report_service(tracker);
-}
-
-void TrackerSources::forget_services(const std::set<std::string_view>& but) {
-    std::erase_if(services_, [&but](const auto& entry) { return !but.contains(entry.first); });
-}
-
-void TrackerSources::drop_service_trackers() {
-    for (const auto& tracker : trackers_)
-        if (tracker.kind == Kind::service) results_.erase(tracker.name);
-    std::erase_if(trackers_, [](const model::Tracker& tracker) { return tracker.kind == Kind::service; });
-}
-
-void TrackerSources::report_service(const model::Tracker& tracker) {
-    const auto known = services_.find(tracker.target);
-    if (known == services_.end()) return;
-    report(tracker, {.good = known->second, .why = known->second ? "" : "the service has no quorum"});
 }
 
 }  // namespace lvs::director

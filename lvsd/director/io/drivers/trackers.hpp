@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Watches files, processes, scripts and virtual services for the trackers of virtual routers. The VRRP service itself
-// watches interfaces and other routers. Thread: the loop.
+// Watches files, processes and scripts for the trackers of virtual routers. The VRRP service watches interfaces and other
+// routers, and the director judges the virtual services. Thread: the loop.
 //
 // lvsd reads a file when its folder changes (inotify), and also once per second, because the folder can be missing or
 // on a file system without inotify. It notices the end of a process at once (pidfd), and a new process at the next
@@ -49,12 +49,6 @@ public:
     // Replaces the trackers, and reports every known state again. An unchanged tracker keeps its running script and its
     // results.
     void configure(const std::vector<model::Tracker>& trackers);
-    // Whether a virtual service has its quorum.
-    void set_service(const std::string& service, bool good);
-    void forget_services(const std::set<std::string_view>& but);
-    // set_service() then reports nothing until the next configure().
-    void drop_service_trackers();
-    [[nodiscard]] bool knows_service(const std::string& service) const { return services_.contains(service); }
     // The last result of each tracker. For a script it is that of its last run, also while `rise` or `fall` is not
     // reached.
     [[nodiscard]] const std::map<std::string, model::TrackerResult>& results() const { return results_; }
@@ -96,7 +90,6 @@ private:
     void on_process(const ProcessPtr& process, int pid, const std::string& why_not);
     void search_later(const ProcessPtr& process, Duration after);
     void await_end(const ProcessPtr& process, int pid);
-    void report_service(const model::Tracker& tracker);
 
     asio::io_context& loop_;
     Report report_;
@@ -111,7 +104,6 @@ private:
     BlockingWorker file_thread_, process_thread_;
     bool is_reading_files_ = false, must_read_again_ = false;
     std::uint64_t generation_ = 0;  // counts configure(); older file handlers do nothing
-    std::map<std::string, bool> services_;
 };
 
 }  // namespace lvs::director

@@ -17,8 +17,9 @@ void Warden::reconcile(const std::optional<warden::WardenConfig>& config) {
     if (std::exchange(config_, config) == config) return;
     timer_.cancel();
     claim_.reset();
+    if (process_ && process_->is_ready()) replaced_ = std::move(process_);
     process_.reset();
-    if (!config_) return;
+    if (!config_) return replaced_.reset();
     start();
     claim();  // after start(), because the previous warden stops guarding the routes when it sees the claim
     renew();
@@ -34,27 +35,31 @@ void Warden::start() {
     };
     const auto on_ready = [this] {
         forward_handoff();
+        replaced_.reset();
         callbacks_.on_ready();
     };
-    process_.emplace(loop_,
-                     Supervisor::Program{.path = "/proc/self/exe",  // this version, also after an upgrade
-                                         .arguments = {"--warden", std::to_string(milliseconds_of(config_->lease)),
-                                                       std::to_string(config_->table)},
-                                         .name = "warden",
-                                         .silence = warden::longest_silence(*config_)},
-                     Supervisor::Callbacks{
-                         .on_hello = on_message, .on_ready = on_ready, .on_message = on_message, .on_lost = on_lost});
+    process_ = std::make_unique<Supervisor>(
+        loop_,
+        Supervisor::Program{
+            .path = "/proc/self/exe",  // this version, also after an upgrade
+            .arguments = {"--warden", std::to_string(milliseconds_of(config_->lease)), std::to_string(config_->table)},
+            .name = "warden",
+            .silence = warden::longest_silence(*config_)},
+        Supervisor::Callbacks{
+            .on_hello = on_message, .on_ready = on_ready, .on_message = on_message, .on_lost = on_lost});
     process_->start();
 }
 
-void Warden::set_handoff(warden::Handoff handoff) {
+void Warden::set_handoff(warden::Descriptors handoff) {
     handoff_ = std::move(handoff);
-    if (process_) forward_handoff();
+    forward_handoff();
 }
 
 void Warden::forward_handoff() {
-    warden::send_handoff(handoff_,
-                         [this](std::uint8_t kind, std::vector<Fd> fds) { process_->send({kind}, std::move(fds)); });
+    for (auto* process : {process_.get(), replaced_.get()})
+        if (process != nullptr)
+            warden::send_handoff(
+                handoff_, [process](std::uint8_t kind, std::vector<Fd> fds) { process->send({kind}, std::move(fds)); });
 }
 
 void Warden::claim() {

@@ -2,11 +2,12 @@
 //
 // Starts the warden (lvsd/warden/warden.hpp), renews its lease, and gives it the handoff.
 //
-// Owner: the daemon. Thread: the loop.
+// Owner: the main loop. Thread: the loop.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -30,10 +31,9 @@ public:
     void reconcile(const std::optional<warden::WardenConfig>& config);  // starts, replaces or dismisses the process
     void dismiss() { reconcile(std::nullopt); }
     void detach();  // the lease begins now
-    void set_handoff(warden::Handoff handoff);
+    void set_handoff(warden::Descriptors handoff);
     [[nodiscard]] bool is_starting() const { return process_ && !process_->is_ready(); }
     [[nodiscard]] bool has_handoff() const { return !handoff_.empty() && process_ && !is_starting(); }
-    [[nodiscard]] std::uint32_t table() const { return config_ ? config_->table : 0; }
 
 private:
     void start();
@@ -44,10 +44,11 @@ private:
     asio::io_context& loop_;
     Callbacks callbacks_;
     std::optional<warden::WardenConfig> config_;
-    std::optional<Supervisor> process_;
+    std::unique_ptr<Supervisor> process_;
+    std::unique_ptr<Supervisor> replaced_;  // guards until `process_` is ready
     asio::steady_timer timer_;
     Fd claim_;
-    warden::Handoff handoff_;
+    warden::Descriptors handoff_;
 };
 
 }  // namespace lvs::director

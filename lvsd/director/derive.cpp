@@ -1,0 +1,240 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Derives Desired from the facts. A large field is computed again only if one of its sources has changed.
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/base/messages.hpp"
+#include "lvsd/director/director.hpp"
+#include "lvsd/director/status/event_of.hpp"
+#include "lvsd/model/late_binding.hpp"
+
+namespace lvs::director {
+namespace {
+
+model::Config routers_of(const model::Config& config) {
+    auto out = with_balancing(config, config.global.track_self_check && !config.services.empty());
+    out.global = config.global;
+    return out;
+}
+
+void list_special_entries(const engine::Engine& engine, Desired& out) {
+    out.vias.clear();
+    out.unsynchronised.clear();
+    for (auto entry = engine.desired().begin(); out.vias.size() < engine.vias() && entry != engine.desired().end();
+         ++entry)
+        if (const auto* label = engine.via(entry->first)) {
+            out.vias.emplace(entry->first, *label);
+            out.unsynchronised.insert(entry->first);
+        }
+    for (const auto* service : engine.service_list())
+        if (service->config->active == model::Active::master)
+            out.unsynchronised.insert(service->keys.begin(), service->keys.end());
+}
+
+// The bytes that clients have sent to announced services. Adds their IPVS entries to `keys`.
+std::uint64_t announced_bytes(const engine::Engine& engine, const Observed& observed,
+                              std::set<ipvs::ServiceKey>& keys) {
+    std::uint64_t bytes = 0;
+    for (const auto* service : engine.service_list()) {
+        const auto& config = *service->config;
+        if (config.announce == model::Announce::never) continue;
+        if (config.is_proxied()) bytes += observed.proxy_totals(config.name, proxy::kWholeService).flow.in_bytes;
+        if (service->uses_ipvs()) keys.insert(service->keys.begin(), service->keys.end());
+    }
+    for (const auto& key : keys)
+        if (const auto found = observed.table.find(key); found != observed.table.end())
+            bytes += found->second.counters.in_bytes;
+    return bytes;
+}
+
+}  // namespace
+
+void Director::derive(Time now, const Observed& observed) {
+    sources_.engine = engine_.generation();
+    out_.has_changed |= sources_ != derived_;
+    if (desired_.is_running()) derive_from_config();
+    desired_.is_reloading = std::ranges::any_of(reloads_, [](const Reload& reload) { return !reload.id; });
+    const bool tries = !reloads_.empty() && reloads_.front().stage == Reload::Stage::trying;
+    if (tries == desired_.trials.value.empty())
+        desired_.trials.replace(tries ? reloads_.front().plan.new_checks : std::vector<engine::CheckWanted>());
+    if (desired_.is_serving()) {
+        derive_trackers(now, observed);
+        derive_exports(now, observed);
+        if (sources_.reloads != derived_.reloads || desired_.routers.generation == 0)
+            desired_.routers.replace({routers_of(engine_.config()), handoff_.held});
+    }
+    if (desired_.is_ending() && !desired_.ending.detaches)  // this also withdraws the routes of a former lvsd
+        desired_.exports.set({.table = desired_.warden.value.value_or(warden::WardenConfig{}).table});
+    if (desired_.phase != Phase::reading) derive_handoff(now, observed);
+    derived_ = sources_;
+}
+
+void Director::derive_from_config() {
+    const auto& config = engine_.config();
+    const bool is_reloaded = sources_.reloads != derived_.reloads, has_servers = sources_.servers != derived_.servers;
+    if (is_reloaded) {
+        desired_.config_generation = sources_.reloads;
+        desired_.written = &written();
+        desired_.warden.set(warden::warden_config_of(written()));
+        desired_.needs_module = has_served_ && asks_for_late_binding(config) && !host_.late.is_known;
+    }
+    if (has_servers) {
+        desired_.checks.replace(engine_.checks());
+        self_check_.configure(config);
+        needs_ipvs_ = config.needs_ipvs();
+        has_routes_ = std::ranges::any_of(config.services, &model::VirtualService::is_proxied);
+        list_special_entries(engine_, desired_);
+    }
+    if (has_servers || (has_routes_ && sources_.engine != derived_.engine)) {
+        const bool binds_late = has_routes_ || !needs_ipvs_ ? engine_.binds_late() : false;
+        desired_.kernel.set({.is_used = needs_ipvs_ || binds_late,
+                             .sysctls = {.expire_nodest_conn = config.global.expire_nodest_conn,
+                                         .expire_quiescent_template = config.global.expire_quiescent_template,
+                                         .sloppy_tcp = announce::adopts_connections(config)},
+                             .sync_daemons = ipvs::desired_sync(config, binds_late)});
+    }
+    if (is_reloaded || has_servers || sources_.certificates != derived_.certificates)
+        certificate_obstacle_ = files_.certificates.obstacle(config);
+    if (is_reloaded || sources_.roles != derived_.roles) {
+        std::set<std::string> masters;
+        for (const auto& router : config.routers)
+            if (engine_.is_master(router.name, Family::ipv4)) masters.insert(router.name);
+        desired_.masters.set(std::move(masters));
+    }
+}
+
+// The servers for IPVS and for lvsd-proxy. After a new configuration they wait for one step. By then the checker has
+// reported the health that it knows already, and the sync daemons that would refuse a server have been told to stop.
+void Director::derive_table(Time now) {
+    if (sources_.servers != derived_.servers) {
+        is_due_ = true;
+        return;
+    }
+    const bool has_changed = std::exchange(patched_, engine_.generation()) != engine_.generation();
+    const bool has_files = std::exchange(proxied_files_, sources_.reloads + sources_.certificates) !=
+                           sources_.reloads + sources_.certificates;
+    if ((has_changed || has_files) && (has_routes_ || !desired_.proxy.value.empty()))
+        desired_.proxy.replace(proxied_services(engine_, files_.certificates));
+    // A new service waits until the state directory names it. Otherwise a crash could leave it in the kernel for ever.
+    const auto& table = engine_.desired();
+    auto keys = engine_.take_dirty();
+    if (store_.answered >= held_back_until_ || is_store_overdue(now)) keys.merge(std::exchange(held_back_, {}));
+    engine::Patch patch;
+    for (const auto& key : keys) {
+        const auto entry = table.find(key);
+        if (entry != table.end() && handoff_.owned.insert(key).second) {
+            is_handoff_new_ = true;
+            held_back_until_ = handoff_.serial + 1;
+            if (!is_store_overdue(now)) held_back_.insert(held_back_.end(), key);
+        }
+        if (entry == table.end() && handoff_.owned.contains(key)) retiring_.insert(key);
+        if (!held_back_.contains(key))
+            patch.emplace_hint(patch.end(), key, entry == table.end() ? std::nullopt : std::optional(entry->second));
+    }
+    if (handoff_.owned.empty() && !desired_.kernel.value.is_used) return;
+    if (!has_changed && patch.empty()) return;
+    out_.patch = std::move(patch);
+    is_patch_new_ = true;
+    is_due_ |= desired_.phase == Phase::preparing;
+}
+
+// Only the quorum counts: a sorry server is no reason to keep an address. While a service without quorum waits for
+// lookups or first checks, its tracker keeps its last result.
+void Director::derive_trackers(Time now, const Observed& observed) {
+    const auto& proxy = observed.proxy_obstacle.empty() ? certificate_obstacle_ : observed.proxy_obstacle;
+    if (self_check_.update(now,
+                           {observed.ipvs_error, !observed.lacks_checker, host_.forwards4, host_.forwards6, proxy})) {
+        emit(now, unable_event(self_check_.why()));
+        ++sources_.commands;
+    }
+    const auto& before = desired_.trackers.value;
+    std::map<std::string, model::TrackerResult> results;
+    results[kBalancing] = {.good = self_check_.why().empty(), .why = self_check_.why()};
+    for (const auto& tracker : engine_.config().trackers) {
+        const auto* service = tracker.kind == model::Tracker::Kind::service ? engine_.service(tracker.target) : nullptr;
+        if (service == nullptr) continue;
+        const auto is_starting = [](const auto& server) { return server.state == engine::ServerState::starting; };
+        if (service->has_quorum || !(names_.is_waiting() || std::ranges::any_of(service->servers, is_starting)))
+            results[tracker.name] = {.good = service->has_quorum,
+                                     .why = service->has_quorum ? "" : "the service has no quorum"};
+        else if (const auto last = before.find(tracker.name); last != before.end())
+            results.insert(*last);
+    }
+    desired_.trackers.set(std::move(results));
+}
+
+// Routers send traffic as soon as an address is announced. So this begins only when the director serves.
+void Director::derive_exports(Time now, const Observed& observed) {
+    const bool is_due = announcer_.deadline().value_or(Time::max()) <= now;
+    if (sources_ == derived_ && !is_due && desired_.routers.generation != 0) return;
+    std::vector<events::Event> events;
+    if (announcer_.count_due().value_or(Time::max()) <= now) {
+        ReadServices again;  // for the next count
+        announcer_.on_traffic(now, announced_bytes(engine_, observed, again.keys), events);
+        if (!again.keys.empty()) add(std::move(again));
+        is_due_ |= announcer_.membership() != peers::Membership::leaving;
+    }
+    announcer_.update(now, engine_, self_check_.why().empty(), events);
+    emit(now, std::move(events));
+    out_.has_changed |= is_due;
+    desired_.exports.set(announcer_.exports());
+}
+
+// ---- the handoff ------------------------------------------------------------------------------------------
+
+void Director::derive_handoff(Time now, const Observed& observed) {
+    const auto set = [this](auto& member, const auto& value) {
+        if (member == value) return;
+        member = value;
+        is_handoff_new_ = true;
+    };
+    if (desired_.is_ending() && observed.is_table_stopped) {
+        set(handoff_.owned, observed.owned);
+    } else if (!out_.patch && patched_ != 0) {  // the driver knows which services are no longer desired
+        std::erase_if(retiring_, [&](const ipvs::ServiceKey& key) {
+            if (engine_.desired().contains(key)) return true;
+            if (observed.owned.contains(key)) return false;
+            is_handoff_new_ |= handoff_.owned.erase(key) != 0;
+            return true;
+        });
+    }
+    if (sources_.reloads != 0 && (sources_ != derived_ || is_handoff_new_)) {
+        set(handoff_.overrides, engine_.overrides());
+        const bool needs_services = !handoff_.overrides.empty() || !handoff_.owned.empty() || needs_ipvs_;
+        if (sources_.servers != derived_.servers || needs_services == handoff_.services.empty())
+            set(handoff_.services, needs_services ? engine_.known_services() : std::vector<engine::KnownService>());
+        if (sources_.reloads != derived_.reloads || handoff_.held.empty() != handoff_.routers.empty())
+            set(handoff_.routers,
+                handoff_.held.empty() ? std::vector<model::RouterIdentity>() : identities_of(engine_.config().routers));
+        if (sources_.servers != derived_.servers) set(handoff_.hosts, names_.known());
+    }
+    set(handoff_.sync_daemons, observed.sync_daemons);
+    set(handoff_.sysctls, observed.sysctls);
+    set(handoff_.proxies, observed.proxies);
+    if (store_.retry && store_.retry <= now) is_handoff_new_ = true;
+    if (std::exchange(is_handoff_new_, false)) {
+        if (store_.answered == handoff_.serial) store_.since = now;
+        store_.retry.reset();
+        ++handoff_.serial;
+    }
+    if (is_store_overdue(now) && store_.trouble.empty()) set_store_trouble(now, "the state directory does not answer");
+    if (!store_.damage.empty() && now >= store_.damage_ends) {
+        store_.damage.clear();
+        out_.has_changed = true;
+    }
+}
+
+bool Director::is_store_overdue(Time now) const {
+    return store_.answered != handoff_.serial && now >= store_.since + kStoreTimeout;
+}
+
+void Director::set_store_trouble(Time now, const std::string& trouble) {
+    if (std::exchange(store_.trouble, trouble) == trouble) return;
+    emit(now, trouble.empty() ? events::daemon_event(ev::override_lost, Level::notice, "the state is stored again")
+                              : events::daemon_event(ev::override_lost, Level::error,
+                                                     trouble + "; trying again, and until then overrides hold only "
+                                                               "while lvsd or its warden runs"));
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The output of the director (director.hpp). Desired is a state: a driver compares its field with the system and applies the
+// difference. An Effect happens once.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "lvsd/announce/announcer.hpp"
+#include "lvsd/director/input.hpp"
+#include "lvsd/model/tracker_result.hpp"
+#include "lvsd/warden/warden.hpp"
+
+namespace lvs::director {
+
+//   reading ─► preparing ─► catching_up ─► taking_over ─► serving ─► leaving ─► stopping ─► finishing ─► exited
+//
+// Phases only go forward. catching_up and leaving are skipped if there is nothing to wait for, and a stop can come in any
+// phase.
+enum class Phase : std::uint8_t {
+    reading,      // the first read of the kernel's table; commands are refused
+    preparing,    // servers are checked and IPVS is filled; the virtual routers are held back
+    catching_up,  // the master sends its connections
+    taking_over,  // our warden gets the handoff, before the former warden ends
+    serving,      // this director may be master
+    leaving,      // the traffic of announced addresses goes to other directors
+    stopping,     // the virtual routers have stopped; the IPVS entries are removed
+    finishing,    // lvsd waits for the notify programs and the state directory
+    exited,
+};
+
+struct Ending {
+    bool detaches = false;     // the warden keeps the addresses and the sockets for the next lvsd
+    bool is_restart = false;   // former proxy processes go on
+    bool keeps_table = false;  // the IPVS entries, sync daemons and sysctls stay
+    bool stops_table = false;  // lvsd has a table; the driver reports Observed::is_table_stopped
+};
+
+template <class T>
+struct Versioned {
+    T value{};
+    std::uint64_t generation = 0;  // rises with every new value
+    void set(T next) {
+        if (next != value) replace(std::move(next));
+    }
+    void replace(T next) {
+        value = std::move(next);
+        ++generation;
+    }
+};
+
+struct KernelSettings {
+    bool is_used = false;  // false: another program may use IPVS, or it may be missing, so its settings stay
+    ipvs::DesiredSysctls sysctls{};
+    ipvs::SyncDaemons sync_daemons{};
+    friend bool operator==(const KernelSettings&, const KernelSettings&) = default;
+};
+
+struct DesiredRouters {
+    model::Config config;        // routers, sync groups, trackers and [global]
+    std::set<std::string> held;  // routers that start as held
+};
+
+struct Desired {
+    Phase phase = Phase::reading;
+    Ending ending;                     // from `stopping` on
+    std::uint64_t reload_signals = 0;  // how many have come
+    bool is_reloading = false;         // one of them is not done
+
+    // For the drivers that take their settings from the configuration. The pointers are never null.
+    std::uint64_t config_generation = 0;  // rises with every reload
+    const model::Config* written = nullptr;
+    const model::Config* config = nullptr;  // with addresses in place of host names
+    const Files* files = nullptr;
+
+    const ipvs::Table* table = nullptr;            // Outbox::patch has its changes
+    std::map<ipvs::ServiceKey, std::string> vias;  // its entries for checks, with their labels
+    std::set<ipvs::ServiceKey> unsynchronised;     // its entries that the other directors do not have
+    Versioned<KernelSettings> kernel;
+    bool needs_module = false;  // for late binding, although the table is empty
+
+    Versioned<std::vector<engine::CheckWanted>> checks, trials;
+    Versioned<std::vector<proxy::Service>> proxy;
+    Versioned<DesiredRouters> routers;                                // from `serving` on
+    Versioned<std::map<std::string, model::TrackerResult>> trackers;  // for services and the self-check
+    Versioned<std::set<std::string>> masters;                         // routers that are master of IPv4 here
+    Versioned<announce::Exports> exports;
+    Versioned<std::optional<warden::WardenConfig>> warden;
+    const Handoff* handoff = nullptr;  // for the state directory, and from `taking_over` on for the warden
+
+    [[nodiscard]] bool is_running() const { return phase > Phase::reading && !is_ending(); }
+    [[nodiscard]] bool is_serving() const { return phase >= Phase::serving && !is_ending(); }
+    [[nodiscard]] bool is_ending() const { return phase >= Phase::stopping; }
+    [[nodiscard]] bool is_ready() const { return is_serving() && !is_reloading; }
+};
+
+struct Emit {
+    events::Event event;
+    Time when{};
+};
+struct EmitChanges {  // there can be thousands, so they need not become events at once
+    engine::Changes changes;
+};
+struct LogWarning {
+    config::Diagnostic warning;
+};
+struct Reply {
+    RequestId id{};
+    dbus::Answer answer;
+};
+struct ReadConfig {
+    std::string path;
+};
+struct LookUp {  // replaces a lookup of this name that still runs
+    model::HostKey key;
+    std::optional<IpAddress> current;
+};
+struct ReadHost {
+    const model::Config* config = nullptr;  // valid until the next step
+    bool binds_late = false;
+};
+struct ReadTable {};
+struct ReadServices {
+    std::set<ipvs::ServiceKey> keys;
+};
+struct RunChecks {
+    std::vector<model::CheckId> ids;
+};
+struct Steer {
+    enum class Action : std::uint8_t { hold, release, failover };
+    std::string router;
+    Action action = Action::hold;
+};
+struct SendConnections {
+    RequestId id{};
+    bool verifies = false;  // ask the other directors whether they have arrived
+};
+using Effect = std::variant<Emit, EmitChanges, LogWarning, Reply, ReadConfig, LookUp, ReadHost, ReadTable, ReadServices,
+                            RunChecks, Steer, SendConnections>;
+
+struct Outbox {
+    std::optional<engine::Patch> patch;  // absent: IPVS is not concerned
+    std::vector<Effect> effects;         // in order
+    bool has_changed = false;            // the status may be different now
+};
+
+}  // namespace lvs::director

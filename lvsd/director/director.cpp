@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/director.hpp"
+
+#include <fmt/core.h>
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/base/messages.hpp"
+#include "lvsd/director/replies.hpp"
+#include "lvsd/director/status/event_of.hpp"
+
+namespace lvs::director {
+namespace {
+
+constexpr Duration kPollInterval = std::chrono::seconds(1);
+constexpr Duration kDamageAlert = std::chrono::hours(1);  // a reload ends this alert sooner
+
+}  // namespace
+
+Director::Director(Time now, Start start)
+    : start_(std::move(start)), names_(start_.former.handoff.hosts), handoff_(std::move(start_.former.handoff)) {
+    desired_.written = desired_.config = &engine_.config();
+    desired_.files = &files_;
+    desired_.table = &engine_.desired();
+    desired_.handoff = &handoff_;
+    desired_.warden.set(warden::warden_config_of(*start_.config.loaded.config));
+    names_.configure(now, *start_.config.loaded.config);
+    engine_.restore(handoff_.services, handoff_.overrides, handoff_.owned);
+    for (auto& role : start_.roles)
+        (void)on(now, role);
+    if (handoff_.has_left) announcer_.leave(now, {});
+    retiring_ = handoff_.owned;
+    is_handoff_new_ = !start_.former.is_stored;
+    store_ = {.written = handoff_.serial, .answered = handoff_.serial};
+    if (start_.former.damage.empty()) return;
+    store_.damage = start_.former.damage;
+    store_.damage_ends = now + kDamageAlert;
+    emit(now, events::daemon_event(ev::override_lost, Level::error, store_.damage + "; lvsd uses the rest"));
+}
+
+void Director::handle(Time now, Input input) {
+    if (std::visit([&](auto& fact) { return on(now, fact); }, input)) out_.has_changed = is_due_ = true;
+}
+
+Outbox Director::step(Time now, const Observed& observed) {
+    is_due_ = is_patch_new_ = false;
+    // A stop is decided first, while `observed` still describes all that was desired.
+    if (const auto phase = next_phase_to_stop(now, observed)) enter(now, *phase, observed);
+    if (desired_.phase == Phase::reading) read_kernel(now);
+    if (desired_.is_running()) {
+        if (engine_.deadline().value_or(Time::max()) <= now) engine_.advance(now, changes_);
+        if (has_new_addresses_) configure_engine(now, written());
+        run_commands(now, observed);
+        advance_reloads(now, observed);
+        poll(now, observed);
+        derive_table(now);
+    }
+    if (const auto phase = next_phase(now, observed); phase != desired_.phase) enter(now, phase, observed);
+    derive(now, observed);
+    send_replies(now);
+    if (!changes_.empty()) out_.effects.emplace_back(EmitChanges{std::exchange(changes_, {})});
+    return std::exchange(out_, {});
+}
+
+std::optional<Time> Director::deadline() const {
+    if (desired_.phase == Phase::exited) return std::nullopt;
+    auto due = is_due_ ? Time{} : phase_ends_;
+    const auto sooner = [&due](std::optional<Time> time) { due = std::min(due, time.value_or(due)); };
+    if (!unstored_.empty()) sooner(unstored_.front().deadline);
+    if (store_.answered != handoff_.serial && (store_.trouble.empty() || !held_back_.empty()) && desired_.is_running())
+        sooner(store_.since + kStoreTimeout);
+    if (stop_ && !desired_.is_ending() && desired_.phase != Phase::leaving) sooner(stop_->second);
+    if (desired_.is_running()) {
+        for (const auto time : {engine_.deadline(), names_.deadline(), next_poll_, next_count_, store_.retry})
+            sooner(time);
+        if (!reloads_.empty()) sooner(reloads_.front().deadline);
+        if (!store_.damage.empty()) sooner(store_.damage_ends);
+    }
+    if (desired_.is_serving()) sooner(announcer_.deadline());
+    return due == Time::max() ? std::nullopt : std::optional(due);
+}
+
+void Director::add(Effect effect) {
+    if (!changes_.empty()) out_.effects.emplace_back(EmitChanges{std::exchange(changes_, {})});
+    out_.has_changed |= std::holds_alternative<Emit>(effect);
+    out_.effects.push_back(std::move(effect));
+}
+
+void Director::emit(Time now, std::vector<events::Event> events) {
+    for (auto& event : events)
+        emit(now, std::move(event));
+}
+
+// Asks for the facts that nobody reports: addresses of host names, sysctls, and the connections of draining servers.
+void Director::poll(Time now, const Observed& observed) {
+    for (auto& key : names_.take_due(now))
+        add(LookUp{key, names_.address_of(key)});
+    if (next_poll_ <= now && next_poll_) {
+        next_poll_ = engine_.config().services.empty() ? std::nullopt : std::optional(now + kPollInterval);
+        if (reloads_.empty() || reloads_.front().stage != Reload::Stage::probing)
+            add(ReadHost{&engine_.config(), engine_.binds_late()});
+    }
+    // Until this director has caught up, a drain would miss the connections that the master is about to send.
+    if (!engine_.has_drains() || !desired_.is_serving()) return next_count_.reset();
+    if (next_count_ > now) return;
+    if (!std::exchange(next_count_, now + kPollInterval)) return;
+    if (!handoff_.owned.empty()) add(ReadServices{engine_.draining()});
+    const auto requests = [&observed](const std::string& service, const Endpoint& server) {
+        return static_cast<std::uint32_t>(observed.proxy_totals(service, proxy::stats_key(server)).active);
+    };
+    if (!observed.has_former_proxy) (void)engine_.on_proxy(now, requests, changes_);
+}
+
+// ---- inputs -----------------------------------------------------------------------------------------------
+
+bool Director::on(Time now, Signal signal) {
+    constexpr Duration kWardenStart = std::chrono::seconds(2);  // a restart waits this long for a new warden
+    if (signal == Signal::reload && !desired_.is_ending())
+        queue_reload({.id = std::nullopt, .command = {dbus::Command::Verb::apply, {}, {}, {}}});
+    if (signal != Signal::reload && !stop_) stop_ = {signal, now + kWardenStart};
+    return true;
+}
+
+bool Director::on(Time, Request& request) {
+    using enum dbus::Command::Verb;
+    is_due_ = true;
+    if (!desired_.is_running())
+        add(Reply{request.id, refuse("NotReady", "lvsd is starting or stopping")});
+    else if (request.command.verb == plan || request.command.verb == dbus::Command::Verb::apply)
+        queue_reload({.id = request.id, .command = std::move(request.command)});
+    else
+        requests_.push_back(std::move(request));
+    return false;
+}
+
+bool Director::on(Time, ConfigLoaded& loaded) {
+    if (!reloads_.empty()) reloads_.front().candidate = std::move(loaded);
+    is_due_ = true;
+    return false;
+}
+
+bool Director::on(Time now, CertificatesRead& read) {
+    if (!desired_.is_running()) return false;
+    for (const auto& fault : read.news.faults)
+        emit(now, events::daemon_event(ev::certificate_failed, Level::error, fault));
+    const bool differs = read.news.has_changed || read.files.faults() != files_.certificates.faults();
+    files_.certificates = std::move(read.files);
+    if (differs) ++sources_.certificates;
+    return differs;
+}
+
+bool Director::on(Time now, Resolved& resolved) {
+    if (desired_.is_ending()) return false;
+    if (!reloads_.empty() && reloads_.front().stage == Reload::Stage::resolving)
+        if (const auto found = reloads_.front().answers.find(resolved.key); found != reloads_.front().answers.end())
+            found->second = resolved.answer;
+    std::vector<events::Event> events;
+    has_new_addresses_ |= names_.on_answer(resolved.key, resolved.answer, events);
+    emit(now, std::move(events));
+    is_due_ = true;
+    return false;
+}
+
+bool Director::on(Time now, HostFacts& facts) {
+    if (reading_ == Reading::host) reading_ = Reading::has_host;
+    is_due_ |= reading_ == Reading::has_host;
+    if (!reloads_.empty() && reloads_.front().stage == Reload::Stage::probing) reloads_.front().deadline = now;
+    if (std::exchange(host_, facts) == facts || desired_.is_ending()) return false;
+    engine_.on_own_addresses(now, host_.late.own_addresses, changes_);
+    for (const auto family : {Family::ipv4, Family::ipv6})
+        engine_.on_late_binding(now, family, host_.late.support(family), changes_);
+    return true;
+}
+
+bool Director::on(Time, TableFound& found) {
+    engine_.kernel_seen(found.table);
+    reading_ = Reading::done;
+    return true;
+}
+
+bool Director::on(Time now, KernelRead& read) {
+    if (desired_.is_serving() && engine_.has_drains()) engine_.on_kernel(now, *read.table, changes_, read.scope);
+    return true;
+}
+
+bool Director::on(Time now, ConnectionsFailed& failed) {
+    if (!desired_.is_running()) return false;
+    RunChecks urgent;
+    for (const auto& report : failed.reports)
+        std::ranges::copy(engine_.on_failure(now, report, changes_), std::back_inserter(urgent.ids));
+    if (!urgent.ids.empty()) add(std::move(urgent));
+    return true;
+}
+
+bool Director::on(Time now, CheckResult& result) {
+    if (!desired_.is_running()) return false;
+    // A check with `via` may have failed because another program removed its IPVS entry. Verify the entry now.
+    if (const auto* check = engine_.check(result.id); check != nullptr && check->via_mark && !result.verdict.up)
+        add(ReadServices{{ipvs::FwmarkKey{check->target.address.family(), check->via_mark->mark}}});
+    engine_.on_verdict(now, result.id, result.verdict, changes_);
+    return true;
+}
+
+// Most runs change nothing, and then cause no step.
+bool Director::on(Time now, CheckRun& run) {
+    if (!desired_.is_running()) return false;
+    const auto before = engine_.generation();
+    if (run.confirmed) engine_.on_reason(run.id, run.confirmed->up, run.confirmed->reason);
+    engine_.on_run(now, run.id, run.run, changes_);
+    return engine_.generation() != before;
+}
+
+bool Director::on(Time, TrialRun& run) {
+    if (reloads_.empty()) return false;
+    auto& reload = reloads_.front();
+    const auto& checks = reload.plan.new_checks;
+    const auto check = std::ranges::lower_bound(checks, run.id, {}, &engine::CheckWanted::id);
+    if (const auto trial = reload.trials.find(run.id);
+        reload.stage == Reload::Stage::trying && trial != reload.trials.end() && !trial->second)
+        trial->second = {*check, run.verdict.up, std::string(run.verdict.reason), run.verdict.weight_percent};
+    is_due_ = true;
+    return false;
+}
+
+bool Director::on(Time now, vrrp::Event& event) {
+    const auto& routers = engine_.config().routers;
+    const auto router = std::ranges::find(routers, event.router, &model::VirtualRouter::name);
+    auto told = event_of(event, router == routers.end() ? nullptr : &*router);
+    if (router != routers.end()) told.details.emplace_back("priority", fmt::format("{}", router->priority.value()));
+    emit(event.time, std::move(told));
+    RoleRead role{event.router, event.family, event.to == vrrp::State::master};
+    return event.kind != vrrp::Event::Kind::state || event.is_of_removed || on(now, role);
+}
+
+bool Director::on(Time now, RoleRead& role) {
+    if (!desired_.is_ending()) engine_.on_role(now, role.router, role.family, role.is_master, changes_);
+    ++sources_.roles;
+    return true;
+}
+
+bool Director::on(Time now, Stored& stored) {
+    constexpr Duration kRetry = std::chrono::seconds(2);
+    store_.answered = stored.serial;
+    store_.since = now;
+    if (stored.error.empty()) store_.written = stored.serial;
+    store_.retry = stored.error.empty() ? std::nullopt : std::optional(now + kRetry);
+    set_store_trouble(now, stored.error);
+    is_due_ = true;
+    return false;
+}
+
+bool Director::on(Time, ConnectionsSent& sent) {
+    sent_.push_back(std::move(sent));
+    return true;
+}
+
+// ---- status -----------------------------------------------------------------------------------------------
+
+state::Snapshot Director::status(Readings readings) const {
+    const auto wall = [&readings](Time time) {
+        return state::WallTime(time.time_since_epoch() + Duration(readings.wall_offset_ns));
+    };
+    auto& daemon = readings.daemon;
+    daemon.config.path = start_.config_path;
+    daemon.config.generation = sources_.reloads;
+    daemon.config.loaded = wall(last_reload_.loaded);
+    daemon.config.last_attempt = wall(last_reload_.attempted);
+    daemon.config.last_ok = last_reload_.error.empty();
+    daemon.config.last_error = last_reload_.error;
+    daemon.unable = self_check_.why();
+    if (!desired_.kernel.value.is_used) {
+        daemon.ipvs.available = !engine_.config().services.empty();
+        if (daemon.ipvs.available) daemon.ipvs.counted = readings.taken;  // the counts of lvsd-proxy are always fresh
+    }
+    const auto& faults = files_.certificates.faults();
+    readings.troubles.certificate = faults.empty() ? "" : *faults.begin();
+    readings.troubles.is_resuming = start_.resumes && !has_served_;
+    readings.troubles.unstored = store_.trouble;
+    readings.troubles.damage = store_.damage;
+    for (const auto& [tracker, result] : desired_.trackers.value)
+        readings.faults[tracker] = result.why;
+    if (!has_served_) readings.vrrp.reset();
+    announcer_.describe(engine_.config(), readings.cluster);
+    return build_snapshot(readings, engine_, host_.late, announcer_.shown(engine_, readings.export_trouble));
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,214 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvs_director: the daemon as one state machine, without clock, socket, thread or callback.
+//
+//   Input ──handle()──► facts ──step()──► Desired ──► drivers ──► Input, Observed
+//                                    └──► Outbox
+//
+// handle() only records a fact. step() derives all consequences, so no handler needs to know who else cares. The order of
+// things is a condition in step(): a new IPVS service waits until the handoff that names it is stored, and the virtual
+// routers wait for the phase `serving`. Only enter() writes the phase. status() changes nothing.
+//
+// A reload goes through these stages, one request after another. A plan ends after `trying`.
+//
+//   loading ─► resolving (host names) ─► trying (new checks) ─► probing (this machine) ─► commit
+//
+// Files: director.cpp (inputs, step), phases.cpp, derive.cpp (Desired), reload.cpp (plan, apply), commands.cpp (overrides,
+// routers, leave and join).
+// handoff.cpp and old_handoff.cpp have the durable state. host_names.cpp, certificates.cpp, self_check.cpp,
+// named_checks.cpp, proxied_services.cpp and replies.cpp each have one smaller part. status/ makes the events and the snapshot. io/main_loop.hpp runs this machine in lvsd, and
+// tests/sim/cluster runs it in virtual time.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lvsd/director/desired.hpp"
+#include "lvsd/director/host_names.hpp"
+#include "lvsd/director/input.hpp"
+#include "lvsd/director/self_check.hpp"
+#include "lvsd/director/status/snapshot.hpp"
+#include "lvsd/engine/plan.hpp"
+
+namespace lvs::director {
+
+// The longest wait of the virtual routers for the checks and the table, and again for the master's connections.
+inline constexpr Duration kRouterHold = std::chrono::seconds(10);
+
+struct Start {
+    std::string config_path;
+    ConfigLoaded config;  // it has a configuration
+    Recovered former{};
+    bool has_warden = false;        // the former lvsd's warden waits for this one
+    bool resumes = false;           // and it has roles to resume
+    std::vector<RoleRead> roles{};  // the masters among them
+};
+
+class Director {
+public:
+    Director(Time now, Start start);
+    Director(const Director&) = delete;
+    Director& operator=(const Director&) = delete;
+
+    void handle(Time now, Input input);
+    // Call it when deadline() has come, and when `observed` may have changed. Pass desired() to the drivers, then carry
+    // out the effects. Once lvsd is ending, carry out the effects first.
+    [[nodiscard]] Outbox step(Time now, const Observed& observed);
+    [[nodiscard]] std::optional<Time> deadline() const;
+    [[nodiscard]] bool is_due() const { return is_due_; }  // the deadline is now
+
+    [[nodiscard]] const Desired& desired() const { return desired_; }  // only step() changes it
+    [[nodiscard]] state::Snapshot status(Readings readings) const;
+
+private:
+    struct Reload {
+        enum class Stage : std::uint8_t { waiting, loading, resolving, trying, probing };
+        std::optional<RequestId> id;  // absent: a signal
+        dbus::Command command;
+        Stage stage = Stage::waiting;
+        std::optional<ConfigLoaded> candidate{};
+        std::map<model::HostKey, std::optional<runner::CommandEnd>> answers{};
+        std::map<model::CheckId, std::optional<engine::Trial>> trials{};
+        std::optional<Time> deadline{};  // ends this stage
+        engine::Plan plan{};
+        [[nodiscard]] bool applies() const { return command.verb == dbus::Command::Verb::apply; }
+    };
+    struct Unstored {  // a reply that waits for the state directory
+        RequestId id{};
+        dbus::Answer stored, not_stored;
+        Time deadline{};
+        std::uint64_t serial = 0;  // the handoff that has the command; 0: the next one
+    };
+    struct Store {
+        std::uint64_t written = 0, answered = 0;  // serial numbers
+        Time since{};                             // when the oldest unanswered write began
+        std::optional<Time> retry{};
+        std::string trouble{}, damage{};
+        Time damage_ends{};
+    };
+    struct LastReload {
+        Time loaded{}, attempted{};
+        std::string error{};  // empty: it was applied
+    };
+
+    // director.cpp. Each returns whether the status has changed.
+    bool on(Time now, Signal signal);
+    bool on(Time now, Request& request);
+    bool on(Time now, ConfigLoaded& loaded);
+    bool on(Time now, CertificatesRead& read);
+    bool on(Time now, Resolved& resolved);
+    bool on(Time now, HostFacts& facts);
+    bool on(Time now, TableFound& found);
+    bool on(Time now, KernelRead& read);
+    bool on(Time now, ConnectionsFailed& failed);
+    bool on(Time now, CheckResult& result);
+    bool on(Time now, CheckRun& run);
+    bool on(Time now, TrialRun& run);
+    bool on(Time now, vrrp::Event& event);
+    bool on(Time now, RoleRead& role);
+    bool on(Time now, Stored& stored);
+    bool on(Time now, ConnectionsSent& sent);
+    void add(Effect effect);
+    void emit(Time now, events::Event event) { add(Emit{std::move(event), now}); }
+    void emit(Time now, std::vector<events::Event> events);
+    void poll(Time now, const Observed& observed);
+
+    // phases.cpp
+    [[nodiscard]] Phase next_phase(Time now, const Observed& observed) const;
+    [[nodiscard]] std::optional<Phase> next_phase_to_stop(Time now, const Observed& observed) const;
+    [[nodiscard]] bool is_prepared(const Observed& observed) const;
+    [[nodiscard]] bool can_detach(const Observed& observed) const;
+    void enter(Time now, Phase phase, const Observed& observed);
+    void begin_stop(Time now, const Observed& observed);
+    void read_kernel(Time now);
+
+    // reload.cpp
+    void queue_reload(Reload reload);
+    void advance_reloads(Time now, const Observed& observed);
+    [[nodiscard]] bool advance(Time now, Reload& reload, const Observed& observed);  // true: it has ended
+    [[nodiscard]] bool begin_lookups(Time now, Reload& reload);
+    [[nodiscard]] bool has_addresses(Time now, Reload& reload) const;
+    void make_plan(Time now, Reload& reload, const Observed& observed) const;
+    [[nodiscard]] bool decide(Time now, Reload& reload);
+    void apply(Time now, Reload& reload);
+    void commit(Time now, Reload& reload);
+    void configure_engine(Time now, model::Config config);
+    void refuse_reload(Time now, const Reload& reload, const std::vector<config::Diagnostic>& why, dbus::Answer answer);
+    void reply(const Reload& reload, dbus::Answer answer);
+    [[nodiscard]] const model::Config& config_of(const Reload& reload) const;
+    [[nodiscard]] const std::string& path_of(const Reload& reload) const;
+
+    // commands.cpp
+    void run_commands(Time now, const Observed& observed);
+    void override_servers(Time now, const Request& request);
+    void command_router(Time now, const Request& request, const Observed& observed);
+    void command_member(Time now, const Request& request, const Observed& observed);
+    void reply_when_stored(Time now, RequestId id, dbus::Answer stored, dbus::Answer not_stored);
+    void send_replies(Time now);
+    void refuse_all();
+
+    // derive.cpp
+    void derive(Time now, const Observed& observed);
+    void derive_from_config();
+    void derive_table(Time now);
+    void derive_trackers(Time now, const Observed& observed);
+    void derive_exports(Time now, const Observed& observed);
+    void derive_handoff(Time now, const Observed& observed);
+    void set_store_trouble(Time now, const std::string& trouble);
+
+    [[nodiscard]] const model::Config& written() const { return written_ ? *written_ : engine_.config(); }
+    [[nodiscard]] bool is_store_overdue(Time now) const;
+
+    Start start_;  // its configuration only until the first commit
+    Desired desired_;
+    Outbox out_;
+    bool is_due_ = true;
+
+    Time phase_ends_ = Time::max();
+    std::optional<std::pair<Signal, Time>> stop_;  // the first signal to stop or restart
+    enum class Reading : std::uint8_t { begin, host, has_host, table, done } reading_ = Reading::begin;
+    bool has_served_ = false;
+
+    Files files_;
+    std::optional<model::Config> written_;  // only with host names; the engine's copy has addresses
+    HostNames names_;
+    bool has_new_addresses_ = false;
+    engine::Engine engine_;
+    engine::Changes changes_;
+    HostFacts host_;
+    SelfCheck self_check_;
+    announce::Announcer announcer_;
+    std::optional<Time> next_poll_, next_count_;
+
+    std::deque<Reload> reloads_;  // the first one runs
+    LastReload last_reload_;
+    std::deque<Request> requests_;
+    std::map<RequestId, Request> sending_;  // failovers that wait for SendConnections
+    std::deque<ConnectionsSent> sent_;
+    std::deque<Unstored> unstored_;
+
+    Handoff handoff_;
+    bool is_handoff_new_ = false;
+    Store store_;
+    std::set<ipvs::ServiceKey> held_back_;  // new services: they wait for the handoff with this serial number
+    std::uint64_t held_back_until_ = 0;
+    std::set<ipvs::ServiceKey> retiring_;  // owned, but no longer desired
+
+    // The sources of the larger fields of Desired count their changes, so that a step costs little with many services.
+    struct Sources {
+        std::uint64_t reloads = 0, servers = 0, certificates = 0, roles = 0, engine = 0, commands = 0;
+        friend bool operator==(const Sources&, const Sources&) = default;
+    };
+    Sources sources_, derived_;
+    std::uint64_t patched_ = 0;        // the engine's generation at the last patch
+    std::uint64_t proxied_files_ = 0;  // the sources of the certificates in Desired::proxy
+    bool needs_ipvs_ = false, has_routes_ = false, is_patch_new_ = false;
+    std::string certificate_obstacle_;
+};
+
+inline constexpr Duration kStoreTimeout = std::chrono::seconds(3);  // then lvsd goes on without the state directory
+
+}  // namespace lvs::director

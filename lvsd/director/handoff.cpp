@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/handoff.hpp"
+
+#include <fmt/format.h>
+#include <boost/json.hpp>
+
+#include "lvsd/runner/resolver.hpp"
+
+namespace lvs::director {
+namespace {
+
+namespace json = boost::json;
+
+constexpr int kVersion = 1;
+constexpr std::array kModes{engine::Admin::disabled, engine::Admin::draining, engine::Admin::maintenance};
+
+void add_line(std::string& out, const json::object& record) {
+    out.append(json::serialize(record)).push_back('\n');
+}
+
+void print_overrides(std::string& out, const engine::ServerId& server, const engine::Overrides& value,
+                     const Machine& machine) {
+    const auto wall_us = [&machine](const std::optional<Time>& time) -> std::int64_t {
+        return time ? std::max<std::int64_t>(1, (time->time_since_epoch().count() + machine.wall_offset_ns) / 1000) : 0;
+    };
+    const auto add = [&](std::string_view kind, const auto& one, std::int64_t weight, std::optional<Time> deadline) {
+        add_line(out, {{"override", kind},
+                       {"service", server.first},
+                       {"server", to_string(server.second)},
+                       {"host", value.host},
+                       {"weight", weight},
+                       {"expires_us", wall_us(one.expires)},
+                       {"deadline_us", wall_us(deadline)},
+                       {"reason", one.reason}});
+    };
+    if (value.admin) add(engine::to_string(value.admin->mode), *value.admin, 0, value.admin->deadline);
+    if (value.weight) add("weight", *value.weight, value.weight->weight.value(), std::nullopt);
+}
+
+// There can be 10,000 of these lines, and no name or address needs escaping.
+void print_services(std::string& out, const Handoff& handoff) {
+    for (const auto& key : handoff.owned)
+        out.append(R"({"owned":")").append(ipvs::to_string(key)).append("\"}\n");
+    for (const auto& [identity, drain_timeout, is_leaving] : handoff.services) {
+        out.append(R"({"virtual_service":")").append(identity.name).append(R"(","addresses":[)");
+        for (const auto& key : identity.keys)
+            out.append(&key == identity.keys.data() ? "\"" : ",\"").append(ipvs::to_string(key)).push_back('"');
+        out += fmt::format(R"(],"drain_timeout_ns":{},"leaving":{}}})", drain_timeout.count(), is_leaving) + '\n';
+    }
+}
+
+// Boost.JSON throws if a member is missing or has another type.
+class Reader {
+public:
+    Reader(Handoff& out, const Machine& machine) : out_(out), machine_(machine) {}
+
+    bool read(std::string_view line) {
+        try {
+            record_ = std::move(json::parse(line).as_object());
+            return read_commands() && read_services() && read_machine();
+        } catch (const std::exception&) {
+            return false;
+        }
+    }
+
+    std::string boot_id;
+    int frames = 0;
+
+private:
+    [[nodiscard]] bool has(const char* name) const { return record_.contains(name); }
+    template <class T = std::string>
+    [[nodiscard]] T get(const char* name) const {
+        return json::value_to<T>(record_.at(name));
+    }
+
+    bool read_commands() {
+        if (has("lvsd_handoff") || has("end")) {
+            out_.serial = get<std::uint64_t>("serial");
+            boot_id = get("boot");
+            ++frames;
+        }
+        if (has("left")) out_.has_left = get<bool>("left");
+        if (has("hold")) out_.held.insert(get("hold"));
+        if (has("router")) {
+            model::Election election{get("interface"), get<std::uint8_t>("vrid"),
+                                     get<bool>("ipv6") ? Family::ipv6 : Family::ipv4};
+            if (auto name = get("router"); out_.routers.empty() || out_.routers.back().name != name)
+                out_.routers.push_back({std::move(name), {}});
+            out_.routers.back().keys.push_back(std::move(election));
+        }
+        return !has("override") || add_override(out_,
+                                                {get("service"), get("server"), get("host"), get("override"),
+                                                 get("reason"), get<std::int64_t>("weight"),
+                                                 get<std::int64_t>("expires_us"), get<std::int64_t>("deadline_us")},
+                                                machine_);
+    }
+
+    bool read_services() {
+        if (has("owned")) out_.owned.insert(out_.owned.end(), ipvs::parse_service_key(get("owned")).value());
+        if (!has("virtual_service")) return true;
+        engine::KnownService service{
+            {get("virtual_service"), {}}, Duration(get<std::int64_t>("drain_timeout_ns")), get<bool>("leaving")};
+        for (const auto& address : record_.at("addresses").as_array())
+            service.identity.keys.push_back(ipvs::parse_service_key(address.as_string()).value());
+        if (service.identity.name.find_first_of("\"\\\n") != std::string::npos ||
+            service.drain_timeout > std::chrono::years(1))
+            return false;
+        out_.services.push_back(std::move(service));
+        return true;
+    }
+
+    bool read_machine() {
+        if (has("sync_daemon"))
+            out_.sync_daemons.insert({get("sync_daemon") == "master" ? ipvs::SyncRole::master : ipvs::SyncRole::backup,
+                                      {.interface = get("interface"), .id = get<std::uint32_t>("id")}});
+        if (has("sysctl") && get("sysctl").contains('/')) return false;
+        if (has("sysctl")) out_.sysctls.emplace(get("sysctl"), get("was"));
+        if (has("proxy")) out_.proxies.push_back({get<std::uint32_t>("proxy"), get<std::uint64_t>("started")});
+        if (!has("host_name")) return true;
+        const auto address = IpAddress::parse(get("address"));
+        if (!address || !runner::is_server_address(*address)) return false;
+        out_.hosts.emplace(model::HostKey{get("host_name"), address->family()}, *address);
+        return true;
+    }
+
+    Handoff& out_;
+    const Machine& machine_;
+    json::object record_;
+};
+
+}  // namespace
+
+bool add_override(Handoff& out, const OverrideRecord& record, const Machine& machine) {
+    constexpr std::int64_t kLatest = INT64_MAX / 2000;
+    const auto address = parse_endpoint(record.server);
+    const auto weight = Weight::make(record.weight);
+    const auto* mode = std::ranges::find(kModes, record.kind, [](auto each) { return engine::to_string(each); });
+    if (!address || !weight || (mode == kModes.end() && record.kind != "weight") ||
+        std::min(record.expires_us, record.deadline_us) < 0 ||
+        std::max(record.expires_us, record.deadline_us) > kLatest)
+        return false;
+    const auto time = [&machine](std::int64_t us) {
+        return us == 0 ? std::nullopt : std::optional(Time(Duration(us * 1000 - machine.wall_offset_ns)));
+    };
+    auto& entry = out.overrides[{record.service, *address}];
+    entry.host = record.host;
+    if (mode == kModes.end())
+        entry.weight = {*weight, record.reason, time(record.expires_us)};
+    else
+        entry.admin = {*mode, record.reason, time(record.expires_us), time(record.deadline_us)};
+    return true;
+}
+
+// The operator's commands come first: a file that is cut short then loses them last.
+std::string print_handoff(const Handoff& handoff, const Machine& machine) {
+    std::string out;
+    const auto frame = [&](const char* which) {
+        add_line(out, {{which, kVersion}, {"serial", handoff.serial}, {"boot", machine.boot_id}});
+    };
+    frame("lvsd_handoff");
+    if (handoff.has_left) add_line(out, {{"left", true}});
+    for (const auto& router : handoff.held)
+        add_line(out, {{"hold", router}});
+    for (const auto& [server, value] : handoff.overrides)
+        print_overrides(out, server, value, machine);
+    for (const auto& [name, elections] : handoff.routers)
+        for (const auto& [interface, vrid, family] : elections)
+            add_line(out,
+                     {{"router", name}, {"interface", interface}, {"vrid", vrid}, {"ipv6", family == Family::ipv6}});
+    for (const auto& [role, daemon] : handoff.sync_daemons)
+        add_line(out, {{"sync_daemon", role == ipvs::SyncRole::master ? "master" : "backup"},
+                       {"interface", daemon.interface},
+                       {"id", daemon.id}});
+    for (const auto& [name, value] : handoff.sysctls)
+        add_line(out, {{"sysctl", name}, {"was", value}});
+    for (const auto& [pid, started] : handoff.proxies)
+        add_line(out, {{"proxy", pid}, {"started", started}});
+    for (const auto& [key, address] : handoff.hosts)
+        add_line(out, {{"host_name", key.first}, {"address", to_string(address)}});
+    print_services(out, handoff);
+    frame("end");
+    return out;
+}
+
+Recovered parse_handoff(std::string_view text, const Machine& machine) {
+    Recovered out;
+    Reader reader(out.handoff, machine);
+    std::size_t number = 0;
+    for (const auto line : lines_of(text)) {
+        ++number;
+        if (!line.empty() && !reader.read(line) && out.damage.empty())
+            out.damage = fmt::format("line {} is damaged", number);
+    }
+    if (reader.frames != 2 && out.damage.empty()) out.damage = "it is not complete";
+    if (reader.boot_id != machine.boot_id) {
+        auto& handoff = out.handoff;
+        handoff.owned.clear();
+        handoff.sync_daemons.clear();
+        handoff.sysctls.clear();
+        handoff.proxies.clear();
+    }
+    out.is_stored = out.damage.empty();
+    return out;
+}
+
+Recovered recover(const Copies& copies, const Machine& machine) {
+    // This version removes the old files. If they exist, the last lvsd had the old version.
+    auto out = copies.old_overrides || copies.old_owned ? parse_old_files(copies, machine)
+               : copies.file                            ? parse_handoff(*copies.file, machine)
+                                                        : Recovered{.handoff = {}, .damage = {}, .is_stored = true};
+    out.handoff.hosts.clear();
+    parse_old_comments(copies.old_comments, out.handoff);
+    if (!copies.warden) return out;
+    auto wardens = parse_handoff(*copies.warden, machine).handoff;
+    out.handoff.hosts = wardens.hosts;
+    if (wardens.serial < out.handoff.serial) return out;
+    out.is_stored = out.is_stored && wardens.serial == out.handoff.serial;
+    out.handoff = std::move(wardens);
+    return out;
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The durable state of a director: all that the next lvsd cannot derive from the configuration and the kernel.
+//
+// The director writes it to the file `handoff` of the state directory, and gives the same text to its warden. The next
+// lvsd takes the newer copy. Roles and check results travel beside it in shared memory, because they must survive a crash
+// without a system call (lvsd/warden/io/handoff.hpp).
+//
+// The text has one JSON object on each line, so damage costs only the lines that it hits. A reader skips members and lines
+// that it does not know. The first and the last line have the version, the serial number and the boot.
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "ipvs/event.hpp"
+#include "ipvs/sync.hpp"
+#include "lvsd/engine/engine.hpp"
+#include "lvsd/model/host_addresses.hpp"
+
+namespace lvs::director {
+
+struct Process {
+    std::uint32_t pid = 0;
+    std::uint64_t started = 0;  // in clock ticks since the boot; a later process with this pid has another value
+    friend bool operator==(const Process&, const Process&) = default;
+};
+
+struct Handoff {
+    std::uint64_t serial = 0;  // rises with every change, also across restarts
+
+    // The operator's commands. They outlive a boot.
+    engine::OverrideMap overrides;
+    std::set<std::string> held;  // virtual routers that must not be master here
+    bool has_left = false;       // this director must announce nothing
+    // The identities of the names above, so that the next lvsd can follow a rename. Empty while nothing needs them.
+    std::vector<engine::KnownService> services;
+    std::vector<model::RouterIdentity> routers;
+
+    // The changes that lvsd has made to this machine since its boot.
+    ipvs::Owned owned;
+    ipvs::SyncDaemons sync_daemons;
+    ipvs::SysctlValues sysctls;    // the values that lvsd found, and restores when it stops
+    std::vector<Process> proxies;  // lvsd-proxy processes; those of a former lvsd finish their connections
+
+    model::HostAddresses hosts;  // the addresses of host names; they count only in the warden's copy
+    friend bool operator==(const Handoff&, const Handoff&) = default;
+};
+
+struct Machine {
+    std::string boot_id;              // differs after every boot
+    std::int64_t wall_offset_ns = 0;  // wall clock minus monotonic clock; the text has wall-clock times
+};
+[[nodiscard]] std::string print_handoff(const Handoff& handoff, const Machine& machine);
+
+struct Recovered {
+    Handoff handoff;
+    std::string damage;      // the first fault of the state directory's copy; empty: none
+    bool is_stored = false;  // the state directory has exactly `handoff`
+};
+// Reads every line that it can.
+[[nodiscard]] Recovered parse_handoff(std::string_view text, const Machine& machine);
+
+// The copies that a new lvsd finds. Absent: there is none.
+struct Copies {
+    std::optional<std::string> file, warden;
+    // lvsd 0.1.0 kept its state in two files and in comments of the warden's routers (old_handoff.cpp).
+    std::optional<std::string> old_overrides, old_owned;
+    std::string old_comments;
+};
+[[nodiscard]] Recovered recover(const Copies& copies, const Machine& machine);
+[[nodiscard]] Recovered parse_old_files(const Copies& copies, const Machine& machine);
+void parse_old_comments(std::string_view text, Handoff& out);
+
+// One override as both formats have it. Times are microseconds since 1970; 0: never.
+struct OverrideRecord {
+    std::string service, server, host, kind, reason;  // kind: "weight", or an engine::Admin
+    std::int64_t weight = 0, expires_us = 0, deadline_us = 0;
+};
+[[nodiscard]] bool add_override(Handoff& out, const OverrideRecord& record, const Machine& machine);  // false: invalid
+
+}  // namespace lvs::director

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The input of the director (director.hpp). An Input is something that happened. Observed is how the drivers are now.
+#pragma once
+
+#include <set>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "lvsd/dbus/command.hpp"
+#include "lvsd/director/certificates.hpp"
+#include "lvsd/director/handoff.hpp"
+#include "lvsd/director/proxied_services.hpp"
+#include "lvsd/runner/command.hpp"
+#include "vrrp/event.hpp"
+
+namespace lvs::director {
+
+// The files of a configuration.
+struct Files {
+    std::shared_ptr<const config::Sources> sources = std::make_shared<const config::Sources>();
+    std::int64_t changed_ns = 0;  // mtime of the newest source
+    model::Cluster cluster;       // names the file of `key`
+    Result<std::string> key;
+    CertificateFiles certificates;
+};
+
+enum class RequestId : std::uint64_t {};  // chosen by the caller of the director
+
+enum class Signal : std::uint8_t { reload, stop, restart };
+struct Request {  // gets exactly one Reply
+    RequestId id{};
+    dbus::Command command;
+};
+struct ConfigLoaded {  // answers ReadConfig
+    config::Loaded loaded;
+    bool is_same = false;  // the sources are those in force, so they were not parsed and `loaded` is empty
+    Files files{};
+    CertificateFiles::News news{};
+    std::set<std::string> interfaces{};  // on this machine; empty: not known
+};
+struct CertificatesRead {
+    CertificateFiles files;
+    CertificateFiles::News news;
+};
+struct Resolved {  // answers LookUp
+    model::HostKey key;
+    runner::CommandEnd answer;
+};
+struct HostFacts {  // answers ReadHost
+    bool forwards4 = true, forwards6 = true;
+    LateBinding late{};
+    friend bool operator==(const HostFacts&, const HostFacts&) = default;
+};
+struct TableFound {  // answers ReadTable; the table is empty if it cannot be read
+    ipvs::Table table;
+};
+struct KernelRead {  // the counters of `scope` are current
+    const ipvs::Table* table = nullptr;
+    ipvs::Scope scope;
+};
+struct ConnectionsFailed {
+    std::vector<ipvs::FailureReport> reports;
+};
+struct CheckResult {  // the health has changed
+    model::CheckId id{};
+    engine::Verdict verdict;
+};
+struct CheckRun {
+    model::CheckId id{};
+    engine::Run run;
+    std::optional<engine::Verdict> confirmed;  // the health, if this run agrees with it
+};
+struct TrialRun {  // a check in Desired::trials has run
+    model::CheckId id{};
+    engine::Verdict verdict;
+};
+struct RoleRead {  // after a takeover, or after events were lost
+    std::string router;
+    Family family = Family::ipv4;
+    bool is_master = false;
+};
+struct Stored {  // the state directory has the handoff with this serial number, or refused it
+    std::uint64_t serial = 0;
+    std::string error;
+};
+struct ConnectionsSent {  // answers SendConnections
+    RequestId id{};
+    std::string obstacle;  // why a failover would break connections; empty: it would not
+};
+using Input =
+    std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
+                 ConnectionsFailed, CheckResult, CheckRun, TrialRun, vrrp::Event, RoleRead, Stored, ConnectionsSent>;
+
+// The drivers have seen the Desired of the last step, and may still be working on it.
+struct Observed {
+    const ipvs::Table& table;  // the kernel's, as last read
+    const ipvs::Owned& owned;  // our services that may be in it
+    const ipvs::SyncDaemons& sync_daemons;
+    const ipvs::SysctlValues& sysctls;
+    const std::vector<Process>& proxies;
+    const ProxyTotals& proxy_totals;
+    std::string ipvs_error{};       // empty: the kernel takes the table
+    std::string proxy_obstacle{};   // empty: lvsd-proxy can serve
+    bool is_table_settled = false;  // the kernel has the desired table
+    bool is_table_stopped = false;  // see Ending
+    bool lacks_checker = false;
+    bool has_former_proxy = false;  // it has connections that nobody counts
+    bool has_caught_up = false;     // the master has sent its connections, or there is no master
+    bool routers_run = false;
+    bool is_warden_starting = false;
+    bool warden_has_handoff = false;
+    bool is_notifier_idle = true;
+    bool has_other_member = true;  // another active director takes traffic, or lvsd cannot know
+};
+
+}  // namespace lvs::director

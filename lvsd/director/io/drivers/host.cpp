@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/io/drivers/host.hpp"
+
+#include <fmt/core.h>
+#include <unistd.h>
+#include <csignal>
+#include <fstream>
+#include <sstream>
+
+#include "ipvs/io/direct.hpp"
+#include "lvsd/model/late_binding.hpp"
+#include "lvsd/preflight/io/host_facts.hpp"
+#include "lvsd/runtime/route.hpp"
+#include "lvsd/runtime/runtime.hpp"
+
+namespace lvs::director {
+namespace {
+
+// With early demultiplexing, the kernel drops a server's packet for a transparent socket before our module sees it
+// (ipvs/kmod/late/divert.c). The sysctl also covers IPv6. Returns false if it stays on.
+bool turn_off_early_demux() {
+    constexpr const char* kPath = "/proc/sys/net/ipv4/tcp_early_demux";
+    const auto is_on = [] { return read_file(kPath).value_or("0\n") != "0\n"; };
+    if (!is_on()) return true;
+    std::ofstream(kPath) << "0\n";
+    return !is_on();
+}
+
+bool detect_late_binding(LateBinding& late, const model::Config& config, bool has_entries) {
+    const bool is_wanted = has_entries || std::ranges::any_of(config.services, &model::VirtualService::is_proxied);
+    const auto found = is_wanted ? ipvs::find_extension() : std::uint16_t{0};
+    // The lookup can fail for lack of file descriptors, and that must not end the bound connections. Only our module
+    // has this version file.
+    if (is_wanted && found == 0 && late.is_known && ::access("/sys/module/ip_vs/version", F_OK) == 0) return false;
+    const bool is_new = std::exchange(late.extension, found) != found || !late.is_known;
+    if (is_new) late.is_known = found != 0 && ipvs::join_late_binding(found);
+    if (!late.is_known) return false;
+    late.is_forwarding = {forwards(Family::ipv4), forwards(Family::ipv6)};
+    late.is_tracked =
+        late.is_tracked || read_file("/proc/sys/net/netfilter/nf_conntrack_count").value_or("0\n") != "0\n";
+    const bool may_be_used =
+        (late.is_forwarding[0] || late.is_forwarding[1]) && std::ranges::any_of(config.services, model::may_bind_late);
+    late.has_early_demux = may_be_used && !turn_off_early_demux();
+    late.own_addresses =
+        may_be_used && config.routers.empty() ? preflight::read_own_addresses() : std::vector<Prefix>();
+    return is_new;
+}
+
+// Field 22 of proc_pid_stat(5), or 0 if no lvsd-proxy runs with this pid.
+std::uint64_t start_time(std::uint32_t pid) {
+    constexpr std::string_view kName = "(lvsd-proxy) ";
+    const auto stat = read_file(fmt::format("/proc/{}/stat", pid)).value_or("");
+    const auto name = stat.find(kName);
+    if (name == std::string::npos || stat[name + kName.size()] == 'Z') return 0;
+    std::istringstream fields(stat.substr(name + kName.size()));
+    std::string skipped;
+    for (int field = 3; field < 22; ++field)
+        fields >> skipped;
+    std::uint64_t out = 0;
+    fields >> out;
+    return out;
+}
+
+bool has_ended(const Process& process) {
+    return process.started == 0 || start_time(process.pid) != process.started;
+}
+
+}  // namespace
+
+bool read_host(HostFacts& facts, const model::Config& config, bool has_entries) {
+    facts.forwards4 = forwards(Family::ipv4);
+    facts.forwards6 = forwards(Family::ipv6);
+    return detect_late_binding(facts.late, config, has_entries);
+}
+
+const std::vector<Process>& ProxyProcesses::update(const std::vector<pid_t>& own) {
+    if (std::erase_if(former_, has_ended) == 0 && own == own_ && all_.size() == former_.size() + own.size())
+        return all_;
+    own_ = own;
+    all_ = former_;
+    for (const auto pid : own)
+        all_.push_back({static_cast<std::uint32_t>(pid), start_time(static_cast<std::uint32_t>(pid))});
+    return all_;
+}
+
+void ProxyProcesses::kill_former() {
+    for (const auto& process : std::exchange(former_, {}))
+        if (!has_ended(process)) ::kill(static_cast<pid_t>(process.pid), SIGKILL);
+}
+
+}  // namespace lvs::director

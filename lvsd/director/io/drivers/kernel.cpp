@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/io/drivers/kernel.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "ipvs/io/direct.hpp"
+#include "lvsd/director/io/wall_time.hpp"
+#include "lvsd/runtime/interface.hpp"
+
+namespace lvs::director {
+
+KernelDriver::KernelDriver(asio::io_context& loop, const Desired& desired, metrics::Stats& stats, Callbacks callbacks)
+    : desired_(desired),
+      stats_(stats),
+      callbacks_(std::move(callbacks)),
+      kernel_(loop),
+      reconciler_(loop, kernel_, desired.handoff->owned, {},
+                  [this](const ipvs::ReconcileEvent& event) { on_event(event); }),
+      helper_(loop) {
+    settings_.inherit(desired.handoff->sysctls);
+    reconciler_.on_table([this](const ipvs::Scope& scope) {
+        callbacks_.handle(KernelRead{&reconciler_.table(), scope});
+    });
+    kernel_.watch_failures([this](const std::vector<ipvs::FailureReport>& reports) {
+        for (const auto& report : reports)
+            ++stats_.failure_reports[ipvs::to_string(report.failure)];
+        callbacks_.handle(ConnectionsFailed{reports});
+    });
+}
+
+void KernelDriver::on_reload() {
+    reconciler_.set_interval(desired_.config->global.reconcile_interval);
+    if (desired_.needs_module) read_version();  // this loads it
+    warn_of_passive();
+}
+
+// on_event() sets the sysctls once IPVS has answered.
+void KernelDriver::on_settings() {
+    const auto& wanted = desired_.kernel.value;
+    if (std::exchange(last_sysctls_, wanted.sysctls) != wanted.sysctls && wanted.is_used &&
+        desired_.config_generation > 1)
+        reconciler_.reconcile_now();
+}
+
+void KernelDriver::stop() {
+    if (!desired_.ending.keeps_table) settings_.restore();
+    if (!desired_.ending.stops_table) return;
+    reconciler_.stop(desired_.ending.keeps_table ? model::OnStop::keep : model::OnStop::remove, [this] {
+        is_stopped_ = true;
+        callbacks_.on_change();
+    });
+}
+
+void KernelDriver::read_table() {
+    kernel_.read(
+        [this](Result<ipvs::Table> table) { callbacks_.handle(TableFound{std::move(table).value_or(ipvs::Table())}); });
+}
+
+void KernelDriver::count_for_screen() {
+    if (desired_.is_running() && desired_.kernel.value.is_used && status_.begin_counting(monotonic_now()))
+        reconciler_.reconcile_now();
+}
+
+void KernelDriver::add_readings(Readings& out) const {
+    out.daemon.ipvs = status();
+    out.daemon.ipvs.refused = reconciler_.refused().size();
+    out.daemon.ipvs.available = !status_.has_failed() && reconciler_.is_settled();
+    out.troubles.drift = repeated_drift();
+    out.troubles.kube_proxy = kube_proxy_;
+    out.table = &reconciler_.table();
+    out.fast_shares = &fast_shares_;
+    out.maglev = &maglev_;
+}
+
+void KernelDriver::reconcile_sysctls() {
+    for (const auto& kept : settings_.reconcile(desired_.kernel.value.sysctls))
+        callbacks_.emit(event_of(kept));
+    reconcile_helper();
+}
+
+void KernelDriver::reconcile_helper() {
+    std::vector<std::uint16_t> ports;
+    bool is_wanted = false;
+    for (const auto& service : desired_.config->services) {
+        if (service.helper.empty()) continue;
+        is_wanted = true;
+        if (const auto* address = std::get_if<Endpoint>(&service.match)) ports.push_back(address->port);
+        for (const auto& address : service.more)
+            ports.push_back(address.port);
+    }
+    if (is_wanted)
+        helper_.reconcile(ports, [this](const std::string& trouble) { callbacks_.emit(helper_event(trouble)); });
+}
+
+void KernelDriver::set_sync_refresh_period() {
+    const auto is_persistent = [](const model::VirtualService& service) { return service.persistence.has_value(); };
+    if (status().module != "stock" || std::ranges::none_of(desired_.config->services, is_persistent)) return;
+    if (const auto kept = settings_.set_sync_refresh_period()) callbacks_.emit(event_of(*kept));
+}
+
+void KernelDriver::on_event(const ipvs::ReconcileEvent& event) {
+    if (shows_ipvs(event) && !desired_.is_ending()) {
+        if (desired_.kernel.value.is_used) reconcile_sysctls();
+        callbacks_.on_available();
+    }
+    const auto via_of = [this](const ipvs::ServiceKey& key) {
+        const auto found = desired_.vias.find(key);
+        return found == desired_.vias.end() ? nullptr : &found->second;
+    };
+    for (auto& told : status_.on_event(event, wall_now(), via_of, stats_))
+        callbacks_.emit(std::move(told));
+    if (const auto* read = std::get_if<ipvs::TableRead>(&event); read != nullptr && read->whole) read_fast_paths();
+    if (const auto* drifted = std::get_if<ipvs::Drifted>(&event)) {
+        drift_.on_drift(*drifted, monotonic_now(), desired_.config->global.reconcile_interval);
+        kube_proxy_ =
+            interface_index(preflight::kKubeProxyDevice) != 0 ? preflight::kube_proxy_flag(*desired_.config) : "";
+    }
+    if (std::holds_alternative<ipvs::Applied>(event)) read_maglev();
+    if (status_.wants_version(event)) read_version();
+    is_read_only(event) ? read_limits() : callbacks_.on_change();
+}
+
+void KernelDriver::read_version() {
+    kernel_.info([this](Result<ipvs::codec::Info> info) {
+        if (!info) return;
+        status_.on_version(ipvs::is_our_module(), info->version);
+        callbacks_.on_module();
+        warn_of_passive();
+        callbacks_.on_change();
+    });
+}
+
+// Only our module reports servers that fail connections.
+void KernelDriver::warn_of_passive() {
+    if (status().module != "stock") return;
+    const auto count = std::ranges::count_if(desired_.config->services, &model::VirtualService::passive_check);
+    if (count != 0) callbacks_.emit(passive_event(static_cast<std::size_t>(count)));
+}
+
+// Runs with every read of the table. Refused clients get no answer, so only these counters reveal the refusals.
+void KernelDriver::read_limits() {
+    kernel_.limits([this](const Result<std::optional<ipvs::Limits>>& limits) {
+        if (!limits || !*limits) return;
+        if (auto told = status_.on_limits(**limits, monotonic_now(), wall_now())) {
+            callbacks_.emit(std::move(*told));
+            callbacks_.on_change();
+        }
+    });
+}
+
+// The result appears in the next snapshot.
+void KernelDriver::read_fast_paths() {
+    kernel_.fast_paths([this](const Result<std::optional<ipvs::FastPaths>>& paths) {
+        if (paths) fast_shares_.on_read(paths->value_or(ipvs::FastPaths{}), reconciler_.table());
+        if (paths) maglev_.on_read(paths->value_or(ipvs::FastPaths{}));
+    });
+}
+
+// Reads the Maglev checksums after every change of the table. Only one query runs at a time.
+void KernelDriver::read_maglev() {
+    if (!desired_.config->announcing.table || ++maglev_requests_ > 1) return;
+    kernel_.fast_paths([this](const Result<std::optional<ipvs::FastPaths>>& paths) {
+        if (paths) maglev_.on_read(paths->value_or(ipvs::FastPaths{}));
+        callbacks_.on_change();
+        if (std::exchange(maglev_requests_, 0) > 1 && !desired_.is_ending()) read_maglev();
+    });
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The kernel's IPVS. This driver gives the table to the reconciler, keeps the sysctls and the FTP helper as desired, and
+// queries the version, the limits, the fast paths and the Maglev checksums.
+//
+// Owner: the main loop. Thread: the loop.
+#pragma once
+
+#include <functional>
+#include <optional>
+
+#include "ipvs/io/ftp_helper.hpp"
+#include "ipvs/io/netlink.hpp"
+#include "ipvs/io/reconciler.hpp"
+#include "ipvs/io/sysctls.hpp"
+#include "lvsd/director/desired.hpp"
+#include "lvsd/director/status/kernel_status.hpp"
+#include "lvsd/director/status/snapshot.hpp"
+
+namespace lvs::director {
+
+class KernelDriver {
+public:
+    struct Callbacks {
+        std::function<void(events::Event)> emit;
+        std::function<void(Input)> handle;
+        std::function<void()> on_change;     // the status has changed
+        std::function<void()> on_available;  // IPVS has answered; this repeats in every interval
+        std::function<void()> on_module;     // the module has told its version; it may be a new one
+    };
+    // `desired` outlives this object. Its handoff says what the former lvsd has left.
+    KernelDriver(asio::io_context& loop, const Desired& desired, metrics::Stats& stats, Callbacks callbacks);
+
+    void on_reload();
+    void on_settings();  // Desired::kernel has changed
+    void stop();
+    void read_table();
+    // Call it while a synchronisation daemon runs. See ipvs::Sysctls::set_sync_refresh_period().
+    void set_sync_refresh_period();
+    // lvsctl gets the last counters and their age at once. This starts a new read for its next request.
+    void count_for_screen();
+
+    void add_readings(Readings& out) const;
+    [[nodiscard]] bool is_stopped() const { return is_stopped_; }
+    [[nodiscard]] std::string repeated_drift() const { return drift_.last_repair(monotonic_now()); }
+    [[nodiscard]] const state::IpvsStatus& status() const { return status_.status(); }
+    [[nodiscard]] const ipvs::SysctlValues& sysctls() const { return settings_.found(); }
+    [[nodiscard]] ipvs::Kernel& kernel() { return kernel_; }
+    [[nodiscard]] ipvs::Reconciler& reconciler() { return reconciler_; }
+
+private:
+    void on_event(const ipvs::ReconcileEvent& event);
+    void reconcile_sysctls();
+    void reconcile_helper();
+    void read_version();
+    void warn_of_passive();
+    void read_limits();
+    void read_fast_paths();
+    void read_maglev();
+
+    const Desired& desired_;
+    metrics::Stats& stats_;
+    Callbacks callbacks_;
+    ipvs::Kernel kernel_;
+    ipvs::Reconciler reconciler_;
+    ipvs::Sysctls settings_;
+    ipvs::DesiredSysctls last_sysctls_;
+    ipvs::FtpHelper helper_;
+    KernelStatus status_;
+    RepeatedDrift drift_;
+    FastShares fast_shares_;
+    MaglevChecksums maglev_;
+    std::string kube_proxy_;        // see state::Troubles
+    unsigned maglev_requests_ = 0;  // calls of read_maglev() since the pending query began
+    bool is_stopped_ = false;
+};
+
+}  // namespace lvs::director

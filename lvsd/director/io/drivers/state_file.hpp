@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The handoff in the state directory. Another thread replaces the whole file at once, so a crash or a full disk leaves
+// either the old or the new one. Thread: the loop.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "lvsd/director/input.hpp"
+#include "lvsd/runtime/blocking_worker.hpp"
+
+namespace lvs::director {
+
+class StateFile {
+public:
+    StateFile(asio::io_context& loop, std::string directory, std::function<void(Stored)> on_stored);
+
+    // Reads the state directory. `copies` has the warden's part.
+    [[nodiscard]] Recovered recover_with(Copies copies) const;
+    [[nodiscard]] std::string print(const Handoff& handoff) const;
+    // While a write runs, only the newest text waits.
+    void write(std::uint64_t serial, std::string text);
+
+private:
+    std::string directory_, boot_id_;
+    std::function<void(Stored)> on_stored_;
+    BlockingWorker blocking_worker_;
+    bool is_writing_ = false;
+    std::optional<std::pair<std::uint64_t, std::string>> waiting_;
+};
+
+}  // namespace lvs::director

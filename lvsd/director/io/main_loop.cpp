@@ -1,0 +1,289 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/io/main_loop.hpp"
+
+#include <fmt/core.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <algorithm>
+#include <csignal>
+#include <filesystem>
+#include <thread>
+
+#include "ipvs/io/direct.hpp"
+#include "lvsd/base/log.hpp"
+#include "lvsd/base/messages.hpp"
+#include "lvsd/director/io/wall_time.hpp"
+#include "lvsd/director/status/event_of.hpp"
+
+namespace lvs::director {
+namespace {
+
+std::string host_name() {
+    std::array<char, 256> name{};
+    gethostname(name.data(), name.size() - 1);
+    return name.data();
+}
+
+Result<void> make_folder(const std::string& path, mode_t mode) {
+    if (path.empty() || ::mkdir(path.c_str(), mode) == 0 || errno == EEXIST) return {};
+    return fail_errno(errno, fmt::format("create {}", path));
+}
+
+bool has_other_member(const state::Cluster& cluster) {
+    return !cluster.channel || std::ranges::any_of(cluster.peers, [](const state::Peer& peer) {
+        return peer.state == state::PeerState::present && peer.membership == to_string(peers::Membership::joined) &&
+               peer.announces != announce::kNothingAnnounced;
+    });
+}
+
+}  // namespace
+
+MainLoop::MainLoop(asio::io_context& loop, const Options& options)
+    : loop_(loop),
+      options_(options),
+      timer_(loop),
+      signals_(loop),
+      watchdog_(loop, manager_, stats_.loop_delay),
+      state_file_(loop, options.state_dir, handler()),
+      config_reader_(loop, handler()),
+      certificate_reader_(loop, handler()),
+      proxy_(loop, {.program = options.proxy_path, .workers = std::clamp(std::thread::hardware_concurrency(), 1U, 16U)},
+             {.on_worker =
+                  [this](bool up, const std::string& reason) {
+                      if (!desired().is_ending()) emitter()(proxy_event(up, reason));
+                  },
+              .on_refused =
+                  [this](const std::string& service, const Error& why) {
+                      emitter()(events::daemon_event(ev::listen_failed, Level::error,
+                                                     fmt::format("virtual service {}: {}", service, to_string(why))));
+                  },
+              .join_late_binding =
+                  [this] { return host_.late.is_known ? ipvs::join_late_binding(host_.late.extension) : Fd(); }}),
+      proxy_totals_([this](const std::string& service, std::uint64_t part) { return proxy_.total(service, part); }),
+      routers_(
+          loop, options.runner_path,
+          {.on_event = handler(),
+           .on_events_lost =
+               [this](std::uint64_t count) {
+                   emitter()(router_trouble({std::make_error_code(std::errc::no_buffer_space),
+                                             fmt::format("{} events were lost, reading who is master", count)}));
+                   read_roles();
+               },
+           .on_tracker = [this](const auto& tracker, const auto& result) { emitter()(event_of(tracker, result)); }}),
+      conflicts_(loop, emitter()),
+      exports_(loop, emitter()),
+      warden_(loop, {.emit = emitter(), .on_lapse = [this] { exports_.repair(); }, .on_ready = observer()}),
+      peer_channel_(loop, options.state_dir, host_name(), {.emit = emitter(), .on_change = observer()}),
+      config_file_watch_(loop, options.config_path,
+                         [this](const OnDisk& found) {
+                             readings_.daemon.config.changed = found.changed;
+                             readings_.daemon.config.changed_error = found.error;
+                             on_change();
+                         }),
+      backlog_(loop, [this](events::Event event, Time when) { emit(std::move(event), when); }),
+      notifier_(loop, options.runner_path, stats_.notify, emitter()),
+      metrics_(loop,
+               [this](metrics::Format format) {
+                   refresh();
+                   ++stats_.scrapes;
+                   const auto& shown = publisher_.shown();
+                   return metrics::Exposition(shown ? shown : std::make_shared<const state::Snapshot>(), stats_,
+                                              format);
+               }),
+      publisher_(loop, [this] { return publish(); }) {
+    readings_.daemon.hostname = host_name();
+    readings_.daemon.pid = static_cast<std::uint32_t>(::getpid());
+    readings_.daemon.started = wall_now();
+}
+
+// ---- start ------------------------------------------------------------------------------------------------
+
+Result<void> MainLoop::start(config::Loaded loaded) {
+    if (auto open = open_bus(*loaded.config); !open) return open;
+    for (const int signal : {SIGTERM, SIGINT, SIGHUP, SIGUSR2})
+        signals_.add(signal);
+    if (auto open = former_.open(options_.socket_path); !open) return open;
+    if (!former_.is_pending()) {
+        if (loaded.config->routers.empty())
+            (void)vrrp::clear_leftovers();  // from an earlier lvsd; does nothing while another lvsd runs
+        else if (auto started = routers_.start(former_.roles()); !started)
+            return started;
+    }
+    watchdog_.start();
+    bus_->use_system_bus();
+    director_.emplace(monotonic_now(), recover_start(std::move(loaded)));
+    make_drivers();
+    watch_signals();
+    wake();
+    return {};
+}
+
+Result<void> MainLoop::open_bus(const model::Config& config) {
+    if (auto made = make_folder(std::filesystem::path(options_.socket_path).parent_path(), 0755); !made) return made;
+    if (auto made = make_folder(options_.state_dir, 0755); !made) return made;
+    bus_.emplace(loop_);
+    bus_->on_call([this](bool is_screen) {
+        refresh();
+        if (is_screen) kernel_->count_for_screen();
+    });
+    bus_->show_events(stream_);
+    bus_->on_command([this](const dbus::Command& command, dbus::Reply reply) {
+        const RequestId id{++requests_};
+        callers_.emplace(id, std::move(reply));
+        handle(Request{id, command});
+    });
+    if (auto listening = bus_->listen(options_.socket_path); !listening) return listening;
+    state::Snapshot first;  // a D-Bus connection keeps the set of properties that it started with
+    first.server_traffic = readings_.server_traffic = config.metrics.server_traffic;
+    bus_->update(std::make_shared<const state::Snapshot>(std::move(first)));
+    return {};
+}
+
+Start MainLoop::recover_start(config::Loaded loaded) {
+    Copies copies;
+    std::tie(copies.old_comments, copies.warden) = former_.take_texts();
+    Start out{.config_path = options_.config_path,
+              .config = read_named_files(std::move(loaded)),
+              .former = state_file_.recover_with(std::move(copies)),
+              .has_warden = former_.is_pending(),
+              .resumes = former_.resumes()};
+    for (const auto& router : out.config.loaded.config->routers)
+        for (const auto family : {Family::ipv4, Family::ipv6})
+            if (former_.was_master(router, family)) out.roles.push_back({router.name, family, true});
+    return out;
+}
+
+void MainLoop::make_drivers() {
+    const auto on_module = [this] { routers_.detect_module(desired().config->global.restart_lease); };
+    kernel_.emplace(loop_, desired(), stats_,
+                    KernelDriver::Callbacks{emitter(), handler(), observer(), [this] { reconcile_sync(); }, on_module});
+    checks_.emplace(loop_, options_, kernel_->reconciler().table(), stats_,
+                    Checks::Callbacks{emitter(), handler(), observer()});
+    checks_->workers().use_memory(former_.results());
+    conn_sync_.emplace(loop_, kernel_->kernel(), desired(), peer_channel_, ConnSync::Callbacks{emitter(), observer()});
+    for (auto& listener : former_.take_listeners())
+        proxy_.adopt(std::move(listener));
+    proxy_processes_.restore(desired().handoff->proxies);
+    applied_.handoff = desired().handoff->serial;
+}
+
+void MainLoop::watch_signals() {
+    signals_.async_wait([this](error_code error, int signal) {
+        if (error) return;
+        handle(signal == SIGHUP ? Signal::reload : signal == SIGUSR2 ? Signal::restart : Signal::stop);
+        watch_signals();
+    });
+}
+
+// ---- the turn ---------------------------------------------------------------------------------------------
+
+void MainLoop::handle(Input input) {
+    director_->handle(monotonic_now(), std::move(input));
+    if (director_->is_due()) wake();
+}
+
+void MainLoop::on_change() {
+    has_changed_ = true;
+    wake();
+}
+
+// A thousand check results in one round of the loop cause one turn, and one batch for the kernel.
+void MainLoop::wake() {
+    if (!std::exchange(is_awake_, true)) asio::post(loop_, [this] { turn(); });
+}
+
+void MainLoop::turn() {
+    is_awake_ = false;
+    const auto begin = monotonic_now();
+    auto out = director_->step(begin, observe());
+    if (out.patch) stats_.plan_duration.observe(monotonic_now() - begin);
+    const bool has_changed = std::exchange(has_changed_, false) || out.has_changed;
+    if (desired().is_running()) reconcile(std::move(out.patch));
+    for (auto& effect : out.effects)
+        carry_out(effect);
+    if (!desired().is_running()) reconcile(std::nullopt);
+    if (has_changed && desired().is_running()) {
+        publisher_.on_change(desired().phase == Phase::preparing && desired().kernel.value.is_used &&
+                             !kernel_->reconciler().is_settled() && kernel_->status().last_error.empty());
+        conn_sync_->reconcile_soon();
+    }
+    const auto due = director_->deadline();
+    if (!due) return;
+    if (*due <= monotonic_now()) return wake();
+    timer_.expires_after(*due - monotonic_now());
+    timer_.async_wait([this](error_code error) {
+        if (!error) wake();
+    });
+}
+
+Observed MainLoop::observe() {
+    const auto& reconciler = kernel_->reconciler();
+    return {.table = reconciler.table(),
+            .owned = reconciler.owned(),
+            .sync_daemons = conn_sync_->own_daemons(),
+            .sysctls = kernel_->sysctls(),
+            .proxies = desired().is_ending() ? desired().handoff->proxies : proxy_processes_.update(proxy_.pids()),
+            .proxy_totals = proxy_totals_,
+            .ipvs_error = kernel_->status().last_error,
+            .proxy_obstacle = proxy_.obstacle(),
+            .is_table_settled = reconciler.is_settled(),
+            .is_table_stopped = kernel_->is_stopped(),
+            .lacks_checker = checks_->lacks_workers(),
+            .has_former_proxy = proxy_processes_.has_former(),
+            .has_caught_up = conn_sync_->has_caught_up(),
+            .routers_run = routers_.service() != nullptr,
+            .is_warden_starting = warden_.is_starting(),
+            .warden_has_handoff = warden_.has_handoff(),
+            .is_notifier_idle = notifier_.is_idle(),
+            .has_other_member = callers_.empty() || has_other_member(peer_channel_.status(readings_.wall_offset_ns))};
+}
+
+// ---- events and status ------------------------------------------------------------------------------------
+
+void MainLoop::emit(events::Event event, Time when) {
+    event.time = state::WallTime(Duration(wall_clock_ns_of(when)));
+    const auto& told = stream_.append(std::move(event));
+    ++stats_.events[told.name()];
+    log(told.level, *told.id, told.message, events::log_fields(told));
+    bus_->on_event();
+    notifier_.on_event(told);
+    on_change();
+}
+
+// Counters change constantly and trigger no snapshot, so a caller's request triggers one.
+void MainLoop::refresh() {
+    if (!desired().is_running() || publisher_.is_fresh()) return;
+    kernel_->reconciler().want_counters();
+    publisher_.show();
+}
+
+StatusPublisher::Snapshot MainLoop::publish() {
+    readings_.wall_offset_ns = steady_offset(readings_.wall_offset_ns, wall_offset_ns());
+    auto readings = readings_;
+    readings.taken = wall_now();
+    kernel_->add_readings(readings);
+    readings.daemon.ipvs.sync = conn_sync_->interface();
+    readings.daemon.worker = checks_->measure();
+    readings.cluster = peer_channel_.status(readings.wall_offset_ns);
+    readings.troubles.sync = conn_sync_->trouble();
+    readings.troubles.sync_exposed = conn_sync_->exposure();
+    readings.troubles.listen = proxy_.refusal();
+    readings.export_trouble = exports_.trouble();
+    for (const auto& [tracker, result] : routers_.results())
+        readings.faults.emplace(tracker, result.why);
+    if (routers_.service() != nullptr && desired().is_serving()) readings.vrrp = routers_.service()->snapshot();
+    readings.unheld = &unheld_;
+    readings.check_info = [this](model::CheckId id) { return checks_->workers().find(id); };
+    readings.proxy_totals = proxy_totals_;
+    readings.has_former_proxy = proxy_processes_.has_former();
+    stats_.certificates = desired().files->certificates.expiries();
+    auto snapshot = std::make_shared<state::Snapshot>(director_->status(std::move(readings)));
+    recent_rates_.fill(snapshot->daemon.ipvs.counted, snapshot->services);
+    if (auto line = status_line(*snapshot); desired().is_serving() && line != status_line_)
+        manager_.status(status_line_ = std::move(line));
+    bus_->update(snapshot);
+    peer_channel_.show(*snapshot, readings_.wall_offset_ns);
+    return snapshot;
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Passes each changed field of Desired to its driver, and carries out the effects.
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/base/log.hpp"
+#include "lvsd/base/messages.hpp"
+#include "lvsd/director/io/main_loop.hpp"
+#include "lvsd/director/status/event_of.hpp"
+#include "lvsd/runtime/route.hpp"
+
+namespace lvs::director {
+namespace {
+
+// Notes the new value.
+template <class T>
+bool is_other(T& applied, const T& desired) {
+    return std::exchange(applied, desired) != desired;
+}
+
+}  // namespace
+
+void MainLoop::reconcile(std::optional<engine::Patch> patch) {
+    const auto& wanted = desired();
+    const bool is_new_phase = is_other(applied_.phase, wanted.phase);
+    if (patch) kernel_->reconciler().change_desired(std::move(*patch));
+    if (!wanted.is_ending()) warden_.reconcile(wanted.warden.value);
+    if (wanted.is_running()) {
+        if (is_other(applied_.config, wanted.config_generation)) reconcile_config();
+        if (is_other(applied_.kernel, wanted.kernel.generation)) {
+            if (kernel_->reconciler().is_settled()) reconcile_sync();
+            kernel_->on_settings();
+        }
+        if (is_other(applied_.trials, wanted.trials.generation))
+            checks_->reconcile_trials(wanted.trials.value, wanted.config->global);
+        if (is_other(applied_.checks, wanted.checks.generation))
+            checks_->reconcile(wanted.checks.value, wanted.config->global);
+        if (is_other(applied_.proxy, wanted.proxy.generation)) {
+            const auto obstacle = proxy_.obstacle();
+            is_warden_due_ |= proxy_.configure(wanted.proxy.value);
+            if (proxy_.obstacle() != obstacle) on_change();
+        }
+        if (is_other(applied_.masters, wanted.masters.generation)) conflicts_.set_masters(wanted.masters.value);
+        if (is_new_phase) conn_sync_->on_phase();
+    }
+    reconcile_handoff();
+    if (wanted.is_serving()) reconcile_routers();
+    if (wanted.is_ending() && !std::exchange(is_stopped_, true)) stop_drivers();
+    if (is_other(applied_.exports, wanted.exports.generation))
+        exports_.reconcile(wanted.exports.value, wanted.config->global.reconcile_interval);
+    reconcile_readiness();
+    if (wanted.phase == Phase::finishing && !notifier_.is_idle()) notifier_.when_idle(Time::max(), observer());
+    if (wanted.phase == Phase::exited) end_loop();
+}
+
+void MainLoop::reconcile_config() {
+    const auto& config = *desired().config;
+    const auto& files = *desired().files;
+    // A metrics address that cannot be bound does not fail the reload, because no client traffic depends on it.
+    if (const auto listening = metrics_.listen(config.metrics.listen); !listening)
+        emitter()(events::daemon_event(ev::metrics_failed, Level::error, to_string(listening.error())));
+    notifier_.configure(config);
+    unheld_.configure(config);
+    conflicts_.configure(config);
+    peer_channel_.configure(*desired().written, files.changed_ns, files.key);
+    config_file_watch_.configure(files.sources);
+    certificate_reader_.watch(files.certificates);
+    kernel_->on_reload();
+    if (kernel_->reconciler().is_settled()) reconcile_sync();
+    is_warden_due_ = true;
+}
+
+// Call it only while IPVS is loaded: it would load IPVS.
+void MainLoop::reconcile_sync() {
+    conn_sync_->reconcile_daemons();
+    const auto compares = [](const state::Peer& peer) { return peer.connections.has_value(); };
+    if (const auto& shown = publisher_.shown(); shown && std::ranges::any_of(shown->cluster.peers, compares))
+        kernel_->reconciler().want_counters();
+    if (conn_sync_->runs_a_daemon()) kernel_->set_sync_refresh_period();
+    wake();  // the handoff names the daemons and the sysctls
+}
+
+void MainLoop::reconcile_handoff() {
+    const auto& wanted = desired();
+    if (is_other(applied_.handoff, wanted.handoff->serial)) {
+        handoff_text_ = state_file_.print(*wanted.handoff);
+        state_file_.write(wanted.handoff->serial, handoff_text_);
+        is_warden_due_ = true;
+    }
+    if (wanted.phase < Phase::taking_over || wanted.is_ending() || !std::exchange(is_warden_due_, false)) return;
+    if (handoff_text_.empty()) handoff_text_ = state_file_.print(*wanted.handoff);
+    auto descriptors = former_.make_handoff(*wanted.config, proxy_.listeners(), handoff_text_);
+    if (!descriptors)
+        emitter()(events::daemon_event(
+            ev::start, Level::warning,
+            "cannot " + to_string(descriptors.error()) + ", so a restart of lvsd will move the addresses"));
+    warden_.set_handoff(std::move(descriptors).value_or(warden::Descriptors{}));
+}
+
+void MainLoop::reconcile_routers() {
+    const auto& [routers, trackers] = std::tie(desired().routers, desired().trackers);
+    const bool has_results = is_other(applied_.trackers, trackers.generation);
+    if (!is_other(applied_.routers, routers.generation)) {
+        if (has_results) routers_.set_results(routers.value, trackers.value);
+        return;
+    }
+    const bool has_routers = !routers.value.config.routers.empty(), takes_over = former_.is_pending();
+    has_routers ? former_.take_over() : former_.end_lease();
+    auto done = has_routers && routers_.service() == nullptr ? routers_.start(former_.roles()) : Result<void>();
+    if (done) done = routers_.reconcile(routers.value, trackers.value);
+    if (!done) emitter()(router_trouble(done.error()));
+    if (takes_over) read_roles();
+    checks_->workers().forget_former();
+}
+
+void MainLoop::read_roles() {
+    if (routers_.service() == nullptr) return;
+    for (const auto& router : routers_.service()->snapshot().routers)
+        handle(RoleRead{router.name, router.family, router.state == vrrp::State::master});
+}
+
+void MainLoop::reconcile_readiness() {
+    const auto& wanted = desired();
+    if (is_other(applied_.reload_signals, wanted.reload_signals) && wanted.is_serving()) {
+        manager_.reloading();
+        applied_.is_ready = false;
+    }
+    if (!is_other(applied_.is_ready, wanted.is_ready()) || !wanted.is_ready()) return;
+    manager_.ready("Running");
+    status_line_.clear();
+    on_change();
+}
+
+void MainLoop::stop_drivers() {
+    const auto& ending = desired().ending;
+    manager_.stopping();
+    if (ending.detaches) {  // the warden takes over as soon as the routers have ended
+        routers_.detach();
+        former_.is_pending() ? warden_.dismiss() : warden_.detach();
+        exports_.stop();
+        proxy_.detach();
+    } else {
+        former_.end_lease();
+    }
+    routers_.stop();  // the peer takes over now; the remaining steps are not urgent
+    warden_.dismiss();
+    peer_channel_.stop();
+    config_file_watch_.stop();
+    certificate_reader_.stop();
+    publisher_.stop();
+    backlog_.emit_all();
+    proxy_.stop();
+    if (!ending.is_restart) proxy_processes_.kill_former();
+    checks_->stop();
+    if (!ending.keeps_table) conn_sync_->stop_daemons();
+    kernel_->stop();
+}
+
+void MainLoop::end_loop() {
+    notifier_.stop();
+    conflicts_.stop();
+    watchdog_.stop();
+    metrics_.stop();
+    signals_.cancel();
+    bus_->stop();
+    kernel_->kernel().close();
+    loop_.stop();
+}
+
+// ---- effects ----------------------------------------------------------------------------------------------
+
+void MainLoop::carry_out(Effect& effect) {
+    if (auto* one = std::get_if<Emit>(&effect)) emit(std::move(one->event), one->when);
+    if (const auto* many = std::get_if<EmitChanges>(&effect)) backlog_.add(monotonic_now(), many->changes);
+    if (const auto* line = std::get_if<LogWarning>(&effect)) log(Level::warning, ev::reload, to_string(line->warning));
+    if (const auto* read = std::get_if<ReadConfig>(&effect)) config_reader_.read(read->path, *desired().files);
+    if (const auto* lookup = std::get_if<LookUp>(&effect)) checks_->resolve(*lookup);
+    if (const auto* read = std::get_if<ReadHost>(&effect)) read_host(*read);
+    if (std::holds_alternative<ReadTable>(effect)) kernel_->read_table();
+    if (auto* read = std::get_if<ReadServices>(&effect))
+        kernel_->reconciler().reconcile_services(std::move(read->keys));
+    if (const auto* run = std::get_if<RunChecks>(&effect)) checks_->workers().run_now(run->ids);
+    if (const auto* steer = std::get_if<Steer>(&effect)) routers_.steer(*steer);
+    if (const auto* send = std::get_if<SendConnections>(&effect)) {
+        const auto done = [this, id = send->id](const std::string& obstacle) { handle(ConnectionsSent{id, obstacle}); };
+        send->verifies ? conn_sync_->send_and_verify(done) : conn_sync_->send_all([done] { done({}); });
+    }
+    if (const auto* reply = std::get_if<Reply>(&effect)) {
+        publisher_.expire();  // the caller's next request gets a new snapshot
+        callers_.extract(reply->id).mapped()(reply->answer);
+    }
+}
+
+// The drivers that have no timer of their own try again, too.
+void MainLoop::read_host(const ReadHost& effect) {
+    if (director::read_host(host_, *effect.config, effect.binds_late)) proxy_.join_late_binding();
+    handle(host_);
+    if (!desired().is_running()) return;
+    const auto obstacle = proxy_.obstacle();
+    if (!proxy_.refusal().empty()) is_warden_due_ |= proxy_.configure(desired().proxy.value);
+    proxy_.reopen_logs();
+    auto& troubles = readings_.troubles;
+    const bool has_other_proxy = is_other(troubles.proxy, proxy_.trouble()) || proxy_.obstacle() != obstacle;
+    const bool has_other_drift = is_other(troubles.drift, kernel_->repeated_drift());
+    if (unheld_.poll(is_local_address) || has_other_proxy || has_other_drift) on_change();
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/proxied_services.hpp"
+
+#include <algorithm>
+#include <map>
+
+#include "lvsd/model/late_binding.hpp"
+
+namespace lvs::director {
+namespace {
+
+using Weights = std::map<Endpoint, proxy::Member>;
+
+Weights weights_of(const engine::ServiceStatus& status) {
+    Weights out;
+    for (const auto& server : status.servers)
+        if (!server.is_sorry && !server.is_leaving)
+            out.emplace(server.address,
+                        proxy::Member{server.address, static_cast<std::uint32_t>(server.effective_weight)});
+    for (const auto& server : status.config->servers)
+        out.at(server.address).limit = server.upper_threshold;
+    return out;
+}
+
+// The sorry server, if it can serve.
+const Endpoint* sorry_of(const engine::ServiceStatus& status) {
+    using enum engine::ServerState;
+    for (const auto& server : status.servers)
+        if (server.is_sorry && (server.state == sorry || server.state == standby)) return &server.address;
+    return nullptr;
+}
+
+proxy::Match match_of(const model::HttpRoute& route) {
+    return {route.sni.empty() ? route.host : route.sni, route.path};
+}
+
+// Adds the proxy's counters. With late binding, `out` already has the kernel's counters.
+void add_traffic(state::Traffic& out, const proxy::StatsTable::Total& total) {
+    out.connections += total.flow.opened;
+    out.in_bytes += total.flow.in_bytes;
+    out.out_bytes += total.flow.out_bytes;
+    out.connection_rate += total.rate.opened;
+    out.in_byte_rate += total.rate.in_bytes;
+    out.out_byte_rate += total.rate.out_bytes;
+}
+
+state::HttpRoute shown_route(const model::HttpRoute& route, const proxy::Counts& counts) {
+    state::HttpRoute out{match_of(route).host, route.path, route.sni.empty() ? "http" : "tls",
+                         route.settings.sticky_cookie, route.servers};
+    if (route.redirect != model::Redirect::none) out.action = "redirect";
+    if (!route.settings.webroot.empty()) out.action = "folder";
+    for (std::size_t i = 1; i < counts.responses.size(); ++i)
+        out.requests.emplace_back(std::to_string(i) + "xx", counts.responses[i]);
+    out.requests.emplace_back("none", counts.responses[0]);
+    out.duration = counts.duration;
+    return out;
+}
+
+proxy::Route route_of(const model::HttpRoute& route, const Weights& weights, const Endpoint* sorry) {
+    proxy::Route out;
+    out.match = match_of(route);
+    out.settings = route.settings;
+    out.redirects = route.redirect == model::Redirect::https;
+    for (const auto& address : route.servers)
+        if (const auto& server = weights.at(address); server.weight != 0) out.servers.push_back(server);
+    if (out.servers.empty() && !out.redirects && sorry != nullptr) out.servers.push_back({*sorry, 1});
+    return out;
+}
+
+}  // namespace
+
+std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const CertificateFiles& certificates) {
+    std::vector<proxy::Service> out;
+    for (const auto* status : engine.service_list()) {
+        const auto& config = *status->config;
+        if (!config.is_proxied() || status->is_leaving) continue;
+        auto& service = out.emplace_back();
+        service.name = config.name;
+        service.addresses = {std::get<Endpoint>(config.match)};
+        service.addresses.insert(service.addresses.end(), config.more.begin(), config.more.end());
+        service.mode = config.routes.front().sni.empty() ? proxy::Mode::http : proxy::Mode::tls;
+        service.is_starting = !status->servers.empty() && std::ranges::all_of(status->servers, [](const auto& server) {
+            return server.is_sorry || server.state == engine::ServerState::starting;
+        });
+        service.binds_late = status->late == engine::Late::open;
+        service.settings = config.proxy;
+        // A client can make the module hand its connection to lvsd-proxy. That must not change the address that the
+        // server sees.
+        service.settings.transparent |= service.binds_late;
+        for (const auto& server : status->servers)
+            service.parts.insert(proxy::stats_key(server.address));
+        for (const auto& route : config.routes)
+            service.parts.insert(proxy::stats_key(match_of(route)));
+        service.is_encrypted = !config.certificates.empty();
+        service.certificates = certificates.texts(config);
+        const auto weights = weights_of(*status);
+        for (const auto& route : config.routes)
+            service.routes.push_back(route_of(route, weights, sorry_of(*status)));
+    }
+    return out;
+}
+
+void show_routes(const model::VirtualService& config, const ProxyTotals& total_of, state::Service& out) {
+    const auto whole = total_of(config.name, proxy::kWholeService);
+    add_traffic(out.traffic, whole);
+    out.active_connections += whole.active;
+    for (auto& server : out.servers) {
+        const auto total = total_of(config.name, proxy::stats_key(server.address));
+        add_traffic(server.traffic, total);
+        server.active_connections += static_cast<std::uint32_t>(total.active);
+    }
+    for (const auto& route : config.routes)
+        out.routes.push_back(shown_route(route, total_of(config.name, proxy::stats_key(match_of(route)))));
+}
+
+engine::LateBindingSupport LateBinding::support(Family family) const {
+    using enum engine::LateBindingSupport;
+    if (!is_known) return none;
+    if (!is_forwarding.at(family == Family::ipv4 ? 0 : 1) || has_early_demux) return existing_only;
+    return is_tracked ? when_asked : all;
+}
+
+std::string LateBinding::shown(const engine::ServiceStatus& status) const {
+    const auto& config = *status.config;
+    if (status.late == engine::Late::open) return "used";
+    if (!model::decides_once(config)) return "";
+    if (const auto obstacle = model::late_obstacle(config); !obstacle.empty())
+        return "not used, the service has " + std::string(obstacle);
+    if (extension == 0) return "not used, lvsd's IPVS module is not loaded";
+    if (!is_known) return "not used, lvsd's IPVS module is too old";
+    if (has_early_demux) return "not used, lvsd cannot set net.ipv4.tcp_early_demux to 0";
+    if (support(config.family) == engine::LateBindingSupport::existing_only)
+        return "not used, the director does not forward packets";
+    if (is_tracked) return "not used, a firewall tracks connections; see the guide late-binding.md";
+    return "not used, the director has no gateway address for the servers; see the guide late-binding.md";
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Describes the services with routes for lvsd-proxy, with the servers that the engine currently uses.
+#pragma once
+
+#include <array>
+#include <functional>
+#include <vector>
+
+#include "lvsd/director/certificates.hpp"
+#include "lvsd/engine/engine.hpp"
+#include "lvsd/proxy/service.hpp"
+
+namespace lvs::director {
+
+[[nodiscard]] std::vector<proxy::Service> proxied_services(const engine::Engine& engine,
+                                                           const CertificateFiles& certificates);
+
+// Looks up the counters of a service, or of one of its routes or servers (proxy::stats_key()).
+using ProxyTotals = std::function<proxy::StatsTable::Total(const std::string& service, std::uint64_t part)>;
+// Fills in the routes and the traffic of such a service.
+void show_routes(const model::VirtualService& config, const ProxyTotals& total_of, state::Service& out);
+
+// Whether the kernel can bind connections late.
+struct LateBinding {
+    std::uint16_t extension = 0;          // the netlink family of our module
+    bool is_known = false;                // the module supports late binding
+    std::array<bool, 2> is_forwarding{};  // IPv4 and IPv6
+    bool is_tracked = false;              // connection tracking has had an entry
+    bool has_early_demux = false;         // net.ipv4.tcp_early_demux must be 0, and lvsd cannot set it
+    std::vector<Prefix> own_addresses;    // read only for a director without virtual routers
+
+    [[nodiscard]] engine::LateBindingSupport support(Family family) const;
+    [[nodiscard]] std::string shown(const engine::ServiceStatus& status) const;  // for state::Service
+    friend bool operator==(const LateBinding&, const LateBinding&) = default;
+};
+
+}  // namespace lvs::director

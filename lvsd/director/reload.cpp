@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Plans and reloads. director.hpp shows their stages.
+#include <fmt/core.h>
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/base/messages.hpp"
+#include "lvsd/director/director.hpp"
+#include "lvsd/director/replies.hpp"
+
+namespace lvs::director {
+namespace {
+
+constexpr std::size_t kMostPlans = 8, kMostReloads = 64, kMostTrials = 1000;
+constexpr Duration kKnownNameWait = std::chrono::seconds(1);
+constexpr Duration kTrialStart = std::chrono::seconds(3);     // for the checker to start on a busy machine
+constexpr Duration kLongestTrial = std::chrono::seconds(10);  // with the lookups, less than callers of D-Bus wait
+
+// The held routers under their new names. A hold of a router that is not configured waits for that name.
+std::set<std::string> follow_routers(const std::set<std::string>& held,
+                                     const std::vector<model::RouterIdentity>& before,
+                                     const std::vector<model::RouterIdentity>& after) {
+    auto waiting = held;
+    std::set<std::string> out;
+    const auto predecessors = model::predecessors(before, after);
+    for (std::size_t i = 0; i < after.size(); ++i) {
+        if (!predecessors[i]) continue;
+        const auto& former = before[*predecessors[i]].name;
+        if (held.contains(former)) out.insert(after[i].name);
+        waiting.erase(former);
+        waiting.erase(after[i].name);
+    }
+    out.merge(waiting);
+    return out;
+}
+
+}  // namespace
+
+const model::Config& Director::config_of(const Reload& reload) const {
+    return reload.candidate->is_same ? written() : *reload.candidate->loaded.config;
+}
+
+const std::string& Director::path_of(const Reload& reload) const {
+    return reload.command.target.empty() ? start_.config_path : reload.command.target;
+}
+
+void Director::reply(const Reload& reload, dbus::Answer answer) {
+    if (reload.id) add(Reply{*reload.id, std::move(answer)});
+}
+
+// Every user may ask for a plan. So plans have a lower limit, and reloads do not wait for those that have not begun.
+void Director::queue_reload(Reload reload) {
+    if (reloads_.size() >= (reload.applies() ? kMostReloads : kMostPlans))
+        return reply(reload, refuse("NotReady", "too many plans and reloads wait for their files; try again"));
+    if (!reload.id) ++desired_.reload_signals;
+    const auto is_waiting_plan = [](const Reload& each) {
+        return !each.applies() && each.stage == Reload::Stage::waiting;
+    };
+    const auto place = reload.applies() ? std::ranges::find_if(reloads_, is_waiting_plan) : reloads_.end();
+    reloads_.insert(place, std::move(reload));
+}
+
+void Director::advance_reloads(Time now, const Observed& observed) {
+    while (!stop_ && !reloads_.empty() && advance(now, reloads_.front(), observed))
+        reloads_.pop_front();
+    if (stop_ && !reloads_.empty()) reloads_.front().deadline.reset();
+}
+
+bool Director::advance(Time now, Reload& reload, const Observed& observed) {
+    using enum Reload::Stage;
+    const auto has_result = [](const auto& trial) { return trial.second.has_value(); };
+    if (reload.stage == waiting) {
+        reload.stage = loading;
+        add(ReadConfig{path_of(reload)});
+    }
+    if (reload.stage == loading && reload.candidate && !begin_lookups(now, reload)) return true;
+    if (reload.stage == resolving && has_addresses(now, reload)) {
+        make_plan(now, reload, observed);
+        if (reload.plan.new_checks.empty() || !reload.command.is_authorized ||
+            (reload.applies() && !reload.plan.depends_on_trials))
+            return decide(now, reload);
+        auto& checks = reload.plan.new_checks;
+        checks.resize(std::min(checks.size(), kMostTrials));
+        Duration longest{};
+        for (const auto& wanted : checks) {
+            reload.trials[wanted.id];
+            longest = std::max(longest, wanted.check.timeout);
+        }
+        reload.stage = trying;
+        reload.deadline = now + std::min(longest + kTrialStart, kLongestTrial);
+    }
+    if (reload.stage == trying && (reload.deadline <= now || std::ranges::all_of(reload.trials, has_result))) {
+        make_plan(now, reload, observed);
+        return decide(now, reload);
+    }
+    if (reload.stage != probing || !reload.deadline) return false;
+    apply(now, reload);
+    return true;
+}
+
+// Returns false if the configuration is refused.
+bool Director::begin_lookups(Time now, Reload& reload) {
+    auto errors = reload.candidate->loaded.diagnostics;
+    if (errors.empty() && !reload.command.force)
+        errors = lost_certificates(engine_.config(), files_.certificates, config_of(reload),
+                                   reload.candidate->files.certificates, path_of(reload));
+    if (!errors.empty()) {
+        refuse_reload(now, reload, errors, refuse(errors));
+        return false;
+    }
+    for (const auto& [key, resolve] : host_names_in(config_of(reload))) {
+        reload.answers[key];
+        add(LookUp{key, names_.address_of(key)});
+    }
+    reload.stage = Reload::Stage::resolving;
+    reload.deadline = now + kKnownNameWait;
+    return true;
+}
+
+// A name server that is down delays a reload only briefly if every name has an address already.
+bool Director::has_addresses(Time now, Reload& reload) const {
+    const auto is_open = [](const auto& entry) { return !entry.second; };
+    const auto is_new = [this](const auto& entry) { return !entry.second && !names_.address_of(entry.first); };
+    if (std::ranges::none_of(reload.answers, is_open)) return true;
+    if (reload.deadline > now) return false;
+    reload.deadline.reset();  // every lookup ends within kLookupTimeout
+    return std::ranges::none_of(reload.answers, is_new);
+}
+
+void Director::make_plan(Time now, Reload& reload, const Observed& observed) const {
+    engine::PlanFacts facts{
+        .kernel = observed.table, .owned = observed.owned, .interfaces = reload.candidate->interfaces};
+    auto addresses = names_.known();
+    for (const auto& [key, answer] : reload.answers) {
+        if (const auto address = answer ? address_in(*answer, key.second) : std::nullopt)
+            addresses.insert_or_assign(key, *address);
+        if (!addresses.contains(key)) facts.unresolved.push_back(key.first);
+    }
+    for (const auto& [id, trial] : reload.trials)
+        if (trial) facts.trials.push_back(*trial);
+    reload.plan = reload.answers.empty()
+                      ? engine::make_plan(now, engine_, config_of(reload), facts)
+                      : engine::make_plan(now, engine_, with_addresses(config_of(reload), addresses), facts);
+}
+
+// Returns true if the request has ended.
+bool Director::decide(Time now, Reload& reload) {
+    if (!reload.applies()) {
+        reply(reload, plan_answer(reload.plan));
+        return true;
+    }
+    if (reload.plan.needs_force && !reload.command.force) {
+        const auto why = engine::reason_to_force(engine_.config().global.max_removed_percent, reload.plan) +
+                         "; `max_removed_percent` forbids this; to do it: lvsctl apply --force";
+        refuse_reload(now, reload, {{path_of(reload), 0, 0, why}}, refuse("Guarded", why));
+        return true;
+    }
+    reload.stage = Reload::Stage::probing;
+    reload.deadline.reset();
+    add(ReadHost{&config_of(reload), engine_.binds_late()});
+    return false;
+}
+
+void Director::refuse_reload(Time now, const Reload& reload, const std::vector<config::Diagnostic>& why,
+                             dbus::Answer answer) {
+    if (reload.applies()) {
+        last_reload_.attempted = now;
+        last_reload_.error = config::to_string(why.front());
+        for (const auto& diagnostic : why)
+            emit(now, events::daemon_event(ev::reload_refused, Level::error, config::to_string(diagnostic)));
+        emit(now, events::daemon_event(ev::reload_refused, Level::error,
+                                       "the configuration was refused, nothing was changed",
+                                       {{"errors", fmt::format("{}", why.size())}}));
+    }
+    reply(reload, std::move(answer));
+}
+
+void Director::apply(Time now, Reload& reload) {
+    for (auto& warning : reload.candidate->loaded.warnings)
+        add(LogWarning{std::move(warning)});
+    for (const auto& change : reload.plan.settings)
+        if (change.needs_restart) add(LogWarning{{path_of(reload), 0, 0, to_string(change)}});
+    const auto changes =
+        config::to_string(reload.candidate->is_same ? config::Changes{} : config::diff(written(), config_of(reload)));
+    commit(now, reload);
+    store_.damage.clear();
+    emit(now, events::daemon_event(ev::reload, Level::notice, "configuration reloaded",
+                                   {{"generation", fmt::format("{}", sources_.reloads)},
+                                    {"changes", changes},
+                                    {"routers", fmt::format("{}", engine_.config().routers.size())},
+                                    {"services", fmt::format("{}", engine_.config().services.size())}}));
+    reload.plan.needs_force = false;  // the guard did not apply, or was overridden
+    reply(reload, plan_answer(reload.plan));
+}
+
+void Director::commit(Time now, Reload& reload) {
+    auto& candidate = *reload.candidate;
+    const auto& config = config_of(reload);
+    std::vector<events::Event> events;
+    for (const auto& fault : candidate.news.faults)
+        events.push_back(events::daemon_event(ev::certificate_failed, Level::error, fault));
+    files_ = std::move(candidate.files);
+    if (sources_.reloads != 0) names_.configure(now, config);  // the first lookups have begun already
+    bool has_other_addresses = false;
+    for (const auto& [key, answer] : reload.answers)
+        if (answer) has_other_addresses |= names_.on_answer(key, *answer, events);
+    emit(now, std::move(events));
+    auto held = follow_routers(handoff_.held, handoff_.routers, identities_of(config.routers));
+    is_handoff_new_ |= std::exchange(handoff_.held, held) != held;
+    if (!candidate.is_same) {
+        written_ = names_.empty() ? std::nullopt : candidate.loaded.config;
+        configure_engine(now, std::move(*candidate.loaded.config));
+    } else if (has_other_addresses) {
+        configure_engine(now, written());
+    }
+    // A new server that has just passed its checks need not wait for them again.
+    for (const auto* service : reload.trials.empty() ? decltype(engine_.service_list())() : engine_.service_list())
+        for (const auto& server : service->servers)
+            for (const auto id : server.checks)
+                if (const auto trial = reload.trials.find(id);
+                    server.state == engine::ServerState::starting && trial != reload.trials.end() && trial->second)
+                    if (const auto& [check, passed, reason, percent] = *trial->second;
+                        passed && check.check.start == model::Health::unknown && engine_.has_check(check))
+                        engine_.on_verdict(now, id, {true, reason, percent}, changes_);
+    ++sources_.reloads;
+    last_reload_ = {.loaded = now, .attempted = now};
+    next_poll_ = now;
+    is_due_ = true;
+}
+
+void Director::configure_engine(Time now, model::Config config) {
+    engine_.configure(now, with_addresses(std::move(config), names_.known()), changes_);
+    ++sources_.servers;
+    has_new_addresses_ = false;
+}
+
+}  // namespace lvs::director

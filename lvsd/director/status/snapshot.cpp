@@ -1,0 +1,372 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/status/snapshot.hpp"
+
+#include <fmt/format.h>
+
+#include <cstdlib>
+#include <map>
+
+#include "vrrp/describe.hpp"
+
+namespace lvs::director {
+namespace {
+
+// Converts monotonic times to wall-clock times with a fixed offset.
+struct Wall {
+    std::int64_t offset = 0;  // nanoseconds
+    state::WallTime operator()(Time time) const {
+        return time == Time{} ? state::WallTime{} : state::WallTime(time.time_since_epoch() + Duration(offset));
+    }
+};
+
+state::RouterState router_state(const vrrp::RouterStatus& status) {
+    if (status.waiting != vrrp::Waiting::none) return state::RouterState::waiting;
+    switch (status.state) {
+        case vrrp::State::initialize:
+            return state::RouterState::initialize;
+        case vrrp::State::backup:
+            return state::RouterState::backup;
+        case vrrp::State::master:
+            return state::RouterState::master;
+    }
+    return state::RouterState::initialize;
+}
+
+state::NamedCounters discards(const std::array<std::uint64_t, vrrp::kDiscards>& discarded) {
+    state::NamedCounters out;
+    for (std::size_t i = 0; i < vrrp::kDiscards; ++i)
+        if (discarded.at(i) != 0) out.emplace_back(vrrp::to_string(static_cast<vrrp::Discard>(i)), discarded.at(i));
+    std::sort(out.begin(), out.end());
+    return out;
+}
+
+// Empty if all interfaces of the router's addresses and routes work.
+std::string device_fault(const vrrp::RouterStatus& status) {
+    if (status.missing_device.empty()) return {};
+    return status.missing_device_exists ? fmt::format("interface {} is down or has no carrier", status.missing_device)
+                                        : "there is no interface " + status.missing_device;
+}
+
+// The reason for a router's state: the thing it waits for (in a fault, with the trackers that are down), or else the
+// cause of its last transition.
+std::string reason(const vrrp::RouterStatus& status) {
+    if (status.waiting == vrrp::Waiting::none) {
+        const auto why = status.since == Time{} ? std::string_view() : vrrp::to_string(status.reason);
+        if (status.missing_device.empty()) return std::string(why);
+        return fmt::format("{}; {}", why, device_fault(status));
+    }
+    std::string out(vrrp::to_string(status.waiting));
+    if (status.waiting != vrrp::Waiting::fault) return out;
+    std::string_view separator = ": ";
+    for (const auto& track : status.tracks) {
+        if (track.weight != 0 || track.health == model::Health::up) continue;
+        out.append(separator).append(track.tracker);
+        separator = ", ";
+    }
+    if (!status.missing_device.empty()) out.append(separator).append(device_fault(status));
+    return out;
+}
+
+// The same reason as a sentence.
+std::string explanation(const model::VirtualRouter& router, const vrrp::RouterStatus& status,
+                        const std::vector<state::RouterTracker>& trackers) {
+    for (const auto& [name, health, weight, why] : trackers)
+        if (status.waiting == vrrp::Waiting::fault && weight == 0 && health != "up")
+            return fmt::format("tracker {} is {}{}{}", name, health, why.empty() ? "" : ": ", why);
+    if (status.waiting == vrrp::Waiting::fault && !status.missing_device.empty()) return device_fault(status);
+    if (status.waiting != vrrp::Waiting::none) return vrrp::describe_waiting(status.waiting, &router);
+    auto why = status.since == Time{} ? "starting" : vrrp::explain(status.reason, status.other);
+    if (status.reason == vrrp::Reason::master_down && !status.other)
+        for (const auto& [reason, count] : discards(status.counters.discarded))
+            if (reason != "not-running" && reason != "carp")
+                why += fmt::format("; adverts were discarded ({})", reason);
+    return status.missing_device.empty() ? why : why + "; " + device_fault(status);
+}
+
+using Faults = std::map<std::string, std::string>;
+
+void add_details(state::RouterInstance& out, const vrrp::RouterStatus& status, const Faults& faults, Wall wall) {
+    out.held = status.held;
+    out.yields = status.yields;
+    for (const auto& track : status.tracks) {
+        const auto fault = faults.find(track.tracker);
+        out.trackers.push_back({track.tracker, std::string(to_string(track.health)), track.weight,
+                                fault == faults.end() ? "" : fault->second});
+    }
+    for (const auto& peer : status.peers)
+        out.peers.push_back({peer.address, peer.priority, wall(peer.heard)});
+    out.late_adverts = status.late_adverts;
+    out.worst_lateness = status.latest_advert;
+    out.stalls = status.counters.stalls;
+    out.contests = status.counters.contests;
+    out.ignored = discards(status.counters.discarded);
+}
+
+state::VrrpStatus vrrp_status(const vrrp::Snapshot& known) {
+    state::VrrpStatus out;
+    out.realtime = known.realtime;
+    out.memory_locked = known.memory_locked;
+    out.wakeups = known.wakeups;
+    for (std::size_t i = 0; i < known.lateness.classes.size(); ++i)
+        if (i > 0 && vrrp::Lateness::kBounds.at(i - 1) >= std::chrono::milliseconds(5))
+            out.late_wakeups += known.lateness.classes.at(i);
+    out.worst_lateness = known.lateness.worst;
+    out.events_lost = known.events_lost;
+    out.ignored = discards(known.discarded);
+    return out;
+}
+
+state::RouterInstance instance(const model::VirtualRouter& router, const vrrp::RouterStatus& status,
+                               const Faults& faults, Wall wall) {
+    state::RouterInstance out;
+    out.family = status.family;
+    out.state = router_state(status);
+    out.reason = reason(status);
+    out.since = wall(status.since);
+    out.priority = router.priority.value();
+    out.effective_priority = status.priority.value();
+    out.advert_interval = router.advert_interval;
+    out.master_interval = status.interval;
+    out.master = status.state == vrrp::State::master ? status.source : status.master;
+    for (const auto* list : {&router.addresses, &router.excluded})
+        for (const auto& address : *list)
+            if (address.address.family() == status.family) out.addresses.push_back(address);
+    out.transitions = status.counters.became_master;
+    out.adverts_sent = status.counters.adverts_sent;
+    out.adverts_received = status.counters.adverts_received;
+    add_details(out, status, faults, wall);
+    out.explanation = explanation(router, status, out.trackers);
+    return out;
+}
+
+std::vector<state::Router> routers(const model::Config& config, const vrrp::Snapshot& vrrp, const Faults& faults,
+                                   Wall wall) {
+    std::map<std::string, std::vector<vrrp::RouterStatus>> known;
+    for (const auto& status : vrrp.routers)
+        known[status.name].push_back(status);
+    std::vector<state::Router> out;
+    for (const auto& router : config.routers) {
+        auto& shown = out.emplace_back();
+        shown.name = router.name;
+        shown.interface = router.interface;
+        shown.vrid = router.vrid.value();
+        for (const auto& status : known[router.name])
+            shown.instances.push_back(instance(router, status, faults, wall));
+    }
+    return out;
+}
+
+void add(ipvs::Counters& sum, const ipvs::Counters& more) {
+    sum.connections += more.connections;
+    sum.in_packets += more.in_packets;
+    sum.out_packets += more.out_packets;
+    sum.in_bytes += more.in_bytes;
+    sum.out_bytes += more.out_bytes;
+    sum.connection_rate += more.connection_rate;
+    sum.in_packet_rate += more.in_packet_rate;
+    sum.out_packet_rate += more.out_packet_rate;
+    sum.in_byte_rate += more.in_byte_rate;
+    sum.out_byte_rate += more.out_byte_rate;
+}
+
+state::Traffic traffic(const ipvs::Counters& c) {
+    return {c.connections,     c.in_packets,     c.out_packets,     c.in_bytes,     c.out_bytes,
+            c.connection_rate, c.in_packet_rate, c.out_packet_rate, c.in_byte_rate, c.out_byte_rate};
+}
+
+state::CheckState check_state(model::Health value) {
+    switch (value) {
+        case model::Health::unknown:
+            return state::CheckState::starting;
+        case model::Health::up:
+            return state::CheckState::up;
+        case model::Health::down:
+            return state::CheckState::down;
+    }
+    return state::CheckState::starting;
+}
+
+state::Check check(const engine::CheckWanted& wanted, const checkers::CheckInfo* info, Wall wall) {
+    state::Check out;
+    out.kind = wanted.check.kind;
+    out.target = to_string(wanted.target);
+    if (wanted.via_mark)
+        out.target += fmt::format(" to {}, mark {}", to_string(wanted.via_mark->server), wanted.via_mark->mark);
+    if (info == nullptr) return out;
+    out.state = check_state(info->last.state);
+    out.since = wall(info->last.at);
+    const bool has_run = info->status.at != Time{};
+    out.reason = has_run ? info->status.reason : info->last.reason;
+    out.latency = has_run ? info->status.latency : info->last.latency;
+    out.lag = info->status.lag;
+    out.last_run = wall(has_run ? info->status.at : info->last.at);
+    out.runs = info->status.runs;
+    out.failures = info->status.failures;
+    out.certificate_days = info->status.certificate_days;
+    if (info->last.weight_percent) out.weight_percent = *info->last.weight_percent;
+    out.output = info->output;
+    for (const auto& change : info->history)
+        out.history.push_back({wall(change.at), check_state(change.state), change.latency, change.reason});
+    return out;
+}
+
+state::OverrideKind override_kind(engine::Admin value) {
+    switch (value) {
+        case engine::Admin::disabled:
+            return state::OverrideKind::disabled;
+        case engine::Admin::draining:
+            return state::OverrideKind::draining;
+        case engine::Admin::maintenance:
+            return state::OverrideKind::maintenance;
+    }
+    return state::OverrideKind::disabled;
+}
+
+std::vector<state::Override> overrides(const engine::Overrides& given, Wall wall) {
+    std::vector<state::Override> out;
+    if (const auto& admin = given.admin)
+        out.push_back({override_kind(admin->mode), 0, admin->reason, wall(admin->expires.value_or(Time{})),
+                       wall(admin->deadline.value_or(Time{}))});
+    if (const auto& weight = given.weight)
+        out.push_back({state::OverrideKind::weight,
+                       static_cast<std::uint32_t>(weight->weight.value()),
+                       weight->reason,
+                       wall(weight->expires.value_or(Time{})),
+                       {}});
+    return out;
+}
+
+class ServiceBuilder {
+public:
+    ServiceBuilder(const engine::Engine& engine, const Readings& readings)
+        : engine_(engine), readings_(readings), kernel_(readings.table), wall_{readings.wall_offset_ns} {}
+
+    state::Service operator()(const engine::ServiceStatus& status) const {
+        const auto& config = *status.config;
+        state::Service out;
+        out.name = config.name;
+        if (const auto* address = std::get_if<Endpoint>(&config.match)) {
+            out.address = *address;
+            out.protocol = model::to_string(config.protocol);
+        } else {
+            out.fwmark = std::get<Fwmark>(config.match).value();
+        }
+        out.family = config.family;
+        out.scheduler = config.is_proxied() ? "routes" : config.scheduler;
+        out.forward =
+            config.is_proxied() && status.late != engine::Late::open ? "proxy" : model::to_string(config.forward);
+        out.state = status.state;
+        out.reason = status.reason;
+        out.is_leaving = status.is_leaving;
+        out.since = wall_(status.since);
+        out.servers_up = status.servers_up;
+        out.servers_total = static_cast<std::uint32_t>(config.servers.size());
+        const auto entries = kernel_entries(status);
+        ipvs::Counters counters;
+        for (const auto* entry : entries)
+            add(counters, entry->second.counters);
+        out.traffic = traffic(counters);
+        out.servers.reserve(status.servers.size());
+        for (const auto& server : status.servers)
+            add_server(out, server, entries);
+        return out;
+    }
+
+private:
+    using Entries = std::vector<const ipvs::Table::value_type*>;  // one for each address of the service
+
+    Entries kernel_entries(const engine::ServiceStatus& status) const {
+        Entries out;
+        if (kernel_ == nullptr) return out;
+        for (const auto& key : status.keys)
+            if (const auto found = kernel_->find(key); found != kernel_->end()) out.push_back(&*found);
+        return out;
+    }
+
+    void add_server(state::Service& service, const engine::ServerStatus& status, const Entries& entries) const {
+        auto& out = service.servers.emplace_back();
+        out.address = status.address;
+        out.is_sorry = status.is_sorry;
+        out.state = status.state;
+        out.reason = status.reason;
+        out.since = wall_(status.since);
+        if (readings_.has_former_proxy && service.scheduler == "routes" &&
+            status.state == engine::ServerState::draining)
+            out.reason += "; a former lvsd-proxy still has connections, and they are not counted";
+        out.weight = static_cast<std::uint32_t>(status.weight);
+        out.effective_weight = static_cast<std::uint32_t>(status.effective_weight);
+        out.forward = service.forward == "proxy" ? service.forward : std::string(model::to_string(status.forward));
+        out.overrides = overrides(status.overrides, wall_);
+        for (const auto id : status.checks)
+            out.checks.push_back(
+                check(*engine_.check(id), readings_.check_info ? readings_.check_info(id) : nullptr, wall_));
+        ipvs::Counters counters;
+        for (const auto* entry : entries) {
+            const auto& dests = entry->second.dests;
+            const auto dest = dests.find(engine::dest_key(entry->first, status));
+            if (dest == dests.end()) continue;
+            out.active_connections += dest->second.active_connections;
+            out.inactive_connections += dest->second.inactive_connections;
+            out.upper_threshold = dest->second.settings.upper_threshold;
+            out.lower_threshold = dest->second.settings.lower_threshold;
+            add(counters, dest->second.counters);
+        }
+        out.traffic = traffic(counters);
+        service.active_connections += out.active_connections;
+        service.inactive_connections += out.inactive_connections;
+    }
+
+    const engine::Engine& engine_;
+    const Readings& readings_;
+    const ipvs::Table* kernel_;
+    Wall wall_;
+};
+
+}  // namespace
+
+std::int64_t steady_offset(std::int64_t before_ns, std::int64_t measured_ns) {
+    constexpr std::int64_t kSet = 100'000'000;  // a smaller difference is clock drift
+    return std::abs(measured_ns - before_ns) < kSet ? before_ns : measured_ns;
+}
+
+state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& engine, const LateBinding& late,
+                               const std::map<std::string, std::string>& announced) {
+    state::Snapshot out;
+    out.taken = readings.taken;
+    out.server_traffic = readings.server_traffic;
+    out.daemon = readings.daemon;
+    out.daemon.version = LVSD_VERSION;
+    out.cluster = readings.cluster;
+    out.daemon.ipvs.services = engine.desired().size() - engine.vias();
+    out.daemon.ipvs.via_entries = engine.vias();
+    for (const auto& [key, service] : engine.desired())
+        if (engine.via(key) == nullptr) out.daemon.ipvs.servers += service.dests.size();
+    const vrrp::Snapshot none;
+    const auto& vrrp = readings.vrrp ? *readings.vrrp : none;
+    if (readings.vrrp) out.daemon.vrrp = vrrp_status(vrrp);
+    out.routers = routers(engine.config(), vrrp, readings.faults, {readings.wall_offset_ns});
+    for (const auto& router : vrrp.routers)
+        if (out.daemon.unable.empty() && !router.missing_device.empty())
+            out.daemon.unable = fmt::format("virtual router {}: {}", router.name, device_fault(router));
+    const ServiceBuilder build(engine, readings);
+    out.services.reserve(engine.config().services.size());
+    for (const auto* status : engine.service_list()) {
+        auto& service = out.services.emplace_back(build(*status));
+        const auto& config = *status->config;
+        if (readings.proxy_totals && config.is_proxied()) show_routes(config, readings.proxy_totals, service);
+        if (readings.unheld != nullptr) service.unheld = readings.unheld->of(config);
+        if (readings.fast_shares != nullptr) service.fast_path = readings.fast_shares->of(status->keys);
+        if (readings.maglev != nullptr) service.maglev = readings.maglev->of(status->keys);
+        service.late_binding = late.shown(*status);
+        if (config.passive_check && out.daemon.ipvs.module == "stock")
+            service.reason += "; `passive_check` needs lvsd's IPVS module";
+        if (const auto found = announced.find(config.name); found != announced.end()) {
+            service.announced = found->second;
+            service.reason += "; " + found->second;
+        }
+    }
+    state::sum_up(out, readings.troubles);
+    return out;
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Builds the state snapshot from the engine and the readings of the drivers.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+
+#include "checkers/wire.hpp"
+#include "lvsd/director/proxied_services.hpp"
+#include "lvsd/director/status/traffic.hpp"
+#include "lvsd/engine/engine.hpp"
+#include "lvsd/preflight/preflight.hpp"
+#include "lvsd/state/state.hpp"
+#include "vrrp/status.hpp"
+
+namespace lvs::director {
+
+// The facts that only the drivers know. A part that is null or absent does not run.
+struct Readings {
+    state::WallTime taken{};
+    std::int64_t wall_offset_ns = 0;  // wall clock minus monotonic, see steady_offset()
+    bool server_traffic = true;       // as in state::Snapshot
+    state::Daemon daemon{};           // the process, the checker, IPVS, and the configuration on disk
+    state::Cluster cluster{};
+    state::Troubles troubles{};
+    std::string export_trouble{};                 // why the routes to announce could not be written
+    std::map<std::string, std::string> faults{};  // by tracker: the reason of its last result
+    std::optional<vrrp::Snapshot> vrrp{};
+    const ipvs::Table* table = nullptr;
+    const preflight::UnheldAddresses* unheld = nullptr;
+    const FastShares* fast_shares = nullptr;
+    const MaglevChecksums* maglev = nullptr;
+    std::function<const checkers::CheckInfo*(model::CheckId)> check_info{};
+    ProxyTotals proxy_totals{};
+    bool has_former_proxy = false;
+};
+
+// Returns the previous clock offset, unless the wall clock was set. A newly measured offset differs slightly each time,
+// and would change every timestamp in every snapshot.
+[[nodiscard]] std::int64_t steady_offset(std::int64_t before_ns, std::int64_t measured_ns);
+
+// `announced`: by service, the state of its announcement.
+[[nodiscard]] state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& engine,
+                                             const LateBinding& late = {},
+                                             const std::map<std::string, std::string>& announced = {});
+
+}  // namespace lvs::director

@@ -1,0 +1,294 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Derives what clients would notice of a reload, from the engine before and after it. A changed key counts as harmless
+// only if a list here says so. tests/sim/cluster checks every claim that clients would notice nothing.
+#include <fmt/format.h>
+#include <algorithm>
+#include <array>
+
+#include "lvsd/engine/plan.hpp"
+
+namespace lvs::engine {
+namespace {
+
+// "a", "a and b", "a, b and 3 more".
+std::string enumerate(const std::vector<std::string>& names) {
+    constexpr std::size_t kMost = 3;
+    std::string out;
+    for (std::size_t i = 0; i < names.size(); ++i) {
+        const bool is_last = i + 1 == names.size();
+        if (i + 1 >= kMost && !is_last) return out + fmt::format(" and {} more", names.size() - i);
+        out += (i == 0 ? "" : is_last ? " and " : ", ") + names[i];
+    }
+    return out;
+}
+
+class Notice {
+public:
+    // `pattern` has "{}" for the names of all calls with this pattern.
+    void will(const std::string& pattern, std::string name) { add(certain_, pattern, std::move(name)); }
+    void may(const std::string& pattern, std::string name) { add(possible_, pattern, std::move(name)); }
+
+    [[nodiscard]] std::string sentence() const {
+        if (certain_.empty() && possible_.empty()) return "Clients would notice nothing.";
+        std::vector<std::string> parts;
+        for (const auto* clauses : {&certain_, &possible_})
+            for (auto [pattern, names] : *clauses)
+                parts.push_back(pattern.replace(pattern.find("{}"), 2, enumerate(names)));
+        return fmt::format("Clients {} notice: {}.", certain_.empty() ? "may" : "would", fmt::join(parts, "; "));
+    }
+
+private:
+    using Clauses = std::vector<std::pair<std::string, std::vector<std::string>>>;
+    static void add(Clauses& clauses, const std::string& pattern, std::string name) {
+        auto found = std::ranges::find(clauses, pattern, &Clauses::value_type::first);
+        if (found == clauses.end()) found = clauses.insert(found, {pattern, {}});
+        if (found->second.empty() || found->second.back() != name) found->second.push_back(std::move(name));
+    }
+    Clauses certain_, possible_;
+};
+
+bool is_one_of(std::string_view word, std::initializer_list<std::string_view> words) {
+    return std::ranges::find(words, word) != words.end();
+}
+
+// ---- routers and global settings --------------------------------------------------------------------------
+
+void add_routers(Notice& out, const Plan& plan) {
+    for (const auto& loss : plan.addresses_removed) {
+        const auto& needed = plan.addresses_removed.front().needed;
+        out.will("this director gives up {}" + (needed.empty() ? "" : ", although " + needed), to_string(loss.address));
+    }
+    if (!plan.addresses_removed.empty()) return;
+    for (const auto& router : plan.routers) {
+        if (router.sign != '~') out.may("the addresses of {} may move", router.name);
+        for (const auto& change : router.keys) {
+            const auto& key = change.key;
+            if (is_one_of(key, {"name", "notify", "garp_repeat", "garp_refresh", "startup_delay"})) continue;
+            if (is_one_of(key, {"vrid", "version", "password", "checksum", "peers", "interface"}))
+                out.will("until the other director has the same change, both can be master of {}", router.name);
+            else
+                out.may("the addresses of {} may move", router.name);
+        }
+    }
+}
+
+void add_settings(Notice& out, const Plan& plan) {
+    for (const auto& change : plan.settings) {
+        const auto& key = change.key;
+        if (is_one_of(change.part, {"notify", "metrics", "cluster"}) || key.starts_with("garp_") ||
+            is_one_of(key,
+                      {"on_stop", "reconcile_interval", "checker_workers", "max_removed_percent", "restart_lease"}))
+            continue;
+        if (change.part.starts_with("tracker ") || change.part.starts_with("sync group "))
+            out.may("addresses may move because of {}", change.part);
+        else
+            out.may("other settings of {}", fmt::format("[{}]", change.part));
+    }
+}
+
+// ---- services ---------------------------------------------------------------------------------------------
+
+// Whether the server gets new connections while its service is active.
+bool takes_clients(const ServiceStatus& service, const ServerStatus& server) {
+    if (server.is_leaving || server.is_sorry) return false;
+    if (service.is_active) return server.effective_weight > 0;
+    return server.state == ServerState::up && server.asked_percent != 0 &&
+           (server.overrides.weight ? server.overrides.weight->weight.value() : server.weight) > 0;
+}
+
+std::set<Endpoint> working_servers(const ServiceStatus& service) {
+    std::set<Endpoint> out;
+    for (const auto& server : service.servers)
+        if (takes_clients(service, server)) out.insert(server.address);
+    return out;
+}
+
+std::string_view spoken_protocol(const model::VirtualService& service) {
+    if (!service.is_proxied()) return "IPVS";
+    if (!service.routes.front().sni.empty()) return "TLS that is passed through";
+    return service.certificates.empty() ? "HTTP" : "HTTPS";
+}
+
+// Keys whose effect the comparison of the two engines shows, or that clients cannot see.
+bool is_accounted_for(const config::KeyChange& change) {
+    if (change.part.starts_with("check")) return true;
+    if (change.key.empty()) return !change.part.starts_with("route ") && !change.part.starts_with("sorry ");
+    return is_one_of(change.key, {"name", "address", "addresses", "fwmark", "protocol", "servers", "weight", "notify",
+                                  "drain_timeout", "slow_start", "require", "resolve", "fast_path", "router"});
+}
+
+// Compares the services of the running engine with those of the engine after the reload.
+class ServiceComparison {
+public:
+    ServiceComparison(Plan& plan, Notice& notice, const Engine& before, const Engine& after,
+                      const std::vector<Trial>& trials)
+        : plan_(plan), notice_(notice), before_(before), after_(after) {
+        for (const auto& trial : trials)
+            if (after.has_check(trial.check)) tried_.insert(trial.check.id);
+        for (const auto* service : after.service_list())
+            if (!service->is_leaving) services_.push_back(service);
+    }
+
+    void run(const model::Predecessors& predecessors) {
+        const auto former = before_.service_list();
+        std::vector<bool> is_same(before_.config().services.size());
+        for (std::size_t i = 0; i < services_.size(); ++i) {
+            const auto* predecessor = predecessors[i] ? former[*predecessors[i]] : nullptr;
+            if (predecessor != nullptr && *predecessor->config == *services_[i]->config) {
+                is_same[*predecessors[i]] = true;
+                continue;
+            }
+            for (const auto& key : services_[i]->keys)
+                owners_.emplace(key, services_[i]);
+            if (predecessor != nullptr) successors_.emplace(predecessor, services_[i]);
+            sum_up_trials(*services_[i]);
+        }
+        for (const auto id : new_checks_)
+            if (const auto& check = *after_.check(id); !check.via_mark) plan_.new_checks.push_back(check);
+        for (std::size_t i = 0; i < is_same.size(); ++i)
+            if (!is_same[i]) follow_addresses(*former[i]);
+        for (const auto& service : plan_.services)
+            if (service.sign == '~' && (service.keys.empty() || !std::ranges::all_of(service.keys, is_accounted_for)))
+                notice_.may("other settings of {}", service.name);
+    }
+
+private:
+    [[nodiscard]] bool is_new(CheckId id) const { return before_.check(id) == nullptr; }
+    [[nodiscard]] bool is_untried(const ServerStatus& server) const {
+        return std::ranges::any_of(server.checks, [this](CheckId id) { return is_new(id) && !tried_.contains(id); });
+    }
+
+    void sum_up_trials(const ServiceStatus& service) {
+        TrialSummary sum{.service = service.config->name};
+        for (const auto& server : service.servers) {
+            if (std::ranges::none_of(server.checks, [this](CheckId id) { return is_new(id); })) continue;
+            std::ranges::copy_if(server.checks, std::inserter(new_checks_, new_checks_.end()),
+                                 [this](CheckId id) { return is_new(id); });
+            if (server.overrides.admin) continue;
+            ++sum.servers;
+            if (is_untried(server))
+                ++sum.untried;
+            else if (server.state != ServerState::down)
+                ++sum.passed;
+            else if (sum.reason.empty())
+                sum.reason = fmt::format("{}: {}", to_string(server.address), server.reason);
+        }
+        if (sum.servers != 0) plan_.trials.push_back(std::move(sum));
+    }
+
+    // Clients know only addresses. So each address is compared with the service that has it afterwards.
+    void follow_addresses(const ServiceStatus& former) {
+        std::vector<const ServiceStatus*> owners;
+        std::vector<std::string> lost;
+        for (const auto& key : former.keys) {
+            const auto owner = owners_.find(key);
+            if (owner == owners_.end())
+                lost.push_back(ipvs::to_string(key));
+            else if (std::ranges::find(owners, owner->second) == owners.end())
+                owners.push_back(owner->second);
+        }
+        const auto successor = successors_.find(&former);
+        if (owners.empty() && successor == successors_.end()) lost = {former.config->name};
+        for (auto& what : lost)
+            notice_.will("no new connections to {}", std::move(what));
+        if (owners.empty() && successor != successors_.end()) check_served(former, *successor->second);
+        for (const auto* owner : owners) {
+            compare(former, *owner);
+            check_served(former, *owner);
+            if (successor == successors_.end() || successor->second != owner)
+                notice_.may("other settings of {}", owner->config->name);
+        }
+    }
+
+    void compare(const ServiceStatus& former, const ServiceStatus& next) {
+        const auto& config = *next.config;
+        const auto from = spoken_protocol(*former.config), to = spoken_protocol(config);
+        if (from != to) notice_.will(fmt::format("{{}} changes from {} to {}", from, to), config.name);
+        if (from == "HTTPS" && to == "HTTP") plan_.unserved.push_back(config.name + " would have no certificate");
+        if (former.uses_ipvs() && former.is_active && !(next.uses_ipvs() && next.is_active))
+            return notice_.will("the connections to {} are cut", config.name);
+        for (const auto& route : former.config->routes)
+            if (std::ranges::none_of(config.routes, [&](const auto& each) { return name_of(each) == name_of(route); }))
+                notice_.will("{} is no longer served as before", name_of(route));
+        std::map<Endpoint, const ServerStatus*> servers;
+        for (const auto& server : next.servers)
+            if (!server.is_leaving && !server.is_sorry) servers.emplace(server.address, &server);
+        for (const auto& server : former.servers) {
+            if (server.is_leaving || server.is_sorry) continue;
+            const auto name = fmt::format("{} of {}", to_string(server.address), config.name);
+            const auto stays = servers.find(server.address);
+            if (stays == servers.end() && !former.uses_ipvs())
+                notice_.may("the clients of {} go to other servers", name);
+            else if (stays == servers.end() || stays->second->follows_port != server.follows_port)
+                notice_.will(config.drain_timeout > Duration{} ? "connections to {} must end within `drain_timeout`"
+                                                               : "connections to {} are cut",
+                             name);
+            else if (takes_clients(former, server) && is_untried(*stays->second))
+                notice_.may("the new checks of {} were not tried", config.name);
+            else if (takes_clients(former, server) && !takes_clients(next, *stays->second))
+                notice_.may("no new connections to {}", name);
+        }
+        if (is_one_of(config.scheduler, {"sh", "mh", "dh"}) && former.config->servers != config.servers)
+            notice_.may("clients of {} may reach other servers", config.name);
+    }
+
+    // Finds the service, or else its routes, if it works now and would have no server.
+    void check_served(const ServiceStatus& former, const ServiceStatus& next) {
+        const auto had = working_servers(former);
+        if (had.empty()) return;
+        auto has = working_servers(next), hopes = has;
+        for (const auto& server : next.servers) {
+            if (!is_untried(server) || server.is_sorry) continue;
+            has.erase(server.address);
+            if (server.weight > 0 && !server.overrides.admin) hopes.insert(server.address);
+        }
+        // A new route without a server shows in the notice, but needs no force.
+        const auto judge = [&](const auto& servers, const std::string& name, bool is_loss) {
+            const auto in = [&servers](const std::set<Endpoint>& set) {
+                return std::ranges::any_of(servers, [&set](const Endpoint& each) { return set.contains(each); });
+            };
+            if (in(has)) return;
+            if (in(hopes)) {
+                plan_.depends_on_trials |= is_loss;
+                return notice_.may("the new checks of {} were not tried", next.config->name);
+            }
+            if (is_loss) plan_.unserved.push_back(name + " would have no server for its clients");
+            notice_.will("no server for {}", name);
+        };
+        const auto before = plan_.unserved.size();
+        bool needs_servers = !next.config->is_proxied();
+        for (const auto& route : next.config->routes) {
+            if (route.redirect != model::Redirect::none || !route.settings.webroot.empty()) continue;
+            needs_servers = true;
+            const auto& routes = former.config->routes;
+            const auto was = std::ranges::find(routes, name_of(route), &model::name_of);
+            const auto worked = [&had](const Endpoint& server) { return had.contains(server); };
+            if (was == routes.end() || was->servers.empty() || std::ranges::any_of(was->servers, worked))
+                judge(route.servers, fmt::format("{} of {}", name_of(route), next.config->name), was != routes.end());
+        }
+        if (needs_servers && plan_.unserved.size() == before) judge(hopes, next.config->name, true);
+    }
+
+    Plan& plan_;
+    Notice& notice_;
+    const Engine& before_;
+    const Engine& after_;
+    std::vector<const ServiceStatus*> services_;                       // afterwards, without the leaving ones
+    std::map<ipvs::ServiceKey, const ServiceStatus*> owners_;          // only the changed services
+    std::map<const ServiceStatus*, const ServiceStatus*> successors_;  // likewise
+    std::set<CheckId> tried_, new_checks_;
+};
+
+}  // namespace
+
+void add_notice(Plan& plan, const Engine& engine, const Preview& preview, const std::vector<Trial>& trials) {
+    if (plan.empty()) return;
+    Notice notice;
+    add_routers(notice, plan);
+    add_settings(notice, plan);
+    if (preview.after) ServiceComparison(plan, notice, engine, *preview.after, trials).run(preview.predecessors);
+    plan.notice = notice.sentence();
+}
+
+}  // namespace lvs::engine

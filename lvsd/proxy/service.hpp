@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// A service with routes, as the director wants lvsd-proxy to serve it (io/manager.hpp).
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "lvsd/proxy/stats.hpp"
+#include "lvsd/proxy/wire.hpp"
+
+namespace lvs::proxy {
+
+struct Service {
+    std::string name;
+    std::vector<Endpoint> addresses;
+    Mode mode = Mode::http;
+    model::ProxySettings settings;
+    std::set<std::uint64_t> parts{
+        kWholeService};         // counter keys: also stats_key() of each route and server, up or down
+    bool is_encrypted = false;  // terminates TLS; lvsd listens only if there is a certificate
+    std::vector<std::string> certificates;
+    std::vector<Route> routes;
+    bool is_starting = false;  // no check of its servers has run: new clients wait
+    bool binds_late = false;
+};
+
+}  // namespace lvs::proxy

@@ -1,0 +1,162 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Where reloads, restarts, names and overrides meet, with real processes. sim/cluster tries their combinations."""
+
+import json
+import os
+import signal
+import socket
+from pathlib import Path
+
+import pytest
+
+from labkit import topology
+from labkit.director import Director
+from labkit.routers import config, holds, instance
+from labkit.waiting import wait_for
+
+SERVER = "127.0.0.1:8001"
+
+
+def service(name="web", port=8080, server=SERVER, check='{ kind = "tcp" }', host="example.org"):
+    return (f'[virtual_service.{name}]\naddress = "127.0.0.1:{port}"\ncheck = {check}\n'
+            f'routes = [{{ host = "{host}", servers = ["{server}"] }}]\n')
+
+
+@pytest.fixture
+def node(make_cluster):
+    return make_cluster(topology.dr(directors=1, servers=0, clients=1))["d1"]
+
+
+@pytest.fixture
+def server(node):
+    """It accepts connections, and never answers."""
+    with node.in_namespace(lambda: socket.create_server(("127.0.0.1", 8001), backlog=1000)) as listener:
+        yield listener
+
+
+@pytest.fixture
+def director(node, server):
+    started = Director(node, service()).start()
+    started.wait_servers("web", {SERVER: "up"})
+    return started
+
+
+def ctl(director, *words):
+    return director.node.run(["lvsctl", "--socket", director.socket, *words], check=False)
+
+
+def plan(director, text):
+    director.config.write_text(text)
+    return ctl(director, "plan").stdout
+
+
+def alerts(director):
+    return {alert["kind"] for alert in director.status()["daemon"]["concerns"]}
+
+
+def open_request(director):
+    client = director.node.in_namespace(lambda: socket.create_connection(("127.0.0.1", 8080)))
+    client.sendall(b"GET / HTTP/1.1\r\nHost: example.org\r\n\r\n")
+    wait_for(lambda: director.status()["services"][0]["servers"][0]["active_connections"] == 1, 20, "it is at the server")
+    return client
+
+
+def test_a_plan_tries_a_new_check_and_a_reload_needs_force(director):
+    shown = plan(director, service(check='{ kind = "tcp", port = 8002 }'))
+    assert shown.startswith("Clients would notice: no server for example.org of web"), shown
+    assert "check: port: default -> 8002" in shown and "0 of 1 servers pass" in shown
+    refused = ctl(director, "apply")
+    assert refused.returncode != 0 and "would have no server" in refused.stderr
+    assert director.servers("web") == {SERVER: "up"}
+    assert ctl(director, "apply", "--force").returncode == 0
+    director.wait_servers("web", {SERVER: "down"})
+
+
+def test_a_check_that_cannot_run_needs_force(director):
+    director.config.write_text(service(check='{ kind = "script", command = ["/no/such/program"] }'))
+    refused = ctl(director, "apply")
+    assert refused.returncode != 0 and "would have no server" in refused.stderr
+
+
+def test_a_plan_knows_a_mistyped_host_from_a_harmless_change(director):
+    assert "example.org is no longer served as before" in plan(director, service(host="exmaple.org"))
+    assert "no new connections to TCP 127.0.0.1:8080" in plan(director, service(port=8081))
+    shown = plan(director, service(name="www", check='{ kind = "tcp", interval = "3s" }'))
+    assert shown.startswith("Clients would notice nothing.") and "1 of 1 servers pass" in shown, shown
+
+
+def test_a_key_that_needs_a_restart_is_reported(director):
+    text = "[metrics]\nserver_traffic = false\n" + service()
+    assert "server_traffic: true -> false (only after a restart of lvsd)" in plan(director, text)
+    director.accept(text)
+    assert "only after a restart of lvsd" in director.log()
+
+
+def test_a_reload_applies_the_checkers_user(director):
+    director.accept('[global]\nchecker_user = "daemon"\n' + service())
+    wait_for(lambda: [Path(f"/proc/{pid}/status").read_text().partition("Uid:")[2].split()[0]
+                      for pid in director.children("lvsd-checker")] == ["1"], 20, "the checker runs as daemon")
+
+
+def test_a_rename_keeps_the_role_and_the_hold(node):
+    director = Director(node, config(150)).start()
+    director.wait_routers("master")
+    director.accept(config(150).replace(".web]", ".front]"))
+    assert holds(node) and instance(director, "front")["transitions"] == 1
+    ctl(director, "hold", "front")
+    director.accept(config(150))
+    assert instance(director)["held"]
+    director.stop()
+    director.config.write_text(config(150).replace(".web]", ".third]"))
+    director.start()
+    wait_for(lambda: instance(director, "third")["held"], 20, "the hold has followed")
+
+
+def test_an_override_follows_its_service_through_a_swap_of_names(director):
+    director.accept(service() + service("other", 8081))
+    ctl(director, "maintenance", f"web/{SERVER}")
+    director.config.write_text(service("other") + service("web", 8081))
+    director.restart()
+    director.wait_servers("web", {SERVER: "up"})
+    assert director.servers("other") == {SERVER: "maintenance"}
+
+
+def test_a_cut_state_file_keeps_its_lines_and_raises_an_alert(director):
+    ctl(director, "maintenance", f"web/{SERVER}")
+    director.stop()
+    file = director.state / "handoff"
+    os.truncate(file, file.stat().st_size - 3)
+    director.start().wait_servers("web", {SERVER: "maintenance"})
+    assert "state-file" in alerts(director)
+    wait_for(lambda: all(map(json.loads, file.read_text().splitlines())) if file.read_text().endswith("\n") else False,
+             20, "the file is whole again")
+    director.accept(service())
+    assert "state-file" not in alerts(director)
+
+
+def test_an_unwritable_state_is_written_when_it_can_be(director):
+    obstacle = director.state / "handoff.new"
+    wait_for(lambda: obstacle.mkdir() is None, 20, "no write is under way")
+    ctl(director, "maintenance", f"web/{SERVER}")
+    wait_for(lambda: "state-file" in alerts(director), 20, "the alert")
+    director.restart().wait_servers("web", {SERVER: "maintenance"})
+    obstacle.rmdir()
+    wait_for(lambda: "maintenance" in (director.state / "handoff").read_text(), 20, "it is stored")
+    wait_for(lambda: "state-file" not in alerts(director), 20, "the alert has ended")
+
+
+def test_a_rename_keeps_the_count_of_connections(director):
+    with open_request(director):
+        director.accept(service("www"))
+        ctl(director, "drain", f"www/{SERVER}")
+        wait_for(lambda: "1 connections left" in director.status()["services"][0]["servers"][0]["reason"], 20, "it counts")
+
+
+def test_a_former_proxy_delays_a_drain_and_ends_with_a_stop(director):
+    with open_request(director) as client:
+        director.restart().wait_servers("web", {SERVER: "up"})
+        ctl(director, "drain", f"web/{SERVER}")
+        assert "they are not counted" in director.status()["services"][0]["servers"][0]["reason"]
+        assert director.process.stop(signal.SIGTERM) == 0
+        client.settimeout(20)
+        assert client.recv(1) == b""

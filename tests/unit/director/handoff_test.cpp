@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/handoff.hpp"
+
+#include <gtest/gtest.h>
+
+namespace lvs::director {
+namespace {
+
+using namespace std::chrono_literals;
+
+const Machine kMachine{"boot-1", 1'700'000'000'000'000'000};
+const engine::ServerId kServer{"web", *parse_endpoint("10.0.0.1:80")};
+const ipvs::ServiceKey kWebKey = *ipvs::parse_service_key("TCP 192.0.2.10:80");
+
+Handoff full_handoff() {
+    Handoff out;
+    out.serial = 7;
+    out.overrides[kServer] = {engine::AdminOverride{engine::Admin::draining, "a\"\n{b", Time(20s), Time(30s)},
+                              engine::WeightOverride{Weight::of(7), "", std::nullopt}, "s1.example"};
+    out.held = {"inside", "outside"};
+    out.has_left = true;
+    out.services = {{{"web", {kWebKey, ipvs::FwmarkKey{Family::ipv6, 7}}}, 90s, true}};
+    out.routers = {{"outside", {{"eth0", 51, Family::ipv4}, {"eth0", 51, Family::ipv6}}}};
+    out.owned = {kWebKey};
+    out.sync_daemons[ipvs::SyncRole::backup] = {.interface = "eth1", .id = 51};
+    out.sysctls["sloppy_tcp"] = "0";
+    out.proxies = {{1234, 99}};
+    out.hosts.emplace(model::HostKey{"s1.example", Family::ipv4}, kServer.second.address);
+    return out;
+}
+
+TEST(Handoff, IsReadAsItWasWritten) {
+    const auto read = parse_handoff(print_handoff(full_handoff(), kMachine), kMachine);
+    EXPECT_EQ(read.damage, "");
+    EXPECT_TRUE(read.handoff == full_handoff());
+}
+
+TEST(Handoff, OnlyTheOperatorsCommandsOutliveABoot) {
+    const Machine later{"boot-2", kMachine.wall_offset_ns + Duration(5s).count()};
+    const auto read = parse_handoff(print_handoff(full_handoff(), kMachine), later).handoff;
+    EXPECT_EQ(read.overrides.at(kServer).admin->expires, Time(15s));
+    EXPECT_EQ(read.held.size(), 2U);
+    EXPECT_TRUE(read.owned.empty() && read.sync_daemons.empty() && read.sysctls.empty() && read.proxies.empty());
+}
+
+TEST(Handoff, EveryCutIsNoticed) {
+    const auto text = print_handoff(full_handoff(), kMachine);
+    for (std::size_t size = 0; size + 1 < text.size(); ++size)
+        EXPECT_NE(parse_handoff(text.substr(0, size), kMachine).damage, "") << size;
+    EXPECT_TRUE(parse_handoff(text.substr(0, text.size() - 3), kMachine).handoff == full_handoff());
+}
+
+TEST(Handoff, ADamagedLineCostsOnlyItself) {
+    auto text = print_handoff(full_handoff(), kMachine);
+    text[text.find("inside") - 1] = '?';
+    auto rest = full_handoff();
+    rest.held.erase("inside");
+    const auto read = parse_handoff(text, kMachine);
+    EXPECT_EQ(read.damage, "line 3 is damaged");
+    EXPECT_TRUE(read.handoff == rest);
+}
+
+TEST(Handoff, RecordsOfALaterVersionAreSkipped) {
+    const auto read = parse_handoff(print_handoff({}, kMachine) + R"({"new":1})"
+                                                                  "\n"
+                                                                  R"({"hold":"a","why":"b"})",
+                                    kMachine);
+    EXPECT_EQ(read.damage, "");
+    EXPECT_EQ(read.handoff.held, std::set<std::string>{"a"});
+}
+
+TEST(Handoff, InvalidValuesAreDamage) {
+    for (const auto* line :
+         {R"({"sysctl":"../ip_forward","was":"0"})", R"({"host_name":"a","address":"::ffff:192.0.2.9"})",
+          R"({"owned":"nonsense"})", R"({"hold":1})", "[]"}) {
+        const auto read = parse_handoff(print_handoff({}, kMachine) + line, kMachine);
+        EXPECT_NE(read.damage, "") << line;
+        EXPECT_TRUE(read.handoff == Handoff{}) << line;
+    }
+}
+
+TEST(Handoff, TheNewerCopyCounts) {
+    auto older = full_handoff();
+    older.serial = 6;
+    older.held.clear();
+    Copies copies;
+    copies.file = print_handoff(older, kMachine);
+    copies.warden = print_handoff(full_handoff(), kMachine);
+    EXPECT_TRUE(recover(copies, kMachine).handoff == full_handoff());
+    EXPECT_FALSE(recover(copies, kMachine).is_stored);
+    std::swap(copies.file, copies.warden);
+    EXPECT_TRUE(recover(copies, kMachine).handoff == full_handoff());
+    copies.warden.reset();
+    EXPECT_TRUE(recover(copies, kMachine).handoff.hosts.empty());
+}
+
+// These texts are fixed: lvsd 0.1.0 writes them.
+TEST(Handoff, TheFormerVersionIsUnderstood) {
+    Copies copies;
+    copies.old_overrides =
+        "lvsd overrides 1\nleave\nweb\thold\nweb\t10.0.0.1:80\tweight\t7\t1700000020000000\t0\tslow\n"
+        "web\t10.0.0.2:80\tasleep\t0\t0\t0\t\n";
+    copies.old_owned = "lvsd owned 1 boot-1\nTCP 192.0.2.10:80\n";
+    copies.old_comments = "# host web 10.0.0.2\n# sync master 51 eth0\n[virtual_router.web]\n";
+    const auto [handoff, damage, is_stored] = recover(copies, kMachine);
+    EXPECT_TRUE(handoff.has_left && handoff.held.contains("web") && !is_stored);
+    EXPECT_EQ(handoff.overrides.size(), 1U);
+    EXPECT_EQ(handoff.overrides.at(kServer).weight->expires, Time(20s));
+    EXPECT_NE(damage, "");
+    EXPECT_EQ(handoff.owned, ipvs::Owned{kWebKey});
+    EXPECT_EQ(handoff.hosts.size(), 1U);
+    EXPECT_EQ(handoff.sync_daemons.at(ipvs::SyncRole::master).id, 51U);
+    EXPECT_TRUE(recover(copies, {"boot-2", 0}).handoff.owned.empty());
+}
+
+}  // namespace
+}  // namespace lvs::director
