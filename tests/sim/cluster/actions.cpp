@@ -1,0 +1,283 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The actions of operators, machines, servers and clients.
+#include <algorithm>
+#include <boost/json.hpp>
+
+#include "tests/sim/cluster/world.hpp"
+
+namespace lvs::sim {
+namespace {
+
+constexpr std::array kKindNames{"reload",
+                                "plan and apply",
+                                "restart",
+                                "restart with another file",
+                                "stop",
+                                "crash",
+                                "power loss",
+                                "server command",
+                                "router command",
+                                "leave or join",
+                                "a server fails or recovers",
+                                "a name changes",
+                                "the name server fails or recovers",
+                                "clients connect",
+                                "clients leave",
+                                "the disk fails or recovers",
+                                "the state file is cut",
+                                "another program changes the table",
+                                "the module goes or comes",
+                                "the network splits or heals"};
+static_assert(kKindNames.size() == static_cast<std::size_t>(Action::Kind::count));
+
+}  // namespace
+
+using Kind = Action::Kind;
+using Verb = dbus::Command::Verb;
+
+// Each history has a random subset of the kinds. Half of the actions begin while the last one is unfinished.
+std::vector<Action> history_of(std::uint64_t seed) {
+    Random random(~seed);
+    std::vector<Kind> kinds{Kind::reload, Kind::reload, Kind::reload, Kind::connect, Kind::connect};
+    for (std::uint8_t kind = 0; kind < static_cast<std::uint8_t>(Kind::count); ++kind)
+        if (random.chance(50)) kinds.push_back(Kind{kind});
+    std::vector<Action> out(30);
+    for (auto& action : out) {
+        const auto longest = random.chance(50) ? (random.chance(50) ? 5ms : 300ms) : 8000ms;
+        action = {pick(random, kinds), random.next(), Duration(random.between(0, Duration(longest).count()))};
+    }
+    return out;
+}
+
+void World::run(const std::vector<Action>& actions) {
+    write_files(delays_, false);
+    for (auto& host : hosts)
+        start(host);
+    wait(10s);
+    for (const auto& action : actions) {
+        act(action);
+        wait(action.pause);
+        for (auto& host : hosts)
+            check_status(host);
+    }
+    heal();
+    for (auto& host : hosts)
+        check_settled(host);
+    check_masters();
+    say(nullptr, "stop all");
+    is_over = true;
+    for (auto& host : hosts)
+        host.daemon->handle(director::Signal::stop);
+    wait(15s);
+    for (auto& host : hosts)
+        check_stopped(host);
+}
+
+void World::write_files(Random& random, bool edits) {
+    auto next = config_;
+    for (int count = !edits ? 0 : random.chance(75) ? 1 : 3; count > 0; --count)
+        say(nullptr, "edit: " + edit(next, random));
+    const auto loaded = parsed(next);
+    if (loaded.config) config_ = *loaded.config;
+    if (!loaded.config) say(nullptr, "invalid: " + loaded.diagnostics.front().message);
+    for (auto& host : hosts) {
+        host.file = loaded;
+        host.last_valid = config_;
+    }
+}
+
+void World::act(const Action& action) {
+    Random random(action.seed);
+    auto& host = pick(random, hosts);
+    auto* daemon = host.daemon.get();
+    const auto kind = action.kind;
+    if (kind >= Kind::server_fails) return disturb(kind, host, random);
+    if (kind == Kind::reload || kind == Kind::restart_edited) write_files(random, true);
+    if (daemon == nullptr) return;
+    say(nullptr, fmt::format("{} on d{}", kKindNames.at(static_cast<std::size_t>(kind)), host.number));
+    if (kind >= Kind::restart && kind <= Kind::power_loss)
+        host.downtime = Duration(random.between(1, Duration(random.chance(80) ? 1s : 15s).count()));
+    if (kind == Kind::reload)
+        for (auto& each : hosts) {
+            if (!each.daemon || (&each != &host && random.chance(30))) continue;
+            random.chance(30)
+                ? each.daemon->handle(director::Signal::reload)
+                : each.daemon->command({random.chance(10) ? Verb::plan : Verb::apply, "", "", "", random.chance(70)});
+        }
+    if (kind == Kind::planned_reload) planned_reload(host, random);
+    if (kind == Kind::restart || kind == Kind::restart_edited) daemon->handle(director::Signal::restart);
+    if (kind == Kind::stop) daemon->handle(director::Signal::stop);
+    if (kind == Kind::crash && daemon->desired().phase != director::Phase::exited) {
+        host.has_crashed = true;
+        daemon->leave_warden();
+        end(host);
+    }
+    if (kind == Kind::power_loss) lose_power(host);
+    if (kind == Kind::server_command) command_server(host, random);
+    if (kind == Kind::router_command) command_router(host, random);
+    if (kind == Kind::member_command) daemon->command({Verb::member, "", random.chance(50) ? "leave" : "join", ""});
+}
+
+void World::disturb(Kind kind, Host& host, Random& random) {
+    const auto number = random.between(1, kServers);
+    say(nullptr, fmt::format("{} ({}, d{})", kKindNames.at(static_cast<std::size_t>(kind)), number, host.number));
+    if (kind == Kind::server_fails) {
+        disturbed_.insert(server_address(number));
+        if (dead.erase(server_address(number)) == 0) dead.insert(server_address(number));
+        for (auto& each : hosts)
+            if (each.daemon) each.daemon->recheck(delay(3s));
+    }
+    if (kind == Kind::dns_changes) {  // to an address that no other server has
+        auto& address = dns[host_name(number)];
+        disturbed_.insert(address);
+        address = server_address(address == server_address(number) ? number + 10 : number);
+        disturbed_.insert(address);
+    }
+    if (kind == Kind::dns_fails) had_dns_fault_ |= dns_fails = !dns_fails;
+    if (kind == Kind::connect) connect(host, random);
+    if (kind == Kind::disconnect) host.connections.clear();
+    if (kind == Kind::disk_fails) {
+        host.disk = host.disk != Host::Disk::works ? Host::Disk::works
+                    : random.chance(50)            ? Host::Disk::full
+                                                   : Host::Disk::slow;
+        host.had_bad_disk = true;
+    }
+    if (kind == Kind::file_damaged && host.handoff && host.handoff->ends_with("}\n"))
+        host.handoff->resize(host.handoff->size() - 3);
+    if (kind == Kind::foreign_change && !host.table.empty())
+        for (auto& [key, dest] : pick(random, host.table).second.dests)
+            dest.settings.upper_threshold = 7;
+    if (kind == Kind::module_missing && host.connections.empty()) {
+        host.lacks_module = !host.lacks_module;
+        host.table.clear();
+    }
+    if (kind == Kind::partition) is_partitioned = !is_partitioned;
+}
+
+void World::connect(Host& host, Random& random) {
+    for (const auto& [key, service] : host.table)
+        for (const auto& [at, dest] : service.dests)
+            if (dest.settings.weight > 0 && host.connections.size() < 30 && random.chance(70))
+                host.connections.push_back({key, at.address, now});
+    on_config(host);
+}
+
+void World::lose_power(Host& host) {
+    ++host.boots;
+    host.table.clear();
+    host.connections.clear();
+    host.sync_daemons.clear();
+    host.has_sysctl = false;
+    host.exports = {};
+    host.routers.clear();
+    host.trackers.clear();
+    host.warden.reset();
+    end(host);
+}
+
+// ---- the operator -----------------------------------------------------------------------------------------
+
+// Once the cluster is at rest: plan, apply, and watch whether the plan was right.
+void World::planned_reload(Host& host, Random& random) {
+    wait(35s);
+    const auto is_idle = [](const Host& each) { return each.daemon && each.daemon->is_idle() && !each.lacks_module; };
+    if (!std::ranges::all_of(hosts, is_idle) || dns_fails || host.disk != Host::Disk::works) return;
+    write_files(random, true);
+    const auto promises = std::make_shared<bool>();
+    host.daemon->command({Verb::plan, "", "", ""}, [promises](const dbus::Answer& answer) {
+        if (!answer.error_name.empty()) return;
+        const auto notice = boost::json::parse(answer.text).at("notice").as_string();
+        *promises = notice.empty() || notice == "Clients would notice nothing.";
+    });
+    wait(2s);
+    if (*promises) promise_ = offered();
+    host.daemon->command({Verb::apply, "", "", ""}, [this, &host, promises](const dbus::Answer& answer) {
+        if (*promises && !answer.error_name.empty()) fail(host, "a harmless reload is refused: " + answer.error_text);
+    });
+    wait(8s);
+    check_promise();
+    promise_.reset();
+}
+
+void World::command_server(Host& host, Random& random) {
+    const auto& services = host.daemon->desired().config->services;
+    if (services.empty()) return;
+    const auto& service = pick(random, services);
+    if (service.servers.empty()) return;
+    const auto& server =
+        service.sorry_server && random.chance(20) ? *service.sorry_server : pick(random, service.servers);
+    using enum engine::Admin;
+    constexpr std::array<std::pair<const char*, std::optional<engine::Admin>>, 5> kCommands{
+        {{"drain", draining}, {"maintenance", maintenance}, {"disable", disabled}, {"enable", {}}, {"weight", {}}}};
+    const auto& [action, mode] = pick(random, kCommands);
+    const auto name = name_of(service, server);
+    dbus::Command command{Verb::server, service.name + "/" + name.second, action, "", false, 3};
+    if (random.chance(20)) command.timeout = 5s;
+    if (random.chance(20) || command.action == "weight") command.expires = 10s;
+    // Under its host name, the server can get any of these addresses.
+    for (const auto& address :
+         {server.address.address, dns.contains(server.host) ? dns.at(server.host) : server.address.address}) {
+        disturbed_.insert(address);
+        if (mode == disabled || command.timeout != Duration{}) cuttable_.insert(address);
+    }
+    say(nullptr, command.action + " " + command.target);
+    if (command.action != "weight") host.overrides.erase(name);
+    const auto generation = host.daemon->desired().checks.generation;
+    const bool lasts = command.expires == Duration{} && host.daemon->is_idle();
+    host.daemon->command(command, [&host, name, wanted = mode, generation, lasts,
+                                   is_weight = command.action == "weight"](const dbus::Answer& answer) {
+        if (!is_weight) host.overrides.erase(name);
+        if (lasts && answer.error_name.empty() && host.daemon->is_idle() &&
+            host.daemon->desired().checks.generation == generation)
+            host.overrides[name] = wanted;
+    });
+}
+
+void World::command_router(Host& host, Random& random) {
+    const auto routers = identities_of(host.daemon->desired().config->routers);
+    if (routers.empty()) return;
+    const auto& [name, elections] = pick(random, routers);
+    const std::string action = pick(random, std::array{"hold", "release", "failover", "hand-over"});
+    say(nullptr, action + " " + name);
+    host.holds.erase(elections.front());
+    const auto generation = host.daemon->desired().config_generation;
+    host.daemon->command({Verb::router, name, action, ""},
+                         [&host, action, generation, election = elections.front()](const dbus::Answer& answer) {
+                             host.holds.erase(election);
+                             if (answer.error_name.empty() && (action == "hold" || action == "release") &&
+                                 host.daemon->is_idle() && host.daemon->desired().config_generation == generation)
+                                 host.holds[election] = action == "hold";
+                         });
+}
+
+// Ends all faults, and gives all directors the same configuration.
+void World::heal() {
+    say(nullptr, "heal");
+    dead.clear();
+    dns_fails = is_partitioned = false;
+    for (auto& host : hosts) {
+        host.disk = Host::Disk::works;
+        host.lacks_module = false;
+        host.connections.clear();
+        host.downtime = {};
+        if (host.daemon) host.daemon->recheck(1s);
+    }
+    wait(45s);
+    write_files(delays_, false);
+    for (auto& host : hosts) {
+        if (!host.daemon || !host.daemon->desired().is_ready()) fail(host, "lvsd does not become ready");
+        check_status(host);
+        host.daemon->command({Verb::apply, "", "", "", true});
+    }
+    wait(2s);
+    for (auto& host : hosts) {
+        host.holds.clear();
+        host.daemon->command({Verb::member, "", "join", ""});
+        for (const auto& router : config_.routers)
+            host.daemon->command({Verb::router, router.name, "release", ""});
+    }
+    wait(25s);
+}
+
+}  // namespace lvs::sim

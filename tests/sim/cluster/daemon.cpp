@@ -1,0 +1,332 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The main loop and the drivers, with delays and faults in place of I/O.
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/runner/resolver.hpp"
+#include "tests/sim/cluster/world.hpp"
+
+namespace lvs::sim {
+namespace {
+
+ipvs::Table counted_table(const Host& host, const ipvs::Scope& scope) {
+    auto table = host.table;
+    for (const auto& connection : host.connections)
+        ++table.at(connection.service).dests.at({connection.server}).active_connections;
+    std::erase_if(table, [&scope](const auto& entry) { return scope && !scope->contains(entry.first); });
+    return table;
+}
+
+}  // namespace
+
+using namespace director;
+
+Machine Daemon::machine() const {
+    return {fmt::format("boot-{}", host_.boots), 1'700'000'000'000'000'000};
+}
+
+Daemon::Daemon(World& world, Host& host) : world_(world), host_(host) {
+    Copies copies;
+    copies.file = host.handoff;
+    if (host.warden) copies.warden = host.warden->handoff;
+    Start start{.config_path = "lvsd.toml",
+                .config = {.loaded = host.file},
+                .former = recover(copies, machine()),
+                .has_warden = host.warden.has_value(),
+                .resumes = host.warden && !host.routers.empty()};
+    for (const auto& [name, elections] : identities_of(host.file.config->routers))
+        if (const auto found = host.routers.find(elections.front());
+            found != host.routers.end() && found->second.machine.state() == vrrp::State::master)
+            start.roles.push_back({name, Family::ipv4, true});
+    world.on_start(host, start.former.handoff);
+    director_.emplace(world.now, std::move(start));
+    const auto& handoff = *desired().handoff;
+    reconcile_.emplace(ipvs::ReconcileOptions{}, handoff.owned);
+    applied_.handoff = handoff.serial;
+    sync_daemons_ = handoff.sync_daemons;
+    sysctls_ = handoff.sysctls;
+    wake();
+}
+
+// Does nothing if this process has ended by then.
+void Daemon::after(Duration delay, std::function<void()> action) {
+    world_.at(world_.now + delay, [&host = host_, start = host_.starts, action = std::move(action)] {
+        if (host.daemon && host.starts == start) action();
+    });
+}
+
+void Daemon::handle(Input input) {
+    director_->handle(world_.now, std::move(input));
+    if (director_->is_due()) wake();
+}
+
+void Daemon::command(dbus::Command command, OnReply on_reply) {
+    const RequestId id{++requests_};
+    callers_.emplace(id, std::move(on_reply));
+    handle(Request{id, std::move(command)});
+    after(100s, [this, id] {
+        if (callers_.contains(id)) world_.fail(host_, "a command got no reply");
+    });
+}
+
+void Daemon::wake() {
+    if (!std::exchange(is_awake_, true)) after(world_.delay(200us), [this] { turn(); });
+}
+
+void Daemon::turn() {
+    is_awake_ = false;
+    if (desired().phase == Phase::exited) return;
+    turns_ = world_.now - std::exchange(last_turn_, world_.now) < 1ms ? turns_ + 1 : 0;
+    if (turns_ > 500) world_.fail(host_, "the director does not come to rest");
+    const bool is_warden_starting = warden_ && world_.now < warden_ready_;
+    auto out = director_->step(
+        world_.now, {.table = reconcile_->table(),
+                     .owned = reconcile_->owned(),
+                     .sync_daemons = sync_daemons_,
+                     .sysctls = sysctls_,
+                     .proxies = {},
+                     .proxy_totals = [](const std::string&, std::uint64_t) { return proxy::StatsTable::Total{}; },
+                     .ipvs_error = ipvs_error_,
+                     .is_table_settled = reconcile_->is_settled(),
+                     .is_table_stopped = is_table_stopped_,
+                     .has_caught_up = has_caught_up_,
+                     .routers_run = applied_.routers != 0,
+                     .is_warden_starting = is_warden_starting,
+                     .warden_has_handoff = warden_ && wardens_handoff_ && !is_warden_starting});
+    reconcile(std::move(out.patch));
+    for (auto& effect : out.effects)
+        carry_out(effect);
+    if (desired().phase == Phase::exited) {
+        if (!callers_.empty()) world_.fail(host_, "lvsd ends without a reply to a command");
+        return after({}, [&world = world_, &host = host_] { world.end(host); });
+    }
+    const auto due = director_->deadline();
+    if (due && *due <= world_.now) return wake();
+    if (std::exchange(timer_, due) == due || !due) return;
+    after(*due - world_.now, [this, due] {
+        if (timer_ == due) wake();
+    });
+}
+
+// ---- Desired ----------------------------------------------------------------------------------------------
+
+void Daemon::reconcile(std::optional<engine::Patch> patch) {
+    const auto& wanted = desired();
+    const auto before = std::exchange(applied_.phase, wanted.phase);
+    if (wanted.phase != before) world_.say(&host_, fmt::format("phase {}", static_cast<int>(wanted.phase)));
+    if (wanted.is_ready() && (wanted.routers.generation == 0 || wanted.phase < Phase::serving))
+        world_.fail(host_, "lvsd is ready before it serves");
+    ipvs::Effects effects;
+    if (patch) reconcile_->change_desired(world_.now, std::move(*patch), effects);
+    perform(effects);
+    if (!wanted.is_ending()) reconcile_warden();
+    if (wanted.is_running()) reconcile_checks();
+    if (wanted.phase == Phase::catching_up && before != wanted.phase) after(world_.delay(2s), [this] { catch_up(); });
+    reconcile_handoff();
+    if (wanted.is_serving()) {
+        for (const auto& [name, result] : wanted.trackers.value)
+            host_.trackers[name] = result.good;
+        if (std::exchange(applied_.routers, wanted.routers.generation) != wanted.routers.generation) {
+            const bool takes_over = std::exchange(host_.warden, std::nullopt).has_value();
+            world_.reconcile_routers(host_, wanted.routers.value);
+            for (const auto& [election, router] : host_.routers)
+                if (takes_over)
+                    handle(RoleRead{router.name, Family::ipv4, router.machine.state() == vrrp::State::master});
+        }
+        if (std::exchange(applied_.trackers, wanted.trackers.generation) != wanted.trackers.generation)
+            world_.update_priorities(host_);
+    }
+    if (wanted.is_ending() && before < Phase::stopping) stop_drivers();
+    if (std::exchange(applied_.exports, wanted.exports.generation) != wanted.exports.generation)
+        host_.exports = wanted.exports.value;
+}
+
+void Daemon::reconcile_checks() {
+    const auto& wanted = desired();
+    if (std::exchange(applied_.trials, wanted.trials.generation) != wanted.trials.generation)
+        for (const auto& check : wanted.trials.value)
+            after(world_.delay(300ms), [this, check, generation = applied_.trials] {
+                if (generation == applied_.trials) handle(TrialRun{check.id, {world_.passes(check.target), "tried"}});
+            });
+    if (std::exchange(applied_.checks, wanted.checks.generation) == wanted.checks.generation) return;
+    reconcile_->set_interval(world_.now, wanted.config->global.reconcile_interval);
+    world_.on_config(host_);
+    recheck(world_.delay(300ms));
+}
+
+void Daemon::recheck(Duration delay) {
+    after(delay, [this] {
+        for (const auto& check : desired().checks.value)
+            if (const bool up = world_.passes(check.target); std::exchange(results_[check.id], up) != up)
+                handle(CheckResult{check.id, {up, up ? "fine" : "refused"}});
+    });
+}
+
+void Daemon::reconcile_warden() {
+    if (std::exchange(warden_, desired().warden.value) == desired().warden.value) return;
+    warden_ready_ = world_.now + world_.delay(50ms);
+    after(warden_ready_ - world_.now, [this] { wake(); });
+}
+
+void Daemon::reconcile_handoff() {
+    const auto& handoff = *desired().handoff;
+    const bool is_new = std::exchange(applied_.handoff, handoff.serial) != handoff.serial;
+    const bool gives = desired().phase >= Phase::taking_over && !desired().is_ending();
+    if (!is_new && (!gives || wardens_handoff_)) return;
+    const auto text = print_handoff(handoff, machine());
+    if (gives) wardens_handoff_ = text;
+    if (!is_new) return;
+    host_.last_serial = handoff.serial;
+    disk_free_ = std::max(disk_free_, world_.now) + world_.delay(host_.disk == Host::Disk::slow ? 6s : 20ms);
+    after(disk_free_ - world_.now, [this, text, serial = handoff.serial] {
+        if (host_.disk != Host::Disk::full) host_.handoff = text;
+        handle(Stored{serial, host_.disk == Host::Disk::full ? "no space" : ""});
+    });
+}
+
+void Daemon::leave_warden() {
+    if (host_.warden) return;  // the former warden still runs the routers
+    if (!warden_ || !wardens_handoff_ || warden_->lease == Duration{}) {
+        host_.exports = {};
+        return world_.stop_routers(host_);
+    }
+    host_.warden = {*wardens_handoff_, world_.now + warden_->lease};
+}
+
+void Daemon::stop_drivers() {
+    const auto& ending = desired().ending;
+    if (ending.is_restart && !ending.detaches && applied_.routers != 0 && warden_ && warden_->lease > Duration{})
+        world_.fail(host_, "a restart gives up the addresses");
+    if (ending.detaches) {
+        leave_warden();
+    } else {
+        host_.warden.reset();
+        world_.stop_routers(host_);
+    }
+    warden_.reset();
+    if (!ending.keeps_table) {
+        if (const auto found = sysctls_.extract("expire_nodest_conn")) host_.has_sysctl = found.mapped() == "1";
+        if (std::exchange(sync_daemons_, {}) == host_.sync_daemons) host_.sync_daemons.clear();
+    }
+    ipvs::Effects effects;
+    if (ending.stops_table)
+        reconcile_->stop(world_.now, ending.keeps_table ? model::OnStop::keep : model::OnStop::remove, effects);
+    perform(effects);
+}
+
+void Daemon::catch_up() {
+    for (const auto& other : world_.hosts) {
+        if (&other == &host_ || world_.is_partitioned || desired().phase != Phase::catching_up) continue;
+        for (const auto& connection : other.connections) {
+            world_.check_catch_up(host_, connection);
+            if (const auto entry = host_.table.find(connection.service);
+                entry != host_.table.end() && entry->second.dests.contains({connection.server}) &&
+                host_.connections.size() < 30)
+                host_.connections.push_back({connection.service, connection.server, world_.now});
+        }
+    }
+    world_.on_config(host_);
+    has_caught_up_ = true;
+    wake();
+}
+
+// ---- effects ----------------------------------------------------------------------------------------------
+
+void Daemon::carry_out(Effect& effect) {
+    if (const auto* emit = std::get_if<Emit>(&effect)) world_.say(&host_, emit->event.message);
+    if (std::holds_alternative<ReadConfig>(effect))
+        after(world_.delay(30ms), [this] { handle(ConfigLoaded{.loaded = host_.file}); });
+    if (const auto* lookup = std::get_if<LookUp>(&effect)) resolve(*lookup);
+    if (std::holds_alternative<ReadHost>(effect)) handle(HostFacts{});
+    if (std::holds_alternative<ReadTable>(effect))
+        after(world_.delay(5ms), [this] { handle(TableFound{counted_table(host_, std::nullopt)}); });
+    if (auto* read = std::get_if<ReadServices>(&effect)) {
+        ipvs::Effects effects;
+        reconcile_->reconcile_services(world_.now, std::move(read->keys), effects);
+        perform(effects);
+    }
+    if (const auto* steer = std::get_if<Steer>(&effect)) {
+        const std::array<vrrp::Input, 3> inputs{vrrp::Hold{}, vrrp::Release{}, vrrp::Failover{}};
+        for (const auto& [election, router] : host_.routers)
+            if (router.name == steer->router)
+                world_.steer(host_, election, inputs.at(static_cast<std::size_t>(steer->action)));
+    }
+    if (const auto* send = std::get_if<SendConnections>(&effect))
+        after(world_.delay(500ms), [this, id = send->id] { handle(ConnectionsSent{id, ""}); });
+    if (const auto* reply = std::get_if<Reply>(&effect)) {
+        const auto caller = callers_.extract(reply->id);
+        if (!caller) world_.fail(host_, "a command got two replies");
+        world_.say(&host_, "reply: " + reply->answer.error_text + reply->answer.text.substr(0, 200));
+        if (caller.mapped()) caller.mapped()(reply->answer);
+    }
+}
+
+void Daemon::resolve(const LookUp& lookup) {
+    const auto delay = world_.dns_fails ? world_.delay(kLookupTimeout) : world_.delay(100ms);
+    after(delay, [this, key = lookup.key, number = ++lookups_[lookup.key]] {
+        if (lookups_[key] != number) return;
+        const auto found = world_.dns.find(key.first);
+        runner::CommandEnd end{.number = static_cast<int>(runner::LookupStatus::no_answer)};
+        if (!world_.dns_fails && found != world_.dns.end()) end = {.output = runner::print_choice({found->second})};
+        handle(Resolved{key, end});
+    });
+}
+
+// ---- the kernel -------------------------------------------------------------------------------------------
+
+void Daemon::read_kernel(const ipvs::Scope& scope) {
+    ipvs::Effects effects;
+    reconcile_->on_read(world_.now,
+                        host_.lacks_module ? fail(std::errc::protocol_not_supported, "no IPVS")
+                                           : Result<ipvs::Table>(counted_table(host_, scope)),
+                        effects);
+    if (!host_.lacks_module && desired().is_running()) {
+        if (desired().kernel.value.is_used) {
+            sysctls_.try_emplace("expire_nodest_conn", host_.has_sysctl ? "1" : "0");
+            host_.has_sysctl = true;
+        }
+        const auto& wanted = desired().kernel.value.sync_daemons;
+        if (host_.sync_daemons.empty() || host_.sync_daemons == sync_daemons_ || host_.sync_daemons == wanted)
+            host_.sync_daemons = sync_daemons_ = wanted;
+    }
+    perform(effects);
+    handle(KernelRead{&reconcile_->table(), host_.lacks_module ? ipvs::Scope() : scope});
+}
+
+void Daemon::perform(const ipvs::Effects& effects) {
+    for (const auto& effect : effects) {
+        if (const auto* read = std::get_if<ipvs::StartRead>(&effect))
+            after(world_.delay(5ms), [this, scope = read->scope] { read_kernel(scope); });
+        if (const auto* apply = std::get_if<ipvs::StartApply>(&effect))
+            after(world_.delay(5ms), [this, commands = apply->job.commands] {
+                for (const auto& command : commands)
+                    if (!host_.lacks_module) world_.change_table(host_, command);
+                ipvs::Effects next;
+                reconcile_->on_applied(world_.now, {}, next);
+                perform(next);
+            });
+        if (std::holds_alternative<ipvs::Troubled>(effect)) ipvs_error_ = "trouble";
+        if (std::holds_alternative<ipvs::Recovered>(effect)) ipvs_error_.clear();
+        is_table_stopped_ |= std::holds_alternative<ipvs::Stopped>(effect);
+    }
+    if (!effects.empty()) wake();
+    const auto due = reconcile_->deadline();
+    if (std::exchange(reconcile_timer_, due) == due || !due) return;
+    after(*due - world_.now, [this, due] {
+        if (reconcile_timer_ != due) return;
+        reconcile_timer_.reset();
+        ipvs::Effects next;
+        reconcile_->advance(world_.now, next);
+        perform(next);
+    });
+}
+
+state::Snapshot Daemon::status() const {
+    Readings readings;
+    readings.table = &reconcile_->table();
+    readings.daemon.ipvs.last_error = ipvs_error_;
+    return director_->status(std::move(readings));
+}
+
+}  // namespace lvs::sim

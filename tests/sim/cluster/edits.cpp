@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Changes of the configuration. Most keys come from the key rows, so a new key is covered without a change here.
+#include <algorithm>
+
+#include "checkers/checkers.hpp"
+#include "lvsd/model/keys.hpp"
+#include "tests/sim/cluster/world.hpp"
+
+namespace lvs::sim {
+namespace {
+
+constexpr std::array kNames{"a", "b", "c", "d"};
+
+Endpoint virtual_address(std::int64_t number) {
+    return {IpAddress::from_v4(0xc000020aU + static_cast<std::uint32_t>(number / 3)),
+            static_cast<std::uint16_t>(80 + number % 3)};
+}
+
+model::RealServer new_server(std::int64_t number, bool has_name) {
+    model::RealServer out;
+    out.address = {has_name ? IpAddress::from_v4(0) : server_address(number), 80};
+    out.host = has_name ? host_name(number) : "";
+    out.resolve = has_name ? model::Resolve::follow : model::Resolve::never;
+    out.weight = Weight::of(10);
+    out.checks = {{.kind = "tcp"}};
+    return out;
+}
+
+model::RealServer new_server(Random& random) {
+    const auto number = random.between(1, kServers);
+    return new_server(number, random.chance(25));
+}
+
+model::VirtualService new_service(Random& random) {
+    model::VirtualService out;
+    out.name = pick(random, kNames);
+    out.match = virtual_address(random.between(0, 5));
+    out.servers = {new_server(random)};
+    out.drain_timeout = 20s;
+    if (random.chance(30)) out.slow_start = 5s;
+    return out;
+}
+
+void add_router(model::Config& config, const char* name, std::int64_t vrid) {
+    auto& router = config.routers.emplace_back();
+    router.name = name;
+    router.interface = "eth0";
+    router.vrid = *Vrid::make(vrid);
+    for (const auto number : vrid == 51 ? std::vector{0, 3} : std::vector{6})
+        router.addresses.emplace_back(Prefix{virtual_address(number).address, 24});
+}
+
+// Gives a random key of the rows a random value. Keys of texts, addresses and lists have edits of their own.
+std::string change_key(void* object, const model::Members& members, Random& random) {
+    // With these the table depends on the history: on the last quorum, and on the order in which marks were taken.
+    constexpr std::array<std::string_view, 2> kLeftOut{"quorum_hysteresis", "via"};
+    for (;;) {
+        const auto& key = pick(random, members.keys());
+        const auto set = members.access(key).set;
+        const auto within = [&key](std::int64_t value) {
+            return key.max > key.min ? std::clamp(value, key.min, key.max) : value;
+        };
+        constexpr std::array<std::int64_t, 6> kNumbers{0, 1, 2, 20, 81, 443};
+        constexpr std::array<Duration, 4> kTimes{0s, 1s, 5s, 20s};
+        if (set == nullptr || std::ranges::count(kLeftOut, key.key) != 0) continue;
+        if (key.type == ValueType::boolean)
+            set(object, random.chance(50));
+        else if (key.type == ValueType::integer)
+            set(object, within(pick(random, kNumbers)));
+        else if (key.type == ValueType::duration)
+            set(object, Duration(within(pick(random, kTimes).count())));
+        else if (key.type == ValueType::choice)
+            set(object, std::string(pick(random, key.choices)));
+        else
+            continue;
+        return "set " + std::string(key.key);
+    }
+}
+
+std::string edit_servers(model::VirtualService& service, Random& random) {
+    auto& servers = service.servers;
+    if (service.is_proxied()) return "nothing";
+    const auto choice = servers.empty() ? 0 : random.between(0, 5);
+    const auto position = servers.begin() + (servers.empty() ? 0 : random.between(0, std::ssize(servers) - 1));
+    if (choice == 0) servers.push_back(new_server(random));
+    if (choice == 1) servers.erase(position);
+    if (choice == 2) servers = {new_server(random)};
+    if (choice == 3) {  // the same server, by its name or by its address
+        std::int64_t number = 1;
+        while (number < kServers && position->host != host_name(number) &&
+               position->address.address != server_address(number))
+            ++number;
+        *position = new_server(number, position->host.empty());
+    }
+    if (choice == 4)
+        service.sorry_server = service.sorry_server ? std::nullopt : std::optional(new_server(kServers, false));
+    if (choice == 5) {
+        service.sorry_server = *position;
+        servers.erase(position);
+    }
+    return std::array{"add a server",    "remove a server", "replace all servers",
+                      "name or address", "sorry server",    "a server becomes the sorry server"}
+        .at(static_cast<std::size_t>(choice));
+}
+
+void rename(model::Config& config, model::VirtualService& service, const std::string name) {
+    const auto former = service.name;
+    for (auto& other : config.services)
+        if (other.name == name) other.name = former;
+    for (auto& tracker : config.trackers)
+        tracker.target = tracker.target == former ? name : tracker.target == name ? former : tracker.target;
+    service.name = name;
+}
+
+std::string edit_service(model::Config& config, model::VirtualService& service, Random& random) {
+    const auto choice = random.between(0, 5);
+    if (choice == 0) rename(config, service, pick(random, kNames));
+    if (choice == 1) service.match = virtual_address(random.between(0, 5));
+    if (choice == 2)
+        service.more =
+            service.more.empty() ? std::vector{virtual_address(random.between(0, 5))} : std::vector<Endpoint>();
+    if (choice == 3 && service.is_proxied()) {
+        service.routes.clear();
+    } else if (choice == 3 && std::ranges::all_of(service.servers, &std::string::empty, &model::RealServer::host)) {
+        for (auto& route = service.routes.emplace_back(); const auto& server : service.servers)
+            route.servers.push_back(server.address);
+    }
+    if (choice == 4) pick(random, config.services).more.push_back(std::get<Endpoint>(service.match));
+    if (choice >= 4) config.services.erase(config.services.begin() + (&service - config.services.data()));
+    return std::array{"name", "address", "more addresses", "routes", "another service takes the address", "removal"}.at(
+        static_cast<std::size_t>(choice));
+}
+
+std::string edit_routers(model::Config& config, Random& random) {
+    auto& routers = config.routers;
+    const auto choice = random.between(0, 3);
+    if (choice == 0) routers.size() == 1 ? add_router(config, "q", 52) : routers.pop_back();
+    if (choice == 1) std::swap(routers.front().name, routers.back().name);
+    if (choice == 2) routers.front().name = routers.front().name == "r" ? "p" : "r";
+    if (choice == 3) return change_key(&pick(random, routers), model::router_members(), random) + " of a router";
+    return choice == 0 ? "second router" : "rename a router";
+}
+
+}  // namespace
+
+IpAddress server_address(std::int64_t number) {
+    return IpAddress::from_v4(0x0a000000U + static_cast<std::uint32_t>(number));
+}
+
+config::Loaded parsed(const model::Config& config) {
+    return config::parse(config::print_brief(config, checkers::kinds()), "lvsd.toml", checkers::kinds());
+}
+
+model::Config first_config(Random& random) {
+    model::Config config;
+    for (const auto* name : {"a", "b"}) {
+        auto& service = config.services.emplace_back(new_service(random));
+        service.name = name;
+        service.match = virtual_address(std::ssize(config.services));
+        service.servers = {new_server(1, false), new_server(std::ssize(config.services) + 1, random.chance(30))};
+    }
+    add_router(config, "r", 51);
+    if (random.chance(30)) {
+        config.trackers.push_back(
+            {.name = "t", .kind = model::TrackerKind::service, .target = "a", .address = {}, .script = {}, .user = {}});
+        config.routers.front().track.push_back({"t", 0});
+    }
+    if (random.chance(25)) {
+        config.announcing.table = 100;
+        config.services.front().announce = model::Announce::quorum;
+    }
+    return config;
+}
+
+std::string edit(model::Config& config, Random& random) {
+    if (config.services.empty() || random.chance(8))
+        return "add service " + config.services.emplace_back(new_service(random)).name;
+    auto& service = pick(random, config.services);
+    const auto name = service.name;
+    const auto choice = random.between(0, 99);
+    if (choice < 30) return edit_servers(service, random) + " in " + name;
+    if (choice < 55) return edit_service(config, service, random) + " of " + name;
+    if (choice < 65) return edit_routers(config, random);
+    if (choice < 70) return change_key(&config.global, model::global_members(), random);
+    if (choice < 72) return change_key(&config.sync, model::sync_members(), random);
+    if (choice < 74) return change_key(&config.announcing, model::announce_members(), random);
+    if (choice < 88 || service.servers.empty())
+        return change_key(&service, model::service_members(), random) + " in " + name;
+    auto& server = pick(random, service.servers);
+    if (choice < 94 || server.checks.empty())
+        return change_key(&server, model::server_members(), random) + " of a server in " + name;
+    return change_key(&server.checks.front(), model::check_members(), random) + " of a check in " + name;
+}
+
+}  // namespace lvs::sim

@@ -1,0 +1,263 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The rules that hold in every history. daemon.cpp checks the replies, the readiness, and that a restart keeps the addresses.
+#include <algorithm>
+
+#include "lvsd/engine/convert.hpp"
+#include "lvsd/model/weight_zero.hpp"
+#include "tests/sim/cluster/world.hpp"
+
+namespace lvs::sim {
+namespace {
+
+// A client can connect between a read of the table and the change that follows from it.
+constexpr Duration kRace = 100ms;
+
+template <class Take>
+void each_server(const model::VirtualService& service, Take take) {
+    std::ranges::for_each(service.servers, take);
+    if (service.sorry_server) take(*service.sorry_server);
+}
+
+bool is_sorry(const model::VirtualService& service, const model::RealServer& server) {
+    return service.sorry_server && &*service.sorry_server == &server;
+}
+
+// With `dns`, host names count with their true addresses.
+std::pair<const model::VirtualService*, const model::RealServer*> find_server(
+    const model::Config& config, const ipvs::ServiceKey& key, const Endpoint& address,
+    const std::map<std::string, IpAddress>* dns = nullptr) {
+    for (const auto& service : config.services) {
+        if (std::ranges::count(engine::service_keys(service), key) == 0) continue;
+        const model::RealServer* found = nullptr;
+        each_server(service, [&](const model::RealServer& server) {
+            const bool has_name = dns != nullptr && !server.host.empty() && dns->at(server.host) == address.address;
+            if (server.address == address || (found == nullptr && has_name)) found = &server;
+        });
+        return {&service, found};
+    }
+    return {};
+}
+
+// No setting keeps this server from serving while it is healthy.
+bool is_plain(const model::VirtualService& service, const model::RealServer& server) {
+    return !service.is_proxied() && service.active == model::Active::always && service.quorum <= 1 &&
+           server.tier == 0 && server.weight.value() > 0 && !is_sorry(service, server);
+}
+
+}  // namespace
+
+ServerName name_of(const model::VirtualService& service, const model::RealServer& server) {
+    return {engine::service_keys(service),
+            server.host.empty() ? to_string(server.address) : fmt::format("{}:{}", server.host, server.address.port)};
+}
+
+// ---- what the invariants remember -------------------------------------------------------------------------
+
+void World::on_start(Host& host, const director::Handoff& recovered) {
+    if (recovered.serial >= host.last_serial || !host.had_bad_disk) return;
+    host.may_have_lost_state = true;  // neither the disk nor a warden had it
+    host.overrides.clear();
+    host.holds.clear();
+}
+
+// The model of the operator's commands follows only the things that a new configuration leaves as they are.
+void World::on_config(Host& host) {
+    if (!host.daemon || host.daemon->desired().config_generation == 0) return;
+    const auto& config = *host.daemon->desired().config;
+    std::set<ServerName> servers;
+    for (const auto& service : config.services) {
+        const bool cuts = service.on_failure == model::OnFailure::remove || model::refuses_at_zero(service) ||
+                          service.active == model::Active::master || service.is_proxied();
+        for (const auto& key : engine::service_keys(service)) {
+            auto& shortest = host.shortest_drain.try_emplace(key, service.drain_timeout).first->second;
+            shortest = std::min(shortest, cuts ? Duration{} : service.drain_timeout);
+        }
+        each_server(service, [&](const model::RealServer& server) { servers.insert(name_of(service, server)); });
+    }
+    std::erase_if(host.overrides, [&servers](const auto& entry) { return !servers.contains(entry.first); });
+    for (const auto& [key, entry] : host.table)
+        for (const auto& [at, dest] : entry.dests)
+            if (const auto [service, server] = find_server(config, key, at.address);
+                dest.settings.weight > 0 &&
+                (server == nullptr
+                     ? find_server(*host.daemon->desired().written, key, at.address, &dns).second == nullptr
+                     : is_sorry(*service, *server)))
+                host.removed.emplace(key, at.address);
+    const auto routers = identities_of(config.routers);
+    std::erase_if(host.holds, [&routers](const auto& entry) {
+        return std::ranges::none_of(routers, [&](const auto& router) { return router.keys.front() == entry.first; });
+    });
+    std::erase_if(host.connections, [&](const Connection& each) {  // the sorry server's are cut when it is not needed
+        const auto [service, server] = find_server(config, each.service, each.server);
+        return each.opened == now && server != nullptr && is_sorry(*service, *server);
+    });
+    for (auto& connection : host.connections) {
+        const auto [service, server] = find_server(config, connection.service, connection.server);
+        if (server != nullptr && !is_sorry(*service, *server))
+            connection.removed.reset();
+        else if (!connection.removed)
+            connection.removed = connection.opened == now ? Time{} : now;  // its drain began earlier
+    }
+}
+
+// ---- while it runs ----------------------------------------------------------------------------------------
+
+void World::check_command(Host& host, const ipvs::Command& command) {
+    using enum ipvs::Verb;
+    const auto& desired = host.daemon->desired();
+    if (desired.is_ending() && !desired.ending.keeps_table) return;
+    const auto entry = host.table.find(command.service);
+    if (entry == host.table.end() || command.verb == add_dest || command.verb == set_service) return;
+    for (const auto& [at, dest] : entry->second.dests) {
+        if (command.verb != delete_service && at != command.dest) continue;
+        const auto what = fmt::format("{} of {}", to_string(at.address), ipvs::to_string(command.service));
+        // A healthy server keeps its weight, unless a setting demands otherwise.
+        const auto [service, server] = find_server(*desired.written, command.service, at.address, &dns);
+        const auto works = [&, &address = at.address](const model::Check& check) {
+            return passes({address.address, check.port.value_or(address.port)});
+        };
+        const bool loses = dest.settings.weight > 0 && (command.verb != set_dest || command.dest_settings.weight == 0);
+        if (loses && host.removed.erase({command.service, at.address}) == 0 && server != nullptr &&
+            is_plain(*service, *server) && std::ranges::all_of(server->checks, works) &&
+            !disturbed_.contains(at.address.address) && !had_dns_fault_ && !host.may_have_lost_state)
+            fail(host, "the healthy server " + what + " loses its weight");
+        // No connection is cut before its drain deadline.
+        if (command.verb == set_dest || cuttable_.contains(at.address.address) || host.may_have_lost_state) continue;
+        // An idle sorry server leaves the table when its override ends.
+        if (server != nullptr && is_sorry(*service, *server) && disturbed_.contains(at.address.address)) continue;
+        const auto timeout = host.shortest_drain[command.service];
+        for (const auto& connection : host.connections)
+            if (connection.service == command.service && connection.server == at.address && timeout > Duration{} &&
+                now - connection.opened > kRace && now + kRace < connection.removed.value_or(now) + timeout)
+                fail(host, "a connection to " + what + " is cut");
+    }
+}
+
+// A server that drains has an entry for the master's connections.
+void World::check_catch_up(Host& host, const Connection& connection) {
+    const auto [service, server] = find_server(*host.daemon->desired().config, connection.service, connection.server);
+    if (server == nullptr || host.lacks_module || host.had_bad_disk || cuttable_.contains(connection.server.address) ||
+        host.shortest_drain[connection.service] == Duration{})
+        return;
+    const auto given = host.overrides.find(name_of(*service, *server));
+    const auto entry = host.table.find(connection.service);
+    if (given != host.overrides.end() && given->second && entry != host.table.end() &&
+        !entry->second.dests.contains({connection.server}))
+        fail(host, "the drain of " + to_string(connection.server) + " ends before the master's connections arrive");
+}
+
+// Names are unique, removed services raise no alert, and the operator's commands last and show.
+void World::check_status(Host& host) {
+    if (!host.daemon || !host.daemon->desired().is_running()) return;
+    const auto& desired = host.daemon->desired();
+    const auto status = host.daemon->status();
+    std::set<std::string> names;
+    for (const auto& service : status.services) {
+        if (!names.insert(service.name).second) fail(host, "two services are called " + service.name);
+        for (const auto& alert : status.daemon.alerts)
+            if (service.is_leaving && alert.what.starts_with("service " + service.name + " "))
+                fail(host, "alert: " + alert.what);
+    }
+    for (std::size_t i = 0; i < desired.config->services.size(); ++i)
+        each_server(desired.config->services[i], [&](const model::RealServer& server) {
+            const auto given = host.overrides.find(name_of(desired.config->services[i], server));
+            if (given == host.overrides.end()) return;
+            const auto& shown = *std::ranges::find(status.services[i].servers, server.address, &state::Server::address);
+            const bool is_out = !shown.overrides.empty() && shown.overrides.front().kind != state::OverrideKind::weight;
+            if (is_out != given->second.has_value() || (is_out && shown.effective_weight != 0))
+                fail(host, fmt::format("the last command for {} does not hold", given->first.second));
+        });
+    for (const auto& [election, router] : host.routers)
+        if (const auto given = host.holds.find(election);
+            given != host.holds.end() && host.daemon->has_routers() &&
+            (router.machine.held() != given->second || desired.handoff->held.contains(router.name) != given->second))
+            fail(host, "the last hold or release of " + router.name + " does not hold");
+}
+
+// All that clients can reach: the masters, and the addresses that have a server. Also their connections.
+std::set<std::string> World::offered() const {
+    std::set<std::string> out;
+    for (const auto& host : hosts) {
+        for (const auto& [election, router] : host.routers)
+            if (router.machine.state() == vrrp::State::master)
+                out.insert(fmt::format("d{} as master of {}", host.number, election.vrid));
+        for (const auto& [key, service] : host.table)
+            if (std::ranges::any_of(service.dests, [](const auto& dest) { return dest.second.settings.weight > 0; }))
+                out.insert(fmt::format("{} on d{}", ipvs::to_string(key), host.number));
+        for (const auto& connection : host.connections)
+            if (!connection.removed)
+                out.insert(fmt::format("a connection to {} on d{}", to_string(connection.server), host.number));
+        for (const auto& service : host.daemon->desired().proxy.value)
+            for (const auto& address : service.addresses)
+                if (!service.routes.front().servers.empty())
+                    out.insert(fmt::format("HTTP {} on d{}", to_string(address), host.number));
+    }
+    return out;
+}
+
+void World::check_promise() {
+    if (!promise_) return;
+    const auto is_offered = offered();
+    for (const auto& thing : *promise_)
+        if (!is_offered.contains(thing))
+            throw Failure{"the plan said that clients would notice nothing, but they lose " + thing};
+}
+
+// ---- after the faults have ended --------------------------------------------------------------------------
+
+// The kernel has the table of a fresh start with this file and these overrides. So every drain and slow start has ended.
+void World::check_settled(Host& host) {
+    const auto& desired = host.daemon->desired();
+    model::HostAddresses addresses;
+    for (const auto& [name, address] : dns)
+        addresses.emplace(model::HostKey{name, Family::ipv4}, address);
+    engine::Engine fresh;
+    engine::Changes changes;
+    fresh.restore({}, desired.handoff->overrides, {});
+    for (const auto& [election, router] : host.routers)
+        fresh.on_role(now, router.name, Family::ipv4, router.machine.state() == vrrp::State::master, changes);
+    fresh.configure(now, with_addresses(config_, addresses), changes);
+    for (const auto& check : fresh.checks())
+        fresh.on_verdict(now, check.id, passes(check.target), "", changes);
+    fresh.on_kernel(now, {}, changes);
+    fresh.advance(now + 1h, changes);
+    auto table = host.table;
+    if (host.may_have_lost_state)
+        std::erase_if(table, [&](const auto& entry) { return !fresh.desired().contains(entry.first); });
+    ipvs::Owned all;
+    for (const auto& [key, service] : table)
+        all.insert(key);
+    if (const auto rest = ipvs::diff(fresh.desired(), table, all); !rest.empty())
+        fail(host, "a fresh start would " + to_string(rest.front()));
+    const auto stored = director::parse_handoff(host.handoff.value_or(""), {});
+    if (stored.handoff.serial != desired.handoff->serial) fail(host, "the state directory has an old handoff");
+    // A healthy cluster has no alert. These two follow from overrides and from checks that cannot pass.
+    for (const auto& alert : host.daemon->status().daemon.alerts)
+        if (alert.kind != "server-down" && alert.kind != "service-down") fail(host, "alert: " + alert.what);
+}
+
+void World::check_masters() {
+    for (const auto& [election, router] : hosts.front().routers) {
+        std::size_t masters = 0, running = 0;
+        for (const auto& host : hosts) {
+            masters += host.routers.at(election).machine.state() == vrrp::State::master ? 1 : 0;
+            running += host.routers.at(election).machine.running() ? 1 : 0;
+        }
+        if (router.machine.priority().value() == vrrp::kOwner) continue;  // an owner ignores the others
+        if (masters != std::min<std::size_t>(running, 1))
+            fail(hosts.front(), fmt::format("{} has {} masters", router.name, masters));
+    }
+}
+
+void World::check_stopped(Host& host) {
+    if (host.daemon || host.warden || !host.routers.empty()) fail(host, "a process outlives the stop");
+    if (!host.exports.levels.empty()) fail(host, "a route outlives the stop");
+    if (config_.global.on_stop == model::OnStop::keep || host.may_have_lost_state) return;
+    if (!host.table.empty()) fail(host, ipvs::to_string(host.table.begin()->first) + " outlives the stop");
+    // lvsd notes these two just after it has set them. A crash can come between.
+    if (!host.has_crashed && (host.has_sysctl || !host.sync_daemons.empty()))
+        fail(host, "a sysctl or a sync daemon outlives the stop");
+}
+
+}  // namespace lvs::sim

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// cluster_sim: random histories of a cluster (world.hpp). program.hpp has the options. A failure prints its seed, and
+// the transcript of the shortest history that still fails.
+#include "tests/sim/cluster/world.hpp"
+#include "tests/sim/program.hpp"
+
+namespace lvs::sim {
+namespace {
+
+class ClusterSimulation {
+public:
+    ClusterSimulation(std::uint64_t seed, bool with_transcript)
+        : seed_(seed), with_transcript_(with_transcript), actions_(history_of(seed)) {}
+
+    std::string run() {
+        if (!with_transcript_) return attempt(actions_, false);
+        if (!attempt(actions_, false).empty()) shrink();
+        return attempt(actions_, true);
+    }
+    [[nodiscard]] const std::vector<std::string>& transcript() const { return transcript_; }
+    [[nodiscard]] std::uint64_t steps() const { return actions_.size(); }
+
+private:
+    std::string attempt(const std::vector<Action>& actions, bool with_transcript) {
+        World world(seed_, with_transcript);
+        std::string failure;
+        try {
+            world.run(actions);
+        } catch (const Failure& found) {
+            failure = found.what;
+        }
+        transcript_ = std::move(world.transcript);
+        return failure;
+    }
+
+    // Removes one action after another, as long as the history still fails.
+    void shrink() {
+        for (auto before = SIZE_MAX; std::exchange(before, actions_.size()) != actions_.size();)
+            for (auto i = std::ssize(actions_); i-- > 0;) {
+                auto fewer = actions_;
+                fewer.erase(fewer.begin() + i);
+                if (!attempt(fewer, false).empty()) actions_ = std::move(fewer);
+            }
+    }
+
+    std::uint64_t seed_;
+    bool with_transcript_;
+    std::vector<Action> actions_;
+    std::vector<std::string> transcript_;
+};
+
+}  // namespace
+}  // namespace lvs::sim
+
+int main(int argc, char** argv) {
+    return lvs::sim::run_program<lvs::sim::ClusterSimulation>(argc, argv);
+}

@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "tests/sim/cluster/world.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace lvs::sim {
+namespace {
+
+vrrp::Time boot_time(Time time) {
+    return vrrp::Time(time.time_since_epoch());
+}
+
+IpAddress address_of(const Host& host) {
+    return IpAddress::from_v4(0xc0000201U + static_cast<std::uint32_t>(host.number));
+}
+
+}  // namespace
+
+World::World(std::uint64_t seed, bool transcribes) : with_transcript(transcribes), delays_(seed) {
+    config_ = *parsed(first_config(delays_)).config;
+    hosts.resize(delays_.chance(20) ? 3 : 2);
+    for (std::size_t i = 0; i < hosts.size(); ++i)
+        hosts[i].number = i;
+    for (std::int64_t i = 1; i <= kServers; ++i)
+        dns[host_name(i)] = server_address(i);
+}
+
+void World::wait(Duration time) {
+    const auto end = now + time;
+    while (!queue_.empty() && queue_.begin()->first <= end) {
+        const auto next = queue_.extract(queue_.begin());
+        now = next.key();
+        next.mapped()();
+    }
+    now = end;
+}
+
+void World::say(const Host* host, const std::string& text) {
+    if (with_transcript)
+        transcript.push_back(fmt::format("{:9.3f} {} {}", std::chrono::duration<double>(now - Time(1h)).count(),
+                                         host != nullptr ? fmt::format("  d{}", host->number) : "*", text));
+}
+
+void World::fail(const Host& host, const std::string& what) const {
+    throw Failure{fmt::format("d{}: {}", host.number, what)};
+}
+
+// ---- processes --------------------------------------------------------------------------------------------
+
+void World::start(Host& host) {
+    if (host.daemon || is_over) return;
+    if (!host.file.config) host.file = {.config = host.last_valid, .diagnostics = {}, .warnings = {}, .sources = {}};
+    ++host.starts;
+    host.daemon = std::make_unique<Daemon>(*this, host);
+}
+
+// systemd starts lvsd again. A warden waits for an lvsd that has taken its handoff.
+void World::end(Host& host) {
+    say(&host, "lvsd has ended");
+    host.daemon.reset();
+    at(now + host.downtime, [this, &host] { start(host); });
+    if (!host.warden) return;
+    at(host.warden->ends, [this, &host] {
+        if (host.daemon || !host.warden || now < host.warden->ends) return;
+        host.warden.reset();
+        host.exports = {};
+        stop_routers(host);
+    });
+}
+
+void World::change_table(Host& host, const ipvs::Command& command) {
+    say(&host, "kernel: " + to_string(command));
+    check_command(host, command);
+    (void)ipvs::execute(command, host.table);
+    std::erase_if(host.connections, [&](const Connection& each) {
+        return !host.table.contains(each.service) || !host.table.at(each.service).dests.contains({each.server});
+    });
+    check_promise();
+}
+
+// ---- virtual routers --------------------------------------------------------------------------------------
+
+void World::reconcile_routers(Host& host, const director::DesiredRouters& desired) {
+    std::map<model::Election, const model::VirtualRouter*> wanted;
+    const auto identities = identities_of(desired.config.routers);
+    for (std::size_t i = 0; i < identities.size(); ++i)
+        wanted.emplace(identities[i].keys.front(), &desired.config.routers[i]);
+    std::erase_if(host.routers, [&wanted](const auto& entry) { return !wanted.contains(entry.first); });
+    for (const auto& [election, of] : wanted) {
+        vrrp::Config config;
+        config.priority = of->priority;
+        config.interval = std::clamp<Duration>(of->advert_interval, 2s, 3s);  // fewer adverts make the simulator faster
+        config.preempt = of->preempt;
+        config.refresh_interval = {};
+        const auto [entry, is_new] = host.routers.try_emplace(election, Router{of->name, vrrp::Machine(config), {}});
+        entry->second.name = of->name;
+        entry->second.track = of->track;
+        vrrp::Effects effects;
+        entry->second.machine.configure(boot_time(now), config, effects);
+        perform(host, election, effects);
+        if (is_new && desired.held.contains(of->name)) steer(host, election, vrrp::Hold{});
+    }
+    update_priorities(host);
+}
+
+void World::update_priorities(Host& host) {
+    for (const auto& [election, router] : host.routers) {
+        std::vector<vrrp::WeightedHealth> trackers;
+        for (const auto& [name, weight] : router.track)
+            trackers.push_back({host.trackers[name] ? model::Health::up : model::Health::down, weight});
+        const auto verdict = vrrp::evaluate(trackers);
+        steer(host, election, vrrp::Adjust{verdict.adjust});
+        if (verdict.fault == router.machine.running())
+            steer(host, election, verdict.fault ? vrrp::Input(vrrp::Stop{}) : vrrp::Start{address_of(host)});
+    }
+}
+
+void World::stop_routers(Host& host) {
+    for (const auto& [election, router] : host.routers)
+        if (router.machine.running()) steer(host, election, vrrp::Stop{});
+    host.routers.clear();
+    host.trackers.clear();
+}
+
+void World::steer(Host& host, const model::Election& election, const vrrp::Input& input) {
+    vrrp::Effects effects;
+    host.routers.at(election).machine.handle(boot_time(now), input, effects);
+    perform(host, election, effects);
+}
+
+void World::perform(Host& host, const model::Election& election, const vrrp::Effects& effects) {
+    auto& router = host.routers.at(election);
+    for (const auto& effect : effects) {
+        if (const auto* send = std::get_if<vrrp::SendAdvert>(&effect))
+            at(now + 1ms,
+               [this, &host, election, priority = send->priority, interval = router.machine.config().interval] {
+                   vrrp::Received received{{}, address_of(host)};
+                   received.advert.priority = priority;
+                   received.advert.interval = interval;
+                   for (auto& other : hosts)
+                       if (&other != &host && !is_partitioned && other.routers.contains(election))
+                           steer(other, election, received);
+               });
+        const auto* change = std::get_if<vrrp::StateChanged>(&effect);
+        if (change == nullptr) continue;
+        check_promise();
+        if (host.daemon && host.daemon->has_routers())
+            host.daemon->handle(
+                vrrp::Event{.time = now, .router = router.name, .from = change->from, .to = change->to});
+    }
+    const auto deadline = router.machine.deadline();
+    if (!deadline || (router.timer && *router.timer <= Time(deadline->time_since_epoch()))) return;
+    router.timer = Time(deadline->time_since_epoch());
+    at(*router.timer, [this, &host, election, due = router.timer] {
+        const auto found = host.routers.find(election);
+        if (found == host.routers.end() || found->second.timer != due) return;
+        found->second.timer.reset();
+        vrrp::Effects next;
+        found->second.machine.advance(boot_time(now), next);
+        perform(host, election, next);
+    });
+}
+
+}  // namespace lvs::sim

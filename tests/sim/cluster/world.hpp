@@ -1,0 +1,252 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// A cluster in virtual time: two or three machines, each with lvsd and its warden.
+//
+// Real: Director, the engine, the plan, ipvs::Reconcile, vrrp::Machine, the configuration parser, the handoff's text.
+// Fake: the main loop and its drivers (daemon.cpp), the warden, the kernel's table with its connections, the disk, the
+// name service, the network, servers and clients. The cluster link and the catch-up are one copy of the connections.
+//
+// actions.cpp and edits.cpp make the history. invariants.cpp says what must hold.
+#pragma once
+
+#include <fmt/format.h>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "ipvs/reconcile.hpp"
+#include "lvsd/director/director.hpp"
+#include "tests/sim/random.hpp"
+#include "vrrp/vrrp.hpp"
+
+namespace lvs::sim {
+
+using namespace std::chrono_literals;
+
+struct Failure {
+    std::string what;
+};
+
+struct Action {
+    enum class Kind : std::uint8_t {
+        reload,
+        planned_reload,
+        restart,
+        restart_edited,
+        stop,
+        crash,
+        power_loss,
+        server_command,
+        router_command,
+        member_command,
+        server_fails,
+        dns_changes,
+        dns_fails,
+        connect,
+        disconnect,
+        disk_fails,
+        file_damaged,
+        foreign_change,
+        module_missing,
+        partition,
+        count
+    };
+    Kind kind = Kind::reload;
+    std::uint64_t seed = 0;  // for its details, so that removing an action does not change the others
+    Duration pause{};        // after it
+};
+[[nodiscard]] std::vector<Action> history_of(std::uint64_t seed);
+
+// edits.cpp
+[[nodiscard]] model::Config first_config(Random& random);
+std::string edit(model::Config& config, Random& random);  // returns what it did; the result may be invalid
+[[nodiscard]] config::Loaded parsed(const model::Config& config);
+[[nodiscard]] IpAddress server_address(std::int64_t number);
+inline constexpr std::int64_t kServers = 6;
+[[nodiscard]] inline std::string host_name(std::int64_t number) {
+    return fmt::format("s{}.test", number);
+}
+template <class List>
+[[nodiscard]] auto& pick(Random& random, List&& list) {
+    return *std::next(std::begin(list), random.between(0, std::ssize(list) - 1));
+}
+
+struct Connection {
+    ipvs::ServiceKey service;
+    Endpoint server;
+    Time opened{};
+    std::optional<Time> removed{};  // since when the configuration has not had its server
+};
+
+struct Router {
+    std::string name;
+    vrrp::Machine machine;
+    std::vector<model::Track> track;
+    std::optional<Time> timer{};
+};
+
+class World;
+class Daemon;
+
+// A server as the operator sees it: the addresses of its service, and its host name or address with the port.
+using ServerName = std::pair<std::vector<ipvs::ServiceKey>, std::string>;
+
+struct Host {
+    std::size_t number = 0;
+    std::unique_ptr<Daemon> daemon;
+    std::uint64_t boots = 0, starts = 0;
+    Duration downtime{};  // between the next end of lvsd and its start
+
+    // The kernel.
+    ipvs::Table table;
+    std::vector<Connection> connections;
+    ipvs::SyncDaemons sync_daemons;
+    bool has_sysctl = false, lacks_module = false;
+    announce::Exports exports;
+    // They run in lvsd or in the warden.
+    std::map<model::Election, Router> routers;
+    std::map<std::string, bool> trackers;
+    struct Warden {
+        std::string handoff;
+        Time ends{};
+    };
+    std::optional<Warden> warden;  // the former lvsd's
+
+    // The disk.
+    config::Loaded file;  // the configuration
+    model::Config last_valid;
+    std::optional<std::string> handoff;
+    enum class Disk : std::uint8_t { works, full, slow } disk = Disk::works;
+
+    // The memory of the invariants.
+    std::map<ServerName, std::optional<engine::Admin>> overrides;  // as the operator has ordered them
+    std::map<model::Election, bool> holds;
+    std::map<ipvs::ServiceKey, Duration> shortest_drain;      // in all configurations so far
+    std::set<std::pair<ipvs::ServiceKey, Endpoint>> removed;  // by a reload that has not reached the kernel yet
+    std::uint64_t last_serial = 0;
+    bool had_bad_disk = false, may_have_lost_state = false, has_crashed = false;
+};
+
+// lvsd: the director with fake drivers, as in lvsd/director/io/.
+class Daemon {
+public:
+    using OnReply = std::function<void(const dbus::Answer&)>;
+    Daemon(World& world, Host& host);
+
+    void handle(director::Input input);
+    void command(dbus::Command command, OnReply on_reply = {});
+    void recheck(Duration after);  // a server's health has changed
+    void leave_warden();           // this process ends without a stop
+    [[nodiscard]] const director::Desired& desired() const { return director_->desired(); }
+    [[nodiscard]] bool has_routers() const { return applied_.routers != 0 && !desired().is_ending(); }
+    [[nodiscard]] bool is_idle() const { return callers_.empty() && desired().is_ready(); }
+    [[nodiscard]] state::Snapshot status() const;
+
+private:
+    void after(Duration delay, std::function<void()> action);
+    void wake();
+    void turn();
+    void reconcile(std::optional<engine::Patch> patch);
+    void reconcile_checks();
+    void reconcile_handoff();
+    void reconcile_warden();
+    void stop_drivers();
+    void carry_out(director::Effect& effect);
+    void resolve(const director::LookUp& lookup);
+    void perform(const ipvs::Effects& effects);
+    void read_kernel(const ipvs::Scope& scope);
+    void catch_up();
+    [[nodiscard]] director::Machine machine() const;
+
+    World& world_;
+    Host& host_;
+    std::optional<director::Director> director_;
+    std::optional<ipvs::Reconcile> reconcile_;
+    struct Applied {
+        std::uint64_t config = 0, checks = 0, trials = 0, routers = 0, trackers = 0, exports = 0, handoff = 0;
+        director::Phase phase = director::Phase::reading;
+    } applied_;
+    std::map<model::CheckId, std::optional<bool>> results_;
+    std::map<director::RequestId, OnReply> callers_;
+    std::map<model::HostKey, std::uint64_t> lookups_;
+    std::uint64_t requests_ = 0, turns_ = 0;
+    Time last_turn_{}, disk_free_{};
+    std::optional<Time> timer_, reconcile_timer_;
+    std::optional<warden::WardenConfig> warden_;
+    Time warden_ready_{};
+    std::optional<std::string> wardens_handoff_;
+    ipvs::SyncDaemons sync_daemons_;
+    ipvs::SysctlValues sysctls_;
+    std::string ipvs_error_;
+    bool is_awake_ = false, is_table_stopped_ = false, has_caught_up_ = false;
+};
+
+class World {
+public:
+    World(std::uint64_t seed, bool with_transcript);
+    void run(const std::vector<Action>& actions);  // throws Failure
+
+    // world.cpp
+    void at(Time time, std::function<void()> action) { queue_.emplace(std::max(time, now), std::move(action)); }
+    void wait(Duration time);
+    [[nodiscard]] Duration delay(Duration most) { return Duration(delays_.between(1, most.count())); }
+    void say(const Host* host, const std::string& text);
+    [[noreturn]] void fail(const Host& host, const std::string& what) const;
+    void start(Host& host);
+    void end(Host& host);
+    void reconcile_routers(Host& host, const director::DesiredRouters& desired);
+    void update_priorities(Host& host);
+    void steer(Host& host, const model::Election& election, const vrrp::Input& input);
+    void stop_routers(Host& host);
+    void change_table(Host& host, const ipvs::Command& command);
+    [[nodiscard]] bool passes(const Endpoint& target) const {
+        return !dead.contains(target.address) && target.port < 100;
+    }
+
+    // invariants.cpp
+    void on_config(Host& host);
+    void on_start(Host& host, const director::Handoff& recovered);
+    void check_command(Host& host, const ipvs::Command& command);
+    void check_catch_up(Host& host, const Connection& connection);
+    void check_status(Host& host);
+    void check_promise();
+
+    Time now = Time(1h);
+    std::vector<Host> hosts;
+    std::set<IpAddress> dead;
+    std::map<std::string, IpAddress> dns;
+    bool dns_fails = false, is_partitioned = false, is_over = false;
+    bool with_transcript = false;
+    std::vector<std::string> transcript;
+
+private:
+    void act(const Action& action);
+    void disturb(Action::Kind kind, Host& host, Random& random);
+    void write_files(Random& random, bool edits);
+    void planned_reload(Host& host, Random& random);
+    void command_server(Host& host, Random& random);
+    void command_router(Host& host, Random& random);
+    void connect(Host& host, Random& random);
+    void lose_power(Host& host);
+    void perform(Host& host, const model::Election& election, const vrrp::Effects& effects);
+    void heal();
+    void check_settled(Host& host);
+    void check_masters();
+    void check_stopped(Host& host);
+    [[nodiscard]] std::set<std::string> offered() const;
+
+    Random delays_;
+    std::multimap<Time, std::function<void()>> queue_;
+    model::Config config_;
+    std::set<IpAddress> disturbed_;  // servers that have failed, moved or had an override
+    std::set<IpAddress> cuttable_;   // servers whose connections the operator has allowed to cut
+    bool had_dns_fault_ = false;
+    std::optional<std::set<std::string>> promise_;  // a plan has said that all of this stays
+};
+
+[[nodiscard]] ServerName name_of(const model::VirtualService& service, const model::RealServer& server);
+
+}  // namespace lvs::sim
