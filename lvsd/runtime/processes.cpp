@@ -50,13 +50,15 @@ struct ProgramFile {
 };
 
 // Decides by what every user may read. A program can rewrite its command line, as nginx does, or change its name.
+// During execve() the name changes first, and the command line is empty for a moment. So the name is read first.
 bool seems_to_run(const std::string& folder, const ProgramFile& program) {
-    const std::filesystem::path first = first_argument(folder);
-    if (first == program.given || first == program.real) return is_running(folder, "");
-    const auto has_its_name = [&](const std::filesystem::path& path) {
+    const auto is_named_as = [&](const std::filesystem::path& path) {
         return is_running(folder, path.filename().string().substr(0, kLongestName));
     };
-    if (!has_its_name(program.given) && !has_its_name(program.real)) return false;
+    const bool has_its_name = is_named_as(program.given) || is_named_as(program.real);
+    const std::filesystem::path first = first_argument(folder);
+    if (first == program.given || first == program.real) return is_running(folder, "");
+    if (!has_its_name || first.empty()) return false;
     const bool names_a_file = first.is_absolute() && (first.filename() == program.given.filename() ||
                                                       first.filename() == program.real.filename());
     std::error_code ignored;

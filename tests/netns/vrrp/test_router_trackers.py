@@ -349,6 +349,19 @@ def test_a_file_that_is_being_written_changes_nothing(cluster, shared):
     wait_for(lambda: holds(cluster["d1"]), 20, "an empty file without a writer means up")
 
 
+def test_a_process_without_a_command_line_is_not_taken_for_a_program_of_its_name(cluster, shared):
+    """Every process looks like that for a moment, while it starts."""
+    name = f"le-{os.getpid()}"
+    shutil.copy("/bin/sleep", shared / name)
+    more = f'[tracker.name]\nprocess = "{name}"\n[tracker.other]\nprocess = "/usr/sbin/{name}"\n'
+    with subprocess.Popen(["", "1000"], executable=shared / name, user=33, group=33) as process:
+        try:
+            director = with_capabilities_of_the_unit(Director(cluster["d1"], config(150, extra='track = ["name", "other"]', more=more)))
+            wait_for(lambda: trackers(director) == {"name": "up", "other": "down"}, 20, "only its name counts")
+        finally:
+            process.kill()
+
+
 @pytest.mark.parametrize("options", ["hidepid=0", "hidepid=invisible,gid=4242", "hidepid=ptraceable"])
 def test_the_process_of_another_user_is_seen(cluster, shared, options):
     name = f"lt-{os.getpid()}"
