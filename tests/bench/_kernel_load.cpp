@@ -566,4 +566,8 @@ int main(int count, char** words) {
         return 2;
     }
     std::printf("%llu\n", static_cast<unsigned long long>(result));
+    if (what == "syn" && std::getenv("LOAD_STAYS") != nullptr) {  // until standard input ends
+        std::fflush(stdout);
+        std::getchar();
+    }
 }

@@ -39,6 +39,8 @@ class Frr:
         self.node = node
         # Its user must reach it. The cluster removes it with its own directory.
         self.directory = Path(tempfile.mkdtemp(prefix=f"frr-{node.name}-", dir=node.directory.parent))
+        # A bgpd that is starting can close a connection. FRR would then wait 120 s for the next try, and BIRD 60 s.
+        config = re.sub(r"(?m)^( neighbor \S+) bfd .*", r"\g<0>\n\1 timers connect 1", config)
         # As vtysh does it: the other daemons would take the `exit` of this block for the end of their file.
         bfd = re.search(r"^bfd\n.*?^exit\n", config, re.M | re.S)[0]
         for name in ("zebra", "bgpd", "bfdd"):
@@ -77,7 +79,7 @@ def start_on_director(node, kind: str, router: str, bfd_ms: int = PATIENT_BFD) -
     if kind == "frr":
         Frr(node, config, bfd_ms)
     elif kind == "bird":
-        file.write_text(config.replace("neighbor ", "connect retry time 1; connect delay time 1; neighbor "))
+        file.write_text(config.replace("neighbor ", "connect retry time 1; connect delay time 1; error wait time 1,1; neighbor "))
         node.start(kind, [*_urgent(bfd_ms), "bird", "-f", "-c", file, "-s", node.directory / "bird.ctl"])
     else:
         lvsd = shutil.copy(shutil.which("lvsd"), node.directory)  # where ExaBGP's user, nobody, reaches it

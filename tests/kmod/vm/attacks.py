@@ -82,15 +82,19 @@ class Field(Case):
         with leaps_of_at_most(0):
             self.measure_syns(kind, first, count)
 
-    def measure_syns(self, kind: str, first: int, count: int) -> float:
-        """Sends them, as kernel-load says, and returns the instructions for each."""
+    def measure_syns(self, kind: str, first: int, count: int, processes: contextlib.ExitStack | None = None) -> float:
+        """Sends them, as kernel-load says, and returns the instructions for each. kernel-load ends only with `processes`."""
         source = CLIENTS[0] if kind == "ports" else "11.0.0.0"
         mac = ":".join(f"{octet:02x}" for octet in stage.DIRECTOR_MAC["cl"])
         with self.unseen():
-            done = subprocess.run([self.load, "syn", self.director.outside["cl"], mac, source, VIP, str(first), str(count), kind],
-                                  stdout=subprocess.PIPE, text=True, check=True)
+            command = [self.load, "syn", self.director.outside["cl"], mac, source, VIP, str(first), str(count), kind]
+            if processes is None:
+                result = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout
+            else:
+                result = processes.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+                                                                  env={**os.environ, "LOAD_STAYS": "1"})).stdout.readline()
             assert not self.is_slow or stage.wait_until(nothing_is_queued, 120, 0.1)
-        return int(done.stdout) / count
+        return int(result) / count
 
     @contextlib.contextmanager
     def unseen(self):
@@ -192,8 +196,9 @@ def pages_freed_in_short_runs(field: Field):
 def life(field: Field, kind: str) -> dict[str, float]:
     """Instructions for each of many connections: made, listed, and ended by time."""
     begun = time.monotonic()
-    with watched(field, f"made and listed, {kind}"):
-        cost = {"make": field.measure_syns(kind, 1, field.many)}
+    # The sender ends after the watcher: the kernel frees the pages of a process with interrupts off, for up to 250 microseconds.
+    with contextlib.ExitStack() as processes, watched(field, f"made and listed, {kind}"):
+        cost = {"make": field.measure_syns(kind, 1, field.many, processes)}
         with field.director.inside(), open("/proc/thread-self/net/ip_vs_conn", "rb", buffering=0) as listing:
             before = time.monotonic_ns()
             # In pieces: the kernel pauses when any program frees megabytes at once.

@@ -114,15 +114,16 @@ def pytest_runtest_logreport(report):
         next((phase for phase in phases if phase.skipped), None)
     outcome = "passed" if worst is None else worst.outcome
     _tell(kind="ended", id=report.nodeid, outcome=outcome, seconds=sum(phase.duration for phase in phases),
-          text=_text(worst))
+          text=_text(worst, report.sections))
 
 
-def _text(report) -> str:
+def _text(report, sections) -> str:
+    """`sections` are those of the teardown, which adds the logs of the cluster."""
     if report is None:
         return ""
     if report.skipped:
         return str(report.longrepr[2]) if isinstance(report.longrepr, tuple) else str(report.longrepr)
-    parts = [report.longreprtext] + [f"--- {name}\n{content}" for name, content in report.sections]
+    parts = [report.longreprtext] + [f"--- {name}\n{content}" for name, content in sections]
     return "\n".join(parts)
 
 

@@ -31,7 +31,9 @@ def start(cluster, config, origin=""):
     for name in ("s1", "s2") if origin else ():
         cluster[name].start(origin, [*ORIGIN, origin, name])
     director = Director(cluster["d1"], patient(config)).start()
-    wait_for(lambda: all(each["servers_up"] == each["servers_total"] for each in director.status()["services"]), 60, "all servers are up")
+    # While lvsd starts, its status has no services.
+    wait_for(lambda: {each["servers_up"] == each["servers_total"] for each in director.status()["services"]} == {True}, 60,
+             "all servers are up")
     return director
 
 
