@@ -26,7 +26,7 @@ std::vector<SysctlChange> Sysctls::reconcile(const DesiredSysctls& wanted) {
 
 void Sysctls::reconcile(std::string_view name, bool wanted, std::vector<SysctlChange>& out) {
     SysctlChange kept{.name = name, .was = {}, .is = wanted ? "1" : "0", .error = {}};
-    if (const auto found = read_file(fmt::format("{}/{}", directory_, name))) {
+    if (const auto found = read_file(path_of(name))) {
         kept.was = found->substr(0, found->find('\n'));
         found_.try_emplace(std::string(name), kept.was);
         if (kept.was != kept.is) kept.error = write(name, kept.is);
@@ -39,10 +39,20 @@ void Sysctls::reconcile(std::string_view name, bool wanted, std::vector<SysctlCh
 
 std::optional<SysctlChange> Sysctls::set_sync_refresh_period() {
     const SysctlChange kept{.name = "sync_refresh_period", .was = "0", .is = "10", .error = {}};
-    if (read_file(fmt::format("{}/{}", directory_, kept.name)) != kept.was + "\n" || write(kept.name, kept.is))
-        return std::nullopt;
+    if (read_file(path_of(kept.name)) != kept.was + "\n" || write(kept.name, kept.is)) return std::nullopt;
     found_.try_emplace(std::string(kept.name), kept.was);
     return kept;
+}
+
+bool Sysctls::turn_off_early_demux() {
+    const auto found = read_file(path_of(kEarlyDemux)).value_or("0\n");
+    if (found == "0\n") return true;
+    found_.try_emplace(std::string(kEarlyDemux), found.substr(0, found.find('\n')));
+    return !write(kEarlyDemux, "0");
+}
+
+std::string Sysctls::path_of(std::string_view name) const {
+    return fmt::format("{}/{}", name == kEarlyDemux ? directory_.substr(0, directory_.rfind('/')) : directory_, name);
 }
 
 void Sysctls::restore() {
@@ -52,7 +62,7 @@ void Sysctls::restore() {
 }
 
 std::error_code Sysctls::write(std::string_view name, const std::string& value) const {
-    const Fd fd(::open(fmt::format("{}/{}", directory_, name).c_str(), O_WRONLY | O_TRUNC | O_CLOEXEC));
+    const Fd fd(::open(path_of(name).c_str(), O_WRONLY | O_TRUNC | O_CLOEXEC));
     if (fd && ::write(fd.get(), value.c_str(), value.size()) == static_cast<ssize_t>(value.size())) return {};
     return {errno, std::generic_category()};
 }

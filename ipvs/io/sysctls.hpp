@@ -26,6 +26,9 @@ public:
     // The kernel's own module sends a sync record for every packet of a persistent service unless sync_refresh_period
     // is set. If that sysctl is 0, this function sets it and returns the change.
     [[nodiscard]] std::optional<SysctlChange> set_sync_refresh_period();
+    // With net.ipv4.tcp_early_demux, the kernel drops a server's packet for a transparent socket before our module sees it
+    // (ipvs/kmod/late/divert.c). The sysctl also covers IPv6. Returns false if it stays on.
+    [[nodiscard]] bool turn_off_early_demux();
     // Restores the values that the first reconcile() found. Call it before the IPVS table is emptied: expire_nodest_conn
     // would end the connections of the removed servers. Without it they continue when lvsd adds the servers again.
     void restore();
@@ -34,7 +37,10 @@ public:
     void inherit(SysctlValues found) { found_ = std::move(found); }
 
 private:
+    static constexpr std::string_view kEarlyDemux = "tcp_early_demux";  // in the parent of the directory
+
     void reconcile(std::string_view name, bool wanted, std::vector<SysctlChange>& out);
+    [[nodiscard]] std::string path_of(std::string_view name) const;
     [[nodiscard]] std::error_code write(std::string_view name, const std::string& value) const;
 
     std::string directory_;

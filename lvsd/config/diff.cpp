@@ -72,6 +72,12 @@ void compare_part(std::vector<KeyChange>& out, const std::string& part, const Fl
     }
 }
 
+bool has_same_singletons(const Config& before, const Config& after) {
+    bool out = true;
+    each_singleton([&](std::string_view, const Members&, auto member) { out &= before.*member == after.*member; });
+    return out;
+}
+
 template <class T>
 std::vector<KeyChange> compare_flat(const T& old_object, const T& new_object) {
     const auto before = flat_settings(old_object), after = flat_settings(new_object);
@@ -95,6 +101,9 @@ std::vector<KeyChange> changed_keys(const VirtualService& before, const VirtualS
     return compare_flat(before, after);
 }
 std::vector<KeyChange> changed_keys(const Config& before, const Config& after) {
+    if (has_same_singletons(before, after) && before.sync_groups == after.sync_groups &&
+        before.trackers == after.trackers)
+        return {};
     return compare_flat(before, after);
 }
 
@@ -107,10 +116,9 @@ std::string to_string(const KeyChange& change) {
 }
 
 Changes diff(const Config& before, const Config& after) {
-    bool global = false;
-    each_singleton([&](std::string_view, const Members&, auto member) { global |= before.*member != after.*member; });
-    return {global, diff_named(before.routers, after.routers), diff_named(before.services, after.services),
-            diff_named(before.sync_groups, after.sync_groups), diff_named(before.trackers, after.trackers)};
+    return {!has_same_singletons(before, after), diff_named(before.routers, after.routers),
+            diff_named(before.services, after.services), diff_named(before.sync_groups, after.sync_groups),
+            diff_named(before.trackers, after.trackers)};
 }
 
 std::string to_string(const Changes& changes) {

@@ -72,6 +72,16 @@ void append_alerts(Lines& out, const std::vector<Alert>& alerts, std::size_t mos
     if (alerts.size() > most) wrap(out, {"... and more: lvsctl doctor"}, view.width);
 }
 
+void append_absent_overrides(Lines& out, const std::vector<std::string>& servers, std::size_t most, const View& view) {
+    if (servers.empty()) return;
+    const auto named = std::span(servers).first(std::min(most, servers.size()));
+    wrap(out,
+         {fmt::format("Overrides wait for servers that are not in the configuration: {}{}. `lvsctl enable` ends them.",
+                      fmt::join(named, ", "), named.size() < servers.size() ? " and more" : ""),
+          Style::dim},
+         view.width);
+}
+
 std::string brief_routers(const std::vector<Router>& routers, const View& view) {
     constexpr std::size_t kMost = 4;
     if (routers.empty()) return {};
@@ -320,6 +330,7 @@ std::string render_brief(const Overview& overview, const View& view) {
     Lines head;
     append_directors(head, overview, view);
     append_alerts(head, overview.daemon.alerts, kMaxAlerts, view);
+    append_absent_overrides(head, overview.daemon.absent_overrides, 1, view);
     return to_text(head, view.color) + brief_routers(overview.routers, view) + brief_services(overview, view);
 }
 
@@ -341,6 +352,7 @@ std::string render_status(const Snapshot& snapshot, const View& view) {
     append_directors(head, snapshot, view);
     wrap(head, {fmt::format("configuration {} from {}", config.generation, config.path)}, view.width);
     append_alerts(head, snapshot.daemon.alerts, SIZE_MAX, view);
+    append_absent_overrides(head, snapshot.daemon.absent_overrides, SIZE_MAX, view);
     auto out = to_text(head, view.color);
     if (const auto overrides = overrides_text(snapshot, view); !overrides.empty()) out += '\n' + overrides;
     if (!snapshot.routers.empty()) out += '\n' + routers_text(snapshot.routers, view);

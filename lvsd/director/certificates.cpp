@@ -47,6 +47,17 @@ std::set<std::string> CertificateFiles::services_without(const model::Config& co
     return out;
 }
 
+std::vector<std::string> CertificateFiles::names_without(const CertificateFiles& next) const {
+    std::set<std::string> has, lost;
+    for (const auto& [path, file] : next.files_)
+        has.insert(file.names.begin(), file.names.end());
+    for (const auto& [path, file] : files_)
+        for (const auto& name : file.names)
+            if (!has.contains(name) && !has.contains('*' + name.substr(std::min(name.find('.'), name.size()))))
+                lost.insert(name);
+    return {lost.begin(), lost.end()};
+}
+
 std::set<std::string> CertificateFiles::unusable() const {
     std::set<std::string> out;
     for (const auto& [path, file] : files_)

@@ -27,6 +27,8 @@ public:
     [[nodiscard]] std::vector<std::string> texts(const model::VirtualService& service) const;
     // The names of the services that end TLS and had no certificate, or only expired ones, at the last read.
     [[nodiscard]] std::set<std::string> services_without(const model::Config& config) const;
+    // The host names that have a certificate here, and none in `next`.
+    [[nodiscard]] std::vector<std::string> names_without(const CertificateFiles& next) const;
     // The files that exist, but have never had a usable text.
     [[nodiscard]] std::set<std::string> unusable() const;
     // Why another director may serve TLS better, or empty: a service has no certificate, or a file has been unusable since
@@ -38,11 +40,12 @@ public:
 private:
     friend class CertificateReader;
     struct File {
-        std::int64_t changed_ns = 0;  // the file's ctime at the last read
-        std::string text;             // the last usable content
-        std::int64_t expires = 0;     // expiry of `text`, in seconds since 1970
-        std::string fault;            // why the file is not usable now
-        bool is_lost = false;         // it has been unusable since the first read
+        std::int64_t changed_ns = 0;     // the file's ctime at the last read
+        std::string text;                // the last usable content
+        std::int64_t expires = 0;        // expiry of `text`, in seconds since 1970
+        std::vector<std::string> names;  // the host names in `text`: "www.example.org", "*.example.org"
+        std::string fault;               // why the file is not usable now
+        bool is_lost = false;            // it has been unusable since the first read
     };
     [[nodiscard]] bool has_valid_file(const std::string& pattern) const;
 

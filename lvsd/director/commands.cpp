@@ -59,10 +59,9 @@ void Director::override_servers(Time now, const Request& request) {
     if (!wanted) return add(Reply{request.id, wanted.error()});
     for (const auto& server : servers) {
         emit(now, override_event(server, command.action, command.reason));
-        if (wanted->is_weight)
+        if (!wanted->is_weight) engine_.set_admin(now, server, wanted->admin, changes_);
+        if (wanted->is_weight || (command.action == "enable" && !engine_.has_server(server)))
             engine_.set_weight(now, server, wanted->weight, changes_);
-        else
-            engine_.set_admin(now, server, wanted->admin, changes_);
     }
     reply_when_stored(now, request.id, override_answer(servers, true), override_answer(servers, false));
 }

@@ -82,6 +82,7 @@ void Director::derive_from_config() {
     if (has_servers) {
         desired_.checks.replace(engine_.checks());
         self_check_.configure(config);
+        skipped_.forget_removed(engine_);
         needs_ipvs_ = config.needs_ipvs();
         has_routes_ = std::ranges::any_of(config.services, &model::VirtualService::is_proxied);
         list_special_entries(engine_, desired_);
@@ -114,8 +115,9 @@ void Director::derive_table(Time now) {
     const bool has_changed = std::exchange(patched_, engine_.generation()) != engine_.generation();
     const bool has_files = std::exchange(proxied_files_, sources_.reloads + sources_.certificates) !=
                            sources_.reloads + sources_.certificates;
-    if ((has_changed || has_files) && (has_routes_ || !desired_.proxy.value.empty()))
-        desired_.proxy.replace(proxied_services(engine_, files_.certificates));
+    // The first value counts even if it is empty: the former lvsd may have left listening sockets.
+    const bool has_proxy = has_routes_ || !desired_.proxy.value.empty() || desired_.proxy.generation == 0;
+    if ((has_changed || has_files) && has_proxy) desired_.proxy.replace(proxied_services(engine_, files_.certificates));
     // A new service waits until the state directory names it. Otherwise a crash could leave it in the kernel for ever.
     const auto& table = engine_.desired();
     auto keys = engine_.take_dirty();
@@ -135,7 +137,6 @@ void Director::derive_table(Time now) {
     if (handoff_.owned.empty() && !desired_.kernel.value.is_used) return;
     if (!has_changed && patch.empty()) return;
     out_.patch = std::move(patch);
-    is_patch_new_ = true;
     is_due_ |= desired_.phase == Phase::preparing;
 }
 
@@ -143,8 +144,8 @@ void Director::derive_table(Time now) {
 // lookups or first checks, its tracker keeps its last result.
 void Director::derive_trackers(Time now, const Observed& observed) {
     const auto& proxy = observed.proxy_obstacle.empty() ? certificate_obstacle_ : observed.proxy_obstacle;
-    if (self_check_.update(now,
-                           {observed.ipvs_error, !observed.lacks_checker, host_.forwards4, host_.forwards6, proxy})) {
+    const bool checks_run = !observed.lacks_checker && !skipped_.leave_service_unserved(engine_);
+    if (self_check_.update(now, {observed.ipvs_error, checks_run, host_.forwards4, host_.forwards6, proxy})) {
         emit(now, unable_event(self_check_.why()));
         ++sources_.commands;
     }
@@ -209,6 +210,9 @@ void Director::derive_handoff(Time now, const Observed& observed) {
                 handoff_.held.empty() ? std::vector<model::RouterIdentity>() : identities_of(engine_.config().routers));
         if (sources_.servers != derived_.servers) set(handoff_.hosts, names_.known());
     }
+    // Not at every start of a slow start: that would cost a verdict the whole text of the handoff.
+    if (sources_.servers != derived_.servers || (desired_.phase == Phase::stopping && sources_.reloads != 0))
+        set(handoff_.timers, engine_.timers());
     set(handoff_.sync_daemons, observed.sync_daemons);
     set(handoff_.sysctls, observed.sysctls);
     set(handoff_.proxies, observed.proxies);

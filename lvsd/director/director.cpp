@@ -43,7 +43,7 @@ void Director::handle(Time now, Input input) {
 }
 
 Outbox Director::step(Time now, const Observed& observed) {
-    is_due_ = is_patch_new_ = false;
+    is_due_ = false;
     // A stop is decided first, while `observed` still describes all that was desired.
     if (const auto phase = next_phase_to_stop(now, observed)) enter(now, *phase, observed);
     if (desired_.phase == Phase::reading) read_kernel(now);
@@ -91,14 +91,19 @@ void Director::emit(Time now, std::vector<events::Event> events) {
         emit(now, std::move(event));
 }
 
+// A reload that probes has asked for its own configuration, and takes the next answer.
+void Director::read_host() {
+    if (reloads_.empty() || reloads_.front().stage != Reload::Stage::probing)
+        add(ReadHost{&engine_.config(), engine_.binds_late()});
+}
+
 // Asks for the facts that nobody reports: addresses of host names, sysctls, and the connections of draining servers.
 void Director::poll(Time now, const Observed& observed) {
     for (auto& key : names_.take_due(now))
         add(LookUp{key, names_.address_of(key)});
     if (next_poll_ <= now && next_poll_) {
         next_poll_ = engine_.config().services.empty() ? std::nullopt : std::optional(now + kPollInterval);
-        if (reloads_.empty() || reloads_.front().stage != Reload::Stage::probing)
-            add(ReadHost{&engine_.config(), engine_.binds_late()});
+        read_host();
     }
     // Until this director has caught up, a drain would miss the connections that the master is about to send.
     if (!engine_.has_drains() || !desired_.is_serving()) return next_count_.reset();
@@ -207,7 +212,12 @@ bool Director::on(Time now, CheckRun& run) {
     const auto before = engine_.generation();
     if (run.confirmed) engine_.on_reason(run.id, run.confirmed->up, run.confirmed->reason);
     engine_.on_run(now, run.id, run.run, changes_);
-    return engine_.generation() != before;
+    const bool was_skipped = skipped_.on_run(run.id);
+    return was_skipped || engine_.generation() != before;
+}
+
+bool Director::on(Time, CheckSkipped& skipped) {
+    return skipped_.on_skipped(engine_, skipped.id, skipped.reason);
 }
 
 bool Director::on(Time, TrialRun& run) {
@@ -277,6 +287,7 @@ state::Snapshot Director::status(Readings readings) const {
     readings.troubles.is_resuming = start_.resumes && !has_served_;
     readings.troubles.unstored = store_.trouble;
     readings.troubles.damage = store_.damage;
+    readings.troubles.unchecked = skipped_.trouble();
     for (const auto& [tracker, result] : desired_.trackers.value)
         readings.faults[tracker] = result.why;
     if (!has_served_) readings.vrrp.reset();

@@ -16,8 +16,8 @@
 // Files: director.cpp (inputs, step), phases.cpp, derive.cpp (Desired), reload.cpp (plan, apply), commands.cpp (overrides,
 // routers, leave and join).
 // handoff.cpp and old_handoff.cpp have the durable state. host_names.cpp, certificates.cpp, self_check.cpp,
-// named_checks.cpp, proxied_services.cpp and replies.cpp each have one smaller part. status/ makes the events and the snapshot. io/main_loop.hpp runs this machine in lvsd, and
-// tests/sim/cluster runs it in virtual time.
+// named_checks.cpp, proxied_services.cpp and replies.cpp each have one smaller part. status/ makes the events and the
+// snapshot. io/main_loop.hpp runs this machine in lvsd, and tests/sim/cluster runs it in virtual time.
 #pragma once
 
 #include <deque>
@@ -106,6 +106,7 @@ private:
     bool on(Time now, ConnectionsFailed& failed);
     bool on(Time now, CheckResult& result);
     bool on(Time now, CheckRun& run);
+    bool on(Time now, CheckSkipped& skipped);
     bool on(Time now, TrialRun& run);
     bool on(Time now, vrrp::Event& event);
     bool on(Time now, RoleRead& role);
@@ -114,6 +115,7 @@ private:
     void add(Effect effect);
     void emit(Time now, events::Event event) { add(Emit{std::move(event), now}); }
     void emit(Time now, std::vector<events::Event> events);
+    void read_host();
     void poll(Time now, const Observed& observed);
 
     // phases.cpp
@@ -131,10 +133,11 @@ private:
     [[nodiscard]] bool advance(Time now, Reload& reload, const Observed& observed);  // true: it has ended
     [[nodiscard]] bool begin_lookups(Time now, Reload& reload);
     [[nodiscard]] bool has_addresses(Time now, Reload& reload) const;
-    void make_plan(Time now, Reload& reload, const Observed& observed) const;
+    void make_plan(Time now, Reload& reload, const Observed& observed, std::vector<engine::Trial> trials) const;
     [[nodiscard]] bool decide(Time now, Reload& reload);
     void apply(Time now, Reload& reload);
     void commit(Time now, Reload& reload);
+    void take_trials(Time now, const Reload& reload);
     void configure_engine(Time now, model::Config config);
     void refuse_reload(Time now, const Reload& reload, const std::vector<config::Diagnostic>& why, dbus::Answer answer);
     void reply(const Reload& reload, dbus::Answer answer);
@@ -180,11 +183,14 @@ private:
     engine::Changes changes_;
     HostFacts host_;
     SelfCheck self_check_;
+    SkippedChecks skipped_;
     announce::Announcer announcer_;
     std::optional<Time> next_poll_, next_count_;
 
     std::deque<Reload> reloads_;  // the first one runs
     LastReload last_reload_;
+    std::vector<engine::Trial> planned_trials_;  // the last plan has run them; the next reload reports them, too
+    Time planned_{};
     std::deque<Request> requests_;
     std::map<RequestId, Request> sending_;  // failovers that wait for SendConnections
     std::deque<ConnectionsSent> sent_;
@@ -205,7 +211,7 @@ private:
     Sources sources_, derived_;
     std::uint64_t patched_ = 0;        // the engine's generation at the last patch
     std::uint64_t proxied_files_ = 0;  // the sources of the certificates in Desired::proxy
-    bool needs_ipvs_ = false, has_routes_ = false, is_patch_new_ = false;
+    bool needs_ipvs_ = false, has_routes_ = false;
     std::string certificate_obstacle_;
 };
 

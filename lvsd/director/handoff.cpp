@@ -97,13 +97,20 @@ private:
 
     bool read_services() {
         if (has("owned")) out_.owned.insert(out_.owned.end(), ipvs::parse_service_key(get("owned")).value());
+        if (has("timer")) {
+            const Duration time(get<std::int64_t>("monotonic_ns"));
+            if (time < Duration{} || time > std::chrono::years(100)) return false;
+            out_.timers.push_back({ipvs::parse_service_key(get("address")).value(),
+                                   parse_endpoint(get("server")).value(), get("timer") == "drain", Time(time)});
+        }
         if (!has("virtual_service")) return true;
         engine::KnownService service{
             {get("virtual_service"), {}}, Duration(get<std::int64_t>("drain_timeout_ns")), get<bool>("leaving")};
         for (const auto& address : record_.at("addresses").as_array())
             service.identity.keys.push_back(ipvs::parse_service_key(address.as_string()).value());
-        if (service.identity.name.find_first_of("\"\\\n") != std::string::npos ||
-            service.drain_timeout > std::chrono::years(1))
+        const auto needs_escape = [](unsigned char c) { return c < ' ' || c == '"' || c == '\\'; };
+        if (std::ranges::any_of(service.identity.name, needs_escape) || service.drain_timeout > std::chrono::years(1) ||
+            service.drain_timeout < Duration{})
             return false;
         out_.services.push_back(std::move(service));
         return true;
@@ -177,6 +184,11 @@ std::string print_handoff(const Handoff& handoff, const Machine& machine) {
         add_line(out, {{"proxy", pid}, {"started", started}});
     for (const auto& [key, address] : handoff.hosts)
         add_line(out, {{"host_name", key.first}, {"address", to_string(address)}});
+    for (const auto& [service, server, is_drain, time] : handoff.timers)
+        add_line(out, {{"timer", is_drain ? "drain" : "slow_start"},
+                       {"address", ipvs::to_string(service)},
+                       {"server", to_string(server)},
+                       {"monotonic_ns", time.time_since_epoch().count()}});
     print_services(out, handoff);
     frame("end");
     return out;
@@ -195,6 +207,7 @@ Recovered parse_handoff(std::string_view text, const Machine& machine) {
     if (reader.boot_id != machine.boot_id) {
         auto& handoff = out.handoff;
         handoff.owned.clear();
+        handoff.timers.clear();
         handoff.sync_daemons.clear();
         handoff.sysctls.clear();
         handoff.proxies.clear();

@@ -72,6 +72,11 @@ struct CheckRun {
     engine::Run run;
     std::optional<engine::Verdict> confirmed;  // the health, if this run agrees with it
 };
+struct CheckSkipped {  // this machine could not run it, so the run says nothing about the server
+    model::CheckId id{};
+    std::string reason;
+};
+
 struct TrialRun {  // a check in Desired::trials has run
     model::CheckId id{};
     engine::Verdict verdict;
@@ -89,9 +94,9 @@ struct ConnectionsSent {  // answers SendConnections
     RequestId id{};
     std::string obstacle;  // why a failover would break connections; empty: it would not
 };
-using Input =
-    std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
-                 ConnectionsFailed, CheckResult, CheckRun, TrialRun, vrrp::Event, RoleRead, Stored, ConnectionsSent>;
+using Input = std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
+                           ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead,
+                           Stored, ConnectionsSent>;
 
 // The drivers have seen the Desired of the last step, and may still be working on it.
 struct Observed {

@@ -20,8 +20,8 @@ constexpr Duration kScriptsLimit = std::chrono::seconds(3);
 
 }  // namespace
 
-// The first configuration needs the facts of this machine, the kernel's table and the addresses of host names. Otherwise it would remove servers and
-// late-bound connections that the former lvsd has left.
+// The first configuration needs the facts of this machine, the kernel's table and the addresses of host names.
+// Otherwise it would remove servers and late-bound connections that the former lvsd has left.
 void Director::read_kernel(Time now) {
     const auto& config = *start_.config.loaded.config;
     if (reading_ == Reading::begin) {
@@ -42,8 +42,7 @@ void Director::read_kernel(Time now) {
 }
 
 bool Director::is_prepared(const Observed& observed) const {
-    const bool has_table =
-        !is_patch_new_ && patched_ == engine_.generation() && held_back_.empty() && observed.is_table_settled;
+    const bool has_table = !out_.patch && held_back_.empty() && observed.is_table_settled;
     if (desired_.kernel.value.is_used && !has_table && observed.ipvs_error.empty()) return false;
     // The former warden stays until ours can replace it: the next restart may come at once.
     if (start_.has_warden && (observed.is_warden_starting || observed.lacks_checker)) return false;
@@ -102,14 +101,14 @@ void Director::enter(Time now, Phase phase, const Observed& observed) {
         Reload first{.id = std::nullopt, .command = {}, .candidate = std::move(start_.config)};
 
         commit(now, first);
+        engine_.resume(now, handoff_.timers, changes_);
         emit(now, events::daemon_event(ev::start, Level::notice, "started",
                                        {{"version", LVSD_VERSION},
                                         {"config", start_.config_path},
                                         {"routers", fmt::format("{}", engine_.config().routers.size())},
                                         {"services", fmt::format("{}", engine_.config().services.size())}}));
     } else if (phase == Phase::taking_over) {
-        if (reloads_.empty() || reloads_.front().stage != Reload::Stage::probing)
-            add(ReadHost{&engine_.config(), engine_.binds_late()});  // the first priorities depend on it
+        read_host();  // the first priorities depend on it
     } else if (phase == Phase::serving) {
         has_served_ = true;
         for (const auto& router : engine_.config().routers)

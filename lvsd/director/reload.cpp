@@ -13,6 +13,7 @@ namespace lvs::director {
 namespace {
 
 constexpr std::size_t kMostPlans = 8, kMostReloads = 64, kMostTrials = 1000;
+constexpr Duration kTrialsLast = std::chrono::minutes(1);
 constexpr Duration kKnownNameWait = std::chrono::seconds(1);
 constexpr Duration kTrialStart = std::chrono::seconds(3);     // for the checker to start on a busy machine
 constexpr Duration kLongestTrial = std::chrono::seconds(10);  // with the lookups, less than callers of D-Bus wait
@@ -76,10 +77,13 @@ bool Director::advance(Time now, Reload& reload, const Observed& observed) {
     }
     if (reload.stage == loading && reload.candidate && !begin_lookups(now, reload)) return true;
     if (reload.stage == resolving && has_addresses(now, reload)) {
-        make_plan(now, reload, observed);
-        if (reload.plan.new_checks.empty() || !reload.command.is_authorized ||
-            (reload.applies() && !reload.plan.depends_on_trials))
+        make_plan(now, reload, observed, {});
+        if (reload.plan.new_checks.empty() || !reload.command.is_authorized) return decide(now, reload);
+        if (reload.applies() && !reload.plan.depends_on_trials) {  // it does not wait for checks
+            if (!planned_trials_.empty() && now - planned_ < kTrialsLast)
+                make_plan(now, reload, observed, std::exchange(planned_trials_, {}));
             return decide(now, reload);
+        }
         auto& checks = reload.plan.new_checks;
         checks.resize(std::min(checks.size(), kMostTrials));
         Duration longest{};
@@ -91,7 +95,11 @@ bool Director::advance(Time now, Reload& reload, const Observed& observed) {
         reload.deadline = now + std::min(longest + kTrialStart, kLongestTrial);
     }
     if (reload.stage == trying && (reload.deadline <= now || std::ranges::all_of(reload.trials, has_result))) {
-        make_plan(now, reload, observed);
+        planned_ = now;
+        planned_trials_.clear();
+        for (const auto& [id, trial] : reload.trials)
+            if (trial) planned_trials_.push_back(*trial);
+        make_plan(now, reload, observed, planned_trials_);
         return decide(now, reload);
     }
     if (reload.stage != probing || !reload.deadline) return false;
@@ -128,17 +136,18 @@ bool Director::has_addresses(Time now, Reload& reload) const {
     return std::ranges::none_of(reload.answers, is_new);
 }
 
-void Director::make_plan(Time now, Reload& reload, const Observed& observed) const {
-    engine::PlanFacts facts{
-        .kernel = observed.table, .owned = observed.owned, .interfaces = reload.candidate->interfaces};
+void Director::make_plan(Time now, Reload& reload, const Observed& observed, std::vector<engine::Trial> trials) const {
+    engine::PlanFacts facts{.kernel = observed.table,
+                            .owned = observed.owned,
+                            .interfaces = reload.candidate->interfaces,
+                            .trials = std::move(trials),
+                            .uncertified = files_.certificates.names_without(reload.candidate->files.certificates)};
     auto addresses = names_.known();
     for (const auto& [key, answer] : reload.answers) {
         if (const auto address = answer ? address_in(*answer, key.second) : std::nullopt)
             addresses.insert_or_assign(key, *address);
         if (!addresses.contains(key)) facts.unresolved.push_back(key.first);
     }
-    for (const auto& [id, trial] : reload.trials)
-        if (trial) facts.trials.push_back(*trial);
     reload.plan = reload.answers.empty()
                       ? engine::make_plan(now, engine_, config_of(reload), facts)
                       : engine::make_plan(now, engine_, with_addresses(config_of(reload), addresses), facts);
@@ -150,9 +159,8 @@ bool Director::decide(Time now, Reload& reload) {
         reply(reload, plan_answer(reload.plan));
         return true;
     }
-    if (reload.plan.needs_force && !reload.command.force) {
-        const auto why = engine::reason_to_force(engine_.config().global.max_removed_percent, reload.plan) +
-                         "; `max_removed_percent` forbids this; to do it: lvsctl apply --force";
+    if (reload.plan.needs_force() && !reload.command.force) {
+        const auto why = reload.plan.guard + "; to do it anyway: lvsctl apply --force";
         refuse_reload(now, reload, {{path_of(reload), 0, 0, why}}, refuse("Guarded", why));
         return true;
     }
@@ -190,7 +198,7 @@ void Director::apply(Time now, Reload& reload) {
                                     {"changes", changes},
                                     {"routers", fmt::format("{}", engine_.config().routers.size())},
                                     {"services", fmt::format("{}", engine_.config().services.size())}}));
-    reload.plan.needs_force = false;  // the guard did not apply, or was overridden
+    reload.plan.guard.clear();  // the guard did not apply, or was overridden
     reply(reload, plan_answer(reload.plan));
 }
 
@@ -214,19 +222,24 @@ void Director::commit(Time now, Reload& reload) {
     } else if (has_other_addresses) {
         configure_engine(now, written());
     }
-    // A new server that has just passed its checks need not wait for them again.
-    for (const auto* service : reload.trials.empty() ? decltype(engine_.service_list())() : engine_.service_list())
-        for (const auto& server : service->servers)
-            for (const auto id : server.checks)
-                if (const auto trial = reload.trials.find(id);
-                    server.state == engine::ServerState::starting && trial != reload.trials.end() && trial->second)
-                    if (const auto& [check, passed, reason, percent] = *trial->second;
-                        passed && check.check.start == model::Health::unknown && engine_.has_check(check))
-                        engine_.on_verdict(now, id, {true, reason, percent}, changes_);
+    if (!reload.trials.empty()) take_trials(now, reload);
     ++sources_.reloads;
     last_reload_ = {.loaded = now, .attempted = now};
     next_poll_ = now;
     is_due_ = true;
+}
+
+// A new server that has just passed its checks need not wait for them again.
+void Director::take_trials(Time now, const Reload& reload) {
+    std::set<model::CheckId> awaited;
+    for (const auto* service : engine_.service_list())
+        for (const auto& server : service->servers)
+            if (server.state == engine::ServerState::starting)
+                awaited.insert(server.checks.begin(), server.checks.end());
+    for (const auto& [id, trial] : reload.trials)
+        if (trial && trial->passed && awaited.contains(id) && trial->check.check.start == model::Health::unknown &&
+            engine_.has_check(trial->check))
+            engine_.on_verdict(now, id, {true, trial->reason, trial->weight_percent}, changes_);
 }
 
 void Director::configure_engine(Time now, model::Config config) {

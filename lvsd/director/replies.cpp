@@ -113,7 +113,7 @@ std::string json_text(const engine::Plan& plan) {
     const json::object out{
         {"changes", !plan.empty()},
         {"notice", plan.notice},
-        {"guarded", plan.needs_force},
+        {"guarded", plan.needs_force()},
         {"addresses_removed", std::move(addresses)},
         {"servers_before", plan.before},
         {"servers_removed", plan.removed},

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/director/self_check.hpp"
 
+#include <fmt/core.h>
 #include <algorithm>
 
 #include "vrrp/vrrp.hpp"
@@ -71,6 +72,39 @@ bool SelfCheck::update(Time now, const Inputs& inputs) {
     const bool changed = why.empty() != why_.empty();
     if (changed || !why.empty()) why_ = std::move(why);
     return changed;
+}
+
+bool SkippedChecks::on_skipped(const engine::Engine& engine, model::CheckId id, const std::string& reason) {
+    const auto* wanted = engine.check(id);
+    // With `missing = "unchecked"`, the configuration asks that a file check keeps the last health.
+    if (wanted == nullptr || (wanted->check.kind == "file" && engine.has_verdict(id))) return false;
+    if (once_.insert(id).second) return false;
+    const auto text = fmt::format("{} check of {}: {}", wanted->check.kind, to_string(wanted->target), reason);
+    return lasting_.insert_or_assign(id, text).second;
+}
+
+bool SkippedChecks::on_run(model::CheckId id) {
+    return once_.erase(id) != 0 && lasting_.erase(id) != 0;
+}
+
+void SkippedChecks::forget_removed(const engine::Engine& engine) {
+    std::erase_if(once_, [&engine](model::CheckId id) { return engine.check(id) == nullptr; });
+    std::erase_if(lasting_, [this](const auto& entry) { return !once_.contains(entry.first); });
+}
+
+std::string SkippedChecks::trouble() const {
+    if (lasting_.empty()) return {};
+    return lasting_.begin()->second + (lasting_.size() == 1 ? "" : fmt::format("; and {} more", lasting_.size() - 1));
+}
+
+bool SkippedChecks::leave_service_unserved(const engine::Engine& engine) const {
+    const auto waits = [this](const engine::ServerStatus& server) {
+        return server.state == engine::ServerState::starting &&
+               std::ranges::any_of(server.checks, [this](model::CheckId id) { return lasting_.contains(id); });
+    };
+    return !lasting_.empty() && std::ranges::any_of(engine.service_list(), [&waits](const auto* service) {
+        return service->state >= engine::ServiceState::sorry && std::ranges::any_of(service->servers, waits);
+    });
 }
 
 }  // namespace lvs::director

@@ -5,9 +5,12 @@
 #pragma once
 
 #include <array>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 
+#include "lvsd/engine/engine.hpp"
 #include "lvsd/model/model.hpp"
 
 namespace lvs::director {
@@ -48,6 +51,23 @@ private:
     bool has_updated_ = false;
     std::array<std::optional<Time>, kFaults> since_;
     std::string why_;
+};
+
+// The checks that this machine cannot run, for example because their program is missing. Their servers keep the last
+// health, or get no clients if they have none yet. A check counts from its second skipped run in a row.
+class SkippedChecks {
+public:
+    // These two return true if trouble() may have changed.
+    bool on_skipped(const engine::Engine& engine, model::CheckId id, const std::string& reason);
+    bool on_run(model::CheckId id);
+    void forget_removed(const engine::Engine& engine);
+    [[nodiscard]] std::string trouble() const;  // "script check of 10.0.0.11:80: ..."; empty: all checks run
+    // True if a service has no server for its clients, and one of its servers waits for such a check.
+    [[nodiscard]] bool leave_service_unserved(const engine::Engine& engine) const;
+
+private:
+    std::set<model::CheckId> once_;
+    std::map<model::CheckId, std::string> lasting_;
 };
 
 }  // namespace lvs::director

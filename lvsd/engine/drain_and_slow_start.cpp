@@ -153,6 +153,54 @@ void Engine::Impl::advance(Time now, Changes& out) {
         reselect(now, *timers.begin()->second, out);
 }
 
+std::vector<ServerTimer> Engine::timers() const {
+    std::vector<ServerTimer> out;
+    for (const auto& [due, service] : impl_->timers)
+        for (std::size_t i = 0; i < service->servers.size(); ++i) {
+            const auto& status = service->status.servers[i];
+            const auto& server = service->servers[i];
+            for (const auto& key : service->status.keys) {
+                if (is_draining(status, server) && status.drain->deadline && !status.overrides.admin)
+                    out.push_back({key, status.address, true, *status.drain->deadline});
+                if (server.ramp_since) out.push_back({key, status.address, false, *server.ramp_since});
+            }
+        }
+    return out;
+}
+
+void Engine::resume(Time now, const std::vector<ServerTimer>& timers, Changes& out) {
+    if (timers.empty()) return;
+    std::map<std::pair<ipvs::ServiceKey, Endpoint>, const ServerTimer*> known;
+    for (const auto& timer : timers)
+        known.emplace(std::pair(timer.service, timer.server), &timer);
+    // The latest timer, or null: an address that the service has gained may bring connections without one.
+    const auto timer_of = [&known](const ServiceStatus& service, const Endpoint& server) -> const ServerTimer* {
+        const ServerTimer* latest = nullptr;
+        for (const auto& key : service.keys) {
+            const auto found = known.find({key, server});
+            if (found == known.end() || (latest != nullptr && latest->is_drain != found->second->is_drain))
+                return nullptr;
+            if (latest == nullptr || latest->time < found->second->time) latest = found->second;
+        }
+        return latest;
+    };
+    std::set<Service*, BySerial> changed;
+    for (const auto* list : {&impl_->services, &impl_->leaving})
+        for (const auto& service : *list)
+            for (std::size_t i = 0; i < service->servers.size(); ++i) {
+                auto& status = service->status.servers[i];
+                const auto* timer = timer_of(service->status, status.address);
+                if (timer == nullptr) continue;
+                if (timer->is_drain && status.drain && status.drain->deadline && !status.overrides.admin)
+                    status.drain->deadline = std::min(timer->time, *status.drain->deadline);
+                if (!timer->is_drain && service->servers[i].serves)
+                    service->servers[i].ramp_since = std::min(timer->time, now);
+                changed.insert(service.get());
+            }
+    for (auto* service : changed)
+        impl_->reselect(now, *service, out);
+}
+
 // This can destroy `service`.
 void Engine::Impl::reselect(Time now, Service& service, Changes& out) {
     ++generation;

@@ -174,6 +174,11 @@ const CheckWanted* Engine::check(CheckId id) const {
     return found == impl_->slots.end() ? nullptr : &found->second.wanted;
 }
 
+bool Engine::has_verdict(CheckId id) const {
+    const auto found = impl_->slots.find(id);
+    return found != impl_->slots.end() && found->second.state != Health::unknown;
+}
+
 bool Engine::has_check(const CheckWanted& wanted) const {
     const auto* found = check(wanted.id);
     return found != nullptr && found->target == wanted.target && found->check == wanted.check;
@@ -204,6 +209,11 @@ bool Engine::is_master(std::string_view router, Family family) const {
 const ServiceStatus* Engine::service(std::string_view name) const {
     const auto found = impl_->by_name.find(name);
     return found == impl_->by_name.end() ? nullptr : &found->second->status;
+}
+
+bool Engine::has_server(const ServerId& server) const {
+    const auto found = impl_->by_name.find(server.first);
+    return found != impl_->by_name.end() && found->second->index.contains(server.second);
 }
 
 std::vector<KnownService> Engine::known_services() const {

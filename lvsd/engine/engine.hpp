@@ -144,6 +144,15 @@ struct KnownService {
     friend bool operator==(const KnownService&, const KnownService&) = default;
 };
 
+// A drain without an override, or a slow start.
+struct ServerTimer {
+    ipvs::ServiceKey service;
+    Endpoint server;
+    bool is_drain = false;
+    Time time{};  // when the drain ends at the latest, or when the slow start began
+    friend bool operator==(const ServerTimer&, const ServerTimer&) = default;
+};
+
 // ---- changes ----------------------------------------------------------------------------------------------
 
 // Changes for the log and D-Bus, in the order in which they happened.
@@ -283,6 +292,8 @@ public:
     // The state of the former lvsd. Call this before the first configure(), or never. Entries of `owned` that the
     // configuration lacks drain like removed services.
     void restore(std::vector<KnownService> services, OverrideMap overrides, ipvs::Owned owned);
+    // Continues the drains and slow starts of the former lvsd. Call this after the first configure().
+    void resume(Time now, const std::vector<ServerTimer>& timers, Changes& out);
     // Takes the connection counts of draining servers from the kernel's table. `fresh`: the services that were just
     // read; absent: all. The counts of other services can be older than the drain.
     void on_kernel(Time now, const ipvs::Table& table, Changes& out, const ipvs::Scope& fresh = std::nullopt);
@@ -323,6 +334,7 @@ public:
     [[nodiscard]] bool has_drains() const;
     [[nodiscard]] std::vector<CheckWanted> checks() const;  // by id
     [[nodiscard]] const CheckWanted* check(CheckId id) const;
+    [[nodiscard]] bool has_verdict(CheckId id) const;
     [[nodiscard]] bool has_check(const CheckWanted& wanted) const;  // with this id and these settings
     // The name of an entry of desired() that only a check through a service uses: "the check of 10.0.0.11:80 through
     // web". Null: the key is not such an entry.
@@ -333,7 +345,9 @@ public:
     [[nodiscard]] const model::Config& config() const;
     [[nodiscard]] bool is_master(std::string_view router, Family family) const;
     [[nodiscard]] const ServiceStatus* service(std::string_view name) const;  // null: it is not configured
+    [[nodiscard]] bool has_server(const ServerId& server) const;              // in the configuration
     [[nodiscard]] std::vector<KnownService> known_services() const;           // for restore()
+    [[nodiscard]] std::vector<ServerTimer> timers() const;                    // for resume()
     [[nodiscard]] const OverrideMap& overrides() const;
 
     [[nodiscard]] std::vector<ServiceStatus> services() const;  // in file order, then removed services that drain

@@ -110,6 +110,11 @@ std::string_view spoken_protocol(const model::VirtualService& service) {
     return service.certificates.empty() ? "HTTP" : "HTTPS";
 }
 
+std::string route_name(const auto& route) {
+    const auto name = name_of(route);
+    return name == "*" ? "the default route" : name;
+}
+
 // Keys whose effect the comparison of the two engines shows, or that clients cannot see.
 bool is_accounted_for(const config::KeyChange& change) {
     if (change.part.starts_with("check")) return true;
@@ -210,7 +215,7 @@ private:
             return notice_.will("the connections to {} are cut", config.name);
         for (const auto& route : former.config->routes)
             if (std::ranges::none_of(config.routes, [&](const auto& each) { return name_of(each) == name_of(route); }))
-                notice_.will("{} is no longer served as before", name_of(route));
+                notice_.will("{} is no longer served as before", route_name(route));
         std::map<Endpoint, const ServerStatus*> servers;
         for (const auto& server : next.servers)
             if (!server.is_leaving && !server.is_sorry) servers.emplace(server.address, &server);
@@ -265,7 +270,8 @@ private:
             const auto was = std::ranges::find(routes, name_of(route), &model::name_of);
             const auto worked = [&had](const Endpoint& server) { return had.contains(server); };
             if (was == routes.end() || was->servers.empty() || std::ranges::any_of(was->servers, worked))
-                judge(route.servers, fmt::format("{} of {}", name_of(route), next.config->name), was != routes.end());
+                judge(route.servers, fmt::format("{} of {}", route_name(route), next.config->name),
+                      was != routes.end());
         }
         if (needs_servers && plan_.unserved.size() == before) judge(hopes, next.config->name, true);
     }
@@ -287,6 +293,8 @@ void add_notice(Plan& plan, const Engine& engine, const Preview& preview, const 
     Notice notice;
     add_routers(notice, plan);
     add_settings(notice, plan);
+    for (const auto& name : plan.uncertified)
+        notice.will("no certificate for {}", name);
     if (preview.after) ServiceComparison(plan, notice, engine, *preview.after, trials).run(preview.predecessors);
     plan.notice = notice.sentence();
 }

@@ -16,6 +16,10 @@ const model::RealServer* find_real_server(const model::VirtualService& service, 
     return service.sorry_server && fits(*service.sorry_server) ? &*service.sorry_server : nullptr;
 }
 
+bool has_address(const model::VirtualService& service, const Endpoint& address) {
+    return find_real_server(service, [&address](const auto& server) { return server.address == address; }) != nullptr;
+}
+
 // The server's address in `service`: that of its host name if the service has this name, or else the same as before.
 // Updates the host name in `value`.
 Endpoint follow_host(const model::VirtualService& service, const Endpoint& address, Overrides& value) {
@@ -107,6 +111,11 @@ void Engine::Impl::move_overrides(const std::vector<ServiceIdentity>& before, co
         auto next = id;
         if (successor != successors.end())
             next = {successor->second->name, follow_host(*successor->second, id.second, value)};
+        // Two services that swap their addresses keep their names and their servers.
+        if (next.first != id.first && !has_address(*successor->second, next.second)) {
+            const auto namesake = std::ranges::find(config.services, id.first, &model::VirtualService::name);
+            if (namesake != config.services.end() && has_address(*namesake, id.second)) next = id;
+        }
         if (next != id) out.emplace_back(OverrideMoved{next, id});
         (next != id ? moved : stayed).emplace(std::move(next), std::move(value));
     }

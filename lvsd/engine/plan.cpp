@@ -107,25 +107,26 @@ void plan_addresses(Plan& out, const Engine& engine, const model::Config& next,
                  });
 }
 
-}  // namespace
-
-bool exceeds_removal_limit(std::uint8_t percent, std::size_t removed, std::size_t before) {
-    return removed > kFreeRemovals && removed * 100 > std::size_t{percent} * before;
-}
-
 std::string reason_to_force(std::uint8_t percent, const Plan& plan) {
     if (percent >= 100) return {};
     if (exceeds_removal_limit(percent, plan.removed, plan.before))
-        return fmt::format("{} of {} servers would go, which is more than {}%", plan.removed, plan.before, percent);
+        return fmt::format("{} of {} servers would go, but `max_removed_percent` is {}", plan.removed, plan.before,
+                           percent);
     for (const auto& loss : plan.addresses_removed)
         if (!loss.needed.empty())
             return fmt::format("this director would lose {}, which it has as master, although {}",
                                to_string(loss.address), loss.needed);
     if (exceeds_removal_limit(percent, plan.addresses_removed.size(), plan.addresses_before))
-        return fmt::format("{} of {} virtual addresses would go, which is more than {}%", plan.addresses_removed.size(),
-                           plan.addresses_before, percent);
+        return fmt::format("{} of {} virtual addresses would go, but `max_removed_percent` is {}",
+                           plan.addresses_removed.size(), plan.addresses_before, percent);
     if (!plan.unserved.empty()) return plan.unserved.front();
     return {};
+}
+
+}  // namespace
+
+bool exceeds_removal_limit(std::uint8_t percent, std::size_t removed, std::size_t before) {
+    return removed > kFreeRemovals && removed * 100 > std::size_t{percent} * before;
 }
 
 Plan make_plan(Time now, const Engine& engine, const model::Config& next, const PlanFacts& facts) {
@@ -144,9 +145,10 @@ Plan make_plan(Time now, const Engine& engine, const model::Config& next, const 
     out.removed = preview.servers_removed;
     out.before = preview.servers_before;
     out.unresolved = facts.unresolved;
+    out.uncertified = facts.uncertified;
     plan_addresses(out, engine, next, facts.interfaces);
     add_notice(out, engine, preview, facts.trials);
-    out.needs_force = !reason_to_force(before.global.max_removed_percent, out).empty();
+    out.guard = reason_to_force(before.global.max_removed_percent, out);
     return out;
 }
 
@@ -160,16 +162,20 @@ std::string to_string(const TrialSummary& summary) {
 
 std::vector<std::string> lines(const Plan& plan) {
     std::vector<std::string> out;
-    const auto add_keys = [&out](const std::vector<config::KeyChange>& keys) {
+    std::set<std::pair<std::string, std::string>> listed;  // the servers that get a line of their own
+    for (const auto* servers : {&plan.servers_removed, &plan.servers_added})
+        for (const auto& [service, server] : *servers)
+            listed.emplace(service, "server " + to_string(server));
+    const auto add_keys = [&](const std::string& object, const std::vector<config::KeyChange>& keys) {
         for (const auto& change : keys)
-            if (!change.key.empty() || !change.part.starts_with("server ")) out.push_back("    " + to_string(change));
+            if (!listed.contains({object, change.part})) out.push_back("    " + to_string(change));
     };
     if (!plan.settings.empty()) out.emplace_back("~ global settings");
-    add_keys(plan.settings);
+    add_keys("", plan.settings);
     for (const auto& [kind, objects] : {std::pair("router", &plan.routers), std::pair("service", &plan.services)})
         for (const auto& object : *objects) {
             out.push_back(fmt::format("{} virtual {} {}", object.sign, kind, object.name));
-            add_keys(object.keys);
+            add_keys(object.name, object.keys);
         }
     for (const auto& [service, server] : plan.servers_removed)
         out.push_back(fmt::format("- server {} of {}, once its connections are gone", to_string(server), service));
@@ -182,7 +188,9 @@ std::vector<std::string> lines(const Plan& plan) {
     }
     for (const auto& name : plan.unresolved)
         out.push_back(fmt::format("! {} has no address, so its server is not used", name));
-    if (plan.needs_force) out.emplace_back("! `max_removed_percent` forbids this: `lvsctl apply` needs --force");
+    for (const auto& name : plan.uncertified)
+        out.push_back("- certificate for " + name);
+    if (plan.needs_force()) out.push_back(fmt::format("! {}: `lvsctl apply` needs --force", plan.guard));
     return out;
 }
 

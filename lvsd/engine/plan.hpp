@@ -42,25 +42,28 @@ struct Plan {
     std::vector<ServerId> servers_added, servers_removed;  // only in services that stay
     std::size_t removed = 0, before = 0;                   // numbers of servers, including removed services
     std::vector<AddressLoss> addresses_removed;
-    std::size_t addresses_before = 0;     // virtual addresses that this director has as master
-    std::vector<std::string> unresolved;  // host names without an address
-    std::vector<CheckWanted> new_checks;  // the checks that a trial can run
+    std::size_t addresses_before = 0;      // virtual addresses that this director has as master
+    std::vector<std::string> unresolved;   // host names without an address
+    std::vector<std::string> uncertified;  // host names that lose their certificate
+    std::vector<CheckWanted> new_checks;   // the checks that a trial can run
     std::vector<TrialSummary> trials;
     bool depends_on_trials = false;     // a working service or route has only servers with new checks afterwards
     std::vector<std::string> unserved;  // sentences: a working service or route loses its last server or TLS
-    bool needs_force = false;
-    std::string notice;  // a sentence: what clients would notice
+    std::string guard;                  // why the reload has to be forced; empty: it need not be
+    std::string notice;                 // a sentence: what clients would notice
+    [[nodiscard]] bool needs_force() const { return !guard.empty(); }
     [[nodiscard]] bool empty() const {
-        return kernel.empty() && routers.empty() && services.empty() && settings.empty();
+        return kernel.empty() && routers.empty() && services.empty() && settings.empty() && uncertified.empty();
     }
 };
 
 struct PlanFacts {
-    const ipvs::Table& kernel;              // as last read
-    const ipvs::Owned& owned;               // lvsd's entries in it
-    std::set<std::string> interfaces{};     // on this machine; empty: not known
-    std::vector<Trial> trials{};            // the results of Plan::new_checks
-    std::vector<std::string> unresolved{};  // host names of the new configuration without an address
+    const ipvs::Table& kernel;               // as last read
+    const ipvs::Owned& owned;                // lvsd's entries in it
+    std::set<std::string> interfaces{};      // on this machine; empty: not known
+    std::vector<Trial> trials{};             // the results of Plan::new_checks
+    std::vector<std::string> unresolved{};   // host names of the new configuration without an address
+    std::vector<std::string> uncertified{};  // as in Plan
 };
 // `next` has addresses in place of host names.
 [[nodiscard]] Plan make_plan(Time now, const Engine& engine, const model::Config& next, const PlanFacts& facts);
@@ -70,8 +73,6 @@ void add_notice(Plan& plan, const Engine& engine, const Preview& preview, const 
 // Whether a reload that removes `removed` of `before` servers has to be forced.
 inline constexpr std::size_t kFreeRemovals = 3;  // removing up to this many never needs force
 [[nodiscard]] bool exceeds_removal_limit(std::uint8_t percent, std::size_t removed, std::size_t before);
-// Why a plan has to be forced; empty: it need not be.
-[[nodiscard]] std::string reason_to_force(std::uint8_t percent, const Plan& plan);
 
 // One line per change: "+ add server ...".
 [[nodiscard]] std::vector<std::string> lines(const Plan& plan);

@@ -97,7 +97,7 @@ void Engine::Impl::add_server(Time now, Service& service, const model::RealServe
     server.needs_any = of.require == model::Require::any;
     server.is_first = is_first;
     server.in_use = !is_sorry && was_in_use(service.status, status);
-    server.is_back = !is_sorry && is_in_table(desired, service.status, status);
+    server.is_back = !is_sorry && is_in_table(is_first ? seen : desired, service.status, status);
     const auto position = service.servers.size();
     service.index.emplace(of.address, position);
     service.servers.push_back(std::move(server));
@@ -155,6 +155,7 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
         server.failures.ejection.reset();  // the reload may have changed its checks
         server.dest = fresh.dest;
         server.needs_any = fresh.needs_any;
+        server.in_use |= fresh.in_use && server.health == Health::unknown;  // under an address that the service gains
         status.state = old_status.state;
         status.reason = old_status.reason;
         status.since = old_status.since;

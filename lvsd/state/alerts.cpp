@@ -48,6 +48,7 @@ std::string command_to_try(const Server& server) {
 
 std::string_view command_for_unable(std::string_view why) {
     if (why.starts_with("IPVS")) return "modprobe ip_vs; journalctl -u lvsd -n 20";
+    if (why.starts_with("the health checks")) return "lvsctl checks";
     if (why.starts_with("virtual router")) return "ip -brief link show  # check the interface and its cable";
     return why.starts_with("lvsd-proxy") ? "journalctl -u lvsd -p warning -n 20" : "lvsctl doctor";
 }
@@ -65,6 +66,9 @@ public:
                 "this lvsd waits for its checks and for IPVS", "lvsctl checks");
         check_cluster(snapshot_.cluster);
         check_unable(snapshot_.daemon);
+        if (!troubles.unchecked.empty())
+            add(kChecker, {}, "a health check cannot run, so its servers keep their last known health",
+                troubles.unchecked, "lvsctl checks; lvsd --check");
         check_drift(troubles);
         check_config(snapshot_.daemon.config);
         for (const auto& router : snapshot_.routers)
@@ -254,9 +258,12 @@ private:
         constexpr std::int32_t kSoon = 14;     // days
         constexpr std::uint64_t kEnough = 20;  // packets
         const auto name = [&] { return fmt::format("{} of {}", to_string(server.address), service.name); };
+        const bool is_taken_out = !server.overrides.empty() && server.overrides.front().kind != OverrideKind::weight;
         if (server.state == ServerState::down && count(kServerDown))
-            add(kServerDown, server.since, fmt::format("server {} is down", name()), server.reason,
-                command_to_try(server));
+            add(kServerDown, server.since, fmt::format("server {} is {}", name(), is_taken_out ? "taken out" : "down"),
+                server.reason,
+                is_taken_out ? fmt::format("lvsctl enable '{}/{}'", service.name, to_string(server.address))
+                             : command_to_try(server));
         auto days = kSoon;
         for (const auto& check : server.checks)
             days = std::min(days, check.certificate_days.value_or(kSoon));

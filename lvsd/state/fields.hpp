@@ -111,6 +111,7 @@ void fields(V& visit, S& s) {
     visit("vrrp", s.vrrp);
     visit("totals", s.totals);
     visit("concerns", s.alerts);
+    visit("absent_overrides", s.absent_overrides);
 }
 
 template <class V, Either<RouterTracker> S>

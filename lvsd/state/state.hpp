@@ -145,6 +145,8 @@ struct Daemon {
     VrrpStatus vrrp;
     Totals totals;
     std::vector<Alert> alerts;  // the urgent ones first
+    // The servers that have an override and are not in the configuration: "web/10.0.0.11:80".
+    std::vector<std::string> absent_overrides{};
     friend bool operator==(const Daemon&, const Daemon&) = default;
 };
 
@@ -417,8 +419,9 @@ struct Troubles {
     std::string kube_proxy{};   // with `drift`, if kube-proxy runs in IPVS mode: the flag that stops it
     // Why connections are synchronised without authentication on the network of the clients.
     std::string sync_exposed{};
-    std::string unstored{};  // the state directory does not take the handoff
-    std::string damage{};    // the handoff that lvsd found there was damaged
+    std::string unstored{};   // the state directory does not take the handoff
+    std::string damage{};     // the handoff that lvsd found there was damaged
+    std::string unchecked{};  // a check cannot run on this machine
 };
 // Computes `totals` and `alerts` of the daemon.
 void sum_up(Snapshot& snapshot, const Troubles& troubles = {});

@@ -23,4 +23,24 @@ Duration longest_silence(const WardenConfig& config) {
     return config.table != 0 ? kShortestHang : Duration(std::chrono::hours(1));
 }
 
+Lease::Lease(Time now, Duration lease, bool gives_way) : end_(now + lease) {
+    if (gives_way) lowering_ = now + kProxyPause;
+}
+
+void Lease::on_start_failed(Time now) {
+    if (lowering_) lowering_ = now;
+}
+
+void Lease::release() {
+    end_ = {};
+    successor_.reset();
+    lowering_.reset();
+}
+
+bool Lease::take_lowering(Time now) {
+    if (successor_ || !lowering_ || now < *lowering_) return false;
+    lowering_.reset();
+    return has_lowered_ = true;
+}
+
 }  // namespace lvs::warden

@@ -18,6 +18,7 @@
 // io/process.cpp is the process. lvsd's end is lvsd/director/io/drivers/warden_client.hpp.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 
 #include "lvsd/model/model.hpp"
@@ -34,6 +35,35 @@ struct WardenConfig {  // the settings of a warden
 
 // The warden takes lvsd for hanging after this time. It then only withdraws routes, so without a table the time is long.
 [[nodiscard]] Duration longest_silence(const WardenConfig& config);
+
+// The warden waits this long for a new lvsd that has taken the handoff, even beyond the lease.
+inline constexpr Duration kPreparation = std::chrono::seconds(30);
+// Longer than a restart by systemd after a crash. A failover after it is within the default master-down interval.
+inline constexpr Duration kProxyPause = std::chrono::milliseconds(2500);
+
+// The time in which the warden runs the virtual routers. It begins when lvsd has ended. Pure.
+class Lease {
+public:
+    // `gives_way`: nobody serves the services with routes meanwhile, so another director should take over soon.
+    Lease(Time now, Duration lease, bool gives_way);
+
+    void on_successor(Time now) { successor_ = now + kPreparation; }  // a new lvsd has taken the handoff
+    void on_successor_lost() { successor_.reset(); }
+    void on_start_failed(Time now);
+    void release();  // the new lvsd takes over, or stops
+
+    // Returns true once, when the routers must lower their priorities. A successor runs its own proxy.
+    [[nodiscard]] bool take_lowering(Time now);
+    [[nodiscard]] bool has_lowered() const { return has_lowered_; }
+    [[nodiscard]] bool has_successor() const { return successor_.has_value(); }
+    [[nodiscard]] bool is_released() const { return end_ == Time{}; }
+    [[nodiscard]] Time end() const { return std::max(end_, successor_.value_or(end_)); }  // the routers stop then
+
+private:
+    Time end_;
+    std::optional<Time> lowering_, successor_;
+    bool has_lowered_ = false;
+};
 
 // Messages of one byte: a sign of life, and the warden's reply if it has withdrawn the routes meanwhile.
 inline constexpr std::uint8_t kAlive = 'a', kLapsed = 'l';

@@ -221,7 +221,7 @@ Observed MainLoop::observe() {
     return {.table = reconciler.table(),
             .owned = reconciler.owned(),
             .sync_daemons = conn_sync_->own_daemons(),
-            .sysctls = kernel_->sysctls(),
+            .sysctls = kernel_->sysctls().found(),
             .proxies = desired().is_ending() ? desired().handoff->proxies : proxy_processes_.update(proxy_.pids()),
             .proxy_totals = proxy_totals_,
             .ipvs_error = kernel_->status().last_error,

@@ -27,11 +27,11 @@ void MainLoop::reconcile(std::optional<engine::Patch> patch) {
     if (patch) kernel_->reconciler().change_desired(std::move(*patch));
     if (!wanted.is_ending()) warden_.reconcile(wanted.warden.value);
     if (wanted.is_running()) {
-        if (is_other(applied_.config, wanted.config_generation)) reconcile_config();
-        if (is_other(applied_.kernel, wanted.kernel.generation)) {
-            if (kernel_->reconciler().is_settled()) reconcile_sync();
-            kernel_->on_settings();
-        }
+        const bool has_config = is_other(applied_.config, wanted.config_generation);
+        const bool has_settings = is_other(applied_.kernel, wanted.kernel.generation);
+        if (has_config) reconcile_config();
+        if ((has_config || has_settings) && kernel_->reconciler().is_settled()) reconcile_sync();
+        if (has_settings) kernel_->on_settings();
         if (is_other(applied_.trials, wanted.trials.generation))
             checks_->reconcile_trials(wanted.trials.value, wanted.config->global);
         if (is_other(applied_.checks, wanted.checks.generation))
@@ -50,7 +50,7 @@ void MainLoop::reconcile(std::optional<engine::Patch> patch) {
     if (is_other(applied_.exports, wanted.exports.generation))
         exports_.reconcile(wanted.exports.value, wanted.config->global.reconcile_interval);
     reconcile_readiness();
-    if (wanted.phase == Phase::finishing && !notifier_.is_idle()) notifier_.when_idle(Time::max(), observer());
+    if (wanted.phase == Phase::finishing && !notifier_.is_idle()) notifier_.when_idle(observer());
     if (wanted.phase == Phase::exited) end_loop();
 }
 
@@ -67,7 +67,6 @@ void MainLoop::reconcile_config() {
     config_file_watch_.configure(files.sources);
     certificate_reader_.watch(files.certificates);
     kernel_->on_reload();
-    if (kernel_->reconciler().is_settled()) reconcile_sync();
     is_warden_due_ = true;
 }
 
@@ -194,7 +193,7 @@ void MainLoop::carry_out(Effect& effect) {
 
 // The drivers that have no timer of their own try again, too.
 void MainLoop::read_host(const ReadHost& effect) {
-    if (director::read_host(host_, *effect.config, effect.binds_late)) proxy_.join_late_binding();
+    if (director::read_host(host_, *effect.config, effect.binds_late, kernel_->sysctls())) proxy_.join_late_binding();
     handle(host_);
     if (!desired().is_running()) return;
     const auto obstacle = proxy_.obstacle();

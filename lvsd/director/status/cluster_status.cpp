@@ -5,8 +5,10 @@
 
 #include <algorithm>
 
+#include "checkers/checkers.hpp"
 #include "lvsd/base/hash.hpp"
 #include "lvsd/base/messages.hpp"
+#include "lvsd/config/config.hpp"
 #include "lvsd/model/keys.hpp"
 #include "lvsd/preflight/preflight.hpp"
 #include "lvsd/state/alerts.hpp"
@@ -348,6 +350,14 @@ std::optional<events::Event> event_of(Notice::Kind kind, const Peer& peer, const
             out.to = kind == Notice::Kind::differs ? "different" : "same";
             break;
     }
+    return out;
+}
+
+std::shared_ptr<const peers::ConfigDigest> digest_of(const model::Config& config) {
+    auto out = std::make_shared<peers::ConfigDigest>();
+    config::each_shared_setting(config, checkers::kinds(),
+                                [&out](auto object, auto key, auto text) { out->add(object, key, text); });
+    out->finish();
     return out;
 }
 

@@ -22,6 +22,8 @@ void fill_report(peers::Report& report, const state::Snapshot& snapshot);
 // The interfaces of the routers and of their addresses.
 [[nodiscard]] std::vector<peers::Link> links_of(const model::Config& config);
 
+// The settings that all directors must share.
+[[nodiscard]] std::shared_ptr<const peers::ConfigDigest> digest_of(const model::Config& config);
 // For peers::Settings::ids.
 [[nodiscard]] std::vector<std::uint64_t> cluster_ids_of(const model::Config& config);
 // Whether the clients of a service arrive on this interface. Absent: the configuration does not show it, because no

@@ -56,6 +56,7 @@ std::vector<events::Event> KernelStatus::on_event(const ipvs::ReconcileEvent& ev
     }
     if (const auto* troubled = std::get_if<ipvs::Troubled>(&event)) {
         status_.last_error = describe(*troubled);
+        lacks_ipvs_ = troubled->error && troubled->error->code == std::errc::protocol_not_supported;
         return unreported(events_of(*troubled));
     }
     if (const auto* recovered = std::get_if<ipvs::Recovered>(&event)) {

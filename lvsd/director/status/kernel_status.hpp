@@ -47,6 +47,7 @@ public:
     [[nodiscard]] std::optional<events::Event> on_limits(const ipvs::Limits& limits, Time now, state::WallTime wall);
     // Call this when lvsctl shows the counters. Returns true if it is time to read them again.
     [[nodiscard]] bool begin_counting(Time now);
+    [[nodiscard]] bool lacks_ipvs() const { return has_failed() && lacks_ipvs_; }
     [[nodiscard]] bool has_failed() const { return !status_.last_error.empty(); }
     [[nodiscard]] const state::IpvsStatus& status() const { return status_; }
 
@@ -57,6 +58,7 @@ private:
     Time counting_at_{};
     Duration reading_takes_{};
     state::IpvsStatus status_;
+    bool lacks_ipvs_ = false;
     std::optional<std::uint64_t> reported_refused_;  // limit.refused at the last event; absent: not read yet
     std::optional<Time> reported_at_;
 };

@@ -236,6 +236,13 @@ std::vector<state::Override> overrides(const engine::Overrides& given, Wall wall
     return out;
 }
 
+std::vector<std::string> absent_overrides(const engine::Engine& engine) {
+    std::vector<std::string> out;
+    for (const auto& [id, value] : engine.overrides())
+        if (!engine.has_server(id)) out.push_back(fmt::format("{}/{}", id.first, to_string(id.second)));
+    return out;
+}
+
 class ServiceBuilder {
 public:
     ServiceBuilder(const engine::Engine& engine, const Readings& readings)
@@ -365,6 +372,7 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
             service.reason += "; " + found->second;
         }
     }
+    out.daemon.absent_overrides = absent_overrides(engine);
     state::sum_up(out, readings.troubles);
     return out;
 }

@@ -26,6 +26,7 @@
 
 #include "checkers/io/client.hpp"
 #include "lvsd/runtime/fd.hpp"
+#include "lvsd/warden/warden.hpp"
 #include "vrrp/io/io.hpp"
 
 namespace lvs::warden {
@@ -40,11 +41,6 @@ inline constexpr std::uint8_t kPiece = 'p', kLastPiece = 'e';
 inline constexpr std::uint8_t kWantHandoff = 'w', kYield = 'y', kEndLease = 's',
                               kStartFailed = 'f';  // from the new lvsd
 void send_handoff(const Descriptors& handoff, const std::function<void(std::uint8_t kind, std::vector<Fd> fds)>& send);
-
-// The warden waits this long for a new lvsd that has taken the handoff, even beyond the lease.
-inline constexpr Duration kPreparation = std::chrono::seconds(30);
-// Longer than a restart by systemd after a crash. A failover after it is within the default master-down interval.
-inline constexpr Duration kProxyPause = std::chrono::milliseconds(2500);
 
 class HandoffStore {
 public:

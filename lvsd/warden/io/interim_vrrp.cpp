@@ -38,9 +38,7 @@ void InterimVrrp::take(std::uint8_t kind, std::vector<Fd> fds) {
 
 void InterimVrrp::begin(Duration lease) {
     if (!is_active()) return;
-    end_ = monotonic_now() + lease;
-    if (handoff_.size() > kFirstListener && config_.global.track_self_check)
-        lower_priorities_at_ = monotonic_now() + kProxyPause;
+    lease_.emplace(monotonic_now(), lease, handoff_.size() > kFirstListener && config_.global.track_self_check);
     const auto started = start_routers(lease);
     // lvsd has died while two wardens had the handoff. The other one runs the routers, and waits for the next lvsd.
     if (!started && started.error().code == std::errc::address_in_use) return handoff_.clear();
@@ -72,8 +70,8 @@ bool InterimVrrp::is_master() const {
 }
 
 std::string InterimVrrp::sentence() const {
-    if (successor_) return "lvsd is starting again; its takeover from the warden is pending";
-    const auto left = in_words(std::max(Duration{}, end_ - monotonic_now()));
+    if (lease_->has_successor()) return "lvsd is starting again; its takeover from the warden is pending";
+    const auto left = in_words(std::max(Duration{}, lease_->end() - monotonic_now()));
     if (!is_master()) return fmt::format("lvsd has ended; its warden waits {} for the next one", left);
     return fmt::format(
         "lvsd has ended, and a takeover is pending: its warden keeps this director master; unless lvsd starts again, "
@@ -86,28 +84,22 @@ void InterimVrrp::serve(Duration most) {
     for (const auto& caller : callers_)
         waiters.push_back({.fd = caller.get(), .events = POLLIN, .revents = 0});
     if (is_active()) waiters.push_back({.fd = handoff_[kControlSocket].get(), .events = POLLIN, .revents = 0});
-    const auto end = [this] { return successor_ ? std::max(end_, successor_->second) : end_; };
-    if (is_active()) most = std::clamp(end() - monotonic_now(), Duration{}, most);
+    if (is_active()) most = std::clamp(lease_->end() - monotonic_now(), Duration{}, most);
     ::poll(waiters.data(), waiters.size(), milliseconds_of(most));
     if (!is_active()) return;
     accept();
     std::erase_if(callers_, [this](const Fd& caller) { return !listen_to(caller); });
-    lower_priorities_if_due();
+    if (lease_->take_lowering(monotonic_now())) lower_priorities();
     log_events();
-    if (monotonic_now() < end()) return;
-    if (is_master() && end_ != Time{})
+    if (monotonic_now() < lease_->end()) return;
+    if (is_master() && !lease_->is_released())
         log(Level::warning, ev::stop, "lvsd has not started again, so the warden gives up the virtual addresses");
     vrrp_.reset();
     handoff_.clear();
     callers_.clear();  // last: a new lvsd waits for this
 }
 
-// A new lvsd that has taken the handoff runs its own proxy.
-void InterimVrrp::lower_priorities_if_due() {
-    if (has_lowered_priorities_ || successor_ || end_ == Time{} || !lower_priorities_at_ ||
-        monotonic_now() < *lower_priorities_at_)
-        return;
-    has_lowered_priorities_ = true;
+void InterimVrrp::lower_priorities() {
     if (vrrp_) vrrp_->lower_priorities();
     log(Level::error, ev::director_unable,
         "lvsd has not started again, and nobody serves the services with routes; another director takes over if it "
@@ -126,19 +118,17 @@ bool InterimVrrp::listen_to(const Fd& caller) {
     std::uint8_t message = 0;
     const auto size = ::recv(caller.get(), &message, 1, MSG_DONTWAIT);
     if (size < 0 && errno == EAGAIN) return true;
-    if (size <= 0 && successor_ && successor_->first == caller.get()) successor_.reset();
+    if (size <= 0 && successor_ == caller.get()) lease_->on_successor_lost();
     if (message == kWantHandoff) {
-        successor_ = {caller.get(), monotonic_now() + kPreparation};
+        successor_ = caller.get();
+        lease_->on_successor(monotonic_now());
         send_handoff(handoff_, [&caller](std::uint8_t kind, const std::vector<Fd>& fds) {
             (void)send_message(caller.get(), {&kind, 1}, fds);
         });
     }
-    if (message == kStartFailed && lower_priorities_at_) lower_priorities_at_ = monotonic_now();
+    if (message == kStartFailed) lease_->on_start_failed(monotonic_now());
     if (message == kYield && vrrp_) vrrp_->detach();
-    if (message == kYield || message == kEndLease) {
-        successor_.reset();
-        end_ = {};
-    }
+    if (message == kYield || message == kEndLease) lease_->release();
     return size > 0;
 }
 

@@ -13,14 +13,14 @@ public:
     void take(std::uint8_t kind, std::vector<Fd> fds);  // a piece of the handoff
     void begin(Duration lease);                         // lvsd has ended
     [[nodiscard]] bool is_active() const { return !handoff_.empty(); }
-    [[nodiscard]] bool has_lowered_priorities() const { return has_lowered_priorities_; }  // no proxy has come
+    [[nodiscard]] bool has_lowered_priorities() const { return lease_ && lease_->has_lowered(); }  // no proxy has come
     void serve(Duration most);  // serves callers; stops the routers when the lease is over
 
 private:
     [[nodiscard]] Result<void> start_routers(Duration lease);
     void accept();
     [[nodiscard]] bool listen_to(const Fd& caller);  // false: the caller has disconnected
-    void lower_priorities_if_due();
+    void lower_priorities();
     void log_events();
     [[nodiscard]] bool is_master() const;  // true if any router is master
     [[nodiscard]] std::string sentence() const;
@@ -30,11 +30,9 @@ private:
     std::optional<vrrp::Roles> roles_;
     ipvs::Heartbeat heartbeat_;
     std::optional<vrrp::VrrpService> vrrp_;
-    std::vector<Fd> callers_;  // only our own user and root
-    Time end_{};
-    std::optional<Time> lower_priorities_at_;  // absent: this warden never gives way
-    bool has_lowered_priorities_ = false;
-    std::optional<std::pair<int, Time>> successor_;  // the caller that took the handoff, and its deadline
+    std::vector<Fd> callers_;     // only our own user and root
+    std::optional<Lease> lease_;  // from begin() on
+    int successor_ = -1;          // the caller that took the handoff
 };
 
 }  // namespace lvs::warden

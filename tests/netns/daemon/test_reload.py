@@ -160,3 +160,44 @@ def test_a_former_proxy_delays_a_drain_and_ends_with_a_stop(director):
         assert director.process.stop(signal.SIGTERM) == 0
         client.settimeout(20)
         assert client.recv(1) == b""
+
+
+def test_a_restart_without_routes_closes_the_former_sockets(director):
+    director.config.write_text(config(150))
+    director.restart()
+    wait_for(lambda: director.status() and ":8080" not in director.node.run(["ss", "-Hltn"]).stdout, 20, "nobody listens")
+
+
+def test_a_missing_ipvs_raises_no_alert_once_no_service_needs_it(director):
+    director.accept(service() + '[virtual_service.plain]\naddress = "127.0.0.1:81"\nservers = ["127.0.0.1:8001"]\n')
+    if not Path("/proc/net/ip_vs").exists():
+        wait_for(lambda: "table" in alerts(director), 20, "the alert")
+    director.accept(service())
+    wait_for(lambda: not alerts(director), 20, "the alert has ended")
+
+
+def test_a_check_that_cannot_run_raises_an_alert(node):
+    director = Director(node, service(check='{ kind = "script", command = ["/no/such/program"], interval = "200ms", timeout = "200ms" }'))
+    director.start()
+    wait_for(lambda: "checker" in alerts(director), 20, "the alert")
+    assert "a health check cannot run" in director.screen()
+
+
+def test_a_plan_names_the_hosts_that_lose_their_certificate(director):
+    def with_certificates(*hosts):
+        return service() + f"certificates = {[str(director.node.directory / f'{host}.pem') for host in hosts]}\n"
+
+    for host in ("a.example", "b.example"):
+        file = director.node.directory / f"{host}.pem"
+        file.write_text(director.node.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                                           "-subj", f"/CN={host}", "-addext", f"subjectAltName=DNS:{host}", "-keyout", "-"]).stdout)
+    director.accept(with_certificates("a.example", "b.example"))
+    assert plan(director, with_certificates("a.example")).startswith("Clients would notice: no certificate for b.example")
+
+
+def test_a_stop_does_not_wake_the_warden(node):
+    for _ in range(10):
+        director = Director(node, config(150)).start()
+        director.wait_routers("master")
+        assert director.stop() == 0
+        assert not node.pids() and "its warden" not in director.log()

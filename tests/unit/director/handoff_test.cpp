@@ -22,6 +22,7 @@ Handoff full_handoff() {
     out.services = {{{"web", {kWebKey, ipvs::FwmarkKey{Family::ipv6, 7}}}, 90s, true}};
     out.routers = {{"outside", {{"eth0", 51, Family::ipv4}, {"eth0", 51, Family::ipv6}}}};
     out.owned = {kWebKey};
+    out.timers = {{kWebKey, kServer.second, true, Time(40s)}, {kWebKey, kServer.second, false, Time(1s)}};
     out.sync_daemons[ipvs::SyncRole::backup] = {.interface = "eth1", .id = 51};
     out.sysctls["sloppy_tcp"] = "0";
     out.proxies = {{1234, 99}};
@@ -40,7 +41,8 @@ TEST(Handoff, OnlyTheOperatorsCommandsOutliveABoot) {
     const auto read = parse_handoff(print_handoff(full_handoff(), kMachine), later).handoff;
     EXPECT_EQ(read.overrides.at(kServer).admin->expires, Time(15s));
     EXPECT_EQ(read.held.size(), 2U);
-    EXPECT_TRUE(read.owned.empty() && read.sync_daemons.empty() && read.sysctls.empty() && read.proxies.empty());
+    EXPECT_TRUE(read.owned.empty() && read.sync_daemons.empty() && read.sysctls.empty() && read.proxies.empty() &&
+                read.timers.empty());
 }
 
 TEST(Handoff, EveryCutIsNoticed) {

@@ -94,9 +94,9 @@ TEST_F(PlanTest, TheGuardWatchesTheShareThatGoes) {
         ten.push_back(server("10.0.0." + std::to_string(i) + ":80"));
     start(config_of({web(ten)}));
     const std::vector<model::RealServer> five(ten.begin(), ten.begin() + 5), four(ten.begin(), ten.begin() + 4);
-    EXPECT_FALSE(make_plan(now, engine, config_of({web(five)}), {kernel, owned}).needs_force);
-    EXPECT_TRUE(make_plan(now, engine, config_of({web(four)}), {kernel, owned}).needs_force);
-    EXPECT_TRUE(make_plan(now, engine, config_of({}), {kernel, owned}).needs_force);
+    EXPECT_FALSE(make_plan(now, engine, config_of({web(five)}), {kernel, owned}).needs_force());
+    EXPECT_TRUE(make_plan(now, engine, config_of({web(four)}), {kernel, owned}).needs_force());
+    EXPECT_TRUE(make_plan(now, engine, config_of({}), {kernel, owned}).needs_force());
     EXPECT_FALSE(exceeds_removal_limit(0, 3, 3));
     EXPECT_TRUE(exceeds_removal_limit(0, 4, 1000));
     EXPECT_FALSE(exceeds_removal_limit(100, 1000, 1000));
@@ -128,27 +128,27 @@ TEST_F(AddressPlan, AMistypedInterfaceIsHeldBackOnTheMaster) {
     auto next = before;
     next.routers.front().interface = "eht0";
     const auto plan = planned(next);
-    EXPECT_TRUE(plan.needs_force);
-    EXPECT_EQ(reason_to_force(50, plan),
+    EXPECT_TRUE(plan.needs_force());
+    EXPECT_EQ(plan.guard,
               "this director would lose 192.0.2.10, which it has as master, although this machine "
               "has no interface eht0");
     EXPECT_EQ(plan.notice,
               "Clients would notice: this director gives up 192.0.2.10, although this machine has no interface "
               "eht0.");
     next.routers.front().interface = "eth1";
-    EXPECT_FALSE(planned(next).needs_force);
+    EXPECT_FALSE(planned(next).needs_force());
     next.routers.front().interface = "eht0";
     become(false);
-    EXPECT_FALSE(planned(next).needs_force) << "a backup has nothing to lose";
+    EXPECT_FALSE(planned(next).needs_force()) << "a backup has nothing to lose";
 }
 
 TEST_F(AddressPlan, AnAddressThatAServiceNeedsIsHeldBack) {
     auto next = before;
     next.routers.front().addresses = {*parse_prefix("192.0.2.11/24")};
-    EXPECT_TRUE(planned(next).needs_force);
+    EXPECT_TRUE(planned(next).needs_force());
     EXPECT_EQ(planned(next).addresses_removed.front().needed, "virtual service web uses it");
     next.services.clear();
-    EXPECT_FALSE(planned(next).needs_force) << "it goes with its service";
+    EXPECT_FALSE(planned(next).needs_force()) << "it goes with its service";
     EXPECT_EQ(planned(next).notice,
               "Clients would notice: this director gives up 192.0.2.10; no new connections to web.");
 }
@@ -159,9 +159,9 @@ TEST_F(AddressPlan, ManyAddressesAreHeldBackAsServersAre) {
     start(before);
     auto next = before;
     next.routers.front().addresses.resize(6);
-    EXPECT_FALSE(planned(next).needs_force);
+    EXPECT_FALSE(planned(next).needs_force());
     next.routers.front().addresses.resize(5);
-    EXPECT_TRUE(planned(next).needs_force);
+    EXPECT_TRUE(planned(next).needs_force());
 }
 
 TEST_F(AddressPlan, ClientsNoticeNothingOfANewServer) {
@@ -197,15 +197,15 @@ TEST_F(AddressPlan, AnotherPortProtocolOrVridIsNoticed) {
 TEST_F(AddressPlan, TheLastServerNeedsForce) {
     auto zero = before, checked = before;
     zero.services.front().servers.front().weight = Weight::of(0);
-    EXPECT_EQ(reason_to_force(50, planned(zero)), "web would have no server for its clients");
+    EXPECT_EQ(planned(zero).guard, "web would have no server for its clients");
     checked.services.front().servers.front().checks.front().port = 81;
     const auto untried = planned(checked);
     ASSERT_EQ(untried.new_checks.size(), 1U);
-    EXPECT_TRUE(untried.depends_on_trials && !untried.needs_force);
+    EXPECT_TRUE(untried.depends_on_trials && !untried.needs_force());
     for (const bool passed : {true, false}) {
         const auto plan =
             make_plan(now, engine, checked, {kernel, owned, {}, {{untried.new_checks.front(), passed, "tried"}}});
-        EXPECT_EQ(plan.needs_force, !passed);
+        EXPECT_EQ(plan.needs_force(), !passed);
         EXPECT_EQ(plan.trials.front().passed, passed ? 1U : 0U);
     }
 }
@@ -216,7 +216,7 @@ TEST_F(PlanTest, TheLastCertificateNeedsForce) {
     const auto plain = config_of({site});
     site.certificates = {"/etc/lvsd/site.pem"};
     start(config_of({site}));
-    EXPECT_EQ(reason_to_force(50, make_plan(now, engine, plain, {kernel, owned})), "web would have no certificate");
+    EXPECT_EQ(make_plan(now, engine, plain, {kernel, owned}).guard, "web would have no certificate");
 }
 
 TEST_F(AddressPlan, APasswordIsHidden) {

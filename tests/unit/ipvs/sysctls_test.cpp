@@ -134,5 +134,15 @@ TEST_F(SettingsTest, WhatWasNeverSeenIsNotPutBack) {
     EXPECT_EQ(get(kNodest), "0\n");
 }
 
+TEST_F(SettingsTest, EarlyDemultiplexingIsRestoredByTheNextLvsd) {
+    put("tcp_early_demux", "1\n");
+    Sysctls first(path("vs")), next(path("vs"));
+    EXPECT_TRUE(first.turn_off_early_demux());
+    EXPECT_EQ(get("tcp_early_demux"), "0");
+    next.inherit(first.found());
+    next.restore();
+    EXPECT_EQ(get("tcp_early_demux"), "1");
+}
+
 }  // namespace
 }  // namespace lvs::ipvs

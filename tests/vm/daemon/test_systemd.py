@@ -206,7 +206,7 @@ def test_a_reload_takes_what_is_valid_and_refuses_the_rest(service):
     assert describe()["daemon"]["config"]["generation"] == 3, "a reload is over when it is in force"
     CONFIG.write_text(GOOD.replace('"10.88.0.1:8088"', lists[1]))
     assert run("systemctl", "reload", "lvsd", check=False).returncode != 0, "the guard"
-    assert "to do it: lvsctl apply --force" in run("journalctl", "-u", "lvsd", "--no-pager").stdout
+    assert "to do it anyway: lvsctl apply --force" in run("journalctl", "-u", "lvsd", "--no-pager").stdout
     assert len(describe()["services"][0]["servers"]) == 5
     run("lvsctl", "apply", "--force")
     CONFIG.write_text("nonsense = 1\n")

@@ -46,7 +46,7 @@ void CertificateReader::read(const std::string& path, CertificateFiles::File& fi
     else if (text.view().size() > proxy::wire::kMaxCertificate)
         file.fault = fmt::format("the file has more than {} bytes", proxy::wire::kMaxCertificate);
     else if (const auto certificate = proxy::read_certificate(text.view()))
-        file = {file.changed_ns, text.str(), certificate->expires, {}};
+        file = {file.changed_ns, text.str(), certificate->expires, certificate->names, {}};
     else
         file.fault = certificate.error().context;
 }

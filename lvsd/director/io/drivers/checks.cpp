@@ -105,7 +105,8 @@ void Checks::on_transition(const checkers::Transition& transition) {
 
 void Checks::on_status(const checkers::Status& status) {
     if (const auto* kind = names_.kind(status.id)) stats_.check_duration[*kind].observe(status.latency);
-    if (status.outcome == checkers::Outcome::unchecked) return;
+    if (status.outcome == checkers::Outcome::unchecked)
+        return callbacks_.handle(CheckSkipped{status.id, status.reason});
     CheckRun run{status.id, {status.at - status.latency, status.outcome == checkers::Outcome::ok}, {}};
     if (status.against == 0) run.confirmed = {status.state == model::Health::up, status.reason};
     callbacks_.handle(run);

@@ -4,7 +4,6 @@
 #include <fmt/core.h>
 #include <unistd.h>
 #include <csignal>
-#include <fstream>
 #include <sstream>
 
 #include "ipvs/io/direct.hpp"
@@ -16,17 +15,7 @@
 namespace lvs::director {
 namespace {
 
-// With early demultiplexing, the kernel drops a server's packet for a transparent socket before our module sees it
-// (ipvs/kmod/late/divert.c). The sysctl also covers IPv6. Returns false if it stays on.
-bool turn_off_early_demux() {
-    constexpr const char* kPath = "/proc/sys/net/ipv4/tcp_early_demux";
-    const auto is_on = [] { return read_file(kPath).value_or("0\n") != "0\n"; };
-    if (!is_on()) return true;
-    std::ofstream(kPath) << "0\n";
-    return !is_on();
-}
-
-bool detect_late_binding(LateBinding& late, const model::Config& config, bool has_entries) {
+bool detect_late_binding(LateBinding& late, const model::Config& config, bool has_entries, ipvs::Sysctls& sysctls) {
     const bool is_wanted = has_entries || std::ranges::any_of(config.services, &model::VirtualService::is_proxied);
     const auto found = is_wanted ? ipvs::find_extension() : std::uint16_t{0};
     // The lookup can fail for lack of file descriptors, and that must not end the bound connections. Only our module
@@ -40,7 +29,7 @@ bool detect_late_binding(LateBinding& late, const model::Config& config, bool ha
         late.is_tracked || read_file("/proc/sys/net/netfilter/nf_conntrack_count").value_or("0\n") != "0\n";
     const bool may_be_used =
         (late.is_forwarding[0] || late.is_forwarding[1]) && std::ranges::any_of(config.services, model::may_bind_late);
-    late.has_early_demux = may_be_used && !turn_off_early_demux();
+    late.has_early_demux = may_be_used && !sysctls.turn_off_early_demux();
     late.own_addresses =
         may_be_used && config.routers.empty() ? preflight::read_own_addresses() : std::vector<Prefix>();
     return is_new;
@@ -67,10 +56,10 @@ bool has_ended(const Process& process) {
 
 }  // namespace
 
-bool read_host(HostFacts& facts, const model::Config& config, bool has_entries) {
+bool read_host(HostFacts& facts, const model::Config& config, bool has_entries, ipvs::Sysctls& sysctls) {
     facts.forwards4 = forwards(Family::ipv4);
     facts.forwards6 = forwards(Family::ipv6);
-    return detect_late_binding(facts.late, config, has_entries);
+    return detect_late_binding(facts.late, config, has_entries, sysctls);
 }
 
 const std::vector<Process>& ProxyProcesses::update(const std::vector<pid_t>& own) {

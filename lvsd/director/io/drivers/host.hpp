@@ -6,6 +6,7 @@
 #include <sys/types.h>
 #include <vector>
 
+#include "ipvs/io/sysctls.hpp"
 #include "lvsd/director/handoff.hpp"
 #include "lvsd/director/input.hpp"
 
@@ -13,7 +14,7 @@ namespace lvs::director {
 
 // Never loads the module, but keeps net.ipv4.tcp_early_demux at 0 if a service may use late binding. `has_entries`: the
 // engine uses late binding now. Returns true if the proxy's workers need new sockets.
-bool read_host(HostFacts& facts, const model::Config& config, bool has_entries);
+bool read_host(HostFacts& facts, const model::Config& config, bool has_entries, ipvs::Sysctls& sysctls);
 
 // The lvsd-proxy processes of this lvsd, and those of former ones that still finish their connections.
 class ProxyProcesses {

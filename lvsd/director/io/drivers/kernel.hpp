@@ -44,7 +44,7 @@ public:
     [[nodiscard]] bool is_stopped() const { return is_stopped_; }
     [[nodiscard]] std::string repeated_drift() const { return drift_.last_repair(monotonic_now()); }
     [[nodiscard]] const state::IpvsStatus& status() const { return status_.status(); }
-    [[nodiscard]] const ipvs::SysctlValues& sysctls() const { return settings_.found(); }
+    [[nodiscard]] ipvs::Sysctls& sysctls() { return settings_; }
     [[nodiscard]] ipvs::Kernel& kernel() { return kernel_; }
     [[nodiscard]] ipvs::Reconciler& reconciler() { return reconciler_; }
 

@@ -169,12 +169,11 @@ void Notifier::on_lost() {
                                    {{"waiting", fmt::format("{}", stats_.waiting)}}));
 }
 
-void Notifier::when_idle(Time limit, std::function<void()> done) {
+void Notifier::when_idle(std::function<void()> done) {
     idle_timer_.expires_after(kScriptsPoll);
-    idle_timer_.async_wait([this, limit, done = std::move(done)](error_code error) {
+    idle_timer_.async_wait([this, done = std::move(done)](error_code error) {
         if (error) return;
-        if (is_idle() || monotonic_now() >= limit) return done();
-        when_idle(limit, done);
+        is_idle() ? done() : when_idle(done);
     });
 }
 

@@ -65,8 +65,8 @@ public:
     void configure(const model::Config& config);  // queued commands keep their old settings
     void on_event(const events::Event& event);
     [[nodiscard]] bool is_idle() const { return under_way_ == 0; }
-    // Calls `done` from the loop when no program runs or waits, or at `limit`.
-    void when_idle(Time limit, std::function<void()> done);
+    // Calls `done` from the loop when no program runs or waits.
+    void when_idle(std::function<void()> done);
     void stop();  // kills running programs and drops queued ones
 
 private:

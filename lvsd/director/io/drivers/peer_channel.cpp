@@ -5,7 +5,6 @@
 
 #include <algorithm>
 
-#include "checkers/checkers.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::director {
@@ -13,14 +12,6 @@ namespace {
 
 constexpr std::size_t kShortestKey = 16;
 constexpr Duration kFirstAnswer = std::chrono::seconds(2);  // for the first answer of a configured peer
-
-std::shared_ptr<const peers::ConfigDigest> digest_of(const model::Config& config) {
-    auto out = std::make_shared<peers::ConfigDigest>();
-    config::each_shared_setting(config, checkers::kinds(),
-                                [&out](auto object, auto key, auto text) { out->add(object, key, text); });
-    out->finish();
-    return out;
-}
 
 }  // namespace
 

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include <fmt/core.h>
+#include <gmock/gmock.h>
+
+#include "tests/unit/director/rig.hpp"
+
+namespace lvs::director {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::HasSubstr;
+using Verb = dbus::Command::Verb;
+
+std::string router(const std::string& name, int vrid) {
+    return fmt::format("[virtual_router.{}]\ninterface = 'eth0'\nvrid = {}\naddresses = ['192.0.2.{}/24']\n", name,
+                       vrid, vrid);
+}
+
+std::string service(const std::string& name, int port, const std::string& servers) {
+    return fmt::format(
+        "[virtual_service.{}]\naddress = '192.0.2.1:{}'\nservers = [{}]\ncheck = {{ kind = 'tcp' }}\nresolve = "
+        "'start'\n",
+        name, port, servers);
+}
+
+TEST(Director, ASyncGroupIsHeldAndReleasedAsOne) {
+    Rig rig(router("a", 1) + router("b", 2) + router("c", 3) + "[sync_group.g]\nrouters = ['a', 'b']\n");
+    (void)rig.command({Verb::router, "a", "hold", ""});
+    EXPECT_THAT(rig.desired().handoff->held, testing::ElementsAre("a", "b"));
+    (void)rig.command({Verb::router, "b", "release", ""});
+    EXPECT_THAT(rig.desired().handoff->held, testing::IsEmpty());
+}
+
+TEST(Director, AReloadReportsTheTrialsOfItsPlanWhileTheyAreFresh) {
+    const auto next = service("web", 80, "'10.0.0.1:80', '10.0.0.2:80'");
+    for (const Duration pause : {1s, 61s}) {
+        Rig rig(service("web", 80, "'10.0.0.1:80'"));
+        EXPECT_THAT(rig.reload(Verb::plan, next).text, HasSubstr("1 of 1 servers pass"));
+        rig.wait(pause);
+        EXPECT_THAT(rig.reload(Verb::apply, next).text,
+                    HasSubstr(pause == 1s ? "1 of 1 servers pass" : "were not tried"));
+    }
+}
+
+TEST(Director, APlanShowsAnotherHostNameForTheSameAddress) {
+    Rig rig(service("web", 80, "'old.test:80'"));
+    const auto plan = rig.reload(Verb::plan, service("web", 80, "'new.test:80'")).text;
+    EXPECT_THAT(plan, testing::AllOf(HasSubstr("    - server old.test:80"), HasSubstr("    + server new.test:80")));
+}
+
+TEST(Director, AnOverrideStaysWithItsServerWhenServicesSwapTheirAddresses) {
+    Rig rig(service("a", 80, "'10.0.0.1:80'") + service("b", 81, "'10.0.0.2:80'"));
+    (void)rig.command({Verb::server, "a/10.0.0.1:80", "maintenance", ""});
+    (void)rig.reload(Verb::apply, service("a", 81, "'10.0.0.1:80'") + service("b", 80, "'10.0.0.2:80'"));
+    EXPECT_EQ(rig.director.status({}).services.at(0).servers.at(0).state, state::ServerState::maintenance);
+}
+
+TEST(Director, TheOverridesOfARemovedServerAreShownUntilTheyAreEnded) {
+    Rig rig(service("web", 80, "'10.0.0.1:80', '10.0.0.2:80'"));
+    (void)rig.command({Verb::server, "web/10.0.0.2:80", "disable", ""});
+    (void)rig.command({Verb::server, "web/10.0.0.2:80", "weight", "", false, 3});
+    EXPECT_EQ(rig.director.status({}).daemon.alerts.at(0).what, "server 10.0.0.2:80 of web is taken out");
+    (void)rig.reload(Verb::apply, service("web", 80, "'10.0.0.1:80'"));
+    EXPECT_THAT(rig.director.status({}).daemon.absent_overrides, testing::ElementsAre("web/10.0.0.2:80"));
+    EXPECT_THAT(rig.director.status({}).daemon.alerts, testing::IsEmpty());
+    (void)rig.command({Verb::server, "web/10.0.0.2:80", "enable", ""});
+    EXPECT_THAT(rig.director.status({}).daemon.absent_overrides, testing::IsEmpty());
+}
+
+TEST(Director, AStartingServerKeepsItsWeightUnderAnAddressThatItsServiceGains) {
+    const auto second = [](const std::string& addresses) {
+        return "[virtual_service.b]\naddresses = [" + addresses +
+               "]\nservers = ['10.0.0.1:80']\ncheck = { kind = 'http' }\n";
+    };
+    const auto first = service("a", 80, "'10.0.0.1:80'");
+    engine::Engine engine;
+    engine::Changes changes;
+    engine.configure({}, *parsed(first + second("'192.0.2.1:81'")).config, changes);
+    engine.on_verdict({}, engine.service("a")->servers.at(0).checks.at(0), true, "fine", changes);
+    engine.configure({}, *parsed(second("'192.0.2.1:81', '192.0.2.1:80'")).config, changes);
+    EXPECT_EQ(engine.service("b")->servers.at(0).effective_weight, 1);
+}
+
+TEST(Director, ACheckThatCannotRunRaisesAnAlertAndThenGivesWay) {
+    Rig rig(router("r", 1) + service("web", 80, "'10.0.0.1:80'"), false);
+    const auto id = rig.desired().checks.value.at(0).id;
+    rig.wait(kRouterHold);
+    rig.director.handle(rig.now, CheckSkipped{id, "no such program"});
+    EXPECT_THAT(rig.director.status({}).daemon.alerts, testing::IsEmpty()) << "once may be chance";
+    rig.director.handle(rig.now, CheckSkipped{id, "no such program"});
+    EXPECT_EQ(rig.director.status({}).daemon.alerts.at(0).evidence, "tcp check of 10.0.0.1:80: no such program");
+    rig.wait(11s);
+    EXPECT_FALSE(rig.desired().trackers.value.at(kBalancing).good);
+    rig.director.handle(rig.now, CheckResult{id, {true, "fine"}});
+    rig.director.handle(rig.now, CheckRun{id, {rig.now, true}, {}});
+    rig.wait({});
+    EXPECT_TRUE(rig.desired().trackers.value.at(kBalancing).good);
+    EXPECT_THAT(rig.director.status({}).daemon.alerts, testing::IsEmpty());
+}
+
+}  // namespace
+}  // namespace lvs::director

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// A director whose drivers do at once what it desires. Every check passes. sim/cluster has delays and faults.
+#pragma once
+
+#include <gtest/gtest.h>
+
+#include "checkers/checkers.hpp"
+#include "lvsd/director/director.hpp"
+#include "lvsd/runner/resolver.hpp"
+
+namespace lvs::director {
+
+inline config::Loaded parsed(const std::string& text) {
+    return config::parse(text, "lvsd.toml", checkers::kinds());
+}
+
+class Rig {
+public:
+    explicit Rig(const std::string& text, bool runs_checks = true)
+        : director(now, {.config_path = "lvsd.toml", .config = {.loaded = parsed(text)}}), runs_checks_(runs_checks) {
+        wait({});
+    }
+
+    dbus::Answer command(dbus::Command command) {
+        answer_.reset();
+        director.handle(now, Request{{}, std::move(command)});
+        wait({});
+        return answer_.value();
+    }
+
+    dbus::Answer reload(dbus::Command::Verb verb, const std::string& text) {
+        file_ = parsed(text);
+        return command({verb, "", "", "", true});
+    }
+
+    void wait(Duration time) {
+        const auto end = now + time;
+        for (auto due = std::optional(now); due && *due <= end; due = director.deadline()) {
+            now = std::max(now, *due);
+            turn();
+        }
+        now = end;
+    }
+
+    [[nodiscard]] const Desired& desired() const { return director.desired(); }
+
+    Time now = Time(std::chrono::hours(1));
+    Director director;
+    std::vector<std::string> warnings;
+
+private:
+    void turn() {
+        const auto totals = [](const std::string&, std::uint64_t) { return proxy::StatsTable::Total{}; };
+        const auto table = *desired().table;
+        const auto out = director.step(now, {.table = table,
+                                             .owned = {},
+                                             .sync_daemons = {},
+                                             .sysctls = {},
+                                             .proxies = {},
+                                             .proxy_totals = totals,
+                                             .is_table_settled = true,
+                                             .has_caught_up = true,
+                                             .routers_run = true});
+        for (const auto& effect : out.effects)
+            carry_out(effect);
+        if (std::exchange(stored_, desired().handoff->serial) != desired().handoff->serial)
+            director.handle(now, Stored{stored_, ""});
+        for (const auto& check : desired().checks.value)
+            if (runs_checks_ && checked_.insert(check.id).second)
+                director.handle(now, CheckResult{check.id, {true, "fine"}});
+        for (const auto& check : desired().trials.value)
+            director.handle(now, TrialRun{check.id, {true, "fine"}});
+    }
+
+    void carry_out(const Effect& effect) {
+        if (std::holds_alternative<ReadConfig>(effect)) director.handle(now, ConfigLoaded{.loaded = file_});
+        if (std::holds_alternative<ReadHost>(effect)) director.handle(now, HostFacts{});
+        if (std::holds_alternative<ReadTable>(effect)) director.handle(now, TableFound{});
+        if (const auto* lookup = std::get_if<LookUp>(&effect))
+            director.handle(now,
+                            Resolved{lookup->key, {.output = runner::print_choice({*IpAddress::parse("10.0.0.1")})}});
+        if (const auto* line = std::get_if<LogWarning>(&effect)) warnings.push_back(line->warning.message);
+        if (const auto* reply = std::get_if<Reply>(&effect)) answer_ = reply->answer;
+    }
+
+    bool runs_checks_;
+    config::Loaded file_;
+    std::optional<dbus::Answer> answer_;
+    std::uint64_t stored_ = 0;
+    std::set<model::CheckId> checked_;
+};
+
+}  // namespace lvs::director
