@@ -26,6 +26,7 @@ Only Python's standard library is used.
         sessions.py           TCP connections that stay open
         late.py               a site with late binding
         active.py, bgp.py     directors that are all active, and their routing daemons
+        random_operator.py    random steps with directors under systemd, and what must hold after each
         terminal.py           what a person sees of a program; it needs pyte
     Tests and measurements
         runner/               `tests/lab test`

@@ -28,7 +28,9 @@ constexpr std::array kKindNames{"reload",
                                 "the state file is cut",
                                 "another program changes the table",
                                 "the module goes or comes",
-                                "the network splits or heals"};
+                                "the network splits or heals",
+                                "a connection fails",
+                                "the kernel refuses a server, or takes it again"};
 static_assert(kKindNames.size() == static_cast<std::size_t>(Action::Kind::count));
 
 }  // namespace
@@ -40,8 +42,10 @@ using Verb = dbus::Command::Verb;
 std::vector<Action> history_of(std::uint64_t seed) {
     Random random(~seed);
     std::vector<Kind> kinds{Kind::reload, Kind::reload, Kind::reload, Kind::connect, Kind::connect};
+    if (has_link(seed)) kinds.insert(kinds.end(), {Kind::stop, Kind::server_command, Kind::connect});  // for catch-ups
+    const auto percent = pick(random, std::array{15, 30, 50});
     for (std::uint8_t kind = 0; kind < static_cast<std::uint8_t>(Kind::count); ++kind)
-        if (random.chance(50)) kinds.push_back(Kind{kind});
+        if (random.chance(percent)) kinds.push_back(Kind{kind});
     std::vector<Action> out(30);
     for (auto& action : out) {
         const auto longest = random.chance(50) ? (random.chance(50) ? 5ms : 300ms) : 8000ms;
@@ -50,7 +54,7 @@ std::vector<Action> history_of(std::uint64_t seed) {
     return out;
 }
 
-void World::run(const std::vector<Action>& actions) {
+void World::play(const std::vector<Action>& actions) {
     write_files(delays_, false);
     for (auto& host : hosts)
         start(host);
@@ -61,10 +65,19 @@ void World::run(const std::vector<Action>& actions) {
         for (auto& host : hosts)
             check_status(host);
     }
+}
+
+void World::run(const std::vector<Action>& actions) {
+    play(actions);
     heal();
     for (auto& host : hosts)
         check_settled(host);
     check_masters();
+    if (auto& host = hosts.front(); host.had_refusal) {  // a stop must not leave a refused service
+        host.refused = server_address(1);
+        change_table_behind(host, delays_);
+        wait(12s);
+    }
     say(nullptr, "stop all");
     is_over = true;
     for (auto& host : hosts)
@@ -75,11 +88,13 @@ void World::run(const std::vector<Action>& actions) {
 }
 
 void World::write_files(Random& random, bool edits) {
-    auto next = config_;
-    for (int count = !edits ? 0 : random.chance(75) ? 1 : 3; count > 0; --count)
-        say(nullptr, "edit: " + edit(next, random));
-    const auto loaded = parsed(next);
-    if (loaded.config) config_ = *loaded.config;
+    const bool undoes = edits && random.chance(15);
+    auto next = undoes ? former_ : config_;
+    if (undoes) say(nullptr, "edit: undo");
+    for (int count = !edits || undoes ? 0 : random.chance(75) ? 1 : 3; count > 0; --count)
+        say(nullptr, "edit: " + edit(next, random, focus_));
+    const auto loaded = edits ? parsed(next) : loaded_;
+    if (edits && loaded.config) former_ = std::exchange(config_, *(loaded_ = loaded).config);
     if (!loaded.config) say(nullptr, "invalid: " + loaded.diagnostics.front().message);
     for (auto& host : hosts) {
         host.file = loaded;
@@ -114,7 +129,9 @@ void World::act(const Action& action) {
         end(host);
     }
     if (kind == Kind::power_loss) lose_power(host);
-    if (kind == Kind::server_command) command_server(host, random);
+    if (const bool is_for_all = random.chance(50); kind == Kind::server_command)
+        for (auto& each : hosts)
+            if (each.daemon && (is_for_all || &each == &host)) command_server(each, random);
     if (kind == Kind::router_command) command_router(host, random);
     if (kind == Kind::member_command) daemon->command({Verb::member, "", random.chance(50) ? "leave" : "join", ""});
 }
@@ -136,7 +153,10 @@ void World::disturb(Kind kind, Host& host, Random& random) {
     }
     if (kind == Kind::dns_fails) had_dns_fault_ |= dns_fails = !dns_fails;
     if (kind == Kind::connect) connect(host, random);
-    if (kind == Kind::disconnect) host.connections.clear();
+    if (kind == Kind::disconnect) {
+        host.connections.clear();
+        host.requests.clear();
+    }
     if (kind == Kind::disk_fails) {
         host.disk = host.disk != Host::Disk::works ? Host::Disk::works
                     : random.chance(50)            ? Host::Disk::full
@@ -145,28 +165,82 @@ void World::disturb(Kind kind, Host& host, Random& random) {
     }
     if (kind == Kind::file_damaged && host.handoff && host.handoff->ends_with("}\n"))
         host.handoff->resize(host.handoff->size() - 3);
-    if (kind == Kind::foreign_change && !host.table.empty())
-        for (auto& [key, dest] : pick(random, host.table).second.dests)
-            dest.settings.upper_threshold = 7;
+    if (kind == Kind::foreign_change) change_table_behind(host, random);
     if (kind == Kind::module_missing && host.connections.empty()) {
         host.lacks_module = !host.lacks_module;
+        host.had_no_module = true;
         host.table.clear();
     }
     if (kind == Kind::partition) is_partitioned = !is_partitioned;
+    if (kind == Kind::connection_fails) fail_connection(host, random);
+    if (kind == Kind::kernel_refuses) {
+        host.refused = host.refused ? std::nullopt : std::optional(server_address(number));
+        host.had_refusal = true;
+    }
+}
+
+// lvsd must repair this within its interval, however busy it is.
+void World::change_table_behind(Host& host, Random& random) {
+    constexpr std::uint32_t kForeign = 7;  // no edit gives this threshold
+    if (host.table.empty()) return;
+    for (auto& [key, dest] : pick(random, host.table).second.dests)
+        dest.settings.upper_threshold = kForeign;
+    host.foreign_change = now;
+    if (!host.daemon || !host.daemon->desired().is_serving()) return;
+    const auto interval = host.daemon->desired().config->global.reconcile_interval;
+    at(now + interval + 1s, [this, &host, interval, start = host.starts, when = now] {
+        if (!host.daemon || host.starts != start || host.foreign_change != when || host.had_no_module ||
+            host.had_refusal)
+            return;
+        const auto& desired = host.daemon->desired();
+        if (!desired.is_serving() || desired.config->global.reconcile_interval != interval) return;
+        for (const auto& command : ipvs::diff(*desired.table, host.table, {}))
+            if (command.verb == ipvs::Verb::set_dest && command.dest_settings.upper_threshold != kForeign &&
+                host.table.at(command.service).dests.at(command.dest).settings.upper_threshold == kForeign)
+                fail(host, "the change of another program stays in the table");
+    });
 }
 
 void World::connect(Host& host, Random& random) {
     for (const auto& [key, service] : host.table)
         for (const auto& [at, dest] : service.dests)
-            if (dest.settings.weight > 0 && host.connections.size() < 30 && random.chance(70))
-                host.connections.push_back({key, at.address, now});
+            if (takes_connections(host, key, at.address) && host.connections.size() < 30 && random.chance(70))
+                host.connections.push_back(
+                    {key, at.address, now,
+                     host.removed.contains({key, at.address}) ? std::optional(Time{}) : std::nullopt});
+    if (host.daemon && host.daemon->desired().is_serving())
+        for (const auto& service : host.daemon->status().services)
+            for (const auto& server : service.servers)
+                if (service.scheduler == "routes" && server.effective_weight > 0)
+                    host.requests.emplace(
+                        std::pair(ipvs::AddressKey{ipvs::Protocol::tcp, *service.address}, server.address),
+                        host.starts);
     on_config(host);
+}
+
+void World::fail_connection(Host& host, Random& random) {
+    if (!host.daemon || host.table.empty()) return;
+    const auto& [key, service] = pick(random, host.table);
+    if (service.dests.empty()) return;
+    const auto& server = pick(random, service.dests).first;
+    disturbed_.insert(server.address.address);
+    host.daemon->handle(director::ConnectionsFailed{{{key, server}}});
+}
+
+// The connections of other directors can also arrive for a server that fails its checks here.
+bool World::takes_connections(const Host& host, const ipvs::ServiceKey& key, const Endpoint& address) const {
+    if (host.table.at(key).dests.at({address}).settings.weight > 0) return true;
+    if (!host.daemon || !host.daemon->is_idle() || !dead.contains(address.address)) return false;
+    const auto& desired = host.daemon->desired();
+    const auto [service, server] = find_server(*desired.config, key, address);
+    return server != nullptr && !desired.handoff->overrides.contains({service->name, address});
 }
 
 void World::lose_power(Host& host) {
     ++host.boots;
     host.table.clear();
     host.connections.clear();
+    host.requests.clear();
     host.sync_daemons.clear();
     host.has_sysctl = false;
     host.exports = {};
@@ -181,7 +255,9 @@ void World::lose_power(Host& host) {
 // Once the cluster is at rest: plan, apply, and watch whether the plan was right.
 void World::planned_reload(Host& host, Random& random) {
     wait(35s);
-    const auto is_idle = [](const Host& each) { return each.daemon && each.daemon->is_idle() && !each.lacks_module; };
+    const auto is_idle = [](const Host& each) {
+        return each.daemon && each.daemon->is_idle() && !each.lacks_module && !each.refused;
+    };
     if (!std::ranges::all_of(hosts, is_idle) || dns_fails || host.disk != Host::Disk::works) return;
     write_files(random, true);
     const auto promises = std::make_shared<bool>();
@@ -200,7 +276,7 @@ void World::planned_reload(Host& host, Random& random) {
     promise_.reset();
 }
 
-void World::command_server(Host& host, Random& random) {
+void World::command_server(Host& host, Random random) {
     const auto& services = host.daemon->desired().config->services;
     if (services.empty()) return;
     const auto& service = pick(random, services);
@@ -259,7 +335,9 @@ void World::heal() {
     for (auto& host : hosts) {
         host.disk = Host::Disk::works;
         host.lacks_module = false;
+        host.refused.reset();
         host.connections.clear();
+        host.requests.clear();
         host.downtime = {};
         if (host.daemon) host.daemon->recheck(1s);
     }

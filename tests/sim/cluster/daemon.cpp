@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/engine/convert.hpp"
 #include "lvsd/runner/resolver.hpp"
 #include "tests/sim/cluster/world.hpp"
 
@@ -26,7 +27,8 @@ Machine Daemon::machine() const {
     return {fmt::format("boot-{}", host_.boots), 1'700'000'000'000'000'000};
 }
 
-Daemon::Daemon(World& world, Host& host) : world_(world), host_(host) {
+Daemon::Daemon(World& world, Host& host)
+    : world_(world), host_(host), bulk_sync_(host.starts * 100 + host.number * 10 + 1) {
     Copies copies;
     copies.file = host.handoff;
     if (host.warden) copies.warden = host.warden->handoff;
@@ -57,6 +59,9 @@ void Daemon::after(Duration delay, std::function<void()> action) {
 }
 
 void Daemon::handle(Input input) {
+    if (const auto* signal = std::get_if<Signal>(&input);
+        signal != nullptr && *signal != Signal::reload && !first_stop_)
+        first_stop_ = *signal;
     director_->handle(world_.now, std::move(input));
     if (director_->is_due()) wake();
 }
@@ -80,20 +85,23 @@ void Daemon::turn() {
     turns_ = world_.now - std::exchange(last_turn_, world_.now) < 1ms ? turns_ + 1 : 0;
     if (turns_ > 500) world_.fail(host_, "the director does not come to rest");
     const bool is_warden_starting = warden_ && world_.now < warden_ready_;
-    auto out = director_->step(
-        world_.now, {.table = reconcile_->table(),
-                     .owned = reconcile_->owned(),
-                     .sync_daemons = sync_daemons_,
-                     .sysctls = sysctls_,
-                     .proxies = {},
-                     .proxy_totals = [](const std::string&, std::uint64_t) { return proxy::StatsTable::Total{}; },
-                     .ipvs_error = ipvs_error_,
-                     .is_table_settled = reconcile_->is_settled(),
-                     .is_table_stopped = is_table_stopped_,
-                     .has_caught_up = has_caught_up_,
-                     .routers_run = applied_.routers != 0,
-                     .is_warden_starting = is_warden_starting,
-                     .warden_has_handoff = warden_ && wardens_handoff_ && !is_warden_starting});
+    auto out = director_->step(world_.now,
+                               {.table = reconcile_->table(),
+                                .owned = reconcile_->owned(),
+                                .sync_daemons = sync_daemons_,
+                                .sysctls = sysctls_,
+                                .proxies = {},
+                                .proxy_totals = [this](const std::string& service,
+                                                       std::uint64_t part) { return count_requests(service, part); },
+                                .ipvs_error = ipvs_error_,
+                                .is_table_settled = reconcile_->is_settled(),
+                                .is_table_stopped = is_table_stopped_,
+                                .has_former_proxy = std::ranges::any_of(
+                                    host_.requests, [this](const auto& each) { return each.second != host_.starts; }),
+                                .has_caught_up = bulk_sync_.has_ended(),
+                                .routers_run = applied_.routers != 0,
+                                .is_warden_starting = is_warden_starting,
+                                .warden_has_handoff = warden_ && wardens_handoff_ && !is_warden_starting});
     reconcile(std::move(out.patch));
     for (auto& effect : out.effects)
         carry_out(effect);
@@ -109,6 +117,17 @@ void Daemon::turn() {
     });
 }
 
+proxy::StatsTable::Total Daemon::count_requests(const std::string& service, std::uint64_t part) const {
+    proxy::StatsTable::Total out{};
+    const auto& services = desired().config->services;
+    if (const auto found = std::ranges::find(services, service, &model::VirtualService::name); found != services.end())
+        for (const auto& [request, start] : host_.requests)
+            if (start == host_.starts && proxy::stats_key(request.second) == part &&
+                request.first == engine::service_keys(*found).front())
+                ++out.active;
+    return out;
+}
+
 // ---- Desired ----------------------------------------------------------------------------------------------
 
 void Daemon::reconcile(std::optional<engine::Patch> patch) {
@@ -117,16 +136,18 @@ void Daemon::reconcile(std::optional<engine::Patch> patch) {
     if (wanted.phase != before) world_.say(&host_, fmt::format("phase {}", static_cast<int>(wanted.phase)));
     if (wanted.is_ready() && (wanted.routers.generation == 0 || wanted.phase < Phase::serving))
         world_.fail(host_, "lvsd is ready before it serves");
-    ipvs::Effects effects;
-    if (patch) reconcile_->change_desired(world_.now, std::move(*patch), effects);
-    perform(effects);
+    if (patch) change_desired(std::move(*patch));
     if (!wanted.is_ending()) reconcile_warden();
     if (wanted.is_running()) reconcile_checks();
-    if (wanted.phase == Phase::catching_up && before != wanted.phase) after(world_.delay(2s), [this] { catch_up(); });
+    if (wanted.is_running() && std::exchange(applied_.config, wanted.config_generation) != wanted.config_generation)
+        configure_link();
+    if (wanted.phase == Phase::catching_up) (void)bulk_sync_.begin(world_.now);
+    if (wanted.phase == Phase::taking_over) bulk_sync_.end();
+    if (wanted.is_running()) update_link();
     reconcile_handoff();
     if (wanted.is_serving()) {
         for (const auto& [name, result] : wanted.trackers.value)
-            host_.trackers[name] = result.good;
+            if (std::exchange(host_.trackers[name], result.good) && !result.good) world_.check_tracker(host_, name);
         if (std::exchange(applied_.routers, wanted.routers.generation) != wanted.routers.generation) {
             const bool takes_over = std::exchange(host_.warden, std::nullopt).has_value();
             world_.reconcile_routers(host_, wanted.routers.value);
@@ -140,6 +161,28 @@ void Daemon::reconcile(std::optional<engine::Patch> patch) {
     if (wanted.is_ending() && before < Phase::stopping) stop_drivers();
     if (std::exchange(applied_.exports, wanted.exports.generation) != wanted.exports.generation)
         host_.exports = wanted.exports.value;
+}
+
+// The kernel follows at once, unless it refuses. Then lvsd tries again less and less often.
+void Daemon::change_desired(engine::Patch patch) {
+    const auto is_new = [this](const auto& change) {
+        const auto known = reconcile_->desired().find(change.first);
+        if (known == reconcile_->desired().end() || !change.second) return true;
+        return !ipvs::diff({{change.first, *change.second}}, {*known}, {}).empty();
+    };
+    if (std::ranges::any_of(patch, is_new)) {
+        refusals_ = 0;
+        last_patch_ = world_.now;
+        ipvs::Table changed;
+        for (const auto& change : patch)
+            if (change.second && is_new(change)) changed.emplace(change.first, *change.second);
+        after(200ms, [this, number = ++patches_, changed] {
+            if (number == patches_ && desired().is_running()) world_.check_followed(host_, changed);
+        });
+    }
+    ipvs::Effects effects;
+    reconcile_->change_desired(world_.now, std::move(patch), effects);
+    perform(effects);
 }
 
 void Daemon::reconcile_checks() {
@@ -156,11 +199,17 @@ void Daemon::reconcile_checks() {
 }
 
 void Daemon::recheck(Duration delay) {
-    after(delay, [this] {
-        for (const auto& check : desired().checks.value)
-            if (const bool up = world_.passes(check.target); std::exchange(results_[check.id], up) != up)
-                handle(CheckResult{check.id, {up, up ? "fine" : "refused"}});
-    });
+    after(delay, [this] { run_checks({}); });
+}
+
+// Empty: all.
+void Daemon::run_checks(const std::vector<model::CheckId>& ids) {
+    for (const auto& check : desired().checks.value) {
+        if (!ids.empty() && std::ranges::count(ids, check.id) == 0) continue;
+        const bool up = world_.passes(check.target);
+        if (std::exchange(results_[check.id], up) != up) handle(CheckResult{check.id, {up, up ? "fine" : "refused"}});
+        handle(CheckRun{check.id, {world_.now, up}, {}});
+    }
 }
 
 void Daemon::reconcile_warden() {
@@ -191,13 +240,22 @@ void Daemon::leave_warden() {
         host_.exports = {};
         return world_.stop_routers(host_);
     }
-    host_.warden = {*wardens_handoff_, world_.now + warden_->lease};
+    const bool gives_way = !desired().proxy.value.empty() && desired().config->global.track_self_check;
+    host_.warden = {*wardens_handoff_, warden::Lease(world_.now, warden_->lease, gives_way)};
 }
 
 void Daemon::stop_drivers() {
     const auto& ending = desired().ending;
     if (ending.is_restart && !ending.detaches && applied_.routers != 0 && warden_ && warden_->lease > Duration{})
         world_.fail(host_, "a restart gives up the addresses");
+    if (first_stop_ == Signal::restart && !ending.keeps_table) world_.fail(host_, "a restart becomes a stop");
+    if (!ending.is_restart) host_.requests.clear();
+    if (channel_) {
+        peers::Effects bye;
+        channel_->leave(world_.now, bye);
+        update_link(std::move(bye));
+        channel_.reset();
+    }
     if (ending.detaches) {
         leave_warden();
     } else {
@@ -215,22 +273,6 @@ void Daemon::stop_drivers() {
     perform(effects);
 }
 
-void Daemon::catch_up() {
-    for (const auto& other : world_.hosts) {
-        if (&other == &host_ || world_.is_partitioned || desired().phase != Phase::catching_up) continue;
-        for (const auto& connection : other.connections) {
-            world_.check_catch_up(host_, connection);
-            if (const auto entry = host_.table.find(connection.service);
-                entry != host_.table.end() && entry->second.dests.contains({connection.server}) &&
-                host_.connections.size() < 30)
-                host_.connections.push_back({connection.service, connection.server, world_.now});
-        }
-    }
-    world_.on_config(host_);
-    has_caught_up_ = true;
-    wake();
-}
-
 // ---- effects ----------------------------------------------------------------------------------------------
 
 void Daemon::carry_out(Effect& effect) {
@@ -246,6 +288,13 @@ void Daemon::carry_out(Effect& effect) {
         reconcile_->reconcile_services(world_.now, std::move(read->keys), effects);
         perform(effects);
     }
+    if (const auto* run = std::get_if<RunChecks>(&effect))
+        after(world_.delay(300ms), [this, ids = run->ids] {
+            if (world_.delay(1s) > 500ms)  // one failed run does not change the health
+                for (const auto id : ids)
+                    handle(CheckRun{id, {world_.now, false}, {}});
+            after(world_.delay(2s), [this, ids] { run_checks(ids); });
+        });
     if (const auto* steer = std::get_if<Steer>(&effect)) {
         const std::array<vrrp::Input, 3> inputs{vrrp::Hold{}, vrrp::Release{}, vrrp::Failover{}};
         for (const auto& [election, router] : host_.routers)
@@ -257,7 +306,8 @@ void Daemon::carry_out(Effect& effect) {
     if (const auto* reply = std::get_if<Reply>(&effect)) {
         const auto caller = callers_.extract(reply->id);
         if (!caller) world_.fail(host_, "a command got two replies");
-        world_.say(&host_, "reply: " + reply->answer.error_text + reply->answer.text.substr(0, 200));
+        if (world_.with_transcript)
+            world_.say(&host_, "reply: " + reply->answer.error_text + reply->answer.text.substr(0, 200));
         if (caller.mapped()) caller.mapped()(reply->answer);
     }
 }
@@ -294,18 +344,29 @@ void Daemon::read_kernel(const ipvs::Scope& scope) {
     handle(KernelRead{&reconcile_->table(), host_.lacks_module ? ipvs::Scope() : scope});
 }
 
+void Daemon::apply(const std::vector<ipvs::Command>& commands) {
+    ipvs::ApplyReport report;
+    for (const auto& command : commands) {
+        const bool sets = command.verb == ipvs::Verb::add_dest || command.verb == ipvs::Verb::set_dest;
+        if (sets && command.dest.address.address == host_.refused)
+            report.errors.push_back({command, {std::make_error_code(std::errc::invalid_argument), "refused"}});
+        else if (!host_.lacks_module)
+            world_.change_table(host_, command);
+    }
+    if (!report.errors.empty() && std::cmp_greater(++refusals_, 10 + (world_.now - last_patch_) / 10s) &&
+        !host_.had_no_module)
+        world_.fail(host_, "a refused server is tried again and again");
+    ipvs::Effects next;
+    reconcile_->on_applied(world_.now, std::move(report), next);
+    perform(next);
+}
+
 void Daemon::perform(const ipvs::Effects& effects) {
     for (const auto& effect : effects) {
         if (const auto* read = std::get_if<ipvs::StartRead>(&effect))
             after(world_.delay(5ms), [this, scope = read->scope] { read_kernel(scope); });
-        if (const auto* apply = std::get_if<ipvs::StartApply>(&effect))
-            after(world_.delay(5ms), [this, commands = apply->job.commands] {
-                for (const auto& command : commands)
-                    if (!host_.lacks_module) world_.change_table(host_, command);
-                ipvs::Effects next;
-                reconcile_->on_applied(world_.now, {}, next);
-                perform(next);
-            });
+        if (const auto* job = std::get_if<ipvs::StartApply>(&effect))
+            after(world_.delay(5ms), [this, commands = job->job.commands] { apply(commands); });
         if (std::holds_alternative<ipvs::Troubled>(effect)) ipvs_error_ = "trouble";
         if (std::holds_alternative<ipvs::Recovered>(effect)) ipvs_error_.clear();
         is_table_stopped_ |= std::holds_alternative<ipvs::Stopped>(effect);

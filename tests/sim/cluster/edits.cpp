@@ -38,7 +38,9 @@ model::VirtualService new_service(Random& random) {
     out.match = virtual_address(random.between(0, 5));
     out.servers = {new_server(random)};
     out.drain_timeout = 20s;
-    if (random.chance(30)) out.slow_start = 5s;
+    if (random.chance(30)) out.slow_start = random.chance(50) ? 5s : 20s;
+    out.passive_check = random.chance(40);
+    if (random.chance(25)) out.on_failure = model::OnFailure::remove;
     return out;
 }
 
@@ -142,6 +144,17 @@ std::string edit_routers(model::Config& config, Random& random) {
     return choice == 0 ? "second router" : "rename a router";
 }
 
+// The rows cover these keys, too, but too rarely.
+std::string edit_often(model::Config& config, model::VirtualService& service, std::int64_t choice) {
+    if (choice == 0) service.slow_start = service.slow_start == 0s ? 5s : 0s;
+    if (choice == 1)
+        for (auto& server : service.servers)
+            server.weight = server.weight.value() == 0 ? Weight::of(10) : Weight::of(0);
+    if (choice == 2) config.global.restart_lease = config.global.restart_lease == 10s ? 20s : 10s;
+    if (choice == 3) config.routers.front().vrid = *Vrid::make(config.routers.front().vrid.value() == 51 ? 53 : 51);
+    return std::array{"slow start", "all weights", "restart lease", "vrid"}.at(static_cast<std::size_t>(choice));
+}
+
 }  // namespace
 
 IpAddress server_address(std::int64_t number) {
@@ -161,6 +174,7 @@ model::Config first_config(Random& random) {
         service.servers = {new_server(1, false), new_server(std::ssize(config.services) + 1, random.chance(30))};
     }
     add_router(config, "r", 51);
+
     if (random.chance(30)) {
         config.trackers.push_back(
             {.name = "t", .kind = model::TrackerKind::service, .target = "a", .address = {}, .script = {}, .user = {}});
@@ -173,13 +187,14 @@ model::Config first_config(Random& random) {
     return config;
 }
 
-std::string edit(model::Config& config, Random& random) {
+std::string edit(model::Config& config, Random& random, std::int64_t focus) {
     if (config.services.empty() || random.chance(8))
         return "add service " + config.services.emplace_back(new_service(random)).name;
     auto& service = pick(random, config.services);
     const auto name = service.name;
-    const auto choice = random.between(0, 99);
-    if (choice < 30) return edit_servers(service, random) + " in " + name;
+    const auto choice = random.chance(30) ? focus : random.between(0, 99);
+    if (choice < 12) return edit_often(config, service, choice / 3) + " in " + name;
+    if (choice < 35) return edit_servers(service, random) + " in " + name;
     if (choice < 55) return edit_service(config, service, random) + " of " + name;
     if (choice < 65) return edit_routers(config, random);
     if (choice < 70) return change_key(&config.global, model::global_members(), random);

@@ -23,10 +23,17 @@ bool is_sorry(const model::VirtualService& service, const model::RealServer& ser
     return service.sorry_server && &*service.sorry_server == &server;
 }
 
-// With `dns`, host names count with their true addresses.
+// No setting keeps this server from serving while it is healthy.
+bool is_plain(const model::VirtualService& service, const model::RealServer& server) {
+    return !service.is_proxied() && service.active == model::Active::always && service.quorum <= 1 &&
+           server.tier == 0 && server.weight.value() > 0 && !is_sorry(service, server);
+}
+
+}  // namespace
+
 std::pair<const model::VirtualService*, const model::RealServer*> find_server(
     const model::Config& config, const ipvs::ServiceKey& key, const Endpoint& address,
-    const std::map<std::string, IpAddress>* dns = nullptr) {
+    const std::map<std::string, IpAddress>* dns) {
     for (const auto& service : config.services) {
         if (std::ranges::count(engine::service_keys(service), key) == 0) continue;
         const model::RealServer* found = nullptr;
@@ -38,14 +45,6 @@ std::pair<const model::VirtualService*, const model::RealServer*> find_server(
     }
     return {};
 }
-
-// No setting keeps this server from serving while it is healthy.
-bool is_plain(const model::VirtualService& service, const model::RealServer& server) {
-    return !service.is_proxied() && service.active == model::Active::always && service.quorum <= 1 &&
-           server.tier == 0 && server.weight.value() > 0 && !is_sorry(service, server);
-}
-
-}  // namespace
 
 ServerName name_of(const model::VirtualService& service, const model::RealServer& server) {
     return {engine::service_keys(service),
@@ -67,14 +66,31 @@ void World::on_config(Host& host) {
     const auto& config = *host.daemon->desired().config;
     std::set<ServerName> servers;
     for (const auto& service : config.services) {
-        const bool cuts = service.on_failure == model::OnFailure::remove || model::refuses_at_zero(service) ||
-                          service.active == model::Active::master || service.is_proxied();
+        const auto may_fail = [this](const model::RealServer& server) {
+            return !works(server, server.address) ||
+                   std::ranges::count(server.checks, model::Health::down, &model::Check::start) != 0;
+        };
+        const bool removes = service.on_failure == model::OnFailure::remove;
+        const bool cuts = (removes && std::ranges::any_of(service.servers, may_fail)) ||
+                          model::refuses_at_zero(service) || service.active == model::Active::master ||
+                          service.is_proxied();
         for (const auto& key : engine::service_keys(service)) {
             auto& shortest = host.shortest_drain.try_emplace(key, service.drain_timeout).first->second;
             shortest = std::min(shortest, cuts ? Duration{} : service.drain_timeout);
+            if (removes) host.removing.insert(key);
         }
         each_server(service, [&](const model::RealServer& server) { servers.insert(name_of(service, server)); });
+        // With its new name, a service gets the overrides of those servers that the former bearer of the name has lost.
+        if (const auto keys = engine::service_keys(service);
+            std::exchange(host.names[keys], service.name) != service.name)
+            std::erase_if(host.overrides,
+                          [&keys](const auto& entry) { return entry.first.first == keys && !entry.second; });
     }
+    std::erase_if(host.requests, [&config](const auto& entry) {
+        const auto [service, server] = find_server(config, entry.first.first, entry.first.second);
+        return server == nullptr || !service->is_proxied() ||
+               engine::service_keys(*service).front() != entry.first.first;
+    });
     std::erase_if(host.overrides, [&servers](const auto& entry) { return !servers.contains(entry.first); });
     for (const auto& [key, entry] : host.table)
         for (const auto& [at, dest] : entry.dests)
@@ -82,7 +98,7 @@ void World::on_config(Host& host) {
                 dest.settings.weight > 0 &&
                 (server == nullptr
                      ? find_server(*host.daemon->desired().written, key, at.address, &dns).second == nullptr
-                     : is_sorry(*service, *server)))
+                     : !is_plain(*service, *server)))
                 host.removed.emplace(key, at.address);
     const auto routers = identities_of(config.routers);
     std::erase_if(host.holds, [&routers](const auto& entry) {
@@ -111,34 +127,64 @@ void World::check_command(Host& host, const ipvs::Command& command) {
     if (entry == host.table.end() || command.verb == add_dest || command.verb == set_service) return;
     for (const auto& [at, dest] : entry->second.dests) {
         if (command.verb != delete_service && at != command.dest) continue;
-        const auto what = fmt::format("{} of {}", to_string(at.address), ipvs::to_string(command.service));
+        const auto what = [&, &address = at.address] {
+            return fmt::format("{} of {}", to_string(address), ipvs::to_string(command.service));
+        };
         // A healthy server keeps its weight, unless a setting demands otherwise.
         const auto [service, server] = find_server(*desired.written, command.service, at.address, &dns);
-        const auto works = [&, &address = at.address](const model::Check& check) {
-            return passes({address.address, check.port.value_or(address.port)});
-        };
         const bool loses = dest.settings.weight > 0 && (command.verb != set_dest || command.dest_settings.weight == 0);
         if (loses && host.removed.erase({command.service, at.address}) == 0 && server != nullptr &&
-            is_plain(*service, *server) && std::ranges::all_of(server->checks, works) &&
-            !disturbed_.contains(at.address.address) && !had_dns_fault_ && !host.may_have_lost_state)
-            fail(host, "the healthy server " + what + " loses its weight");
+            is_plain(*service, *server) && works(*server, at.address) && !disturbed_.contains(at.address.address) &&
+            !had_dns_fault_ && !host.may_have_lost_state)
+            fail(host, "the healthy server " + what() + " loses its weight");
         // No connection is cut before its drain deadline.
         if (command.verb == set_dest || cuttable_.contains(at.address.address) || host.may_have_lost_state) continue;
         // An idle sorry server leaves the table when its override ends.
         if (server != nullptr && is_sorry(*service, *server) && disturbed_.contains(at.address.address)) continue;
+        if (host.removing.contains(command.service) && (disturbed_.contains(at.address.address) || had_dns_fault_))
+            continue;
         const auto timeout = host.shortest_drain[command.service];
         for (const auto& connection : host.connections)
             if (connection.service == command.service && connection.server == at.address && timeout > Duration{} &&
                 now - connection.opened > kRace && now + kRace < connection.removed.value_or(now) + timeout)
-                fail(host, "a connection to " + what + " is cut");
+                fail(host, "a connection to " + what() + " is cut");
     }
+}
+
+// A tracker of a service fails only if no server works.
+void World::check_tracker(Host& host, const std::string& name) {
+    const auto& config = *host.daemon->desired().config;
+    const auto tracker = std::ranges::find(config.trackers, name, &model::Tracker::name);
+    if (tracker == config.trackers.end() || had_dns_fault_ || host.may_have_lost_state) return;
+    const auto& service = *std::ranges::find(config.services, tracker->target, &model::VirtualService::name);
+    for (const auto& server : service.servers)
+        if (is_plain(service, server) && works(server, server.address) &&
+            !disturbed_.contains(server.address.address) &&
+            std::ranges::count(server.checks, model::Health::down, &model::Check::start) == 0)
+            fail(host,
+                 fmt::format("the tracker of {} fails, although {} works", service.name, to_string(server.address)));
+}
+
+void World::check_followed(Host& host, const ipvs::Table& desired) {
+    if (host.had_no_module || (host.foreign_change && now - *host.foreign_change < 1min)) return;
+    for (const auto& command : ipvs::diff(desired, host.table, {}))
+        if (command.dest.address.address != host.refused &&
+            (!host.had_refusal || command.verb == ipvs::Verb::delete_dest))
+            fail(host, "the kernel still waits for: " + to_string(command));
+}
+
+bool World::works(const model::RealServer& server, const Endpoint& address) const {
+    return std::ranges::all_of(server.checks, [&](const model::Check& check) {
+        return passes({address.address, check.port.value_or(address.port)});
+    });
 }
 
 // A server that drains has an entry for the master's connections.
 void World::check_catch_up(Host& host, const Connection& connection) {
     const auto [service, server] = find_server(*host.daemon->desired().config, connection.service, connection.server);
-    if (server == nullptr || host.lacks_module || host.had_bad_disk || cuttable_.contains(connection.server.address) ||
-        host.shortest_drain[connection.service] == Duration{})
+    if (server == nullptr || host.had_no_module || host.had_refusal || host.had_bad_disk ||
+        cuttable_.contains(connection.server.address) || host.shortest_drain[connection.service] == Duration{} ||
+        host.removing.contains(connection.service))
         return;
     const auto given = host.overrides.find(name_of(*service, *server));
     const auto entry = host.table.find(connection.service);
@@ -158,7 +204,17 @@ void World::check_status(Host& host) {
         for (const auto& alert : status.daemon.alerts)
             if (service.is_leaving && alert.what.starts_with("service " + service.name + " "))
                 fail(host, "alert: " + alert.what);
+        for (const auto& server : service.servers)
+            if (server.reason.starts_with("drained") && !cuttable_.contains(server.address.address) &&
+                service.address &&
+                host.requests.contains({ipvs::AddressKey{ipvs::Protocol::tcp, *service.address}, server.address}))
+                fail(host, to_string(server.address) + " is called drained, but has a request");
     }
+    std::size_t visible = status.daemon.absent_overrides.size();
+    for (const auto& service : status.services)
+        visible += static_cast<std::size_t>(
+            std::ranges::count_if(service.servers, [](const auto& each) { return !each.overrides.empty(); }));
+    if (host.daemon->is_idle() && visible < desired.handoff->overrides.size()) fail(host, "an override is not visible");
     for (std::size_t i = 0; i < desired.config->services.size(); ++i)
         each_server(desired.config->services[i], [&](const model::RealServer& server) {
             const auto given = host.overrides.find(name_of(desired.config->services[i], server));
@@ -232,6 +288,11 @@ void World::check_settled(Host& host) {
         fail(host, "a fresh start would " + to_string(rest.front()));
     const auto stored = director::parse_handoff(host.handoff.value_or(""), {});
     if (stored.handoff.serial != desired.handoff->serial) fail(host, "the state directory has an old handoff");
+    const auto agrees = [](const peers::Member& each) {
+        return each.state == peers::PeerState::present && !each.difference;
+    };
+    if (config_.cluster.channel && std::ranges::count_if(host.daemon->members(), agrees) + 1 != std::ssize(hosts))
+        fail(host, "another director is missing on the cluster link, or differs");
     // A healthy cluster has no alert. These two follow from overrides and from checks that cannot pass.
     for (const auto& alert : host.daemon->status().daemon.alerts)
         if (alert.kind != "server-down" && alert.kind != "service-down") fail(host, "alert: " + alert.what);

@@ -2,11 +2,14 @@
 //
 // cluster_sim: random histories of a cluster (world.hpp). program.hpp has the options. A failure prints its seed, and
 // the transcript of the shortest history that still fails.
+#include <algorithm>
 #include "tests/sim/cluster/world.hpp"
 #include "tests/sim/program.hpp"
 
 namespace lvs::sim {
 namespace {
+
+constexpr std::uint64_t kTwinEvery = 8;  // histories
 
 class ClusterSimulation {
 public:
@@ -31,6 +34,23 @@ private:
             failure = found.what;
         }
         transcript_ = std::move(world.transcript);
+        return failure.empty() && seed_ % kTwinEvery == 0 ? compare_twins(actions, with_transcript) : failure;
+    }
+
+    std::string compare_twins(const std::vector<Action>& actions, bool with_transcript) {
+        World restarted(seed_, with_transcript);
+        std::string failure;
+        try {
+            const auto with = restarted.run_twin(actions, true);
+            const auto without = with.empty() ? with : World(seed_, false).run_twin(actions, false);
+            const auto [first, second] = std::ranges::mismatch(with, without);
+            if (with != without)
+                failure = fmt::format("a restart is visible: \"{}\" in place of \"{}\"",
+                                      first == with.end() ? "" : *first, second == without.end() ? "" : *second);
+        } catch (const Failure& found) {
+            failure = found.what;
+        }
+        if (!failure.empty()) transcript_ = std::move(restarted.transcript);
         return failure;
     }
 

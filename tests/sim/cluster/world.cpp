@@ -11,14 +11,17 @@ vrrp::Time boot_time(Time time) {
     return vrrp::Time(time.time_since_epoch());
 }
 
+}  // namespace
+
 IpAddress address_of(const Host& host) {
     return IpAddress::from_v4(0xc0000201U + static_cast<std::uint32_t>(host.number));
 }
 
-}  // namespace
-
 World::World(std::uint64_t seed, bool transcribes) : with_transcript(transcribes), delays_(seed) {
-    config_ = *parsed(first_config(delays_)).config;
+    auto first = first_config(delays_);
+    first.cluster.channel = has_link(seed);
+    loaded_ = parsed(first);
+    former_ = config_ = *loaded_.config;
     hosts.resize(delays_.chance(20) ? 3 : 2);
     for (std::size_t i = 0; i < hosts.size(); ++i)
         hosts[i].number = i;
@@ -52,6 +55,7 @@ void World::start(Host& host) {
     if (host.daemon || is_over) return;
     if (!host.file.config) host.file = {.config = host.last_valid, .diagnostics = {}, .warnings = {}, .sources = {}};
     ++host.starts;
+    if (host.warden) host.warden->lease.on_successor(now);
     host.daemon = std::make_unique<Daemon>(*this, host);
 }
 
@@ -61,16 +65,25 @@ void World::end(Host& host) {
     host.daemon.reset();
     at(now + host.downtime, [this, &host] { start(host); });
     if (!host.warden) return;
-    at(host.warden->ends, [this, &host] {
-        if (host.daemon || !host.warden || now < host.warden->ends) return;
-        host.warden.reset();
-        host.exports = {};
-        stop_routers(host);
-    });
+    host.warden->lease.on_successor_lost();
+    watch_lease(host);
+}
+
+void World::watch_lease(Host& host) {
+    if (!host.warden) return;
+    if (host.warden->lease.take_lowering(now)) {
+        host.trackers[director::kBalancing] = false;
+        update_priorities(host);
+    }
+    if (now < host.warden->lease.end())
+        return at(std::min(now + 1s, host.warden->lease.end()), [this, &host] { watch_lease(host); });
+    host.warden.reset();
+    host.exports = {};
+    stop_routers(host);
 }
 
 void World::change_table(Host& host, const ipvs::Command& command) {
-    say(&host, "kernel: " + to_string(command));
+    if (with_transcript) say(&host, "kernel: " + to_string(command));
     check_command(host, command);
     (void)ipvs::execute(command, host.table);
     std::erase_if(host.connections, [&](const Connection& each) {

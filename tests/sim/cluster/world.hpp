@@ -2,11 +2,12 @@
 //
 // A cluster in virtual time: two or three machines, each with lvsd and its warden.
 //
-// Real: Director, the engine, the plan, ipvs::Reconcile, vrrp::Machine, the configuration parser, the handoff's text.
-// Fake: the main loop and its drivers (daemon.cpp), the warden, the kernel's table with its connections, the disk, the
-// name service, the network, servers and clients. The cluster link and the catch-up are one copy of the connections.
+// Real: Director, the engine, the plan, ipvs::Reconcile, vrrp::Machine, warden::Lease, peers::Channel, peers::BulkSync,
+// the configuration parser, the handoff's text.
+// Fake: the main loop and its drivers (daemon.cpp, link.cpp), the kernel's table with its connections, the disk, the name
+// service, the network, servers and clients. One history in eight has the cluster link, because it costs much time.
 //
-// actions.cpp and edits.cpp make the history. invariants.cpp says what must hold.
+// actions.cpp and edits.cpp make the history. invariants.cpp says what must hold, and twin.cpp that a restart is invisible.
 #pragma once
 
 #include <fmt/format.h>
@@ -19,6 +20,7 @@
 
 #include "ipvs/reconcile.hpp"
 #include "lvsd/director/director.hpp"
+#include "lvsd/peers/bulk_sync.hpp"
 #include "tests/sim/random.hpp"
 #include "vrrp/vrrp.hpp"
 
@@ -52,6 +54,8 @@ struct Action {
         foreign_change,
         module_missing,
         partition,
+        connection_fails,
+        kernel_refuses,
         count
     };
     Kind kind = Kind::reload;
@@ -59,10 +63,14 @@ struct Action {
     Duration pause{};        // after it
 };
 [[nodiscard]] std::vector<Action> history_of(std::uint64_t seed);
+[[nodiscard]] inline bool has_link(std::uint64_t seed) {
+    return seed % 8 == 1;
+}
 
 // edits.cpp
 [[nodiscard]] model::Config first_config(Random& random);
-std::string edit(model::Config& config, Random& random);  // returns what it did; the result may be invalid
+// Returns what it did; the result may be invalid. `focus`, from 0 to 99, chooses a kind of edit that is frequent.
+std::string edit(model::Config& config, Random& random, std::int64_t focus);
 [[nodiscard]] config::Loaded parsed(const model::Config& config);
 [[nodiscard]] IpAddress server_address(std::int64_t number);
 inline constexpr std::int64_t kServers = 6;
@@ -105,13 +113,17 @@ struct Host {
     std::vector<Connection> connections;
     ipvs::SyncDaemons sync_daemons;
     bool has_sysctl = false, lacks_module = false;
+    std::optional<IpAddress> refused;  // it takes no entry for this server
     announce::Exports exports;
+
+    // The requests in progress in lvsd-proxy, by service and server: the number of the start that has accepted them.
+    std::map<std::pair<ipvs::ServiceKey, Endpoint>, std::uint64_t> requests;
     // They run in lvsd or in the warden.
     std::map<model::Election, Router> routers;
     std::map<std::string, bool> trackers;
     struct Warden {
         std::string handoff;
-        Time ends{};
+        warden::Lease lease;
     };
     std::optional<Warden> warden;  // the former lvsd's
 
@@ -124,10 +136,14 @@ struct Host {
     // The memory of the invariants.
     std::map<ServerName, std::optional<engine::Admin>> overrides;  // as the operator has ordered them
     std::map<model::Election, bool> holds;
-    std::map<ipvs::ServiceKey, Duration> shortest_drain;      // in all configurations so far
-    std::set<std::pair<ipvs::ServiceKey, Endpoint>> removed;  // by a reload that has not reached the kernel yet
+    std::map<std::vector<ipvs::ServiceKey>, std::string> names;  // the services have had these last
+    std::map<ipvs::ServiceKey, Duration> shortest_drain;         // in all configurations so far
+    std::set<std::pair<ipvs::ServiceKey, Endpoint>> removed;     // by a reload that has not reached the kernel yet
+    std::set<ipvs::ServiceKey> removing;                         // have had `on_failure = "remove"`
     std::uint64_t last_serial = 0;
-    bool had_bad_disk = false, may_have_lost_state = false, has_crashed = false;
+    std::optional<Time> foreign_change;  // the last one
+    bool had_bad_disk = false, had_no_module = false, had_refusal = false, may_have_lost_state = false,
+         has_crashed = false;
 };
 
 // lvsd: the director with fake drivers, as in lvsd/director/io/.
@@ -139,7 +155,11 @@ public:
     void handle(director::Input input);
     void command(dbus::Command command, OnReply on_reply = {});
     void recheck(Duration after);  // a server's health has changed
-    void leave_warden();           // this process ends without a stop
+    void advance() { turn(); }     // without waiting for the timer
+    void receive(const Host& from, const peers::Datagram& datagram);
+    [[nodiscard]] std::vector<peers::Member> members() const;  // the other directors on the cluster link
+    [[nodiscard]] bool has_warden() const { return warden_ && warden_->lease >= 5s && ipvs_error_.empty(); }
+    void leave_warden();  // this process ends without a stop
     [[nodiscard]] const director::Desired& desired() const { return director_->desired(); }
     [[nodiscard]] bool has_routers() const { return applied_.routers != 0 && !desired().is_ending(); }
     [[nodiscard]] bool is_idle() const { return callers_.empty() && desired().is_ready(); }
@@ -158,7 +178,17 @@ private:
     void resolve(const director::LookUp& lookup);
     void perform(const ipvs::Effects& effects);
     void read_kernel(const ipvs::Scope& scope);
-    void catch_up();
+    void apply(const std::vector<ipvs::Command>& commands);
+    void change_desired(engine::Patch patch);
+    void run_checks(const std::vector<model::CheckId>& ids);
+    [[nodiscard]] proxy::StatsTable::Total count_requests(const std::string& service, std::uint64_t part) const;
+
+    // link.cpp
+    void configure_link();
+    void tick();
+    void update_link(peers::Effects effects = {});
+    void send_connections();
+
     [[nodiscard]] director::Machine machine() const;
 
     World& world_;
@@ -172,8 +202,12 @@ private:
     std::map<model::CheckId, std::optional<bool>> results_;
     std::map<director::RequestId, OnReply> callers_;
     std::map<model::HostKey, std::uint64_t> lookups_;
-    std::uint64_t requests_ = 0, turns_ = 0;
-    Time last_turn_{}, disk_free_{};
+    std::optional<director::Signal> first_stop_;
+    std::optional<peers::Channel> channel_;
+    peers::BulkSync bulk_sync_;
+    peers::Report report_;
+    std::uint64_t requests_ = 0, turns_ = 0, patches_ = 0, refusals_ = 0;  // the refusals since the last patch
+    Time last_turn_{}, last_patch_{}, disk_free_{};
     std::optional<Time> timer_, reconcile_timer_;
     std::optional<warden::WardenConfig> warden_;
     Time warden_ready_{};
@@ -181,13 +215,15 @@ private:
     ipvs::SyncDaemons sync_daemons_;
     ipvs::SysctlValues sysctls_;
     std::string ipvs_error_;
-    bool is_awake_ = false, is_table_stopped_ = false, has_caught_up_ = false;
+    bool is_awake_ = false, is_table_stopped_ = false;
 };
 
 class World {
 public:
     World(std::uint64_t seed, bool with_transcript);
     void run(const std::vector<Action>& actions);  // throws Failure
+    // twin.cpp: runs the actions, restarts the first director or not, and describes it at several times after that.
+    [[nodiscard]] std::vector<std::string> run_twin(const std::vector<Action>& actions, bool restarts);
 
     // world.cpp
     void at(Time time, std::function<void()> action) { queue_.emplace(std::max(time, now), std::move(action)); }
@@ -213,6 +249,8 @@ public:
     void check_catch_up(Host& host, const Connection& connection);
     void check_status(Host& host);
     void check_promise();
+    void check_tracker(Host& host, const std::string& name);
+    void check_followed(Host& host, const ipvs::Table& desired);
 
     Time now = Time(1h);
     std::vector<Host> hosts;
@@ -223,30 +261,43 @@ public:
     std::vector<std::string> transcript;
 
 private:
+    void play(const std::vector<Action>& actions);
     void act(const Action& action);
+    void change_table_behind(Host& host, Random& random);
+    void watch_lease(Host& host);
     void disturb(Action::Kind kind, Host& host, Random& random);
     void write_files(Random& random, bool edits);
     void planned_reload(Host& host, Random& random);
-    void command_server(Host& host, Random& random);
+    void command_server(Host& host, Random random);
     void command_router(Host& host, Random& random);
     void connect(Host& host, Random& random);
+    void fail_connection(Host& host, Random& random);
     void lose_power(Host& host);
     void perform(Host& host, const model::Election& election, const vrrp::Effects& effects);
     void heal();
     void check_settled(Host& host);
+    [[nodiscard]] bool works(const model::RealServer& server, const Endpoint& address) const;
+    [[nodiscard]] bool takes_connections(const Host& host, const ipvs::ServiceKey& key, const Endpoint& address) const;
     void check_masters();
     void check_stopped(Host& host);
     [[nodiscard]] std::set<std::string> offered() const;
 
     Random delays_;
     std::multimap<Time, std::function<void()>> queue_;
-    model::Config config_;
+    std::int64_t focus_ = delays_.between(0, 99);
+    model::Config config_, former_;  // the last valid one, and the one before
+    config::Loaded loaded_;          // the same, as the parser gives it
     std::set<IpAddress> disturbed_;  // servers that have failed, moved or had an override
     std::set<IpAddress> cuttable_;   // servers whose connections the operator has allowed to cut
     bool had_dns_fault_ = false;
     std::optional<std::set<std::string>> promise_;  // a plan has said that all of this stays
 };
 
+[[nodiscard]] IpAddress address_of(const Host& host);
+// With `dns`, host names count with their true addresses.
+[[nodiscard]] std::pair<const model::VirtualService*, const model::RealServer*> find_server(
+    const model::Config& config, const ipvs::ServiceKey& key, const Endpoint& address,
+    const std::map<std::string, IpAddress>* dns = nullptr);
 [[nodiscard]] ServerName name_of(const model::VirtualService& service, const model::RealServer& server);
 
 }  // namespace lvs::sim

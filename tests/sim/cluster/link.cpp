@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The cluster link and the catch-up. The records of the sync daemons are one copy of the connections.
+#include "lvsd/director/status/cluster_status.hpp"
+#include "tests/sim/cluster/world.hpp"
+
+namespace lvs::sim {
+
+void Daemon::configure_link() {
+    const auto& config = *desired().written;
+    if (!config.cluster.channel) return;
+    if (!channel_) {
+        channel_.emplace(host_.starts * 10 + host_.number + 1);
+        after({}, [this] { tick(); });
+    }
+    const auto digest = director::digest_of(config);
+    channel_->configure(
+        {.key = {}, .links = director::links_of(config), .peers = {}, .ids = director::cluster_ids_of(config)});
+    channel_->set_digest(digest);
+    report_.id = host_.number + 1;
+    report_.name = fmt::format("d{}", host_.number);
+    report_.config = digest->hash();
+}
+
+void Daemon::tick() {
+    if (!channel_) return;
+    peers::Effects effects;
+    channel_->tick(world_.now, effects);
+    update_link(std::move(effects));
+    after(channel_->next() - world_.now, [this] { tick(); });
+}
+
+void Daemon::receive(const Host& from, const peers::Datagram& datagram) {
+    if (!channel_) return;
+    peers::Effects effects;
+    channel_->receive(world_.now, {address_of(from), "eth0", 255}, datagram.bytes, effects);
+    if (!effects.send.empty() || !effects.notices.empty()) update_link(std::move(effects));
+}
+
+std::vector<peers::Member> Daemon::members() const {
+    return channel_ ? channel_->members() : std::vector<peers::Member>();
+}
+
+void Daemon::update_link(peers::Effects effects) {
+    const bool had_ended = bulk_sync_.has_ended();
+    if (!channel_ && bulk_sync_.has_begun()) bulk_sync_.end();
+    if (channel_ && desired().is_running()) {
+        report_.routers = static_cast<std::uint32_t>(desired().config->routers.size());
+        report_.masters = has_routers() ? static_cast<std::uint32_t>(desired().masters.value.size()) : 0;
+        const auto job = bulk_sync_.update(world_.now, !sync_daemons_.empty(), report_.has_connections(), members());
+        if (job == peers::BulkSync::Job::send) after(world_.delay(2s), [this] { send_connections(); });
+        if (job == peers::BulkSync::Job::count)
+            after(world_.delay(50ms), [this] {
+                bulk_sync_.on_done(static_cast<std::uint32_t>(host_.connections.size()));
+                wake();
+            });
+        report_.conn_sync = bulk_sync_.sync_state();
+        channel_->set_report(world_.now, report_, {}, effects);
+    }
+    if (bulk_sync_.has_ended() != had_ended) wake();
+    for (auto& datagram : effects.send)
+        world_.at(world_.now + 1ms, [&world = world_, &from = host_, datagram = std::move(datagram)] {
+            for (auto& other : world.hosts)
+                if (&other != &from && other.daemon && !world.is_partitioned &&
+                    (datagram.to == address_of(other) || datagram.to == peers::group_of(Family::ipv4)))
+                    other.daemon->receive(from, datagram);
+        });
+}
+
+void Daemon::send_connections() {
+    for (auto& other : world_.hosts) {
+        if (&other == &host_ || world_.is_partitioned || !other.daemon ||
+            other.daemon->desired().phase != director::Phase::catching_up)
+            continue;
+        for (const auto& connection : host_.connections) {
+            world_.check_catch_up(other, connection);
+            if (const auto entry = other.table.find(connection.service);
+                entry != other.table.end() && entry->second.dests.contains({connection.server}) &&
+                other.connections.size() < 30)
+                other.connections.push_back({connection.service, connection.server, world_.now});
+        }
+        world_.on_config(other);
+    }
+    bulk_sync_.on_done(static_cast<std::uint32_t>(host_.connections.size()));
+    update_link();
+}
+
+}  // namespace lvs::sim

@@ -1,0 +1,107 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Plants the faults of mutants.txt into the cluster simulator, which must find each within 60 s.
+
+mutants.py BUILD_DIR [--only PATTERN]   BUILD_DIR is a release build that has cluster_sim
+mutants.py --check                      builds nothing, and makes sure that every entry fits its source file
+
+One program has all mutants, and the variable MUTANT turns one on. So each library is compiled only once.
+"""
+import argparse
+import json
+import os
+import re
+import shlex
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "lint"))
+
+from common import ROOT, finish  # noqa: E402  (the path comes first)
+from mutants import misfits, read_table  # noqa: E402
+
+SECONDS = 60  # processor time
+SWITCH = """#pragma once
+#include <cstdlib>
+#include <string_view>
+inline const char* const chosen_mutant = std::getenv("MUTANT");
+#define IS_MUTANT(name) (chosen_mutant == std::string_view(name))
+"""
+
+
+def plant(mutant, text: str) -> str:
+    old, new, switch = "\n".join(mutant.old), "\n".join(mutant.new), f'IS_MUTANT("{mutant.name}")'
+    mutant.new = [f"{{ if ({switch}) {{ {new} }} else {{ {old} }} }}" if old.endswith(";") else f"({switch} ? ({new}) : ({old}))"]
+    return mutant.apply(text)
+
+
+def build_program(build: Path, mutants) -> Path:
+    """Compiles the units that have a changed file, and links them in front of the libraries."""
+    out = build / "cluster-mutants"
+    sources: dict[str, str] = {}
+    for mutant in mutants:
+        sources[mutant.source] = plant(mutant, sources.get(mutant.source) or (ROOT / mutant.source).read_text())
+    for name, text in {**{name: '#include "switch.hpp"\n' + text for name, text in sources.items()}, "switch.hpp": SWITCH}.items():
+        (out / name).parent.mkdir(parents=True, exist_ok=True)
+        (out / name).write_text(text)
+    objects = []
+    for entry in json.loads((build / "compile_commands.json").read_text()):
+        unit = Path(entry["file"]).read_text() if "/Unity/" in entry["file"] else f'#include "{entry["file"]}"\n'
+        changed = re.sub(rf'"{re.escape(str(ROOT))}/(.*?)"', lambda found: f'"{found[1]}"' if found[1] in sources else found[0], unit)
+        if changed == unit and "/cluster_sim.dir/" not in entry["command"]:  # the simulator includes changed headers
+            continue
+        source = out / f"unit{len(objects)}.cpp"
+        source.write_text(changed)
+        objects.append(source.with_suffix(".o"))
+        compiler, *options = shlex.split(entry["command"])
+        print(f"compiling {entry['file']}", flush=True)
+        subprocess.run([compiler, f"-I{out}", *options[:options.index("-o")], "-O1", "-w", "-o", objects[-1], "-c", source],
+                       cwd=build, check=True)
+    commands = subprocess.run(["ninja", "-C", build, "-t", "commands", "cluster_sim"], check=True, text=True, capture_output=True)
+    link = shlex.split(commands.stdout.splitlines()[-1].split("&&")[1])
+    link = [word for word in link if not word.endswith(".o")]
+    place = link.index("-o")
+    link[place:place + 2] = [*objects, "-o", out / "cluster_sim"]
+    subprocess.run(link, cwd=build, check=True)
+    return out / "cluster_sim"
+
+
+def hunt(program: Path, name: str, count: int = 1_000_000) -> tuple[bool, str]:
+    """Whether the simulator fails or crashes within its time, and how."""
+    before = os.times()
+    done = subprocess.run(["prlimit", f"--cpu={SECONDS}", program, "--count", str(count)], env={**os.environ, "MUTANT": name},
+                          text=True, capture_output=True, check=False)
+    seconds = os.times().children_user + os.times().children_system - before.children_user - before.children_system
+    if done.returncode in (0, -signal.SIGKILL, -signal.SIGXCPU):
+        return False, f"nothing in {seconds:.0f} s"
+    failures = re.findall(r"FAILED: (.*)", done.stdout) or [f"a crash ({done.returncode}) {done.stderr[-200:]}"]
+    return True, f"{seconds:.1f} s, {failures[-1]}"
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    what = parser.add_mutually_exclusive_group(required=True)
+    what.add_argument("build", type=Path, nargs="?")
+    what.add_argument("--check", action="store_true")
+    parser.add_argument("--only", default="")
+    options = parser.parse_args()
+    mutants = [each for each in read_table(Path(__file__).with_suffix(".txt")) if re.search(options.only, each.name)]
+    problems = misfits(mutants)
+    if options.check or problems or not mutants:
+        return finish(problems, len({mutant.source for mutant in mutants}))
+    program = build_program(options.build.resolve(), mutants)
+    if (control := hunt(program, "none", 500))[0]:
+        sys.exit(f"the simulator fails without a mutant: {control[1]}")
+    names, survivors = dict.fromkeys(mutant.name for mutant in mutants), 0
+    for name in names:
+        is_found, how = hunt(program, name)
+        survivors += not is_found
+        print(f"{'ok ' if is_found else 'BAD'} {name}: {how}", flush=True)
+    print(f"{len(names)} mutants, {survivors} survived")
+    return int(survivors != 0)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

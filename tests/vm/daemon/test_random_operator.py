@@ -1,0 +1,18 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Random steps of an operator, with the kernel's module. $LVSD_SEED and $LVSD_STEPS choose other histories."""
+
+import os
+
+import pytest
+
+from labkit import random_operator
+
+LAB = {"size": "long", "systemd": True, "kernels": ["6.1"], "memory": 2048, "timeout": 7200}
+
+
+@pytest.mark.limit(3600)
+@pytest.mark.parametrize("directors", ["pair", "active"])
+def test_random_steps(make_cluster, directors):
+    random_operator.install()
+    cluster = make_cluster(random_operator.network(directors == "active"))
+    random_operator.Operator(cluster, int(os.environ.get("LVSD_SEED", 1))).run(int(os.environ.get("LVSD_STEPS", 100)))
