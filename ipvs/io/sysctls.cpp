@@ -45,10 +45,11 @@ std::optional<SysctlChange> Sysctls::set_sync_refresh_period() {
 }
 
 bool Sysctls::turn_off_early_demux() {
-    const auto found = read_file(path_of(kEarlyDemux)).value_or("0\n");
-    if (found == "0\n") return true;
-    found_.try_emplace(std::string(kEarlyDemux), found.substr(0, found.find('\n')));
-    return !write(kEarlyDemux, "0");
+    const auto is_off = [this] { return read_file(path_of(kEarlyDemux)).value_or("0").starts_with('0'); };
+    if (is_off()) return true;
+    std::vector<SysctlChange> unreported;  // the status of late binding shows the result
+    reconcile(kEarlyDemux, false, unreported);
+    return is_off();
 }
 
 std::string Sysctls::path_of(std::string_view name) const {

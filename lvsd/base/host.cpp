@@ -62,4 +62,9 @@ std::optional<std::string> normalise_pattern(std::string_view text) {
     return is_wildcard ? "*." + *name : name;
 }
 
+std::string wildcard_of(std::string_view host) {
+    const auto dot = host.find('.');
+    return dot == std::string_view::npos ? std::string(host) : std::string("*").append(host.substr(dot));
+}
+
 }  // namespace lvs

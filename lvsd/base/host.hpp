@@ -19,4 +19,8 @@ inline constexpr std::size_t kMaxHost = 253;
 // As above, for a route: "*.example.org" stands for every name that ends with ".example.org". A port is an error.
 [[nodiscard]] std::optional<std::string> normalise_pattern(std::string_view text);
 
+// The wildcard name of a certificate that covers `host`. It stands for one label (RFC 6125 6.4.3), so "www.example.org"
+// gives "*.example.org". Returns a host without a dot as it is.
+[[nodiscard]] std::string wildcard_of(std::string_view host);
+
 }  // namespace lvs

@@ -266,7 +266,8 @@ std::string role_text(const Snapshot& snapshot) {
             backups += instance.state == RouterState::backup ? 1 : 0;
         }
     const auto& name = snapshot.cluster.name.empty() ? snapshot.daemon.hostname : snapshot.cluster.name;
-    if (all == 0) return name + (snapshot.routers.empty() ? " has no virtual router" : " is starting");
+    const bool knows_routers = std::ranges::count(snapshot.daemon.alerts, "starting", &Alert::kind) == 0;
+    if (all == 0) return name + (knows_routers && snapshot.routers.empty() ? " has no virtual router" : " is starting");
     if (masters == all || backups == all) return name + (masters == all ? " is master" : " is standby");
     return fmt::format("{} is master of {} of {} virtual routers", name, masters, all);
 }

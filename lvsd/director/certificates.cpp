@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 #include <algorithm>
 
+#include "lvsd/base/host.hpp"
+
 namespace lvs::director {
 
 void CertificateFiles::configure(const model::Config& config) {
@@ -53,8 +55,7 @@ std::vector<std::string> CertificateFiles::names_without(const CertificateFiles&
         has.insert(file.names.begin(), file.names.end());
     for (const auto& [path, file] : files_)
         for (const auto& name : file.names)
-            if (!has.contains(name) && !has.contains('*' + name.substr(std::min(name.find('.'), name.size()))))
-                lost.insert(name);
+            if (!has.contains(name) && !has.contains(wildcard_of(name))) lost.insert(name);
     return {lost.begin(), lost.end()};
 }
 

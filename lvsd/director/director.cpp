@@ -279,6 +279,7 @@ state::Snapshot Director::status(Readings readings) const {
     daemon.config.last_error = last_reload_.error;
     daemon.unable = self_check_.why();
     if (!desired_.kernel.value.is_used) {
+        if (readings.lacks_ipvs) daemon.ipvs.last_error.clear();  // then the former services are gone, too
         daemon.ipvs.available = !engine_.config().services.empty();
         if (daemon.ipvs.available) daemon.ipvs.counted = readings.taken;  // the counts of lvsd-proxy are always fresh
     }

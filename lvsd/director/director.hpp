@@ -189,7 +189,7 @@ private:
 
     std::deque<Reload> reloads_;  // the first one runs
     LastReload last_reload_;
-    std::vector<engine::Trial> planned_trials_;  // the last plan has run them; the next reload reports them, too
+    std::vector<engine::Trial> planned_trials_;  // the last that have run; the next reload reports them, too
     Time planned_{};
     std::deque<Request> requests_;
     std::map<RequestId, Request> sending_;  // failovers that wait for SendConnections

@@ -79,7 +79,8 @@ bool Director::advance(Time now, Reload& reload, const Observed& observed) {
     if (reload.stage == resolving && has_addresses(now, reload)) {
         make_plan(now, reload, observed, {});
         if (reload.plan.new_checks.empty() || !reload.command.is_authorized) return decide(now, reload);
-        if (reload.applies() && !reload.plan.depends_on_trials) {  // it does not wait for checks
+        if (reload.applies() && !reload.plan.depends_on_trials) {  // only the plan without trials can show that
+            // This reload does not wait for checks, but it repeats what its plan has reported.
             if (!planned_trials_.empty() && now - planned_ < kTrialsLast)
                 make_plan(now, reload, observed, std::exchange(planned_trials_, {}));
             return decide(now, reload);

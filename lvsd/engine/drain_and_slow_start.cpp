@@ -160,9 +160,10 @@ std::vector<ServerTimer> Engine::timers() const {
             const auto& status = service->status.servers[i];
             const auto& server = service->servers[i];
             for (const auto& key : service->status.keys) {
-                if (is_draining(status, server) && status.drain->deadline && !status.overrides.admin)
-                    out.push_back({key, status.address, true, *status.drain->deadline});
-                if (server.ramp_since) out.push_back({key, status.address, false, *server.ramp_since});
+                const auto address = dest_key(key, status).address;
+                if (server.serves && server.ramp_since) out.push_back({key, address, false, *server.ramp_since});
+                if (!server.serves && is_draining(status, server) && status.drain->deadline && !status.overrides.admin)
+                    out.push_back({key, address, true, *status.drain->deadline});
             }
         }
     return out;
@@ -174,10 +175,10 @@ void Engine::resume(Time now, const std::vector<ServerTimer>& timers, Changes& o
     for (const auto& timer : timers)
         known.emplace(std::pair(timer.service, timer.server), &timer);
     // The latest timer, or null: an address that the service has gained may bring connections without one.
-    const auto timer_of = [&known](const ServiceStatus& service, const Endpoint& server) -> const ServerTimer* {
+    const auto timer_of = [&known](const ServiceStatus& service, const ServerStatus& server) -> const ServerTimer* {
         const ServerTimer* latest = nullptr;
         for (const auto& key : service.keys) {
-            const auto found = known.find({key, server});
+            const auto found = known.find({key, dest_key(key, server).address});
             if (found == known.end() || (latest != nullptr && latest->is_drain != found->second->is_drain))
                 return nullptr;
             if (latest == nullptr || latest->time < found->second->time) latest = found->second;
@@ -189,12 +190,12 @@ void Engine::resume(Time now, const std::vector<ServerTimer>& timers, Changes& o
         for (const auto& service : *list)
             for (std::size_t i = 0; i < service->servers.size(); ++i) {
                 auto& status = service->status.servers[i];
-                const auto* timer = timer_of(service->status, status.address);
+                const auto* timer = timer_of(service->status, status);
                 if (timer == nullptr) continue;
                 if (timer->is_drain && status.drain && status.drain->deadline && !status.overrides.admin)
                     status.drain->deadline = std::min(timer->time, *status.drain->deadline);
-                if (!timer->is_drain && service->servers[i].serves)
-                    service->servers[i].ramp_since = std::min(timer->time, now);
+                // A server of lvsd-proxy serves only after its first check.
+                if (!timer->is_drain && !status.is_leaving) service->servers[i].ramp_since = std::min(timer->time, now);
                 changed.insert(service.get());
             }
     for (auto* service : changed)

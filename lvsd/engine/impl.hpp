@@ -55,7 +55,7 @@ struct Server {
     bool needs_any = false;   // one passing check is enough; false: all must pass
     bool in_use = false;      // served by the kernel when lvsd started
     bool is_back = false;     // was still in the table when a reload added it, and has no verdict yet
-    bool is_first = false;    // in the first configuration, and has not served yet: no slow start
+    bool is_first = false;    // in the first configuration, and has not served yet: no new slow start
     Eligibility eligibility = Eligibility::unknown;
     Health health = Health::unknown;
     std::string reason;  // the reason from the deciding check

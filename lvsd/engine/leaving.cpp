@@ -74,7 +74,7 @@ void add_leaving(Time now, Service& service, const ServerStatus& status, const S
     left.overrides = {};
     left.asked_percent.reset();
     auto& kept = service.servers.emplace_back(server);
-    if (!is_draining(status, server)) begin_drain(now, left, kept, now + timeout);
+    if (server.serves || !is_draining(status, server)) begin_drain(now, left, kept, now + timeout);
     if (!left.drain->deadline) left.drain->deadline = now + timeout;
     kept.serves = false;
     kept.failures = {};

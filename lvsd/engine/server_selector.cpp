@@ -277,9 +277,8 @@ void ServerSelector::update(Time now, Service& service, std::size_t index, bool 
         // After an outage there is no slow start: the first server to come back would get nearly all connections.
         if (serve && !others && !server.is_first) service.revived = now;
         const bool revives = service.revived && now - *service.revived < config.slow_start;
-        const bool ramps =
-            serve && !revives && !server.is_first && config.slow_start > Duration{} && !service.mode.panic;
-        server.ramp_since = ramps ? std::optional(now) : std::nullopt;
+        const bool ramps = serve && !revives && config.slow_start > Duration{} && !service.mode.panic;
+        if (!serve || !server.is_first) server.ramp_since = ramps ? std::optional(now) : std::nullopt;
         server.is_first = server.is_first && !serve;
     }
     if (server.ramp_since && now - *server.ramp_since >= config.slow_start) server.ramp_since.reset();

@@ -24,7 +24,7 @@ constexpr AlertKind kTwoMasters{"two-masters", true}, kCluster{"cluster", false}
     kInvalid{"config-invalid", true}, kNotLoaded{"config-not-loaded", false}, kRefused{"reload-refused", false},
     kLeft{"left", false}, kMember{"member", false}, kPending{"takeover-pending", false};
 constexpr AlertKind kSyncExposed{"sync-exposed", false};
-constexpr AlertKind kDrift{"drift", true}, kStateFile{"state-file", false};
+constexpr AlertKind kDrift{"drift", true}, kStateFile{"state-file", false}, kStarting{"starting", false};
 constexpr AlertKind kHeld{"router-held", false, "virtual routers are held or handed over", "lvsctl routers"};
 constexpr AlertKind kWaiting{"router-waiting", true, "virtual routers cannot be master", "lvsctl routers --down"};
 constexpr AlertKind kUnheld{"address-unheld", true, "services have an address that nobody has", "lvsd --check"};
@@ -61,6 +61,9 @@ public:
         if (!troubles.listen.empty())
             add(kListen, {}, "lvsd cannot listen for the clients of a service", troubles.listen,
                 "ss -ltnp  # stop the program that has the port");
+        if (troubles.is_starting)
+            add(kStarting, {}, "lvsd is starting, and cannot show its services and routers yet",
+                "it reads the kernel's table and looks up host names", "journalctl -u lvsd -n 20");
         if (troubles.is_resuming)
             add(kPending, {}, "a takeover is pending: the warden of the former lvsd still runs the virtual routers",
                 "this lvsd waits for its checks and for IPVS", "lvsctl checks");

@@ -165,6 +165,9 @@ class Operator:
         self.services = {slot: self.new_service() for slot in self.random.sample(SLOTS, 4)}
         self.connections: dict[tuple, socket.socket] = {}  # by slot and server
         self.holders, self.may_move = None, True
+        self.true_alerts = {"server-down", "service-down"}
+        if not Path("/sys/module/ip_vs/version").exists():  # the kernel's own module cannot authenticate its sync records
+            self.true_alerts.add("sync-exposed")
 
     def run(self, count: int) -> None:
         steps = [self.edit] * 6 + [self.fail_server, self.override, self.override, self.restart, self.crash, self.move]
@@ -333,8 +336,7 @@ class Operator:
             found = {entry for entry in unit.weights() if not entry[0].endswith(":9")}
             assert found == wanted, f"{unit.name} has {found - wanted} and lacks {wanted - found}"
             alerts = json.loads(unit.lvsctl("status --json"))["daemon"]["concerns"] if running == self.units else []
-            # The kernel's own module cannot authenticate its sync records.
-            assert {alert["kind"] for alert in alerts} <= {"server-down", "service-down", "sync-exposed"}, alerts
+            assert {alert["kind"] for alert in alerts} <= self.true_alerts, alerts
         held = {unit: self.held_by(unit) for unit in running}
         holders = [unit for unit in running if held[unit]]
         assert holders == (running if self.is_active else running[:1]) and all(len(held[unit]) == 2 for unit in holders), held

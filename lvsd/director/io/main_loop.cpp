@@ -135,6 +135,8 @@ Result<void> MainLoop::open_bus(const model::Config& config) {
     if (auto listening = bus_->listen(options_.socket_path); !listening) return listening;
     state::Snapshot first;  // a D-Bus connection keeps the set of properties that it started with
     first.server_traffic = readings_.server_traffic = config.metrics.server_traffic;
+    first.daemon.hostname = readings_.daemon.hostname;
+    state::sum_up(first, {.listen = {}, .sync = {}, .is_starting = true});
     bus_->update(std::make_shared<const state::Snapshot>(std::move(first)));
     return {};
 }

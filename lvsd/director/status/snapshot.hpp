@@ -35,6 +35,7 @@ struct Readings {
     std::function<const checkers::CheckInfo*(model::CheckId)> check_info{};
     ProxyTotals proxy_totals{};
     bool has_former_proxy = false;
+    bool lacks_ipvs = false;  // the cause of daemon.ipvs.last_error
 };
 
 // Returns the previous clock offset, unless the wall clock was set. A newly measured offset differs slightly each time,

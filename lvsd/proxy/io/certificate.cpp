@@ -105,9 +105,7 @@ int Certificates::choose(SSL* connection, int* /*alert*/, void* self) {
     const auto name = normalise_host(text == nullptr ? "" : text);
     if (!name || name->empty()) return SSL_TLSEXT_ERR_OK;
     auto found = names.find(*name);
-    // A wildcard in a certificate stands for one label (RFC 6125 6.4.3).
-    if (const auto dot = name->find('.'); found == names.end() && dot != std::string::npos)
-        found = names.find("*" + name->substr(dot));
+    if (found == names.end()) found = names.find(wildcard_of(*name));
     if (found != names.end()) SSL_set_SSL_CTX(connection, found->second);
     return SSL_TLSEXT_ERR_OK;
 }

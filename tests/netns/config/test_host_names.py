@@ -139,6 +139,17 @@ def test_a_silent_name_server_is_passed_over_by_a_process_without_privileges(nod
         wait_log(director, "web.example.org is 192.0.2.7")
 
 
+@pytest.mark.full  # lvsd waits for only 3 s
+def test_an_lvsd_that_waits_for_its_first_lookups_is_not_called_well(node):
+    director = Director(node, service("s", "web.example.org")).start(hosts="192.0.2.7 web.example.org\n")
+    wait_for(lambda: "owned" in (director.state / "handoff").read_text(), 20, "the next lvsd has a server to lose")
+    director.die()
+    with udp_socket(node, "127.0.0.1"):
+        director.start(hosts="", resolv_conf="nameserver 127.0.0.1\n")
+        screen = wait_for(director.screen, 20, "lvsd answers")
+    assert "lvsd is starting" in screen and "has no virtual router" not in screen
+
+
 def test_a_server_that_sends_a_few_addresses_by_udp_is_asked_by_tcp(node):
     def serve(udp, tcp):
         query, sender = udp.recvfrom(512)

@@ -202,12 +202,15 @@ void World::change_table_behind(Host& host, Random& random) {
 }
 
 void World::connect(Host& host, Random& random) {
+    // The kernel may still give clients to a server whose drain has begun long ago.
+    const auto is_stale = [&host](const ipvs::ServiceKey& key, const Endpoint& server) {
+        return host.removed.contains({key, server}) || server.address == host.refused;
+    };
     for (const auto& [key, service] : host.table)
         for (const auto& [at, dest] : service.dests)
             if (takes_connections(host, key, at.address) && host.connections.size() < 30 && random.chance(70))
                 host.connections.push_back(
-                    {key, at.address, now,
-                     host.removed.contains({key, at.address}) ? std::optional(Time{}) : std::nullopt});
+                    {key, at.address, now, is_stale(key, at.address) ? std::optional(Time{}) : std::nullopt});
     if (host.daemon && host.daemon->desired().is_serving())
         for (const auto& service : host.daemon->status().services)
             for (const auto& server : service.servers)

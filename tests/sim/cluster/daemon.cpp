@@ -165,17 +165,17 @@ void Daemon::reconcile(std::optional<engine::Patch> patch) {
 
 // The kernel follows at once, unless it refuses. Then lvsd tries again less and less often.
 void Daemon::change_desired(engine::Patch patch) {
-    const auto is_new = [this](const auto& change) {
-        const auto known = reconcile_->desired().find(change.first);
-        if (known == reconcile_->desired().end() || !change.second) return true;
-        return !ipvs::diff({{change.first, *change.second}}, {*known}, {}).empty();
-    };
-    if (std::ranges::any_of(patch, is_new)) {
+    ipvs::Table changed;
+    bool removes = false;
+    for (const auto& [key, service] : patch) {
+        const auto known = reconcile_->desired().find(key);
+        removes |= !service;
+        if (service && (known == reconcile_->desired().end() || !ipvs::diff({{key, *service}}, {*known}, {}).empty()))
+            changed.emplace(key, *service);
+    }
+    if (removes || !changed.empty()) {
         refusals_ = 0;
         last_patch_ = world_.now;
-        ipvs::Table changed;
-        for (const auto& change : patch)
-            if (change.second && is_new(change)) changed.emplace(change.first, *change.second);
         after(200ms, [this, number = ++patches_, changed] {
             if (number == patches_ && desired().is_running()) world_.check_followed(host_, changed);
         });

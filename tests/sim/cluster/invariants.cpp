@@ -23,6 +23,10 @@ bool is_sorry(const model::VirtualService& service, const model::RealServer& ser
     return service.sorry_server && &*service.sorry_server == &server;
 }
 
+bool starts_down(const model::RealServer& server) {
+    return std::ranges::count(server.checks, model::Health::down, &model::Check::start) != 0;
+}
+
 // No setting keeps this server from serving while it is healthy.
 bool is_plain(const model::VirtualService& service, const model::RealServer& server) {
     return !service.is_proxied() && service.active == model::Active::always && service.quorum <= 1 &&
@@ -67,8 +71,7 @@ void World::on_config(Host& host) {
     std::set<ServerName> servers;
     for (const auto& service : config.services) {
         const auto may_fail = [this](const model::RealServer& server) {
-            return !works(server, server.address) ||
-                   std::ranges::count(server.checks, model::Health::down, &model::Check::start) != 0;
+            return !works(server, server.address) || starts_down(server);
         };
         const bool removes = service.on_failure == model::OnFailure::remove;
         const bool cuts = (removes && std::ranges::any_of(service.servers, may_fail)) ||
@@ -159,8 +162,7 @@ void World::check_tracker(Host& host, const std::string& name) {
     const auto& service = *std::ranges::find(config.services, tracker->target, &model::VirtualService::name);
     for (const auto& server : service.servers)
         if (is_plain(service, server) && works(server, server.address) &&
-            !disturbed_.contains(server.address.address) &&
-            std::ranges::count(server.checks, model::Health::down, &model::Check::start) == 0)
+            !disturbed_.contains(server.address.address) && !starts_down(server))
             fail(host,
                  fmt::format("the tracker of {} fails, although {} works", service.name, to_string(server.address)));
 }

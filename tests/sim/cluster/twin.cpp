@@ -10,7 +10,7 @@ namespace {
 
 void describe(const Host& host, const std::string& when, std::vector<std::string>& out) {
     const auto add = [&](const std::string& text) { out.push_back(when + text); };
-    host.daemon->advance();
+    host.daemon->turn();
     const auto& desired = host.daemon->desired();
     for (const auto& command : ipvs::diff(*desired.table, {}, {}))
         if (command.verb == ipvs::Verb::add_dest && command.dest_settings.weight != 0) add(to_string(command));

@@ -155,7 +155,7 @@ public:
     void handle(director::Input input);
     void command(dbus::Command command, OnReply on_reply = {});
     void recheck(Duration after);  // a server's health has changed
-    void advance() { turn(); }     // without waiting for the timer
+    void turn();                   // one round of the main loop
     void receive(const Host& from, const peers::Datagram& datagram);
     [[nodiscard]] std::vector<peers::Member> members() const;  // the other directors on the cluster link
     [[nodiscard]] bool has_warden() const { return warden_ && warden_->lease >= 5s && ipvs_error_.empty(); }
@@ -168,7 +168,6 @@ public:
 private:
     void after(Duration delay, std::function<void()> action);
     void wake();
-    void turn();
     void reconcile(std::optional<engine::Patch> patch);
     void reconcile_checks();
     void reconcile_handoff();

@@ -81,6 +81,31 @@ TEST(Director, AStartingServerKeepsItsWeightUnderAnAddressThatItsServiceGains) {
     EXPECT_EQ(engine.service("b")->servers.at(0).effective_weight, 1);
 }
 
+TEST(Director, AKernelWithoutIpvsIsAnAlertOnlyWhileAServiceNeedsIt) {
+    Readings readings;
+    readings.daemon.ipvs.last_error = "there is no IPVS";
+    readings.lacks_ipvs = true;
+    Rig rig(service("web", 80, "'10.0.0.1:80'"));
+    EXPECT_EQ(rig.director.status(readings).daemon.alerts.at(0).kind, "table");
+    (void)rig.reload(Verb::apply, router("r", 1));
+    EXPECT_THAT(rig.director.status(readings).daemon.alerts, testing::IsEmpty());
+}
+
+TEST(Director, TheSlowStartOfAProxiedServerGoesOnAfterARestart) {
+    const auto config = *parsed(
+                             "[virtual_service.web]\naddress = '192.0.2.1:80'\nslow_start = '100s'\n"
+                             "routes = [{ servers = [{ address = '10.0.0.1:80', weight = 100 }] }]\n"
+                             "check = { kind = 'tcp' }\n")
+                             .config;
+    engine::Engine engine;
+    engine::Changes changes;
+    engine.configure(Time(50s), config, changes);
+    const auto& web = *engine.service("web");
+    engine.resume(Time(50s), {{web.key, web.servers.at(0).address, false, Time(20s)}}, changes);
+    engine.on_verdict(Time(50s), web.servers.at(0).checks.at(0), true, "fine", changes);
+    EXPECT_EQ(web.servers.at(0).effective_weight, 30);
+}
+
 TEST(Director, ACheckThatCannotRunRaisesAnAlertAndThenGivesWay) {
     Rig rig(router("r", 1) + service("web", 80, "'10.0.0.1:80'"), false);
     const auto id = rig.desired().checks.value.at(0).id;

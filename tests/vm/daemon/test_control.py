@@ -304,6 +304,28 @@ def test_a_full_disk_stops_nothing_and_is_said(lvsd, tiny_disk):
     assert table() == THEIRS
 
 
+@pytest.mark.parametrize("trouble", ["full", "damaged"])
+def test_the_warden_names_the_services_that_the_file_lacks(lvsd, tiny_disk, trouble):
+    checked = TWO + service(3, [1]) + 'check = { kind = "tcp" }\n'  # an lvsd with checks has a warden
+    lease = 'restart_lease = "1m"'
+    lvsd.start(checked, lease)
+    lvsd.settled()
+    if trouble == "full":
+        fill(tiny_disk)
+    lvsd.write(checked + service(4, [1]), lease)
+    lvsd.process.send_signal(signal.SIGHUP)
+    wait_for(lambda: "192.0.2.4:80" in table(), 20, "the new service is in the table")
+    wait_for(lambda: "10.9.3.1:80" in str(lvsd.status()["concerns"]), 20, "the check has failed, so the start is over")
+    lvsd.stop(signal.SIGUSR2)
+    if trouble == "damaged":
+        os.truncate(tiny_disk / "handoff", 100)
+    assert "192.0.2.4:80" in table() and "192.0.2.4:80" not in (tiny_disk / "handoff").read_text()
+    lvsd.start(checked, lease)
+    wait_for(lambda: "192.0.2.4:80" not in table(), 30, "the next lvsd removes the service")
+    lvsd.stop()
+    assert table() == THEIRS
+
+
 def test_a_read_only_disk_stops_nothing_and_is_said(lvsd, tiny_disk):
     subprocess.run(["mount", "-o", "remount,ro", tiny_disk], check=True)
     lvsd.start(TWO)

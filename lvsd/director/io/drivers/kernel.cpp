@@ -64,8 +64,7 @@ void KernelDriver::count_for_screen() {
 
 void KernelDriver::add_readings(Readings& out) const {
     out.daemon.ipvs = status();
-    // A kernel without IPVS has none of the former services, either.
-    if (!desired_.kernel.value.is_used && status_.lacks_ipvs()) out.daemon.ipvs.last_error.clear();
+    out.lacks_ipvs = status_.lacks_ipvs();
     out.daemon.ipvs.refused = reconciler_.refused().size();
     out.daemon.ipvs.available = !status_.has_failed() && reconciler_.is_settled();
     out.troubles.drift = repeated_drift();
