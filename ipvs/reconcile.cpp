@@ -55,10 +55,10 @@ bool has_already(const Table& table, const ServiceKey& key, const std::optional<
 void Reconcile::set_desired(Time now, Table desired, Effects& out) {
     if (stopping_) return;
     desired_ = std::move(desired);
-    has_desired_ = true;
+    has_desired_ = has_new_keys_ = true;
     if (state_ == State::idle) return take_up(now, scope_of_change(), out);
     dirty_ = true;
-    settled_ = false;
+    settled_ = is_rest_right_ = false;
 }
 
 void Reconcile::change_desired(Time now, std::map<ServiceKey, std::optional<Service>> changes, Effects& out) {
@@ -71,14 +71,17 @@ void Reconcile::change_desired(Time now, std::map<ServiceKey, std::optional<Serv
     }
     has_desired_ = true;
     auto scope = state_ == State::idle && is_known() ? Scope(services_changed(changes)) : Scope();
-    for (auto& [key, service] : changes)
+    for (auto& [key, service] : changes) {
+        const auto before = desired_.size();
         if (service)
             desired_.insert_or_assign(desired_.end(), key, std::move(*service));
         else
             desired_.erase(key);
+        has_new_keys_ |= desired_.size() > before;
+    }
     if (state_ == State::idle) return take_up(now, std::move(scope), out);
     dirty_ = true;
-    settled_ = false;
+    settled_ = is_rest_right_ = false;
 }
 
 // Returns the services whose new settings differ from the kernel's table.
@@ -125,7 +128,7 @@ void Reconcile::stop(Time now, OnStop what, Effects& out) {
     if (stopping_) return;
     stopping_ = what;
     if (what == OnStop::remove) desired_.clear();
-    settled_ = false;
+    settled_ = is_rest_right_ = false;
     if (state_ == State::idle) finish_cycle(now, out);
 }
 
@@ -283,14 +286,17 @@ void Reconcile::merge(Table table) {
     known_.merge(table);
 }
 
-void Reconcile::decide(Time now, Effects& out) {
-    // A change of one weight must not cost more in a large table.
+// A change of one weight must not cost more in a large table.
+std::vector<Command> Reconcile::differences() const {
     constexpr std::size_t kSmall = 16;
-    const bool is_partial = std::exchange(is_rest_right_, false) && !dirty_ && scope_->size() <= kSmall;
-    const auto part = is_partial ? part_of(desired_, *scope_) : Table();
+    if (!is_rest_right_ || !scope_ || scope_->size() > kSmall) return diff(desired_, known_, owned_);
+    return diff(part_of(desired_, *scope_), part_of(known_, *scope_), owned_);
+}
+
+void Reconcile::decide(Time now, Effects& out) {
     dirty_ = false;  // this cycle uses the newest desired table
     renewed_.clear();
-    auto commands = is_partial ? diff(part, part_of(known_, *scope_), owned_) : diff(desired_, known_, owned_);
+    auto commands = differences();
     if (now < retry_at_) drop_refused(commands);
     if (std::exchange(settled_, false)) {
         auto drift = commands;
@@ -299,7 +305,7 @@ void Reconcile::decide(Time now, Effects& out) {
     }
     if (now >= retry_at_) refused_.clear();
     if (commands.empty()) return settle(now, out);
-    own(is_partial ? part : desired_, out);
+    own_desired(out);
     commands_ = commands.size();
     scope_ = services_of(commands);
     state_ = State::applying;
@@ -331,7 +337,7 @@ void Reconcile::verify(Time now, Effects& out) {
         out.emplace_back(Applied{std::exchange(commands_, 0), now - began_});
         return finish_cycle(now, out);
     }
-    auto rest = diff(desired_, known_, owned_);
+    auto rest = differences();
     drop_refused(rest);
     if (!errors_.empty()) {
         trouble(now, std::nullopt, out);
@@ -352,7 +358,7 @@ void Reconcile::settle(Time now, Effects& out) {
     if (!refused_.empty()) return finish_cycle(now, out);  // settled, except for the refused services
     if (std::exchange(troubled_, false)) out.emplace_back(Recovered{});
     retry_ = {};
-    own(desired_, out);
+    own_desired(out);
     if (owned_.size() != desired_.size()) owned_ = keys_of(desired_);
     finish_cycle(now, out);
 }
@@ -397,10 +403,11 @@ void Reconcile::begin_next(Time now, Effects& out) {
     take_up(now, std::move(scope), out);
 }
 
-void Reconcile::own(const Table& services, Effects& out) {
+void Reconcile::own_desired(Effects& out) {
+    if (!std::exchange(has_new_keys_, false)) return;
     Adopted taken;  // known_ still shows these services as they were before our first change
     auto hint = owned_.begin();
-    for (const auto& [key, service] : services) {
+    for (const auto& [key, service] : desired_) {
         const auto before = owned_.size();
         hint = std::next(owned_.insert(hint, key));
         if (owned_.size() != before && known_.contains(key)) taken.services.push_back(key);

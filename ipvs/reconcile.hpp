@@ -191,7 +191,8 @@ private:
     void finish_cycle(Time now, Effects& out);
     // True if known_ is good enough to compute which services a change of the desired table affects.
     [[nodiscard]] bool is_known() const { return read_whole_ && (!troubled_ || !refused_.empty()); }
-    void own(const Table& services, Effects& out);
+    void own_desired(Effects& out);
+    [[nodiscard]] std::vector<Command> differences() const;
     [[nodiscard]] Scope scope_of_change() const;
     void take_up(Time now, Scope scope, Effects& out);
 
@@ -206,6 +207,7 @@ private:
     bool read_whole_ = false;        // known_ holds the whole table
     bool settled_ = false;           // the kernel matches desired_, except for refused_
     bool is_rest_right_ = false;     // the kernel matches desired_ outside of scope_
+    bool has_new_keys_ = false;      // desired_ may have services that owned_ lacks
     bool troubled_ = false;
     std::optional<OnStop> stopping_;
     bool removing_ = false;             // the final cycle, which removes our services, has begun

@@ -18,6 +18,18 @@ model::Config routers_of(const model::Config& config) {
     return out;
 }
 
+std::optional<std::vector<std::uint16_t>> helper_ports(const model::Config& config) {
+    std::optional<std::vector<std::uint16_t>> out;
+    for (const auto& service : config.services) {
+        if (service.helper.empty()) continue;
+        if (!out) out.emplace();
+        if (const auto* address = std::get_if<Endpoint>(&service.match)) out->push_back(address->port);
+        for (const auto& address : service.more)
+            out->push_back(address.port);
+    }
+    return out;
+}
+
 void list_special_entries(const engine::Engine& engine, Desired& out) {
     out.vias.clear();
     out.unsynchronised.clear();
@@ -93,7 +105,10 @@ void Director::derive_from_config() {
                              .sysctls = {.expire_nodest_conn = config.global.expire_nodest_conn,
                                          .expire_quiescent_template = config.global.expire_quiescent_template,
                                          .sloppy_tcp = announce::adopts_connections(config)},
-                             .sync_daemons = ipvs::desired_sync(config, binds_late)});
+                             .sync_daemons = ipvs::desired_sync(config, binds_late),
+                             .helper_ports = helper_ports(config),
+                             .has_persistence = std::ranges::any_of(
+                                 config.services, [](const auto& each) { return each.persistence.has_value(); })});
     }
     if (is_reloaded || has_servers || sources_.certificates != derived_.certificates)
         certificate_obstacle_ = files_.certificates.obstacle(config);

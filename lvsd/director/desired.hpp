@@ -58,6 +58,8 @@ struct KernelSettings {
     bool is_used = false;  // false: another program may use IPVS, or it may be missing, so its settings stay
     ipvs::DesiredSysctls sysctls{};
     ipvs::SyncDaemons sync_daemons{};
+    std::optional<std::vector<std::uint16_t>> helper_ports{};  // absent: no service needs the FTP helper
+    bool has_persistence = false;
     friend bool operator==(const KernelSettings&, const KernelSettings&) = default;
 };
 
@@ -96,6 +98,10 @@ struct Desired {
     [[nodiscard]] bool is_running() const { return phase > Phase::reading && !is_ending(); }
     [[nodiscard]] bool is_serving() const { return phase >= Phase::serving && !is_ending(); }
     [[nodiscard]] bool is_ending() const { return phase >= Phase::stopping; }
+    // The warden also gets the last handoff before a restart, because the state directory may not take it.
+    [[nodiscard]] bool gives_handoff() const {
+        return is_ending() ? ending.detaches && routers.generation != 0 : phase >= Phase::taking_over;
+    }
     [[nodiscard]] bool is_ready() const { return is_serving() && !is_reloading; }
 };
 

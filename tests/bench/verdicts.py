@@ -4,6 +4,7 @@ weight in the kernel. The size of the table must hardly matter. The machine coun
 
 import json
 import os
+import select
 import socket
 import statistics
 import subprocess
@@ -37,20 +38,18 @@ def measure(services: int, folder: Path) -> int:
     folder.mkdir()
     (folder / "lvsd.toml").write_text(config(services))
     command = ["lvsd", "--config", folder / "lvsd.toml", "--socket", folder / "lvsd.sock", "--state-dir", folder / "state"]
-    with socket.create_server(("127.0.0.1", PORT)) as agent, subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as lvsd:
+    with socket.create_server(("127.0.0.1", PORT)) as agent, subprocess.Popen(command, stderr=subprocess.PIPE, bufsize=0) as lvsd:
         found, settled = [], None
         while len(found) < ROUNDS:
-            os.set_blocking(lvsd.stderr.fileno(), False)
+            while select.select([lvsd.stderr], [], [], 0.5)[0]:  # with a full pipe, lvsd would still be logging its start
+                lvsd.stderr.read(1 << 16)
             with agent.accept()[0] as asked:
                 settled = settled or time.monotonic() + 20  # the start is over by then
-                while lvsd.stderr.readline():
-                    pass
-                os.set_blocking(lvsd.stderr.fileno(), True)
                 is_round = time.monotonic() > settled
                 before = instructions(lvsd.pid)
                 asked.sendall(b"%d%%\n" % (50 + len(found) if is_round else 100))
             if is_round:
-                next(line for line in lvsd.stderr if "table written to the kernel" in line)
+                next(line for line in lvsd.stderr if b"table written to the kernel" in line)
                 found.append(instructions(lvsd.pid) - before)
         lvsd.terminate()
         lvsd.communicate()

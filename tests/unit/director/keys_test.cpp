@@ -29,7 +29,6 @@ const std::set<std::string> kOfDrivers{"cluster.channel",
                                        "notify.events",
                                        "notify.timeout",
                                        "notify.user",
-                                       "service.helper",
                                        "service.notify"};
 // These act only in other situations: a stop or a leave, a removal, a check through the service, a host name, our module,
 // an address that flaps.

@@ -321,6 +321,14 @@ TEST_F(ReconcileTest, StopRemovesAServiceWithARefusedServer) {
     EXPECT_EQ(to_string(last<StartApply>().job.commands.at(0)), "delete service TCP 192.0.2.10:80");
 }
 
+TEST_F(ReconcileTest, StopDuringTheChangeOfOneServiceRemovesTheOthers) {
+    settle(one(kWeb));
+    EXPECT_EQ(change(kMail, 1), "read-some");
+    EXPECT_EQ(stop(OnStop::remove), "");
+    ASSERT_EQ(read(Table{}), "apply");
+    EXPECT_EQ(to_string(last<StartApply>().job.commands.at(0)), "delete service TCP 192.0.2.10:80");
+}
+
 TEST_F(ReconcileTest, StopWaitsForTheRunningCycleAndGivesUpAfterOneTry) {
     want(one(kWeb));
     EXPECT_EQ(stop(OnStop::remove), "");

@@ -74,35 +74,21 @@ void KernelDriver::add_readings(Readings& out) const {
     out.maglev = &maglev_;
 }
 
-void KernelDriver::reconcile_sysctls() {
+void KernelDriver::reconcile_settings() {
     for (const auto& kept : settings_.reconcile(desired_.kernel.value.sysctls))
         callbacks_.emit(event_of(kept));
-    reconcile_helper();
-}
-
-void KernelDriver::reconcile_helper() {
-    std::vector<std::uint16_t> ports;
-    bool is_wanted = false;
-    for (const auto& service : desired_.config->services) {
-        if (service.helper.empty()) continue;
-        is_wanted = true;
-        if (const auto* address = std::get_if<Endpoint>(&service.match)) ports.push_back(address->port);
-        for (const auto& address : service.more)
-            ports.push_back(address.port);
-    }
-    if (is_wanted)
-        helper_.reconcile(ports, [this](const std::string& trouble) { callbacks_.emit(helper_event(trouble)); });
+    if (const auto& ports = desired_.kernel.value.helper_ports)
+        helper_.reconcile(*ports, [this](const std::string& trouble) { callbacks_.emit(helper_event(trouble)); });
 }
 
 void KernelDriver::set_sync_refresh_period() {
-    const auto is_persistent = [](const model::VirtualService& service) { return service.persistence.has_value(); };
-    if (status().module != "stock" || std::ranges::none_of(desired_.config->services, is_persistent)) return;
+    if (status().module != "stock" || !desired_.kernel.value.has_persistence) return;
     if (const auto kept = settings_.set_sync_refresh_period()) callbacks_.emit(event_of(*kept));
 }
 
 void KernelDriver::on_event(const ipvs::ReconcileEvent& event) {
     if (shows_ipvs(event) && !desired_.is_ending()) {
-        if (desired_.kernel.value.is_used) reconcile_sysctls();
+        if (desired_.kernel.value.is_used) reconcile_settings();
         callbacks_.on_available();
     }
     const auto via_of = [this](const ipvs::ServiceKey& key) {

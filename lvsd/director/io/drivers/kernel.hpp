@@ -50,8 +50,7 @@ public:
 
 private:
     void on_event(const ipvs::ReconcileEvent& event);
-    void reconcile_sysctls();
-    void reconcile_helper();
+    void reconcile_settings();
     void read_version();
     void warn_of_passive();
     void read_limits();
