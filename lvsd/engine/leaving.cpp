@@ -112,16 +112,16 @@ void Engine::Impl::drain_remains(Time now, Service& service, const Service* befo
         const auto entry = table.find(key);
         if (entry == table.end() || timeout == Duration{} || vias.label(key) != nullptr) continue;
         auto remains = entry->second.dests;
+        const bool is_gained = before != nullptr && !former_keys.contains(key);
         if (service.sorry) {
             const auto& sorry = service.status.servers[*service.sorry];
             const auto dest = remains.find(dest_key(key, sorry));
             const auto& state = service.servers[*service.sorry];
-            if (dest != remains.end() && !state.serves && !is_draining(sorry, state) &&
+            if (dest != remains.end() && (is_gained || !state.serves) && !is_draining(sorry, state) &&
                 (!is_first || dest->second.settings.weight == 0 || has_connections(dest->second)))
                 drain_sorry(now, service, timeout);
         }
         // A server that drains already may bring more connections with this address.
-        const bool is_gained = before != nullptr && !former_keys.contains(key);
         for (std::size_t i = 0; i < service.servers.size(); ++i)
             if (auto& server = service.status.servers[i];
                 remains.erase(dest_key(key, server)) != 0 && is_gained && server.drain)

@@ -155,7 +155,10 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
         server.failures.ejection.reset();  // the reload may have changed its checks
         server.dest = fresh.dest;
         server.needs_any = fresh.needs_any;
-        server.in_use |= fresh.in_use && server.health == Health::unknown;  // under an address that the service gains
+        if (server.health == Health::unknown) {  // it may have connections under an address that the service gains
+            server.in_use |= fresh.in_use;
+            server.is_back |= fresh.is_back && keys != before.status.keys;
+        }
         status.state = old_status.state;
         status.reason = old_status.reason;
         status.since = old_status.since;

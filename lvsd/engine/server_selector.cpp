@@ -132,8 +132,8 @@ bool stays(const Service& service, std::size_t index) {
     if (strands_flows(service, index)) return false;
     if (!server.serves && !is_draining(status, server)) {
         if (server.eligibility == Eligibility::out || status.is_sorry) return false;
-        if (server.eligibility != Eligibility::ready && !server.is_back)
-            return config.on_failure == model::OnFailure::weight0;
+        if (server.eligibility != Eligibility::ready && config.on_failure == model::OnFailure::weight0) return true;
+        if (server.eligibility != Eligibility::ready && !server.is_back) return false;
     }
     return !model::refuses_at_zero(config);
 }

@@ -87,7 +87,7 @@ void MainLoop::reconcile_handoff() {
         state_file_.write(wanted.handoff->serial, handoff_text_);
         is_warden_due_ = true;
     }
-    if (wanted.phase < Phase::taking_over || wanted.is_ending() || !std::exchange(is_warden_due_, false)) return;
+    if (!wanted.gives_handoff() || is_stopped_ || !std::exchange(is_warden_due_, false)) return;
     if (handoff_text_.empty()) handoff_text_ = state_file_.print(*wanted.handoff);
     auto descriptors = former_.make_handoff(*wanted.config, proxy_.listeners(), handoff_text_);
     if (!descriptors)

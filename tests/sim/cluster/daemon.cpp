@@ -221,7 +221,7 @@ void Daemon::reconcile_warden() {
 void Daemon::reconcile_handoff() {
     const auto& handoff = *desired().handoff;
     const bool is_new = std::exchange(applied_.handoff, handoff.serial) != handoff.serial;
-    const bool gives = desired().phase >= Phase::taking_over && !desired().is_ending();
+    const bool gives = desired().gives_handoff();
     if (!is_new && (!gives || wardens_handoff_)) return;
     const auto text = print_handoff(handoff, machine());
     if (gives) wardens_handoff_ = text;

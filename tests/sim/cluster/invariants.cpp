@@ -82,7 +82,11 @@ void World::on_config(Host& host) {
             shortest = std::min(shortest, cuts ? Duration{} : service.drain_timeout);
             if (removes) host.removing.insert(key);
         }
-        each_server(service, [&](const model::RealServer& server) { servers.insert(name_of(service, server)); });
+        each_server(service, [&](const model::RealServer& server) {
+            servers.insert(name_of(service, server));
+            if (!works(server, server.address))
+                disturbed_.insert(server.address.address);  // its next check begins as down
+        });
         // With its new name, a service gets the overrides of those servers that the former bearer of the name has lost.
         if (const auto keys = engine::service_keys(service);
             std::exchange(host.names[keys], service.name) != service.name)
@@ -126,6 +130,10 @@ void World::check_command(Host& host, const ipvs::Command& command) {
     using enum ipvs::Verb;
     const auto& desired = host.daemon->desired();
     if (desired.is_ending() && !desired.ending.keeps_table) return;
+    // A sorry server can become superfluous just before a reload makes it a real server.
+    if (const auto [service, server] = find_server(*desired.config, command.service, command.dest.address);
+        command.verb == add_dest && server != nullptr && is_sorry(*service, *server))
+        host.removed.emplace(command.service, command.dest.address);
     const auto entry = host.table.find(command.service);
     if (entry == host.table.end() || command.verb == add_dest || command.verb == set_service) return;
     for (const auto& [at, dest] : entry->second.dests) {

@@ -42,6 +42,7 @@ std::vector<std::string> World::run_twin(const std::vector<Action>& actions, boo
     const auto is_idle = [](const Host& each) { return each.daemon && each.daemon->is_idle(); };
     if (!std::ranges::all_of(hosts, is_idle) || !host.daemon->has_warden() || host.had_no_module || host.had_refusal)
         return {};
+    if (host.disk == Host::Disk::slow) return {};  // the old lvsd waits up to 3 s for its last write
     const auto expires = [](const auto& entry) {
         return (entry.second.admin && entry.second.admin->expires) ||
                (entry.second.weight && entry.second.weight->expires);

@@ -353,6 +353,47 @@ TEST(Engine, ADrainedSorryServerKeepsItsConnections) {
     EXPECT_EQ(dests(engine, kVip), "");
 }
 
+TEST(Engine, ASorryServerDrainsOnAnAddressWhereItWasARealServer) {
+    auto engine = two_that_serve();
+    const auto web = engine.config().services.at(0);
+    auto other = web;
+    other.name = "other";
+    other.match = *parse_endpoint("192.0.2.11:80");
+    other.servers.clear();
+    other.sorry_server = server("10.0.0.1:80", 1, {});
+    (void)reloaded(engine, {web, other});
+    other.more = {*parse_endpoint(kVip)};
+    other.servers = {server("10.0.0.3:80", 1, {})};
+    EXPECT_EQ(reloaded(engine, {other}), "10.0.0.1:80=0 10.0.0.2:80=0 10.0.0.3:80=1");
+}
+
+TEST(Engine, ARestartKeepsAFailedServerWhateverTheScheduler) {
+    auto web = service("web", kVip, {server("10.0.0.1:80")});
+    web.scheduler = "dh";
+    web.on_failure = model::OnFailure::weight0;
+    Engine engine;
+    (void)reloaded(engine, {web});
+    verdict(engine, "10.0.0.1:80", false);
+    ASSERT_EQ(dests(engine, kVip), "10.0.0.1:80=0");
+    Engine restarted;
+    restarted.kernel_seen(engine.desired());
+    EXPECT_EQ(reloaded(restarted, {web}), "10.0.0.1:80=0");
+}
+
+TEST(Engine, AServerWithoutAVerdictStaysUnderAnAddressThatComesBack) {
+    auto former = two_that_serve();
+    const auto web = former.config().services.at(0);
+    auto table = former.desired();
+    table.begin()->second.dests.begin()->second.active_connections = 1;
+    auto moved = web;
+    moved.match = *parse_endpoint("192.0.2.11:80");
+    Engine engine;
+    engine.restore(former.known_services(), {}, {table.begin()->first});
+    engine.kernel_seen(table);
+    ASSERT_EQ(reloaded(engine, {moved}), "10.0.0.1:80=0");
+    EXPECT_EQ(reloaded(engine, {web}), "10.0.0.1:80=0");
+}
+
 TEST(Engine, AServerThatBecomesTheSorryServerDrains) {
     auto engine = two_that_serve();
     auto next = engine.config().services.at(0);
