@@ -133,6 +133,7 @@ private:
     [[nodiscard]] bool advance(Time now, Reload& reload, const Observed& observed);  // true: it has ended
     [[nodiscard]] bool begin_lookups(Time now, Reload& reload);
     [[nodiscard]] bool has_addresses(Time now, Reload& reload) const;
+    [[nodiscard]] std::string obstacle_of(Time now, const Reload& reload, const Observed& observed) const;
     void make_plan(Time now, Reload& reload, const Observed& observed, std::vector<engine::Trial> trials) const;
     [[nodiscard]] bool decide(Time now, Reload& reload);
     void apply(Time now, Reload& reload);

@@ -3,7 +3,9 @@
 
 #include <fmt/format.h>
 #include <boost/json.hpp>
+#include <utility>
 
+#include "lvsd/base/hash.hpp"
 #include "lvsd/runner/resolver.hpp"
 
 namespace lvs::director {
@@ -65,6 +67,7 @@ public:
 
     std::string boot_id;
     int frames = 0;
+    std::optional<std::uint64_t> checksum;  // it covers the text before its line
 
 private:
     [[nodiscard]] bool has(const char* name) const { return record_.contains(name); }
@@ -79,6 +82,7 @@ private:
             boot_id = get("boot");
             ++frames;
         }
+        if (has("checksum")) checksum = get<std::uint64_t>("checksum");
         if (has("left")) out_.has_left = get<bool>("left");
         if (has("hold")) out_.held.insert(get("hold"));
         if (has("router")) {
@@ -190,6 +194,7 @@ std::string print_handoff(const Handoff& handoff, const Machine& machine) {
                        {"server", to_string(server)},
                        {"monotonic_ns", time.time_since_epoch().count()}});
     print_services(out, handoff);
+    add_line(out, {{"checksum", hash_of(out)}});
     frame("end");
     return out;
 }
@@ -202,6 +207,9 @@ Recovered parse_handoff(std::string_view text, const Machine& machine) {
         ++number;
         if (!line.empty() && !reader.read(line) && out.damage.empty())
             out.damage = fmt::format("line {} is damaged", number);
+        const auto before = text.substr(0, static_cast<std::size_t>(line.data() - text.data()));
+        if (const auto sum = std::exchange(reader.checksum, {}); sum && sum != hash_of(before) && out.damage.empty())
+            out.damage = "it was changed after lvsd wrote it";
     }
     if (reader.frames != 2 && out.damage.empty()) out.damage = "it is not complete";
     if (reader.boot_id != machine.boot_id) {

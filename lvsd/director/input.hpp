@@ -39,6 +39,8 @@ struct ConfigLoaded {  // answers ReadConfig
     Files files{};
     CertificateFiles::News news{};
     std::set<std::string> interfaces{};  // on this machine; empty: not known
+    std::set<Endpoint> occupied{};       // addresses of services with routes on which a program listens, perhaps lvsd
+    bool has_ipvs = true;                // its module is loaded
 };
 struct CertificatesRead {
     CertificateFiles files;

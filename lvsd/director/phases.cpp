@@ -135,6 +135,7 @@ void Director::begin_stop(Time now, const Observed& observed) {
         .keeps_table = restarts || sources_.reloads == 0 || engine_.config().global.on_stop == model::OnStop::keep,
         .stops_table = sources_.reloads != 0 && (desired_.kernel.value.is_used || !handoff_.owned.empty())};
     emit(now, events::daemon_event(ev::stop, Level::notice, restarts ? "stopping for a restart" : "stopping"));
+    is_handoff_new_ |= !desired_.ending.detaches && handoff_.serial != 0;  // someone may have removed the only copy
     refuse_all();
 }
 

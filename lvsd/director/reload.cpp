@@ -137,12 +137,29 @@ bool Director::has_addresses(Time now, Reload& reload) const {
     return std::ranges::none_of(reload.answers, is_new);
 }
 
+// Why the self-check would fail with the new configuration. Empty: it would pass, or it fails already.
+std::string Director::obstacle_of(Time now, const Reload& reload, const Observed& observed) const {
+    if (!self_check_.why().empty()) return {};
+    SelfCheck::Inputs inputs{observed.ipvs_error, true, host_.forwards4, host_.forwards6};
+    if (!needs_ipvs_ && !reload.candidate->has_ipvs) inputs.ipvs_error = "its module may be missing";
+    auto occupied = reload.candidate->occupied;
+    for (const auto& service : desired_.proxy.value)
+        for (const auto& own : service.addresses)
+            occupied.erase(own);
+    if (!occupied.empty()) inputs.proxy_error = "another program listens on " + to_string(*occupied.begin());
+    SelfCheck next;
+    next.configure(config_of(reload));
+    (void)next.update(now, inputs);
+    return next.why();
+}
+
 void Director::make_plan(Time now, Reload& reload, const Observed& observed, std::vector<engine::Trial> trials) const {
     engine::PlanFacts facts{.kernel = observed.table,
                             .owned = observed.owned,
                             .interfaces = reload.candidate->interfaces,
                             .trials = std::move(trials),
-                            .uncertified = files_.certificates.names_without(reload.candidate->files.certificates)};
+                            .uncertified = files_.certificates.names_without(reload.candidate->files.certificates),
+                            .obstacle = obstacle_of(now, reload, observed)};
     auto addresses = names_.known();
     for (const auto& [key, answer] : reload.answers) {
         if (const auto address = answer ? address_in(*answer, key.second) : std::nullopt)
@@ -174,8 +191,8 @@ bool Director::decide(Time now, Reload& reload) {
 void Director::refuse_reload(Time now, const Reload& reload, const std::vector<config::Diagnostic>& why,
                              dbus::Answer answer) {
     if (reload.applies()) {
-        last_reload_.attempted = now;
-        last_reload_.error = config::to_string(why.front());
+        if (path_of(reload) == start_.config_path)  // another file says nothing about the next reload or start
+            last_reload_ = {last_reload_.loaded, now, config::to_string(why.front())};
         for (const auto& diagnostic : why)
             emit(now, events::daemon_event(ev::reload_refused, Level::error, config::to_string(diagnostic)));
         emit(now, events::daemon_event(ev::reload_refused, Level::error,

@@ -87,6 +87,15 @@ void add_settings(Notice& out, const Plan& plan) {
     }
 }
 
+// A router that waits for a service can become master once the service has a server again.
+void add_tracked(Notice& out, const Plan& plan, const Engine& engine) {
+    for (const auto& tracker : engine.config().trackers) {
+        const auto* service = tracker.kind == model::TrackerKind::service ? engine.service(tracker.target) : nullptr;
+        if (service != nullptr && !service->has_quorum && !plan.services.empty())
+            out.may("addresses may move because of tracker {}", tracker.name);
+    }
+}
+
 // ---- services ---------------------------------------------------------------------------------------------
 
 // Whether the server gets new connections while its service is active.
@@ -113,6 +122,20 @@ std::string_view spoken_protocol(const model::VirtualService& service) {
 std::string route_name(const auto& route) {
     const auto name = name_of(route);
     return name == "*" ? "the default route" : name;
+}
+
+// Whether `wide` matches every request that `narrow` matches.
+bool includes(const model::HttpRoute& wide, const model::HttpRoute& narrow) {
+    const auto host = wide.host + wide.sni, other = narrow.host + narrow.sni;
+    const bool has_host = host.empty() || host == other || (host.starts_with('*') && other.ends_with(host.substr(1)));
+    return has_host && (wide.path.empty() || wide.path == narrow.path ||
+                        (wide.path.ends_with('/') && narrow.path.starts_with(wide.path)));
+}
+
+// Whether `route`, which is new in `next`, gets requests that `former` has got.
+bool takes_requests(const model::VirtualService& next, const model::HttpRoute& route, const model::HttpRoute& former) {
+    return includes(former, route) ||
+           (includes(route, former) && std::ranges::count(next.routes, name_of(former), &model::name_of) == 0);
 }
 
 // Keys whose effect the comparison of the two engines shows, or that clients cannot see.
@@ -224,7 +247,7 @@ private:
             const auto name = fmt::format("{} of {}", to_string(server.address), config.name);
             const auto stays = servers.find(server.address);
             if (stays == servers.end() && !former.uses_ipvs())
-                notice_.may("the clients of {} go to other servers", name);
+                notice_.may("no new requests to {}", name);
             else if (stays == servers.end() || stays->second->follows_port != server.follows_port)
                 notice_.will(config.drain_timeout > Duration{} ? "connections to {} must end within `drain_timeout`"
                                                                : "connections to {} are cut",
@@ -248,7 +271,7 @@ private:
             has.erase(server.address);
             if (server.weight > 0 && !server.overrides.admin) hopes.insert(server.address);
         }
-        // A new route without a server shows in the notice, but needs no force.
+        // A route for new requests that has no server shows in the notice, but needs no force.
         const auto judge = [&](const auto& servers, const std::string& name, bool is_loss) {
             const auto in = [&servers](const std::set<Endpoint>& set) {
                 return std::ranges::any_of(servers, [&set](const Endpoint& each) { return set.contains(each); });
@@ -268,10 +291,17 @@ private:
             needs_servers = true;
             const auto& routes = former.config->routes;
             const auto was = std::ranges::find(routes, name_of(route), &model::name_of);
-            const auto worked = [&had](const Endpoint& server) { return had.contains(server); };
-            if (was == routes.end() || was->servers.empty() || std::ranges::any_of(was->servers, worked))
+            const auto worked = [&had](const model::HttpRoute& each) {
+                return each.servers.empty() || std::ranges::any_of(each.servers, [&had](const Endpoint& server) {
+                           return had.contains(server);
+                       });
+            };
+            const auto loses = [&](const auto& each) {
+                return worked(each) && takes_requests(*next.config, route, each);
+            };
+            if (was == routes.end() || worked(*was))
                 judge(route.servers, fmt::format("{} of {}", route_name(route), next.config->name),
-                      was != routes.end());
+                      was != routes.end() || std::ranges::any_of(routes, loses));
         }
         if (needs_servers && plan_.unserved.size() == before) judge(hopes, next.config->name, true);
     }
@@ -291,8 +321,10 @@ private:
 void add_notice(Plan& plan, const Engine& engine, const Preview& preview, const std::vector<Trial>& trials) {
     if (plan.empty()) return;
     Notice notice;
+    if (!plan.obstacle.empty()) notice.may("this director gives way to another ({})", plan.obstacle);
     add_routers(notice, plan);
     add_settings(notice, plan);
+    add_tracked(notice, plan, engine);
     for (const auto& name : plan.uncertified)
         notice.will("no certificate for {}", name);
     if (preview.after) ServiceComparison(plan, notice, engine, *preview.after, trials).run(preview.predecessors);

@@ -146,8 +146,13 @@ Plan make_plan(Time now, const Engine& engine, const model::Config& next, const 
     out.before = preview.servers_before;
     out.unresolved = facts.unresolved;
     out.uncertified = facts.uncertified;
+    out.obstacle = facts.obstacle;
     plan_addresses(out, engine, next, facts.interfaces);
     add_notice(out, engine, preview, facts.trials);
+    for (const auto& service : next.services)
+        for (const auto& route : service.routes)
+            if (!service.certificates.empty() && std::ranges::binary_search(out.uncertified, route.host))
+                out.unserved.push_back(fmt::format("{} of {} would have no certificate", route.host, service.name));
     out.guard = reason_to_force(before.global.max_removed_percent, out);
     return out;
 }

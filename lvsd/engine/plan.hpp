@@ -44,7 +44,8 @@ struct Plan {
     std::vector<AddressLoss> addresses_removed;
     std::size_t addresses_before = 0;      // virtual addresses that this director has as master
     std::vector<std::string> unresolved;   // host names without an address
-    std::vector<std::string> uncertified;  // host names that lose their certificate
+    std::vector<std::string> uncertified;  // host names that lose their certificate; sorted
+    std::string obstacle;                  // why this director could not serve the new configuration
     std::vector<CheckWanted> new_checks;   // the checks that a trial can run
     std::vector<TrialSummary> trials;
     bool depends_on_trials = false;     // a working service or route has only servers with new checks afterwards
@@ -64,6 +65,7 @@ struct PlanFacts {
     std::vector<Trial> trials{};             // the results of Plan::new_checks
     std::vector<std::string> unresolved{};   // host names of the new configuration without an address
     std::vector<std::string> uncertified{};  // as in Plan
+    std::string obstacle{};                  // as in Plan
 };
 // `next` has addresses in place of host names.
 [[nodiscard]] Plan make_plan(Time now, const Engine& engine, const model::Config& next, const PlanFacts& facts);

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <set>
 
 namespace lvs::state {
 namespace {
@@ -252,9 +253,32 @@ private:
             is_starting |= server.state == ServerState::starting;
             check_server(service, server);
         }
-        if (service.state >= ServiceState::sorry && !is_starting && count(kServiceDown))
-            add(kServiceDown, service.since, fmt::format("service {} has no server for its clients", service.name),
-                service.reason, "lvsctl status " + service.name);
+        if (is_starting) return;
+        if (service.state >= ServiceState::sorry) return add_unserved(service, "", service.reason);
+        if (service.is_active) check_weights(service);
+    }
+
+    // A healthy server with weight 0 gets no clients, and a route cannot use the servers of another.
+    void check_weights(const Service& service) {
+        const auto has_weight = [](const Server& server) { return server.effective_weight != 0; };
+        if (!service.servers.empty() && std::ranges::none_of(service.servers, has_weight))
+            return add_unserved(service, "", "no server has a weight above 0");
+        if (service.routes.empty()) return;
+        std::set<Endpoint> serving;
+        for (const auto& server : service.servers)
+            if (has_weight(server)) serving.insert(server.address);
+        const auto serves = [&serving](const Endpoint& server) { return serving.contains(server); };
+        for (const auto& route : service.routes)
+            if (!route.servers.empty() && std::ranges::none_of(route.servers, serves))
+                add_unserved(service, " of " + route.name(), "no server of this route is in use");
+    }
+
+    void add_unserved(const Service& service, const std::string& route, const std::string& why) {
+        if (!count(kServiceDown)) return;
+        add(kServiceDown, service.state >= ServiceState::sorry ? service.since : WallTime{},
+            fmt::format("service {} has no server for {} clients{}", service.name, route.empty() ? "its" : "the",
+                        route),
+            why, "lvsctl status " + service.name);
     }
 
     void check_server(const Service& service, const Server& server) {

@@ -377,6 +377,7 @@ struct Service {
     std::optional<std::uint32_t> maglev;      // the checksum of its table; absent: not mh of our kernel module
     std::string late_binding;                 // "used", or "not used, " and why; empty: not asked for
     bool is_leaving = false;                  // a reload has removed it, and its servers drain
+    bool is_active = true;  // false: it exists only on the master, which this director is not; not in the JSON
     std::vector<HttpRoute> routes;
     std::vector<Server> servers;
     friend bool operator==(const Service&, const Service&) = default;

@@ -2,6 +2,7 @@
 #include "lvsd/director/io/config_loader.hpp"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "lvsd/director/io/drivers/certificates.hpp"
 #include "lvsd/director/io/drivers/peer_channel.hpp"
@@ -40,7 +41,11 @@ ConfigLoaded read_all(const std::string& path, const Files& before) {
         read_key(before.cluster))
         return with_fresh_files({{}, true, before});
     auto loaded = load(path);
-    return loaded.config ? read_named_files(std::move(loaded), before) : ConfigLoaded{std::move(loaded)};
+    if (!loaded.config) return ConfigLoaded{std::move(loaded)};
+    auto out = read_named_files(std::move(loaded), before);
+    out.occupied = preflight::occupied_addresses(*out.loaded.config);
+    out.has_ipvs = ::access("/proc/net/ip_vs", F_OK) == 0;
+    return out;
 }
 
 }  // namespace

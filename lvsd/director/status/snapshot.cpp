@@ -265,6 +265,7 @@ public:
         out.state = status.state;
         out.reason = status.reason;
         out.is_leaving = status.is_leaving;
+        out.is_active = status.is_active;
         out.since = wall_(status.since);
         out.servers_up = status.servers_up;
         out.servers_total = static_cast<std::uint32_t>(config.servers.size());

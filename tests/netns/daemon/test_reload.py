@@ -3,6 +3,7 @@
 
 import json
 import os
+import shutil
 import signal
 import socket
 from pathlib import Path
@@ -143,6 +144,43 @@ def test_an_unwritable_state_is_written_when_it_can_be(director):
     obstacle.rmdir()
     wait_for(lambda: "maintenance" in (director.state / "handoff").read_text(), 20, "it is stored")
     wait_for(lambda: "state-file" not in alerts(director), 20, "the alert has ended")
+
+
+def test_a_removed_state_directory_is_written_again_at_a_stop(director):
+    ctl(director, "maintenance", f"web/{SERVER}")
+    shutil.rmtree(director.state)
+    director.stop()
+    director.start().wait_servers("web", {SERVER: "maintenance"})
+
+
+def test_a_service_or_route_whose_servers_have_no_weight_raises_an_alert(director):
+    def shown():
+        return [alert["what"] for alert in director.status()["daemon"]["concerns"]]
+
+    ctl(director, "weight", f"web/{SERVER}", "0")
+    wait_for(lambda: shown() == ["service web has no server for its clients"], 20, "the alert")
+    director.accept(service().replace("routes = [", 'routes = [{ servers = ["127.0.0.2:80"] }, ').replace('"tcp"', '"tcp", address = "127.0.0.1", port = 8001'))
+    wait_for(lambda: shown() == ["service web has no server for the clients of example.org"], 20, "the route's alert")
+    ctl(director, "weight", f"web/{SERVER}", "reset")
+    wait_for(lambda: shown() == [], 20, "no alert")
+
+
+def test_the_plan_knows_that_an_occupied_port_costs_the_addresses(director):
+    director.accept(config(150, more=service()))
+    with director.node.in_namespace(lambda: socket.create_server(("0.0.0.0", 8081))):
+        assert "gives way to another (another program listens on 127.0.0.1:8081)" in plan(director, config(150, more=service() + service("new", 8081)))
+    assert ctl(director, "plan").stdout.startswith("Clients would notice nothing.")
+
+
+@pytest.mark.parametrize("routes", ['{ host = "*.org", servers = ["127.0.0.1:1"] }',
+                                    f'{{ host = "example.org", servers = ["{SERVER}"] }}, {{ host = "example.org", path = "/a/", servers = ["127.0.0.1:1"] }}'],
+                         ids=["wider", "narrower"])
+def test_requests_that_move_to_a_dead_route_need_force(director, routes, tmp_path):
+    other = tmp_path / "other.toml"
+    other.write_text(service().partition("routes")[0] + f'routes = [{routes}, {{ host = "example.com", servers = ["{SERVER}"] }}]\n')
+    done = ctl(director, "apply", other)
+    assert done.returncode != 0 and "of web would have no server" in done.stdout + done.stderr
+    assert not alerts(director), "its own file is as good as before"
 
 
 def test_a_rename_keeps_the_count_of_connections(director):

@@ -331,7 +331,7 @@ def test_http2(cluster):
     cluster["c1"].run(["nghttp", "-n", "-m", "4", "-w", "14", "-W", "16", f"{url}/files/a"])
     load = cluster["c1"].start("h2load", ["h2load", "-n", "20000", "-c", "2", "-m", "50", url, f"{url}/api/"])
     for number in range(10):
-        director.accept(config.replace("/dead", f"/dead{number}"))
+        director.accept(config.replace("{ path = ", f'{{ path = "/new{number}", servers = ["{S1}:80"] }}, {{ path = ', 1))
     assert load.popen.wait(100) == 0 and "20000 2xx" in load.output(), load.output()
     assert director.children("lvsd-proxy") == workers
 

@@ -96,7 +96,7 @@ def test_the_guard_waits_for_force(director, tmp_path):
     done = ctl(director, "apply", str(few), check=False)
     assert done.returncode == 1 and "max_removed_percent" in done.stderr
     assert len(servers(director)) == 5
-    assert not director.status()["daemon"]["config"]["last_ok"]
+    assert director.status()["daemon"]["config"]["last_ok"], "lvsd's own file was not refused"
     assert "--force" not in ctl(director, "apply", "--force", str(few)).stdout, "it was done"
     wait_for(lambda: servers(director)["10.0.0.1:80"]["state"] == "up", 10, "the one that stays is up")
 

@@ -28,6 +28,7 @@ protected:
         server.address = *parse_endpoint("10.0.0.1:80");
         server.state = state::ServerState::up;
         server.forward = "nat";
+        server.effective_weight = 1;
         server.traffic.in_packets = server.traffic.out_packets = 100;
         facts_.earlier = facts_.now = well;
         facts_.file.path = "f";

@@ -62,6 +62,14 @@ TEST(Handoff, ADamagedLineCostsOnlyItself) {
     EXPECT_TRUE(read.handoff == rest);
 }
 
+TEST(Handoff, DamageThatIsValidJsonIsNoticed) {
+    auto text = print_handoff(full_handoff(), kMachine);
+    text[text.find("hold")] = 'f';
+    const auto read = parse_handoff(text, kMachine);
+    EXPECT_EQ(read.damage, "it was changed after lvsd wrote it");
+    EXPECT_TRUE(read.handoff.overrides == full_handoff().overrides);
+}
+
 TEST(Handoff, RecordsOfALaterVersionAreSkipped) {
     const auto read = parse_handoff(print_handoff({}, kMachine) + R"({"new":1})"
                                                                   "\n"

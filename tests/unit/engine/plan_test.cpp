@@ -219,6 +219,30 @@ TEST_F(PlanTest, TheLastCertificateNeedsForce) {
     EXPECT_EQ(make_plan(now, engine, plain, {kernel, owned}).guard, "web would have no certificate");
 }
 
+TEST_F(PlanTest, TheCertificateOfARouteNeedsForce) {
+    auto site = web({server("10.0.0.1:80")});
+    site.routes.emplace_back().servers = {site.servers.front().address};
+    site.routes.back().host = "shop.test";
+    site.certificates = {"/etc/lvsd/site.pem"};
+    start(config_of({site}));
+    const auto guard = [&](const char* lost) {
+        return make_plan(now, engine, config_of({site}), {.kernel = kernel, .owned = owned, .uncertified = {lost}})
+            .guard;
+    };
+    EXPECT_EQ(guard("shop.test"), "shop.test of web would have no certificate");
+    EXPECT_EQ(guard("unused.test"), "");
+}
+
+TEST_F(PlanTest, AServerForATrackedServiceMayMoveAddresses) {
+    auto config = config_of({web({})});
+    config.trackers.push_back(
+        {.name = "t", .kind = model::TrackerKind::service, .target = "web", .address = {}, .script = {}, .user = {}});
+    start(config);
+    config.services = {web({server("10.0.0.1:80")})};
+    EXPECT_EQ(make_plan(now, engine, config, {kernel, owned}).notice,
+              "Clients may notice: addresses may move because of tracker t.");
+}
+
 TEST_F(AddressPlan, APasswordIsHidden) {
     before.routers.front().version = 2;
     start(before);

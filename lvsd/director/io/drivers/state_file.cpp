@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/director/io/drivers/state_file.hpp"
 
+#include <sys/stat.h>
 #include <unistd.h>
 #include <utility>
 
@@ -43,6 +44,7 @@ void StateFile::write(std::uint64_t serial, std::string text) {
         return;
     }
     auto replace = [directory = directory_, text = std::move(text)] {
+        ::mkdir(directory.c_str(), 0755);  // if that fails, the write says why
         auto written = write_file_atomically(directory + "/handoff", text);
         for (const auto* old : {"/overrides", "/owned"})
             if (written) ::unlink((directory + old).c_str());
