@@ -95,7 +95,7 @@ std::set<ServiceKey> Reconcile::services_changed(const std::map<ServiceKey, std:
 }
 
 void Reconcile::take_up(Time now, Scope scope, Effects& out) {
-    if (scope && scope->empty()) return;  // nothing changes
+    if (scope && scope->empty()) return own_desired(out);  // the kernel has it all already
     is_rest_right_ = scope && is_settled();
     settled_ = false;
     if (scope) postponed_ = next_check_;  // frequent changes must not keep the whole table from being checked

@@ -183,6 +183,7 @@ model::Config first_config(Random& random) {
     if (random.chance(25)) {
         config.announcing.table = 100;
         config.services.front().announce = model::Announce::quorum;
+        if (random.chance(20)) config.global.restart_lease = 0s;  // then a restart must withdraw its routes first
     }
     return config;
 }

@@ -130,7 +130,7 @@ TEST_F(DbusHostile, OtherUsersCannotLockRootOut) {
 // Thousands of requests whose answers nobody reads: one answer is held, the rest of the requests waits in the
 // client's own socket buffer.
 TEST_F(DbusHostile, UnreadAnswersDoNotPileUp) {
-    show(state::large_sample(1000, 5));
+    show(state::large_sample(250, 5));  // more than a socket buffer; the second client waits for several such answers
     const auto answer_size = to_json(snapshot_).size();
     Client client(socket_);
     ASSERT_TRUE(get(client, kBase, interface_name(Kind::manager), "Version"));

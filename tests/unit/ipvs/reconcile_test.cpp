@@ -166,6 +166,15 @@ TEST_F(ReconcileTest, SaysWhatItTakesFromOthers) {
     EXPECT_EQ(read(one(kMail)), "took-over") << "also if nothing of it has to change";
 }
 
+TEST_F(ReconcileTest, ANewServiceThatTheKernelHasAlreadyIsOursAtOnce) {
+    auto both = one(kWeb);
+    both.merge(one(kMail, 5));
+    want(one(kWeb));
+    read(both);
+    change(kMail, 5);
+    EXPECT_EQ(machine_.owned(), (Owned{kWeb, kMail})) << "a stop can come before the next check";
+}
+
 TEST_F(ReconcileTest, ReclaimsWhatAFormerRunLeft) {
     machine_ = Reconcile({}, {kMail});
     auto kernel = one(kMail);
