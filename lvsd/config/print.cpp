@@ -391,11 +391,8 @@ private:
             return service.family == Family::ipv4 ? R"("ipv4")" : R"("ipv6")";
         if (key == "address" && mark == nullptr && service.more.empty())
             return toml_text_of(std::get<Endpoint>(service.match));
-        if (key == "addresses" && !service.more.empty()) {
-            std::vector<Endpoint> all{std::get<Endpoint>(service.match)};
-            all.insert(all.end(), service.more.begin(), service.more.end());
-            return toml_list(all, toml_text_of<Endpoint>);
-        }
+        if (key == "addresses" && !service.more.empty())
+            return toml_list(addresses_of(service), toml_text_of<Endpoint>);
         if (key.starts_with("check") && share_checks(service)) return checks_of(service.servers.front(), key);
         if (key == "routes" && service.is_proxied()) return routes_of(service);
         if (key == "servers" && !service.is_proxied()) return servers_of(service);

@@ -23,8 +23,7 @@ std::optional<std::vector<std::uint16_t>> helper_ports(const model::Config& conf
     for (const auto& service : config.services) {
         if (service.helper.empty()) continue;
         if (!out) out.emplace();
-        if (const auto* address = std::get_if<Endpoint>(&service.match)) out->push_back(address->port);
-        for (const auto& address : service.more)
+        for (const auto& address : addresses_of(service))
             out->push_back(address.port);
     }
     return out;

@@ -76,8 +76,7 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
         if (!config.is_proxied() || status->is_leaving) continue;
         auto& service = out.emplace_back();
         service.name = config.name;
-        service.addresses = {std::get<Endpoint>(config.match)};
-        service.addresses.insert(service.addresses.end(), config.more.begin(), config.more.end());
+        service.addresses = addresses_of(config);
         service.mode = config.routes.front().sni.empty() ? proxy::Mode::http : proxy::Mode::tls;
         service.is_starting = !status->servers.empty() && std::ranges::all_of(status->servers, [](const auto& server) {
             return server.is_sorry || server.state == engine::ServerState::starting;

@@ -78,12 +78,9 @@ void each_address(const model::Config& config, Take take) {
 
 // Why `next` still needs an address that no router would have; empty: it does not.
 std::string need_of(const IpAddress& address, const model::Config& next) {
-    const auto is_meant = [&address](const Endpoint& at) { return at.address == address; };
-    for (const auto& service : next.services) {
-        const auto* first = std::get_if<Endpoint>(&service.match);
-        if (first != nullptr && (is_meant(*first) || std::ranges::any_of(service.more, is_meant)))
+    for (const auto& service : next.services)
+        if (std::ranges::count(addresses_of(service), address, &Endpoint::address) != 0)
             return fmt::format("virtual service {} uses it", service.name);
-    }
     return {};
 }
 

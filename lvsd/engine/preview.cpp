@@ -6,7 +6,7 @@
 namespace lvs::engine {
 namespace {
 
-std::set<Endpoint> addresses_of(const model::VirtualService& service) {
+std::set<Endpoint> server_addresses(const model::VirtualService& service) {
     std::set<Endpoint> out;
     for (const auto& server : service.servers)
         out.insert(server.address);
@@ -14,7 +14,7 @@ std::set<Endpoint> addresses_of(const model::VirtualService& service) {
 }
 
 void note_servers(Preview& out, const model::VirtualService& before, const model::VirtualService& after) {
-    const auto had = addresses_of(before), has = addresses_of(after);
+    const auto had = server_addresses(before), has = server_addresses(after);
     for (const auto& address : had)
         if (!has.contains(address)) out.removed.emplace_back(after.name, address);
     for (const auto& address : has)

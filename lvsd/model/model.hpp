@@ -134,6 +134,15 @@ struct VirtualService {
     friend bool operator==(const VirtualService&, const VirtualService&) = default;
 };
 
+// In the order of the file. Empty for a service with a firewall mark.
+[[nodiscard]] inline std::vector<Endpoint> addresses_of(const VirtualService& service) {
+    const auto* first = std::get_if<Endpoint>(&service.match);
+    if (first == nullptr) return {};
+    std::vector<Endpoint> out{*first};
+    out.insert(out.end(), service.more.begin(), service.more.end());
+    return out;
+}
+
 // ---- the configuration ------------------------------------------------------------------------------------
 
 struct Global {

@@ -21,14 +21,6 @@ bool uses_nat(const model::VirtualService& service) {
     return !service.is_proxied() && std::ranges::any_of(service.servers, is_nat);
 }
 
-std::vector<Endpoint> addresses_of(const model::VirtualService& service) {
-    const auto* first = std::get_if<Endpoint>(&service.match);
-    if (first == nullptr) return {};
-    std::vector<Endpoint> out{*first};
-    out.insert(out.end(), service.more.begin(), service.more.end());
-    return out;
-}
-
 // A rule such as "ct state invalid counter drop", in a chain of the hook "forward". A map ("ct state vmap { invalid :
 // drop }") is on one line, too.
 bool drops_invalid(std::string_view ruleset) {

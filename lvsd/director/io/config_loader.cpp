@@ -3,11 +3,13 @@
 
 #include <sys/stat.h>
 #include <unistd.h>
+#include <algorithm>
 
 #include "lvsd/director/io/drivers/certificates.hpp"
 #include "lvsd/director/io/drivers/peer_channel.hpp"
 #include "lvsd/director/io/run.hpp"
 #include "lvsd/preflight/io/host_facts.hpp"
+#include "lvsd/proxy/io/manager.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::director {
@@ -43,7 +45,10 @@ ConfigLoaded read_all(const std::string& path, const Files& before) {
     auto loaded = load(path);
     if (!loaded.config) return ConfigLoaded{std::move(loaded)};
     auto out = read_named_files(std::move(loaded), before);
-    out.occupied = preflight::occupied_addresses(*out.loaded.config);
+    for (const auto& service : out.loaded.config->services)
+        if (service.is_proxied())
+            std::ranges::copy_if(addresses_of(service), std::inserter(out.occupied, out.occupied.end()),
+                                 proxy::is_occupied);
     out.has_ipvs = ::access("/proc/net/ip_vs", F_OK) == 0;
     return out;
 }

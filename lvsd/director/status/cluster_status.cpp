@@ -186,15 +186,6 @@ peers::Announcing announcing_of(const state::Snapshot& snapshot) {
     return {};
 }
 
-// Empty for a firewall mark.
-std::vector<IpAddress> virtual_addresses_of(const model::VirtualService& service) {
-    std::vector<IpAddress> out;
-    if (const auto* first = std::get_if<Endpoint>(&service.match)) out.push_back(first->address);
-    for (const auto& further : service.more)
-        out.push_back(further.address);
-    return out;
-}
-
 }  // namespace
 
 void fill_report(peers::Report& report, const state::Snapshot& snapshot) {
@@ -252,7 +243,7 @@ std::vector<std::uint64_t> cluster_ids_of(const model::Config& config) {
     }
     for (const auto& service : config.services)
         if (service.announce != model::Announce::never)
-            for (const auto& address : virtual_addresses_of(service))
+            for (const auto& [address, port] : addresses_of(service))
                 out.push_back(peers::announced_id(address));
     return out;
 }
@@ -261,9 +252,9 @@ std::optional<bool> faces_clients(const model::Config& config, const std::string
     const auto holders = preflight::holders_of(config);
     bool is_known = true;
     for (const auto& service : config.services) {
-        const auto addresses = virtual_addresses_of(service);
+        const auto addresses = addresses_of(service);
         is_known &= !addresses.empty();
-        for (const auto& address : addresses) {
+        for (const auto& [address, port] : addresses) {
             const auto holder = holders.find(address);
             if (holder != holders.end() && holder->second == interface) return true;
             is_known &= holder != holders.end();

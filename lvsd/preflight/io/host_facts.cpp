@@ -17,7 +17,6 @@
 #include "lvsd/runtime/interface.hpp"
 #include "lvsd/runtime/route.hpp"
 #include "lvsd/runtime/runtime.hpp"
-#include "lvsd/runtime/socket_address.hpp"
 
 namespace lvs::preflight {
 namespace {
@@ -104,25 +103,6 @@ std::uint64_t read_filtered() {
 
 }  // namespace
 
-std::set<Endpoint> occupied_addresses(const model::Config& config) {
-    std::set<Endpoint> out;
-    const auto probe = [&out](const Endpoint& endpoint) {
-        const Fd fd(::socket(endpoint.address.is_v4() ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0));
-        const int on = 1;
-        for (const auto& [level, name] :
-             {std::pair<int, int>(SOL_SOCKET, SO_REUSEADDR), {IPPROTO_IP, IP_FREEBIND}, {IPPROTO_IPV6, IPV6_V6ONLY}})
-            ::setsockopt(fd.get(), level, name, &on, sizeof on);  // as for the sockets of lvsd-proxy
-        const auto address = socket_address(endpoint);
-        if (::bind(fd.get(), address.get(), address.size) != 0 && errno == EADDRINUSE) out.insert(endpoint);
-    };
-    for (const auto& service : config.services) {
-        if (!service.is_proxied()) continue;
-        probe(std::get<Endpoint>(service.match));
-        std::ranges::for_each(service.more, probe);
-    }
-    return out;
-}
-
 std::set<std::string> interface_names() {
     std::set<std::string> out;
     const std::unique_ptr<struct if_nameindex, void (*)(struct if_nameindex*)> names(::if_nameindex(),
@@ -176,8 +156,7 @@ HostFacts read_host_facts(const model::Config& config) {
     out.ruleset = read_ruleset();
     read_interfaces(out);
     for (const auto& service : config.services) {
-        if (const auto* address = std::get_if<Endpoint>(&service.match)) add_local(address->address, out.local);
-        for (const auto& address : service.more)
+        for (const auto& address : addresses_of(service))
             add_local(address.address, out.local);
         for (const auto& server : service.servers) {
             const auto& address = server.address.address;

@@ -8,8 +8,6 @@
 namespace lvs::preflight {
 
 [[nodiscard]] std::set<std::string> interface_names();
-// The addresses of services with routes on which a program listens already. Accepts no connection.
-[[nodiscard]] std::set<Endpoint> occupied_addresses(const model::Config& config);
 // A non-virtual address of the interface. IPv4 is preferred.
 [[nodiscard]] std::optional<IpAddress> own_address(const model::Config& config, const std::string& interface);
 

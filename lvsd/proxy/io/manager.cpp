@@ -14,6 +14,7 @@
 #include "lvsd/runtime/clock.hpp"
 #include "lvsd/runtime/fd_link.hpp"
 #include "lvsd/runtime/socket_address.hpp"
+#include "lvsd/runtime/socket_options.hpp"
 
 namespace lvs::proxy {
 namespace {
@@ -35,16 +36,21 @@ Result<void> check_hello(std::span<const std::uint8_t> bytes) {
     return fail(std::errc::protocol_not_supported, "lvsd-proxy has another version than lvsd");
 }
 
-Result<Fd> listen_on(const Endpoint& endpoint) {
+Result<Fd> bind_to(const Endpoint& endpoint) {
     const bool is_v4 = endpoint.address.is_v4();
     Fd fd(::socket(is_v4 ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-    const int on = 1;
-    const auto set = [&fd, &on](int level, int name) { return setsockopt(fd.get(), level, name, &on, sizeof on) == 0; };
+    const auto set = [&fd](int level, int name) { return set_option(fd.get(), level, name, 1); };
     const auto address = socket_address(endpoint);
-    const bool is_open = fd && set(SOL_SOCKET, SO_REUSEADDR) && set(IPPROTO_IP, IP_FREEBIND) &&
-                         (is_v4 || set(IPPROTO_IPV6, IPV6_V6ONLY)) &&
-                         ::bind(fd.get(), address.get(), address.size) == 0 && ::listen(fd.get(), kBacklog) == 0;
-    if (!is_open) return fail_errno(errno, "listen on " + to_string(endpoint));
+    const bool is_bound = fd && set(SOL_SOCKET, SO_REUSEADDR) && set(IPPROTO_IP, IP_FREEBIND) &&
+                          (is_v4 || set(IPPROTO_IPV6, IPV6_V6ONLY)) &&
+                          ::bind(fd.get(), address.get(), address.size) == 0;
+    if (!is_bound) return fail_errno(errno, "listen on " + to_string(endpoint));
+    return fd;
+}
+
+Result<Fd> listen_on(const Endpoint& endpoint) {
+    auto fd = bind_to(endpoint);
+    if (fd && ::listen(fd->get(), kBacklog) != 0) return fail_errno(errno, "listen on " + to_string(endpoint));
     return fd;
 }
 
@@ -59,6 +65,11 @@ void send_command(Supervisor& worker, const wire::Bytes& command, std::vector<Fd
 }
 
 }  // namespace
+
+bool is_occupied(const Endpoint& endpoint) {
+    const auto fd = bind_to(endpoint);
+    return !fd && fd.error().code == std::errc::address_in_use;
+}
 
 ProxyManager::ProxyManager(asio::io_context& io, Options options, Callbacks callbacks)
     : io_(io), options_(std::move(options)), callbacks_(std::move(callbacks)) {}

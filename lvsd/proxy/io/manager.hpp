@@ -34,6 +34,9 @@
 
 namespace lvs::proxy {
 
+// Whether a program, perhaps this one, listens on this TCP address. Any thread may ask.
+[[nodiscard]] bool is_occupied(const Endpoint& endpoint);
+
 class ProxyManager {
 public:
     struct Options {
