@@ -250,9 +250,9 @@ bool Director::is_store_overdue(Time now) const {
 void Director::set_store_trouble(Time now, const std::string& trouble) {
     if (std::exchange(store_.trouble, trouble) == trouble) return;
     emit(now, trouble.empty() ? events::daemon_event(ev::override_lost, Level::notice, "the state is stored again")
-                              : events::daemon_event(ev::override_lost, Level::error,
-                                                     trouble + "; trying again, and until then overrides hold only "
-                                                               "while lvsd or its warden runs"));
+                              : events::daemon_event(
+                                    ev::override_lost, Level::error,
+                                    trouble + "; trying again, and until then a stop or a reboot loses the overrides"));
 }
 
 }  // namespace lvs::director

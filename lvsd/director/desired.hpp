@@ -102,6 +102,8 @@ struct Desired {
     [[nodiscard]] bool gives_handoff() const {
         return is_ending() ? ending.detaches && routers.generation != 0 : phase >= Phase::taking_over;
     }
+    // Whether a handoff that the state directory refuses goes to the runtime directory. A stop leaves nothing there.
+    [[nodiscard]] bool allows_spare() const { return !is_ending() || ending.is_restart; }
     [[nodiscard]] bool is_ready() const { return is_serving() && !is_reloading; }
 };
 

@@ -229,6 +229,10 @@ Recovered recover(const Copies& copies, const Machine& machine) {
     auto out = copies.old_overrides || copies.old_owned ? parse_old_files(copies, machine)
                : copies.file                            ? parse_handoff(*copies.file, machine)
                                                         : Recovered{.handoff = {}, .damage = {}, .is_stored = true};
+    if (auto spare = parse_handoff(copies.spare.value_or(""), machine).handoff; spare.serial > out.handoff.serial) {
+        out.handoff = std::move(spare);
+        out.is_stored = false;
+    }
     out.handoff.hosts.clear();
     parse_old_comments(copies.old_comments, out.handoff);
     if (!copies.warden) return out;

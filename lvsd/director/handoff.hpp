@@ -2,8 +2,9 @@
 //
 // The durable state of a director: all that the next lvsd cannot derive from the configuration and the kernel.
 //
-// The director writes it to the file `handoff` of the state directory, and gives the same text to its warden. The next
-// lvsd takes the newer copy. Roles and check results travel beside it in shared memory, because they must survive a crash
+// The director writes it to the file `handoff` of the state directory, and gives the same text to its warden. While
+// the state directory refuses it, the runtime directory has a spare copy. The next lvsd takes the newest copy.
+// Roles and check results travel beside it in shared memory, because they must survive a crash
 // without a system call (lvsd/warden/io/handoff.hpp).
 //
 // The text has one JSON object on each line, so damage costs only the lines that it hits. A reader skips members and lines
@@ -66,7 +67,7 @@ struct Recovered {
 
 // The copies that a new lvsd finds. Absent: there is none.
 struct Copies {
-    std::optional<std::string> file, warden;
+    std::optional<std::string> file, spare, warden;
     // lvsd 0.1.0 kept its state in two files and in comments of the warden's routers (old_handoff.cpp).
     std::optional<std::string> old_overrides, old_owned;
     std::string old_comments;

@@ -26,7 +26,7 @@ Result<void> write_all(int fd, std::string_view content, const std::string& path
 }  // namespace
 
 Result<std::string> read_file(const std::string& path) {
-    const Fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    const Fd fd = open_without_waiting(path);
     if (!fd) return fail_errno(errno, fmt::format("read {}", path));
     std::string content;
     std::array<char, 65536> chunk{};

@@ -52,6 +52,7 @@ public:
 void use_stderr_log();
 void use_journal_log();
 
+// The whole file. It does not wait for a pipe or a device: that is empty, or an error.
 [[nodiscard]] Result<std::string> read_file(const std::string& path);
 // Opens a file for reading. It never waits, whatever kind of file it is.
 [[nodiscard]] Fd open_without_waiting(const std::string& path);

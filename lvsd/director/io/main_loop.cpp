@@ -44,7 +44,7 @@ MainLoop::MainLoop(asio::io_context& loop, const Options& options)
       timer_(loop),
       signals_(loop),
       watchdog_(loop, manager_, stats_.loop_delay),
-      state_file_(loop, options.state_dir, handler()),
+      state_file_(loop, options.state_dir, options.socket_path, handler()),
       config_reader_(loop, handler()),
       certificate_reader_(loop, handler()),
       proxy_(loop, {.program = options.proxy_path, .workers = std::clamp(std::thread::hardware_concurrency(), 1U, 16U)},

@@ -84,7 +84,7 @@ void MainLoop::reconcile_handoff() {
     const auto& wanted = desired();
     if (is_other(applied_.handoff, wanted.handoff->serial)) {
         handoff_text_ = state_file_.print(*wanted.handoff);
-        state_file_.write(wanted.handoff->serial, handoff_text_);
+        state_file_.write({wanted.handoff->serial, handoff_text_, wanted.allows_spare()});
         is_warden_due_ = true;
     }
     if (!wanted.gives_handoff() || is_stopped_ || !std::exchange(is_warden_due_, false)) return;

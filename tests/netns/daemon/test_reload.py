@@ -146,6 +146,42 @@ def test_an_unwritable_state_is_written_when_it_can_be(director):
     wait_for(lambda: "state-file" not in alerts(director), 20, "the alert has ended")
 
 
+@pytest.mark.parametrize("end", [signal.SIGUSR2, signal.SIGKILL], ids=["restart", "crash"])
+def test_an_unwritable_state_outlives_a_restart_without_a_lease(director, end):
+    wait_for(lambda: (director.state / "handoff.new").mkdir() is None, 20, "no write is under way")
+    director.restart().wait_servers("web", {SERVER: "up"})
+    with open_request(director):  # so the state directory does not know the proxy that has it
+        director.config.write_text('[global]\nrestart_lease = "0s"\n' + service())
+        director.restart().wait_servers("web", {SERVER: "up"})
+        ctl(director, "maintenance", f"web/{SERVER}")
+        director.process.stop(end)
+        director.start().wait_servers("web", {SERVER: "maintenance"})
+        assert director.stop() == 0
+        wait_for(lambda: not director.node.pids(), 20, "no process is left")
+    assert not list(director.node.directory.glob("*.handoff"))
+
+
+def test_a_spare_state_counts_only_where_no_other_user_can_write(director):
+    ctl(director, "maintenance", f"web/{SERVER}")
+    director.stop()
+    text = (director.state / "handoff").read_text()
+    for mode, state in ((0o1777, "up"), (0o755, "maintenance")):
+        shutil.rmtree(director.state)
+        Path(f"{director.socket}.handoff").write_text(text)
+        director.socket.parent.chmod(mode)
+        director.start().wait_servers("web", {SERVER: state})
+        director.stop()
+
+
+def test_a_pipe_in_place_of_the_state_file_is_replaced(node, server):
+    director = Director(node, service())
+    director.state.mkdir()
+    os.mkfifo(director.state / "handoff")
+    director.start().wait_servers("web", {SERVER: "up"})
+    assert "state-file" in alerts(director)
+    wait_for((director.state / "handoff").is_file, 20, "it is a file again")
+
+
 def test_a_removed_state_directory_is_written_again_at_a_stop(director):
     ctl(director, "maintenance", f"web/{SERVER}")
     shutil.rmtree(director.state)

@@ -250,6 +250,7 @@ void World::lose_power(Host& host) {
     host.routers.clear();
     host.trackers.clear();
     host.warden.reset();
+    host.spare.reset();
     end(host);
 }
 

@@ -31,6 +31,7 @@ Daemon::Daemon(World& world, Host& host)
     : world_(world), host_(host), bulk_sync_(host.starts * 100 + host.number * 10 + 1) {
     Copies copies;
     copies.file = host.handoff;
+    copies.spare = host.spare;
     if (host.warden) copies.warden = host.warden->handoff;
     Start start{.config_path = "lvsd.toml",
                 .config = {.loaded = host.file},
@@ -228,8 +229,9 @@ void Daemon::reconcile_handoff() {
     if (!is_new) return;
     host_.last_serial = handoff.serial;
     disk_free_ = std::max(disk_free_, world_.now) + world_.delay(host_.disk == Host::Disk::slow ? 6s : 20ms);
-    after(disk_free_ - world_.now, [this, text, serial = handoff.serial] {
+    after(disk_free_ - world_.now, [this, text, serial = handoff.serial, allows_spare = desired().allows_spare()] {
         if (host_.disk != Host::Disk::full) host_.handoff = text;
+        host_.spare = host_.disk == Host::Disk::full && allows_spare ? std::optional(text) : std::nullopt;
         handle(Stored{serial, host_.disk == Host::Disk::full ? "no space" : ""});
     });
 }

@@ -58,6 +58,8 @@ ServerName name_of(const model::VirtualService& service, const model::RealServer
 // ---- what the invariants remember -------------------------------------------------------------------------
 
 void World::on_start(Host& host, const director::Handoff& recovered) {
+    if (host.spare && recovered.serial < director::parse_handoff(*host.spare, {}).handoff.serial)
+        fail(host, "the spare copy of the handoff is not used");
     if (recovered.serial >= host.last_serial || !host.had_bad_disk) return;
     host.may_have_lost_state = true;  // neither the disk nor a warden had it
     host.overrides.clear();

@@ -130,7 +130,7 @@ struct Host {
     // The disk.
     config::Loaded file;  // the configuration
     model::Config last_valid;
-    std::optional<std::string> handoff;
+    std::optional<std::string> handoff, spare;  // the spare copy is in memory
     enum class Disk : std::uint8_t { works, full, slow } disk = Disk::works;
 
     // The memory of the invariants.

@@ -3,15 +3,28 @@
 
 #include <sys/stat.h>
 #include <unistd.h>
+#include <filesystem>
 #include <utility>
 
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::director {
+namespace {
 
-StateFile::StateFile(asio::io_context& loop, std::string directory, std::function<void(Stored)> on_stored)
+// In a directory such as /tmp, another user could plant a file with overrides.
+bool is_in_own_directory(const std::string& file) {
+    struct stat about {};
+    return ::stat(std::filesystem::path(file).replace_filename(".").c_str(), &about) == 0 &&
+           about.st_uid == ::geteuid() && (about.st_mode & (S_IWGRP | S_IWOTH)) == 0;
+}
+
+}  // namespace
+
+StateFile::StateFile(asio::io_context& loop, std::string directory, const std::string& socket_path,
+                     std::function<void(Stored)> on_stored)
     : directory_(std::move(directory)),
       boot_id_(read_file("/proc/sys/kernel/random/boot_id").value_or("unknown")),
+      spare_(socket_path + ".handoff"),
       on_stored_(std::move(on_stored)),
       blocking_worker_(loop) {
     if (boot_id_.ends_with('\n')) boot_id_.pop_back();
@@ -19,14 +32,15 @@ StateFile::StateFile(asio::io_context& loop, std::string directory, std::functio
 
 Recovered StateFile::recover_with(Copies copies) const {
     std::string error;
-    const auto read = [&](const char* name) -> std::optional<std::string> {
-        auto text = read_file(directory_ + name);
+    const auto read = [&](const std::string& path) -> std::optional<std::string> {
+        auto text = read_file(path);
         if (!text && text.error().code != std::errc::no_such_file_or_directory) error = to_string(text.error());
         return text ? std::optional(std::move(*text)) : std::nullopt;
     };
-    copies.file = read("/handoff");
-    copies.old_overrides = read("/overrides");
-    copies.old_owned = read("/owned");
+    copies.file = read(directory_ + "/handoff");
+    if (is_in_own_directory(spare_)) copies.spare = read(spare_);
+    copies.old_overrides = read(directory_ + "/overrides");
+    copies.old_owned = read(directory_ + "/owned");
     auto out = recover(copies, {boot_id_, wall_offset_ns()});
     if (!out.damage.empty()) out.damage = directory_ + "/handoff: " + out.damage;
     if (!error.empty()) out.damage = error;
@@ -38,21 +52,26 @@ std::string StateFile::print(const Handoff& handoff) const {
     return print_handoff(handoff, {boot_id_, wall_offset_ns()});
 }
 
-void StateFile::write(std::uint64_t serial, std::string text) {
+void StateFile::write(Write next) {
     if (std::exchange(is_writing_, true)) {
-        waiting_ = {serial, std::move(text)};
+        waiting_ = std::move(next);
         return;
     }
-    auto replace = [directory = directory_, text = std::move(text)] {
+    auto replace = [directory = directory_, spare = spare_, text = std::move(next.text),
+                    allows_spare = next.allows_spare] {
         ::mkdir(directory.c_str(), 0755);  // if that fails, the write says why
         auto written = write_file_atomically(directory + "/handoff", text);
         for (const auto* old : {"/overrides", "/owned"})
             if (written) ::unlink((directory + old).c_str());
+        if (written || !allows_spare)
+            ::unlink(spare.c_str());
+        else if (is_in_own_directory(spare))
+            (void)write_file_atomically(spare, text);  // the alert about the state directory is raised in any case
         return written;
     };
-    blocking_worker_.run(std::move(replace), [this, serial](const Result<void>& written) {
+    blocking_worker_.run(std::move(replace), [this, serial = next.serial](const Result<void>& written) {
         is_writing_ = false;
-        if (auto next = std::exchange(waiting_, {})) write(next->first, std::move(next->second));
+        if (waiting_) write(*std::exchange(waiting_, {}));
         on_stored_({serial, written ? "" : to_string(written.error())});
     });
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The handoff in the state directory. Another thread replaces the whole file at once, so a crash or a full disk leaves
-// either the old or the new one. Thread: the loop.
+// either the old or the new one. If that fails, it writes a spare copy beside the private socket. Thread: the loop.
 #pragma once
 
 #include <functional>
@@ -14,20 +14,26 @@ namespace lvs::director {
 
 class StateFile {
 public:
-    StateFile(asio::io_context& loop, std::string directory, std::function<void(Stored)> on_stored);
+    StateFile(asio::io_context& loop, std::string directory, const std::string& socket_path,
+              std::function<void(Stored)> on_stored);
 
     // Reads the state directory. `copies` has the warden's part.
     [[nodiscard]] Recovered recover_with(Copies copies) const;
     [[nodiscard]] std::string print(const Handoff& handoff) const;
     // While a write runs, only the newest text waits.
-    void write(std::uint64_t serial, std::string text);
+    struct Write {
+        std::uint64_t serial = 0;
+        std::string text;
+        bool allows_spare = true;
+    };
+    void write(Write next);
 
 private:
-    std::string directory_, boot_id_;
+    std::string directory_, boot_id_, spare_;
     std::function<void(Stored)> on_stored_;
     BlockingWorker blocking_worker_;
     bool is_writing_ = false;
-    std::optional<std::pair<std::uint64_t, std::string>> waiting_;
+    std::optional<Write> waiting_;
 };
 
 }  // namespace lvs::director
