@@ -104,6 +104,8 @@ struct Changes {
     friend bool operator==(const Changes&, const Changes&) = default;
 };
 // A key that has another value, or a part that comes or goes. Values are written as in the file, but secrets are hidden.
+// The value of a new part is an inline table of its keys that differ from their defaults.
+inline constexpr std::string_view kOnlyDefaults = "{}";
 struct KeyChange {
     std::string part;  // "global", "server 10.0.0.1:80", "check", "route example.org/"; empty: the object itself
     std::string key;   // empty: the part as a whole
@@ -112,8 +114,11 @@ struct KeyChange {
     bool needs_restart = false;
 };
 [[nodiscard]] std::string to_string(const KeyChange& change);  // "check: port: 80 -> 8080"
-[[nodiscard]] std::vector<KeyChange> changed_keys(const VirtualRouter& before, const VirtualRouter& after);
-[[nodiscard]] std::vector<KeyChange> changed_keys(const VirtualService& before, const VirtualService& after);
+// `before` is null for a new object. `kinds` has the defaults of the checks.
+[[nodiscard]] std::vector<KeyChange> changed_keys(const VirtualRouter* before, const VirtualRouter& after,
+                                                  std::span<const KindSpec> kinds);
+[[nodiscard]] std::vector<KeyChange> changed_keys(const VirtualService* before, const VirtualService& after,
+                                                  std::span<const KindSpec> kinds);
 // The same for everything but the routers and the services.
 [[nodiscard]] std::vector<KeyChange> changed_keys(const Config& before, const Config& after);
 // Calls take(object, key, text) for every setting that should be the same on all directors of a cluster and is not the

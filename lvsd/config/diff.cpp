@@ -50,6 +50,8 @@ void append(std::string& out, std::string_view what, const NameChanges& changes)
     if (count > kMaxNamed) out += fmt::format(" and {} more", count - kMaxNamed);
 }
 
+constexpr std::string_view kHidden = "(hidden)";
+
 // Every user may ask for a plan. These keys can hold passwords and tokens.
 bool is_secret(std::string_view key) {
     return key == "password" || key == "send" || key == "body" || key == "command" || key == "script" ||
@@ -67,7 +69,7 @@ void compare_part(std::vector<KeyChange>& out, const std::string& part, const Fl
         KeyChange change{part, key, text_in(before), text_in(after), setting.is_local, setting.needs_restart};
         if (change.before == change.after) continue;
         for (auto* text : {&change.before, &change.after})
-            if (is_secret(key) && !text->empty()) *text = "(hidden)";
+            if (is_secret(key) && !text->empty()) *text = kHidden;
         out.push_back(std::move(change));
     }
 }
@@ -78,37 +80,55 @@ bool has_same_singletons(const Config& before, const Config& after) {
     return out;
 }
 
+// '{ kind = "tcp", port = 81 }'
+std::string table_text(const FlatSettings::mapped_type& settings) {
+    std::string out;
+    for (const auto& [key, setting] : settings)
+        out += fmt::format("{} {} = {}", out.empty() ? '{' : ',', key, is_secret(key) ? kHidden : setting.text);
+    return out.empty() ? std::string(kOnlyDefaults) : out + " }";
+}
+
 template <class T>
-std::vector<KeyChange> compare_flat(const T& old_object, const T& new_object) {
-    const auto before = flat_settings(old_object), after = flat_settings(new_object);
+std::vector<KeyChange> compare_flat(const T* old_object, const T& new_object, std::span<const KindSpec> kinds) {
     std::vector<KeyChange> out;
-    for (const auto& [part, settings] : before)
-        if (const auto found = after.find(part); found != after.end())
-            compare_part(out, part, settings, found->second);
-        else
-            out.push_back({.part = part, .key = "", .before = part, .after = ""});
-    for (const auto& [part, settings] : after)
-        if (!before.contains(part)) out.push_back({.part = part, .key = "", .before = "", .after = part});
+    FlatSettings before;
+    if (old_object != nullptr) {
+        before = flat_settings(*old_object, kinds, Style::full);
+        auto after = flat_settings(new_object, kinds, Style::full);
+        for (const auto& [part, settings] : before)
+            if (const auto found = after.extract(part))
+                compare_part(out, part, settings, found.mapped());
+            else
+                out.push_back({.part = part, .key = "", .before = part, .after = ""});
+        if (after.empty()) return out;
+    }
+    for (const auto& [part, settings] : flat_settings(new_object, kinds, Style::brief))
+        if (!before.contains(part))
+            out.push_back({.part = part, .key = "", .before = "", .after = table_text(settings)});
     return out;
 }
 
 }  // namespace
 
-std::vector<KeyChange> changed_keys(const VirtualRouter& before, const VirtualRouter& after) {
-    return compare_flat(before, after);
+std::vector<KeyChange> changed_keys(const VirtualRouter* before, const VirtualRouter& after,
+                                    std::span<const KindSpec> kinds) {
+    return compare_flat(before, after, kinds);
 }
-std::vector<KeyChange> changed_keys(const VirtualService& before, const VirtualService& after) {
-    return compare_flat(before, after);
+std::vector<KeyChange> changed_keys(const VirtualService* before, const VirtualService& after,
+                                    std::span<const KindSpec> kinds) {
+    return compare_flat(before, after, kinds);
 }
 std::vector<KeyChange> changed_keys(const Config& before, const Config& after) {
     if (has_same_singletons(before, after) && before.sync_groups == after.sync_groups &&
         before.trackers == after.trackers)
         return {};
-    return compare_flat(before, after);
+    return compare_flat(&before, after, {});
 }
 
 std::string to_string(const KeyChange& change) {
-    if (change.key.empty()) return (change.after.empty() ? "- " : "+ ") + change.part;
+    if (change.key.empty() && change.after.empty()) return "- " + change.part;
+    if (change.key.empty() && change.after == kOnlyDefaults) return "+ " + change.part;
+    if (change.key.empty()) return fmt::format("+ {}{}{}", change.part, change.part.empty() ? "" : " ", change.after);
     const auto shown = [](const std::string& text) { return text.empty() ? "default" : text; };
     return fmt::format("{}{}{}: {} -> {}{}", change.part, change.part.empty() ? "" : ": ", change.key,
                        shown(change.before), shown(change.after),

@@ -59,8 +59,6 @@ using Settings = std::vector<std::pair<std::string_view, std::string>>;  // keys
 // The printed value of a key without a member; empty: the key is left out.
 using Plain = std::function<std::string(std::string_view key)>;
 
-enum class Style : std::uint8_t { full, brief };
-
 // A value as the directors compare it: see KeySpec::compare_as_former.
 std::string compared_text(const KeySpec& key, const ParamValue& value) {
     for (std::size_t i = 0; key.compare_as_former && i < key.former_choices.size(); ++i)
@@ -189,26 +187,6 @@ std::string target_of(const Tracker& tracker, std::string_view key) {
     return tracker.kind == Tracker::Kind::script ? toml_list(tracker.script, toml_text) : toml_text(tracker.target);
 }
 
-// ---- flat lists -------------------------------------------------------------------------------------------
-
-void add_flat(FlatSettings& out, const std::string& part, const Members& members, const void* object,
-              const Plain& plain = none) {
-    auto& settings = out[part];
-    for (auto& [key, text] : values_of(members, object, members.defaults(), plain)) {
-        const auto& access = members.access(*std::ranges::find(members.keys(), key, &KeySpec::key));
-        settings[std::string(key)] = {std::move(text), access.local, access.needs_restart};
-    }
-}
-
-void add_flat(FlatSettings& out, const std::string& whose, const std::vector<Check>& checks) {
-    for (std::size_t i = 0; i < checks.size(); ++i) {
-        const auto part = (i == 0 ? "check" : fmt::format("check {}", i + 1)) + whose;
-        add_flat(out, part, model::check_members(), &checks[i]);
-        for (const auto& [key, value] : checks[i].params)
-            out[part][key].text = std::visit(ValuePrinter{}, value);
-    }
-}
-
 // ---- the whole --------------------------------------------------------------------------------------------
 
 constexpr std::size_t kWidth = 100;  // line width for comments and lists of servers
@@ -252,16 +230,26 @@ public:
         return head.empty() ? std::move(out_) : head + '\n' + out_;
     }
 
+    FlatSettings flat(const VirtualRouter& router) {
+        FlatSettings out;
+        add_flat(out, "", model::router_members(), &router,
+                 [&router](std::string_view key) { return list_of_router(router, key, Style::brief); });
+        return out;
+    }
+
     FlatSettings flat(const VirtualService& service) {
         FlatSettings out;
-        add_flat(out, "", model::service_members(), &service, [&](std::string_view key) {
+        const auto defaults = defaults_for(service);
+        const auto match = [&](std::string_view key) {
             return key.starts_with("address") || key == "fwmark" || key == "family" ? part_of_service(service, key)
                                                                                     : "";
-        });
+        };
+        add_flat(out, "", model::service_members(), &service, match, &defaults);
+        const auto inherited = inherited_from(service);
         const bool shared = share_checks(service);
         if (shared) add_flat(out, "", service.servers.front().checks);
-        const auto add_server = [&out](const std::string& part, const RealServer& server, bool with_checks) {
-            add_flat(out, part, model::server_members(), &server);
+        const auto add_server = [&](const std::string& part, const RealServer& server, bool with_checks) {
+            add_flat(out, part, model::server_members(), &server, none, &inherited);
             if (with_checks) add_flat(out, " of " + part, server.checks);
         };
         for (const auto& server : service.servers)
@@ -275,7 +263,7 @@ public:
         return out;
     }
 
-    static FlatSettings flat(const Config& config) {
+    FlatSettings flat(const Config& config) {
         FlatSettings out;
         const Plain listen = [&config](std::string_view /*key*/) { return listen_of(config.metrics); };
         each_singleton([&](std::string_view name, const Members& members, auto member) {
@@ -315,6 +303,29 @@ public:
     }
 
 private:
+    // `inherited` replaces the defaults of the members in the brief style.
+    void add_flat(FlatSettings& out, const std::string& part, const Members& members, const void* object,
+                  const Plain& plain = none, const void* inherited = nullptr) {
+        auto& settings = out[part];
+        const auto* defaults = is_brief() && inherited != nullptr ? inherited : members.defaults();
+        for (auto& [key, text] : values_of(members, object, defaults, plain, style_)) {
+            const auto& access = members.access(*std::ranges::find(members.keys(), key, &KeySpec::key));
+            settings[std::string(key)] = {std::move(text), access.local, access.needs_restart};
+        }
+    }
+
+    void add_flat(FlatSettings& out, const std::string& whose, const std::vector<Check>& checks) {
+        for (std::size_t i = 0; i < checks.size(); ++i) {
+            const auto part = (i == 0 ? "check" : fmt::format("check {}", i + 1)) + whose;
+            add_flat(out, part, model::check_members(), &checks[i]);
+            const auto kind = std::ranges::find(kinds_, std::string_view(checks[i].kind), &KindSpec::kind);
+            const auto defaults = is_brief() && kind != kinds_.end() ? defaults_of(kind->keys) : Params();
+            for (const auto& [key, value] : checks[i].params)
+                if (const auto usual = defaults.find(key); usual == defaults.end() || usual->second != value)
+                    out[part][key].text = std::visit(ValuePrinter{}, value);
+        }
+    }
+
     void each_server(const std::string& name, const VirtualService& service, const TakeSetting& take) {
         const bool shared = share_checks(service);
         for (const auto& server : service.servers) {
@@ -374,10 +385,15 @@ private:
         return path != nullptr ? toml_text(*path) : "";
     }
 
-    void print(const VirtualService& service) {
+    [[nodiscard]] VirtualService defaults_for(const VirtualService& service) const {
         VirtualService defaults;
         defaults.persistence_prefix = service.family == Family::ipv4 ? 32 : 128;
         defaults.on_failure = model::usual_on_failure(service, templates_expire_);
+        return defaults;
+    }
+
+    void print(const VirtualService& service) {
+        const auto defaults = defaults_for(service);
         section({"virtual_service", service.name},
                 values_of(
                     model::service_members(), &service, &defaults,
@@ -508,19 +524,16 @@ std::string toml_header(std::string_view name) {
     return consists_of(name, "A-Za-z0-9_-") ? std::string(name) : toml_text(name);
 }
 
-FlatSettings flat_settings(const VirtualRouter& router) {
-    FlatSettings out;
-    add_flat(out, "", model::router_members(), &router,
-             [&router](std::string_view key) { return list_of_router(router, key, Style::brief); });
-    return out;
+FlatSettings flat_settings(const VirtualRouter& router, std::span<const KindSpec> kinds, Style style) {
+    return Printer(kinds, style, {}).flat(router);
 }
 
-FlatSettings flat_settings(const VirtualService& service) {
-    return Printer({}, Style::full, {}).flat(service);
+FlatSettings flat_settings(const VirtualService& service, std::span<const KindSpec> kinds, Style style) {
+    return Printer(kinds, style, {}).flat(service);
 }
 
-FlatSettings flat_settings(const Config& config) {
-    return Printer::flat(config);
+FlatSettings flat_settings(const Config& config, std::span<const KindSpec> kinds, Style style) {
+    return Printer(kinds, style, {}).flat(config);
 }
 
 std::string print_effective(const Config& config, std::span<const KindSpec> kinds) {

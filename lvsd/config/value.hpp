@@ -177,14 +177,16 @@ void each_singleton(auto visit) {
 
 // ---- all settings as a flat list, for diff.cpp (print.cpp) ------------------------------------------------
 
+enum class Style : std::uint8_t { full, brief };  // brief: without the keys that have their defaults
 struct Setting {
     std::string text;
     bool is_local = false, needs_restart = false;
 };
 using FlatSettings = std::map<std::string, std::map<std::string, Setting>>;  // by KeyChange::part and key
-[[nodiscard]] FlatSettings flat_settings(const VirtualRouter& router);
-[[nodiscard]] FlatSettings flat_settings(const VirtualService& service);
-[[nodiscard]] FlatSettings flat_settings(const Config& config);  // without routers and services
+[[nodiscard]] FlatSettings flat_settings(const VirtualRouter& router, std::span<const KindSpec> kinds, Style style);
+[[nodiscard]] FlatSettings flat_settings(const VirtualService& service, std::span<const KindSpec> kinds, Style style);
+// Without routers and services.
+[[nodiscard]] FlatSettings flat_settings(const Config& config, std::span<const KindSpec> kinds, Style style);
 
 // ---- the file as objects, before the rules of validate.cpp ------------------------------------------------
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "checkers/checkers.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/director/director.hpp"
 #include "lvsd/director/replies.hpp"
@@ -159,7 +160,8 @@ void Director::make_plan(Time now, Reload& reload, const Observed& observed, std
                             .interfaces = reload.candidate->interfaces,
                             .trials = std::move(trials),
                             .uncertified = files_.certificates.names_without(reload.candidate->files.certificates),
-                            .obstacle = obstacle_of(now, reload, observed)};
+                            .obstacle = obstacle_of(now, reload, observed),
+                            .kinds = checkers::kinds()};
     auto addresses = names_.known();
     for (const auto& [key, answer] : reload.answers) {
         if (const auto address = answer ? address_in(*answer, key.second) : std::nullopt)

@@ -13,21 +13,24 @@ using model::VirtualRouter;
 
 template <class Object>
 std::vector<ObjectPlan> plan_objects(const std::vector<Object>& before, const std::vector<Object>& after,
-                                     const model::Predecessors& predecessors, std::size_t most_detailed) {
+                                     const model::Predecessors& predecessors, std::size_t most_detailed,
+                                     std::span<const KindSpec> kinds) {
     std::vector<bool> stays(before.size());
     std::vector<ObjectPlan> out, changed;
     for (const auto position : predecessors)
         if (position) stays[*position] = true;
     for (std::size_t i = 0; i < before.size(); ++i)
         if (!stays[i]) out.push_back({'-', before[i].name});
-    for (std::size_t i = 0; i < after.size(); ++i) {
+    for (std::size_t i = 0, added = 0; i < after.size(); ++i) {
         const auto& next = after[i];
         if (!predecessors[i]) out.push_back({'+', next.name});
+        if (!predecessors[i] && ++added <= kMaxDetailedNew)
+            out.back().keys = config::changed_keys(nullptr, next, kinds);
         if (!predecessors[i] || before[*predecessors[i]] == next) continue;
         const auto& former = before[*predecessors[i]];
         auto& keys = changed.emplace_back(ObjectPlan{'~', next.name}).keys;
         if (changed.size() > most_detailed) continue;
-        keys = config::changed_keys(former, next);
+        keys = config::changed_keys(&former, next, kinds);
         if (former.name != next.name) keys.insert(keys.begin(), {"", "name", former.name, next.name});
     }
     std::ranges::move(changed, std::back_inserter(out));
@@ -133,10 +136,10 @@ Plan make_plan(Time now, const Engine& engine, const model::Config& next, const 
     out.kernel = plan_kernel(preview.patch, facts.kernel, facts.owned);
     out.vias = preview.vias;
     out.settings = config::changed_keys(before, next);
-    out.routers =
-        plan_objects(before.routers, next.routers,
-                     model::predecessors(identities_of(before.routers), identities_of(next.routers)), SIZE_MAX);
-    out.services = plan_objects(before.services, next.services, preview.predecessors, kMaxDetailed);
+    out.routers = plan_objects(before.routers, next.routers,
+                               model::predecessors(identities_of(before.routers), identities_of(next.routers)),
+                               SIZE_MAX, facts.kinds);
+    out.services = plan_objects(before.services, next.services, preview.predecessors, kMaxDetailed, facts.kinds);
     out.servers_added = preview.added;
     out.servers_removed = preview.removed;
     out.removed = preview.servers_removed;
@@ -170,7 +173,9 @@ std::vector<std::string> lines(const Plan& plan) {
             listed.emplace(service, "server " + to_string(server));
     const auto add_keys = [&](const std::string& object, const std::vector<config::KeyChange>& keys) {
         for (const auto& change : keys)
-            if (!listed.contains({object, change.part})) out.push_back("    " + to_string(change));
+            if (!listed.contains({object, change.part}) ||
+                !(change.after.empty() || change.after == config::kOnlyDefaults))
+                out.push_back("    " + to_string(change));
     };
     if (!plan.settings.empty()) out.emplace_back("~ global settings");
     add_keys("", plan.settings);

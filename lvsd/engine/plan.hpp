@@ -18,9 +18,10 @@ namespace lvs::engine {
 struct ObjectPlan {   // a virtual router or a virtual service
     char sign = '~';  // '+' added, '-' removed, '~' changed
     std::string name;
-    std::vector<config::KeyChange> keys{};  // empty for changed services after the first kMaxDetailed
+    std::vector<config::KeyChange> keys{};
 };
-inline constexpr std::size_t kMaxDetailed = 100;
+// A plan has the keys of this many changed services, and of this many new services or routers.
+inline constexpr std::size_t kMaxDetailed = 100, kMaxDetailedNew = 20;
 
 struct AddressLoss {  // a virtual address that this director has as master, and would lose
     std::string router;
@@ -66,6 +67,7 @@ struct PlanFacts {
     std::vector<std::string> unresolved{};   // host names of the new configuration without an address
     std::vector<std::string> uncertified{};  // as in Plan
     std::string obstacle{};                  // as in Plan
+    std::span<const KindSpec> kinds{};       // the defaults of the checks
 };
 // `next` has addresses in place of host names.
 [[nodiscard]] Plan make_plan(Time now, const Engine& engine, const model::Config& next, const PlanFacts& facts);

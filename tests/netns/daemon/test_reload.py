@@ -62,6 +62,15 @@ def open_request(director):
     return client
 
 
+def test_a_plan_shows_the_keys_of_new_services_routes_and_servers(director):
+    route = '{ path = "/a/", servers = [{ address = "127.0.0.2:8001", weight = 7 }] }, '
+    check = '{ kind = "http", path = "/ok", headers = ["Authorization: sesame"] }'
+    shown = plan(director, service().replace("routes = [", "routes = [" + route) + service("new", 8081, check=check))
+    assert {'+ route */a/ { path = "/a/", servers = ["127.0.0.2:8001"] }', "+ server 127.0.0.2:8001 { weight = 7 }",
+            '+ { address = "127.0.0.1:8081" }', '+ check { headers = (hidden), kind = "http", path = "/ok" }',
+            f"+ server {SERVER}"} <= set(map(str.strip, shown.splitlines())), shown
+
+
 def test_a_plan_tries_a_new_check_and_a_reload_needs_force(director):
     shown = plan(director, service(check='{ kind = "tcp", port = 8002 }'))
     assert shown.startswith("Clients would notice: no server for example.org of web"), shown
