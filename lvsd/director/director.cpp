@@ -59,6 +59,7 @@ Outbox Director::step(Time now, const Observed& observed) {
     derive(now, observed);
     send_replies(now);
     if (!changes_.empty()) out_.effects.emplace_back(EmitChanges{std::exchange(changes_, {})});
+    is_due_ |= desired_.phase == Phase::finishing && !out_.effects.empty();  // the exit waits for them
     return std::exchange(out_, {});
 }
 
@@ -178,7 +179,10 @@ bool Director::on(Time now, HostFacts& facts) {
 }
 
 bool Director::on(Time, TableFound& found) {
-    engine_.kernel_seen(found.table);
+    if (reading_ == Reading::table)
+        engine_.kernel_seen(found.table);
+    else if (!reloads_.empty())
+        reloads_.front().table = std::move(found.table);
     reading_ = Reading::done;
     return true;
 }

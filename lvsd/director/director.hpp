@@ -72,6 +72,8 @@ private:
         std::optional<ConfigLoaded> candidate{};
         std::map<model::HostKey, std::optional<runner::CommandEnd>> answers{};
         std::map<model::CheckId, std::optional<engine::Trial>> trials{};
+        bool needs_table = false;  // lvsd does not use IPVS yet, so it does not know the entries of other programs
+        std::optional<ipvs::Table> table{};
         std::optional<Time> deadline{};  // ends this stage
         engine::Plan plan{};
         [[nodiscard]] bool applies() const { return command.verb == dbus::Command::Verb::apply; }
@@ -192,9 +194,9 @@ private:
     LastReload last_reload_;
     std::vector<engine::Trial> planned_trials_;  // the last that have run; the next reload reports them, too
     Time planned_{};
-    std::deque<Request> requests_;
+    std::vector<Request> requests_;
     std::map<RequestId, Request> sending_;  // failovers that wait for SendConnections
-    std::deque<ConnectionsSent> sent_;
+    std::vector<ConnectionsSent> sent_;
     std::deque<Unstored> unstored_;
 
     Handoff handoff_;

@@ -77,7 +77,7 @@ bool Director::advance(Time now, Reload& reload, const Observed& observed) {
         add(ReadConfig{path_of(reload)});
     }
     if (reload.stage == loading && reload.candidate && !begin_lookups(now, reload)) return true;
-    if (reload.stage == resolving && has_addresses(now, reload)) {
+    if (reload.stage == resolving && has_addresses(now, reload) && (reload.table || !reload.needs_table)) {
         make_plan(now, reload, observed, {});
         if (reload.plan.new_checks.empty() || !reload.command.is_authorized) return decide(now, reload);
         if (reload.applies() && !reload.plan.depends_on_trials) {  // only the plan without trials can show that
@@ -123,6 +123,8 @@ bool Director::begin_lookups(Time now, Reload& reload) {
         reload.answers[key];
         add(LookUp{key, names_.address_of(key)});
     }
+    reload.needs_table = !desired_.kernel.value.is_used && reload.candidate->has_ipvs && config_of(reload).needs_ipvs();
+    if (reload.needs_table) add(ReadTable{});
     reload.stage = Reload::Stage::resolving;
     reload.deadline = now + kKnownNameWait;
     return true;
@@ -132,8 +134,7 @@ bool Director::begin_lookups(Time now, Reload& reload) {
 bool Director::has_addresses(Time now, Reload& reload) const {
     const auto is_open = [](const auto& entry) { return !entry.second; };
     const auto is_new = [this](const auto& entry) { return !entry.second && !names_.address_of(entry.first); };
-    if (std::ranges::none_of(reload.answers, is_open)) return true;
-    if (reload.deadline > now) return false;
+    if (std::ranges::any_of(reload.answers, is_open) && reload.deadline > now) return false;
     reload.deadline.reset();  // every lookup ends within kLookupTimeout
     return std::ranges::none_of(reload.answers, is_new);
 }
@@ -155,7 +156,7 @@ std::string Director::obstacle_of(Time now, const Reload& reload, const Observed
 }
 
 void Director::make_plan(Time now, Reload& reload, const Observed& observed, std::vector<engine::Trial> trials) const {
-    engine::PlanFacts facts{.kernel = observed.table,
+    engine::PlanFacts facts{.kernel = reload.table ? *reload.table : observed.table,
                             .owned = observed.owned,
                             .interfaces = reload.candidate->interfaces,
                             .trials = std::move(trials),

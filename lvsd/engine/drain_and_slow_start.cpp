@@ -193,7 +193,7 @@ void Engine::resume(Time now, const std::vector<ServerTimer>& timers, Changes& o
                 const auto* timer = timer_of(service->status, status);
                 if (timer == nullptr) continue;
                 if (timer->is_drain && status.drain && status.drain->deadline && !status.overrides.admin)
-                    status.drain->deadline = std::min(timer->time, *status.drain->deadline);
+                    status.drain->deadline = timer->time;
                 // A server of lvsd-proxy serves only after its first check.
                 if (!timer->is_drain && !status.is_leaving) service->servers[i].ramp_since = std::min(timer->time, now);
                 changed.insert(service.get());

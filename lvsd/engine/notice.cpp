@@ -98,6 +98,16 @@ void add_tracked(Notice& out, const Plan& plan, const Engine& engine) {
 
 // ---- services ---------------------------------------------------------------------------------------------
 
+// A new service takes over the entry that another program has made for its address.
+void add_adopted(Notice& out, const Plan& plan, const Engine& engine) {
+    for (const auto& command : plan.kernel) {
+        if (command.verb == ipvs::Verb::add_service || command.verb == ipvs::Verb::add_dest ||
+            engine.desired().contains(command.service))
+            continue;
+        out.will("lvsd replaces the entry that IPVS already has for {}", ipvs::to_string(command.service));
+    }
+}
+
 // Whether the server gets new connections while its service is active.
 bool takes_clients(const ServiceStatus& service, const ServerStatus& server) {
     if (server.is_leaving || server.is_sorry) return false;
@@ -325,6 +335,7 @@ void add_notice(Plan& plan, const Engine& engine, const Preview& preview, const 
     add_routers(notice, plan);
     add_settings(notice, plan);
     add_tracked(notice, plan, engine);
+    add_adopted(notice, plan, engine);
     for (const auto& name : plan.uncertified)
         notice.will("no certificate for {}", name);
     if (preview.after) ServiceComparison(plan, notice, engine, *preview.after, trials).run(preview.predecessors);

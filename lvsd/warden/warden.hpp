@@ -13,7 +13,7 @@
 //
 // A running lvsd listens on an abstract socket that is named after its WardenConfig. Such names belong to the network
 // namespace. The warden trusts only a listener of its own user. A successor with another routing table has another
-// name, so the routes in the old table are still removed.
+// name, so the routes in the old table are removed when it takes over.
 //
 // io/process.cpp is the process. lvsd's end is lvsd/director/io/drivers/warden_client.hpp.
 #pragma once

@@ -127,6 +127,8 @@ int run_warden(const std::vector<std::string>& words) {
     bool is_done = true, have_low_preference = false;
     for (bool has_routes = config.table != 0; has_routes || interim.is_active();) {
         has_routes = has_routes && !has_successor(config, static_cast<pid_t>(*parent));
+        if (interim.is_released() && std::exchange(has_routes, false))
+            is_done = withdraw(config, fmt::format("lvsd no longer uses routing table {}", config.table));
         if (monotonic_now() >= end && std::exchange(has_routes, false)) is_done = clear(config);
         if (has_routes && interim.has_lowered_priorities() && !std::exchange(have_low_preference, true))
             set_low_preference(config);

@@ -212,8 +212,8 @@ def test_a_restart_within_the_lease_keeps_the_routes(cluster):
 
 def test_a_successor_with_another_table_does_not_keep_the_old_one(cluster):
     node = cluster["d1"]
-    leased(node, "2s").kill()
-    director = leased(node, "2s", ANNOUNCE.replace("112", "113"))
+    leased(node, "1h").kill()
+    director = leased(node, "1h", ANNOUNCE.replace("112", "113"))
     wait_for(lambda: signals(node) == {}, 20, "the old table is empty")
     assert VIP in node.run(["ip", "route", "show", "table", "113"]).stdout
     director.accept("")

@@ -150,7 +150,7 @@ void Daemon::reconcile(std::optional<engine::Patch> patch) {
         for (const auto& [name, result] : wanted.trackers.value)
             if (std::exchange(host_.trackers[name], result.good) && !result.good) world_.check_tracker(host_, name);
         if (std::exchange(applied_.routers, wanted.routers.generation) != wanted.routers.generation) {
-            const bool takes_over = std::exchange(host_.warden, std::nullopt).has_value();
+            const bool takes_over = release_warden();
             world_.reconcile_routers(host_, wanted.routers.value);
             for (const auto& [election, router] : host_.routers)
                 if (takes_over)
@@ -236,6 +236,12 @@ void Daemon::reconcile_handoff() {
     });
 }
 
+// The former warden withdraws the routes of a table that this lvsd does not use.
+bool Daemon::release_warden() {
+    if (host_.warden && host_.exports.table != warden_.value_or(warden::WardenConfig{}).table) host_.exports = {};
+    return std::exchange(host_.warden, std::nullopt).has_value();
+}
+
 void Daemon::leave_warden() {
     if (host_.warden) return;  // the former warden still runs the routers
     if (!warden_ || !wardens_handoff_ || warden_->lease == Duration{}) {
@@ -261,7 +267,7 @@ void Daemon::stop_drivers() {
     if (ending.detaches) {
         leave_warden();
     } else {
-        host_.warden.reset();
+        release_warden();
         world_.stop_routers(host_);
     }
     warden_.reset();

@@ -119,10 +119,12 @@ void World::on_config(Host& host) {
     });
     for (auto& connection : host.connections) {
         const auto [service, server] = find_server(config, connection.service, connection.server);
-        if (server != nullptr && !is_sorry(*service, *server))
-            connection.removed.reset();
-        else if (!connection.removed)
+        if (server != nullptr && !is_sorry(*service, *server)) {
+            const auto removed = std::exchange(connection.removed, std::nullopt);
+            if (removed && now + kRace >= *removed + host.shortest_drain[connection.service]) connection.returned = now;
+        } else if (!connection.removed) {
             connection.removed = connection.opened == now ? Time{} : now;  // its drain began earlier
+        }
     }
 }
 
@@ -159,7 +161,8 @@ void World::check_command(Host& host, const ipvs::Command& command) {
         const auto timeout = host.shortest_drain[command.service];
         for (const auto& connection : host.connections)
             if (connection.service == command.service && connection.server == at.address && timeout > Duration{} &&
-                now - connection.opened > kRace && now + kRace < connection.removed.value_or(now) + timeout)
+                now - std::max(connection.opened, connection.returned) > kRace &&
+                now + kRace < connection.removed.value_or(now) + timeout)
                 fail(host, "a connection to " + what() + " is cut");
     }
 }

@@ -87,6 +87,7 @@ struct Connection {
     Endpoint server;
     Time opened{};
     std::optional<Time> removed{};  // since when the configuration has not had its server
+    Time returned{};                // when its server came back, just as the drain was over
 };
 
 struct Router {
@@ -172,6 +173,7 @@ private:
     void reconcile_checks();
     void reconcile_handoff();
     void reconcile_warden();
+    bool release_warden();  // false: there was none
     void stop_drivers();
     void carry_out(director::Effect& effect);
     void resolve(const director::LookUp& lookup);

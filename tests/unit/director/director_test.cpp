@@ -106,6 +106,27 @@ TEST(Director, TheSlowStartOfAProxiedServerGoesOnAfterARestart) {
     EXPECT_EQ(web.servers.at(0).effective_weight, 30);
 }
 
+TEST(Director, ARestartKeepsTheDeadlineOfADrainAsAReloadDoes) {
+    auto table = *Rig(service("web", 80, "'10.0.0.1:80'")).desired().table;
+    auto& [key, entry] = *table.begin();
+    entry.dests.begin()->second.active_connections = 1;
+    engine::Engine engine;
+    engine::Changes changes;
+    engine.kernel_seen(table);
+    engine.configure({}, *parsed(service("web", 80, "'10.0.0.2:80'") + "drain_timeout = '5s'\n").config, changes);
+    engine.resume({}, {{key, entry.dests.begin()->first.address, true, Time(20s)}}, changes);
+    EXPECT_EQ(engine.deadline(), Time(20s));
+}
+
+TEST(Director, APlanSaysThatTheFirstServiceReplacesTheEntryOfAnotherProgram) {
+    Rig rig(router("r", 1));
+    rig.foreign = *Rig(service("web", 80, "'10.0.0.1:80'")).desired().table;
+    EXPECT_THAT(rig.reload(Verb::plan, router("r", 1) + service("web", 80, "'10.0.0.2:80'")).text,
+                HasSubstr("would notice: lvsd replaces the entry that IPVS already has for TCP 192.0.2.1:80"));
+    EXPECT_THAT(rig.reload(Verb::plan, router("r", 1) + service("web", 81, "'10.0.0.2:81'")).text,
+                HasSubstr("would notice nothing"));
+}
+
 TEST(Director, ACheckThatCannotRunRaisesAnAlertAndThenGivesWay) {
     Rig rig(router("r", 1) + service("web", 80, "'10.0.0.1:80'"), false);
     const auto id = rig.desired().checks.value.at(0).id;

@@ -48,6 +48,7 @@ public:
     Time now = Time(std::chrono::hours(1));
     Director director;
     std::vector<std::string> warnings;
+    ipvs::Table foreign;  // the entries of other programs
 
 private:
     void turn() {
@@ -76,7 +77,7 @@ private:
     void carry_out(const Effect& effect) {
         if (std::holds_alternative<ReadConfig>(effect)) director.handle(now, ConfigLoaded{.loaded = file_});
         if (std::holds_alternative<ReadHost>(effect)) director.handle(now, HostFacts{});
-        if (std::holds_alternative<ReadTable>(effect)) director.handle(now, TableFound{});
+        if (std::holds_alternative<ReadTable>(effect)) director.handle(now, TableFound{foreign});
         if (const auto* lookup = std::get_if<LookUp>(&effect))
             director.handle(now,
                             Resolved{lookup->key, {.output = runner::print_choice({*IpAddress::parse("10.0.0.1")})}});
