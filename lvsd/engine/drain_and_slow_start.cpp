@@ -192,7 +192,9 @@ void Engine::resume(Time now, const std::vector<ServerTimer>& timers, Changes& o
                 auto& status = service->status.servers[i];
                 const auto* timer = timer_of(service->status, status);
                 if (timer == nullptr) continue;
-                if (timer->is_drain && status.drain && status.drain->deadline && !status.overrides.admin)
+                // After a crash a timer can be older than the server's last clients.
+                if (timer->is_drain && status.drain && status.drain->deadline && !status.overrides.admin &&
+                    !service->servers[i].in_use)
                     status.drain->deadline = timer->time;
                 // A server of lvsd-proxy serves only after its first check.
                 if (!timer->is_drain && !status.is_leaving) service->servers[i].ramp_since = std::min(timer->time, now);

@@ -25,6 +25,7 @@ void add_found(Time now, Service& service, const ipvs::DestKey& key, const ipvs:
     status.follows_port = follows_port;
     Server server;
     server.dest = dest.settings;
+    server.in_use = dest.settings.weight > 0;
     add_leaving(now, service, status, server, timeout);
 }
 

@@ -106,16 +106,19 @@ TEST(Director, TheSlowStartOfAProxiedServerGoesOnAfterARestart) {
     EXPECT_EQ(web.servers.at(0).effective_weight, 30);
 }
 
-TEST(Director, ARestartKeepsTheDeadlineOfADrainAsAReloadDoes) {
-    auto table = *Rig(service("web", 80, "'10.0.0.1:80'")).desired().table;
-    auto& [key, entry] = *table.begin();
-    entry.dests.begin()->second.active_connections = 1;
-    engine::Engine engine;
-    engine::Changes changes;
-    engine.kernel_seen(table);
-    engine.configure({}, *parsed(service("web", 80, "'10.0.0.2:80'") + "drain_timeout = '5s'\n").config, changes);
-    engine.resume({}, {{key, entry.dests.begin()->first.address, true, Time(20s)}}, changes);
-    EXPECT_EQ(engine.deadline(), Time(20s));
+TEST(Director, ARestartKeepsTheDeadlineOfADrainUnlessTheServerHasServedSince) {
+    for (const int weight : {0, 1}) {
+        auto table = *Rig(service("web", 80, "'10.0.0.1:80'")).desired().table;
+        auto& [server, dest] = *table.begin()->second.dests.begin();
+        dest.active_connections = 1;
+        dest.settings.weight = weight;
+        engine::Engine engine;
+        engine::Changes changes;
+        engine.kernel_seen(table);
+        engine.configure({}, *parsed(service("web", 80, "'10.0.0.2:80'") + "drain_timeout = '5s'\n").config, changes);
+        engine.resume({}, {{table.begin()->first, server.address, true, Time(20s)}}, changes);
+        EXPECT_EQ(engine.deadline(), Time(weight == 0 ? 20s : 5s));
+    }
 }
 
 TEST(Director, APlanSaysThatTheFirstServiceReplacesTheEntryOfAnotherProgram) {
