@@ -453,6 +453,7 @@ public:
     }
     [[nodiscard]] bool held() const { return held_; }
     [[nodiscard]] bool yields() const { return yields_; }  // since Failover, until it is master again
+    void inherit_failover() { yields_ = true; }  // before Start: the machine that this one replaces was yielding
     [[nodiscard]] const Counters& counters() const { return counters_; }
     void count(Discard discard) { ++counters_.discarded[static_cast<std::size_t>(discard)]; }
 

@@ -372,10 +372,11 @@ void Instance::steer(Time now, const Input& input) {
     perform(now);
 }
 
-void Instance::prepare(Time now, const Verdict& verdict, bool held) {
+void Instance::prepare(Time now, const Verdict& verdict, bool held, bool yields) {
     verdict_ = verdict;
     steer(now, Adjust{verdict.adjust});
     if (held) steer(now, Hold{});
+    if (yields) machine_.inherit_failover();
 }
 
 void Instance::promote(Time now) {

@@ -94,9 +94,10 @@ public:
     void stop(Time now, Reason reason);
     void retire(Time now);  // stops for good
     void track(Time now, const Verdict& verdict, const Link* link);
-    void steer(Time now, const Input& input);                   // Hold, Release, Failover
-    void prepare(Time now, const Verdict& verdict, bool held);  // before the first update()
+    void steer(Time now, const Input& input);                                // Hold, Release, Failover
+    void prepare(Time now, const Verdict& verdict, bool held, bool yields);  // before the first update()
     [[nodiscard]] bool held() const { return machine_.held(); }
+    [[nodiscard]] bool yields() const { return machine_.yields(); }
     [[nodiscard]] bool running() const { return machine_.running(); }
     [[nodiscard]] State state() const { return machine_.state(); }
     // Takes over a new configuration; false: this change needs a new instance.

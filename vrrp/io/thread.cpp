@@ -467,13 +467,14 @@ void VrrpThread::apply_one(std::uint32_t id, Family family, const Router& router
         return after(*instance);
     }
     const bool held = instance ? instance->held() : starts_held;
+    const bool yields = instance && instance->yields();
     if (instance) retire(*instance);
     instance = std::make_unique<Instance>(*this, id, family, router);
     add_timer(*instance);
     resolve(*instance);
     find_former(*instance);
     const auto first = add_handicap(*instance, verdict(*instance), instance->missing_device() != nullptr);
-    instance->prepare(now, first, options_.is_interim && instance->former ? instance->former->held : held);
+    instance->prepare(now, first, options_.is_interim && instance->former ? instance->former->held : held, yields);
     instance->update(now, links_.find(router.interface));
     after(*instance);
 }

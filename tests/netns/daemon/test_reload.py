@@ -108,6 +108,19 @@ def test_a_reload_applies_the_checkers_user(director):
                       for pid in director.children("lvsd-checker")] == ["1"], 20, "the checker runs as daemon")
 
 
+def test_a_failover_outlives_a_reload_that_starts_the_router_again(make_cluster):
+    cluster = make_cluster(topology.dr(directors=2, servers=0, clients=1))
+    first, second = Director(cluster["d1"], config(150, interval="500ms")).start(), Director(cluster["d2"], config(100, interval="500ms")).start()
+    first.wait_routers("master")
+    second.wait_routers("backup")
+    ctl(first, "failover")
+    second.wait_routers("master")
+    first.accept(config(150, interval="500ms", extra=f'source4 = "{first.node.address()}"'))
+    wait_for(lambda: first.log().count("from=initialize to=backup") == 2, 20, "the router has started again")
+    wait_for(lambda: instance(first)["state"] == "master" or instance(first)["adverts_received"] > 4, 20, "it could have preempted")
+    assert instance(first)["yields"] and holds(second.node)
+
+
 def test_a_rename_keeps_the_role_and_the_hold(node):
     director = Director(node, config(150)).start()
     director.wait_routers("master")
