@@ -76,6 +76,11 @@ void add_routers(Notice& out, const Plan& plan) {
 void add_settings(Notice& out, const Plan& plan) {
     for (const auto& change : plan.settings) {
         const auto& key = change.key;
+        if (change.part == "sync" || (change.part == "cluster" && key != "name")) {
+            out.may("until the other director has the same {}, a failover can break connections",
+                    fmt::format("[{}]", change.part));
+            continue;
+        }
         if (is_one_of(change.part, {"notify", "metrics", "cluster"}) || key.starts_with("garp_") ||
             is_one_of(key,
                       {"on_stop", "reconcile_interval", "checker_workers", "max_removed_percent", "restart_lease"}))
@@ -121,6 +126,10 @@ std::set<Endpoint> working_servers(const ServiceStatus& service) {
     for (const auto& server : service.servers)
         if (takes_clients(service, server)) out.insert(server.address);
     return out;
+}
+
+bool starts_as(const model::RealServer& server, Health health) {
+    return std::ranges::count(server.checks, health, &model::Check::start) != 0;
 }
 
 std::string_view spoken_protocol(const model::VirtualService& service) {
@@ -193,6 +202,9 @@ public:
 
 private:
     [[nodiscard]] bool is_new(CheckId id) const { return before_.check(id) == nullptr; }
+    [[nodiscard]] bool has_new_check(const ServerStatus& server) const {
+        return std::ranges::any_of(server.checks, [this](CheckId id) { return is_new(id); });
+    }
     [[nodiscard]] bool is_untried(const ServerStatus& server) const {
         return std::ranges::any_of(server.checks, [this](CheckId id) { return is_new(id) && !tried_.contains(id); });
     }
@@ -200,7 +212,7 @@ private:
     void sum_up_trials(const ServiceStatus& service) {
         TrialSummary sum{.service = service.config->name};
         for (const auto& server : service.servers) {
-            if (std::ranges::none_of(server.checks, [this](CheckId id) { return is_new(id); })) continue;
+            if (!has_new_check(server)) continue;
             std::ranges::copy_if(server.checks, std::inserter(new_checks_, new_checks_.end()),
                                  [this](CheckId id) { return is_new(id); });
             if (server.overrides.admin) continue;
@@ -233,6 +245,7 @@ private:
         if (owners.empty() && successor != successors_.end()) check_served(former, *successor->second);
         for (const auto* owner : owners) {
             compare(former, *owner);
+            find_unchecked(former, *owner);
             check_served(former, *owner);
             if (successor == successors_.end() || successor->second != owner)
                 notice_.may("other settings of {}", owner->config->name);
@@ -271,6 +284,19 @@ private:
             notice_.may("clients of {} may reach other servers", config.name);
     }
 
+    // Without a check, or with `start = "up"`, a mistyped server gets its share of the clients.
+    void find_unchecked(const ServiceStatus& former, const ServiceStatus& next) {
+        const auto had = working_servers(former);
+        for (std::size_t i = 0; i < next.config->servers.size(); ++i) {
+            const auto& server = next.servers[i];
+            const bool is_assumed = starts_as(next.config->servers[i], Health::up) && has_new_check(server) &&
+                                    (is_untried(server) || server.state == ServerState::down);
+            if (!had.contains(server.address) && (is_assumed || (server.checks.empty() && takes_clients(next, server))))
+                notice_.may("connections go to {} without a passed check",
+                            fmt::format("{} of {}", to_string(server.address), next.config->name));
+        }
+    }
+
     // Finds the service, or else its routes, if it works now and would have no server.
     void check_served(const ServiceStatus& former, const ServiceStatus& next) {
         const auto had = working_servers(former);
@@ -280,6 +306,15 @@ private:
             if (!is_untried(server) || server.is_sorry) continue;
             has.erase(server.address);
             if (server.weight > 0 && !server.overrides.admin) hopes.insert(server.address);
+        }
+        // With `start = "down"`, one passed run does not bring a new server into use.
+        for (std::size_t i = 0; i < next.config->servers.size(); ++i) {
+            const auto& server = next.servers[i];
+            if (had.contains(server.address) || !has_new_check(server) ||
+                !starts_as(next.config->servers[i], Health::down))
+                continue;
+            has.erase(server.address);
+            hopes.erase(server.address);
         }
         // A route for new requests that has no server shows in the notice, but needs no force.
         const auto judge = [&](const auto& servers, const std::string& name, bool is_loss) {

@@ -187,7 +187,7 @@ std::vector<std::string> lines(const Plan& plan) {
     for (const auto& [service, server] : plan.servers_removed)
         out.push_back(fmt::format("- server {} of {}, once its connections are gone", to_string(server), service));
     for (const auto& [service, server] : plan.servers_added)
-        out.push_back(fmt::format("+ server {} of {}, once its checks pass", to_string(server), service));
+        out.push_back(fmt::format("+ server {} of {}", to_string(server), service));
     for (const auto& command : plan.kernel) {
         const auto via = plan.vias.find(command.service);
         out.push_back(fmt::format("{} kernel: {}{}", sign_of(command.verb), ipvs::to_string(command),

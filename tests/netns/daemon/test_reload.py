@@ -95,6 +95,23 @@ def test_a_plan_knows_a_mistyped_host_from_a_harmless_change(director):
     assert shown.startswith("Clients would notice nothing.") and "1 of 1 servers pass" in shown, shown
 
 
+@pytest.mark.parametrize("check", ["", 'check = { kind = "tcp", start = "up" }'], ids=["none", "up"])
+def test_a_plan_names_a_new_server_that_gets_clients_unchecked(director, check):
+    text = service().replace('check = { kind = "tcp" }', check)
+    director.accept(text)
+    shown = plan(director, text.replace('servers = [', 'servers = ["127.0.0.1:1", '))
+    assert shown.startswith("Clients may notice: connections go to 127.0.0.1:1 of web without a passed check."), shown
+
+
+def test_new_servers_that_start_as_down_cannot_replace_all_others(director):
+    director.config.write_text(service(server="127.0.0.2:8001", check='{ kind = "tcp", address = "127.0.0.1", start = "down" }'))
+    assert "would have no server" in ctl(director, "apply").stderr
+
+
+def test_a_plan_says_that_the_other_director_needs_the_same_link(director):
+    assert "until the other director has the same [cluster]" in plan(director, "[cluster]\nport = 8850\n" + service())
+
+
 def test_a_key_that_needs_a_restart_is_reported(director):
     text = "[metrics]\nserver_traffic = false\n" + service()
     assert "server_traffic: true -> false (only after a restart of lvsd)" in plan(director, text)

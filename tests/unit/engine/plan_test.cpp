@@ -47,8 +47,7 @@ TEST_F(PlanTest, AServerComesOneGoesOneGetsAnotherWeight) {
     start(config_of({web({server("10.0.0.1:80"), server("10.0.0.2:80")})}));
     EXPECT_THAT(plan(config_of({web({server("10.0.0.1:80", 5), server("10.0.0.3:80")})})),
                 ElementsAre("~ virtual service web", "    server 10.0.0.1:80: weight: 1 -> 5",
-                            "- server 10.0.0.2:80 of web, once its connections are gone",
-                            "+ server 10.0.0.3:80 of web, once its checks pass",
+                            "- server 10.0.0.2:80 of web, once its connections are gone", "+ server 10.0.0.3:80 of web",
                             "~ kernel: set server 10.0.0.1:80 of TCP 192.0.2.10:80 (nat, weight 5)",
                             "~ kernel: set server 10.0.0.2:80 of TCP 192.0.2.10:80 (nat, weight 0)",
                             "+ kernel: add server 10.0.0.3:80 to TCP 192.0.2.10:80 (nat, weight 0)"));
