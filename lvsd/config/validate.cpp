@@ -373,6 +373,21 @@ void check_announced(const Draft& draft, Report& report) {
     }
 }
 
+// At a start the metrics would get the port first.
+void check_metrics_port(const Draft& draft, Report& report) {
+    const auto* metrics = std::get_if<Endpoint>(&draft.config.metrics.listen);
+    if (metrics == nullptr) return;
+    for (const auto& each : draft.services) {
+        if (!each.service.is_proxied()) continue;
+        for (const auto& [address, port] : addresses_of(each.service))
+            if (port == metrics->port && address.family() == metrics->address.family() &&
+                (address == metrics->address || metrics->address.is_unspecified()))
+                report.add(
+                    each.fields.place_of(each.service.more.empty() ? "address" : "addresses"),
+                    fmt::format("`listen` of [metrics] takes port {} already; give the metrics another port", port));
+    }
+}
+
 }  // namespace
 
 // A service with `active = "master"` and no `router` follows the router that has its address.
@@ -405,6 +420,7 @@ void validate(const Draft& draft, std::span<const KindSpec> kinds, Report& repor
         services.check(service);
     check_followers(draft, report);
     check_announced(draft, report);
+    check_metrics_port(draft, report);
     validate_via(draft, kinds, report);
     validate_load(draft, kinds, report);
 }

@@ -293,6 +293,9 @@ state::Snapshot Director::status(Readings readings) const {
     readings.troubles.unstored = store_.trouble;
     readings.troubles.damage = store_.damage;
     readings.troubles.unchecked = skipped_.trouble();
+    for (const auto& router : handoff_.held)
+        if (std::ranges::count(engine_.config().routers, router, &model::VirtualRouter::name) == 0)
+            readings.troubles.absent_holds.push_back(router);
     for (const auto& [tracker, result] : desired_.trackers.value)
         readings.faults[tracker] = result.why;
     if (!has_served_) readings.vrrp.reset();

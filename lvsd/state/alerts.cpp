@@ -24,7 +24,7 @@ constexpr AlertKind kTwoMasters{"two-masters", true}, kCluster{"cluster", false}
     kListen{"listen", true}, kSync{"sync", false}, kOwnCertificate{"own-certificate", false}, kProxy{"proxy", false},
     kInvalid{"config-invalid", true}, kNotLoaded{"config-not-loaded", false}, kRefused{"reload-refused", false},
     kLeft{"left", false}, kMember{"member", false}, kPending{"takeover-pending", false};
-constexpr AlertKind kSyncExposed{"sync-exposed", false};
+constexpr AlertKind kSyncExposed{"sync-exposed", false}, kMetrics{"metrics", false};
 constexpr AlertKind kDrift{"drift", true}, kStateFile{"state-file", false}, kStarting{"starting", false};
 constexpr AlertKind kHeld{"router-held", false, "virtual routers are held or handed over", "lvsctl routers"};
 constexpr AlertKind kWaiting{"router-waiting", true, "virtual routers cannot be master", "lvsctl routers --down"};
@@ -95,6 +95,14 @@ public:
         if (!troubles.proxy.empty())
             add(kProxy, {}, "lvsd-proxy lacks a file or a socket", troubles.proxy,
                 "man lvsd.toml  # access_log_file, webroot, transparent");
+        if (!troubles.metrics.empty())
+            add(kMetrics, {}, "lvsd does not serve its metrics", troubles.metrics,
+                "systemctl reload lvsd  # once `listen` of [metrics] is free");
+        if (!troubles.absent_holds.empty())
+            add(kHeld, {},
+                fmt::format("virtual router {} is not configured, and would return as held",
+                            troubles.absent_holds.front()),
+                "an operator ran lvsctl hold", "lvsctl release " + troubles.absent_holds.front());
         if (!troubles.unstored.empty())
             add(kStateFile, {}, "lvsd cannot store its state, so a reboot would lose overrides and holds",
                 troubles.unstored, "df /var/lib/lvsd  # or the directory of --state-dir");
@@ -328,7 +336,7 @@ std::string membership_text(std::string_view membership, std::string_view announ
 
 bool is_local(const Alert& alert) {
     for (const auto* kind : {&kFull, &kChecker, &kRealTime, &kInvalid, &kNotLoaded, &kRefused, &kUnheld, &kListen,
-                             &kSync, &kOwnCertificate, &kProxy, &kDrift, &kStateFile})
+                             &kSync, &kOwnCertificate, &kProxy, &kDrift, &kStateFile, &kMetrics})
         if (alert.kind == kind->word) return true;
     return false;
 }

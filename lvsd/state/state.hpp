@@ -420,10 +420,12 @@ struct Troubles {
     std::string kube_proxy{};   // with `drift`, if kube-proxy runs in IPVS mode: the flag that stops it
     // Why connections are synchronised without authentication on the network of the clients.
     std::string sync_exposed{};
-    std::string unstored{};    // the state directory does not take the handoff
-    std::string damage{};      // the handoff that lvsd found there was damaged
-    std::string unchecked{};   // a check cannot run on this machine
-    bool is_starting = false;  // lvsd has no configuration in force yet
+    std::string unstored{};                   // the state directory does not take the handoff
+    std::string damage{};                     // the handoff that lvsd found there was damaged
+    std::string unchecked{};                  // a check cannot run on this machine
+    std::string metrics{};                    // lvsd cannot listen for the metrics
+    std::vector<std::string> absent_holds{};  // virtual routers that are held and not in the configuration
+    bool is_starting = false;                 // lvsd has no configuration in force yet
 };
 // Computes `totals` and `alerts` of the daemon.
 void sum_up(Snapshot& snapshot, const Troubles& troubles = {});

@@ -58,8 +58,9 @@ void MainLoop::reconcile_config() {
     const auto& config = *desired().config;
     const auto& files = *desired().files;
     // A metrics address that cannot be bound does not fail the reload, because no client traffic depends on it.
-    if (const auto listening = metrics_.listen(config.metrics.listen); !listening)
-        emitter()(events::daemon_event(ev::metrics_failed, Level::error, to_string(listening.error())));
+    const auto listening = metrics_.listen(config.metrics.listen);
+    readings_.troubles.metrics = listening ? "" : to_string(listening.error());
+    if (!listening) emitter()(events::daemon_event(ev::metrics_failed, Level::error, readings_.troubles.metrics));
     notifier_.configure(config);
     unheld_.configure(config);
     conflicts_.configure(config);

@@ -18,6 +18,7 @@
 #include "lvsd/runtime/fd_link.hpp"
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/runtime/warden_link.hpp"
+#include "lvsd/warden/io/process.hpp"
 
 namespace lvs::director {
 namespace {
@@ -112,7 +113,9 @@ int clean_up(const Options& options) {
     if (call_warden(options.socket_path, std::chrono::seconds(2))) return 0;
     const auto cleared = vrrp::clear_leftovers();
     if (!cleared) log(Level::error, ev::start, to_string(cleared.error()));
-    return cleared ? 0 : 1;
+    const auto config = config::load(options.config_path, checkers::kinds()).config;
+    const bool is_withdrawn = !config || warden::clear_routes({.table = config->announcing.table.value_or(0)});
+    return cleared && is_withdrawn ? 0 : 1;
 }
 
 }  // namespace lvs::director

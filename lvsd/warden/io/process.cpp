@@ -108,6 +108,12 @@ Fd claim_socket() {
     return Fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
 }
 
+bool clear_routes(const WardenConfig& config) {
+    if (config.table == 0 || has_successor(config, -1)) return true;
+    const auto routes = announce::read_export_routes(config.table);
+    return (routes && routes->empty()) || withdraw(config, "lvsd and its warden have ended");
+}
+
 int run_warden(const std::vector<std::string>& words) {
     const auto lease = words.size() == 5 && words[2] == "--warden" ? parse_number(words[3]) : std::nullopt;
     const auto table = lease ? parse_number(words[4]) : std::nullopt;

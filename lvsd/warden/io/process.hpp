@@ -15,6 +15,10 @@ namespace lvs::warden {
 // `words`: --parent PID --warden LEASE_MS TABLE. Returns the exit status.
 [[nodiscard]] int run_warden(const std::vector<std::string>& words);
 
+// Withdraws the routes of an lvsd that has died together with its warden. Does nothing while an lvsd uses the table.
+// Returns false, and logs why, if that fails.
+[[nodiscard]] bool clear_routes(const WardenConfig& config);
+
 // The abstract socket on which a running lvsd listens, and an unconnected socket for it.
 [[nodiscard]] SocketAddress claim_name(const WardenConfig& config);
 [[nodiscard]] Fd claim_socket();

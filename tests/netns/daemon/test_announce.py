@@ -173,6 +173,17 @@ def test_a_crash_withdraws_after_the_lease(cluster, lease):
     assert "did not start again within" in director.log()
 
 
+def test_clean_up_withdraws_only_the_routes_that_nobody_guards(cluster):
+    node = cluster["d1"]
+    director = leased(node, "1h")
+    clean_up = ["lvsd", "--clean-up", "--config", director.config, "--socket", director.socket]
+    node.run(clean_up)
+    assert VIP in signals(node)
+    director.die()
+    node.run(clean_up)
+    assert signals(node) == {}
+
+
 def test_routers_prefer_the_others_while_no_proxy_runs(cluster):
     node = cluster["d1"]
     director = leased(node, "1h")

@@ -228,6 +228,30 @@ def test_a_removed_state_directory_is_written_again_at_a_stop(director):
     director.start().wait_servers("web", {SERVER: "maintenance"})
 
 
+@pytest.mark.parametrize("damage", [shutil.rmtree, lambda state: (state / "handoff").write_text("x")], ids=["removed", "changed"])
+def test_a_state_that_another_program_destroys_is_written_again(director, damage):
+    ctl(director, "maintenance", f"web/{SERVER}")
+    damage(director.state)
+    wait_for(lambda: "maintenance" in (director.state / "handoff").read_text(), 20, "it is stored again")
+
+
+def test_the_hold_of_a_removed_router_is_shown_until_it_is_released(director):
+    director.accept(config(150, more=service()))
+    assert ctl(director, "hold", "web").returncode == 0
+    director.accept(service())
+    wait_for(lambda: "virtual router web is not configured, and would return as held" in director.screen(), 20, "the alert")
+    assert ctl(director, "release", "web").returncode == 0
+    wait_for(lambda: not alerts(director), 20, "the alert has ended")
+
+
+def test_the_metrics_need_a_free_port(director):
+    director.config.write_text('[metrics]\nlisten = "0.0.0.0:8080"\n' + service())
+    assert "lvsd.toml:4:11: `listen` of [metrics] takes port 8080 already" in ctl(director, "apply").stderr
+    for address, expected in ((SERVER, {"metrics"}), ("127.0.0.1:9107", set())):
+        director.accept(f'[metrics]\nlisten = "{address}"\n' + service())
+        assert alerts(director) == expected
+
+
 def test_a_service_or_route_whose_servers_have_no_weight_raises_an_alert(director):
     def shown():
         return [alert["what"] for alert in director.status()["daemon"]["concerns"]]

@@ -356,8 +356,11 @@ void World::heal() {
     for (auto& host : hosts) {
         host.holds.clear();
         host.daemon->command({Verb::member, "", "join", ""});
+        auto routers = host.daemon->desired().handoff->held;
         for (const auto& router : config_.routers)
-            host.daemon->command({Verb::router, router.name, "release", ""});
+            routers.insert(router.name);
+        for (const auto& router : routers)
+            host.daemon->command({Verb::router, router, "release", ""});
     }
     wait(25s);
 }

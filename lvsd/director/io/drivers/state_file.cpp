@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/director/io/drivers/state_file.hpp"
 
+#include <fmt/core.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <filesystem>
@@ -26,11 +27,12 @@ StateFile::StateFile(asio::io_context& loop, std::string directory, const std::s
       boot_id_(read_file("/proc/sys/kernel/random/boot_id").value_or("unknown")),
       spare_(socket_path + ".handoff"),
       on_stored_(std::move(on_stored)),
-      blocking_worker_(loop) {
+      blocking_worker_(loop),
+      timer_(loop) {
     if (boot_id_.ends_with('\n')) boot_id_.pop_back();
 }
 
-Recovered StateFile::recover_with(Copies copies) const {
+Recovered StateFile::recover_with(Copies copies) {
     std::string error;
     const auto read = [&](const std::string& path) -> std::optional<std::string> {
         auto text = read_file(path);
@@ -45,7 +47,27 @@ Recovered StateFile::recover_with(Copies copies) const {
     if (!out.damage.empty()) out.damage = directory_ + "/handoff: " + out.damage;
     if (!error.empty()) out.damage = error;
     out.is_stored = out.is_stored && error.empty();
+    if (out.is_stored && copies.file) watch(out.handoff.serial, stamp_of(directory_));
     return out;
+}
+
+StateFile::Stamp StateFile::stamp_of(const std::string& directory) {
+    struct stat about {};
+    if (::stat((directory + "/handoff").c_str(), &about) != 0) return {};
+    return {static_cast<std::int64_t>(about.st_ino), about.st_size, about.st_mtim.tv_sec, about.st_mtim.tv_nsec};
+}
+
+// Ends with the next write.
+void StateFile::watch(std::uint64_t serial, Stamp stamp) {
+    timer_.expires_after(std::chrono::seconds(3));
+    const auto compare = [this, serial, stamp, due = timer_.expiry()](const Stamp& found) {
+        if (timer_.expiry() != due) return;
+        if (found == stamp) return watch(serial, stamp);
+        on_stored_({serial, fmt::format("another program has removed or changed {}/handoff", directory_)});
+    };
+    timer_.async_wait([this, compare](error_code error) {
+        if (!error) blocking_worker_.run([directory = directory_] { return stamp_of(directory); }, compare);
+    });
 }
 
 std::string StateFile::print(const Handoff& handoff) const {
@@ -57,6 +79,7 @@ void StateFile::write(Write next) {
         waiting_ = std::move(next);
         return;
     }
+    timer_.expires_at({});
     auto replace = [directory = directory_, spare = spare_, text = std::move(next.text),
                     allows_spare = next.allows_spare] {
         ::mkdir(directory.c_str(), 0755);  // if that fails, the write says why
@@ -67,10 +90,11 @@ void StateFile::write(Write next) {
             ::unlink(spare.c_str());
         else if (is_in_own_directory(spare))
             (void)write_file_atomically(spare, text);  // the alert about the state directory is raised in any case
-        return written;
+        return written ? Result<Stamp>(stamp_of(directory)) : std::unexpected(written.error());
     };
-    blocking_worker_.run(std::move(replace), [this, serial = next.serial](const Result<void>& written) {
+    blocking_worker_.run(std::move(replace), [this, serial = next.serial](const Result<Stamp>& written) {
         is_writing_ = false;
+        if (written) watch(serial, *written);
         if (waiting_) write(*std::exchange(waiting_, {}));
         on_stored_({serial, written ? "" : to_string(written.error())});
     });

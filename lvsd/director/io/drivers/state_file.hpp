@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The handoff in the state directory. Another thread replaces the whole file at once, so a crash or a full disk leaves
-// either the old or the new one. If that fails, it writes a spare copy beside the private socket. Thread: the loop.
+// either the old or the new one. If that fails, it writes a spare copy beside the private socket.
+// A file that another program removes or changes counts as a failed write. Thread: the loop.
 #pragma once
 
+#include <array>
 #include <functional>
 #include <string>
 
@@ -18,7 +20,7 @@ public:
               std::function<void(Stored)> on_stored);
 
     // Reads the state directory. `copies` has the warden's part.
-    [[nodiscard]] Recovered recover_with(Copies copies) const;
+    [[nodiscard]] Recovered recover_with(Copies copies);
     [[nodiscard]] std::string print(const Handoff& handoff) const;
     // While a write runs, only the newest text waits.
     struct Write {
@@ -29,9 +31,14 @@ public:
     void write(Write next);
 
 private:
+    using Stamp = std::array<std::int64_t, 4>;  // inode, size and time of change; all 0: there is no file
+    [[nodiscard]] static Stamp stamp_of(const std::string& directory);
+    void watch(std::uint64_t serial, Stamp stamp);
+
     std::string directory_, boot_id_, spare_;
     std::function<void(Stored)> on_stored_;
     BlockingWorker blocking_worker_;
+    asio::steady_timer timer_;
     bool is_writing_ = false;
     std::optional<Write> waiting_;
 };
