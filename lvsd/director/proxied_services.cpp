@@ -78,9 +78,10 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
         service.name = config.name;
         service.addresses = addresses_of(config);
         service.mode = config.routes.front().sni.empty() ? proxy::Mode::http : proxy::Mode::tls;
-        service.is_starting = !status->servers.empty() && std::ranges::all_of(status->servers, [](const auto& server) {
-            return server.is_sorry || server.state == engine::ServerState::starting;
-        });
+        const auto has = [status](engine::ServerState state) {
+            return std::ranges::count(status->servers, state, &engine::ServerStatus::state) != 0;
+        };
+        service.is_starting = has(engine::ServerState::starting) && !has(engine::ServerState::up);
         service.binds_late = status->late == engine::Late::open;
         service.settings = config.proxy;
         // A client can make the module hand its connection to lvsd-proxy. That must not change the address that the

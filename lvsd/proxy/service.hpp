@@ -22,7 +22,7 @@ struct Service {
     bool is_encrypted = false;  // terminates TLS; lvsd listens only if there is a certificate
     std::vector<std::string> certificates;
     std::vector<Route> routes;
-    bool is_starting = false;  // no check of its servers has run: new clients wait
+    bool is_starting = false;  // no server is up, but a first check still runs: new clients wait
     bool binds_late = false;
 };
 

@@ -157,7 +157,7 @@ Answer Socket::exchange(std::span<int> errors, const Handler& handler) {
             answer.is_consistent = false;
         else if (datagram.error() != EAGAIN)
             answer.error = datagram.error();
-        else if (::poll(&waiter, 1, static_cast<int>(timeout_.count())) <= 0)
+        else if (TEMP_FAILURE_RETRY(::poll(&waiter, 1, static_cast<int>(timeout_.count()))) <= 0)
             answer.error = ETIMEDOUT;
     }
     answer.is_complete = answer.error == 0;

@@ -224,7 +224,7 @@ void Supervisor::wait_for_grace() {
 void Supervisor::await_end(Duration timeout) {
     if (!process_.is_open()) return;
     pollfd ended{.fd = process_.native_handle(), .events = POLLIN, .revents = 0};
-    static_cast<void>(::poll(&ended, 1, static_cast<int>(timeout / std::chrono::milliseconds(1))));
+    static_cast<void>(TEMP_FAILURE_RETRY(::poll(&ended, 1, static_cast<int>(timeout / std::chrono::milliseconds(1)))));
 }
 
 // The process has no state that must be saved, so it is killed without a request to stop.

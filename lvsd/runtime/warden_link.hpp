@@ -33,7 +33,7 @@ struct WardenCall {
     const auto address = warden_address(private_socket);
     if (::connect(link.get(), address.get(), address.size) != 0 || !is_own_or_root(link.get())) return std::nullopt;
     std::array<char, 512> text{};
-    const auto size = ::recv(link.get(), text.data(), text.size(), 0);
+    const auto size = TEMP_FAILURE_RETRY(::recv(link.get(), text.data(), text.size(), 0));
     if (size <= 0) return std::nullopt;
     return WardenCall{std::move(link), {text.data(), static_cast<std::size_t>(size)}};
 }

@@ -19,7 +19,7 @@ constexpr std::chrono::seconds kWardenTimeout{3};
 
 bool has_message(const Fd& link) {
     pollfd waiter{.fd = link.get(), .events = POLLIN, .revents = 0};
-    return ::poll(&waiter, 1, milliseconds_of(kWardenTimeout)) > 0;
+    return TEMP_FAILURE_RETRY(::poll(&waiter, 1, milliseconds_of(kWardenTimeout))) > 0;
 }
 
 // Returns an empty handoff if the warden did not send all of it.
@@ -30,6 +30,15 @@ Descriptors fetch_handoff(const Fd& link) {
     while (has_message(link) && receive_message(link.get(), message, handoff) > 0)
         if (message[0] == kLastPiece && handoff.size() >= kFirstListener) return handoff;
     return {};
+}
+
+// The former warden's table stays as it is. If this lvsd ends while it starts, the next one needs those results.
+Result<checkers::Results> copy_results(Fd file) {
+    const auto former = checkers::Results::open(std::move(file));
+    auto copy = checkers::Results::open();
+    for (std::size_t i = 0; former && copy && i < former->records().size(); ++i)
+        *copy->at(i) = former->records()[i];
+    return copy;
 }
 
 Result<Fd> open_control_socket(const std::string& private_socket) {
@@ -76,7 +85,7 @@ Result<void> HandoffStore::open(const std::string& private_socket) {
     if (!handoff.empty()) former_ = std::move(call->link);
     handoff.resize(std::max<std::size_t>(handoff.size(), kFirstListener));
     auto roles = vrrp::Roles::open(std::move(handoff[kRoles]));
-    auto results = checkers::Results::open(std::move(handoff[kResults]));
+    auto results = copy_results(std::move(handoff[kResults]));
     if (!roles || !results) return std::unexpected(roles ? results.error() : roles.error());
     roles_ = *std::move(roles);
     results_ = *std::move(results);

@@ -2,9 +2,11 @@
 """lvsd restarts or crashes, and no address moves. If no lvsd comes back within the lease, the other director takes over."""
 
 import http.client
+import os
 import signal
 import socket
 import time
+from pathlib import Path
 
 import pytest
 
@@ -162,6 +164,25 @@ interval = "1s", timeout = "30s" }}
     assert instance(second)["transitions"] == 0 and "a takeover is pending" not in first.screen()
 
 
+def test_a_signal_does_not_make_a_new_lvsd_miss_the_warden(cluster):
+    def waits_and_takes_signals():
+        status = dict(line.split(":\t") for line in Path(f"/proc/{director.process.pid}/status").read_text().splitlines())
+        return status["State"][0] in "SZ" and int(status["SigCgt"], 16) >> (signal.SIGUSR2 - 1) & 1 and not int(status["ShdPnd"], 16)
+
+    director = Director(cluster["d1"], lease("1m") + config(150, interval="1s")).start()
+    director.wait_routers("master")
+    assert director.process.stop(signal.SIGUSR2) == 0
+    wait_for(lambda: "its warden keeps" in director.log(), 20, "the warden runs the router")
+    warden, = wardens(director.node)
+    os.kill(warden, signal.SIGSTOP)
+    director.start()
+    wait_for(waits_and_takes_signals, 20, "lvsd waits for the warden")
+    director.process.send(signal.SIGHUP)
+    wait_for(lambda: director.process.popen.poll() or waits_and_takes_signals(), 20, "lvsd has taken the signal")
+    os.kill(warden, signal.SIGCONT)
+    director.wait_routers("master")
+
+
 def test_a_killed_warden_is_replaced(cluster):
     first, second = pair(cluster)
     (old,) = wait_for(lambda: first.children("lvsd-warden"), 10, "there is a warden")
@@ -221,7 +242,17 @@ def proxied(routes: str) -> str:
     return f'[virtual_service.site]\naddress = "{SITE.vip}:80"\nroutes = [{routes}]\n'
 
 
-@either_end
+def crash_twice(director) -> None:
+    """The second lvsd has other checks, and dies while it waits for them."""
+    text = director.config.read_text()
+    director.kill()
+    director.config.write_text(text.partition("check =")[0] + 'check = { kind = "script", command = ["/bin/sleep", "60"], timeout = "1m" }')
+    director.start().wait_servers("site", {f"{S1}:80": "starting", f"{S2}:80": "starting"})
+    director.kill()
+    director.config.write_text(text)
+
+
+@pytest.mark.parametrize("end", [*ENDS.values(), crash_twice], ids=[*ENDS, "twice"])
 def test_the_checks_go_on_with_the_health_they_had(site, end):
     """Without it, the first result would decide at once."""
     check = 'check = { kind = "tcp", interval = "200ms", rise = 100, fall = 100 }'

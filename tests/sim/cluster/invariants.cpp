@@ -60,6 +60,11 @@ ServerName name_of(const model::VirtualService& service, const model::RealServer
 void World::on_start(Host& host, const director::Handoff& recovered) {
     if (host.spare && recovered.serial < director::parse_handoff(*host.spare, {}).handoff.serial)
         fail(host, "the spare copy of the handoff is not used");
+    // A crash has undone a reload that had reached neither the disk nor the kernel, so the former drain goes on.
+    for (auto& each : host.connections)
+        if (recovered.serial < host.last_serial && !each.removed &&
+            host.table.at(each.service).dests.at({each.server}).settings.weight == 0)
+            each.removed = each.was_removed;
     if (recovered.serial >= host.last_serial || !host.had_bad_disk) return;
     host.may_have_lost_state = true;  // neither the disk nor a warden had it
     host.overrides.clear();
@@ -121,6 +126,7 @@ void World::on_config(Host& host) {
         const auto [service, server] = find_server(config, connection.service, connection.server);
         if (server != nullptr && !is_sorry(*service, *server)) {
             const auto removed = std::exchange(connection.removed, std::nullopt);
+            if (removed) connection.was_removed = removed;
             if (removed && now + kRace >= *removed + host.shortest_drain[connection.service]) connection.returned = now;
         } else if (!connection.removed) {
             connection.removed = connection.opened == now ? Time{} : now;  // its drain began earlier

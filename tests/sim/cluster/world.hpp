@@ -86,8 +86,9 @@ struct Connection {
     ipvs::ServiceKey service;
     Endpoint server;
     Time opened{};
-    std::optional<Time> removed{};  // since when the configuration has not had its server
-    Time returned{};                // when its server came back, just as the drain was over
+    std::optional<Time> removed{};      // since when the configuration has not had its server
+    std::optional<Time> was_removed{};  // the same, before its server came back
+    Time returned{};                    // when its server came back, just as the drain was over
 };
 
 struct Router {

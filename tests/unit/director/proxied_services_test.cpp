@@ -47,6 +47,13 @@ struct Proxied : testing::Test {
     engine::Engine engine_;
 };
 
+TEST_F(Proxied, ClientsWaitForAStartingServerWhileTheOthersAreOut) {
+    say(kOne, false);
+    EXPECT_TRUE(service_config().is_starting);
+    say(kTwo, false);
+    EXPECT_FALSE(service_config().is_starting);
+}
+
 TEST_F(Proxied, HaveTheWeightsOfTheEngine) {
     EXPECT_TRUE(service_config().is_starting);
     say(kOne, true);

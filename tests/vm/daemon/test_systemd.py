@@ -95,6 +95,20 @@ def test_it_runs_and_tells_how_it_is(service):
     assert run("ps", "-o", "user=", "-p", worker).stdout.strip() == "lvsd-check"
 
 
+def test_an_override_outlives_a_restart_without_a_lease_and_a_state_directory(service):
+    CONFIG.write_text('[global]\nrestart_lease = "0s"\n' + GOOD)
+    run("systemctl", "reload", "lvsd")
+    obstacle = Path("/var/lib/lvsd/handoff.new")
+    wait_for(lambda: obstacle.mkdir() is None, 20, "no write is under way")
+    try:
+        run("lvsctl", "maintenance", "10.88.0.1", check=False)
+        run("systemctl", "restart", "lvsd")
+        wait_for(lambda: describe()["services"][0]["servers"][0]["state"] == "maintenance", 30, "it still has the override")
+    finally:
+        obstacle.rmdir()
+        run("lvsctl", "enable", "10.88.0.1")
+
+
 def test_host_names_are_looked_up_from_within_the_unit(service):
     CONFIG.write_text(GOOD.replace('"10.88.0.1:8088"]', '"10.88.0.1:8088", "localhost:8088", "none.invalid:8088"]\nresolve = "start"'))
     run("systemctl", "reload", "lvsd")
