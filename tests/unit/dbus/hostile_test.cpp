@@ -13,17 +13,25 @@
 #include "lvsd/dbus/io/properties.hpp"
 #include "peer.hpp"
 
+#ifdef LVSD_SANITIZED
+#include <sanitizer/allocator_interface.h>
+#else
+#include <malloc.h>
+#endif
+
 namespace lvs::dbus {
 namespace {
 
 const std::string kBase = kRoot;
 
-std::size_t resident_bytes() {
-    std::FILE* file = std::fopen("/proc/self/statm", "r");
-    unsigned long size = 0, resident = 0;
-    EXPECT_EQ(std::fscanf(file, "%lu %lu", &size, &resident), 2);
-    std::fclose(file);
-    return resident * static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
+// The resident size would include freed memory, and so depend on the tests that ran before.
+std::size_t allocated_bytes() {
+#ifdef LVSD_SANITIZED
+    return __sanitizer_get_current_allocated_bytes();
+#else
+    const auto heap = ::mallinfo2();
+    return heap.uordblks + heap.hblkhd;
+#endif
 }
 
 // Takes the weight out of a PropertiesChanged signal that tells nothing else.
@@ -134,7 +142,7 @@ TEST_F(DbusHostile, UnreadAnswersDoNotPileUp) {
     const auto answer_size = to_json(snapshot_).size();
     Client client(socket_);
     ASSERT_TRUE(get(client, kBase, interface_name(Kind::manager), "Version"));
-    const auto before = resident_bytes();
+    const auto before = allocated_bytes();
     constexpr int kRequests = 200;
     for (int i = 0; i < kRequests; ++i)
         client.send(kBase, interface_name(Kind::manager), "Describe");
@@ -143,13 +151,9 @@ TEST_F(DbusHostile, UnreadAnswersDoNotPileUp) {
         loop_.restart();
         loop_.poll();
     }
-    const auto after = resident_bytes();
+    const auto after = allocated_bytes();
     const auto grown = after - std::min(after, before);
-#ifdef LVSD_SANITIZED
-    constexpr std::size_t kAnswersMax = kRequests / 4;  // the sanitizer keeps what was freed for a while
-#else
     constexpr std::size_t kAnswersMax = 10;
-#endif
     EXPECT_LT(grown, answer_size * kAnswersMax) << "one answer is " << answer_size;
 }
 
