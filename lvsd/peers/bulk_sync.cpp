@@ -34,7 +34,7 @@ BulkSync::Job BulkSync::join(Time now, const std::vector<Member>& others) {
         if (theirs.count != kFailed) outcome_->there = theirs.count;
         return Job::count;
     }
-    if (now - *begun_ >= kListen) end();
+    if (now - *begun_ >= listen_) end();
     return Job::none;
 }
 

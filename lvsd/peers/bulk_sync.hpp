@@ -22,6 +22,8 @@ namespace lvs::peers {
 class BulkSync {
 public:
     static constexpr Duration kListen = std::chrono::milliseconds(500);  // how long a joiner looks for a master
+    // How long it looks if another director is heard but has not answered yet. A lost ARP request costs a second.
+    static constexpr Duration kListenInHandshake = std::chrono::seconds(3);
     static constexpr unsigned kTries = 3;
     static constexpr std::uint32_t kFailed = UINT32_MAX;  // as a count: the master did not send its connections
 
@@ -33,6 +35,7 @@ public:
     // Asks the master for all connections once more, after synchronisation was interrupted. Nothing waits for them.
     // Call it only after end().
     void ask_again() { sync_state_.wants = number_ + ++tries_; }
+    void set_handshake(bool is_pending) { listen_ = is_pending ? kListenInHandshake : kListen; }  // before update()
     [[nodiscard]] bool has_begun() const { return begun_.has_value(); }
     [[nodiscard]] bool has_ended() const { return has_ended_; }
 
@@ -60,6 +63,7 @@ private:
 
     std::uint64_t number_, serving_ = 0;
     std::optional<Time> begun_;
+    Duration listen_ = kListen;
     bool has_ended_ = false;
     unsigned tries_ = 0;
     Job job_ = Job::none;

@@ -453,6 +453,10 @@ std::vector<Member> Channel::members() const {
     return out;
 }
 
+bool Channel::has_pending_handshake() const {
+    return !candidates_.empty();
+}
+
 std::vector<IpAddress> Channel::unanswered() const {
     std::vector<IpAddress> out;
     for (const auto& address : settings_.peers)

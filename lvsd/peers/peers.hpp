@@ -232,6 +232,7 @@ public:
     void leave(Time now, Effects& out);
 
     [[nodiscard]] std::vector<Member> members() const;
+    [[nodiscard]] bool has_pending_handshake() const;         // a director is heard, but has not answered our challenge
     [[nodiscard]] std::vector<IpAddress> unanswered() const;  // configured peers that never answered
     [[nodiscard]] const std::array<std::uint64_t, kIgnored>& ignored() const { return ignored_; }
     // The last sender with another key, if that was within the last ten seconds. Other clusters have other keys, so once

@@ -47,6 +47,7 @@ void Daemon::update_link(peers::Effects effects) {
     if (channel_ && desired().is_running()) {
         report_.routers = static_cast<std::uint32_t>(desired().config->routers.size());
         report_.masters = has_routers() ? static_cast<std::uint32_t>(desired().masters.value.size()) : 0;
+        bulk_sync_.set_handshake(channel_->has_pending_handshake());
         const auto job = bulk_sync_.update(world_.now, !sync_daemons_.empty(), report_.has_connections(), members());
         if (job == peers::BulkSync::Job::send) after(world_.delay(2s), [this] { send_connections(); });
         if (job == peers::BulkSync::Job::count)

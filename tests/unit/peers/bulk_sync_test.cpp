@@ -79,6 +79,16 @@ TEST(BulkSync, RandomHistories) {
     }
 }
 
+TEST(BulkSync, APendingHandshakeDelaysTheStartForALimitedTime) {
+    BulkSync joiner(1);
+    joiner.begin(Time{});
+    joiner.set_handshake(true);
+    (void)joiner.update(Time(2 * BulkSync::kListen), true, false, {});
+    EXPECT_FALSE(joiner.has_ended());
+    (void)joiner.update(Time(BulkSync::kListenInHandshake), true, false, {});
+    EXPECT_TRUE(joiner.has_ended());
+}
+
 TEST(SpotCheck, EveryDirectorThatCouldTakeOverMustHaveTheSamples) {
     using enum SpotCheckResult::Kind;
     const SpotCheck own{.asks = 5, .samples = {11, 22, 33}};

@@ -86,6 +86,10 @@ def test_sessions_outlive_a_director_and_its_return(cluster):
     # The first datagram with connections is lost: the joiner must notice, and ask again.
     cluster["d1"].run(["nft", "table ip t { chain c { type filter hook input priority 0; "
                               "udp dport 8848 udp length > 1000 numgen inc mod 1000 0 counter drop; }; }"])
+    # So is its first ARP request, as often after a link has come up. The kernel repeats it after a second.
+    cluster["d2"].run(["nft", "table arp t { chain c { type filter hook input priority 0; "
+                              f"arp saddr ip {cluster['d1'].address()} numgen inc mod 1000 0 drop; }}; }}"])
+    cluster["d1"].run(["ip", "neighbour", "flush", "dev", "eth0"])
     first.start().wait_routers("master")
     second.wait_routers("backup")
     sessions += later

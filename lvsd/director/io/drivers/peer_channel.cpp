@@ -89,6 +89,7 @@ peers::BulkSync::Job PeerChannel::update_bulk_sync(peers::BulkSync& bulk_sync, b
         bulk_sync.end();
         return peers::BulkSync::Job::none;
     }
+    bulk_sync.set_handshake(driver_.channel().has_pending_handshake());
     const auto job = bulk_sync.update(monotonic_now(), is_on, report_.has_connections(), driver_.channel().members());
     if (std::exchange(report_.conn_sync, bulk_sync.sync_state()) != bulk_sync.sync_state()) send_report();
     return job;
