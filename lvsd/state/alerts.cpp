@@ -98,11 +98,9 @@ public:
         if (!troubles.metrics.empty())
             add(kMetrics, {}, "lvsd does not serve its metrics", troubles.metrics,
                 "systemctl reload lvsd  # once `listen` of [metrics] is free");
-        if (!troubles.absent_holds.empty())
-            add(kHeld, {},
-                fmt::format("virtual router {} is not configured, and would return as held",
-                            troubles.absent_holds.front()),
-                "an operator ran lvsctl hold", "lvsctl release " + troubles.absent_holds.front());
+        for (const auto& name : troubles.absent_holds)
+            add(kHeld, {}, fmt::format("virtual router {} is not configured, and would return as held", name),
+                "an operator ran lvsctl hold", "lvsctl release " + name);
         if (!troubles.unstored.empty())
             add(kStateFile, {}, "lvsd cannot store its state, so a reboot would lose overrides and holds",
                 troubles.unstored, "df /var/lib/lvsd  # or the directory of --state-dir");

@@ -114,6 +114,9 @@ int clean_up(const Options& options) {
     const auto cleared = vrrp::clear_leftovers();
     if (!cleared) log(Level::error, ev::start, to_string(cleared.error()));
     const auto config = config::load(options.config_path, checkers::kinds()).config;
+    if (!config)
+        log(Level::warning, ev::start,
+            options.config_path + " cannot be loaded, so routes in the table of [announce] are not removed");
     const bool is_withdrawn = !config || warden::clear_routes({.table = config->announcing.table.value_or(0)});
     return cleared && is_withdrawn ? 0 : 1;
 }
