@@ -35,6 +35,17 @@ void add_count(Count& count, const ipvs::Table& table, const ipvs::ServiceKey& k
     count.is_quiet = count.is_quiet && dest->second.settings.weight == 0;
 }
 
+// A removed server that followed the service's ports can share one of its entries with a configured server.
+bool is_replaced(const Service& service, const ipvs::ServiceKey& key, const ServerStatus& server) {
+    if (!server.is_leaving) return false;
+    const auto& host = server.address.address;
+    return std::any_of(service.index.lower_bound({host, 0}), service.index.upper_bound({host, UINT16_MAX}),
+                       [&](const auto& entry) {
+                           const auto& other = service.status.servers[entry.second];
+                           return !other.is_sorry && dest_key(key, other) == dest_key(key, server);
+                       });
+}
+
 }  // namespace
 
 ipvs::DestKey dest_key(const ipvs::ServiceKey& key, const ServerStatus& server) {
@@ -160,6 +171,7 @@ std::vector<ServerTimer> Engine::timers() const {
             const auto& status = service->status.servers[i];
             const auto& server = service->servers[i];
             for (const auto& key : service->status.keys) {
+                if (is_replaced(*service, key, status)) continue;
                 const auto address = dest_key(key, status).address;
                 if (server.serves && server.ramp_since) out.push_back({key, address, false, *server.ramp_since});
                 if (!server.serves && is_draining(status, server) && status.drain->deadline && !status.overrides.admin)
@@ -175,9 +187,10 @@ void Engine::resume(Time now, const std::vector<ServerTimer>& timers, Changes& o
     for (const auto& timer : timers)
         known.emplace(std::pair(timer.service, timer.server), &timer);
     // The latest timer, or null: an address that the service has gained may bring connections without one.
-    const auto timer_of = [&known](const ServiceStatus& service, const ServerStatus& server) -> const ServerTimer* {
+    const auto timer_of = [&known](const Service& service, const ServerStatus& server) -> const ServerTimer* {
         const ServerTimer* latest = nullptr;
-        for (const auto& key : service.keys) {
+        for (const auto& key : service.status.keys) {
+            if (is_replaced(service, key, server)) continue;
             const auto found = known.find({key, dest_key(key, server).address});
             if (found == known.end() || (latest != nullptr && latest->is_drain != found->second->is_drain))
                 return nullptr;
@@ -190,7 +203,7 @@ void Engine::resume(Time now, const std::vector<ServerTimer>& timers, Changes& o
         for (const auto& service : *list)
             for (std::size_t i = 0; i < service->servers.size(); ++i) {
                 auto& status = service->status.servers[i];
-                const auto* timer = timer_of(service->status, status);
+                const auto* timer = timer_of(*service, status);
                 if (timer == nullptr) continue;
                 // After a crash a timer can be older than the server's last clients.
                 if (timer->is_drain && status.drain && status.drain->deadline && !status.overrides.admin &&

@@ -121,6 +121,12 @@ bool takes_clients(const ServiceStatus& service, const ServerStatus& server) {
            (server.overrides.weight ? server.overrides.weight->weight.value() : server.weight) > 0;
 }
 
+// A server with weight 0, or one that drains, keeps its connections until a check fails.
+bool may_have_clients(const ServiceStatus& service, const ServerStatus& server) {
+    return takes_clients(service, server) ||
+           (server.state != ServerState::down && server.state != ServerState::maintenance);
+}
+
 std::set<Endpoint> working_servers(const ServiceStatus& service) {
     std::set<Endpoint> out;
     for (const auto& server : service.servers)
@@ -172,7 +178,7 @@ public:
                       const std::vector<Trial>& trials)
         : plan_(plan), notice_(notice), before_(before), after_(after) {
         for (const auto& trial : trials)
-            if (after.has_check(trial.check)) tried_.insert(trial.check.id);
+            if (after.has_check(trial.check)) tried_.emplace(trial.check.id, trial.passed);
         for (const auto* service : after.service_list())
             if (!service->is_leaving) services_.push_back(service);
     }
@@ -182,7 +188,8 @@ public:
         std::vector<bool> is_same(before_.config().services.size());
         for (std::size_t i = 0; i < services_.size(); ++i) {
             const auto* predecessor = predecessors[i] ? former[*predecessors[i]] : nullptr;
-            if (predecessor != nullptr && *predecessor->config == *services_[i]->config) {
+            if (predecessor != nullptr && *predecessor->config == *services_[i]->config &&
+                predecessor->is_active == services_[i]->is_active) {
                 is_same[*predecessors[i]] = true;
                 continue;
             }
@@ -207,6 +214,9 @@ private:
     }
     [[nodiscard]] bool is_untried(const ServerStatus& server) const {
         return std::ranges::any_of(server.checks, [this](CheckId id) { return is_new(id) && !tried_.contains(id); });
+    }
+    [[nodiscard]] bool fails_trial(const ServerStatus& server) const {
+        return std::ranges::any_of(server.checks, [this](CheckId id) { return tried_.contains(id) && !tried_.at(id); });
     }
 
     void sum_up_trials(const ServiceStatus& service) {
@@ -259,6 +269,7 @@ private:
         if (from == "HTTPS" && to == "HTTP") plan_.unserved.push_back(config.name + " would have no certificate");
         if (former.uses_ipvs() && former.is_active && !(next.uses_ipvs() && next.is_active))
             return notice_.will("the connections to {} are cut", config.name);
+        if (former.is_active && !next.is_active) return notice_.will("this director no longer serves {}", config.name);
         for (const auto& route : former.config->routes)
             if (std::ranges::none_of(config.routes, [&](const auto& each) { return name_of(each) == name_of(route); }))
                 notice_.will("{} is no longer served as before", route_name(route));
@@ -275,10 +286,12 @@ private:
                 notice_.will(config.drain_timeout > Duration{} ? "connections to {} must end within `drain_timeout`"
                                                                : "connections to {} are cut",
                              name);
-            else if (takes_clients(former, server) && is_untried(*stays->second))
+            else if (may_have_clients(former, server) && is_untried(*stays->second))
                 notice_.may("the new checks of {} were not tried", config.name);
             else if (takes_clients(former, server) && !takes_clients(next, *stays->second))
                 notice_.may("no new connections to {}", name);
+            else if (may_have_clients(former, server) && fails_trial(*stays->second))
+                notice_.may("a new check fails for {}", name);
         }
         if (is_one_of(config.scheduler, {"sh", "mh", "dh"}) && former.config->servers != config.servers)
             notice_.may("clients of {} may reach other servers", config.name);
@@ -358,7 +371,8 @@ private:
     std::vector<const ServiceStatus*> services_;                       // afterwards, without the leaving ones
     std::map<ipvs::ServiceKey, const ServiceStatus*> owners_;          // only the changed services
     std::map<const ServiceStatus*, const ServiceStatus*> successors_;  // likewise
-    std::set<CheckId> tried_, new_checks_;
+    std::map<CheckId, bool> tried_;                                    // true: passed
+    std::set<CheckId> new_checks_;
 };
 
 }  // namespace

@@ -132,8 +132,14 @@ void Engine::Impl::apply_overrides(Time now, const ServerId& id, Changes& out) {
     const auto found = service.index.find(id.second);
     if (found == service.index.end()) return;
     const auto given = overrides.find(id);
-    take_overrides(now, service.status.servers[found->second], service.servers[found->second],
-                   given == overrides.end() ? Overrides{} : given->second);
+    auto& status = service.status.servers[found->second];
+    auto& server = service.servers[found->second];
+    const bool was_draining = is_draining(status, server);
+    take_overrides(now, status, server, given == overrides.end() ? Overrides{} : given->second);
+    // An idle sorry server has no entry, so the end of its override would cut its last connections.
+    if (const auto timeout = drain_time(service.status, service.status);
+        status.is_sorry && was_draining && !status.drain && timeout > Duration{})
+        drain_sorry(now, service, timeout);
     ServerSelector(slots, desired, &dirty).update_all(now, service, out);
     settle(now, service);
 }

@@ -160,8 +160,6 @@ void World::check_command(Host& host, const ipvs::Command& command) {
             fail(host, "the healthy server " + what() + " loses its weight");
         // No connection is cut before its drain deadline.
         if (command.verb == set_dest || cuttable_.contains(at.address.address) || host.may_have_lost_state) continue;
-        // An idle sorry server leaves the table when its override ends.
-        if (server != nullptr && is_sorry(*service, *server) && disturbed_.contains(at.address.address)) continue;
         if (host.removing.contains(command.service) && (disturbed_.contains(at.address.address) || had_dns_fault_))
             continue;
         const auto timeout = host.shortest_drain[command.service];
@@ -227,7 +225,7 @@ void World::check_status(Host& host) {
                 fail(host, "alert: " + alert.what);
         for (const auto& server : service.servers)
             if (server.reason.starts_with("drained") && !cuttable_.contains(server.address.address) &&
-                service.address &&
+                service.protocol == "tcp" &&
                 host.requests.contains({ipvs::AddressKey{ipvs::Protocol::tcp, *service.address}, server.address}))
                 fail(host, to_string(server.address) + " is called drained, but has a request");
     }

@@ -39,6 +39,8 @@ std::vector<std::string> World::run_twin(const std::vector<Action>& actions, boo
     write_files(delays_, false);
     host.daemon->command({dbus::Command::Verb::apply, "", "", "", true});
     wait(4s);  // the checks have reported
+    // If the warden wins an election, only the next lvsd can add the services of a master.
+    if (std::ranges::count(config_.services, model::Active::master, &model::VirtualService::active) != 0) wait(4s);
     const auto is_idle = [](const Host& each) { return each.daemon && each.daemon->is_idle(); };
     if (!std::ranges::all_of(hosts, is_idle) || !host.daemon->has_warden() || host.had_no_module || host.had_refusal)
         return {};

@@ -119,6 +119,19 @@ TEST(EngineQuorum, WithoutItTheSorryServerServesAndTheRestIsQuiet) {
     EXPECT_EQ(story.table(), "10.0.0.1:80=1 10.0.0.2:80=1");
 }
 
+TEST(EngineQuorum, EnablingAnIdleSorryServerCutsNoConnection) {
+    auto of = web({server("10.0.0.1:80")});
+    of.sorry_server = server("10.0.0.99:80", 1, {});
+    Story story({of});
+    story.verdict("10.0.0.1:80", false);
+    story.admin("10.0.0.99:80", AdminOverride{Admin::draining, "", {}, {}});
+    story.verdict("10.0.0.1:80", true);
+    story.admin("10.0.0.99:80", std::nullopt);
+    EXPECT_EQ(story.table(), "10.0.0.1:80=1 10.0.0.99:80=0");
+    story.kernel("10.0.0.99:80", 0, 0);
+    EXPECT_EQ(story.table(), "10.0.0.1:80=1");
+}
+
 // keepalived 2.2.7 says: "Quorum 0 must be in [1, 4294967295]. Setting to 1."
 TEST(EngineQuorum, ZeroMeansOne) {
     auto backup = server("10.0.0.2:80");

@@ -209,6 +209,34 @@ TEST_F(AddressPlan, TheLastServerNeedsForce) {
     }
 }
 
+TEST_F(PlanTest, ANewCheckMattersForAServerWithWeightZero) {
+    start(config_of({web({server("10.0.0.1:80", 0)})}));
+    const auto next = config_of({web({server("10.0.0.1:80", 0, {tcp_check(81)})})});
+    const auto check = make_plan(now, engine, next, {kernel, owned}).new_checks.at(0);
+    const auto notice = [&](bool passed) {
+        return make_plan(now, engine, next, {kernel, owned, {}, {{check, passed, "tried"}}}).notice;
+    };
+    EXPECT_EQ(notice(true), "Clients would notice nothing.");
+    EXPECT_EQ(notice(false), "Clients may notice: a new check fails for 10.0.0.1:80 of web.");
+}
+
+TEST_F(AddressPlan, AServiceThatFollowsAnotherRouterIsNoticed) {
+    auto back = before.routers.front();
+    back.name = "back";
+    back.vrid = Vrid::of(7);
+    before.routers.push_back(back);
+    auto& site = before.services.front();
+    site.routes.emplace_back().servers = {site.servers.front().address};
+    site.active = model::Active::master;
+    site.router = "front";
+    start(before);
+    auto moved = before, swapped = before;
+    moved.services.front().router = "back";
+    std::swap(swapped.routers.front().name, swapped.routers.back().name);
+    for (const auto& next : {moved, swapped})
+        EXPECT_EQ(planned(next).notice, "Clients would notice: this director no longer serves web.");
+}
+
 TEST_F(PlanTest, TheLastCertificateNeedsForce) {
     auto site = web({server("10.0.0.1:80")});
     site.routes.emplace_back().servers = {site.servers.front().address};
