@@ -80,6 +80,7 @@ std::string explanation(const model::VirtualRouter& router, const vrrp::RouterSt
         for (const auto& [reason, count] : discards(status.counters.discarded))
             if (reason != "not-running" && reason != "carp")
                 why += fmt::format("; adverts were discarded ({})", reason);
+    if (status.held && status.reason != vrrp::Reason::held) why += "; an operator holds it";
     return status.missing_device.empty() ? why : why + "; " + device_fault(status);
 }
 

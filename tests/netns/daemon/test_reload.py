@@ -150,6 +150,7 @@ def test_a_rename_keeps_the_role_and_the_hold(node):
     director.config.write_text(config(150).replace(".web]", ".third]"))
     director.start()
     wait_for(lambda: instance(director, "third")["held"], 20, "the hold has followed")
+    wait_for(lambda: "an operator holds it" in ctl(director, "routers").stdout, 20, "the list of routers shows the hold")
 
 
 def test_an_override_follows_its_service_through_a_swap_of_names(director):
