@@ -256,6 +256,7 @@ private:
         for (const auto* owner : owners) {
             compare(former, *owner);
             find_unchecked(former, *owner);
+            check_sorry(former, *owner);
             check_served(former, *owner);
             if (successor == successors_.end() || successor->second != owner)
                 notice_.may("other settings of {}", owner->config->name);
@@ -308,6 +309,13 @@ private:
                 notice_.may("connections go to {} without a passed check",
                             fmt::format("{} of {}", to_string(server.address), next.config->name));
         }
+    }
+
+    // The sorry server leaves the table as soon as the service has its quorum.
+    void check_sorry(const ServiceStatus& former, const ServiceStatus& next) {
+        if (former.state != ServiceState::sorry || !former.uses_ipvs()) return;
+        if (next.has_quorum || std::ranges::any_of(next.servers, [this](const auto& each) { return is_untried(each); }))
+            notice_.may("connections to the sorry server of {} end", next.config->name);
     }
 
     // Finds the service, or else its routes, if it works now and would have no server.

@@ -237,6 +237,15 @@ TEST_F(AddressPlan, AServiceThatFollowsAnotherRouterIsNoticed) {
         EXPECT_EQ(planned(next).notice, "Clients would notice: this director no longer serves web.");
 }
 
+TEST_F(PlanTest, TheEndOfTheSorryServerIsNoticed) {
+    auto site = web({server("10.0.0.1:80", 0)});
+    site.sorry_server = server("10.0.0.99:80", 1, {});
+    start(config_of({site}));
+    site.servers.push_back(server("10.0.0.2:80"));
+    EXPECT_EQ(make_plan(now, engine, config_of({site}), {kernel, owned}).notice,
+              "Clients may notice: connections to the sorry server of web end.");
+}
+
 TEST_F(PlanTest, TheLastCertificateNeedsForce) {
     auto site = web({server("10.0.0.1:80")});
     site.routes.emplace_back().servers = {site.servers.front().address};
