@@ -105,8 +105,10 @@ def test_a_clean_stop_hands_over_at_once_and_leaves_nothing(cluster, pair):
     wait_for(lambda: re.search("from=backup to=master .*reason=priority-zero", second.log()), 10, "the reason is in the log")
 
 
-def test_a_reload_never_moves_the_address(cluster, pair):
-    first, second = pair(interval="30ms")
+def test_a_reload_never_moves_the_address(cluster):
+    first = Director(cluster["d1"], router(150, interval="30ms")).start()
+    first.wait_routers("master")
+    second = Director(cluster["d2"], router(100, interval="30ms")).start()
     settled(first, second)
     for round_ in range(20):
         first.reload(router(150, interval="30ms", extra=f"# {round_}"))

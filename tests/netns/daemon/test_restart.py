@@ -33,8 +33,9 @@ def cluster(make_cluster):
 
 
 def pair(cluster, text=lambda priority: config(priority, interval=INTERVAL)) -> tuple[Director, Director]:
-    first, second = Director(cluster["d1"], text(150)).start(), Director(cluster["d2"], text(100)).start()
+    first = Director(cluster["d1"], text(150)).start()
     first.wait_routers("master")
+    second = Director(cluster["d2"], text(100)).start()
     wait_for(lambda: instance(second)["master"], 20, "the second director follows the first")
     return first, second
 

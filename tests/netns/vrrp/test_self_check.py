@@ -27,6 +27,7 @@ def test_another_director_takes_over(cluster, preempt):
     d1, d2 = cluster["d1"], cluster["d2"]
     keep = f"preempt = {preempt}"
     first = Director(d1, config(150, extra=keep)).start()
+    first.wait_routers("master")
     second = Director(d2, config(100, extra=keep)).start()
     wait_master(d1, d2)
     first.reload(config(150, extra=keep, more=SERVICE))
