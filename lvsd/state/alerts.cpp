@@ -68,6 +68,9 @@ public:
         if (troubles.is_resuming)
             add(kPending, {}, "a takeover is pending: the warden of the former lvsd still runs the virtual routers",
                 "this lvsd waits for its checks and for IPVS", "lvsctl checks");
+        if (!troubles.routers.empty())
+            add(kWaiting, {}, "the virtual routers do not run as they are configured", troubles.routers,
+                "systemctl reload lvsd  # tries again");
         check_cluster(snapshot_.cluster);
         check_unable(snapshot_.daemon);
         if (!troubles.unchecked.empty())
@@ -91,7 +94,7 @@ public:
                 troubles.sync_exposed, "man lvsd.toml  # key_file of [cluster], interface of [sync]");
         if (!troubles.certificate.empty())
             add(kOwnCertificate, {}, "a certificate must be replaced", troubles.certificate,
-                "lvsd --check  # lists all such files");
+                "lvsd --check; lvsctl plan");
         if (!troubles.proxy.empty())
             add(kProxy, {}, "lvsd-proxy lacks a file or a socket", troubles.proxy,
                 "man lvsd.toml  # access_log_file, webroot, transparent");

@@ -424,6 +424,7 @@ struct Troubles {
     std::string damage{};                     // the handoff that lvsd found there was damaged
     std::string unchecked{};                  // a check cannot run on this machine
     std::string metrics{};                    // lvsd cannot listen for the metrics
+    std::string routers{};                    // the virtual routers could not be started or changed
     std::vector<std::string> absent_holds{};  // virtual routers that are held and not in the configuration
     bool is_starting = false;                 // lvsd has no configuration in force yet
 };

@@ -109,6 +109,7 @@ void MainLoop::reconcile_routers() {
     has_routers ? former_.take_over() : former_.end_lease();
     auto done = has_routers && routers_.service() == nullptr ? routers_.start(former_.roles()) : Result<void>();
     if (done) done = routers_.reconcile(routers.value, trackers.value);
+    readings_.troubles.routers = done ? "" : to_string(done.error());
     if (!done) emitter()(router_trouble(done.error()));
     if (takes_over) read_roles();
     checks_->workers().forget_former();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/warden/io/handoff.hpp"
 
+#include <fcntl.h>
 #include <fmt/core.h>
 #include <poll.h>
 
@@ -78,6 +79,12 @@ void send_handoff(const Descriptors& handoff, const std::function<void(std::uint
     send(kLastPiece, std::move(piece));
 }
 
+// All copies of the control socket have one owner. The kernel reports none once that process has ended.
+bool has_later_lvsd(const Descriptors& handoff, pid_t parent) {
+    const pid_t owner = ::fcntl(handoff[kControlSocket].get(), F_GETOWN);
+    return owner > 0 && owner != parent;
+}
+
 Result<void> HandoffStore::open(const std::string& private_socket) {
     private_socket_ = private_socket;
     auto call = call_warden(private_socket, kWardenTimeout);
@@ -90,6 +97,7 @@ Result<void> HandoffStore::open(const std::string& private_socket) {
     roles_ = *std::move(roles);
     results_ = *std::move(results);
     control_socket_ = std::move(handoff[kControlSocket]);
+    if (control_socket_) (void)::fcntl(control_socket_.get(), F_SETOWN, ::getpid());  // for has_later_lvsd()
     if (handoff[kRouters]) text_ = read_file(fmt::format("/proc/self/fd/{}", handoff[kRouters].get())).value_or("");
     std::move(handoff.begin() + kFirstListener, handoff.end(), std::back_inserter(listeners_));
     return {};

@@ -41,6 +41,8 @@ inline constexpr std::uint8_t kPiece = 'p', kLastPiece = 'e';
 inline constexpr std::uint8_t kWantHandoff = 'w', kYield = 'y', kEndLease = 's',
                               kStartFailed = 'f';  // from the new lvsd
 void send_handoff(const Descriptors& handoff, const std::function<void(std::uint8_t kind, std::vector<Fd> fds)>& send);
+// Whether a running lvsd other than `parent` has taken this handoff, from any warden.
+[[nodiscard]] bool has_later_lvsd(const Descriptors& handoff, pid_t parent);
 
 class HandoffStore {
 public:

@@ -36,10 +36,10 @@ void InterimVrrp::take(std::uint8_t kind, std::vector<Fd> fds) {
     config_ = std::move(loaded.config).value_or(model::Config{});
 }
 
-void InterimVrrp::begin(Duration lease) {
+void InterimVrrp::begin(Duration lease, pid_t parent) {
     if (!is_active()) return;
     lease_.emplace(monotonic_now(), lease, handoff_.size() > kFirstListener && config_.global.track_self_check);
-    const auto started = start_routers(lease);
+    const auto started = start_routers(lease, parent);
     // lvsd has died while two wardens had the handoff. The other one runs the routers, and waits for the next lvsd.
     if (!started && started.error().code == std::errc::address_in_use) return handoff_.clear();
     if (!started)
@@ -47,20 +47,21 @@ void InterimVrrp::begin(Duration lease) {
     log(Level::notice, ev::stop, sentence());
 }
 
-Result<void> InterimVrrp::start_routers(Duration lease) {
+Result<void> InterimVrrp::start_routers(Duration lease, pid_t parent) {
     auto roles = vrrp::Roles::open(copy_of(handoff_[kRoles]));
     if (!roles) return std::unexpected(roles.error());
     roles_ = *std::move(roles);
     if (config_.routers.empty()) return {};
     heartbeat_.detect(lease);
     vrrp_.emplace(vrrp::VrrpServiceOptions{.roles = &*roles_, .heartbeat = &heartbeat_, .is_interim = true});
-    auto started = vrrp_->start();
-    for (int tries = 1; !started && started.error().code == std::errc::address_in_use && tries < kTriesToStart;
-         ++tries) {
+    // If a later lvsd has the handoff from another warden, that warden yields to it, and not to this one.
+    for (int tries = 0; tries < kTriesToStart && !has_later_lvsd(handoff_, parent); ++tries) {
+        const auto started = vrrp_->start();
+        if (started || started.error().code != std::errc::address_in_use)
+            return started ? vrrp_->apply(config_) : started;
         ::poll(nullptr, 0, 1);
-        started = vrrp_->start();
     }
-    return started ? vrrp_->apply(config_) : started;
+    return fail(std::errc::address_in_use, "another process runs the virtual routers");
 }
 
 bool InterimVrrp::is_master() const {

@@ -11,14 +11,14 @@ namespace lvs::warden {
 class InterimVrrp {
 public:
     void take(std::uint8_t kind, std::vector<Fd> fds);  // a piece of the handoff
-    void begin(Duration lease);                         // lvsd has ended
+    void begin(Duration lease, pid_t parent);           // that lvsd has ended
     [[nodiscard]] bool is_active() const { return !handoff_.empty(); }
     [[nodiscard]] bool has_lowered_priorities() const { return lease_ && lease_->has_lowered(); }  // no proxy has come
     [[nodiscard]] bool is_released() const { return lease_ && lease_->is_released(); }             // by the next lvsd
     void serve(Duration most);  // serves callers; stops the routers when the lease is over
 
 private:
-    [[nodiscard]] Result<void> start_routers(Duration lease);
+    [[nodiscard]] Result<void> start_routers(Duration lease, pid_t parent);
     void accept();
     [[nodiscard]] bool listen_to(const Fd& caller);  // false: the caller has disconnected
     void lower_priorities();

@@ -128,7 +128,7 @@ int run_warden(const std::vector<std::string>& words) {
     set_priority(1);
     watch_lvsd(config, interim);
     const auto end = monotonic_now() + config.lease;
-    interim.begin(config.lease);
+    interim.begin(config.lease, static_cast<pid_t>(*parent));
     set_priority(0);
     bool is_done = true, have_low_preference = false;
     for (bool has_routes = config.table != 0; has_routes || interim.is_active();) {
