@@ -35,6 +35,10 @@ VrrpThread::VrrpThread(VrrpServiceOptions options, Shared& shared) : options_(op
 Result<void> VrrpThread::open() {
     epoll_ = Fd(::epoll_create1(EPOLL_CLOEXEC));
     if (!epoll_) return fail_errno(errno, "vrrp: epoll");
+    // Without this call, the thread would spin at real-time priority and never read an advert.
+    epoll_event none{};
+    if (const timespec now{}; ::epoll_pwait2(epoll_.get(), &none, 1, &now, nullptr) < 0)
+        return fail_errno(errno, "vrrp: epoll_pwait2, which needs Linux 5.11 and no seccomp filter against it");
     if (auto done = links_.open(); !done) return done;
     dumps_ = links_.dumps();
     if (auto done = frames_.open(); !done) return done;

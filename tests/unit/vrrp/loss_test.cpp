@@ -25,6 +25,7 @@
 #include <string>
 #include <thread>
 
+#include "vrrp/io/io.hpp"
 #include "vrrp/io/link.hpp"
 #include "vrrp/io/route.hpp"
 
@@ -114,13 +115,13 @@ TEST_F(LossTest, AnInterfaceThatChangesWhileEverythingIsReadAgainIsKnown) {
     ::close(control);
 }
 
-// In a thread that may not send: it stays so.
-void without_sending(const std::function<void()>& what) {
+// Runs `what` in a thread in which this system call fails.
+void with_failing_call(std::uint32_t number, std::uint32_t error, const std::function<void()>& what) {
     std::thread([&] {
         std::array<sock_filter, 4> code{{
             BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
-            BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, __NR_sendto, 0, 1),
-            BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOMEM),
+            BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, number, 0, 1),
+            BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | error),
             BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
         }};
         const sock_fprog program{.len = code.size(), .filter = code.data()};
@@ -128,6 +129,18 @@ void without_sending(const std::function<void()>& what) {
         ASSERT_EQ(::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program), 0);
         what();
     }).join();
+}
+
+void without_sending(const std::function<void()>& what) {
+    with_failing_call(__NR_sendto, ENOMEM, what);
+}
+
+TEST_F(LossTest, VrrpDoesNotStartIfItCannotWaitForEvents) {
+    with_failing_call(__NR_epoll_pwait2, ENOSYS, [] {
+        const auto started = VrrpService({.realtime = false, .lock_memory = false}).start();
+        ASSERT_FALSE(started);
+        EXPECT_TRUE(to_string(started.error()).contains("needs Linux 5.11")) << to_string(started.error());
+    });
 }
 
 TEST_F(LossTest, InterfacesThatCannotBeReadAgainStayKnownUntilTheyCan) {
