@@ -37,6 +37,7 @@ std::unique_ptr<Service> found_service(Time now, const ipvs::ServiceKey& key, co
     if (known != nullptr) config->drain_timeout = known->drain_timeout;
     config->family = ipvs::family_of(key);
     config->scheduler = entry.settings.scheduler;
+    config->fallback = false;  // all servers leave, so cutting the connections of one would help no client
     if (const auto* address = std::get_if<ipvs::AddressKey>(&key)) {
         config->match = address->address;
         config->protocol = address->protocol;

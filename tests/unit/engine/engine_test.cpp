@@ -394,6 +394,17 @@ TEST(Engine, AServerWithoutAVerdictStaysUnderAnAddressThatComesBack) {
     EXPECT_EQ(reloaded(engine, {web}), "10.0.0.1:80=0");
 }
 
+TEST(Engine, AServiceWithTheSchedulerDhDrainsWhenARestartRemovesIt) {
+    const auto former = two_that_serve();
+    auto table = former.desired();
+    table.begin()->second.settings.scheduler = "dh";
+    table.begin()->second.dests.begin()->second.active_connections = 1;
+    Engine engine;
+    engine.restore(former.known_services(), {}, {table.begin()->first});
+    engine.kernel_seen(table);
+    EXPECT_EQ(reloaded(engine, {}), "10.0.0.1:80=0");
+}
+
 TEST(Engine, AServerThatBecomesTheSorryServerDrains) {
     auto engine = two_that_serve();
     auto next = engine.config().services.at(0);
