@@ -99,8 +99,12 @@ bool Director::advance(Time now, Reload& reload, const Observed& observed) {
     if (reload.stage == trying && (reload.deadline <= now || std::ranges::all_of(reload.trials, has_result))) {
         planned_ = now;
         planned_trials_.clear();
-        for (const auto& [id, trial] : reload.trials)
-            if (trial) planned_trials_.push_back(*trial);
+        for (const auto& wanted : reload.plan.new_checks) {
+            if (const auto& trial = reload.trials.at(wanted.id))
+                planned_trials_.push_back(*trial);
+            else if (wanted.check.timeout + kTrialStart > kLongestTrial)  // any other one has not begun yet
+                planned_trials_.push_back({wanted, false, "no result within " + lvs::to_string(kLongestTrial)});
+        }
         make_plan(now, reload, observed, planned_trials_);
         return decide(now, reload);
     }

@@ -101,6 +101,42 @@ void add_tracked(Notice& out, const Plan& plan, const Engine& engine) {
     }
 }
 
+// Whether this router is in the FAULT state because a service that it tracks has no quorum.
+bool lacks_quorum(const Engine& engine, const model::VirtualRouter& router) {
+    return std::ranges::any_of(engine.config().trackers, [&](const model::Tracker& tracker) {
+        return tracker.kind == model::TrackerKind::service && !tracker.invert &&
+               std::ranges::count(router.track, model::Track{tracker.name, 0}) != 0 &&
+               !engine.service(tracker.target)->has_quorum;
+    });
+}
+
+// A service without quorum fails its tracker on every director, so no director could have the router's addresses.
+// Call this when the plan has its trials.
+void add_lost_quorum(Notice& out, Plan& plan, const Engine& before, const Engine& after, const model::Config& next) {
+    const auto& routers = before.config().routers;
+    const auto predecessors = model::predecessors(identities_of(routers), identities_of(next.routers));
+    for (std::size_t i = 0; i < next.routers.size(); ++i) {
+        const auto& router = next.routers[i];
+        if (!predecessors[i] || lacks_quorum(before, routers[*predecessors[i]])) continue;
+        for (const auto& [name, weight] : router.track) {
+            const auto tracker = std::ranges::find(next.trackers, name, &model::Tracker::name);
+            if (tracker == next.trackers.end() || tracker->kind != model::TrackerKind::service) continue;
+            const auto trials = std::ranges::find(plan.trials, tracker->target, &TrialSummary::service);
+            const bool is_open = trials != plan.trials.end() && trials->untried != 0;
+            const bool is_vital = weight == 0 && !tracker->invert;
+            plan.depends_on_trials |= is_open && is_vital;
+            if (after.service(tracker->target)->has_quorum) continue;
+            if (is_vital && !is_open) {
+                out.will("no director for the addresses of {}", router.name);
+                plan.unserved.push_back(fmt::format("{} would have no quorum, so virtual router {} would go to FAULT",
+                                                    tracker->target, router.name));
+            } else if (!plan.services.empty()) {
+                out.may("addresses may move because of tracker {}", name);
+            }
+        }
+    }
+}
+
 // ---- services ---------------------------------------------------------------------------------------------
 
 // A new service takes over the entry that another program has made for its address.
@@ -131,6 +167,13 @@ std::set<Endpoint> working_servers(const ServiceStatus& service) {
     std::set<Endpoint> out;
     for (const auto& server : service.servers)
         if (takes_clients(service, server)) out.insert(server.address);
+    return out;
+}
+
+std::set<Endpoint> enabled_servers(const ServiceStatus& service) {
+    std::set<Endpoint> out;
+    for (const auto& server : service.servers)
+        if (!server.is_leaving && !server.overrides.admin) out.insert(server.address);
     return out;
 }
 
@@ -181,6 +224,8 @@ public:
             if (after.has_check(trial.check)) tried_.emplace(trial.check.id, trial.passed);
         for (const auto* service : after.service_list())
             if (!service->is_leaving) services_.push_back(service);
+        for (const auto& [server, value] : before.overrides())
+            if (value.admin) taken_out_.insert(server.second);
     }
 
     void run(const model::Predecessors& predecessors) {
@@ -197,6 +242,7 @@ public:
                 owners_.emplace(key, services_[i]);
             if (predecessor != nullptr) successors_.emplace(predecessor, services_[i]);
             sum_up_trials(*services_[i]);
+            find_lost_overrides(predecessor, *services_[i]);
         }
         for (const auto id : new_checks_)
             if (const auto& check = *after_.check(id); !check.via_mark) plan_.new_checks.push_back(check);
@@ -271,9 +317,7 @@ private:
         if (former.uses_ipvs() && former.is_active && !(next.uses_ipvs() && next.is_active))
             return notice_.will("the connections to {} are cut", config.name);
         if (former.is_active && !next.is_active) return notice_.will("this director no longer serves {}", config.name);
-        for (const auto& route : former.config->routes)
-            if (std::ranges::none_of(config.routes, [&](const auto& each) { return name_of(each) == name_of(route); }))
-                notice_.will("{} is no longer served as before", route_name(route));
+        compare_routes(*former.config, config);
         std::map<Endpoint, const ServerStatus*> servers;
         for (const auto& server : next.servers)
             if (!server.is_leaving && !server.is_sorry) servers.emplace(server.address, &server);
@@ -296,6 +340,31 @@ private:
         }
         if (is_one_of(config.scheduler, {"sh", "mh", "dh"}) && former.config->servers != config.servers)
             notice_.may("clients of {} may reach other servers", config.name);
+    }
+
+    void compare_routes(const model::VirtualService& former, const model::VirtualService& next) {
+        for (const auto& route : former.routes) {
+            const auto same = std::ranges::find(next.routes, name_of(route), &model::name_of);
+            const auto has_moved = [&](const Endpoint& server) {
+                return std::ranges::count(same->servers, server) == 0 &&
+                       std::ranges::count(next.servers, server, &model::RealServer::address) != 0;
+            };
+            if (same == next.routes.end())
+                notice_.will("{} is no longer served as before", route_name(route));
+            else if (same->servers != route.servers && std::ranges::any_of(route.servers, has_moved))
+                notice_.will("requests for {} reach other servers", route_name(route));
+        }
+    }
+
+    // An override belongs to one service. It does not follow an address that another service gains.
+    void find_lost_overrides(const ServiceStatus* former, const ServiceStatus& next) {
+        if (taken_out_.empty()) return;
+        const auto had =
+            former != nullptr && former->keys == next.keys ? enabled_servers(*former) : std::set<Endpoint>();
+        for (const auto& server : enabled_servers(next))
+            if (taken_out_.contains(server) && !had.contains(server))
+                notice_.may("connections go to {}, although an operator has taken it out of another service",
+                            fmt::format("{} of {}", to_string(server), next.config->name));
     }
 
     // Without a check, or with `start = "up"`, a mistyped server gets its share of the clients.
@@ -381,11 +450,13 @@ private:
     std::map<const ServiceStatus*, const ServiceStatus*> successors_;  // likewise
     std::map<CheckId, bool> tried_;                                    // true: passed
     std::set<CheckId> new_checks_;
+    std::set<Endpoint> taken_out_;  // servers that are drained, disabled or in maintenance in any service
 };
 
 }  // namespace
 
-void add_notice(Plan& plan, const Engine& engine, const Preview& preview, const std::vector<Trial>& trials) {
+void add_notice(Plan& plan, const Engine& engine, const model::Config& next, const Preview& preview,
+                const std::vector<Trial>& trials) {
     if (plan.empty()) return;
     Notice notice;
     if (!plan.obstacle.empty()) notice.may("this director gives way to another ({})", plan.obstacle);
@@ -396,6 +467,7 @@ void add_notice(Plan& plan, const Engine& engine, const Preview& preview, const 
     for (const auto& name : plan.uncertified)
         notice.will("no certificate for {}", name);
     if (preview.after) ServiceComparison(plan, notice, engine, *preview.after, trials).run(preview.predecessors);
+    add_lost_quorum(notice, plan, engine, preview.after ? *preview.after : engine, next);
     plan.notice = notice.sentence();
 }
 

@@ -148,7 +148,7 @@ Plan make_plan(Time now, const Engine& engine, const model::Config& next, const 
     out.uncertified = facts.uncertified;
     out.obstacle = facts.obstacle;
     plan_addresses(out, engine, next, facts.interfaces);
-    add_notice(out, engine, preview, facts.trials);
+    add_notice(out, engine, next, preview, facts.trials);
     for (const auto& service : next.services)
         for (const auto& route : service.routes)
             if (!service.certificates.empty() && std::ranges::binary_search(out.uncertified, route.host))

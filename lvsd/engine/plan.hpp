@@ -72,7 +72,8 @@ struct PlanFacts {
 // `next` has addresses in place of host names.
 [[nodiscard]] Plan make_plan(Time now, const Engine& engine, const model::Config& next, const PlanFacts& facts);
 // A step of make_plan(): fills in the notice, and the members about checks and unserved services.
-void add_notice(Plan& plan, const Engine& engine, const Preview& preview, const std::vector<Trial>& trials);
+void add_notice(Plan& plan, const Engine& engine, const model::Config& next, const Preview& preview,
+                const std::vector<Trial>& trials);
 
 // Whether a reload that removes `removed` of `before` servers has to be forced.
 inline constexpr std::size_t kFreeRemovals = 3;  // removing up to this many never needs force

@@ -109,8 +109,8 @@ constexpr std::array kGlobal{
          .min = 0,
          .max = 100,
          .doc = "lvsd refuses a reload that removes more than this percentage of the servers or of a master's virtual "
-                "addresses, and more than three. An address that is still needed must not go, nor the last server of a "
-                "working service or route. `lvsctl apply --force` overrides that. With 100 lvsd refuses none.",
+                "addresses, and more than three. It also refuses the other losses that lvsctl(1) lists, such as the "
+                "last server of a service. `lvsctl apply --force` overrides that. With 100 lvsd refuses none.",
          .example = "20",
          .former = "guard"}),
     member<&Global::garp_rate>({.key = "garp_rate",

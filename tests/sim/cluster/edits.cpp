@@ -80,9 +80,20 @@ std::string change_key(void* object, const model::Members& members, Random& rand
     }
 }
 
+std::string edit_routes(std::vector<model::HttpRoute>& routes) {
+    if (routes.size() == 2) {
+        std::swap(routes.front().servers, routes.back().servers);
+        return "swap the servers of the routes";
+    }
+    if (routes.front().servers.empty()) return "nothing";
+    routes.emplace_back().path = "/api/";
+    routes.back().servers = {routes.front().servers.back()};
+    return "add a route";
+}
+
 std::string edit_servers(model::VirtualService& service, Random& random) {
     auto& servers = service.servers;
-    if (service.is_proxied()) return "nothing";
+    if (service.is_proxied()) return edit_routes(service.routes);
     const auto choice = servers.empty() ? 0 : random.between(0, 5);
     const auto position = servers.begin() + (servers.empty() ? 0 : random.between(0, std::ssize(servers) - 1));
     if (choice == 0) servers.push_back(new_server(random));

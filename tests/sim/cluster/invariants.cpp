@@ -33,6 +33,17 @@ bool is_plain(const model::VirtualService& service, const model::RealServer& ser
            server.tier == 0 && server.weight.value() > 0 && !is_sorry(service, server);
 }
 
+// A real server may take the place of the sorry server.
+void add_route(std::set<std::string>& out, const Host& host, const Endpoint& address, const proxy::Route& route) {
+    const auto name = fmt::format("HTTP {}{} on d{}", to_string(address), route.match.path, host.number);
+    for (const auto& member : route.servers) {
+        out.insert(name);
+        const auto [service, server] =
+            find_server(*host.daemon->desired().config, ipvs::AddressKey{ipvs::Protocol::tcp, address}, member.address);
+        if (server != nullptr && !is_sorry(*service, *server)) out.insert(name + " by " + to_string(member.address));
+    }
+}
+
 }  // namespace
 
 std::pair<const model::VirtualService*, const model::RealServer*> find_server(
@@ -265,8 +276,8 @@ std::set<std::string> World::offered() const {
                 out.insert(fmt::format("a connection to {} on d{}", to_string(connection.server), host.number));
         for (const auto& service : host.daemon->desired().proxy.value)
             for (const auto& address : service.addresses)
-                if (!service.routes.front().servers.empty())
-                    out.insert(fmt::format("HTTP {} on d{}", to_string(address), host.number));
+                for (const auto& route : service.routes)
+                    add_route(out, host, address, route);
     }
     return out;
 }

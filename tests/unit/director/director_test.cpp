@@ -42,6 +42,15 @@ TEST(Director, AReloadReportsTheTrialsOfItsPlanWhileTheyAreFresh) {
     }
 }
 
+TEST(Director, ANewCheckThatOutlastsItsTrialCountsAsFailed) {
+    Rig rig(service("web", 80, "'10.0.0.1:80'"));
+    rig.runs_trials = false;
+    const auto slow = "{ address = '10.0.0.2:80', check = { kind = 'tcp', timeout = '15s', interval = '15s' } }";
+    EXPECT_THAT(rig.reload(Verb::plan, service("web", 80, slow)).text,
+                testing::AllOf(HasSubstr("no result within 10s"), HasSubstr("needs --force")));
+    EXPECT_THAT(rig.reload(Verb::plan, service("web", 80, "'10.0.0.2:80'")).text, HasSubstr("were not tried"));
+}
+
 TEST(Director, APlanShowsAnotherHostNameForTheSameAddress) {
     Rig rig(service("web", 80, "'old.test:80'"));
     const auto plan = rig.reload(Verb::plan, service("web", 80, "'new.test:80'")).text;

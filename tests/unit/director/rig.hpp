@@ -26,6 +26,7 @@ public:
         answer_.reset();
         director.handle(now, Request{{}, std::move(command)});
         wait({});
+        if (!answer_) wait(std::chrono::seconds(20));
         return answer_.value();
     }
 
@@ -49,6 +50,7 @@ public:
     Director director;
     std::vector<std::string> warnings;
     ipvs::Table foreign;  // the entries of other programs
+    bool runs_trials = true;
 
 private:
     void turn() {
@@ -71,7 +73,7 @@ private:
             if (runs_checks_ && checked_.insert(check.id).second)
                 director.handle(now, CheckResult{check.id, {true, "fine"}});
         for (const auto& check : desired().trials.value)
-            director.handle(now, TrialRun{check.id, {true, "fine"}});
+            if (runs_trials) director.handle(now, TrialRun{check.id, {true, "fine"}});
     }
 
     void carry_out(const Effect& effect) {

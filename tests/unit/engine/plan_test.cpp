@@ -279,6 +279,61 @@ TEST_F(PlanTest, AServerForATrackedServiceMayMoveAddresses) {
               "Clients may notice: addresses may move because of tracker t.");
 }
 
+TEST_F(AddressPlan, ATrackedServiceThatLosesItsQuorumNeedsForce) {
+    before.trackers.push_back(
+        {.name = "t", .kind = model::TrackerKind::service, .target = "web", .address = {}, .script = {}, .user = {}});
+    for (const int weight : {0, -20}) {
+        before.routers.front().track = {{"t", weight}};
+        start(before);
+        auto next = before;
+        next.services.front().quorum = 2;
+        EXPECT_THAT(planned(next).notice, testing::HasSubstr(weight == 0 ? "no director for the addresses of front"
+                                                                         : "because of tracker t"));
+        EXPECT_EQ(planned(next).needs_force(), weight == 0);
+        next.services.front().servers.push_back(server("10.0.0.2:80"));
+        EXPECT_FALSE(planned(next).needs_force());
+        EXPECT_EQ(planned(next).depends_on_trials, weight == 0);
+    }
+}
+
+TEST_F(AddressPlan, ANewTrackerOfAServiceWithoutQuorumNeedsForce) {
+    before.services.front().quorum = 2;
+    start(before);
+    auto next = before;
+    next.trackers.push_back(
+        {.name = "t", .kind = model::TrackerKind::service, .target = "web", .address = {}, .script = {}, .user = {}});
+    next.routers.front().track = {{"t", 0}};
+    EXPECT_EQ(planned(next).guard, "web would have no quorum, so virtual router front would go to FAULT");
+    start(next);
+    next.routers.front().name = "outside";
+    EXPECT_FALSE(planned(next).needs_force()) << "it is in FAULT already";
+}
+
+TEST_F(PlanTest, AServerThatLeavesOneOfItsRoutesIsNoticed) {
+    auto site = web({server("10.0.0.1:80"), server("10.0.0.2:80")});
+    site.routes.resize(2);
+    site.routes[0].servers = {site.servers[0].address, site.servers[1].address};
+    site.routes[1].servers = {site.servers[1].address};
+    site.routes[1].path = "/api/";
+    start(config_of({site}));
+    std::swap(site.routes[0].servers, site.routes[1].servers);
+    EXPECT_EQ(make_plan(now, engine, config_of({site}), {kernel, owned}).notice,
+              "Clients would notice: requests for the default route reach other servers.");
+}
+
+TEST_F(PlanTest, ADisabledServerThatAnotherServiceWouldUseIsNoticed) {
+    auto site = web({server("10.0.0.1:80"), server("10.0.0.2:80")});
+    start(config_of({site}));
+    Changes changes;
+    engine.set_admin(now, {"web", site.servers[0].address}, AdminOverride{}, changes);
+    const auto other = service("other", "192.0.2.10:81", site.servers);
+    EXPECT_EQ(make_plan(now, engine, config_of({site, other}), {kernel, owned}).notice,
+              "Clients may notice: connections go to 10.0.0.1:80 of other, although an operator has taken it out of "
+              "another service.");
+    site.name = "www";
+    EXPECT_EQ(make_plan(now, engine, config_of({site}), {kernel, owned}).notice, "Clients would notice nothing.");
+}
+
 TEST_F(AddressPlan, APasswordIsHidden) {
     before.routers.front().version = 2;
     start(before);
