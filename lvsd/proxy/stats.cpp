@@ -10,8 +10,13 @@ void Flow::add(const Flow& more) {
     out_bytes += more.out_bytes;
 }
 
-void StatsTable::retain(const std::set<std::uint64_t>& parts) {
-    std::erase_if(entries_, [&parts](const auto& entry) { return !parts.contains(entry.first); });
+void StatsTable::retain(Time now, const std::set<std::uint64_t>& parts) {
+    constexpr Duration kReported = std::chrono::seconds(10);  // by then every worker has reported its last request
+    for (auto& [part, entry] : entries_)
+        entry.removed = parts.contains(part) ? Time::max() : std::min(entry.removed, now);
+    std::erase_if(entries_, [&](const auto& entry) {
+        return entry.second.removed <= now - kReported && total(now, entry.first).active == 0;
+    });
     for (const auto part : parts)
         entries_.try_emplace(part);
 }
@@ -19,13 +24,22 @@ void StatsTable::retain(const std::set<std::uint64_t>& parts) {
 void StatsTable::add(Time now, unsigned worker, std::uint64_t part, const Counts& counts) {
     const auto found = entries_.find(part);
     if (found == entries_.end()) return;
-    auto& [sum, workers] = found->second;
+    auto& [sum, workers, removed] = found->second;
     sum.flow.add(counts.flow);
     sum.duration.add(counts.duration);
     for (std::size_t i = 0; i < sum.responses.size(); ++i)
         sum.responses[i] += counts.responses[i];
     const auto open = workers[worker].active + counts.flow.opened;
     workers[worker] = {open - std::min(open, counts.flow.closed), counts.flow, now};
+}
+
+void StatsTable::add_active(const StatsTable& other) {
+    for (const auto& [part, entry] : other.entries_) {
+        auto& own = entries_[part];
+        own.removed = Time::max();
+        for (const auto& [worker, share] : entry.workers)
+            own.workers[worker].active += share.active;
+    }
 }
 
 void StatsTable::on_lost(unsigned worker) {

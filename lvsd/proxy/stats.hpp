@@ -34,8 +34,10 @@ public:
         std::uint64_t active = 0;
         Flow rate;  // per second
     };
-    // Sets the routes and servers that exist. Counts for other parts are dropped.
-    void retain(const std::set<std::uint64_t>& parts);
+    // Sets the routes and servers that exist. Counts for other parts are dropped, but a removed server stays as long as
+    // it may have requests: it can return and be drained.
+    void retain(Time now, const std::set<std::uint64_t>& parts);
+    void add_active(const StatsTable& other);  // takes over its parts and their requests in progress
     void add(Time now, unsigned worker, std::uint64_t part, const Counts& counts);
     void on_lost(unsigned worker);  // the worker has died, so its connections are no longer active
     [[nodiscard]] Total total(Time now, std::uint64_t part) const;
@@ -49,6 +51,7 @@ private:
     struct Entry {
         Counts sum;
         std::map<unsigned, Share> workers;
+        Time removed = Time::max();
     };
     std::map<std::uint64_t, Entry> entries_;
 };

@@ -182,7 +182,7 @@ bool ProxyManager::configure(std::vector<Service> services) {
         names.insert(service.name);
         auto& known = services_[service.name];
         if (known.id == 0) known.id = next_id_++;
-        stats_[known.id].retain(service.parts);
+        stats_[known.id].retain(monotonic_now(), service.parts);
         in_use.insert(addresses.begin(), addresses.end());
         if (service.is_starting && known.command.empty()) continue;
         auto command = wire::encode(wire::Put{.service = known.id,
@@ -203,9 +203,11 @@ bool ProxyManager::configure(std::vector<Service> services) {
         if (names.contains(entry.first)) return false;
         for (const auto& worker : workers_)
             send_command(*worker, wire::encode(wire::Drop{entry.second.id}));
+        dropped_.add_active(stats_[entry.second.id]);
         stats_.erase(entry.second.id);
         return true;
     });
+    dropped_.retain(monotonic_now(), {});
     std::erase_if(refused_, [&](const auto& entry) { return !wanted.contains(entry.first); });
     const auto closed = std::erase_if(listeners_, [&](const auto& entry) { return !in_use.contains(entry.first); });
     return closed != 0 || listeners_.size() != before;
@@ -256,9 +258,10 @@ Result<void> ProxyManager::on_report(unsigned worker, std::span<const std::uint8
     const auto report = wire::decode_report(bytes);
     if (!report) return std::unexpected(report.error());
     if (const auto* alive = std::get_if<wire::Alive>(&*report))
-        for (const auto& [service, part, counts] : alive->counted)
-            if (const auto found = stats_.find(service); found != stats_.end())
-                found->second.add(monotonic_now(), worker, part, counts);
+        for (const auto& [service, part, counts] : alive->counted) {
+            const auto found = stats_.find(service);
+            (found == stats_.end() ? dropped_ : found->second).add(monotonic_now(), worker, part, counts);
+        }
     if (const auto* wish = std::get_if<wire::WantSockets>(&*report)) give_sockets(*workers_[worker], wish->is_v6);
     if (std::holds_alternative<wire::WantFiles>(*report)) give_files(worker);
     return {};
@@ -269,11 +272,16 @@ void ProxyManager::on_lost(unsigned worker) {
     static_cast<void>(fallocate(limits_.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, worker * kRow, kRow));
     for (auto& [id, stats] : stats_)
         stats.on_lost(worker);
+    dropped_.on_lost(worker);
 }
 
 StatsTable::Total ProxyManager::total(const std::string& service, std::uint64_t part) const {
     const auto found = services_.find(service);
-    return found == services_.end() ? StatsTable::Total{} : stats_.at(found->second.id).total(monotonic_now(), part);
+    if (found == services_.end()) return {};
+    const auto now = monotonic_now();
+    auto out = stats_.at(found->second.id).total(now, part);
+    if (part != kWholeService) out.active += dropped_.total(now, part).active;
+    return out;
 }
 
 // ---- files and sockets for the workers ----------------------------------------------------------------------

@@ -69,6 +69,7 @@ public:
     void reopen_logs();
     // The error of a log, a folder or a socket that the workers need, or empty.
     [[nodiscard]] std::string trouble() const;
+    // The active requests of a server include those that came through a removed service.
     [[nodiscard]] StatsTable::Total total(const std::string& service, std::uint64_t part) const;
     [[nodiscard]] const std::map<Endpoint, Fd>& listeners() const { return listeners_; }
     [[nodiscard]] std::vector<pid_t> pids() const;
@@ -105,6 +106,7 @@ private:
     std::map<Endpoint, std::string> refused_;  // addresses that lvsd cannot listen on, each with its error
     std::uint32_t next_id_ = 1;
     std::map<std::uint32_t, StatsTable> stats_;                        // by id
+    StatsTable dropped_;                                               // the requests of all removed services
     Fd limits_;                                                        // the memory that the workers share
     std::map<std::pair<std::string, Endpoint>, std::uint16_t> slots_;  // slots in limits_, by service and server
     std::set<std::string> folders_, log_paths_;

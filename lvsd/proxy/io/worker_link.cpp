@@ -65,12 +65,14 @@ void Worker::handle(wire::Put& command) {
     }
 }
 
+// report() removes the service after its last connection.
 void Worker::handle(wire::Drop& command) {
-    const auto service = services_.extract(command.service);
-    if (!service) return;
-    service.mapped()->is_dropped = true;
-    stop_listening(*service.mapped());
-    std::erase_if(late_, [&service](const auto& entry) { return entry.second == service.mapped().get(); });
+    const auto found = services_.find(command.service);
+    if (found == services_.end()) return;
+    auto& service = *found->second;
+    service.is_dropped = true;
+    stop_listening(service);
+    std::erase_if(late_, [&service](const auto& entry) { return entry.second == &service; });
 }
 
 void Worker::handle(wire::Share& command) {
@@ -156,6 +158,9 @@ void Worker::report() {
         for (const auto& [id, service] : services_)
             for (const auto& [part, counts] : std::exchange(service->counts, {}))
                 unreported_.push_back({id, part, counts});
+    std::erase_if(services_, [](const auto& entry) {
+        return entry.second->is_dropped && entry.second.use_count() == 1 && entry.second->counts.empty();
+    });
     do {
         const auto some = std::span(unreported_).last(std::min(unreported_.size(), wire::kMaxCounted));
         if (!send_report(wire::Alive{{some.begin(), some.end()}})) return;

@@ -290,6 +290,23 @@ def test_a_rename_keeps_the_count_of_connections(director):
         wait_for(lambda: "1 connections left" in director.status()["services"][0]["servers"][0]["reason"], 20, "it counts")
 
 
+@pytest.mark.parametrize("between", [config(150), service(server="127.0.0.2:8001"), service("www", 8081)],
+                         ids=["no service", "another server", "another service"])
+def test_a_drain_counts_the_requests_from_before_a_removal(director, server, between):
+    def reason():
+        return director.status()["services"][0]["servers"][0]["reason"]
+
+    with open_request(director):
+        for text in (between, service()):
+            director.config.write_text(text)
+            assert ctl(director, "apply", "--force").returncode == 0
+        director.wait_servers("web", {SERVER: "up"})
+        ctl(director, "drain", f"web/{SERVER}")
+        wait_for(lambda: "1 connections left" in reason(), 20, "it counts")
+        server.close()
+        wait_for(lambda: reason().startswith("drained"), 20, "the request has ended")
+
+
 def test_a_former_proxy_delays_a_drain_and_ends_with_a_stop(director):
     with open_request(director) as client:
         director.restart().wait_servers("web", {SERVER: "up"})
@@ -321,16 +338,44 @@ def test_a_check_that_cannot_run_raises_an_alert(node):
     assert "a health check cannot run" in director.screen()
 
 
-def test_a_plan_names_the_hosts_that_lose_their_certificate(director):
-    def with_certificates(*hosts):
-        return service() + f"certificates = {[str(director.node.directory / f'{host}.pem') for host in hosts]}\n"
-
+@pytest.fixture
+def with_certificates(node):
+    """Makes a.example.pem and b.example.pem. The function gives a service that has the named ones."""
     for host in ("a.example", "b.example"):
-        file = director.node.directory / f"{host}.pem"
-        file.write_text(director.node.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                                           "-subj", f"/CN={host}", "-addext", f"subjectAltName=DNS:{host}", "-keyout", "-"]).stdout)
+        file = node.directory / f"{host}.pem"
+        file.write_text(node.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                                  "-subj", f"/CN={host}", "-addext", f"subjectAltName=DNS:{host}", "-keyout", "-"]).stdout)
+    return lambda *hosts: service() + f"certificates = {[str(node.directory / f'{host}.pem') for host in hosts]}\n"
+
+
+def test_a_plan_names_the_hosts_that_lose_their_certificate(director, with_certificates):
     director.accept(with_certificates("a.example", "b.example"))
     assert plan(director, with_certificates("a.example")).startswith("Clients would notice: no certificate for b.example")
+
+
+def test_a_removed_certificate_is_used_until_a_reload(director, with_certificates):
+    def has_certificate():
+        client = ["openssl", "s_client", "-connect", "127.0.0.1:8080", "-servername", "b.example"]
+        return "b.example" in director.node.run(client, check=False).stdout
+
+    director.accept(with_certificates("*"))
+    wait_for(has_certificate, 20, "the proxy has it")
+    (director.node.directory / "b.example.pem").unlink()
+    wait_for(lambda: "b.example has no other" in director.screen(), 20, "the alert")
+    assert has_certificate()
+    assert ctl(director, "plan").stdout.startswith("Clients would notice: no certificate for b.example")
+    assert ctl(director, "apply").returncode == 0
+    wait_for(lambda: not has_certificate() and not alerts(director), 20, "the certificate and the alert are gone")
+
+
+def test_routers_that_cannot_start_raise_an_alert(director):
+    with director.node.in_namespace(lambda: socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)) as other_lvsd:
+        other_lvsd.bind("\0lvsd/vrrp")
+        director.accept(service() + config(150))
+        wait_for(lambda: "another lvsd runs" in director.screen(), 20, "the alert")
+    assert ctl(director, "apply").returncode == 0
+    director.wait_routers("master")
+    assert "router-waiting" not in alerts(director)
 
 
 def test_a_stop_does_not_wake_the_warden(node):

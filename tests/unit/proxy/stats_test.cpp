@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 
 TEST(StatsTable, KeepsTheSumsOfALostWorkerButNotItsConnections) {
     StatsTable stats;
-    stats.retain({1});
+    stats.retain({}, {1});
     stats.add(Time(1s), 0, 1, {{.opened = 5, .closed = 2}});
     stats.add(Time(2s), 1, 1, {{.opened = 4}});
     stats.add(Time(2s), 1, 2, {{.opened = 9}});
@@ -24,6 +24,18 @@ TEST(StatsTable, KeepsTheSumsOfALostWorkerButNotItsConnections) {
     stats.on_lost(1);
     EXPECT_EQ(stats.total(Time(3s), 1).active, 3U);
     EXPECT_EQ(stats.total(Time(3s), 1).flow.opened, 9U);
+}
+
+TEST(StatsTable, CountsARemovedServerUntilItsLastRequestEnds) {
+    StatsTable stats;
+    stats.retain({}, {1});
+    stats.retain(Time(1s), {});
+    stats.add(Time(2s), 0, 1, {{.opened = 1}});
+    stats.retain(Time(1h), {});
+    EXPECT_EQ(stats.total(Time(1h), 1).active, 1U);
+    stats.add(Time(1h), 0, 1, {{.closed = 1}});
+    stats.retain(Time(1h), {});
+    EXPECT_EQ(stats.total(Time(1h), 1).flow.opened, 0U) << "it is gone";
 }
 
 TEST(Limits, GiveAFreePlaceToTheOldestRequestOfAnyWorker) {

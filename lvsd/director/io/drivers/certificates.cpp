@@ -5,6 +5,7 @@
 #include <glob.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <fstream>
 #include <set>
 #include <sstream>
@@ -83,6 +84,28 @@ CertificateFiles::News CertificateReader::reload(CertificateFiles& files, std::i
     return news;
 }
 
+// Only a reload may take the last certificate from a host name, because it has a plan and a guard.
+void CertificateReader::restore_removed(const CertificateFiles& before, CertificatesRead& now) {
+    const auto lost = before.names_without(now.files);
+    if (lost.empty()) return;
+    const auto is_lost = [&lost](const std::string& name) { return std::ranges::binary_search(lost, name); };
+    for (const auto& [pattern, former] : before.found_)
+        for (auto& paths = now.files.found_.at(pattern); const auto& path : former) {
+            const auto& file = before.files_.at(path);
+            const auto name = std::ranges::find_if(file.names, is_lost);
+            if (name == file.names.end() || std::ranges::count(paths, path) != 0) continue;
+            paths.push_back(path);  // last, so that its other names get a newer certificate
+            now.files.files_.emplace(path, file);
+            const auto fault = fmt::format(
+                "certificate {}: the file is gone, and {} has no other; lvsd still uses its text", path, *name);
+            if (now.files.faults_.insert(fault).second && !before.faults_.contains(fault))
+                now.news.faults.push_back(fault);
+        }
+    const auto has_same_text = [](const auto& a, const auto& b) { return a.second.text == b.second.text; };
+    now.news.has_changed =
+        now.files.found_ != before.found_ || !std::ranges::equal(now.files.files_, before.files_, has_same_text);
+}
+
 void CertificateReader::watch(const CertificateFiles& files) {
     timer_.expires_after(kCertificatePoll);
     if (files.is_empty()) return;
@@ -91,6 +114,7 @@ void CertificateReader::watch(const CertificateFiles& files) {
         const auto read_copy = [files] {
             CertificatesRead out{files, {}};
             out.news = reload(out.files, wall_clock_ns());
+            restore_removed(files, out);
             return out;
         };
         blocking_worker_.run(read_copy, [this, due = timer_.expiry()](CertificatesRead result) {

@@ -23,6 +23,7 @@ public:
 
 private:
     static void read(const std::string& path, CertificateFiles::File& file);
+    static void restore_removed(const CertificateFiles& before, CertificatesRead& now);
 
     std::function<void(CertificatesRead)> on_read_;
     BlockingWorker blocking_worker_;
