@@ -15,7 +15,7 @@ std::string_view word_of(Preference preference) {
         case Preference::withdrawn:
             return "withdrawn";
         case Preference::low_preference:
-            return "others first";
+            return "low preference";
         case Preference::full:
             return "announced";
     }

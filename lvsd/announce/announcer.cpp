@@ -134,7 +134,7 @@ std::map<std::string, std::string> Announcer::shown(const engine::Engine& engine
             worst = std::min(worst, found == announcements_.levels().end() ? Preference::withdrawn : found->second);
         }
         out.emplace(offer.service, !trouble.empty()                      ? "not announced: " + trouble
-                                   : worst == Preference::low_preference ? "announced, others first"
+                                   : worst == Preference::low_preference ? "announced, low preference"
                                                                          : std::string(word_of(worst)));
     }
     return out;

@@ -134,7 +134,8 @@ ReadWritePaths=/var/log/lvsd\-notify
 )";
 
 // Sections that are values of keys; the others are tables of the file.
-constexpr std::array<std::string_view, 7> kInline{"server", "check", "address", "peer", "route", "rule", "track"};
+constexpr std::array<std::string_view, 8> kInline{"server", "check", "address", "peer",
+                                                  "route",  "rule",  "track",   "http_route"};
 
 // Escapes plain text for roff, and makes `x` bold.
 std::string roff(std::string_view text) {
@@ -201,6 +202,8 @@ bool is_inline(std::string_view section) {
 
 std::string title_of(std::string_view section) {
     if (!is_inline(section)) return fmt::format("[{}]", section);
+    if (section == "route") return "An IP route";
+    if (section == "http_route") return "A route of a service";
     return fmt::format("{} {}", section == "address" ? "An" : "A", section);
 }
 

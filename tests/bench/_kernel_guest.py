@@ -348,7 +348,7 @@ END
         return sum(costs) / len(costs)
 
     def retry(self) -> None:
-        """The cost of the second chance for an established packet that takes the slow path."""
+        """The cost of retries for an established packet that takes the slow path."""
         for word in ("off", "on"):
             with self.director(many=False):
                 if not self.set_retry(word == "on"):
@@ -403,7 +403,7 @@ END
                     self.result(f"new wlc, retry off/{servers}", self.fresh(256))
 
     def set_retry(self, is_on: bool) -> bool:
-        """False: this module has no second chance."""
+        """False: this module has no retries."""
         setting = Path("/proc/sys/net/ipv4/vs/conn_retry")
         with self.inside():
             return setting.exists() and setting.write_text(f"{is_on:d}\n") > 0

@@ -321,9 +321,9 @@ Traced trace(const Url& url, const Service& service) {
     const auto& route = service.routes[*found];
     out.why = printable(route_text(route));
     if (route.action == "redirect")
-        out.why += "\nThe answer is a redirect to https.";
+        out.why += "\nThe response is a redirect to https.";
     else if (route.action == "folder")
-        out.why += "\nThe answer is a file in its `webroot`.";
+        out.why += "\nThe response is a file in its `webroot`.";
     else
         share_out(out, route, service);
     return out;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Second chances: random histories of clients, and of servers that refuse, answer late or
+ * Retries: random histories of clients, and of servers that refuse, answer late or
  * twice, die and return.  The director here has the module's own decisions, schedulers and
  * table of openings.  Every step is compared with a record of everything that has happened.
  */

@@ -76,7 +76,7 @@ def test_routers_follow_the_health(cluster, router):
     cluster["d1"].run(["ip", "route", "add", "unreachable", S1])
     wait_for(lambda: next_hops(router) == {D2}, 20, "the router prefers the director that reaches all servers")
     wait_for(lambda: router.paths(VIP) == {D1: 0, D2: 100}, 10, "the other one is there for the worst case")
-    assert level(d1) == "announced, others first"
+    assert level(d1) == "announced, low preference"
     cluster["d2"].run(["ip", "route", "add", "unreachable", S2])
     wait_for(lambda: next_hops(router) == {D1, D2}, 20, "with equal faults both are used")
     wait_for(lambda: router.paths(VIP) == {D1: 0, D2: 0}, 10, "both are in reserve")
@@ -113,7 +113,7 @@ def test_a_director_that_cannot_balance_leaves_it_to_others(cluster):
     balanced = re.sub(r"routes = .*", f'servers = ["{S1}:80", "{S2}:80"]', WEB)
     director = Director(node, ANNOUNCE + balanced).start()
     wait_for(lambda: signals(node) == {VIP: (1000, 109)}, 60, "others are preferred")
-    assert level(director) == "announced, others first"
+    assert level(director) == "announced, low preference"
     assert director.status()["daemon"]["unable"]
 
 

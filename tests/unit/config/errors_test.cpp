@@ -468,7 +468,7 @@ TEST(Errors, ATimeoutCanOutlastTheInterval) {
               "3:58: `fast_interval` is 1.5s, expected at most the `interval` of 1s\n");
 }
 
-TEST(Errors, Resolver) {
+TEST(Errors, HostNames) {
     const auto server = [](std::string_view text) {
         return in_service(fmt::format("address = '192.0.2.1:80'\nservers = [{}]", text));
     };

@@ -32,7 +32,8 @@ TEST(Manual, KnowsEveryKeyWithItsRangeAndDefault) {
     for (const auto table : {"[global]", "[notify]", "[metrics]", "[service_defaults]", "[tracker.NAME]"})
         EXPECT_THAT(page, HasSubstr(fmt::format(".SH \"{}\"\n", table)));
     EXPECT_THAT(page, HasSubstr("The keys are those of [virtual_service.NAME].\n.SH"));
-    EXPECT_THAT(page, HasSubstr(".SH \"A server\"\n"));
+    for (const auto value : {"A server", "An IP route", "A route of a service"})
+        EXPECT_THAT(page, HasSubstr(fmt::format(".SH \"{}\"\n", value)));
     EXPECT_THAT(page, HasSubstr(".B vrid\nThe virtual router ID (VRID)"));
     EXPECT_THAT(page, HasSubstr("An integer from 1 to 255.\nRequired.\n"));
     EXPECT_THAT(page, HasSubstr("Default: \"lvsd\\-check\"."));

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Second chance: a server that fails costs nobody a request; and what the module reports about it.
+"""Retries: a server that fails costs nobody a request; and what the module reports about it.
 
 The first part sends single packets, for every scheduler; the second has real clients and servers.
 """
