@@ -107,8 +107,10 @@ class Visitor:
         return tuple(response.read().decode().split()) or ("", response.headers["X-Port"], "")
 
 
-def server_ports(cluster):
-    return set(re.findall(r":(\d+) +\S+:8080", cluster["d1"].run(["ss", "-Htn", "state", "established"]).stdout))
+def server_connections(cluster):
+    """The server's name and the director's port for each. Connections to two servers can have the same port."""
+    shown = cluster["d1"].run(["ss", "-Htn", "state", "established"]).stdout
+    return {({S1: "s1", S2: "s2"}[server], port) for port, server in re.findall(r":(\d+) +(\S+):8080", shown)}
 
 
 def test_a_login_belongs_to_its_client_connection(cluster):
@@ -122,14 +124,14 @@ def test_a_login_belongs_to_its_client_connection(cluster):
         users[visitor] = (name, port, f"user-{scheme}")
     strangers = [Visitor(cluster).ask() for _ in range(20)]
     assert {user for _, _, user in strangers} == {"nobody"}
-    assert len({port for _, port, _ in strangers}) < 20, "strangers share their connections"
+    assert len({each[:2] for each in strangers}) < 20, "strangers share their connections"
 
     director.accept(service([f'{{ {BOTH}, timeout = "30s" }}']))
-    wait_for(lambda: not server_ports(cluster) & {port for _, port, _ in strangers}, 20, "the idle connections have timed out")
+    wait_for(lambda: not server_connections(cluster) & {each[:2] for each in strangers}, 20, "the idle connections have timed out")
     for visitor, login in users.items():
         assert [visitor.ask() for _ in range(3)] == [login] * 3
         visitor.link.close()
-        wait_for(lambda: login[1] not in server_ports(cluster), 20, "the server connection closes with the client's")
+        wait_for(lambda: login[:2] not in server_connections(cluster), 20, f"{login} closes with the client's connection")
         assert Visitor(cluster).ask()[2] == "nobody"
 
 

@@ -14,9 +14,11 @@ struct Journal {
     std::promise<void> opened;
     std::shared_future<void> open = opened.get_future().share();
     std::vector<std::string> lines;
+    std::promise<void> has_first;  // the thread has taken the first line from the queue
     // Never destroyed, as its thread never ends.
     LineQueue& queue = *new LineQueue(
         [this](const LineQueue::Line& line) {
+            if (lines.empty()) has_first.set_value();
             open.wait();
             lines.push_back(line.at(0));
         },
@@ -36,7 +38,9 @@ TEST(LineQueue, LinesComeInOrder) {
 
 TEST(LineQueue, NobodyWaitsForAJournalThatTakesNothingAndWhatIsLostIsCounted) {
     auto& journal = *new Journal;
-    for (std::size_t i = 0; i < LineQueue::kMost + 1000; ++i)
+    journal.queue.add({"0"});
+    journal.has_first.get_future().wait();
+    for (std::size_t i = 1; i <= LineQueue::kMost + 1000; ++i)
         journal.queue.add({std::to_string(i)});  // would not return
     EXPECT_FALSE(journal.queue.flush(1ms));
     journal.opened.set_value();
@@ -45,8 +49,8 @@ TEST(LineQueue, NobodyWaitsForAJournalThatTakesNothingAndWhatIsLostIsCounted) {
     ASSERT_TRUE(journal.queue.flush(20s));
     const auto taken = journal.lines.size();
     EXPECT_EQ(journal.lines.at(taken - 1), "after");
-    EXPECT_EQ(journal.lines.at(taken - 2), "lost " + std::to_string(1000 - (taken - 2 - LineQueue::kMost)));
-    EXPECT_EQ(journal.lines.at(taken - 3), std::to_string(taken - 3));
+    EXPECT_EQ(journal.lines.at(taken - 2), "lost 1000");
+    EXPECT_EQ(journal.lines.at(taken - 3), std::to_string(LineQueue::kMost));
 }
 
 }  // namespace
