@@ -36,6 +36,8 @@ std::vector<std::string> World::run_twin(const std::vector<Action>& actions, boo
     play(actions);
     auto& host = hosts.front();
     if (dns_fails || is_partitioned || !host.daemon) return {};
+    // An lvsd that starts refuses the reload. It then repeats a failed lookup later than a restart would.
+    if (had_dns_fault_ && !host.daemon->desired().is_running()) return {};
     write_files(delays_, false);
     host.daemon->command({dbus::Command::Verb::apply, "", "", "", true});
     wait(4s);  // the checks have reported
