@@ -95,7 +95,7 @@ auto settings_of(Spec& spec) {
     // A new member of model::Check does not compile here. `start` is only the initial state. `address`, `port` and
     // `via` are left out because `target` and `via_server` are computed from them.
     auto& [kind, interval, timeout, rise, fall, address, port, fast_interval, jitter, start, source, interface, fwmark,
-           via, params] = check;
+           via, proxy_protocol, params] = check;
     return std::tie(kind, spec.target, interval, timeout, fast_interval, jitter, rise, fall, source, interface, fwmark,
                     spec.via_server, params);
 }

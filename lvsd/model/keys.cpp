@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The keys of [global], [notify], virtual services, servers and checks; keys.hpp says how a row is made.
+// The keys of virtual services, servers and checks; keys.hpp says how a row is made.
 #include "lvsd/model/keys.hpp"
 
 #include "lvsd/model/weight_zero.hpp"
@@ -17,13 +17,6 @@ constexpr std::array<std::string_view, 7> kSchedulerFlags{"flag-1",      "flag-2
 
 constexpr std::array<std::string_view, 1> kEngines{"sip"};
 constexpr std::array<std::string_view, 1> kHelpers{"ftp"};
-constexpr std::array<std::string_view, 28> kEvents{
-    "start",           "stop",          "reload",        "reload-refused",  "vrrp-state",
-    "vrrp-trouble",    "service-state", "server-state",  "check-state",     "worker-lost",
-    "worker-ready",    "ipvs-applied",  "ipvs-failed",   "ipvs-drift",      "override-changed",
-    "service-quorum",  "service-panic", "ipvs-setting",  "ipvs-full",       "peer-state",
-    "two-masters",     "peer-config",   "tracker-state", "director-unable", "address-conflict",
-    "ipvs-taken-over", "announcement",  "caught-up"};
 
 // Keys of a service that are defaults of its servers, and keys of a server.
 constexpr KeySpec kTunnel{
@@ -69,129 +62,6 @@ bool has_address(const VirtualService& service) {
 bool is_persistent(const VirtualService& service) {
     return service.persistence.has_value();
 }
-
-constexpr std::array kGlobal{
-    member<&Global::on_stop>(
-        {.key = "on_stop",
-         .doc = "Whether lvsd removes its IPVS entries when it stops. With `keep` the kernel goes on balancing over "
-                "the servers that were up last, and lvsd takes the entries over at its next start.",
-         .example = R"("keep")"}),
-    member<&Global::reconcile_interval>(
-        {.key = "reconcile_interval",
-         .min = kSecond,
-         .max = 3600 * kSecond,
-         .doc = "How often lvsd compares the kernel's IPVS table with the configuration and repairs it.",
-         .example = R"("30s")"}),
-    member<&Global::checker_user>({.key = "checker_user",
-                                   .min = 1,
-                                   .max = 32,
-                                   .doc = "The unprivileged user the health checks run as. If this user does not "
-                                          "exist, they run as the user nobody.",
-                                   .example = R"("lvsd-check")",
-                                   .chars = "A-Za-z0-9._-"}),
-    member<&Global::checker_workers>(
-        {.key = "checker_workers",
-         .min = 1,
-         .max = 16,
-         .doc = "The number of processes that run the checks. One is enough for tens of thousands of checks. More "
-                "processes use more processors, and if one fails, only its own checks are affected. Changing the "
-                "number restarts the processes; servers keep their state.",
-         .example = "2"}),
-    member<&Global::check_mark>(
-        {.key = "check_mark",
-         .min = 1,
-         .max = 4'000'000'000,
-         .doc = "The first of 1048576 firewall marks that are reserved for checks with `via = \"service\"`. Each "
-                "server that is checked this way needs a mark of its own. Without such checks nothing is reserved.",
-         .example = "33554432"}),
-    member<&Global::max_removed_percent>(
-        {.key = "max_removed_percent",
-         .min = 0,
-         .max = 100,
-         .doc = "lvsd refuses a reload that removes more than this percentage of the servers or of a master's virtual "
-                "addresses, and more than three. It also refuses the other losses that lvsctl(1) lists, such as the "
-                "last server of a service. `lvsctl apply --force` overrides that. With 100 lvsd refuses none.",
-         .example = "20",
-         .former = "guard"}),
-    member<&Global::garp_rate>({.key = "garp_rate",
-                                .min = 1,
-                                .max = 10'000'000,
-                                .doc = "The maximum number of gratuitous ARP packets and unsolicited neighbour "
-                                       "advertisements per second and interface.",
-                                .example = "20000",
-                                .former = "announce_rate",
-                                .compare_as_former = false}),
-    member<&Global::garp_burst>({.key = "garp_burst",
-                                 .min = 1,
-                                 .max = 1'000'000,
-                                 .doc = "The maximum number of such packets in one burst.",
-                                 .example = "500",
-                                 .former = "announce_burst",
-                                 .compare_as_former = false}),
-    member<&Global::track_self_check>(
-        {.key = "track_self_check",
-         .doc = "Whether another director takes over while this one cannot balance traffic: IPVS is missing or refuses "
-                "the table, the kernel does not forward packets although a service uses NAT, the health checks cannot "
-                "run, or lvsd-proxy cannot listen, has no usable certificate for a service or does not keep running. "
-                "The priority of the virtual routers is then below 10, unless it is 255. If no director can, one of "
-                "them still has the addresses. Without virtual services this has no effect.",
-         .example = "false",
-         .former = "yield_if_unable"}),
-    member<&Global::expire_nodest_conn>(
-        {.key = "expire_nodest_conn",
-         .doc = "Controls new connections from a client port whose earlier connection went to a removed server or to "
-                "one with weight 0. With `true` they go to a server that is up, and connections to removed servers "
-                "end. With `false` they go to the old server while the kernel remembers it. While there are services, "
-                "lvsd keeps the sysctl net.ipv4.vs.expire_nodest_conn at this value. If lvsd removes its entries when "
-                "it stops, it restores the earlier value.",
-         .example = "false"}),
-    member<&Global::expire_quiescent_template>(
-        {.key = "expire_quiescent_template",
-         .doc =
-             "Controls clients with `persistence` whose server has weight 0, because it failed or is draining. With "
-             "`true` their next connection goes to another server. With `false` they stay until the persistence time "
-             "is over. lvsd sets net.ipv4.vs.expire_quiescent_template in the same way as `expire_nodest_conn`.",
-         .example = "false"}),
-    member<&Global::restart_lease>(
-        {.key = "restart_lease",
-         .min = 0,
-         .max = 3600 * kSecond,
-         .doc = "If lvsd restarts or crashes, this director keeps its virtual and announced addresses for this time, "
-                "and the kernel goes on balancing. If lvsd has not started again by then, another director takes "
-                "over. With our kernel module a master also keeps its role while lvsd stalls for this time. With "
-                "\"0s\" another director takes over at once. Services with `routes` are not served meanwhile, so with "
-                "them another director takes over after 2.5 seconds at the latest.",
-         .example = R"("3s")"}),
-};
-
-constexpr std::array kNotify{
-    member<&Notify::command>(
-        {.key = "command",
-         .min = 1,
-         .max = 64,
-         .doc = "The program that runs for every event in `events`: its absolute path and its arguments. lvsd uses no "
-                "shell. The environment of the program describes the event, see NOTIFY SCRIPTS.",
-         .example = R"(["/usr/local/bin/tell-the-team", "lvsd"])"}),
-    member<&Notify::events>(
-        {.key = "events",
-         .min = 1,
-         .max = kEvents.size(),
-         .choices = kEvents,
-         .doc = "The events that run programs. This also applies to `notify` of routers and services.",
-         .example = R"(["vrrp-state", "service-state"])"}),
-    member<&Notify::user>(
-        {.key = "user",
-         .min = 1,
-         .max = 32,
-         .doc = "The user the programs run as. If this user does not exist, they run as the user nobody.",
-         .example = R"("root")",
-         .chars = "A-Za-z0-9._-"}),
-    member<&Notify::timeout>({.key = "timeout",
-                              .min = 100 * kMs,
-                              .max = 3600 * kSecond,
-                              .doc = "lvsd kills a program that runs longer than this, and everything it started.",
-                              .example = R"("30s")"}),
-};
 
 constexpr std::array kService{
     plain_key({.key = "address",
@@ -551,37 +421,8 @@ constexpr std::array kCheck{
          .example = R"("service")"})),
 };
 
-constexpr std::size_t kMaxSocketPath = 107;  // unix(7)
-
-constexpr std::array kMetrics{
-    plain_key({.key = "listen",
-               .type = ValueType::string,
-               .min = 1,
-               .max = kMaxSocketPath,
-               .doc =
-                   "Where lvsd serves metrics for Prometheus, over HTTP at /metrics: an address with a port, or the "
-                   "absolute path of a unix socket. For a scraper on another machine use an address that stays on this "
-                   "director. Everybody who can connect can read the metrics. Default: off.",
-               .example = R"("127.0.0.1:9107")"}),
-    at_restart(member<&Metrics::server_traffic>(
-        {.key = "server_traffic",
-         .doc = "Whether the metrics and the D-Bus objects have the packets, bytes and connections of each real "
-                "server. With thousands of servers, `false` makes them much smaller. The traffic of the virtual "
-                "services is always there. A change takes effect at the next start of lvsd.",
-         .example = "false"})),
-};
-
 }  // namespace
 
-const Members& global_members() {
-    return members_of<Global, kGlobal>();
-}
-const Members& metrics_members() {
-    return members_of<Metrics, kMetrics>();
-}
-const Members& notify_members() {
-    return members_of<Notify, kNotify>();
-}
 const Members& service_members() {
     static const auto rows = [] {
         std::vector<Member> all(kService.begin(), kService.end());

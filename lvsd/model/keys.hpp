@@ -96,6 +96,21 @@ struct Written<std::vector<Duration>> {
             member.push_back(parse_duration(text).value());
     }
 };
+template <>
+struct Written<std::vector<IpAddress>> {  // lvsd/config reports the items that are not addresses
+    static constexpr ValueType kType = ValueType::strings;
+    static ParamValue get(const std::vector<IpAddress>& value) {
+        std::vector<std::string> out;
+        for (const auto& address : value)
+            out.push_back(lvs::to_string(address));
+        return out;
+    }
+    static void set(std::vector<IpAddress>& member, const ParamValue& value) {
+        member.clear();
+        for (const auto& text : std::get<std::vector<std::string>>(value))
+            if (const auto address = IpAddress::parse(text)) member.push_back(*address);
+    }
+};
 template <class T>
 struct Written<std::optional<T>> : Written<T> {  // nullopt: the key is not in the file
     static void set(std::optional<T>& member, const ParamValue& value) { Written<T>::set(member.emplace(T{}), value); }

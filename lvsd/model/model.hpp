@@ -42,7 +42,8 @@ struct Check {
     std::string interface {};                    // the check uses only this interface; empty = any
     std::optional<Fwmark> fwmark{};              // firewall mark of the check's packets
     Via via = Via::server;
-    Params params{};  // the kind's own keys
+    std::optional<ProxyProtocol> proxy_protocol{};  // the header that its connections begin with; absent: the service's
+    Params params{};                                // the kind's own keys
     friend std::strong_ordering operator<=>(const Check&, const Check&) = default;
 };
 
@@ -66,6 +67,8 @@ struct RealServer {
     Resolve resolve = Resolve::never;
     Weight weight = Weight::of(1);
     Forward forward = Forward::nat;
+    std::vector<IpAddress>
+        sources;  // with full NAT: the addresses that replace the client's; the director chooses them
     Tunnel tunnel;
     std::uint32_t upper_threshold = 0;  // connections; no new ones above this; 0 = no limit
     std::uint32_t lower_threshold = 0;  // new ones again below this; 0 = three quarters of the upper
@@ -103,6 +106,9 @@ struct VirtualService {
     std::vector<std::string> scheduler_flags;  // "flag-1", "sh-port", "sh-fallback", "mh-port", "mh-fallback"
     bool fallback = true;                      // sh, mh, dh: another server for clients whose server has weight 0
     Forward forward = Forward::nat;            // default of its servers
+    std::vector<IpAddress> source_addresses;   // with full NAT; empty: lvsd chooses one for each server
+    Select select = Select::all;
+    bool failback = false;  // with Select::one: an earlier server of the file gets the connections back
     OnFailure on_failure = OnFailure::weight0;
     bool retry = true;                                 // our module: a connection that fails goes to another server
     bool passive_check = false;                        // our module: a server that refuses connections is taken out
@@ -130,7 +136,8 @@ struct VirtualService {
     std::vector<RealServer> servers;                            // with routes: the servers of all routes, each once
     std::optional<RealServer> sorry_server;                     // serves while the service has no quorum
     std::vector<std::string> notify;                            // argv of a program run for its events; empty: none
-    [[nodiscard]] bool is_proxied() const { return !routes.empty(); }
+    [[nodiscard]] bool has_routes() const { return !routes.empty(); }
+    [[nodiscard]] bool is_proxied() const { return has_routes() || forward == Forward::proxy; }  // lvsd-proxy listens
     friend bool operator==(const VirtualService&, const VirtualService&) = default;
 };
 

@@ -86,11 +86,25 @@ constexpr auto& words(ProxyProtocol) {
     return kProxyProtocols;
 }
 
-// The kernel's numbers. `local` and `bypass` have no word here: only the kernel's table has them.
-enum class Forward : std::uint8_t { nat = 0, local = 1, tun = 2, dr = 3, bypass = 4 };
-inline constexpr std::array kForwards{Word{Forward::nat, "nat"}, Word{Forward::dr, "dr"}, Word{Forward::tun, "tun"}};
+// Up to `bypass` these are the kernel's numbers. Only the kernel's table has `local` and `bypass`, so they have no word.
+// It never has `fullnat`, which is NAT with source addresses there, or `proxy`.
+enum class Forward : std::uint8_t { nat = 0, local = 1, tun = 2, dr = 3, bypass = 4, fullnat, proxy };
+inline constexpr std::array kForwards{Word{Forward::nat, "nat"}, Word{Forward::fullnat, "fullnat"},
+                                      Word{Forward::proxy, "proxy"}, Word{Forward::dr, "dr"},
+                                      Word{Forward::tun, "tun"}};
 constexpr auto& words(Forward) {
     return kForwards;
+}
+// Whether the director replaces the destination address. The server's replies then pass the director.
+[[nodiscard]] constexpr bool is_nat(Forward forward) {
+    return forward == Forward::nat || forward == Forward::fullnat;
+}
+
+// How many of the healthy servers get connections.
+enum class Select : std::uint8_t { all, one };
+inline constexpr std::array kSelects{Word{Select::all, "all"}, Word{Select::one, "one"}};
+constexpr auto& words(Select) {
+    return kSelects;
 }
 
 // Whether lvsd-proxy chooses the server once per connection (late_binding.hpp) or serves the whole connection.

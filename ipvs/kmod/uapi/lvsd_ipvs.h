@@ -141,7 +141,7 @@
 #include <linux/types.h>
 
 #define LVSD_IPVS_GENL_NAME "LVSD_IPVS"
-#define LVSD_IPVS_GENL_VERSION 1
+#define LVSD_IPVS_GENL_VERSION 2	/* 1 has no full NAT */
 #define LVSD_IPVS_GROUP_EVENTS "events"
 #define LVSD_IPVS_GROUP_HEALTH "health"
 
@@ -252,6 +252,16 @@ enum lvsd_ipvs_fast {			/* values of net.ipv4.vs.fast_path */
  * without NAT is synchronised only after it has lasted a second.  This has no effect without
  * net.ipv4.vs.sloppy_tcp. */
 #define LVSD_IPVS_SVC_F_SYNC_LASTING 0x20000000
+
+/* Further attributes in the nest of a server, behind IPVS_DEST_ATTR_*; the kernel's own module ignores them. */
+enum lvsd_ipvs_dest_attr {
+	LVSD_IPVS_DEST_ATTR_SOURCES = 32,	/* binary: 1 to LVSD_IPVS_MAX_SOURCES addresses of 4 or 16 octets */
+	LVSD_IPVS_DEST_ATTR_PROXY,		/* u32: the version of the PROXY protocol, 1 or 2 */
+	LVSD_IPVS_DEST_ATTR_NO_PORT,		/* u64, only in dumps: connections refused for lack of a port */
+	LVSD_IPVS_DEST_ATTR_END,
+};
+
+#define LVSD_IPVS_MAX_SOURCES 16
 
 #define LVSD_IPVS_LATE_FAILED 3
 
