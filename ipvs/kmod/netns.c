@@ -57,6 +57,7 @@ free_services:
 static void lvs_netns_tables_free(struct lvs_netns *ns)
 {
 	lvs_htable_free(&ns->conns.tab);
+	lvs_htable_free(&ns->conns.pools);
 	lvs_dest_tables_free(ns);
 	lvs_htable_free(&ns->services);
 	xa_destroy(&ns->service_ids);

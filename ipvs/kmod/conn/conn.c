@@ -51,6 +51,8 @@ static void lvs_conn_unbind(struct lvs_conn *cp)
 /* Drops the connection's references and removes it from all counts. */
 static void lvs_conn_release(struct lvs_conn *cp)
 {
+	if (unlikely(cp->flags & LVS_CONN_FULLNAT) && lvs_fullnat(cp)->pool)
+		lvs_port_release(lvs_fullnat(cp)->pool, ntohs(cp->sport), false);
 	lvs_conn_count_kind(cp, -1);
 	lvs_conn_unbind(cp);
 	if (cp->control)
@@ -60,8 +62,23 @@ static void lvs_conn_release(struct lvs_conn *cp)
 
 void lvs_conn_discard(struct lvs_conn *cp)
 {
+	/* With full NAT, packets can find a connection before it is published.  They do not write to it. */
+	bool has_entry = (cp->flags & (LVS_CONN_FULLNAT | LVS_CONN_NO_REPLY_ENTRY)) == LVS_CONN_FULLNAT;
+
+	if (has_entry)
+		lvs_htable_remove(&cp->ns->conns.tab, &cp->answer);
 	lvs_conn_release(cp);
-	lvs_conn_free(cp);
+	if (has_entry)
+		lvs_conn_free_rcu(cp);
+	else
+		lvs_conn_free(cp);
+}
+
+/* Must be called with cp->lock held, while @cp is not dead. */
+static __always_inline void lvs_conn_update_port(const struct lvs_conn *cp)
+{
+	if (unlikely(cp->flags & LVS_CONN_FULLNAT) && cp->flags & IP_VS_CONN_F_HASHED)
+		lvs_port_set_spare(lvs_fullnat(cp)->pool, ntohs(cp->sport), lvs_conn_port_is_spare(cp));
 }
 
 /* Must be called by the one that set LVS_CONN_DEAD. */
@@ -81,16 +98,19 @@ struct lvs_conn *lvs_conn_publish(struct lvs_conn *cp, u32 hash)
 	struct lvs_netns *ns = cp->ns;
 	struct lvs_conn *other;
 
-	cp->flags |= IP_VS_CONN_F_HASHED;
+	/* The lock keeps other CPUs from changing the connection before it is known to be in the table. */
+	spin_lock_bh(&cp->lock);
 	other = lvs_conn_table_add(&ns->conns, cp, hash);
+	if (likely(!other)) {
+		WRITE_ONCE(cp->flags, cp->flags | IP_VS_CONN_F_HASHED);
+		lvs_conn_set_expiry(cp);
+		lvs_conn_update_port(cp);
+	}
+	spin_unlock_bh(&cp->lock);
 	if (unlikely(other)) {
 		lvs_conn_discard(cp);
 		return other;
 	}
-	spin_lock_bh(&cp->lock);
-	if (!(cp->flags & LVS_CONN_DEAD))
-		lvs_conn_set_expiry(cp);
-	spin_unlock_bh(&cp->lock);
 	if (cp->flags & LVS_CONN_NO_REPLY_ENTRY)
 		lvs_conn_table_add_reply(&ns->conns, cp, true);
 	if (unlikely(lvs_htable_wants_resize(&ns->conns.tab)) && !READ_ONCE(ns->dying))
@@ -252,6 +272,7 @@ static bool lvs_conn_set_state(struct lvs_conn *cp, u8 state, u32 timeout, u32 l
 	WRITE_ONCE(cp->timeout, timeout);
 	WRITE_ONCE(cp->lastuse, lastuse);
 	lvs_conn_update_expiry(cp);
+	lvs_conn_update_port(cp);
 	if (!cp->dest || !(flags & LVS_CONN_COUNTED) || active == !!(flags & LVS_CONN_ACTIVE))
 		return false;
 	if (active) {
@@ -284,6 +305,15 @@ void lvs_conn_confirm(struct lvs_conn *cp)
 	lvs_dest_counts(cp->dest, true, true);
 	if (READ_ONCE(cp->flags) & LVS_CONN_NO_REPLY_ENTRY)
 		lvs_conn_table_add_reply(&cp->ns->conns, cp, true);
+}
+
+void lvs_conn_set_header_due(struct lvs_conn *cp, bool is_due)
+{
+	if (is_due == !!(READ_ONCE(cp->flags) & LVS_CONN_HEADER_DUE))
+		return;
+	spin_lock_bh(&cp->lock);
+	WRITE_ONCE(cp->flags, is_due ? cp->flags | LVS_CONN_HEADER_DUE : cp->flags & ~LVS_CONN_HEADER_DUE);
+	spin_unlock_bh(&cp->lock);
 }
 
 static bool lvs_state_assures(u8 proto, u8 state, enum lvs_dir dir)
@@ -362,8 +392,10 @@ void lvs_conn_apply_state(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastus
 static noinline void lvs_conn_mark_in_use(struct lvs_conn *cp)
 {
 	spin_lock_bh(&cp->lock);
-	if (!(cp->flags & LVS_CONN_DEAD))
+	if (!(cp->flags & LVS_CONN_DEAD)) {
 		lvs_conn_update_expiry(cp);
+		lvs_conn_update_port(cp);
+	}
 	spin_unlock_bh(&cp->lock);
 }
 
@@ -458,8 +490,15 @@ void lvs_nodest_work(struct work_struct *work)
 
 int lvs_conn_net_init(struct lvs_netns *ns)
 {
+	int err = lvs_htable_init(&ns->conns.pools, 3, 20);
+
+	if (err)
+		return err;
 	get_random_bytes(&ns->conns.key, sizeof(ns->conns.key));
-	return lvs_htable_init(&ns->conns.tab, LVS_CONN_TAB_BITS_MIN, (u8)lvs_conn_tab_bits);
+	err = lvs_htable_init(&ns->conns.tab, LVS_CONN_TAB_BITS_MIN, (u8)lvs_conn_tab_bits);
+	if (err)
+		lvs_htable_free(&ns->conns.pools);
+	return err;
 }
 
 /* The hooks are unregistered and an RCU grace period has passed, so no new connection appears.  A
@@ -474,4 +513,5 @@ void lvs_conn_net_exit(struct lvs_netns *ns)
 			break;
 		schedule_timeout_uninterruptible(1);
 	}
+	lvs_port_pools_sweep(&ns->conns, (u32)jiffies, true);
 }

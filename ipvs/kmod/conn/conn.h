@@ -74,6 +74,8 @@ void lvs_conn_packet(const struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir 
 void lvs_conn_apply_state(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastuse);
 /* [packet] Clears LVS_CONN_UNCONFIRMED: this director forwards the connection now. */
 void lvs_conn_confirm(struct lvs_conn *cp);
+/* [packet] Sets or clears LVS_CONN_HEADER_DUE. */
+void lvs_conn_set_header_due(struct lvs_conn *cp, bool is_due);
 /* Only the mark of a packet shows that an unconfirmed connection belongs to its firewall-mark service. */
 static inline bool lvs_conn_lacks_mark(const struct lvs_conn *cp, u32 mark)
 {

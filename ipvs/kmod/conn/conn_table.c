@@ -60,9 +60,57 @@ lvs_answer(const struct lvs_conn_table *t, u8 af, u8 proto, const __be32 *saddr,
 	return cp && lvs_conn_fwd(cp) != IP_VS_CONN_F_MASQ ? cp : NULL;
 }
 
+static __always_inline u32 lvs_source_hash(const struct lvs_conn_table *t, u8 af, u8 proto, const __be32 *source,
+					   __be16 sport, const __be32 *server)
+{
+	return lvs_conn_table_hash(t, af, proto, source, sport, server, 0) | LVS_HASH_REPLY;
+}
+
+static bool lvs_conn_has_sport(const struct lvs_conn *cp, __be16 sport)
+{
+	return (READ_ONCE(cp->flags) & (LVS_CONN_FULLNAT | LVS_CONN_DEAD)) == LVS_CONN_FULLNAT && cp->sport == sport;
+}
+
+static bool lvs_conn_has_source(const struct lvs_conn *cp, u8 af, u8 proto, const __be32 *source, __be16 sport,
+				const __be32 *server, __be16 dport)
+{
+	return lvs_conn_has_sport(cp, sport) && cp->dport == dport && cp->proto == proto && cp->af == af &&
+	       lvs_same_addr(af, lvs_conn_source(cp), source) && lvs_same_addr(af, lvs_end_addr(cp, af, LVS_REAL), server);
+}
+
+static noinline struct lvs_conn *lvs_answer_or_source(const struct lvs_conn_table *t, u8 af, u8 proto, const __be32 *saddr,
+						      __be16 sport, const __be32 *daddr, __be16 dport)
+{
+	u32 hash = lvs_source_hash(t, af, proto, daddr, dport, saddr);
+	const struct lvs_buckets *b;
+	struct lvs_node *n;
+
+	for (n = lvs_htable_first(&t->tab, hash, &b); n; n = lvs_htable_next(n, hash, &b))
+		if (lvs_conn_has_source(container_of(n, struct lvs_conn, answer), af, proto, daddr, dport, saddr, sport))
+			return container_of(n, struct lvs_conn, answer);
+	return lvs_answer(t, af, proto, saddr, sport, daddr, dport);
+}
+
+struct lvs_conn *lvs_conn_table_by_port(const struct lvs_conn_table *t, const struct lvs_port_pool *pool, __be16 port)
+{
+	u32 hash = lvs_source_hash(t, pool->key.af, pool->key.proto, pool->key.source.ip6, port, pool->key.server.ip6);
+	const struct lvs_buckets *b;
+	struct lvs_node *n;
+
+	for (n = lvs_htable_first(&t->tab, hash, &b); n; n = lvs_htable_next(n, hash, &b)) {
+		struct lvs_conn *cp = container_of(n, struct lvs_conn, answer);
+
+		if (lvs_conn_has_sport(cp, port) && lvs_fullnat(cp)->pool == pool)
+			return cp;
+	}
+	return NULL;
+}
+
 struct lvs_conn *lvs_conn_table_out(const struct lvs_conn_table *t, u8 af, u8 proto, const __be32 *saddr,
 				    __be16 sport, const __be32 *daddr, __be16 dport)
 {
+	if (unlikely(lvs_conn_table_has_pools(t)))
+		return lvs_answer_or_source(t, af, proto, saddr, sport, daddr, dport);
 	if (likely(af == AF_INET))
 		return lvs_answer(t, AF_INET, proto, saddr, sport, daddr, dport);
 	return lvs_answer(t, AF_INET6, proto, saddr, sport, daddr, dport);
@@ -171,6 +219,26 @@ void lvs_conn_table_add_reply(struct lvs_conn_table *t, struct lvs_conn *cp, boo
 	}
 }
 
+static bool lvs_same_source(const struct lvs_node *n, const void *arg)
+{
+	const struct lvs_conn *new = arg;
+
+	return lvs_conn_has_source(container_of(n, struct lvs_conn, answer), new->af, new->proto, lvs_conn_source(new),
+				   new->sport, lvs_conn_addr(new, LVS_REAL), new->dport);
+}
+
+bool lvs_conn_table_add_source(struct lvs_conn_table *t, struct lvs_conn *cp)
+{
+	u32 hash = lvs_source_hash(t, cp->af, cp->proto, lvs_conn_source(cp), cp->sport, lvs_conn_addr(cp, LVS_REAL));
+
+	if (unlikely(!lvs_conn_table_may_be_reply(t, cp->dport)))
+		set_bit((int)lvs_reply_port_bit(cp->dport), t->reply_ports);
+	if (lvs_htable_insert(&t->tab, &cp->answer, hash, lvs_same_source, cp))
+		return false;
+	WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_NO_REPLY_ENTRY);
+	return true;
+}
+
 void lvs_conn_table_invalidate(struct lvs_conn_table *t, struct lvs_conn *tmpl)
 {
 	const u64 own[2] = { (unsigned long)tmpl };
@@ -251,6 +319,18 @@ enum lvs_wheel_kind lvs_conn_kind(const struct lvs_conn *cp)
 		return lvs_sctp_kind(state);
 	/* Most UDP exchanges end after one datagram and one answer. */
 	return READ_ONCE(cp->packets) ? LVS_WHEEL_IN_USE : LVS_WHEEL_CLOSED;
+}
+
+/* Another director sends a record when its connection begins to close, but none at the end.  It sends a UDP flow
+ * only if that is in use. */
+bool lvs_conn_port_is_spare(const struct lvs_conn *cp)
+{
+	bool is_synced = READ_ONCE(cp->flags) & IP_VS_CONN_F_SYNC;
+	u8 state = READ_ONCE(cp->state);
+
+	if (cp->proto != IPPROTO_TCP)
+		return !is_synced && !READ_ONCE(cp->packets);
+	return is_synced ? state != LVS_TCP_ESTABLISHED : lvs_tcp_kind(cp, state) != LVS_WHEEL_IN_USE;
 }
 
 bool lvs_conn_is_idle(const struct lvs_conn *cp, u32 now)

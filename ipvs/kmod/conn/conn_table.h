@@ -15,6 +15,9 @@
  * LVS_CONN_NO_REPLY_ENTRY.  When that entry is removed, the next one to get a request adds its
  * own.
  *
+ * With full NAT, the key for answers has the source address and port in place of the client's end.  It is
+ * unique, and its hash leaves the server's port out, so that a port of a pool (ports.h) finds its connection.
+ *
  * A client can also make any number of templates with one key: each replaces the one before
  * while the servers fail.  So a template that is no longer used moves to its second entry,
  * under a hash of its own.
@@ -22,7 +25,9 @@
 #ifndef LVS_CONN_CONN_TABLE_H
 #define LVS_CONN_CONN_TABLE_H
 
+#include "conn/ports.h"
 #include "lib/conn_hash.h"
+#include "lib/proxy_header.h"
 #include "lib/rewrite.h"
 #include "lib/state.h"
 #include "lib/tcp_segment.h"
@@ -35,7 +40,7 @@ enum {
 	/* Above everything a client can see in the uapi flags. */
 	LVS_CONN_REFUSED = 1U << 23,	/* the server refused; the next packet goes to another */
 	LVS_CONN_EXTRA = 1U << 17,	/* embedded in a struct lvs_extra */
-	LVS_CONN_RELATED = 1U << 18,	/* opened for another connection, its @control */
+	LVS_CONN_RELATED = 1U << 18,	/* opened for another connection, its @control; or see lvs_source_clash() */
 	LVS_CONN_UNCONFIRMED = 1U << 21,	/* from a record without authentication: sync/sync.h */
 	LVS_CONN_LATE = 1U << 19,	/* embedded in a struct lvs_shifted */
 	LVS_CONN_YOUNG = 1U << 20,	/* not synchronised until established for a second */
@@ -47,6 +52,11 @@ enum {
 	LVS_CONN_COUNTED = 1U << 28,	/* counted in dest->server.total */
 	LVS_CONN_UNANSWERED = 1U << 29,	/* TCP or UDP, not answered yet */
 	LVS_CONN_INVALID = 1U << 30,	/* a template that no new connection uses */
+	/* The uapi does not use these. */
+	LVS_CONN_FULLNAT = 1U << 15,	/* embedded in a struct lvs_fullnat */
+	LVS_CONN_PROXY = 1U << 14,	/* its server gets the PROXY header... */
+	LVS_CONN_HEADER_DUE = 1U << 4,	/* ...and has not acknowledged it */
+	LVS_CONN_OF_FULLNAT = LVS_CONN_FULLNAT | LVS_CONN_PROXY | LVS_CONN_HEADER_DUE,
 };
 
 /*
@@ -78,7 +88,14 @@ struct lvs_conn {
 	struct lvs_delta in;		/* request side: virtual to real */
 	spinlock_t lock;
 	/* second line */
-	struct lvs_node answer;		/* by client, server and protocol */
+	union {
+		struct lvs_node answer;	/* by client, server and protocol */
+		struct {
+			void *answer_next;
+			u32 answer_hash;
+			__be16 sport;	/* answer.tag: the source port of full NAT */
+		};
+	};
 	struct lvs_wheel_node due;	/* lazy: lastuse is checked when the node is due */
 	struct lvs_conn *control;	/* its template, or see LVS_CONN_RELATED */
 	atomic_t n_control;		/* connections that this one controls */
@@ -120,13 +137,37 @@ static __always_inline bool lvs_conn_has_helper(const struct lvs_conn *cp)
 
 /* A connection that was bound late.  With IPv4, the allocation ends after the struct lvs_conn. */
 struct lvs_shifted {
-	struct lvs_shift shift;
+	union {
+		struct lvs_shift shift;
+		struct lvs_proxy proxy;	/* only with full NAT */
+	};
 	struct lvs_conn6 c;
 };
 
 static __always_inline struct lvs_shift *lvs_conn_shift(const struct lvs_conn *cp)
 {
 	return &container_of(cp, struct lvs_shifted, c.c)->shift;
+}
+
+/* A connection with full NAT.  It may have LVS_CONN_LATE or LVS_CONN_PROXY, but not both. */
+struct lvs_fullnat {
+	struct lvs_port_pool *pool;	/* has the source address; NULL until lvs_conn_set_source() */
+	struct lvs_shifted shifted;
+};
+
+static __always_inline struct lvs_fullnat *lvs_fullnat(const struct lvs_conn *cp)
+{
+	return container_of(cp, struct lvs_fullnat, shifted.c.c);
+}
+
+static __always_inline struct lvs_proxy *lvs_conn_proxy(const struct lvs_conn *cp)
+{
+	return &lvs_fullnat(cp)->shifted.proxy;
+}
+
+static __always_inline const __be32 *lvs_conn_source(const struct lvs_conn *cp)
+{
+	return lvs_fullnat(cp)->pool->key.source.ip6;
 }
 
 enum lvs_end { LVS_CLIENT, LVS_VIRTUAL, LVS_REAL };
@@ -146,6 +187,24 @@ static __always_inline const __be32 *lvs_conn_addr(const struct lvs_conn *cp, en
 	return lvs_end_addr(cp, cp->af, end);
 }
 
+/* The client's address and port, as the server sees them. */
+static __always_inline const __be32 *lvs_conn_seen_addr(const struct lvs_conn *cp)
+{
+	return READ_ONCE(cp->flags) & LVS_CONN_FULLNAT ? lvs_conn_source(cp) : lvs_conn_addr(cp, LVS_CLIENT);
+}
+
+static __always_inline __be16 lvs_conn_seen_port(const struct lvs_conn *cp)
+{
+	return READ_ONCE(cp->flags) & LVS_CONN_FULLNAT ? cp->sport : cp->cport;
+}
+
+/* lvs_proxy_write() for a connection with LVS_CONN_PROXY. */
+static inline u32 lvs_conn_write_header(const struct lvs_conn *cp, u8 *to)
+{
+	return lvs_proxy_write(to, lvs_conn_proxy(cp)->version, cp->af, lvs_conn_addr(cp, LVS_CLIENT), cp->cport,
+			       lvs_conn_addr(cp, LVS_VIRTUAL), cp->vport);
+}
+
 static __always_inline u32 lvs_conn_fwd(const struct lvs_conn *cp)
 {
 	return READ_ONCE(cp->flags) & IP_VS_CONN_F_FWD_MASK;
@@ -158,6 +217,8 @@ static __always_inline bool lvs_conn_awaits_first_sync(const struct lvs_conn *cp
 
 /* Decides whether a connection can make room for another one. */
 enum lvs_wheel_kind lvs_conn_kind(const struct lvs_conn *cp);
+/* Full NAT: may a new connection take its port, if no port is free? */
+bool lvs_conn_port_is_spare(const struct lvs_conn *cp);
 /* Was the connection little used, and has it long been idle (@now: jiffies)?  Such a connection is
  * evicted before a new one is refused. */
 bool lvs_conn_is_idle(const struct lvs_conn *cp, u32 now);
@@ -183,6 +244,7 @@ struct lvs_conn_spec {
 	u8 helper;			/* 1 + index into the helper's ports; 0: no helper */
 	const struct lvs_pe_key *call;	/* for a template, or NULL */
 	const struct lvs_shift *shift;	/* for late binding, or NULL */
+	const struct lvs_proxy *proxy;	/* with LVS_CONN_PROXY; lvs_conn_new() computes its length */
 };
 
 /* All of these must be called under rcu_read_lock().  Finds the connection of a packet on its way
@@ -192,12 +254,17 @@ struct lvs_conn *lvs_conn_table_in(const struct lvs_conn_table *t, u8 af, u8 pro
 /* Finds the connection of a packet on its way back to the client. */
 struct lvs_conn *lvs_conn_table_out(const struct lvs_conn_table *t, u8 af, u8 proto, const __be32 *saddr,
 				    __be16 sport, const __be32 *daddr, __be16 dport);
+/* Finds the connection that has @port of @pool. */
+struct lvs_conn *lvs_conn_table_by_port(const struct lvs_conn_table *t, const struct lvs_port_pool *pool, __be16 port);
 struct lvs_conn *lvs_conn_table_find(const struct lvs_conn_table *t, const struct lvs_conn_spec *s);
 /* Inserts @cp and returns NULL.  If an entry with the same key exists, returns that entry instead. */
 struct lvs_conn *lvs_conn_table_add(struct lvs_conn_table *t, struct lvs_conn *cp, u32 hash);
 /* Gives @cp, which is in the table, the entry for answers.  If another connection has it, that one
  * keeps it, unless @anyhow is true.  An unconfirmed connection never takes it from a confirmed one. */
 void lvs_conn_table_add_reply(struct lvs_conn_table *t, struct lvs_conn *cp, bool anyhow);
+/* Full NAT: gives @cp, which has its source and is not in the table yet, the entry for answers.  False: another
+ * connection has it.  That can happen if one service has a server for all ports, and another for one port. */
+bool lvs_conn_table_add_source(struct lvs_conn_table *t, struct lvs_conn *cp);
 /* Hides @tmpl from new connections.  Listings then show its virtual and real port as 65535. */
 void lvs_conn_table_invalidate(struct lvs_conn_table *t, struct lvs_conn *tmpl);
 /* Must be called by the one that set LVS_CONN_DEAD. */

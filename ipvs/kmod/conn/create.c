@@ -48,7 +48,7 @@ static void lvs_conn_set_real(struct lvs_conn *cp, const struct lvs_conn_spec *s
 
 static noinline struct lvs_conn *lvs_conn_alloc_late(const struct lvs_conn_spec *s)
 {
-	struct lvs_shifted *late = kmem_cache_zalloc(lvs_conn_cache(s->af, true), GFP_ATOMIC);
+	struct lvs_shifted *late = kmem_cache_zalloc(lvs_conn_cache(s->af, LVS_CACHE_LATE), GFP_ATOMIC);
 
 	if (!late)
 		return NULL;
@@ -57,14 +57,34 @@ static noinline struct lvs_conn *lvs_conn_alloc_late(const struct lvs_conn_spec 
 	return &late->c.c;
 }
 
+static noinline struct lvs_conn *lvs_conn_alloc_fullnat(const struct lvs_conn_spec *s)
+{
+	struct lvs_fullnat *f = kmem_cache_zalloc(lvs_conn_cache(s->af, LVS_CACHE_FULLNAT), GFP_ATOMIC);
+	u8 header[LVS_PROXY_LONGEST];
+
+	if (!f)
+		return NULL;
+	if (s->shift) {
+		f->shifted.shift = *s->shift;
+		f->shifted.c.c.flags = LVS_CONN_LATE;
+	} else if (s->flags & LVS_CONN_PROXY) {
+		f->shifted.proxy = *s->proxy;
+		f->shifted.proxy.sent = (u32)jiffies - LVS_PROXY_PAUSE;
+		f->shifted.proxy.len = (u8)lvs_proxy_write(header, s->proxy->version, s->af, s->caddr, s->cport, s->vaddr, s->vport);
+	}
+	return &f->shifted.c.c;
+}
+
 static struct lvs_conn *lvs_conn_alloc(const struct lvs_conn_spec *s)
 {
 	struct lvs_extra *e;
 
+	if (unlikely(s->flags & LVS_CONN_FULLNAT))
+		return lvs_conn_alloc_fullnat(s);
 	if (unlikely(s->shift))
 		return lvs_conn_alloc_late(s);
 	if (likely(!s->helper && !s->call))
-		return kmem_cache_zalloc(lvs_conn_cache(s->af, false), GFP_ATOMIC);
+		return kmem_cache_zalloc(lvs_conn_cache(s->af, LVS_CACHE_PLAIN), GFP_ATOMIC);
 	e = kzalloc(sizeof(*e), GFP_ATOMIC);
 	if (!e)
 		return NULL;
@@ -127,4 +147,17 @@ struct lvs_conn *lvs_conn_new(struct lvs_netns *ns, const struct lvs_conn_spec *
 	lvs_conn_bind(cp, s->dest);
 	lvs_conn_count_kind(cp, 1);
 	return cp;
+}
+
+bool lvs_conn_set_source(struct lvs_conn *cp, struct lvs_port_pool *pool, u16 port)
+{
+	lvs_fullnat(cp)->pool = pool;
+	cp->sport = htons(port);
+	if (unlikely(!lvs_conn_table_add_source(&cp->ns->conns, cp))) {
+		lvs_fullnat(cp)->pool = NULL;
+		lvs_port_release(pool, port, true);
+		return false;
+	}
+	cp->in = lvs_delta_add(cp->in, lvs_delta_make(cp->af, lvs_conn_addr(cp, LVS_CLIENT), cp->cport, lvs_conn_source(cp), cp->sport));
+	return true;
 }

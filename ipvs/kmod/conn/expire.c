@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The work item that destroys expired connections, a few at a time.  It also enforces a lowered
- * conn_max, and updates the SYN flood filter.
+ * conn_max, updates the SYN flood filter, and sweeps the port pools of full NAT.
  */
 #include "conn/conn.h"
 #include "conn/expire.h"
@@ -45,6 +45,16 @@ static void lvs_enforce_conn_max(struct lvs_netns *ns)
 	}
 }
 
+static void lvs_expire_pools(struct lvs_netns *ns)
+{
+	if (lvs_htable_wants_resize(&ns->conns.pools))
+		lvs_htable_resize(&ns->conns.pools);
+	if ((u32)jiffies - ns->pools_swept < LVS_POOL_IDLE / 2)
+		return;
+	ns->pools_swept = (u32)jiffies;
+	lvs_port_pools_sweep(&ns->conns, ns->pools_swept, false);
+}
+
 void lvs_expire_work(struct work_struct *work)
 {
 	struct lvs_netns *ns = container_of(to_delayed_work(work), struct lvs_netns, expire_work);
@@ -55,9 +65,10 @@ void lvs_expire_work(struct work_struct *work)
 			cond_resched();
 	lvs_enforce_conn_max(ns);
 	lvs_syn_filter_update(ns);
+	lvs_expire_pools(ns);
 	if (lvs_htable_wants_resize(&ns->conns.tab))
 		queue_delayed_work(lvs_wq, &ns->resize_work, 1);
-	if (!atomic_read(&ns->n_conns) && !rcu_access_pointer(ns->syn_filter)) {
+	if (!atomic_read(&ns->n_conns) && !rcu_access_pointer(ns->syn_filter) && !lvs_conn_table_has_pools(&ns->conns)) {
 		WRITE_ONCE(ns->expiring, false);
 		/* Pairs with lvs_conn_reserve(), which increments n_conns before it reads ns->expiring. */
 		smp_mb();

@@ -62,6 +62,10 @@ void lvs_nfct_alter(struct sk_buff *skb, const struct lvs_conn *cp)
 	lvs_conn_end(cp, LVS_REAL, &reply.src.u3);
 	if (lvs_proto_has_ports(reply.dst.protonum))
 		reply.src.u.tcp.port = cp->dport;
+	if (READ_ONCE(cp->flags) & LVS_CONN_FULLNAT) {
+		reply.dst.u3 = lvs_fullnat(cp)->pool->key.source;
+		reply.dst.u.tcp.port = cp->sport;
+	}
 	nf_conntrack_alter_reply(ct, &reply);
 }
 
@@ -77,6 +81,10 @@ void lvs_nfct_alter_reply(struct sk_buff *skb, const struct lvs_conn *cp)
 	lvs_conn_end(cp, LVS_VIRTUAL, &reply.dst.u3);
 	if (lvs_proto_has_ports(reply.dst.protonum))
 		reply.dst.u.tcp.port = cp->vport;
+	if (READ_ONCE(cp->flags) & LVS_CONN_FULLNAT) {
+		lvs_conn_end(cp, LVS_CLIENT, &reply.src.u3);
+		reply.src.u.tcp.port = cp->cport;
+	}
 	nf_conntrack_alter_reply(ct, &reply);
 }
 

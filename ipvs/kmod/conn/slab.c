@@ -8,13 +8,15 @@ struct kmem_cache *lvs_conn_caches[LVS_CACHES];
 
 void lvs_conn_free(struct lvs_conn *cp)
 {
-	if (unlikely(cp->flags & LVS_CONN_EXTRA)) {
+	if (likely(!(cp->flags & (LVS_CONN_EXTRA | LVS_CONN_FULLNAT | LVS_CONN_LATE)))) {
+		kmem_cache_free(lvs_conn_cache(cp->af, LVS_CACHE_PLAIN), cp);
+	} else if (cp->flags & LVS_CONN_EXTRA) {
 		kfree(lvs_extra(cp)->data);
 		kfree(lvs_extra(cp));
-	} else if (unlikely(cp->flags & LVS_CONN_LATE)) {
-		kmem_cache_free(lvs_conn_cache(cp->af, true), lvs_conn_shift(cp));
+	} else if (cp->flags & LVS_CONN_FULLNAT) {
+		kmem_cache_free(lvs_conn_cache(cp->af, LVS_CACHE_FULLNAT), lvs_fullnat(cp));
 	} else {
-		kmem_cache_free(lvs_conn_cache(cp->af, false), cp);
+		kmem_cache_free(lvs_conn_cache(cp->af, LVS_CACHE_LATE), lvs_conn_shift(cp));
 	}
 }
 
@@ -103,7 +105,8 @@ static struct kmem_cache *lvs_cache(const char *name, unsigned int size, unsigne
 
 int lvs_conn_caches_init(void)
 {
-	enum { SHIFT = offsetof(struct lvs_shifted, c) };
+	enum { SHIFT = offsetof(struct lvs_shifted, c), FULLNAT = offsetof(struct lvs_fullnat, shifted.c) };
+	unsigned int i = 0;
 
 	BUILD_BUG_ON(offsetof(struct lvs_conn, cport) != offsetof(struct lvs_node, tag));
 	BUILD_BUG_ON(IS_ENABLED(CONFIG_LOCKDEP) == 0 && sizeof(spinlock_t) == 4 &&
@@ -112,7 +115,11 @@ int lvs_conn_caches_init(void)
 	lvs_conn_caches[1] = lvs_cache("ip_vs_conn6", sizeof(struct lvs_conn6), 64);
 	lvs_conn_caches[2] = lvs_cache("ip_vs_late", SHIFT + sizeof(struct lvs_conn), 16);
 	lvs_conn_caches[3] = lvs_cache("ip_vs_late6", SHIFT + sizeof(struct lvs_conn6), 16);
-	if (lvs_conn_caches[0] && lvs_conn_caches[1] && lvs_conn_caches[2] && lvs_conn_caches[3]) {
+	lvs_conn_caches[4] = lvs_cache("ip_vs_fullnat", FULLNAT + sizeof(struct lvs_conn), 8);
+	lvs_conn_caches[5] = lvs_cache("ip_vs_fullnat6", FULLNAT + sizeof(struct lvs_conn6), 8);
+	while (i < LVS_CACHES && lvs_conn_caches[i])
+		i++;
+	if (i == LVS_CACHES) {
 		lvs_conn_rcu_batches_init();
 		return 0;
 	}

@@ -6,12 +6,13 @@
 #include "conn/conn_table.h"
 #include "table/netns_ipvs.h"
 
-enum { LVS_CACHES = 4 };
+enum lvs_cache_kind { LVS_CACHE_PLAIN, LVS_CACHE_LATE, LVS_CACHE_FULLNAT, LVS_CACHE_KINDS };
+enum { LVS_CACHES = 2 * LVS_CACHE_KINDS };
 extern struct kmem_cache *lvs_conn_caches[LVS_CACHES];
 
-static __always_inline struct kmem_cache *lvs_conn_cache(u8 af, bool is_late)
+static __always_inline struct kmem_cache *lvs_conn_cache(u8 af, enum lvs_cache_kind kind)
 {
-	return lvs_conn_caches[(af != AF_INET) + 2 * is_late];
+	return lvs_conn_caches[(af != AF_INET) + 2 * kind];
 }
 
 int lvs_conn_caches_init(void);

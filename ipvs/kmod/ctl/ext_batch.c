@@ -29,7 +29,7 @@ struct lvs_undo {
 	struct lvs_dest_key dest;
 	union {
 		struct lvs_svc_cfg svc_cfg;
-		struct lvs_dest_cfg dest_cfg;
+		struct lvs_dest_cfg dest_cfg;	/* owns its sources */
 	};
 };
 
@@ -68,7 +68,7 @@ static void lvs_dest_cfg_of(const struct lvs_dest *d, struct lvs_dest_cfg *cfg)
 	cfg->tun_flags = d->tun_flags;
 }
 
-/* True if @a and @b are the same settings. */
+/* True if @a and @b are the same settings, apart from full NAT. */
 static bool lvs_dest_cfg_equal(const struct lvs_dest_cfg *a, const struct lvs_dest_cfg *b)
 {
 	return (a->fwd & IP_VS_CONN_F_FWD_MASK) == (b->fwd & IP_VS_CONN_F_FWD_MASK) &&
@@ -100,7 +100,7 @@ static int lvs_batch_check(struct lvs_batch *b)
 		for (i = 0; i < s->count; i++) {
 			const struct lvs_want *w = &b->wants[s->first + i];
 
-			err = lvs_dest_validate(b->ns, s->svc, s->key.af, &w->key, &w->cfg);
+			err = lvs_dest_validate(b->ns, s->svc, &s->key, &w->key, &w->cfg);
 			if (err)
 				return lvs_batch_fail(b, w->attr, n, i, err);
 		}
@@ -135,6 +135,19 @@ static int lvs_apply_service(struct lvs_batch *b, struct lvs_step *s)
 	return 0;
 }
 
+/* An edit frees the sources of @dest, so the undo record needs a copy. */
+static int lvs_copy_sources(const struct lvs_dest *dest, struct lvs_dest_cfg *cfg)
+{
+	const struct lvs_sources *s = lvs_dest_sources(dest);
+
+	if (!s)
+		return 0;
+	cfg->sources = kmemdup(s->words, s->size, GFP_KERNEL);
+	cfg->sources_size = s->size;
+	cfg->proxy = s->proxy;
+	return cfg->sources ? 0 : -ENOMEM;
+}
+
 static int lvs_apply_server(struct lvs_batch *b, struct lvs_service *svc, const struct lvs_want *w)
 {
 	struct lvs_undo *undo = &b->undo[b->n_undo];
@@ -147,9 +160,11 @@ static int lvs_apply_server(struct lvs_batch *b, struct lvs_service *svc, const 
 	} else {
 		undo->op = LVS_UNDO_DEST_EDIT;
 		lvs_dest_cfg_of(dest, &undo->dest_cfg);
-		if (lvs_dest_cfg_equal(&undo->dest_cfg, &w->cfg))
+		if (lvs_dest_cfg_equal(&undo->dest_cfg, &w->cfg) && lvs_dest_has_sources(dest, &w->cfg))
 			return 0;
-		err = lvs_dest_edit(svc, &w->key, &w->cfg);
+		err = lvs_copy_sources(dest, &undo->dest_cfg) ?: lvs_dest_edit(svc, &w->key, &w->cfg);
+		if (err)
+			kfree(undo->dest_cfg.sources);
 	}
 	if (err)
 		return err;
@@ -257,8 +272,10 @@ static void lvs_undo_svc_edit(struct lvs_service *svc, const struct lvs_svc_cfg 
 
 static void lvs_batch_undo(struct lvs_batch *b)
 {
-	while (b->n_undo) {
-		const struct lvs_undo *u = &b->undo[--b->n_undo];
+	u32 n = b->n_undo;
+
+	while (n--) {
+		const struct lvs_undo *u = &b->undo[n];
 
 		switch (u->op) {
 		case LVS_UNDO_SVC_ADD:
@@ -351,6 +368,9 @@ int lvs_ext_batch(struct sk_buff *skb, struct genl_info *info)
 	/* A batch that was applied has succeeded, even if the reply cannot be sent. */
 	if (!err || b.bad)
 		lvs_batch_answer(info, &b, genid, err);
+	while (b.n_undo--)
+		if (b.undo[b.n_undo].op == LVS_UNDO_DEST_EDIT)
+			kfree(b.undo[b.n_undo].dest_cfg.sources);
 	kvfree(b.undo);
 	lvs_batch_free(&b);
 	return err;

@@ -129,13 +129,25 @@ static int lvs_fill_dest_conns(struct sk_buff *skb, const struct lvs_dest *d)
 	return 0;
 }
 
+static int lvs_fill_sources(struct sk_buff *skb, const struct lvs_dest *d, bool stats)
+{
+	const struct lvs_sources *s = lvs_dest_sources(d);
+
+	if (s && (nla_put(skb, LVSD_IPVS_DEST_ATTR_SOURCES, s->size, s->words) ||
+		  (s->proxy && nla_put_u32(skb, LVSD_IPVS_DEST_ATTR_PROXY, s->proxy)) ||
+		  (stats && nla_put_u64_64bit(skb, LVSD_IPVS_DEST_ATTR_NO_PORT, (u64)atomic_long_read(&d->no_port),
+					      IPVS_DEST_ATTR_UNSPEC))))
+		return -EMSGSIZE;
+	return 0;
+}
+
 int lvs_fill_dest(struct sk_buff *skb, int attr, struct lvs_dest *dest, bool stats)
 {
 	struct nlattr *nest = nla_nest_start_noflag(skb, attr);
 	struct lvs_stats s;
 
 	if (!nest || lvs_fill_dest_cfg(skb, dest) || (stats && lvs_fill_dest_conns(skb, dest)) ||
-	    nla_put_u16(skb, IPVS_DEST_ATTR_ADDR_FAMILY, dest->server.af))
+	    nla_put_u16(skb, IPVS_DEST_ATTR_ADDR_FAMILY, dest->server.af) || lvs_fill_sources(skb, dest, stats))
 		return -EMSGSIZE;
 	if (stats) {
 		lvs_dest_stats(dest, &s);

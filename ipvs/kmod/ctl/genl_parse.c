@@ -5,6 +5,8 @@
  * addresses may be shorter, and nested attributes need no NLA_F_NESTED flag.
  */
 #include "ctl/genl_parse.h"
+#include "lib/proxy_header.h"
+#include "uapi/lvsd_ipvs.h"
 
 const struct nla_policy lvs_cmd_policy[IPVS_CMD_ATTR_MAX + 1] = {
 	[IPVS_CMD_ATTR_SERVICE] = { .type = NLA_NESTED },
@@ -30,7 +32,7 @@ static const struct nla_policy lvs_svc_policy[IPVS_SVC_ATTR_MAX + 1] = {
 	[IPVS_SVC_ATTR_PE_NAME] = { .type = NLA_NUL_STRING, .len = IP_VS_PENAME_MAXLEN },
 };
 
-static const struct nla_policy lvs_dest_policy[IPVS_DEST_ATTR_MAX + 1] = {
+static const struct nla_policy lvs_dest_policy[LVSD_IPVS_DEST_ATTR_PROXY + 1] = {
 	[IPVS_DEST_ATTR_ADDR] = { .type = NLA_BINARY, .len = sizeof(union nf_inet_addr) },
 	[IPVS_DEST_ATTR_PORT] = { .type = NLA_U16 },
 	[IPVS_DEST_ATTR_FWD_METHOD] = { .type = NLA_U32 },
@@ -45,6 +47,8 @@ static const struct nla_policy lvs_dest_policy[IPVS_DEST_ATTR_MAX + 1] = {
 	[IPVS_DEST_ATTR_TUN_TYPE] = { .type = NLA_U8 },
 	[IPVS_DEST_ATTR_TUN_PORT] = { .type = NLA_U16 },
 	[IPVS_DEST_ATTR_TUN_FLAGS] = { .type = NLA_U16 },
+	[LVSD_IPVS_DEST_ATTR_SOURCES] = { .type = NLA_BINARY, .len = LVSD_IPVS_MAX_SOURCES * sizeof(union nf_inet_addr) },
+	[LVSD_IPVS_DEST_ATTR_PROXY] = { .type = NLA_U32 },
 };
 
 static const struct nla_policy lvs_daemon_policy[IPVS_DAEMON_ATTR_MAX + 1] = {
@@ -119,6 +123,21 @@ int lvs_parse_service(const struct nlattr *nest, struct lvs_svc_key *key,
 	return cfg ? lvs_parse_svc_cfg(tb, cfg) : 0;
 }
 
+static int lvs_parse_sources(struct nlattr *const *tb, struct lvs_dest_cfg *cfg)
+{
+	const struct nlattr *sources = tb[LVSD_IPVS_DEST_ATTR_SOURCES], *proxy = tb[LVSD_IPVS_DEST_ATTR_PROXY];
+
+	if ((sources && !nla_len(sources)) || (proxy && nla_get_u32(proxy) - 1 >= LVS_PROXY_VERSIONS))
+		return -EINVAL;
+	if (sources) {
+		cfg->sources = nla_data(sources);
+		cfg->sources_size = (u16)nla_len(sources);
+	}
+	if (proxy)
+		cfg->proxy = (u8)nla_get_u32(proxy);
+	return 0;
+}
+
 static int lvs_parse_dest_cfg(struct nlattr *const *tb, struct lvs_dest_cfg *cfg)
 {
 	if (!tb[IPVS_DEST_ATTR_FWD_METHOD] || !tb[IPVS_DEST_ATTR_WEIGHT] ||
@@ -135,17 +154,17 @@ static int lvs_parse_dest_cfg(struct nlattr *const *tb, struct lvs_dest_cfg *cfg
 		cfg->tun_port = nla_get_be16(tb[IPVS_DEST_ATTR_TUN_PORT]);
 	if (tb[IPVS_DEST_ATTR_TUN_FLAGS])
 		cfg->tun_flags = nla_get_u16(tb[IPVS_DEST_ATTR_TUN_FLAGS]);
-	return 0;
+	return lvs_parse_sources(tb, cfg);
 }
 
 int lvs_parse_dest(const struct nlattr *nest, u16 af, struct lvs_dest_key *key,
 		   struct lvs_dest_cfg *cfg)
 {
-	struct nlattr *tb[IPVS_DEST_ATTR_MAX + 1];
+	struct nlattr *tb[LVSD_IPVS_DEST_ATTR_PROXY + 1];
 	int err;
 
 	if (!nest ||
-	    nla_parse_nested_deprecated(tb, IPVS_DEST_ATTR_MAX, nest, lvs_dest_policy, NULL))
+	    nla_parse_nested_deprecated(tb, LVSD_IPVS_DEST_ATTR_PROXY, nest, lvs_dest_policy, NULL))
 		return -EINVAL;
 	if (!tb[IPVS_DEST_ATTR_ADDR] || !tb[IPVS_DEST_ATTR_PORT])
 		return -EINVAL;

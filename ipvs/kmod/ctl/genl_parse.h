@@ -13,7 +13,7 @@ extern const struct nla_policy lvs_cmd_policy[IPVS_CMD_ATTR_MAX + 1];
 /* -EINVAL or -EAFNOSUPPORT.  If @cfg is NULL, only the key is parsed. */
 int lvs_parse_service(const struct nlattr *nest, struct lvs_svc_key *key,
 		      struct lvs_svc_cfg *cfg);
-/* @af is the service's; key->af is never 0 afterwards. */
+/* @af is the service's; key->af is never 0 afterwards.  cfg->sources points into @nest. */
 int lvs_parse_dest(const struct nlattr *nest, u16 af, struct lvs_dest_key *key,
 		   struct lvs_dest_cfg *cfg);
 

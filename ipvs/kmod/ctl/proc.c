@@ -268,6 +268,24 @@ static int lvs_conn_sync_show(struct seq_file *m, void *v)
 	return 0;
 }
 
+static int lvs_conn_fullnat_show(struct seq_file *m, void *v)
+{
+	const struct lvs_conn *cp = v;
+	struct lvs_proc_conn c;
+	char line[LVS_LINE];
+
+	if (v == SEQ_START_TOKEN) {
+		seq_puts(m, "Pro FromIP   FPrt ToIP     TPrt DestIP   DPrt SourceIP SPrt State\n");
+		return 0;
+	}
+	if (!(READ_ONCE(cp->flags) & LVS_CONN_FULLNAT))
+		return SEQ_SKIP;
+	lvs_conn_line(cp, &c);
+	lvs_proc_conn_fullnat(line, &c, &(struct lvs_proc_end){ .af = cp->af, .port = cp->sport, .addr = lvs_fullnat(cp)->pool->key.source });
+	lvs_puts(m, line);
+	return 0;
+}
+
 static const struct seq_operations lvs_conn_ops = {
 	.start = lvs_conn_seq_start,
 	.next = lvs_conn_seq_next,
@@ -280,6 +298,13 @@ static const struct seq_operations lvs_conn_sync_ops = {
 	.next = lvs_conn_seq_next,
 	.stop = lvs_conn_seq_stop,
 	.show = lvs_conn_sync_show,
+};
+
+static const struct seq_operations lvs_conn_fullnat_ops = {
+	.start = lvs_conn_seq_start,
+	.next = lvs_conn_seq_next,
+	.stop = lvs_conn_seq_stop,
+	.show = lvs_conn_fullnat_show,
 };
 
 /* ------------------------------------------------------------------- counters */
@@ -381,7 +406,7 @@ static int lvs_status_show(struct seq_file *m, void *v)
 
 static const char *const lvs_proc_names[] = {
 	"ip_vs", "ip_vs_stats", "ip_vs_stats_percpu", "ip_vs_conn", "ip_vs_conn_sync", "ip_vs_app",
-	"ip_vs_status",
+	"ip_vs_status", "ip_vs_conn_fullnat",
 };
 
 static bool lvs_proc_create(struct proc_dir_entry *dir)
@@ -394,6 +419,8 @@ static bool lvs_proc_create(struct proc_dir_entry *dir)
 	       proc_create_net("ip_vs_conn", 0444, dir, &lvs_conn_ops,
 			       sizeof(struct lvs_conn_iter)) &&
 	       proc_create_net("ip_vs_conn_sync", 0444, dir, &lvs_conn_sync_ops,
+			       sizeof(struct lvs_conn_iter)) &&
+	       proc_create_net("ip_vs_conn_fullnat", 0444, dir, &lvs_conn_fullnat_ops,
 			       sizeof(struct lvs_conn_iter)) &&
 	       proc_create_net_single("ip_vs_app", 0444, dir, lvs_app_show, NULL) &&
 	       proc_create_net_single("ip_vs_status", 0440, dir, lvs_status_show, NULL);

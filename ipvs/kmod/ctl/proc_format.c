@@ -128,6 +128,15 @@ int lvs_proc_conn_sync(char *line, const struct lvs_proc_conn *c)
 			    c->synced ? "SYNC" : "LOCAL", c->expires);
 }
 
+int lvs_proc_conn_fullnat(char *line, const struct lvs_proc_conn *c, const struct lvs_proc_end *source)
+{
+	char addr[LVS_ADDR_TEXT];
+	int n = lvs_proc_ends(line, c);
+
+	lvs_addr_text(addr, source->af, &source->addr);
+	return n + snprintf(line + n, LVS_LINE - n, " %s %04X %s", addr, ntohs(source->port), c->state);
+}
+
 /* As "%*llX ", at a fraction of the cost: any user may read these files all the time. */
 static char *lvs_put_hex(char *to, int width, u64 value)
 {

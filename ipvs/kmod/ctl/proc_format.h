@@ -46,6 +46,8 @@ int lvs_proc_dest(char *line, const struct lvs_proc_dest *d);
 int lvs_proc_conn(char *line, const struct lvs_proc_conn *c);
 /* Also prints the origin: LOCAL or SYNC. */
 int lvs_proc_conn_sync(char *line, const struct lvs_proc_conn *c);
+/* Prints the source of full NAT, and no expiry time. */
+int lvs_proc_conn_fullnat(char *line, const struct lvs_proc_conn *c, const struct lvs_proc_end *source);
 /* Writes the lines of ip_vs_status for one table, with newlines; at most LVS_STATUS characters.
  * @what is "Conn" or "Service". */
 int lvs_proc_table_status(char *text, const char *what, const struct lvs_htable_stats *s);

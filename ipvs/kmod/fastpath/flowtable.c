@@ -75,9 +75,9 @@ void lvs_fast_forget_conn(struct lvs_conn *cp)
 	lvs_flow_erase(f, cp, &p);
 	if (lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ) {
 		p.sport = cp->dport;
-		p.dport = cp->cport;
+		p.dport = lvs_conn_seen_port(cp);
 		lvs_copy_addr(&p.saddr, cp, LVS_REAL);
-		lvs_copy_addr(&p.daddr, cp, LVS_CLIENT);
+		memcpy(&p.daddr, lvs_conn_seen_addr(cp), lvs_addr_size(cp->af));
 		lvs_flow_erase(f, cp, &p);
 	}
 	rcu_read_unlock();

@@ -18,7 +18,8 @@
 /* ------------------------------------------------------------- the offload -- */
 
 /* Does the packet belong to the flow?  Another can have the same hash. */
-static __always_inline bool lvs_flow_is(const struct lvs_conn *cp, const struct lvs_pkt *p, u8 af, bool reply)
+static __always_inline bool lvs_flow_is(const struct lvs_conn *cp, const struct lvs_pkt *p, u8 af, bool reply,
+					bool fullnat)
 {
 	if (unlikely(cp->proto != p->proto || cp->af != af))
 		return false;
@@ -26,8 +27,8 @@ static __always_inline bool lvs_flow_is(const struct lvs_conn *cp, const struct 
 		return likely(cp->cport == p->sport && cp->vport == p->dport &&
 			      lvs_same_addr(af, lvs_end_addr(cp, af, LVS_CLIENT), p->saddr.ip6) &&
 			      lvs_same_addr(af, lvs_end_addr(cp, af, LVS_VIRTUAL), p->daddr.ip6));
-	return likely(cp->cport == p->dport && cp->dport == p->sport &&
-		      lvs_same_addr(af, lvs_end_addr(cp, af, LVS_CLIENT), p->daddr.ip6) &&
+	return likely((fullnat ? cp->sport : cp->cport) == p->dport && cp->dport == p->sport &&
+		      lvs_same_addr(af, fullnat ? lvs_conn_source(cp) : lvs_end_addr(cp, af, LVS_CLIENT), p->daddr.ip6) &&
 		      lvs_same_addr(af, lvs_end_addr(cp, af, LVS_REAL), p->saddr.ip6));
 }
 
@@ -128,9 +129,9 @@ static __always_inline void lvs_fast_decrement_ttl(struct sk_buff *skb, u8 af)
 /* All checks have passed: rewrites the packet and sends it by @dst. */
 static __always_inline unsigned int lvs_fast_forward(struct lvs_netns *ns, struct sk_buff *skb,
 						     const struct lvs_pkt *p, struct lvs_conn *cp, u8 af,
-						     struct dst_entry *dst, bool reply, u32 hash)
+						     struct dst_entry *dst, bool reply, bool fullnat, u32 hash)
 {
-	bool masq = reply || lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ;
+	bool masq = reply || fullnat || lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ;
 
 	/* The frame may have been padded. */
 	if (unlikely(skb->len != p->end) && pskb_trim_rcsum(skb, p->end))
@@ -142,12 +143,12 @@ static __always_inline unsigned int lvs_fast_forward(struct lvs_netns *ns, struc
 		return NF_DROP;
 	this_cpu_inc(cp->dest->stats->fast);
 	lvs_ip_received(ns->net, skb, af);
-	lvs_ip_sent(ns->net, skb, af, dst, reply);
+	lvs_ip_sent(ns->net, skb, af, dst, reply && !fullnat);
 	lvs_fast_update_conn(skb, cp, reply);
 	lvs_fast_decrement_ttl(skb, af);
 	if (reply) {
 		lvs_count_out(cp->dest, p->end);
-		if (af == AF_INET && READ_ONCE(ns->net->ipv4.sysctl_ip_fwd_update_priority))
+		if (af == AF_INET && !fullnat && READ_ONCE(ns->net->ipv4.sysctl_ip_fwd_update_priority))
 			skb->priority = rt_tos2priority(ip_hdr(skb)->tos);
 		lvs_rewrite_headers(skb, p, af, lvs_end_addr(cp, af, LVS_VIRTUAL), cp->vport,
 				    lvs_delta_invert(cp->in), true);
@@ -156,6 +157,8 @@ static __always_inline unsigned int lvs_fast_forward(struct lvs_netns *ns, struc
 		if (masq)
 			lvs_rewrite_headers(skb, p, af, lvs_end_addr(cp, af, LVS_REAL), cp->dport, cp->in, false);
 	}
+	if (fullnat)
+		lvs_rewrite_client(skb, p, af, cp, reply);
 	return lvs_fast_send(skb, dst, af, hash);
 }
 
@@ -183,18 +186,18 @@ static __always_inline bool lvs_fast_usual_skb(const struct sk_buff *skb)
 
 /* Each early return needs unlikely(), or gcc optimises the forwarding code for size. */
 static __always_inline unsigned int lvs_fast_try(struct lvs_netns *ns, struct sk_buff *skb, struct lvs_conn *cp,
-						 union lvs_offload offload, u32 hash, u8 af, u8 proto, bool reply)
+						 union lvs_offload offload, u32 hash, u8 af, u8 proto, bool reply, bool fullnat)
 {
 	const struct lvs_fast_path *path;
 	const struct lvs_route *rt;
 	struct dst_entry *dst;
-	bool tunnel = !reply && lvs_conn_fwd(cp) == IP_VS_CONN_F_TUNNEL;
+	bool tunnel = !reply && !fullnat && lvs_conn_fwd(cp) == IP_VS_CONN_F_TUNNEL;
 	u8 outer = tunnel ? cp->daf : af;
 	struct lvs_pkt p;
 	u32 cookie, mtu;
 
 	if (!lvs_fast_usual_skb(skb) || !lvs_fast_parse(skb, af, proto, &p) || unlikely(p.ttl <= 1) ||
-	    !lvs_flow_is(cp, &p, af, reply))
+	    !lvs_flow_is(cp, &p, af, reply, fullnat))
 		return NF_ACCEPT;
 	/* ip_rcv() drops a packet whose sum is wrong. */
 	if (af == AF_INET && unlikely(ip_fast_csum(skb->data, 5)))
@@ -229,30 +232,34 @@ static __always_inline unsigned int lvs_fast_try(struct lvs_netns *ns, struct sk
 	}
 	if (!lvs_fast_fits(skb, p.end, mtu))
 		return NF_ACCEPT;
-	return lvs_fast_forward(ns, skb, &p, cp, af, dst, reply, hash);
+	return lvs_fast_forward(ns, skb, &p, cp, af, dst, reply, fullnat, hash);
 }
 
 /*
- * Family, protocol and direction are constants in each copy of lvs_fast_try(), which makes it
+ * Family, protocol, direction and full NAT are constants in each copy of lvs_fast_try(), which makes it
  * shorter.  The copies are not in the hook, so that packets of other flows do not pay
  * for their stack frame.
  */
-#define LVS_FAST_TRY(name, af, proto)								\
+#define LVS_FAST_TRY(name, af, proto, fullnat)							\
 	static noinline __flatten unsigned int name(struct lvs_netns *ns, struct sk_buff *skb,	\
 						    struct lvs_conn *cp, union lvs_offload offload,	\
 						    u32 hash)					\
 	{											\
 		if (offload.kind & LVS_OFFLOAD_REPLY)						\
-			return lvs_fast_try(ns, skb, cp, offload, hash, af, proto, true);		\
-		return lvs_fast_try(ns, skb, cp, offload, hash, af, proto, false);		\
+			return lvs_fast_try(ns, skb, cp, offload, hash, af, proto, true, fullnat);	\
+		return lvs_fast_try(ns, skb, cp, offload, hash, af, proto, false, fullnat);	\
 	}
 
-LVS_FAST_TRY(lvs_fast_tcp4, AF_INET, IPPROTO_TCP)
-LVS_FAST_TRY(lvs_fast_udp4, AF_INET, IPPROTO_UDP)
-LVS_FAST_TRY(lvs_fast_sctp4, AF_INET, IPPROTO_SCTP)
-LVS_FAST_TRY(lvs_fast_tcp6, AF_INET6, IPPROTO_TCP)
-LVS_FAST_TRY(lvs_fast_udp6, AF_INET6, IPPROTO_UDP)
-LVS_FAST_TRY(lvs_fast_sctp6, AF_INET6, IPPROTO_SCTP)
+LVS_FAST_TRY(lvs_fast_tcp4, AF_INET, IPPROTO_TCP, false)
+LVS_FAST_TRY(lvs_fast_udp4, AF_INET, IPPROTO_UDP, false)
+LVS_FAST_TRY(lvs_fast_sctp4, AF_INET, IPPROTO_SCTP, false)
+LVS_FAST_TRY(lvs_fast_tcp6, AF_INET6, IPPROTO_TCP, false)
+LVS_FAST_TRY(lvs_fast_udp6, AF_INET6, IPPROTO_UDP, false)
+LVS_FAST_TRY(lvs_fast_sctp6, AF_INET6, IPPROTO_SCTP, false)
+LVS_FAST_TRY(lvs_fast_fullnat_tcp4, AF_INET, IPPROTO_TCP, true)
+LVS_FAST_TRY(lvs_fast_fullnat_udp4, AF_INET, IPPROTO_UDP, true)
+LVS_FAST_TRY(lvs_fast_fullnat_tcp6, AF_INET6, IPPROTO_TCP, true)
+LVS_FAST_TRY(lvs_fast_fullnat_udp6, AF_INET6, IPPROTO_UDP, true)
 
 static __always_inline unsigned int lvs_fast_other(const struct lvs_fast_device *d)
 {
@@ -288,6 +295,11 @@ static __always_inline unsigned int lvs_fast(const struct lvs_fast_device *d, st
 	if (unlikely(READ_ONCE(flow->cp) != cp || lvs_offload_is_over(offload)))
 		return lvs_fast_other(d);
 	this_cpu_inc(d->tally->offloaded);
+	if (READ_ONCE(cp->flags) & LVS_CONN_FULLNAT) {
+		if (cp->proto == IPPROTO_UDP)
+			return (af == AF_INET ? lvs_fast_fullnat_udp4 : lvs_fast_fullnat_udp6)(f->ns, skb, cp, offload, (u32)hash);
+		return (af == AF_INET ? lvs_fast_fullnat_tcp4 : lvs_fast_fullnat_tcp6)(f->ns, skb, cp, offload, (u32)hash);
+	}
 	if (cp->proto == IPPROTO_UDP)
 		return (af == AF_INET ? lvs_fast_udp4 : lvs_fast_udp6)(f->ns, skb, cp, offload, (u32)hash);
 	if (likely(cp->proto == IPPROTO_TCP))

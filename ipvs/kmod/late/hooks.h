@@ -8,8 +8,10 @@
 
 /* A packet without a connection.  True: late binding has consumed it. */
 bool lvs_late_consumes(struct lvs_ctx *x);
-/* An ICMP error "unreachable" without a connection.  True: it is about our SYN to a server; drop it. */
-bool lvs_late_unreachable(struct lvs_ctx *x, const struct lvs_pkt *quoted);
+/* A packet from the server of @cp, which has full NAT and is not published.  The caller drops it. */
+void lvs_late_answered(struct lvs_ctx *x, const struct lvs_conn *cp);
+/* An ICMP error "unreachable", for such a connection or with @cp NULL.  True: it is about our SYN to a server; drop it. */
+bool lvs_late_unreachable(struct lvs_ctx *x, const struct lvs_pkt *quoted, const struct lvs_conn *cp);
 /* Shifts a reply of a connection with LVS_CONN_LATE.  False: drop it. */
 bool lvs_late_reply(struct lvs_ctx *x, struct lvs_conn *cp);
 

@@ -9,13 +9,14 @@
  * goes to the socket that listens on the virtual address.  So that socket serves all clients while
  * there is no worker or the table is full.  divert.c lets its program use the client's address, too.
  *
+ * With full NAT the server answers to a source port.  So the waiter has its connection from the verdict on, but
+ * only with the entry for answers.  It is published when the server has answered.
+ *
  * Packets are built under the bucket's lock and sent after unlocking, because a firewall may answer at
  * once.
  */
 #include <linux/netfilter_ipv4.h>
 #include <linux/netfilter_ipv6.h>
-#include <net/ip6_checksum.h>
-#include <net/ip6_route.h>
 #include <net/netfilter/nf_conntrack.h>
 
 #include "conn/conn.h"
@@ -27,6 +28,8 @@
 #include "lib/bytes.h"
 #include "packet/mangle.h"
 #include "packet/retry.h"
+#include "packet/segment.h"
+#include "packet/source.h"
 #include "sync/hooks.h"
 #include "table/dest.h"
 #include "table/health.h"
@@ -40,7 +43,6 @@ enum {
 	LVS_LATE_HALF_OPEN = 2048,	/* half-open waiters; beyond that, SYN cookies are used */
 	LVS_LATE_PERIOD = 30 * HZ,	/* a SYN cookie is valid for two periods */
 	LVS_LATE_WORKERS = 64,
-	LVS_LATE_HOPS = 64,
 };
 
 struct lvs_waiter {
@@ -49,6 +51,7 @@ struct lvs_waiter {
 	bool is_greeted;		/* counted in late->greeted */
 	struct lvsd_ipvs_question q;	/* has both ends */
 	struct lvsd_ipvs_end server;	/* the chosen server; with wait.is_mine, the virtual address */
+	struct lvs_conn *fullnat;	/* the connection to the chosen server, if that has full NAT */
 	struct lvs_handshake wait;
 };
 
@@ -86,12 +89,17 @@ static const __be32 *lvs_end_words(const struct lvsd_ipvs_end *end)
 	return (__force const __be32 *)end->addr;
 }
 
+static struct lvsd_ipvs_end lvs_end_at(u8 af, const __be32 *addr, __be16 port)
+{
+	struct lvsd_ipvs_end end = { .port = port };
+
+	memcpy(end.addr, addr, lvs_addr_size(af));
+	return end;
+}
+
 static struct lvsd_ipvs_end lvs_end_of(const struct lvs_pkt *p, bool source)
 {
-	struct lvsd_ipvs_end end = { .port = source ? p->sport : p->dport };
-
-	memcpy(end.addr, source ? &p->saddr : &p->daddr, p->af == AF_INET ? sizeof(__be32) : sizeof(end.addr));
-	return end;
+	return source ? lvs_end_at(p->af, p->saddr.ip6, p->sport) : lvs_end_at(p->af, p->daddr.ip6, p->dport);
 }
 
 static bool lvs_end_same(u8 af, const struct lvsd_ipvs_end *a, const struct lvsd_ipvs_end *b)
@@ -121,12 +129,8 @@ static void lvs_turn_end(struct lvs_turn *t)
 	/* Synchronise the connection to other directors before the server can answer. */
 	if (t->bound && lvs_sync_is_master(t->late->ns))
 		lvs_sync_changed(t->bound, LVS_TCP_SYN_RECV, LVS_TCP_ESTABLISHED);
-	while ((skb = __skb_dequeue(&t->out))) {
-		if (t->af == AF_INET)
-			ip_local_out(t->late->ns->net, NULL, skb);
-		else
-			ip6_local_out(t->late->ns->net, NULL, skb);
-	}
+	while ((skb = __skb_dequeue(&t->out)))
+		lvs_segment_send(t->late->ns->net, t->af, skb);
 	dst_release(t->routes[0]);
 	dst_release(t->routes[1]);
 }
@@ -167,8 +171,25 @@ static struct lvs_waiter *lvs_waiter_add(struct lvs_turn *t, const struct lvs_wa
 	return w;
 }
 
+/* The client's end, as the chosen server sees it. */
+static struct lvsd_ipvs_end lvs_waiter_source(const struct lvs_waiter *w)
+{
+	return w->fullnat ? lvs_end_at(w->fullnat->af, lvs_conn_source(w->fullnat), w->fullnat->sport) : w->q.client;
+}
+
+static void lvs_waiter_release_port(struct lvs_waiter *w)
+{
+	if (!w->fullnat)
+		return;
+	local_bh_disable();
+	lvs_conn_discard(w->fullnat);
+	local_bh_enable();
+	w->fullnat = NULL;
+}
+
 static void lvs_waiter_free(struct lvs_late *late, struct lvs_waiter *w)
 {
+	lvs_waiter_release_port(w);
 	hlist_del(&w->node);
 	atomic_sub(w->is_greeted, &late->greeted);
 	atomic_dec(&late->waiters);
@@ -183,54 +204,14 @@ static u32 lvs_late_mss(const struct dst_entry *dst, u8 af)
 	return dst_mtu(dst) - LVS_TCP_HEADER - (af == AF_INET ? sizeof(struct iphdr) : sizeof(struct ipv6hdr));
 }
 
-/* Puts the IP header in front of the segment, and leaves the checksum to the device. */
-static void lvs_late_wrap(struct sk_buff *skb, u8 af, const __be32 *from, const __be32 *to)
-{
-	struct tcphdr *tcp = (struct tcphdr *)skb->data;
-	u32 len = skb->len;
-
-	skb_reset_transport_header(skb);
-	skb->ip_summed = CHECKSUM_PARTIAL;
-	skb->csum_start = skb->transport_header;
-	skb->csum_offset = offsetof(struct tcphdr, check);
-	if (af == AF_INET) {
-		struct iphdr *ip = skb_push(skb, sizeof(*ip));
-
-		*ip = (struct iphdr){ .version = 4, .ihl = 5, .frag_off = htons(IP_DF), .ttl = LVS_LATE_HOPS,
-				      .protocol = IPPROTO_TCP };
-		ip->saddr = *from;
-		ip->daddr = *to;
-		tcp->check = ~csum_tcpudp_magic(*from, *to, len, IPPROTO_TCP, 0);
-	} else {
-		struct ipv6hdr *ip = skb_push(skb, sizeof(*ip));
-
-		*ip = (struct ipv6hdr){ .version = 6, .nexthdr = IPPROTO_TCP, .hop_limit = LVS_LATE_HOPS };
-		memcpy(&ip->saddr, from, sizeof(ip->saddr));
-		memcpy(&ip->daddr, to, sizeof(ip->daddr));
-		tcp->check = ~csum_ipv6_magic(&ip->saddr, &ip->daddr, len, IPPROTO_TCP, 0);
-	}
-	skb_reset_network_header(skb);
-}
-
 /* Returns the size of the packet, or 0 without a route or memory; that is treated like packet loss. */
 static u32 lvs_late_send(struct lvs_turn *t, struct dst_entry *dst, const struct lvsd_ipvs_end *from,
 			 const struct lvsd_ipvs_end *to, const struct lvs_segment *s, const u8 *data)
 {
-	enum { ROOM = LL_MAX_HEADER + sizeof(struct ipv6hdr) };
-	struct sk_buff *skb = dst ? alloc_skb(ROOM + LVS_TCP_LONGEST + s->len, GFP_ATOMIC | __GFP_NOWARN) : NULL;
-	struct tcphdr *tcp;
+	struct sk_buff *skb = dst ? lvs_segment_skb(t->af, lvs_end_words(from), from->port, lvs_end_words(to), to->port, s, data) : NULL;
 
 	if (!skb)
 		return 0;
-	skb_reserve(skb, ROOM);
-	tcp = skb_put(skb, lvs_segment_write(skb->data, s));
-	tcp->source = from->port;
-	tcp->dest = to->port;
-	if (s->len)
-		skb_put_data(skb, data, s->len);
-	lvs_late_wrap(skb, t->af, lvs_end_words(from), lvs_end_words(to));
-	skb->ipvs_property = 1;
-	nf_ct_set(skb, NULL, IP_CT_UNTRACKED);
 	skb_dst_set_noref(skb, dst);
 	__skb_queue_tail(&t->out, skb);
 	return skb->len;
@@ -240,31 +221,11 @@ static u32 lvs_late_send(struct lvs_turn *t, struct dst_entry *dst, const struct
 static struct dst_entry *lvs_late_route(struct lvs_turn *t, const struct lvs_waiter *w, bool is_local)
 {
 	const struct lvsd_ipvs_end *to = is_local ? &w->q.service : &w->q.client;
-	struct dst_entry *dst = t->routes[is_local];
-	struct net *net = t->late->ns->net;
 
-	if (!dst && t->af == AF_INET) {
-		struct flowi4 fl4 = { .saddr = *lvs_end_words(&w->q.service), .daddr = *lvs_end_words(to),
-				      .flowi4_proto = IPPROTO_TCP, .flowi4_flags = FLOWI_FLAG_ANYSRC };
-		struct rtable *rt;
-
-		fl4.fl4_sport = w->q.service.port;
-		fl4.fl4_dport = to->port;
-		rt = ip_route_output_key(net, &fl4);
-		if (IS_ERR(rt))
-			return NULL;
-		dst = &rt->dst;
-	} else if (!dst) {
-		struct flowi6 fl6 = { .flowi6_proto = IPPROTO_TCP };
-
-		fl6.fl6_sport = w->q.service.port;
-		fl6.fl6_dport = to->port;
-		memcpy(&fl6.saddr, w->q.service.addr, sizeof(fl6.saddr));
-		memcpy(&fl6.daddr, to->addr, sizeof(fl6.daddr));
-		dst = ip6_route_output(net, NULL, &fl6);
-	}
-	t->routes[is_local] = dst;
-	return dst->error ? NULL : dst;
+	if (!t->routes[is_local])
+		t->routes[is_local] = lvs_route_from(t->late->ns->net, t->af, IPPROTO_TCP, lvs_end_words(&w->q.service),
+						     w->q.service.port, lvs_end_words(to), to->port, 0);
+	return t->routes[is_local];
 }
 
 static void lvs_late_to_client(struct lvs_turn *t, const struct lvs_waiter *w, struct lvs_segment s)
@@ -312,7 +273,9 @@ static struct dst_entry *lvs_late_server_route(struct lvs_turn *t, const struct 
 
 static bool lvs_late_to_server(struct lvs_turn *t, const struct lvs_waiter *w, const struct lvs_segment *s)
 {
-	return lvs_late_send(t, lvs_late_server_route(t, w, lvs_late_dest(t, w)), &w->q.client, &w->server, s, NULL);
+	const struct lvsd_ipvs_end source = lvs_waiter_source(w);
+
+	return lvs_late_send(t, lvs_late_server_route(t, w, lvs_late_dest(t, w)), &source, &w->server, s, NULL);
 }
 
 static bool lvs_late_connect(struct lvs_turn *t, const struct lvs_waiter *w)
@@ -329,6 +292,7 @@ static void lvs_late_reset(struct lvs_turn *t, const struct lvs_waiter *w, u32 s
 
 static void lvs_late_connect_local(struct lvs_turn *t, struct lvs_waiter *w)
 {
+	lvs_waiter_release_port(w);
 	w->server = w->q.service;
 	lvs_handshake_choose(&w->wait, true, (u32)jiffies);
 	lvs_late_connect(t, w);
@@ -361,6 +325,7 @@ static void lvs_late_failed(struct lvs_turn *t, struct lvs_waiter *w, enum lvs_f
 	}
 	if (why == LVS_UNANSWERED)
 		lvs_late_reset(t, w, w->wait.syn.seq + 1);
+	lvs_waiter_release_port(w);
 	if (dest) {
 		lvs_dest_failed(dest, why);
 		atomic_inc(&dest->health.moved);
@@ -376,21 +341,29 @@ static void lvs_late_failed(struct lvs_turn *t, struct lvs_waiter *w, enum lvs_f
 	lvs_late_ask(t, w);
 }
 
-static struct lvs_conn *lvs_late_conn(struct lvs_turn *t, const struct lvs_waiter *w, struct lvs_dest *dest,
-				      const struct lvs_shift *shift)
+static struct lvs_conn_spec lvs_late_spec(const struct lvs_turn *t, const struct lvs_waiter *w, struct lvs_dest *dest,
+					  const struct lvs_shift *shift)
 {
-	struct lvs_netns *ns = t->late->ns;
-	const struct lvs_conn_spec s = {
+	return (struct lvs_conn_spec){
 		.af = t->af, .proto = IPPROTO_TCP,
 		.cport = w->q.client.port, .vport = w->q.service.port, .dport = w->server.port,
 		.caddr = lvs_end_words(&w->q.client), .vaddr = lvs_end_words(&w->q.service),
 		.dest = dest, .flags = dest ? IP_VS_CONN_F_MASQ : IP_VS_CONN_F_LOCALNODE, .shift = shift,
 	};
+}
+
+static struct lvs_conn *lvs_late_conn(struct lvs_turn *t, struct lvs_waiter *w, struct lvs_dest *dest,
+				      const struct lvs_shift *shift)
+{
+	struct lvs_netns *ns = t->late->ns;
+	const struct lvs_conn_spec s = lvs_late_spec(t, w, dest, shift);
 	u8 state = w->wait.fin ? LVS_TCP_CLOSE_WAIT : LVS_TCP_ESTABLISHED;
-	struct lvs_conn *cp = lvs_conn_new(ns, &s);
+	struct lvs_conn *cp = w->fullnat ?: lvs_conn_new(ns, &s);
 
 	if (!cp)
 		return NULL;
+	w->fullnat = NULL;
+	*lvs_conn_shift(cp) = *shift;
 	lvs_conn_apply_state(cp, state, READ_ONCE(ns->timeout[LVS_ROW_TCP][state]), (u32)jiffies);
 	if (lvs_conn_publish(cp, lvs_conn_table_hash(&ns->conns, s.af, s.proto, s.caddr, s.cport, s.vaddr, s.vport)) != cp)
 		return NULL;
@@ -403,6 +376,7 @@ static void lvs_late_bind(struct lvs_turn *t, struct lvs_waiter *w, const struct
 	struct lvs_shift shift = lvs_handshake_shift(&w->wait, answer);
 	struct lvs_dest *dest = lvs_late_dest(t, w);
 	struct dst_entry *dst = lvs_late_server_route(t, w, dest);
+	const struct lvsd_ipvs_end source = lvs_waiter_source(w);
 	struct lvs_segment s;
 	u32 at = 0;
 	bool fits = dst && (!dest || lvs_handshake_accepts(&w->wait, answer, lvs_late_mss(dst, t->af)));
@@ -421,7 +395,7 @@ static void lvs_late_bind(struct lvs_turn *t, struct lvs_waiter *w, const struct
 	lvs_count_conn(dest);
 	do {
 		s = lvs_handshake_data(&w->wait, answer, at, lvs_late_mss(dst, t->af));
-		lvs_count_in(dest, lvs_late_send(t, dst, &w->q.client, &w->server, &s, w->wait.bytes + at));
+		lvs_count_in(dest, lvs_late_send(t, dst, &source, &w->server, &s, w->wait.bytes + at));
 		at += s.len;
 	} while (at < w->wait.have);
 	lvs_waiter_free(t->late, w);
@@ -632,9 +606,15 @@ static bool lvs_late_request(struct lvs_late *late, struct lvs_ctx *x)
 	return is_ours;
 }
 
-static bool lvs_late_answer(struct lvs_late *late, struct lvs_ctx *x)
+/* The client's end of a packet from or to a server.  @cp: the connection that full NAT has found for it, or NULL. */
+static struct lvsd_ipvs_end lvs_late_client_of(const struct lvs_pkt *p, bool is_source, const struct lvs_conn *cp)
 {
-	struct lvsd_ipvs_end server = lvs_end_of(&x->pkt, true), client = lvs_end_of(&x->pkt, false);
+	return cp ? lvs_end_at(cp->af, lvs_conn_addr(cp, LVS_CLIENT), cp->cport) : lvs_end_of(p, is_source);
+}
+
+static bool lvs_late_answer(struct lvs_late *late, struct lvs_ctx *x, const struct lvs_conn *cp)
+{
+	struct lvsd_ipvs_end server = lvs_end_of(&x->pkt, true), client = lvs_late_client_of(&x->pkt, false, cp);
 	struct lvs_segment s;
 	struct lvs_waiter *w;
 	struct lvs_turn t;
@@ -642,10 +622,16 @@ static bool lvs_late_answer(struct lvs_late *late, struct lvs_ctx *x)
 	lvs_turn_begin(&t, late, x->pkt.af, &client);
 	w = lvs_waiter_find(&t, &client, &server, true);
 	/* A local packet must come from the local socket, and any other from a real server. */
-	if (w && w->wait.is_mine == (x->hook == NF_INET_LOCAL_OUT) && lvs_late_read(x, &s))
+	if (w && w->fullnat == cp && w->wait.is_mine == (x->hook == NF_INET_LOCAL_OUT) && lvs_late_read(x, &s))
 		lvs_late_step(&t, w, lvs_handshake_server(&w->wait, &s), &s);
 	lvs_turn_end(&t);
 	return w;
+}
+
+void lvs_late_answered(struct lvs_ctx *x, const struct lvs_conn *cp)
+{
+	if (READ_ONCE(cp->flags) & LVS_CONN_LATE && READ_ONCE(x->ns->late))
+		lvs_late_answer(x->ns->late, x, cp);
 }
 
 bool lvs_late_waits(struct lvs_netns *ns, const struct lvs_pkt *request)
@@ -673,15 +659,16 @@ bool lvs_late_consumes(struct lvs_ctx *x)
 	if (x->hook == NF_INET_LOCAL_IN)
 		taken = lvs_late_request(late, x);
 	else
-		taken = atomic_read(&late->waiters) > atomic_read(&late->greeted) && lvs_late_answer(late, x);
+		taken = atomic_read(&late->waiters) > atomic_read(&late->greeted) && lvs_late_answer(late, x, NULL);
 	if (taken)
 		consume_skb(x->skb);
 	return taken;
 }
 
-bool lvs_late_unreachable(struct lvs_ctx *x, const struct lvs_pkt *quoted)
+bool lvs_late_unreachable(struct lvs_ctx *x, const struct lvs_pkt *quoted, const struct lvs_conn *cp)
 {
-	struct lvsd_ipvs_end client = lvs_end_of(quoted, true), server = lvs_end_of(quoted, false);
+	struct lvsd_ipvs_end client = lvs_late_client_of(quoted, true, cp), server = lvs_end_of(quoted, false);
+	union nf_inet_addr client_addr;
 	struct lvs_late *late = smp_load_acquire(&x->ns->late);
 	u8 copy[4];
 	const u8 *seq = lvs_peek(x->skb, quoted->l4 + 4, sizeof(copy), copy);
@@ -693,8 +680,9 @@ bool lvs_late_unreachable(struct lvs_ctx *x, const struct lvs_pkt *quoted)
 	lvs_turn_begin(&t, late, quoted->af, &client);
 	w = lvs_waiter_find(&t, &client, &server, true);
 	/* The client knows the sequence number, so the error must also have come from the server's side. */
-	if (w && !w->wait.is_mine && lvs_get32(seq) == w->wait.syn.seq &&
-	    lvs_came_by_route_to(x, quoted->af, &quoted->daddr) && !lvs_came_by_route_to(x, quoted->af, &quoted->saddr))
+	memcpy(&client_addr, client.addr, sizeof(client_addr));
+	if (w && w->fullnat == cp && !w->wait.is_mine && lvs_get32(seq) == w->wait.syn.seq &&
+	    lvs_came_by_route_to(x, quoted->af, &quoted->daddr) && !lvs_came_by_route_to(x, quoted->af, &client_addr))
 		lvs_late_failed(&t, w, LVS_REFUSED);
 	lvs_turn_end(&t);
 	return w;
@@ -726,11 +714,23 @@ static bool lvs_late_is_worker(const struct lvs_late *late, u32 port)
 	return false;
 }
 
-/* Does the client have another connection from this port to this server?  That one would get the SYN-ACK. */
-static bool lvs_late_collides(const struct lvs_turn *t, const struct lvs_waiter *w)
+/* Makes sure that the SYN-ACK of @dest will find this waiter.  With plain NAT, another connection from the client's port to
+ * this server would get it.  Late binding sends no PROXY header. */
+static bool lvs_late_reserve(struct lvs_turn *t, struct lvs_waiter *w, struct lvs_dest *dest)
 {
-	return lvs_divert_collides(t->late->ns, t->af, lvs_end_words(&w->server), w->server.port,
-				   lvs_end_words(&w->q.client), w->q.client.port);
+	const struct lvs_sources *sources = rcu_dereference(dest->sources);
+	const struct lvs_shift unknown = {};
+	struct lvs_conn_spec s = lvs_late_spec(t, w, dest, &unknown);
+	struct lvs_conn *cp;
+
+	if (!sources)
+		return !lvs_divert_collides(t->late->ns, t->af, lvs_end_words(&w->server), w->server.port, s.caddr, s.cport);
+	if (sources->proxy)
+		return false;
+	s.flags |= LVS_CONN_FULLNAT;
+	cp = lvs_source_conn_new(t->late->ns, &s, sources->words, sources->n, w->q.serial);
+	w->fullnat = IS_ERR(cp) ? NULL : cp;
+	return w->fullnat;
 }
 
 static void lvs_late_apply_verdict(struct lvs_turn *t, struct lvs_waiter *w, const struct lvsd_ipvs_end *server)
@@ -742,7 +742,7 @@ static void lvs_late_apply_verdict(struct lvs_turn *t, struct lvs_waiter *w, con
 	dest = lvs_late_dest(t, w);
 	if (dest && lvs_dest_is_silent(dest))
 		lvs_late_failed(t, w, LVS_UNREACHABLE);
-	else if (!dest || lvs_late_collides(t, w) || !lvs_late_connect(t, w))
+	else if (!dest || !lvs_late_reserve(t, w, dest) || !lvs_late_connect(t, w))
 		lvs_late_connect_local(t, w);
 }
 

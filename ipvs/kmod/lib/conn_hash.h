@@ -11,13 +11,34 @@
 
 enum { LVS_REPLY_PORTS = 4096 };
 
+/* Full NAT: directors divide the ports into equal shares, and each uses its own share first. */
+union lvs_port_share {
+	struct {
+		u16 rank, others;	/* 0 to @others; the number of other directors */
+	};
+	u32 all;
+};
+
 struct lvs_conn_table {
 	struct lvs_htable tab;
 	struct lvs_hash_key key;
+	struct lvs_htable pools;	/* conn/ports.h */
+	union lvs_port_share share;
 	/* The ports that answers of any connection so far could come from.  Most other packets
 	 * need no lookup.  Several ports share a bit, and bits stay set: that costs only time. */
 	unsigned long reply_ports[LVS_REPLY_PORTS / BITS_PER_LONG];
 };
+
+static inline union lvs_port_share lvs_port_share(const struct lvs_conn_table *t)
+{
+	return (union lvs_port_share){ .all = READ_ONCE(t->share.all) };
+}
+
+/* False: no connection has full NAT. */
+static __always_inline bool lvs_conn_table_has_pools(const struct lvs_conn_table *t)
+{
+	return atomic_read(&t->pools.count);
+}
 
 static __always_inline u32 lvs_reply_port_bit(__be16 port)
 {

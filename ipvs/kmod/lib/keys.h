@@ -38,7 +38,16 @@ struct lvs_dest_cfg {
 	u8 tun_type;
 	__be16 tun_port;
 	u16 tun_flags;
+	/* Full NAT.  The addresses are packed, and belong to the caller. */
+	u16 sources_size;		/* octets; 0: plain NAT, or another method */
+	u8 proxy;			/* version of the PROXY protocol; 0: no header */
+	const __be32 *sources;
 };
+
+static __always_inline u32 lvs_addr_size(u16 af)
+{
+	return af == AF_INET ? sizeof(__be32) : sizeof(struct in6_addr);
+}
 
 /* Settings of a synchronisation daemon; 0: the default. */
 struct lvs_sync_cfg {

@@ -38,6 +38,13 @@ struct lvs_delta lvs_delta_make(int af, const __be32 *oa, __be16 op,
 	return d;
 }
 
+struct lvs_delta lvs_delta_add(struct lvs_delta a, struct lvs_delta b)
+{
+	a.addr = (__force __sum16)lvs_fold((__force u32)a.addr + (__force u32)b.addr);
+	a.l4 = (__force __sum16)lvs_fold((__force u32)a.l4 + (__force u32)b.l4);
+	return a;
+}
+
 struct lvs_delta lvs_delta_invert(struct lvs_delta d)
 {
 	d.addr = (__force __sum16)(~(__force u32)d.addr & 0xffff);

@@ -19,6 +19,8 @@ struct lvs_delta {
 /* From (@oa, @op) to (@na, @np). */
 struct lvs_delta lvs_delta_make(int af, const __be32 *oa, __be16 op,
 				const __be32 *na, __be16 np);
+/* Both changes. */
+struct lvs_delta lvs_delta_add(struct lvs_delta a, struct lvs_delta b);
 struct lvs_delta lvs_delta_invert(struct lvs_delta d);
 /* A checksum field moved by a delta.  @udp: a result of 0 is sent as 0xffff. */
 static __always_inline __sum16 lvs_sum_move(__sum16 sum, __sum16 delta, bool udp)

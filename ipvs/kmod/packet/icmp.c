@@ -18,6 +18,7 @@
 #include "conn/conn.h"
 #include "late/hooks.h"
 #include "lib/bytes.h"
+#include "packet/fullnat.h"
 #include "packet/icmp.h"
 #include "packet/new_conn.h"
 #include "packet/output.h"
@@ -58,21 +59,6 @@ static void lvs_icmp_sum(struct sk_buff *skb, const struct lvs_pkt *outer)
 	skb->ip_summed = CHECKSUM_NONE;
 }
 
-static void lvs_put_addr(struct sk_buff *skb, const struct lvs_pkt *at, const __be32 *addr,
-			 bool source)
-{
-	if (at->af == AF_INET) {
-		struct iphdr *ip = (struct iphdr *)(skb->data + at->l3);
-
-		*(source ? &ip->saddr : &ip->daddr) = *addr;
-		ip_send_check(ip);
-	} else {
-		struct ipv6hdr *ip = (struct ipv6hdr *)(skb->data + at->l3);
-
-		memcpy(source ? &ip->saddr : &ip->daddr, addr, sizeof(ip->saddr));
-	}
-}
-
 /* Replaces the address of the same host in the outer and in the quoted header.  @real: the error goes
  * to the server. */
 static bool lvs_icmp_rewrite(struct lvs_ctx *x, const struct lvs_quote *q,
@@ -89,6 +75,12 @@ static bool lvs_icmp_rewrite(struct lvs_ctx *x, const struct lvs_quote *q,
 	if (ports) {
 		p = (__be16 *)(x->skb->data + q->pkt.l4);
 		p[real ? 0 : 1] = real ? cp->dport : cp->vport;
+		if (READ_ONCE(cp->flags) & LVS_CONN_FULLNAT) {
+			addr = real ? lvs_conn_source(cp) : lvs_conn_addr(cp, LVS_CLIENT);
+			lvs_put_addr(x->skb, &x->pkt, addr, real);
+			lvs_put_addr(x->skb, &q->pkt, addr, !real);
+			p[real ? 1 : 0] = real ? cp->sport : cp->cport;
+		}
 	}
 	lvs_icmp_sum(x->skb, &x->pkt);
 	return true;
@@ -120,6 +112,39 @@ static unsigned int lvs_icmp_back(struct lvs_ctx *x, const struct lvs_quote *q,
 	x->skb->ipvs_property = 1;
 	lvs_untrack(x->skb, cp);
 	return NF_ACCEPT;
+}
+
+/* An error about our SYN or the PROXY header must quote the client's SYN. */
+static bool lvs_icmp_hide_header(struct lvs_ctx *x, const struct lvs_quote *q, const struct lvs_conn *cp)
+{
+	u8 *seq;
+
+	if (skb_ensure_writable(x->skb, q->pkt.l4 + 8))
+		return false;
+	seq = x->skb->data + q->pkt.l4 + 4;
+	if (lvs_proxy_covers(lvs_conn_proxy(cp), lvs_get32(seq)))
+		lvs_put32(seq, lvs_conn_proxy(cp)->isn);
+	return true;
+}
+
+static unsigned int lvs_icmp_back_fullnat(struct lvs_ctx *x, const struct lvs_quote *q, struct lvs_conn *cp)
+{
+	u32 flags = READ_ONCE(cp->flags);
+
+	if (!lvs_fullnat_is_here(cp))
+		return NF_ACCEPT;
+	if (!(flags & IP_VS_CONN_F_HASHED)) {
+		/* A local error may arrive while late/late.c holds its lock. */
+		if (x->hook == NF_INET_LOCAL_IN && lvs_is_unreachable(x, q))
+			lvs_late_unreachable(x, &q->pkt, cp);
+		return NF_DROP;
+	}
+	if (!lvs_icmp_sum_ok(x) || (flags & LVS_CONN_HEADER_DUE && !lvs_icmp_hide_header(x, q, cp)))
+		return NF_DROP;
+	if ((lvs_is_unreachable(x, q) && lvs_retry_unreachable(x, q, cp)) || !lvs_icmp_rewrite(x, q, cp, false))
+		return NF_DROP;
+	lvs_count_out(cp->dest, x->skb->len);
+	return lvs_fullnat_error(x, cp);
 }
 
 /* ------------------------------------------------------- towards the server -- */
@@ -368,15 +393,15 @@ unsigned int lvs_icmp(struct lvs_ctx *x)
 	cp = lvs_conn_find_out(x->ns, p->af, p->proto, p->daddr.ip6, p->dport, p->saddr.ip6,
 			       p->sport);
 	if (cp)
-		return lvs_icmp_back(x, &q, cp);
+		return READ_ONCE(cp->flags) & LVS_CONN_FULLNAT ? lvs_icmp_back_fullnat(x, &q, cp) : lvs_icmp_back(x, &q, cp);
 	/* Only errors from other hosts: a local error may arrive while late/late.c holds its lock. */
-	if (READ_ONCE(x->ns->late) && x->hook == NF_INET_FORWARD && lvs_is_unreachable(x, &q) && lvs_late_unreachable(x, p))
+	if (READ_ONCE(x->ns->late) && x->hook == NF_INET_FORWARD && lvs_is_unreachable(x, &q) && lvs_late_unreachable(x, p, NULL))
 		return NF_DROP;
 	if (lvs_divert_error(x, p))
 		return NF_STOLEN;
 	cp = lvs_conn_find_in(x->ns, p->af, p->proto, p->daddr.ip6, p->dport, p->saddr.ip6,
 			      p->sport);
-	if (cp && lvs_conn_lacks_mark(cp, x->skb->mark))
+	if (cp && (lvs_conn_lacks_mark(cp, x->skb->mark) || (READ_ONCE(cp->flags) & LVS_CONN_FULLNAT && !lvs_fullnat_is_here(cp))))
 		return NF_ACCEPT;
 	if (!cp) {
 		cp = lvs_icmp_schedule(x, p, &verdict);
@@ -386,7 +411,7 @@ unsigned int lvs_icmp(struct lvs_ctx *x)
 	if (!cp)
 		return lvs_icmp_tunnel(x, &q);
 	verdict = lvs_icmp_on(x, &q, cp);
-	if (READ_ONCE(cp->flags) & IP_VS_CONN_F_ONE_PACKET)
+	if ((READ_ONCE(cp->flags) & (IP_VS_CONN_F_ONE_PACKET | LVS_CONN_FULLNAT)) == IP_VS_CONN_F_ONE_PACKET)
 		lvs_conn_discard(cp);
 	return verdict;
 }
@@ -404,7 +429,7 @@ static unsigned int lvs_follow_isakmp(struct lvs_ctx *x)
 	if (x->hook != NF_INET_FORWARD) {
 		cp = lvs_conn_find_in(x->ns, p->af, IPPROTO_UDP, p->saddr.ip6, port,
 				      p->daddr.ip6, port);
-		if (cp && !lvs_conn_lacks_mark(cp, x->skb->mark)) {
+		if (cp && !lvs_conn_lacks_mark(cp, x->skb->mark) && !(READ_ONCE(cp->flags) & LVS_CONN_FULLNAT)) {
 			lvs_count_in(cp->dest, x->skb->len);
 			return lvs_xmit(x, cp);
 		}

@@ -1,6 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "packet/mangle.h"
 
+void lvs_put_addr(struct sk_buff *skb, const struct lvs_pkt *at, const __be32 *addr, bool source)
+{
+	if (at->af == AF_INET) {
+		struct iphdr *ip = (struct iphdr *)(skb->data + at->l3);
+
+		*(source ? &ip->saddr : &ip->daddr) = *addr;
+		ip_send_check(ip);
+	} else {
+		struct ipv6hdr *ip = (struct ipv6hdr *)(skb->data + at->l3);
+
+		memcpy(source ? &ip->saddr : &ip->daddr, addr, sizeof(ip->saddr));
+	}
+}
+
 bool lvs_rewrite_skb(struct sk_buff *skb, const struct lvs_pkt *pkt, const __be32 *addr,
 		     __be16 port, struct lvs_delta delta, bool source)
 {

@@ -110,6 +110,27 @@ static __always_inline void lvs_rewrite_headers(struct sk_buff *skb, const struc
 		lvs_rewrite_l4(skb, pkt, port, delta, source);
 }
 
+/* Full NAT: also replaces the client's end, after lvs_rewrite_headers().  That has moved the checksums for both ends. */
+static __always_inline void lvs_rewrite_client(struct sk_buff *skb, const struct lvs_pkt *pkt, u8 af,
+					       const struct lvs_conn *cp, bool reply)
+{
+	const __be32 *addr = reply ? lvs_end_addr(cp, af, LVS_CLIENT) : lvs_conn_source(cp);
+	__be16 *ports = (__be16 *)(skb->data + pkt->l4);
+
+	if (af == AF_INET) {
+		struct iphdr *ip = (struct iphdr *)(skb->data + pkt->l3);
+
+		*(reply ? &ip->daddr : &ip->saddr) = *addr;
+	} else {
+		struct ipv6hdr *ip = (struct ipv6hdr *)(skb->data + pkt->l3);
+
+		memcpy(reply ? &ip->daddr : &ip->saddr, addr, sizeof(ip->saddr));
+	}
+	ports[reply] = reply ? cp->cport : cp->sport;
+}
+
+/* Replaces one address in the writable IP header of @at.  Only the checksum of that header follows. */
+void lvs_put_addr(struct sk_buff *skb, const struct lvs_pkt *at, const __be32 *addr, bool source);
 /* Makes the headers writable, and rewrites them.  False: there is no memory. */
 bool lvs_rewrite_skb(struct sk_buff *skb, const struct lvs_pkt *pkt, const __be32 *addr,
 		     __be16 port, struct lvs_delta delta, bool source);

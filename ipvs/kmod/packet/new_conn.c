@@ -10,8 +10,11 @@
 #include "packet/new_conn.h"
 #include "packet/output.h"
 #include "packet/retry.h"
+#include "packet/segment.h"
+#include "packet/source.h"
 #include "sync/hooks.h"
 #include "table/health.h"
+#include "table/route.h"
 #include "table/service.h"
 #include "table/stats.h"
 
@@ -145,6 +148,56 @@ static struct lvs_conn *lvs_publish_here(struct lvs_ctx *x, struct lvs_conn *cp)
 	return there;
 }
 
+/* The server knows a connection with full NAT only by its port.  So only a SYN or a datagram can begin one. */
+static int lvs_may_begin_fullnat(const struct lvs_ctx *x, const struct lvs_sources *sources, struct lvs_segment *syn)
+{
+	u32 i;
+
+	if (x->pkt.proto == IPPROTO_UDP && !x->quoted)
+		return 0;
+	if (x->pkt.proto == IPPROTO_TCP && !x->quoted && lvs_segment_read(x->skb, x->pkt.l4, x->pkt.end, syn) &&
+	    (syn->flags & (LVS_TCP_SYN | LVS_TCP_ACK)) == LVS_TCP_SYN)
+		return 0;
+	for (i = 0; i < sources->size; i += lvs_addr_size(x->pkt.af))
+		if (lvs_addr_is_local(x->ns->net, x->pkt.af, sources->words + i / sizeof(__be32)))
+			return -ECONNREFUSED;
+	return -EADDRNOTAVAIL;
+}
+
+static noinline struct lvs_conn *lvs_begin_fullnat(struct lvs_ctx *x, struct lvs_service *svc, struct lvs_conn_spec *s,
+						   const struct lvs_sources *sources)
+{
+	struct lvs_segment syn = {};
+	int err = lvs_may_begin_fullnat(x, sources, &syn);
+	const struct lvs_proxy proxy = { .isn = syn.seq, .version = sources->proxy };
+	struct lvs_conn *cp;
+
+	if (err) {
+		if (s->control)
+			lvs_control_put(s->control);
+		return ERR_PTR(err);
+	}
+	/* The server may just be getting another method. */
+	s->flags = (s->flags & (IP_VS_CONN_F_ONE_PACKET | IP_VS_CONN_F_NFCT)) | IP_VS_CONN_F_MASQ | LVS_CONN_FULLNAT;
+	if (proxy.version && s->proto == IPPROTO_TCP)
+		s->flags |= LVS_CONN_PROXY | LVS_CONN_HEADER_DUE;
+	s->proxy = &proxy;
+	s->helper = 0;
+	cp = lvs_source_conn_new(x->ns, s, sources->words, sources->n, x->hash);
+	if (IS_ERR(cp))
+		return cp;
+	lvs_count_conn(s->dest);
+	lvs_conn_packet(x, cp, LVS_DIR_IN);
+	lvs_retry_begin(x, cp, svc);
+	/* One-packet scheduling: the answer finds the connection, but the next datagram does not.  Nothing remembers which
+	 * servers have refused the datagram, so it is not sent again. */
+	if (s->flags & IP_VS_CONN_F_ONE_PACKET) {
+		cp->flags |= LVS_CONN_PINNED;
+		x->hash = get_random_u32() & ~LVS_HASH_REPLY;
+	}
+	return lvs_publish_here(x, cp);
+}
+
 /* Creates the connection of @x's packet to @dest, sets its first state and inserts it; or returns an
  * error.  In the functions below, NULL means that there is no server. */
 static struct lvs_conn *lvs_begin(struct lvs_ctx *x, struct lvs_service *svc,
@@ -158,6 +211,7 @@ static struct lvs_conn *lvs_begin(struct lvs_ctx *x, struct lvs_service *svc,
 		.timeout = 3 * HZ, .control = control,
 		.helper = lvs_helper_wants(&x->pkt, dest),
 	};
+	const struct lvs_sources *sources = rcu_dereference(dest->sources);
 	struct lvs_conn *cp;
 
 	/* After a retry, other directors cannot find the server by hashing. */
@@ -166,6 +220,8 @@ static struct lvs_conn *lvs_begin(struct lvs_ctx *x, struct lvs_service *svc,
 	/* UDP has only one state. */
 	if (x->pkt.proto == IPPROTO_UDP && !x->quoted)
 		s.timeout = READ_ONCE(x->ns->timeout[LVS_ROW_UDP][LVS_UDP_NORMAL]);
+	if (unlikely(sources))
+		return lvs_begin_fullnat(x, svc, &s, sources);
 	cp = lvs_conn_new(x->ns, &s);
 	if (!cp) {
 		if (control)
@@ -181,9 +237,28 @@ static struct lvs_conn *lvs_begin(struct lvs_ctx *x, struct lvs_service *svc,
 	return lvs_publish_here(x, cp);
 }
 
+/* Server @s has no port left for full NAT: tries other servers. */
+static noinline struct lvs_conn *lvs_begin_elsewhere(struct lvs_ctx *x, struct lvs_service *svc, const struct lvs_pick *p,
+						     struct lvs_server *s)
+{
+	struct lvs_conn *cp = ERR_PTR(-EADDRINUSE);
+	struct lvs_tried tried;
+
+	lvs_retry_tried(x, &tried);
+	while (cp == ERR_PTR(-EADDRINUSE) && tried.n < LVS_TRIED_MAX) {
+		tried.id[tried.n++] = s->id;
+		s = lvs_sched_fallback(&svc->pool, p, &tried);
+		if (!s)
+			break;
+		cp = lvs_begin(x, svc, lvs_dest_of(s), s->port ?: x->pkt.dport, NULL);
+	}
+	return cp;
+}
+
 static struct lvs_conn *lvs_schedule_plain(struct lvs_ctx *x, struct lvs_service *svc)
 {
 	struct lvs_server *s;
+	struct lvs_conn *cp;
 	struct lvs_pick p;
 
 	if (!svc->key.fwmark && svc->key.port != x->pkt.dport) {
@@ -195,7 +270,8 @@ static struct lvs_conn *lvs_schedule_plain(struct lvs_ctx *x, struct lvs_service
 	s = lvs_choose(x, svc, &p);
 	if (!s)
 		return NULL;
-	return lvs_begin(x, svc, lvs_dest_of(s), s->port ?: x->pkt.dport, NULL);
+	cp = lvs_begin(x, svc, lvs_dest_of(s), s->port ?: x->pkt.dport, NULL);
+	return unlikely(cp == ERR_PTR(-EADDRINUSE)) && lvs_retries(x->ns, svc) ? lvs_begin_elsewhere(x, svc, &p, s) : cp;
 }
 
 /* ---------------------------------------------------------- with persistence -- */
@@ -375,6 +451,22 @@ static struct lvs_conn *lvs_leave(struct lvs_ctx *x, struct lvs_service *svc,
 	return NULL;
 }
 
+/* A server exists, but the connection could not be made.  Returns a verdict. */
+static noinline unsigned int lvs_not_begun(struct lvs_ctx *x, long err)
+{
+	/* This host is a backup and a client: the master has the source address, and gets the packet. */
+	if (err == -EADDRNOTAVAIL && x->hook == NF_INET_LOCAL_OUT)
+		return NF_ACCEPT;
+	/* After other errors the client will try again. */
+	if (x->quoted || (err != -EADDRINUSE && err != -ECONNREFUSED))
+		return NF_DROP;
+	if (x->pkt.proto == IPPROTO_TCP)
+		lvs_segment_refuse(x);
+	else
+		lvs_icmp_unreach(x);
+	return NF_DROP;
+}
+
 struct lvs_conn *lvs_schedule(struct lvs_ctx *x, unsigned int *verdict)
 {
 	struct lvs_service *svc;
@@ -400,9 +492,8 @@ struct lvs_conn *lvs_schedule(struct lvs_ctx *x, unsigned int *verdict)
 		cp = lvs_schedule_persistent(x, svc);
 	else
 		cp = lvs_schedule_plain(x, svc);
-	/* A server exists, so drop the packet without an ICMP error.  The client will try again. */
 	if (IS_ERR(cp)) {
-		*verdict = NF_DROP;
+		*verdict = lvs_not_begun(x, PTR_ERR(cp));
 		return NULL;
 	}
 	return cp ?: lvs_leave(x, svc, verdict);

@@ -17,12 +17,14 @@
 #include "conn/nfct.h"
 #include "helper/hooks.h"
 #include "late/hooks.h"
+#include "packet/fullnat.h"
 #include "packet/icmp.h"
 #include "packet/mangle.h"
 #include "packet/new_conn.h"
 #include "packet/nf_hooks.h"
 #include "packet/output.h"
 #include "packet/retry.h"
+#include "packet/source.h"
 #include "packet/xmit.h"
 #include "table/dest.h"
 #include "table/stats.h"
@@ -76,6 +78,16 @@ static bool lvs_is_reusable(const struct lvs_conn *cp, int mode)
 		READ_ONCE(cp->flags) & IP_VS_CONN_F_NOOUTPUT);
 }
 
+/* The PROXY header is tied to one sequence number.  A SYN with another one needs a new connection.  But it may be
+ * forged, so it does not end an established one. */
+static bool lvs_needs_new_header(const struct lvs_ctx *x, const struct lvs_conn *cp)
+{
+	struct lvs_segment s;
+
+	return READ_ONCE(cp->flags) & LVS_CONN_PROXY && READ_ONCE(cp->state) != LVS_TCP_ESTABLISHED &&
+	       lvs_segment_read(x->skb, x->pkt.l4, x->pkt.end, &s) && s.seq != lvs_conn_proxy(cp)->isn;
+}
+
 enum lvs_keep { LVS_KEEP, LVS_RENEW, LVS_DROP, LVS_TAKEN };
 
 /* Decides about a connection that may be over, or whose server was removed. */
@@ -99,7 +111,7 @@ static enum lvs_keep lvs_conn_outlived(struct lvs_ctx *x, const struct lvs_conn 
 		return LVS_KEEP;
 	if (dest && READ_ONCE(c->expire_nodest_conn) && !READ_ONCE(dest->server.weight) && !related)
 		return LVS_RENEW;
-	return lvs_is_reusable(cp, READ_ONCE(c->conn_reuse_mode)) ? LVS_RENEW : LVS_KEEP;
+	return lvs_is_reusable(cp, READ_ONCE(c->conn_reuse_mode)) || lvs_needs_new_header(x, cp) ? LVS_RENEW : LVS_KEEP;
 }
 
 /* False: @cp is unconfirmed, and this packet cannot belong to it.  A record never decides where a new
@@ -156,25 +168,37 @@ static __always_inline enum lvs_keep lvs_conn_reuse_check(struct lvs_ctx *x, str
 	return lvs_conn_reconsider(x, cp);
 }
 
-static unsigned int lvs_forward(struct lvs_ctx *x, struct lvs_conn *cp)
+static noinline unsigned int lvs_forward_rare(struct lvs_ctx *x, struct lvs_conn *cp, u32 flags)
 {
-	u32 rare = READ_ONCE(cp->flags) &
-		   (IP_VS_CONN_F_ONE_PACKET | LVS_CONN_NO_REPLY_ENTRY | LVS_CONN_EXTRA | LVS_CONN_LATE);
 	unsigned int verdict;
 
-	lvs_count_in(cp->dest, x->skb->len);
-	if (unlikely(rare & IP_VS_CONN_F_ONE_PACKET)) {
+	if ((flags & (IP_VS_CONN_F_ONE_PACKET | LVS_CONN_FULLNAT)) == IP_VS_CONN_F_ONE_PACKET) {
 		verdict = lvs_xmit(x, cp);
 		lvs_conn_discard(cp);
 		return verdict;
 	}
-	if (unlikely(rare & LVS_CONN_NO_REPLY_ENTRY))
+	if (flags & LVS_CONN_NO_REPLY_ENTRY)
 		lvs_conn_table_add_reply(&x->ns->conns, cp, false);
+	if (flags & LVS_CONN_EXTRA && !lvs_helper_request(x, cp))
+		return NF_DROP;
+	if (flags & LVS_CONN_LATE && !lvs_shift_skb(x->skb, x->pkt.l4, cp, false))
+		return NF_DROP;
+	if (flags & LVS_CONN_FULLNAT)
+		return lvs_fullnat_request(x, cp);
+	if (!x->begun)
+		lvs_conn_packet(x, cp, LVS_DIR_IN);
+	return lvs_xmit(x, cp);
+}
+
+static unsigned int lvs_forward(struct lvs_ctx *x, struct lvs_conn *cp)
+{
+	enum { RARE = IP_VS_CONN_F_ONE_PACKET | LVS_CONN_NO_REPLY_ENTRY | LVS_CONN_EXTRA | LVS_CONN_LATE | LVS_CONN_FULLNAT };
+	u32 flags = READ_ONCE(cp->flags);
+
+	lvs_count_in(cp->dest, x->skb->len);
 	x->idle = (u32)jiffies - READ_ONCE(cp->lastuse);
-	if (unlikely(rare & LVS_CONN_EXTRA) && !lvs_helper_request(x, cp))
-		return NF_DROP;
-	if (unlikely(rare & LVS_CONN_LATE) && !lvs_shift_skb(x->skb, x->pkt.l4, cp, false))
-		return NF_DROP;
+	if (unlikely(flags & RARE))
+		return lvs_forward_rare(x, cp, flags);
 	if (likely(!x->begun))
 		lvs_conn_packet(x, cp, LVS_DIR_IN);
 	return lvs_xmit(x, cp);
@@ -217,6 +241,8 @@ static unsigned int lvs_in_or_reply(struct lvs_ctx *x)
 	cp = lvs_conn_find_hash(x->ns, p->af, p->proto, p->saddr.ip6, p->sport, p->daddr.ip6,
 				p->dport, &x->hash);
 	if (likely(cp)) {
+		if (unlikely(x->hook == NF_INET_LOCAL_OUT) && READ_ONCE(cp->flags) & LVS_CONN_FULLNAT && !lvs_fullnat_is_here(cp))
+			return NF_ACCEPT;
 		switch (lvs_conn_reuse_check(x, cp)) {
 		case LVS_KEEP:
 			return lvs_forward(x, cp);
@@ -236,7 +262,14 @@ static unsigned int lvs_in_or_reply(struct lvs_ctx *x)
 	if (lvs_more_is_known(x->ns) && lvs_is_expected(x, &verdict))
 		return verdict;
 	cp = lvs_schedule(x, &verdict);
-	return cp ? lvs_forward(x, cp) : verdict;
+	if (cp)
+		return lvs_forward(x, cp);
+	if (x->hook != NF_INET_LOCAL_OUT || verdict != NF_ACCEPT || !lvs_conn_table_has_pools(&x->ns->conns))
+		return verdict;
+	cp = lvs_source_clash(x);
+	if (IS_ERR(cp))
+		return NF_DROP;
+	return cp ? lvs_forward(x, cp) : NF_ACCEPT;
 }
 
 /* A packet that must not be answered: RST, or SCTP's ABORT. */

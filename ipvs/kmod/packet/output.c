@@ -110,6 +110,19 @@ unsigned int lvs_send(struct lvs_ctx *x, struct dst_entry *dst)
 	return NF_STOLEN;
 }
 
+unsigned int lvs_accept_local(struct lvs_ctx *x, struct dst_entry *dst)
+{
+	if (x->hook == NF_INET_LOCAL_OUT) {
+		skb_dst_drop(x->skb);
+		skb_dst_set(x->skb, dst_clone(dst));
+	} else {
+		/* Early demux looked the former destination up. */
+		skb_orphan(x->skb);
+	}
+	x->skb->ipvs_property = 1;
+	return NF_ACCEPT;
+}
+
 /* Sends the client an ICMP error, as a router does when the next hop is unreachable. */
 noinline unsigned int lvs_no_route(struct lvs_ctx *x)
 {

@@ -24,6 +24,8 @@ static __always_inline bool lvs_too_big(struct lvs_ctx *x, u32 mtu, bool df_matt
 
 /* Returns a verdict. */
 unsigned int lvs_send(struct lvs_ctx *x, struct dst_entry *dst);
+/* Gives a translated packet to this host; @dst is the route to its new destination.  Returns a verdict. */
+unsigned int lvs_accept_local(struct lvs_ctx *x, struct dst_entry *dst);
 /* No conntrack entry for this packet, unless the connection wants one. */
 void lvs_untrack(struct sk_buff *skb, const struct lvs_conn *cp);
 

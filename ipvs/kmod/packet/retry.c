@@ -338,8 +338,10 @@ static enum lvs_sender lvs_sender(const struct lvs_ctx *x, const struct lvs_conn
 		return dst && lvs_dst_is_local(dst, s->af) ? LVS_FROM_SERVER : LVS_FROM_PATH;
 	hop = dst ? lvs_hop_of(x->skb, dst, s->af, &s->addr) : LVS_HOP_OTHER;
 	lvs_conn_end(cp, LVS_CLIENT, &client);
-	if (hop == LVS_HOP_OTHER || lvs_came_by_route_to(x, cp->af, &client))
+	if (hop == LVS_HOP_OTHER)
 		return LVS_FROM_STRANGER;
+	if (lvs_came_by_route_to(x, cp->af, &client))
+		return READ_ONCE(cp->flags) & LVS_CONN_FULLNAT ? LVS_FROM_SHARED_PATH : LVS_FROM_STRANGER;
 	return hop == LVS_HOP_HOST && is_addressee ? LVS_FROM_SERVER : LVS_FROM_PATH;
 }
 
@@ -393,7 +395,8 @@ bool lvs_retry_reset(struct lvs_ctx *x, struct lvs_conn *cp)
 	sender = lvs_sender(x, cp, true);
 	if (sender == LVS_FROM_STRANGER)
 		return false;
-	lvs_count_refusal(cp, LVS_REFUSED);
+	if (sender != LVS_FROM_SHARED_PATH)
+		lvs_count_refusal(cp, LVS_REFUSED);
 	return is_stored && lvs_retry_syn(cp, &o, sender);
 }
 
@@ -437,6 +440,10 @@ static struct sk_buff *lvs_quoted_datagram(struct lvs_ctx *x, const struct lvs_q
 	    !lvs_rewrite_skb(skb, &p, lvs_conn_addr(cp, LVS_VIRTUAL), cp->vport,
 			     lvs_delta_invert(cp->in), false))
 		goto fail;
+	if (READ_ONCE(cp->flags) & LVS_CONN_FULLNAT) {
+		lvs_put_addr(skb, &p, lvs_conn_addr(cp, LVS_CLIENT), true);
+		((struct udphdr *)(skb->data + p.l4))->source = cp->cport;
+	}
 	/* Compute the checksum again: the quoted field may be incomplete because of checksum offload.
 	 * This is safe, because the server has verified the datagram, and the error has its own
 	 * checksum. */
@@ -462,9 +469,12 @@ fail:
 /* Injects the quoted datagram on the device that leads to the client. */
 static bool lvs_receive_datagram(struct lvs_ctx *x, const struct lvs_quote *q, struct lvs_conn *cp)
 {
-	struct dst_entry *dst = lvs_route_to(x->ns->net, cp->af, &q->pkt.saddr, NULL);
 	struct sk_buff *skb = NULL;
+	union nf_inet_addr client;
+	struct dst_entry *dst;
 
+	lvs_conn_end(cp, LVS_CLIENT, &client);
+	dst = lvs_route_to(x->ns->net, cp->af, &client, NULL);
 	if (!dst)
 		return false;
 	if (!lvs_dst_is_local(dst, cp->af))
@@ -514,6 +524,7 @@ bool lvs_retry_unreachable(struct lvs_ctx *x, const struct lvs_quote *q, struct 
 	if (is_own && lvs_conn_fwd(cp) != IP_VS_CONN_F_MASQ && !q->tun_af &&
 	    lvs_retries(cp->ns, rcu_dereference(cp->dest->svc)) && !lvs_dest_is_silent(cp->dest))
 		return is_tcp;
-	lvs_count_refusal(cp, is_own ? LVS_UNREACHABLE : LVS_REFUSED);
+	if (sender != LVS_FROM_SHARED_PATH)
+		lvs_count_refusal(cp, is_own ? LVS_UNREACHABLE : LVS_REFUSED);
 	return is_tcp ? lvs_retry_syn(cp, &o, sender) : lvs_retry_datagram(x, q, cp, sender);
 }

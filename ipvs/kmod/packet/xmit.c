@@ -14,6 +14,7 @@
 #include "fastpath/hooks.h"
 #include "helper/hooks.h"
 #include "late/hooks.h"
+#include "packet/fullnat.h"
 #include "packet/mangle.h"
 #include "packet/output.h"
 #include "packet/retry.h"
@@ -54,14 +55,9 @@ static unsigned int lvs_deliver_local(struct lvs_ctx *x, struct lvs_conn *cp,
 		if (!lvs_rewrite_skb(skb, &x->pkt, lvs_conn_addr(cp, LVS_REAL), cp->dport,
 				     cp->in, false))
 			return NF_DROP;
-		if (x->hook == NF_INET_LOCAL_OUT) {
-			skb_dst_drop(skb);
-			skb_dst_set(skb, dst_clone(dst));
-		} else {
-			/* Early demux looked the virtual address up. */
-			skb_orphan(skb);
-		}
 		lvs_nfct_alter(skb, cp);
+		lvs_untrack(skb, cp);
+		return lvs_accept_local(x, dst);
 	}
 	skb->ipvs_property = 1;
 	lvs_untrack(skb, cp);
@@ -181,9 +177,12 @@ unsigned int lvs_reply(struct lvs_ctx *x, struct lvs_conn *cp)
 	struct sk_buff *skb = x->skb;
 	u32 flags = READ_ONCE(cp->flags);
 
-	if (unlikely(flags & (LVS_CONN_UNANSWERED | LVS_CONN_LATE)) &&
-	    (flags & LVS_CONN_LATE ? !lvs_late_reply(x, cp) : lvs_retry_reset(x, cp)))
-		return NF_DROP;
+	if (unlikely(flags & (LVS_CONN_UNANSWERED | LVS_CONN_LATE | LVS_CONN_FULLNAT))) {
+		if (flags & LVS_CONN_FULLNAT)
+			return lvs_fullnat_reply(x, cp);
+		if (flags & LVS_CONN_LATE ? !lvs_late_reply(x, cp) : lvs_retry_reset(x, cp))
+			return NF_DROP;
+	}
 	lvs_count_out(cp->dest, skb->len);
 	if ((flags & IP_VS_CONN_F_FWD_MASK) != IP_VS_CONN_F_MASQ) {
 		lvs_conn_packet(x, cp, LVS_DIR_OUT);

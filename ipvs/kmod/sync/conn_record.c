@@ -34,6 +34,18 @@ static void lvs_record_seq(struct lvs_sync_record *r, const struct lvs_conn *cp)
 		r->flags |= IP_VS_CONN_F_OUT_SEQ;
 }
 
+static void lvs_record_source(struct lvs_sync_record *r, const struct lvs_conn *cp)
+{
+	u32 flags = READ_ONCE(cp->flags);
+
+	r->source = (struct lvs_sync_source){ .addr = lvs_fullnat(cp)->pool->key.source, .port = cp->sport };
+	if (!(flags & LVS_CONN_PROXY))
+		return;
+	r->source.proxy = lvs_conn_proxy(cp)->version;
+	r->source.is_due = flags & LVS_CONN_HEADER_DUE;
+	r->source.isn = lvs_conn_proxy(cp)->isn;
+}
+
 void lvs_record_fill(struct lvs_sync_record *r, const struct lvs_conn *cp)
 {
 	lvs_record_fill_short(r, cp);
@@ -48,4 +60,6 @@ void lvs_record_fill(struct lvs_sync_record *r, const struct lvs_conn *cp)
 		lvs_record_pe_data(r, cp);
 	if (unlikely(r->has_shift))
 		r->shift = *lvs_conn_shift(cp);
+	if (r->has_source)
+		lvs_record_source(r, cp);
 }

@@ -195,6 +195,17 @@ static __always_inline bool lvs_send_hurries(struct lvs_peers *g, u32 *count)
 	return ++*count <= LVS_HURRY_MOST && !g->is_busy;
 }
 
+/* Must be called with g->lock held.  All peers get the same batches. */
+static bool lvs_peers_know_fullnat(const struct lvs_peers *g)
+{
+	u32 i;
+
+	for (i = 0; i < g->n; i++)
+		if (g->of[i]->stream.in.lacks_fullnat)
+			return false;
+	return true;
+}
+
 /* Must be called with g->lock held.  Adds a record of any kind, to a new batch if needed.  True: a
  * batch was full. */
 static noinline bool lvs_send_add(struct lvs_peers *g, const struct lvs_conn *cp)
@@ -204,6 +215,8 @@ static noinline bool lvs_send_add(struct lvs_peers *g, const struct lvs_conn *cp
 	u32 i;
 
 	lvs_record_fill(&r, cp);
+	if (r.has_source && !lvs_peers_know_fullnat(g))
+		return false;
 	if (g->filling && lvs_sync_batch_add(g->filling, &r))
 		return false;
 	lvs_peers_flush(g);
@@ -223,7 +236,7 @@ static noinline bool lvs_send_add(struct lvs_peers *g, const struct lvs_conn *cp
 /* The connection is read under the lock, so that its records are in the order of its changes. */
 void lvs_peers_send(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new)
 {
-	enum { LONG = IP_VS_CONN_F_TEMPLATE | LVS_CONN_LATE | LVS_CONN_EXTRA };
+	enum { LONG = IP_VS_CONN_F_TEMPLATE | LVS_CONN_LATE | LVS_CONN_EXTRA | LVS_CONN_FULLNAT };
 	struct lvs_sync_record r;
 	bool leaves = false;
 
@@ -261,7 +274,7 @@ void lvs_peers_send_opening(struct lvs_peers *g, const struct lvs_conn *cp)
 /* ------------------------------------------------------------------- sweeps -- */
 
 /* Also adds closed connections, because the peer may have missed their end.  False: the batch is full. */
-static bool lvs_bulk_add(struct lvs_sync_batch *p, const struct lvs_conn *cp, u32 now)
+static bool lvs_bulk_add(const struct lvs_peer *peer, struct lvs_sync_batch *p, const struct lvs_conn *cp, u32 now)
 {
 	u32 flags = READ_ONCE(cp->flags);
 	s32 idle = (s32)(now - READ_ONCE(cp->lastuse));
@@ -269,6 +282,8 @@ static bool lvs_bulk_add(struct lvs_sync_batch *p, const struct lvs_conn *cp, u3
 	struct lvs_sync_record r;
 
 	if (!lvs_conn_is_syncable(cp) || flags & LVS_CONN_DEAD || lvs_conn_kind(cp) == LVS_WHEEL_HALF_OPEN)
+		return true;
+	if (flags & LVS_CONN_FULLNAT && peer->stream.in.lacks_fullnat)
 		return true;
 	lvs_record_fill(&r, cp);
 	r.idle = jiffies_to_msecs((u32)max(idle, 0));
@@ -289,8 +304,9 @@ static bool lvs_bulk_add(struct lvs_sync_batch *p, const struct lvs_conn *cp, u3
  *
  * A chain may change between two batches.  So a batch has whole chains only, unless one is too long.
  */
-static bool lvs_bulk_fill(struct lvs_peers *g, struct lvs_sync_batch *p, struct lvs_htable_cursor *at, u32 now)
+static bool lvs_bulk_fill(struct lvs_peers *g, struct lvs_sync_batch *p, struct lvs_peer *peer, u32 now)
 {
+	struct lvs_htable_cursor *at = &peer->at;
 	u32 steps, len = 0, count = 0;
 	const struct lvs_conn *cp;
 	u32 chain = at->bucket;
@@ -310,7 +326,7 @@ static bool lvs_bulk_fill(struct lvs_peers *g, struct lvs_sync_batch *p, struct 
 			len = p->len;
 			count = p->count;
 		}
-		if (steps >= LVS_BULK_STEPS || !lvs_bulk_add(p, cp, now))
+		if (steps >= LVS_BULK_STEPS || !lvs_bulk_add(peer, p, cp, now))
 			break;
 	}
 	if (is_first) {
@@ -342,7 +358,7 @@ bool lvs_peers_bulk_sync(struct lvs_peers *g, struct lvs_peer *peer)
 	if (kind & LVS_SYNC_BATCH_FIRST)
 		memset(&peer->at, 0, sizeof(peer->at));
 	rcu_read_lock();
-	p->kind = kind | (lvs_bulk_fill(g, p, &peer->at, (u32)now) ? LVS_SYNC_BATCH_LAST : 0);
+	p->kind = kind | (lvs_bulk_fill(g, p, peer, (u32)now) ? LVS_SYNC_BATCH_LAST : 0);
 	rcu_read_unlock();
 	lvs_stream_seal(&g->keys, p);
 	if ((p->count || p->kind != LVS_SYNC_BATCH_BULK) && !lvs_stream_push(&peer->stream, p, LVS_STREAM_QUEUE))

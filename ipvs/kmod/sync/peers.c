@@ -174,6 +174,7 @@ static void lvs_peers_replace(struct lvs_netns *ns, struct lvs_peers *new)
 void lvs_peers_stop(struct lvs_netns *ns)
 {
 	lvs_peers_replace(ns, NULL);
+	WRITE_ONCE(ns->conns.share.all, 0);
 }
 
 static int lvs_peers_bind(struct lvs_peers *g)
@@ -234,6 +235,17 @@ static struct lvs_peer *lvs_peer_new(const struct lvs_peers_cfg *cfg, const unio
 	return peer;
 }
 
+/* The order of their addresses gives the directors different shares of the ports, without any message. */
+static union lvs_port_share lvs_peers_share(const struct lvs_peers_cfg *cfg)
+{
+	union lvs_port_share share = { .others = (u16)cfg->n };
+	u32 i;
+
+	for (i = 0; i < cfg->n; i++)
+		share.rank += memcmp(&cfg->of[i].addr, &cfg->own, sizeof(cfg->own)) < 0;
+	return share;
+}
+
 /* Must be called with g->busy held.  Peers that stay keep their sessions. */
 static int lvs_peers_change(struct lvs_peers *g, const struct lvs_peers_cfg *cfg)
 {
@@ -258,6 +270,7 @@ static int lvs_peers_change(struct lvs_peers *g, const struct lvs_peers_cfg *cfg
 	}
 	memcpy(g->of, next, n * sizeof(*next));
 	WRITE_ONCE(g->n, n);
+	WRITE_ONCE(g->ns->conns.share.all, lvs_peers_share(cfg).all);
 	WRITE_ONCE(g->multicast, cfg->multicast);
 	lvs_peers_unlock(g);
 	while (n_gone--)

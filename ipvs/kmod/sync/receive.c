@@ -17,6 +17,7 @@
 #include "helper/hooks.h"
 #include "helper/pe_key.h"
 #include "late/late.h"
+#include "packet/source.h"
 #include "sync/receive.h"
 #include "sync/socket.h"
 #include "sync/sync.h"
@@ -114,6 +115,22 @@ static noinline bool lvs_rx_fits(const struct lvs_sync_rx *h, const struct lvs_d
 	return h->is_authentic && r->proto == IPPROTO_TCP && rcu_access_pointer(lvs_helper);
 }
 
+/* A connection may be older than the settings of its server.  But only a peer with the key may say so. */
+static noinline bool lvs_rx_fits_sources(const struct lvs_sync_rx *h, const struct lvs_dest *dest, const struct lvs_sync_record *r)
+{
+	const struct lvs_sources *s = rcu_dereference(dest->sources);
+	u32 at;
+
+	if (h->is_authentic || r->flags & IP_VS_CONN_F_TEMPLATE)
+		return true;
+	if (!s || !r->has_source || r->source.proxy != (r->proto == IPPROTO_TCP ? s->proxy : 0))
+		return false;
+	for (at = 0; at < s->size; at += lvs_addr_size(r->af))
+		if (lvs_same_addr(r->af, s->words + at / sizeof(__be32), r->source.addr.ip6))
+			return true;
+	return false;
+}
+
 /* Finds the server of @r.  A small cache helps, because the records of a datagram name few servers.
  * NULL: the service has no such server or port; an error: there is no such service. */
 static __always_inline struct lvs_dest *lvs_rx_dest(struct lvs_sync_rx *h, const struct lvs_sync_record *r)
@@ -129,10 +146,12 @@ static __always_inline struct lvs_dest *lvs_rx_dest(struct lvs_sync_rx *h, const
 			return ERR_PTR(-ENOENT);
 		*known = lvs_rx_dest_of(svc, r);
 	}
-	/* A shift needs NAT, because the server's replies must pass through here. */
-	if (unlikely(r->has_shift) && *known && READ_ONCE((*known)->conn_flags) != IP_VS_CONN_F_MASQ)
+	/* A shift and a source need NAT, because the server's replies must pass through here. */
+	if (unlikely(r->has_shift || r->has_source) && *known && READ_ONCE((*known)->conn_flags) != IP_VS_CONN_F_MASQ)
 		return NULL;
 	if (!lvs_rx_is_there(*known))
+		return NULL;
+	if (unlikely(r->has_source || rcu_access_pointer((*known)->sources)) && !lvs_rx_fits_sources(h, *known, r))
 		return NULL;
 	/* A hit in the cache has compared the ports. */
 	if (likely(is_cached && r->dport && !(r->flags & IP_VS_CONN_F_TEMPLATE)))
@@ -152,17 +171,9 @@ static bool lvs_rx_is_busy(const struct lvs_conn *cp, u32 idle)
  * Would this director forward the next packet of @cp, which it has confirmed?  It would as long as it has
  * the virtual address.  The packets of a firewall mark need no local address, so that is assumed.
  */
-static noinline bool lvs_rx_is_forwarded(const struct lvs_conn *cp, const struct lvs_sync_record *r)
+static noinline bool lvs_rx_is_forwarded(const struct lvs_conn *cp)
 {
-	struct dst_entry *dst;
-	bool is_local;
-
-	if (!cp->dest || cp->dest->svc_key.fwmark)
-		return true;
-	dst = lvs_route_to(cp->ns->net, cp->af, &r->vaddr, NULL);
-	is_local = dst && lvs_dst_is_local(dst, cp->af);
-	dst_release(dst);
-	return is_local;
+	return !cp->dest || cp->dest->svc_key.fwmark || lvs_addr_is_local(cp->ns->net, cp->af, lvs_conn_addr(cp, LVS_VIRTUAL));
 }
 
 /* A client of late binding has no entry in the table until its server has answered. */
@@ -292,8 +303,74 @@ static bool lvs_rx_remove(struct lvs_conn *cp)
 enum { LVS_NO_AGE = S32_MAX };
 enum lvs_rx_result { LVS_RX_APPLIED, LVS_RX_NO_ROOM, LVS_RX_NO_SERVER, LVS_RX_NO_SERVICE };
 
+/* Must @other, which has the source port of @r, give way?  The director that sent @r may have reclaimed the port. */
+static bool lvs_rx_takes_port(const struct lvs_sync_rx *h, const struct lvs_sync_record *r, u32 age, const struct lvs_conn *other)
+{
+	u32 idle = (u32)max((s32)(h->now - READ_ONCE(other->lastuse)), 0), flags = READ_ONCE(other->flags);
+
+	if (!(flags & IP_VS_CONN_F_HASHED) ||
+	    (age == LVS_NO_AGE ? !lvs_rx_replaces(other, r, idle) : lvs_sync_is_stale(age, idle, false)))
+		return false;
+	if (flags & LVS_CONN_UNCONFIRMED || (h->is_authentic && lvs_conn_port_is_spare(other)))
+		return true;
+	return !lvs_rx_is_forwarded(other);
+}
+
+/* Gives @cp the source of @r.  No record takes the answers away from a socket of this host. */
+static bool lvs_rx_set_source(const struct lvs_sync_rx *h, const struct lvs_sync_record *r, u32 age, struct lvs_conn *cp)
+{
+	struct lvs_port_pool *pool = lvs_source_pool(cp, r->source.addr.ip6);
+	union lvs_port_share share = lvs_port_share(&h->ns->conns);
+	u16 port = ntohs(r->source.port);
+	struct lvs_conn *other;
+
+	if (!pool || (lvs_addr_is_local(h->ns->net, r->af, r->source.addr.ip6) && lvs_source_is_in_use(cp, pool, port)))
+		return false;
+	if (!lvs_port_claim(pool, port, share)) {
+		other = lvs_conn_table_by_port(&h->ns->conns, pool, r->source.port);
+		if (!other || !lvs_rx_takes_port(h, r, age, other) || !lvs_conn_kill(other) || !lvs_port_claim(pool, port, share))
+			return false;
+	}
+	return lvs_conn_set_source(cp, pool, port);
+}
+
+static noinline struct lvs_conn *lvs_rx_make_fullnat(const struct lvs_sync_rx *h, const struct lvs_sync_record *r,
+						     struct lvs_dest *dest, u32 hash, u32 age)
+{
+	const struct lvs_proxy proxy = { .isn = r->source.isn, .version = r->source.proxy, .is_accepted = true };
+	struct lvs_conn_spec s = lvs_rx_spec(r);
+	struct lvs_conn *cp;
+
+	s.dest = dest;
+	s.flags |= IP_VS_CONN_F_MASQ | LVS_CONN_FULLNAT | (r->has_shift ? 0 : lvs_nfct_wanted(h->ns)) |
+		   (proxy.version ? LVS_CONN_PROXY : 0) | (r->source.is_due ? LVS_CONN_HEADER_DUE : 0);
+	s.shift = r->has_shift ? &r->shift : NULL;
+	s.proxy = &proxy;
+	cp = lvs_rx_new(h, r, &s, h->now - (age == LVS_NO_AGE ? 0 : age));
+	if (!cp)
+		return NULL;
+	if (lvs_rx_set_source(h, r, age, cp))
+		return lvs_conn_publish(cp, hash);
+	lvs_conn_discard(cp);
+	return NULL;
+}
+
+static noinline bool lvs_rx_has_source(const struct lvs_conn *cp, const struct lvs_sync_record *r)
+{
+	u32 flags = READ_ONCE(cp->flags);
+
+	if (!(flags & LVS_CONN_FULLNAT) || !r->has_source || cp->sport != r->source.port ||
+	    !lvs_same_addr(r->af, lvs_conn_source(cp), r->source.addr.ip6))
+		return false;
+	if (!(flags & LVS_CONN_PROXY))
+		return !r->source.proxy;
+	return lvs_conn_proxy(cp)->version == r->source.proxy && lvs_conn_proxy(cp)->isn == r->source.isn;
+}
+
 static __always_inline bool lvs_rx_is_same(const struct lvs_conn *cp, const struct lvs_sync_record *r)
 {
+	if (unlikely(r->has_source || READ_ONCE(cp->flags) & LVS_CONN_FULLNAT) && !lvs_rx_has_source(cp, r))
+		return false;
 	if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_LATE) ? !r->has_shift || !lvs_shift_same(lvs_conn_shift(cp), &r->shift) :
 							     r->has_shift)
 		return false;
@@ -316,7 +393,7 @@ static __always_inline enum lvs_rx_result lvs_rx_apply(struct lvs_sync_rx *h, co
 		idle = (u32)max((s32)(h->now - READ_ONCE(cp->lastuse)), 0);
 		stale = age != LVS_NO_AGE && lvs_sync_is_stale(age, idle, !same && lvs_conn_is_own(cp));
 		if (!h->is_authentic && unlikely(!(READ_ONCE(cp->flags) & LVS_CONN_UNCONFIRMED)) &&
-		    lvs_rx_is_forwarded(cp, r)) {
+		    lvs_rx_is_forwarded(cp)) {
 			/* Another active director may have the connection now, and it may come back. */
 			if (same && !stale && r->state == READ_ONCE(cp->state) && idle > READ_ONCE(cp->timeout) / 2)
 				WRITE_ONCE(cp->lastuse, lastuse);
@@ -327,6 +404,8 @@ static __always_inline enum lvs_rx_result lvs_rx_apply(struct lvs_sync_rx *h, co
 		if (stale)
 			return LVS_RX_APPLIED;
 		if (likely(same)) {
+			if (unlikely(r->has_source) && !r->source.is_due)
+				lvs_conn_set_header_due(cp, false);
 			lvs_conn_apply_state(cp, r->state, lvs_rx_timeout(r, cp->dest), lastuse);
 			return LVS_RX_APPLIED;
 		}
@@ -341,7 +420,10 @@ static __always_inline enum lvs_rx_result lvs_rx_apply(struct lvs_sync_rx *h, co
 		return dest ? LVS_RX_APPLIED : LVS_RX_NO_SERVER;
 	if (unlikely(!dest))
 		return LVS_RX_NO_SERVER;
-	cp = unlikely(is_template) ? lvs_rx_template(h, r, dest, lastuse) : lvs_rx_make(h, r, dest, hash, lastuse);
+	if (unlikely(r->has_source))
+		cp = lvs_rx_make_fullnat(h, r, dest, hash, age);
+	else
+		cp = unlikely(is_template) ? lvs_rx_template(h, r, dest, lastuse) : lvs_rx_make(h, r, dest, hash, lastuse);
 	return cp ? LVS_RX_APPLIED : LVS_RX_NO_ROOM;
 }
 

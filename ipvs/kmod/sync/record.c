@@ -9,7 +9,8 @@ enum {
 	LVS_RECORD_PE_DATA = 8,
 	LVS_RECORD_SHIFT = 16,
 	LVS_RECORD_SEQ = 32,
-	LVS_RECORD_KINDS = 64,
+	LVS_RECORD_SOURCE = 64,
+	LVS_RECORD_KINDS = 128,
 	LVS_RECORD_SEQ_SIZE = 16,
 	LVS_RECORD_LONG = 64,		/* octets, with IPv6 addresses */
 };
@@ -44,10 +45,18 @@ static __always_inline u32 lvs_record_shifted(u8 kind)
 	return lvs_record_ends(kind) + (kind & LVS_RECORD_SHIFT ? LVS_SHIFT_SIZE : 0);
 }
 
+/* Up to the source. */
+static __always_inline u32 lvs_record_numbers(u8 kind)
+{
+	return lvs_record_shifted(kind) + (kind & LVS_RECORD_SEQ ? LVS_RECORD_SEQ_SIZE : 0);
+}
+
 /* Without the texts of a call. */
 static __always_inline u32 lvs_record_fixed(u8 kind)
 {
-	return lvs_record_shifted(kind) + (kind & LVS_RECORD_SEQ ? LVS_RECORD_SEQ_SIZE : 0) + (kind & LVS_RECORD_MORE ? 8 : 0);
+	u32 source = LVS_SYNC_SOURCE + (kind & LVS_RECORD_V6 ? 16 : 8);
+
+	return lvs_record_numbers(kind) + (kind & LVS_RECORD_SOURCE ? source : 0) + (kind & LVS_RECORD_MORE ? 8 : 0);
 }
 
 static u32 lvs_record_texts(const struct lvs_sync_record *r)
@@ -68,7 +77,7 @@ bool lvs_sync_batch_add(struct lvs_sync_batch *p, const struct lvs_sync_record *
 {
 	u8 kind = (r->af == AF_INET ? 0 : LVS_RECORD_V6) | (r->fwmark || r->idle ? LVS_RECORD_MORE : 0) |
 		  (r->flags & IP_VS_CONN_F_TEMPLATE ? LVS_RECORD_TEMPLATE : 0) | (r->key_len ? LVS_RECORD_PE_DATA : 0) |
-		  (r->has_shift ? LVS_RECORD_SHIFT : 0) | (r->has_seq ? LVS_RECORD_SEQ : 0);
+		  (r->has_shift ? LVS_RECORD_SHIFT : 0) | (r->has_seq ? LVS_RECORD_SEQ : 0) | (r->has_source ? LVS_RECORD_SOURCE : 0);
 	u32 fixed = lvs_record_fixed(kind), size = fixed + (r->key_len ? lvs_record_texts(r) : 0);
 	u8 *to = p->body + p->len;
 
@@ -89,6 +98,10 @@ bool lvs_sync_batch_add(struct lvs_sync_batch *p, const struct lvs_sync_record *
 		lvs_shift_put(to + lvs_record_ends(kind), &r->shift);
 	if (r->has_seq)
 		lvs_put32(lvs_put_seq(to + lvs_record_shifted(kind), &r->out), 0);
+	if (r->has_source) {
+		lvs_put32(to + lvs_record_numbers(kind) + LVS_SYNC_SOURCE + 4, 0);
+		lvs_put_source(to + lvs_record_numbers(kind), r);
+	}
 	if (kind & LVS_RECORD_MORE) {
 		lvs_put32(to + fixed - 8, r->fwmark);
 		lvs_put32(to + fixed - 4, r->idle);
@@ -119,6 +132,7 @@ static __always_inline void lvs_record_get_fixed(struct lvs_sync_record *r, cons
 	r->key_len = r->engine_len = 0;
 	r->has_seq = kind & LVS_RECORD_SEQ;
 	r->has_shift = kind & LVS_RECORD_SHIFT;
+	r->has_source = kind & LVS_RECORD_SOURCE;
 	r->flags = kind & LVS_RECORD_TEMPLATE ? IP_VS_CONN_F_TEMPLATE : 0;
 	lvs_record_get_begin(r, from);
 	r->fwmark = kind & LVS_RECORD_MORE ? lvs_get32(more) : 0;
@@ -151,6 +165,8 @@ int lvs_sync_batch_next(const struct lvs_sync_batch *p, u32 *at, struct lvs_sync
 		return -EINVAL;
 	if (r->has_seq)
 		lvs_get_seq(&r->out, from + lvs_record_shifted(kind));
+	if (r->has_source)
+		lvs_get_source(r, from + lvs_record_numbers(kind));
 	if (unlikely(kind & LVS_RECORD_PE_DATA)) {
 		texts = left - size < 8 ? -EINVAL : lvs_record_get_pe_data(r, from + size, left - size);
 		if (texts < 0)

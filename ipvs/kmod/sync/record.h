@@ -13,6 +13,7 @@
  *   with 8                  then the lengths of engine and key (1 each), both texts, and zeros
  *   with 16                 the shift of late binding (16) follows the addresses
  *   with 32                 the sequence numbers of replies (12, as in version 1) and 4 zeros follow that
+ *   with 64                 the source of full NAT (as in version 1; with IPv4, then 4 zeros) follows that
  *
  * The age of a record is the age of its batch plus its idle time: the time since the connection's last
  * packet.  A client can reuse a port and get another server.  The ages show which of two such

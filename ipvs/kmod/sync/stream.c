@@ -4,6 +4,8 @@
 
 enum { LVS_STREAM_VERSION = 2, LVS_STREAM_ACK_EACH = LVS_STREAM_WINDOW / 4 };
 
+#define LVS_STREAM_FULLNAT (1ULL << 48)
+
 enum {
 	LVS_HEAD_KIND, LVS_HEAD_FROM, LVS_HEAD_TO, LVS_HEAD_COUNT, LVS_HEAD_PARCEL,
 	LVS_HEAD_TAKEN, LVS_HEAD_KEPT, LVS_HEAD_TIMES, LVS_HEAD_TAG,
@@ -226,7 +228,7 @@ static u64 lvs_stream_pick(struct lvs_stream *s, u32 now)
 static void lvs_stream_greet(struct lvs_stream *s, u32 now, __le64 *head, u64 to)
 {
 	memset(head, 0, LVS_SYNC_BATCH_HEAD);
-	head[LVS_HEAD_KIND] = __cpu_to_le64(LVS_STREAM_VERSION);
+	head[LVS_HEAD_KIND] = __cpu_to_le64(LVS_STREAM_VERSION | LVS_STREAM_FULLNAT);
 	head[LVS_HEAD_FROM] = __cpu_to_le64(s->offer);
 	head[LVS_HEAD_TO] = __cpu_to_le64(to);
 	head[LVS_HEAD_COUNT] = __cpu_to_le64(++s->count);
@@ -236,7 +238,7 @@ static void lvs_stream_greet(struct lvs_stream *s, u32 now, __le64 *head, u64 to
 
 static void lvs_stream_head(struct lvs_stream *s, u32 now, __le64 *head, u64 n, const struct lvs_sync_batch *p)
 {
-	u64 kind = LVS_STREAM_VERSION | (u64)s->in.asks << 32, times = now;
+	u64 kind = LVS_STREAM_VERSION | LVS_STREAM_FULLNAT | (u64)s->in.asks << 32, times = now;
 
 	if (p) {
 		kind |= (u64)p->kind << 8 | (u64)p->sweep << 16;
@@ -348,6 +350,7 @@ static void lvs_stream_latest(struct lvs_stream *s, u32 now, const struct lvs_sy
 	lvs_stream_clock(&s->in, now, (u32)lvs_head_word(p, LVS_HEAD_TIMES) - now);
 	s->in.count = lvs_head_word(p, LVS_HEAD_COUNT);
 	s->in.received_at = now;
+	s->in.lacks_fullnat = !(lvs_head_word(p, LVS_HEAD_KIND) & LVS_STREAM_FULLNAT);
 	o->asked = (u16)(lvs_head_word(p, LVS_HEAD_KIND) >> 32);
 	if (taken < o->acked || taken > o->sent)
 		return;

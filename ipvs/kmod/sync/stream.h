@@ -23,7 +23,7 @@
  * A datagram is a head of nine words of 64 bits, little-endian, and the body of a batch or nothing:
  *
  *   0   from the lowest bit on: version 2 (8), kind of the batch (8), its sweep (16), and the
- *       number of the last sweep that the sender has asked for (16)
+ *       number of the last sweep that the sender has asked for (16); then one bit: the sender can read records of full NAT
  *   1   the session's number at the sender, or its offer
  *   2   that at the receiver, or its offer; 0 in a hello
  *   3   the number of the datagram
@@ -83,6 +83,7 @@ struct lvs_stream_in {
 	u32 servers;			/* count of added servers when the first record was missed */
 	u16 asks;
 	bool missed, whole;
+	bool lacks_fullnat;		/* a record with a source would end the peer's reading of its batch */
 };
 
 struct lvs_stream {

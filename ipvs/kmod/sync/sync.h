@@ -116,12 +116,14 @@ static inline struct lvs_sync *lvs_sync_of(const struct lvs_netns *ns, enum lvs_
 	return rcu_dereference_protected(ns->sync[role], lockdep_is_held(&ns->sync_lock));
 }
 
-/* There is no server of the other family while a daemon runs. */
+/* There is no server of the other family while a daemon runs.  A connection of lvs_source_clash() has no service. */
 static __always_inline bool lvs_conn_is_syncable(const struct lvs_conn *cp)
 {
 	enum { NOT = IP_VS_CONN_F_NO_CPORT | IP_VS_CONN_F_ONE_PACKET | LVS_CONN_INVALID | LVS_CONN_YOUNG };
+	enum { CLASH = LVS_CONN_FULLNAT | LVS_CONN_RELATED };
+	u32 flags = READ_ONCE(cp->flags);
 
-	return cp->dest && !(READ_ONCE(cp->flags) & NOT) && cp->daf == cp->af;
+	return cp->dest && !(flags & NOT) && (flags & CLASH) != CLASH && cp->daf == cp->af;
 }
 
 /* Has this director forwarded packets of @cp? */

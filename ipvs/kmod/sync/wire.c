@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
+#include "conn/ports.h"
 #include "lib/bytes.h"
 #include "lib/state.h"
 #include "sync/wire.h"
@@ -15,7 +16,7 @@ enum {
 	LVS_SYNC_NOT = IP_VS_CONN_F_NO_CPORT | IP_VS_CONN_F_ONE_PACKET,
 };
 
-enum { LVS_SYNC_OPT_SEQ = 1, LVS_SYNC_OPT_KEY, LVS_SYNC_OPT_ENGINE, LVS_SYNC_OPT_SHIFT = 0x20 };
+enum { LVS_SYNC_OPT_SEQ = 1, LVS_SYNC_OPT_KEY, LVS_SYNC_OPT_ENGINE, LVS_SYNC_OPT_SHIFT = 0x20, LVS_SYNC_OPT_SOURCE };
 
 /* ----------------------------------------------------------------- writing -- */
 
@@ -47,6 +48,20 @@ u8 *lvs_put_seq(u8 *to, const struct lvs_seq *s)
 	return to + 12;
 }
 
+void lvs_put_source(u8 *to, const struct lvs_sync_record *r)
+{
+	memcpy(to, &r->source.port, 2);
+	to[2] = r->source.proxy;
+	to[3] = r->source.is_due;
+	lvs_put32(to + 4, r->source.isn);
+	memcpy(to + LVS_SYNC_SOURCE, &r->source.addr, lvs_addr_size(r->af));
+}
+
+static u32 lvs_source_size(const struct lvs_sync_record *r)
+{
+	return LVS_SYNC_SOURCE + lvs_addr_size(r->af);
+}
+
 static u8 *lvs_put_text(u8 *to, u8 kind, const char *text, u8 len)
 {
 	to[0] = kind;
@@ -68,6 +83,12 @@ static void lvs_put_options(u8 *to, const struct lvs_sync_record *r)
 		lvs_shift_put(to + 2, &r->shift);
 		to += 2 + LVS_SHIFT_SIZE;
 	}
+	if (r->has_source) {
+		to[0] = LVS_SYNC_OPT_SOURCE;
+		to[1] = (u8)lvs_source_size(r);
+		lvs_put_source(to + 2, r);
+		to += 2 + lvs_source_size(r);
+	}
 	if (r->key_len)
 		to = lvs_put_text(to, LVS_SYNC_OPT_KEY, r->key, r->key_len);
 	if (r->engine_len)
@@ -78,10 +99,11 @@ static u32 lvs_record_size(const struct lvs_sync_record *r)
 {
 	u32 size = r->af == AF_INET ? LVS_SYNC_V4 : LVS_SYNC_V6;
 
-	if (likely(!r->has_seq && !r->has_shift && !r->key_len))
+	if (likely(!r->has_seq && !r->has_shift && !r->has_source && !r->key_len))
 		return size;
 	return size + (r->has_seq ? 2 + LVS_SYNC_SEQ : 0) + (r->key_len ? 2 + r->key_len : 0) +
-	       (r->engine_len ? 2 + r->engine_len : 0) + (r->has_shift ? 2 + LVS_SHIFT_SIZE : 0);
+	       (r->engine_len ? 2 + r->engine_len : 0) + (r->has_shift ? 2 + LVS_SHIFT_SIZE : 0) +
+	       (r->has_source ? 2 + lvs_source_size(r) : 0);
 }
 
 bool lvs_sync_add(struct lvs_sync_msg *m, const struct lvs_sync_record *r)
@@ -141,6 +163,13 @@ void lvs_get_seq(struct lvs_seq *s, const u8 *from)
 	s->before = lvs_get32(from + 8);
 }
 
+void lvs_get_source(struct lvs_sync_record *r, const u8 *from)
+{
+	r->source = (struct lvs_sync_source){ .proxy = from[2], .is_due = from[3], .isn = lvs_get32(from + 4) };
+	memcpy(&r->source.port, from, 2);
+	memcpy(&r->source.addr, from + LVS_SYNC_SOURCE, lvs_addr_size(r->af));
+}
+
 bool lvs_is_word(const u8 *text, u32 len)
 {
 	u32 i;
@@ -167,6 +196,12 @@ static int lvs_read_option(struct lvs_sync_record *r, u8 kind, const u8 *data, u
 			return -EINVAL;
 		r->has_shift = true;
 		return lvs_shift_get(&r->shift, data);
+	case LVS_SYNC_OPT_SOURCE:
+		if (len != lvs_source_size(r) || r->has_source)
+			return -EINVAL;
+		r->has_source = true;
+		lvs_get_source(r, data);
+		return 1;
 	case LVS_SYNC_OPT_KEY:
 		if (r->key_len)
 			return -EINVAL;
@@ -204,6 +239,15 @@ static int lvs_read_options(struct lvs_sync_record *r, const u8 *p, u32 len)
 	return ours;
 }
 
+static bool lvs_source_makes_sense(const struct lvs_sync_record *r)
+{
+	if (r->flags & IP_VS_CONN_F_TEMPLATE || r->has_seq || !r->dport || ntohs(r->source.port) < LVS_PORT_FIRST)
+		return false;
+	if (r->source.proxy)
+		return r->source.proxy <= LVS_PROXY_VERSIONS && r->proto == IPPROTO_TCP && !r->has_shift;
+	return !r->source.is_due && (r->proto == IPPROTO_TCP || r->proto == IPPROTO_UDP);
+}
+
 bool lvs_record_makes_sense(const struct lvs_sync_record *r, u32 state)
 {
 	bool known = r->proto == IPPROTO_TCP || r->proto == IPPROTO_UDP || r->proto == IPPROTO_SCTP;
@@ -211,6 +255,8 @@ bool lvs_record_makes_sense(const struct lvs_sync_record *r, u32 state)
 	if ((r->flags & IP_VS_CONN_F_FWD_MASK) >= IP_VS_CONN_F_BYPASS || !r->key_len != !r->engine_len)
 		return false;
 	if (r->has_shift && (r->proto != IPPROTO_TCP || r->flags & IP_VS_CONN_F_TEMPLATE))
+		return false;
+	if (r->has_source && !lvs_source_makes_sense(r))
 		return false;
 	if (r->flags & IP_VS_CONN_F_TEMPLATE)
 		return state < LVS_TEMPLATE_STATES && !r->cport && (known || r->proto == IPPROTO_IP);

@@ -9,7 +9,9 @@
  *              state (2), ports of client, service and server (2 each), firewall mark (4),
  *              timeout in seconds (4), addresses of client, service and server
  *   option   kind, length, so many octets.  Kinds with the bit 0x40 may be skipped.  Kind 0x20 is ours:
- *              the shift of late binding.  So the kernel's own IPVS skips such a record.
+ *              the shift of late binding.  So the kernel's own IPVS skips such a record.  So is kind 0x21, for
+ *              full NAT: source port (2), version of the PROXY header or 0 (1), 1 if the header is due (1), the
+ *              client's first sequence number (4), source address.
  *
  * The word is 0 in a datagram with records.  If it is not 0, the kernel's own IPVS reads the datagram
  * as version 0 without connections, and ignores it.
@@ -18,23 +20,34 @@
 #define LVS_SYNC_WIRE_H
 
 #include "helper/seqadj.h"
-#include "lib/tcp_segment.h"
+#include "lib/keys.h"
+#include "lib/proxy_header.h"
 
 enum {
 	LVS_SYNC_HEADER = 8,
 	LVS_SYNC_V4 = 36,
 	LVS_SYNC_V6 = 72,
 	LVS_SYNC_SEQ = 24,
-	/* With every option at its longest.  A record with a shift has no engine and no key. */
+	LVS_SYNC_SOURCE = 8,		/* without the address */
+	/* With every option at its longest.  A record with a shift or a source has no engine and no key. */
 	LVS_SYNC_RECORD = LVS_SYNC_V6 + 3 * 2 + LVS_SYNC_SEQ + IP_VS_PEDATA_MAXLEN + IP_VS_PENAME_MAXLEN,
 	LVS_SYNC_LEAST = LVS_SYNC_HEADER + LVS_SYNC_RECORD,	/* room for any one record */
 	LVS_SYNC_COUNT = 255,
 };
 
+/* Full NAT */
+struct lvs_sync_source {
+	union nf_inet_addr addr;	/* unused bytes zero */
+	__be16 port;
+	u8 proxy;			/* version of the PROXY header, or 0; then the next two are 0 */
+	bool is_due;
+	u32 isn;
+};
+
 struct lvs_sync_record {
 	u8 af, proto;
 	u8 key_len, engine_len;		/* 0: no persistence engine */
-	bool has_seq, has_shift;
+	bool has_seq, has_shift, has_source;
 	u8 state;
 	u32 flags;			/* IP_VS_CONN_F_* */
 	__be16 cport, vport, dport;
@@ -44,12 +57,16 @@ struct lvs_sync_record {
 	union nf_inet_addr caddr, vaddr, daddr;
 	struct lvs_seq in, out;		/* for requests and replies; no helper changes requests */
 	struct lvs_shift shift;
+	struct lvs_sync_source source;
 	const char *key, *engine;	/* only in a template with a persistence engine */
 };
 
 /* Both handle LVS_SYNC_SEQ / 2 octets.  lvs_put_seq() returns the end of its output. */
 u8 *lvs_put_seq(u8 *to, const struct lvs_seq *s);
 void lvs_get_seq(struct lvs_seq *s, const u8 *from);
+/* Both handle LVS_SYNC_SOURCE octets and an address of r->af. */
+void lvs_put_source(u8 *to, const struct lvs_sync_record *r);
+void lvs_get_source(struct lvs_sync_record *r, const u8 *from);
 /* Does @text have only printable characters and no spaces? */
 bool lvs_is_word(const u8 *text, u32 len);
 /* Could @r, in @state, be a connection of ours? */

@@ -231,12 +231,37 @@ void lvs_dest_counts(struct lvs_dest *dest, bool active, bool total)
 
 /* ---------------------------------------------------------------- checks -- */
 
-static int lvs_dest_check(const struct lvs_netns *ns, u16 svc_af, const struct lvs_dest_key *key,
+static bool lvs_source_is_unicast(u16 af, const __be32 *addr)
+{
+	const struct in6_addr *addr6 = (const struct in6_addr *)addr;
+
+	if (af == AF_INET)
+		return !ipv4_is_zeronet(*addr) && !ipv4_is_multicast(*addr) && !ipv4_is_lbcast(*addr);
+	return !ipv6_addr_any(addr6) && !ipv6_addr_is_multicast(addr6) && !ipv6_addr_v4mapped(addr6);
+}
+
+/* A service with a firewall mark has any protocol. */
+static int lvs_dest_check_sources(const struct lvs_svc_key *svc, const struct lvs_dest_cfg *cfg)
+{
+	u32 size = lvs_addr_size(svc->af), at;
+
+	if (!cfg->sources_size)
+		return cfg->proxy ? -EINVAL : 0;
+	if ((cfg->fwd & IP_VS_CONN_F_FWD_MASK) != IP_VS_CONN_F_MASQ || cfg->sources_size % size ||
+	    cfg->sources_size > LVSD_IPVS_MAX_SOURCES * size)
+		return -EINVAL;
+	for (at = 0; at < cfg->sources_size; at += size)
+		if (!lvs_source_is_unicast(svc->af, cfg->sources + at / sizeof(__be32)))
+			return -EINVAL;
+	return svc->fwmark || svc->proto == IPPROTO_TCP || (svc->proto == IPPROTO_UDP && !cfg->proxy) ? 0 : -EINVAL;
+}
+
+static int lvs_dest_check(const struct lvs_netns *ns, const struct lvs_svc_key *svc, const struct lvs_dest_key *key,
 			  const struct lvs_dest_cfg *cfg)
 {
 	if (key->af != AF_INET && key->af != AF_INET6)
 		return -EAFNOSUPPORT;
-	if (key->af != svc_af &&
+	if (key->af != svc->af &&
 	    (ns->n_daemons || (cfg->fwd & IP_VS_CONN_F_FWD_MASK) != IP_VS_CONN_F_TUNNEL))
 		return -EINVAL;
 	if (cfg->weight < 0)
@@ -247,7 +272,7 @@ static int lvs_dest_check(const struct lvs_netns *ns, u16 svc_af, const struct l
 		return -EINVAL;
 	if (cfg->tun_type == IP_VS_CONN_F_TUNNEL_TYPE_GUE && !cfg->tun_port)
 		return -EINVAL;
-	return 0;
+	return lvs_dest_check_sources(svc, cfg);
 }
 
 static int lvs_dest_check_addr(struct net *net, const struct lvs_dest_key *key)
@@ -268,13 +293,13 @@ static int lvs_dest_check_addr(struct net *net, const struct lvs_dest_key *key)
 	return -EINVAL;
 }
 
-int lvs_dest_validate(struct lvs_netns *ns, struct lvs_service *svc, u16 svc_af,
+int lvs_dest_validate(struct lvs_netns *ns, struct lvs_service *svc, const struct lvs_svc_key *svc_key,
 		   const struct lvs_dest_key *given, const struct lvs_dest_cfg *cfg)
 {
-	struct lvs_dest_key key = lvs_dest_key_in(svc_af, given);
+	struct lvs_dest_key key = lvs_dest_key_in(svc_key->af, given);
 	int err;
 
-	err = lvs_dest_check(ns, svc_af, &key, cfg);
+	err = lvs_dest_check(ns, svc_key, &key, cfg);
 	if (err || (svc && lvs_dest_find(svc, &key)))
 		return err;
 	return lvs_dest_check_addr(ns->net, &key);
@@ -282,12 +307,42 @@ int lvs_dest_validate(struct lvs_netns *ns, struct lvs_service *svc, u16 svc_af,
 
 /* ------------------------------------------------------------- add, edit -- */
 
+bool lvs_dest_has_sources(const struct lvs_dest *dest, const struct lvs_dest_cfg *cfg)
+{
+	const struct lvs_sources *s = lvs_dest_sources(dest);
+
+	if (!s)
+		return !cfg->sources_size;
+	return s->size == cfg->sources_size && s->proxy == cfg->proxy && !memcmp(s->words, cfg->sources, s->size);
+}
+
+/* The allocation is small, and must not fail: a batch undoes its changes by editing. */
+static void lvs_dest_set_sources(struct lvs_dest *dest, const struct lvs_dest_cfg *cfg)
+{
+	struct lvs_sources *old = lvs_dest_sources(dest), *new = NULL;
+
+	if (cfg->sources_size) {
+		new = kmalloc(sizeof(*new) + cfg->sources_size, GFP_KERNEL_ACCOUNT | __GFP_NOFAIL);
+		new->size = cfg->sources_size;
+		new->n = (u8)(cfg->sources_size / lvs_addr_size(dest->server.af));
+		new->proxy = cfg->proxy;
+		memcpy(new->words, cfg->sources, cfg->sources_size);
+	}
+	rcu_assign_pointer(dest->sources, new);
+	if (old)
+		kfree_rcu(old, rcu);
+	/* Records that did not fit before may fit now. */
+	smp_store_release(&dest->ns->servers_added, dest->ns->servers_added + 1);
+}
+
 static void lvs_dest_fill(struct lvs_dest *dest, const struct lvs_dest_cfg *cfg)
 {
 	u32 fwd = cfg->fwd & IP_VS_CONN_F_FWD_MASK;
 
 	if (fwd != IP_VS_CONN_F_MASQ)
 		fwd |= IP_VS_CONN_F_NOOUTPUT;
+	if (!lvs_dest_has_sources(dest, cfg))
+		lvs_dest_set_sources(dest, cfg);
 	WRITE_ONCE(dest->conn_flags, fwd);
 	WRITE_ONCE(dest->tun_type, cfg->tun_type);
 	WRITE_ONCE(dest->tun_port, cfg->tun_port);
@@ -296,7 +351,7 @@ static void lvs_dest_fill(struct lvs_dest *dest, const struct lvs_dest_cfg *cfg)
 	WRITE_ONCE(dest->u_threshold, cfg->u_threshold);
 	WRITE_ONCE(dest->l_threshold, cfg->l_threshold);
 	lvs_dest_threshold(dest);
-	lvs_real_set(dest, (fwd & IP_VS_CONN_F_FWD_MASK) == IP_VS_CONN_F_MASQ);
+	lvs_real_set(dest, (fwd & IP_VS_CONN_F_FWD_MASK) == IP_VS_CONN_F_MASQ && !cfg->sources_size);
 	lvs_dest_forget_route(dest);
 }
 
@@ -406,6 +461,7 @@ static void lvs_dest_free_rcu(struct rcu_head *head)
 	lvs_sched_server_free(&dest->server);
 	lvs_dest_forget_route(dest);
 	lvs_stats_block_put(dest->cells);
+	kfree(rcu_dereference_protected(dest->sources, true));
 	kmem_cache_free(lvs_dest_cache, dest);
 }
 
@@ -604,7 +660,7 @@ int lvs_dest_add(struct lvs_service *svc, const struct lvs_dest_key *given,
 	struct lvs_dest_key key = lvs_dest_key_in(svc->key.af, given);
 	int err;
 
-	err = lvs_dest_check(svc->ns, svc->key.af, &key, cfg);
+	err = lvs_dest_check(svc->ns, &svc->key, &key, cfg);
 	if (err)
 		return err;
 	if (lvs_dest_find(svc, &key))
@@ -620,7 +676,7 @@ int lvs_dest_edit(struct lvs_service *svc, const struct lvs_dest_key *given,
 	struct lvs_dest *dest;
 	int err;
 
-	err = lvs_dest_check(svc->ns, svc->key.af, &key, cfg);
+	err = lvs_dest_check(svc->ns, &svc->key, &key, cfg);
 	if (err)
 		return err;
 	dest = lvs_dest_find(svc, &key);

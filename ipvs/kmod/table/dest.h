@@ -8,7 +8,7 @@
 /* [rcu] */
 struct lvs_dest *lvs_dest_find(struct lvs_service *svc, const struct lvs_dest_key *key);
 /* [config] Checks in stock's order: -EAFNOSUPPORT, -EINVAL (family against
- * service and method or while a daemon runs, threshold, GUE port 0), -ERANGE (weight, thresholds),
+ * service and method or while a daemon runs, threshold, GUE port 0, full NAT), -ERANGE (weight, thresholds),
  * -EEXIST, -EINVAL (address not unicast or local), -ENOMEM, the scheduler's. */
 int lvs_dest_add(struct lvs_service *svc, const struct lvs_dest_key *key,
 		 const struct lvs_dest_cfg *cfg);
@@ -16,12 +16,20 @@ int lvs_dest_add(struct lvs_service *svc, const struct lvs_dest_key *key,
 int lvs_dest_edit(struct lvs_service *svc, const struct lvs_dest_key *key,
 		  const struct lvs_dest_cfg *cfg);
 /* [config] Returns the error that adding or editing the dest would give, and changes nothing.
- * @svc is NULL if the service, of family @svc_af, does not exist yet. */
-int lvs_dest_validate(struct lvs_netns *ns, struct lvs_service *svc, u16 svc_af,
+ * @svc is NULL if the service @svc_key does not exist yet. */
+int lvs_dest_validate(struct lvs_netns *ns, struct lvs_service *svc, const struct lvs_svc_key *svc_key,
 		   const struct lvs_dest_key *key, const struct lvs_dest_cfg *cfg);
 /* [config] Adds a dest that has passed lvs_dest_validate() and is not in @svc yet. */
 int lvs_dest_add_new(struct lvs_service *svc, const struct lvs_dest_key *key,
 		     const struct lvs_dest_cfg *cfg);
+/* [config] Its settings for full NAT, or NULL. */
+static inline struct lvs_sources *lvs_dest_sources(const struct lvs_dest *dest)
+{
+	return rcu_dereference_protected(dest->sources, lockdep_is_held(&dest->ns->lock));
+}
+
+/* [config] Does @dest have the source addresses and the PROXY version of @cfg? */
+bool lvs_dest_has_sources(const struct lvs_dest *dest, const struct lvs_dest_cfg *cfg);
 /* [config] Announces that @n dests are about to be added to @svc.  0 ends the announcement. */
 void lvs_dests_reserve(struct lvs_service *svc, u32 n);
 /* [config] -ENOENT. */

@@ -156,6 +156,7 @@ struct lvs_netns {
 	struct lvs_syn_filter __rcu *syn_filter;	/* while there is a flood; conn/syn_filter.h */
 	struct lvs_pressure pressure;
 	u32 missing_before;		/* pressure.delayed and .cut_short, half a second ago */
+	u32 pools_swept;		/* jiffies */
 	u32 flooded;			/* lvs_expire_now() when there was last a flood */
 	struct delayed_work expire_work;
 	struct lvs_syn_store *syn_store;	/* from the first service on */
@@ -165,7 +166,7 @@ struct lvs_netns {
 	struct lvs_sync_counters synced;
 	struct mutex lock;		/* all configuration */
 	u32 n_daemons;
-	u32 servers_added;		/* ever */
+	u32 servers_added;		/* ever; new source addresses count, too */
 	bool dying;
 	u64 genid;			/* grows with every change; [config] */
 	lvs_changed_fn *changed;	/* lvs_event_changed */

@@ -46,6 +46,15 @@ struct lvs_health {
 	u32 reported;			/* jiffies when ns->failed was called; 0: never */
 };
 
+/* The settings of a server with full NAT.  They never change; an edit replaces them. */
+struct lvs_sources {
+	struct rcu_head rcu;
+	u16 size;			/* of @words, in octets */
+	u8 n;				/* addresses */
+	u8 proxy;			/* version of the PROXY protocol; 0: no header */
+	__be32 words[];
+};
+
 struct lvs_dest {
 	struct lvs_server server;	/* key, weight, counts: the scheduler's view */
 	struct lvs_cpu_stats __percpu *stats;
@@ -64,6 +73,8 @@ struct lvs_dest {
 	spinlock_t route_lock;
 	struct lvs_node node;		/* ns->dests, or ns->trash_keys */
 	struct lvs_node real;		/* ns->real */
+	struct lvs_sources __rcu *sources;	/* NULL: no full NAT */
+	atomic_long_t no_port;		/* connections that it could not take for lack of a port */
 	struct lvs_counts zero;
 	struct lvs_health health;
 	struct lvs_stats_block *cells;	/* the block that contains @stats */

@@ -87,6 +87,54 @@ struct dst_entry *lvs_route_to(struct net *net, u16 af, const union nf_inet_addr
 	return dst;
 }
 
+struct dst_entry *lvs_route_from(struct net *net, u8 af, u8 proto, const __be32 *saddr, __be16 sport, const __be32 *daddr,
+				 __be16 dport, u32 mark)
+{
+	struct dst_entry *dst;
+
+	if (af == AF_INET) {
+		struct flowi4 fl4 = { .saddr = *saddr, .daddr = *daddr, .flowi4_proto = proto, .flowi4_mark = mark,
+				      .flowi4_flags = FLOWI_FLAG_ANYSRC };
+		struct rtable *rt;
+
+		fl4.fl4_sport = sport;
+		fl4.fl4_dport = dport;
+		rt = ip_route_output_key(net, &fl4);
+		if (IS_ERR(rt))
+			return NULL;
+		dst = &rt->dst;
+	} else {
+		struct flowi6 fl6 = { .flowi6_proto = proto, .flowi6_mark = mark };
+
+		fl6.fl6_sport = sport;
+		fl6.fl6_dport = dport;
+		memcpy(&fl6.saddr, saddr, sizeof(fl6.saddr));
+		memcpy(&fl6.daddr, daddr, sizeof(fl6.daddr));
+		dst = ip6_route_output(net, NULL, &fl6);
+	}
+	if (!dst->error)
+		return dst;
+	dst_release(dst);
+	return NULL;
+}
+
+/* A route of the type "local" counts, too. */
+bool lvs_addr_is_local(struct net *net, u8 af, const __be32 *addr)
+{
+	const struct in6_addr *addr6 = (const struct in6_addr *)addr;
+	struct dst_entry *dst;
+	bool is_local;
+
+	if (af == AF_INET)
+		return inet_addr_type(net, *addr) == RTN_LOCAL;
+	if (ipv6_chk_addr(net, addr6, NULL, 0))
+		return true;
+	dst = lvs_route_to(net, af, &(union nf_inet_addr){ .in6 = *addr6 }, NULL);
+	is_local = dst && lvs_dst_is_local(dst, af);
+	dst_release(dst);
+	return is_local;
+}
+
 /* If there are several paths, the choice depends on both addresses and perhaps the ports. */
 bool lvs_has_one_path(struct net *net, struct sk_buff *skb, const struct lvs_pkt *pkt)
 {

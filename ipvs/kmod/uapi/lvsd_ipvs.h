@@ -122,7 +122,8 @@
  *   DEL_BEAT  ends the lease.  Both fail with ESRCH if the module does not know the router.
  *
  * Late binding.  In a TCP service with the flag LVSD_IPVS_SVC_F_LATE, a worker chooses the server
- * by the first bytes of the client.  The service needs no scheduler, and its servers need NAT.
+ * by the first bytes of the client.  The service needs no scheduler, and its servers need NAT,
+ * or full NAT without PROXY.
  *   LATE_JOIN      makes the socket that sends it a worker, until it is closed.  A process without
  *                  privileges may get that socket.  ENOSPC: the namespace has 64 workers.
  *   LATE_QUESTION  goes to one worker: QUESTION, and DATA with all bytes so far, at most 16 KiB.  It
@@ -132,6 +133,18 @@
  * The TCP socket that listens on the virtual address gets the connection if the verdict has port 0 or
  * no server of the service, if no verdict has come after a second, and after four failed servers.  It
  * gets every new connection while there is no worker, or with LVSD_IPVS_SVC_F_LATE_CLOSED.
+ *
+ * Full NAT.  From version 2 of this family on, a server with the method MASQ may have these attributes in its nest,
+ * in NEW_DEST and SET_DEST of the family IPVS and in BATCH.  Dumps and events show them.
+ *   DEST_ATTR_SOURCES  The server sees one of these addresses in place of the client's.  A connection gets only an
+ *                      address that the director has at that time.  Without the attribute the server has plain NAT.
+ *   DEST_ATTR_PROXY    TCP connections begin with a header of this version of the PROXY protocol.  It needs SOURCES.
+ *   DEST_ATTR_NO_PORT  Only in dumps: the connections that the server could not take because no port was left,
+ *                      also if another server took them.  ZERO leaves it alone.
+ * A change applies to new connections only.  EINVAL: another method, an address that is not unicast, or a service of
+ * another protocol than TCP and, without PROXY, UDP.  /proc/net/ip_vs_conn_fullnat lists the connections with their
+ * source.  With SET_PEERS, each director takes its ports from a share of its own; the shares follow from the set of
+ * addresses, so a peer should stay in that set while it is unreachable.
  *
  * Every other command needs CAP_NET_ADMIN, as in IPVS; so do the groups.
  */

@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: GPL-2.0
+#include "conn/ports.h"
+
+/* -------------------------------------------------------------------- pools -- */
+
+static bool lvs_port_pool_is(const struct lvs_node *n, const void *key)
+{
+	const struct lvs_port_pool *pool = container_of(n, struct lvs_port_pool, node);
+
+	return !memcmp(&pool->key, key, sizeof(pool->key)) && !READ_ONCE(pool->is_dead);
+}
+
+static void lvs_port_pool_free(struct rcu_head *head)
+{
+	struct lvs_port_pool *pool = container_of(head, struct lvs_port_pool, rcu);
+
+	kfree(pool->spare);
+	kfree(pool);
+}
+
+static noinline struct lvs_node *lvs_port_pool_add(struct lvs_conn_table *t, const struct lvs_port_key *key, u32 hash, u32 now)
+{
+	struct lvs_port_pool *pool = kzalloc(sizeof(*pool), GFP_ATOMIC | __GFP_NOWARN);
+	struct lvs_node *other = NULL;
+
+	if (!pool)
+		return NULL;
+	pool->spare = kzalloc(sizeof(pool->taken), GFP_ATOMIC | __GFP_NOWARN);
+	pool->key = *key;
+	pool->seen = now;
+	pool->next = (u16)lvs_random_below(LVS_PORTS);
+	spin_lock_init(&pool->lock);
+	if (pool->spare) {
+		other = lvs_htable_insert(&t->pools, &pool->node, hash, lvs_port_pool_is, key);
+		if (!other)
+			return &pool->node;
+	}
+	lvs_port_pool_free(&pool->rcu);
+	return other;
+}
+
+struct lvs_port_pool *lvs_port_pool_get(struct lvs_conn_table *t, const struct lvs_port_key *key, u32 now)
+{
+	u32 hash = lvs_conn_table_hash(t, key->af, key->proto, key->source.ip6, 0, key->server.ip6, key->port);
+	const struct lvs_buckets *b;
+	struct lvs_port_pool *pool;
+	struct lvs_node *n;
+	bool is_dead;
+
+	for (n = lvs_htable_first(&t->pools, hash, &b); n && !lvs_port_pool_is(n, key);)
+		n = lvs_htable_next(n, hash, &b);
+	if (unlikely(!n))
+		n = lvs_port_pool_add(t, key, hash, now);
+	if (!n)
+		return NULL;
+	pool = container_of(n, struct lvs_port_pool, node);
+	spin_lock(&pool->lock);
+	pool->seen = now;
+	is_dead = pool->is_dead;
+	spin_unlock(&pool->lock);
+	return is_dead ? NULL : pool;
+}
+
+/* True: the pool is dead now. */
+static bool lvs_port_pool_sweep(struct lvs_port_pool *pool, u32 now, bool all)
+{
+	bool is_dead;
+	u32 i;
+
+	spin_lock_bh(&pool->lock);
+	for (i = 0; pool->n_passed && i < LVS_PORT_WORDS; i++)
+		pool->spare[i] &= pool->taken[i];
+	pool->n_passed = 0;
+	/* A packet may have come after @now. */
+	is_dead = all || (!pool->n_taken && now - pool->seen + LVS_POOL_IDLE >= 2 * LVS_POOL_IDLE);
+	WRITE_ONCE(pool->is_dead, is_dead);
+	spin_unlock_bh(&pool->lock);
+	return is_dead;
+}
+
+void lvs_port_pools_sweep(struct lvs_conn_table *t, u32 now, bool all)
+{
+	struct lvs_htable_cursor at = {};
+	struct lvs_port_pool *pool;
+	struct lvs_node *n;
+
+	do {
+		rcu_read_lock();
+		n = lvs_htable_walk(&t->pools, &at);
+		pool = n ? container_of(n, struct lvs_port_pool, node) : NULL;
+		if (pool && lvs_port_pool_sweep(pool, now, all) && lvs_htable_remove(&t->pools, n)) {
+			at.skip--;
+			call_rcu(&pool->rcu, lvs_port_pool_free);
+		}
+		rcu_read_unlock();
+		cond_resched();
+	} while (n || at.more);
+}
+
+/* -------------------------------------------------------------------- ports -- */
+
+static bool lvs_port_bit(const unsigned long *map, u32 i)
+{
+	return READ_ONCE(map[i / BITS_PER_LONG]) >> i % BITS_PER_LONG & 1;
+}
+
+static void lvs_port_set_bit(unsigned long *map, u32 i, bool on)
+{
+	unsigned long bit = 1UL << i % BITS_PER_LONG, *word = &map[i / BITS_PER_LONG];
+
+	WRITE_ONCE(*word, on ? *word | bit : *word & ~bit);
+}
+
+/* The first free or spare index from @from on and below @to; LVS_PORTS: none. */
+static __always_inline u32 lvs_port_scan(const struct lvs_port_pool *pool, bool spare, u32 from, u32 to)
+{
+	unsigned long wanted = ~0UL << from % BITS_PER_LONG, word;
+	u32 i;
+
+	for (i = from / BITS_PER_LONG; i * BITS_PER_LONG < to; i++, wanted = ~0UL) {
+		LVS_STEP();
+		word = wanted & (spare ? pool->spare[i] : ~(pool->taken[i] | pool->spare[i]));
+		if (word) {
+			i = i * BITS_PER_LONG + (u32)__ffs(word);
+			return i < to ? i : LVS_PORTS;
+		}
+	}
+	return LVS_PORTS;
+}
+
+/* The same in a circle from @first to below @end.  @from need not be in it. */
+static __always_inline u32 lvs_port_search(const struct lvs_port_pool *pool, bool spare, u32 from, u32 first, u32 end)
+{
+	u32 i;
+
+	if (from < first || from > end)
+		from = first + from % (end - first);
+	i = lvs_port_scan(pool, spare, from, end);
+	return i < LVS_PORTS ? i : lvs_port_scan(pool, spare, first, from);
+}
+
+static u32 lvs_share_edge(union lvs_port_share share, u32 rank)
+{
+	return LVS_PORTS * rank / (share.others + 1U);
+}
+
+/* Must be called with pool->lock held. */
+static void lvs_port_mark_taken(struct lvs_port_pool *pool, u32 i)
+{
+	if (!pool->n_taken++)
+		pool->oldest = (u16)i;
+	pool->n_passed -= lvs_port_bit(pool->spare, i);
+	lvs_port_set_bit(pool->spare, i, false);
+	lvs_port_set_bit(pool->taken, i, true);
+}
+
+u16 lvs_port_take(struct lvs_port_pool *pool, union lvs_port_share share)
+{
+	u32 i = LVS_PORTS;
+
+	spin_lock(&pool->lock);
+	if (pool->key.proto == IPPROTO_UDP)
+		pool->next = (u16)lvs_random_below(LVS_PORTS);
+	if (pool->n_taken + pool->n_passed < LVS_PORTS) {
+		i = lvs_port_search(pool, false, pool->next, lvs_share_edge(share, share.rank),
+				    lvs_share_edge(share, share.rank + 1U));
+		if (i == LVS_PORTS)
+			i = lvs_port_search(pool, false, pool->next, 0, LVS_PORTS);
+	}
+	if (i < LVS_PORTS) {
+		lvs_port_mark_taken(pool, i);
+		pool->next = (u16)(i + 1);
+	}
+	spin_unlock(&pool->lock);
+	return i < LVS_PORTS ? (u16)(LVS_PORT_FIRST + i) : 0;
+}
+
+/* Without peers all directors have the same share.  Then a backup goes on where the master has stopped. */
+bool lvs_port_claim(struct lvs_port_pool *pool, u16 port, union lvs_port_share share)
+{
+	u32 i = port - LVS_PORT_FIRST;
+	bool is_free;
+
+	spin_lock(&pool->lock);
+	is_free = !lvs_port_bit(pool->taken, i);
+	if (is_free) {
+		lvs_port_mark_taken(pool, i);
+		if (i >= lvs_share_edge(share, share.rank) && i < lvs_share_edge(share, share.rank + 1U))
+			pool->next = (u16)(i + 1);
+	}
+	spin_unlock(&pool->lock);
+	return is_free;
+}
+
+void lvs_port_release(struct lvs_port_pool *pool, u16 port, bool pass_over)
+{
+	spin_lock(&pool->lock);
+	lvs_port_set_bit(pool->taken, port - LVS_PORT_FIRST, false);
+	lvs_port_set_bit(pool->spare, port - LVS_PORT_FIRST, pass_over);
+	pool->n_taken--;
+	pool->n_passed += pass_over;
+	spin_unlock(&pool->lock);
+}
+
+void lvs_port_set_spare(struct lvs_port_pool *pool, u16 port, bool is_spare)
+{
+	if (lvs_port_bit(pool->spare, port - LVS_PORT_FIRST) == is_spare)
+		return;
+	spin_lock(&pool->lock);
+	lvs_port_set_bit(pool->spare, port - LVS_PORT_FIRST, is_spare);
+	spin_unlock(&pool->lock);
+}
+
+u16 lvs_port_next_spare(struct lvs_port_pool *pool)
+{
+	u32 i;
+
+	spin_lock(&pool->lock);
+	i = lvs_port_search(pool, true, pool->oldest, 0, LVS_PORTS);
+	if (i < LVS_PORTS)
+		pool->oldest = (u16)(i + 1);
+	spin_unlock(&pool->lock);
+	return i < LVS_PORTS ? (u16)(LVS_PORT_FIRST + i) : 0;
+}

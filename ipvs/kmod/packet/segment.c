@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: GPL-2.0
+#include <net/ip.h>
+#include <net/ip6_checksum.h>
+#include <net/netfilter/nf_conntrack.h>
+
+#include "packet/segment.h"
+#include "table/route.h"
+
+enum { LVS_SEGMENT_HOPS = 64 };
+
+/* Puts the IP header in front of the segment, and leaves the checksum to the device. */
+static void lvs_segment_wrap(struct sk_buff *skb, u8 af, const __be32 *from, const __be32 *to)
+{
+	struct tcphdr *tcp = (struct tcphdr *)skb->data;
+	u32 len = skb->len;
+
+	skb_reset_transport_header(skb);
+	skb->ip_summed = CHECKSUM_PARTIAL;
+	skb->csum_start = skb->transport_header;
+	skb->csum_offset = offsetof(struct tcphdr, check);
+	if (af == AF_INET) {
+		struct iphdr *ip = skb_push(skb, sizeof(*ip));
+
+		*ip = (struct iphdr){ .version = 4, .ihl = 5, .frag_off = htons(IP_DF), .ttl = LVS_SEGMENT_HOPS,
+				      .protocol = IPPROTO_TCP };
+		ip->saddr = *from;
+		ip->daddr = *to;
+		tcp->check = ~csum_tcpudp_magic(*from, *to, len, IPPROTO_TCP, 0);
+	} else {
+		struct ipv6hdr *ip = skb_push(skb, sizeof(*ip));
+
+		*ip = (struct ipv6hdr){ .version = 6, .nexthdr = IPPROTO_TCP, .hop_limit = LVS_SEGMENT_HOPS };
+		memcpy(&ip->saddr, from, sizeof(ip->saddr));
+		memcpy(&ip->daddr, to, sizeof(ip->daddr));
+		tcp->check = ~csum_ipv6_magic(&ip->saddr, &ip->daddr, len, IPPROTO_TCP, 0);
+	}
+	skb_reset_network_header(skb);
+}
+
+struct sk_buff *lvs_segment_skb(u8 af, const __be32 *from, __be16 sport, const __be32 *to, __be16 dport,
+				const struct lvs_segment *s, const u8 *data)
+{
+	enum { ROOM = LL_MAX_HEADER + sizeof(struct ipv6hdr) };
+	struct sk_buff *skb = alloc_skb(ROOM + LVS_TCP_LONGEST + s->len, GFP_ATOMIC | __GFP_NOWARN);
+	struct tcphdr *tcp;
+
+	if (!skb)
+		return NULL;
+	skb_reserve(skb, ROOM);
+	tcp = skb_put(skb, lvs_segment_write(skb->data, s));
+	tcp->source = sport;
+	tcp->dest = dport;
+	if (data)
+		skb_put_data(skb, data, s->len);
+	lvs_segment_wrap(skb, af, from, to);
+	skb->ipvs_property = 1;
+	nf_ct_set(skb, NULL, IP_CT_UNTRACKED);
+	return skb;
+}
+
+void lvs_segment_send(struct net *net, u8 af, struct sk_buff *skb)
+{
+	if (af == AF_INET)
+		ip_local_out(net, NULL, skb);
+	else
+		ip6_local_out(net, NULL, skb);
+}
+
+/* RFC 9293, 3.10.7.1 */
+void lvs_segment_refuse(const struct lvs_ctx *x)
+{
+	const struct lvs_pkt *p = &x->pkt;
+	struct lvs_segment s, reset = { .flags = LVS_TCP_RST };
+	struct dst_entry *dst;
+	struct sk_buff *skb;
+
+	if (!lvs_segment_read(x->skb, p->l4, p->end, &s) || s.flags & LVS_TCP_RST)
+		return;
+	if (s.flags & LVS_TCP_ACK) {
+		reset.seq = s.ack;
+	} else {
+		reset.flags |= LVS_TCP_ACK;
+		reset.ack = s.seq + s.len + !!(s.flags & LVS_TCP_SYN);
+	}
+	dst = lvs_route_from(x->ns->net, p->af, IPPROTO_TCP, p->daddr.ip6, p->dport, p->saddr.ip6, p->sport, 0);
+	skb = dst ? lvs_segment_skb(p->af, p->daddr.ip6, p->dport, p->saddr.ip6, p->sport, &reset, NULL) : NULL;
+	if (!skb) {
+		dst_release(dst);
+		return;
+	}
+	skb_dst_set(skb, dst);
+	lvs_segment_send(x->ns->net, p->af, skb);
+}

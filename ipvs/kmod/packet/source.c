@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: GPL-2.0
+/* A new connection takes a free port of any source address.  If there is none, it takes a spare one (conn/ports.h). */
+#include <net/inet6_hashtables.h>
+#include <net/inet_hashtables.h>
+#include <net/udp.h>
+
+#include "conn/conn.h"
+#include "conn/create.h"
+#include "conn/nfct.h"
+#include "packet/source.h"
+#include "table/route.h"
+#include "table/service.h"
+
+enum {
+	LVS_SOURCE_TRIES = 16,		/* ports, for each address and each way to find one */
+	LVS_SOURCE_GRACE = HZ / 4,	/* a connection keeps its port so long after a packet: an answer may be on its way */
+};
+
+struct lvs_port_pool *lvs_source_pool(const struct lvs_conn *cp, const __be32 *source)
+{
+	const struct lvs_server *server = &cp->dest->server;
+	struct lvs_port_key key = { .server = server->addr, .port = server->port, .af = cp->af, .proto = cp->proto };
+
+	memcpy(&key.source, source, lvs_addr_size(cp->af));
+	return lvs_port_pool_get(&cp->ns->conns, &key, (u32)jiffies);
+}
+
+/* The socket that would get the packets from the server, with a reference; or NULL. */
+static struct sock *lvs_source_socket(const struct lvs_conn *cp, const struct lvs_port_key *key, __be16 port)
+{
+	const struct dst_entry *dst = lvs_route_dest(cp->dest, NULL);
+	int device = dst ? dst->dev->ifindex : 0;
+	struct net *net = cp->ns->net;
+
+	if (cp->af == AF_INET && cp->proto == IPPROTO_TCP)
+		return inet_lookup(lvs_tcp_table(net), NULL, 0, key->server.ip, cp->dport, key->source.ip, port, device);
+	if (cp->af == AF_INET)
+		return udp4_lib_lookup(net, key->server.ip, cp->dport, key->source.ip, port, device);
+	if (cp->proto == IPPROTO_TCP)
+		return inet6_lookup(lvs_tcp_table(net), NULL, 0, &key->server.in6, cp->dport, &key->source.in6, port, device);
+	return udp6_lib_lookup(net, &key->server.in6, cp->dport, &key->source.in6, port, device);
+}
+
+bool lvs_source_is_in_use(const struct lvs_conn *cp, const struct lvs_port_pool *pool, u16 port)
+{
+	const struct lvs_svc_key service = { .af = cp->af, .proto = cp->proto, .port = htons(port), .addr = pool->key.source };
+	struct sock *sk = lvs_source_socket(cp, &pool->key, htons(port));
+
+	if (!sk)
+		return lvs_service_find(cp->ns, &service);
+	sock_gen_put(sk);
+	return true;
+}
+
+/* @port is taken for @cp.  False: it is released again. */
+static bool lvs_source_use(struct lvs_conn *cp, struct lvs_port_pool *pool, u16 port)
+{
+	if (likely(!lvs_source_is_in_use(cp, pool, port)))
+		return lvs_conn_set_source(cp, pool, port);
+	lvs_port_release(pool, port, true);
+	return false;
+}
+
+static bool lvs_source_take(struct lvs_conn *cp, struct lvs_port_pool *pool)
+{
+	u32 tries;
+	u16 port;
+
+	for (tries = 0; tries < LVS_SOURCE_TRIES; tries++) {
+		port = lvs_port_take(pool, lvs_port_share(&cp->ns->conns));
+		if (!port)
+			break;
+		if (lvs_source_use(cp, pool, port))
+			return true;
+	}
+	return false;
+}
+
+/* Ends the connection that has @port, if it may give way.  Anybody can have sent an unconfirmed one. */
+static void lvs_source_evict(struct lvs_netns *ns, const struct lvs_port_pool *pool, u16 port)
+{
+	struct lvs_conn *cp = lvs_conn_table_by_port(&ns->conns, pool, htons(port));
+	u32 flags = cp ? READ_ONCE(cp->flags) : 0;
+	enum lvs_wheel_kind kind;
+
+	if (!(flags & IP_VS_CONN_F_HASHED))
+		return;
+	if (!(flags & LVS_CONN_UNCONFIRMED) &&
+	    (!lvs_conn_port_is_spare(cp) || (s32)((u32)jiffies - READ_ONCE(cp->lastuse)) < LVS_SOURCE_GRACE))
+		return;
+	kind = lvs_conn_kind(cp);
+	/* This turns the SYN flood filter on. */
+	if (lvs_conn_kill(cp) && kind == LVS_WHEEL_HALF_OPEN)
+		atomic_long_inc(&ns->pressure.cut_short);
+}
+
+/* After a failover, idle connections may be unconfirmed.  So they give way last: if they fill the pool, a random port finds one. */
+static noinline bool lvs_source_reclaim(struct lvs_conn *cp, struct lvs_port_pool *pool)
+{
+	u32 tries;
+	u16 port;
+
+	for (tries = 0; tries < 2 * LVS_SOURCE_TRIES; tries++) {
+		port = tries < LVS_SOURCE_TRIES ? lvs_port_next_spare(pool) : (u16)(LVS_PORT_FIRST + lvs_random_below(LVS_PORTS));
+		if (!port) {
+			tries = LVS_SOURCE_TRIES - 1;
+			continue;
+		}
+		lvs_source_evict(cp->ns, pool, port);
+		if (lvs_port_claim(pool, port, lvs_port_share(&cp->ns->conns)) && lvs_source_use(cp, pool, port))
+			return true;
+	}
+	return false;
+}
+
+static int lvs_source_choose(struct lvs_conn *cp, const __be32 *sources, u32 n, u32 hash)
+{
+	struct lvs_port_pool *full[LVSD_IPVS_MAX_SOURCES];
+	int err = -EADDRNOTAVAIL;
+	u32 n_full = 0, i;
+
+	for (i = 0; i < n; i++) {
+		const __be32 *source = sources + (hash + i) % n * lvs_addr_size(cp->af) / sizeof(*sources);
+		struct lvs_port_pool *pool;
+
+		if (!lvs_addr_is_local(cp->ns->net, cp->af, source))
+			continue;
+		pool = lvs_source_pool(cp, source);
+		if (!pool)
+			err = -ENOMEM;
+		else if (likely(lvs_source_take(cp, pool)))
+			return 0;
+		else
+			full[n_full++] = pool;
+	}
+	for (i = 0; i < n_full; i++)
+		if (lvs_source_reclaim(cp, full[i]))
+			return 0;
+	return n_full ? -EADDRINUSE : err;
+}
+
+struct lvs_conn *lvs_source_conn_new(struct lvs_netns *ns, const struct lvs_conn_spec *s, const __be32 *sources, u32 n, u32 hash)
+{
+	struct lvs_conn *cp = lvs_conn_new(ns, s);
+	int err;
+
+	if (!cp) {
+		if (s->control)
+			lvs_control_put(s->control);
+		return ERR_PTR(-ENOMEM);
+	}
+	err = lvs_source_choose(cp, sources, n, hash);
+	if (likely(!err))
+		return cp;
+	if (err == -EADDRINUSE)
+		atomic_long_inc(&s->dest->no_port);
+	else if (err == -ENOMEM)
+		atomic_long_inc(&ns->pressure.refused);
+	lvs_conn_discard(cp);
+	return ERR_PTR(err);
+}
+
+/* The socket becomes the client of a connection whose virtual end is the server itself. */
+struct lvs_conn *lvs_source_clash(struct lvs_ctx *x)
+{
+	const struct lvs_pkt *p = &x->pkt;
+	const struct lvs_conn *other;
+	struct lvs_conn_spec s;
+	struct lvs_conn *cp;
+
+	if (p->proto == IPPROTO_TCP && (lvs_tcp_flags(x->skb, p->l4) & (LVS_TCP_SYN | LVS_TCP_ACK)) != LVS_TCP_SYN)
+		return NULL;
+	other = lvs_conn_find_out(x->ns, p->af, p->proto, p->daddr.ip6, p->dport, p->saddr.ip6, p->sport);
+	if (likely(!other) || !(READ_ONCE(other->flags) & LVS_CONN_FULLNAT))
+		return NULL;
+	s = (struct lvs_conn_spec){
+		.af = p->af, .proto = p->proto, .cport = p->sport, .vport = p->dport, .dport = p->dport,
+		.caddr = p->saddr.ip6, .vaddr = p->daddr.ip6, .dest = other->dest, .timeout = 3 * HZ,
+		.flags = IP_VS_CONN_F_MASQ | LVS_CONN_FULLNAT | LVS_CONN_RELATED | lvs_nfct_wanted(x->ns),
+	};
+	cp = lvs_source_conn_new(x->ns, &s, p->saddr.ip6, 1, 0);
+	return IS_ERR(cp) ? cp : lvs_conn_publish(cp, x->hash);
+}
