@@ -8,6 +8,7 @@
 
 #include "lvsd/base/host.hpp"
 #include "lvsd/config/value.hpp"
+#include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::config {
 namespace {
@@ -186,6 +187,8 @@ public:
         if (!out.fields.given("persistence_prefix") || out.fields.is_wrong("persistence_prefix"))
             out.service.persistence_prefix = out.service.family == Family::ipv4 ? 32 : 128;
         settle(out.service.tunnel);
+        if (model::is_tcp_proxy(out.service) && !out.fields.given("routes") && !out.fields.given("stream_timeout"))
+            out.service.proxy.stream_timeout = {};
         const bool has_address = std::holds_alternative<Endpoint>(out.service.match);
         checks_.follow(has_address ? to_string(out.service.protocol) : "");
         out.checks = checks_.read(out.fields, where_).value_or(std::vector<CheckDraft>{});
@@ -216,17 +219,30 @@ private:
             out.service.match = *endpoint;
             out.service.family = endpoint->address.family();
             out.match_known = true;
+            if (std::get<std::string>(find(*fields.table, "address")->value.data).starts_with('*'))
+                out.service.more = {model::wildcards(endpoint->port).back()};
         }
         if (fields.get<std::vector<std::string>>("addresses")) read_addresses(out);
         if (const auto* number = fields.get<std::int64_t>("fwmark")) read_mark(out, *number);
+    }
+
+    static std::optional<std::vector<Endpoint>> read_range(const std::string& text, std::size_t most) {
+        if (!text.starts_with("*:")) return parse_endpoint_range(text, most);
+        const auto ports = parse_endpoint_range("0.0.0.0" + text.substr(1), most / 2);
+        if (!ports) return std::nullopt;
+        std::vector<Endpoint> out;
+        for (const auto& each : *ports)
+            std::ranges::copy(model::wildcards(each.port), std::back_inserter(out));
+        return out;
     }
 
     void read_addresses(ServiceDraft& out) {
         std::vector<Endpoint> all;
         for (const auto& item : std::get<List>(find(*out.fields.table, "addresses")->value.data)) {
             const auto& text = std::get<std::string>(item.data);
-            const auto range = parse_endpoint_range(text, kMaxAddresses - all.size());
-            if (!range || (!all.empty() && range->front().address.family() != all.front().address.family())) {
+            const auto range = read_range(text, kMaxAddresses - all.size());
+            if (!range || (!all.empty() && !range->front().address.is_unspecified() &&
+                           range->front().address.family() != all.front().address.family())) {
                 report_.add(
                     item.place,
                     fmt::format("`addresses` contains {}, expected an address with port or a range such as "
@@ -304,7 +320,7 @@ private:
     }
 
     void read_pattern(const Fields& fields, std::string_view key, std::string& name) {
-        if (name.empty()) return;
+        if (name.empty() || (key == "sni" && name == "*")) return;
         if (auto plain = normalise_pattern(name))
             name = *std::move(plain);
         else

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "lvsd/config/value.hpp"
+#include "lvsd/model/tcp_proxy.hpp"
 #include "lvsd/model/weight_zero.hpp"
 
 namespace lvs::config {
@@ -389,6 +390,7 @@ private:
         VirtualService defaults;
         defaults.persistence_prefix = service.family == Family::ipv4 ? 32 : 128;
         defaults.on_failure = model::usual_on_failure(service, templates_expire_);
+        if (model::is_tcp_proxy(service)) defaults.proxy.stream_timeout = {};
         return defaults;
     }
 
@@ -405,13 +407,16 @@ private:
         if (key == "fwmark") return mark != nullptr ? fmt::format("{}", mark->value()) : "";
         if (key == "family" && mark != nullptr && (!is_brief() || service.family == Family::ipv6))
             return service.family == Family::ipv4 ? R"("ipv4")" : R"("ipv6")";
+        if (key.starts_with("address") && service.more.size() == 1 &&
+            addresses_of(service) == model::wildcards(service.more.front().port))
+            return key == "address" ? fmt::format("\"*:{}\"", service.more.front().port) : "";
         if (key == "address" && mark == nullptr && service.more.empty())
             return toml_text_of(std::get<Endpoint>(service.match));
         if (key == "addresses" && !service.more.empty())
             return toml_list(addresses_of(service), toml_text_of<Endpoint>);
         if (key.starts_with("check") && share_checks(service)) return checks_of(service.servers.front(), key);
-        if (key == "routes" && service.is_proxied()) return routes_of(service);
-        if (key == "servers" && !service.is_proxied()) return servers_of(service);
+        if (key == "routes" && service.has_routes()) return routes_of(service);
+        if (key == "servers" && !service.has_routes()) return servers_of(service);
         if (key == "sorry_server" && service.sorry_server) return server(service, *service.sorry_server, true);
         return {};
     }

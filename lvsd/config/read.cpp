@@ -87,7 +87,7 @@ std::optional<ParamValue> from_text(const KeySpec& key, const std::string& text)
         case ValueType::address:
             return widen(IpAddress::parse(text));
         case ValueType::endpoint:
-            return widen(parse_endpoint(text));
+            return widen(parse_endpoint(text.starts_with("*:") ? "0.0.0.0" + text.substr(1) : text));
         case ValueType::prefix:
             return widen(parse_prefix(text));
         case ValueType::host:

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The rules for a service with routes. lvsd-proxy serves it, so settings of IPVS have no effect on it.
+// The rules for a service with routes or with `forward = "proxy"`. lvsd-proxy serves it, so many settings of IPVS have no
+// effect on it.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -11,6 +12,7 @@
 
 #include "lvsd/config/value.hpp"
 #include "lvsd/model/late_binding.hpp"
+#include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::config {
 namespace {
@@ -21,8 +23,16 @@ constexpr std::array<std::string_view, 20> kOfIpvs{
     "persistence_prefix", "router",          "tunnel",      "tunnel_port", "tunnel_checksum", "lower_threshold",
     "persistence_engine", "drain_timeout"};
 
+constexpr std::array<std::string_view, 8> kNotOfTcpProxy{"fallback",        "passive_check",     "fast_path",
+                                                         "tunnel",          "tunnel_port",       "tunnel_checksum",
+                                                         "lower_threshold", "persistence_engine"};
+constexpr std::array<std::string_view, 4> kOnlyOfRoutes{"late_binding", "forwarded", "idle_timeout",
+                                                        "maintenance_page"};
+constexpr std::array<std::string_view, 6> kSchedulersOfProxy{"rr", "wrr", "lc", "wlc", "sh", "mh"};
+
 std::string_view hint_without_routes(std::string_view key) {
     if (key == "late_binding") return ", and clients that speak first, unlike those of SMTP or MySQL";
+    if (key == "idle_timeout") return " (`stream_timeout` limits the silence of a TCP connection)";
     return key == "connect_timeout" ? " (that of keepalived is `timeout` of the check here)" : "";
 }
 
@@ -69,7 +79,62 @@ public:
             check_route(draft_.service.routes[i], draft_.routes[i]);
     }
 
+    void check_tcp_proxy() {
+        const auto& fields = draft_.fields;
+        const auto& service = draft_.service;
+        if (fields.given("fwmark"))
+            report_.add(fields.place_of("fwmark"),
+                        "`forward = \"proxy\"` needs `address` instead of `fwmark`, because clients connect to "
+                        "lvsd-proxy itself");
+        if (service.protocol != Protocol::tcp)
+            report_.add(fields.place_of("protocol"),
+                        "`forward = \"proxy\"` works with `protocol = \"tcp\"` only; choose another `forward`");
+        if (std::ranges::count(kSchedulersOfProxy, service.scheduler) == 0)
+            report_.add(fields.place_of("scheduler"),
+                        fmt::format("`scheduler` is {}, expected one of {} with `forward = \"proxy\"`",
+                                    in_quotes(service.scheduler), listed(kSchedulersOfProxy, '"')));
+        for (const auto key : kNotOfTcpProxy)
+            if (fields.given(key))
+                report_.warn(fields.place_of(key),
+                             fmt::format("`{}` has no effect with `forward = \"proxy\"`; remove it", key));
+        check_tls();
+        check_proxy(service.proxy);
+        check_direct(draft_.checks);
+        for (const auto& server : draft_.servers)
+            check_tcp_server(server);
+        if (draft_.sorry_server) check_tcp_server(*draft_.sorry_server);
+    }
+
 private:
+    void check_direct(const std::vector<CheckDraft>& checks) {
+        for (const auto& each : checks)
+            if (each.check.via == Via::service)
+                report_.add(
+                    each.place,
+                    "`via = \"service\"` goes through IPVS, which `forward = \"proxy\"` does not use; remove `via`");
+    }
+
+    void check_tcp_server(const ServerDraft& draft) {
+        const auto& server = draft.server;
+        if (draft.forward_known && server.forward != Forward::proxy)
+            report_.add(draft.place,
+                        fmt::format("a server cannot have `forward = \"{}\"` in a service with `forward = \"proxy\"`; "
+                                    "remove it",
+                                    to_string(server.forward)));
+        if (draft.checks) check_direct(*draft.checks);
+        if (!draft.address_known || addresses_.empty()) return;
+        if (server.address.port == 0 && addresses_.front().port != 0)
+            report_.add(draft.place, "a server cannot have port 0, expected a port from 1 to 65535 or none");
+        const auto is_itself = [&server](const Endpoint& own) {
+            const auto& address = server.address.address;
+            return model::overlap(own, {address, server.follows_port ? own.port : server.address.port}) &&
+                   (own.address == address || address.is_loopback());
+        };
+        if (server.host.empty() && std::ranges::any_of(addresses_, is_itself))
+            report_.add(draft.place, fmt::format("server {} is this service itself; give one of them another port",
+                                                 written_address(server)));
+    }
+
     void check_service() {
         const auto& fields = draft_.fields;
         if (fields.given("fwmark"))
@@ -134,6 +199,11 @@ private:
             report_.add(place, fmt::format("`access_log_file` is {}, expected an absolute path", in_quotes(file)));
         if (!file.empty() && proxy.access_log == model::AccessLog::off)
             report_.add(place, "`access_log_file` needs `access_log`; add `access_log = \"text\"`");
+        const auto is_other = [this](const Endpoint& each) { return each.address.family() != draft_.service.family; };
+        if (proxy.transparent && std::ranges::any_of(addresses_, is_other))
+            report_.add(
+                draft_.fields.place_of("transparent"),
+                "`transparent` needs addresses of one IP version; write \"0.0.0.0\" or \"[::]\" instead of \"*\"");
         for (const auto& each : draft_.servers)
             if (proxy.transparent && each.address_known &&
                 each.server.address.address.family() != draft_.service.family)
@@ -192,6 +262,7 @@ private:
 
     const ServiceDraft& draft_;
     Report& report_;
+    std::vector<Endpoint> addresses_ = addresses_of(draft_.service);
     std::map<std::tuple<std::string, std::string, std::string>, Place> seen_;
 };
 
@@ -199,10 +270,22 @@ private:
 
 void validate_routes(const ServiceDraft& draft, Report& report) {
     if (draft.fields.given("routes")) return RouteRules(draft, report).check();
-    for (const auto& row : model::proxy_rows())
-        if (const auto key = row.key.key; draft.fields.given(key))
-            report.add(draft.fields.place_of(key),
-                       fmt::format("`{}` needs `routes`{}; add a route, or remove it", key, hint_without_routes(key)));
+    const auto forward = draft.service.forward;
+    if (forward == Forward::proxy) RouteRules(draft, report).check_tcp_proxy();
+    for (const auto& row : model::proxy_rows()) {
+        const auto key = row.key.key;
+        if (!draft.fields.given(key)) continue;
+        const auto place = draft.fields.place_of(key);
+        const auto hint = hint_without_routes(key);
+        const bool is_of_fullnat = key == "proxy_protocol";
+        if (std::ranges::count(kOnlyOfRoutes, key) != 0)
+            report.add(place, fmt::format("`{}` needs `routes`{}; add a route, or remove it", key, hint));
+        else if (forward != Forward::proxy && !(is_of_fullnat && forward == Forward::fullnat) &&
+                 !draft.fields.is_wrong("forward"))
+            report.add(place,
+                       fmt::format("`{}` needs `routes`{} or `forward = \"proxy\"`{}; add one of them, or remove it",
+                                   key, is_of_fullnat ? ", `forward = \"fullnat\"`" : "", hint));
+    }
 }
 
 void add_server(ServiceDraft& service, HttpRoute& route, ServerDraft&& server, Report& report) {

@@ -10,6 +10,7 @@
 #include <tuple>
 
 #include "lvsd/config/value.hpp"
+#include "lvsd/model/tcp_proxy.hpp"
 #include "lvsd/model/weight_zero.hpp"
 
 namespace lvs::config {
@@ -52,14 +53,18 @@ private:
         return {false, static_cast<int>(service.protocol), std::get<Endpoint>(service.match), 0};
     }
 
+    static Place place_of_address(const ServiceDraft& draft) {
+        return draft.fields.place_of(draft.fields.given("address") ? "address" : "addresses");
+    }
+
     void check_match(const ServiceDraft& draft) {
         const auto& service = draft.service;
         if (!draft.match_known) return;
         const auto* endpoint = std::get_if<Endpoint>(&service.match);
         const auto place = draft.fields.place_of(endpoint ? "address" : "fwmark");
-        if (endpoint) check_address(draft, *endpoint, place);
+        if (endpoint) check_address(draft, *endpoint, place_of_address(draft));
         for (const auto& address : service.more)
-            check_address(draft, address, draft.fields.place_of("addresses"));
+            check_address(draft, address, place_of_address(draft));
         if (draft.fields.is_wrong("protocol")) return;
         check_unique(draft, service, place);
         for (const auto& address : service.more) {
@@ -67,15 +72,22 @@ private:
             other.match = address;
             other.protocol = service.protocol;
             other.family = service.family;
-            check_unique(draft, other, draft.fields.place_of("addresses"));
+            check_unique(draft, other, place_of_address(draft));
         }
     }
 
     void check_address(const ServiceDraft& draft, const Endpoint& endpoint, Place place) {
-        if (endpoint.address.is_unspecified() || endpoint.address.is_multicast())
+        const bool is_proxied = draft.service.is_proxied() || draft.fields.given("routes");
+        if (endpoint.address.is_unspecified() && !is_proxied && !draft.fields.is_wrong("forward"))
+            report_.add(place, "IPVS cannot serve all addresses; write one address, or set `forward = \"proxy\"`");
+        if (endpoint.address.is_unspecified() && draft.service.announce != Announce::never)
+            report_.add(place, "`announce` cannot announce all addresses; write the address that clients connect to");
+        if (endpoint.address.is_multicast())
             report_.add(place, fmt::format("{} cannot be the address of a service, expected a unicast address",
                                            to_string(endpoint.address)));
-        if (endpoint.port == 0 && !draft.fields.given("persistence"))
+        if (endpoint.port == 0 && is_proxied)
+            report_.add(place, "lvsd-proxy cannot listen on every port; choose a port, or a range in `addresses`");
+        else if (endpoint.port == 0 && !draft.fields.given("persistence"))
             report_.add(
                 place,
                 "port 0 means every port and needs `persistence`; add `persistence` or choose a port from 1 to 65535");
@@ -294,6 +306,9 @@ private:
     }
 
     void check_forward(const VirtualService& service, const RealServer& server, Place place) {
+        if (server.forward == Forward::proxy)
+            return report_.add(place,
+                               "`forward = \"proxy\"` works only for a whole service; set it there, or remove it");
         const auto family = server.address.address.family();
         if (family != service.family && server.forward != Forward::tun)
             report_.add(
@@ -379,12 +394,11 @@ void check_metrics_port(const Draft& draft, Report& report) {
     if (metrics == nullptr) return;
     for (const auto& each : draft.services) {
         if (!each.service.is_proxied()) continue;
-        for (const auto& [address, port] : addresses_of(each.service))
-            if (port == metrics->port && address.family() == metrics->address.family() &&
-                (address == metrics->address || metrics->address.is_unspecified()))
-                report.add(
-                    each.fields.place_of(each.service.more.empty() ? "address" : "addresses"),
-                    fmt::format("`listen` of [metrics] takes port {} already; give the metrics another port", port));
+        for (const auto& address : addresses_of(each.service))
+            if (model::overlap(address, *metrics))
+                report.add(each.fields.place_of(each.fields.given("address") ? "address" : "addresses"),
+                           fmt::format("`listen` of [metrics] takes port {} already; give the metrics another port",
+                                       address.port));
     }
 }
 

@@ -108,6 +108,8 @@ std::string rate_text(std::uint64_t bytes_per_second) {
 }
 
 std::string match_text(const Service& service) {
+    if (service.address && service.address->address.is_unspecified())
+        return fmt::format("{} *:{}", service.protocol, service.address->port);
     if (service.address) return fmt::format("{} {}", service.protocol, to_string(*service.address));
     return fmt::format("fwmark {} {}", service.fwmark, to_string(service.family));
 }

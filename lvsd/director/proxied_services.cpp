@@ -5,6 +5,7 @@
 #include <map>
 
 #include "lvsd/model/late_binding.hpp"
+#include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::director {
 namespace {
@@ -31,7 +32,7 @@ const Endpoint* sorry_of(const engine::ServiceStatus& status) {
 }
 
 proxy::Match match_of(const model::HttpRoute& route) {
-    return {route.sni.empty() ? route.host : route.sni, route.path};
+    return {route.sni.empty() || route.sni == "*" ? route.host : route.sni, route.path};
 }
 
 // Adds the proxy's counters. With late binding, `out` already has the kernel's counters.
@@ -67,17 +68,74 @@ proxy::Route route_of(const model::HttpRoute& route, const Weights& weights, con
     return out;
 }
 
+void add_routes(proxy::Service& out, const engine::ServiceStatus& status) {
+    const auto& config = *status.config;
+    out.mode = config.routes.front().sni.empty() ? proxy::Mode::http : proxy::Mode::tls;
+    const auto weights = weights_of(status);
+    for (const auto& route : config.routes) {
+        out.parts.insert(proxy::stats_key(match_of(route)));
+        out.routes.push_back(route_of(route, weights, sorry_of(status)));
+    }
+    for (const auto& server : config.servers)
+        if (server.upper_threshold != 0) out.deadlines.emplace(proxy::stats_key(server.address), Time::max());
+}
+
+// A scheduler that only IPVS has acts as wlc.
+proxy::Scheduling scheduling_of(const model::VirtualService& config) {
+    using enum proxy::Scheduling::Method;
+    const auto& name = config.scheduler;
+    const auto is_port_flag = [](const std::string& flag) { return flag == "flag-2" || flag.ends_with("-port"); };
+    const auto first = addresses_of(config).at(0);
+    return {.method = name == "rr"                   ? rr
+                      : name == "wrr"                ? wrr
+                      : name == "lc"                 ? lc
+                      : name == "sh" || name == "mh" ? hash
+                                                     : wlc,
+            .hashes_port = std::ranges::any_of(config.scheduler_flags, is_port_flag),
+            .retries = config.retry,
+            .persistence = config.persistence.value_or(Duration{}),
+            .persistence_key = {first.address, std::min(config.persistence_prefix, first.address.max_prefix_length())},
+            .persistence_port = first.port};
+}
+
+Time deadline_of(const engine::ServerStatus& server) {
+    if (!server.may_have_connections) return Time{};
+    return server.is_leaving && server.drain ? server.drain->deadline.value_or(Time::max()) : Time::max();
+}
+
+// The servers of a service with `forward = "proxy"`.
+void add_servers(proxy::Service& out, const engine::ServiceStatus& status) {
+    const auto& config = *status.config;
+    out.mode = proxy::Mode::tcp;
+    auto& route = out.routes.emplace_back();
+    route.scheduling = scheduling_of(config);
+    for (std::size_t i = 0; i < status.servers.size(); ++i) {
+        const auto& server = status.servers[i];
+        auto& deadline = out.deadlines[proxy::stats_key(server.address)];
+        deadline = std::max(deadline, deadline_of(server));
+        if (server.effective_weight == 0) continue;
+        route.servers.push_back(
+            {.address = server.address,
+             .weight = static_cast<std::uint32_t>(server.effective_weight),
+             .limit = (server.is_sorry ? *config.sorry_server : config.servers.at(i)).upper_threshold,
+             .follows_port = server.follows_port});
+    }
+}
+
 }  // namespace
 
 std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const CertificateFiles& certificates) {
     std::vector<proxy::Service> out;
     for (const auto* status : engine.service_list()) {
         const auto& config = *status->config;
-        if (!config.is_proxied() || status->is_leaving) continue;
+        if (!config.is_proxied() || (status->is_leaving && config.has_routes())) continue;
+        if (!std::holds_alternative<Endpoint>(config.match) || config.protocol != model::Protocol::tcp) continue;
         auto& service = out.emplace_back();
         service.name = config.name;
-        service.addresses = addresses_of(config);
-        service.mode = config.routes.front().sni.empty() ? proxy::Mode::http : proxy::Mode::tls;
+        for (const auto& key : status->keys)
+            service.addresses.push_back(std::get<ipvs::AddressKey>(key).address);
+        service.is_leaving = status->is_leaving;
+        service.drain_timeout = config.drain_timeout;
         const auto has = [status](engine::ServerState state) {
             return std::ranges::count(status->servers, state, &engine::ServerStatus::state) != 0;
         };
@@ -89,13 +147,9 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
         service.settings.transparent |= service.binds_late;
         for (const auto& server : status->servers)
             service.parts.insert(proxy::stats_key(server.address));
-        for (const auto& route : config.routes)
-            service.parts.insert(proxy::stats_key(match_of(route)));
         service.is_encrypted = !config.certificates.empty();
         service.certificates = certificates.texts(config);
-        const auto weights = weights_of(*status);
-        for (const auto& route : config.routes)
-            service.routes.push_back(route_of(route, weights, sorry_of(*status)));
+        config.has_routes() ? add_routes(service, *status) : add_servers(service, *status);
     }
     return out;
 }
@@ -103,12 +157,15 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
 void show_routes(const model::VirtualService& config, const ProxyTotals& total_of, state::Service& out) {
     const auto whole = total_of(config.name, proxy::kWholeService);
     add_traffic(out.traffic, whole);
-    out.active_connections += whole.active;
+    if (config.has_routes()) out.active_connections += whole.active;
     for (auto& server : out.servers) {
         const auto total = total_of(config.name, proxy::stats_key(server.address));
         add_traffic(server.traffic, total);
         server.active_connections += static_cast<std::uint32_t>(total.active);
+        if (!config.has_routes()) out.active_connections += total.active;  // with those of former processes
     }
+    for (std::size_t i = 0; i < config.servers.size() && !config.has_routes(); ++i)
+        out.servers.at(i).upper_threshold = config.servers[i].upper_threshold;
     for (const auto& route : config.routes)
         out.routes.push_back(shown_route(route, total_of(config.name, proxy::stats_key(match_of(route)))));
 }

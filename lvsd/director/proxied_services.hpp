@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Describes the services with routes for lvsd-proxy, with the servers that the engine currently uses.
+// Describes the services that lvsd-proxy serves, with the servers that the engine currently uses.
 #pragma once
 
 #include <array>

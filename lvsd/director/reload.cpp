@@ -9,6 +9,7 @@
 #include "lvsd/base/messages.hpp"
 #include "lvsd/director/director.hpp"
 #include "lvsd/director/replies.hpp"
+#include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::director {
 namespace {
@@ -151,7 +152,7 @@ std::string Director::obstacle_of(Time now, const Reload& reload, const Observed
     auto occupied = reload.candidate->occupied;
     for (const auto& service : desired_.proxy.value)
         for (const auto& own : service.addresses)
-            occupied.erase(own);
+            std::erase_if(occupied, [&own](const Endpoint& each) { return model::overlap(each, own); });
     if (!occupied.empty()) inputs.proxy_error = "another program listens on " + to_string(*occupied.begin());
     SelfCheck next;
     next.configure(config_of(reload));

@@ -32,7 +32,8 @@
 //
 // lvsd-proxy serves a service with routes. Such a service has health, weights and states like any other, but no entry
 // in desired(); service_list() gives its weights. With late binding it has an entry too. If a reload ends its late
-// binding, the entry stays for the existing connections.
+// binding, the entry stays for the existing connections. A service with `forward = "proxy"` has no entry either. Its
+// servers drain and lose their connections as they would in the table: see ServerStatus::may_have_connections.
 //
 // A check with `via = "service"` has a via entry in desired(): an IPVS service for a firewall mark, with only the
 // checked server and the forwarding method of that server (via.hpp). Via entries also exist while the service is not
@@ -216,7 +217,8 @@ struct ServerStatus {
     std::int32_t weight = 1;            // configured
     std::int32_t effective_weight = 0;  // desired in the kernel; 0 also when out of the table
     model::Forward forward = model::Forward::nat;
-    bool follows_port = false;  // uses the port that the client connected to
+    bool follows_port = false;          // uses the port that the client connected to
+    bool may_have_connections = false;  // only with `forward = "proxy"`: IPVS would have it in the table
     std::vector<CheckId> checks;
     std::optional<std::uint16_t> asked_percent;  // the percentage of its weight that its checks request
     std::optional<DrainStatus> drain;

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "lvsd/engine/impl.hpp"
+#include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::engine {
 namespace {
@@ -90,15 +91,17 @@ void drain_sorry(Time now, Service& service, Duration timeout) {
     if (!status.overrides.admin) begin_drain(now, status, service.servers[*service.sorry], now + timeout);
 }
 
-// lvsd-proxy keeps the connections of removed servers by itself.
+// With routes, lvsd-proxy keeps the connections of removed servers by itself.
 Duration drain_time(const ServiceStatus& before, const ServiceStatus& after) {
-    return before.uses_ipvs() && after.uses_ipvs() ? after.config->drain_timeout : Duration{};
+    const bool is_tcp_proxy = model::is_tcp_proxy(*before.config) && model::is_tcp_proxy(*after.config);
+    return is_tcp_proxy || (before.uses_ipvs() && after.uses_ipvs()) ? after.config->drain_timeout : Duration{};
 }
 
 // A server that is down, ejected or of a tier that is not needed can still have connections.
 bool has_traffic(const ipvs::Table& table, const Service& service, std::size_t index) {
     const auto& status = service.status.servers[index];
     const auto& server = service.servers[index];
+    if (status.may_have_connections) return true;
     return server.serves || is_draining(status, server) || is_in_table(table, service.status, status) ||
            (server.eligibility == Eligibility::ready && !status.is_sorry);
 }
@@ -108,7 +111,7 @@ bool has_traffic(const ipvs::Table& table, const Service& service, std::size_t i
 void Engine::Impl::drain_remains(Time now, Service& service, const Service* before) const {
     const auto& table = is_first ? seen : desired;
     const auto& keys = service.status.keys;
-    const auto timeout = drain_time(service.status, service.status);
+    const auto timeout = service.status.uses_ipvs() ? service.status.config->drain_timeout : Duration{};
     const auto former_keys = before == nullptr ? Keys() : Keys(before->status.keys.begin(), before->status.keys.end());
     for (const auto& key : keys) {
         const auto entry = table.find(key);

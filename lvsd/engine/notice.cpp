@@ -7,6 +7,7 @@
 #include <array>
 
 #include "lvsd/engine/plan.hpp"
+#include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::engine {
 namespace {
@@ -183,6 +184,7 @@ bool starts_as(const model::RealServer& server, Health health) {
 
 std::string_view spoken_protocol(const model::VirtualService& service) {
     if (!service.is_proxied()) return "IPVS";
+    if (!service.has_routes()) return service.certificates.empty() ? "proxied TCP" : "proxied TCP with TLS";
     if (!service.routes.front().sni.empty()) return "TLS that is passed through";
     return service.certificates.empty() ? "HTTP" : "HTTPS";
 }
@@ -313,7 +315,11 @@ private:
         const auto& config = *next.config;
         const auto from = spoken_protocol(*former.config), to = spoken_protocol(config);
         if (from != to) notice_.will(fmt::format("{{}} changes from {} to {}", from, to), config.name);
-        if (from == "HTTPS" && to == "HTTP") plan_.unserved.push_back(config.name + " would have no certificate");
+        if ((from == "HTTPS" && to == "HTTP") || (from == "proxied TCP with TLS" && to == "proxied TCP"))
+            plan_.unserved.push_back(config.name + " would have no certificate");
+        const bool was_tcp_proxy = model::is_tcp_proxy(*former.config);
+        if (was_tcp_proxy && !model::is_tcp_proxy(config))
+            notice_.will("connections to {} must end within `drain_timeout`", config.name);
         if (former.uses_ipvs() && former.is_active && !(next.uses_ipvs() && next.is_active))
             return notice_.will("the connections to {} are cut", config.name);
         if (former.is_active && !next.is_active) return notice_.will("this director no longer serves {}", config.name);
@@ -325,7 +331,7 @@ private:
             if (server.is_leaving || server.is_sorry) continue;
             const auto name = fmt::format("{} of {}", to_string(server.address), config.name);
             const auto stays = servers.find(server.address);
-            if (stays == servers.end() && !former.uses_ipvs())
+            if (stays == servers.end() && !former.uses_ipvs() && !was_tcp_proxy)
                 notice_.may("no new requests to {}", name);
             else if (stays == servers.end() || stays->second->follows_port != server.follows_port)
                 notice_.will(config.drain_timeout > Duration{} ? "connections to {} must end within `drain_timeout`"
@@ -382,7 +388,7 @@ private:
 
     // The sorry server leaves the table as soon as the service has its quorum.
     void check_sorry(const ServiceStatus& former, const ServiceStatus& next) {
-        if (former.state != ServiceState::sorry || !former.uses_ipvs()) return;
+        if (former.state != ServiceState::sorry || (former.config->has_routes() && !former.uses_ipvs())) return;
         if (next.has_quorum || std::ranges::any_of(next.servers, [this](const auto& each) { return is_untried(each); }))
             notice_.may("connections to the sorry server of {} end", next.config->name);
     }
@@ -420,7 +426,7 @@ private:
             notice_.will("no server for {}", name);
         };
         const auto before = plan_.unserved.size();
-        bool needs_servers = !next.config->is_proxied();
+        bool needs_servers = !next.config->has_routes();
         for (const auto& route : next.config->routes) {
             if (route.redirect != model::Redirect::none || !route.settings.webroot.empty()) continue;
             needs_servers = true;

@@ -7,6 +7,7 @@
 #include "lvsd/engine/convert.hpp"
 #include "lvsd/engine/impl.hpp"
 #include "lvsd/model/late_binding.hpp"
+#include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::engine {
 namespace {
@@ -57,7 +58,7 @@ bool Engine::Impl::is_active(const model::VirtualService& of) const {
 
 Late Engine::Impl::late_of(const model::VirtualService& of, Late before) const {
     const auto support = late_support.find(of.family);
-    if (!of.is_proxied() || support == late_support.end() || support->second == LateBindingSupport::none)
+    if (!of.has_routes() || support == late_support.end() || support->second == LateBindingSupport::none)
         return Late::no;
     const bool is_asked = of.late_binding == model::LateBindingMode::on;
     const auto needed = is_asked ? LateBindingSupport::when_asked : LateBindingSupport::all;
@@ -98,6 +99,8 @@ void Engine::Impl::add_server(Time now, Service& service, const model::RealServe
     server.is_first = is_first;
     server.in_use = !is_sorry && was_in_use(service.status, status);
     server.is_back = !is_sorry && is_in_table(is_first ? seen : desired, service.status, status);
+    // No table says whether lvsd-proxy has connections to it, so they stay until its checks have run.
+    server.is_back |= !is_sorry && model::is_tcp_proxy(*service.status.config);
     const auto position = service.servers.size();
     service.index.emplace(of.address, position);
     service.servers.push_back(std::move(server));

@@ -5,6 +5,7 @@
 
 #include "lvsd/engine/convert.hpp"
 #include "lvsd/engine/impl.hpp"
+#include "lvsd/model/tcp_proxy.hpp"
 #include "lvsd/model/weight_zero.hpp"
 
 namespace lvs::engine {
@@ -287,6 +288,8 @@ void ServerSelector::update(Time now, Service& service, std::size_t index, bool 
         weight = *status.asked_percent == 0 ? 0 : std::max<std::int64_t>(1, weight * *status.asked_percent / 100);
     const auto limited = static_cast<std::int32_t>(std::min<std::int64_t>(weight, Weight::kMax));
     status.effective_weight = ramped(now, server, config.slow_start, limited);
+    status.may_have_connections = model::is_tcp_proxy(config) && service.status.is_active &&
+                                  (status.effective_weight != 0 || stays(service, index));
     show_server(now, service, index, out);
 }
 

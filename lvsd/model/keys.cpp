@@ -45,7 +45,8 @@ constexpr KeySpec kUpper{
     .max = kMaxConnections,
     .doc =
         "The maximum number of connections of a server. Above it the server gets no new ones. 0 means no limit. "
-        "With `routes`, it counts requests under way, and further ones wait for `queue_timeout`.",
+        "With `routes`, it counts requests under way, and further ones wait for `queue_timeout`. So do further "
+        "connections with `forward = \"proxy\"`.",
     .example = "10000"};
 constexpr KeySpec kLower{.key = "lower_threshold",
                          .type = ValueType::integer,
@@ -67,7 +68,9 @@ constexpr std::array kService{
     plain_key({.key = "address",
                .type = ValueType::endpoint,
                .doc = "The virtual address and port that clients connect to. A service has `address`, `addresses` or "
-                      "`fwmark`. Port 0 means every port and needs `persistence`.",
+                      "`fwmark`. Port 0 means every port and needs `persistence`. With `routes` or `forward = "
+                      "\"proxy\"`, \"*:443\" means all addresses of both families; a service with one address and the "
+                      "same port has priority.",
                .example = R"("192.0.2.10:80")"}),
     plain_key({.key = "addresses",
                .type = ValueType::strings,
@@ -94,7 +97,8 @@ constexpr std::array kService{
         {.key = "scheduler",
          .type = ValueType::choice,
          .choices = kSchedulers,
-         .doc = "The scheduler, which chooses a server for each new connection. The names are those of ipvsadm(8).",
+         .doc = "The scheduler, which chooses a server for each new connection. The names are those of ipvsadm(8). "
+                "`forward = \"proxy\"` has `rr`, `wrr`, `lc`, `wlc`, `sh` and `mh`.",
          .example = R"("mh")"}),
     member<&VirtualService::scheduler_flags>(
         {.key = "scheduler_flags",
@@ -126,10 +130,10 @@ constexpr std::array kService{
              .doc = "How lvsd takes out a server whose checks fail. With `weight0` it keeps its connections and gets "
                     "no new ones. With `remove` lvsd removes it from the kernel's table, and its connections end.",
              .example = R"("remove")"})),
-    member<&VirtualService::retry>(
-        {.key = "retry",
-         .doc = "Only with lvsd's IPVS module: if a server refuses or ignores a SYN, it goes to another server.",
-         .example = "false"}),
+    member<&VirtualService::retry>({.key = "retry",
+                                    .doc = "Only with lvsd's IPVS module or `forward = \"proxy\"`: if a server refuses "
+                                           "or ignores a SYN, it goes to another server.",
+                                    .example = "false"}),
     member<&VirtualService::passive_check>(
         {.key = "passive_check",
          .doc = "Only with lvsd's IPVS module, which reports servers that fail connections. lvsd then checks the "

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The keys of a route, and the keys of a virtual service that need `routes`.
+// The keys of a route, and the keys of a virtual service that lvsd-proxy serves.
 #include "lvsd/model/keys.hpp"
 
 namespace lvs::model {
@@ -22,11 +22,11 @@ constexpr std::array kProxy{
         {.key = "certificates",
          .min = 1,
          .max = 64,
-         .doc = "Only with `routes`: clients speak HTTPS to lvsd-proxy, and it speaks HTTP to the servers. Absolute "
-                "paths of PEM files, which can be patterns. Each file has a certificate, the rest of its chain, and "
-                "the private key. The client's server name chooses the certificate; the first one is for clients that "
-                "match none. lvsd reads a file again when it changes. A reload fails if the service would lose its "
-                "last usable certificate, or is new and has none.",
+         .doc = "Only with `routes` or `forward = \"proxy\"`: clients speak TLS to lvsd-proxy, and the servers get "
+                "plain HTTP or TCP. Absolute paths of PEM files, which can be patterns. Each file has a certificate, "
+                "the rest of its chain, and the private key. The client's server name chooses the certificate; the "
+                "first one is for clients that match none. lvsd reads a file again when it changes. A reload fails if "
+                "the service would lose its last usable certificate, or is new and has none.",
          .example = R"(["/etc/lvsd/tls/*.pem"])"})),
     brief(member<&VirtualService::late_binding>(
         {.key = "late_binding",
@@ -38,29 +38,30 @@ constexpr std::array kProxy{
          .example = R"("on")",
          .former = "decide",
          .former_choices = kFormerLateBinding})),
-    of_proxy<&ProxySettings::access_log>(
-        {.key = "access_log",
-         .doc = "Only with `routes`: one line in the log for each request or passed connection, as `text` or `json`.",
-         .example = R"("text")"}),
+    of_proxy<&ProxySettings::access_log>({.key = "access_log",
+                                          .doc = "Only with `routes` or `forward = \"proxy\"`: one line in the log for "
+                                                 "each request or passed connection, as `text` or `json`.",
+                                          .example = R"("text")"}),
     of_proxy<&ProxySettings::access_log_file>(
         {.key = "access_log_file",
          .min = 1,
          .max = 1024,
-         .doc =
-             "Only with `routes`: the absolute path of a file for `access_log`, instead of the journal. Under systemd "
-             "it must be below /var/log/lvsd. After the file is renamed, lvsd makes a new one within a few seconds.",
+         .doc = "Only with `routes` or `forward = \"proxy\"`: the absolute path of a file for `access_log`, instead of "
+                "the journal. Under systemd it must be below /var/log/lvsd. After the file is renamed, lvsd makes a "
+                "new one within a few seconds.",
          .example = R"("/var/log/lvsd/site.log")"}),
     of_proxy<&ProxySettings::proxy_protocol>(
         {.key = "proxy_protocol",
-         .doc = "Only with `routes`: each connection to a server begins with the client's address, in this version of "
-                "the PROXY protocol. The servers must expect it.",
+         .doc = "Only with `routes`, `forward = \"proxy\"` or `forward = \"fullnat\"`: each connection to a server "
+                "begins with the client's address, in this version of the PROXY protocol. The servers must expect it.",
          .example = R"("v2")"}),
     of_proxy<&ProxySettings::proxy_protocol_from>(
         {.key = "proxy_protocol_from",
          .min = 1,
          .max = 64,
-         .doc = "Only with `routes`: the addresses of balancers in front of lvsd. Their connections must begin with a "
-                "header of the PROXY protocol, version 1 or 2, and the address in it counts as the client.",
+         .doc = "Only with `routes` or `forward = \"proxy\"`: the addresses of balancers in front of lvsd. Their "
+                "connections must begin with a header of the PROXY protocol, version 1 or 2, and the address in it "
+                "counts as the client.",
          .example = R"(["192.0.2.128/28"])"}),
     of_proxy<&ProxySettings::forwarded>({.key = "forwarded",
                                          .doc = "Only with `routes`: requests also get the header `Forwarded` (RFC "
@@ -68,15 +69,17 @@ constexpr std::array kProxy{
                                          .example = "true"}),
     of_proxy<&ProxySettings::transparent>(
         {.key = "transparent",
-         .doc = "Only with `routes`: connections to servers come from the client's own address. The servers must send "
-                "their responses to the director, and it must deliver them locally; the guide layer7.md shows how.",
+         .doc = "Only with `routes` or `forward = \"proxy\"`: connections to servers come from the client's own "
+                "address. The servers must send their responses to the director, and it must deliver them locally; the "
+                "guide layer7.md shows how.",
          .example = "true"}),
     of_proxy<&ProxySettings::header_timeout>(
         {.key = "header_timeout",
          .min = kSecond,
          .max = kDay,
-         .doc = "Only with `routes`: how long a client may take to send all headers of a request, or the first message "
-                "of TLS.",
+         .doc =
+             "Only with `routes` or `forward = \"proxy\"`: how long a client may take to send all headers of a "
+             "request, or the first message of TLS. Without `routes` it limits the TLS handshake and the PROXY header.",
          .example = R"("10s")",
          .former = "head_timeout"}),
     of_proxy<&ProxySettings::idle_timeout>(
@@ -89,24 +92,25 @@ constexpr std::array kProxy{
         {.key = "connect_timeout",
          .min = kSecond,
          .max = kDay,
-         .doc = "Only with `routes`: the connect timeout. If a server does not accept the connection within this time, "
-                "the request goes to another server.",
+         .doc = "Only with `routes` or `forward = \"proxy\"`: the connect timeout. If a server does not accept the "
+                "connection within this time, the request or connection goes to another server.",
          .example = R"("1s")",
          .former = "server_timeout"}),
     of_proxy<&ProxySettings::queue_timeout>(
         {.key = "queue_timeout",
          .min = kSecond,
          .max = kDay,
-         .doc = "Only with `routes`: how long a request waits while all its servers are at their `upper_threshold`. "
-                "Then the client gets status 503.",
+         .doc = "Only with `routes` or `forward = \"proxy\"`: how long a client waits while all its servers are at "
+                "their `upper_threshold`. Then it gets status 503, or a reset.",
          .example = R"("2s")"}),
-    of_proxy<&ProxySettings::stream_timeout>(
-        {.key = "stream_timeout",
-         .min = kSecond,
-         .max = kDay,
-         .doc =
-             "Only with `routes`: how long both sides of a WebSocket, or of TLS that is passed through, may be silent.",
-         .example = R"("8h")"}),
+    inherited("\"1h\" with `routes`; no limit with `forward = \"proxy\"`",
+              of_proxy<&ProxySettings::stream_timeout>(
+                  {.key = "stream_timeout",
+                   .min = 0,
+                   .max = kDay,
+                   .doc = "Only with `routes` or `forward = \"proxy\"`: how long both sides of a WebSocket, of TLS "
+                          "that is passed through, or of a TCP connection may be silent. \"0s\" means no limit.",
+                   .example = R"("8h")"})),
     of_proxy<&ProxySettings::maintenance_page>({.key = "maintenance_page",
                                                 .min = 1,
                                                 .max = 60000,
@@ -129,13 +133,14 @@ constexpr std::array kHttpRoute{
                                      "path below it. Any other "
                                      "path must match exactly. Default: any path.",
                               .example = R"("/api/")"}),
-    member<&HttpRoute::sni>({.key = "sni",
-                             .min = 1,
-                             .max = 253,
-                             .doc = "Instead of `host`: lvsd-proxy passes TLS through to the servers, which have the "
-                                    "certificate. It reads only "
-                                    "the name in the first message. All routes of the service must then have `sni`.",
-                             .example = R"("www.example.org")"}),
+    member<&HttpRoute::sni>(
+        {.key = "sni",
+         .min = 1,
+         .max = 253,
+         .doc = "Instead of `host`: lvsd-proxy passes TLS through to the servers, which have the certificate. It reads "
+                "only the name in the first message. All routes of the service must then have `sni`. The route with "
+                "`*` gets every other name, and clients that send none.",
+         .example = R"("www.example.org")"}),
     brief(member<&HttpRoute::redirect>(
         {.key = "redirect",
          .doc = "With `https`, the response sends the client to the same URL with https. Such a route has no servers.",

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/model/late_binding.hpp"
 
+#include "lvsd/model/tcp_proxy.hpp"
+
 namespace lvs::model {
 namespace {
 
@@ -14,7 +16,7 @@ bool has_nat_servers(const VirtualService& service) {
 }  // namespace
 
 bool decides_once(const VirtualService& service) {
-    if (!service.is_proxied()) return false;
+    if (!service.has_routes()) return false;
     return service.late_binding == LateBindingMode::automatic ? !service.routes.front().sni.empty()
                                                               : service.late_binding == LateBindingMode::on;
 }
@@ -24,6 +26,7 @@ std::string_view late_obstacle(const VirtualService& service) {
     if (!service.certificates.empty()) return "`certificates`";
     if (service.proxy.proxy_protocol != ProxyProtocol::off) return "`proxy_protocol`";
     if (!service.proxy.proxy_protocol_from.empty()) return "`proxy_protocol_from`";
+    if (has_wildcard(service)) return "\"*\" as its address";
     if (service.proxy.forwarded) return "`forwarded`";
     if (service.proxy.transparent) return "`transparent`";
     if (std::ranges::any_of(service.servers, has_limit)) return "`upper_threshold`";

@@ -93,7 +93,8 @@ private:
         std::map<IpAddress, std::pair<std::string, std::size_t>> missing;  // first service, and count
         for (const auto& service : config_.services)
             for (const auto& at : addresses_of(service))
-                if (!holders_.contains(at.address) && !facts_.local.contains(at.address))
+                if (!holders_.contains(at.address) && !facts_.local.contains(at.address) &&
+                    !at.address.is_unspecified())
                     ++missing.try_emplace(at.address, service.name, 0).first->second.second;
         for (const auto& [address, services] : missing)
             add(fmt::format(

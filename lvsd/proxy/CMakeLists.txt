@@ -3,7 +3,7 @@
 lvs_library(lvs_proxy_router route_table.cpp)  # lvsctl trace needs only this
 target_link_libraries(lvs_proxy_router PUBLIC lvs_base)
 lvs_library(lvs_proxy access_log.cpp stats.cpp client_hello.cpp http/http1.cpp http/h2_server_codec.cpp late_binding.cpp proxy_protocol.cpp http/stream.cpp service_config.cpp
-    http/h2_client_codec.cpp wire.cpp)
+    http/h2_client_codec.cpp scheduler.cpp slot_table.cpp wire.cpp)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 find_package(Boost 1.81 CONFIG REQUIRED)
 target_link_libraries(lvs_proxy PUBLIC lvs_proxy_router PRIVATE Boost::headers PkgConfig::NGHTTP2)
@@ -11,7 +11,7 @@ find_package(OpenSSL 3 REQUIRED)
 lvs_library(lvs_proxy_tls io/certificate.cpp)
 target_link_libraries(lvs_proxy_tls PUBLIC lvs_base OpenSSL::SSL)
 
-add_executable(lvsd-proxy io/main.cpp io/worker.cpp io/worker_link.cpp io/worker_servers.cpp)
+add_executable(lvsd-proxy io/main.cpp io/worker.cpp io/worker_link.cpp io/worker_servers.cpp io/worker_tunnel.cpp)
 target_link_libraries(lvsd-proxy PRIVATE lvs_proxy lvs_proxy_tls lvs_sandbox)
 install(TARGETS lvsd-proxy DESTINATION ${LVSD_LIBEXECDIR})
 

@@ -23,14 +23,16 @@ std::string access_line(AccessLog format, std::string_view service, std::string_
     const double ms = std::chrono::duration<double, std::milli>(now - access.since).count();
     if (format == AccessLog::json)
         return fmt::format(
-            R"({{"service":{},"client":"{}","method":{},"host":{},"target":{},"status":{},"bytes":{},"ms":{:.3f},"server":"{}"}})"
+            R"({{"service":{},"client":"{}",{}"method":{},"host":{},"target":{},"status":{},"bytes":{},"ms":{:.3f},"server":"{}"}})"
             "\n",
-            in_quotes(service), client, in_quotes(access.method), in_quotes(access.host), in_quotes(access.target),
-            access.status, access.bytes, ms, access.server);
+            in_quotes(service), client, access.to.empty() ? "" : fmt::format(R"("to":"{}",)", access.to),
+            in_quotes(access.method), in_quotes(access.host), in_quotes(access.target), access.status, access.bytes, ms,
+            access.server);
     const auto request =
         access.method.empty() ? access.host : fmt::format("{} {}{}", access.method, access.host, access.target);
-    return fmt::format("{}: {} {} {} {} bytes in {:.1f} ms{}{}\n", service, client, in_quotes(request), access.status,
-                       access.bytes, ms, access.server.empty() ? "" : " from ", access.server);
+    return fmt::format("{}: {}{}{} {} {} {} bytes in {:.1f} ms{}{}\n", service, client, access.to.empty() ? "" : " to ",
+                       access.to, in_quotes(request), access.status, access.bytes, ms,
+                       access.server.empty() ? "" : " from ", access.server);
 }
 
 }  // namespace lvs::proxy

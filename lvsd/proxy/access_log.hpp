@@ -20,6 +20,7 @@ struct Access {
     Time since{};
     std::string server;       // empty: lvsd-proxy answered the request itself
     std::uint64_t route = 0;  // stats_key() of the route; 0: no route matched
+    std::string to{};         // the address that the client has connected to; only for TCP and for "*:443"
 };
 
 // The result ends with a newline.

@@ -53,9 +53,10 @@ private:
 
 struct Member {
     Endpoint address;
-    std::uint32_t weight = 1;  // 0: no new requests
-    std::uint32_t limit = 0;   // requests at a time; 0: any number
-    std::uint16_t slot = 0;    // the server's column in Limits, if it has a limit
+    std::uint32_t weight = 1;   // 0: no new requests
+    std::uint32_t limit = 0;    // requests or connections at a time; 0: any number
+    std::uint16_t slot = 0;     // in the SharedMemory; 0: nobody counts its requests
+    bool follows_port = false;  // gets a TCP connection on the port that the client has connected to
     friend bool operator==(const Member&, const Member&) = default;
 };
 

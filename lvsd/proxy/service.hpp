@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A service with routes, as the director wants lvsd-proxy to serve it (io/manager.hpp).
+// A service as the director wants lvsd-proxy to serve it (io/manager.hpp).
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -24,6 +25,10 @@ struct Service {
     std::vector<Route> routes;
     bool is_starting = false;  // no server is up, but a first check still runs: new clients wait
     bool binds_late = false;
+    // The servers whose connections are counted, by stats_key(), and when their TCP connections end (slot_table.hpp).
+    std::map<std::uint64_t, Time> deadlines;
+    Duration drain_timeout{};
+    bool is_leaving = false;  // a reload has removed it: nobody listens, and its connections drain
 };
 
 }  // namespace lvs::proxy

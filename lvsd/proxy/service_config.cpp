@@ -31,6 +31,7 @@ ServiceConfig::ServiceConfig(Mode how, const std::vector<Route>& all, model::Pro
                           Rewrite(route.settings.response)});
     }
     route_table = RouteTable(matches);
+    if (mode == Mode::tcp) scheduler.emplace(all.at(0).scheduling, all.at(0).servers);
 }
 
 }  // namespace lvs::proxy

@@ -9,16 +9,19 @@
 #include "lvsd/model/proxy.hpp"
 #include "lvsd/proxy/access_log.hpp"
 #include "lvsd/proxy/route_table.hpp"
+#include "lvsd/proxy/scheduler.hpp"
 
 namespace lvs::proxy {
 
-enum class Mode : std::uint8_t { http, tls };  // tls: lvsd-proxy passes TLS through and does not decrypt it
+// tls: lvsd-proxy passes TLS through and does not decrypt it. tcp: `forward = "proxy"`; one route has all servers.
+enum class Mode : std::uint8_t { http, tls, tcp };
 
 struct Route {
     Match match;
     bool redirects = false;  // answers with a redirect to https
     std::vector<Member> servers;
     model::RouteSettings settings{};
+    Scheduling scheduling{};  // for Mode::tcp
     friend bool operator==(const Route&, const Route&) = default;
 };
 
@@ -51,6 +54,7 @@ struct ServiceConfig {
     model::ProxySettings settings;
     std::vector<PreparedRoute> routes;
     RouteTable route_table;
+    std::optional<Scheduler> scheduler;  // for Mode::tcp, instead of the route's Pool
     bool binds_late = false;  // the service uses late binding, and lvsd has turned `transparent` on for that reason
 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The traffic of services with routes. Once a second, each worker reports its counts since its last report, and lvsd adds
+// The traffic of lvsd-proxy's services. Once a second, each worker reports its counts since its last report, and lvsd adds
 // them up in a StatsTable. So the sums outlive a worker. Pure.
 #pragma once
 

@@ -11,7 +11,8 @@ namespace {
 
 struct Rules {
     using Count = std::uint32_t;
-    static bool validate(Mode mode) { return mode <= Mode::tls; }
+    static bool validate(Mode mode) { return mode <= Mode::tcp; }
+    static bool validate(Scheduling::Method method) { return method <= Scheduling::Method::hash; }
     template <model::Worded Enum>
     static bool validate(Enum value) {
         return std::ranges::any_of(words(value), [value](const auto& word) { return word.value == value; });

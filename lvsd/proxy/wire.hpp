@@ -25,7 +25,7 @@
 
 namespace lvs::proxy::wire {
 
-inline constexpr std::uint32_t kVersion = 3;
+inline constexpr std::uint32_t kVersion = 4;
 inline constexpr std::size_t kMaxCertificate = 60'000;
 inline constexpr std::size_t kPiece = std::size_t{32} * 1024;
 inline constexpr std::size_t kMaxCommand = std::size_t{64} << 20U;
@@ -46,8 +46,8 @@ struct Drop {
     std::uint32_t service = 0;
     friend bool operator==(const Drop&, const Drop&) = default;
 };
-struct Share {  // the first command; carries the shared memory of Limits
-    std::uint32_t worker = 0, workers = 0;
+struct Share {  // the first command; carries the SharedMemory
+    std::uint32_t row = 0;
     friend bool operator==(const Share&, const Share&) = default;
 };
 struct Logs {  // all access log files; carries a descriptor for each

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/runtime/sandbox.hpp"
 
+#include <fcntl.h>
 #include <grp.h>
 #include <linux/capability.h>
+#include <linux/sockios.h>
 #include <pwd.h>
 #include <seccomp.h>
 #include <sys/mman.h>
@@ -106,10 +108,20 @@ constexpr bool kSanitized = true;  // UBSan asks through a pipe whether an addre
 constexpr bool kSanitized = false;
 #endif
 
-int add_rules(scmp_filter_ctx filter, bool accepts) {
+int add_proxy_rules(scmp_filter_ctx filter) {
     int failed = 0;
-    if (accepts) failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(accept4), 0);
-    if (kSanitized) failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(pipe2), 0);
+    for (const auto call : {SCMP_SYS(accept4), SCMP_SYS(pipe2), SCMP_SYS(splice)})
+        failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 0);
+    failed |=
+        seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(fcntl), 1, scmp_arg_cmp{1, SCMP_CMP_EQ, F_SETPIPE_SZ, 0});
+    failed |=
+        seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(ioctl), 1, scmp_arg_cmp{1, SCMP_CMP_EQ, SIOCOUTQNSD, 0});
+    return failed;
+}
+
+int add_rules(scmp_filter_ctx filter, bool accepts) {
+    int failed = accepts ? add_proxy_rules(filter) : 0;
+    if (kSanitized && !accepts) failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(pipe2), 0);
     for (const auto call : kAllowed)
         failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 0);
     for (const auto call : {SCMP_SYS(mmap), SCMP_SYS(mprotect)})

@@ -238,6 +238,12 @@ std::optional<Client> parse_client(std::string_view text) {
 
 Traced trace(const Client& client, const Service& service, const Tables& tables) {
     Traced out;
+    if (service.forward == "proxy" && service.scheduler != "routes") {
+        out.why =
+            fmt::format("lvsd-proxy takes it, and chooses a server with the scheduler {}; `access_log` shows which",
+                        service.scheduler);
+        return out;
+    }
     if (!tables.entry || service.scheduler == "routes") {
         out.why = service.scheduler == "routes"
                       ? "lvsd-proxy takes it, and chooses a server for each request; give a URL instead of the client"

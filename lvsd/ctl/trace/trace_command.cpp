@@ -49,7 +49,7 @@ public:
         warn_if_backup(*snapshot, *service);
         if (watch_) return follow(context, *client, *service);
         std::ifstream table("/proc/net/ip_vs");
-        if (!table) {
+        if (!table && service->forward != "proxy") {
             fmt::print(stderr, "lvsctl: cannot read /proc/net/ip_vs: {}; run this as root on a director with IPVS\n",
                        std::strerror(errno));
             return kFailed;

@@ -166,6 +166,7 @@ void MainLoop::make_drivers() {
     for (auto& listener : former_.take_listeners())
         proxy_.adopt(std::move(listener));
     proxy_processes_.restore(desired().handoff->proxies);
+    proxy_.renew(proxy_processes_.former());
     applied_.handoff = desired().handoff->serial;
 }
 
@@ -231,7 +232,7 @@ Observed MainLoop::observe() {
             .is_table_settled = reconciler.is_settled(),
             .is_table_stopped = kernel_->is_stopped(),
             .lacks_checker = checks_->lacks_workers(),
-            .has_former_proxy = proxy_processes_.has_former(),
+            .has_former_proxy = !proxy_.counts_all_of(proxy_processes_.former()),
             .has_caught_up = conn_sync_->has_caught_up(),
             .routers_run = routers_.service() != nullptr,
             .is_warden_starting = warden_.is_starting(),
@@ -277,7 +278,7 @@ StatusPublisher::Snapshot MainLoop::publish() {
     readings.unheld = &unheld_;
     readings.check_info = [this](model::CheckId id) { return checks_->workers().find(id); };
     readings.proxy_totals = proxy_totals_;
-    readings.has_former_proxy = proxy_processes_.has_former();
+    readings.has_former_proxy = !proxy_.counts_all_of(proxy_processes_.former());
     stats_.certificates = desired().files->certificates.expiries();
     auto snapshot = std::make_shared<state::Snapshot>(director_->status(std::move(readings)));
     recent_rates_.fill(snapshot->daemon.ipvs.counted, snapshot->services);

@@ -8,6 +8,7 @@
 #include "lvsd/base/messages.hpp"
 #include "lvsd/director/io/main_loop.hpp"
 #include "lvsd/director/status/event_of.hpp"
+#include "lvsd/runtime/fd_link.hpp"
 #include "lvsd/runtime/route.hpp"
 
 namespace lvs::director {
@@ -91,6 +92,7 @@ void MainLoop::reconcile_handoff() {
     if (!wanted.gives_handoff() || is_stopped_ || !std::exchange(is_warden_due_, false)) return;
     if (handoff_text_.empty()) handoff_text_ = state_file_.print(*wanted.handoff);
     auto descriptors = former_.make_handoff(*wanted.config, proxy_.listeners(), handoff_text_);
+    if (descriptors && !proxy_.listeners().empty() && proxy_.memory()) descriptors->push_back(copy_of(proxy_.memory()));
     if (!descriptors)
         emitter()(events::daemon_event(
             ev::start, Level::warning,
@@ -201,6 +203,7 @@ void MainLoop::read_host(const ReadHost& effect) {
     const auto obstacle = proxy_.obstacle();
     if (!proxy_.refusal().empty()) is_warden_due_ |= proxy_.configure(desired().proxy.value);
     proxy_.reopen_logs();
+    proxy_.renew(proxy_processes_.former());
     auto& troubles = readings_.troubles;
     const bool has_other_proxy = is_other(troubles.proxy, proxy_.trouble()) || proxy_.obstacle() != obstacle;
     const bool has_other_drift = is_other(troubles.drift, kernel_->repeated_drift());

@@ -260,7 +260,7 @@ public:
             out.fwmark = std::get<Fwmark>(config.match).value();
         }
         out.family = config.family;
-        out.scheduler = config.is_proxied() ? "routes" : config.scheduler;
+        out.scheduler = config.has_routes() ? "routes" : config.scheduler;
         out.forward =
             config.is_proxied() && status.late != engine::Late::open ? "proxy" : model::to_string(config.forward);
         out.state = status.state;
@@ -299,7 +299,7 @@ private:
         out.state = status.state;
         out.reason = status.reason;
         out.since = wall_(status.since);
-        if (readings_.has_former_proxy && service.scheduler == "routes" &&
+        if (readings_.has_former_proxy && (service.scheduler == "routes" || service.forward == "proxy") &&
             status.state == engine::ServerState::draining)
             out.reason += "; a former lvsd-proxy still has connections, and they are not counted";
         out.weight = static_cast<std::uint32_t>(status.weight);

@@ -17,6 +17,7 @@ using std::chrono::seconds;
 
 constexpr Duration kLinger = seconds(2);  // lets a client that is still sending read an early response
 constexpr std::size_t kSmall = 512;       // the largest buffer that an idle connection keeps
+constexpr Duration kForever = std::chrono::years(100);
 
 std::string_view reason_of(int status) {
     switch (status) {
@@ -76,6 +77,7 @@ constexpr std::string_view kUnknownName("\x15\x03\x03\x00\x02\x02\x70", 7);
 }  // namespace
 
 void Output::release() {
+    if (piped != 0) return;
     if (sent_ != bytes.size()) {
         if (sent_ < 65536) return;
         bytes.erase(0, sent_);
@@ -90,7 +92,7 @@ void Output::clear() {
         std::string().swap(bytes);
     else
         bytes.clear();
-    sent_ = 0;
+    sent_ = piped = 0;
 }
 
 Stream::Stream(const ServiceConfig& config, const IpAddress& client, bool is_encrypted, Time now)
@@ -107,8 +109,21 @@ bool Stream::is_over() const {
 bool Stream::wants_client() const {
     if (client_ended_) return false;
     if (phase_ == Phase::over) return lingers_;
-    if (server_ != Use::busy) return false;  // begin_next() comes first
+    if (server_ != Use::busy) return false;                   // begin_next() comes first
+    if (phase_ == Phase::tunnel) return has_room(to_server);  // the client may write all before it reads
     return to_server.rest().size() < kMaxWaiting && to_client.rest().size() < kMaxWaiting && in_.size() < kMaxHello;
+}
+
+Duration Stream::tunnel_timeout() const {
+    const auto timeout = config_->settings.stream_timeout;
+    return timeout == Duration{} ? kForever : timeout;
+}
+
+void Stream::set_config(const ServiceConfig& config) {
+    config_ = &config;
+    if (phase_ != Phase::tunnel) return;
+    due_ += tunnel_timeout() - silence_;
+    silence_ = tunnel_timeout();
 }
 
 void Stream::end() {
@@ -122,8 +137,16 @@ void Stream::end() {
 
 // ---- the client ---------------------------------------------------------------------------------------------
 
+void Stream::on_open(Time now) {
+    access_.emplace().since = now;
+    ask_for_tunnel(0, {});
+    silence_ = tunnel_timeout();  // also after one side has ended: the answer to its last words may take long
+    due_ = now + silence_;
+}
+
 void Stream::on_client(Time now, std::string_view bytes, const ServiceConfig& config) {
     config_ = &config;
+    if (mode_ == Mode::tcp && phase_ == Phase::head) on_open(now);
     switch (phase_) {
         case Phase::head:
             if (in_.empty()) {
@@ -145,7 +168,7 @@ void Stream::on_client(Time now, std::string_view bytes, const ServiceConfig& co
         }
         case Phase::tunnel:
             to_server.bytes.append(bytes);
-            due_ = now + config_->settings.stream_timeout;
+            due_ = now + tunnel_timeout();
             return;
         case Phase::over:
             return;
@@ -242,14 +265,18 @@ std::size_t Stream::begin_tls(std::string_view bytes, const ServiceConfig& confi
         end();
         return bytes.size();
     }
-    take_route(*route);
     access_->host = hello.name;
+    ask_for_tunnel(*route, bytes);
+    return bytes.size();
+}
+
+void Stream::ask_for_tunnel(std::uint32_t route, std::string_view bytes) {
+    take_route(route);
     to_server.bytes.append(bytes);
     request_body_ = {};
     phase_ = Phase::asking;
     phase_after_choice_ = Phase::tunnel;
     is_retryable_ = false;
-    return bytes.size();
 }
 
 void Stream::write_request(const http::Request& request) {
@@ -326,6 +353,7 @@ void Stream::on_server_chosen(std::uint64_t part) {
 }
 
 bool Stream::can_retry() const {
+    if (mode_ == Mode::tcp) return phase_ == Phase::asking;
     if (has_response_ || phase_ == Phase::over) return false;
     return !to_server.has_begun() || (to_server.retains && is_retryable_);
 }
@@ -346,7 +374,7 @@ void Stream::on_server(Time now, std::string_view bytes) {
     while (phase_ == Phase::busy && !has_response_head_ && !bytes.empty())
         if (!take_response_head(bytes)) return;
     if (phase_ == Phase::tunnel) {
-        due_ = now + config_->settings.stream_timeout;
+        due_ = now + tunnel_timeout();
         to_client.bytes.append(bytes);
         if (access_) access_->bytes += bytes.size();
         return;
@@ -357,6 +385,12 @@ void Stream::on_server(Time now, std::string_view bytes) {
     to_client.bytes.append(bytes.substr(0, size));
     if (response_body_.is_bad()) return end();
     if (has_response_head_ && response_body_.is_done()) end_exchange(size == bytes.size());
+}
+
+void Stream::on_spliced(Time now, Output& output, std::size_t size) {
+    output.piped = size;
+    due_ = now + tunnel_timeout();
+    if (&output == &to_client && access_) access_->bytes += size;
 }
 
 // Consumes one response head from `bytes`. False: the head is incomplete or invalid.
@@ -428,6 +462,13 @@ void Stream::write_response(const http::Response& response) {
 
 void Stream::on_server_lost(Time now) {
     to_server.clear();
+    if (mode_ == Mode::tcp) {  // the client has some time to take the server's last bytes
+        is_aborted_ = lingers_ = true;
+        silence_ = model::RouteSettings{}.timeout;
+        due_ = now + silence_;
+        phase_ = Phase::over;
+        return;
+    }
     is_truncated_ = phase_ == Phase::busy && has_response_head_;
     phase_ == Phase::tunnel || is_truncated_ ? end() : on_server_end(now);
 }
@@ -470,7 +511,8 @@ void Stream::begin_next(Time now, const ServiceConfig& config) {
 
 void Stream::on_no_server(Time now) {
     due_ = now + silence_;
-    if (mode_ == Mode::tls) return end();
+    is_aborted_ = mode_ == Mode::tcp;
+    if (mode_ != Mode::http) return end();
     const auto& page = config_->settings.maintenance_page;
     page.empty() ? respond(503) : respond(503, {}, "text/html; charset=utf-8", page);
 }
@@ -522,6 +564,7 @@ void Stream::on_time(Time now) {
         return respond(request_body_.is_done() ? 504 : 408);
     }
     is_truncated_ |= phase_ == Phase::busy && has_response_head_;
+    is_aborted_ = mode_ == Mode::tcp;
     end();
     lingers_ = false;
     to_server.clear();

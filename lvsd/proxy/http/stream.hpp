@@ -8,6 +8,7 @@
 //         the response. Then it reads the next request.
 //         A connection that was upgraded (WebSocket) passes every byte on until one side ends.
 //   TLS   reads the server name (SNI) in the ClientHello, finds its route, and passes every byte on unchanged.
+//   TCP   asks for a server at once, and passes every byte on. If one side fails, the other one gets a reset.
 //
 // The driver (worker.cpp) chooses the server, connects, and calls begin_next() when it has taken the server back. A
 // request without a body stays in `to_server` until the first byte of the answer, so it can be sent again to another
@@ -34,11 +35,12 @@ class Output {
 public:
     std::string bytes;
     bool retains = false;
+    std::size_t piped = 0;  // bytes of a tunnel that the driver holds in a pipe; `bytes` is empty meanwhile
     [[nodiscard]] std::string_view rest() const { return std::string_view(bytes).substr(sent_); }
-    [[nodiscard]] bool is_empty() const { return sent_ == bytes.size(); }
+    [[nodiscard]] bool is_empty() const { return sent_ == bytes.size() && piped == 0; }
     [[nodiscard]] bool has_begun() const { return has_begun_; }  // something was written, kept or not
     void on_sent(std::size_t size) {
-        sent_ += size;
+        piped != 0 ? piped -= size : sent_ += size;
         has_begun_ = has_begun_ || size != 0;
         if (!retains) release();
     }
@@ -60,22 +62,26 @@ public:
     Stream(const ServiceConfig& config, const IpAddress& client, bool is_encrypted, Time now);
 
     // ---- what happened
+    void on_open(Time now);  // TCP: the client's PROXY header and TLS handshake are done, if it has any
     void on_client(Time now, std::string_view bytes, const ServiceConfig& config);
     void on_client_end(Time now);
     void on_client_took(Time now, std::size_t size);  // the driver has sent `size` bytes of `to_client`
     void on_server(Time now, std::string_view bytes);
-    void on_server_end(Time now);   // the server will send nothing more
-    void on_server_lost(Time now);  // the server can neither send nor receive
-    void on_no_server(Time now);    // no server is available for this request, or all have failed
-    void on_time(Time now);         // at or after due()
+    void on_spliced(Time now, Output& output, std::size_t size);  // the driver has put bytes of a tunnel into a pipe
+    void on_server_end(Time now);                                 // the server will send nothing more
+    void on_server_lost(Time now);                                // the server can neither send nor receive
+    void on_no_server(Time now);  // no server is available for this request, or all have failed
+    void on_time(Time now);       // at or after due()
     // The driver has taken the server back: look for the next request in what the client has sent already.
     void begin_next(Time now, const ServiceConfig& config);
-    void drain() { is_last_ = true; }  // the next request is the last one
+    void drain() { is_last_ = true; }              // the next request is the last one
+    void set_config(const ServiceConfig& config);  // TCP: at any time
 
     // ---- what to do
     Output to_client, to_server;
     [[nodiscard]] bool is_between() const { return phase_ == Phase::head && in_.empty(); }  // no request has begun
     [[nodiscard]] bool needs_server() const { return phase_ == Phase::asking; }
+    [[nodiscard]] bool is_tunnel() const { return phase_ == Phase::tunnel; }
     [[nodiscard]] std::uint64_t sticky() const { return sticky_; }  // stats_key() of the server in the cookie, or 0
     void on_server_chosen(std::uint64_t part = 0);
     // If not empty, the request is answered from this file and not by a server.
@@ -100,8 +106,9 @@ public:
     // Lingering close: the driver keeps the client connection open until the client closes it, or until due().
     [[nodiscard]] bool lingers() const { return lingers_; }
     [[nodiscard]] bool is_truncated() const { return is_truncated_; }  // the stream ended in the middle of the response
+    [[nodiscard]] bool is_aborted() const { return is_aborted_; }      // TCP: the driver must close with a reset
     [[nodiscard]] bool wants_client() const;
-    [[nodiscard]] bool wants_server() const { return to_client.rest().size() < kMaxWaiting; }
+    [[nodiscard]] bool wants_server() const { return has_room(to_client); }
     [[nodiscard]] Time due() const { return due_; }
     // The record of the request that has ended.
     [[nodiscard]] std::optional<Access> take_access() { return std::exchange(access_, std::nullopt); }
@@ -111,9 +118,14 @@ private:
     static constexpr std::size_t kMaxWaiting = 64 * 1024;
     enum class Phase : std::uint8_t { head, asking, busy, tunnel, over };
 
+    [[nodiscard]] static bool has_room(const Output& output) {
+        return output.piped == 0 && output.rest().size() < kMaxWaiting;
+    }
+    [[nodiscard]] Duration tunnel_timeout() const;
     std::size_t begin(Time now, std::string_view bytes, const ServiceConfig& config);
     std::size_t begin_request(std::string_view bytes, const ServiceConfig& config);
     std::size_t begin_tls(std::string_view bytes, const ServiceConfig& config);
+    void ask_for_tunnel(std::uint32_t route, std::string_view bytes);
     void read_heads(Time now, const ServiceConfig& config);
     void write_request(const http::Request& request);
     void write_response(const http::Response& response);
@@ -145,6 +157,7 @@ private:
     bool has_response_ = false;       // the server has sent bytes for this request
     bool has_response_head_ = false;  // the head of the final response has been parsed
     bool is_truncated_ = false;
+    bool is_aborted_ = false;
     bool client_ended_ = false;
     bool ends_client_ = false;
     bool ends_server_ = false;

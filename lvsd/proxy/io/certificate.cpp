@@ -16,9 +16,10 @@ std::unexpected<Error> wrong(std::string why) {
     return fail(std::errc::invalid_argument, std::move(why));
 }
 
-int choose_protocol(SSL* /*connection*/, const unsigned char** chosen, unsigned char* size,
-                    const unsigned char* offered, unsigned offered_size, void* /*data*/) {
+int choose_protocol(SSL* connection, const unsigned char** chosen, unsigned char* size, const unsigned char* offered,
+                    unsigned offered_size, void* /*data*/) {
     static constexpr unsigned char kOurs[] = "\2h2\10http/1.1";
+    if (SSL_get_app_data(connection) == nullptr) return SSL_TLSEXT_ERR_NOACK;
     const int found = SSL_select_next_proto(const_cast<unsigned char**>(chosen), size, kOurs, sizeof kOurs - 1, offered,
                                             offered_size);
     return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
@@ -110,13 +111,14 @@ int Certificates::choose(SSL* connection, int* /*alert*/, void* self) {
     return SSL_TLSEXT_ERR_OK;
 }
 
-TlsConnection Certificates::accept(int socket) const {
+TlsConnection Certificates::accept(int socket, bool offers_http) const {
     if (all_.empty()) return nullptr;
     auto* context = all_.front().context.get();
     SSL_CTX_set_tlsext_servername_callback(context, &Certificates::choose);
     SSL_CTX_set_tlsext_servername_arg(context, const_cast<Certificates*>(this));
     TlsConnection out(SSL_new(context));
     if (!out || SSL_set_fd(out.get(), socket) != 1) return nullptr;
+    if (offers_http) SSL_set_app_data(out.get(), out.get());  // any pointer will do for choose_protocol()
     SSL_set_accept_state(out.get());
     return out;
 }

@@ -34,8 +34,9 @@ public:
     // Skips unusable texts; lvsd has already reported them.
     explicit Certificates(const std::vector<std::string>& texts);
     [[nodiscard]] bool empty() const { return all_.empty(); }
-    // The caller still owns the socket. This object must live until the handshake is done.
-    [[nodiscard]] TlsConnection accept(int socket) const;
+    // The caller still owns the socket. This object must live until the handshake is done. Without
+    // `offers_http` the handshake chooses no protocol (ALPN), because only the server knows which ones it speaks.
+    [[nodiscard]] TlsConnection accept(int socket, bool offers_http = true) const;
 
 private:
     static int choose(SSL* connection, int* alert, void* self);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsd-proxy: the process that serves virtual services with routes. lvsd starts it, with the link to lvsd as file descriptor
-// 3. It does not work alone.
+// lvsd-proxy: the process that serves virtual services with routes or with `forward = "proxy"`. lvsd starts it, with the
+// link to lvsd as file descriptor 3. It does not work alone.
 //
 //   lvsd-proxy --parent PID --user NAME
 #include <fcntl.h>

@@ -4,13 +4,15 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <sys/mman.h>
+#include <sys/random.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <set>
 
 #include "lvsd/model/identity.hpp"
-#include "lvsd/proxy/limits.hpp"
+#include "lvsd/model/tcp_proxy.hpp"
 #include "lvsd/runtime/clock.hpp"
 #include "lvsd/runtime/fd_link.hpp"
 #include "lvsd/runtime/socket_address.hpp"
@@ -36,20 +38,21 @@ Result<void> check_hello(std::span<const std::uint8_t> bytes) {
     return fail(std::errc::protocol_not_supported, "lvsd-proxy has another version than lvsd");
 }
 
-Result<Fd> bind_to(const Endpoint& endpoint) {
+Result<Fd> bind_to(const Endpoint& endpoint, bool shares_port = false) {
     const bool is_v4 = endpoint.address.is_v4();
     Fd fd(::socket(is_v4 ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     const auto set = [&fd](int level, int name) { return set_option(fd.get(), level, name, 1); };
     const auto address = socket_address(endpoint);
     const bool is_bound = fd && set(SOL_SOCKET, SO_REUSEADDR) && set(IPPROTO_IP, IP_FREEBIND) &&
                           (is_v4 || set(IPPROTO_IPV6, IPV6_V6ONLY)) &&
+                          (!shares_port || set(SOL_SOCKET, SO_REUSEPORT)) &&
                           ::bind(fd.get(), address.get(), address.size) == 0;
     if (!is_bound) return fail_errno(errno, "listen on " + to_string(endpoint));
     return fd;
 }
 
-Result<Fd> listen_on(const Endpoint& endpoint) {
-    auto fd = bind_to(endpoint);
+Result<Fd> listen_on(const Endpoint& endpoint, bool shares_port = false) {
+    auto fd = bind_to(endpoint, shares_port);
     if (fd && ::listen(fd->get(), kBacklog) != 0) return fail_errno(errno, "listen on " + to_string(endpoint));
     return fd;
 }
@@ -75,10 +78,19 @@ ProxyManager::ProxyManager(asio::io_context& io, Options options, Callbacks call
     : io_(io), options_(std::move(options)), callbacks_(std::move(callbacks)) {}
 ProxyManager::~ProxyManager() = default;
 
+void ProxyManager::open_memory() {
+    Fd file(memfd_create("lvsd-proxy", MFD_CLOEXEC));
+    if (file && ftruncate(file.get(), sizeof(SharedMemory)) == 0) memory_ = map_memory(file.get());
+    if (!memory_) return callbacks_.on_worker(false, to_string(fail_errno(errno, "make shared memory").error()));
+    memory_file_ = std::move(file);
+    memory_->format = SharedMemory::kFormat;
+    if (getrandom(&memory_->seed, sizeof memory_->seed, GRND_NONBLOCK) < 0) memory_->seed = 0;
+    slots_.emplace(*memory_, monotonic_now());
+}
+
 void ProxyManager::start() {
-    limits_ = Fd(memfd_create("limits", MFD_CLOEXEC));
-    if (!limits_ || ftruncate(limits_.get(), static_cast<off_t>(options_.workers * Limits::kRowBytes)) != 0)
-        return callbacks_.on_worker(false, to_string(fail_errno(errno, "make shared memory").error()));
+    if (!memory_) open_memory();
+    if (!memory_) return;
     const auto program = program_of(options_);
     for (unsigned i = 0; i < options_.workers; ++i) {
         Supervisor::Callbacks callbacks{
@@ -99,11 +111,20 @@ void ProxyManager::start() {
     }
 }
 
-void ProxyManager::adopt(Fd listener) {
+void ProxyManager::adopt(Fd descriptor) {
     sockaddr_storage address{};
     socklen_t size = sizeof address;
-    if (::getsockname(listener.get(), reinterpret_cast<sockaddr*>(&address), &size) == 0)
-        listeners_.emplace(endpoint_of(address), std::move(listener));
+    if (::getsockname(descriptor.get(), reinterpret_cast<sockaddr*>(&address), &size) == 0) {
+        listeners_.emplace(endpoint_of(address), std::move(descriptor));
+        return;
+    }
+    struct stat about {};
+    if (::fstat(descriptor.get(), &about) != 0 || about.st_size != sizeof(SharedMemory)) return;
+    auto memory = map_memory(descriptor.get());
+    if (!memory || memory->format != SharedMemory::kFormat) return;
+    memory_ = std::move(memory);
+    memory_file_ = std::move(descriptor);
+    slots_.emplace(*memory_, monotonic_now());
 }
 
 void ProxyManager::detach() {
@@ -120,12 +141,32 @@ void ProxyManager::stop() {
     listeners_.clear();
 }
 
+// "*:443" and "192.0.2.10:443" can both listen only with SO_REUSEPORT. The option is set just for this moment, because
+// it would let another program take a share of the clients.
+Result<Fd> ProxyManager::listen_beside_own(const Endpoint& address) const {
+    auto out = listen_on(address);
+    if (out || out.error().code != std::errc::address_in_use) return out;
+    std::vector<int> sockets;
+    for (const auto& [other, socket] : listeners_)
+        if (model::overlap(address, other)) sockets.push_back(socket.get());
+    if (sockets.empty()) return out;
+    for (const int socket : sockets)
+        set_option(socket, SOL_SOCKET, SO_REUSEPORT, 1);
+    out = listen_on(address, true);
+    if (out) sockets.push_back(out->get());
+    for (const int socket : sockets)
+        set_option(socket, SOL_SOCKET, SO_REUSEPORT, 0);
+    return out;
+}
+
 // Opens the missing listening sockets, and appends each address that has one to `out`.
 void ProxyManager::listen(const Service& service, std::vector<Endpoint>& out) {
     for (const auto& address : service.addresses) {
         if (!listeners_.contains(address)) {
-            auto listener = listen_on(address);
+            auto listener = listen_beside_own(address);
             if (!listener) {
+                const bool lacks_family = listener.error().code == std::errc::address_family_not_supported;
+                if (lacks_family && address.address.is_unspecified() && !out.empty()) continue;  // "*" without IPv6
                 const auto reason = to_string(listener.error());
                 if (std::exchange(refused_[address], reason) != reason)
                     callbacks_.on_refused(service.name, listener.error());
@@ -168,9 +209,11 @@ std::vector<pid_t> ProxyManager::pids() const {
 
 bool ProxyManager::configure(std::vector<Service> services) {
     const auto before = listeners_.size();
+    if (workers_.empty() && !services.empty()) start();
+    lacks_slots_ = slots_ && !slots_->update(monotonic_now(), services);
+    std::erase_if(services, [](const Service& service) { return service.is_leaving; });
     follow_renames(services);
     note_needs(services);
-    if (workers_.empty() && !services.empty()) start();
     std::set<std::string> names;
     std::set<Endpoint> in_use, wanted;
     for (const auto& service : services) {
@@ -182,6 +225,7 @@ bool ProxyManager::configure(std::vector<Service> services) {
         names.insert(service.name);
         auto& known = services_[service.name];
         if (known.id == 0) known.id = next_id_++;
+        known.mode = service.mode;
         stats_[known.id].retain(monotonic_now(), service.parts);
         in_use.insert(addresses.begin(), addresses.end());
         if (service.is_starting && known.command.empty()) continue;
@@ -228,11 +272,12 @@ void ProxyManager::send(Supervisor& worker, const Known& known, bool with_socket
     send_command(worker, known.command, std::move(sockets));
 }
 
-void ProxyManager::send_all(unsigned number) const {
+void ProxyManager::send_all(unsigned number) {
     auto& worker = *workers_[number];
     std::vector<Fd> memory;
-    memory.push_back(copy_of(limits_));
-    send_command(worker, wire::encode(wire::Share{number, options_.workers}), std::move(memory));
+    memory.push_back(copy_of(memory_file_));
+    const auto row = slots_->take_row(static_cast<std::uint32_t>(worker.pid().value_or(0)));
+    send_command(worker, wire::encode(wire::Share{row}), std::move(memory));
     send_logs(worker);
     for (const auto& [name, known] : services_)
         send(worker, known, true);
@@ -267,40 +312,53 @@ Result<void> ProxyManager::on_report(unsigned worker, std::span<const std::uint8
     return {};
 }
 
+void ProxyManager::retain_rows() {
+    auto running = former_;
+    for (const auto pid : pids())
+        running.push_back(static_cast<std::uint32_t>(pid));
+    slots_->retain_rows(running);
+}
+
+void ProxyManager::renew(std::vector<std::uint32_t> former) {
+    former_ = std::move(former);
+    if (!memory_) return;
+    memory_->renewed = monotonic_now();
+    retain_rows();
+}
+
+bool ProxyManager::counts_all_of(const std::vector<std::uint32_t>& former) const {
+    return std::ranges::all_of(former, [this](std::uint32_t pid) { return slots_ && slots_->counts_all_of(pid); });
+}
+
 void ProxyManager::on_lost(unsigned worker) {
-    constexpr auto kRow = static_cast<off_t>(Limits::kRowBytes);
-    static_cast<void>(fallocate(limits_.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, worker * kRow, kRow));
+    retain_rows();
     for (auto& [id, stats] : stats_)
         stats.on_lost(worker);
     dropped_.on_lost(worker);
 }
 
 StatsTable::Total ProxyManager::total(const std::string& service, std::uint64_t part) const {
-    const auto found = services_.find(service);
-    if (found == services_.end()) return {};
     const auto now = monotonic_now();
-    auto out = stats_.at(found->second.id).total(now, part);
-    if (part != kWholeService) out.active += dropped_.total(now, part).active;
+    StatsTable::Total out{};
+    if (const auto found = services_.find(service); found != services_.end()) {
+        out = stats_.at(found->second.id).total(now, part);
+        if (part != kWholeService) out.active += dropped_.total(now, part).active;
+        if (found->second.mode != Mode::tcp) return out;
+    }
+    if (slots_ && part != kWholeService) out.active = slots_->count(service, part).value_or(0);
     return out;
 }
 
 // ---- files and sockets for the workers ----------------------------------------------------------------------
 
-// A server keeps its slot in Limits for as long as lvsd runs, because running requests still decrement that slot.
-void ProxyManager::note_needs(std::vector<Service>& services) {
+void ProxyManager::note_needs(const std::vector<Service>& services) {
     const auto logs = std::exchange(log_paths_, {}), folders = std::exchange(folders_, {});
     is_transparent_ = false;
-    for (auto& service : services) {
+    for (const auto& service : services) {
         is_transparent_ |= service.settings.transparent;
         if (!service.settings.access_log_file.empty()) log_paths_.insert(service.settings.access_log_file);
-        for (auto& route : service.routes) {
+        for (const auto& route : service.routes)
             if (!route.settings.webroot.empty()) folders_.insert(route.settings.webroot + route.match.path);
-            for (auto& server : route.servers)
-                if (server.limit != 0)
-                    server.slot =
-                        slots_.try_emplace({service.name, server.address}, static_cast<std::uint16_t>(slots_.size()))
-                            .first->second;
-        }
     }
     if (folders != folders_) folder_error_.clear();
     if (!is_transparent_) socket_error_.clear();
@@ -310,7 +368,7 @@ void ProxyManager::note_needs(std::vector<Service>& services) {
 std::string ProxyManager::trouble() const {
     for (const auto* error : {&socket_error_, &folder_error_, &log_error_})
         if (!error->empty()) return "cannot " + *error;
-    return {};
+    return lacks_slots_ ? "cannot count or end the connections of more than 65535 servers" : "";
 }
 
 void ProxyManager::give_sockets(Supervisor& worker, bool is_v6) {

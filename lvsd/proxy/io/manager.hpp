@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Layer 7: lvsd-proxy serves the virtual services that have routes. It reads HTTP or the first message of TLS and chooses
-// a server by host, path or server name.
+// lvsd-proxy serves the virtual services that have routes or `forward = "proxy"`. With routes it reads HTTP or the first
+// message of TLS, and chooses a server by host, path or server name. Without routes it passes TCP on.
 //
 //   lvsd (this class)      opens the listening sockets, and sends the servers and their weights to the workers
 //         │  wire.hpp
 //   lvsd-proxy × CPUs      worker.cpp: sockets. stream.cpp: one connection. http1.cpp, client_hello.cpp: untrusted input.
 //                          route_table.cpp: which route, which server. h2_server_codec.cpp: streams as requests.
 //                          h2_client_codec.cpp: HTTP/2 to servers. late_binding.cpp: the choice for late binding
+//                          scheduler.cpp: the server of a TCP connection. shared_memory.hpp: the state of all workers
 //
 // Rules
 //   - A change of routes, servers or weights is a message. It restarts no process and touches no connection.
+//     Only the deadline of a server ends its TCP connections (slot_table.hpp).
 //   - lvsd keeps the listening sockets. If a process dies, its connections are lost; new ones wait for the next process.
 //   - If lvsd ends without stop(), the processes finish their connections. The next lvsd gets the listening sockets.
 //   - The sockets are bound before the host has the address (IP_FREEBIND), so a backup is ready when it becomes master.
@@ -26,7 +28,9 @@
 #include <vector>
 
 #include "lvsd/proxy/io/files.hpp"
+#include "lvsd/proxy/io/mapping.hpp"
 #include "lvsd/proxy/service.hpp"
+#include "lvsd/proxy/slot_table.hpp"
 #include "lvsd/proxy/wire.hpp"
 #include "lvsd/runtime/blocking_worker.hpp"
 #include "lvsd/runtime/fd.hpp"
@@ -67,31 +71,41 @@ public:
     [[nodiscard]] std::string obstacle() const;
     // Opens the access logs anew, because one may have been rotated. Call it every second.
     void reopen_logs();
+    // `former`: the processes of former lvsd that still run. Call it every second.
+    void renew(std::vector<std::uint32_t> former);
+    // Whether total() includes all connections of these processes.
+    [[nodiscard]] bool counts_all_of(const std::vector<std::uint32_t>& former) const;
     // The error of a log, a folder or a socket that the workers need, or empty.
     [[nodiscard]] std::string trouble() const;
     // The active requests of a server include those that came through a removed service.
     [[nodiscard]] StatsTable::Total total(const std::string& service, std::uint64_t part) const;
     [[nodiscard]] const std::map<Endpoint, Fd>& listeners() const { return listeners_; }
+    [[nodiscard]] const Fd& memory() const { return memory_file_; }  // it exists if a listener does
     [[nodiscard]] std::vector<pid_t> pids() const;
-    // Takes over a listening socket and its accept queue from the previous lvsd. Call it before the first configure().
-    void adopt(Fd listener);
+    // Takes over a listening socket with its accept queue, or the memory(), from the previous lvsd. Call it before the
+    // first configure().
+    void adopt(Fd descriptor);
     void detach();  // the processes take no more clients, and end when their connections have ended
     void stop();
 
 private:
     struct Known {
         std::uint32_t id = 0;
+        Mode mode = Mode::http;
         std::vector<Endpoint> addresses;  // the addresses that have a listening socket
         wire::Bytes command;              // the last wire::Put that was sent to the workers
     };
+    void open_memory();
+    void retain_rows();
+    [[nodiscard]] Result<Fd> listen_beside_own(const Endpoint& address) const;
     void start();
     void follow_renames(const std::vector<Service>& services);
     void listen(const Service& service, std::vector<Endpoint>& out);
     void send(Supervisor& worker, const Known& known, bool with_sockets) const;
-    void send_all(unsigned number) const;
+    void send_all(unsigned number);
     void send_bind_socket(Supervisor& worker) const;
     void send_logs(Supervisor& worker) const;
-    void note_needs(std::vector<Service>& services);
+    void note_needs(const std::vector<Service>& services);
     [[nodiscard]] Result<void> on_report(unsigned worker, std::span<const std::uint8_t> bytes);
     void on_lost(unsigned worker);
     void give_sockets(Supervisor& worker, bool is_v6);
@@ -105,14 +119,16 @@ private:
     std::map<Endpoint, Fd> listeners_;
     std::map<Endpoint, std::string> refused_;  // addresses that lvsd cannot listen on, each with its error
     std::uint32_t next_id_ = 1;
-    std::map<std::uint32_t, StatsTable> stats_;                        // by id
-    StatsTable dropped_;                                               // the requests of all removed services
-    Fd limits_;                                                        // the memory that the workers share
-    std::map<std::pair<std::string, Endpoint>, std::uint16_t> slots_;  // slots in limits_, by service and server
+    std::map<std::uint32_t, StatsTable> stats_;  // by id
+    StatsTable dropped_;                         // the requests of all removed services
+    Fd memory_file_;
+    Mapping memory_;
+    std::optional<SlotTable> slots_;  // exists together with `memory_`
+    std::vector<std::uint32_t> former_;
     std::set<std::string> folders_, log_paths_;
     std::map<std::string, LogFile> logs_;
     std::set<unsigned> reading_;  // workers that wait for files
-    bool is_transparent_ = false, opens_logs_ = false;
+    bool is_transparent_ = false, opens_logs_ = false, lacks_slots_ = false;
     std::string log_error_, folder_error_, socket_error_;
     BlockingWorker blocking_worker_{io_};
 };

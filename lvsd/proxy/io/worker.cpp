@@ -21,6 +21,7 @@ constexpr std::size_t kMaxTlsWrite = std::size_t{1} << 20U;
 constexpr int kAcceptsPerTurn = 64;
 constexpr int kRoundsPerTurn = 16;  // per client, for fairness; a round moves at most one buffer
 constexpr std::size_t kMaxStreamsOfAll = 10000;
+constexpr std::int64_t kDeadlinePollMs = 100;  // nothing wakes a worker when lvsd changes a deadline
 
 // Converts the result of SSL_read() or SSL_write() to that of a system call. SSL_get_error() needs an empty error
 // queue, so the worker clears the queue after every OpenSSL call that can fail.
@@ -66,7 +67,7 @@ Result<void> Worker::watch(Source& source, std::uint32_t events) {
 
 Result<void> Worker::run() {
     next_second_ = monotonic_now() + seconds(1);
-    while (!is_over_ && (!end_ || (clients_ != 0 && now_ < *end_))) {
+    while (!is_over_ && (!end_ || clients_ != 0)) {
         poll();
         released_.clear();
     }
@@ -79,9 +80,11 @@ void Worker::poll() {
     const auto unfinished = std::exchange(unfinished_, {});
     const auto until = unfinished.empty() ? next_second_ - now_ : Duration{};
     const auto wait = std::chrono::ceil<std::chrono::milliseconds>(until).count();
+    const std::int64_t longest = !queue_.empty() ? 1 : tcp_clients_ != 0 ? kDeadlinePollMs : 1000;
     const int count = epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()),
-                                 static_cast<int>(std::clamp<std::int64_t>(wait, 0, queue_.empty() ? 1000 : 1)));
+                                 static_cast<int>(std::clamp<std::int64_t>(wait, 0, longest)));
     now_ = monotonic_now();
+    apply_deadlines();
     for (const auto& event : std::span(events).first(static_cast<std::size_t>(std::max(count, 0)))) {
         if (event.data.ptr == nullptr) {
             on_link();
@@ -92,6 +95,8 @@ void Worker::poll() {
         if ((event.events & (EPOLLIN | EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) source.can_read = true;
         if ((event.events & (EPOLLOUT | EPOLLHUP | EPOLLERR)) != 0) source.can_write = true;
         if ((event.events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) source.has_ended = true;
+        if ((event.events & EPOLLERR) != 0) source.has_failed = true;
+        if ((event.events & EPOLLPRI) != 0) source.has_urgent = true;
         if (source.kind == Source::Kind::client && static_cast<Client&>(source).tls)
             source.can_read = source.can_write = true;  // in TLS, a read may need a write and vice versa
         if (source.kind == Source::Kind::listener) {
@@ -119,6 +124,9 @@ void Worker::poll() {
 
 void Worker::on_second(Time now) {
     next_second_ = now + seconds(1);
+    pipes_ -= std::exchange(spare_pipes_, {}).size();
+    lacks_pipes_ = false;
+    if (end_ && memory_ && clients_ == tcp_clients_) memory_->rows[row_].counts_all = 1;
     for (auto& pool : socket_pools_)
         pool.is_requested = false;  // ask again if lvsd could not create sockets
     for (auto* listener : std::exchange(paused_, {}))
@@ -145,6 +153,9 @@ void Worker::on_second(Time now) {
 }
 
 void Worker::on_time(Client& client) {
+    if (end_ && now_ >= *end_ && (!client.is_tcp() || now_ - kDrainTimeout >= memory_->renewed.load()))
+        return on_failed(client);
+    if (client.is_tcp()) on_tunnel_second(client);
     bool is_due = false;
     const auto run_timer = [&](auto& machine) {
         is_due |= now_ >= machine.due();
@@ -161,14 +172,17 @@ void Worker::on_time(Client& client) {
 void Worker::release(Source& source) {
     auto& owner = sources_[static_cast<std::size_t>(source.fd.get())];
     source.fd.reset();
+    if (source.pipe.in) --pipes_;
     released_.push_back(std::move(owner));
 }
 
 // ---- clients ------------------------------------------------------------------------------------------------
 
 void Worker::accept(Listener& listener) {
-    if (clients_ >= max_clients_) return pause(listener);
-    for (int i = 0; i < kAcceptsPerTurn && clients_ < max_clients_; ++i) {
+    // Every TCP client has a server, so such clients may use only half of the descriptors.
+    const auto has_room = [this] { return clients_ + tcp_clients_ / 3 < max_clients_; };
+    if (!has_room()) return pause(listener);
+    for (int i = 0; i < kAcceptsPerTurn && has_room(); ++i) {
         sockaddr_storage from{};
         socklen_t size = sizeof from;
         Fd socket(accept4(listener.fd.get(), reinterpret_cast<sockaddr*>(&from), &size, SOCK_NONBLOCK | SOCK_CLOEXEC));
@@ -184,7 +198,8 @@ void Worker::accept(Listener& listener) {
         for (const auto& network : added.config->settings.proxy_protocol_from)
             added.owes_header |= contains(network, added.from.address);
         ++clients_;
-        if (added.certificates) added.tls = added.certificates->accept(added.fd.get());
+        if (added.is_tcp()) ++tcp_clients_;
+        if (added.certificates) added.tls = added.certificates->accept(added.fd.get(), !added.is_tcp());
         if ((added.certificates && !added.tls) || !watch(added, kStream)) close(added);
     }
 }
@@ -207,8 +222,13 @@ void Worker::close(Client& client) {
     count(client);
     std::erase(unfinished_, &client);
     --clients_;
+    if (client.is_tcp()) --tcp_clients_;
     streams_ -= client.streams.size();
     release(client);
+}
+
+void Worker::on_failed(Client& client) {
+    client.is_tcp() ? reset(client) : close(client);
 }
 
 void Worker::work_later(Client& client) {
@@ -226,7 +246,9 @@ void Worker::work(Client& client) {
         again = write_client(client) || again;
         if (!client.fd) return;
     }
+    if (client.has_failed && client.is_tcp()) return reset(client);
     if (client.http2 ? !client.http2->is_over() : !client.stream.is_over()) return;
+    if (client.stream.is_aborted()) return pass_reset_on(client);
     const bool lingers = client.http2 ? client.http2->lingers() : client.stream.lingers();
     if (!lingers || client.has_ended) return close(client);
     shut(client);
@@ -239,6 +261,11 @@ bool Worker::work_session(Client& client) {
         give_back(client);
         client.renew_config();
         stream.begin_next(now_, *client.config);
+    }
+    if (client.is_tcp() && stream.is_between() && !client.owes_header &&
+        (!client.tls || SSL_is_init_finished(client.tls.get()) == 1)) {
+        client.renew_config();
+        stream.on_open(now_);
     }
     if (stream.needs_server() && client.server == nullptr) connect(client);
     const bool wrote = write_server(client);
@@ -294,7 +321,8 @@ ssize_t Worker::receive(Client& client) {
     // After a short read the socket is empty, and epoll tells when it has more.
     if (!client.tls) {
         const auto size = ::recv(client.fd.get(), buffer_.data(), buffer_.size(), 0);
-        client.can_read = size == std::ssize(buffer_) || client.has_ended;
+        client.can_read = size == std::ssize(buffer_) || client.has_ended || client.has_urgent;
+        client.on_read(size);
         return size;
     }
     constexpr std::int64_t kShort = 4096;  // OpenSSL asks the socket for 16 KiB
@@ -343,6 +371,10 @@ bool Worker::read_header(Client& client) {
 bool Worker::read_client(Client& client) {
     if (!client.can_read || !(client.http2 ? client.http2->wants_client() : client.stream.wants_client())) return false;
     if (client.owes_header) return read_header(client);
+    if (client.server != nullptr) {
+        const auto spliced = splice_in(client, client, *client.server, client.stream.to_server);
+        if (spliced != Outcome::failed) return spliced == Outcome::done;
+    }
     const auto size = receive(client);
     if (size > 0) {
         const std::string_view bytes(buffer_.data(), static_cast<std::size_t>(size));
@@ -362,9 +394,10 @@ bool Worker::read_client(Client& client) {
     }
     client.can_read = false;
     if (size < 0 || client.http2) {
-        if (size == 0 || !would_block()) close(client);
+        if (size == 0 || !would_block()) on_failed(client);
         return false;
     }
+    if (client.has_failed && client.is_tcp()) return false;  // work() passes the reset on
     client.has_ended = true;
     client.stream.on_client_end(now_);
     return true;
@@ -374,8 +407,8 @@ bool Worker::write_client(Client& client) {
     auto& output = client.http2 ? client.http2->to_client : client.stream.to_client;
     if (client.can_write && !output.is_empty()) {
         const auto rest = output.rest();
-        const auto asked = rest.size();
-        const auto size = send(client, rest);
+        const auto asked = rest.size() + output.piped;
+        const auto size = output.piped != 0 ? splice_out(client, output) : send(client, rest);
         if (size >= 0) {
             const auto sent = static_cast<std::size_t>(size);
             client.flow.out_bytes += sent;
@@ -386,7 +419,7 @@ bool Worker::write_client(Client& client) {
         if (would_block()) {
             client.can_write = false;
         } else {
-            close(client);
+            on_failed(client);
             return false;
         }
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The layer 7 worker process. It drives each Stream with sockets and epoll, and never blocks. The Stream decides.
+// The worker process. It drives each Stream with sockets and epoll, and never blocks. The Stream decides.
 //
 //   Client     a connection of a client
 //   Exchange   a Stream and its server: one for each connection, or with HTTP/2 one for each request
@@ -15,11 +15,14 @@
 // A request waits in one queue if its servers are at their limit, or if it needs a socket or a file from lvsd. While any waits,
 // the worker retries the queue every millisecond, because other workers do not signal when a server has capacity again.
 //
+// Plain TCP and passed TLS move bulk data through a pipe, with splice(2). A tunnel has a pipe only while bytes wait in it.
+//
 // A Put from lvsd replaces the ServiceConfig of a service. Running requests keep the old ServiceConfig. If the service is
 // dropped or changes its mode, each of its connections keeps the old ServiceConfig and closes after its next response.
 //
-// When lvsd has ended, the process accepts no more clients and closes each connection after its next response. The
-// process exits when the last connection has ended, or after kDrainTimeout.
+// When lvsd has ended, the process accepts no more clients and closes each connection after its next response, or
+// after kDrainTimeout. Connections with `forward = "proxy"` go on as long as a later lvsd has the SharedMemory, through
+// which it counts and ends them. The process exits when the last connection has ended.
 #pragma once
 
 #include <array>
@@ -30,6 +33,7 @@
 #include <vector>
 
 #include "lvsd/proxy/http/h2_server_codec.hpp"
+#include "lvsd/proxy/io/mapping.hpp"
 #include "lvsd/proxy/late_binding.hpp"
 #include "lvsd/proxy/limits.hpp"
 #include "lvsd/proxy/wire.hpp"
@@ -65,6 +69,9 @@ private:
     struct SocketPool {  // spare sockets for `transparent`
         std::vector<Fd> sockets;
         bool is_requested = false;
+    };
+    struct Pipe {
+        Fd out, in;
     };
     enum class Outcome : std::uint8_t { done, failed, waits };
 
@@ -104,20 +111,22 @@ private:
     [[nodiscard]] bool write_client(Client& client);
     [[nodiscard]] bool write_server(Exchange& exchange);
     [[nodiscard]] bool read_header(Client& client);
-    [[nodiscard]] static bool flush(Server& server, Output& output);
+    [[nodiscard]] bool flush(Server& server, Output& output);
     void work_later(Client& client);
     void connect(Exchange& exchange);
     void work_queue();
     [[nodiscard]] bool serve(Exchange& exchange);
-    [[nodiscard]] static const Member* pinned_server(const Exchange& exchange);
-    [[nodiscard]] Outcome attach(Exchange& exchange, const Endpoint& address);
-    [[nodiscard]] Outcome dial(Exchange& exchange, const Endpoint& address);
+    [[nodiscard]] const Member* pinned_server(const Exchange& exchange, Scheduler::Avoided avoided) const;
+    [[nodiscard]] bool take_place(const Exchange& exchange, const Member& server);
+    [[nodiscard]] Outcome attach(Exchange& exchange, const Member& member);
+    [[nodiscard]] Outcome dial(Exchange& exchange, const Member& member);
     void detach(Server& server);
     void on_idle(Server& server);
     void on_connected(Server& server);
     void lose_server(Exchange& exchange);
     void give_back(Exchange& exchange);
     void close(Client& client);
+    void on_failed(Client& client);
     [[nodiscard]] ssize_t receive(Client& client);
     [[nodiscard]] static ssize_t send(Client& client, std::string_view bytes);
     void shut(Client& client);
@@ -126,15 +135,25 @@ private:
     void write_log();
     void close(Server& server);
 
+    // worker_tunnel.cpp
+    [[nodiscard]] Pipe take_pipe();  // without descriptors if none is left
+    [[nodiscard]] Outcome splice_in(Client& client, Source& from, Source& to, Output& output);
+    [[nodiscard]] ssize_t splice_out(Source& to, const Output& output);
+    void reset(Client& client);
+    void pass_reset_on(Client& client);
+    void on_tunnel_second(Client& client);
+    void apply_deadlines();
+
     Fd link_;
     Fd epoll_;
     Time now_{};
     Time next_second_{};
     std::size_t max_clients_ = 0;
     std::size_t clients_ = 0;
-    std::size_t streams_ = 0;  // HTTP/2 streams of all clients
+    std::size_t streams_ = 0;      // HTTP/2 streams of all clients
+    std::size_t tcp_clients_ = 0;  // the part of `clients_` with Mode::tcp
     bool is_over_ = false;
-    std::optional<Time> end_;  // the exit deadline; set when lvsd is gone
+    std::optional<Time> end_;  // kDrainTimeout after lvsd has gone
     std::optional<Error> error_;
     wire::Reassembler reassembler_;
     std::vector<Fd> sockets_;                                     // descriptors received with the current command
@@ -149,7 +168,14 @@ private:
     Source* bind_socket_ = nullptr;  // the netlink socket of late binding
     std::map<Endpoint, Service*> late_;
     LateBinder binder_;
+    Mapping memory_;
+    std::size_t row_ = 0;
     Limits limits_;
+    std::uint64_t seen_cuts_ = 0;
+    Time next_deadline_ = Time::max();  // the earliest one of the slots in use
+    std::vector<Pipe> spare_pipes_;
+    std::size_t pipes_ = 0;                   // spare or in use
+    bool lacks_pipes_ = false;                // the kernel has refused one in this second
     std::array<SocketPool, 2> socket_pools_;  // IPv4 and IPv6
     std::map<std::string, std::string> files_;
     Time files_time_{}, files_requested_{};  // the request times of `files_` and of the next Files

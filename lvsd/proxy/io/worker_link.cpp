@@ -2,7 +2,6 @@
 //
 // A Worker's commands from lvsd, bind requests from the kernel, reports to lvsd, and access logs.
 #include <openssl/err.h>
-#include <sys/mman.h>
 
 #include "lvsd/proxy/io/worker_sources.hpp"
 #include "lvsd/runtime/fd_link.hpp"
@@ -57,8 +56,12 @@ void Worker::handle(wire::Put& command) {
     std::erase_if(late_, [&service](const auto& entry) { return entry.second == service.get(); });
     for (const auto& address : command.late)
         late_[address] = service.get();
-    if (!sockets_.empty()) stop_listening(*service);
+    if (!sockets_.empty()) {
+        stop_listening(*service);
+        service->has_wildcard = false;
+    }
     for (auto& socket : sockets_) {
+        service->has_wildcard |= local_end_of(socket.get()).address.is_unspecified();
         auto& listener = add_source(std::make_unique<Listener>(std::move(socket), service));
         service->listeners.push_back(&listener);
         if (const auto watched = watch(listener, kAccept); !watched) error_ = watched.error();
@@ -76,10 +79,10 @@ void Worker::handle(wire::Drop& command) {
 }
 
 void Worker::handle(wire::Share& command) {
-    void* table = ::mmap(nullptr, command.workers * Limits::kRowBytes, PROT_READ | PROT_WRITE, MAP_SHARED,
-                         sockets_.at(0).get(), 0);
-    LVS_ASSERT(table != MAP_FAILED);
-    limits_ = Limits({static_cast<Limits::Cell*>(table), command.workers * Limits::kSlots}, command.worker);
+    memory_ = map_memory(sockets_.at(0).get());
+    LVS_ASSERT(memory_);
+    row_ = command.row;
+    limits_ = Limits(*memory_, row_);
 }
 
 void Worker::handle(wire::Logs& command) {
@@ -181,6 +184,8 @@ void Worker::note(Exchange& exchange) {
     }
     if (exchange.config->settings.access_log == AccessLog::off) return;
     if (exchange.server != nullptr) access->server = to_string(exchange.server->address);
+    if (exchange.reached) access->server = to_string(*exchange.reached);
+    if (exchange.owner.is_tcp() || service.has_wildcard) access->to = to_string(exchange.owner.destination());
     log(service, *exchange.config, exchange.stream.client(), *access);
 }
 

@@ -17,13 +17,6 @@ constexpr std::size_t kMaxQueue = 2048;
 constexpr std::size_t kFewSockets = 32;
 constexpr Duration kFilesPause = std::chrono::milliseconds(100);  // rate limit for asking lvsd to read files
 
-Endpoint local_end_of(int socket) {
-    sockaddr_storage address{};
-    socklen_t size = sizeof address;
-    static_cast<void>(getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size));
-    return endpoint_of(address);
-}
-
 }  // namespace
 
 // ---- the choice of a server ---------------------------------------------------------------------------------
@@ -43,9 +36,10 @@ void Worker::work_queue() {
     const ServiceConfig::PreparedRoute* full = nullptr;  // later requests of this route need not try
     std::erase_if(queue_, [&](Exchange* each) {
         auto& stream = each->stream;
+        if (each->owner.is_tcp()) each->owner.renew_config();
         const auto* route = &each->config->routes.at(stream.route());
         if (stream.needs_server() && (route == full || !serve(*each))) {
-            if (pinned_server(*each) == nullptr && each->failed.empty()) full = route;
+            if (pinned_server(*each, {}) == nullptr && each->failed.empty()) full = route;
             needs_files |= !stream.file().empty();
             if (now_ - *each->queued < each->config->settings.queue_timeout) return false;
             stream.on_no_server(now_);
@@ -59,9 +53,12 @@ void Worker::work_queue() {
         files_requested_ = now_;
 }
 
-// The server of the client's cookie or of its latest login; null: any will do. The cookie comes first, so that all
-// connections of a browser end up at one server. But the steps of a login stay together.
-const Member* Worker::pinned_server(const Exchange& exchange) {
+// The server of a persistent client, of the client's cookie or of its latest login; null: any will do. The cookie comes
+// first, so that all connections of a browser end up at one server. But the steps of a login stay together.
+const Member* Worker::pinned_server(const Exchange& exchange, Scheduler::Avoided avoided) const {
+    const auto& client = exchange.owner;
+    if (client.is_tcp()) return client.scheduler().pinned(*memory_, now_, client.from.address, avoided);
+    if (!avoided.empty()) return nullptr;
     const auto& stream = exchange.stream;
     const auto& pool = exchange.config->routes.at(stream.route()).pool;
     const auto* sticky = stream.sticky() != 0 ? pool.find(stream.sticky()) : nullptr;
@@ -69,6 +66,16 @@ const Member* Worker::pinned_server(const Exchange& exchange) {
     for (const auto* each : exchange.owner.idle | std::views::reverse)
         if (const auto* member = each->has_login() ? pool.find(each->part) : nullptr) return member;
     return sticky;
+}
+
+// False: the server is at its limit, or lvsd has taken it out and the Put with its successor is on the way.
+bool Worker::take_place(const Exchange& exchange, const Member& server) {
+    if (exchange.owner.is_tcp()) {
+        const Time deadline = memory_->slots[server.slot].deadline;
+        if (deadline <= now_) return false;
+        next_deadline_ = std::min(next_deadline_, deadline);
+    }
+    return limits_.take(server, exchange.queued.value_or(now_));
 }
 
 // Gives the request a server or an answer. False: it must wait.
@@ -81,17 +88,26 @@ bool Worker::serve(Exchange& exchange) {
         stream.on_file(found == files_.end() ? nullptr : &found->second);
         return true;
     }
-    auto& pool = exchange.config->routes.at(stream.route()).pool;
+    auto& client = exchange.owner;
+    if (client.is_tcp()) client.renew_config();
+    auto& route = exchange.config->routes.at(stream.route());
+    const auto& scheduler = exchange.config->scheduler;
     auto avoided = exchange.failed;
     std::vector<std::uint16_t> full;
-    while (exchange.failed.size() < kMaxTries) {
-        const auto* pinned = avoided.empty() ? pinned_server(exchange) : nullptr;
-        const auto* chosen = pinned != nullptr ? pinned : pool.choose(avoided);
+    while (exchange.failed.size() < (route.scheduling.retries ? kMaxTries : 1)) {
+        const auto* pinned = pinned_server(exchange, avoided);
+        const auto* chosen = pinned;
+        if (chosen == nullptr)
+            chosen = scheduler ? scheduler->choose(*memory_, client.from, avoided) : route.pool.choose(avoided);
         if (chosen == nullptr) break;
-        if (chosen->limit == 0 || limits_.take(*chosen, since)) {
-            const auto outcome = attach(exchange, chosen->address);
-            if (chosen->limit != 0 && outcome == Outcome::done) exchange.server->slot = chosen->slot;
-            if (chosen->limit != 0 && outcome != Outcome::done) limits_.give_back(chosen->slot);
+        if (take_place(exchange, *chosen)) {
+            if (scheduler && !scheduler->pin(*memory_, now_, client.from.address, *chosen, avoided)) {
+                limits_.give_back(chosen->slot);
+                continue;
+            }
+            const auto outcome = attach(exchange, *chosen);
+            if (outcome == Outcome::done) exchange.server->slot = chosen->slot;
+            if (outcome != Outcome::done) limits_.give_back(chosen->slot);
             if (outcome != Outcome::failed) return outcome == Outcome::done;
             exchange.failed.push_back(chosen->address);
         } else {
@@ -106,12 +122,13 @@ bool Worker::serve(Exchange& exchange) {
     return full.empty();
 }
 
-Worker::Outcome Worker::attach(Exchange& exchange, const Endpoint& address) {
+Worker::Outcome Worker::attach(Exchange& exchange, const Member& member) {
+    const auto& address = member.address;
     const auto& config = *exchange.config;
     const bool is_http2 =
         config.routes[exchange.stream.route()].settings.server_protocol == model::ServerProtocol::http2;
-    const bool is_private =
-        config.mode == Mode::tls || config.settings.transparent || config.settings.proxy_protocol != ProxyProtocol::off;
+    const bool is_private = config.mode != Mode::http || config.settings.transparent ||
+                            config.settings.proxy_protocol != ProxyProtocol::off;
     auto& idle = is_private ? exchange.owner.idle : idle_[stats_key(address)];
     const auto latest_of = [&](const Idle& list, Stream::Reuse reuse) {
         const auto found = std::find_if(list.rbegin(), list.rend(), [&](const Server* each) {
@@ -129,7 +146,7 @@ Worker::Outcome Worker::attach(Exchange& exchange, const Endpoint& address) {
         exchange.server->is_reused = true;
         exchange.stream.on_server_chosen(exchange.server->part);
     } else {
-        if (const auto outcome = dial(exchange, address); outcome != Outcome::done) return outcome;
+        if (const auto outcome = dial(exchange, member); outcome != Outcome::done) return outcome;
         exchange.server->home = &idle;
         if (is_http2) exchange.server->http2 = std::make_unique<H2ClientCodec>();
     }
@@ -138,7 +155,8 @@ Worker::Outcome Worker::attach(Exchange& exchange, const Endpoint& address) {
     return Outcome::done;
 }
 
-Worker::Outcome Worker::dial(Exchange& exchange, const Endpoint& address) {
+Worker::Outcome Worker::dial(Exchange& exchange, const Member& member) {
+    const auto& address = member.address;
     const auto& settings = exchange.config->settings;
     const auto& client = exchange.owner;
     const bool is_v6 = !address.address.is_v4();
@@ -156,17 +174,18 @@ Worker::Outcome Worker::dial(Exchange& exchange, const Endpoint& address) {
     } else {
         socket = Fd(::socket(is_v6 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     }
-    const auto to = socket_address(address);
+    const auto port = member.follows_port ? local_end_of(client.fd.get()).port : address.port;
+    const auto to = socket_address({address.address, port});
     if (!socket) return Outcome::failed;
     // Our module refuses at once if it forwards a connection with the same ports. The next socket gets another port.
     if (::connect(socket.get(), to.get(), to.size) != 0 && errno != EINPROGRESS)
         return errno == ECONNREFUSED && settings.transparent ? Outcome::waits : Outcome::failed;
     send_at_once(socket.get());
     auto server = std::make_unique<Server>(std::move(socket), address, now_);
+    server->port = port;
     if (!watch(*server, kStream)) return Outcome::failed;
     if (settings.proxy_protocol != ProxyProtocol::off)
-        server->own.bytes =
-            proxy_header(settings.proxy_protocol, client.from, client.to ? *client.to : local_end_of(client.fd.get()));
+        server->own.bytes = proxy_header(settings.proxy_protocol, client.from, client.destination());
     exchange.server = &add_source(std::move(server));
     return Outcome::done;
 }
@@ -185,6 +204,7 @@ void Worker::on_connected(Server& server) {
         return;
     }
     server.is_connected = true;
+    if (exchange.owner.is_tcp()) exchange.reached = Endpoint{server.address.address, server.port};
     exchange.stream.on_server_chosen(server.part);
 }
 
@@ -206,9 +226,12 @@ void Worker::lose_server(Exchange& exchange) {
 bool Worker::flush(Server& server, Output& output) {
     if (!server.can_write || output.is_empty()) return true;
     const auto rest = output.rest();
-    const auto size = ::send(server.fd.get(), rest.data(), rest.size(), MSG_NOSIGNAL);
-    server.can_write = size == std::ssize(rest);
-    if (size < 0) return would_block();
+    const auto size = output.piped != 0 ? splice_out(server, output)
+                                        : ::send(server.fd.get(), rest.data(), rest.size(), MSG_NOSIGNAL);
+    server.can_write = size == static_cast<ssize_t>(rest.size() + output.piped);
+    if (size < 0 && would_block()) return true;
+    server.has_failed |= size < 0;
+    if (size < 0) return false;
     output.on_sent(static_cast<std::size_t>(size));
     server.flow.in_bytes += static_cast<std::size_t>(size);
     return true;
@@ -236,7 +259,8 @@ bool Worker::write_server(Exchange& exchange) {
         lose_server(exchange);
         return true;
     }
-    if (output.is_empty() && exchange.stream.ends_server() && !std::exchange(server->is_shut, true))
+    if (output.is_empty() && server->own.is_empty() && exchange.stream.ends_server() &&
+        !std::exchange(server->is_shut, true))
         ::shutdown(server->fd.get(), SHUT_WR);
     return server->flow.in_bytes != written || output.rest().size() != waiting;
 }
@@ -258,10 +282,14 @@ bool Worker::read_server(Exchange& exchange) {
     auto* server = exchange.server;
     if (server == nullptr || !server->is_connected || !server->can_read || !exchange.stream.wants_server())
         return false;
+    const auto spliced = splice_in(exchange.owner, *server, exchange.owner, exchange.stream.to_client);
+    if (spliced != Outcome::failed) return spliced == Outcome::done;
     const auto room = exchange.owner.http2 ? kStreamRead : buffer_.size();
     const auto size = ::recv(server->fd.get(), buffer_.data(), room, 0);
     if (size > 0) {
-        if (static_cast<std::size_t>(size) < room && !server->has_ended) server->can_read = false;
+        if (static_cast<std::size_t>(size) < room && !server->has_ended && !server->has_urgent)
+            server->can_read = false;
+        server->on_read(size);
         const std::string_view bytes(buffer_.data(), static_cast<std::size_t>(size));
         server->flow.out_bytes += bytes.size();
         if (!server->http2)
@@ -272,7 +300,7 @@ bool Worker::read_server(Exchange& exchange) {
     }
     server->can_read = false;
     if (size < 0 && would_block()) return false;
-    if (exchange.stream.can_retry() || size < 0)
+    if (exchange.stream.can_retry() || size < 0 || (server->has_failed && exchange.owner.is_tcp()))
         lose_server(exchange);
     else
         exchange.stream.on_server_end(now_);
@@ -300,7 +328,7 @@ void Worker::give_back(Exchange& exchange) {
 }
 
 void Worker::detach(Server& server) {
-    if (server.slot) limits_.give_back(*std::exchange(server.slot, std::nullopt));
+    limits_.give_back(std::exchange(server.slot, SharedMemory::kNoSlot));
     server.flow.closed = 1;
     count(server);
     std::exchange(server.exchange, nullptr)->server = nullptr;

@@ -14,7 +14,8 @@
 //
 // The handoff is a list of descriptors: the socket on which the warden accepts (lvsd/runtime/warden_link.hpp), the roles of
 // the routers and the results of the checks as shared memory, the routers as TOML, and the listening sockets of
-// lvsd-proxy. IPVS stays in the kernel. Two versions of lvsd must agree on this order and on the messages below.
+// lvsd-proxy with its shared memory. IPVS stays in the kernel. Two versions of lvsd must agree on this order and on the
+// messages below.
 // The director's own state (lvsd/director/handoff.hpp) follows the TOML, after the line kStateFollows.
 #pragma once
 

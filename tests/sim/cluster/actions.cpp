@@ -156,6 +156,7 @@ void World::disturb(Kind kind, Host& host, Random& random) {
     if (kind == Kind::disconnect) {
         host.connections.clear();
         host.requests.clear();
+        end_sessions(host, true);
     }
     if (kind == Kind::disk_fails) {
         host.disk = host.disk != Host::Disk::works ? Host::Disk::works
@@ -218,6 +219,7 @@ void World::connect(Host& host, Random& random) {
                     host.requests.emplace(
                         std::pair(ipvs::AddressKey{ipvs::Protocol::tcp, *service.address}, server.address),
                         host.starts);
+    if (host.daemon && host.daemon->desired().is_serving()) open_sessions(host);
     on_config(host);
 }
 
@@ -342,6 +344,7 @@ void World::heal() {
         host.refused.reset();
         host.connections.clear();
         host.requests.clear();
+        end_sessions(host, true);
         host.downtime = {};
         if (host.daemon) host.daemon->recheck(1s);
     }

@@ -120,6 +120,7 @@ void Daemon::turn() {
 
 proxy::StatsTable::Total Daemon::count_requests(const std::string& service, std::uint64_t part) const {
     proxy::StatsTable::Total out{};
+    if (slots_) out.active = slots_->count(service, part).value_or(0);
     const auto& services = desired().config->services;
     if (const auto found = std::ranges::find(services, service, &model::VirtualService::name); found != services.end())
         for (const auto& [request, start] : host_.requests)
@@ -140,6 +141,7 @@ void Daemon::reconcile(std::optional<engine::Patch> patch) {
     if (patch) change_desired(std::move(*patch));
     if (!wanted.is_ending()) reconcile_warden();
     if (wanted.is_running()) reconcile_checks();
+    if (wanted.is_running()) reconcile_proxy();
     if (wanted.is_running() && std::exchange(applied_.config, wanted.config_generation) != wanted.config_generation)
         configure_link();
     if (wanted.phase == Phase::catching_up) (void)bulk_sync_.begin(world_.now);
@@ -258,6 +260,7 @@ void Daemon::stop_drivers() {
         world_.fail(host_, "a restart gives up the addresses");
     if (first_stop_ == Signal::restart && !ending.keeps_table) world_.fail(host_, "a restart becomes a stop");
     if (!ending.is_restart) host_.requests.clear();
+    if (!ending.detaches) world_.end_sessions(host_, true);
     if (channel_) {
         peers::Effects bye;
         channel_->leave(world_.now, bye);

@@ -41,6 +41,7 @@ model::VirtualService new_service(Random& random) {
     if (random.chance(30)) out.slow_start = random.chance(50) ? 5s : 20s;
     out.passive_check = random.chance(40);
     if (random.chance(25)) out.on_failure = model::OnFailure::remove;
+    if (random.chance(15)) out.forward = model::Forward::proxy;
     return out;
 }
 
@@ -93,7 +94,7 @@ std::string edit_routes(std::vector<model::HttpRoute>& routes) {
 
 std::string edit_servers(model::VirtualService& service, Random& random) {
     auto& servers = service.servers;
-    if (service.is_proxied()) return edit_routes(service.routes);
+    if (service.has_routes()) return edit_routes(service.routes);
     const auto choice = servers.empty() ? 0 : random.between(0, 5);
     const auto position = servers.begin() + (servers.empty() ? 0 : random.between(0, std::ssize(servers) - 1));
     if (choice == 0) servers.push_back(new_server(random));
@@ -133,16 +134,19 @@ std::string edit_service(model::Config& config, model::VirtualService& service, 
     if (choice == 2)
         service.more =
             service.more.empty() ? std::vector{virtual_address(random.between(0, 5))} : std::vector<Endpoint>();
-    if (choice == 3 && service.is_proxied()) {
+    if (choice == 3 && service.has_routes()) {
         service.routes.clear();
+    } else if (choice == 3 && random.chance(30)) {
+        service.forward = service.is_proxied() ? model::Forward::nat : model::Forward::proxy;
     } else if (choice == 3 && std::ranges::all_of(service.servers, &std::string::empty, &model::RealServer::host)) {
         for (auto& route = service.routes.emplace_back(); const auto& server : service.servers)
             route.servers.push_back(server.address);
     }
     if (choice == 4) pick(random, config.services).more.push_back(std::get<Endpoint>(service.match));
     if (choice >= 4) config.services.erase(config.services.begin() + (&service - config.services.data()));
-    return std::array{"name", "address", "more addresses", "routes", "another service takes the address", "removal"}.at(
-        static_cast<std::size_t>(choice));
+    return std::array{"name",   "address", "more addresses", "routes or proxy", "another service takes the address",
+                      "removal"}
+        .at(static_cast<std::size_t>(choice));
 }
 
 std::string edit_routers(model::Config& config, Random& random) {
@@ -172,7 +176,17 @@ IpAddress server_address(std::int64_t number) {
     return IpAddress::from_v4(0x0a000000U + static_cast<std::uint32_t>(number));
 }
 
-config::Loaded parsed(const model::Config& config) {
+config::Loaded parsed(const model::Config& edited) {
+    auto config = edited;
+    for (auto& service : config.services) {  // `forward = "proxy"` holds for a whole service
+        const auto follow = [&service](model::RealServer& server) {
+            if (service.forward == model::Forward::proxy || server.forward == model::Forward::proxy)
+                server.forward = service.forward;
+        };
+        std::ranges::for_each(service.servers, follow);
+        if (service.sorry_server) follow(*service.sorry_server);
+        if (!service.is_proxied()) service.proxy.stream_timeout = model::ProxySettings{}.stream_timeout;
+    }
     return config::parse(config::print_brief(config, checkers::kinds()), "lvsd.toml", checkers::kinds());
 }
 

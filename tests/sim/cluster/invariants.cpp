@@ -111,9 +111,10 @@ void World::on_config(Host& host) {
             std::erase_if(host.overrides,
                           [&keys](const auto& entry) { return entry.first.first == keys && !entry.second; });
     }
+    follow_sessions(host);
     std::erase_if(host.requests, [&config](const auto& entry) {
         const auto [service, server] = find_server(config, entry.first.first, entry.first.second);
-        return server == nullptr || !service->is_proxied() ||
+        return server == nullptr || !service->has_routes() ||
                engine::service_keys(*service).front() != entry.first.first;
     });
     std::erase_if(host.overrides, [&servers](const auto& entry) { return !servers.contains(entry.first); });

@@ -56,6 +56,10 @@ void World::start(Host& host) {
     if (!host.file.config) host.file = {.config = host.last_valid, .diagnostics = {}, .warnings = {}, .sources = {}};
     ++host.starts;
     if (host.warden) host.warden->lease.on_successor(now);
+    if (!host.warden) {  // only a warden passes the memory on
+        host.sessions.clear();
+        host.memory.reset();
+    }
     host.daemon = std::make_unique<Daemon>(*this, host);
 }
 

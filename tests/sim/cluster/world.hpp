@@ -3,7 +3,7 @@
 // A cluster in virtual time: two or three machines, each with lvsd and its warden.
 //
 // Real: Director, the engine, the plan, ipvs::Reconcile, vrrp::Machine, warden::Lease, peers::Channel, peers::BulkSync,
-// the configuration parser, the handoff's text.
+// proxy::SlotTable (sessions.cpp), the configuration parser, the handoff's text.
 // Fake: the main loop and its drivers (daemon.cpp, link.cpp), the kernel's table with its connections, the disk, the name
 // service, the network, servers and clients. One history in eight has the cluster link, because it costs much time.
 //
@@ -21,6 +21,8 @@
 #include "ipvs/reconcile.hpp"
 #include "lvsd/director/director.hpp"
 #include "lvsd/peers/bulk_sync.hpp"
+#include "lvsd/proxy/io/mapping.hpp"
+#include "lvsd/proxy/slot_table.hpp"
 #include "tests/sim/random.hpp"
 #include "vrrp/vrrp.hpp"
 
@@ -91,6 +93,14 @@ struct Connection {
     Time returned{};                    // when its server came back, just as the drain was over
 };
 
+struct Session {  // a connection with `forward = "proxy"`
+    std::vector<ipvs::ServiceKey> keys;
+    Endpoint server;
+    std::uint16_t slot = 0;
+    bool is_protected = true;     // no reload has allowed to cut it
+    bool may_be_removed = false;  // its service has had `on_failure = "remove"`
+};
+
 struct Router {
     std::string name;
     vrrp::Machine machine;
@@ -120,6 +130,8 @@ struct Host {
 
     // The requests in progress in lvsd-proxy, by service and server: the number of the start that has accepted them.
     std::map<std::pair<ipvs::ServiceKey, Endpoint>, std::uint64_t> requests;
+    std::vector<Session> sessions;
+    proxy::Mapping memory;
     // They run in lvsd or in the warden.
     std::map<model::Election, Router> routers;
     std::map<std::string, bool> trackers;
@@ -166,6 +178,8 @@ public:
     [[nodiscard]] bool has_routers() const { return applied_.routers != 0 && !desired().is_ending(); }
     [[nodiscard]] bool is_idle() const { return callers_.empty() && desired().is_ready(); }
     [[nodiscard]] state::Snapshot status() const;
+    [[nodiscard]] const std::vector<proxy::Service>& proxied() const { return proxied_; }  // with their slots
+    [[nodiscard]] proxy::StatsTable::Total count_requests(const std::string& service, std::uint64_t part) const;
 
 private:
     void after(Duration delay, std::function<void()> action);
@@ -183,7 +197,7 @@ private:
     void apply(const std::vector<ipvs::Command>& commands);
     void change_desired(engine::Patch patch);
     void run_checks(const std::vector<model::CheckId>& ids);
-    [[nodiscard]] proxy::StatsTable::Total count_requests(const std::string& service, std::uint64_t part) const;
+    void reconcile_proxy();  // sessions.cpp
 
     // link.cpp
     void configure_link();
@@ -199,8 +213,11 @@ private:
     std::optional<ipvs::Reconcile> reconcile_;
     struct Applied {
         std::uint64_t config = 0, checks = 0, trials = 0, routers = 0, trackers = 0, exports = 0, handoff = 0;
+        std::uint64_t proxy = 0;
         director::Phase phase = director::Phase::reading;
     } applied_;
+    std::vector<proxy::Service> proxied_;
+    std::optional<proxy::SlotTable> slots_;
     std::map<model::CheckId, std::optional<bool>> results_;
     std::map<director::RequestId, OnReply> callers_;
     std::map<model::HostKey, std::uint64_t> lookups_;
@@ -253,6 +270,12 @@ public:
     void check_promise();
     void check_tracker(Host& host, const std::string& name);
     void check_followed(Host& host, const ipvs::Table& desired);
+
+    // sessions.cpp
+    void open_sessions(Host& host);
+    void follow_sessions(Host& host);
+    void end_sessions(Host& host, bool all = false);
+    void check_sessions(Host& host);
 
     Time now = Time(1h);
     std::vector<Host> hosts;

@@ -380,7 +380,7 @@ TEST(Errors, SameServiceTwice) {
 
 TEST(Errors, AddressesThatCannotBeServices) {
     EXPECT_EQ(in_service("address = '0.0.0.0:80'"),
-              "2:11: 0.0.0.0 cannot be the address of a service, expected a unicast address\n");
+              "2:11: IPVS cannot serve all addresses; write one address, or set `forward = \"proxy\"`\n");
     EXPECT_EQ(in_service("address = '[ff02::1]:80'"),
               "2:11: ff02::1 cannot be the address of a service, expected a unicast address\n");
     EXPECT_EQ(in_service("address = '192.0.2.1:80'\nservers = ['0.0.0.0:80']"),
@@ -514,7 +514,7 @@ reconcile_interval = "0s"
 )"),
         R"(2:11: `address` is "192.0.2.10:http", expected an address with port such as "192.0.2.1:80" or "[2001:db8::1]:80"
 3:1: [virtual_service.web] has an unknown key `sheduler`, did you mean `scheduler`?
-4:11: `forward` is "drr", expected one of "nat", "dr", "tun", did you mean "dr"?
+4:11: `forward` is "drr", expected one of "nat", "fullnat", "proxy", "dr", "tun", did you mean "dr"?
 5:28: server in [virtual_service.web] has no `address`, expected an address such as "192.0.2.1:80", "[2001:db8::1]:80" or "192.0.2.1"
 5:30: server in [virtual_service.web] has an unknown key `adress`, did you mean `address`?
 5:57: a server is 3, expected a server such as "10.0.0.11:80" or a table

@@ -112,6 +112,57 @@ TEST(Routes, HaveClearErrors) {
                 HasSubstr("`routes` needs `address` instead of `fwmark`"));
 }
 
+TEST(TcpProxy, IsReadAndPrinted) {
+    const std::string text =
+        "[virtual_service]\n"
+        "a = { address = '*:5432', forward = 'proxy', servers = ['10.0.0.1', '[2001:db8::1]:5433'], proxy_protocol = "
+        "'v2' }\n"
+        "b = { addresses = ['*:80-81', '192.0.2.1:5432'], forward = 'proxy', servers = ['10.0.0.1'], stream_timeout = "
+        "'1h' }\n"
+        "c = { address = '*:443', routes = [{ sni = '*', servers = ['10.0.0.1'] }, { sni = 'a.org', servers = [] }] "
+        "}\n";
+    const auto loaded = parse(text, "f", test::kKinds);
+    ASSERT_TRUE(loaded.config) << errors_of(text);
+    EXPECT_TRUE(loaded.warnings.empty());
+    EXPECT_FALSE(loaded.config->needs_ipvs());
+    const auto& services = loaded.config->services;
+    EXPECT_THAT(addresses_of(services[0]), ElementsAre(at("0.0.0.0:5432"), at("[::]:5432")));
+    EXPECT_EQ(services[0].proxy.stream_timeout, Duration{}) << "an idle session stays";
+    EXPECT_EQ(addresses_of(services[1]).size(), 5U);
+    EXPECT_TRUE(services[1].servers[0].follows_port);
+    auto config = *loaded.config;
+    config.services.pop_back();
+    for (const auto& printed : {print_effective(config, test::kKinds), print_brief(config, test::kKinds, {})}) {
+        EXPECT_THAT(printed, HasSubstr("address = \"*:5432\""));
+        EXPECT_EQ(parse(printed, "printed", test::kKinds).config, config) << printed << errors_of(printed);
+    }
+}
+
+TEST(TcpProxy, HasClearErrors) {
+    const auto refused = [](std::string_view keys, std::string_view why) {
+        const auto told = errors_of(fmt::format("[virtual_service]\ns = {{ {} }}\n", keys));
+        EXPECT_THAT(told, HasSubstr(why)) << keys;
+        EXPECT_EQ(std::ranges::count(told, '\n'), 1) << told;
+    };
+    const std::string proxy = "address = '*:80', forward = 'proxy', ", ipvs = "address = '192.0.2.1:80', ";
+    refused(proxy + "protocol = 'udp'", "works with `protocol = \"tcp\"` only");
+    refused(proxy + "scheduler = 'sed'", "expected one of \"rr\", \"wrr\", \"lc\", \"wlc\", \"sh\", \"mh\"");
+    refused(proxy + "servers = [{ address = '10.0.0.1', forward = 'dr' }]", "a server cannot have `forward = \"dr\"`");
+    refused(proxy + "servers = ['127.0.0.1']", "server 127.0.0.1:80 is this service itself");
+    refused(proxy + "servers = ['10.0.0.1:0']", "a server cannot have port 0");
+    refused(proxy + "check = { kind = 'tcp', via = 'service' }", "remove `via`");
+    refused(proxy + "idle_timeout = '1h'", "`stream_timeout` limits");
+    refused(proxy + "transparent = true", "`transparent` needs addresses of one IP version");
+    refused("fwmark = 7, forward = 'proxy'", "needs `address` instead of `fwmark`");
+    refused("address = '192.0.2.1:0', persistence = '1m', forward = 'proxy'", "cannot listen on every port");
+    refused("address = '*:80'", "set `forward = \"proxy\"`");
+    refused(ipvs + "servers = [{ address = '10.0.0.1', forward = 'proxy' }]", "works only for a whole service");
+    refused(ipvs + "proxy_protocol = 'v1'", "needs `routes`, `forward = \"fullnat\"` or `forward = \"proxy\"`");
+    refused(
+        "address = '*:80', late_binding = 'on', routes = [{ group = 'web' }] }\n[server_group]\nweb = { servers = []",
+        "does not work with \"*\" as its address");
+}
+
 TEST(Routes, WarnOfSettingsOfIpvs) {
     const auto loaded = parse(with("{ servers = ['10.0.0.1:80'] }", "scheduler = 'rr'"), "f", test::kKinds);
     ASSERT_TRUE(loaded.config);

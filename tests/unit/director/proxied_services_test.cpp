@@ -146,6 +146,32 @@ TEST_F(Proxied, late_binding_puts_the_service_into_the_kernel_and_no_reload_take
     EXPECT_FALSE(engine_.desired().contains(key) || engine_.binds_late());
 }
 
+TEST_F(Proxied, TcpConnectionsEndWhenIpvsWouldLoseThem) {
+    using namespace std::chrono_literals;
+    auto config = engine_.config();
+    auto& site = config.services[0];
+    site.routes.clear();
+    site.forward = model::Forward::proxy;
+    site.scheduler = "sed";
+    site.on_failure = model::OnFailure::remove;
+    now_ += 1h;
+    engine_ = {};
+    engine_.configure(now_, config, changes_);
+    const auto deadline = [this](const Endpoint& of) { return service_config().deadlines.at(proxy::stats_key(of)); };
+    EXPECT_EQ(service_config().routes.at(0).scheduling.method, proxy::Scheduling::Method::wlc);
+    EXPECT_EQ(deadline(kOne), Time::max()) << "a former process may have connections";
+    say(kOne, false);
+    EXPECT_EQ(deadline(kOne), Time{});
+    EXPECT_EQ(deadline(kSorry), Time::max());
+    say(kTwo, true);
+    EXPECT_EQ(deadline(kSorry), Time{});
+    EXPECT_EQ(service_config().routes[0].servers, (Members{{kTwo, 1}}));
+    site.servers.pop_back();
+    engine_.configure(now_, config, changes_);
+    EXPECT_EQ(deadline(kTwo), now_ + site.drain_timeout);
+    EXPECT_EQ(engine::dests(engine_, engine::kVip), "absent");
+}
+
 struct ProxiedLate : Proxied {
     ProxiedLate() {
         config_.services[0].routes = {route("", {kOne, kTwo})};

@@ -11,6 +11,23 @@
 namespace lvs::proxy {
 namespace {
 
+TEST(LateDefault, TakesOtherNamesAndNone) {
+    using namespace std::string_literals;
+    const auto named = *parse_endpoint("10.0.0.1:443"), rest = *parse_endpoint("10.0.0.2:443");
+    ServiceConfig config(Mode::tls,
+                         {{.match = {"a.org", ""}, .servers = {{named}}}, {.match = {}, .servers = {{rest}}}});
+    const auto body = "\x03\x03"s + std::string(32, 'r') + "\x00\x00\x02\x13\x01\x01\x00"s;
+    const auto with_name =
+        "\x16\x03\x01\x00\x3d\x01\x00\x00\x39"s + body + "\x00\x0e\x00\x00\x00\x0a\x00\x08\x00\x00\x05"s;
+    const auto without = "\x16\x03\x01\x00\x2f\x01\x00\x00\x2b"s + body + "\x00\x00"s;
+    for (const auto& [hello, server] :
+         {std::pair(with_name + "a.org", named), {with_name + "b.org", rest}, {without, rest}}) {
+        BindRequest bind_request;
+        bind_request.bytes = hello;
+        EXPECT_EQ(LateBinder().decide(Time{}, config, bind_request).value().server, server);
+    }
+}
+
 struct LateChoice : testing::Test {
     static ServiceConfig config_of(const Endpoint& one, const Endpoint& two) {
         Route sticky{.match = {"", "/shop/"}, .servers = {{one}}};

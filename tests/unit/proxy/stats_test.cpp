@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include "lvsd/proxy/io/mapping.hpp"
 #include "lvsd/proxy/limits.hpp"
 
 namespace lvs::proxy {
@@ -39,8 +40,9 @@ TEST(StatsTable, CountsARemovedServerUntilItsLastRequestEnds) {
 }
 
 TEST(Limits, GiveAFreePlaceToTheOldestRequestOfAnyWorker) {
-    std::vector<Limits::Cell> table(2 * Limits::kSlots);
-    Limits one(table, 0), two(table, 1);
+    const auto memory = map_memory();
+    memory->used_rows = 2;
+    Limits one(*memory, 0), two(*memory, 1);
     const Member server{.address = {}, .limit = 1, .slot = 7};
     EXPECT_TRUE(one.take(server, Time(1s)));
     EXPECT_FALSE(two.take(server, Time(2s)));

@@ -72,6 +72,13 @@ const std::vector<Process>& ProxyProcesses::update(const std::vector<pid_t>& own
     return all_;
 }
 
+std::vector<std::uint32_t> ProxyProcesses::former() const {
+    std::vector<std::uint32_t> out;
+    for (const auto& process : former_)
+        out.push_back(process.pid);
+    return out;
+}
+
 void ProxyProcesses::kill_former() {
     for (const auto& process : std::exchange(former_, {}))
         if (!has_ended(process)) ::kill(static_cast<pid_t>(process.pid), SIGKILL);

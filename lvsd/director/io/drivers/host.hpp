@@ -21,7 +21,7 @@ class ProxyProcesses {
 public:
     void restore(std::vector<Process> former) { former_ = std::move(former); }
     [[nodiscard]] const std::vector<Process>& update(const std::vector<pid_t>& own);  // returns all
-    [[nodiscard]] bool has_former() const { return !former_.empty(); }
+    [[nodiscard]] std::vector<std::uint32_t> former() const;                          // their pids
     void kill_former();
 
 private:

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/proxy/scheduler.hpp"
+
+#include <cmath>
+#include <numeric>
+
+#include "lvsd/base/hash.hpp"
+#include "lvsd/proxy/shared_memory.hpp"
+
+namespace lvs::proxy {
+namespace {
+
+bool is_avoided(const Member& server, Scheduler::Avoided avoided) {
+    return std::ranges::find(avoided, server.address) != avoided.end();
+}
+
+IpAddress network_of(const IpAddress& address, std::size_t length) {
+    std::array<std::uint8_t, 16> bytes{};
+    const auto size = address.bytes().size();
+    for (std::size_t i = 0; i < size && i * 8 < length; ++i)
+        bytes[i] =
+            static_cast<std::uint8_t>(address.bytes()[i] & (0xff00U >> std::min<std::size_t>(length - i * 8, 8)));
+    return IpAddress::from_bytes(std::span(bytes).first(size));
+}
+
+// The entry of a persistent client. It is one word, so that workers need no lock: 28 bits for the second in which it
+// expires, 20 bits of the client's hash, and the slot.
+class Pin {
+public:
+    // Finds the client's entry, or else the one to replace.
+    Pin(SharedMemory& memory, const Scheduling& of, Time now, const IpAddress& client) {
+        const auto& [address, length] = of.persistence_key;
+        const auto network = client.family() == address.family() ? network_of(client, length) : client;
+        const auto service = mixed(memory.seed ^ stats_key(Endpoint{address, of.persistence_port}));
+        const auto hash = mixed(service ^ stats_key(Endpoint{network, 0}));
+        const auto tag = hash >> 44U;
+        renewed_ = second_of(now + of.persistence) << 36U | tag << 16U;
+        for (auto& each : memory.clients[hash % SharedMemory::kBuckets]) {
+            const std::uint64_t word = each;
+            const bool is_own = (word >> 16U & 0xfffffU) == tag;
+            if (is_own || entry_ == nullptr || word < seen_) std::tie(entry_, seen_) = std::pair(&each, word);
+            if (is_own && word >> 36U >= second_of(now)) slot_ = static_cast<std::uint16_t>(word);
+            if (is_own) break;
+        }
+    }
+    [[nodiscard]] std::uint16_t slot() const { return slot_; }
+    // False: another worker has changed the entry meanwhile.
+    bool set(std::uint16_t slot) { return entry_->compare_exchange_strong(seen_, renewed_ | slot); }
+
+private:
+    static std::uint64_t second_of(Time time) {
+        return static_cast<std::uint64_t>(time.time_since_epoch() / std::chrono::seconds(1));
+    }
+    std::atomic<std::uint64_t>* entry_ = nullptr;
+    std::uint64_t seen_ = 0, renewed_ = 0;
+    std::uint16_t slot_ = SharedMemory::kNoSlot;
+};
+
+}  // namespace
+
+Scheduler::Scheduler(const Scheduling& scheduling, std::vector<Member> members)
+    : scheduling_(scheduling), members_(std::move(members)) {
+    std::uint32_t divisor = 0;
+    for (auto& member : members_) {
+        if (scheduling.method == Scheduling::Method::rr || scheduling.method == Scheduling::Method::lc)
+            member.weight = 1;
+        divisor = std::gcd(divisor, member.weight);
+    }
+    std::uint64_t places = 0;
+    for (const auto& member : members_) {
+        keys_.push_back(stats_key(member.address));
+        ends_.push_back(places += member.weight / divisor);
+    }
+    // A stride without a common divisor visits every place once in a round. The golden ratio spreads the visits best.
+    if (places == members_.size()) return;
+    for (stride_ = places * 618 / 1000; std::gcd(stride_, places) != 1;)
+        ++stride_;
+}
+
+const Member* Scheduler::choose(SharedMemory& memory, const Endpoint& client, Avoided avoided) const {
+    using enum Scheduling::Method;
+    if (members_.empty()) return nullptr;
+    const auto method = scheduling_.method;
+    if (method == hash)
+        return by_hash({client.address, scheduling_.hashes_port ? client.port : std::uint16_t{0}}, avoided);
+    auto& turns = memory.slots[members_.front().slot].turns;
+    if (method == lc || method == wlc) return least_used(memory, avoided.empty() ? turns++ : turns.load(), avoided);
+    return avoided.empty() ? in_turn(turns++) : by_hash(client, avoided);  // a second try takes nobody's turn
+}
+
+const Member* Scheduler::in_turn(std::uint64_t turn) const {
+    const auto place = turn % ends_.back() * stride_ % ends_.back();
+    return &members_[static_cast<std::size_t>(std::ranges::upper_bound(ends_, place) - ends_.begin())];
+}
+
+const Member* Scheduler::least_used(const SharedMemory& memory, std::uint64_t turn, Avoided avoided) const {
+    const Member* best = nullptr;
+    std::uint64_t least = 0;
+    for (std::size_t i = 0; i < members_.size(); ++i) {
+        const auto& member = members_[(turn + i) % members_.size()];
+        if (is_avoided(member, avoided)) continue;
+        const auto count = memory.count(member.slot);
+        if (best == nullptr || count * best->weight < least * member.weight)
+            std::tie(best, least) = std::pair(&member, count);
+    }
+    return best;
+}
+
+const Member* Scheduler::by_hash(const Endpoint& client, Avoided avoided) const {
+    const auto key = stats_key(client);
+    const Member* best = nullptr;
+    double highest = 0;
+    for (std::size_t i = 0; i < members_.size(); ++i) {
+        if (is_avoided(members_[i], avoided)) continue;
+        const double draw = (static_cast<double>(mixed(key + keys_[i]) >> 12U) + 0.5) * 0x1p-52;  // between 0 and 1
+        const double score = members_[i].weight / -std::log(draw);
+        if (score > highest) std::tie(best, highest) = std::pair(&members_[i], score);
+    }
+    return best;
+}
+
+// ---- persistence --------------------------------------------------------------------------------------------
+
+const Member* Scheduler::usable(std::uint16_t slot, Avoided avoided) const {
+    if (slot == SharedMemory::kNoSlot) return nullptr;
+    const auto found = std::ranges::find(members_, slot, &Member::slot);
+    return found == members_.end() || is_avoided(*found, avoided) ? nullptr : &*found;
+}
+
+const Member* Scheduler::pinned(SharedMemory& memory, Time now, const IpAddress& client, Avoided avoided) const {
+    if (scheduling_.persistence == Duration{}) return nullptr;
+    return usable(Pin(memory, scheduling_, now, client).slot(), avoided);
+}
+
+bool Scheduler::pin(SharedMemory& memory, Time now, const IpAddress& client, const Member& server,
+                    Avoided avoided) const {
+    while (scheduling_.persistence != Duration{}) {
+        Pin entry(memory, scheduling_, now, client);
+        if (entry.slot() != server.slot && usable(entry.slot(), avoided) != nullptr) return false;
+        if (entry.set(server.slot)) break;
+    }
+    return true;
+}
+
+void Scheduler::renew(SharedMemory& memory, Time now, const IpAddress& client, std::uint16_t slot) const {
+    if (scheduling_.persistence == Duration{}) return;
+    if (Pin entry(memory, scheduling_, now, client); entry.slot() == slot) entry.set(slot);
+}
+
+}  // namespace lvs::proxy

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The memory that lvsd shares with all processes of lvsd-proxy. It is a part of the handoff, so it also joins the next
+// lvsd with the processes that still have connections from before a restart. All zero is a valid value, and unused
+// pages cost nothing.
+//
+//   slots     one for each server whose connections are counted. lvsd assigns them (slot_table.hpp).
+//   rows      one for each process. A process writes only its own row of `cells`, so lvsd can clear the row of one that
+//             has died (limits.hpp).
+//   clients   the servers of persistent clients (scheduler.hpp).
+//
+// An attacker may control a worker, so lvsd uses no number from here as an index without a bound.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+
+#include "lvsd/base/base.hpp"
+
+namespace lvs::proxy {
+
+struct SharedMemory {
+    static constexpr std::uint64_t kFormat = 1;  // changes with the layout
+    static constexpr std::size_t kSlots = 65536, kRows = 128, kBuckets = 65536;
+    static constexpr std::uint16_t kNoSlot = 0;
+
+    struct Slot {
+        std::atomic<Time> deadline;        // the TCP connections of this slot end then; Time::max(): never
+        std::atomic<std::uint64_t> turns;  // in the first slot of a service: the position of its round robin
+        // For the next lvsd: hashes of the service's name, of its first address and of the server.
+        std::uint64_t name, address, server;
+        Duration drain_timeout;
+    };
+    struct Row {
+        std::atomic<std::uint32_t> pid;         // 0: the row is free
+        std::atomic<std::uint32_t> counts_all;  // 1: the process takes no clients, and each of its own has a slot
+    };
+    struct Cell {
+        std::atomic<std::int32_t> requests;  // or connections
+        std::atomic<Time> waiting;           // arrival time of the oldest waiting request; zero: none waits
+    };
+    using Bucket = std::array<std::atomic<std::uint64_t>, 8>;
+
+    [[nodiscard]] std::size_t row_count() const { return std::min<std::size_t>(used_rows, kRows); }
+    // The requests or connections that all processes have with this slot's server.
+    [[nodiscard]] std::uint64_t count(std::uint16_t slot) const {
+        std::int64_t sum = 0;
+        for (std::size_t row = 0, end = row_count(); row < end; ++row)
+            sum += cells[row][slot].requests;
+        return static_cast<std::uint64_t>(std::max<std::int64_t>(sum, 0));
+    }
+
+    std::uint64_t format;
+    std::uint64_t seed;                    // random, for the hashes in `clients`
+    std::atomic<std::uint32_t> used_rows;  // the rows from here on are free
+    std::atomic<std::uint32_t> last_slot;  // the slots behind it have never been used
+    std::atomic<std::uint64_t> cuts;       // rises after a deadline has become earlier
+    std::atomic<Time> renewed;             // lvsd sets it every second
+    std::array<Row, kRows> rows;
+    std::array<Slot, kSlots> slots;
+    std::array<std::array<Cell, kSlots>, kRows> cells;
+    std::array<Bucket, kBuckets> clients;
+};
+static_assert(std::atomic<Time>::is_always_lock_free);
+
+}  // namespace lvs::proxy

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvsd's side of the SharedMemory. It gives each counted server a slot, and each worker a row. Pure.
+//
+// A slot is to lvsd-proxy what a server's entry is to IPVS: the TCP connections of the slot end at its deadline.
+//   - A server that its service lists has the listed deadline.
+//   - Any other server gets the `drain_timeout` of its service, also if the whole service is gone.
+//   - A deadline that has passed is final. If the server returns, it gets another slot.
+// Slots follow a service that gets another name or address (lvsd/model/identity.hpp), also across a restart.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <span>
+
+#include "lvsd/model/identity.hpp"
+#include "lvsd/proxy/service.hpp"
+#include "lvsd/proxy/shared_memory.hpp"
+
+namespace lvs::proxy {
+
+class SlotTable {
+public:
+    // Continues with the slots that a former lvsd has left in `memory`, which must outlive this object.
+    SlotTable(SharedMemory& memory, Time now);
+
+    // Takes the complete list of services, and sets the slot of each Member. False: some server got none.
+    bool update(Time now, std::vector<Service>& services);
+    // The connections or requests of a server (its stats_key()) in all processes. Absent: it has no slot.
+    [[nodiscard]] std::optional<std::uint64_t> count(const std::string& service, std::uint64_t server) const;
+
+    [[nodiscard]] std::uint32_t take_row(std::uint32_t pid);  // if none is free, processes share the last one
+    void retain_rows(std::span<const std::uint32_t> pids);    // clears the rows of all other processes
+    [[nodiscard]] bool counts_all_of(std::uint32_t pid) const;
+
+private:
+    struct Held {
+        std::uint16_t slot;
+        Time deadline;
+    };
+    struct Group {  // the slots of one service
+        model::Identity<std::uint64_t> identity{};
+        Duration drain_timeout{};
+        std::multimap<std::uint64_t, Held> servers{};  // a server has several after two services have become one
+    };
+    void follow(const std::vector<Service>& services);
+    void set_deadlines(Time now, Group& group, const std::map<std::uint64_t, Time>& listed);
+    [[nodiscard]] std::uint16_t take_slot(Time now);
+
+    SharedMemory& memory_;
+    std::vector<Group> groups_;  // parallel to the services; then those of removed services
+    std::map<std::string, std::size_t> by_name_;
+    std::deque<Held> ended_;  // each with the time when it ended, the oldest first
+    std::uint16_t last_slot_;
+};
+
+}  // namespace lvs::proxy

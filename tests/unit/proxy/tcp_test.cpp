@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// `forward = "proxy"`: the choice of a server, the slots of servers, and the stream of a connection.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "lvsd/proxy/http/stream.hpp"
+#include "lvsd/proxy/io/mapping.hpp"
+#include "lvsd/proxy/limits.hpp"
+#include "lvsd/proxy/slot_table.hpp"
+
+namespace lvs::proxy {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct TcpProxy : testing::Test {
+    using Method = Scheduling::Method;
+    static Endpoint host(std::uint32_t number) { return {IpAddress::from_v4(0x0a000000 + number), 5432}; }
+    static Member member(std::uint16_t number, std::uint32_t weight = 1) { return {host(number), weight, 0, number}; }
+    // The numbers of the servers that the next connections get.
+    std::string next(const Scheduler& scheduler, int count, bool stay = false) {
+        std::string out;
+        for (int i = 0; i < count; ++i) {
+            const auto* chosen = scheduler.choose(*memory, host(99), {});
+            out += std::to_string(chosen->slot);
+            if (stay) {
+                EXPECT_TRUE(Limits(*memory, static_cast<std::size_t>(i % 2)).take(*chosen, now));
+            }
+        }
+        return out;
+    }
+    static Service service(const std::string& name, std::uint32_t address, Time deadline = Time::max()) {
+        Service out;
+        out.name = name;
+        out.addresses = {host(address)};
+        out.routes = {{{}, false, {{host(1), 1}}}};
+        out.deadlines[stats_key(host(1))] = deadline;
+        out.drain_timeout = 20s;
+        return out;
+    }
+    // Returns the slot of the first service's server.
+    std::uint16_t update(SlotTable& table, std::vector<Service> services) {
+        EXPECT_TRUE(table.update(now, services));
+        return services.empty() ? SharedMemory::kNoSlot : services[0].routes[0].servers[0].slot;
+    }
+    Time deadline(std::uint16_t slot) { return memory->slots[slot].deadline; }
+
+    Mapping memory = map_memory();
+    Time now = Time(1h);
+};
+
+TEST_F(TcpProxy, WorkersShareOneRoundRobin) {
+    const std::vector members{member(1, 30), member(2, 10), member(3, 10)};
+    const Scheduler one({.method = Method::rr}, members), other({.method = Method::rr}, members);
+    EXPECT_EQ(next(one, 2), "12");
+    EXPECT_EQ(next(other, 3), "312");
+    const auto rounds = next(Scheduler({.method = Method::wrr}, members), 50);
+    EXPECT_EQ(std::ranges::count(rounds, '1'), 30);
+    EXPECT_EQ(std::ranges::count(rounds, '2'), 10);
+    EXPECT_FALSE(rounds.contains("111")) << rounds;
+    const std::vector failed{host(1), host(3), host(2)};
+    EXPECT_EQ(one.choose(*memory, host(99), std::span(failed).first(2))->slot, 2);
+    EXPECT_EQ(one.choose(*memory, host(99), failed), nullptr);
+}
+
+TEST_F(TcpProxy, LeastConnectionsCountsThoseOfAllWorkers) {
+    memory->used_rows = 2;
+    const std::vector members{member(1, 3), member(2, 1)};
+    EXPECT_EQ(next(Scheduler({.method = Method::wlc}, members), 4), "1212") << "equal ones take turns";
+    next(Scheduler({.method = Method::wlc}, members), 8, true);
+    EXPECT_EQ(memory->count(1), 6U);
+    EXPECT_EQ(next(Scheduler({.method = Method::lc}, members), 4, true), "2222");
+}
+
+TEST_F(TcpProxy, AHashMovesOnlyTheClientsOfAServerThatLeaves) {
+    const Scheduler all({.method = Method::hash}, {member(1), member(2, 2), member(3)}),
+        rest({.method = Method::hash}, {member(2, 2), member(1)});
+    std::array<int, 4> clients{};
+    for (std::uint32_t i = 0; i < 4000; ++i) {
+        const auto slot = all.choose(*memory, host(i), {})->slot;
+        ++clients.at(slot);
+        ASSERT_TRUE(slot == 3 || rest.choose(*memory, {host(i).address, 1}, {})->slot == slot) << i;
+    }
+    EXPECT_NEAR(clients[1], 1000, 100);
+    EXPECT_NEAR(clients[2], 2000, 100);
+}
+
+TEST_F(TcpProxy, PersistenceHasOneAnswerUntilItsTimeIsOver) {
+    const Scheduling how{.persistence = 10s, .persistence_key = {host(200).address, 28}};
+    const Scheduler both(how, {member(1), member(2)});
+    const auto client = host(17).address;
+    const auto pinned = [&](const IpAddress& address) {
+        const auto* server = both.pinned(*memory, now, address, {});
+        return server == nullptr ? 0 : server->slot;
+    };
+    EXPECT_TRUE(both.pin(*memory, now, client, member(2), {}));
+    EXPECT_FALSE(both.pin(*memory, now, client, member(1), {})) << "another worker came first";
+    EXPECT_EQ(pinned(host(31).address), 2) << "the same network";
+    EXPECT_EQ(pinned(host(32).address), 0);
+    EXPECT_EQ(Scheduler(how, {member(1)}).pinned(*memory, now, client, {}), nullptr);
+    EXPECT_TRUE(both.pin(*memory, now, client, member(1), std::vector{host(2)})) << "its server has failed";
+    both.renew(*memory, now += 9s, client, 1);
+    both.renew(*memory, now += 9s, client, 2);
+    EXPECT_EQ(pinned(client), 1);
+    now += 2s;
+    EXPECT_EQ(pinned(client), 0);
+}
+
+TEST_F(TcpProxy, ASlotOutlivesARenameAndARestartButNoDeadline) {
+    SlotTable first(*memory, now);
+    const auto slot = update(first, {service("a", 100)});
+    const auto row = first.take_row(7);
+    ASSERT_TRUE(Limits(*memory, row).take({host(1), 1, 0, slot}, now));
+    EXPECT_EQ(update(first, {service("b", 100), service("a", 101)}), slot);
+    SlotTable second(*memory, now);
+    EXPECT_EQ(update(second, {service("c", 100)}), slot);
+    EXPECT_EQ(second.count("c", stats_key(host(1))), 1U);
+    update(second, {});
+    EXPECT_EQ(deadline(slot), now + 20s) << "the drain_timeout of the removed service";
+    now += 19s;
+    EXPECT_EQ(update(second, {service("c", 100)}), slot);
+    EXPECT_EQ(deadline(slot), Time::max());
+    const std::uint64_t cuts = memory->cuts;
+    update(second, {service("c", 100, Time{})});
+    EXPECT_TRUE(deadline(slot) <= now && memory->cuts.load() > cuts);
+    EXPECT_NE(update(second, {service("c", 100)}), slot);
+    EXPECT_LE(deadline(slot), now) << "a worker that has slept still ends its connections";
+    second.retain_rows({});
+    EXPECT_EQ(second.take_row(8), row);
+    EXPECT_EQ(memory->count(slot), 0U);
+}
+
+TEST_F(TcpProxy, AServerThatFlapsUsesFewSlots) {
+    SlotTable table(*memory, now);
+    for (int i = 0; i < 100; ++i, now += 1s) {
+        EXPECT_LT(update(table, {service("a", 100)}), 15);
+        update(table, {service("a", 100, Time{})});
+    }
+}
+
+TEST_F(TcpProxy, AStreamWaitsAsLongAsItsEndsDo) {
+    model::ProxySettings settings;
+    settings.stream_timeout = {};
+    const ServiceConfig config(Mode::tcp, {Route{}}, settings);
+    Stream stream(config, host(99).address, false, now);
+    stream.on_open(now);
+    stream.on_client(now, "early", config);
+    ASSERT_TRUE(stream.needs_server() && stream.can_retry());
+    stream.on_server_chosen();
+    EXPECT_FALSE(stream.can_retry());
+    EXPECT_EQ(stream.to_server.rest(), "early");
+    stream.to_server.on_sent(5);
+    stream.on_spliced(now, stream.to_client, 100'000);
+    EXPECT_TRUE(stream.wants_client() && !stream.wants_server()) << "a client may write before it reads";
+    stream.on_client_took(now, 100'000);
+    stream.on_client_end(now);
+    stream.on_time(now += 24h * 400);
+    EXPECT_TRUE(stream.ends_server() && stream.wants_server() && !stream.is_over());
+    stream.on_server(now, "error");
+    stream.on_server_lost(now);
+    EXPECT_TRUE(stream.is_aborted() && !stream.is_over() && !stream.ends_client());
+    stream.on_client_took(now, 5);
+    EXPECT_TRUE(stream.is_over());
+    EXPECT_EQ(stream.take_access()->bytes, 100'005U);
+}
+
+}  // namespace
+}  // namespace lvs::proxy
