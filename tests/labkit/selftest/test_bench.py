@@ -28,6 +28,7 @@ SHORT = {
     "layer7": {"LVSD_BENCH_SCALE": "10"},
     "screens": {},
     "sync": {"LVSD_BENCH_SCALE": "20"},
+    "tcp_proxy": {"LVSD_BENCH_SCALE": "10"},
     "vrrp": {"LVSD_BENCH_ROUNDS": "1"},
     "vrrp_scale": {"LVSD_BENCH_SECONDS": "1"},
     "vrrp_soak": {"LVSD_SOAK_SECONDS": "1"},
