@@ -47,8 +47,9 @@ using model::CheckId;
 using model::Health;
 
 // A server can ask for no new connections (drain) or for maintenance (maint). Both come with a weight of 0 percent and
-// are no failures.
-enum class Advice : std::uint8_t { none, drain, maint };
+// are no failures. A check of a role has two more: the server passes and says that it is the only one to take writes
+// (primary), or it fails only because it has another role (standby).
+enum class Advice : std::uint8_t { none, drain, maint, primary, standby };
 [[nodiscard]] std::string_view to_string(Advice advice);
 
 // A configured check and its target. `target` is already computed from `address`, `port` and `via`.
@@ -172,6 +173,7 @@ public:
     HealthCounter(std::uint32_t rise, std::uint32_t fall, Health initial);
     // True when the state changed. From `unknown` the first result decides.
     bool on_result(bool ok);
+    void reset(Health state) { *this = {rise_, fall_, state}; }
     [[nodiscard]] Health state() const { return state_; }
     // Results in a row that contradict the state.
     [[nodiscard]] std::uint32_t against() const { return against_; }
@@ -184,6 +186,11 @@ private:
     std::uint32_t against_ = 0;
     Health state_;
 };
+
+// The advice that counts after a run. `health` has counted the run, and `standby` too if the run has failed. A standby
+// stays one until it is up, or until `fall` runs in a row have got no role. A primary ceases to be one with its first
+// failure.
+[[nodiscard]] Advice settled_advice(const Verdict& verdict, const HealthCounter& health, HealthCounter& standby);
 
 class Schedule {
 public:

@@ -21,4 +21,12 @@ bool HealthCounter::on_result(bool ok) {
     return true;
 }
 
+Advice settled_advice(const Verdict& verdict, const HealthCounter& health, HealthCounter& standby) {
+    const bool passed = verdict.outcome == Outcome::ok;
+    if (health.state() == Health::down && standby.state() == Health::up) return Advice::standby;
+    if (health.state() == Health::up && passed) standby.reset(Health::down);
+    return verdict.advice == Advice::primary && (!passed || health.state() != Health::up) ? Advice::none
+                                                                                          : verdict.advice;
+}
+
 }  // namespace lvs::checkers

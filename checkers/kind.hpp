@@ -20,6 +20,8 @@ extern const Kind kHttp;
 extern const Kind kUdp;
 extern const Kind kDns;
 extern const Kind kIcmp;
+extern const Kind kMysql;
+extern const Kind kPostgres;
 extern const Kind kAgent;
 extern const Kind kScript;
 extern const Kind kFile;
@@ -27,6 +29,7 @@ extern const Kind kFile;
 [[nodiscard]] const Kind& https_kind();
 [[nodiscard]] const Kind& grpc_kind();
 [[nodiscard]] const Kind& smtp_kind();
+[[nodiscard]] const Kind& redis_kind();
 [[nodiscard]] std::span<const Kind> dialog_kinds();  // dialog_kinds.cpp
 
 [[nodiscard]] std::span<const KeySpec> http_keys();

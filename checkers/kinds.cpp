@@ -12,8 +12,8 @@ namespace {
 // All kinds of checks, in the order of the manual.
 std::span<const Kind* const> all() {
     static const std::vector<const Kind*> all = [] {
-        std::vector<const Kind*> out{&kTcp, &kHttp, &https_kind(), &tls_kind(), &grpc_kind(),
-                                     &kUdp, &kIcmp, &kDns,         &smtp_kind()};
+        std::vector<const Kind*> out{&kTcp,  &kHttp, &https_kind(), &tls_kind(), &grpc_kind(), &kUdp,
+                                     &kIcmp, &kDns,  &smtp_kind(),  &kMysql,     &kPostgres,   &redis_kind()};
         for (const auto& kind : dialog_kinds())
             out.push_back(&kind);
         out.insert(out.end(), {&kAgent, &kScript, &kFile});

@@ -46,6 +46,7 @@ private:
         auto out = without_question(spec);
         out.source = spec.source;
         out.interface = spec.interface;
+        out.proxy_protocol = spec.proxy_protocol;
         out.params = spec.params;
         return wire::encode_spec(out);
     }

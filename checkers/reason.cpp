@@ -31,6 +31,10 @@ std::string_view to_string(Advice advice) {
             return "drain";
         case Advice::maint:
             return "maint";
+        case Advice::primary:
+            return "primary";
+        case Advice::standby:
+            return "standby";
     }
     return "";
 }

@@ -11,7 +11,8 @@ namespace lvs::checkers::wire {
 struct CommonRules {
     static bool validate(CheckId id) { return id < CheckId{kMaxChecks}; }
     static bool validate(Health health) { return health <= Health::down; }
-    static bool validate(Advice advice) { return advice <= Advice::maint; }
+    static bool validate(Advice advice) { return advice <= Advice::standby; }
+    static bool validate(model::ProxyProtocol version) { return version <= model::ProxyProtocol::v2; }
 };
 
 void write_spec(WireWriter& out, const CheckSpec& spec);

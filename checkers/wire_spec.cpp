@@ -93,7 +93,8 @@ template <class Spec>
 auto settings_of(Spec& spec) {
     std::conditional_t<std::is_const_v<Spec>, const model::Check, model::Check>& check = spec;
     // A new member of model::Check does not compile here. `start` is only the initial state. `address`, `port` and
-    // `via` are left out because `target` and `via_server` are computed from them.
+    // `via` are left out because `target` and `via_server` are computed from them. `proxy_protocol` came later, so
+    // encode_spec() appends it only where it is set.
     auto& [kind, interval, timeout, rise, fall, address, port, fast_interval, jitter, start, source, interface, fwmark,
            via, proxy_protocol, params] = check;
     return std::tie(kind, spec.target, interval, timeout, fast_interval, jitter, rise, fall, source, interface, fwmark,
@@ -108,7 +109,7 @@ void write_all(WireWriter& out, const std::tuple<T&...>& values) {
 template <class Spec>
 auto sent_members_of(Spec& spec) {
     return std::tuple_cat(std::tie(spec.id, spec.start), settings_of(spec),
-                          std::tie(spec.initial_weight_percent, spec.initial_advice));
+                          std::tie(spec.initial_weight_percent, spec.initial_advice, spec.proxy_protocol));
 }
 
 }  // namespace
@@ -126,6 +127,7 @@ Bytes encode_spec(const CheckSpec& spec) {
     Bytes bytes;
     WireWriter out(bytes);
     write_all(out, std::tuple_cat(std::tie(spec.id, spec.start), settings_of(spec)));
+    if (spec.proxy_protocol) write_all(out, std::tie(spec.proxy_protocol));
     return bytes;
 }
 
@@ -144,7 +146,7 @@ CheckSpec without_name(CheckSpec spec) {
 }  // namespace
 
 bool same_check(const CheckSpec& a, const CheckSpec& b) {
-    return wire::settings_of(a) == wire::settings_of(b);
+    return wire::settings_of(a) == wire::settings_of(b) && a.proxy_protocol == b.proxy_protocol;
 }
 
 std::uint64_t identity(const CheckSpec& spec) {

@@ -9,7 +9,7 @@
 #include "checkers/http/http_exchange.hpp"
 #include "checkers/http/http_request.hpp"
 #include "checkers/http/regex.hpp"
-#include "checkers/kind.hpp"
+#include "checkers/kinds/database.hpp"
 #include "checkers/reason.hpp"
 
 namespace lvs::checkers {
@@ -60,6 +60,14 @@ constexpr std::array kHttpKeys{
             .doc = "A regular expression (PCRE2) that must match in the first 64 KiB of the body. The check reads the "
                    "whole body first. It fails if the search needs too many steps.",
             .example = "'ready: (yes|[1-9])'"},
+    KeySpec{.key = "role",
+            .type = ValueType::choice,
+            .choices = kRoles,
+            .doc =
+                "The request asks whether the server has this role. A server that answers 503 is then a standby: it "
+                "gets no connections and raises no alert. Default: \"primary\" for Patroni's paths /primary, /master, "
+                "/leader and /read-write, \"replica\" for /replica, and otherwise none.",
+            .example = "\"primary\""},
 };
 
 struct HttpPlan final : Plan {
@@ -69,6 +77,7 @@ struct HttpPlan final : Plan {
     std::string accepted_text;
     std::string body;
     std::optional<Regex> body_regex;
+    Role role = Role::any;
     bool version_2 = false;
     bool inside_tls = false;
     [[nodiscard]] bool wants_body() const { return !body.empty() || body_regex; }
@@ -110,6 +119,12 @@ private:
     }
 
     [[nodiscard]] std::optional<Verdict> evaluate() {
+        auto verdict = evaluate_response();
+        const bool names_role = verdict && (verdict->outcome == Outcome::ok || exchange_->status() == 503);
+        return names_role ? with_role(*std::move(verdict), plan_.role) : verdict;
+    }
+
+    [[nodiscard]] std::optional<Verdict> evaluate_response() {
         if (!exchange_->has_header() || exchange_->status() < 200) return std::nullopt;
         if (!is_accepted())
             return Verdict::bad(fmt::format("expected {}, got {}", plan_.accepted_text, exchange_->status()));
@@ -211,7 +226,14 @@ Result<void> read_request(const Params& params, HttpPlan& plan) {
     return {};
 }
 
+Role role_of_path(std::string_view path) {
+    path = path.substr(0, path.find('?'));
+    if (path == "/primary" || path == "/master" || path == "/leader" || path == "/read-write") return Role::primary;
+    return path == "/replica" ? Role::replica : Role::any;
+}
+
 Result<void> read_expectations(const Params& params, HttpPlan& plan) {
+    plan.role = params.contains("role") ? role_in(params) : role_of_path(plan.request.path);
     plan.accepted = value_or<std::vector<StatusRange>>(params, "status", {StatusRange{}});
     plan.accepted_text = ranges_text(plan.accepted);
     plan.body = value_or<std::string>(params, "body", "");

@@ -82,10 +82,13 @@ struct Driver::Check {
           schedule(spec.interval, spec.jitter, identity(spec)),
           health(plan->transport() == Transport::file ? 1 : spec.rise,
                  plan->transport() == Transport::file ? 1 : spec.fall, spec.start),
+          standby(1, spec.fall, spec.initial_advice == Advice::standby ? Health::up : Health::down),
           interval(spec.interval),
           timeout(spec.timeout),
           fast_interval(spec.fast_interval == Duration::zero() ? spec.interval : spec.fast_interval) {
-        if (spec.source) binding = std::make_unique<Binding>(Binding{spec.source});
+        if (spec.source || spec.proxy_protocol)
+            binding = std::make_unique<Binding>(
+                Binding{spec.source, spec.proxy_protocol.value_or(model::ProxyProtocol::off)});
         if (needs_privileged_socket(spec, plan->transport())) privileged = std::make_unique<PrivilegedSocket>();
         last.weight_percent = spec.initial_weight_percent;
         last.advice = spec.initial_advice;
@@ -98,6 +101,7 @@ struct Driver::Check {
     std::unique_ptr<PrivilegedSocket> privileged;
     Schedule schedule;
     HealthCounter health;
+    HealthCounter standby;  // while the check is down: whether the server still answers with another role
     Duration interval;
     Duration timeout;
     Duration fast_interval;
@@ -287,6 +291,7 @@ void Driver::conclude(Check& check, Verdict verdict, Time now) {
     } else {
         if (verdict.outcome == Outcome::failed) ++check.failures;
         state_changed = check.health.on_result(verdict.outcome == Outcome::ok);
+        if (verdict.outcome == Outcome::failed) check.standby.on_result(verdict.advice == Advice::standby);
     }
     // The weight that the server asked for stays until the server asks for another or is down.
     if (verdict.outcome == Outcome::unchecked ||
@@ -294,6 +299,7 @@ void Driver::conclude(Check& check, Verdict verdict, Time now) {
         verdict.weight_percent = check.last.weight_percent;
         verdict.advice = check.last.advice;
     }
+    if (verdict.outcome != Outcome::unchecked) verdict.advice = settled_advice(verdict, check.health, check.standby);
     const bool weight_changed =
         verdict.weight_percent != check.last.weight_percent || verdict.advice != check.last.advice;
     check.last = std::move(verdict);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "checkers/io/run.hpp"
 
+#include <fmt/core.h>
 #include <linux/icmp.h>
 #include <netinet/icmp6.h>
 #include <netinet/in.h>
@@ -51,6 +52,19 @@ int pending_error(int fd) {
     return error_number;
 }
 
+// A check has no client. Version 2 says so with the command LOCAL. Version 1 names the check's own connection, because
+// Postfix refuses UNKNOWN. `fd` has begun to connect.
+std::string header_of(model::ProxyProtocol version, int fd, const Endpoint& target) {
+    if (version == model::ProxyProtocol::v2) return {"\r\n\r\n\0\r\nQUIT\n\x20\0\0\0", 16};
+    sockaddr_storage own{};
+    socklen_t size = sizeof own;
+    if (version != model::ProxyProtocol::v1 || getsockname(fd, reinterpret_cast<sockaddr*>(&own), &size) != 0)
+        return {};
+    const auto from = endpoint_of(own);
+    return fmt::format("PROXY TCP{} {} {} {} {}\r\n", target.address.is_v4() ? 4 : 6, to_string(from.address),
+                       to_string(target.address), from.port, target.port);
+}
+
 }  // namespace
 
 std::optional<Verdict> Run::failed(int error_number) {
@@ -71,6 +85,7 @@ std::optional<Verdict> Run::open(const Endpoint& target, const Binding* binding,
     const bool is_icmp = transport == Transport::icmp;
     const auto address = socket_address({target.address, is_icmp ? std::uint16_t{0} : target.port});
     if (connect(fd(), address.get(), address.size) != 0 && errno != EINPROGRESS) return failed(errno);
+    if (binding && transport == Transport::tcp) unsent_ = header_of(binding->header, fd(), target);
     has_ip_header_ = is_icmp && target.address.is_v4();
     if (is_icmp && !open_icmp_ears(fd(), target.address.family())) return failed(errno);
     return std::nullopt;
@@ -99,7 +114,10 @@ std::optional<Verdict> Run::finish_connecting() {
     // take() sends nothing if the output is empty, but a UDP probe may want an empty datagram.
     if (plan_->transport() == Transport::udp && step.output.empty() && !step.verdict)
         static_cast<void>(send(fd(), "", 0, MSG_NOSIGNAL));
-    return take(std::move(step));
+    // A PROXY header leaves in one segment with the first output, or alone.
+    auto verdict = take(std::move(step));
+    flush();
+    return verdict;
 }
 
 std::optional<Verdict> Run::take(Step step) {

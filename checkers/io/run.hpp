@@ -13,9 +13,10 @@
 
 namespace lvs::checkers {
 
-// Where a run's socket is bound before it connects.
+// How a run's connection begins.
 struct Binding {
     std::optional<IpAddress> source;
+    model::ProxyProtocol header = model::ProxyProtocol::off;  // only TCP has one
 };
 
 class Run {

@@ -12,85 +12,81 @@ namespace {
 
 constexpr std::uint64_t kMaxAnswers = std::uint64_t{64} * 1024;
 
-struct DialogPlan final : Plan {
-    DialogPlan(const Dialog& of, std::string message) : dialog(of), login(std::move(message)) {}
-    const Dialog& dialog;
-    std::string login;
-    [[nodiscard]] std::string_view message(std::string_view send) const { return send == kLogin ? login : send; }
-    [[nodiscard]] bool closes_by_reset() const override { return false; }
-    [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
-};
-
-class DialogProbe final : public Probe {
+class DialogProbe final : public Conversation {
 public:
-    explicit DialogProbe(const DialogPlan& plan) : plan_(plan) {}
-
-    Step on_connected() override { return Step::send(plan_.message(plan_.dialog.opening)); }
-
-    Step on_data(std::span<const std::uint8_t> bytes) override {
-        if (verdict_) return Step::wait();  // the answer to the goodbye does not matter
-        received_ += bytes.size();
-        pending_ += as_text(bytes);
-        output_.clear();
-        while (auto line = plan_.dialog.read(pending_)) {
-            line_ = *std::move(line);
-            const auto* rule = find_rule();
-            if (rule == nullptr) return Step::done(Verdict::bad(wrong_answer("")));
-            output_ += plan_.message(rule->send);
-            if (rule->then == Then::go_on) ++step_;
-            if (rule->then != Then::is_healthy) continue;
-            verdict_ = Verdict::good(std::string(rule->says.empty() ? plan_.dialog.healthy : rule->says));
-            return rule->send.empty() ? Step::done(*verdict_) : Step::send(output_);
-        }
-        if (received_ > kMaxAnswers) return Step::done(Verdict::bad("more than 64 KiB without the expected response"));
-        return Step::send(output_);
-    }
-
-    Verdict on_eof(const Progress& progress) override {
-        if (verdict_) return *verdict_;
-        return line_.empty() ? Probe::on_eof(progress) : Verdict::bad(wrong_answer(" before the end"));
-    }
-    Verdict on_error(int error_number, const Progress& progress) override {
-        return verdict_ ? *verdict_ : Probe::on_error(error_number, progress);
-    }
-    Verdict on_deadline(const Progress& progress) override {
-        if (verdict_) return *verdict_;
-        return line_.empty() ? Probe::on_deadline(progress)
-                             : Verdict::bad(wrong_answer(" in " + in_words(progress.timeout)));
-    }
+    explicit DialogProbe(const Dialog& dialog) : Conversation(dialog.read), dialog_(dialog) { send(dialog.opening); }
 
 private:
-    [[nodiscard]] const Rule* find_rule() const {
-        const auto found = std::ranges::find_if(plan_.dialog.rules, [this](const Rule& rule) {
-            return rule.step == step_ && line_.starts_with(rule.begins);
-        });
-        return found == plan_.dialog.rules.end() ? nullptr : &*found;
+    void on_message(const std::string& message) override {
+        line_ = message;
+        const auto rule = std::ranges::find_if(
+            dialog_.rules, [this](const Rule& each) { return each.step == step_ && line_.starts_with(each.begins); });
+        if (rule == dialog_.rules.end()) return conclude(Verdict::bad(mismatch()));
+        if (rule->then == Then::is_healthy)
+            return conclude(Verdict::good(std::string(rule->says.empty() ? dialog_.healthy : rule->says)), rule->send);
+        send(rule->send);
+        if (rule->then == Then::go_on) ++step_;
     }
 
-    [[nodiscard]] std::string wrong_answer(const std::string& where) const {
+    [[nodiscard]] std::string mismatch() const override {
         const auto expected = std::ranges::find_if(
-            plan_.dialog.rules, [this](const Rule& rule) { return rule.step == step_ && rule.then != Then::wait; });
+            dialog_.rules, [this](const Rule& rule) { return rule.step == step_ && rule.then != Then::wait; });
         const auto begins = expected->begins.substr(0, expected->begins.find_last_not_of(' ') + 1);
-        return "expected " + excerpt(begins) + ", got " + excerpt(line_, 100) + where;
+        return "expected " + excerpt(begins) + ", got " + excerpt(line_, 100);
     }
 
-    const DialogPlan& plan_;
-    std::string pending_;  // received and not yet read
-    std::string line_;     // the last one
-    std::string output_;
-    std::optional<Verdict> verdict_;  // after the goodbye
-    std::uint64_t received_ = 0;
+    const Dialog& dialog_;
+    std::string line_;  // the last one
     std::uint8_t step_ = 0;
 };
 
-std::unique_ptr<Probe> DialogPlan::start(const Endpoint& /*target*/, std::uint64_t /*seed*/) const {
-    return std::make_unique<DialogProbe>(*this);
-}
+struct DialogPlan final : Plan {
+    explicit DialogPlan(const Dialog& of) : dialog(of) {}
+    const Dialog& dialog;
+    [[nodiscard]] bool closes_by_reset() const override { return false; }
+    [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& /*target*/, std::uint64_t /*seed*/) const override {
+        return std::make_unique<DialogProbe>(dialog);
+    }
+};
 
 }  // namespace
 
-PlanPtr make_dialog_plan(const Dialog& dialog, std::string login) {
-    return std::make_shared<DialogPlan>(dialog, std::move(login));
+Step Conversation::on_data(std::span<const std::uint8_t> bytes) {
+    if (verdict_) return Step::wait();  // the answer to the goodbye does not matter
+    received_ += bytes.size();
+    pending_ += as_text(bytes);
+    output_.clear();
+    while (const auto message = read_(pending_)) {
+        has_message_ = true;
+        on_message(*message);
+        if (verdict_) return has_goodbye_ ? Step::send(output_) : Step::done(*verdict_);
+    }
+    if (received_ > kMaxAnswers) return Step::done(Verdict::bad("more than 64 KiB without the expected response"));
+    return Step::send(output_);
+}
+
+void Conversation::conclude(Verdict verdict, std::string_view goodbye) {
+    verdict_ = std::move(verdict);
+    has_goodbye_ = !goodbye.empty();
+    send(goodbye);
+}
+
+Verdict Conversation::on_eof(const Progress& progress) {
+    if (verdict_) return *verdict_;
+    return has_message_ ? Verdict::bad(mismatch() + " before the end") : Probe::on_eof(progress);
+}
+
+Verdict Conversation::on_error(int error_number, const Progress& progress) {
+    return verdict_ ? *verdict_ : Probe::on_error(error_number, progress);
+}
+
+Verdict Conversation::on_deadline(const Progress& progress) {
+    if (verdict_) return *verdict_;
+    return has_message_ ? Verdict::bad(mismatch() + " in " + in_words(progress.timeout)) : Probe::on_deadline(progress);
+}
+
+PlanPtr make_dialog_plan(const Dialog& dialog) {
+    return std::make_shared<DialogPlan>(dialog);
 }
 
 }  // namespace lvs::checkers

@@ -4,8 +4,10 @@
 // server has no reason to log a warning or to block the director. dialog_kinds.cpp describes each protocol in a table:
 //
 //   Reader   turns the bytes of the server into lines, one for each message. For a binary protocol it describes the
-//            message in words, as in "error 1045 Access denied".
+//            message in words, as in "result 52 busy".
 //   Rule     says at which step a line is expected, what it means, and what the check sends then.
+//
+// A protocol with a login needs code, and derives its probe from Conversation (database.hpp).
 //
 // The run ends when the server has closed the connection after the goodbye. lvsd closes these connections with a FIN.
 #pragma once
@@ -26,14 +28,42 @@ using Reader = std::optional<std::string> (*)(std::string& pending);
 
 // dialog_messages.cpp
 [[nodiscard]] std::optional<std::string> read_line(std::string& pending);
-[[nodiscard]] std::optional<std::string> read_ssh(std::string& pending);       // a line, or "packet"
-[[nodiscard]] std::optional<std::string> read_mysql(std::string& pending);     // "greeting", "ok", "error 1045 TEXT"
-[[nodiscard]] std::optional<std::string> read_postgres(std::string& pending);  // "ready", "error 57P03 TEXT"
-[[nodiscard]] std::optional<std::string> read_ldap(std::string& pending);      // "result 0 TEXT"
-[[nodiscard]] std::optional<std::string> read_mqtt(std::string& pending);      // "connack 0"
-// The first messages of clients that name a user.
-[[nodiscard]] std::string mysql_login(std::string_view user);
-[[nodiscard]] std::string postgres_startup(std::string_view user, std::string_view database);
+[[nodiscard]] std::optional<std::string> read_ssh(std::string& pending);   // a line, or "packet"
+[[nodiscard]] std::optional<std::string> read_ldap(std::string& pending);  // "result 0 TEXT"
+[[nodiscard]] std::optional<std::string> read_mqtt(std::string& pending);  // "connack 0"
+// For readers.
+inline constexpr std::size_t kMaxDialogMessage = 16384;  // a longer message does not belong to the protocol
+[[nodiscard]] std::size_t byte_at(std::string_view text, std::size_t at);  // 0 behind the end
+[[nodiscard]] std::string take(std::string& pending, std::size_t count);
+[[nodiscard]] std::string take_all(std::string& pending);  // "bytes " and all of them
+
+// The probe of a dialog. It reads at most 64 KiB.
+class Conversation : public Probe {
+public:
+    Step on_connected() final { return Step::send(output_); }
+    Step on_data(std::span<const std::uint8_t> bytes) final;
+    Verdict on_eof(const Progress& progress) final;
+    Verdict on_error(int error_number, const Progress& progress) final;
+    Verdict on_deadline(const Progress& progress) final;
+
+protected:
+    explicit Conversation(Reader read) : read_(read) {}
+    virtual void on_message(const std::string& message) = 0;
+    // Compares the last message with the expected one: "expected 'ok', got 'error 1045'".
+    [[nodiscard]] virtual std::string mismatch() const = 0;
+
+    void send(std::string_view bytes) { output_ += bytes; }  // in the constructor: the opening
+    // With a goodbye, the run ends when the server has closed the connection. Otherwise it ends at once.
+    void conclude(Verdict verdict, std::string_view goodbye = {});
+
+private:
+    Reader read_;
+    std::string pending_;  // received and not yet read
+    std::string output_;
+    std::optional<Verdict> verdict_;
+    std::uint64_t received_ = 0;
+    bool has_message_ = false, has_goodbye_ = false;
+};
 
 enum class Then : std::uint8_t {
     wait,        // for the next line of this step
@@ -45,20 +75,23 @@ struct Rule {
     std::uint8_t step = 0;    // from 0
     std::string_view begins;  // how the line begins; the first rule that fits counts
     Then then = Then::wait;
-    std::string_view send = {};  // kLogin: DialogPlan::login
+    std::string_view send = {};
     std::string_view says = {};  // the reason for the verdict; empty: Dialog::healthy
 };
-inline constexpr std::string_view kLogin = "(login)";
 
 // A line that no rule fits fails the check.
 struct Dialog {
     Reader read = read_line;
-    std::string_view opening = {};  // sent first, or kLogin
+    std::string_view opening = {};  // sent first
     std::span<const Rule> rules;
     std::string_view healthy;  // the reason of a good verdict
 };
 
-// `login` takes the place of kLogin. `dialog` must outlive the plan.
-[[nodiscard]] PlanPtr make_dialog_plan(const Dialog& dialog, std::string login);
+// `dialog` must outlive the plan.
+[[nodiscard]] PlanPtr make_dialog_plan(const Dialog& dialog);
+
+// The keys of a kind that can use TLS from the first byte, and its plan.
+[[nodiscard]] std::span<const KeySpec> keys_with_tls();
+[[nodiscard]] Result<PlanPtr> with_optional_tls(PlanPtr plan, const Params& params);
 
 }  // namespace lvs::checkers

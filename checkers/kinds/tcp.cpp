@@ -3,7 +3,7 @@
 // tcp: the server must accept a connection. With `send` and `expect`, it must also answer with the expected text.
 #include <array>
 
-#include "checkers/kind.hpp"
+#include "checkers/kinds/database.hpp"
 #include "checkers/reason.hpp"
 
 namespace lvs::checkers {
@@ -28,7 +28,8 @@ constexpr std::array kTcpKeys{
     KeySpec{.key = "send", .doc = "Bytes to send after connecting.", .example = "\"PING\\r\\n\""},
     KeySpec{.key = "expect",
             .doc = "Text that must occur in the first 16 KiB that the server sends. Without it, the server has "
-                   "to accept the connection, and to answer anything if there is `send`.",
+                   "to accept the connection, and to answer anything if there is `send`. With \"role:master\", a "
+                   "Redis that answers \"role:slave\" is a standby.",
             .example = "\"+PONG\""},
     KeySpec{.key = "close",
             .type = ValueType::choice,
@@ -61,8 +62,11 @@ public:
         if (plan_.expect.empty()) return Step::done(Verdict::good("connected, answered"));
         const auto searched = seen_.size() < plan_.expect.size() ? 0 : seen_.size() - plan_.expect.size() + 1;
         seen_ += as_text(bytes.first(std::min(bytes.size(), kMaxSearched - seen_.size())));
+        const auto role = plan_.expect == "role:master" ? Role::primary : Role::any;
         if (seen_.find(plan_.expect, searched) != std::string::npos)
-            return Step::done(Verdict::good("got the expected text"));
+            return Step::done(with_role(Verdict::good("got the expected text"), role));
+        if (role == Role::primary && seen_.contains("role:slave"))
+            return Step::done(with_role(Verdict::bad("is a replica"), role));
         if (seen_.size() == kMaxSearched) return Step::done(Verdict::bad(wrong_answer("in the first 16 KiB")));
         return Step::wait();
     }

@@ -7,6 +7,7 @@ lvs_fuzz(fuzz_check_from_worker LIBS lvs_checkers SOURCES from_worker_fuzz.cpp
 lvs_fuzz(fuzz_check_dns LIBS lvs_checkers SOURCES dns_fuzz.cpp CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/dns)
 lvs_fuzz(fuzz_check_smtp LIBS lvs_checkers SOURCES smtp_fuzz.cpp CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/smtp)
 lvs_fuzz(fuzz_check_dialog LIBS lvs_checkers SOURCES dialog_fuzz.cpp CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/dialog)
+lvs_fuzz(fuzz_check_database LIBS lvs_checkers SOURCES database_fuzz.cpp CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/database)
 lvs_fuzz(fuzz_check_agent LIBS lvs_checkers SOURCES agent_fuzz.cpp CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/agent)
 lvs_fuzz(fuzz_check_http2 LIBS lvs_checkers SOURCES http2_fuzz.cpp CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/http2)
 lvs_fuzz(fuzz_check_grpc LIBS lvs_checkers SOURCES grpc_fuzz.cpp CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/grpc)
@@ -15,7 +16,7 @@ lvs_fuzz(fuzz_check_tls LIBS lvs_checkers SOURCES tls_fuzz.cpp CORPUS ${CMAKE_CU
 
 # A short deterministic run of each: what lies around its corpus.
 if(NOT LVSD_FUZZ)
-    foreach(target http http2 grpc dns smtp dialog agent icmp tls)
+    foreach(target http http2 grpc dns smtp dialog database agent icmp tls)
         add_test(NAME fuzz_check_${target}.around
             COMMAND fuzz_check_${target} -mutations=200 ${CMAKE_CURRENT_SOURCE_DIR}/${target})
         set_tests_properties(fuzz_check_${target}.around PROPERTIES TIMEOUT 120)
