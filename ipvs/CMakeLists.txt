@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 pkg_check_modules(NL REQUIRED IMPORTED_TARGET libnl-3.0 libnl-genl-3.0)
 
-lvs_library(lvs_ipvs table.cpp event.cpp diff.cpp reconcile.cpp sync.cpp sync_records.cpp proc.cpp)
+lvs_library(lvs_ipvs table.cpp event.cpp diff.cpp reconcile.cpp sync.cpp sync_records.cpp proc.cpp resets.cpp)
 target_link_libraries(lvs_ipvs PUBLIC lvs_model)
 
 lvs_library(lvs_ipvs_io io/encode.cpp io/decode.cpp io/extension.cpp io/transport.cpp io/watch.cpp io/session.cpp

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Resets both ends of TCP sessions that IPVS has forgotten, with either module. Pure.
+//
+// A reset needs the exact sequence number, which only the two ends know. So lvsd sends the client a "tickle": an ACK from
+// the virtual address with wrong numbers. The client answers with an ACK that has the right ones (RFC 9293, 3.10.7.4). IPVS
+// has no connection for it, so the director's own TCP answers with a reset. A tickle does no harm to a live session.
+//
+//   the server's end
+//   NAT, direct routing   lvsd sees the client's segment, and sends the server a reset with its sequence number
+//   full NAT              lvsd tickles the server from the source address
+//   tunnel                stays open
+//
+// The tickles are repeated for 7 seconds, because of loss, and because Linux answers only one in half a second.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "ipvs/ipvs.hpp"
+
+namespace lvs::ipvs {
+
+using Departures = std::map<std::pair<ServiceKey, Endpoint>, Forward>;  // servers that leave their services
+
+struct TcpSession {
+    Endpoint client, service, server;
+    Forward forward = Forward::nat;
+    std::optional<Endpoint> source{};  // with full NAT: the client, as the server knows it
+    std::uint8_t resets = 0;           // sent to the server
+    bool is_closed = false;            // the client has sent a reset
+};
+
+// Collects the sessions of departing servers from the lines of /proc/net/ip_vs_conn, and then of ip_vs_conn_fullnat. For a
+// firewall mark it takes all sessions of the server.
+class SessionList {
+public:
+    static constexpr std::size_t kMost = 100'000;
+
+    explicit SessionList(Departures departures);
+    [[nodiscard]] bool add(std::string_view line);  // false: the list is full
+    void add_source(std::string_view line);
+    [[nodiscard]] bool empty() const { return sessions_.empty(); }
+    [[nodiscard]] std::vector<TcpSession> take();  // sorted by client
+
+private:
+    Departures departures_;
+    std::map<Endpoint, Forward> marked_;  // the servers of services with a firewall mark
+    std::map<std::pair<Endpoint, Endpoint>, TcpSession> sessions_;
+};
+
+struct Segment {
+    IpAddress own;       // send it only if this host has this address
+    IpAddress next_hop;  // route it to this address; with direct routing it is not the packet's destination
+    std::vector<std::uint8_t> packet;  // with its IP header
+};
+
+class Resets {
+public:
+    static constexpr std::size_t kAtOnce = 128;  // sessions in one call of advance()
+
+    void add(std::vector<TcpSession> sessions);  // from SessionList; of more than 16 lists the oldest is dropped
+    void start(Time now);                        // the servers of all lists have left the table
+    void advance(Time now, std::vector<Segment>& out);
+    // `tcp`: a segment that this host has received from `sender`, from its TCP header on. It may be cut.
+    void on_segment(const IpAddress& sender, std::span<const std::uint8_t> tcp, std::vector<Segment>& out);
+    [[nodiscard]] std::optional<Time> deadline() const;
+    [[nodiscard]] bool empty() const { return lists_.empty(); }
+
+private:
+    struct List {
+        std::vector<TcpSession> sessions;
+        std::optional<Time> started{};
+        std::size_t round = 0, next = 0;
+    };
+    std::deque<List> lists_;
+};
+
+}  // namespace lvs::ipvs
