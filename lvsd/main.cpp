@@ -29,6 +29,7 @@ constexpr int kNeedsReview = 2;  // the exit status of --import
 struct Arguments {
     lvs::director::Options options;
     bool check = false;
+    lvs::director::CheckToRun run_check;
     bool strict = false;
     bool print_effective = false;
     bool print_schema = false;
@@ -64,6 +65,14 @@ void declare(CLI::App& cli, Arguments& arguments) {
     auto* check = cli.add_flag("--check", arguments.check, "check the configuration and exit: 0 valid, 1 invalid");
     cli.add_flag("--json", arguments.json, "with --check: print the result as JSON")->needs(check);
     cli.add_flag("--strict", arguments.strict, "with --check: exit with 1 also if there are warnings")->needs(check);
+    auto* run_check = cli.add_option("--run-check", arguments.run_check.server,
+                                     "run the health check of this server once and exit: 0 passed, 1 failed")
+                          ->type_name("SERVICE/SERVER");
+    cli.add_option("--nth", arguments.run_check.nth, "with --run-check: which of its checks")
+        ->check(CLI::Range(1, 16).description(""))
+        ->needs(run_check);
+    cli.add_option("--mark", arguments.run_check.mark, "with --run-check: the firewall mark of a check with `via`")
+        ->needs(run_check);
     cli.add_flag("--print-effective", arguments.print_effective, "print the configuration with every default and exit");
     cli.add_flag("--print-schema", arguments.print_schema, "print the JSON schema of the configuration and exit");
     cli.add_flag("--print-manual", arguments.print_manual, "print the manual page lvsd.toml(5) and exit");
@@ -167,6 +176,11 @@ int run(const Arguments& arguments) {
     if (arguments.clean_up) return lvs::director::clean_up(arguments.options);
     if (arguments.exabgp != 0) return lvs::announce::run_exabgp(arguments.exabgp);
     auto loaded = lvs::director::load(arguments.options.config_path);
+    if (!arguments.run_check.server.empty()) {
+        if (loaded.config) return lvs::director::run_check(arguments.options, *loaded.config, arguments.run_check);
+        print_diagnostics(loaded);
+        return kUsage;
+    }
     if (loaded.config && arguments.check)
         for (auto& warning : lvs::director::preflight_warnings(loaded, arguments.options.config_path))
             loaded.warnings.push_back(std::move(warning));

@@ -116,6 +116,14 @@ groups:
           summary: "server {{ $labels.server }} of {{ $labels.service }} is down"
           description: "Run lvsctl checks --server {{ $labels.server }} to see the reason."
 
+      - alert: LvsdTwoPrimaries
+        expr: lvsd_concern{kind="two-primaries"} > 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "two servers of a service on {{ $labels.instance }} say that they are the primary"
+          description: "Their data can diverge. Run lvsctl status to see the service and the servers."
+
       - alert: LvsdCheckStale
         expr: time() - lvsd_check_last_run_timestamp_seconds > 600
         for: 5m

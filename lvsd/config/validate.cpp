@@ -434,6 +434,8 @@ void validate(const Draft& draft, std::span<const KindSpec> kinds, Report& repor
         services.check(service);
     check_followers(draft, report);
     check_announced(draft, report);
+    validate_select(draft, report);
+    validate_check_headers(draft, kinds, report);
     check_metrics_port(draft, report);
     validate_via(draft, kinds, report);
     validate_load(draft, kinds, report);

@@ -250,6 +250,9 @@ void validate_via(const Draft& draft, std::span<const KindSpec> kinds, Report& r
 void validate_routes(const ServiceDraft& draft, Report& report);
 // Adds a server to a route, and to the service unless another route has already added it.
 void add_server(ServiceDraft& service, HttpRoute& route, ServerDraft&& server, Report& report);
+// validate_select.cpp
+void validate_select(const Draft& draft, Report& report);
+void validate_check_headers(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
 // validate_load.cpp
 void validate_load(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
 [[nodiscard]] std::string toml_text(std::string_view value);  // a TOML basic string

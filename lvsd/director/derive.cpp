@@ -119,9 +119,23 @@ void Director::derive_from_config() {
     }
 }
 
+// A server whose name has no address yet is missing from the configuration, and could be the first one.
+void Director::derive_choices(Time now, const Observed& observed) {
+    engine_.defer_choices(now, desired_.phase == Phase::preparing && names_.is_waiting_for_address(), changes_);
+    choices_.update(now, engine_, observed.choices, desired_.is_serving(), changes_);
+    desired_.choices.set(choices_.own());
+}
+
+void Director::derive_closing(Time now, const Observed& observed) {
+    const bool is_settled = !out_.patch && observed.is_table_settled;
+    if (closing_.take_reset(now, is_settled)) add(ResetSessions{});
+    if (auto departures = closing_.take_listing(now, is_settled)) add(ListSessions{*std::move(departures)});
+    is_due_ |= out_.patch && closing_.deadline();  // the patch may leave the kernel as it is
+}
+
 // The servers for IPVS and for lvsd-proxy. After a new configuration they wait for one step. By then the checker has
 // reported the health that it knows already, and the sync daemons that would refuse a server have been told to stop.
-void Director::derive_table(Time now) {
+void Director::derive_table(Time now, const Observed& observed) {
     if (sources_.servers != derived_.servers) {
         is_due_ = true;
         return;
@@ -135,6 +149,7 @@ void Director::derive_table(Time now) {
     // A new service waits until the state directory names it. Otherwise a crash could leave it in the kernel for ever.
     const auto& table = engine_.desired();
     auto keys = engine_.take_dirty();
+    keys.merge(closing_.released());
     if (store_.answered >= held_back_until_ || is_store_overdue(now)) keys.merge(std::exchange(held_back_, {}));
     engine::Patch patch;
     for (const auto& key : keys) {
@@ -148,6 +163,8 @@ void Director::derive_table(Time now) {
         if (!held_back_.contains(key))
             patch.emplace_hint(patch.end(), key, entry == table.end() ? std::nullopt : std::optional(entry->second));
     }
+    if (observed.sent != nullptr)
+        closing_.hold_back(now, patch, *observed.sent, choices_.keys(), engine_.config().global.check_mark);
     if (handoff_.owned.empty() && !desired_.kernel.value.is_used) return;
     if (!has_changed && patch.empty()) return;
     out_.patch = std::move(patch);
@@ -216,6 +233,7 @@ void Director::derive_handoff(Time now, const Observed& observed) {
     }
     if (sources_.reloads != 0 && (sources_ != derived_ || is_handoff_new_)) {
         set(handoff_.overrides, engine_.overrides());
+        set(handoff_.choices, choices_.known(engine_));
         const bool needs_services = !handoff_.overrides.empty() || !handoff_.owned.empty() || needs_ipvs_;
         if (sources_.servers != derived_.servers || needs_services == handoff_.services.empty())
             set(handoff_.services, needs_services ? engine_.known_services() : std::vector<engine::KnownService>());

@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "ipvs/resets.hpp"
 #include "lvsd/announce/announcer.hpp"
 #include "lvsd/director/input.hpp"
 #include "lvsd/model/tracker_result.hpp"
@@ -92,6 +93,7 @@ struct Desired {
     Versioned<std::map<std::string, model::TrackerResult>> trackers;  // for services and the self-check
     Versioned<std::set<std::string>> masters;                         // routers that are master of IPv4 here
     Versioned<announce::Exports> exports;
+    Versioned<std::vector<peers::Choice>> choices;  // for the cluster link
     Versioned<std::optional<warden::WardenConfig>> warden;
     const Handoff* handoff = nullptr;  // for the state directory, and from `taking_over` on for the warden
 
@@ -148,8 +150,12 @@ struct SendConnections {
     RequestId id{};
     bool verifies = false;  // ask the other directors whether they have arrived
 };
+struct ListSessions {  // only one runs at a time
+    ipvs::Departures departures;
+};
+struct ResetSessions {};  // the listed servers have left the table
 using Effect = std::variant<Emit, EmitChanges, LogWarning, Reply, ReadConfig, LookUp, ReadHost, ReadTable, ReadServices,
-                            RunChecks, Steer, SendConnections>;
+                            RunChecks, Steer, SendConnections, ListSessions, ResetSessions>;
 
 struct Outbox {
     std::optional<engine::Patch> patch;  // absent: IPVS is not concerned

@@ -26,6 +26,8 @@ Director::Director(Time now, Start start)
     desired_.warden.set(warden::warden_config_of(*start_.config.loaded.config));
     names_.configure(now, *start_.config.loaded.config);
     engine_.restore(handoff_.services, handoff_.overrides, handoff_.owned);
+    engine_.restore_choices(handoff_.choices);
+    engine_.defer_choices(now, true, changes_);
     for (auto& role : start_.roles)
         (void)on(now, role);
     if (handoff_.has_left) announcer_.leave(now, {});
@@ -53,7 +55,9 @@ Outbox Director::step(Time now, const Observed& observed) {
         run_commands(now, observed);
         advance_reloads(now, observed);
         poll(now, observed);
-        derive_table(now);
+        derive_choices(now, observed);
+        derive_table(now, observed);
+        derive_closing(now, observed);
     }
     if (const auto phase = next_phase(now, observed); phase != desired_.phase) enter(now, phase, observed);
     derive(now, observed);
@@ -74,6 +78,8 @@ std::optional<Time> Director::deadline() const {
     if (desired_.is_running()) {
         for (const auto time : {engine_.deadline(), names_.deadline(), next_poll_, next_count_, store_.retry})
             sooner(time);
+        sooner(choices_.deadline());
+        sooner(closing_.deadline());
         if (!reloads_.empty()) sooner(reloads_.front().deadline);
         if (!store_.damage.empty()) sooner(store_.damage_ends);
     }
@@ -266,6 +272,12 @@ bool Director::on(Time now, Stored& stored) {
 bool Director::on(Time, ConnectionsSent& sent) {
     sent_.push_back(std::move(sent));
     return true;
+}
+
+bool Director::on(Time, SessionsListed&) {
+    closing_.on_listed();
+    is_due_ = true;
+    return false;
 }
 
 // ---- status -----------------------------------------------------------------------------------------------

@@ -15,6 +15,7 @@
 //
 // Files: director.cpp (inputs, step), phases.cpp, derive.cpp (Desired), reload.cpp (plan, apply), commands.cpp (overrides,
 // routers, leave and join).
+// choices.cpp agrees with the other directors on `select = "one"`, and closing.cpp ends the sessions of removed servers.
 // handoff.cpp and old_handoff.cpp have the durable state. host_names.cpp, certificates.cpp, self_check.cpp,
 // named_checks.cpp, proxied_services.cpp and replies.cpp each have one smaller part. status/ makes the events and the
 // snapshot. io/main_loop.hpp runs this machine in lvsd, and tests/sim/cluster runs it in virtual time.
@@ -26,6 +27,7 @@
 #include <string>
 #include <vector>
 
+#include "lvsd/director/closing.hpp"
 #include "lvsd/director/desired.hpp"
 #include "lvsd/director/host_names.hpp"
 #include "lvsd/director/input.hpp"
@@ -114,6 +116,7 @@ private:
     bool on(Time now, RoleRead& role);
     bool on(Time now, Stored& stored);
     bool on(Time now, ConnectionsSent& sent);
+    bool on(Time now, SessionsListed& listed);
     void add(Effect effect);
     void emit(Time now, events::Event event) { add(Emit{std::move(event), now}); }
     void emit(Time now, std::vector<events::Event> events);
@@ -159,7 +162,9 @@ private:
     // derive.cpp
     void derive(Time now, const Observed& observed);
     void derive_from_config();
-    void derive_table(Time now);
+    void derive_choices(Time now, const Observed& observed);
+    void derive_table(Time now, const Observed& observed);
+    void derive_closing(Time now, const Observed& observed);
     void derive_trackers(Time now, const Observed& observed);
     void derive_exports(Time now, const Observed& observed);
     void derive_handoff(Time now, const Observed& observed);
@@ -184,6 +189,8 @@ private:
     bool has_new_addresses_ = false;
     engine::Engine engine_;
     engine::Changes changes_;
+    Choices choices_;
+    Closing closing_;
     HostFacts host_;
     SelfCheck self_check_;
     SkippedChecks skipped_;

@@ -101,6 +101,10 @@ private:
 
     bool read_services() {
         if (has("owned")) out_.owned.insert(out_.owned.end(), ipvs::parse_service_key(get("owned")).value());
+        if (has("choice"))
+            out_.choices.push_back({get("service"),
+                                    ipvs::parse_service_key(get("address")).value(),
+                                    {parse_endpoint(get("choice")).value(), get("host")}});
         if (has("timer")) {
             const Duration time(get<std::int64_t>("monotonic_ns"));
             if (time < Duration{} || time > std::chrono::years(100)) return false;
@@ -174,6 +178,11 @@ std::string print_handoff(const Handoff& handoff, const Machine& machine) {
         add_line(out, {{"hold", router}});
     for (const auto& [server, value] : handoff.overrides)
         print_overrides(out, server, value, machine);
+    for (const auto& [service, key, choice] : handoff.choices)
+        add_line(out, {{"choice", to_string(choice.server)},
+                       {"host", choice.host},
+                       {"service", service},
+                       {"address", ipvs::to_string(key)}});
     for (const auto& [name, elections] : handoff.routers)
         for (const auto& [interface, vrid, family] : elections)
             add_line(out,

@@ -39,6 +39,7 @@ struct Handoff {
     // The identities of the names above, so that the next lvsd can follow a rename. Empty while nothing needs them.
     std::vector<engine::KnownService> services;
     std::vector<model::RouterIdentity> routers;
+    std::vector<engine::KnownChoice> choices;  // they outlive a boot, too
 
     // The changes that lvsd has made to this machine since its boot.
     ipvs::Owned owned;

@@ -10,6 +10,7 @@
 
 #include "lvsd/dbus/command.hpp"
 #include "lvsd/director/certificates.hpp"
+#include "lvsd/director/choices.hpp"
 #include "lvsd/director/handoff.hpp"
 #include "lvsd/director/proxied_services.hpp"
 #include "lvsd/runner/command.hpp"
@@ -96,9 +97,10 @@ struct ConnectionsSent {  // answers SendConnections
     RequestId id{};
     std::string obstacle;  // why a failover would break connections; empty: it would not
 };
+struct SessionsListed {};  // answers ListSessions
 using Input = std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
                            ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead,
-                           Stored, ConnectionsSent>;
+                           Stored, ConnectionsSent, SessionsListed>;
 
 // The drivers have seen the Desired of the last step, and may still be working on it.
 struct Observed {
@@ -120,6 +122,8 @@ struct Observed {
     bool warden_has_handoff = false;
     bool is_notifier_idle = true;
     bool has_other_member = true;  // another active director takes traffic, or lvsd cannot know
+    HeardChoices choices{};
+    const ipvs::Table* sent = nullptr;  // the table of all patches so far; null: no session can be listed
 };
 
 }  // namespace lvs::director

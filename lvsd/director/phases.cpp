@@ -46,6 +46,7 @@ bool Director::is_prepared(const Observed& observed) const {
     if (desired_.kernel.value.is_used && !has_table && observed.ipvs_error.empty()) return false;
     // The former warden stays until ours can replace it: the next restart may come at once.
     if (start_.has_warden && (observed.is_warden_starting || observed.lacks_checker)) return false;
+    if (!start_.resumes && (!choices_.has_listened() || closing_.is_busy())) return false;
     return patched_ == engine_.generation() && !engine_.is_waiting_for_verdicts() && !names_.is_waiting();
 }
 

@@ -270,6 +270,7 @@ void Director::take_trials(Time now, const Reload& reload) {
 
 void Director::configure_engine(Time now, model::Config config) {
     engine_.configure(now, with_addresses(std::move(config), names_.known()), changes_);
+    choices_.configure(engine_.config());
     ++sources_.servers;
     has_new_addresses_ = false;
 }

@@ -19,6 +19,7 @@ void Engine::Impl::on_verdict(Time now, CheckId id, const Verdict& verdict, Chan
     slot.is_assumed = verdict.is_assumed;
     slot.reason = verdict.reason;
     slot.percent = verdict.weight_percent;
+    slot.role = verdict.role;
     for (const auto& [user, service] : slot.users) {
         ServerSelector(slots, desired, &dirty).update_server(now, *service, user.second, out);
         time_ramps(now, *service);

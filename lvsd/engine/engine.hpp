@@ -18,7 +18,8 @@
 //   draining     takes no new connections; leaves the table when the old ones are gone or at the deadline.
 //                Servers drain when a reload removes them or their service, or when the operator drains them.
 //   maintenance  taken out by the operator; counts neither for nor against its service.
-//   standby      healthy, but of a tier that is not needed; or the sorry server while it is not needed.
+//   standby      healthy, but not chosen or of a tier that is not needed; or it fails its checks only because it has
+//                another role; or the sorry server while it is not needed.
 //   sorry        the sorry server, serving because there is no quorum.
 // Where weight 0 harms clients, a server without new connections leaves the table at once
 // (lvsd/model/weight_zero.hpp).
@@ -29,6 +30,9 @@
 // is one. With fewer healthy servers than panic_threshold all servers are used, even if their checks fail.
 // The quorum does not depend on the kernel's table, because a router can follow the quorum of a service that itself
 // follows a router.
+//
+// With `select = "one"` a service has a choice, and no other server is in the table. So a new choice ends the connections
+// of the former one at once. choice.cpp has the rules.
 //
 // lvsd-proxy serves a service with routes. Such a service has health, weights and states like any other, but no entry
 // in desired(); service_list() gives its weights. With late binding it has an entry too. If a reload ends its late
@@ -58,7 +62,7 @@
 // that it no longer has), preview.cpp, plan.cpp and notice.cpp (the changes that a reload would make), via.cpp (via
 // entries), server_selector.cpp (chooses the servers of one service), drain_and_slow_start.cpp (drains, slow start,
 // timers), overrides.cpp (overrides by the operator), ejection.cpp (failed connections), convert.cpp (IPVS keys and
-// settings).
+// settings), choice.cpp (`select = "one"`).
 //
 // Owner: the director.
 #pragma once
@@ -145,6 +149,18 @@ struct KnownService {
     friend bool operator==(const KnownService&, const KnownService&) = default;
 };
 
+struct Choice {  // the server of a service with `select = "one"`
+    Endpoint server;
+    std::string host{};  // its host name: the choice follows it to another address; empty: it has none
+    friend bool operator==(const Choice&, const Choice&) = default;
+};
+struct KnownChoice {
+    std::string service;
+    ipvs::ServiceKey key;  // one of the service's
+    Choice choice;
+    friend bool operator==(const KnownChoice&, const KnownChoice&) = default;
+};
+
 // A drain without an override, or a slow start.
 struct ServerTimer {
     ipvs::ServiceKey service;
@@ -201,6 +217,13 @@ using Changes = std::vector<Change>;
 
 // ---- status -----------------------------------------------------------------------------------------------
 
+// The answer of a server to a check of its role.
+enum class Role : std::uint8_t {
+    unknown,
+    primary,  // the check passes, and no other server should pass it
+    other,    // the check fails only because of the role
+};
+
 struct DrainStatus {
     Time since{};
     std::optional<Time> deadline;
@@ -221,6 +244,8 @@ struct ServerStatus {
     bool may_have_connections = false;  // only with `forward = "proxy"`: IPVS would have it in the table
     std::vector<CheckId> checks;
     std::optional<std::uint16_t> asked_percent;  // the percentage of its weight that its checks request
+    Role role = Role::unknown;
+    bool is_displaced = false;  // its service selects one server, and this is another: it must have no connections
     std::optional<DrainStatus> drain;
     Overrides overrides;
 };
@@ -242,7 +267,8 @@ struct ServiceStatus {
     bool is_active = true;    // false: it follows a router that is not master here
     bool is_leaving = false;  // no longer in the configuration
     Late late = Late::no;
-    std::uint32_t servers_up = 0;
+    std::uint32_t servers_up = 0;       // with the standbys
+    std::optional<Choice> choice;       // it stays while no server can serve
     std::vector<ServerStatus> servers;  // in file order, then the sorry server, then removed servers that drain
     [[nodiscard]] bool uses_ipvs() const { return !config->is_proxied() || late != Late::no; }
 };
@@ -252,6 +278,7 @@ struct Verdict {
     std::string_view reason;
     std::optional<std::uint16_t> weight_percent = std::nullopt;  // the share of its weight that the server requests
     bool is_assumed = false;  // from `start` in the configuration: the check has not run yet
+    Role role = Role::unknown;
 };
 
 struct Run {  // one run of a check
@@ -294,6 +321,7 @@ public:
     // The state of the former lvsd. Call this before the first configure(), or never. Entries of `owned` that the
     // configuration lacks drain like removed services.
     void restore(std::vector<KnownService> services, OverrideMap overrides, ipvs::Owned owned);
+    void restore_choices(std::vector<KnownChoice> choices);  // likewise
     // Continues the drains and slow starts of the former lvsd. Call this after the first configure().
     void resume(Time now, const std::vector<ServerTimer>& timers, Changes& out);
     // Takes the connection counts of draining servers from the kernel's table. `fresh`: the services that were just
@@ -319,6 +347,10 @@ public:
     void on_late_binding(Time now, Family family, LateBindingSupport support, Changes& out);
     // The addresses of this host with their networks, for model::is_likely_gateway().
     void on_own_addresses(Time now, std::vector<Prefix> addresses, Changes& out);
+    // Makes `server` the choice of this service, whatever its health. Absent, or no server of it: the engine chooses.
+    void follow(Time now, std::string_view service, std::optional<Endpoint> server, Changes& out);
+    // With true, every service keeps its choice or stays without one, because the configuration still lacks servers.
+    void defer_choices(Time now, bool defers, Changes& out);
     // An override for an unknown server takes effect when the server appears. An absent `value` removes the override.
     void set_admin(Time now, const ServerId& server, std::optional<AdminOverride> value, Changes& out);
     void set_weight(Time now, const ServerId& server, std::optional<WeightOverride> value, Changes& out);

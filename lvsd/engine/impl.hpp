@@ -58,7 +58,8 @@ struct Server {
     bool is_first = false;    // in the first configuration, and has not served yet: no new slow start
     Eligibility eligibility = Eligibility::unknown;
     Health health = Health::unknown;
-    std::string reason;  // the reason from the deciding check
+    std::string reason;       // the reason from the deciding check
+    bool is_assumed = false;  // that check has not run yet
     bool serves = false;
     bool drained = false;
     std::optional<Time> quiet_since;  // draining, and no established connections
@@ -72,6 +73,7 @@ struct Sums {
     std::size_t unknown = 0;  // Eligibility::unknown
     std::size_t ready = 0;
     std::size_t up = 0;  // passed their checks
+    std::size_t other_role = 0;
     std::size_t serving = 0;
     std::size_t ejected = 0;  // ready servers that are ejected
     std::array<std::int64_t, kTiers> ready_weight{};
@@ -95,6 +97,8 @@ struct Service {
     Sums sums;
     Mode mode;
     bool is_evaluated = false;
+    std::optional<Endpoint> followed;                      // see Engine::follow()
+    bool is_deferred = false;                              // see Engine::defer_choices()
     std::optional<Time> revived;                           // when the first server came back after an outage
     std::optional<Time> due;                               // the time of the next drain timeout or slow start step
     std::shared_ptr<const model::VirtualService> leaving;  // the last configuration of a removed service
@@ -115,6 +119,7 @@ struct CheckSlot {
     bool is_assumed = false;  // `state` is assumed: the check has not run yet
     std::string reason;
     std::optional<std::uint16_t> percent;
+    Role role = Role::unknown;
     std::optional<Time> hurried;                                      // when a failure report last made it run at once
     std::map<std::pair<std::uint64_t, std::size_t>, Service*> users;  // by serial and index
 };
@@ -170,6 +175,11 @@ void end_drain(ServerStatus& status, Server& server);
 // The weight of the operator's override, or else the configured weight.
 [[nodiscard]] std::int32_t wanted_weight(const ServerStatus& status);
 
+// choice.cpp
+[[nodiscard]] bool selects_one(const Service& service);  // false for a removed service
+[[nodiscard]] std::optional<Choice> next_choice(const Service& service);
+[[nodiscard]] bool is_choice(const Service& service, std::size_t index);
+
 // leaving.cpp
 // Whether a removed server stays in the table until it has drained.
 [[nodiscard]] bool has_traffic(const ipvs::Table& table, const Service& service, std::size_t index);
@@ -198,6 +208,8 @@ struct EngineState {
     ipvs::Table seen;
     std::vector<KnownService> former_services;
     ipvs::Owned former_owned;
+    std::vector<KnownChoice> former_choices;
+    bool defers_choices = false;
     OverrideMap overrides;
     std::set<std::pair<Time, ServerId>> expiries;
     std::map<std::pair<Time, std::uint64_t>, Service*> timers;
@@ -233,6 +245,7 @@ struct Engine::Impl : EngineState {
                                                  const Service* before) const;
     void add_server(Time now, Service& service, const model::RealServer& server, bool is_sorry) const;
     void take_over(Time now, Service& service, const Service& before) const;
+    void inherit_choice(Service& service, const Service* before) const;
     [[nodiscard]] std::unique_ptr<Service> leave(Time now, const Service& before, const Keys& live) const;
     void drain_remains(Time now, Service& service, const Service* before) const;
     void leave_former(Time now, const Keys& live, Changes& out);

@@ -102,6 +102,7 @@ bool has_traffic(const ipvs::Table& table, const Service& service, std::size_t i
     const auto& status = service.status.servers[index];
     const auto& server = service.servers[index];
     if (status.may_have_connections) return true;
+    if (status.is_displaced) return false;
     return server.serves || is_draining(status, server) || is_in_table(table, service.status, status) ||
            (server.eligibility == Eligibility::ready && !status.is_sorry);
 }

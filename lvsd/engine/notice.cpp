@@ -160,6 +160,7 @@ bool takes_clients(const ServiceStatus& service, const ServerStatus& server) {
 
 // A server with weight 0, or one that drains, keeps its connections until a check fails.
 bool may_have_clients(const ServiceStatus& service, const ServerStatus& server) {
+    if (server.is_displaced) return false;
     return takes_clients(service, server) ||
            (server.state != ServerState::down && server.state != ServerState::maintenance);
 }
@@ -327,8 +328,10 @@ private:
         std::map<Endpoint, const ServerStatus*> servers;
         for (const auto& server : next.servers)
             if (!server.is_leaving && !server.is_sorry) servers.emplace(server.address, &server);
+        const auto closed = find_closed(former, next);
         for (const auto& server : former.servers) {
-            if (server.is_leaving || server.is_sorry) continue;
+            if (server.is_leaving || server.is_sorry || server.is_displaced || closed.contains(server.address))
+                continue;
             const auto name = fmt::format("{} of {}", to_string(server.address), config.name);
             const auto stays = servers.find(server.address);
             if (stays == servers.end() && !former.uses_ipvs() && !was_tcp_proxy)
@@ -346,6 +349,23 @@ private:
         }
         if (is_one_of(config.scheduler, {"sh", "mh", "dh"}) && former.config->servers != config.servers)
             notice_.may("clients of {} may reach other servers", config.name);
+    }
+
+    // Returns the servers that lose their sessions because the service selects another one.
+    std::set<Endpoint> find_closed(const ServiceStatus& former, const ServiceStatus& next) {
+        std::set<Endpoint> out;
+        const auto& config = *next.config;
+        if (config.select != model::Select::one) return out;
+        for (const auto& server : former.servers) {
+            const bool is_chosen = next.choice && next.choice->server == server.address;
+            if (is_chosen || server.is_displaced || (server.is_sorry && server.state != ServerState::sorry)) continue;
+            out.insert(server.address);
+            notice_.will("the sessions on {} are closed",
+                         fmt::format("{} of {}", to_string(server.address), config.name));
+        }
+        if (config.failback && std::ranges::any_of(next.servers, [this](const auto& each) { return is_untried(each); }))
+            notice_.may("{} fails back to a server with new checks, which closes its sessions", config.name);
+        return out;
     }
 
     void compare_routes(const model::VirtualService& former, const model::VirtualService& next) {

@@ -16,6 +16,14 @@ Endpoint check_target(const model::Check& check, const Endpoint& server) {
     return {check.address.value_or(server.address), check.port.value_or(server.port)};
 }
 
+// As in HAProxy, a check of another address or port does not take the header of the service. With `via`, IPVS adds it.
+std::optional<model::ProxyProtocol> header_of(const model::VirtualService& service, const model::Check& check) {
+    const bool inherits = !check.address && !check.port && check.via == model::Via::server;
+    const auto version =
+        check.proxy_protocol.value_or(inherits ? service.proxy.proxy_protocol : model::ProxyProtocol::off);
+    return version == model::ProxyProtocol::off ? std::nullopt : std::optional(version);
+}
+
 const model::RealServer& server_at(const model::VirtualService& service, std::size_t index) {
     return index < service.servers.size() ? service.servers[index] : *service.sorry_server;
 }
@@ -128,6 +136,7 @@ std::unique_ptr<Service> Engine::Impl::build(Time now, const model::VirtualServi
     if (of.sorry_server) add_server(now, *service, *of.sorry_server, true);
     if (before != nullptr) take_over(now, *service, *before);
     drain_remains(now, *service, before);
+    inherit_choice(*service, before);
     return service;
 }
 
@@ -165,6 +174,7 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
         status.state = old_status.state;
         status.reason = old_status.reason;
         status.since = old_status.since;
+        status.role = old_status.role;
         status.drain = old_status.drain;
         take_overrides(now, status, server, std::exchange(status.overrides, old_status.overrides));
         if (server.serves) ++service.sums.serving;
@@ -190,6 +200,7 @@ CheckId Engine::Impl::intern(const model::VirtualService& of, const model::RealS
     const auto via = via_of(config.global.check_mark, of, server, check);
     const auto via_mark = via ? std::optional(enter(*via)) : std::nullopt;
     auto slot = slot_for(server, check, via);
+    slot.wanted.check.proxy_protocol = header_of(of, check);
     const auto known = by_check.find(&slot);
     const auto id = known != by_check.end() ? (*known)->wanted.id : CheckId{next_id};
     if (known == by_check.end()) {
@@ -300,6 +311,7 @@ void Engine::Impl::configure(Time now, model::Config next, Changes& out) {
     seen.clear();
     former_services.clear();
     former_owned.clear();
+    former_choices.clear();
 }
 
 }  // namespace lvs::engine

@@ -3,6 +3,8 @@
 // Evaluates one service: computes the eligibility of each server, and chooses the servers that get connections.
 #include <fmt/format.h>
 
+#include <utility>
+
 #include "lvsd/engine/convert.hpp"
 #include "lvsd/engine/impl.hpp"
 #include "lvsd/model/tcp_proxy.hpp"
@@ -36,6 +38,7 @@ void count(Service& service, std::size_t index, bool in) {
     add(sums.unknown, server.eligibility == Eligibility::unknown);
     add(sums.ready, ready);
     add(sums.up, ready && server.health == Health::up);
+    add(sums.other_role, status.role == Role::other);
     add(sums.ejected, ready && is_ejected(service, index));
     if (ready) sums.ready_weight.at(status.tier) += in ? wanted_weight(status) : -wanted_weight(status);
 }
@@ -80,7 +83,8 @@ bool is_chosen(const Service& service, const Mode& mode, std::size_t index) {
     const auto eligibility = service.servers[index].eligibility;
     if (eligibility == Eligibility::out) return false;
     if (status.is_sorry) return mode.sorry && eligibility != Eligibility::down;
-    if (mode.panic) return true;
+    if (selects_one(service)) return eligibility == Eligibility::ready && !mode.sorry && is_choice(service, index);
+    if (mode.panic) return status.role != Role::other;
     return eligibility == Eligibility::ready && !mode.sorry && status.tier <= mode.last_tier;
 }
 
@@ -98,7 +102,8 @@ Mode mode_of(const Service& service) {
     Mode out;
     if (service.status.is_leaving) return out;
     out.quorum = has_quorum(service);
-    out.panic = sums.unknown == 0 && sums.total != 0 && sums.ready * 100 < config.panic_threshold * sums.total;
+    const auto wanted = sums.total - sums.other_role;
+    out.panic = sums.unknown == 0 && wanted != 0 && sums.ready * 100 < config.panic_threshold * wanted;
     out.sorry = !out.quorum && !out.panic && is_sorry_ready(service);
     std::int64_t weight = 0;
     for (out.last_tier = 0; out.last_tier + 1 < kTiers; ++out.last_tier) {
@@ -130,7 +135,7 @@ bool stays(const Service& service, std::size_t index) {
     const auto& status = service.status.servers[index];
     const auto& server = service.servers[index];
     const auto& config = *service.status.config;
-    if (strands_flows(service, index)) return false;
+    if (status.is_displaced || strands_flows(service, index)) return false;
     if (!server.serves && !is_draining(status, server)) {
         if (server.eligibility == Eligibility::out || status.is_sorry) return false;
         if (server.eligibility != Eligibility::ready && config.on_failure == model::OnFailure::weight0) return true;
@@ -172,6 +177,12 @@ Shown shown_sorry(const Service& service, const Server& server) {
     return {ServerState::standby, "not needed"};
 }
 
+std::string choice_text(const Service& service) {
+    const auto& choice = service.status.choice;
+    if (!choice) return "none is chosen";
+    return to_string(choice->server) + (service.followed == choice->server ? " is the master's choice" : " is chosen");
+}
+
 Shown shown_plain(const Service& service, std::size_t index) {
     const auto& status = service.status.servers[index];
     const auto& server = service.servers[index];
@@ -179,10 +190,13 @@ Shown shown_plain(const Service& service, std::size_t index) {
     if (status.overrides.admin) return shown_taken_out(status, server);
     if (status.is_sorry) return shown_sorry(service, server);
     if (server.health == Health::unknown) return {ServerState::starting, "no verdict yet"};
+    if (status.role == Role::other) return {ServerState::standby, server.reason};
     if (server.health == Health::down)
         return {ServerState::down, server.reason + (server.serves ? "; used all the same: too few are healthy" : "")};
     if (is_avoided(service, index)) return {ServerState::down, server.failures.reason + "; waiting for its checks"};
     if (!server.serves && service.mode.sorry) return {ServerState::up, server.reason + "; no quorum"};
+    if (!server.serves && selects_one(service))
+        return {ServerState::standby, server.reason + "; " + choice_text(service)};
     if (!server.serves)
         return {ServerState::standby, fmt::format("{}; tier {} is not needed", server.reason, status.tier)};
     return {ServerState::up, server.reason};
@@ -213,6 +227,7 @@ void ServerSelector::update_health(ServerStatus& status, Server& server) const {
     bool waiting = false;
     const CheckSlot* passing = nullptr;
     const CheckSlot* failing = nullptr;
+    bool is_primary = false;
     status.asked_percent.reset();
     for (const auto id : status.checks) {
         const auto found = slots_.find(id);
@@ -226,7 +241,12 @@ void ServerSelector::update_health(ServerStatus& status, Server& server) const {
         const auto& slot = found->second;
         const bool passes = slot.state == Health::up;
         auto& first = passes ? passing : failing;
-        if (first == nullptr) first = &slot;
+        // If all checks must pass, a real failure counts more than another role. If any is enough, it counts less.
+        const auto counts_more = [&server](const CheckSlot& each) {
+            return (each.role == Role::other) == server.needs_any;
+        };
+        if (first == nullptr || (!passes && counts_more(slot) && !counts_more(*first))) first = &slot;
+        is_primary |= passes && slot.role == Role::primary;
         if (slot.percent && (passes || !server.needs_any))
             status.asked_percent = std::min(*slot.percent, status.asked_percent.value_or(*slot.percent));
     }
@@ -235,6 +255,11 @@ void ServerSelector::update_health(ServerStatus& status, Server& server) const {
     const auto* decides = at_once != nullptr ? at_once : server.needs_any ? failing : passing;
     server.reason = decides == nullptr ? "not checked" : reason_of(*decides);
     server.health = decides == nullptr ? Health::up : decides->state;
+    server.is_assumed = decides != nullptr && decides->is_assumed;
+    const bool has_other_role = server.health == Health::down && decides->role == Role::other;
+    status.role = has_other_role                              ? Role::other
+                  : is_primary && server.health == Health::up ? Role::primary
+                                                              : Role::unknown;
     if (server.health == Health::up) server.in_use = false;
     server.is_back = false;
 }
@@ -272,13 +297,15 @@ void ServerSelector::update(Time now, Service& service, std::size_t index, bool 
     auto& server = service.servers[index];
     const auto& config = *service.status.config;
     const bool serve = should_serve(service, index);
+    status.is_displaced = selects_one(service) && !serve && (service.mode.sorry || !is_choice(service, index));
     if (serve != server.serves) {
         serve ? ++service.sums.serving : --service.sums.serving;
         server.serves = serve;
         // After an outage there is no slow start: the first server to come back would get nearly all connections.
         if (serve && !others && !server.is_first) service.revived = now;
         const bool revives = service.revived && now - *service.revived < config.slow_start;
-        const bool ramps = serve && !revives && config.slow_start > Duration{} && !service.mode.panic;
+        const bool ramps =
+            serve && !revives && config.slow_start > Duration{} && !service.mode.panic && !selects_one(service);
         if (!serve || !server.is_first) server.ramp_since = ramps ? std::optional(now) : std::nullopt;
         server.is_first = server.is_first && !serve;
     }
@@ -323,8 +350,9 @@ void ServerSelector::set_ejection(Time now, Service& service, std::size_t index,
 
 void ServerSelector::update_service(Time now, Service& service, std::optional<std::size_t> only, Changes& out) {
     const auto before = service.mode;
+    const auto former_choice = std::exchange(service.status.choice, next_choice(service));
     service.mode = mode_of(service);
-    if (service.mode != before || service.has_leaving()) only.reset();
+    if (service.mode != before || service.status.choice != former_choice || service.has_leaving()) only.reset();
     const bool others = service.sums.serving != 0;
     if (only) {
         update(now, service, *only, others, out);
@@ -357,15 +385,20 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
     status.has_quorum = service.mode.quorum;
     status.panics = service.mode.panic;
     const auto avoided = service.mode.avoids_ejected ? sums.ejected : 0;
-    status.servers_up = static_cast<std::uint32_t>(sums.up - std::min(sums.up, avoided));
+    status.servers_up = static_cast<std::uint32_t>(sums.up + sums.other_role - std::min(sums.up, avoided));
     status.reason = needs_servers(service) ? fmt::format("{} of {} servers up", status.servers_up, sums.total)
                                            : "its routes need no server";
     if (!service.mode.quorum && sums.ready != 0)
         status.reason += fmt::format(", no quorum: weight {} of {}", weight_of(sums), quorum_of(*status.config));
+    if (sums.other_role != 0 && sums.ready == 0)
+        status.reason += ", but none has the role";
+    else if (selects_one(service) && sums.ready != 0)
+        status.reason += ", " + choice_text(service);
     if (service.mode.panic) status.reason += ", all are used";
     if (!status.is_active) status.reason += fmt::format(", not in the kernel: not master of {}", status.config->router);
     if (status.is_leaving) status.reason = "removed from the configuration";
-    const bool is_up = !needs_servers(service) || (sums.ready == sums.total && sums.total != 0 && avoided == 0);
+    const bool is_complete = sums.ready + sums.other_role == sums.total && sums.ready != 0 && avoided == 0;
+    const bool is_up = !needs_servers(service) || (is_complete && (sums.serving != 0 || !selects_one(service)));
     const auto to = service.mode.sorry  ? ServiceState::sorry
                     : is_up             ? ServiceState::up
                     : sums.serving != 0 ? ServiceState::degraded

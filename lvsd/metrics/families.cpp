@@ -273,7 +273,7 @@ constexpr std::array kService{
                        [](Samples& out, const ServiceRow& row) { out.add(age(row.snapshot, row.service.since)); }},
     Family<ServiceRow>{"lvsd_service_servers", kGauge, "Its servers, without the sorry server.",
                        [](Samples& out, const ServiceRow& row) { out.add(row.service.servers_total); }},
-    Family<ServiceRow>{"lvsd_service_servers_up", kGauge, "Its servers that are up.",
+    Family<ServiceRow>{"lvsd_service_servers_up", kGauge, "Its servers that are up or standby.",
                        [](Samples& out, const ServiceRow& row) { out.add(row.service.servers_up); }},
     Family<ServiceRow>{
         "lvsd_service_maglev_checksum", kGauge,

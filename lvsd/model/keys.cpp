@@ -121,14 +121,28 @@ constexpr std::array kService{
          .doc = "How packets reach the servers: `nat` translates addresses, `dr` is direct routing, `tun` uses a "
                 "tunnel. With `dr` and `tun` the servers must use the port of the service.",
          .example = R"("dr")"}),
+    brief(member<&VirtualService::select>(
+        {.key = "select",
+         .doc = "With `one`, only one server gets connections: the first healthy one, by `tier` and then in the order "
+                "of the file. The others are standby. The choice lasts while that server is healthy, has a weight and "
+                "is not taken out, also across reloads, restarts and failovers. When it changes, lvsd closes the "
+                "sessions on the former server at once.",
+         .example = R"("one")"})),
+    brief(member<&VirtualService::failback>(
+        {.key = "failback",
+         .doc = "Only with `select = \"one\"`: an earlier server that is healthy again gets the connections back. That "
+                "closes the sessions on the present one.",
+         .example = "true"})),
     inherited(
-        "`remove` where clients would otherwise stay with the failed server or be refused: with UDP or `fwmark` unless "
+        "`remove` with `select = \"one\"`, and where clients would otherwise stay with the failed server or be "
+        "refused: with UDP or `fwmark` unless "
         "there is `one_packet`, with the scheduler `dh`, and with `persistence` if `expire_quiescent_template` is "
         "false; `weight0` everywhere else",
         member<&VirtualService::on_failure>(
             {.key = "on_failure",
              .doc = "How lvsd takes out a server whose checks fail. With `weight0` it keeps its connections and gets "
-                    "no new ones. With `remove` lvsd removes it from the kernel's table, and its connections end.",
+                    "no new ones. With `remove` lvsd removes it from the kernel's table, and closes its "
+                    "connections.",
              .example = R"("remove")"})),
     member<&VirtualService::retry>({.key = "retry",
                                     .doc = "Only with lvsd's IPVS module or `forward = \"proxy\"`: if a server refuses "
@@ -423,6 +437,12 @@ constexpr std::array kCheck{
              "that is missing on the server, or a firewall in between. `service` needs a kind of check that uses the "
              "protocol of the service, and a service with an `address`. With `addresses` the check uses the first.",
          .example = R"("service")"})),
+    brief(inherited("that of the service, unless the check has `address`, `port` or `via`",
+                    member<&Check::proxy_protocol>(
+                        {.key = "proxy_protocol",
+                         .doc = "Only for checks by TCP: each connection begins with a header of the PROXY protocol. "
+                                "Version 1 has the addresses of the check, and version 2 the command LOCAL.",
+                         .example = R"("v2")"}))),
 };
 
 }  // namespace

@@ -28,6 +28,7 @@ ZeroHarm harm_of_weight0(const VirtualService& service, bool templates_expire) {
 }
 
 OnFailure usual_on_failure(const VirtualService& service, bool templates_expire) {
+    if (service.select == Select::one) return OnFailure::remove;
     return harm_of_weight0(service, templates_expire) == ZeroHarm::none ? OnFailure::weight0 : OnFailure::remove;
 }
 

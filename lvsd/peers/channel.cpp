@@ -88,6 +88,16 @@ void Channel::set_report(Time now, Report report, std::vector<IpAddress> heard, 
         update_contests(now, known, out);
         compare(now, known, out);
     }
+    send_reports_soon(now, out);
+}
+
+void Channel::set_choices(Time now, std::vector<Choice> choices, Effects& out) {
+    if (choices == choices_) return;
+    choices_ = std::move(choices);
+    send_reports_soon(now, out);
+}
+
+void Channel::send_reports_soon(Time now, Effects& out) {
     if (now - sent_ >= kHaste)
         send_reports(now, out);
     else
@@ -105,6 +115,7 @@ void Channel::tick(Time now, Effects& out) {
             out.notices.push_back({Notice::Kind::gone, member});
         }
         known.forget_old(now);
+        if (known.forget_choices(now)) out.notices.push_back({Notice::Kind::changed, member});
         update_contests(now, known, out);
         compare(now, known, out);
     }
@@ -286,6 +297,8 @@ void Channel::on_member(Time now, const Arrival& arrival, const Message& message
     }
     if (message.kind == Kind::report && message.counter == from.window.highest() && from.learn(now, message.report))
         out.notices.push_back({Notice::Kind::changed, member});
+    if (message.kind == Kind::choices && message.counter == from.window.highest() && from.learn(now, message.choices))
+        out.notices.push_back({Notice::Kind::changed, member});
     if (message.kind == Kind::bye) {
         from.session = 0;
         member.state = PeerState::stopped;
@@ -408,14 +421,27 @@ void Channel::send_report(Time now, std::uint64_t session, std::uint64_t nonce, 
     message.report = report_;
     message.report.config_age = std::max(now - config_since_, Duration{});
     const auto& all = report_.roles;
-    std::size_t done = 0;
+    std::size_t done = 0, left = parts;
     do {
         const auto count = std::min(all.size() - done, kRolesPerMessage);
         const auto first = all.begin() + static_cast<std::ptrdiff_t>(done);
         message.report.roles.assign(first, first + static_cast<std::ptrdiff_t>(count));
         send(message, way.address, way.interface, out);
         done += count;
-    } while (done < all.size() && --parts > 0);
+    } while (done < all.size() && --left > 0);
+    send_choices(session, way, parts, out);
+}
+
+void Channel::send_choices(std::uint64_t session, const Way& way, std::size_t parts, Effects& out) {
+    for (std::span rest(choices_); !rest.empty() && parts > 0; --parts) {
+        const auto part = rest.first(std::min(rest.size(), kChoicesPerMessage));
+        Message message;
+        message.kind = Kind::choices;
+        message.to = session;
+        message.choices.assign(part.begin(), part.end());
+        send(std::move(message), way.address, way.interface, out);
+        rest = rest.subspan(part.size());
+    }
 }
 
 void Channel::send_reports(Time now, Effects& out) {
@@ -450,6 +476,23 @@ std::vector<Member> Channel::members() const {
     std::vector<Member> out;
     for (const auto& known : known_)
         out.push_back(known.member);
+    return out;
+}
+
+std::vector<HeardChoice> Channel::choices() const {
+    std::map<std::uint64_t, std::pair<Choice, std::uint64_t>> best;  // with the id of its director
+    for (const auto& known : known_) {
+        if (known.member.state != PeerState::present) continue;
+        const auto id = known.member.last_report.id;
+        for (const auto& [service, heard] : known.choices) {
+            auto& [choice, by] = best.try_emplace(service, heard.first, id).first->second;
+            if (std::pair(heard.first.rank, by) > std::pair(choice.rank, id))
+                std::tie(choice, by) = std::pair(heard.first, id);
+        }
+    }
+    std::vector<HeardChoice> out;
+    for (const auto& [service, entry] : best)
+        out.push_back({entry.first, entry.second < report_.id});
     return out;
 }
 

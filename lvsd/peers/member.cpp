@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "lvsd/model/limits.hpp"
+
 namespace lvs::peers {
 namespace {
 
@@ -29,6 +31,7 @@ void Known::begin(std::uint64_t with_session, std::uint64_t with_nonce) {
     nonce = with_nonce;
     window = {};
     roles.clear();
+    choices.clear();
     ours = theirs = 0;
 }
 
@@ -62,6 +65,21 @@ bool Known::learn(Time now, const Report& report) {
     if (said == member.last_report) return false;
     member.last_report = std::move(said);
     return true;
+}
+
+bool Known::learn(Time now, std::span<const Choice> heard) {
+    bool has_changed = false;
+    for (const auto& choice : heard) {
+        const auto known = choices.find(choice.service);
+        if (known == choices.end() && choices.size() == model::kMaxChoices) continue;
+        has_changed |= known == choices.end() || known->second.first != choice;
+        choices[choice.service] = {choice, now};
+    }
+    return has_changed;
+}
+
+bool Known::forget_choices(Time now) {
+    return std::erase_if(choices, [now](const auto& entry) { return now - entry.second.second > kSilence; }) != 0;
 }
 
 void Known::forget_old(Time now) {

@@ -3,6 +3,7 @@
 // The channel's record of one other director. Private to lvs_peers.
 #pragma once
 
+#include <map>
 #include <span>
 #include <vector>
 
@@ -40,6 +41,7 @@ struct Known {
     std::uint64_t common_id = 0;        // an id from its last report that made it one of this cluster; 0: none
     std::optional<Time> foreign_since;  // since then its reports have shared nothing with this director
     std::vector<HeardRole> roles;       // by router
+    std::map<std::uint64_t, std::pair<Choice, Time>> choices;  // by service, with the time of the last message
     std::vector<Contest> contests;
     bool is_contested = false;  // both are masters for longer than kContest, and the notice was sent
 
@@ -53,7 +55,9 @@ struct Known {
 
     void begin(std::uint64_t with_session, std::uint64_t with_nonce);  // forgets the previous session's state
     void record_arrival(Time now, const Arrival& arrival, bool is_answer);
-    bool learn(Time now, const Report& report);  // true: the report has changed
+    bool learn(Time now, const Report& report);           // true: the report has changed
+    bool learn(Time now, std::span<const Choice> heard);  // true: one has changed
+    bool forget_choices(Time now);                        // true: one was not repeated for kSilence
     void forget_old(Time now);
     [[nodiscard]] const Way& best_way() const;  // the way that was heard most recently
     // Updates `contests`. True: a report has confirmed one of them at least kContest after it began.

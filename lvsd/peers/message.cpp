@@ -39,6 +39,7 @@ enum class Field : std::uint8_t {
     spot_check = 19,
     announcing = 24,
     announced = 25,
+    choices = 26,
 };
 
 using Tag = std::array<std::uint8_t, kTagSize>;
@@ -203,6 +204,14 @@ bool read_spot_check(WireReader& from, SpotCheck& out) {
     return read_numbers(from, kMaxSamples, out.samples);
 }
 
+bool read_choices(WireReader& from, std::vector<Choice>& out) {
+    out.clear();
+    while (from.ok() && !from.is_at_end() && out.size() < kChoicesPerMessage)
+        out.push_back({from.number<std::uint64_t>(), from.number<std::uint64_t>(),
+                       std::min(Rank{from.number<std::uint8_t>()}, Rank::master)});
+    return from.ok();
+}
+
 bool read_branch(WireReader from, Branch& out) {
     out.number = from.number<std::uint64_t>();
     out.digits = from.number<std::uint8_t>();
@@ -217,6 +226,12 @@ bool read_sums(WireReader& from, Sums& out) {
         sum.count = from.number<std::uint32_t>();
         sum.hash = from.number<std::uint64_t>();
     }
+    return from.ok();
+}
+
+bool read_pair(WireReader& from, std::uint32_t& first, std::uint32_t& second) {
+    first = from.number<std::uint32_t>();
+    second = from.number<std::uint32_t>();
     return from.ok();
 }
 
@@ -265,18 +280,16 @@ bool read_field(std::uint8_t type, std::span<const std::uint8_t> value, Message&
             out.report.announcing.addresses = text_of(value, kMaxAnnounced);
             return true;
         case Field::servers:
-            out.report.servers_up = from.number<std::uint32_t>();
-            out.report.servers_total = from.number<std::uint32_t>();
-            return from.ok();
+            return read_pair(from, out.report.servers_up, out.report.servers_total);
         case Field::routers:
-            out.report.routers = from.number<std::uint32_t>();
-            out.report.masters = from.number<std::uint32_t>();
-            return from.ok();
+            return read_pair(from, out.report.routers, out.report.masters);
         case Field::obstacle:
             out.report.obstacle = text_of(value, kMaxObstacle);
             return true;
         case Field::roles:
             return read_roles(value, out.report.roles);
+        case Field::choices:
+            return read_choices(from, out.choices);
         case Field::branch:
             return read_branch(from, out.branch);
         case Field::sums:
@@ -350,6 +363,14 @@ std::vector<std::uint8_t> write(const Message& message, std::string_view key) {
         write_sums(fields, message.sums);
         write_config(fields, message.report);
     }
+    if (message.kind == Kind::choices)
+        fields.field(Field::choices, [&](WireWriter& to) {
+            for (const auto& choice : message.choices) {
+                to.number(choice.service);
+                to.number(choice.server);
+                to.number(static_cast<std::uint8_t>(choice.rank));
+            }
+        });
     LVS_ASSERT(out.size() <= kMaxMessage);
     seal(out, key);
     return out;

@@ -33,6 +33,7 @@ inline constexpr std::size_t kHeader = 72;
 inline constexpr std::size_t kMaxMessage = 1232;  // fits into one packet on every IPv6 link
 inline constexpr std::size_t kRolesPerMessage = 48;
 inline constexpr std::size_t kIdsPerMessage = 8;
+inline constexpr std::size_t kChoicesPerMessage = 60;
 
 enum class Kind : std::uint8_t {
     hello = 1,      // announces the sender
@@ -41,6 +42,7 @@ enum class Kind : std::uint8_t {
     ask = 4,        // requests the sums of `branch`
     answer = 5,     // the sums of `branch`
     bye = 6,        // the sender's lvsd stops
+    choices = 7,    // follows a report, which has no room for them
 };
 
 struct Message {
@@ -55,6 +57,7 @@ struct Message {
     std::vector<std::uint64_t> ids;
     Branch branch;
     Sums sums;
+    std::vector<Choice> choices{};  // at most kChoicesPerMessage
     friend bool operator==(const Message&, const Message&) = default;
 };
 

@@ -7,7 +7,8 @@
 //
 // In VRRP a backup is silent, so a master does not know whether anybody would take over. On this channel every director
 // tells its name, version, roles, readiness, servers, and the hash of its configuration: 2.5 times a second, and at once
-// after a change. The channel does not affect the VRRP election. Without it, the status shows less.
+// after a change. The channel does not affect the VRRP election. Without it, the status shows less, and the directors
+// cannot agree on the server of a service with `select = "one"` (Choice).
 //
 // Finding each other. A director sends a hello by multicast on the interfaces of its virtual routers, and by unicast to
 // the configured peers and to the senders of VRRP adverts. All else is unicast, on every network on which two directors
@@ -98,6 +99,17 @@ struct Announcing {
     std::string addresses;     // for display, at most kMaxAnnounced bytes; not sent if there are many virtual routers
     std::uint32_t tables = 0;  // a checksum of the Maglev tables of these addresses; 0: not known
     friend bool operator==(const Announcing&, const Announcing&) = default;
+};
+
+// The claim of a director to decide for a service. lvsd/director/choices.hpp has the rules.
+enum class Rank : std::uint8_t { backup, new_master, former_master, master };
+struct Choice {                             // the server of a service with `select = "one"`
+    std::uint64_t service = 0, server = 0;  // hashes of their addresses
+    Rank rank = Rank::backup;
+    friend bool operator==(const Choice&, const Choice&) = default;
+};
+struct HeardChoice : Choice {
+    bool wins_ties = false;  // its director has a lower id than this one
 };
 
 struct Report {            // the state that a director sends to the others
@@ -225,6 +237,8 @@ public:
     void set_digest(std::shared_ptr<const ConfigDigest> digest);
     // Sets this director's report, and sends it if it has changed. `heard`: the senders of VRRP adverts.
     void set_report(Time now, Report report, std::vector<IpAddress> heard, Effects& out);
+    // Sets this director's choices, at most model::kMaxChoices, and sends them if they have changed.
+    void set_choices(Time now, std::vector<Choice> choices, Effects& out);
     void receive(Time now, const Arrival& arrival, std::span<const std::uint8_t> bytes, Effects& out);
     // Call it at next(), after passing all pending datagrams to receive().
     void tick(Time now, Effects& out);
@@ -232,6 +246,9 @@ public:
     void leave(Time now, Effects& out);
 
     [[nodiscard]] std::vector<Member> members() const;
+    // For each service the choice with the highest rank among the present directors, sorted by service. A change causes
+    // the notice `changed`.
+    [[nodiscard]] std::vector<HeardChoice> choices() const;
     [[nodiscard]] bool has_pending_handshake() const;         // a director is heard, but has not answered our challenge
     [[nodiscard]] std::vector<IpAddress> unanswered() const;  // configured peers that never answered
     [[nodiscard]] const std::array<std::uint64_t, kIgnored>& ignored() const { return ignored_; }
@@ -260,7 +277,9 @@ private:
     void send_to(Known& to, const Message& message, Effects& out);  // by the way it was last heard on
     void send_report(Time now, std::uint64_t session, std::uint64_t nonce, const Way& way, std::size_t parts,
                      Effects& out);
+    void send_choices(std::uint64_t session, const Way& way, std::size_t parts, Effects& out);
     void send_reports(Time now, Effects& out);
+    void send_reports_soon(Time now, Effects& out);
     void send_hellos(Time now, Effects& out);
     void ignore(Ignored reason) { ++ignored_.at(static_cast<std::size_t>(reason)); }
 
@@ -270,6 +289,7 @@ private:
     Settings settings_;
     std::shared_ptr<const ConfigDigest> digest_;
     Report report_;
+    std::vector<Choice> choices_;
     Time config_since_{};
     std::vector<std::uint64_t> mastered_;  // routers of which this director is master, sorted
     std::vector<IpAddress> heard_;         // the senders of VRRP adverts

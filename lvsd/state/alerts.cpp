@@ -30,21 +30,15 @@ constexpr AlertKind kHeld{"router-held", false, "virtual routers are held or han
 constexpr AlertKind kWaiting{"router-waiting", true, "virtual routers cannot be master", "lvsctl routers --down"};
 constexpr AlertKind kUnheld{"address-unheld", true, "services have an address that nobody has", "lvsd --check"};
 constexpr AlertKind kServiceDown{"service-down", true, "services have no server", "lvsctl services --down"};
+constexpr AlertKind kTwoPrimaries{"two-primaries", true, "services have several primaries", "lvsctl servers"};
 constexpr AlertKind kServerDown{"server-down", false, "servers are down", "lvsctl servers --down"};
 constexpr AlertKind kNoAnswers{"no-answers", true, "servers do not answer through this director", "lvsctl servers"};
 constexpr AlertKind kCertificate{"certificate", false, "certificates expire soon", "lvsctl status --all"};
 
 // A shell command that repeats the failed check.
 std::string command_to_try(const Server& server) {
-    const auto failed = std::ranges::find(server.checks, CheckState::down, &Check::state);
-    if (failed == server.checks.end()) return "lvsctl checks --down";
-    const auto at = parse_endpoint(failed->target);
-    if (at && failed->kind.starts_with("http"))
-        return fmt::format("curl -sv -m 2 {}://{}/", failed->kind, failed->target);
-    constexpr std::array<std::string_view, 5> kWithoutTcp{"udp", "dns", "icmp", "script", "file"};
-    if (at && std::ranges::find(kWithoutTcp, failed->kind) == kWithoutTcp.end())
-        return fmt::format("nc -vz -w 2 {} {}", to_string(at->address), at->port);
-    return fmt::format("lvsctl checks --server '{}'", to_string(server.address));
+    const auto failed = std::ranges::find_if(server.checks, [](const Check& check) { return !check.command.empty(); });
+    return failed == server.checks.end() ? "lvsctl checks --down" : failed->command;
 }
 
 std::string_view command_for_unable(std::string_view why) {
@@ -262,9 +256,22 @@ private:
             is_starting |= server.state == ServerState::starting;
             check_server(service, server);
         }
+        check_primaries(service);
         if (is_starting) return;
         if (service.state >= ServiceState::sorry) return add_unserved(service, "", service.reason);
         if (service.is_active) check_weights(service);
+    }
+
+    // The routes of a service can lead to different clusters.
+    void check_primaries(const Service& service) {
+        std::vector<std::string> primaries;
+        for (const auto& server : service.servers)
+            if (server.is_primary && !server.is_sorry) primaries.push_back(to_string(server.address));
+        if (primaries.size() < 2 || !service.routes.empty() || !count(kTwoPrimaries)) return;
+        add(kTwoPrimaries, {},
+            fmt::format("{} servers of {} say that they are the primary", primaries.size(), service.name),
+            fmt::format("{} and {} pass the check of the role", primaries[0], primaries[1]),
+            fmt::format("lvsctl status {}  # then stop the wrong one, or make it a replica", service.name));
     }
 
     // A healthy server with weight 0 gets no clients, and a route cannot use the servers of another.

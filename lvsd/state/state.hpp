@@ -292,6 +292,7 @@ struct Check {
     std::optional<std::uint32_t> weight_percent = std::nullopt;  // the share of its weight that the server requests
     std::string output;                // the tails of stdout and stderr of a script's last run
     std::vector<CheckChange> history;  // the last changes, oldest first
+    std::string command{};             // a shell command that repeats it; only while it is down, and not in the JSON
     friend bool operator==(const Check&, const Check&) = default;
 };
 
@@ -329,6 +330,7 @@ struct Server {
     Traffic traffic;
     std::vector<Override> overrides;  // at most one that takes it out, and one of its weight
     std::vector<Check> checks;
+    bool is_primary = false;  // it tells a check that it is the only server to take writes; not in the JSON
     friend bool operator==(const Server&, const Server&) = default;
 };
 

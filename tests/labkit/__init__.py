@@ -23,7 +23,7 @@ Only Python's standard library is used.
         waiting.py            for a condition, never for a time
         health.py             asserts that it has no alert
         sync_wire.py          what directors tell each other of their connections
-        sessions.py           TCP connections that stay open
+        sessions.py           TCP connections that stay open, and a stand-in for a database
         late.py               a site with late binding
         active.py, bgp.py     directors that are all active, and their routing daemons
         random_operator.py    random steps with directors under systemd, and what must hold after each

@@ -48,7 +48,7 @@ GROUPS = {
     ),
     "servers": (  # netns/checks/test_check_servers.py checks these
         "openssh-server", "mariadb-server", "postgresql", "redis-server", "memcached", "slapd", "mosquitto", "dovecot-imapd",
-        "dovecot-pop3d", "vsftpd", "postfix",
+        "dovecot-pop3d", "vsftpd", "postfix", "galera-4",
     ),
 }
 

@@ -71,6 +71,7 @@ MainLoop::MainLoop(asio::io_context& loop, const Options& options)
                },
            .on_tracker = [this](const auto& tracker, const auto& result) { emitter()(event_of(tracker, result)); }}),
       conflicts_(loop, emitter()),
+      sessions_(loop, emitter(), handler()),
       exports_(loop, emitter()),
       warden_(loop, {.emit = emitter(), .on_lapse = [this] { exports_.repair(); }, .on_ready = observer()}),
       peer_channel_(loop, options.state_dir, host_name(), {.emit = emitter(), .on_change = observer()}),
@@ -238,7 +239,9 @@ Observed MainLoop::observe() {
             .is_warden_starting = warden_.is_starting(),
             .warden_has_handoff = warden_.has_handoff(),
             .is_notifier_idle = notifier_.is_idle(),
-            .has_other_member = callers_.empty() || has_other_member(peer_channel_.status(readings_.wall_offset_ns))};
+            .has_other_member = callers_.empty() || has_other_member(peer_channel_.status(readings_.wall_offset_ns)),
+            .choices = peer_channel_.choices(),
+            .sent = &reconciler.desired()};
 }
 
 // ---- events and status ------------------------------------------------------------------------------------

@@ -27,6 +27,7 @@
 #include "lvsd/director/io/drivers/notifier.hpp"
 #include "lvsd/director/io/drivers/peer_channel.hpp"
 #include "lvsd/director/io/drivers/routers.hpp"
+#include "lvsd/director/io/drivers/sessions.hpp"
 #include "lvsd/director/io/drivers/state_file.hpp"
 #include "lvsd/director/io/drivers/warden_client.hpp"
 #include "lvsd/director/io/run.hpp"
@@ -49,7 +50,7 @@ private:
     struct Applied {  // the generations of Desired that the drivers have
         Phase phase = Phase::reading;
         std::uint64_t config = 0, kernel = 0, checks = 0, trials = 0, proxy = 0, routers = 0, trackers = 0, masters = 0,
-                      exports = 0, handoff = 0, reload_signals = 0;
+                      exports = 0, handoff = 0, reload_signals = 0, choices = 0;
         bool is_ready = false;
     };
 
@@ -121,6 +122,7 @@ private:
     std::optional<Checks> checks_;
     Routers routers_;
     AddressConflictDetector conflicts_;
+    SessionResetter sessions_;
     ExportDriver exports_;
     Warden warden_;
     PeerChannel peer_channel_;

@@ -43,6 +43,7 @@ void MainLoop::reconcile(std::optional<engine::Patch> patch) {
             if (proxy_.obstacle() != obstacle) on_change();
         }
         if (is_other(applied_.masters, wanted.masters.generation)) conflicts_.set_masters(wanted.masters.value);
+        if (is_other(applied_.choices, wanted.choices.generation)) peer_channel_.set_choices(wanted.choices.value);
         if (is_new_phase) conn_sync_->on_phase();
     }
     reconcile_handoff();
@@ -185,6 +186,8 @@ void MainLoop::carry_out(Effect& effect) {
         kernel_->reconciler().reconcile_services(std::move(read->keys));
     if (const auto* run = std::get_if<RunChecks>(&effect)) checks_->workers().run_now(run->ids);
     if (const auto* steer = std::get_if<Steer>(&effect)) routers_.steer(*steer);
+    if (auto* list = std::get_if<ListSessions>(&effect)) sessions_.list(std::move(list->departures));
+    if (std::holds_alternative<ResetSessions>(effect)) sessions_.reset();
     if (const auto* send = std::get_if<SendConnections>(&effect)) {
         const auto done = [this, id = send->id](const std::string& obstacle) { handle(ConnectionsSent{id, obstacle}); };
         send->verifies ? conn_sync_->send_and_verify(done) : conn_sync_->send_all([done] { done({}); });

@@ -30,6 +30,16 @@ struct Options {
 // Runs until SIGTERM, SIGINT or SIGUSR2. Returns the exit status of the process.
 [[nodiscard]] int run(const Options& options, config::Loaded loaded);  // `loaded` must have a configuration
 
+struct CheckToRun {
+    std::string server;   // "web/10.0.0.11:80"
+    std::size_t nth = 1;  // among the checks of the server
+    std::uint32_t mark =
+        0;  // with `via = "service"`: the firewall mark that the running lvsd uses; 0: that of a new one
+};
+// Runs one check once, in lvsd-checker, and prints its result. Returns the exit status: 0 passed, 1 failed, 2 there is no
+// such check. It changes nothing, so lvsd may run meanwhile.
+[[nodiscard]] int run_check(const Options& options, model::Config config, const CheckToRun& which);
+
 // Lets the warden of the former lvsd know that this one does not start. Without a warden it does nothing.
 void report_failed_start(const Options& options);
 

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <map>
 
+#include "lvsd/director/status/check_command.hpp"
 #include "vrrp/describe.hpp"
 
 namespace lvs::director {
@@ -306,9 +307,14 @@ private:
         out.effective_weight = static_cast<std::uint32_t>(status.effective_weight);
         out.forward = service.forward == "proxy" ? service.forward : std::string(model::to_string(status.forward));
         out.overrides = overrides(status.overrides, wall_);
-        for (const auto id : status.checks)
-            out.checks.push_back(
-                check(*engine_.check(id), readings_.check_info ? readings_.check_info(id) : nullptr, wall_));
+        out.is_primary = status.role == engine::Role::primary && !status.is_leaving;
+        for (const auto id : status.checks) {
+            const auto* info = readings_.check_info ? readings_.check_info(id) : nullptr;
+            auto& shown = out.checks.emplace_back(check(*engine_.check(id), info, wall_));
+            if (shown.state == state::CheckState::down && info->last.advice != checkers::Advice::standby)
+                shown.command = check_command(*engine_.check(id), {service.name, status.address}, out.checks.size(),
+                                              readings_.daemon.config.path);
+        }
         ipvs::Counters counters;
         for (const auto* entry : entries) {
             const auto& dests = entry->second.dests;

@@ -60,6 +60,13 @@ void Driver::set_report(Report report, std::vector<IpAddress> heard) {
     arm();
 }
 
+void Driver::set_choices(std::vector<Choice> choices) {
+    Effects effects;
+    channel_.set_choices(monotonic_now(), std::move(choices), effects);
+    if (is_running_) carry_out(effects);
+    arm();
+}
+
 void Driver::stop() {
     if (!is_running_) return;
     is_running_ = false;

@@ -24,7 +24,7 @@ void deliver(Channel& channel, Time now, std::span<const std::uint8_t> bytes, Ef
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const auto message = read({data, size}, "");
     if (!message || message->report.roles.size() > kRolesPerMessage) return 0;  // this version cannot write that many
-    if (message->kind >= Kind::hello && message->kind <= Kind::bye) {
+    if (message->kind >= Kind::hello && message->kind <= Kind::choices) {
         const auto again = read(write(*message, ""), "");
         LVS_ASSERT(again && again->from == message->from && again->nonce == message->nonce);
         if (message->kind == Kind::report) LVS_ASSERT(again->report == message->report);
@@ -54,7 +54,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     hostile.from = kTheirs;
     hostile.to = kOurs;
     hostile.counter = 3;
-    if (hostile.kind >= Kind::hello && hostile.kind <= Kind::bye) deliver(channel, now, write(hostile, ""), effects);
+    if (hostile.kind >= Kind::hello && hostile.kind <= Kind::choices)
+        deliver(channel, now, write(hostile, ""), effects);
     channel.tick(now + kInterval, effects);
     return 0;
 }

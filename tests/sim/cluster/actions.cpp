@@ -43,6 +43,8 @@ std::vector<Action> history_of(std::uint64_t seed) {
     Random random(~seed);
     std::vector<Kind> kinds{Kind::reload, Kind::reload, Kind::reload, Kind::connect, Kind::connect};
     if (has_link(seed)) kinds.insert(kinds.end(), {Kind::stop, Kind::server_command, Kind::connect});  // for catch-ups
+    if (has_link(seed) && random.chance(50))
+        kinds.insert(kinds.end(), {Kind::server_fails, Kind::server_fails, Kind::power_loss});  // for choices
     const auto percent = pick(random, std::array{15, 30, 50});
     for (std::uint8_t kind = 0; kind < static_cast<std::uint8_t>(Kind::count); ++kind)
         if (random.chance(percent)) kinds.push_back(Kind{kind});
@@ -64,6 +66,7 @@ void World::play(const std::vector<Action>& actions) {
         wait(action.pause);
         for (auto& host : hosts)
             check_status(host);
+        check_no_failback();
     }
 }
 
@@ -73,6 +76,8 @@ void World::run(const std::vector<Action>& actions) {
     for (auto& host : hosts)
         check_settled(host);
     check_masters();
+    check_no_failback();
+    check_same_choices();
     if (auto& host = hosts.front(); host.had_refusal) {  // a stop must not leave a refused service
         host.refused = server_address(1);
         change_table_behind(host, delays_);
@@ -93,6 +98,7 @@ void World::write_files(Random& random, bool edits) {
     if (undoes) say(nullptr, "edit: undo");
     for (int count = !edits || undoes ? 0 : random.chance(75) ? 1 : 3; count > 0; --count)
         say(nullptr, "edit: " + edit(next, random, focus_));
+    if (edits) served_.clear();
     const auto loaded = edits ? parsed(next) : loaded_;
     if (edits && loaded.config) former_ = std::exchange(config_, *(loaded_ = loaded).config);
     if (!loaded.config) say(nullptr, "invalid: " + loaded.diagnostics.front().message);
@@ -111,8 +117,11 @@ void World::act(const Action& action) {
     if (kind == Kind::reload || kind == Kind::restart_edited) write_files(random, true);
     if (daemon == nullptr) return;
     say(nullptr, fmt::format("{} on d{}", kKindNames.at(static_cast<std::size_t>(kind)), host.number));
-    if (kind >= Kind::restart && kind <= Kind::power_loss)
+    if (kind >= Kind::restart && kind <= Kind::power_loss) {
         host.downtime = Duration(random.between(1, Duration(random.chance(80) ? 1s : 15s).count()));
+        const auto is_ready = [](const Host& each) { return each.daemon && each.daemon->is_idle(); };
+        if (!std::ranges::all_of(hosts, is_ready)) served_.clear();  // perhaps no running lvsd knows the choice
+    }
     if (kind == Kind::reload)
         for (auto& each : hosts) {
             if (!each.daemon || (&each != &host && random.chance(30))) continue;
@@ -172,7 +181,7 @@ void World::disturb(Kind kind, Host& host, Random& random) {
         host.had_no_module = true;
         host.table.clear();
     }
-    if (kind == Kind::partition) is_partitioned = !is_partitioned;
+    if (kind == Kind::partition) had_partition_ |= is_partitioned = !is_partitioned;
     if (kind == Kind::connection_fails) fail_connection(host, random);
     if (kind == Kind::kernel_refuses) {
         host.refused = host.refused ? std::nullopt : std::optional(server_address(number));

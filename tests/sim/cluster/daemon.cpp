@@ -102,7 +102,9 @@ void Daemon::turn() {
                                 .has_caught_up = bulk_sync_.has_ended(),
                                 .routers_run = applied_.routers != 0,
                                 .is_warden_starting = is_warden_starting,
-                                .warden_has_handoff = warden_ && wardens_handoff_ && !is_warden_starting});
+                                .warden_has_handoff = warden_ && wardens_handoff_ && !is_warden_starting,
+                                .choices = choices_of_peers(),
+                                .sent = &reconcile_->desired()});
     reconcile(std::move(out.patch));
     for (auto& effect : out.effects)
         carry_out(effect);
@@ -168,6 +170,7 @@ void Daemon::reconcile(std::optional<engine::Patch> patch) {
 
 // The kernel follows at once, unless it refuses. Then lvsd tries again less and less often.
 void Daemon::change_desired(engine::Patch patch) {
+    world_.check_one_writer(host_, patch, reconcile_->desired());
     ipvs::Table changed;
     bool removes = false;
     for (const auto& [key, service] : patch) {
@@ -305,6 +308,12 @@ void Daemon::carry_out(Effect& effect) {
                 for (const auto id : ids)
                     handle(CheckRun{id, {world_.now, false}, {}});
             after(world_.delay(2s), [this, ids] { run_checks(ids); });
+        });
+    if (const auto* list = std::get_if<ListSessions>(&effect))
+        after(world_.delay(20ms), [this, departures = list->departures] {
+            for (const auto& [departure, forward] : departures)
+                host_.listed.insert(departure);
+            handle(SessionsListed{});
         });
     if (const auto* steer = std::get_if<Steer>(&effect)) {
         const std::array<vrrp::Input, 3> inputs{vrrp::Hold{}, vrrp::Release{}, vrrp::Failover{}};

@@ -30,7 +30,8 @@ bool starts_down(const model::RealServer& server) {
 // No setting keeps this server from serving while it is healthy.
 bool is_plain(const model::VirtualService& service, const model::RealServer& server) {
     return !service.is_proxied() && service.active == model::Active::always && service.quorum <= 1 &&
-           server.tier == 0 && server.weight.value() > 0 && !is_sorry(service, server);
+           service.select == model::Select::all && server.tier == 0 && server.weight.value() > 0 &&
+           !is_sorry(service, server);
 }
 
 // A real server may take the place of the sorry server.
@@ -93,8 +94,8 @@ void World::on_config(Host& host) {
         };
         const bool removes = service.on_failure == model::OnFailure::remove;
         const bool cuts = (removes && std::ranges::any_of(service.servers, may_fail)) ||
-                          model::refuses_at_zero(service) || service.active == model::Active::master ||
-                          service.is_proxied();
+                          model::refuses_at_zero(service) || service.select == model::Select::one ||
+                          service.active == model::Active::master || service.is_proxied();
         for (const auto& key : engine::service_keys(service)) {
             auto& shortest = host.shortest_drain.try_emplace(key, service.drain_timeout).first->second;
             shortest = std::min(shortest, cuts ? Duration{} : service.drain_timeout);
@@ -302,11 +303,15 @@ void World::check_settled(Host& host) {
     engine::Engine fresh;
     engine::Changes changes;
     fresh.restore({}, desired.handoff->overrides, {});
+    fresh.restore_choices(desired.handoff->choices);
     for (const auto& [election, router] : host.routers)
         fresh.on_role(now, router.name, Family::ipv4, router.machine.state() == vrrp::State::master, changes);
     fresh.configure(now, with_addresses(config_, addresses), changes);
     for (const auto& check : fresh.checks())
         fresh.on_verdict(now, check.id, passes(check.target), "", changes);
+    for (const auto& known :
+         desired.handoff->choices)  // an override of the master can decide; see check_same_choices()
+        if (config_.cluster.channel) fresh.follow(now, known.service, known.choice.server, changes);
     fresh.on_kernel(now, {}, changes);
     fresh.advance(now + 1h, changes);
     auto table = host.table;

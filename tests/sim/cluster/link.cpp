@@ -41,6 +41,11 @@ std::vector<peers::Member> Daemon::members() const {
     return channel_ ? channel_->members() : std::vector<peers::Member>();
 }
 
+director::HeardChoices Daemon::choices_of_peers() const {
+    if (!channel_) return {};
+    return {true, channel_->has_pending_handshake(), channel_->choices()};
+}
+
 void Daemon::update_link(peers::Effects effects) {
     const bool had_ended = bulk_sync_.has_ended();
     if (!channel_ && bulk_sync_.has_begun()) bulk_sync_.end();
@@ -57,8 +62,10 @@ void Daemon::update_link(peers::Effects effects) {
             });
         report_.conn_sync = bulk_sync_.sync_state();
         channel_->set_report(world_.now, report_, {}, effects);
+        if (std::exchange(applied_.choices, desired().choices.generation) != desired().choices.generation)
+            channel_->set_choices(world_.now, desired().choices.value, effects);
     }
-    if (bulk_sync_.has_ended() != had_ended) wake();
+    if (bulk_sync_.has_ended() != had_ended || !effects.notices.empty()) wake();
     for (auto& datagram : effects.send)
         world_.at(world_.now + 1ms, [&world = world_, &from = host_, datagram = std::move(datagram)] {
             for (auto& other : world.hosts)

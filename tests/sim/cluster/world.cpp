@@ -20,6 +20,7 @@ IpAddress address_of(const Host& host) {
 World::World(std::uint64_t seed, bool transcribes) : with_transcript(transcribes), delays_(seed) {
     auto first = first_config(delays_);
     first.cluster.channel = has_link(seed);
+    if (delays_.chance(has_link(seed) ? 60 : 15)) first.services.back().select = model::Select::one;
     loaded_ = parsed(first);
     former_ = config_ = *loaded_.config;
     hosts.resize(delays_.chance(20) ? 3 : 2);
@@ -89,6 +90,7 @@ void World::watch_lease(Host& host) {
 void World::change_table(Host& host, const ipvs::Command& command) {
     if (with_transcript) say(&host, "kernel: " + to_string(command));
     check_command(host, command);
+    check_listed(host, command);
     (void)ipvs::execute(command, host.table);
     std::erase_if(host.connections, [&](const Connection& each) {
         return !host.table.contains(each.service) || !host.table.at(each.service).dests.contains({each.server});

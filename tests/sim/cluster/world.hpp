@@ -7,7 +7,8 @@
 // Fake: the main loop and its drivers (daemon.cpp, link.cpp), the kernel's table with its connections, the disk, the name
 // service, the network, servers and clients. One history in eight has the cluster link, because it costs much time.
 //
-// actions.cpp and edits.cpp make the history. invariants.cpp says what must hold, and twin.cpp that a restart is invisible.
+// actions.cpp and edits.cpp make the history. invariants.cpp and choices.cpp say what must hold, and twin.cpp that a restart
+// is invisible.
 #pragma once
 
 #include <fmt/format.h>
@@ -154,6 +155,7 @@ struct Host {
     std::map<ipvs::ServiceKey, Duration> shortest_drain;         // in all configurations so far
     std::set<std::pair<ipvs::ServiceKey, Endpoint>> removed;     // by a reload that has not reached the kernel yet
     std::set<ipvs::ServiceKey> removing;                         // have had `on_failure = "remove"`
+    std::set<std::pair<ipvs::ServiceKey, Endpoint>> listed;      // lvsd knows the sessions of these servers
     std::uint64_t last_serial = 0;
     std::optional<Time> foreign_change;  // the last one
     bool had_bad_disk = false, had_no_module = false, had_refusal = false, may_have_lost_state = false,
@@ -204,6 +206,7 @@ private:
     void tick();
     void update_link(peers::Effects effects = {});
     void send_connections();
+    [[nodiscard]] director::HeardChoices choices_of_peers() const;
 
     [[nodiscard]] director::Machine machine() const;
 
@@ -213,7 +216,7 @@ private:
     std::optional<ipvs::Reconcile> reconcile_;
     struct Applied {
         std::uint64_t config = 0, checks = 0, trials = 0, routers = 0, trackers = 0, exports = 0, handoff = 0;
-        std::uint64_t proxy = 0;
+        std::uint64_t proxy = 0, choices = 0;
         director::Phase phase = director::Phase::reading;
     } applied_;
     std::vector<proxy::Service> proxied_;
@@ -277,6 +280,10 @@ public:
     void end_sessions(Host& host, bool all = false);
     void check_sessions(Host& host);
 
+    // choices.cpp
+    void check_one_writer(Host& host, const engine::Patch& patch, const ipvs::Table& sent);
+    void check_listed(Host& host, const ipvs::Command& command);
+
     Time now = Time(1h);
     std::vector<Host> hosts;
     std::set<IpAddress> dead;
@@ -304,6 +311,8 @@ private:
     [[nodiscard]] bool works(const model::RealServer& server, const Endpoint& address) const;
     [[nodiscard]] bool takes_connections(const Host& host, const ipvs::ServiceKey& key, const Endpoint& address) const;
     void check_masters();
+    void check_no_failback();
+    void check_same_choices();
     void check_stopped(Host& host);
     [[nodiscard]] std::set<std::string> offered() const;
 
@@ -314,7 +323,8 @@ private:
     config::Loaded loaded_;          // the same, as the parser gives it
     std::set<IpAddress> disturbed_;  // servers that have failed, moved or had an override
     std::set<IpAddress> cuttable_;   // servers whose connections the operator has allowed to cut
-    bool had_dns_fault_ = false;
+    bool had_dns_fault_ = false, had_partition_ = false;
+    std::map<ipvs::ServiceKey, Endpoint> served_;   // with `select = "one"`: the server that clients got last
     std::optional<std::set<std::string>> promise_;  // a plan has said that all of this stays
 };
 

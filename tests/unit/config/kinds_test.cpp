@@ -59,7 +59,7 @@ TEST(Kinds, EveryExampleIsAccepted) {
             for (const auto& other : kind.keys)
                 if (other.required || other.key == key.key || switches_tls_on(other))
                     keys += fmt::format(", {} = {}", other.key, other.example);
-            if (key.type == ValueType::file)
+            if (key.type == ValueType::file && key.key != "password_file")
                 EXPECT_THAT(errors_of(check_with(keys)),
                             testing::AnyOf(testing::HasSubstr("PEM"), testing::HasSubstr("needs certificate")));
             else

@@ -56,16 +56,11 @@ TEST_F(Doctors, FindNothingWhereAllIsWell) {
     EXPECT_EQ(findings_json({}), "[]\n");
 }
 
-TEST_F(Doctors, SuggestAConnectionOnlyForAFailedCheckThatMakesOne) {
+TEST_F(Doctors, SuggestTheCommandOfTheFailedCheck) {
     server().state = state::ServerState::down;
-    auto& check = server().checks.emplace_back();
-    check.target = "10.0.0.1:80";
-    check.state = state::CheckState::down;
-    for (const auto* kind : {"tcp", "icmp", "script", "file"}) {
-        check.kind = kind;
-        const auto* command = check.kind == "tcp" ? "nc -vz -w 2 10.0.0.1 80" : "lvsctl checks --server '10.0.0.1:80'";
-        EXPECT_THAT(findings(), testing::Contains(testing::Field(&Finding::command, command))) << kind;
-    }
+    server().checks.resize(2);
+    server().checks.back().command = "nc -vz -w 1 10.0.0.1 80";
+    EXPECT_THAT(findings(), testing::Contains(testing::Field(&Finding::command, "nc -vz -w 1 10.0.0.1 80")));
 }
 
 TEST_F(Doctors, NoticeAnswersThatTakeAnotherWay) {

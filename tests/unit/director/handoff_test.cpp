@@ -21,6 +21,7 @@ Handoff full_handoff() {
     out.has_left = true;
     out.services = {{{"web", {kWebKey, ipvs::FwmarkKey{Family::ipv6, 7}}}, 90s, true}};
     out.routers = {{"outside", {{"eth0", 51, Family::ipv4}, {"eth0", 51, Family::ipv6}}}};
+    out.choices = {{"web", kWebKey, {kServer.second, "s1.example"}}};
     out.owned = {kWebKey};
     out.timers = {{kWebKey, kServer.second, true, Time(40s)}, {kWebKey, kServer.second, false, Time(1s)}};
     out.sync_daemons[ipvs::SyncRole::backup] = {.interface = "eth1", .id = 51};
@@ -41,6 +42,7 @@ TEST(Handoff, OnlyTheOperatorsCommandsOutliveABoot) {
     const auto read = parse_handoff(print_handoff(full_handoff(), kMachine), later).handoff;
     EXPECT_EQ(read.overrides.at(kServer).admin->expires, Time(15s));
     EXPECT_EQ(read.held.size(), 2U);
+    EXPECT_EQ(read.choices.size(), 1U);
     EXPECT_TRUE(read.owned.empty() && read.sync_daemons.empty() && read.sysctls.empty() && read.proxies.empty() &&
                 read.timers.empty());
 }

@@ -65,6 +65,13 @@ TEST(PeerMessage, AnnouncedAddressesGiveWayToManyRoles) {
     EXPECT_EQ(read(write(message, kKey), kKey)->report.announcing, (Announcing{Membership::leaving, "", 7}));
 }
 
+TEST(PeerMessage, ChoicesHaveAMessageOfTheirOwn) {
+    Message message;
+    message.kind = Kind::choices;
+    message.choices.assign(kChoicesPerMessage, {UINT64_MAX, 2, Rank::former_master});
+    EXPECT_EQ(read(write(message, kKey), kKey), message);
+}
+
 TEST(PeerMessage, TheLargestReportFits) {
     auto message = sample(Kind::report);
     message.report.name.assign(500, 'n');

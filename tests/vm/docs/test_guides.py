@@ -193,7 +193,7 @@ def test_the_guide_points_to_files_that_exist(name):
 
 
 # Their commands are carried out by another test.
-RUN_ELSEWHERE = {"from-keepalived": "netns/config/test_import.py"}
+RUN_ELSEWHERE = {"from-keepalived": "netns/config/test_import.py", "databases": "netns/checks/test_database_guide.py"}
 
 
 def test_no_guide_without_a_cluster_has_commands():

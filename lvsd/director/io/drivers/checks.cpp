@@ -96,11 +96,15 @@ void Checks::resolve(const LookUp& lookup) {
 void Checks::on_transition(const checkers::Transition& transition) {
     if (transition.state == model::Health::unknown || is_stopped_) return;
     if (auto told = names_.on_transition(transition)) callbacks_.emit(std::move(*told));
+    const auto role = transition.advice == checkers::Advice::primary   ? engine::Role::primary
+                      : transition.advice == checkers::Advice::standby ? engine::Role::other
+                                                                       : engine::Role::unknown;
     callbacks_.handle(CheckResult{transition.id,
                                   {.up = transition.state == model::Health::up,
                                    .reason = transition.reason,
                                    .weight_percent = transition.weight_percent,
-                                   .is_assumed = transition.is_assumed}});
+                                   .is_assumed = transition.is_assumed,
+                                   .role = role}});
 }
 
 void Checks::on_status(const checkers::Status& status) {

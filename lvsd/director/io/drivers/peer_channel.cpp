@@ -110,6 +110,11 @@ std::vector<peers::Member> PeerChannel::members() const {
     return driver_.is_running() ? driver_.channel().members() : std::vector<peers::Member>{};
 }
 
+HeardChoices PeerChannel::choices() const {
+    if (!driver_.is_running()) return {};
+    return {true, driver_.channel().has_pending_handshake(), driver_.channel().choices()};
+}
+
 void PeerChannel::set_spot_check(const peers::SpotCheck& spot_check) {
     report_.spot_check = spot_check;
     if (driver_.is_running()) send_report();

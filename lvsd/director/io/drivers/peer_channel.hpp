@@ -9,6 +9,7 @@
 
 #include "ipvs/sync.hpp"
 #include "lvsd/config/config.hpp"
+#include "lvsd/director/choices.hpp"
 #include "lvsd/director/status/cluster_status.hpp"
 #include "lvsd/peers/bulk_sync.hpp"
 #include "lvsd/peers/io/driver.hpp"
@@ -39,6 +40,8 @@ public:
     [[nodiscard]] std::vector<peers::Member> members() const;  // none while the channel is off
     [[nodiscard]] bool has_connections() const { return report_.has_connections(); }
     void set_spot_check(const peers::SpotCheck& spot_check);  // sends it to the others
+    void set_choices(std::vector<peers::Choice> choices) { driver_.set_choices(std::move(choices)); }  // likewise
+    [[nodiscard]] HeardChoices choices() const;
     void stop() { driver_.stop(); }
 
 private:

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The order of things when a server with TCP sessions leaves the IPVS table. The kernel forgets its connections at once,
+// and tells nobody. So lvsd must list them first, and can reset them afterwards (ipvs/resets.hpp). Pure.
+//
+//   the server gets weight 0 ─► ListSessions ─► the server leaves the table ─► ResetSessions
+//
+// With `select = "one"`, the next server enters the table only when the former one leaves. New connections are refused
+// meanwhile: for some milliseconds, or up to half a second with millions of connections.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "ipvs/resets.hpp"
+#include "lvsd/engine/engine.hpp"
+
+namespace lvs::director {
+
+class Closing {
+public:
+    // Changes `patch` so that it removes no server whose sessions are not listed. `sent`: the table of the patches so far.
+    // `exclusive`: the services with `select = "one"`. `check_mark`: as in [global].
+    void hold_back(Time now, engine::Patch& patch, const ipvs::Table& sent, const std::set<ipvs::ServiceKey>& exclusive,
+                   std::uint32_t check_mark);
+    void on_listed() { listed_ = std::exchange(listing_, {}); }
+    [[nodiscard]] std::set<ipvs::ServiceKey> released() const;  // the next patch must have these services
+
+    // `is_settled`: the kernel has all patches. Each returns its step once.
+    [[nodiscard]] std::optional<ipvs::Departures> take_listing(Time now, bool is_settled);
+    [[nodiscard]] bool take_reset(Time now, bool is_settled);
+    [[nodiscard]] std::optional<Time> deadline() const;
+    [[nodiscard]] bool is_busy() const { return !waiting_.empty() || !listing_.empty() || !listed_.empty(); }
+
+private:
+    [[nodiscard]] bool can_list() const { return !waiting_.empty() && listing_.empty() && listed_.empty(); }
+    // True: the server must stay for now.
+    bool stays(Time now, const ipvs::ServiceKey& key, const ipvs::DestKey& server, const ipvs::Dest& dest);
+
+    ipvs::Departures waiting_, listing_, listed_;
+    Time list_by_{};  // the next step comes by then, even if the kernel is not settled
+    std::optional<Time> reset_by_;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Lists the TCP sessions of servers that leave the IPVS table, and resets them (ipvs/resets.hpp). Its raw sockets are open
+// only meanwhile. They receive only segments that are for this host and that IPVS has not taken.
+//
+// Owner: the main loop. Thread: the loop; another thread reads the kernel's list of connections.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+
+#include "ipvs/resets.hpp"
+#include "lvsd/director/input.hpp"
+#include "lvsd/runtime/blocking_worker.hpp"
+#include "lvsd/state/events.hpp"
+
+namespace lvs::director {
+
+class SessionResetter {
+public:
+    SessionResetter(asio::io_context& loop, std::function<void(events::Event)> emit, std::function<void(Input)> handle);
+
+    void list(ipvs::Departures departures);  // answers with SessionsListed, also after an error
+    void reset();
+
+private:
+    struct Sockets;
+
+    void open(Family family, const std::set<std::uint16_t>& ports);
+    void watch(const std::shared_ptr<Sockets>& sockets);
+    void receive(Sockets& sockets);
+    void send(const std::vector<ipvs::Segment>& segments);
+    void arm();
+    void warn(const std::string& why);
+
+    asio::io_context& loop_;
+    std::function<void(events::Event)> emit_;
+    std::function<void(Input)> handle_;
+    BlockingWorker reader_;
+    asio::steady_timer timer_;
+    ipvs::Resets resets_;
+    std::map<Family, std::shared_ptr<Sockets>> sockets_;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The choice of a service with `select = "one"`. The first rule that applies decides:
+//
+//   1. The choice of another director counts (Engine::follow).
+//   2. The chosen server stays while it can serve or has no verdict yet. With `failback`, an earlier server that has
+//      passed its checks replaces it, unless the chosen one says that it is the primary.
+//   3. The first server that can serve is chosen, by tier and then in the order of the file. The choice waits for the
+//      first verdicts of earlier servers.
+//   4. The last choice stays, and nothing serves. So a drain of the only primary lets its sessions finish.
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+#include "lvsd/engine/impl.hpp"
+
+namespace lvs::engine {
+namespace {
+
+std::vector<std::size_t> in_order_of_choice(const Service& service) {
+    std::vector<std::size_t> out(service.configured);
+    std::iota(out.begin(), out.end(), std::size_t{0});
+    std::ranges::sort(out, {}, [&service](std::size_t i) { return std::pair(service.status.servers[i].tier, i); });
+    return out;
+}
+
+std::optional<std::size_t> position_of(const Service& service, const Endpoint& server) {
+    const auto found = service.index.find(server);
+    if (found == service.index.end() || found->second >= service.configured) return std::nullopt;
+    return found->second;
+}
+
+Choice choice_of(const Service& service, std::size_t index) {
+    const auto& server = service.status.config->servers[index];
+    return {server.address, server.host};
+}
+
+bool can_be_chosen(const Service& service, std::size_t index) {
+    const auto& status = service.status.servers[index];
+    return service.servers[index].eligibility == Eligibility::ready && wanted_weight(status) > 0 &&
+           status.asked_percent != 0;
+}
+
+bool awaits_verdict(const Service& service, std::size_t index) {
+    const auto& server = service.servers[index];
+    return wanted_weight(service.status.servers[index]) > 0 &&
+           (server.eligibility == Eligibility::unknown ||
+            (server.eligibility == Eligibility::down && server.is_assumed));
+}
+
+bool has_passed(const Server& server) {
+    return server.health == Health::up && !server.is_assumed;
+}
+
+// The server of `choice` in a new configuration: that of its host name, or else that of its address.
+Choice in_configuration(const Service& service, const Choice& choice) {
+    for (const auto& server : service.status.config->servers)
+        if (!choice.host.empty() && server.host == choice.host && server.address.port == choice.server.port)
+            return {server.address, server.host};
+    const auto same = position_of(service, choice.server);
+    return same ? choice_of(service, *same) : choice;
+}
+
+}  // namespace
+
+bool selects_one(const Service& service) {
+    return service.status.config->select == model::Select::one && !service.status.is_leaving;
+}
+
+bool is_choice(const Service& service, std::size_t index) {
+    const auto& [choice, server] = std::tie(service.status.choice, service.status.servers[index]);
+    return choice && choice->server == server.address && !server.is_sorry;
+}
+
+std::optional<Choice> next_choice(const Service& service) {
+    if (!selects_one(service)) return std::nullopt;
+    if (const auto followed = service.followed ? position_of(service, *service.followed) : std::nullopt)
+        return choice_of(service, *followed);
+    const auto& last = service.status.choice;
+    const auto chosen = last ? position_of(service, last->server) : std::nullopt;
+    if (service.is_deferred || (chosen && awaits_verdict(service, *chosen))) return last;
+    const bool can_stay = chosen && can_be_chosen(service, *chosen);
+    if (can_stay && (!service.status.config->failback || !has_passed(service.servers[*chosen]) ||
+                     service.status.servers[*chosen].role == Role::primary))
+        return last;
+    for (const auto index : in_order_of_choice(service)) {
+        if (can_be_chosen(service, index) && (!can_stay || has_passed(service.servers[index])))
+            return choice_of(service, index);
+        if (!can_stay && awaits_verdict(service, index)) break;
+    }
+    return last;
+}
+
+// The table counts more than the stored choice: the sessions are where it has sent them.
+void Engine::Impl::inherit_choice(Service& service, const Service* before) const {
+    if (!selects_one(service)) return;
+    auto& choice = service.status.choice;
+    service.is_deferred = defers_choices;
+    if (before != nullptr) service.followed = before->followed;
+    if (before != nullptr) choice = before->status.choice;
+    for (const auto& known : former_choices)
+        if (std::ranges::count(service.status.keys, known.key) != 0 ||
+            (!choice && known.service == service.status.config->name))
+            choice = known.choice;
+    if (choice) choice = in_configuration(service, *choice);
+    const auto is_used = [&](std::size_t index) {
+        return service.servers[index].serves || was_in_use(service.status, service.status.servers[index]);
+    };
+    const auto chosen = choice ? position_of(service, choice->server) : std::nullopt;
+    if (choice && (before != nullptr || (chosen && is_used(*chosen)))) return;
+    const auto order = in_order_of_choice(service);
+    if (const auto used = std::ranges::find_if(order, is_used); used != order.end()) choice = choice_of(service, *used);
+}
+
+void Engine::restore_choices(std::vector<KnownChoice> choices) {
+    impl_->former_choices = std::move(choices);
+}
+
+void Engine::follow(Time now, std::string_view service, std::optional<Endpoint> server, Changes& out) {
+    const auto found = impl_->by_name.find(service);
+    if (found != impl_->by_name.end() && std::exchange(found->second->followed, server) != server)
+        impl_->reselect(now, *found->second, out);
+}
+
+void Engine::defer_choices(Time now, bool defers, Changes& out) {
+    if (std::exchange(impl_->defers_choices, defers) == defers) return;
+    for (auto& service : impl_->services) {
+        service->is_deferred = defers;
+        if (selects_one(*service)) impl_->reselect(now, *service, out);
+    }
+}
+
+}  // namespace lvs::engine
