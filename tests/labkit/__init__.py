@@ -25,6 +25,7 @@ Only Python's standard library is used.
         sync_wire.py          what directors tell each other of their connections
         sessions.py           TCP connections that stay open, and a stand-in for a database
         late.py               a site with late binding
+        fullnat.py            a site with full NAT in our module, programmed by netlink
         active.py, bgp.py     directors that are all active, and their routing daemons
         random_operator.py    random steps with directors under systemd, and what must hold after each
         terminal.py           what a person sees of a program; it needs pyte

@@ -122,9 +122,9 @@ class Table:
 
 class Greeting(NamedTuple):
     name: str
-    address: str  # of its client, as the server sees it
+    address: str  # the client, as the server sees it
     port: int
-    header: str  # of the PROXY protocol, in hexadecimal
+    header: str  # the PROXY header, in hexadecimal
 
 
 def _read_header(session: socket.socket) -> bytes:

@@ -30,7 +30,7 @@ enum {
 
 struct lvs_port_key {
 	union nf_inet_addr source, server;	/* unused bytes zero */
-	__be16 port;				/* of the server; 0: it serves all ports */
+	__be16 port;				/* the port of the server; 0: it serves all ports */
 	u8 af, proto;
 };
 

@@ -18,6 +18,7 @@
  *  - The header is always one whole segment.
  *  - A client cannot write the header.  Its SYN loses its data, nothing else passes before the server has
  *    accepted that SYN, and nothing passes that touches the numbers of the header while it is due.
+ *    This does not hold against the SYN cookies of a server; see packet/FULLNAT.md.
  */
 #ifndef LVS_LIB_PROXY_HEADER_H
 #define LVS_LIB_PROXY_HEADER_H

@@ -11,6 +11,7 @@
 #include <linux/netfilter_ipv4.h>
 #include <linux/netfilter_ipv6.h>
 #include <net/icmp.h>
+#include <net/inet_hashtables.h>
 #include <net/ip6_checksum.h>
 #include <net/ip6_route.h>
 #include <net/route.h>
@@ -149,6 +150,29 @@ static unsigned int lvs_icmp_back_fullnat(struct lvs_ctx *x, const struct lvs_qu
 
 /* ------------------------------------------------------- towards the server -- */
 
+static bool lvs_is_too_big_error(const struct lvs_ctx *x, const struct lvs_quote *q)
+{
+	if (x->pkt.af == AF_INET)
+		return q->type == ICMP_DEST_UNREACH && q->code == ICMP_FRAG_NEEDED;
+	return q->type == ICMPV6_PKT_TOOBIG;
+}
+
+/*
+ * Full NAT to a server on this host.  Its socket has a route to a local address, which IPv4 does not cache and so never
+ * invalidates.  The socket would learn the path MTU only after its timeouts, six seconds later.  So mark that route as stale.
+ */
+static void lvs_icmp_renew_route(const struct lvs_ctx *x, const struct lvs_conn *cp)
+{
+	struct sock *sk = inet_lookup_established(lvs_tcp_table(x->ns->net), *lvs_conn_source(cp), cp->sport, cp->daddr, cp->dport, 0);
+	struct dst_entry *dst = sk && sk_fullsock(sk) ? sk_dst_get(sk) : NULL;
+
+	if (dst && !dst_xfrm(dst) && READ_ONCE(dst->obsolete) == DST_OBSOLETE_FORCE_CHK)
+		WRITE_ONCE(dst->obsolete, DST_OBSOLETE_KILL);
+	dst_release(dst);
+	if (sk)
+		sock_gen_put(sk);
+}
+
 /* The server ignores an error that does not quote one of its own sequence numbers. */
 static bool lvs_icmp_unshift(struct lvs_ctx *x, const struct lvs_quote *q, const struct lvs_conn *cp)
 {
@@ -180,6 +204,8 @@ static unsigned int lvs_icmp_on(struct lvs_ctx *x, const struct lvs_quote *q,
 	if (!dst)
 		return NF_DROP;
 	if (lvs_dst_is_local(dst, x->pkt.af)) {
+		if (READ_ONCE(cp->flags) & LVS_CONN_FULLNAT && cp->af == AF_INET && cp->proto == IPPROTO_TCP && lvs_is_too_big_error(x, q))
+			lvs_icmp_renew_route(x, cp);
 		if (!lvs_icmp_rewrite(x, q, cp, true))
 			return NF_DROP;
 		x->skb->ipvs_property = 1;
@@ -207,13 +233,6 @@ static u32 lvs_quoted_mtu(struct lvs_ctx *x, const struct lvs_quote *q)
 	if (x->pkt.af == AF_INET)
 		return (u32)h[6] << 8 | h[7];
 	return (u32)h[4] << 24 | (u32)h[5] << 16 | (u32)h[6] << 8 | h[7];
-}
-
-static bool lvs_is_too_big_error(const struct lvs_ctx *x, const struct lvs_quote *q)
-{
-	if (x->pkt.af == AF_INET)
-		return q->type == ICMP_DEST_UNREACH && q->code == ICMP_FRAG_NEEDED;
-	return q->type == ICMPV6_PKT_TOOBIG;
 }
 
 /* Updates the kernel's path MTU, and returns the MTU that the route has then. */

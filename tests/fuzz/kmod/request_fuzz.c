@@ -43,8 +43,11 @@ static void dest(const struct nlattr *nest)
 	struct lvs_dest_key key;
 	struct lvs_dest_cfg cfg;
 
-	if (!lvs_parse_dest(nest, AF_INET, &key, &cfg))
-		family(key.af, &key.addr);
+	if (lvs_parse_dest(nest, AF_INET, &key, &cfg))
+		return;
+	family(key.af, &key.addr);
+	want(cfg.proxy <= LVS_PROXY_VERSIONS && cfg.sources_size <= LVSD_IPVS_MAX_SOURCES * sizeof(key.addr));
+	want(!cfg.sources_size || (const char *)cfg.sources + cfg.sources_size <= (const char *)nest + nest->nla_len);
 }
 
 static void daemon_nest(const struct nlattr *nest)

@@ -35,6 +35,7 @@ static void again(const struct lvs_sync_record *r)
 	want(lvs_sync_next(&in, &copy) == 1);
 	want(copy.flags == r->flags && copy.state == r->state && copy.key_len == r->key_len &&
 	     !memcmp(&copy.caddr, &r->caddr, 48));
+	want(copy.has_source == r->has_source && !memcmp(&copy.source, &r->source, sizeof(r->source)));
 }
 
 int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
@@ -56,6 +57,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	while ((more = lvs_sync_next(&in, &r)) > 0) {
 		want(inside(r.key, r.key_len, whole, size) && inside(r.engine, r.engine_len, whole, size));
 		want(r.state < LVS_MAX_STATES && (r.flags & IP_VS_CONN_F_FWD_MASK) < IP_VS_CONN_F_BYPASS);
+		want(!r.has_source || (ntohs(r.source.port) >= LVS_PORT_FIRST && r.source.proxy <= LVS_PROXY_VERSIONS));
 		again(&r);
 		n++;
 	}

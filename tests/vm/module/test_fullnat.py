@@ -98,6 +98,11 @@ def test_a_change_concerns_only_new_connections(site):
         assert f"{site['c1'].address()}:{first.getsockname()[1]}" in site["d1"].run(["ipvsadm", "-Lnc"]).stdout
 
 
+def test_every_scheduler(site):
+    for scheduler in "rr wrr lc wlc sed nq lblc lblcr dh sh mh fo ovf twos".split():
+        assert ask(site["c1"], *site.service(4, "s1", "s2", scheduler=scheduler)).address == VIP[4], scheduler
+
+
 def test_persistence_marks_all_ports_and_one_packet(site):
     sticky = site.service(4, "s1", "s2", flags=fullnat.PERSISTENT)
     assert len({ask(site["c1"], *sticky).name for _ in range(4)}) == 1
@@ -142,12 +147,16 @@ def test_the_client_gets_the_last_refusal(site, version):
 @pytest.mark.parametrize("narrow, client, server, to", [("r1", "c1", "s2", "s2"), ("r1", "c2", "s1", "c2"), ("d1", "c1", "s1", "c1"),
                                                         ("r1", "c2", "d1", "c2")])
 def test_both_ends_learn_the_path_mtu(site, version, narrow, client, server, to):
+    def timeouts() -> int:
+        return int(site[server].run(["nstat", "-asz", "TcpExtTCPTimeouts"]).stdout.split()[2])
+
     route = ["ip", f"-{version}", "route"]
     with connect(site[client], *site.service(version, server)) as session:
         greeting_of(session)
         site[narrow].run([*route, "add", site[to].address(version), "dev", "eth1" if narrow == "r1" else "eth0", "mtu", "lock", "1300"])
         try:
-            assert carries(session, 100_000)
+            before = timeouts()
+            assert carries(session, 100_000) and timeouts() - before <= 2
             assert session.getsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG) < 1300 or to == client
         finally:
             site[narrow].run([*route, "delete", site[to].address(version)])

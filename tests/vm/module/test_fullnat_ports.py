@@ -7,7 +7,7 @@ from contextlib import ExitStack, closing
 
 import pytest
 
-from labkit import fullnat
+from labkit import fullnat, sync_wire
 from labkit.cluster import Cluster
 from labkit.fullnat import PLAIN, TCP, UDP, VIP, ask, carries, connect, greeting_of, open_socket
 from labkit.loading import load
@@ -94,6 +94,26 @@ def forge(site, port: int, clients: range, *kinds: int) -> None:
                 link.send(frame[:34] + struct.pack("!H", client) + frame[36:])
 
 
+def test_forged_records_do_not_use_the_ports_up(site):
+    where, server = site.service(4, "s2", protocol=UDP), (site["s2"].address(), PLAIN)
+    site["d1"].run(["ipvsadm", "--start-daemon", "backup", "--mcast-interface", "eth0", "--syncid", "5"])
+    option = struct.pack("!BBH6x", 0x21, 12, 0) + fullnat.packed(VIP[4])
+    record = sync_wire.Record(UDP, ("10.77.0.77", 0), where, server, state=0, options=option).encode() + bytes(2)
+    head = sync_wire.encode([], 5)[:2] + struct.pack("!HBBH", 8 + 24 * len(record), 24, 1, 0)
+    key = fullnat.service_key(*where, UDP)
+    with open_socket(site["c1"], 4, UDP, (site["c1"].address(), 0)) as stranger:
+        for first in range(FIRST, FIRST + PORTS, 24):
+            ports = (struct.pack("!H", port) for port in range(first, first + 24))
+            stranger.sendto(head + b"".join(record[:10] + port + record[12:38] + port + record[40:] for port in ports),
+                            (sync_wire.GROUP, sync_wire.PORT))
+            if first % 6144 == FIRST:  # the socket's buffer is limited
+                wait_for(lambda: struct.unpack("=I", site.d1.servers(key)[0][8])[0] >= first - FIRST - 8, 60, "the records are read")
+    wait_for(lambda: struct.unpack("=I", site.d1.servers(key)[0][8])[0] >= PORTS - 2, 60, "the records hold the ports")
+    site["d1"].run(["ipvsadm", "--stop-daemon", "backup"])
+    assert [ask(site["c1"], *where, UDP).name for _ in range(10)] == ["s2"] * 10
+
+
+@pytest.mark.long
 @pytest.mark.limit(400)
 def test_ports_run_out_only_for_established_connections(site):
     own, server = site["d1"].address(), site["s1"].address()

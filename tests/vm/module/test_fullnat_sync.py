@@ -80,6 +80,11 @@ def test_connections_survive_a_failover_and_the_way_back(site, way):
         assert backup.get()["broken"] == 0
 
 
+def test_the_backup_is_a_client_without_records(site):
+    with rules(site["d1"], "input", "udp dport 8848 drop"), connect(site["d2"], *site.service(4, "s1", on_both=True)) as session:
+        assert greeting_of(session).address == VIP[4] and site.d1.connection_of(session)
+
+
 def test_the_other_director_sends_a_header_that_was_lost(site):
     where = site.service(4, "s1", proxy=1, on_both=True)
     with synchronised(site, "unicast"), ExitStack() as stack:
