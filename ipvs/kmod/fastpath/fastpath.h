@@ -8,7 +8,7 @@
  * went through the whole stack offloads its flow for at most one second; then one
  * packet goes through the whole stack again.  So new rules, routes and sysctls take
  * effect within a second, without any notification.  Changed routes and, in mode
- * AUTO, new netfilter hooks take effect with the next packet.
+ * AUTO, new netfilter hooks and rules take effect with the next packet.
  *
  * Rules:
  *  - The fast path sends exactly the bytes that the slow path would have sent, to the
@@ -24,7 +24,8 @@
  * Modes, of the namespace (net.ipv4.vs.fast_path) or of one service (its flags):
  *  - NEVER
  *  - AUTO: only while no foreign netfilter hook could see the packet.  A base chain
- *    of nftables is such a hook, even if it is empty.
+ *    of nftables is such a hook, even if it is empty.  A server with a permit from lvsd
+ *    is exempt from the hooks of nftables, conntrack and NAT.
  *  - ALWAYS: also while there are such hooks.  They see one packet a second.
  *
  * Offloaded flows are in a direct-mapped table.  A flow whose slot is taken evicts the other
@@ -33,6 +34,7 @@
  *
  * ingress.c handles packets, and offload.c decides which flows to offload.  flowtable.c
  * has the table, and watch.c finds foreign hooks and registers ours.  xmit.h sends.
+ * firewall.c has the permits, and conntrack.c prepares the entries of tracked flows.
  */
 #ifndef LVS_FASTPATH_FASTPATH_H
 #define LVS_FASTPATH_FASTPATH_H
@@ -53,7 +55,7 @@ enum {
 	LVS_FLOW_BITS_MAX = 20,
 	LVS_FLOW_BUSY = 1,		/* in place of a connection: being written */
 	/* These always take the whole stack. */
-	LVS_FAST_NOT = IP_VS_CONN_F_ONE_PACKET | IP_VS_CONN_F_NFCT | LVS_CONN_NO_REPLY_ENTRY |
+	LVS_FAST_NOT = IP_VS_CONN_F_ONE_PACKET | LVS_CONN_NO_REPLY_ENTRY |
 		       LVS_CONN_REFUSED | LVS_CONN_EXTRA | LVS_CONN_HEADER_DUE,
 	/* The first answer changes the connection. */
 	LVS_FAST_NOT_REPLY = LVS_FAST_NOT | LVS_CONN_UNANSWERED,
@@ -62,7 +64,7 @@ enum {
 	LVS_OFFLOAD_TICKS = HZ >> LVS_OFFLOAD_SHIFT,	/* at most a second */
 };
 
-enum lvs_offload_kind { LVS_OFFLOAD_REPLY = 1, LVS_OFFLOAD_ALWAYS = 2 };
+enum lvs_offload_kind { LVS_OFFLOAD_REPLY = 1, LVS_OFFLOAD_ALWAYS = 2, LVS_OFFLOAD_PERMITTED = 4 };
 
 union lvs_offload {
 	struct {
@@ -96,26 +98,41 @@ struct lvs_fast_path {
 	struct rcu_head rcu;
 };
 
+/* See firewall.c.  Known hooks are those of nftables, conntrack and NAT. */
+struct lvs_firewall {
+	atomic_t serial;		/* permits with another number are void */
+	u32 has_permits;		/* for this number */
+	u32 hooks;			/* under ns->lock: how many known hooks there are */
+	u32 sysctls;			/* enum lvsd_ipvs_firewall; written under ns->lock */
+	struct socket *listener;	/* to the changes of nftables */
+	bool is_listening;
+	/* Written under ns->lock: the socket that waits until @serial is no longer @reported. */
+	u32 portid, reported;
+	const struct genl_family *family;
+};
+
 struct lvs_fast {
 	/* Read by packets. */
 	u64 key;
 	struct lvs_netns *ns;
 	struct lvs_flowtable __rcu *flows;
 	u32 clear[LVS_FAMILIES];	/* lvs_hook_seq() if there is no foreign hook; else 0 */
+	u32 known[LVS_FAMILIES];	/* lvs_hook_seq() if all foreign hooks are known ones; else 0 */
 	struct lvs_fast_path __rcu *path[LVS_FAST_PATHS];
 
+	struct lvs_firewall firewall;
 	u32 scanned;			/* lvs_hook_seq() when hooks were last looked at */
 	atomic_t replaced;		/* flows evicted by another flow */
 	spinlock_t lock;		/* writes to path, gone, full */
 	unsigned long full;		/* jiffies when no path could be added */
 	unsigned long gone[LVS_FAST_PATHS];	/* jiffies when the path was removed; 0: never */
-	char blocker[LVS_FAMILIES][LVS_FAST_NAME];	/* under ns->lock: the first foreign hook */
+	char blocker[LVS_FAMILIES][LVS_FAST_NAME];	/* under ns->lock: a foreign hook */
 	struct mutex devices_lock;	/* taken after RTNL, and never with ns->lock */
 	struct list_head devices;	/* with our ingress hook; under @devices_lock */
 	bool stopped;			/* there is no service */
 	bool has_hooks;			/* device hooks or @post are registered; only @watch uses it */
 	unsigned long granted;		/* jiffies of the last offload or attempt at one, up to a second earlier */
-	struct nf_hook_ops post[LVS_FAMILIES];	/* at the end of the stack, for mode ALWAYS */
+	struct nf_hook_ops post[LVS_FAMILIES];	/* at the end of the stack, behind foreign hooks */
 	bool wants_post[LVS_FAMILIES];	/* set by packets */
 	bool has_post[LVS_FAMILIES];	/* written under ns->lock */
 	struct delayed_work watch;
@@ -155,6 +172,15 @@ static __always_inline u32 lvs_hook_seq(const struct net *net)
 		       (unsigned long)rcu_access_pointer(net->nf.hooks_ipv6[h]);
 	return (u32)sum | 1;
 #endif
+}
+
+/* May a flow that was offloaded as @kind skip the hooks that @family has now? */
+static __always_inline bool lvs_fast_may_skip(const struct lvs_netns *ns, enum lvs_family family, u8 kind)
+{
+	u32 seq = lvs_hook_seq(ns->net);
+
+	return likely(READ_ONCE(ns->fast->clear[family]) == seq) || kind & LVS_OFFLOAD_ALWAYS ||
+	       (kind & LVS_OFFLOAD_PERMITTED && READ_ONCE(ns->fast->known[family]) == seq);
 }
 
 static __always_inline void lvs_fast_note_use(struct lvs_fast *f)

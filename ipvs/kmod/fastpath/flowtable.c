@@ -196,13 +196,13 @@ void lvs_fast_forget(struct lvs_netns *ns, const struct net_device *dev)
 
 /* @iif is the device that the packet came from. */
 void lvs_fast_offload(struct lvs_netns *ns, struct lvs_conn *cp, const struct lvs_pkt *pkt, int iif,
-			     enum lvs_dir dir, struct dst_entry *dst, bool always)
+			     enum lvs_dir dir, struct dst_entry *dst, u8 kind)
 {
 	struct lvs_fast *f = ns->fast;
 	union lvs_offload offload = { .begin = lvs_offload_now() };
 
 	lvs_fast_note_use(f);
-	offload.kind = (dir == LVS_DIR_OUT ? LVS_OFFLOAD_REPLY : 0) | (always ? LVS_OFFLOAD_ALWAYS : 0);
+	offload.kind = (dir == LVS_DIR_OUT ? LVS_OFFLOAD_REPLY : 0) | kind;
 	offload.path = lvs_fast_path_get(f, iif, dir == LVS_DIR_OUT ? dst : NULL, (u8)pkt->af);
 	if (offload.path)
 		lvs_flow_write(f, cp, lvs_flow_hash_of(f, pkt), offload);

@@ -66,8 +66,7 @@ lvs_offload_path(const struct lvs_netns *ns, const struct lvs_conn *cp, union lv
 		     READ_ONCE(cp->flags) & (not | LVS_CONN_DEAD) ||
 		     (READ_ONCE(cp->dest->server.flags) & (well | unwell)) != well))
 		return NULL;
-	if (unlikely(READ_ONCE(f->clear[lvs_family(af)]) != lvs_hook_seq(ns->net)) &&
-	    !(offload.kind & LVS_OFFLOAD_ALWAYS))
+	if (!lvs_fast_may_skip(ns, lvs_family(af), offload.kind))
 		return NULL;
 	return rcu_dereference(f->path[offload.path]);
 }
@@ -223,8 +222,7 @@ static __always_inline unsigned int lvs_fast_try(struct lvs_netns *ns, struct sk
 		mtu = dst_mtu(dst);
 	if (unlikely(tunnel)) {
 		/* Rules of the other family see the outer packet. */
-		if (outer != af && !(offload.kind & LVS_OFFLOAD_ALWAYS) &&
-		    READ_ONCE(ns->fast->clear[lvs_family(outer)]) != lvs_hook_seq(ns->net))
+		if (outer != af && !lvs_fast_may_skip(ns, lvs_family(outer), offload.kind))
 			return NF_ACCEPT;
 		if (!lvs_fast_fits(skb, p.end, lvs_tunnel_mtu(cp->dest, mtu)))
 			return NF_ACCEPT;

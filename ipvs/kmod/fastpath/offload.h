@@ -5,7 +5,7 @@
 
 #include "lib/kernel.h"
 
-/* The last hook of POST_ROUTING.  In mode ALWAYS, it offloads the flow if the packet is unchanged. */
+/* The last hook of POST_ROUTING.  Behind foreign hooks, it offloads the flow if the packet is unchanged. */
 unsigned int lvs_fast_post(void *priv, struct sk_buff *skb, const struct nf_hook_state *state);
 
 #endif

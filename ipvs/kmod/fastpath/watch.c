@@ -10,6 +10,7 @@
 #include <net/netfilter/nf_tables.h>
 
 #include "fastpath/fastpath.h"
+#include "fastpath/firewall.h"
 #include "fastpath/flowtable.h"
 #include "fastpath/hooks.h"
 #include "fastpath/watch.h"
@@ -22,6 +23,12 @@
 static const char *const lvs_idle_hooks[] = {
 	"apparmor_ip_postroute", "apparmor_ipv4_postroute", "apparmor_ipv6_postroute",
 	"ipv4_conntrack_defrag", "ipv6_defrag", "ip_sabotage_in", "accept_all",
+};
+
+/* The names of the hooks that a permit covers begin like this: nftables, conntrack and NAT. */
+static const char *const lvs_known_hooks[] = {
+	"nft_do_chain_", "nf_route_table_hook", "ipv4_conntrack_", "ipv6_conntrack_", "ipv4_confirm",
+	"ipv6_confirm", "nf_confirm", "nf_nat_ipv4_", "nf_nat_ipv6_",
 };
 
 static const char *const lvs_hook_names[] = {
@@ -43,6 +50,16 @@ static bool lvs_hook_is_idle(nf_hookfn *hook, char *name)
 	return false;
 }
 
+static bool lvs_hook_is_known(const char *name)
+{
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(lvs_known_hooks); i++)
+		if (strstarts(name, lvs_known_hooks[i]))
+			return true;
+	return false;
+}
+
 /* Must be called under RCU, so that the nftables chain and its name are not freed. */
 static void lvs_name_hook(const struct nf_hook_entry *e, const char *function, unsigned int hooknum,
 			  char *blocker)
@@ -54,12 +71,16 @@ static void lvs_name_hook(const struct nf_hook_entry *e, const char *function, u
 		scnprintf(blocker + len, LVS_FAST_NAME - len, ": %s", READ_ONCE(chain->name));
 }
 
-/* Writes the name of the first hook that blocks the fast path to @blocker, or "" if there is none. */
-static void lvs_fast_find_blocker(struct lvs_netns *ns, enum lvs_family family, char *blocker)
+/*
+ * Writes the name of the first unknown hook to @blocker, or else that of the first known one, or "".
+ * Adds the known hooks to @n_known, and returns whether all are known.
+ */
+static bool lvs_fast_find_blocker(struct lvs_netns *ns, enum lvs_family family, char *blocker, u32 *n_known)
 {
 	struct nf_hook_entries __rcu **heads = ns->net->nf.hooks_ipv4;
 	const struct nf_hook_entries *e;
 	char name[KSYM_SYMBOL_LEN];
+	bool all_known = true, is_known;
 	unsigned int h, i;
 	nf_hookfn *hook;
 
@@ -69,27 +90,36 @@ static void lvs_fast_find_blocker(struct lvs_netns *ns, enum lvs_family family, 
 #endif
 	blocker[0] = '\0';
 	rcu_read_lock();
-	for (h = 0; h < ARRAY_SIZE(lvs_hook_names) && !blocker[0]; h++) {
+	for (h = 0; h < ARRAY_SIZE(lvs_hook_names); h++) {
 		e = rcu_dereference(heads[h]);
-		for (i = 0; e && i < e->num_hook_entries && !blocker[0]; i++) {
+		for (i = 0; e && i < e->num_hook_entries; i++) {
 			hook = READ_ONCE(e->hooks[i].hook);
-			if (hook != ns->hooks[family][0].hook && hook != ns->fast_post &&
-			    !lvs_hook_is_idle(hook, name))
+			if (hook == ns->hooks[family][0].hook || hook == ns->fast_post ||
+			    lvs_hook_is_idle(hook, name))
+				continue;
+			is_known = lvs_hook_is_known(name);
+			if (is_known ? !blocker[0] : all_known)
 				lvs_name_hook(&e->hooks[i], name, h, blocker);
+			*n_known += is_known;
+			all_known &= is_known;
 		}
 	}
 	rcu_read_unlock();
+	return all_known;
 }
 
-/* Must be called with ns->lock held. */
-static void lvs_fast_scan_hooks(struct lvs_fast *f)
+void lvs_fast_scan_hooks(struct lvs_fast *f)
 {
 	struct lvs_netns *ns = f->ns;
-	u32 seq = lvs_hook_seq(ns->net);
+	u32 seq = lvs_hook_seq(ns->net), n_known = 0;
+	bool all_known[LVS_FAMILIES];
 	enum lvs_family family;
 
+	for (family = LVS_V4; family < LVS_FAMILIES; family++)
+		all_known[family] = lvs_fast_find_blocker(ns, family, f->blocker[family], &n_known);
+	lvs_firewall_update(f, n_known);
 	for (family = LVS_V4; family < LVS_FAMILIES; family++) {
-		lvs_fast_find_blocker(ns, family, f->blocker[family]);
+		WRITE_ONCE(f->known[family], all_known[family] ? seq : 0);
 		WRITE_ONCE(f->clear[family], f->blocker[family][0] ? 0 : seq);
 	}
 	WRITE_ONCE(f->scanned, seq);
@@ -221,7 +251,7 @@ static bool lvs_fast_devices_update(struct lvs_fast *f, bool unused)
 	return any;
 }
 
-/* In mode ALWAYS, a packet offloads its flow when it has passed the hooks of others. */
+/* In mode ALWAYS or with a permit, a packet offloads its flow when it has passed the hooks of others. */
 static void lvs_fast_post_update(struct lvs_fast *f)
 {
 	struct lvs_netns *ns = f->ns;
@@ -291,9 +321,21 @@ static void lvs_fast_watch(struct work_struct *work)
 	f->has_hooks = lvs_fast_devices_update(f, unused) || f->has_post[LVS_V4] || f->has_post[LVS_V6];
 	mutex_lock(&f->ns->lock);
 	lvs_fast_scan_hooks(f);
+	lvs_firewall_notify(f);
 	mutex_unlock(&f->ns->lock);
 	if (f->has_hooks)
 		queue_delayed_work(lvs_wq, &f->watch, __is_defined(LVS_HAVE_HOOK_SEQ) ? LVS_FAST_UNUSED : HZ / 2);
+}
+
+/* Must be called with ns->lock held. */
+static bool lvs_fast_is_permitted(const struct lvs_fast *f, struct lvs_service *svc)
+{
+	struct lvs_server *s;
+
+	list_for_each_entry(s, &svc->pool.servers, list)
+		if (!lvs_firewall_permits(f, lvs_dest_of(s)))
+			return false;
+	return f->known[lvs_family(svc->key.af)];
 }
 
 void lvs_fast_report(struct lvs_service *svc, struct lvs_fast_report *out)
@@ -307,7 +349,7 @@ void lvs_fast_report(struct lvs_service *svc, struct lvs_fast_report *out)
 	if (f && READ_ONCE(f->scanned) != lvs_hook_seq(svc->ns->net))
 		lvs_fast_scan_hooks(f);
 	out->mode = lvs_fast_mode(svc);
-	out->blocker = out->mode == LVSD_IPVS_FAST_AUTO && blocker[0] ? blocker : NULL;
+	out->blocker = out->mode == LVSD_IPVS_FAST_AUTO && blocker[0] && !lvs_fast_is_permitted(f, svc) ? blocker : NULL;
 	out->packets = 0;
 	list_for_each_entry(s, &svc->pool.servers, list)
 		for_each_possible_cpu(cpu)
@@ -345,6 +387,8 @@ void lvs_fast_start(struct lvs_netns *ns)
 		}
 		f->ns = ns;
 		f->key = get_random_u64();
+		/* lvsd must not take the firewall for one that it has judged with an earlier module. */
+		atomic_set(&f->firewall.serial, (int)(get_random_u32() | 1));
 		spin_lock_init(&f->lock);
 		mutex_init(&f->devices_lock);
 		INIT_LIST_HEAD(&f->devices);
@@ -384,6 +428,7 @@ void lvs_fast_end(struct lvs_netns *ns)
 
 	if (!f)
 		return;
+	lvs_firewall_end(f);		/* it queues the work item */
 	cancel_delayed_work_sync(&f->watch);
 	mutex_lock(&f->devices_lock);
 	lvs_fast_devices_clear(f);

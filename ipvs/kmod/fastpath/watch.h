@@ -12,6 +12,8 @@ struct lvs_fast_report {
 };
 /* [config] */
 void lvs_fast_report(struct lvs_service *svc, struct lvs_fast_report *out);
+/* [config] Finds the foreign hooks now. */
+void lvs_fast_scan_hooks(struct lvs_fast *f);
 
 /* When the namespace ends; free() a grace period later. */
 void lvs_fast_end(struct lvs_netns *ns);

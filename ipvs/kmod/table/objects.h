@@ -80,6 +80,8 @@ struct lvs_dest {
 	struct lvs_stats_block *cells;	/* the block that contains @stats */
 	struct lvs_svc_key svc_key;	/* to recognise it in the trash */
 	u32 svc_id;
+	u32 permit_serial;		/* see fastpath/firewall.c; 0: no permit */
+	struct lvsd_ipvs_permit permit;
 	unsigned long idle_since;	/* jiffies; 0 while connections hold it */
 	unsigned long left;		/* RCU grace period state when it was removed */
 	union {

@@ -81,6 +81,15 @@
  * NAME".  Only an nftables chain has the colon and a name.
  * A service with the scheduler mh also has CHECKSUM, which is equal for equal tables.
  *
+ * Permits.  In mode AUTO, the flows of a server with a permit also skip nftables, conntrack and NAT.
+ *   GET_FIREWALL      answers with FIREWALL_SERIAL and FIREWALL_FLAGS.  The serial number changes with
+ *                     every transaction of nftables, with the number of these hooks, and with the
+ *                     flags.  ESRCH: the namespace never had a service.
+ *   FIREWALL_CHANGED  goes once to the socket that sent the last GET_FIREWALL, when the number changes.
+ *   SET_PERMITS       has FIREWALL_SERIAL, and then any number of SERVICE (a key), PERMIT and SERVER (a
+ *                     key).  Each SERVER of the last SERVICE gets the last PERMIT, until the number
+ *                     changes.  Unknown services and servers are skipped.  ESTALE: it has changed.
+ *
  * Synchronisation.  GET_SYNC returns the counters of the sync daemons since the namespace was
  * created.  Four count records, each of which describes one connection:
  *   SYNC_TOLD     sent to other directors
@@ -179,6 +188,9 @@ enum lvsd_ipvs_cmd {
 	LVSD_IPVS_CMD_LATE_JOIN,
 	LVSD_IPVS_CMD_LATE_QUESTION,	/* from the kernel only */
 	LVSD_IPVS_CMD_LATE_VERDICT,
+	LVSD_IPVS_CMD_GET_FIREWALL,
+	LVSD_IPVS_CMD_FIREWALL_CHANGED,	/* from the kernel only */
+	LVSD_IPVS_CMD_SET_PERMITS,
 	LVSD_IPVS_CMD_END,
 };
 
@@ -242,6 +254,9 @@ enum lvsd_ipvs_attr {
 	LVSD_IPVS_ATTR_QUESTION,	/* struct lvsd_ipvs_question */
 	LVSD_IPVS_ATTR_DATA,		/* binary */
 	LVSD_IPVS_ATTR_VERDICT,		/* struct lvsd_ipvs_verdict */
+	LVSD_IPVS_ATTR_FIREWALL_SERIAL,	/* u32 */
+	LVSD_IPVS_ATTR_FIREWALL_FLAGS,	/* u32, enum lvsd_ipvs_firewall */
+	LVSD_IPVS_ATTR_PERMIT,		/* struct lvsd_ipvs_permit */
 	LVSD_IPVS_ATTR_END,
 };
 
@@ -252,6 +267,18 @@ enum lvsd_ipvs_fast {			/* values of net.ipv4.vs.fast_path */
 	LVSD_IPVS_FAST_NEVER,
 	LVSD_IPVS_FAST_AUTO,
 	LVSD_IPVS_FAST_ALWAYS,
+};
+
+enum lvsd_ipvs_firewall {
+	LVSD_IPVS_FIREWALL_HOOKS = 1,	/* there are hooks that need a permit */
+	LVSD_IPVS_FIREWALL_TRACKED = 2,	/* net.ipv4.vs.conntrack */
+	LVSD_IPVS_FIREWALL_LOOSE = 4,	/* net.netfilter.nf_conntrack_tcp_loose */
+};
+
+struct lvsd_ipvs_permit {		/* the connections that it covers */
+	__u16 least_port;		/* the client's, in host order; 0 withdraws the permit */
+	__u8 method;			/* IP_VS_CONN_F_MASQ, _DROUTE or _TUNNEL */
+	__u8 fullnat;			/* 1: with full NAT; 0: without */
 };
 
 /* Flags of a service, in struct ip_vs_flags; the kernel's own module stores and ignores them.  The
