@@ -69,6 +69,7 @@ endif()
 # in three fifths of the time. At that level g++ takes the content of an empty std::optional for a mistake.
 set(LVSD_COLD lvsd lvs_import lvsctl lvs_ctl_new lvs_runtime lvs_sandbox lvs_runner lvs_runner_client
     lvs_runner_jobs lvsd-runner lvs_peers lvs_peers_io lvs_metrics_io lvs_proxy_client lvs_checkers_client
+    lvs_firewall lvs_firewall_io
     lvs_preflight lvs_warden lvs_resolver lvsd-resolver vrrp_node ipvs_keeper dbus_demo check-bench cluster_sim)
 set(LVSD_COLD_OPTIONS -O1 $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 16)

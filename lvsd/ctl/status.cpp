@@ -132,9 +132,10 @@ std::string fast_path_text(const FastPath& path) {
     if (!path.obstacle.empty()) return "fast path: not used, " + path.obstacle;
     if (!path.percent) return "fast path: ready, there were no packets yet";
     if (*path.percent == 0)
-        return "fast path: ready, but not used lately: connections were too short, marked or tracked, or most packets "
-               "on the interface were for others";
-    return fmt::format("fast path: {} % of the latest packets", *path.percent);
+        return "fast path: ready, but not used lately: connections were too short, marked or translated by the "
+               "firewall, or most packets on the interface were for others";
+    return fmt::format("fast path: {} % of the latest packets{}", *path.percent,
+                       path.skips_counters ? "; the counters of iptables miss them" : "");
 }
 
 std::string routers_text(const std::vector<Router>& routers, const View& view) {

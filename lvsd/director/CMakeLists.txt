@@ -5,7 +5,7 @@ lvs_library(lvs_director certificates.cpp commands.cpp derive.cpp director.cpp h
     choices.cpp closing.cpp status/check_command.cpp
     status/cluster_status.cpp status/event_of.cpp status/kernel_status.cpp status/snapshot.cpp status/traffic.cpp)
 target_link_libraries(lvs_director PUBLIC lvs_config lvs_engine lvs_state lvs_metrics lvs_peers lvs_checkers lvs_proxy
-    lvs_vrrp lvs_runner lvs_resolver lvs_announce lvs_preflight lvs_warden PRIVATE Boost::json)
+    lvs_vrrp lvs_runner lvs_resolver lvs_announce lvs_preflight lvs_warden lvs_firewall PRIVATE Boost::json)
 lvs_library(lvs_director_io io/change_backlog.cpp io/checker_status.cpp io/config_loader.cpp io/main_loop.cpp
     io/reconcile.cpp io/run.cpp io/status_publisher.cpp io/watchdog.cpp io/drivers/address_conflicts.cpp
     io/drivers/certificates.cpp io/drivers/checks.cpp io/drivers/checks_via_service.cpp
@@ -14,4 +14,4 @@ lvs_library(lvs_director_io io/change_backlog.cpp io/checker_status.cpp io/confi
     io/drivers/sessions.cpp io/run_check.cpp
     io/drivers/state_file.cpp io/drivers/trackers.cpp io/drivers/warden_client.cpp)
 target_link_libraries(lvs_director_io PUBLIC lvs_director lvs_metrics_io lvs_dbus lvs_runtime lvs_peers_io
-    lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io)
+    lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io lvs_firewall_io)

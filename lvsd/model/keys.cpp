@@ -158,10 +158,13 @@ constexpr std::array kService{
          .former = "passive"}),
     member<&VirtualService::fast_path>(
         {.key = "fast_path",
-         .doc = "Only with lvsd's IPVS module, which can send the packets of established connections past the kernel's "
-                "IP layer and its firewall. `auto`: as long as there are no firewall rules. `always`: beside firewall "
-                "rules, too; they then see one packet a second of each connection, so a rule can end a connection, but "
-                "not count or limit its packets. `never`: all packets pass the IP layer.",
+         .doc =
+             "Only with lvsd's IPVS module, which can send the packets of established connections past the kernel's "
+             "IP layer and its firewall. The firewall then sees one packet a second of each connection, so a new ban "
+             "takes up to a second. `auto`: unless a rule can count, limit, log or change these packets, or lvsd "
+             "does not understand it; `lvsctl status SERVICE` then names the rule. The counters that iptables "
+             "gives to every rule with a target do not prevent it. `always`: whatever the rules do. `never`: all "
+             "packets pass the IP layer.",
          .example = R"("always")"}),
     member<&VirtualService::persistence>(
         {.key = "persistence",

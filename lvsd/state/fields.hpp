@@ -284,6 +284,7 @@ template <class V, Either<FastPath> S>
 void fields(V& visit, S& s) {
     visit("percent", s.percent);
     visit("obstacle", s.obstacle);
+    visit("skips_counters", s.skips_counters);
 }
 
 template <class V, Either<HttpRoute> S>

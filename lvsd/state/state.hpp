@@ -339,6 +339,7 @@ using model::ServiceState;
 struct FastPath {                          // the fast path of our kernel module
     std::optional<std::uint32_t> percent;  // the share of recent packets on the fast path; absent: no packets
     std::string obstacle;                  // why it is not used; empty: it can be
+    bool skips_counters = false;           // the counters of iptables miss the packets on it
     friend bool operator==(const FastPath&, const FastPath&) = default;
 };
 

@@ -19,11 +19,13 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 import time
 from pathlib import Path
 
 sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in (".", "kmod/vm")]
-from siege import besiege  # noqa: E402 (the path comes first)
+import firewalls  # noqa: E402 (the path comes first)
+from siege import besiege  # noqa: E402
 
 from labkit import ipvs_modules  # noqa: E402
 from labkit.waiting import wait_for  # noqa: E402
@@ -313,6 +315,20 @@ END
                     self.result(f"established {method}/tcp{family}", self.segments(vip))
                 self.result(f"new {method}/udp4", self.fresh(1000))
 
+    def firewall(self) -> None:
+        """Behind the firewall of the first guide, with lvsd and its default settings. Stock needs no lvsd."""
+        with self.director(many=False), tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as daemons:
+            with self.inside():
+                firewalls.load("guide", outside="dummy0", inside="tap0", servers="10.2.0.0/16")
+            if self.module == "ours":
+                daemons.enter_context(firewalls.Lvsd(Path(folder), VIP, SERVER).running(self.inside))
+            else:
+                self.sh("; ".join(f"ipvsadm -A {kind} {VIP}:80 -s rr; ipvsadm -a {kind} {VIP}:80 -r {SERVER}:80 -m"
+                                  for kind in ("-t", "-u")), inside=True)
+            self.result("established NAT behind a firewall/udp4", self.steady(VIP))
+            self.result("established reply behind a firewall/udp4", self.steady(CLIENT, SERVER, what="answers"))
+            self.result("established NAT behind a firewall/tcp4", self.segments(VIP))
+
     @contextlib.contextmanager
     def switched(self, fast_path: int):
         """A fresh director with a NAT service. Stock has no such switch."""
@@ -551,6 +567,7 @@ def main() -> int:
     Path("/sys/kernel/rcu_expedited").write_text("1\n")
     Path("/proc/sys/kernel/printk").write_text("1\n")
     parts = {"baseline": Bench.baseline, "established": Bench.established, "bystanders": Bench.bystanders, "retry": Bench.retry,
+             "firewall": Bench.firewall,
              "machine": Bench.machine, "flood": Bench.flood, "siege": Bench.siege, "schedulers": Bench.schedulers,
              "netlink": lambda bench: bench.netlink(10_000 // options.scale), "totals": Bench.totals,
              "services": lambda bench: bench.services(options.services),

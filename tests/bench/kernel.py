@@ -64,6 +64,7 @@ WANTED = {"memory/connection, slab": "128", "flooded/syn4": "ratio 0.5", "read i
           "established reply/udp4": "ratio 0.32", "established NAT/tcp4": "ratio 0.4", "established NAT/udp6": "ratio 0.4",
           "established TUN/udp4": "ratio 0.4", "established NAT/virtio": "ratio 0.55",
           "established NAT/virtio, no tx irq": "ratio 0.55", "flood x 10: established, packets lost": "0",
+          "established NAT behind a firewall/udp4": "ratio 0.25", "established NAT behind a firewall/tcp4": "ratio 0.25",
           "flood x 10: new clients served, %": "at least 90"}
 SCHEDULERS = "rr wrr lc wlc sed nq lblc lblcr dh sh mh fo ovf twos".split()
 

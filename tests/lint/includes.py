@@ -37,6 +37,7 @@ MAY_INCLUDE = {
     "ctl": {"ipvs", "proxy", "state"},
     "announce": {"engine", "ipvs", "peers", "proxy", "state"},
     "preflight": {"config", "ipvs", "vrrp"},
+    "firewall": {"ipvs"},
     "warden": {"announce", "checkers", "config", "ipvs", "runner", "vrrp"},
 }
 MAY_INCLUDE["director"] = set(MAY_INCLUDE) - {"ctl", "import"}

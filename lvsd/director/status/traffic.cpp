@@ -9,13 +9,15 @@
 namespace lvs::director {
 namespace {
 
-std::string fast_path_obstacle(const ipvs::FastPath& path) {
+std::string fast_path_obstacle(const ipvs::FastPath& path, const firewall::Judgement& judgement) {
     if (path.is_off) return "`fast_path` of the service or net.ipv4.vs.fast_path turns it off";
+    if (!path.blocker.empty() && !judgement.obstacle.empty()) return judgement.obstacle;
     const std::string_view blocker = path.blocker;
     const auto function = blocker.substr(0, blocker.find(' '));
     const auto place = blocker.substr(function.size());
-    if (function.starts_with("nft_do_chain")) return fmt::format("nftables has a chain{}", place);
-    if (function.contains("table")) return fmt::format("iptables has a table{}", place);
+    if (function.starts_with("nft_do_chain") || function.starts_with("nf_route_table"))
+        return fmt::format("nftables has a chain{}", place);
+    if (function.contains("table")) return fmt::format("iptables-legacy has a table{}", place);
     if (function.contains("conntrack") || function.starts_with("nf_nat"))
         return fmt::format("the firewall tracks connections{}", place);
     return blocker.empty() ? "" : fmt::format("netfilter has the hook {}", blocker);
@@ -64,13 +66,23 @@ void FastShares::on_read(const ipvs::FastPaths& paths, const ipvs::Table& table)
     }
 }
 
+void FastShares::on_judged(firewall::Judgements judgements, const ipvs::FastPaths& paths) {
+    judgements_ = std::move(judgements);
+    for (auto& [key, entry] : entries_)
+        if (const auto found = paths.find(key); found != paths.end()) entry.path.blocker = found->second.blocker;
+}
+
 std::optional<state::FastPath> FastShares::of(const std::vector<ipvs::ServiceKey>& keys) const {
     std::optional<state::FastPath> out;
     std::uint64_t all = 0, fast = 0;
     for (const auto& key : keys) {
         const auto found = entries_.find(key);
         if (found == entries_.end()) continue;
-        if (!out || out->obstacle.empty()) out = state::FastPath{{}, fast_path_obstacle(found->second.path)};
+        const auto judged = judgements_.find(key);
+        const auto judgement = judged == judgements_.end() ? firewall::Judgement() : judged->second;
+        if (!out) out.emplace();
+        if (out->obstacle.empty()) out->obstacle = fast_path_obstacle(found->second.path, judgement);
+        out->skips_counters = out->obstacle.empty() && (out->skips_counters || judgement.skips_counters);
         all += found->second.latest;
         fast += found->second.latest_fast;
     }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "ipvs/ipvs.hpp"
+#include "lvsd/firewall/firewall.hpp"
 #include "lvsd/state/state.hpp"
 
 namespace lvs::director {
@@ -33,6 +34,8 @@ class FastShares {
 public:
     // `paths` was read right after `table`.
     void on_read(const ipvs::FastPaths& paths, const ipvs::Table& table);
+    // `paths` was read after the module had got the permits of these judgements.
+    void on_judged(firewall::Judgements judgements, const ipvs::FastPaths& paths);
     // The fast path of a service with these entries in the kernel. Absent: our module does not serve it.
     [[nodiscard]] std::optional<state::FastPath> of(const std::vector<ipvs::ServiceKey>& keys) const;
 
@@ -43,6 +46,7 @@ private:
         std::uint64_t latest = 0, latest_fast = 0;  // between the last two readings that differed
     };
     std::map<ipvs::ServiceKey, Entry> entries_;
+    firewall::Judgements judgements_;
 };
 
 class MaglevChecksums {

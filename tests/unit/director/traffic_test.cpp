@@ -40,5 +40,19 @@ TEST(FastShares, CountBetweenTwoReadings) {
               (state::FastPath{0, "nftables has a chain in FORWARD: filter_forward"}));
 }
 
+TEST(FastShares, NameTheRuleWhileTheModuleIsBlocked) {
+    const ipvs::ServiceKey key = ipvs::FwmarkKey{Family::ipv4, 7};
+    const ipvs::FastPaths blocked{{key, {false, 0, "nft_do_chain_inet in FORWARD: c"}}},
+        unblocked{{key, {false, 0, ""}}};
+    FastShares shares;
+    shares.on_read(blocked, {{key, {}}});
+    shares.on_judged({{key, {"a rule"}}}, blocked);
+    EXPECT_EQ(shares.of({key}), (state::FastPath{{}, "a rule"}));
+    shares.on_judged({{key, {"a rule"}}}, unblocked);
+    EXPECT_EQ(shares.of({key}), state::FastPath{}) << "the mode is `always`";
+    shares.on_judged({{key, {.skips_counters = true}}}, unblocked);
+    EXPECT_EQ(shares.of({key}), (state::FastPath{{}, "", true}));
+}
+
 }  // namespace
 }  // namespace lvs::director

@@ -240,7 +240,8 @@ def test_trace_follows_packets_and_status_shows_their_traffic(cluster):
     d1.run(["nft", f"table inet t {{ chain bans {{ type filter hook input priority 0; ip saddr {c1.address()} drop; }}; }}"])
     verdict("The packets end in this director")
     if is_ours:
-        wait_for(lambda: "fast path: not used, nftables has a chain in LOCAL_IN: bans" in director.screen("web"), 30, "the chain is named")
+        d1.run(["nft", "add rule inet t bans tcp dport 80 counter"])
+        wait_for(lambda: "can count its packets: table inet t, chain bans" in director.screen("web"), 30, "the rule is named")
 
 
 def test_trace_knows_persistence_and_when_it_ends(cluster):

@@ -62,8 +62,9 @@ class Flow:
         return sum(link == "cl" for link, _ in self.director.harvest())
 
     def report(self) -> dict[int, bytes]:
+        """Its service is the oldest."""
         code, replies = self.family.ask(GET_FAST, flags=nl.DUMP)
-        assert code == 0 and len(replies) == 1
+        assert code == 0
         return dict(nl.parse(replies[0][1][4:]))
 
     def fast(self) -> int:

@@ -5,8 +5,10 @@ must be equal in bytes, order and device, and so must the states of their connec
 import random
 import struct
 import sys
+from contextlib import ExitStack
 from pathlib import Path
 
+import firewalls
 import pytest
 
 from labkit.waiting import wait_for
@@ -19,6 +21,7 @@ from case import DROUTE, MASQ, TUNNEL, VIP, VIP6  # noqa: E402
 from wire import ACK, DESTINATION, SYN, chunk, fragments4, fragments6, ip, padding_option, sctp, tcp, udp  # noqa: E402
 
 LAB = {"ipvs": "bundled", "memory": 2048, "icount": True, "timeout": 1200}
+METHODS = {"nat": MASQ, "dr": DROUTE, "tun": TUNNEL}
 PLAIN = bytes(stage.VNET_HEADER)
 IP = stage.VNET_HEADER + 14  # where it begins in a captured frame
 TCP_PORT, UDP_PORT, SCTP_PORT = 4000, 4001, 4002  # flows that differ only in their protocol share one lease
@@ -124,12 +127,13 @@ def without_chance(frame: bytes) -> str:
     return frame.hex()
 
 
-def transcript(world: stage.World, six: bool, method: int, fast_path: int) -> tuple[list, list, list[int]]:
+def transcript(world: stage.World, six: bool, method: int, fast_path: int, prepare=lambda traffic: None) -> tuple[list, list, list[int]]:
     """The frames that left, the connections with their states, and the packets on the fast path after each part."""
     field = Field("same", world, "")
     field.sysctl("fast_path", fast_path)
     field.sysctl("auto_flowlabels", 0, "ipv6")
     traffic = Traffic(field, six, method)
+    prepare(traffic)
     traffic.connect(TCP_PORT)
     for kind in KINDS * 8:
         if not traffic.is_fast() and fast_path:
@@ -145,7 +149,7 @@ def transcript(world: stage.World, six: bool, method: int, fast_path: int) -> tu
 
 
 @pytest.mark.parametrize("six", [False, True], ids=["ipv4", "ipv6"])
-@pytest.mark.parametrize("method", [MASQ, DROUTE, TUNNEL], ids=["nat", "dr", "tun"])
+@pytest.mark.parametrize("method", METHODS.values(), ids=list(METHODS))
 @pytest.mark.limit(9000)  # this machine's clock leaps while it waits for the host; its timeout is in real time
 def test_the_same_leaves_with_it_and_without(six, method):
     stage.prepare_machine()
@@ -156,3 +160,27 @@ def test_the_same_leaves_with_it_and_without(six, method):
         assert other == one, f"step {number}"
     assert fast_states == slow_states
     assert none == [0, 0, 0] and sctp_too > steps and flags_too > sctp_too + 64
+
+
+@pytest.mark.parametrize("name, forward, family", [("guide", "nat", "ipv4"), ("firewalld", "nat", "ipv4"), ("firewalld", "dr", "ipv6"),
+                                                   ("ufw", "nat", "ipv6"), ("ufw", "tun", "ipv4")])
+@pytest.mark.long(unless=["guide-nat-ipv4"])
+@pytest.mark.limit(9000)
+def test_the_same_leaves_behind_a_firewall(tmp_path, name, forward, family):
+    def raise_firewall(traffic: Traffic) -> None:
+        with traffic.field.director.inside():
+            firewalls.load(name, "cl", "sa", "10.0.1.0/24", stage.FENCE)
+
+    def with_lvsd(traffic: Traffic) -> None:
+        raise_firewall(traffic)
+        daemons.enter_context(firewalls.Lvsd(tmp_path, traffic.vip, traffic.server, forward).running(traffic.field.director.inside))
+
+    stage.prepare_machine()
+    world, six = stage.World(), family == "ipv6"
+    slow, slow_states, none = transcript(world, six, METHODS[forward], 0, raise_firewall)
+    with ExitStack() as daemons:
+        fast, fast_states, (steps, _, flags_too) = transcript(world, six, METHODS[forward], 1, with_lvsd)
+    for number, (one, other) in enumerate(zip(slow, fast, strict=True)):
+        assert other == one, f"step {number}"
+    assert fast_states == slow_states
+    assert none == [0, 0, 0] and flags_too > steps + 64

@@ -17,7 +17,9 @@ KernelDriver::KernelDriver(asio::io_context& loop, const Desired& desired, metri
       kernel_(loop),
       reconciler_(loop, kernel_, desired.handoff->owned, {},
                   [this](const ipvs::ReconcileEvent& event) { on_event(event); }),
-      helper_(loop) {
+      helper_(loop),
+      permits_(loop, {.paths = [this] { return firewall::paths_of(reconciler_.table(), reconciler_.owned()); },
+                      .on_judged = [this](firewall::Judgements judgements) { on_judged(std::move(judgements)); }}) {
     settings_.inherit(desired.handoff->sysctls);
     reconciler_.on_table([this](const ipvs::Scope& scope) {
         callbacks_.handle(KernelRead{&reconciler_.table(), scope});
@@ -104,6 +106,8 @@ void KernelDriver::on_event(const ipvs::ReconcileEvent& event) {
             interface_index(preflight::kKubeProxyDevice) != 0 ? preflight::kube_proxy_flag(*desired_.config) : "";
     }
     if (std::holds_alternative<ipvs::Applied>(event)) read_maglev();
+    if (shows_ipvs(event) && status().module == "lvsd" && !desired_.is_ending())
+        permits_.on_table(!is_read_only(event));
     if (status_.wants_version(event)) read_version();
     is_read_only(event) ? read_limits() : callbacks_.on_change();
 }
@@ -112,6 +116,7 @@ void KernelDriver::read_version() {
     kernel_.info([this](Result<ipvs::codec::Info> info) {
         if (!info) return;
         status_.on_version(ipvs::is_our_module(), info->version);
+        if (status().module == "lvsd") permits_.on_module();
         callbacks_.on_module();
         warn_of_passive();
         callbacks_.on_change();
@@ -141,6 +146,13 @@ void KernelDriver::read_fast_paths() {
     kernel_.fast_paths([this](const Result<std::optional<ipvs::FastPaths>>& paths) {
         if (paths) fast_shares_.on_read(paths->value_or(ipvs::FastPaths{}), reconciler_.table());
         if (paths) maglev_.on_read(paths->value_or(ipvs::FastPaths{}));
+    });
+}
+
+void KernelDriver::on_judged(firewall::Judgements judgements) {
+    kernel_.fast_paths([this, all = std::move(judgements)](const Result<std::optional<ipvs::FastPaths>>& paths) {
+        fast_shares_.on_judged(all, paths.value_or(std::nullopt).value_or(ipvs::FastPaths{}));
+        callbacks_.on_change();
     });
 }
 

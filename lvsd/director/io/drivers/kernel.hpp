@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The kernel's IPVS. This driver gives the table to the reconciler, keeps the sysctls and the FTP helper as desired, and
-// queries the version, the limits, the fast paths and the Maglev checksums.
+// queries the version, the limits, the fast paths and the Maglev checksums. It also owns the permits of the fast path.
 //
 // Owner: the main loop. Thread: the loop.
 #pragma once
@@ -16,6 +16,7 @@
 #include "lvsd/director/desired.hpp"
 #include "lvsd/director/status/kernel_status.hpp"
 #include "lvsd/director/status/snapshot.hpp"
+#include "lvsd/firewall/io/permits.hpp"
 
 namespace lvs::director {
 
@@ -56,6 +57,7 @@ private:
     void read_limits();
     void read_fast_paths();
     void read_maglev();
+    void on_judged(firewall::Judgements judgements);
 
     const Desired& desired_;
     metrics::Stats& stats_;
@@ -65,6 +67,7 @@ private:
     ipvs::Sysctls settings_;
     ipvs::DesiredSysctls last_sysctls_;
     ipvs::FtpHelper helper_;
+    firewall::Permits permits_;
     KernelStatus status_;
     RepeatedDrift drift_;
     FastShares fast_shares_;

@@ -1,0 +1,320 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/firewall/firewall.hpp"
+
+#include <fmt/core.h>
+#include <linux/netfilter.h>
+#include <linux/netfilter/nf_tables.h>
+
+#include <algorithm>
+#include <climits>
+#include <tuple>
+
+#include "lvsd/firewall/rule.hpp"
+
+namespace lvs::firewall {
+namespace {
+
+using model::Forward;
+using model::Protocol;
+
+// ---- the chains of one table ------------------------------------------------------------------------------
+
+struct Culprit {
+    std::string_view chain{};
+    const Rule* rule = nullptr;  // null: there is none
+    std::string_view effect{}, unknown{};
+};
+
+// The fates that packets can have from one point of a chain on.
+struct Outcome {
+    bool passes = false;
+    bool ends = false;     // dropped, or translated by NAT: the module does not offload such a flow
+    bool returns = false;  // the packet gets to the end of the chain
+    Culprit obstacle{}, translation{};
+};
+
+Outcome united(Outcome a, const Outcome& b) {
+    a.passes |= b.passes;
+    a.ends |= b.ends;
+    a.returns |= b.returns;
+    if (a.obstacle.rule == nullptr) a.obstacle = b.obstacle;
+    if (a.translation.rule == nullptr) a.translation = b.translation;
+    return a;
+}
+
+Outcome branch(Match match, const Outcome& taken, const Outcome& other, Culprit here) {
+    if (match == Match::yes || match == Match::no) return match == Match::yes ? taken : other;
+    auto out = united(taken, other);
+    here.effect = "drop some packets of a connection and accept others";
+    const bool differs = (taken.passes && other.ends) || (taken.ends && other.passes);
+    if (match == Match::by_packet && differs && out.obstacle.rule == nullptr) out.obstacle = here;
+    return out;
+}
+
+class Walk {
+public:
+    Walk(const Table& table, const Packet& packet) : table_(table), packet_(packet) {}
+
+    // `after`: the outcome for the packets that get to the end of the chain. Each chain is evaluated at most four times.
+    Outcome follow(std::string_view name, const Outcome& after) {
+        // The kernel refuses loops. The first value would end one.
+        const auto [found, is_new] = known_.try_emplace({name, after.passes, after.ends}, Outcome{.passes = true});
+        if (is_new) found->second = evaluate(name, {.passes = after.passes, .ends = after.ends, .returns = true});
+        auto out = found->second;
+        return std::exchange(out.returns, false) ? united(out, after) : out;
+    }
+
+private:
+    static bool is_final(const Reading& reading) {
+        if (both(reading.reach, reading.rest) != Match::yes || reading.verdicts.empty()) return false;
+        const auto& [match, verdict] = reading.verdicts.front();
+        return match == Match::yes && verdict.code != NFT_JUMP && verdict.code != NFT_CONTINUE;
+    }
+
+    // The outcome of a rule depends on that of the rules behind it.
+    Outcome evaluate(std::string_view name, const Outcome& end) {
+        const auto& [stored_name, chain] = *table_.chains.find(name);
+        std::vector<std::pair<const Rule*, Reading>> reached;
+        for (const auto& rule : chain.rules) {
+            auto reading = read_rule(table_, rule, packet_);
+            if (reading.reach == Match::no) continue;
+            reached.emplace_back(&rule, std::move(reading));
+            if (is_final(reached.back().second)) break;
+        }
+        auto out = end;
+        for (auto each = reached.rbegin(); each != reached.rend(); ++each)
+            out = outcome_of(each->second, {stored_name, each->first}, out, end);
+        return out;
+    }
+
+    Outcome outcome_of(const Reading& reading, Culprit here, const Outcome& next, const Outcome& end) {
+        const bool decides =
+            reading.rest != Match::no && (!reading.verdicts.empty() || reading.translates || !reading.unknown.empty());
+        if (!decides && reading.effect.empty()) return next;
+        auto out = decides ? branch(reading.rest, decision(reading, here, next, end), next, here) : next;
+        // A flow that does not pass takes the whole stack, so that the rule sees all its packets.
+        if (!reading.effect.empty() && out.passes) out.obstacle = {here.chain, here.rule, reading.effect};
+        return branch(reading.reach, out, next, here);
+    }
+
+    Outcome decision(const Reading& reading, Culprit here, const Outcome& next, const Outcome& end) {
+        if (reading.translates) return {.ends = true, .translation = {here.chain, here.rule, kChanges}};
+        if (!reading.unknown.empty()) return unknown(here, reading.unknown);
+        auto out = next;
+        for (auto each = reading.verdicts.rbegin(); each != reading.verdicts.rend(); ++each)
+            out = branch(each->first, carry_out(each->second, here, next, end), out, here);
+        return out;
+    }
+
+    Outcome carry_out(const Verdict& verdict, Culprit here, const Outcome& next, const Outcome& end) {
+        if (verdict.code == NF_ACCEPT) return {.passes = true};
+        if (verdict.code == NF_DROP) return {.ends = true};
+        if (verdict.code == NFT_CONTINUE) return next;
+        if (verdict.code == NFT_RETURN) return end;
+        const auto chain = table_.chains.find(verdict.chain);
+        if ((verdict.code != NFT_JUMP && verdict.code != NFT_GOTO) || chain == table_.chains.end())
+            return unknown(here, "verdict");
+        return follow(chain->first, verdict.code == NFT_JUMP ? next : end);
+    }
+
+    static Outcome unknown(Culprit here, std::string_view name) {
+        here.unknown = name;
+        return {.passes = true, .obstacle = here};
+    }
+
+    const Table& table_;
+    const Packet& packet_;
+    std::map<std::tuple<std::string_view, bool, bool>, Outcome> known_;
+};
+
+// ---- the way of the packets -------------------------------------------------------------------------------
+
+// Priorities of hooks: those of conntrack, and those of our module (ipvs/kmod/packet/nf_hooks.c).
+constexpr int kConntrack = -200, kIpvsInput = 98, kIpvsForward = 99;
+
+// The packets pass the chains of `hook` whose priority is between `first` and `last`.
+struct Passage {
+    std::uint32_t hook = 0;
+    Packet packet;
+    int first = INT_MIN, last = INT_MAX;
+};
+
+Packet with_ends(Packet packet, const End& source, const End& destination) {
+    packet.source = source;
+    packet.destination = destination;
+    return packet;
+}
+
+Packet with_states(Packet packet, std::uint32_t states) {
+    packet.states = states;
+    return packet;
+}
+
+class Way {
+public:
+    // `states`: the conntrack state in which the packets reach IPVS.
+    Way(const Path& path, std::uint32_t states, std::uint16_t least_port) {
+        const auto* key = std::get_if<ipvs::AddressKey>(&path.service);
+        const End client{.least_port = least_port};
+        const End service = key != nullptr ? End{key->address.address, key->address.port} : End{};
+        const End server{path.server.address, path.server.port};
+        const Packet in{.family = ipvs::family_of(path.service),
+                        .protocol = key != nullptr ? static_cast<std::uint8_t>(key->protocol) : std::uint8_t{0},
+                        .states = states};
+        // IPVS takes a new entry off the packet.
+        const auto out = with_states(in, (states & kNew) != 0 ? (states & ~kNew) | kUntracked : states);
+        arrive(with_ends(in, client, service), NF_INET_LOCAL_IN, kIpvsInput);
+        if (path.forward == Forward::tun) {
+            encapsulate(path, in.family);
+        } else if (path.forward == Forward::fullnat) {
+            const End source{.least_port = 1024};
+            const auto untracked = with_states(in, states == kEstablished ? states : kUntracked);
+            leave(with_ends(untracked, source, server));
+            arrive(with_ends(in, server, source), NF_INET_LOCAL_IN, kIpvsInput);
+            leave(with_ends(untracked, service, client));
+        } else if (path.forward == Forward::nat) {
+            leave(with_ends(out, client, server));
+            arrive(with_ends(in, server, client), NF_INET_FORWARD, kIpvsForward);
+            passages_.push_back({NF_INET_FORWARD, with_ends(out, service, client), kIpvsForward});
+            passages_.push_back({NF_INET_POST_ROUTING, with_ends(out, service, client)});
+        } else {
+            leave(with_ends(out, client, service));
+        }
+    }
+
+    [[nodiscard]] const std::vector<Passage>& passages() const { return passages_; }
+
+private:
+    // Before conntrack has seen it, a packet is invalid.
+    void track(std::uint32_t hook, const Packet& packet) {
+        passages_.push_back({hook, with_states(packet, kInvalid), INT_MIN, kConntrack});
+        passages_.push_back({hook, packet, packet.states == kUntracked ? INT_MIN : kConntrack});
+    }
+
+    void arrive(const Packet& packet, std::uint32_t hook, int priority) {
+        track(NF_INET_PRE_ROUTING, packet);
+        passages_.push_back({hook, packet, INT_MIN, priority});
+    }
+
+    void leave(const Packet& packet) {
+        passages_.push_back({NF_INET_LOCAL_OUT, packet});
+        passages_.push_back({NF_INET_POST_ROUTING, packet});
+    }
+
+    // Conntrack takes the outer packets for a flow of the director.
+    void encapsulate(const Path& path, Family inner) {
+        constexpr std::uint8_t kIpip = 4, kUdp = 17, kIpv6 = 41, kGre = 47;
+        Packet outer{.family = path.server.address.family(),
+                     .protocol = inner == Family::ipv4 ? kIpip : kIpv6,
+                     .source = {.least_port = 1024},
+                     .destination = {path.server.address, path.tunnel_port}};
+        if (path.tunnel != model::TunnelType::ipip)
+            outer.protocol = path.tunnel == model::TunnelType::gue ? kUdp : kGre;
+        for (const auto state : {kNew, kEstablished, kUntracked}) {
+            track(NF_INET_LOCAL_OUT, with_states(outer, state));
+            passages_.push_back({NF_INET_POST_ROUTING, with_states(outer, state)});
+        }
+    }
+
+    std::vector<Passage> passages_;
+};
+
+// Without net.ipv4.vs.conntrack no entry is ever confirmed, so conntrack takes each packet for the first of its flow.
+std::uint32_t states_of(const Path& path, Tracking tracking) {
+    if (tracking.is_on) return kEstablished;
+    const auto* key = std::get_if<ipvs::AddressKey>(&path.service);
+    if (key == nullptr || key->protocol == Protocol::sctp) return kNew | kInvalid;  // it depends on the chunk
+    return key->protocol == Protocol::tcp && !tracking.is_loose ? kInvalid : kNew;
+}
+
+// ---- the judgement ----------------------------------------------------------------------------------------
+
+Culprit obstacle_in(const Table& table, const std::string& name, const Chain& chain, const Passage& passage) {
+    const auto walk = [&](const Packet& packet) {
+        return Walk(table, packet).follow(name, {.passes = !chain.drops, .ends = chain.drops});
+    };
+    if (!chain.is_nat)
+        return chain.priority < passage.first || chain.priority > passage.last ? Culprit{}
+                                                                               : walk(passage.packet).obstacle;
+    // A chain for NAT sees the first packet of an entry. The module notices by itself which flows it translates.
+    const bool sees_all = passage.hook == NF_INET_PRE_ROUTING && (passage.packet.states & kNew) != 0;
+    if (!sees_all) return {};
+    const auto outcome = walk(passage.packet);
+    return outcome.passes ? outcome.obstacle : outcome.translation;
+}
+
+std::string describe(std::uint8_t family, const std::string& table, const Culprit& culprit) {
+    const auto what = culprit.unknown.empty()
+                          ? fmt::format("a rule of the firewall can {}", culprit.effect)
+                          : fmt::format("lvsd does not know `{}` in a rule of the firewall", culprit.unknown);
+    const auto* word = family == NFPROTO_INET ? "inet" : family == NFPROTO_IPV4 ? "ip" : "ip6";
+    auto out =
+        fmt::format("{}: table {} {}, chain {}, handle {}", what, word, table, culprit.chain, culprit.rule->handle);
+    std::ranges::replace_if(
+        out, [](char letter) { return letter < ' ' || letter > '~'; }, '?');
+    return out;
+}
+
+Judgement judge_passage(const Ruleset& ruleset, const Passage& passage) {
+    if (ruleset.legacy_nat.contains(passage.packet.family)) return {"iptables-legacy has the table nat"};
+    const std::uint8_t family = passage.packet.family == Family::ipv4 ? NFPROTO_IPV4 : NFPROTO_IPV6;
+    Judgement out;
+    for (const auto& [key, table] : ruleset.tables) {
+        if (table.is_dormant || (key.first != NFPROTO_INET && key.first != family)) continue;
+        for (const auto& [name, chain] : table.chains) {
+            if (chain.hook != passage.hook) continue;
+            const auto culprit = obstacle_in(table, name, chain, passage);
+            if (culprit.rule != nullptr) return {describe(key.first, key.second, culprit)};
+            out.skips_counters |= table.is_iptables;
+        }
+    }
+    return out;
+}
+
+Judgement judge_clients(const Ruleset& ruleset, Tracking tracking, const Path& path, std::uint16_t least_port) {
+    Judgement out{.least_port = least_port};
+    for (const auto states : {states_of(path, tracking), kUntracked}) {
+        const Way way(path, states, least_port);
+        for (const auto& passage : way.passages()) {
+            merge(out, judge_passage(ruleset, passage));
+            if (!out.obstacle.empty()) return out;
+        }
+        if (tracking.is_on || !ruleset.has_notrack) break;
+    }
+    return out;
+}
+
+}  // namespace
+
+std::vector<Path> paths_of(const ipvs::Table& table, const ipvs::Owned& owned) {
+    std::vector<Path> out;
+    for (const auto& [key, service] : table) {
+        if (!owned.contains(key)) continue;
+        for (const auto& [server, dest] : service.dests)
+            out.push_back(
+                {key, server.address, dest.settings.forward, dest.settings.tunnel.type, dest.settings.tunnel.port});
+    }
+    return out;
+}
+
+void merge(Judgement& into, const Judgement& other) {
+    if (into.obstacle.empty()) into.obstacle = other.obstacle;
+    into.least_port = std::max(into.least_port, other.least_port);
+    into.skips_counters |= other.skips_counters;
+}
+
+// A rule for port 22 also matches the replies to a client with that port. Such a client is left to the whole stack, so
+// that the others can skip it.
+Judgement judge(const Ruleset& ruleset, Tracking tracking, const Path& path) {
+    const auto* key = std::get_if<ipvs::AddressKey>(&path.service);
+    if (tracking.is_on && (!model::is_nat(path.forward) || (key != nullptr && key->protocol == Protocol::sctp)))
+        return {"net.ipv4.vs.conntrack is 1, and then only TCP and UDP with NAT can use it"};
+    Judgement out;
+    for (const auto least_port : std::array<std::uint16_t, 3>{1, 1024, 32768}) {
+        out = judge_clients(ruleset, tracking, path, least_port);
+        if (out.obstacle.empty()) break;
+    }
+    return out;
+}
+
+}  // namespace lvs::firewall

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvs_firewall: decides whether the established packets of a server may skip the firewall on the fast path of our module.
+//
+// The module lets a flow skip the rules for a second after one of its packets has passed them. So a rule matters only if
+// a flow that the firewall accepts can reach it. Such a rule is an obstacle if it counts, limits, logs or changes the
+// packet, if it can drop some packets of the flow and not others, or if lvsd does not know one of its expressions. A
+// match that lvsd cannot decide, such as the address of the client, may go either way.
+//
+// Files: firewall.cpp follows the packets through hooks and chains. rule.cpp evaluates one rule, xtables.cpp the
+// extensions of iptables in it, and value.cpp compares values that are known in part. ruleset.cpp decodes the kernel's
+// messages. All of that is pure. io/ reads the rules and gives the permits to the module; it never changes a rule.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "ipvs/ipvs.hpp"
+
+namespace lvs::firewall {
+
+struct Ruleset;
+
+// The sysctls that decide the conntrack state of the packets.
+struct Tracking {
+    bool is_on = false;    // net.ipv4.vs.conntrack
+    bool is_loose = true;  // net.netfilter.nf_conntrack_tcp_loose
+};
+
+// The way of the packets between the clients of a service and one of its servers.
+struct Path {
+    ipvs::ServiceKey service;
+    Endpoint server;
+    model::Forward forward = model::Forward::nat;
+    model::TunnelType tunnel = model::TunnelType::ipip;
+    std::uint16_t tunnel_port = 0;
+    friend auto operator<=>(const Path&, const Path&) = default;
+};
+// The paths of the owned services, in the order of the table.
+[[nodiscard]] std::vector<Path> paths_of(const ipvs::Table& table, const ipvs::Owned& owned);
+
+struct Judgement {
+    std::string obstacle{};        // a sentence that names the rule; empty: the packets may skip the firewall
+    std::uint16_t least_port = 1;  // this holds for clients with this port or a higher one
+    bool skips_counters = false;   // the packets pass rules of iptables, whose counters will miss them
+    friend bool operator==(const Judgement&, const Judgement&) = default;
+};
+using Judgements = std::map<ipvs::ServiceKey, Judgement>;
+
+// The cost is linear in the number of rules.
+[[nodiscard]] Judgement judge(const Ruleset& ruleset, Tracking tracking, const Path& path);
+// Combines two judgements: the result holds for both paths.
+void merge(Judgement& into, const Judgement& other);
+
+}  // namespace lvs::firewall

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The rules of nftables as the kernel runs them: lists of expressions (linux/netfilter/nf_tables.h).
+//
+// The output of nft(8) would not do. Its JSON omits the arguments of iptables' matches (findings/nft-json-iptables.sh),
+// its text is a large language that changes with each version, and a director need not have the program.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "lvsd/base/base.hpp"
+
+namespace lvs::firewall {
+
+using Bytes = std::vector<std::uint8_t>;
+using View = std::span<const std::uint8_t>;
+
+// One level of netlink attributes. Accepts any bytes. A missing attribute is empty or 0.
+class Attributes {
+public:
+    explicit Attributes(View bytes) : bytes_(bytes) {}
+    [[nodiscard]] bool has(int type) const { return find(type).has_value(); }
+    [[nodiscard]] View bytes(int type) const { return find(type).value_or(View()); }
+    [[nodiscard]] Attributes nest(int type) const { return Attributes(bytes(type)); }
+    [[nodiscard]] std::uint64_t wide(int type) const;  // big-endian
+    [[nodiscard]] std::uint32_t number(int type) const { return static_cast<std::uint32_t>(wide(type)); }
+    [[nodiscard]] std::string_view text(int type) const;
+    [[nodiscard]] Bytes value(int type) const;                   // the NFTA_DATA_VALUE in a nest
+    [[nodiscard]] std::vector<Attributes> list(int type) const;  // the members of a nest
+
+private:
+    [[nodiscard]] std::optional<View> find(int type) const;
+    View bytes_;
+};
+
+struct Verdict {
+    std::int32_t code = 0;  // NF_ACCEPT, NFT_JUMP, ...
+    std::string chain{};
+};
+// `data` has NFTA_DATA_*. Nothing: it is a value.
+[[nodiscard]] std::optional<Verdict> verdict_in(const Attributes& data);
+
+struct Expression {
+    std::string name;  // "cmp"
+    Bytes data;        // its attributes
+};
+
+struct Rule {
+    std::uint64_t handle = 0;
+    std::vector<Expression> expressions{};
+};
+
+struct Chain {
+    std::optional<std::uint32_t> hook;  // NF_INET_*; absent: no base chain
+    std::int32_t priority = 0;
+    bool is_nat = false;
+    bool drops = false;  // its policy
+    std::vector<Rule> rules;
+};
+
+struct Element {
+    Bytes first{}, last{};  // equal unless the set has intervals; both empty: the catch-all element
+    std::optional<Verdict> verdict{};
+};
+
+struct Set {
+    std::vector<Element> elements;
+    std::size_t key_size = 0, data_size = 0;  // octets
+    bool is_open = false;  // it can have other members, too: packets add them, or they were too many to store
+    bool is_inexact =
+        false;  // a key between `first` and `last` need not be a member: it expires, or has several ranges
+    bool has_verdicts = false;
+    bool has_intervals = false;
+    bool counts = false;  // a lookup runs a counter of the element
+    bool limits = false;  // it runs another expression
+};
+
+struct Table {
+    bool is_dormant = false;
+    bool is_iptables = false;  // table and base chains have the names of iptables, and each rule has a counter
+    std::map<std::string, Chain, std::less<>> chains;
+    std::map<std::string, Set, std::less<>> sets;
+};
+
+struct Ruleset {
+    std::map<std::pair<std::uint8_t, std::string>, Table> tables;  // by NFPROTO_* and name; only ip, ip6 and inet
+    bool has_notrack = false;                                      // in any family
+    std::set<Family> legacy_nat;  // iptables-legacy has the table "nat", which the module cannot see
+
+    // Each takes the attributes of one message of a dump, in this order.
+    void add_table(std::uint8_t family, const Attributes& message);
+    void add_chain(std::uint8_t family, const Attributes& message);
+    void add_set(std::uint8_t family, const Attributes& message);
+    void add_rule(std::uint8_t family, const Attributes& message);
+};
+void add_elements(Set& set, const Attributes& message);
+// Call it after the last element. The kernel lists the start and the end of an interval as two elements.
+void join_intervals(Set& set);
+
+// Whether `name` is one of the words in `list`, which are separated by blanks.
+[[nodiscard]] bool is_among(std::string_view name, std::string_view list);
+// Whether the expression exempts the packet from connection tracking.
+[[nodiscard]] bool is_notrack(const Expression& expression);
+
+}  // namespace lvs::firewall
