@@ -37,6 +37,7 @@ void Closing::hold_back(Time now, engine::Patch& patch, const ipvs::Table& sent,
         if (staying.empty()) continue;
         if (!next) {
             next = before->second;
+            next->dests = std::move(staying);  // a listed server must go now, or it would be listed again and again
             continue;
         }
         if (exclusive.contains(key))

@@ -223,7 +223,8 @@ void Director::derive_handoff(Time now, const Observed& observed) {
     };
     if (desired_.is_ending() && observed.is_table_stopped) {
         set(handoff_.owned, observed.owned);
-    } else if (!out_.patch && patched_ != 0) {  // the driver knows which services are no longer desired
+    } else if (!out_.patch && patched_ != 0 && !closing_.is_busy()) {
+        // The driver knows which services are no longer desired.
         std::erase_if(retiring_, [&](const ipvs::ServiceKey& key) {
             if (engine_.desired().contains(key)) return true;
             if (observed.owned.contains(key)) return false;
