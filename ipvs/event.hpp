@@ -18,12 +18,13 @@ struct TableRead {  // the kernel's table, or some services of it
 struct GenerationRead {};  // the module was asked for its generation, instead of reading the table
 using ReconcileEvent = std::variant<Applied, Drifted, Troubled, Recovered, Adopted, TableRead, GenerationRead>;
 
-inline constexpr std::string_view kSloppy = "sloppy_tcp";
+inline constexpr std::string_view kSloppy = "sloppy_tcp", kConntrack = "conntrack";
 
 struct DesiredSysctls {
     bool expire_nodest_conn = true;
     bool expire_quiescent_template = true;
     bool sloppy_tcp = false;  // false: left as it was found
+    bool conntrack = false;   // false: left as it is, because open connections may still need it
     friend bool operator==(const DesiredSysctls&, const DesiredSysctls&) = default;
 };
 

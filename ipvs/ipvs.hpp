@@ -85,6 +85,8 @@ struct DestSettings {  // compared by diff()
     std::uint32_t upper_threshold = 0;
     std::uint32_t lower_threshold = 0;
     model::Tunnel tunnel;
+    std::vector<IpAddress> sources{};  // our module, with NAT: these replace the client's address; at most 16
+    model::ProxyProtocol proxy_protocol = model::ProxyProtocol::off;  // only with `sources`
     friend bool operator==(const DestSettings&, const DestSettings&) = default;
 };
 
@@ -92,6 +94,7 @@ struct Dest {
     DestSettings settings;
     // Read from the kernel, ignored by diff():
     std::uint32_t active_connections = 0, inactive_connections = 0, persistent_connections = 0;
+    std::uint64_t no_port = 0;  // connections that were refused because all ports of `sources` were in use
     Counters counters;
 };
 

@@ -12,7 +12,7 @@ bool is_mixed(const model::VirtualService& service) {
     const auto differs = [&service](const model::RealServer& server) {
         return server.address.address.family() != service.family;
     };
-    return !service.is_proxied() &&
+    return !service.is_proxied() && service.forward != model::Forward::fullnat &&  // lvsd-proxy would serve it
            (std::ranges::any_of(service.servers, differs) || (service.sorry_server && differs(*service.sorry_server)));
 }
 

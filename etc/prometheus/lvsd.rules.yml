@@ -200,6 +200,14 @@ groups:
           summary: "No client reaches a service of {{ $labels.instance }}"
           description: "No virtual router and no interface has its address. lvsctl status names it. Add it to the addresses of a virtual router."
 
+      - alert: LvsdClientsFail
+        expr: lvsd_concern{kind=~"no-answers|no-port"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Clients of {{ $labels.instance }} fail, although their servers pass the checks"
+          description: "The responses of a server bypass the director, or full NAT has no source port left. lvsctl status names the server and the remedy."
+
       - alert: LvsdConfigNotLoaded
         expr: lvsd_concern{kind="config-not-loaded"} == 1
         for: 1h

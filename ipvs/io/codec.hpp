@@ -72,6 +72,7 @@ struct GenericFamily {
     // The numbers of its multicast groups "events" and "health"; 0: it has none.
     std::uint32_t events = 0;
     std::uint32_t health = 0;
+    std::uint32_t version = 0;
 };
 [[nodiscard]] Result<GenericFamily> parse_family(const Message& message);
 // Parses a message of nlctrl's group. Returns the number of an IPVS family that was registered, or nothing.

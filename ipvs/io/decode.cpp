@@ -15,7 +15,7 @@ namespace lvs::ipvs::codec {
 namespace {
 
 using Top = Attributes<IPVS_CMD_ATTR_MAX>;
-using DestNest = Attributes<IPVS_DEST_ATTR_MAX>;
+using DestNest = Attributes<LVSD_IPVS_DEST_ATTR_END - 1>;
 using StatsNest = Attributes<IPVS_STATS_ATTR_MAX>;
 
 // 64-bit statistics where the kernel has them, else the 32-bit ones.
@@ -50,7 +50,7 @@ ServiceSettings parse_settings(const ServiceNest& nest, Family family) {
     return out;
 }
 
-DestSettings parse_dest_settings(const DestNest& nest) {
+DestSettings parse_dest_settings(const DestNest& nest, Family family) {
     DestSettings out;
     const auto method = nest.number<std::uint32_t>(IPVS_DEST_ATTR_FWD_METHOD).value_or(0);
     out.forward = static_cast<Forward>(method & IP_VS_CONN_F_FWD_MASK);
@@ -61,6 +61,14 @@ DestSettings parse_dest_settings(const DestNest& nest) {
     out.tunnel.port = ntohs(nest.number<std::uint16_t>(IPVS_DEST_ATTR_TUN_PORT).value_or(0));
     out.tunnel.checksum =
         static_cast<model::TunnelChecksum>(nest.number<std::uint16_t>(IPVS_DEST_ATTR_TUN_FLAGS).value_or(0));
+    if (const auto* sources = nest.get(LVSD_IPVS_DEST_ATTR_SOURCES)) {
+        const std::size_t size = family == Family::ipv4 ? 4 : 16;
+        std::span rest(static_cast<const std::uint8_t*>(nla_data(sources)), static_cast<std::size_t>(nla_len(sources)));
+        for (; rest.size() >= size; rest = rest.subspan(size))
+            out.sources.push_back(IpAddress::from_bytes(rest.first(size)));
+    }
+    if (const auto version = nest.number<std::uint32_t>(LVSD_IPVS_DEST_ATTR_PROXY); version.value_or(0) != 0)
+        out.proxy_protocol = version == 1U ? model::ProxyProtocol::v1 : model::ProxyProtocol::v2;
     return out;
 }
 
@@ -134,7 +142,8 @@ Result<std::pair<DestKey, Dest>> parse_dest(const Message& message, Family servi
     const auto port = nest.number<std::uint16_t>(IPVS_DEST_ATTR_PORT);
     if (!address || !port) return fail(std::errc::bad_message, "ipvs: a server in the kernel's answer has no key");
     Dest dest;
-    dest.settings = parse_dest_settings(nest);
+    dest.settings = parse_dest_settings(nest, family);
+    dest.no_port = nest.number<std::uint64_t>(LVSD_IPVS_DEST_ATTR_NO_PORT).value_or(0);
     dest.active_connections = nest.number<std::uint32_t>(IPVS_DEST_ATTR_ACTIVE_CONNS).value_or(0);
     dest.inactive_connections = nest.number<std::uint32_t>(IPVS_DEST_ATTR_INACT_CONNS).value_or(0);
     dest.persistent_connections = nest.number<std::uint32_t>(IPVS_DEST_ATTR_PERSIST_CONNS).value_or(0);
@@ -188,7 +197,8 @@ Result<GenericFamily> parse_family(const Message& message) {
     const auto id = top.number<std::uint16_t>(CTRL_ATTR_FAMILY_ID);
     if (!id) return fail(std::errc::bad_message, "netlink: the kernel did not report the family's number");
     const auto* groups = top.get(CTRL_ATTR_MCAST_GROUPS);
-    return GenericFamily{*id, parse_group(groups, LVSD_IPVS_GROUP_EVENTS), parse_group(groups, LVSD_IPVS_GROUP_HEALTH)};
+    return GenericFamily{*id, parse_group(groups, LVSD_IPVS_GROUP_EVENTS), parse_group(groups, LVSD_IPVS_GROUP_HEALTH),
+                         top.number<std::uint32_t>(CTRL_ATTR_VERSION).value_or(0)};
 }
 
 std::optional<std::uint16_t> parse_new_family(const Message& message) {

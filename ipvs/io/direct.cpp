@@ -22,16 +22,24 @@ bool is_our_module() {
     return read_file("/sys/module/ip_vs/version").value_or("").starts_with("lvsd");
 }
 
-std::uint16_t find_extension() {
-    if (!is_our_module()) return 0;
+static codec::GenericFamily resolve_extension() {
+    if (!is_our_module()) return {};
     codec::Bytes request;
     codec::encode_resolve(1, codec::kExtension, request);
-    std::uint16_t id = 0;
+    codec::GenericFamily out;
     auto socket = open_plain_socket();
-    (void)exchange_now(socket, request, [&id](const codec::Message& message) {
-        id = codec::parse_family(message).value_or(codec::GenericFamily{}).id;
+    (void)exchange_now(socket, request, [&out](const codec::Message& message) {
+        out = codec::parse_family(message).value_or(codec::GenericFamily{});
     });
-    return id;
+    return out;
+}
+
+std::uint16_t find_extension() {
+    return resolve_extension().id;
+}
+
+bool has_full_nat() {
+    return resolve_extension().version >= 2;
 }
 
 Fd join_late_binding(std::uint16_t extension) {

@@ -16,6 +16,7 @@ std::vector<SysctlChange> Sysctls::reconcile(const DesiredSysctls& wanted) {
     std::vector<SysctlChange> out;
     reconcile("expire_nodest_conn", wanted.expire_nodest_conn, out);
     reconcile("expire_quiescent_template", wanted.expire_quiescent_template, out);
+    if (wanted.conntrack) reconcile(kConntrack, true, out);
     if (wanted.sloppy_tcp) {
         reconcile(kSloppy, true, out);
     } else if (const auto found = found_.extract(std::string(kSloppy))) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Keeps three sysctls of IPVS as configured; each network namespace has its own. Two decide what happens to the
+// Keeps four sysctls of IPVS as configured; each network namespace has its own. Two decide what happens to the
 // connections of a server that is removed or has weight 0. The third, sloppy_tcp, lets an active director take over the
-// connections of another. Part of lvs_ipvs_io.
+// connections of another. Full NAT with the kernel's module needs conntrack. Part of lvs_ipvs_io.
 //
 // The sysctls exist only while the IPVS module is loaded. Call reconcile() after it was loaded, and again from time to time.
 #pragma once

@@ -12,6 +12,7 @@
 #include <cstring>
 
 #include "ipvs/io/codec.hpp"
+#include "ipvs/kmod/uapi/lvsd_ipvs.h"
 
 namespace lvs::ipvs::codec {
 
@@ -111,6 +112,12 @@ inline void put_dest_settings(Writer& out, const DestSettings& settings) {
     out.u32(IPVS_DEST_ATTR_WEIGHT, static_cast<std::uint32_t>(settings.weight));
     out.u32(IPVS_DEST_ATTR_U_THRESH, settings.upper_threshold);
     out.u32(IPVS_DEST_ATTR_L_THRESH, settings.lower_threshold);
+    Bytes sources;
+    for (const auto& source : settings.sources)
+        sources.insert(sources.end(), source.bytes().begin(), source.bytes().end());
+    if (!sources.empty()) out.bytes(LVSD_IPVS_DEST_ATTR_SOURCES, sources.data(), sources.size());
+    if (settings.proxy_protocol != model::ProxyProtocol::off)
+        out.u32(LVSD_IPVS_DEST_ATTR_PROXY, settings.proxy_protocol == model::ProxyProtocol::v1 ? 1 : 2);
     if (settings.tunnel == model::Tunnel{}) return;  // the default needs no attributes
     out.u8(IPVS_DEST_ATTR_TUN_TYPE, static_cast<std::uint8_t>(settings.tunnel.type));
     out.u16(IPVS_DEST_ATTR_TUN_PORT, htons(settings.tunnel.port));

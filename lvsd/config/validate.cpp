@@ -227,8 +227,8 @@ private:
                 draft.fields.place,
                 fmt::format("[virtual_service.{}] has no servers, so its clients get no response; add `servers`",
                             service.name));
-        const auto is_nat = [](const ServerDraft& each) { return each.server.forward == Forward::nat; };
-        if (service.one_packet && service.persistence_engine.empty() && std::ranges::any_of(draft.servers, is_nat))
+        const auto has_nat = [](const ServerDraft& each) { return is_nat(each.server.forward); };
+        if (service.one_packet && service.persistence_engine.empty() && std::ranges::any_of(draft.servers, has_nat))
             report_.warn(
                 draft.fields.place_of("one_packet"),
                 "with `one_packet` and `forward = \"nat\"`, IPVS forgets the client before the server answers, "
@@ -310,20 +310,19 @@ private:
             return report_.add(place,
                                "`forward = \"proxy\"` works only for a whole service; set it there, or remove it");
         const auto family = server.address.address.family();
-        if (family != service.family && server.forward != Forward::tun)
-            report_.add(
-                place,
-                fmt::format("server {} is {}, but its service is {}, expected an {} address or `forward = \"tun\"`",
-                            to_string(server.address), to_string(family), to_string(service.family),
-                            to_string(service.family)));
+        if (family != service.family && server.forward != Forward::tun && server.forward != Forward::fullnat)
+            report_.add(place, fmt::format("server {} is {}, but its service is {}, expected an {} address, or "
+                                           "\"fullnat\" or \"tun\" as `forward`",
+                                           to_string(server.address), to_string(family), to_string(service.family),
+                                           to_string(service.family)));
         const auto* endpoint = std::get_if<Endpoint>(&service.match);
         const std::uint16_t expected = endpoint ? endpoint->port : std::uint16_t{0};
         const auto port = server.address.port;
-        if (server.forward != Forward::nat && has_other_port(service, port) && !server.follows_port)
+        if (!is_nat(server.forward) && has_other_port(service, port) && !server.follows_port)
             return report_.add(place, fmt::format("forward \"{}\" cannot change the port to {}, expected an address "
                                                   "without port",
                                                   to_string(server.forward), port));
-        if (server.forward != Forward::nat && port != expected)
+        if (!is_nat(server.forward) && port != expected)
             report_.add(
                 place,
                 fmt::format("forward \"{}\" cannot change the port to {}, expected {}", to_string(server.forward), port,
@@ -437,6 +436,7 @@ void validate(const Draft& draft, std::span<const KindSpec> kinds, Report& repor
     validate_select(draft, report);
     validate_check_headers(draft, kinds, report);
     check_metrics_port(draft, report);
+    validate_full_nat(draft, report);
     validate_via(draft, kinds, report);
     validate_load(draft, kinds, report);
 }

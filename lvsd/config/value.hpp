@@ -253,6 +253,8 @@ void add_server(ServiceDraft& service, HttpRoute& route, ServerDraft&& server, R
 // validate_select.cpp
 void validate_select(const Draft& draft, Report& report);
 void validate_check_headers(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
+// validate_full_nat.cpp
+void validate_full_nat(const Draft& draft, Report& report);
 // validate_load.cpp
 void validate_load(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
 [[nodiscard]] std::string toml_text(std::string_view value);  // a TOML basic string

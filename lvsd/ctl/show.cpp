@@ -5,6 +5,7 @@
 
 #include <array>
 #include <cstdio>
+#include <thread>
 
 #include "lvsd/ctl/command.hpp"
 #include "lvsd/ctl/lists.hpp"
@@ -23,6 +24,7 @@ public:
         app.footer("--json prints the whole state, as lvsd's D-Bus method Describe() returns it.");
     }
     int run(const Context& context) override {
+        wait_for_counters(context);
         if (!name_.empty()) return show_named(context);
         if (context.json) {
             const auto json = fetch_description(context.source);
@@ -40,6 +42,21 @@ public:
 private:
     static constexpr std::size_t kWidth = 80;  // in a file or pipe
     static constexpr std::uint32_t kServices = 8;
+
+    // The first request makes lvsd read the kernel's counters, and alerts follow from them. A small table takes
+    // about a millisecond.
+    static void wait_for_counters(const Context& context) {
+        constexpr std::uint64_t kSmall = 200;  // servers
+        for (auto pause = std::chrono::milliseconds(5); pause <= std::chrono::milliseconds(80); pause *= 2) {
+            const auto overview = fetch_overview(context.source, {});
+            if (!overview) return;
+            const auto& ipvs = overview->daemon.ipvs;
+            if (!ipvs.available || ipvs.servers == 0 || ipvs.servers > kSmall ||
+                overview->taken - ipvs.counted <= state::kRateStep)
+                return;
+            std::this_thread::sleep_for(pause);
+        }
+    }
 
     int show_named(const Context& context) const {
         constexpr std::uint64_t kEvents = 1000;  // counted over all objects

@@ -59,6 +59,8 @@ void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
          view.width);
     if (!cluster.peers.empty() && !cluster.authenticated)
         wrap(out, {"the cluster link is not authenticated: see key_file in lvsd.toml(5)", Style::dim}, view.width);
+    for (const auto& note : daemon.notes)
+        wrap(out, {note, Style::dim}, view.width);
 }
 
 void append_alerts(Lines& out, const std::vector<Alert>& alerts, std::size_t most, const View& view) {
@@ -342,6 +344,7 @@ std::string render_service(const Service& service, const View& view) {
     if (service.unheld)
         wrap(head, {"no virtual router and no interface has " + to_string(*service.unheld), Style::bad}, view.width);
     if (!service.late_binding.empty()) wrap(head, {"late binding: " + service.late_binding}, view.width);
+    if (!service.full_nat.empty()) wrap(head, {"full NAT: " + service.full_nat}, view.width);
     if (service.fast_path) wrap(head, {fast_path_text(*service.fast_path)}, view.width);
     if (service.maglev) wrap(head, {fmt::format("Maglev table: checksum {}", *service.maglev)}, view.width);
     return to_text(head, view.color) + '\n' +

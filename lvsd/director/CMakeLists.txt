@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
-lvs_library(lvs_director certificates.cpp commands.cpp derive.cpp director.cpp handoff.cpp host_names.cpp
+lvs_library(lvs_director certificates.cpp commands.cpp derive.cpp director.cpp full_nat.cpp handoff.cpp host_names.cpp
     named_checks.cpp old_handoff.cpp phases.cpp proxied_services.cpp reload.cpp replies.cpp self_check.cpp
-    choices.cpp closing.cpp status/check_command.cpp
+    choices.cpp closing.cpp status/check_command.cpp status/failed_clients.cpp
     status/cluster_status.cpp status/event_of.cpp status/kernel_status.cpp status/snapshot.cpp status/traffic.cpp)
 target_link_libraries(lvs_director PUBLIC lvs_config lvs_engine lvs_state lvs_metrics lvs_peers lvs_checkers lvs_proxy
     lvs_vrrp lvs_runner lvs_resolver lvs_announce lvs_preflight lvs_warden lvs_firewall PRIVATE Boost::json)

@@ -87,8 +87,11 @@ void Director::derive_from_config() {
     if (is_reloaded) {
         desired_.config_generation = sources_.reloads;
         desired_.written = &written();
-        desired_.warden.set(warden::warden_config_of(written()));
         desired_.needs_module = has_served_ && asks_for_late_binding(config) && !host_.late.is_known;
+    }
+    if (is_reloaded || has_servers) {  // only the engine's copy shows a service that full NAT leaves to lvsd-proxy
+        const auto warden = warden::warden_config_of(written());
+        desired_.warden.set(warden ? warden : warden::warden_config_of(config));
     }
     if (has_servers) {
         desired_.checks.replace(engine_.checks());
@@ -100,14 +103,20 @@ void Director::derive_from_config() {
     }
     if (has_servers || (has_routes_ && sources_.engine != derived_.engine)) {
         const bool binds_late = has_routes_ || !needs_ipvs_ ? engine_.binds_late() : false;
+        // Open connections need the table of nftables even after a reload has removed their rules.
+        const bool has_table =
+            !full_nat_.source_nat.sources.empty() ||
+            (host_.full_nat.module == FullNatFacts::Module::stock && handoff_.sysctls.contains(ipvs::kConntrack));
         desired_.kernel.set({.is_used = needs_ipvs_ || binds_late,
                              .sysctls = {.expire_nodest_conn = config.global.expire_nodest_conn,
                                          .expire_quiescent_template = config.global.expire_quiescent_template,
-                                         .sloppy_tcp = announce::adopts_connections(config)},
+                                         .sloppy_tcp = announce::adopts_connections(config),
+                                         .conntrack = has_table},
                              .sync_daemons = ipvs::desired_sync(config, binds_late),
                              .helper_ports = helper_ports(config),
                              .has_persistence = std::ranges::any_of(
-                                 config.services, [](const auto& each) { return each.persistence.has_value(); })});
+                                 config.services, [](const auto& each) { return each.persistence.has_value(); }),
+                             .source_nat = has_table ? std::optional(full_nat_.source_nat) : std::nullopt});
     }
     if (is_reloaded || has_servers || sources_.certificates != derived_.certificates)
         certificate_obstacle_ = files_.certificates.obstacle(config);

@@ -61,6 +61,7 @@ struct KernelSettings {
     ipvs::SyncDaemons sync_daemons{};
     std::optional<std::vector<std::uint16_t>> helper_ports{};  // absent: no service needs the FTP helper
     bool has_persistence = false;
+    std::optional<ipvs::SourceNat> source_nat{};  // absent: no table in nftables
     friend bool operator==(const KernelSettings&, const KernelSettings&) = default;
 };
 

@@ -177,6 +177,8 @@ bool Director::on(Time now, HostFacts& facts) {
     if (reading_ == Reading::host) reading_ = Reading::has_host;
     is_due_ |= reading_ == Reading::has_host;
     if (!reloads_.empty() && reloads_.front().stage == Reload::Stage::probing) reloads_.front().deadline = now;
+    has_new_addresses_ |=
+        written_ && (facts.full_nat != host_.full_nat || facts.late.own_addresses != host_.late.own_addresses);
     if (std::exchange(host_, facts) == facts || desired_.is_ending()) return false;
     engine_.on_own_addresses(now, host_.late.own_addresses, changes_);
     for (const auto family : {Family::ipv4, Family::ipv6})
@@ -194,6 +196,7 @@ bool Director::on(Time, TableFound& found) {
 }
 
 bool Director::on(Time now, KernelRead& read) {
+    failed_clients_.on_read(now, *read.table, read.scope);
     if (desired_.is_serving() && engine_.has_drains()) engine_.on_kernel(now, *read.table, changes_, read.scope);
     return true;
 }
@@ -311,6 +314,9 @@ state::Snapshot Director::status(Readings readings) const {
     for (const auto& [tracker, result] : desired_.trackers.value)
         readings.faults[tracker] = result.why;
     if (!has_served_) readings.vrrp.reset();
+    daemon.notes = full_nat_.notes;
+    readings.full_nat = &full_nat_.shown;
+    readings.failed_clients = &failed_clients_;
     announcer_.describe(engine_.config(), readings.cluster);
     return build_snapshot(readings, engine_, host_.late, announcer_.shown(engine_, readings.export_trouble));
 }

@@ -17,7 +17,7 @@
 // routers, leave and join).
 // choices.cpp agrees with the other directors on `select = "one"`, and closing.cpp ends the sessions of removed servers.
 // handoff.cpp and old_handoff.cpp have the durable state. host_names.cpp, certificates.cpp, self_check.cpp,
-// named_checks.cpp, proxied_services.cpp and replies.cpp each have one smaller part. status/ makes the events and the
+// full_nat.cpp, named_checks.cpp, proxied_services.cpp and replies.cpp each have one smaller part. status/ makes the events and the
 // snapshot. io/main_loop.hpp runs this machine in lvsd, and tests/sim/cluster runs it in virtual time.
 #pragma once
 
@@ -32,6 +32,7 @@
 #include "lvsd/director/host_names.hpp"
 #include "lvsd/director/input.hpp"
 #include "lvsd/director/self_check.hpp"
+#include "lvsd/director/status/failed_clients.hpp"
 #include "lvsd/director/status/snapshot.hpp"
 #include "lvsd/engine/plan.hpp"
 
@@ -138,7 +139,8 @@ private:
     [[nodiscard]] bool advance(Time now, Reload& reload, const Observed& observed);  // true: it has ended
     [[nodiscard]] bool begin_lookups(Time now, Reload& reload);
     [[nodiscard]] bool has_addresses(Time now, Reload& reload) const;
-    [[nodiscard]] std::string obstacle_of(Time now, const Reload& reload, const Observed& observed) const;
+    [[nodiscard]] std::string obstacle_of(Time now, const Reload& reload, const model::Config& next,
+                                          const Observed& observed) const;
     void make_plan(Time now, Reload& reload, const Observed& observed, std::vector<engine::Trial> trials) const;
     [[nodiscard]] bool decide(Time now, Reload& reload);
     void apply(Time now, Reload& reload);
@@ -184,9 +186,10 @@ private:
     bool has_served_ = false;
 
     Files files_;
-    std::optional<model::Config> written_;  // only with host names; the engine's copy has addresses
+    std::optional<model::Config> written_;  // only if the engine's copy differs: host names, full NAT
     HostNames names_;
-    bool has_new_addresses_ = false;
+    FullNat full_nat_;
+    bool has_new_addresses_ = false;  // of servers, or sources for them
     engine::Engine engine_;
     engine::Changes changes_;
     Choices choices_;
@@ -194,6 +197,7 @@ private:
     HostFacts host_;
     SelfCheck self_check_;
     SkippedChecks skipped_;
+    FailedClients failed_clients_;
     announce::Announcer announcer_;
     std::optional<Time> next_poll_, next_count_;
 

@@ -11,6 +11,7 @@
 #include "lvsd/dbus/command.hpp"
 #include "lvsd/director/certificates.hpp"
 #include "lvsd/director/choices.hpp"
+#include "lvsd/director/full_nat.hpp"
 #include "lvsd/director/handoff.hpp"
 #include "lvsd/director/proxied_services.hpp"
 #include "lvsd/runner/command.hpp"
@@ -54,6 +55,7 @@ struct Resolved {  // answers LookUp
 struct HostFacts {  // answers ReadHost
     bool forwards4 = true, forwards6 = true;
     LateBinding late{};
+    FullNatFacts full_nat{};
     friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };
 struct TableFound {  // answers ReadTable; the table is empty if it cannot be read

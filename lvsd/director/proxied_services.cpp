@@ -144,7 +144,7 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
         service.settings = config.proxy;
         // A client can make the module hand its connection to lvsd-proxy. That must not change the address that the
         // server sees.
-        service.settings.transparent |= service.binds_late;
+        service.settings.transparent |= service.binds_late && config.forward != model::Forward::fullnat;
         for (const auto& server : status->servers)
             service.parts.insert(proxy::stats_key(server.address));
         service.is_encrypted = !config.certificates.empty();
@@ -189,7 +189,8 @@ std::string LateBinding::shown(const engine::ServiceStatus& status) const {
     if (support(config.family) == engine::LateBindingSupport::existing_only)
         return "not used, the director does not forward packets";
     if (is_tracked) return "not used, a firewall tracks connections; see the guide late-binding.md";
-    return "not used, the director has no gateway address for the servers; see the guide late-binding.md";
+    return "not used, the director is not the gateway of the servers, and full NAT has no route or is not in the "
+           "module";
 }
 
 }  // namespace lvs::director

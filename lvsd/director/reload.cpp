@@ -38,6 +38,11 @@ std::set<std::string> follow_routers(const std::set<std::string>& held,
     return out;
 }
 
+// Whether the engine gets another configuration than the written one.
+bool depends_on_facts(const model::Config& config) {
+    return std::ranges::any_of(config.services, may_use_full_nat) || !host_names_in(config).empty();
+}
+
 }  // namespace
 
 const model::Config& Director::config_of(const Reload& reload) const {
@@ -145,7 +150,8 @@ bool Director::has_addresses(Time now, Reload& reload) const {
 }
 
 // Why the self-check would fail with the new configuration. Empty: it would pass, or it fails already.
-std::string Director::obstacle_of(Time now, const Reload& reload, const Observed& observed) const {
+std::string Director::obstacle_of(Time now, const Reload& reload, const model::Config& next,
+                                  const Observed& observed) const {
     if (!self_check_.why().empty()) return {};
     SelfCheck::Inputs inputs{observed.ipvs_error, true, host_.forwards4, host_.forwards6};
     if (!needs_ipvs_ && !reload.candidate->has_ipvs) inputs.ipvs_error = "its module may be missing";
@@ -154,10 +160,10 @@ std::string Director::obstacle_of(Time now, const Reload& reload, const Observed
         for (const auto& own : service.addresses)
             std::erase_if(occupied, [&own](const Endpoint& each) { return model::overlap(each, own); });
     if (!occupied.empty()) inputs.proxy_error = "another program listens on " + to_string(*occupied.begin());
-    SelfCheck next;
-    next.configure(config_of(reload));
-    (void)next.update(now, inputs);
-    return next.why();
+    SelfCheck check;
+    check.configure(next);
+    (void)check.update(now, inputs);
+    return check.why();
 }
 
 void Director::make_plan(Time now, Reload& reload, const Observed& observed, std::vector<engine::Trial> trials) const {
@@ -166,7 +172,6 @@ void Director::make_plan(Time now, Reload& reload, const Observed& observed, std
                             .interfaces = reload.candidate->interfaces,
                             .trials = std::move(trials),
                             .uncertified = files_.certificates.names_without(reload.candidate->files.certificates),
-                            .obstacle = obstacle_of(now, reload, observed),
                             .kinds = checkers::kinds()};
     auto addresses = names_.known();
     for (const auto& [key, answer] : reload.answers) {
@@ -174,9 +179,14 @@ void Director::make_plan(Time now, Reload& reload, const Observed& observed, std
             addresses.insert_or_assign(key, *address);
         if (!addresses.contains(key)) facts.unresolved.push_back(key.first);
     }
-    reload.plan = reload.answers.empty()
-                      ? engine::make_plan(now, engine_, config_of(reload), facts)
-                      : engine::make_plan(now, engine_, with_addresses(config_of(reload), addresses), facts);
+    std::optional<model::Config> resolved;
+    if (depends_on_facts(config_of(reload))) {
+        resolved = with_addresses(config_of(reload), addresses);
+        (void)resolve_full_nat(*resolved, host_.full_nat, host_.late.own_addresses);
+    }
+    const auto& next = resolved ? *resolved : config_of(reload);
+    facts.obstacle = obstacle_of(now, reload, next, observed);
+    reload.plan = engine::make_plan(now, engine_, next, facts);
 }
 
 // Returns true if the request has ended.
@@ -243,7 +253,7 @@ void Director::commit(Time now, Reload& reload) {
     auto held = follow_routers(handoff_.held, handoff_.routers, identities_of(config.routers));
     is_handoff_new_ |= std::exchange(handoff_.held, held) != held;
     if (!candidate.is_same) {
-        written_ = names_.empty() ? std::nullopt : candidate.loaded.config;
+        written_ = depends_on_facts(config) ? candidate.loaded.config : std::nullopt;
         configure_engine(now, std::move(*candidate.loaded.config));
     } else if (has_other_addresses) {
         configure_engine(now, written());
@@ -269,7 +279,10 @@ void Director::take_trials(Time now, const Reload& reload) {
 }
 
 void Director::configure_engine(Time now, model::Config config) {
-    engine_.configure(now, with_addresses(std::move(config), names_.known()), changes_);
+    config = with_addresses(std::move(config), names_.known());
+    full_nat_ = resolve_full_nat(config, host_.full_nat, host_.late.own_addresses);
+    engine_.configure(now, std::move(config), changes_);
+    if (!full_nat_.shown.empty()) next_poll_ = now;  // the table waits a step, and by then new servers have their paths
     choices_.configure(engine_.config());
     ++sources_.servers;
     has_new_addresses_ = false;

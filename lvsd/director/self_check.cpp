@@ -43,7 +43,8 @@ void SelfCheck::configure(const model::Config& config) {
     for (const auto& service : config.services)
         for (const auto& server : service.servers) {
             needs_checks_ = needs_checks_ || !server.checks.empty();
-            if (service.is_proxied() || server.forward != model::Forward::nat || server.address.address.is_loopback())
+            if (service.is_proxied() || !is_nat(server.forward) || !server.sources.empty() ||
+                server.address.address.is_loopback())
                 continue;
             (server.address.address.is_v4() ? needs_forwarding4_ : needs_forwarding6_) = true;
         }

@@ -66,9 +66,12 @@ ipvs::ServiceSettings service_settings(const model::VirtualService& service) {
     return out;
 }
 
-ipvs::DestSettings dest_settings(const model::RealServer& server, std::int32_t weight) {
+ipvs::DestSettings dest_settings(const model::VirtualService& service, const model::RealServer& server,
+                                 std::int32_t weight) {
     ipvs::DestSettings out;
-    out.forward = server.forward;
+    out.forward = is_nat(server.forward) ? model::Forward::nat : server.forward;
+    out.sources = server.sources;
+    if (!out.sources.empty() && !service.has_routes()) out.proxy_protocol = service.proxy.proxy_protocol;
     out.weight = weight;
     out.upper_threshold = server.upper_threshold;
     out.lower_threshold = server.lower_threshold;

@@ -13,6 +13,7 @@ namespace lvs::engine {
 // One key for each address, in the order of the configuration.
 [[nodiscard]] std::vector<ipvs::ServiceKey> service_keys(const model::VirtualService& service);
 [[nodiscard]] ipvs::ServiceSettings service_settings(const model::VirtualService& service);
-[[nodiscard]] ipvs::DestSettings dest_settings(const model::RealServer& server, std::int32_t weight);
+[[nodiscard]] ipvs::DestSettings dest_settings(const model::VirtualService& service, const model::RealServer& server,
+                                               std::int32_t weight);
 
 }  // namespace lvs::engine

@@ -70,9 +70,11 @@ Late Engine::Impl::late_of(const model::VirtualService& of, Late before) const {
         return Late::no;
     const bool is_asked = of.late_binding == model::LateBindingMode::on;
     const auto needed = is_asked ? LateBindingSupport::when_asked : LateBindingSupport::all;
-    if (support->second >= needed && model::may_bind_late(of) &&
-        (is_asked || model::is_likely_gateway(config, of, own_addresses)))
-        return Late::open;
+    const bool gets_answers =
+        of.forward == model::Forward::fullnat
+            ? std::ranges::none_of(of.servers, [](const auto& each) { return each.sources.empty(); })
+            : is_asked || model::is_likely_gateway(config, of, own_addresses);
+    if (support->second >= needed && model::may_bind_late(of) && gets_answers) return Late::open;
     const auto left = seen.find(service_keys(of).front());  // the entry that the previous lvsd left
     const bool was_late =
         before != Late::no || (left != seen.end() && (left->second.settings.flags & ipvs::kLate) != 0);
@@ -102,7 +104,7 @@ void Engine::Impl::add_server(Time now, Service& service, const model::RealServe
     status.follows_port = of.follows_port;
     status.state = is_sorry ? ServerState::standby : of.checks.empty() ? ServerState::up : ServerState::starting;
     Server server;
-    server.dest = dest_settings(of, 0);
+    server.dest = dest_settings(*service.status.config, of, 0);
     server.needs_any = of.require == model::Require::any;
     server.is_first = is_first;
     server.in_use = !is_sorry && was_in_use(service.status, status);

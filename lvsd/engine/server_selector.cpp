@@ -427,7 +427,7 @@ bool ServerSelector::write_server(const ipvs::ServiceKey& key, ipvs::Service& en
     const auto dest = dest_key(key, status);
     const bool is_only_proxied =
         service.status.late != Late::no &&
-        (status.forward != model::Forward::nat || status.address.address.family() != service.status.config->family);
+        (!is_nat(status.forward) || status.address.address.family() != service.status.config->family);
     if (is_only_proxied || (status.effective_weight == 0 && !stays(service, index)))
         return entry.dests.erase(dest) != 0;
     auto settings = server.dest;

@@ -12,7 +12,7 @@ namespace {
 
 // Only NAT can bring packets to another port than they were sent to.
 Endpoint target_of(const Endpoint& service, const model::RealServer& server, const model::Check& check) {
-    const bool keeps_port = server.forward != model::Forward::nat;
+    const bool keeps_port = !is_nat(server.forward);
     if (check.port && (keeps_port || service.port == 0)) return {service.address, *check.port};
     return {service.address, service.port != 0 ? service.port : server.address.port};
 }
@@ -20,7 +20,7 @@ Endpoint target_of(const Endpoint& service, const model::RealServer& server, con
 // IPVS remembers the connection of a UDP check for minutes and would send a later check from the same port to the same
 // server, whatever its mark. If IPVS does not have to translate the answer, one-packet scheduling avoids that.
 std::uint32_t flags_of(const model::VirtualService& service, const model::RealServer& server) {
-    const bool forgets = service.protocol == model::Protocol::udp && server.forward != model::Forward::nat;
+    const bool forgets = service.protocol == model::Protocol::udp && !is_nat(server.forward);
     return forgets ? ipvs::kOnePacket : 0;
 }
 
@@ -35,13 +35,14 @@ std::optional<ViaEntry> via_of(std::uint32_t base, const model::VirtualService& 
     out.key.base = base;
     out.key.service = service_keys(service).front();
     out.key.server = {server.address.address, out.target.port};
-    if (server.forward == model::Forward::nat) out.key.server.port = check.port.value_or(server.address.port);
+    if (is_nat(server.forward)) out.key.server.port = check.port.value_or(server.address.port);
     out.forward = server.forward;
     out.label = fmt::format("the check of {} through {}", to_string(server.address), service.name);
     out.entry.settings.scheduler = "rr";
     out.entry.settings.flags = flags_of(service, server);
     out.entry.settings.netmask = service.family == Family::ipv4 ? 0xffffffff : 128;
-    auto settings = dest_settings(server, 1);
+    auto settings = dest_settings(service, server, 1);
+    if (!settings.sources.empty() && check.source) settings.sources = {*check.source};  // a backup has it, too
     settings.upper_threshold = settings.lower_threshold = 0;
     out.entry.dests[{out.key.server}].settings = settings;
     return out;

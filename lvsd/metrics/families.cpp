@@ -339,6 +339,10 @@ constexpr std::array kServer{
                       [](Samples& out, const ServerRow& row) { out.add(row.server.active_connections); }},
     Family<ServerRow>{"lvsd_server_inactive_connections", kGauge, "Inactive connections now.",
                       [](Samples& out, const ServerRow& row) { out.add(row.server.inactive_connections); }},
+    Family<ServerRow>{"lvsd_server_no_port", kCounter, "Connections refused because full NAT had no source port.",
+                      [](Samples& out, const ServerRow& row) {
+                          if (row.server.forward == "fullnat") out.add(row.server.no_port);
+                      }},
     Family<ServerRow>{"lvsd_server_connections", kCounter, "Connections since it was added to the kernel.",
                       [](Samples& out, const ServerRow& row) { out.add(row.server.traffic.connections); }, true},
     Family<ServerRow>{"lvsd_server_in_packets", kCounter, "Packets from clients.",

@@ -118,9 +118,21 @@ constexpr std::array kService{
          .example = "false"})),
     member<&VirtualService::forward>(
         {.key = "forward",
-         .doc = "How packets reach the servers: `nat` translates addresses, `dr` is direct routing, `tun` uses a "
-                "tunnel. With `dr` and `tun` the servers must use the port of the service.",
-         .example = R"("dr")"}),
+         .doc = "How connections reach the servers. `fullnat` and `proxy` work with unchanged servers, which see an "
+                "address of the director: `fullnat` replaces both addresses in the kernel, and `proxy` is a TCP proxy "
+                "that needs no IPVS. With the other methods the servers see the client's address. With `nat` they "
+                "need the director as their gateway. With `dr`, direct routing, and `tun`, a tunnel, they need the "
+                "virtual address and must use the port of the service. With `routes`, `fullnat` is for late binding.",
+         .example = R"("fullnat")"}),
+    brief(local(member<&VirtualService::source_addresses>(
+        {.key = "source_addresses",
+         .min = 1,
+         .max = 16,
+         .doc = "Only with `forward = \"fullnat\"`: the addresses that the servers see instead of the client's. Each "
+                "allows about 64000 connections to one server. Connections survive a failover if these are addresses "
+                "of the service's virtual router. Default: such an address on the network that leads to the server; "
+                "else, for a server behind a router, the address of the service; else the director's own address.",
+         .example = R"(["10.0.0.1", "10.0.0.5"])"}))),
     brief(member<&VirtualService::select>(
         {.key = "select",
          .doc = "With `one`, only one server gets connections: the first healthy one, by `tier` and then in the order "
@@ -310,12 +322,13 @@ constexpr std::array kService{
 };
 
 constexpr std::array kServer{
-    plain_key({.key = "address",
-               .type = ValueType::host,
-               .required = true,
-               .doc = "The address of the server. Without a port it uses the port of the service. The server and the "
-                      "service must have the same address family, except with `forward = \"tun\"`.",
-               .example = R"("10.0.0.12:80")"}),
+    plain_key(
+        {.key = "address",
+         .type = ValueType::host,
+         .required = true,
+         .doc = "The address of the server. Without a port it uses the port of the service. The server and the "
+                "service must have the same address family, except with `forward` \"tun\", \"fullnat\" and \"proxy\".",
+         .example = R"("10.0.0.12:80")"}),
     member<&RealServer::weight>(
         {.key = "weight",
          .min = 0,

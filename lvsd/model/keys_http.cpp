@@ -31,9 +31,11 @@ constexpr std::array kProxy{
     brief(member<&VirtualService::late_binding>(
         {.key = "late_binding",
          .doc = "Only with `routes`. With `on`, the first request or the TLS server name chooses the server for the "
-                "whole connection, and lvsd's IPVS module forwards the rest with NAT. The servers need the director as "
-                "their gateway. With `off`, or without the module, lvsd-proxy serves every connection. With `auto`, "
-                "lvsd uses late binding only if the routes have `sni`, the module is loaded, and the director seems to "
+                "whole connection, and lvsd's IPVS module forwards the rest. The servers need the director as "
+                "their gateway, or `forward = \"fullnat\"`. With `off`, or without the module, lvsd-proxy serves every "
+                "connection. With `auto`, "
+                "lvsd uses late binding only if the routes have `sni` and the module is loaded, and takes full NAT "
+                "unless the director seems to "
                 "be the gateway of the servers.",
          .example = R"("on")",
          .former = "decide",

@@ -8,7 +8,7 @@ namespace {
 
 bool has_nat_servers(const VirtualService& service) {
     const auto fits = [&service](const RealServer& server) {
-        return server.forward == Forward::nat && server.address.address.family() == service.family;
+        return is_nat(server.forward) && server.address.address.family() == service.family;
     };
     return std::ranges::all_of(service.servers, fits) && (!service.sorry_server || fits(*service.sorry_server));
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Late binding: our kernel module answers the client, lvsd-proxy chooses a server by the first bytes, and the module
-// forwards the rest of the connection with NAT. These functions say which services with routes allow that.
+// forwards the rest of the connection with NAT or full NAT. These functions say which services with routes allow that.
 #pragma once
 
 #include <span>

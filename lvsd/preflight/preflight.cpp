@@ -17,8 +17,8 @@ constexpr std::uint16_t kFtp = 21;
 
 // A service with routes does not count, because lvsd-proxy connects to its servers.
 bool uses_nat(const model::VirtualService& service) {
-    const auto is_nat = [](const model::RealServer& server) { return server.forward == model::Forward::nat; };
-    return !service.is_proxied() && std::ranges::any_of(service.servers, is_nat);
+    const auto has_nat = [](const model::RealServer& server) { return is_nat(server.forward); };
+    return !service.is_proxied() && std::ranges::any_of(service.servers, has_nat);
 }
 
 // A rule such as "ct state invalid counter drop", in a chain of the hook "forward". A map ("ct state vmap { invalid :
@@ -101,6 +101,13 @@ private:
                 "[virtual_service.{}]: no virtual router and no interface has {}, so no client reaches {}; add "
                 "it to the `addresses` of a virtual router",
                 services.first, to_string(address), several("this service", services.second)));
+        for (const auto& service : config_.services)
+            for (const auto& source : service.source_addresses)
+                if (!holders_.contains(source) && !facts_.local.contains(source))
+                    add(fmt::format(
+                        "[virtual_service.{}]: no virtual router and no interface has {} of `source_addresses`, so the "
+                        "servers cannot answer; add it to the `addresses` of the virtual router",
+                        service.name, to_string(source)));
     }
 
     // A strict rp_filter is harmless on the interface of the default route, and while it has dropped no packet.
@@ -231,7 +238,7 @@ private:
 
     // Says which good packets of the service conntrack calls invalid. Empty: none.
     static std::string_view invalid_packets(const model::VirtualService& service, bool misses_beginning) {
-        const auto is_direct = [](const auto& server) { return server.forward != model::Forward::nat; };
+        const auto is_direct = [](const auto& server) { return !is_nat(server.forward); };
         if (service.late_binding == model::LateBindingMode::on)  // binds late even with a firewall
             return "With late binding, ordinary packets of clients are among them";
         if (service.is_proxied()) return {};
@@ -316,11 +323,15 @@ private:
 
     void check_forwarding() {
         for (const auto family : {Family::ipv4, Family::ipv6}) {
-            const auto needs = [family](const model::VirtualService& service) {
-                return uses_nat(service) && std::ranges::any_of(service.servers, [family](const auto& server) {
+            const auto needs = [&](const model::VirtualService& service) {
+                // Our module does full NAT without forwarding, and lvsd-proxy stands in for the kernel's own.
+                const bool is_full_exempt =
+                    facts_.has_our_module || service.proxy.proxy_protocol != model::ProxyProtocol::off;
+                return uses_nat(service) && service.family == family &&
+                       std::ranges::any_of(service.servers, [&](const auto& server) {
                            const auto& address = server.address.address;
-                           return server.forward == model::Forward::nat && address.family() == family &&
-                                  !address.is_loopback();
+                           return is_nat(server.forward) && address.family() == family && !address.is_loopback() &&
+                                  !(server.forward == model::Forward::fullnat && is_full_exempt);
                        });
             };
             const auto service = std::ranges::find_if(config_.services, needs);

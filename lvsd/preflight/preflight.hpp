@@ -24,6 +24,7 @@ struct HostFacts {
     std::set<IpAddress> local{};               // interface addresses, and service addresses with a local route
     bool picks_up = true;                      // net.netfilter.nf_conntrack_tcp_loose
     bool forwards4 = true, forwards6 = true;
+    bool has_our_module = false;                  // lvsd's IPVS module is loaded
     std::map<std::string, std::uint64_t> mtus{};  // by interface
     std::map<IpAddress, std::string> tunnels{};   // by server behind a tunnel: the interface that leads there
 };

@@ -18,12 +18,11 @@
 namespace lvs {
 namespace {
 
-netlink::Bytes question_about(const IpAddress& address) {
+netlink::Bytes question_about(const IpAddress& address, unsigned flags) {
     rtmsg route{};
     route.rtm_family = address.is_v4() ? AF_INET : AF_INET6;
     route.rtm_dst_len = address.max_prefix_length();
-    // Ask for the FIB entry. The resolved route would name `lo` for every address of this host.
-    route.rtm_flags = RTM_F_FIB_MATCH;
+    route.rtm_flags = flags;
     const auto message = netlink::make_message(RTM_GETROUTE, 0, route);
     nla_put(message.get(), RTA_DST, static_cast<int>(address.bytes().size()), address.bytes().data());
     return netlink::bytes_of(message);
@@ -54,6 +53,25 @@ std::optional<Route> read_answer(nlmsghdr* answer) {
     return out;
 }
 
+std::optional<IpAddress> address_in(const nlattr* attribute, int skipped = 0) {
+    const int size = attribute == nullptr ? 0 : nla_len(attribute) - skipped;
+    if (size != 4 && size != 16) return std::nullopt;
+    return IpAddress::from_bytes(
+        {static_cast<const std::uint8_t*>(nla_data(attribute)) + skipped, static_cast<std::size_t>(size)});
+}
+
+std::optional<NextHop> read_next_hop(nlmsghdr* answer) {
+    nlattr* attributes[RTA_MAX + 1] = {};
+    if (answer->nlmsg_type != RTM_NEWROUTE || nlmsg_parse(answer, sizeof(rtmsg), attributes, RTA_MAX, nullptr) < 0)
+        return std::nullopt;
+    char name[IF_NAMESIZE];
+    const auto source = address_in(attributes[RTA_PREFSRC]);
+    if (!source || attributes[RTA_OIF] == nullptr || if_indextoname(nla_get_u32(attributes[RTA_OIF]), name) == nullptr)
+        return std::nullopt;
+    const auto gateway = address_in(attributes[RTA_GATEWAY]);
+    return NextHop{name, gateway ? gateway : address_in(attributes[RTA_VIA], sizeof(rtvia)), *source};
+}
+
 int setting(const std::string& interface, const char* name) {
     std::ifstream in(fmt::format("/proc/sys/net/ipv4/conf/{}/{}", interface, name));
     int value = 0;
@@ -64,11 +82,13 @@ bool accepts(const std::string& interface) {
     return setting("all", "accept_local") != 0 || setting(interface, "accept_local") != 0;
 }
 
+// Asks for the FIB entry. The resolved route would name `lo` for every address of this host.
 std::optional<Route> ask_for_route(const IpAddress& address) {
     netlink::Socket socket;
     std::optional<Route> route;
     if (socket.open({.buffer = 4096}))
-        socket.request(question_about(address), [&route](nlmsghdr& answer) { route = read_answer(&answer); });
+        socket.request(question_about(address, RTM_F_FIB_MATCH),
+                       [&route](nlmsghdr& answer) { route = read_answer(&answer); });
     return route;
 }
 
@@ -81,6 +101,14 @@ bool is_on(const std::string& path) {
 
 std::optional<Route> route_to(const IpAddress& address) {
     return address.is_v4() ? ask_for_route(address) : std::nullopt;
+}
+
+std::optional<NextHop> next_hop_to(const IpAddress& address) {
+    netlink::Socket socket;
+    std::optional<NextHop> hop;
+    if (socket.open({.buffer = 4096}))
+        socket.request(question_about(address, 0), [&hop](nlmsghdr& answer) { hop = read_next_hop(&answer); });
+    return hop;
 }
 
 bool is_local_address(const IpAddress& address) {

@@ -19,6 +19,13 @@ struct Route {
 
 // Returns nothing if there is no route, or if the kernel does not answer.
 [[nodiscard]] std::optional<Route> route_to(const IpAddress& address);
+struct NextHop {
+    std::string interface;
+    std::optional<IpAddress> gateway;  // absent: the address is on the link, or on this host
+    IpAddress source;                  // of a packet that this host would send
+};
+// IPv4 and IPv6. Returns nothing if there is no route.
+[[nodiscard]] std::optional<NextHop> next_hop_to(const IpAddress& address);
 // Whether an interface has the address, or a route of type "local" covers it. IPv4 and IPv6.
 [[nodiscard]] bool is_local_address(const IpAddress& address);
 

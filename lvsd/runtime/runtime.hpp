@@ -12,6 +12,7 @@
 //   read_lease.hpp       whether a file is being written
 //   route.hpp            routes and forwarding of the kernel
 //   processes.hpp        running processes
+//   program.hpp          runs a program of the system
 //   warden_link.hpp      the socket of the warden, which outlives lvsd
 //   ServiceManager       sd_notify: ready, reloading, stopping, status line, watchdog. Silent without systemd.
 //   use_stderr_log(),

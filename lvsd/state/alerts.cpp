@@ -32,7 +32,8 @@ constexpr AlertKind kUnheld{"address-unheld", true, "services have an address th
 constexpr AlertKind kServiceDown{"service-down", true, "services have no server", "lvsctl services --down"};
 constexpr AlertKind kTwoPrimaries{"two-primaries", true, "services have several primaries", "lvsctl servers"};
 constexpr AlertKind kServerDown{"server-down", false, "servers are down", "lvsctl servers --down"};
-constexpr AlertKind kNoAnswers{"no-answers", true, "servers do not answer through this director", "lvsctl servers"};
+constexpr AlertKind kNoAnswers{"no-answers", true, "services get no answers through this director", "lvsctl servers"};
+constexpr AlertKind kNoPort{"no-port", true, "servers have had no source port left", "lvsctl servers"};
 constexpr AlertKind kCertificate{"certificate", false, "certificates expire soon", "lvsctl status --all"};
 
 // A shell command that repeats the failed check.
@@ -257,6 +258,7 @@ private:
             check_server(service, server);
         }
         check_primaries(service);
+        check_answers(service);
         if (is_starting) return;
         if (service.state >= ServiceState::sorry) return add_unserved(service, "", service.reason);
         if (service.is_active) check_weights(service);
@@ -298,8 +300,7 @@ private:
     }
 
     void check_server(const Service& service, const Server& server) {
-        constexpr std::int32_t kSoon = 14;     // days
-        constexpr std::uint64_t kEnough = 20;  // packets
+        constexpr std::int32_t kSoon = 14;  // days
         const auto name = [&] { return fmt::format("{} of {}", to_string(server.address), service.name); };
         const bool is_taken_out = !server.overrides.empty() && server.overrides.front().kind != OverrideKind::weight;
         if (server.state == ServerState::down && count(kServerDown))
@@ -315,13 +316,34 @@ private:
                 fmt::format("the certificate of {} {}", name(), days < 0 ? "has expired" : "expires soon"),
                 days < 0 ? fmt::format("{} days ago", -days) : fmt::format("{} days are left", days),
                 "renew it on that server");
-        // With NAT the answers come back through the director. UDP, also behind a firewall mark, may have none.
-        if (server.traffic.in_packets >= kEnough && server.traffic.out_packets == 0 && server.forward == "nat" &&
-            (service.protocol == "tcp" || service.protocol == "sctp") && count(kNoAnswers))
-            add(kNoAnswers, {}, "clients get no response from " + name(),
-                fmt::format("{} packets went there and none came back through this director",
-                            server.traffic.in_packets),
-                "ip route replace default via VIRTUAL-ADDRESS-INSIDE  # on that server: see nat.md");
+        if (server.last_no_port != WallTime{} && snapshot_.taken - server.last_no_port <= std::chrono::hours(1) &&
+            count(kNoPort))
+            add(kNoPort, server.last_no_port,
+                fmt::format("clients of {} were refused, because full NAT had no source port left", name()),
+                fmt::format("{} were refused; a source address has about 64,000 ports for each server", server.no_port),
+                "add virtual addresses, and name them in `source_addresses`: see fullnat.md");
+    }
+
+    // The first clients of a new service go to different servers, so their connections count together.
+    void check_answers(const Service& service) {
+        constexpr std::uint64_t kEnough = 3;
+        std::uint64_t connections = 0;
+        std::vector<const Server*> silent;
+        for (const auto& server : service.servers) {
+            if (server.unanswered == 0 || server.effective_weight == 0) continue;
+            connections += server.unanswered;
+            silent.push_back(&server);
+        }
+        if (connections < kEnough || !count(kNoAnswers)) return;
+        const bool is_full = silent.front()->forward == "fullnat";
+        add(kNoAnswers, {},
+            fmt::format("clients get no response from {}{} of {}", to_string(silent.front()->address),
+                        silent.size() == 1 ? "" : fmt::format(" and {} more", silent.size() - 1), service.name),
+            fmt::format("{} connections went there and no packet came back through this director; {}", connections,
+                        is_full ? "the server may have no route to the source address, or a firewall drops its packets"
+                                : "with NAT, a server that has another gateway answers past the director"),
+            is_full ? fmt::format("lvsctl status {}  # names the source; `source_addresses` sets another", service.name)
+                    : "set forward = \"fullnat\" in the service, or make the directors the gateway: see forwarding.md");
     }
 
     const Snapshot& snapshot_;
@@ -344,7 +366,7 @@ std::string membership_text(std::string_view membership, std::string_view announ
 
 bool is_local(const Alert& alert) {
     for (const auto* kind : {&kFull, &kChecker, &kRealTime, &kInvalid, &kNotLoaded, &kRefused, &kUnheld, &kListen,
-                             &kSync, &kOwnCertificate, &kProxy, &kDrift, &kStateFile, &kMetrics})
+                             &kSync, &kOwnCertificate, &kProxy, &kDrift, &kStateFile, &kMetrics, &kNoAnswers, &kNoPort})
         if (alert.kind == kind->word) return true;
     return false;
 }

@@ -112,6 +112,7 @@ void fields(V& visit, S& s) {
     visit("totals", s.totals);
     visit("concerns", s.alerts);
     visit("absent_overrides", s.absent_overrides);
+    visit("notes", s.notes);
 }
 
 template <class V, Either<RouterTracker> S>
@@ -276,6 +277,9 @@ void fields(V& visit, S& s) {
     visit("upper_threshold", s.upper_threshold);
     visit("lower_threshold", s.lower_threshold);
     visit("traffic", s.traffic);
+    visit("unanswered", s.unanswered);
+    visit("no_port", s.no_port);
+    visit("last_no_port_us", s.last_no_port);
     visit("overrides", s.overrides);
     visit("checks", s.checks);
 }
@@ -320,6 +324,7 @@ void fields(V& visit, S& s) {
     visit("announced", s.announced);
     visit("maglev", s.maglev);
     visit("late_binding", s.late_binding);
+    visit("full_nat", s.full_nat);
     visit("leaving", s.is_leaving);
     visit("routes", s.routes);
     visit("servers", s.servers);

@@ -147,6 +147,7 @@ struct Daemon {
     std::vector<Alert> alerts;  // the urgent ones first
     // The servers that have an override and are not in the configuration: "web/10.0.0.11:80".
     std::vector<std::string> absent_overrides{};
+    std::vector<std::string> notes{};  // sentences: limits of this setup that are no alert
     friend bool operator==(const Daemon&, const Daemon&) = default;
 };
 
@@ -328,6 +329,9 @@ struct Server {
     std::uint32_t inactive_connections = 0;
     std::uint32_t upper_threshold = 0, lower_threshold = 0;  // in the kernel; as in model::RealServer
     Traffic traffic;
+    std::uint64_t unanswered = 0;     // with NAT: new connections since its last packet through this director
+    std::uint64_t no_port = 0;        // with full NAT: connections that were refused for lack of a source port
+    WallTime last_no_port{};          // when lvsd last saw `no_port` grow
     std::vector<Override> overrides;  // at most one that takes it out, and one of its weight
     std::vector<Check> checks;
     bool is_primary = false;  // it tells a check that it is the only server to take writes; not in the JSON
@@ -379,6 +383,7 @@ struct Service {
     std::string announced;                    // "announced", "withdrawn", ...; empty without `announce`
     std::optional<std::uint32_t> maglev;      // the checksum of its table; absent: not mh of our kernel module
     std::string late_binding;                 // "used", or "not used, " and why; empty: not asked for
+    std::string full_nat;                     // "from 10.0.0.1", and its limits; empty: not used
     bool is_leaving = false;                  // a reload has removed it, and its servers drain
     bool is_active = true;  // false: it exists only on the master, which this director is not; not in the JSON
     std::vector<HttpRoute> routes;

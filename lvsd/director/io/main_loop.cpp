@@ -228,7 +228,7 @@ Observed MainLoop::observe() {
             .sysctls = kernel_->sysctls().found(),
             .proxies = desired().is_ending() ? desired().handoff->proxies : proxy_processes_.update(proxy_.pids()),
             .proxy_totals = proxy_totals_,
-            .ipvs_error = kernel_->status().last_error,
+            .ipvs_error = kernel_->error(),
             .proxy_obstacle = proxy_.obstacle(),
             .is_table_settled = reconciler.is_settled(),
             .is_table_stopped = kernel_->is_stopped(),

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "ipvs/source_nat.hpp"
 #include "lvsd/base/messages.hpp"
 #include "vrrp/describe.hpp"
 
@@ -230,6 +231,14 @@ Event event_of(const ipvs::SysctlChange& kept) {
 
 Event helper_event(const std::string& trouble) {
     return table_event(ev::ipvs_setting, Level::warning, trouble);
+}
+
+Event source_nat_event(const std::string& error, bool is_repair) {
+    if (!error.empty()) return table_event(ev::ipvs_failed, Level::error, error);
+    const auto table = fmt::format("the table {} of nftables", ipvs::kSourceNatTable);
+    if (!is_repair) return table_event(ev::ipvs_setting, Level::notice, table + " is as it should be again");
+    return table_event(ev::ipvs_drift, Level::warning,
+                       "another program has changed " + table + "; lvsd has repaired it");
 }
 
 Event sync_event(const std::string& trouble) {

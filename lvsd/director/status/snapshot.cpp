@@ -325,6 +325,11 @@ private:
             out.upper_threshold = dest->second.settings.upper_threshold;
             out.lower_threshold = dest->second.settings.lower_threshold;
             add(counters, dest->second.counters);
+            out.no_port += dest->second.no_port;
+            if (readings_.failed_clients == nullptr) continue;
+            const auto failures = readings_.failed_clients->of(entry->first, dest->first);
+            out.unanswered += failures.unanswered;
+            out.last_no_port = std::max(out.last_no_port, wall_(failures.last_no_port));
         }
         out.traffic = traffic(counters);
         service.active_connections += out.active_connections;
@@ -372,6 +377,9 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
         if (readings.unheld != nullptr) service.unheld = readings.unheld->of(config);
         if (readings.fast_shares != nullptr) service.fast_path = readings.fast_shares->of(status->keys);
         if (readings.maglev != nullptr) service.maglev = readings.maglev->of(status->keys);
+        if (readings.full_nat != nullptr && readings.full_nat->contains(config.name) &&
+            (!config.has_routes() || status->late == engine::Late::open))
+            service.full_nat = readings.full_nat->at(config.name);
         service.late_binding = late.shown(*status);
         if (config.passive_check && out.daemon.ipvs.module == "stock")
             service.reason += "; `passive_check` needs lvsd's IPVS module";

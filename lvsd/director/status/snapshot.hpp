@@ -9,6 +9,7 @@
 
 #include "checkers/wire.hpp"
 #include "lvsd/director/proxied_services.hpp"
+#include "lvsd/director/status/failed_clients.hpp"
 #include "lvsd/director/status/traffic.hpp"
 #include "lvsd/engine/engine.hpp"
 #include "lvsd/preflight/preflight.hpp"
@@ -32,6 +33,8 @@ struct Readings {
     const preflight::UnheldAddresses* unheld = nullptr;
     const FastShares* fast_shares = nullptr;
     const MaglevChecksums* maglev = nullptr;
+    const FailedClients* failed_clients = nullptr;
+    const std::map<std::string, std::string>* full_nat = nullptr;  // FullNat::shown
     std::function<const checkers::CheckInfo*(model::CheckId)> check_info{};
     ProxyTotals proxy_totals{};
     bool has_former_proxy = false;

@@ -153,11 +153,14 @@ HostFacts read_host_facts(const model::Config& config) {
     const auto conntrack = read_file("/proc/sys/net/ipv4/vs/conntrack");
     out.conntrack = conntrack && conntrack->starts_with('1');
     out.picks_up = !read_file("/proc/sys/net/netfilter/nf_conntrack_tcp_loose").value_or("").starts_with('0');
+    out.has_our_module = read_file("/sys/module/ip_vs/version").value_or("").starts_with("lvsd");
     out.ruleset = read_ruleset();
     read_interfaces(out);
     for (const auto& service : config.services) {
         for (const auto& address : addresses_of(service))
             add_local(address.address, out.local);
+        for (const auto& source : service.source_addresses)
+            add_local(source, out.local);
         for (const auto& server : service.servers) {
             const auto& address = server.address.address;
             if (server.forward != model::Forward::tun || out.tunnels.contains(address)) continue;

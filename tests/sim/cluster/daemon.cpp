@@ -294,7 +294,8 @@ void Daemon::carry_out(Effect& effect) {
     if (std::holds_alternative<ReadConfig>(effect))
         after(world_.delay(30ms), [this] { handle(ConfigLoaded{.loaded = host_.file}); });
     if (const auto* lookup = std::get_if<LookUp>(&effect)) resolve(*lookup);
-    if (std::holds_alternative<ReadHost>(effect)) handle(HostFacts{});
+    if (const auto* read = std::get_if<ReadHost>(&effect))
+        handle(HostFacts{.full_nat = full_nat_facts(host_, *read->config)});
     if (std::holds_alternative<ReadTable>(effect))
         after(world_.delay(5ms), [this] { handle(TableFound{counted_table(host_, std::nullopt)}); });
     if (auto* read = std::get_if<ReadServices>(&effect)) {

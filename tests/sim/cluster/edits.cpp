@@ -39,6 +39,7 @@ model::VirtualService new_service(Random& random) {
     out.servers = {new_server(random)};
     out.drain_timeout = 20s;
     if (random.chance(30)) out.slow_start = random.chance(50) ? 5s : 20s;
+    if (random.chance(25)) out.forward = out.servers.front().forward = model::Forward::fullnat;
     out.passive_check = random.chance(40);
     if (random.chance(25)) out.on_failure = model::OnFailure::remove;
     if (random.chance(15)) out.forward = model::Forward::proxy;
@@ -197,6 +198,8 @@ model::Config first_config(Random& random) {
         service.name = name;
         service.match = virtual_address(std::ssize(config.services));
         service.servers = {new_server(1, false), new_server(std::ssize(config.services) + 1, random.chance(30))};
+        for (auto& server : service.servers)
+            server.forward = service.forward;
     }
     add_router(config, "r", 51);
 

@@ -157,6 +157,11 @@ void World::check_command(Host& host, const ipvs::Command& command) {
     if (const auto [service, server] = find_server(*desired.config, command.service, command.dest.address);
         command.verb == add_dest && server != nullptr && is_sorry(*service, *server))
         host.removed.emplace(command.service, command.dest.address);
+    // With plain NAT, the clients of such a server would get no answer.
+    if (const auto [service, server] = find_server(*desired.config, command.service, command.dest.address);
+        command.verb == add_dest && server != nullptr && server->forward == model::Forward::fullnat &&
+        host.has_our_module && server->sources.empty() && desired.table->contains(command.service))
+        fail(host, "a server with full NAT gets no source address");
     const auto entry = host.table.find(command.service);
     if (entry == host.table.end() || command.verb == add_dest || command.verb == set_service) return;
     for (const auto& [at, dest] : entry->second.dests) {
@@ -306,7 +311,11 @@ void World::check_settled(Host& host) {
     fresh.restore_choices(desired.handoff->choices);
     for (const auto& [election, router] : host.routers)
         fresh.on_role(now, router.name, Family::ipv4, router.machine.state() == vrrp::State::master, changes);
-    fresh.configure(now, with_addresses(config_, addresses), changes);
+    auto config = with_addresses(config_, addresses);
+    const auto full_nat = director::resolve_full_nat(config, full_nat_facts(host, config), {});
+    if (desired.kernel.value.source_nat.value_or(ipvs::SourceNat{}) != full_nat.source_nat)
+        fail(host, "a fresh start would have other rules for full NAT");
+    fresh.configure(now, std::move(config), changes);
     for (const auto& check : fresh.checks())
         fresh.on_verdict(now, check.id, passes(check.target), "", changes);
     for (const auto& known :

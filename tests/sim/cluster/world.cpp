@@ -17,6 +17,17 @@ IpAddress address_of(const Host& host) {
     return IpAddress::from_v4(0xc0000201U + static_cast<std::uint32_t>(host.number));
 }
 
+// A router leads to the servers with odd numbers. The others are on a link that has no virtual address.
+director::FullNatFacts full_nat_facts(const Host& host, const model::Config& config) {
+    using enum director::FullNatFacts::Module;
+    director::FullNatFacts out{host.has_our_module ? ours : stock};
+    for (const auto& server : director::full_nat_servers(config))
+        if (!server.is_unspecified())
+            out.paths[server] = {"eth1", server.v4() % 2 != 0 ? std::optional(server_address(254)) : std::nullopt,
+                                 server_address(200 + static_cast<std::int64_t>(host.number))};
+    return out;
+}
+
 World::World(std::uint64_t seed, bool transcribes) : with_transcript(transcribes), delays_(seed) {
     auto first = first_config(delays_);
     first.cluster.channel = has_link(seed);
@@ -24,8 +35,10 @@ World::World(std::uint64_t seed, bool transcribes) : with_transcript(transcribes
     loaded_ = parsed(first);
     former_ = config_ = *loaded_.config;
     hosts.resize(delays_.chance(20) ? 3 : 2);
-    for (std::size_t i = 0; i < hosts.size(); ++i)
+    for (std::size_t i = 0; i < hosts.size(); ++i) {
         hosts[i].number = i;
+        hosts[i].has_our_module = seed % 3 != 0;
+    }
     for (std::int64_t i = 1; i <= kServers; ++i)
         dns[host_name(i)] = server_address(i);
 }

@@ -125,7 +125,7 @@ struct Host {
     ipvs::Table table;
     std::vector<Connection> connections;
     ipvs::SyncDaemons sync_daemons;
-    bool has_sysctl = false, lacks_module = false;
+    bool has_sysctl = false, lacks_module = false, has_our_module = false;
     std::optional<IpAddress> refused;  // it takes no entry for this server
     announce::Exports exports;
 
@@ -329,6 +329,7 @@ private:
 };
 
 [[nodiscard]] IpAddress address_of(const Host& host);
+[[nodiscard]] director::FullNatFacts full_nat_facts(const Host& host, const model::Config& config);
 // With `dns`, host names count with their true addresses.
 [[nodiscard]] std::pair<const model::VirtualService*, const model::RealServer*> find_server(
     const model::Config& config, const ipvs::ServiceKey& key, const Endpoint& address,

@@ -64,13 +64,10 @@ TEST_F(Doctors, SuggestTheCommandOfTheFailedCheck) {
 }
 
 TEST_F(Doctors, NoticeAnswersThatTakeAnotherWay) {
-    server().traffic.out_packets = 0;
+    server().unanswered = 2;
+    EXPECT_THAT(found(), IsEmpty());
+    server().unanswered = 3;
     EXPECT_THAT(found(), ElementsAre("clients get no response from 10.0.0.1:80 of web"));
-    facts_.now->services.front().protocol = "udp";
-    EXPECT_THAT(found(), IsEmpty()) << "syslog and the like";
-    facts_.now->services.front().protocol = "tcp";
-    server().forward = "dr";
-    EXPECT_THAT(found(), IsEmpty()) << "those servers answer by themselves";
 }
 
 TEST_F(Doctors, NoticeThatThereAreTooManyConnections) {

@@ -81,8 +81,9 @@ std::vector<Section> sections() {
          model::service_members(),
          {with(service + servers + check + "quorum = 10\nsorry_server = '10.0.0.9:80'"),
           with(service + servers + tunnel + check), with(service + servers + checks), with(service + routes + check),
-          with(service + servers + "scheduler = 'mh'"), with(service + servers + "persistence = '1m'"),
-          with(service + servers + "protocol = 'udp'"), with(service + servers + "active = 'master'\nrouter = 'r'"),
+          with(service + servers + "scheduler = 'mh'"), with(service + servers + "forward = 'fullnat'"),
+          with(service + servers + "persistence = '1m'"), with(service + servers + "protocol = 'udp'"),
+          with(service + servers + "active = 'master'\nrouter = 'r'"),
           with(service + routes + "certificates = ['/a.pem']\naccess_log = 'text'\naccess_log_file = '/var/log/a'"),
           with(service + check + "select = 'one'\nservers = [{ address = '10.0.0.1:80', tier = 1 }, '10.0.0.2:80']"),
           with(name + servers + "fwmark = 99"), with(name + servers + "addresses = ['192.0.2.1:80']")}},
@@ -160,6 +161,9 @@ auto history(Rig& rig) {
 
 bool has_effect(const std::string& before, const std::string& after, bool needs_restart) {
     Rig same(before), changed(before);
+    same.host.full_nat.module = changed.host.full_nat.module = FullNatFacts::Module::ours;
+    same.wait(std::chrono::seconds(2));
+    changed.wait(std::chrono::seconds(2));
     const auto answer = changed.reload(dbus::Command::Verb::apply, after);
     EXPECT_THAT(answer.text, testing::HasSubstr(R"("keys":[{)")) << after << answer.error_text;
     const auto warns = [](const std::string& line) { return line.contains("only after a restart"); };

@@ -50,6 +50,7 @@ public:
     Director director;
     std::vector<std::string> warnings;
     ipvs::Table foreign;  // the entries of other programs
+    HostFacts host;
     bool runs_trials = true;
 
 private:
@@ -78,7 +79,7 @@ private:
 
     void carry_out(const Effect& effect) {
         if (std::holds_alternative<ReadConfig>(effect)) director.handle(now, ConfigLoaded{.loaded = file_});
-        if (std::holds_alternative<ReadHost>(effect)) director.handle(now, HostFacts{});
+        if (std::holds_alternative<ReadHost>(effect)) director.handle(now, host);
         if (std::holds_alternative<ReadTable>(effect)) director.handle(now, TableFound{foreign});
         if (const auto* lookup = std::get_if<LookUp>(&effect))
             director.handle(now,

@@ -36,7 +36,7 @@ TEST(StateJson, ReadsAsDocumented) {
         R"("late_wakeups":0,"worst_lateness_us":0,"events_lost":0,"ignored":{}},)"
         R"("totals":{"services":0,"services_up":0,"servers":0,"servers_up":0,"overrides":0,"proxied_connections":0,)"
         R"("active_connections":0,"connection_rate":0,"in_byte_rate":0,"out_byte_rate":0},"concerns":[],)"
-        R"("absent_overrides":[]},)"
+        R"("absent_overrides":[],"notes":[]},)"
         R"("cluster":{"name":"","channel":false,"authenticated":false,"warnings":[],"peers":[],"ignored":{},)"
         R"("membership":"","membership_reason":"","announces":""},)"
         R"("routers":[{"name":"web","interface":"eth0","vrid":51,"instances":[{"family":"ipv4",)"

@@ -43,8 +43,7 @@ void Checks::reconcile(const std::vector<engine::CheckWanted>& checks, const mod
     nat_marks_.clear();
     for (const auto& wanted : checks) {
         specs.push_back(check_spec(wanted));
-        if (wanted.via_mark && wanted.via_mark->forward == model::Forward::nat)
-            nat_marks_.insert(wanted.via_mark->mark);
+        if (wanted.via_mark && is_nat(wanted.via_mark->forward)) nat_marks_.insert(wanted.via_mark->mark);
     }
     names_.configure(checks);
     workers_.set_user(global.checker_user);

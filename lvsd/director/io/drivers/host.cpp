@@ -35,6 +35,27 @@ bool detect_late_binding(LateBinding& late, const model::Config& config, bool ha
     return is_new;
 }
 
+// A lack of file descriptors must not look like another module, so only a change of the files leads to a request.
+void detect_module(FullNatFacts::Module& module) {
+    using enum FullNatFacts::Module;
+    const bool may_be_ours = ::access("/sys/module/ip_vs/version", F_OK) == 0;
+    if (::access("/proc/net/ip_vs", F_OK) != 0 || (may_be_ours && module == ours)) return;
+    module = may_be_ours && ipvs::has_full_nat() ? ours : stock;
+}
+
+// Asks for the servers without a path, and for a few of the others in turn.
+void read_paths(std::map<IpAddress, Path>& paths, const std::set<IpAddress>& servers, std::size_t round) {
+    constexpr std::size_t kAtOnce = 32;
+    const auto rounds = servers.size() / kAtOnce + 1;
+    if (std::ranges::none_of(servers, &IpAddress::is_unspecified))  // a host name may stand for any of them
+        std::erase_if(paths, [&servers](const auto& entry) { return !servers.contains(entry.first); });
+    for (std::size_t i = 0; const auto& server : servers) {
+        const bool has_turn = i++ % rounds == round % rounds;
+        if (server.is_unspecified() || (!has_turn && paths.contains(server))) continue;
+        if (auto hop = next_hop_to(server)) paths[server] = {std::move(hop->interface), hop->gateway, hop->source};
+    }
+}
+
 // Field 22 of proc_pid_stat(5), or 0 if no lvsd-proxy runs with this pid.
 std::uint64_t start_time(std::uint32_t pid) {
     constexpr std::string_view kName = "(lvsd-proxy) ";
@@ -59,6 +80,9 @@ bool has_ended(const Process& process) {
 bool read_host(HostFacts& facts, const model::Config& config, bool has_entries, ipvs::Sysctls& sysctls) {
     facts.forwards4 = forwards(Family::ipv4);
     facts.forwards6 = forwards(Family::ipv6);
+    detect_module(facts.full_nat.module);
+    read_paths(facts.full_nat.paths, full_nat_servers(config),
+               static_cast<std::size_t>(monotonic_now().time_since_epoch() / std::chrono::seconds(1)));
     return detect_late_binding(facts.late, config, has_entries, sysctls);
 }
 

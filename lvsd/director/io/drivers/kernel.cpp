@@ -19,7 +19,9 @@ KernelDriver::KernelDriver(asio::io_context& loop, const Desired& desired, metri
                   [this](const ipvs::ReconcileEvent& event) { on_event(event); }),
       helper_(loop),
       permits_(loop, {.paths = [this] { return firewall::paths_of(reconciler_.table(), reconciler_.owned()); },
-                      .on_judged = [this](firewall::Judgements judgements) { on_judged(std::move(judgements)); }}) {
+                      .on_judged = [this](firewall::Judgements judgements) { on_judged(std::move(judgements)); }}),
+      source_nat_(loop, desired.handoff->sysctls.contains(ipvs::kConntrack),
+                  [this](bool is_repair) { on_source_nat(is_repair); }) {
     settings_.inherit(desired.handoff->sysctls);
     reconciler_.on_table([this](const ipvs::Scope& scope) {
         callbacks_.handle(KernelRead{&reconciler_.table(), scope});
@@ -40,13 +42,18 @@ void KernelDriver::on_reload() {
 // on_event() sets the sysctls once IPVS has answered.
 void KernelDriver::on_settings() {
     const auto& wanted = desired_.kernel.value;
+    source_nat_.reconcile(wanted.source_nat);
+    if (wanted.sysctls.conntrack && wanted.is_used) reconcile_settings();  // before the first packet of a new service
     if (std::exchange(last_sysctls_, wanted.sysctls) != wanted.sysctls && wanted.is_used &&
         desired_.config_generation > 1)
         reconciler_.reconcile_now();
 }
 
 void KernelDriver::stop() {
-    if (!desired_.ending.keeps_table) settings_.restore();
+    if (!desired_.ending.keeps_table) {
+        settings_.restore();
+        source_nat_.remove();
+    }
     if (!desired_.ending.stops_table) return;
     reconciler_.stop(desired_.ending.keeps_table ? model::OnStop::keep : model::OnStop::remove, [this] {
         is_stopped_ = true;
@@ -66,6 +73,7 @@ void KernelDriver::count_for_screen() {
 
 void KernelDriver::add_readings(Readings& out) const {
     out.daemon.ipvs = status();
+    out.daemon.ipvs.last_error = error();
     out.lacks_ipvs = status_.lacks_ipvs();
     out.daemon.ipvs.refused = reconciler_.refused().size();
     out.daemon.ipvs.available = !status_.has_failed() && reconciler_.is_settled();
@@ -74,6 +82,11 @@ void KernelDriver::add_readings(Readings& out) const {
     out.table = &reconciler_.table();
     out.fast_shares = &fast_shares_;
     out.maglev = &maglev_;
+}
+
+void KernelDriver::on_source_nat(bool is_repair) {
+    callbacks_.emit(source_nat_event(source_nat_.error(), is_repair));
+    callbacks_.on_change();
 }
 
 void KernelDriver::reconcile_settings() {

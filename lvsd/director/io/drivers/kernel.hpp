@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The kernel's IPVS. This driver gives the table to the reconciler, keeps the sysctls and the FTP helper as desired, and
-// queries the version, the limits, the fast paths and the Maglev checksums. It also owns the permits of the fast path.
+// The kernel's IPVS. This driver gives the table to the reconciler, keeps the sysctls, the FTP helper and the table in
+// nftables as desired, and queries the version, the limits, the fast paths and the Maglev checksums.
+// It also owns the permits of the fast path.
 //
 // Owner: the main loop. Thread: the loop.
 #pragma once
@@ -12,6 +13,7 @@
 #include "ipvs/io/ftp_helper.hpp"
 #include "ipvs/io/netlink.hpp"
 #include "ipvs/io/reconciler.hpp"
+#include "ipvs/io/source_nat_table.hpp"
 #include "ipvs/io/sysctls.hpp"
 #include "lvsd/director/desired.hpp"
 #include "lvsd/director/status/kernel_status.hpp"
@@ -45,12 +47,17 @@ public:
     [[nodiscard]] bool is_stopped() const { return is_stopped_; }
     [[nodiscard]] std::string repeated_drift() const { return drift_.last_repair(monotonic_now()); }
     [[nodiscard]] const state::IpvsStatus& status() const { return status_.status(); }
+    // Why the kernel is not as desired. Empty: it is.
+    [[nodiscard]] const std::string& error() const {
+        return status_.has_failed() ? status().last_error : source_nat_.error();
+    }
     [[nodiscard]] ipvs::Sysctls& sysctls() { return settings_; }
     [[nodiscard]] ipvs::Kernel& kernel() { return kernel_; }
     [[nodiscard]] ipvs::Reconciler& reconciler() { return reconciler_; }
 
 private:
     void on_event(const ipvs::ReconcileEvent& event);
+    void on_source_nat(bool is_repair);
     void reconcile_settings();
     void read_version();
     void warn_of_passive();
@@ -68,6 +75,7 @@ private:
     ipvs::DesiredSysctls last_sysctls_;
     ipvs::FtpHelper helper_;
     firewall::Permits permits_;
+    ipvs::SourceNatTable source_nat_;
     KernelStatus status_;
     RepeatedDrift drift_;
     FastShares fast_shares_;

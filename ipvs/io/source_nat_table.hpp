@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Keeps lvsd's table in nftables as desired (ipvs/source_nat.hpp). It runs nft(8) on a thread of its own. After every
+// change of the ruleset it reads the table back, and writes it again if it differs. Part of lvs_ipvs_io.
+//
+// Owner: the kernel driver. Thread: the loop.
+#pragma once
+
+#include <functional>
+
+#include "ipvs/source_nat.hpp"
+#include "lvsd/runtime/blocking_worker.hpp"
+#include "lvsd/runtime/netlink.hpp"
+
+namespace lvs::ipvs {
+
+class SourceNatTable {
+public:
+    // Called when error() has changed, or after a repair of the table.
+    using Report = std::function<void(bool is_repair)>;
+    // `may_exist`: a former lvsd may have left the table.
+    SourceNatTable(asio::io_context& loop, bool may_exist, Report report);
+
+    // Absent: no table. While there never was one, this does nothing and needs no nft.
+    void reconcile(const std::optional<SourceNat>& desired);
+    void remove();  // for a stop; waits up to two seconds
+    // Why the table is not as desired. Empty: it is, or nft still runs.
+    [[nodiscard]] const std::string& error() const { return error_; }
+
+private:
+    struct Outcome {
+        std::string script;
+        Result<std::string> listing;
+        bool is_repair = false;
+    };
+    void run();
+    void on_done(Outcome outcome);
+    void run_soon(Duration pause);
+    void watch();
+
+    Report report_;
+    BlockingWorker worker_;
+    netlink::Socket changes_;
+    asio::posix::stream_descriptor readable_;
+    asio::steady_timer pause_;
+    bool may_exist_;
+    std::string script_;                  // as desired
+    std::optional<std::string> listing_;  // what nft listed after it had run `script_`
+    bool is_busy_ = false, is_pausing_ = false;
+    std::string error_;
+};
+
+}  // namespace lvs::ipvs

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Full NAT with the kernel's own IPVS module. That module replaces only the destination address. With
+// net.ipv4.vs.conntrack, a table of lvsd's own in nftables can replace the source address. io/source_nat_table.hpp
+// keeps that table as desired.
+#pragma once
+
+#include "ipvs/ipvs.hpp"
+
+namespace lvs::ipvs {
+
+inline constexpr std::string_view kSourceNatTable = "inet lvsd_fullnat";
+
+struct SourceNat {
+    // By service and server: the source addresses, at least one, which the connections get in turn.
+    std::map<std::pair<ServiceKey, IpAddress>, std::vector<IpAddress>> sources{};
+    friend bool operator==(const SourceNat&, const SourceNat&) = default;
+};
+
+// The input for `nft -f` that replaces the table in one transaction. Without `desired` it removes the table.
+[[nodiscard]] std::string nft_script(const std::optional<SourceNat>& desired);
+
+}  // namespace lvs::ipvs

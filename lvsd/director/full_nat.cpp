@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/full_nat.hpp"
+
+#include <fmt/format.h>
+
+#include "lvsd/engine/convert.hpp"
+#include "lvsd/model/late_binding.hpp"
+#include "lvsd/model/moving_addresses.hpp"
+
+namespace lvs::director {
+namespace {
+
+using model::Forward;
+using Module = FullNatFacts::Module;
+
+template <class Do>
+void with_each_server(auto& service, Do act) {
+    std::ranges::for_each(service.servers, act);
+    if (service.sorry_server) act(*service.sorry_server);
+}
+
+void set_forward(model::VirtualService& service, Forward forward) {
+    service.forward = forward;
+    with_each_server(service, [forward](model::RealServer& server) { server.forward = forward; });
+}
+
+// Why IPVS cannot serve the service. Empty: it can.
+std::string_view need_of_proxy(const model::VirtualService& service, Module module) {
+    if (service.forward != Forward::fullnat || service.has_routes()) return {};
+    bool is_mixed = false;
+    with_each_server(service,
+                     [&](const auto& server) { is_mixed |= server.address.address.family() != service.family; });
+    if (is_mixed) return "a server has another IP version";
+    const bool has_header = service.proxy.proxy_protocol != model::ProxyProtocol::off;
+    return has_header && module == Module::stock ? "only lvsd's IPVS module can send the PROXY header" : "";
+}
+
+// The rules 2 to 4 of full_nat.hpp.
+std::optional<IpAddress> choose_source(const model::VirtualService& service, const IpAddress& server, const Path* path,
+                                       const std::vector<model::VirtualAddress>& moving) {
+    const auto* address = std::get_if<Endpoint>(&service.match);
+    const auto is_own = [address](const Prefix& each) {
+        return address != nullptr && each.address == address->address;
+    };
+    const auto next_hop = path != nullptr ? path->gateway.value_or(server) : server;
+    const auto rank = [&](const model::VirtualAddress& each) {
+        const int place = contains(each, next_hop) ? 2 : path != nullptr && each.device == path->interface ? 1 : 0;
+        return std::pair(place, is_own(each));
+    };
+    const auto best = std::ranges::max_element(moving, {}, rank);
+    if (best != moving.end() && rank(*best).first != 0) return best->address;
+    // A late binding that nobody has asked for must work wherever lvsd-proxy works.
+    const bool is_asked = !service.has_routes() || service.forward == Forward::fullnat;
+    if (best != moving.end() && is_own(*best) && is_asked && (path == nullptr || path->gateway)) return best->address;
+    return path != nullptr ? std::optional(path->source) : std::nullopt;
+}
+
+class Resolver {
+public:
+    Resolver(model::Config& config, const FullNatFacts& facts) : config_(config), facts_(facts), moving_(config) {}
+
+    void resolve(model::VirtualService& service, std::span<const Prefix> own) {
+        if (const auto why = need_of_proxy(service, facts_.module); !why.empty()) return give_to_proxy(service, why);
+        const bool is_late = service.has_routes();
+        if (is_late && (facts_.module != Module::ours ||
+                        (service.forward != Forward::fullnat && model::is_likely_gateway(config_, service, own))))
+            return;
+        const auto moving = moving_.of(service);
+        std::set<IpAddress> used;
+        with_each_server(service, [&](model::RealServer& server) {
+            if (!is_late && server.forward != Forward::fullnat) return;
+            server.forward = Forward::fullnat;
+            const auto sources = resolve_server(service, server, moving);
+            used.insert(sources.begin(), sources.end());
+        });
+        if (is_late) service.forward = Forward::fullnat;
+        describe(service, used, moving);
+    }
+
+    FullNat finish() {
+        for (const auto& [text, services] : notes_) {
+            const auto more = services.size() == 1 ? "" : fmt::format(" and {} more", services.size() - 1);
+            out_.notes.push_back(fmt::format("full NAT of {}{}: {}", services.front(), more, text));
+        }
+        return std::move(out_);
+    }
+
+private:
+    std::vector<IpAddress> resolve_server(const model::VirtualService& service, model::RealServer& server,
+                                          const std::vector<model::VirtualAddress>& moving) {
+        const auto& address = server.address.address;
+        const auto found = facts_.paths.find(address);
+        const auto* path = found == facts_.paths.end() ? nullptr : &found->second;
+        auto sources = service.source_addresses;
+        if (const auto chosen = choose_source(service, address, path, moving); chosen && sources.empty())
+            sources = {*chosen};
+        // A backup checks, too, and the answers to a virtual address would go to the master.
+        for (auto& check : server.checks)
+            if (check.via == model::Via::service && !check.source && path != nullptr) check.source = path->source;
+        if (facts_.module == Module::ours) server.sources = sources;
+        if (facts_.module != Module::stock || sources.empty()) return sources;
+        for (const auto& key : engine::service_keys(service))
+            out_.source_nat.sources[{key, address}] = sources;
+        return sources;
+    }
+
+    void give_to_proxy(model::VirtualService& service, std::string_view why) {
+        set_forward(service, Forward::proxy);
+        with_each_server(service, [](model::RealServer& server) {
+            for (auto& check : server.checks)
+                check.via = model::Via::server;
+        });
+        const auto text = fmt::format("lvsd-proxy serves it, because {}; a failover breaks its connections", why);
+        out_.shown[service.name] = text;
+        notes_[text].push_back(service.name);
+    }
+
+    void describe(const model::VirtualService& service, const std::set<IpAddress>& sources,
+                  const std::vector<model::VirtualAddress>& moving) {
+        std::vector<std::string> names;
+        bool is_fixed = false;
+        for (const auto& source : sources) {
+            names.push_back(to_string(source));
+            is_fixed |= std::ranges::count(moving, source, &Prefix::address) == 0;
+        }
+        auto& shown = out_.shown[service.name];
+        shown = names.empty() ? "no route leads to a server" : fmt::format("from {}", fmt::join(names, ", "));
+        const auto limit = [&](const std::string& text) {
+            shown += "; " + text;
+            if (!service.has_routes()) notes_[text].push_back(service.name);
+        };
+        if (is_fixed && (!config_.routers.empty() || service.announce != model::Announce::never))
+            limit("the source address is fixed, so connections will not survive a failover (see fullnat.md)");
+        if (facts_.module == Module::stock)
+            limit(
+                "the kernel's IPVS module and nftables do it; a failover can break connections, and there is no fast "
+                "path");
+    }
+
+    const model::Config& config_;
+    const FullNatFacts& facts_;
+    const model::MovingAddresses moving_;
+    FullNat out_;
+    std::map<std::string, std::vector<std::string>> notes_;  // the services of each
+};
+
+}  // namespace
+
+bool may_use_full_nat(const model::VirtualService& service) {
+    if (service.has_routes())  // `late_binding = "on"` promises that the servers see the client's address
+        return model::may_bind_late(service) &&
+               (service.forward == Forward::fullnat || service.late_binding == model::LateBindingMode::automatic);
+    bool out = false;
+    with_each_server(service, [&out](const auto& server) { out |= server.forward == Forward::fullnat; });
+    return out;
+}
+
+std::set<IpAddress> full_nat_servers(const model::Config& config) {
+    std::set<IpAddress> out;
+    for (const auto& service : config.services)
+        if (may_use_full_nat(service))
+            with_each_server(service, [&out](const auto& server) { out.insert(server.address.address); });
+    return out;
+}
+
+FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts, std::span<const Prefix> own) {
+    Resolver resolver(config, facts);
+    for (auto& service : config.services)
+        if (may_use_full_nat(service)) resolver.resolve(service, own);
+    return resolver.finish();
+}
+
+}  // namespace lvs::director

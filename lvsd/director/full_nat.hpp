@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Decides how this machine carries out `forward = "fullnat"`: with which source address, and by which means.
+//
+//   our IPVS module        the servers get their `sources`, and the module does everything
+//   the kernel's module    IPVS does NAT, and nftables replaces the source (ipvs/source_nat.hpp)
+//   neither can            the service gets Forward::proxy: for the PROXY protocol with the kernel's module, and for
+//                          servers of the other IP version
+//
+// A connection survives a failover only if its source address moves together with the service's address. So the source
+// is the first of these that exists:
+//   1. `source_addresses`;
+//   2. such a virtual address on the network that leads to the server, if possible the service's own;
+//   3. the service's virtual address, if a router leads to the server. A server on a link of the director would answer
+//      that address through its own gateway, and may have none;
+//   4. the fixed address from which the director reaches the server.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+
+#include "ipvs/source_nat.hpp"
+#include "lvsd/model/model.hpp"
+
+namespace lvs::director {
+
+struct Path {  // how the director reaches a server
+    std::string interface;
+    std::optional<IpAddress> gateway;  // absent: the server is on the link, or on this host
+    IpAddress source;                  // the address that the kernel would send from
+    friend bool operator==(const Path&, const Path&) = default;
+};
+
+struct FullNatFacts {
+    enum class Module : std::uint8_t { unknown, stock, ours };  // an old module of ours counts as stock
+    Module module = Module::unknown;                            // the last one that was loaded
+    std::map<IpAddress, Path> paths{};                          // by server; the last known one while it has no route
+    friend bool operator==(const FullNatFacts&, const FullNatFacts&) = default;
+};
+
+struct FullNat {
+    ipvs::SourceNat source_nat{};                // has sources only with the kernel's module
+    std::map<std::string, std::string> shown{};  // by service, for state::Service::full_nat
+    std::vector<std::string> notes{};            // for state::Daemon::notes
+};
+
+// Whether resolve_full_nat() may change the service.
+[[nodiscard]] bool may_use_full_nat(const model::VirtualService& service);
+// The servers whose paths resolve_full_nat() needs. A host name without an address appears as 0.0.0.0 or ::.
+[[nodiscard]] std::set<IpAddress> full_nat_servers(const model::Config& config);
+// Changes `config`, which has addresses in place of host names, into what this machine can do. A service with late
+// binding gets full NAT if this director is not the gateway of its servers; `own` is for model::is_likely_gateway().
+FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts, std::span<const Prefix> own);
+
+}  // namespace lvs::director

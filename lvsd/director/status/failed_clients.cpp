@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/status/failed_clients.hpp"
+
+#include <algorithm>
+
+namespace lvs::director {
+
+void FailedClients::on_read(Time now, const ipvs::Table& table, const ipvs::Scope& scope) {
+    if (scope) {
+        for (const auto& key : *scope)
+            if (const auto found = table.find(key); found != table.end())
+                read_service(now, key, found->second);
+            else
+                entries_.erase(key);
+        return;
+    }
+    std::erase_if(entries_, [&table](const auto& entry) { return !table.contains(entry.first); });
+    for (const auto& [key, service] : table)
+        read_service(now, key, service);
+    has_read_ = true;
+}
+
+void FailedClients::read_service(Time now, const ipvs::ServiceKey& key, const ipvs::Service& service) {
+    // UDP, also behind a firewall mark, may have no answers.
+    const auto* address = std::get_if<ipvs::AddressKey>(&key);
+    const bool is_answered = address != nullptr && address->protocol != ipvs::Protocol::udp;
+    auto before = entries_.extract(key);
+    for (const auto& [at, dest] : service.dests) {
+        const auto& counters = dest.counters;
+        if (counters.in_packets == 0 && dest.no_port == 0) continue;
+        auto& entry = entries_[key][at];
+        if (before && before.mapped().contains(at)) entry = before.mapped().at(at);
+        const auto last = std::exchange(entry.last, dest);
+        if (dest.no_port > last.no_port && has_read_) entry.failures.last_no_port = now;
+        if (counters.in_packets < last.counters.in_packets)  // the counters were set to zero
+            entry.answered = {};
+        else if (dest.settings != last.settings)
+            entry.answered = {last.counters.connections, last.counters.in_packets};
+        if (counters.out_packets != 0 && counters.out_packets != last.counters.out_packets)
+            entry.answered = {counters.connections, counters.in_packets};
+        const auto connections = counters.connections - std::min(counters.connections, entry.answered.connections);
+        const auto packets = counters.in_packets - entry.answered.in_packets;
+        // A server that has answered before may be about to answer, unless a client has repeated its SYN.
+        const bool is_sure = counters.out_packets == 0 || packets > connections;
+        entry.failures.unanswered =
+            is_answered && is_sure && dest.settings.forward == ipvs::Forward::nat ? std::min(connections, packets) : 0;
+    }
+}
+
+FailedClients::Failures FailedClients::of(const ipvs::ServiceKey& service, const ipvs::DestKey& server) const {
+    const auto found = entries_.find(service);
+    return found != entries_.end() && found->second.contains(server) ? found->second.at(server).failures : Failures{};
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Full NAT: its keys, the choice of the source address and of the means, and the clients that fail.
+#include <fmt/core.h>
+#include <gmock/gmock.h>
+
+#include "tests/unit/director/rig.hpp"
+
+namespace lvs::director {
+namespace {
+
+class FullNatTest : public testing::Test {
+protected:
+    using Module = FullNatFacts::Module;
+
+    static IpAddress ip(std::string_view text) { return IpAddress::parse(text).value(); }
+
+    static std::string file(std::string_view addresses, std::string_view keys = "",
+                            std::string_view server = "10.0.0.11:80") {
+        const auto router =
+            fmt::format("[virtual_router.r]\ninterface = 'eth0'\nvrid = 1\naddresses = [{}]\n", addresses);
+        return fmt::format(
+            "{}[virtual_service.web]\naddress = '192.0.2.10:80'\nforward = 'fullnat'\nservers = ['{}']\n{}\n",
+            addresses.empty() ? "" : router, server, keys);
+    }
+
+    static std::string errors(const std::string& text) {
+        std::string out;
+        for (const auto& each : parsed(text).diagnostics)
+            out += to_string(each) + "\n";
+        return out;
+    }
+
+    // What the status says of the service.
+    std::string resolve(const std::string& text) {
+        EXPECT_EQ(errors(text), "");
+        config_ = parsed(text).config.value();
+        result_ = resolve_full_nat(config_, facts_, {});
+        return result_.shown["web"];
+    }
+
+    const std::string kVip = "'192.0.2.10/24'";
+    FullNatFacts facts_{Module::ours,
+                        {{ip("10.0.0.11"), {"eth1", {}, ip("10.0.0.2")}},
+                         {ip("192.0.2.11"), {"eth0", {}, ip("192.0.2.2")}},
+                         {ip("198.51.100.11"), {"eth1", ip("10.0.0.254"), ip("10.0.0.2")}}}};
+    model::Config config_;
+    FullNat result_;
+};
+
+TEST_F(FullNatTest, TheSourceMovesWithTheService) {
+    EXPECT_EQ(resolve(file(kVip + ", '10.0.0.1/24 dev eth1'")), "from 10.0.0.1");
+    EXPECT_EQ(config_.services[0].servers[0].sources, std::vector{ip("10.0.0.1")});
+    EXPECT_EQ(resolve(file(kVip + ", '10.0.0.1/32 dev eth1'")), "from 10.0.0.1");
+    EXPECT_EQ(resolve(file(kVip + ", '10.0.0.1/24 dev eth1'", "", "198.51.100.11")), "from 10.0.0.1");
+    EXPECT_EQ(resolve(file("'192.0.2.9/24', " + kVip, "", "192.0.2.11")), "from 192.0.2.10");
+    EXPECT_EQ(resolve(file(kVip, "", "198.51.100.11")), "from 192.0.2.10");
+    EXPECT_EQ(resolve(file(kVip + ", '192.0.2.9/24'", "source_addresses = ['192.0.2.9', '192.0.2.10']")),
+              "from 192.0.2.9, 192.0.2.10");
+    EXPECT_THAT(result_.notes, testing::IsEmpty());
+    EXPECT_THAT(result_.source_nat.sources, testing::IsEmpty());
+}
+
+TEST_F(FullNatTest, AFixedSourceIsSaidInACluster) {
+    const std::string other = "[virtual_router.in]\ninterface = 'eth1'\nvrid = 2\naddresses = ['10.0.0.1/24']\n";
+    EXPECT_THAT(resolve(file(kVip, other)), testing::StartsWith("from 10.0.0.2; the source address is fixed"));
+    EXPECT_THAT(result_.notes, testing::ElementsAre(testing::HasSubstr("will not survive a failover")));
+    EXPECT_EQ(resolve(file(kVip, other + "[sync_group.both]\nrouters = ['r', 'in']")), "from 10.0.0.1");
+    EXPECT_EQ(resolve(file("", "", "198.51.100.11")), "from 10.0.0.2") << "one director has no failover";
+}
+
+TEST_F(FullNatTest, TheKernelsModuleGetsRulesOrLeavesItToTheProxy) {
+    facts_.module = Module::stock;
+    EXPECT_THAT(resolve(file(kVip, "", "192.0.2.11")), testing::HasSubstr("nftables"));
+    EXPECT_THAT(config_.services[0].servers[0].sources, testing::IsEmpty());
+    EXPECT_THAT(ipvs::nft_script(result_.source_nat),
+                testing::HasSubstr("192.0.2.10 . 80 . 192.0.2.11 : goto source_0"));
+    EXPECT_THAT(resolve(file(kVip, "proxy_protocol = 'v2'")), testing::StartsWith("lvsd-proxy serves it"));
+    EXPECT_TRUE(config_.services[0].is_proxied());
+    facts_.module = Module::ours;
+    (void)resolve(file(kVip, "proxy_protocol = 'v2'"));
+    EXPECT_FALSE(config_.services[0].is_proxied());
+    EXPECT_THAT(resolve(file(kVip, "", "[2001:db8::1]:80")), testing::HasSubstr("another IP version"));
+}
+
+TEST_F(FullNatTest, LateBindingUsesItUnlessTheClientsAddressIsPromised) {
+    const auto site = [](std::string_view addresses, std::string_view keys) {
+        return fmt::format(
+            "virtual_router.r = {{ interface = 'eth0', vrid = 1, addresses = [{}] }}\n[virtual_service.web]\n"
+            "address = '192.0.2.10:443'\nroutes = [{{ sni = 'a.example', servers = ['10.0.0.11'] }}]\n{}\n",
+            addresses, keys);
+    };
+    const auto gateway = kVip + ", '10.0.0.1/24 dev eth1'";
+    EXPECT_THAT(resolve(site(kVip, "")), testing::StartsWith("from 10.0.0.2"));
+    EXPECT_EQ(resolve(site(gateway, "")), "");
+    EXPECT_EQ(resolve(site(gateway, "forward = 'fullnat'")), "from 10.0.0.1");
+    EXPECT_EQ(resolve(site(kVip, "late_binding = 'on'")), "");
+}
+
+TEST_F(FullNatTest, BadKeysAreRefused) {
+    using testing::HasSubstr;
+    EXPECT_THAT(errors(file(kVip, "source_addresses = ['10.0.0.1/24']")), HasSubstr("lvsd.toml:9:21: "));
+    EXPECT_THAT(errors(file(kVip, "source_addresses = ['2001:db8::1']")), HasSubstr("expected a unicast IPv4 address"));
+    EXPECT_THAT(errors(file(kVip, "source_addresses = ['10.0.0.2', '10.0.0.2']")), HasSubstr("twice"));
+    EXPECT_THAT(errors(file(kVip,
+                            "source_addresses = ['10.0.0.1']\n[virtual_router.in]\ninterface = 'eth1'\nvrid = 2\n"
+                            "addresses = ['10.0.0.1/24']")),
+                HasSubstr("can be on another director"));
+    EXPECT_THAT(errors(file(kVip, "protocol = 'udp'\nproxy_protocol = 'v1'")), HasSubstr("needs TCP"));
+    EXPECT_THAT(errors(file(kVip, "protocol = 'udp'", "[2001:db8::1]:80")), HasSubstr("another IP version"));
+    EXPECT_THAT(errors(file(kVip, "protocol = 'sctp'")), HasSubstr("TCP and UDP only"));
+    EXPECT_THAT(
+        errors(
+            "[virtual_service.a]\naddress = '192.0.2.1:80'\nservers = ['10.0.0.1']\nsource_addresses = ['10.0.0.2']"),
+        HasSubstr("needs `forward = \"fullnat\"`"));
+}
+
+TEST_F(FullNatTest, TheTableFollowsTheFacts) {
+    Rig rig(file(kVip, "proxy_protocol = 'v1'"));
+    const auto settings = [&rig] { return rig.desired().table->begin()->second.dests.begin()->second.settings; };
+    rig.host.full_nat = facts_;
+    rig.wait(std::chrono::seconds(2));
+    EXPECT_EQ(settings().sources, std::vector{ip("10.0.0.2")});
+    EXPECT_EQ(settings().proxy_protocol, model::ProxyProtocol::v1);
+    EXPECT_EQ(settings().forward, model::Forward::nat);
+    rig.host.full_nat.paths.at(ip("10.0.0.11")).source = ip("10.0.0.7");
+    rig.wait(std::chrono::seconds(2));
+    EXPECT_EQ(settings().sources, std::vector{ip("10.0.0.7")});
+    EXPECT_THAT(rig.reload(dbus::Command::Verb::plan, file(kVip, "proxy_protocol = 'v1'")).text,
+                testing::HasSubstr(R"("changes":false)"));
+}
+
+class FailedClientsTest : public testing::Test {
+protected:
+    // The alerts after the kernel has counted this for the two servers.
+    std::vector<std::string> alerts_after(const ipvs::Counters& first, const ipvs::Counters& second,
+                                          std::uint64_t no_port = 0) {
+        auto table = *rig_.desired().table;
+        auto& dests = table.begin()->second.dests;
+        dests.begin()->second.counters = first;
+        dests.begin()->second.no_port = no_port;
+        dests.rbegin()->second.counters = second;
+        rig_.director.handle(rig_.now, KernelRead{&table, std::nullopt});
+        std::vector<std::string> out;
+        for (const auto& alert :
+             rig_.director.status({.taken = state::WallTime(rig_.now.time_since_epoch()), .table = &table})
+                 .daemon.alerts)
+            out.push_back(alert.kind + ": " + alert.command);
+        return out;
+    }
+    Rig rig_{"[virtual_service.web]\naddress = '192.0.2.10:80'\nservers = ['10.0.0.11', '10.0.0.12']\n"};
+};
+
+TEST_F(FailedClientsTest, ThreeUnansweredConnectionsNameFullNat) {
+    EXPECT_THAT(alerts_after({1, 1, 0}, {1, 1, 0}), testing::IsEmpty());
+    EXPECT_THAT(alerts_after({2, 2, 0}, {1, 1, 0}),
+                testing::ElementsAre(testing::StartsWith("no-answers: set forward = \"fullnat\"")));
+    EXPECT_THAT(alerts_after({3, 7, 4}, {1, 1, 0}), testing::IsEmpty());
+}
+
+TEST_F(FailedClientsTest, AServerThatHasAnsweredBeforeCountsWhenClientsRepeat) {
+    EXPECT_THAT(alerts_after({10, 50, 40}, {}), testing::IsEmpty());
+    EXPECT_THAT(alerts_after({15, 55, 40}, {}), testing::IsEmpty()) << "these SYNs may be under way";
+    EXPECT_THAT(alerts_after({15, 60, 40}, {}), testing::SizeIs(1));
+    EXPECT_THAT(alerts_after({}, {500, 0, 0}), testing::IsEmpty()) << "a backup counts connections, but no packets";
+}
+
+TEST(FailedClients, ServersThatNeedNotAnswerThroughTheDirectorDoNotCount) {
+    const auto unanswered = [](ipvs::Protocol protocol, ipvs::Forward forward) {
+        const ipvs::AddressKey key{protocol, {}};
+        ipvs::Table table;
+        auto& dest = table[key].dests[{}];
+        dest.settings.forward = forward;
+        dest.counters = {5, 5, 0};
+        FailedClients failed;
+        failed.on_read({}, table, std::nullopt);
+        return failed.of(key, {}).unanswered;
+    };
+    EXPECT_EQ(unanswered(ipvs::Protocol::tcp, ipvs::Forward::nat), 5U);
+    EXPECT_EQ(unanswered(ipvs::Protocol::udp, ipvs::Forward::nat), 0U) << "syslog and the like";
+    EXPECT_EQ(unanswered(ipvs::Protocol::tcp, ipvs::Forward::dr), 0U);
+}
+
+TEST_F(FailedClientsTest, ALackOfPortsIsAnAlertForAnHour) {
+    EXPECT_THAT(alerts_after({9, 9, 9}, {}, 5), testing::IsEmpty()) << "before this lvsd";
+    EXPECT_THAT(alerts_after({9, 9, 9}, {}, 6), testing::ElementsAre(testing::StartsWith("no-port: ")));
+    rig_.wait(std::chrono::minutes(61));
+    EXPECT_THAT(alerts_after({9, 9, 9}, {}, 6), testing::IsEmpty());
+}
+
+}  // namespace
+}  // namespace lvs::director

@@ -1,0 +1,57 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The tests of lvsd's full NAT on our own module, and those that need it: a failover, and late binding."""
+
+from pathlib import Path
+
+from labkit.director import Director
+from labkit.late import hello
+from labkit.loading import load
+from labkit.waiting import wait_for
+
+LAB = {"ipvs": "bundled", "timeout": 900}
+
+shared = load(Path(__file__).with_name("test_full_nat.py"))
+globals().update({name: value for name, value in vars(shared).items() if name.startswith("test_") or name == "serve"})
+VIP = shared.VIP
+
+
+def test_sessions_outlive_a_director_and_its_return(make_cluster, serve):
+    cluster = make_cluster(shared.site(directors=2))
+    for name in ("s1", "s3", "s4"):
+        serve(cluster[name])
+    services = (shared.service("inside", f"{VIP}:1", "10.0.0.11:7", 'proxy_protocol = "v2"') +
+                shared.service("far", f"{VIP}:2", "198.51.100.14:7") +
+                f'[virtual_service.tls]\naddress = "{VIP}:443"\nroutes = [{{ sni = "a.example", servers = ["192.0.2.13:7"] }}]\n')
+    inside = ', "10.0.0.1/24 dev eth1"'
+    first = shared.master(cluster["d1"], shared.router(inside, 150) + services)
+    second = Director(cluster["d2"], shared.router(inside) + services).start()
+    second.wait_routers("backup")
+    wait_for(lambda: "late binding: used" in first.screen("tls"), 20, "late binding without a gateway")
+    sessions = {}
+
+    def open_sessions():
+        for port, source in ((1, "10.0.0.1"), (2, VIP), (443, VIP)):
+            session = shared.connect(cluster["c1"], VIP, port)
+            if port == 1:
+                assert session.recv(100).decode() == source, "the answer to the PROXY header"
+            assert shared.source_of(session, hello("a.example")) == source
+            sessions[session] = source
+
+    def assert_alive():
+        assert {session: shared.source_of(session) for session in sessions} == sessions
+
+    open_sessions()
+    wait_for(lambda: cluster["d2"].run(["ipvsadm", "-Lnc"]).stdout.count("ESTABLISHED") == 3, 20, "the backup has them")
+    assert "full NAT of" not in first.screen()
+    cluster.unplug("d1")
+    first.die()
+    second.wait_routers("master")
+    assert_alive()
+    open_sessions()
+    cluster["d1"].run(["lvsd", "--clean-up"])
+    cluster.plug("d1")
+    first.start().wait_routers("master")
+    second.wait_routers("backup")
+    assert_alive()
+    for session in sessions:
+        session.close()

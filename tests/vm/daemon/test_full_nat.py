@@ -1,0 +1,227 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""`forward = "fullnat"` with servers that have no route through the directors. test_bundled_full_nat.py runs these tests
+on our own module, and adds those that only it can pass."""
+
+import json
+import socket
+import threading
+from pathlib import Path
+
+import pytest
+
+from labkit.director import Director
+from labkit.health import lvsctl_of
+from labkit.paths import ROOT
+from labkit.topology import CLIENT, DIRECTOR, SERVER, Link, Node, Topology
+from labkit.waiting import wait_for
+
+LAB = {"timeout": 900}
+
+VIP, VIP6 = "192.0.2.10", "2001:db8::10"
+
+
+def is_ours() -> bool:
+    return Path("/sys/module/ip_vs/version").exists()
+
+
+def lan(number: int) -> Link:
+    return Link("lan", (f"192.0.2.{number}/24", f"2001:db8::{number}/64"))
+
+
+def inside(number: int) -> Link:
+    return Link("inside", (f"10.0.0.{number}/24",))
+
+
+def far(number: int) -> Link:
+    return Link("far", (f"198.51.100.{number}/24",))
+
+
+def site(directors: int = 1) -> Topology:
+    """s1 and s2 are on a network of the directors and have no gateway, s3 is beside the client, s4 behind a router."""
+    sysctls = {} if is_ours() else {"net.ipv4.ip_forward": 1, "net.ipv6.conf.all.forwarding": 1}
+    nodes = [Node(f"d{n}", DIRECTOR, (lan(1 + n), inside(1 + n)), routes=("default via 192.0.2.1",), sysctls=sysctls)
+             for n in range(1, directors + 1)]
+    nodes += [Node("s1", SERVER, (inside(11),)), Node("s2", SERVER, (inside(12),)), Node("s3", SERVER, (lan(13),)),
+              Node("s4", SERVER, (far(14),), routes=("default via 198.51.100.1",)),
+              Node("r1", "router", (lan(1), far(1)), sysctls={"net.ipv4.ip_forward": 1}), Node("c1", CLIENT, (lan(200),))]
+    return Topology(("lan", "inside", "far"), tuple(nodes))
+
+
+def router(more: str = "", priority: int = 100) -> str:
+    return (f'[virtual_router.web]\ninterface = "eth0"\nvrid = 51\nadvert_interval = "200ms"\npriority = {priority}\n'
+            f'addresses = ["{VIP}/24", "{VIP6}/64"{more}]\n')
+
+
+def service(name: str, address: str, server: str, more: str = "") -> str:
+    return f'[virtual_service.{name}]\naddress = "{address}"\nforward = "fullnat"\nservers = ["{server}"]\n{more}\n'
+
+
+@pytest.fixture
+def serve():
+    """serve(node) answers every message to TCP and UDP port 7 with the address that it came from."""
+    sockets = []
+
+    def background(function, *arguments):
+        def quietly():
+            try:
+                function(*arguments)
+            except OSError:
+                pass
+        threading.Thread(target=quietly, daemon=True).start()
+
+    def session(peer, source):
+        with peer:
+            while peer.recv(1000):
+                peer.sendall(source[0].removeprefix("::ffff:").encode())
+
+    def accept(listener):
+        while True:
+            background(session, *listener.accept())
+
+    def answer(udp):
+        while source := udp.recvfrom(100)[1]:
+            udp.sendto(source[0].removeprefix("::ffff:").encode(), source)
+
+    def start(node):
+        tcp = node.in_namespace(lambda: socket.create_server(("::", 7), family=socket.AF_INET6, dualstack_ipv6=True))
+        udp = node.in_namespace(lambda: socket.socket(socket.AF_INET6, socket.SOCK_DGRAM))
+        udp.bind(("::", 7))
+        sockets.extend((tcp, udp))
+        background(accept, tcp)
+        background(answer, udp)
+
+    yield start
+    for each in sockets:
+        each.close()
+
+
+def connect(node, address: str, port: int, kind: int = socket.SOCK_STREAM) -> socket.socket:
+    session = node.in_namespace(lambda: socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, kind))
+    session.settimeout(20)
+    session.connect((address, port))
+    return session
+
+
+def source_of(session: socket.socket, message: bytes = b"?") -> str:
+    session.sendall(message)
+    return session.recv(100).decode()
+
+
+def seen_from(node, address: str, port: int, kind: int = socket.SOCK_STREAM) -> str:
+    with connect(node, address, port, kind) as session:
+        return source_of(session)
+
+
+def alerts(director) -> set[str]:
+    return {each["kind"] for each in director.status()["daemon"]["concerns"]} - {"alone", "sync-exposed"}
+
+
+def master(node, config: str) -> Director:
+    director = Director(node, config).start()
+    director.wait_routers("master")
+    return director
+
+
+@pytest.mark.short
+def test_the_five_lines_work_and_nat_says_why_it_does_not(make_cluster):
+    cluster = make_cluster(site())
+    for name in ("s1", "s2"):
+        cluster[name].serve("web", "0.0.0.0:80")
+    five = (ROOT / "etc/doc/first.toml").read_text()
+    cluster["d1"].sysctl({"net.ipv4.ip_forward": 1})
+    director = master(cluster["d1"], five.replace('"fullnat"', '"nat"'))
+    director.wait_servers("web", {"10.0.0.11:80": "up", "10.0.0.12:80": "up"})
+    for _ in range(3):
+        assert cluster["c1"].run(["curl", "-sm", "0.5", f"http://{VIP}/"], check=False).returncode == 28
+    wait_for(lambda: 'set forward = "fullnat"' in director.screen(), 10, "status names full NAT")
+    assert "fullnat" in lvsctl_of(director)[1]("doctor").stdout
+
+    director.accept(five)
+    fetch = lambda: cluster["c1"].run(["curl", "-sm", "2", f"http://{VIP}/"], check=False).stdout  # noqa: E731
+    answers = set()
+    wait_for(lambda: answers.add(fetch()) or len(answers - {""}) == 2, 20, "both servers answer")
+    wait_for(lambda: not alerts(director), 20, "no alert")
+    assert "connections will not survive a failover" in director.screen()
+    assert "full NAT: from 10.0.0.2;" in director.screen("web")
+
+
+def test_servers_stand_anywhere(make_cluster, serve):
+    cluster = make_cluster(site())
+    for name in ("s1", "s3", "s4"):
+        serve(cluster[name])
+    director = master(cluster["d1"], router(', "10.0.0.1/24 dev eth1", "10.0.0.5/24 dev eth1"') + "".join((
+        service("inside", f"{VIP}:1", "10.0.0.11:7"), service("beside", f"{VIP}:2", "192.0.2.13:7"),
+        service("far", f"{VIP}:3", "198.51.100.14:7"), service("udp", f"{VIP}:4", "10.0.0.11:7", 'protocol = "udp"'),
+        service("six", f"[{VIP6}]:5", "[2001:db8::13]:7"), service("mixed", f"[{VIP6}]:6", "10.0.0.11:7"),
+        service("two", f"{VIP}:8", "10.0.0.11:7", 'source_addresses = ["10.0.0.1", "10.0.0.5"]'),
+        service("ports", "10.0.0.5:0", "192.0.2.13", 'persistence = "1m"'))))
+    client = cluster["c1"]
+    assert [seen_from(client, VIP, port) for port in (1, 2, 3)] == ["10.0.0.1", VIP, VIP]
+    assert seen_from(client, VIP, 4, socket.SOCK_DGRAM) == "10.0.0.1"
+    assert seen_from(client, VIP6, 5) == VIP6
+    assert seen_from(client, VIP6, 6) == "10.0.0.2"
+    assert {seen_from(client, VIP, 8) for _ in range(20)} == {"10.0.0.1", "10.0.0.5"}
+    assert seen_from(cluster["s1"], "10.0.0.5", 7) == VIP
+    assert seen_from(cluster["s3"], VIP, 2) == VIP, "a server as its own client"
+    assert seen_from(cluster["d1"], VIP, 1).startswith("10.0.0."), "the director as a client"
+    assert not alerts(director)
+    assert ("the kernel's IPVS module and nftables" in director.screen()) != is_ours()
+    assert "10.0.0.11:7" in cluster["d1"].run(["ipvsadm", "-Lnc"]).stdout
+
+
+def test_a_session_outlives_reloads_and_a_restart(make_cluster, serve):
+    cluster = make_cluster(site())
+    serve(cluster["s3"])
+    config = router() + service("web", f"{VIP}:80", "192.0.2.13:7", 'check = { kind = "tcp", via = "service" }')
+    director = master(cluster["d1"], config)
+    director.wait_servers("web", {"192.0.2.13:7": "up"})
+    ruleset = lambda: cluster["d1"].run(["nft", "list", "ruleset"]).stdout  # noqa: E731
+    if not is_ours():
+        cluster["d1"].run(["nft", "flush", "ruleset"])
+        wait_for(lambda: "lvsd has repaired it" in director.log(), 10, "the repair")
+    assert ("lvsd_fullnat" in ruleset()) != is_ours()
+    with connect(cluster["c1"], VIP, 80) as session:
+        assert source_of(session) == VIP
+        director.restart().wait_routers("master")
+        assert source_of(session) == VIP
+        director.accept(config + 'source_addresses = ["192.0.2.2"]\n')
+        wait_for(lambda: seen_from(cluster["c1"], VIP, 80) == "192.0.2.2", 10, "new connections have the new source")
+        director.accept(config.replace("fullnat", "nat"))
+        wait_for(lambda: "goto" not in ruleset(), 10, "the rules are gone")
+        assert source_of(session) == VIP
+    assert director.stop() == 0
+    assert ruleset() == ""
+    assert cluster["d1"].run(["sysctl", "-n", "net.ipv4.vs.conntrack"]).stdout == "0\n"
+
+
+@pytest.mark.parametrize("version", ["v1", "v2"])
+def test_nginx_and_its_checks_get_the_proxy_header(make_cluster, version):
+    cluster = make_cluster(site())
+    server = cluster["s1"]
+    settings = server.directory / "nginx.conf"
+    settings.write_text(f"daemon off; master_process off; pid {server.directory}/pid; events {{}}\n"
+                        "http { access_log off; server { listen 80 proxy_protocol; return 200 $proxy_protocol_addr; } }\n")
+    server.start("nginx", ["nginx", "-e", "stderr", "-c", settings])
+    checks = 'checks = [{ kind = "http", interval = "500ms" }, { kind = "http", interval = "500ms", via = "service" }]'
+    director = master(cluster["d1"], router() + service("web", f"{VIP}:80", "10.0.0.11:80", f'proxy_protocol = "{version}"\n{checks}'))
+    director.wait_servers("web", {"10.0.0.11:80": "up"})
+    assert cluster["c1"].run(["curl", "-sm", "20", f"http://{VIP}/"]).stdout == "192.0.2.200"
+    assert ("lvsd-proxy serves it" in director.screen()) != is_ours()
+    assert not alerts(director), json.dumps(director.status()["daemon"]["concerns"])
+
+
+def test_the_directors_are_servers_themselves(make_cluster, serve):
+    """As with a Kubernetes API. The backup has the connection in its own table, too."""
+    cluster = make_cluster(site(directors=2))
+    services = service("own", f"{VIP}:1", "192.0.2.2:7") + service("other", f"{VIP}:2", "192.0.2.3:7")
+    for name in ("d1", "d2"):
+        serve(cluster[name])
+    master(cluster["d1"], router(priority=150) + services)
+    Director(cluster["d2"], router() + services).start().wait_routers("backup")
+    for client in ("c1", "d1", "d2"):
+        for port in (1, 2):
+            with connect(cluster[client], VIP, port) as session:
+                at = f"{session.getsockname()[0]}:{session.getsockname()[1]} "
+                wait_for(lambda: source_of(session) and at in cluster["d2"].run(["ipvsadm", "-Lnc"]).stdout, 20,
+                         f"the backup knows the connection of {client} to port {port}")
+                assert source_of(session), (client, port)
