@@ -152,9 +152,12 @@ private:
                                 "servers",
                                 key));
         const bool is_late = model::decides_once(draft_.service);
+        const auto is_of_late = [this](std::string_view key) {
+            return key == "fast_path" || key == "drain_timeout" || key == "on_failure" ||
+                   (key == "forward" && draft_.service.forward == Forward::fullnat);
+        };
         for (const auto key : kOfIpvs)
-            if (fields.given(key) &&
-                !(is_late && (key == "fast_path" || key == "drain_timeout" || key == "on_failure")))
+            if (fields.given(key) && !(is_late && is_of_late(key)))
                 report_.warn(fields.place_of(key),
                              fmt::format("`{}` has no effect on a service with `routes`; remove it", key));
         check_tls();

@@ -106,6 +106,7 @@ private:
 
     void give_to_proxy(model::VirtualService& service, std::string_view why) {
         set_forward(service, Forward::proxy);
+        service.proxy.stream_timeout = {};  // the default of a TCP proxy
         with_each_server(service, [](model::RealServer& server) {
             for (auto& check : server.checks)
                 check.via = model::Via::server;

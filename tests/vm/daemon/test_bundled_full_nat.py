@@ -17,6 +17,8 @@ VIP = shared.VIP
 
 def test_sessions_outlive_a_director_and_its_return(make_cluster, serve):
     cluster = make_cluster(shared.site(directors=2))
+    for name in ("d1", "d2"):
+        cluster[name].sysctl({"net.ipv4.ip_forward": 1})  # for late binding
     for name in ("s1", "s3", "s4"):
         serve(cluster[name])
     services = (shared.service("inside", f"{VIP}:1", "10.0.0.11:7", 'proxy_protocol = "v2"') +

@@ -14,6 +14,7 @@ from labkit.health import lvsctl_of
 from labkit.paths import ROOT
 from labkit.topology import CLIENT, DIRECTOR, SERVER, Link, Node, Topology
 from labkit.waiting import wait_for
+from netns.proxy import test_cases as cases
 
 LAB = {"timeout": 900}
 
@@ -208,6 +209,12 @@ def test_nginx_and_its_checks_get_the_proxy_header(make_cluster, version):
     assert cluster["c1"].run(["curl", "-sm", "20", f"http://{VIP}/"]).stdout == "192.0.2.200"
     assert ("lvsd-proxy serves it" in director.screen()) != is_ours()
     assert not alerts(director), json.dumps(director.status()["daemon"]["concerns"])
+
+
+def test_the_setups_that_come_from_haproxy(make_cluster):
+    cases.check_cluster_api(make_cluster, cases.CLUSTER_API.replace('"proxy"', '"fullnat"'))
+    director = cases.check_sni_default(make_cluster, cases.SNI_DEFAULT)
+    assert ("late binding: used full NAT: from" in " ".join(director.screen("tls").split())) == is_ours()
 
 
 def test_the_directors_are_servers_themselves(make_cluster, serve):
