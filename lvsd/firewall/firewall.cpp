@@ -291,8 +291,9 @@ std::vector<Path> paths_of(const ipvs::Table& table, const ipvs::Owned& owned) {
     for (const auto& [key, service] : table) {
         if (!owned.contains(key)) continue;
         for (const auto& [server, dest] : service.dests)
-            out.push_back(
-                {key, server.address, dest.settings.forward, dest.settings.tunnel.type, dest.settings.tunnel.port});
+            out.push_back({key, server.address,
+                           dest.settings.sources.empty() ? dest.settings.forward : model::Forward::fullnat,
+                           dest.settings.tunnel.type, dest.settings.tunnel.port});
     }
     return out;
 }

@@ -60,6 +60,7 @@ public:
         check_sync();
         check_clients();
         check_invalid();
+        check_responses();
         check_ftp();
         check_nat();
         return std::move(out_);
@@ -267,6 +268,34 @@ private:
                             "accept the packets of virtual services before that rule",
                             service.name, *chain, which),
                 fmt::format("nft insert rule {} tcp dport {} accept", *chain, packet.port));
+        }
+    }
+
+    // With full NAT in our module, the responses are addressed to the director, and conntrack has seen no request.
+    void check_responses() {
+        constexpr std::uint16_t kSomePort = 20000;
+        if (!facts_.has_our_module || facts_.conntrack) return;
+        for (const auto& service : config_.services) {
+            const auto server =
+                std::ranges::find(service.servers, model::Forward::fullnat, &model::RealServer::forward);
+            if (server == service.servers.end() || server->address.address.family() != service.family) continue;
+            const std::string protocol(to_string(service.protocol));
+            const auto chain = firewall_.dropping_chain(
+                {.family = service.family, .protocol = protocol, .port = kSomePort, .is_invalid = protocol == "tcp"});
+            if (!chain) continue;
+            std::set<std::string> addresses, ports;
+            for (const auto& each : service.servers) {
+                addresses.insert(each.host.empty() ? to_string(each.address.address) : each.host);
+                ports.insert(each.follows_port || each.address.port == 0 ? "1-65535"
+                                                                         : std::to_string(each.address.port));
+            }
+            add(fmt::format(
+                    "[virtual_service.{}]: the firewall drops the responses of the servers (chain {}); with full NAT "
+                    "they are addressed to this director, and no `ct state` rule knows them",
+                    service.name, *chain),
+                fmt::format("nft insert rule {} {} saddr {{ {} }} {} sport {{ {} }} accept", *chain,
+                            service.family == Family::ipv4 ? "ip" : "ip6", fmt::join(addresses, ", "), protocol,
+                            fmt::join(ports, ", ")));
         }
     }
 

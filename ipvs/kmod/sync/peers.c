@@ -268,9 +268,11 @@ static int lvs_peers_change(struct lvs_peers *g, const struct lvs_peers_cfg *cfg
 		lvs_stream_end(&g->of[i]->stream);
 		gone[n_gone++] = g->of[i];
 	}
+	/* A peer that has gone silent may be a second master, so only a new peer changes the shares. */
+	if (n > g->n - n_gone)
+		WRITE_ONCE(g->ns->conns.share.all, lvs_peers_share(cfg).all);
 	memcpy(g->of, next, n * sizeof(*next));
 	WRITE_ONCE(g->n, n);
-	WRITE_ONCE(g->ns->conns.share.all, lvs_peers_share(cfg).all);
 	WRITE_ONCE(g->multicast, cfg->multicast);
 	lvs_peers_unlock(g);
 	while (n_gone--)

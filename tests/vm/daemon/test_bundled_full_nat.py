@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The tests of lvsd's full NAT on our own module, and those that need it: a failover, and late binding."""
 
+import json
 from pathlib import Path
 
 from labkit.director import Director
+from labkit.health import lvsctl_of
 from labkit.late import hello
 from labkit.loading import load
+from labkit.paths import ROOT
 from labkit.waiting import wait_for
 
 LAB = {"ipvs": "bundled", "timeout": 900}
@@ -23,7 +26,7 @@ def test_sessions_outlive_a_director_and_its_return(make_cluster, serve):
         serve(cluster[name])
     services = (shared.service("inside", f"{VIP}:1", "10.0.0.11:7", 'proxy_protocol = "v2"') +
                 shared.service("far", f"{VIP}:2", "198.51.100.14:7") +
-                f'[virtual_service.tls]\naddress = "{VIP}:443"\nroutes = [{{ sni = "a.example", servers = ["192.0.2.13:7"] }}]\n')
+                f'[virtual_service.tls]\naddress = "{VIP}:443"\nroutes = [{{ sni = "www.example.org", servers = ["192.0.2.13:7"] }}]\n')
     inside = ', "10.0.0.1/24 dev eth1"'
     first = shared.master(cluster["d1"], shared.router(inside, 150) + services)
     second = Director(cluster["d2"], shared.router(inside) + services).start()
@@ -36,7 +39,7 @@ def test_sessions_outlive_a_director_and_its_return(make_cluster, serve):
             session = shared.connect(cluster["c1"], VIP, port)
             if port == 1:
                 assert session.recv(100).decode() == source, "the answer to the PROXY header"
-            assert shared.source_of(session, hello("a.example")) == source
+            assert shared.source_of(session, hello("www")) == source
             sessions[session] = source
 
     def assert_alive():
@@ -57,3 +60,21 @@ def test_sessions_outlive_a_director_and_its_return(make_cluster, serve):
     assert_alive()
     for session in sessions:
         session.close()
+
+
+def test_doctor_names_the_rule_for_the_responses_and_the_fast_path_stays(make_cluster, serve):
+    cluster = make_cluster(shared.site())
+    serve(cluster["s1"])
+    rules = (ROOT / "etc/doc/first-pair.md").read_text().partition("/etc/lvsd/firewall.nft\n")[2].partition("```")[0]
+    cluster["d1"].run(["nft", rules])
+    director = shared.master(cluster["d1"], shared.router() + shared.service("web", f"{VIP}:80", "10.0.0.11:7"))
+
+    def commands() -> list[str]:
+        return [each["command"] for each in json.loads(lvsctl_of(director)[1]("doctor", "--json").stdout) if "nft" in each["command"]]
+
+    (command,) = commands()
+    cluster["d1"].run(["sh", "-c", command])
+    assert commands() == []
+    with shared.connect(cluster["c1"], VIP, 80) as session:
+        wait_for(lambda: all(shared.source_of(session) for _ in range(100)) and
+                 director.status()["services"][0]["fast_path"]["percent"] > 50, 30, "the fast path has most packets")

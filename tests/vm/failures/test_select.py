@@ -14,7 +14,7 @@ from labkit.waiting import wait_for
 
 LAB = {"kernels": ["6.1"], "timeout": 900}
 
-METHODS = ["nat", "dr"]
+METHODS = ["nat", "dr", "fullnat", "proxy"]
 VIP, VIP6 = topology.dr().vip, topology.dr().vip6
 CHECK = '{{ kind = "http", port = 8008, path = "{}", interval = "300ms", timeout = "10s", fall = 2, rise = 1 }}'.format
 
