@@ -97,8 +97,10 @@ def test_the_other_director_sends_a_header_that_was_lost(site):
 
 def test_peers_give_out_different_ports_even_without_records(site):
     where = site.service(4, "s2", on_both=True)
-    with synchronised(site, "key"), rules(site["d2"], "input", "udp dport 8848 drop"):
+    with synchronised(site, "key") as backup, rules(site["d2"], "input", "udp dport 8848 drop"):
         assert all(ask(site["c1"], *where).port < MIDDLE for _ in range(12))
+        # In a split brain, lvsd takes the silent peer off the list.
+        assert backup.set(site["d2"].address(), [], bytes(range(16))) == 0
         with failed_over(site):
             assert all(ask(site["c1"], *where).port >= MIDDLE for _ in range(12))
 
