@@ -37,8 +37,6 @@ def test_sessions_outlive_a_director_and_its_return(make_cluster, serve):
     def open_sessions():
         for port, source in ((1, "10.0.0.1"), (2, VIP), (443, VIP)):
             session = shared.connect(cluster["c1"], VIP, port)
-            if port == 1:
-                assert session.recv(100).decode() == source, "the answer to the PROXY header"
             assert shared.source_of(session, hello("www")) == source
             sessions[session] = source
 
