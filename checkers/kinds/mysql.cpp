@@ -4,6 +4,8 @@
 // MariaDB and of MySQL.
 #include <fmt/core.h>
 
+#include <utility>
+
 #include "checkers/kinds/database.hpp"
 #include "checkers/tls/digests.hpp"
 
