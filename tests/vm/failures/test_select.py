@@ -184,7 +184,7 @@ def test_every_removal_resets_idle_clients(make_site, method):
 
     # No server is left, a firewall tracks connections, and the first tickles are lost.
     director.node.run(["nft", "table inet t { chain input { type filter hook input priority 0; tcp dport { 3306, 5000 } accept; "
-                              "ct state invalid drop; }; }"])
+                              "tcp sport 5432 accept; ct state invalid drop; }; }"])
     idle, bystander = [site.wait_for_clients(3306, "s1") for _ in range(3)], site.connect(5000, "s1")
     client.run(["nft", "table ip t { chain input { type filter hook input priority 0; tcp sequence 0 tcp flags == ack "
                        "numgen inc mod 1000 < 3 drop; }; }"])
