@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The part of sessions.py that runs in the machine. Its argument is a data folder of PostgreSQL. Prints one line of JSON."""
+"""The part of sessions.py that runs in the machine. Its argument is an archive with a data folder of PostgreSQL. Prints one line of JSON."""
 
 import json
 import socket
@@ -79,7 +79,7 @@ class Story:
         for name in ("s1", "s2"):
             node = cluster[name]
             own = node.directory / "data"
-            node.run(["cp", "-a", data, own])
+            node.run(["tar", "-C", node.directory, "-xf", data], timeout=300)
             if name == "s2":
                 (own / "standby.signal").touch()
             node.start("postgres", [*host.AS_POSTGRES, host.programs() / "postgres", "-D", own, "-k", "", "-h", "*", "-F", "-B", "8MB",

@@ -36,13 +36,14 @@ def prepare(folder: Path) -> None:
         as_postgres("pgbench", "-h", folder, "-i", "postgres")
     finally:
         as_postgres("pg_ctl", "-D", data, "-w", "stop")
+    subprocess.run(["tar", "-C", folder, "-cf", folder / "data.tar", "data"], check=True)  # many files are slow, too
 
 
 def run(ctx) -> list[dict]:
     packages.ensure("servers")
     with ctx.temporary() as folder:
         prepare(Path(folder))
-        text = ctx.vm(["/usr/bin/python3", Path(__file__).with_name("_sessions_guest.py"), f"{folder}/data"],
+        text = ctx.vm(["/usr/bin/python3", Path(__file__).with_name("_sessions_guest.py"), f"{folder}/data.tar"],
                       "--ipvs", "bundled", "--memory", "3072", "--timeout", "900", "--rw", folder)
     results = json.loads(text.splitlines()[-1])
     return [{"": what, **{name: found[what] for name, found in results.items()}} for what in results["lvsd"]]
