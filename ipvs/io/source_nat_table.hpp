@@ -45,7 +45,7 @@ private:
     asio::steady_timer pause_;
     bool may_exist_;
     std::string script_;                  // as desired
-    std::optional<std::string> listing_;  // what nft listed after it had run `script_`
+    std::optional<std::string> listing_;  // the table as nft listed it after `script_`
     bool is_busy_ = false, is_pausing_ = false;
     std::string error_;
 };

@@ -189,7 +189,7 @@ private:
     std::optional<model::Config> written_;  // only if the engine's copy differs: host names, full NAT
     HostNames names_;
     FullNat full_nat_;
-    bool has_new_addresses_ = false;  // of servers, or sources for them
+    bool has_new_addresses_ = false;  // servers have other addresses or sources
     engine::Engine engine_;
     engine::Changes changes_;
     Choices choices_;

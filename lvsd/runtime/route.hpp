@@ -22,7 +22,7 @@ struct Route {
 struct NextHop {
     std::string interface;
     std::optional<IpAddress> gateway;  // absent: the address is on the link, or on this host
-    IpAddress source;                  // of a packet that this host would send
+    IpAddress source;                  // the address that this host would send from
 };
 // IPv4 and IPv6. Returns nothing if there is no route.
 [[nodiscard]] std::optional<NextHop> next_hop_to(const IpAddress& address);

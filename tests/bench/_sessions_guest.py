@@ -19,7 +19,7 @@ from labkit.waiting import NotInTime, wait_for  # noqa: E402
 
 host = load(TESTS / "bench/sessions.py")
 VIP, S1, S2 = "192.0.2.10", "192.0.2.11", "192.0.2.12"
-SESSIONS = 4  # of each database, opened before each event
+SESSIONS = 4  # for each database; they are opened before each event
 NODES = {"d1": 2, "d2": 3, "s1": 11, "s2": 12, "c1": 200}
 LAN = topology.Topology(("lan",), tuple(topology.Node(name, name[0], (topology.Link("lan", (f"192.0.2.{number}/24",)),))
                                         for name, number in NODES.items()))

@@ -436,8 +436,8 @@ TEST(Errors, SameServerTwice) {
 
 TEST(Errors, FamilyOfServers) {
     EXPECT_EQ(in_service("address = '192.0.2.1:80'\nservers = ['[2001:db8::1]:80']"),
-              "3:12: server [2001:db8::1]:80 is IPv6, but its service is IPv4, expected an IPv4 address or `forward = "
-              "\"tun\"`\n");
+              "3:12: server [2001:db8::1]:80 is IPv6, but its service is IPv4, expected an IPv4 address, or "
+              "\"fullnat\" or \"tun\" as `forward`\n");
     EXPECT_THAT(in_service("fwmark = 1\nfamily = 'ipv6'\nsorry_server = '10.0.0.1'"),
                 HasSubstr("4:16: server 10.0.0.1:0 is IPv4, but its service is IPv6"));
     EXPECT_EQ(in_service("address = '192.0.2.1:80'\nforward = 'tun'\nservers = ['[2001:db8::1]:80']"), "");

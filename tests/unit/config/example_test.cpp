@@ -50,7 +50,7 @@ TEST(Example, ParsesWithEverySettingOn) {
         if (is_switched_off(line)) line.erase(0, 1);
     const auto loaded = parse_lines(lines);
     ASSERT_TRUE(loaded.config);
-    EXPECT_EQ(loaded.config->services.size(), 11U);
+    EXPECT_EQ(loaded.config->services.size(), 12U);
 }
 
 TEST(Example, ParsesWithEachSettingOn) {
@@ -196,6 +196,7 @@ TEST(Example, OfEveryServiceKey) {
         {"family", "fwmark = 7\n"},
         {"fwmark", ""},
         {"address", ""},
+        {"source_addresses", "address = '192.0.2.1:80'\nforward = 'fullnat'\n"},
         {"failback", "address = '192.0.2.1:80'\nselect = 'one'\n"},
         {"scheduler_flags", "address = '192.0.2.1:80'\nscheduler = 'mh'\n"},
         {"fallback", "address = '192.0.2.1:80'\nscheduler = 'mh'\n"},

@@ -31,7 +31,7 @@ protected:
         return out;
     }
 
-    // What the status says of the service.
+    // Returns the text for the status of the service.
     std::string resolve(const std::string& text) {
         EXPECT_EQ(errors(text), "");
         config_ = parsed(text).config.value();
