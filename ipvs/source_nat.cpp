@@ -58,9 +58,10 @@ std::string nft_script(const std::optional<SourceNat>& desired) {
         const auto& [service, server] = pair;
         const auto [chain, is_new] = chains.try_emplace(sources, chains.size());
         // A backup balances its own connections, too, and the answers to a virtual address would go to the master.
+        // With the same port, a server on another director would match the synchronised entry of this connection.
         if (is_new)
-            out += fmt::format("chain source_{} {{ fib saddr type local masquerade; {}; }}\n", chain->second,
-                               snat_statement(sources));
+            out += fmt::format("chain source_{} {{ fib saddr type local masquerade fully-random; {}; }}\n",
+                               chain->second, snat_statement(sources));
         const auto [fields, values] = match_of(service);
         rules[fields + " . " + std::string(nft_family(server.family()))].push_back(
             fmt::format("{} . {} : goto source_{}", values, to_string(server), chain->second));

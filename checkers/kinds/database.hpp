@@ -12,7 +12,7 @@
 namespace lvs::checkers {
 
 enum class Role : std::uint8_t { any, primary, replica };
-inline constexpr std::array<std::string_view, 2> kRoles{"primary", "replica"};
+inline constexpr std::array<std::string_view, 3> kRoles{"primary", "replica", "none"};
 
 [[nodiscard]] Role role_in(const Params& params);
 // Adds the advice of a check that asks for `role` to a verdict that says whether the server has it.

@@ -18,17 +18,23 @@ using namespace std::string_literals;
 constexpr std::string_view kNative = "mysql_native_password", kCaching = "caching_sha2_password";
 constexpr std::size_t kScramble = 20;  // bytes
 
-constexpr std::array kMysqlKeys{KeySpec{.key = "user",
-                                        .fallback = "lvsd",
-                                        .min = 1,
-                                        .max = 80,
-                                        .doc = "The account to log in with. It needs no rights.",
-                                        .example = "\"lvsd\""},
-                                kPasswordKey, kRoleKey,
-                                KeySpec{.key = "galera",
-                                        .type = ValueType::boolean,
-                                        .doc = "With `true`, the server must be a Galera node in the state Synced.",
-                                        .example = "true"}};
+constexpr std::array kMysqlKeys{
+    KeySpec{.key = "user",
+            .fallback = "lvsd",
+            .min = 1,
+            .max = 80,
+            .doc = "The account to log in with. It needs no rights.",
+            .example = "\"lvsd\""},
+    kPasswordKey, kRoleKey,
+    KeySpec{.key = "galera",
+            .type = ValueType::boolean,
+            .doc = "With `true`, the server must be a Galera node in the state Synced.",
+            .example = "true"},
+    KeySpec{.key = "get_server_public_key",
+            .type = ValueType::boolean,
+            .doc = "After each start, a server with caching_sha2_password wants the password itself once. With `true`, "
+                   "the check encrypts it with a key that the server sends, so any host that answers can read it.",
+            .example = "true"}};
 constexpr std::array kMysqlServers{ServerNote{
     "MariaDB",
     "a warning in the log; after 100 of them the server blocks the address, unless it has `skip_name_resolve`",
@@ -69,6 +75,7 @@ std::string scrambled(std::string_view method, const std::string& password, cons
 struct MysqlPlan final : Plan {
     Account account;
     bool galera = false;
+    bool gets_key = false;
     [[nodiscard]] bool closes_by_reset() const override { return false; }
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
 };
@@ -112,6 +119,8 @@ private:
         if (payload.front() == '\xfe' && stage_ == Stage::login) return switch_method(payload.substr(1));
         if (payload == "\1\3") return;  // the proof is accepted
         if (payload == "\1\4" && stage_ < Stage::key) {
+            if (!plan_.gets_key)
+                return conclude(Verdict::bad("the server wants the password itself; see `get_server_public_key`"));
             stage_ = Stage::key;
             return send(mysql_packet(sequence_, "\2"));
         }
@@ -179,6 +188,7 @@ Result<PlanPtr> make_mysql(const Params& params) {
     auto plan = std::make_shared<MysqlPlan>();
     plan->account = *std::move(account);
     plan->galera = value_or<bool>(params, "galera", false);
+    plan->gets_key = value_or<bool>(params, "get_server_public_key", false);
     return plan;
 }
 

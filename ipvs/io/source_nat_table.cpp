@@ -26,6 +26,7 @@ SourceNatTable::SourceNatTable(asio::io_context& loop, bool may_exist, Report re
 void SourceNatTable::reconcile(const std::optional<SourceNat>& desired) {
     may_exist_ |= desired.has_value();
     if (!may_exist_) return;
+    has_rules_ = desired && !desired->sources.empty();
     if (desired && !changes_.is_open() &&
         changes_.open({.protocol = NETLINK_NETFILTER, .groups = {NFNLGRP_NFTABLES}})) {
         error_code ignored;
@@ -61,11 +62,12 @@ void SourceNatTable::run() {
 void SourceNatTable::on_done(Outcome outcome) {
     is_busy_ = false;
     if (outcome.script != script_) return run();
-    if (script_ == nft_script(std::nullopt)) may_exist_ = false;  // an error means that there is no nft, so no table
+    if (script_ == nft_script(std::nullopt)) may_exist_ = false;
     const auto& listing = outcome.listing;
-    const auto error = listing || !may_exist_ ? "" : "full NAT needs nftables: " + to_string(listing.error());
+    const auto error = listing || !has_rules_ ? "" : "full NAT needs nftables: " + to_string(listing.error());
     listing_ = listing ? std::optional(*listing) : std::nullopt;
-    if (std::exchange(error_, error) != error || outcome.is_repair) report_(outcome.is_repair && error.empty());
+    const bool is_repair = outcome.is_repair && listing;
+    if (std::exchange(error_, error) != error || is_repair) report_(is_repair);
     if (!error.empty()) run_soon(kRetry);
 }
 

@@ -44,6 +44,7 @@ private:
     asio::posix::stream_descriptor readable_;
     asio::steady_timer pause_;
     bool may_exist_;
+    bool has_rules_ = false;              // without rules, a failure of nft harms no client
     std::string script_;                  // as desired
     std::optional<std::string> listing_;  // the table as nft listed it after `script_`
     bool is_busy_ = false, is_pausing_ = false;

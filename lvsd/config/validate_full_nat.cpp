@@ -56,7 +56,8 @@ void check_full_nat(const ServiceDraft& draft, Report& report) {
         is_used |= is_full;
         if (has_header && !is_full)
             report.add(each.place, fmt::format("server {} would get no PROXY header; remove its `forward`", name));
-        if (is_full && each.server.address.address.family() != service.family && !(is_whole && suits_proxy))
+        if ((is_full || is_whole) && each.server.address.address.family() != service.family &&
+            !(is_whole && suits_proxy))
             report.add(each.place,
                        fmt::format("server {} has another IP version than its service; that needs TCP, an `address` "
                                    "with a port, and `forward = \"fullnat\"` for the whole service",

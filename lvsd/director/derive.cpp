@@ -95,7 +95,7 @@ void Director::derive_from_config() {
     }
     if (has_servers) {
         desired_.checks.replace(engine_.checks());
-        self_check_.configure(config);
+        self_check_.configure(config, host_.full_nat.is_stock());
         skipped_.forget_removed(engine_);
         needs_ipvs_ = config.needs_ipvs();
         has_routes_ = std::ranges::any_of(config.services, &model::VirtualService::is_proxied);
@@ -104,9 +104,8 @@ void Director::derive_from_config() {
     if (has_servers || (has_routes_ && sources_.engine != derived_.engine)) {
         const bool binds_late = has_routes_ || !needs_ipvs_ ? engine_.binds_late() : false;
         // Open connections need the table of nftables even after a reload has removed their rules.
-        const bool has_table =
-            !full_nat_.source_nat.sources.empty() ||
-            (host_.full_nat.module == FullNatFacts::Module::stock && handoff_.sysctls.contains(ipvs::kConntrack));
+        const bool has_table = !full_nat_.source_nat.sources.empty() ||
+                               (host_.full_nat.is_stock() && handoff_.sysctls.contains(ipvs::kConntrack));
         desired_.kernel.set({.is_used = needs_ipvs_ || binds_late,
                              .sysctls = {.expire_nodest_conn = config.global.expire_nodest_conn,
                                          .expire_quiescent_template = config.global.expire_quiescent_template,

@@ -51,7 +51,7 @@ Outbox Director::step(Time now, const Observed& observed) {
     if (desired_.phase == Phase::reading) read_kernel(now);
     if (desired_.is_running()) {
         if (engine_.deadline().value_or(Time::max()) <= now) engine_.advance(now, changes_);
-        if (has_new_addresses_) configure_engine(now, written());
+        if (has_new_addresses_ && !is_probing()) configure_engine(now, written());
         run_commands(now, observed);
         advance_reloads(now, observed);
         poll(now, observed);
@@ -100,8 +100,7 @@ void Director::emit(Time now, std::vector<events::Event> events) {
 
 // A reload that probes has asked for its own configuration, and takes the next answer.
 void Director::read_host() {
-    if (reloads_.empty() || reloads_.front().stage != Reload::Stage::probing)
-        add(ReadHost{&engine_.config(), engine_.binds_late()});
+    if (!is_probing()) add(ReadHost{&engine_.config(), engine_.binds_late()});
 }
 
 // Asks for the facts that nobody reports: addresses of host names, sysctls, and the connections of draining servers.
@@ -176,7 +175,7 @@ bool Director::on(Time now, Resolved& resolved) {
 bool Director::on(Time now, HostFacts& facts) {
     if (reading_ == Reading::host) reading_ = Reading::has_host;
     is_due_ |= reading_ == Reading::has_host;
-    if (!reloads_.empty() && reloads_.front().stage == Reload::Stage::probing) reloads_.front().deadline = now;
+    if (is_probing()) reloads_.front().deadline = now;
     has_new_addresses_ |=
         written_ && (facts.full_nat != host_.full_nat || facts.late.own_addresses != host_.late.own_addresses);
     if (std::exchange(host_, facts) == facts || desired_.is_ending()) return false;

@@ -173,6 +173,10 @@ private:
     void set_store_trouble(Time now, const std::string& trouble);
 
     [[nodiscard]] const model::Config& written() const { return written_ ? *written_ : engine_.config(); }
+    // The next facts of this machine are for a new configuration.
+    [[nodiscard]] bool is_probing() const {
+        return !reloads_.empty() && reloads_.front().stage == Reload::Stage::probing;
+    }
     [[nodiscard]] bool is_store_overdue(Time now) const;
 
     Start start_;  // its configuration only until the first commit

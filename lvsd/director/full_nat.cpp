@@ -44,7 +44,9 @@ std::optional<IpAddress> choose_source(const model::VirtualService& service, con
     };
     const auto next_hop = path != nullptr ? path->gateway.value_or(server) : server;
     const auto rank = [&](const model::VirtualAddress& each) {
-        const int place = contains(each, next_hop) ? 2 : path != nullptr && each.device == path->interface ? 1 : 0;
+        const bool is_on_link =
+            path != nullptr && each.device == path->interface && contains({next_hop, path->link_length}, each.address);
+        const int place = contains(each, next_hop) ? 2 : is_on_link ? 1 : 0;
         return std::pair(place, is_own(each));
     };
     const auto best = std::ranges::max_element(moving, {}, rank);

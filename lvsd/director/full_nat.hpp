@@ -30,6 +30,7 @@ struct Path {  // how the director reaches a server
     std::string interface;
     std::optional<IpAddress> gateway;  // absent: the server is on the link, or on this host
     IpAddress source;                  // the address that the kernel would send from
+    std::uint8_t link_length = 0;      // the prefix length of the network that has the gateway, or else the server
     friend bool operator==(const Path&, const Path&) = default;
 };
 
@@ -37,6 +38,7 @@ struct FullNatFacts {
     enum class Module : std::uint8_t { unknown, stock, ours };  // an old module of ours counts as stock
     Module module = Module::unknown;                            // the last one that was loaded
     std::map<IpAddress, Path> paths{};                          // by server; the last known one while it has no route
+    [[nodiscard]] bool is_stock() const { return module == Module::stock; }
     friend bool operator==(const FullNatFacts&, const FullNatFacts&) = default;
 };
 

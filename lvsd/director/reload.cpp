@@ -161,7 +161,7 @@ std::string Director::obstacle_of(Time now, const Reload& reload, const model::C
             std::erase_if(occupied, [&own](const Endpoint& each) { return model::overlap(each, own); });
     if (!occupied.empty()) inputs.proxy_error = "another program listens on " + to_string(*occupied.begin());
     SelfCheck check;
-    check.configure(next);
+    check.configure(next, host_.full_nat.is_stock());
     (void)check.update(now, inputs);
     return check.why();
 }
@@ -255,7 +255,7 @@ void Director::commit(Time now, Reload& reload) {
     if (!candidate.is_same) {
         written_ = depends_on_facts(config) ? candidate.loaded.config : std::nullopt;
         configure_engine(now, std::move(*candidate.loaded.config));
-    } else if (has_other_addresses) {
+    } else if (has_other_addresses || has_new_addresses_) {
         configure_engine(now, written());
     }
     if (!reload.trials.empty()) take_trials(now, reload);
@@ -280,9 +280,14 @@ void Director::take_trials(Time now, const Reload& reload) {
 
 void Director::configure_engine(Time now, model::Config config) {
     config = with_addresses(std::move(config), names_.known());
-    full_nat_ = resolve_full_nat(config, host_.full_nat, host_.late.own_addresses);
+    auto before = std::exchange(full_nat_, resolve_full_nat(config, host_.full_nat, host_.late.own_addresses));
     engine_.configure(now, std::move(config), changes_);
-    if (!full_nat_.shown.empty()) next_poll_ = now;  // the table waits a step, and by then new servers have their paths
+    for (const auto& [name, shown] : full_nat_.shown)
+        if (before.shown[name] != shown)
+            for (const auto& key : engine_.service(name)->keys)
+                failed_clients_.forget_unanswered(key);
+    // The table waits a step, and by then servers with a new address have their paths.
+    if (!full_nat_.shown.empty()) add(ReadHost{&engine_.config(), engine_.binds_late()});
     choices_.configure(engine_.config());
     ++sources_.servers;
     has_new_addresses_ = false;

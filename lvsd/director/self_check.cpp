@@ -34,7 +34,7 @@ model::Config with_balancing(const model::Config& config, bool yields) {
     return out;
 }
 
-void SelfCheck::configure(const model::Config& config) {
+void SelfCheck::configure(const model::Config& config, bool is_stock) {
     const bool has_others = !config.routers.empty() || config.announcing.table;
     has_services_ = !config.services.empty() && has_others && config.global.track_self_check;
     needs_ipvs_ = has_services_ && config.needs_ipvs();
@@ -43,9 +43,8 @@ void SelfCheck::configure(const model::Config& config) {
     for (const auto& service : config.services)
         for (const auto& server : service.servers) {
             needs_checks_ = needs_checks_ || !server.checks.empty();
-            if (service.is_proxied() || !is_nat(server.forward) || !server.sources.empty() ||
-                server.address.address.is_loopback())
-                continue;
+            const bool is_forwarded = is_stock ? is_nat(server.forward) : server.forward == model::Forward::nat;
+            if (service.is_proxied() || !is_forwarded || server.address.address.is_loopback()) continue;
             (server.address.address.is_v4() ? needs_forwarding4_ : needs_forwarding6_) = true;
         }
 }

@@ -32,7 +32,8 @@ public:
     };
 
     // Records which features this configuration needs. A configuration without services needs none.
-    void configure(const model::Config& config);
+    // `is_stock`: the kernel's own IPVS module is loaded, which needs forwarding for full NAT, too.
+    void configure(const model::Config& config, bool is_stock = false);
     [[nodiscard]] bool needs_forwarding(Family family) const {
         return family == Family::ipv4 ? needs_forwarding4_ : needs_forwarding6_;
     }

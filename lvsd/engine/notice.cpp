@@ -74,6 +74,15 @@ void add_routers(Notice& out, const Plan& plan) {
     }
 }
 
+// The servers send their answers to the source address of full NAT.
+void add_lost_sources(Notice& out, const Plan& plan, const Engine& engine) {
+    for (const auto& loss : plan.addresses_removed)
+        for (const auto& service : engine.config().services)
+            for (const auto& server : service.servers)
+                if (std::ranges::count(server.sources, loss.address) != 0)
+                    out.will("the connections to {} are cut", service.name);
+}
+
 void add_settings(Notice& out, const Plan& plan) {
     for (const auto& change : plan.settings) {
         const auto& key = change.key;
@@ -487,6 +496,7 @@ void add_notice(Plan& plan, const Engine& engine, const model::Config& next, con
     Notice notice;
     if (!plan.obstacle.empty()) notice.may("this director gives way to another ({})", plan.obstacle);
     add_routers(notice, plan);
+    add_lost_sources(notice, plan, engine);
     add_settings(notice, plan);
     add_tracked(notice, plan, engine);
     add_adopted(notice, plan, engine);

@@ -82,7 +82,8 @@ void each_address(const model::Config& config, Take take) {
 // Why `next` still needs an address that no router would have; empty: it does not.
 std::string need_of(const IpAddress& address, const model::Config& next) {
     for (const auto& service : next.services)
-        if (std::ranges::count(addresses_of(service), address, &Endpoint::address) != 0)
+        if (std::ranges::count(addresses_of(service), address, &Endpoint::address) != 0 ||
+            std::ranges::count(service.source_addresses, address) != 0)
             return fmt::format("virtual service {} uses it", service.name);
     return {};
 }

@@ -297,7 +297,10 @@ void ServerSelector::update(Time now, Service& service, std::size_t index, bool 
     auto& server = service.servers[index];
     const auto& config = *service.status.config;
     const bool serve = should_serve(service, index);
-    status.is_displaced = selects_one(service) && !serve && (service.mode.sorry || !is_choice(service, index));
+    // After a restart, no table shows that lvsd-proxy uses a server. So only a verdict may end its sessions.
+    const bool yields_to_sorry =
+        service.mode.sorry && (server.eligibility != Eligibility::unknown || !config.is_proxied());
+    status.is_displaced = selects_one(service) && !serve && (yields_to_sorry || !is_choice(service, index));
     if (serve != server.serves) {
         serve ? ++service.sums.serving : --service.sums.serving;
         server.serves = serve;

@@ -69,7 +69,8 @@ std::optional<NextHop> read_next_hop(nlmsghdr* answer) {
     if (!source || attributes[RTA_OIF] == nullptr || if_indextoname(nla_get_u32(attributes[RTA_OIF]), name) == nullptr)
         return std::nullopt;
     const auto gateway = address_in(attributes[RTA_GATEWAY]);
-    return NextHop{name, gateway ? gateway : address_in(attributes[RTA_VIA], sizeof(rtvia)), *source};
+    const auto length = source->max_prefix_length();
+    return NextHop{name, gateway ? gateway : address_in(attributes[RTA_VIA], sizeof(rtvia)), *source, length};
 }
 
 int setting(const std::string& interface, const char* name) {
@@ -108,6 +109,11 @@ std::optional<NextHop> next_hop_to(const IpAddress& address) {
     std::optional<NextHop> hop;
     if (socket.open({.buffer = 4096}))
         socket.request(question_about(address, 0), [&hop](nlmsghdr& answer) { hop = read_next_hop(&answer); });
+    if (!hop) return hop;
+    socket.request(question_about(hop->gateway.value_or(address), RTM_F_FIB_MATCH), [&hop](nlmsghdr& answer) {
+        if (answer.nlmsg_type == RTM_NEWROUTE)
+            hop->link_length = static_cast<const rtmsg*>(nlmsg_data(&answer))->rtm_dst_len;
+    });
     return hop;
 }
 

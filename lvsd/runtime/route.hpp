@@ -23,6 +23,7 @@ struct NextHop {
     std::string interface;
     std::optional<IpAddress> gateway;  // absent: the address is on the link, or on this host
     IpAddress source;                  // the address that this host would send from
+    std::uint8_t link_length = 0;      // the prefix length of the route to the gateway, or else to the address
 };
 // IPv4 and IPv6. Returns nothing if there is no route.
 [[nodiscard]] std::optional<NextHop> next_hop_to(const IpAddress& address);

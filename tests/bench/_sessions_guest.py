@@ -54,7 +54,7 @@ listen pg
 listen redis
     bind :6379
     option tcp-check
-    tcp-check send role\\r\\n
+    tcp-check send role\\r\\nquit\\r\\n
     tcp-check expect string master
     server s1 {S1}:6379
     server s2 {S2}:6379
@@ -103,8 +103,8 @@ class Story:
             return b""
 
     def wait_served(self, by: str) -> None:
-        wait_for(lambda: self.sql(VIP, "select inet_server_addr()") == by and self.writes(self.redis(VIP)) == b":", 120,
-                 f"{by} serves", 0.5)
+        wait_for(lambda: self.sql(VIP, "select inet_server_addr()") == by and
+                 all(self.writes(self.redis(VIP)) == b":" for _ in range(SESSIONS)), 120, f"only {by} serves", 0.5)
 
     def open_sessions(self, server: str = S1):
         """Returns a function that counts the broken ones."""

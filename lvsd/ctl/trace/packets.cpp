@@ -57,6 +57,7 @@ bool PacketTrace::is_client(const Endpoint& end) const {
 
 // A firewall mark is not in the packet.
 bool PacketTrace::is_service(const Endpoint& end) const {
+    if (service_.address && service_.address->address.is_unspecified()) return end.port == service_.address->port;
     return !service_.address || is_at(end, *service_.address);
 }
 
@@ -105,7 +106,13 @@ std::string PacketTrace::verdict() const {
     if (!has(Leg::from_client))
         return "No packet of this client came here. It sent none, or they go to another host: see lvsctl status on "
                "both directors.";
-    if (was_reset_ && !has_gone_on_)
+    const bool is_refused = was_reset_ && !has_gone_on_;
+    if ((service_.forward == "fullnat" || service_.forward == "proxy") && (is_refused || !has(Leg::to_client)))
+        return fmt::format(
+            "The client gets {}. The packets to the server have an address of the director, so this trace "
+            "cannot follow them: see lvsctl doctor.",
+            is_refused ? "a reset" : "no response");
+    if (is_refused)
         return has(Leg::to_server) ? "The server refuses the connections: see lvsctl checks."
                                    : "This director refuses the connections: see lvsctl doctor.";
     if (has(Leg::to_client)) return "The client gets responses.";
@@ -116,8 +123,7 @@ std::string PacketTrace::verdict() const {
         return "The responses end in this director. A firewall drops them, or forwarding is off: see lvsctl doctor.";
     if (is_nat_)
         return "The packets go to the server, and no response comes back here. Its route to the client must lead "
-               "through "
-               "this director: see nat.md.";
+               "through this director: see nat.md. Full NAT needs no such route.";
     if (has_opened_ && !has_gone_on_)
         return "The packets go to the server, and the client gets no connection. The server must have the virtual "
                "address: see dr.md and tun.md.";

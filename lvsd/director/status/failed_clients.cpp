@@ -47,6 +47,14 @@ void FailedClients::read_service(Time now, const ipvs::ServiceKey& key, const ip
     }
 }
 
+void FailedClients::forget_unanswered(const ipvs::ServiceKey& service) {
+    if (!entries_.contains(service)) return;
+    for (auto& [server, entry] : entries_.at(service)) {
+        entry.answered = {entry.last.counters.connections, entry.last.counters.in_packets};
+        entry.failures.unanswered = 0;
+    }
+}
+
 FailedClients::Failures FailedClients::of(const ipvs::ServiceKey& service, const ipvs::DestKey& server) const {
     const auto found = entries_.find(service);
     return found != entries_.end() && found->second.contains(server) ? found->second.at(server).failures : Failures{};

@@ -19,6 +19,8 @@ public:
 
     // The counters of `scope` were just read.
     void on_read(Time now, const ipvs::Table& table, const ipvs::Scope& scope);
+    // The service forwards in another way now, which the kernel's table may not show.
+    void forget_unanswered(const ipvs::ServiceKey& service);
     [[nodiscard]] Failures of(const ipvs::ServiceKey& service, const ipvs::DestKey& server) const;
 
 private:

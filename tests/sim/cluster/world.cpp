@@ -24,7 +24,7 @@ director::FullNatFacts full_nat_facts(const Host& host, const model::Config& con
     for (const auto& server : director::full_nat_servers(config))
         if (!server.is_unspecified())
             out.paths[server] = {"eth1", server.v4() % 2 != 0 ? std::optional(server_address(254)) : std::nullopt,
-                                 server_address(200 + static_cast<std::int64_t>(host.number))};
+                                 server_address(200 + static_cast<std::int64_t>(host.number)), 24};
     return out;
 }
 

@@ -70,9 +70,14 @@ TEST(Database, CachingSha2SendsThePasswordOnlyEncrypted) {
     std::string public_key(BIO_ctrl_pending(text.get()), '\0');
     BIO_read(text.get(), public_key.data(), static_cast<int>(public_key.size()));
 
-    ProbeRun run("mysql", with_password());
-    run.connect().say(packet_of(0, "\n8.0\0"s + "1234" + scramble.substr(0, 8) + std::string(19, '\0') +
-                                       scramble.substr(8) + "\0caching_sha2_password\0"s));
+    const auto greeting = packet_of(0, "\n8.0\0"s + "1234" + scramble.substr(0, 8) + std::string(19, '\0') +
+                                           scramble.substr(8) + "\0caching_sha2_password\0"s);
+    auto params = with_password();
+    ProbeRun unasked("mysql", params);
+    EXPECT_FALSE(unasked.connect().say(greeting).say(packet_of(2, "\1\4")).sent().ends_with(packet_of(3, "\2")));
+    params["get_server_public_key"] = true;
+    ProbeRun run("mysql", params);
+    run.connect().say(greeting);
     EXPECT_TRUE(run.say(packet_of(2, "\1\4")).sent().ends_with(packet_of(3, "\2")));
     const auto before = run.sent().size();
     const auto secret = run.say(packet_of(4, "\1" + public_key)).sent().substr(before + 4);

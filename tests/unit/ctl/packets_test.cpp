@@ -46,6 +46,15 @@ TEST_F(Journeys, WithNatEachLegMovesTheEnd) {
     expect_after(true, tcp(kVirtual, kFrom, kReset), "The server refuses");
 }
 
+TEST_F(Journeys, TheWayToTheServerOfAProxyIsNotJudged) {
+    auto service = state::sample_service("web");
+    service.forward = "proxy";
+    service.address = parse_endpoint("0.0.0.0:80");
+    PacketTrace trace(*parse_client("203.0.113.7"), service);
+    trace.add({false, "eth0", tcp(kFrom, kVirtual, kSyn)});
+    EXPECT_THAT(trace.json(), testing::HasSubstr("The client gets no response. The packets to the server have"));
+}
+
 TEST_F(Journeys, WithATunnelTheClientShowsWhetherItWasAnswered) {
     expect_after(false, tcp(kFrom, kVirtual, kSyn), "1 came from the client on eth0");
     expect_after(true, ip("[2001:db8::1]:1", "[2001:db8::2]:1", 4, tcp(kFrom, kVirtual, kSyn)),

@@ -41,9 +41,9 @@ protected:
 
     const std::string kVip = "'192.0.2.10/24'";
     FullNatFacts facts_{Module::ours,
-                        {{ip("10.0.0.11"), {"eth1", {}, ip("10.0.0.2")}},
-                         {ip("192.0.2.11"), {"eth0", {}, ip("192.0.2.2")}},
-                         {ip("198.51.100.11"), {"eth1", ip("10.0.0.254"), ip("10.0.0.2")}}}};
+                        {{ip("10.0.0.11"), {"eth1", {}, ip("10.0.0.2"), 24}},
+                         {ip("192.0.2.11"), {"eth0", {}, ip("192.0.2.2"), 24}},
+                         {ip("198.51.100.11"), {"eth1", ip("10.0.0.254"), ip("10.0.0.2"), 24}}}};
     model::Config config_;
     FullNat result_;
 };
@@ -66,6 +66,8 @@ TEST_F(FullNatTest, AFixedSourceIsSaidInACluster) {
     EXPECT_THAT(resolve(file(kVip, other)), testing::StartsWith("from 10.0.0.2; the source address is fixed"));
     EXPECT_THAT(result_.notes, testing::ElementsAre(testing::HasSubstr("will not survive a failover")));
     EXPECT_EQ(resolve(file(kVip, other + "[sync_group.both]\nrouters = ['r', 'in']")), "from 10.0.0.1");
+    EXPECT_THAT(resolve(file(kVip + ", '203.0.113.1/32 dev eth1'")), testing::StartsWith("from 10.0.0.2"))
+        << "a foreign network";
     EXPECT_EQ(resolve(file("", "", "198.51.100.11")), "from 10.0.0.2") << "one director has no failover";
 }
 
@@ -108,6 +110,8 @@ TEST_F(FullNatTest, BadKeysAreRefused) {
                 HasSubstr("can be on another director"));
     EXPECT_THAT(errors(file(kVip, "protocol = 'udp'\nproxy_protocol = 'v1'")), HasSubstr("needs TCP"));
     EXPECT_THAT(errors(file(kVip, "protocol = 'udp'", "[2001:db8::1]:80")), HasSubstr("another IP version"));
+    EXPECT_THAT(errors(file(kVip, "protocol = 'udp'\nsorry_server = { address = '2001:db8::1', forward = 'tun' }")),
+                HasSubstr("another IP version"));
     EXPECT_THAT(errors(file(kVip, "protocol = 'sctp'")), HasSubstr("TCP and UDP only"));
     EXPECT_THAT(
         errors(
@@ -128,6 +132,17 @@ TEST_F(FullNatTest, TheTableFollowsTheFacts) {
     EXPECT_EQ(settings().sources, std::vector{ip("10.0.0.7")});
     EXPECT_THAT(rig.reload(dbus::Command::Verb::plan, file(kVip, "proxy_protocol = 'v1'")).text,
                 testing::HasSubstr(R"("changes":false)"));
+}
+
+TEST_F(FullNatTest, ThePlanSeesASourceAddressGo) {
+    const std::string keys = "source_addresses = ['10.0.0.1']";
+    Rig rig(file(kVip + ", '10.0.0.1/24 dev eth1'", keys));
+    rig.host.full_nat = facts_;
+    rig.director.handle(rig.now, RoleRead{"r", Family::ipv4, true});
+    rig.wait(std::chrono::seconds(2));
+    const auto plan = rig.reload(dbus::Command::Verb::plan, file(kVip, keys)).text;
+    EXPECT_THAT(plan, testing::HasSubstr(R"("guarded":true)"));
+    EXPECT_THAT(plan, testing::HasSubstr("the connections to web are cut"));
 }
 
 class FailedClientsTest : public testing::Test {

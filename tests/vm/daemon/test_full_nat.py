@@ -194,6 +194,7 @@ def test_a_session_outlives_reloads_and_a_restart(make_cluster, serve):
     assert cluster["d1"].run(["sysctl", "-n", "net.ipv4.vs.conntrack"]).stdout == "0\n"
 
 
+@pytest.mark.long(unless=["v2"])
 @pytest.mark.parametrize("version", ["v1", "v2"])
 def test_nginx_and_its_checks_get_the_proxy_header(make_cluster, version):
     cluster = make_cluster(site())

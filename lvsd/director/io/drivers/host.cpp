@@ -52,7 +52,8 @@ void read_paths(std::map<IpAddress, Path>& paths, const std::set<IpAddress>& ser
     for (std::size_t i = 0; const auto& server : servers) {
         const bool has_turn = i++ % rounds == round % rounds;
         if (server.is_unspecified() || (!has_turn && paths.contains(server))) continue;
-        if (auto hop = next_hop_to(server)) paths[server] = {std::move(hop->interface), hop->gateway, hop->source};
+        if (auto hop = next_hop_to(server))
+            paths[server] = {std::move(hop->interface), hop->gateway, hop->source, hop->link_length};
     }
 }
 
