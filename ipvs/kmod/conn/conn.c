@@ -316,6 +316,13 @@ void lvs_conn_set_header_due(struct lvs_conn *cp, bool is_due)
 	spin_unlock_bh(&cp->lock);
 }
 
+void lvs_conn_clear_ack_due(struct lvs_conn *cp)
+{
+	spin_lock_bh(&cp->lock);
+	WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_ACK_DUE);
+	spin_unlock_bh(&cp->lock);
+}
+
 static bool lvs_state_assures(u8 proto, u8 state, enum lvs_dir dir)
 {
 	return proto == IPPROTO_TCP ? state == LVS_TCP_ESTABLISHED :
@@ -359,6 +366,8 @@ static noinline void lvs_conn_change(const struct lvs_ctx *x, struct lvs_conn *c
 			WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_UNTIL_REPLY);
 		old = cp->state;
 		state = lvs_next_state(x, cp, dir, old);
+		if (unlikely(cp->flags & LVS_CONN_ACK_DUE) && state == LVS_TCP_ESTABLISHED)
+			state = old;
 		moved = lvs_conn_set_state(cp, state,
 					   READ_ONCE(x->ns->timeout[lvs_proto_row(cp->proto)][state]), (u32)jiffies);
 	}
@@ -380,7 +389,7 @@ void lvs_conn_apply_state(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastus
 
 	spin_lock_bh(&cp->lock);
 	if (!(cp->flags & LVS_CONN_DEAD)) {
-		WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_UNANSWERED);
+		WRITE_ONCE(cp->flags, cp->flags & ~(LVS_CONN_UNANSWERED | LVS_CONN_ACK_DUE));
 		moved = lvs_conn_set_state(cp, state, timeout, lastuse);
 	}
 	spin_unlock_bh(&cp->lock);

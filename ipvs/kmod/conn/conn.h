@@ -76,6 +76,8 @@ void lvs_conn_apply_state(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastus
 void lvs_conn_confirm(struct lvs_conn *cp);
 /* [packet] Sets or clears LVS_CONN_HEADER_DUE. */
 void lvs_conn_set_header_due(struct lvs_conn *cp, bool is_due);
+/* [packet] Clears LVS_CONN_ACK_DUE, so that @cp can become established. */
+void lvs_conn_clear_ack_due(struct lvs_conn *cp);
 /* Only the mark of a packet shows that an unconfirmed connection belongs to its firewall-mark service. */
 static inline bool lvs_conn_lacks_mark(const struct lvs_conn *cp, u32 mark)
 {

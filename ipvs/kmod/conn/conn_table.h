@@ -56,7 +56,8 @@ enum {
 	LVS_CONN_FULLNAT = 1U << 15,	/* embedded in a struct lvs_fullnat */
 	LVS_CONN_PROXY = 1U << 14,	/* its server gets the PROXY header... */
 	LVS_CONN_HEADER_DUE = 1U << 4,	/* ...and has not acknowledged it */
-	LVS_CONN_OF_FULLNAT = LVS_CONN_FULLNAT | LVS_CONN_PROXY | LVS_CONN_HEADER_DUE,
+	LVS_CONN_ACK_DUE = 1U << 3,	/* full NAT: the client has not acknowledged the server's SYN */
+	LVS_CONN_OF_FULLNAT = LVS_CONN_FULLNAT | LVS_CONN_PROXY | LVS_CONN_HEADER_DUE | LVS_CONN_ACK_DUE,
 };
 
 /*
@@ -187,6 +188,14 @@ static __always_inline const __be32 *lvs_conn_addr(const struct lvs_conn *cp, en
 	return lvs_end_addr(cp, cp->af, end);
 }
 
+/* Was @cp made by lvs_source_clash(), for a socket of this host? */
+static __always_inline bool lvs_conn_is_clash(const struct lvs_conn *cp)
+{
+	enum { CLASH = LVS_CONN_FULLNAT | LVS_CONN_RELATED };
+
+	return (READ_ONCE(cp->flags) & CLASH) == CLASH;
+}
+
 /* The client's address and port, as the server sees them. */
 static __always_inline const __be32 *lvs_conn_seen_addr(const struct lvs_conn *cp)
 {
@@ -244,7 +253,7 @@ struct lvs_conn_spec {
 	u8 helper;			/* 1 + index into the helper's ports; 0: no helper */
 	const struct lvs_pe_key *call;	/* for a template, or NULL */
 	const struct lvs_shift *shift;	/* for late binding, or NULL */
-	const struct lvs_proxy *proxy;	/* with LVS_CONN_PROXY; lvs_conn_new() computes its length */
+	const struct lvs_proxy *proxy;	/* with LVS_CONN_PROXY or LVS_CONN_ACK_DUE; lvs_conn_new() computes its length */
 };
 
 /* All of these must be called under rcu_read_lock().  Finds the connection of a packet on its way

@@ -71,6 +71,8 @@ static noinline struct lvs_conn *lvs_conn_alloc_fullnat(const struct lvs_conn_sp
 		f->shifted.proxy = *s->proxy;
 		f->shifted.proxy.sent = (u32)jiffies - LVS_PROXY_PAUSE;
 		f->shifted.proxy.len = (u8)lvs_proxy_write(header, s->proxy->version, s->af, s->caddr, s->cport, s->vaddr, s->vport);
+	} else if (s->flags & LVS_CONN_ACK_DUE) {
+		f->shifted.proxy = *s->proxy;
 	}
 	return &f->shifted.c.c;
 }

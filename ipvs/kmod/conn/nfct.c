@@ -7,6 +7,7 @@
 #include <net/netfilter/nf_conntrack.h>
 #include <net/netfilter/nf_conntrack_core.h>
 #include <net/netfilter/nf_conntrack_zones.h>
+#include <net/netfilter/nf_nat.h>
 
 #include "conn/listing.h"
 #include "conn/nfct.h"
@@ -51,6 +52,19 @@ static struct nf_conn *lvs_nfct_new(const struct sk_buff *skb, const struct lvs_
 	return ct;
 }
 
+/*
+ * Keeps rules for source NAT away from an entry of full NAT.  The kernel would translate the answers back to the original
+ * source, and we would not find their connection.  Without an attribute, this hook makes a null binding, as it does for
+ * ctnetlink.  nf_nat_alloc_null_binding() would make us depend on nf_nat.
+ */
+static void lvs_nfct_bind_source(struct nf_conn *ct, const struct lvs_conn *cp)
+{
+	const struct nf_nat_hook *nat = rcu_dereference(nf_nat_hook);
+
+	if (nat && READ_ONCE(cp->flags) & LVS_CONN_FULLNAT && !nf_nat_initialized(ct, NF_NAT_MANIP_SRC))
+		nat->parse_nat_setup(ct, NF_NAT_MANIP_SRC, NULL);
+}
+
 void lvs_nfct_alter(struct sk_buff *skb, const struct lvs_conn *cp)
 {
 	struct nf_conn *ct = lvs_nfct_new(skb, cp);
@@ -67,6 +81,7 @@ void lvs_nfct_alter(struct sk_buff *skb, const struct lvs_conn *cp)
 		reply.dst.u.tcp.port = cp->sport;
 	}
 	nf_conntrack_alter_reply(ct, &reply);
+	lvs_nfct_bind_source(ct, cp);
 }
 
 /* The server sent the first packet: this is a data connection, or conntrack has lost the entry. */
@@ -86,6 +101,7 @@ void lvs_nfct_alter_reply(struct sk_buff *skb, const struct lvs_conn *cp)
 		reply.src.u.tcp.port = cp->cport;
 	}
 	nf_conntrack_alter_reply(ct, &reply);
+	lvs_nfct_bind_source(ct, cp);
 }
 
 void lvs_nfct_loosen(struct sk_buff *skb)
@@ -125,4 +141,22 @@ void lvs_nfct_forget(struct lvs_conn *cp)
 	ct = nf_ct_tuplehash_to_ctrack(h);
 	nf_ct_kill(ct);
 	nf_ct_put(ct);
+}
+
+bool lvs_nfct_has_entry(struct net *net, const struct lvs_pkt *pkt)
+{
+	size_t size = pkt->af == AF_INET ? sizeof(struct in_addr) : sizeof(struct in6_addr);
+	struct nf_conntrack_tuple tuple = {};
+	struct nf_conntrack_tuple_hash *h;
+
+	tuple.src.l3num = pkt->af;
+	tuple.dst.protonum = pkt->proto;
+	memcpy(&tuple.src.u3, &pkt->saddr, size);
+	memcpy(&tuple.dst.u3, &pkt->daddr, size);
+	tuple.src.u.all = pkt->sport;
+	tuple.dst.u.all = pkt->dport;
+	h = nf_conntrack_find_get(net, &nf_ct_zone_dflt, &tuple);
+	if (h)
+		nf_ct_put(nf_ct_tuplehash_to_ctrack(h));
+	return h;
 }

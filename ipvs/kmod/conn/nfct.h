@@ -4,6 +4,7 @@
 #define LVS_CONN_NFCT_H
 
 #include "conn/conn_table.h"
+#include "lib/parse.h"
 #include "table/netns_ipvs.h"
 
 u32 lvs_nfct_wanted(const struct lvs_netns *ns);	/* IP_VS_CONN_F_NFCT or 0 */
@@ -16,5 +17,7 @@ void lvs_nfct_alter(struct sk_buff *skb, const struct lvs_conn *cp);
 void lvs_nfct_alter_reply(struct sk_buff *skb, const struct lvs_conn *cp);
 /* Turns off conntrack's TCP window check, because we change the sequence numbers. */
 void lvs_nfct_loosen(struct sk_buff *skb);
+/* Does conntrack have an entry for the flow of @pkt? */
+bool lvs_nfct_has_entry(struct net *net, const struct lvs_pkt *pkt);
 
 #endif

@@ -8,7 +8,6 @@
 #include <net/netfilter/nf_conntrack_helper.h>
 #include <net/netfilter/nf_conntrack_l4proto.h>
 #include <net/netfilter/nf_conntrack_timeout.h>
-#include <net/netfilter/nf_conntrack_zones.h>
 
 #include "fastpath/conntrack.h"
 
@@ -58,22 +57,4 @@ bool lvs_fast_loosen_entry(const struct sk_buff *skb, const struct lvs_conn *cp)
 	/* The last packet of the offload comes up to a second later. */
 	WRITE_ONCE(ct->timeout, nfct_time_stamp + (u32)min_t(unsigned long, timeout + HZ, INT_MAX));
 	return true;
-}
-
-bool lvs_fast_has_entry(struct net *net, const struct lvs_pkt *pkt)
-{
-	size_t size = pkt->af == AF_INET ? sizeof(struct in_addr) : sizeof(struct in6_addr);
-	struct nf_conntrack_tuple tuple = {};
-	struct nf_conntrack_tuple_hash *h;
-
-	tuple.src.l3num = pkt->af;
-	tuple.dst.protonum = pkt->proto;
-	memcpy(&tuple.src.u3, &pkt->saddr, size);
-	memcpy(&tuple.dst.u3, &pkt->daddr, size);
-	tuple.src.u.all = pkt->sport;
-	tuple.dst.u.all = pkt->dport;
-	h = nf_conntrack_find_get(net, &nf_ct_zone_dflt, &tuple);
-	if (h)
-		nf_ct_put(nf_ct_tuplehash_to_ctrack(h));
-	return h;
 }

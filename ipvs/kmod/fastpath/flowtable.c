@@ -151,6 +151,7 @@ static u8 lvs_fast_path_add(struct lvs_fast *f, int iif, struct dst_entry *dst, 
 static u8 lvs_fast_path_get(struct lvs_fast *f, int iif, struct dst_entry *dst, u8 af)
 {
 	const struct lvs_fast_path *path;
+	unsigned long irq;
 	u32 i;
 	u8 at;
 
@@ -165,9 +166,9 @@ static u8 lvs_fast_path_get(struct lvs_fast *f, int iif, struct dst_entry *dst, 
 	 * second. */
 	if (i == LVS_FAST_PATHS && jiffies - READ_ONCE(f->full) < HZ)
 		return 0;
-	spin_lock_bh(&f->lock);
+	spin_lock_irqsave(&f->lock, irq);
 	at = lvs_fast_path_add(f, iif, dst, af);
-	spin_unlock_bh(&f->lock);
+	spin_unlock_irqrestore(&f->lock, irq);
 	return at;
 }
 
@@ -181,17 +182,19 @@ void lvs_fast_forget(struct lvs_netns *ns, const struct net_device *dev)
 {
 	struct lvs_fast *f = ns->fast;
 	struct lvs_fast_path *path;
+	unsigned long irq;
 	u32 i;
 
 	if (!f)
 		return;
-	spin_lock_bh(&f->lock);
+	/* Netlink reports an error to the listener of firewall.c with interrupts off. */
+	spin_lock_irqsave(&f->lock, irq);
 	for (i = 1; i < LVS_FAST_PATHS; i++) {
 		path = rcu_dereference_protected(f->path[i], lockdep_is_held(&f->lock));
 		if (path && (!dev || lvs_fast_path_uses(path, dev)))
 			lvs_fast_path_drop(f, i);
 	}
-	spin_unlock_bh(&f->lock);
+	spin_unlock_irqrestore(&f->lock, irq);
 }
 
 /* @iif is the device that the packet came from. */

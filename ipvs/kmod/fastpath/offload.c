@@ -5,6 +5,7 @@
 #include <net/route.h>
 
 #include "conn/conn.h"
+#include "conn/nfct.h"
 #include "fastpath/conntrack.h"
 #include "fastpath/fastpath.h"
 #include "fastpath/firewall.h"
@@ -133,7 +134,7 @@ static void lvs_candidate_offload(struct lvs_netns *ns, const struct lvs_fast_ca
 	if (READ_ONCE(cp->flags) & IP_VS_CONN_F_NFCT) {
 		if (!lvs_fast_loosen_entry(skb, cp))
 			return;
-	} else if (t->permit && lvs_fast_has_entry(ns->net, &t->pkt)) {
+	} else if (t->permit && lvs_nfct_has_entry(ns->net, &t->pkt)) {
 		return;		/* lvsd has judged the rules for packets without an entry */
 	}
 	lvs_fast_offload(ns, cp, &t->pkt, t->iif, t->dir, skb_dst(skb),

@@ -97,12 +97,16 @@ enum lvs_proxy_request lvs_proxy_request(struct lvs_proxy *p, const struct lvs_s
 
 	if (s->flags & LVS_TCP_RST)
 		return LVS_PROXY_PASS;
-	if (s->flags & LVS_TCP_SYN)
-		return s->flags & (LVS_TCP_ACK | LVS_TCP_FIN) ? LVS_PROXY_DROP : LVS_PROXY_REPLACE;
+	if (s->flags & LVS_TCP_SYN) {
+		bool is_late = s->seq == p->isn && (!is_due || READ_ONCE(p->is_open));
+
+		return is_late || s->flags & (LVS_TCP_ACK | LVS_TCP_FIN) ? LVS_PROXY_DROP : LVS_PROXY_REPLACE;
+	}
 	if (!is_due)
 		return LVS_PROXY_PASS;
 	if (!READ_ONCE(p->is_accepted) || !(s->flags & LVS_TCP_ACK))
 		return LVS_PROXY_DROP;
+	WRITE_ONCE(p->is_open, true);
 	/* A segment that only borders on the header could still have a FIN or an urgent pointer in it. */
 	if (is_empty || p->isn - s->seq <= p->len + s->len + 1) {
 		WRITE_ONCE(p->sent, now);
@@ -119,7 +123,12 @@ struct lvs_segment lvs_proxy_segment(const struct lvs_proxy *p, const struct lvs
 {
 	struct lvs_segment made = *s;
 
-	if (s->flags & LVS_TCP_SYN) {
+	if (s->flags & LVS_TCP_SYN && s->seq != p->isn) {
+		/* The client may have lost its connection.  The server answers an old number as it would answer the SYN:
+		 * with an ACK.  The client resets that, and its next SYN gets a new connection. */
+		made = (struct lvs_segment){ .flags = LVS_TCP_ACK, .seq = p->isn - p->len, .ack = READ_ONCE(p->server_isn) + 1,
+					     .window = s->window, .has_ts = s->has_ts, .tsval = s->tsval };
+	} else if (s->flags & LVS_TCP_SYN) {
 		made.seq -= p->len;
 		made.len = 0;
 	} else {
@@ -146,6 +155,6 @@ enum lvs_proxy_reply lvs_proxy_reply(struct lvs_proxy *p, const struct lvs_segme
 		return LVS_PROXY_UNRELATED;
 	if (is_missing)
 		return LVS_PROXY_MISSING;
-	return READ_ONCE(p->is_accepted) && (s->flags & (LVS_TCP_ACK | LVS_TCP_RST)) == LVS_TCP_ACK ? LVS_PROXY_ARRIVED :
-												      LVS_PROXY_UNRELATED;
+	return READ_ONCE(p->is_open) && (s->flags & (LVS_TCP_ACK | LVS_TCP_RST)) == LVS_TCP_ACK ? LVS_PROXY_ARRIVED :
+												  LVS_PROXY_UNRELATED;
 }

@@ -19,6 +19,8 @@
  *  - A client cannot write the header.  Its SYN loses its data, nothing else passes before the server has
  *    accepted that SYN, and nothing passes that touches the numbers of the header while it is due.
  *    This does not hold against the SYN cookies of a server; see packet/FULLNAT.md.
+ *  - A client cannot open a second connection, which would have no header.  The server gets only the first SYN
+ *    and its repetitions, and only until another segment has passed.
  */
 #ifndef LVS_LIB_PROXY_HEADER_H
 #define LVS_LIB_PROXY_HEADER_H
@@ -31,11 +33,14 @@ enum {
 	LVS_PROXY_PAUSE = HZ / 20,	/* first bytes that follow the header so closely do not repeat it */
 };
 
+/* Full NAT without a header uses only server_isn. */
 struct lvs_proxy {
 	u32 isn;			/* the client's */
+	u32 server_isn;			/* random until the SYN-ACK; 0 in a connection from a record */
 	u32 sent;			/* jiffies when the header last left */
 	u8 version, len;
 	bool is_accepted;		/* the server has answered the SYN */
+	bool is_open;			/* the client has gone on, so it needs no further SYN */
 };
 
 /* Writes the header for TCP from @client to @service, and returns its length.  @to has LVS_PROXY_LONGEST
@@ -50,7 +55,8 @@ enum lvs_proxy_request {
 };
 /* A segment of the client.  @is_due: the server has not acknowledged the header.  @now: jiffies. */
 enum lvs_proxy_request lvs_proxy_request(struct lvs_proxy *p, const struct lvs_segment *s, bool is_due, u32 now);
-/* For a SYN, the SYN for the server.  For any other segment, the segment of the header. */
+/* For the client's SYN, the SYN for the server.  For a SYN with another number, an ACK.  For any other segment, the
+ * segment of the header. */
 struct lvs_segment lvs_proxy_segment(const struct lvs_proxy *p, const struct lvs_segment *s);
 
 enum lvs_proxy_reply {

@@ -59,9 +59,31 @@ static struct dst_entry *lvs_fullnat_client_route(const struct lvs_ctx *x, const
 			      lvs_conn_addr(cp, LVS_CLIENT), cp->cport, x->skb->mark);
 }
 
+/* ---------------------------------------------------------- the handshake -- */
+
+/* An established connection keeps its port.  So its client must show that it has got the SYN-ACK. */
+static void lvs_fullnat_note_syn(const struct lvs_ctx *x, struct lvs_conn *cp)
+{
+	struct lvs_segment s;
+
+	if (lvs_segment_read(x->skb, x->pkt.l4, x->pkt.end, &s) && s.flags & LVS_TCP_SYN)
+		WRITE_ONCE(lvs_conn_proxy(cp)->server_isn, s.seq);
+}
+
+static void lvs_fullnat_check_ack(const struct lvs_ctx *x, struct lvs_conn *cp)
+{
+	/* With Fast Open, the first ACK that arrives may cover data, too. */
+	enum { FIRST_DATA = 1 << 16 };
+	struct lvs_segment s;
+
+	if (lvs_segment_read(x->skb, x->pkt.l4, x->pkt.end, &s) && s.flags & LVS_TCP_ACK &&
+	    s.ack - READ_ONCE(lvs_conn_proxy(cp)->server_isn) - 1 < FIRST_DATA)
+		lvs_conn_clear_ack_due(cp);
+}
+
 /* ------------------------------------------------------------ the request -- */
 
-/* Sends the SYN or the PROXY header for the client's segment @s.  A failure is like packet loss. */
+/* Sends lvs_proxy_segment() for the client's segment @s.  A failure is like packet loss. */
 static void lvs_fullnat_send_own(struct lvs_ctx *x, const struct lvs_conn *cp, const struct lvs_segment *s, struct dst_entry *dst)
 {
 	const struct lvs_segment own = lvs_proxy_segment(lvs_conn_proxy(cp), s);
@@ -101,8 +123,11 @@ unsigned int lvs_fullnat_request(struct lvs_ctx *x, struct lvs_conn *cp)
 		if (what == LVS_PROXY_DROP)
 			return NF_DROP;
 	}
-	if (!x->begun)
+	if (!x->begun) {
+		if (flags & LVS_CONN_ACK_DUE)
+			lvs_fullnat_check_ack(x, cp);
 		lvs_conn_packet(x, cp, LVS_DIR_IN);
+	}
 	dst = lvs_route_dest(cp->dest, NULL);
 	if (unlikely(!dst))
 		return lvs_no_route(x);
@@ -175,6 +200,8 @@ static unsigned int lvs_fullnat_reply_by(struct lvs_ctx *x, struct lvs_conn *cp,
 		return NF_DROP;
 	if (flags & LVS_CONN_LATE ? !lvs_late_reply(x, cp) : flags & LVS_CONN_UNANSWERED && lvs_retry_reset(x, cp))
 		return NF_DROP;
+	if (flags & LVS_CONN_ACK_DUE)
+		lvs_fullnat_note_syn(x, cp);
 	lvs_count_out(cp->dest, x->skb->len);
 	if (unlikely(!lvs_rewrite_skb(x->skb, &x->pkt, lvs_conn_addr(cp, LVS_VIRTUAL), cp->vport, lvs_delta_invert(cp->in), true)))
 		return NF_DROP;

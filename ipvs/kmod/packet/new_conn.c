@@ -169,7 +169,7 @@ static noinline struct lvs_conn *lvs_begin_fullnat(struct lvs_ctx *x, struct lvs
 {
 	struct lvs_segment syn = {};
 	int err = lvs_may_begin_fullnat(x, sources, &syn);
-	const struct lvs_proxy proxy = { .isn = syn.seq, .version = sources->proxy };
+	const struct lvs_proxy proxy = { .isn = syn.seq, .server_isn = get_random_u32(), .version = sources->proxy };
 	struct lvs_conn *cp;
 
 	if (err) {
@@ -179,8 +179,11 @@ static noinline struct lvs_conn *lvs_begin_fullnat(struct lvs_ctx *x, struct lvs
 	}
 	/* The server may just be getting another method. */
 	s->flags = (s->flags & (IP_VS_CONN_F_ONE_PACKET | IP_VS_CONN_F_NFCT)) | IP_VS_CONN_F_MASQ | LVS_CONN_FULLNAT;
-	if (proxy.version && s->proto == IPPROTO_TCP)
-		s->flags |= LVS_CONN_PROXY | LVS_CONN_HEADER_DUE;
+	if (s->proto == IPPROTO_TCP)
+		s->flags |= LVS_CONN_ACK_DUE | (proxy.version ? LVS_CONN_PROXY | LVS_CONN_HEADER_DUE : 0);
+	/* Each datagram gets another port, but conntrack would have one entry for all of them. */
+	if (s->flags & IP_VS_CONN_F_ONE_PACKET)
+		s->flags &= ~IP_VS_CONN_F_NFCT;
 	s->proxy = &proxy;
 	s->helper = 0;
 	cp = lvs_source_conn_new(x->ns, s, sources->words, sources->n, x->hash);

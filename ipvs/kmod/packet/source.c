@@ -52,10 +52,18 @@ bool lvs_source_is_in_use(const struct lvs_conn *cp, const struct lvs_port_pool 
 	return true;
 }
 
+/* The conntrack entry of a socket outlives the socket, and would collide with that of @cp. */
+static bool lvs_source_is_tracked(const struct lvs_conn *cp, const struct lvs_port_key *key, u16 port)
+{
+	return READ_ONCE(cp->flags) & IP_VS_CONN_F_NFCT &&
+	       lvs_nfct_has_entry(cp->ns->net, &(struct lvs_pkt){ .af = cp->af, .proto = cp->proto, .saddr = key->server,
+								  .daddr = key->source, .sport = cp->dport, .dport = htons(port) });
+}
+
 /* @port is taken for @cp.  False: it is released again. */
 static bool lvs_source_use(struct lvs_conn *cp, struct lvs_port_pool *pool, u16 port)
 {
-	if (likely(!lvs_source_is_in_use(cp, pool, port)))
+	if (likely(!lvs_source_is_in_use(cp, pool, port) && !lvs_source_is_tracked(cp, &pool->key, port)))
 		return lvs_conn_set_source(cp, pool, port);
 	lvs_port_release(pool, port, true);
 	return false;

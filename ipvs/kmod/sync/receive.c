@@ -169,11 +169,13 @@ static bool lvs_rx_is_busy(const struct lvs_conn *cp, u32 idle)
 
 /*
  * Would this director forward the next packet of @cp, which it has confirmed?  It would as long as it has
- * the virtual address.  The packets of a firewall mark need no local address, so that is assumed.
+ * the virtual address.  The packets of a firewall mark need no local address, so that is assumed.  A socket
+ * of this host needs none either.
  */
 static noinline bool lvs_rx_is_forwarded(const struct lvs_conn *cp)
 {
-	return !cp->dest || cp->dest->svc_key.fwmark || lvs_addr_is_local(cp->ns->net, cp->af, lvs_conn_addr(cp, LVS_VIRTUAL));
+	return !cp->dest || cp->dest->svc_key.fwmark || lvs_conn_is_clash(cp) ||
+	       lvs_addr_is_local(cp->ns->net, cp->af, lvs_conn_addr(cp, LVS_VIRTUAL));
 }
 
 /* A client of late binding has no entry in the table until its server has answered. */
@@ -337,7 +339,8 @@ static bool lvs_rx_set_source(const struct lvs_sync_rx *h, const struct lvs_sync
 static noinline struct lvs_conn *lvs_rx_make_fullnat(const struct lvs_sync_rx *h, const struct lvs_sync_record *r,
 						     struct lvs_dest *dest, u32 hash, u32 age)
 {
-	const struct lvs_proxy proxy = { .isn = r->source.isn, .version = r->source.proxy, .is_accepted = true };
+	const struct lvs_proxy proxy = { .isn = r->source.isn, .version = r->source.proxy, .is_accepted = true,
+					 .is_open = r->state != LVS_TCP_SYN_RECV };
 	struct lvs_conn_spec s = lvs_rx_spec(r);
 	struct lvs_conn *cp;
 

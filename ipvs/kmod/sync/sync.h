@@ -120,10 +120,8 @@ static inline struct lvs_sync *lvs_sync_of(const struct lvs_netns *ns, enum lvs_
 static __always_inline bool lvs_conn_is_syncable(const struct lvs_conn *cp)
 {
 	enum { NOT = IP_VS_CONN_F_NO_CPORT | IP_VS_CONN_F_ONE_PACKET | LVS_CONN_INVALID | LVS_CONN_YOUNG };
-	enum { CLASH = LVS_CONN_FULLNAT | LVS_CONN_RELATED };
-	u32 flags = READ_ONCE(cp->flags);
 
-	return cp->dest && !(flags & NOT) && (flags & CLASH) != CLASH && cp->daf == cp->af;
+	return cp->dest && !(READ_ONCE(cp->flags) & NOT) && !lvs_conn_is_clash(cp) && cp->daf == cp->af;
 }
 
 /* Has this director forwarded packets of @cp? */

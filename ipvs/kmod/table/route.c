@@ -111,6 +111,11 @@ struct dst_entry *lvs_route_from(struct net *net, u8 af, u8 proto, const __be32 
 		memcpy(&fl6.saddr, saddr, sizeof(fl6.saddr));
 		memcpy(&fl6.daddr, daddr, sizeof(fl6.daddr));
 		dst = ip6_route_output(net, NULL, &fl6);
+		/* With IPv4, the route lookup applies the IPsec policies itself. */
+		if (!dst->error)
+			dst = xfrm_lookup_route(net, dst, flowi6_to_flowi(&fl6), NULL, 0);
+		if (IS_ERR(dst))
+			return NULL;
 	}
 	if (!dst->error)
 		return dst;

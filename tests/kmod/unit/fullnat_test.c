@@ -256,10 +256,23 @@ static void test_answers_of_other_connections(void)
 	WANT(lvs_proxy_request(&p, &(struct lvs_segment){ .flags = LVS_TCP_ACK, .seq = p.isn + 1, .len = 9 }, true, 0) == LVS_PROXY_DROP);
 	p.is_accepted = true;
 	WANT(lvs_proxy_reply(&p, &other, false) == LVS_PROXY_FORGOTTEN);
+	WANT(lvs_proxy_reply(&p, &ack, true) == LVS_PROXY_UNRELATED);
 	/* After a failover the stream may be anywhere. */
-	WANT(lvs_proxy_reply(&p, &(struct lvs_segment){ .flags = LVS_TCP_ACK, .ack = p.isn + 3000000000U }, true) == LVS_PROXY_ARRIVED);
 	WANT(lvs_proxy_request(&p, &(struct lvs_segment){ .flags = LVS_TCP_ACK, .seq = p.isn + 3000000000U, .len = 9 }, true, 0) ==
 	     LVS_PROXY_PASS);
+	WANT(lvs_proxy_reply(&p, &(struct lvs_segment){ .flags = LVS_TCP_ACK, .ack = p.isn + 3000000000U }, true) == LVS_PROXY_ARRIVED);
+}
+
+static void test_no_syn_follows_the_handshake(void)
+{
+	struct lvs_proxy p = { .isn = any(), .len = 28, .is_accepted = true };
+	const struct lvs_segment syn = { .flags = LVS_TCP_SYN, .seq = p.isn }, ack = { .flags = LVS_TCP_ACK, .seq = p.isn + 1 },
+				 other = { .flags = LVS_TCP_SYN, .seq = p.isn + 1 + below(U32_MAX / 2), .len = 9 };
+
+	WANT(lvs_proxy_request(&p, &syn, true, 0) == LVS_PROXY_REPLACE && lvs_proxy_request(&p, &syn, false, 0) == LVS_PROXY_DROP);
+	WANT(lvs_proxy_request(&p, &ack, true, 0) == LVS_PROXY_REPLACE && lvs_proxy_request(&p, &syn, true, 0) == LVS_PROXY_DROP);
+	WANT(lvs_proxy_request(&p, &other, below(2), 0) == LVS_PROXY_REPLACE);
+	WANT(lvs_proxy_segment(&p, &other).flags == LVS_TCP_ACK && !lvs_proxy_segment(&p, &other).len);
 }
 
 /* ------------------------------------------------------------- the records -- */
@@ -338,6 +351,7 @@ int main(void)
 		run_history(false);
 		run_history(true);
 		test_answers_of_other_connections();
+		test_no_syn_follows_the_handshake();
 		test_records();
 	}
 	return 0;

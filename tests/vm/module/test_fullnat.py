@@ -166,7 +166,7 @@ def test_both_ends_learn_the_path_mtu(site, version, narrow, client, server, to)
 
 @pytest.mark.parametrize("tracks", (0, 1))
 def test_behind_a_firewall(site, tracks):
-    """Without conntrack=1 the rules must accept clients and servers before they ask for the state."""
+    """Without conntrack=1 the rules must accept clients and servers before they ask for the state. Source NAT must not apply."""
     services = [(site.service(version, server, protocol=protocol, proxy=proxy), protocol)
                 for version in (4, 6) for server in ("s2", "d1") for protocol, proxy in ((TCP, 0), (TCP, 1), (UDP, 0))]
     clients, invalid = "th dport 100-999 accept", "ct state invalid drop; ct state established,related accept"
@@ -175,7 +175,7 @@ def test_behind_a_firewall(site, tracks):
     site["d1"].run(["nft", f"""table inet full {{
         chain in {{ type filter hook input priority 0; policy drop; meta l4proto ipv6-icmp accept; iif lo accept; {accepted}; }}
         chain on {{ type filter hook forward priority 0; policy drop; }}
-        chain nat {{ type nat hook postrouting priority 100; ip saddr 10.99.0.0/16 masquerade; }}
+        chain nat {{ type nat hook postrouting priority 100; meta l4proto {{ tcp, udp }} masquerade; }}
         }}"""])
     try:
         for where, protocol in services:
@@ -187,6 +187,31 @@ def test_behind_a_firewall(site, tracks):
     finally:
         site["d1"].run(["nft", "delete table inet full"])
         site["d1"].sysctl({"net.ipv4.vs.conntrack": 0})
+
+
+def test_one_packet_scheduling_with_conntrack(site):
+    site["d1"].sysctl({"net.ipv4.vs.conntrack": 1})
+    try:
+        with rules(site["d1"], "output", f"udp dport {PLAIN} ct state != untracked drop"), \
+                connect(site["c1"], *site.service(4, "s1", "s2", protocol=UDP, flags=fullnat.ONE_PACKET), UDP) as session:
+            assert {greeting_of(session).name for _ in range(4)} == {"s1", "s2"}
+    finally:
+        site["d1"].sysctl({"net.ipv4.vs.conntrack": 0})
+
+
+@both_versions
+def test_ipsec_policies_apply_to_replies(site, version):
+    def blocked() -> int:
+        return int(site["d1"].run(["grep", "XfrmOutPolBlock", "/proc/net/xfrm_stat"]).stdout.split()[1])
+
+    where, before = site.service(version, "s1", protocol=UDP), blocked()
+    site["d1"].run(f"ip xfrm policy add src {where[0]} dst {site['c1'].address(version)} proto udp sport {where[1]} dir out action block".split())
+    try:
+        with connect(site["c1"], *where, UDP) as session:
+            session.send(b"hello")
+            wait_for(lambda: blocked() > before, 10, "the policy stops the reply")
+    finally:
+        site["d1"].run(["ip", "xfrm", "policy", "flush"])
 
 
 @both_versions

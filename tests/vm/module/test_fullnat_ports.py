@@ -83,15 +83,59 @@ def test_a_port_in_time_wait_at_the_server_works(site, proxy):
     site["s2"].sysctl({"net.ipv4.tcp_timestamps": 1})
 
 
-def forge(site, port: int, clients: range, *kinds: int) -> None:
-    """Segments of so many clients. Their checksums are wrong, so the server does not answer."""
+def test_a_port_that_conntrack_remembers_is_passed_over(site):
+    where = site.service(4, "s1")
+    site["d1"].sysctl({"net.ipv4.vs.conntrack": 1})
+    try:
+        with fullnat.rules(site["d1"], "input", "ct state new counter"):
+            port = behind(ask(site["c1"], *where).port)
+            with connect(site["d1"], site["s1"].address(), PLAIN, bound=(VIP[4], port)) as check:
+                greeting_of(check)
+                check.sendall(b"bye")
+                assert check.recv(1) == b""
+            wait_for(lambda: f":{port} " not in site["d1"].run(["ss", "-tan"]).stdout, 10, "the director's socket is gone")
+            assert ask(site["c1"], *where).port == behind(port)
+    finally:
+        site["d1"].sysctl({"net.ipv4.vs.conntrack": 0})
+
+
+def send_for_ports(site, packet: bytes, at: int, ports) -> None:
+    """Sends `packet` to d1 once for each of `ports`, which stands at byte `at`."""
     mac = bytes.fromhex(site["d1"].run(["ip", "-br", "link", "show", "eth0"]).stdout.split()[2].replace(":", ""))
     with site["c1"].in_namespace(lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW)) as link:
         link.bind(("eth0", 0))
-        frames = [mac + b"\2\0\0\0\0\x98\x08\0" + wire.ip4("10.77.0.77", VIP[4], wire.tcp(0, port, kind, checksum=1)) for kind in kinds]
-        for client in clients:
-            for frame in frames:
-                link.send(frame[:34] + struct.pack("!H", client) + frame[36:])
+        for port in ports:
+            link.send(mac + b"\2\0\0\0\0\x98\x08\0" + packet[:at] + struct.pack("!H", port) + packet[at + 2:])
+
+
+def forge(site, port: int, clients, kind: int, ack: int = 1001) -> None:
+    """A segment of so many clients. Its checksum is wrong, so the server does not answer."""
+    send_for_ports(site, wire.ip4("10.77.0.77", VIP[4], wire.tcp(0, port, kind, ack=ack, checksum=1)), 20, clients)
+
+
+def answer(site, source: str, ports=range(FIRST, FIRST + PORTS), kind: int = wire.SYN | wire.ACK) -> None:
+    """Answers the forged clients in the name of s1, with the sequence number 1000."""
+    site["d1"].run("ip neighbour replace 10.77.0.77 lladdr 02:00:00:00:00:98 dev eth0".split())
+    send_for_ports(site, wire.ip4(site["s1"].address(), source, wire.tcp(PLAIN, 0, kind, 1000, 1001, checksum=1)), 22, ports)
+
+
+def test_only_the_acknowledgement_of_the_servers_syn_establishes(site):
+    where = site.service(4, "s1")
+
+    def entry() -> fullnat.Connection:
+        ask(site["c1"], *where)  # the forged segments have arrived before this one
+        return next(each for each in site.d1.connections() if (each.client, each.virtual) == (("10.77.0.77", 1), where))
+
+    forge(site, where[1], [1], wire.SYN)
+    forge(site, where[1], [1], wire.ACK, ack=1)
+    assert entry().state == "SYN_RECV"
+    for kind in (wire.SYN | wire.ACK, wire.ACK):
+        answer(site, VIP[4], [entry().source[1]], kind)
+    for wrong in (1000, 1001 + 2**16):
+        forge(site, where[1], [1], wire.ACK, ack=wrong)
+    assert entry().state == "SYN_RECV"
+    forge(site, where[1], [1], wire.ACK)
+    assert entry().state == "ESTABLISHED"
 
 
 def test_forged_records_do_not_use_the_ports_up(site):
@@ -131,11 +175,14 @@ def test_ports_run_out_only_for_established_connections(site):
 
         oldest = sessions.enter_context(connect(site["c1"], *where))
         greeting_of(oldest)
-        forge(site, where[1], range(1, 60_001), wire.SYN, wire.ACK)
+        forge(site, where[1], range(1, 60_001), wire.SYN)
+        answer(site, own)
+        forge(site, where[1], range(1, 60_001), wire.ACK)
         forge(site, where[1], range(60_001, 65_536), wire.SYN)
         wait_for(lambda: counts()[0] >= PORTS - 2, 60, "every port but those of the director's two listeners is in use")
         assert wait_for(served, 10, "a half-open connection gives way").name == "s1"
 
+        answer(site, own)
         forge(site, where[1], range(60_001, 65_536), wire.ACK)
         active, refused = counts()
         for _ in range(3):

@@ -139,6 +139,19 @@ def test_a_persistent_client_uses_its_port_again(site):
             assert greeting_of(session).header == header_of(session, 1)
 
 
+def test_a_client_that_has_lost_its_connection_uses_the_port_again(site):
+    """The server gets one SYN for each connection, and none through the entry of the first."""
+    where, repair = site.service(4, "s1", proxy=1), 19  # TCP_REPAIR: the socket closes without a segment
+    with rules(site["s1"], "input", f"tcp dport {WITH_HEADER} tcp flags & syn == syn ip saddr {VIP[4]} counter") as listed:
+        with connect(site["c1"], *where, bound=("", 5002)) as session:
+            first = greeting_of(session).port
+            assert carries(session, 10)
+            session.setsockopt(socket.IPPROTO_TCP, repair, 1)
+        with connect(site["c1"], *where, bound=("", 5002)) as session:
+            seen = greeting_of(session)
+            assert seen.header == header_of(session, 1) and seen.port != first and "packets 2 " in listed()
+
+
 def test_a_client_cannot_write_the_header(site):
     """The true header is lost, and the client offers its own for the same sequence numbers."""
     where, client, isn = site.service(4, "s1", proxy=1), site["c1"].address(), 20
