@@ -65,9 +65,12 @@ void SourceNatTable::on_done(Outcome outcome) {
     if (script_ == nft_script(std::nullopt)) may_exist_ = false;
     const auto& listing = outcome.listing;
     const auto error = listing || !has_rules_ ? "" : "full NAT needs nftables: " + to_string(listing.error());
+    const bool was_settled = is_settled();
     listing_ = listing ? std::optional(*listing) : std::nullopt;
-    const bool is_repair = outcome.is_repair && listing;
-    if (std::exchange(error_, error) != error || is_repair) report_(is_repair);
+    if (std::exchange(error_, error) != error)
+        report_(News::other_error);
+    else if (listing && (outcome.is_repair || !was_settled))
+        report_(outcome.is_repair ? News::repaired : News::written);
     if (!error.empty()) run_soon(kRetry);
 }
 

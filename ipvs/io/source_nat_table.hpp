@@ -16,14 +16,15 @@ namespace lvs::ipvs {
 
 class SourceNatTable {
 public:
-    // Called when error() has changed, or after a repair of the table.
-    using Report = std::function<void(bool is_repair)>;
+    enum class News : std::uint8_t { written, repaired, other_error };  // other_error: error() has changed
+    using Report = std::function<void(News)>;
     // `may_exist`: a former lvsd may have left the table.
     SourceNatTable(asio::io_context& loop, bool may_exist, Report report);
 
     // Absent: no table. While there never was one, this does nothing and needs no nft.
     void reconcile(const std::optional<SourceNat>& desired);
     void remove();  // for a stop; waits up to two seconds
+    [[nodiscard]] bool is_settled() const { return !has_rules_ || listing_.has_value(); }
     // Why the table is not as desired. Empty: it is, or nft still runs.
     [[nodiscard]] const std::string& error() const { return error_; }
 

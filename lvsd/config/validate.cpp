@@ -229,10 +229,9 @@ private:
                             service.name));
         const auto has_nat = [](const ServerDraft& each) { return is_nat(each.server.forward); };
         if (service.one_packet && service.persistence_engine.empty() && std::ranges::any_of(draft.servers, has_nat))
-            report_.warn(
-                draft.fields.place_of("one_packet"),
-                "with `one_packet` and `forward = \"nat\"`, IPVS forgets the client before the server answers, "
-                "so clients get no response; remove `one_packet`, or set `forward` to \"dr\" or \"tun\"");
+            report_.warn(draft.fields.place_of("one_packet"),
+                         "with `one_packet` and NAT, IPVS forgets the client before the server answers, "
+                         "so clients get no response; remove `one_packet`, or set `forward` to \"dr\" or \"tun\"");
         if (!draft.match_known || !std::holds_alternative<Endpoint>(service.match) || service.protocol != Protocol::tcp)
             return;
         check_speech(draft.checks);

@@ -32,6 +32,11 @@ void check_select_one(const ServiceDraft& draft, const Draft& whole, Report& rep
         if (is_set)
             report.warn(fields.place_of(key),
                         fmt::format("`{}` has no effect with `select = \"one\"`; remove it", key));
+    const auto is_unchecked = [&draft](const ServerDraft& each) {
+        return (each.checks ? *each.checks : draft.checks).empty();
+    };
+    if (std::ranges::any_of(draft.servers, is_unchecked))
+        report.warn(fields.place_of("select"), "a server without a check stays chosen when it fails; add a `check`");
     if (!whole.config.cluster.channel && (!whole.routers.empty() || service.announce != Announce::never))
         report.warn(fields.place_of("select"),
                     "with `channel = false` in [cluster], the directors can choose different servers, and a failover "

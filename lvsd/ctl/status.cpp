@@ -12,7 +12,7 @@ using namespace state;
 
 std::string ipvs_text(const IpvsStatus& ipvs, bool has_services) {
     if (!has_services && ipvs.services == 0) return "IPVS: not used, there are no services";
-    if (ipvs.available && ipvs.module.empty()) return "IPVS: not used, all services have routes";
+    if (ipvs.available && ipvs.module.empty()) return "IPVS: not used, lvsd-proxy serves all services";
     if (!ipvs.available && ipvs.refused == 0) return "IPVS: not available";
     auto out =
         fmt::format("IPVS: {} {}, {} services, {} servers", ipvs.module, ipvs.version, ipvs.services, ipvs.servers);

@@ -135,7 +135,7 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
         for (const auto& key : status->keys)
             service.addresses.push_back(std::get<ipvs::AddressKey>(key).address);
         service.is_leaving = status->is_leaving;
-        service.drain_timeout = config.drain_timeout;
+        service.drain_timeout = engine::outlives_removal(config) ? config.drain_timeout : Duration{};
         const auto has = [status](engine::ServerState state) {
             return std::ranges::count(status->servers, state, &engine::ServerStatus::state) != 0;
         };

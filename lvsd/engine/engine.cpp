@@ -220,7 +220,9 @@ bool Engine::has_server(const ServerId& server) const {
 std::vector<KnownService> Engine::known_services() const {
     std::vector<KnownService> out;
     for (const auto* service : service_list())
-        out.push_back({{service->config->name, service->keys}, service->config->drain_timeout, service->is_leaving});
+        out.push_back({{service->config->name, service->keys},
+                       outlives_removal(*service->config) ? service->config->drain_timeout : Duration{},
+                       service->is_leaving});
     return out;
 }
 

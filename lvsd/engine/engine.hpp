@@ -273,6 +273,12 @@ struct ServiceStatus {
     [[nodiscard]] bool uses_ipvs() const { return !config->is_proxied() || late != Late::no; }
 };
 
+// Whether connections may drain on an address that the service has lost. With `select = "one"` they would not follow the
+// next change of the server, and there would be two writers.
+[[nodiscard]] inline bool outlives_removal(const model::VirtualService& service) {
+    return service.select != model::Select::one;
+}
+
 struct Verdict {
     bool up = false;
     std::string_view reason;

@@ -176,7 +176,7 @@ std::unique_ptr<Service> Engine::Impl::leave(Time now, const Service& before, co
     if (service->status.keys.empty()) return nullptr;
     service->status.key = service->status.keys.front();
     const auto timeout = drain_time(before.status, service->status);
-    if (timeout > Duration{} && before.status.is_active)
+    if (timeout > Duration{} && before.status.is_active && outlives_removal(*before.status.config))
         for (std::size_t i = 0; i < before.servers.size(); ++i)
             if (has_traffic(desired, before, i))
                 add_leaving(now, *service, before.status.servers[i], before.servers[i], timeout);

@@ -308,6 +308,12 @@ private:
         }
         const auto successor = successors_.find(&former);
         if (owners.empty() && successor == successors_.end()) lost = {former.config->name};
+        // lvsd-proxy keeps all sessions of a service as long as it serves that service.
+        const bool stays_in_proxy =
+            former.config->is_proxied() && successor != successors_.end() && successor->second->config->is_proxied();
+        if (!outlives_removal(*former.config) && !stays_in_proxy)
+            for (const auto& what : former.config->is_proxied() ? std::vector{former.config->name} : lost)
+                notice_.will("the sessions on {} are closed", what);
         for (auto& what : lost)
             notice_.will("no new connections to {}", std::move(what));
         if (owners.empty() && successor != successors_.end()) check_served(former, *successor->second);

@@ -211,10 +211,10 @@ constexpr std::array kService{
     member<&VirtualService::one_packet>({.key = "one_packet",
                                          .doc = "Only with UDP: the scheduler chooses a server for every packet.",
                                          .example = "true"}),
-    member<&VirtualService::active>(
-        {.key = "active",
-         .doc = "With `master` the service is in the kernel's table only while `router` is master on this director.",
-         .example = R"("master")"}),
+    member<&VirtualService::active>({.key = "active",
+                                     .doc = "With `master` the service is in the kernel's table only while `router` is "
+                                            "master on this director. A failover then breaks its connections.",
+                                     .example = R"("master")"}),
     member<&VirtualService::router>({.key = "router",
                                      .min = 1,
                                      .max = 64,

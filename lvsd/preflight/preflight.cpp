@@ -50,6 +50,7 @@ public:
         if (!facts_.interfaces.empty()) {
             check_interfaces();
             check_addresses();
+            check_loops();
             check_filter();
             check_tunnels();
             check_kube_proxy();
@@ -109,6 +110,20 @@ private:
                         "[virtual_service.{}]: no virtual router and no interface has {} of `source_addresses`, so the "
                         "servers cannot answer; add it to the `addresses` of the virtual router",
                         service.name, to_string(source)));
+    }
+
+    void check_loops() {
+        for (const auto& service : config_.services)
+            for (const auto& at : service.is_proxied() ? addresses_of(service) : std::vector<Endpoint>())
+                for (const auto& server : service.servers)
+                    if (const auto& [address, port] = server.address;
+                        at.address.is_unspecified() && at.address.family() == address.family() &&
+                        (server.follows_port || port == at.port) &&
+                        (facts_.local.contains(address) || holders_.contains(address)))
+                        add(fmt::format(
+                            "[virtual_service.{}]: server {} is this service itself, which listens on all addresses; "
+                            "give one of them another port",
+                            service.name, to_string(Endpoint{address, at.port})));
     }
 
     // A strict rp_filter is harmless on the interface of the default route, and while it has dropped no packet.

@@ -58,4 +58,11 @@ struct ServiceConfig {
     bool binds_late = false;  // the service uses late binding, and lvsd has turned `transparent` on for that reason
 };
 
+// Whether a server of a service with Mode::tcp has this address and port.
+[[nodiscard]] inline bool is_server_of(const ServiceConfig& service, const Endpoint& end) {
+    return std::ranges::any_of(service.routes.front().servers, [&end](const Member& each) {
+        return each.address.address == end.address && (each.follows_port || each.address.port == end.port);
+    });
+}
+
 }  // namespace lvs::proxy

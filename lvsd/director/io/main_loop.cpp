@@ -230,7 +230,7 @@ Observed MainLoop::observe() {
             .proxy_totals = proxy_totals_,
             .ipvs_error = kernel_->error(),
             .proxy_obstacle = proxy_.obstacle(),
-            .is_table_settled = reconciler.is_settled(),
+            .is_table_settled = kernel_->is_settled(),
             .is_table_stopped = kernel_->is_stopped(),
             .lacks_checker = checks_->lacks_workers(),
             .has_former_proxy = !proxy_.counts_all_of(proxy_processes_.former()),

@@ -314,6 +314,15 @@ def test_all_addresses_both_families_and_the_proxy_protocol(rig):
         rig.cluster["d1"].in_namespace(lambda: socket.create_server((VIP, 5433), reuse_port=True))
 
 
+def test_a_service_on_all_addresses_does_not_connect_to_itself_for_ever(rig):
+    own = D1.address(link=1)
+    config = service(servers=(own,), address='address = "*:5432"').replace(CHECK, "")
+    director = rig.start(config)
+    assert_reset(rig.connect())
+    wait_for(lambda: director.status()["services"][0]["traffic"]["connections"] == 2, PATIENCE, "the client, and one more")
+    assert "is this service itself" in rig.cluster["d1"].run(["lvsd", "--check", "--config", director.config]).stderr
+
+
 def test_tls_ends_here_also_if_the_server_speaks_first(rig, tmp_path):
     (tmp_path / "site.pem").write_text(make_certificate(tmp_path, "db.example.org"))
     rig.start(service(f'certificates = ["{tmp_path}/site.pem"]'))

@@ -177,6 +177,14 @@ TEST_F(OneServer, ARealFailureCountsMoreThanTheRole) {
     EXPECT_EQ(status().servers[0].state, ServerState::down);
 }
 
+TEST_F(OneServer, AFormerAddressKeepsNoSession) {
+    start();
+    of.match = *parse_endpoint("192.0.2.99:80");
+    EXPECT_THAT(notice(), testing::HasSubstr("the sessions on TCP "));
+    configure();
+    EXPECT_EQ(engine.desired().size(), 1U);
+}
+
 TEST_F(OneServer, ChecksOfTheServersOwnPortInheritTheProxyHeader) {
     of.proxy.proxy_protocol = model::ProxyProtocol::v2;
     of.servers = {server("10.0.0.1:80", 1, {tcp_check(), tcp_check(81), tcp_check(), tcp_check(82)})};

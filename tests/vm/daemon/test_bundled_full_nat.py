@@ -15,6 +15,7 @@ LAB = {"ipvs": "bundled", "timeout": 900}
 
 shared = load(Path(__file__).with_name("test_full_nat.py"))
 globals().update({name: value for name, value in vars(shared).items() if name.startswith("test_") or name == "serve"})
+del test_a_director_waits_for_a_slow_nft_and_recovers_without_one  # noqa: F821 (our module needs no nft)
 VIP = shared.VIP
 
 

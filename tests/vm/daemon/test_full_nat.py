@@ -3,6 +3,8 @@
 on our own module, and adds those that only it can pass."""
 
 import json
+import os
+import shutil
 import socket
 import threading
 from pathlib import Path
@@ -209,6 +211,32 @@ def test_nginx_and_its_checks_get_the_proxy_header(make_cluster, version):
     assert cluster["c1"].run(["curl", "-sm", "20", f"http://{VIP}/"]).stdout == "192.0.2.200"
     assert ("lvsd-proxy serves it" in director.screen()) != is_ours()
     assert not alerts(director), json.dumps(director.status()["daemon"]["concerns"])
+
+
+@pytest.mark.long
+def test_a_director_waits_for_a_slow_nft_and_recovers_without_one(make_cluster):
+    cluster = make_cluster(site())
+    node, config = cluster["d1"], router() + service("web", f"{VIP}:80", "192.0.2.13:7")
+    real, gate = shutil.copy("/usr/sbin/nft", node.directory), node.directory / "gate"
+    os.mkfifo(gate)
+    slow = node.directory / "slow"
+    slow.write_text(f'#!/bin/sh\n[ ! -p {gate} ] || cat {gate}\n[ ! -f {gate} ] && exec {real} "$@"\n')
+    slow.chmod(0o755)
+    node.run(["mount", "--bind", slow, "/usr/sbin/nft"])
+    try:
+        director = Director(node, config).start()
+        wait_for(lambda: "ipvs-applied" in director.log() and director.status()["services"], 20, "IPVS has the table")
+        assert "web is backup" not in director.log()
+        with open(gate, "w"):
+            gate.unlink()
+        director.wait_routers("master")
+        gate.touch()
+        director.accept(config.replace(":7", ":8").replace(":80", ":81"))
+        wait_for(lambda: "unable" in alerts(director), 20, "nft fails")
+        director.accept(config.replace("fullnat", "nat"))
+        wait_for(lambda: not alerts(director), 20, "nothing needs nft")
+    finally:
+        node.run(["umount", "-l", "/usr/sbin/nft"])
 
 
 def test_the_setups_that_come_from_haproxy(make_cluster):

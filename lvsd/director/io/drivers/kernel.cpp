@@ -21,7 +21,7 @@ KernelDriver::KernelDriver(asio::io_context& loop, const Desired& desired, metri
       permits_(loop, {.paths = [this] { return firewall::paths_of(reconciler_.table(), reconciler_.owned()); },
                       .on_judged = [this](firewall::Judgements judgements) { on_judged(std::move(judgements)); }}),
       source_nat_(loop, desired.handoff->sysctls.contains(ipvs::kConntrack),
-                  [this](bool is_repair) { on_source_nat(is_repair); }) {
+                  [this](ipvs::SourceNatTable::News news) { on_source_nat(news); }) {
     settings_.inherit(desired.handoff->sysctls);
     reconciler_.on_table([this](const ipvs::Scope& scope) {
         callbacks_.handle(KernelRead{&reconciler_.table(), scope});
@@ -84,8 +84,9 @@ void KernelDriver::add_readings(Readings& out) const {
     out.maglev = &maglev_;
 }
 
-void KernelDriver::on_source_nat(bool is_repair) {
-    callbacks_.emit(source_nat_event(source_nat_.error(), is_repair));
+void KernelDriver::on_source_nat(ipvs::SourceNatTable::News news) {
+    using enum ipvs::SourceNatTable::News;
+    if (news != written) callbacks_.emit(source_nat_event(source_nat_.error(), news == repaired));
     callbacks_.on_change();
 }
 

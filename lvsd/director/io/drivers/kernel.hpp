@@ -47,6 +47,7 @@ public:
     [[nodiscard]] bool is_stopped() const { return is_stopped_; }
     [[nodiscard]] std::string repeated_drift() const { return drift_.last_repair(monotonic_now()); }
     [[nodiscard]] const state::IpvsStatus& status() const { return status_.status(); }
+    [[nodiscard]] bool is_settled() const { return reconciler_.is_settled() && source_nat_.is_settled(); }
     // Why the kernel is not as desired. Empty: it is.
     [[nodiscard]] const std::string& error() const {
         return status_.has_failed() ? status().last_error : source_nat_.error();
@@ -57,7 +58,7 @@ public:
 
 private:
     void on_event(const ipvs::ReconcileEvent& event);
-    void on_source_nat(bool is_repair);
+    void on_source_nat(ipvs::SourceNatTable::News news);
     void reconcile_settings();
     void read_version();
     void warn_of_passive();
