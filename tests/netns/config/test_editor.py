@@ -54,7 +54,7 @@ def test_the_schema_accepts_what_is_shown(schema, name):
 @pytest.mark.parametrize("change", [
     ("vrid = 51", "vrid = 510"), ("vrid = 51", 'vrid = "51"'), ("interface =", "interfaces ="), ('"192.0.2.10/24"', "7"),
     ('"192.0.2.10:80"', '"192.0.2.10"'), ("servers =", "server ="), ('"http"', '"htttp"'), ('path = "/healthz"', "path = 1"),
-    ('path = "/healthz"', 'interval = "1"'), ("[virtual_service.web]", "[virtual_services.web]")], ids=lambda change: change[0])
+    ('path = "/healthz"', 'interval = "1"'), ("virtual_service.", "virtual_services.")], ids=lambda change: change[0])
 def test_the_schema_refuses_what_lvsd_refuses(schema, tmp_path, change):
     assert change[0] in GOOD
     bad = tmp_path / "lvsd.toml"

@@ -126,7 +126,6 @@ def master(node, config: str) -> Director:
     return director
 
 
-@pytest.mark.short
 def test_the_five_lines_work_and_nat_says_why_it_does_not(make_cluster):
     cluster = make_cluster(site())
     for name in ("s1", "s2"):
