@@ -5,6 +5,7 @@ import select
 import socket
 import threading
 import time
+from contextlib import suppress
 
 
 def echo(listener: socket.socket) -> None:
@@ -44,9 +45,11 @@ class StandIn:
             threading.Thread(target=self._accept, args=(self._listeners[-1], serve), daemon=True).start()
 
     def close(self) -> None:
-        for listener in self._listeners:
-            listener.shutdown(socket.SHUT_RDWR)
-            listener.close()
+        """A thread that still waited on a socket would keep its namespace."""
+        for each in (*self._listeners, *self.sessions):
+            with suppress(OSError):
+                each.shutdown(socket.SHUT_RDWR)
+            each.close()
 
     def _accept(self, listener, serve) -> None:
         def run(peer):

@@ -7,6 +7,7 @@ import os
 import shutil
 import socket
 import threading
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -66,13 +67,12 @@ def serve():
 
     def background(function, *arguments):
         def quietly():
-            try:
+            with suppress(OSError):
                 function(*arguments)
-            except OSError:
-                pass
         threading.Thread(target=quietly, daemon=True).start()
 
     def session(peer, source):
+        sockets.append(peer)
         with peer:
             while data := peer.recv(4096):
                 if data.endswith(b"?"):
@@ -95,7 +95,9 @@ def serve():
         background(answer, udp)
 
     yield start
-    for each in sockets:
+    for each in sockets:  # a thread that waits on a socket would keep its namespace, and so the module
+        with suppress(OSError):
+            each.shutdown(socket.SHUT_RDWR)
         each.close()
 
 

@@ -561,13 +561,13 @@ def test_bound_connections_outlive_reloads_workers_lvsd_and_the_director(site):
         session.close()
 
 
-def test_lvsd_proxy_serves_if_answers_pass_the_director_or_a_firewall(make_cluster):
+def test_full_nat_serves_without_a_gateway_and_lvsd_proxy_behind_a_firewall(make_cluster):
     with closing(Site(make_cluster(NAT))) as site:
         site.director.accept(config().replace(f', "{NAT.gateway}/24 dev eth1"', ""))
-        wait_for(lambda: site.ask("www") == not_late(site, "s1"), 30, "lvsd-proxy serves if the director is not the gateway")
-        assert "late binding: not used, the director has no gateway address" in site.director.screen("tls4")
+        wait_for(lambda: site.ask("www") == not_late(site, "s1"), 30, "the server sees the director if that is not its gateway")
+        assert "late binding: used\nfull NAT: from" in site.director.screen("tls4")
         site.director.accept(config())
-        wait_for(lambda: "late binding: used" in site.director.screen("tls4"), 30, "the director is the gateway again")
+        wait_for(lambda: "routes, nat) is up" in site.director.screen("tls4"), 30, "the director is the gateway again")
 
         with rule(site.node, "input", "ct state invalid drop"):
             wait_for(lambda: "late binding: not used, a firewall tracks connections" in site.director.screen("tls4"), 30,
@@ -594,5 +594,5 @@ def test_the_guide_on_a_single_director(make_cluster, layout, is_gateway):
 
         expected = ["s1", client.address()] if is_gateway else ["s1", node.address(), "proxied"]
         wait_for(lambda: seen_by_the_server() == expected, 60, "the client is served")
-        assert f"late binding: {'used' if is_gateway else 'not used, the director has no gateway'}" in director.screen("mail")
+        assert "late binding: used" in director.screen("mail") and ("full NAT: from" in director.screen("mail")) != is_gateway
         assert_healthy({node: lvsctl_of(director)})
