@@ -30,15 +30,20 @@ std::string snat_statement(const std::vector<IpAddress>& sources) {
     return fmt::format("snat {} to numgen inc mod {} map {{ {} }}", family, turns.size(), fmt::join(turns, ", "));
 }
 
+// The virtual addresses by family.
+std::map<std::string_view, std::set<std::string>> addresses_of(const SourceNat& desired) {
+    std::map<std::string_view, std::set<std::string>> out;
+    for (const auto& [pair, sources] : desired.sources)
+        if (const auto* key = std::get_if<AddressKey>(&pair.first))
+            out[nft_family(pair.second.family())].insert(to_string(key->address.address));
+    return out;
+}
+
 // If IPVS on a backup gives a local client to a local server, it keeps the route to the virtual address, and the packets
 // leave the host (findings/ipvs-local-client-server.sh). A change of the mark makes the kernel route them again.
 std::string reroute_chain(const SourceNat& desired) {
-    std::map<std::string_view, std::set<std::string>> addresses;
-    for (const auto& [pair, sources] : desired.sources)
-        if (const auto* key = std::get_if<AddressKey>(&pair.first))
-            addresses[nft_family(pair.second.family())].insert(to_string(key->address.address));
     std::string out = "chain output {\ntype route hook output priority -90;\n";
-    for (const auto& [family, list] : addresses)
+    for (const auto& [family, list] : addresses_of(desired))
         out += fmt::format(
             "oif != lo ct original {} daddr {{ {} }} fib daddr type local meta mark set meta mark ^ 0x80000000\n",
             family, fmt::join(list, ", "));
@@ -66,10 +71,19 @@ std::string nft_script(const std::optional<SourceNat>& desired) {
         rules[fields + " . " + std::string(nft_family(server.family()))].push_back(
             fmt::format("{} . {} : goto source_{}", values, to_string(server), chain->second));
     }
+    std::map<std::string, std::vector<std::string>> last_rules;
+    for (const auto& service : desired->for_any_server) {
+        const auto [fields, values] = match_of(service);
+        last_rules[fields].push_back(values);
+    }
     // The first rule keeps connection tracking on for the open connections, even if it is the only one.
     out += "chain postrouting {\ntype nat hook postrouting priority 90;\nct direction reply return\noif lo return\n";
     for (const auto& [fields, elements] : rules)
         out += fmt::format("{} daddr vmap {{ {} }}\n", fields, fmt::join(elements, ", "));
+    for (const auto& [family, list] : addresses_of(*desired))  // a backup may route packets to the master
+        out += fmt::format("{} daddr {{ {} }} return\n", family, fmt::join(list, ", "));
+    for (const auto& [fields, elements] : last_rules)
+        out += fmt::format("{} {{ {} }} masquerade fully-random\n", fields, fmt::join(elements, ", "));
     return out + "}\n" + reroute_chain(*desired) + "}\n";
 }
 

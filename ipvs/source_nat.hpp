@@ -5,6 +5,8 @@
 // keeps that table as desired.
 #pragma once
 
+#include <set>
+
 #include "ipvs/ipvs.hpp"
 
 namespace lvs::ipvs {
@@ -14,6 +16,9 @@ inline constexpr std::string_view kSourceNatTable = "inet lvsd_fullnat";
 struct SourceNat {
     // By service and server: the source addresses, at least one, which the connections get in turn.
     std::map<std::pair<ServiceKey, IpAddress>, std::vector<IpAddress>> sources{};
+    // A server of these services that `sources` does not name gets the address of the interface. A reload changes IPVS
+    // and nftables at different moments, and a removed server can get connections while it drains. No port is 0.
+    std::set<AddressKey> for_any_server{};
     friend bool operator==(const SourceNat&, const SourceNat&) = default;
 };
 

@@ -80,8 +80,9 @@ constexpr std::array kWords{
 
 // Values, in lower case.
 constexpr std::array kValues{
-    Word{"masq", "nat"}, Word{"masquerade", "nat"}, Word{"masquerading", "nat"}, Word{"gate", "dr"},
-    Word{"route", "dr"}, Word{"droute", "dr"},      Word{"tunnel", "tun"},       Word{"ipip", "tun"},
+    Word{"masq", "nat"},     Word{"masquerade", "nat"}, Word{"masquerading", "nat"}, Word{"gate", "dr"},
+    Word{"route", "dr"},     Word{"droute", "dr"},      Word{"tunnel", "tun"},       Word{"ipip", "tun"},
+    Word{"snat", "fullnat"}, Word{"fnat", "fullnat"},
 };
 
 }  // namespace

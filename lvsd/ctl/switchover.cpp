@@ -33,6 +33,16 @@ std::string obstacle_in(const state::Snapshot& snapshot) {
     return {};
 }
 
+// The operator needs a switchover for such services, too. So they are no obstacle.
+void warn_of_losses(const state::Snapshot& snapshot) {
+    for (const auto& service : snapshot.services) {
+        const bool has_limit = service.full_nat.contains("failover"), is_proxied = service.forward == "proxy";
+        if (service.active_connections != 0 && (has_limit || is_proxied))
+            fmt::print(stderr, "lvsctl: the {} connections of {} can break: {}\n", service.active_connections,
+                       printable(service.name), is_proxied ? "lvsd-proxy has them" : "full NAT " + service.full_nat);
+    }
+}
+
 bool follow_others(const state::Snapshot& snapshot, const std::vector<std::string>& routers) {
     const auto follows = [](const state::RouterInstance& instance) {
         return instance.state == state::RouterState::backup && instance.master;
@@ -61,6 +71,7 @@ public:
         if (routers.empty()) return print("This director is not master.\n");
         if (before->cluster.peers.empty()) return refuse("no other director is known", kAlone);
         if (const auto obstacle = obstacle_in(*before); !obstacle.empty()) return refuse(obstacle, kFailed);
+        warn_of_losses(*before);
         for (const auto& router : routers) {
             print(printable(fmt::format("Handing over {}...", router)) + '\n');
             // With the first router, lvsd verifies that the connections of all routers have arrived.

@@ -45,6 +45,14 @@ std::optional<Endpoint> server_with_id(const model::VirtualService& service, std
     return found == service.servers.end() ? std::nullopt : std::optional(found->address);
 }
 
+bool is_choice_taken_out(const engine::ServiceStatus& status) {
+    return status.choice && std::ranges::any_of(status.servers, [&status](const engine::ServerStatus& each) {
+               const auto& overrides = each.overrides;
+               return each.address == status.choice->server &&
+                      (overrides.admin || (overrides.weight && overrides.weight->weight.value() == 0));
+           });
+}
+
 }  // namespace
 
 void Choices::configure(const model::Config& config) {
@@ -65,19 +73,39 @@ void Choices::wake_at(Time now, Time time) {
     if (time > now) deadline_ = std::min(time, deadline_.value_or(time));
 }
 
-peers::Rank Choices::update_rank(Time now, Service& service, bool holds, bool works, bool is_confirmed) {
+peers::Rank Choices::update_rank(Time now, Service& service, const engine::ServiceStatus& status, bool holds,
+                                 const peers::Choice* other) {
     using enum peers::Rank;
-    if (holds && works) {
+    const auto choice = status.choice ? link_id(status.choice->server) : 0;
+    const bool works = status.state < engine::ServiceState::sorry;
+    // A failed check of a new master may be wrong. Its overrides are not, so it need not wait with them.
+    if (holds && (works || is_choice_taken_out(status))) {
+        const bool is_confirmed = other != nullptr && other->rank >= former_master && other->server == choice;
         if (!service.serving_since) service.serving_since = now;
         service.is_settled |= is_confirmed || now >= *service.serving_since + kSettleTime;
-        if (service.is_settled) return master;
+        if (service.is_settled) {
+            service.served = choice;
+            return master;
+        }
         wake_at(now, *service.serving_since + kSettleTime);
     } else {
         service.serving_since.reset();
         if (std::exchange(service.is_settled, false) && !holds) service.former_until = now + kFormerTime;
     }
     wake_at(now, service.former_until);
-    return works && now < service.former_until ? former_master : holds ? new_master : backup;
+    if (works && now < service.former_until && choice == service.served) return former_master;
+    return holds ? new_master : backup;
+}
+
+bool Choices::should_follow(Time now, Service& service, peers::Rank rank, const peers::HeardChoice* other) {
+    const bool loses_tie = other != nullptr && other->rank == rank && other->wins_ties;
+    if (!loses_tie || rank != peers::Rank::master || service.routers.empty()) {
+        service.tied_since.reset();
+        return loses_tie || (other != nullptr && other->rank > rank);
+    }
+    if (!service.tied_since) service.tied_since = now;
+    wake_at(now, *service.tied_since + kSettleTime);
+    return now >= *service.tied_since + kSettleTime;
 }
 
 void Choices::update(Time now, engine::Engine& engine, const HeardChoices& heard, bool serves, engine::Changes& out) {
@@ -91,12 +119,11 @@ void Choices::update(Time now, engine::Engine& engine, const HeardChoices& heard
         };
         const bool holds = service.routers.empty() ? serves : std::ranges::any_of(service.routers, is_master);
         const auto* other = find_choice(heard, id);
-        const bool is_confirmed = other != nullptr && other->rank >= peers::Rank::former_master && status.choice &&
-                                  other->server == link_id(status.choice->server);
-        const auto rank = update_rank(now, service, holds, status.state < engine::ServiceState::sorry, is_confirmed);
-        const bool follows = other != nullptr && (other->rank > rank || (other->rank == rank && other->wins_ties));
+        const auto rank = update_rank(now, service, status, holds, other);
+        const bool follows = should_follow(now, service, rank, other);
         const auto generation = engine.generation();
-        engine.follow(now, service.name, follows ? server_with_id(*status.config, other->server) : std::nullopt, out);
+        engine.follow(now, service.name, follows ? server_with_id(*status.config, other->server) : std::nullopt, !holds,
+                      out);
         if (engine.generation() != generation) deadline_ = now;  // the rank may be another one now
         if (status.choice) own_.push_back({id, link_id(status.choice->server), rank});
         has_all &= other != nullptr;

@@ -3,10 +3,11 @@
 // Makes the directors of a cluster use the same server for each service with `select = "one"`. Pure.
 //
 // Every director sends its choice with a rank on the cluster link. It follows the director with the highest rank, even if
-// its own checks of that server fail. With equal ranks the lower id counts. If nobody has a higher rank, its engine chooses.
+// its own checks of that server fail. Otherwise its engine chooses. With equal ranks the lower id counts. But a master
+// with a virtual router waits kSettleTime for that, because the other one may have been paused and not know its role yet.
 //
 //   master         holds the address of the service, and has served it for kSettleTime or with the choice of its predecessor
-//   former_master  was `master` less than kFormerTime ago, and its server still works
+//   former_master  was `master` less than kFormerTime ago, and its server is the same and still works
 //   new_master     holds the address, and is not `master` yet
 //   backup         everything else; nobody follows it
 //
@@ -51,10 +52,14 @@ private:
         std::string name;
         std::vector<std::string> routers;   // one of them holds its address; empty: it needs none
         std::optional<Time> serving_since;  // as the holder of the address
+        std::optional<Time> tied_since;     // with another master
         bool is_settled = false;
         Time former_until{};
+        std::uint64_t served = 0;  // the id of its last choice as `master`
     };
-    [[nodiscard]] peers::Rank update_rank(Time now, Service& service, bool holds, bool works, bool is_confirmed);
+    [[nodiscard]] peers::Rank update_rank(Time now, Service& service, const engine::ServiceStatus& status, bool holds,
+                                          const peers::Choice* other);
+    [[nodiscard]] bool should_follow(Time now, Service& service, peers::Rank rank, const peers::HeardChoice* other);
     void wake_at(Time now, Time time);
 
     std::map<std::uint64_t, Service> services_;  // by their id on the cluster link

@@ -76,6 +76,7 @@ public:
             used.insert(sources.begin(), sources.end());
         });
         if (is_late) service.forward = Forward::fullnat;
+        if (facts_.is_stock()) add_rule_for_any_server(service);
         describe(service, used, moving);
     }
 
@@ -106,6 +107,16 @@ private:
         return sources;
     }
 
+    void add_rule_for_any_server(const model::VirtualService& service) {
+        bool is_all = !service.servers.empty();
+        with_each_server(service, [&is_all](const auto& server) { is_all &= server.forward == Forward::fullnat; });
+        if (!is_all) return;
+        for (const auto& key : engine::service_keys(service))
+            if (const auto* address = std::get_if<ipvs::AddressKey>(&key);
+                address != nullptr && address->address.port != 0)
+                out_.source_nat.for_any_server.insert(*address);
+    }
+
     void give_to_proxy(model::VirtualService& service, std::string_view why) {
         set_forward(service, Forward::proxy);
         service.proxy.stream_timeout = {};  // the default of a TCP proxy
@@ -134,6 +145,8 @@ private:
         };
         if (is_fixed && (!config_.routers.empty() || service.announce != model::Announce::never))
             limit("the source address is fixed, so connections will not survive a failover (see fullnat.md)");
+        if (service.active == model::Active::master)
+            limit("only the master has the service, so connections will not survive a failover");
         if (facts_.module == Module::stock)
             limit(
                 "the kernel's IPVS module and nftables do it; a failover can break connections, and there is no fast "

@@ -110,6 +110,10 @@ void Director::enter(Time now, Phase phase, const Observed& observed) {
                                         {"services", fmt::format("{}", engine_.config().services.size())}}));
     } else if (phase == Phase::taking_over) {
         read_host();  // the first priorities depend on it
+        const auto has_one_writer = [](const auto& each) {
+            return each.is_proxied() && each.select == model::Select::one;
+        };
+        if (std::ranges::any_of(engine_.config().services, has_one_writer)) add(KillLostProxies{});
     } else if (phase == Phase::serving) {
         has_served_ = true;
         for (const auto& router : engine_.config().routers)

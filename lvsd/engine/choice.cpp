@@ -10,6 +10,7 @@
 //   4. The last choice stays, and nothing serves. So a drain of the only primary lets its sessions finish.
 #include <algorithm>
 #include <numeric>
+#include <tuple>
 #include <utility>
 
 #include "lvsd/engine/impl.hpp"
@@ -96,8 +97,11 @@ void Engine::Impl::inherit_choice(Service& service, const Service* before) const
     if (!selects_one(service)) return;
     auto& choice = service.status.choice;
     service.is_deferred = defers_choices;
-    if (before != nullptr) service.followed = before->followed;
-    if (before != nullptr) choice = before->status.choice;
+    if (before != nullptr) {
+        service.followed = before->followed;
+        service.follows_as_backup = before->follows_as_backup;
+        choice = before->status.choice;
+    }
     for (const auto& known : former_choices)
         if (std::ranges::count(service.status.keys, known.key) != 0 ||
             (!choice && known.service == service.status.config->name))
@@ -116,10 +120,14 @@ void Engine::restore_choices(std::vector<KnownChoice> choices) {
     impl_->former_choices = std::move(choices);
 }
 
-void Engine::follow(Time now, std::string_view service, std::optional<Endpoint> server, Changes& out) {
+void Engine::follow(Time now, std::string_view service, std::optional<Endpoint> server, bool is_backup, Changes& out) {
     const auto found = impl_->by_name.find(service);
-    if (found != impl_->by_name.end() && std::exchange(found->second->followed, server) != server)
-        impl_->reselect(now, *found->second, out);
+    if (found == impl_->by_name.end()) return;
+    auto held = std::tie(found->second->followed, found->second->follows_as_backup);
+    const auto wanted = std::tuple(server, server && is_backup);
+    if (held == wanted) return;
+    held = wanted;
+    impl_->reselect(now, *found->second, out);
 }
 
 void Engine::defer_choices(Time now, bool defers, Changes& out) {

@@ -354,7 +354,8 @@ public:
     // The addresses of this host with their networks, for model::is_likely_gateway().
     void on_own_addresses(Time now, std::vector<Prefix> addresses, Changes& out);
     // Makes `server` the choice of this service, whatever its health. Absent, or no server of it: the engine chooses.
-    void follow(Time now, std::string_view service, std::optional<Endpoint> server, Changes& out);
+    // `is_backup`: the clients are on another director, so a failure of `server` here does not make the service down.
+    void follow(Time now, std::string_view service, std::optional<Endpoint> server, bool is_backup, Changes& out);
     // With true, every service keeps its choice or stays without one, because the configuration still lacks servers.
     void defer_choices(Time now, bool defers, Changes& out);
     // An override for an unknown server takes effect when the server appears. An absent `value` removes the override.

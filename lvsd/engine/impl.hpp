@@ -97,7 +97,8 @@ struct Service {
     Sums sums;
     Mode mode;
     bool is_evaluated = false;
-    std::optional<Endpoint> followed;                      // see Engine::follow()
+    std::optional<Endpoint> followed;  // see Engine::follow()
+    bool follows_as_backup = false;
     bool is_deferred = false;                              // see Engine::defer_choices()
     std::optional<Time> revived;                           // when the first server came back after an outage
     std::optional<Time> due;                               // the time of the next drain timeout or slow start step

@@ -242,6 +242,12 @@ Traced trace(const Client& client, const Service& service, const Tables& tables)
         out.why =
             fmt::format("lvsd-proxy takes it, and chooses a server with the scheduler {}; `access_log` shows which",
                         service.scheduler);
+        for (const auto& server : service.servers)
+            out.others.emplace_back(
+                server.address,
+                server.effective_weight == 0
+                    ? why_not(server)
+                    : fmt::format("{} connections, weight {}", server.active_connections, server.effective_weight));
         return out;
     }
     if (!tables.entry || service.scheduler == "routes") {

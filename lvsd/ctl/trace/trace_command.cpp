@@ -23,7 +23,8 @@ public:
         app.add_option("CLIENT", client_,
                        "the client's address, with or without port; or a URL, for services with routes")
             ->required();
-        app.add_option("SERVICE", service_, "the virtual service; not needed if there is only one");
+        app.add_option("SERVICE", service_,
+                       "the name or the address of the virtual service; not needed if there is only one");
         auto* watch = app.add_flag("--watch", watch_, "follow the client's packets, and say where they end");
         app.add_option("--seconds", seconds_, "how long to follow them")
             ->check(CLI::Range(1U, 3600U))
@@ -92,8 +93,15 @@ private:
 
     const state::Service* find_service(const state::Snapshot& snapshot) const {
         if (service_.empty() && snapshot.services.size() == 1) return &snapshot.services.front();
-        const auto found = std::ranges::find(snapshot.services, service_, &state::Service::name);
-        if (found != snapshot.services.end()) return &*found;
+        const auto address = parse_endpoint(service_);
+        const state::Service* on_all_addresses = nullptr;
+        for (const auto& each : snapshot.services) {
+            if (each.name == service_ || (address && each.address == address)) return &each;
+            if (address && each.address && each.address->address.is_unspecified() &&
+                each.address->port == address->port)
+                on_all_addresses = &each;
+        }
+        if (on_all_addresses != nullptr) return on_all_addresses;
         fmt::print(stderr, "lvsctl: {}; lvsctl services lists them\n",
                    service_.empty() ? "name a virtual service" : "there is no virtual service " + printable(service_));
         return nullptr;

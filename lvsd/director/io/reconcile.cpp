@@ -155,7 +155,7 @@ void MainLoop::stop_drivers() {
     publisher_.stop();
     backlog_.emit_all();
     proxy_.stop();
-    if (!ending.is_restart) proxy_processes_.kill_former();
+    if (!ending.is_restart) proxy_processes_.kill_former([](std::uint32_t) { return true; });
     checks_->stop();
     if (!ending.keeps_table) conn_sync_->stop_daemons();
     kernel_->stop();
@@ -188,6 +188,8 @@ void MainLoop::carry_out(Effect& effect) {
     if (const auto* steer = std::get_if<Steer>(&effect)) routers_.steer(*steer);
     if (auto* list = std::get_if<ListSessions>(&effect)) sessions_.list(std::move(list->departures));
     if (std::holds_alternative<ResetSessions>(effect)) sessions_.reset();
+    if (std::holds_alternative<KillLostProxies>(effect))
+        proxy_processes_.kill_former([this](std::uint32_t pid) { return !proxy_.shares_memory_with(pid); });
     if (const auto* send = std::get_if<SendConnections>(&effect)) {
         const auto done = [this, id = send->id](const std::string& obstacle) { handle(ConnectionsSent{id, obstacle}); };
         send->verifies ? conn_sync_->send_and_verify(done) : conn_sync_->send_all([done] { done({}); });

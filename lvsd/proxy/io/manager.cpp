@@ -330,6 +330,10 @@ bool ProxyManager::counts_all_of(const std::vector<std::uint32_t>& former) const
     return std::ranges::all_of(former, [this](std::uint32_t pid) { return slots_ && slots_->counts_all_of(pid); });
 }
 
+bool ProxyManager::shares_memory_with(std::uint32_t pid) const {
+    return memory_ && std::ranges::any_of(memory_->rows, [pid](const auto& row) { return row.pid == pid; });
+}
+
 void ProxyManager::on_lost(unsigned worker) {
     retain_rows();
     for (auto& [id, stats] : stats_)

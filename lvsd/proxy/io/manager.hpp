@@ -75,6 +75,7 @@ public:
     void renew(std::vector<std::uint32_t> former);
     // Whether total() includes all connections of these processes.
     [[nodiscard]] bool counts_all_of(const std::vector<std::uint32_t>& former) const;
+    [[nodiscard]] bool shares_memory_with(std::uint32_t pid) const;  // only then its sessions can be ended
     // The error of a log, a folder or a socket that the workers need, or empty.
     [[nodiscard]] std::string trouble() const;
     // The active requests of a server include those that came through a removed service.

@@ -247,12 +247,12 @@ def test_idle_means_idle(cluster):
     sent = director.status()["routers"][0]["instances"][0]["adverts_sent"]
     # The announcements of the takeover go on for 5 s, the search for a bus slows down meanwhile.
     wait_for(lambda: director.status()["routers"][0]["instances"][0]["adverts_sent"] >= sent + 7, 30, "7 adverts")
-    before, asked = wakeups(cluster["d1"]), director.status()["routers"][0]["instances"][0]["adverts_sent"]
+    asked = director.status()["routers"][0]["instances"][0]["adverts_sent"]
+    before = wakeups(cluster["d1"])  # without the two requests: their wakeups depend on the scheduler
     probe = cluster["c1"].start("tap", ["tcpdump", "-lni", "eth0", "-c", "5", "proto 112"])
     wait_for(lambda: not probe.alive(), 30, "5 adverts were seen on the wire")
-    after = director.status()["routers"][0]["instances"][0]["adverts_sent"]
-    rounds = after - asked
     used = wakeups(cluster["d1"]) - before
+    rounds = director.status()["routers"][0]["instances"][0]["adverts_sent"] - asked
     print(f"{used} wakeups in {rounds} s, {resident_kib(cluster['d1'])} KiB resident")
     assert used <= rounds * 4 + 12
     assert resident_kib(cluster["d1"]) <= 30 * 1024

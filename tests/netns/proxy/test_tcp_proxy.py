@@ -165,7 +165,8 @@ def test_bytes_ends_and_resets_pass(rig):
     assert_reset(server)
     wait_for(lambda: director.status()["services"][0]["traffic"]["in_bytes"] > len(data), PATIENCE, "the bytes are counted")
     assert "IPVS: not used" in director.screen() and "wlc, proxy" in director.screen("db")
-    assert "lvsd-proxy takes it" in rig.lvsctl("trace", C1.address())
+    traced = rig.lvsctl("trace", C1.address(), f"{VIP}:5432")
+    assert "lvsd-proxy takes it" in traced and f"{S1}:5432" in traced
     assert_healthy({rig.cluster["d1"]: lvsctl_of(director)})
 
 
@@ -288,6 +289,21 @@ def test_a_restart_ends_no_session_and_loses_none_from_sight(rig):
     wait_for(lambda: not set(former) & set(rig.cluster["d1"].pids()), PATIENCE, "the former processes have ended")
 
 
+def test_a_session_that_no_lvsd_can_end_does_not_become_a_second_writer(rig):
+    director = rig.start('[global]\nrestart_lease = "1s"\n' + service('select = "one"'))
+    _, client, server = rig.session()
+    [warden] = director.children("lvsd-warden")
+    director.process.stop(signal.SIGUSR2)
+    wait_for(lambda: warden not in rig.cluster["d1"].pids(), PATIENCE, "the lease has ended")
+    director.start()
+    rig.wait_up()
+    assert set(select.select([server], [], [], PATIENCE)[0] + select.select([client], [], [], PATIENCE)[0]) == {server, client}
+    _, client, server = rig.session()
+    director.restart()
+    rig.wait_up()
+    assert_works(client, server)
+
+
 def test_all_addresses_both_families_and_the_proxy_protocol(rig):
     six = NETWORK.named("s1").address(6)
     exact = service(servers=[f"{S2}:5432"], name="exact", address=f'address = "{VIP}:5433"')
@@ -308,6 +324,7 @@ def test_all_addresses_both_families_and_the_proxy_protocol(rig):
     header = b"PROXY TCP4 203.0.113.7 203.0.113.1 40000 25\r\n"
     rig.connect(source="10.77.0.222").sendall(header)
     assert rig.accept()[1].recv(200) == header
+    assert "lvsd-proxy takes it" in rig.lvsctl("trace", C1.address(), f"{VIP}:5432")
     assert "tcp *:5432" in director.screen("db") and "listen-failed" not in director.log()
     assert not director.status()["daemon"]["concerns"]
     with pytest.raises(OSError, match="in use"):

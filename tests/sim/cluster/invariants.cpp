@@ -320,7 +320,7 @@ void World::check_settled(Host& host) {
         fresh.on_verdict(now, check.id, passes(check.target), "", changes);
     for (const auto& known :
          desired.handoff->choices)  // an override of the master can decide; see check_same_choices()
-        if (config_.cluster.channel) fresh.follow(now, known.service, known.choice.server, changes);
+        if (config_.cluster.channel) fresh.follow(now, known.service, known.choice.server, false, changes);
     fresh.on_kernel(now, {}, changes);
     fresh.advance(now + 1h, changes);
     auto table = host.table;

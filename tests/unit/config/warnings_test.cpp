@@ -123,7 +123,7 @@ TEST(OtherWords, AreAnsweredWithOurs) {
         "1:2: unknown section or key \"vrrp_instance\"; `vrrp_instance` of other programs is [virtual_router.NAME] "
         "here\n");
     for (const auto& [theirs, ours] : std::initializer_list<std::pair<const char*, const char*>>{
-             {"masq", "nat"}, {"NAT", "nat"}, {"DR", "dr"}, {"gate", "dr"}, {"TUN", "tun"}})
+             {"masq", "nat"}, {"NAT", "nat"}, {"DR", "dr"}, {"gate", "dr"}, {"TUN", "tun"}, {"SNAT", "fullnat"}})
         EXPECT_THAT(errors_of(std::string("[virtual_service.s]\nfwmark = 1\nforward = '") + theirs + "'\n"),
                     HasSubstr(std::string("did you mean \"") + ours + "\"?"));
 }

@@ -77,6 +77,7 @@ TEST_F(FullNatTest, TheKernelsModuleGetsRulesOrLeavesItToTheProxy) {
     EXPECT_THAT(config_.services[0].servers[0].sources, testing::IsEmpty());
     EXPECT_THAT(ipvs::nft_script(result_.source_nat),
                 testing::HasSubstr("192.0.2.10 . 80 . 192.0.2.11 : goto source_0"));
+    EXPECT_THAT(ipvs::nft_script(result_.source_nat), testing::HasSubstr("{ 192.0.2.10 . 80 } masquerade"));
     EXPECT_THAT(resolve(file(kVip, "proxy_protocol = 'v2'")), testing::StartsWith("lvsd-proxy serves it"));
     EXPECT_TRUE(config_.services[0].is_proxied());
     facts_.module = Module::ours;

@@ -136,11 +136,11 @@ TEST_F(OneServer, TheStoredChoiceFollowsItsHostName) {
 
 TEST_F(OneServer, FollowsTheMasterEvenToAServerThatFailsHere) {
     start();
-    engine.follow(now, "db", of.servers[2].address, changes);
+    engine.follow(now, "db", of.servers[2].address, false, changes);
     EXPECT_EQ(shown(), "10.0.0.3:80=1; up: standby standby up");
     says(2, false);
     EXPECT_EQ(shown(), "; down: standby standby down");
-    engine.follow(now, "db", std::nullopt, changes);
+    engine.follow(now, "db", std::nullopt, false, changes);
     EXPECT_EQ(dests(engine, kVip), "10.0.0.1:80=1");
 }
 

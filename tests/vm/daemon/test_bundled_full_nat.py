@@ -80,3 +80,18 @@ def test_doctor_names_the_rule_for_the_responses_and_the_fast_path_stays(make_cl
     with shared.connect(cluster["c1"], VIP, 80) as session:
         wait_for(lambda: all(shared.source_of(session) for _ in range(100)) and
                  director.status()["services"][0]["fast_path"]["percent"] > 50, 30, "the fast path has most packets")
+
+
+def test_a_switchover_does_not_wait_for_sessions_that_only_the_master_has(make_cluster, serve):
+    """The kernel does not show the mark of a connection, so lvsd could count it for a service with the same server."""
+    cluster = make_cluster(shared.site(directors=2))
+    serve(cluster["s3"])
+    services = (shared.service("own", f"{VIP}:1", "192.0.2.13:7", 'router = "web"\nactive = "master"') +
+                '[virtual_service.marked]\nfwmark = 7\nforward = "fullnat"\nservers = ["192.0.2.13"]\n')
+    first = shared.master(cluster["d1"], shared.router(priority=150) + services)
+    Director(cluster["d2"], shared.router() + services).start()
+    wait_for(lambda: "standby, ready" in first.screen() and "by unicast" in first.log(), 20, "the directors have met")
+    with shared.connect(cluster["c1"], VIP, 1) as session:
+        wait_for(lambda: shared.source_of(session) and first.status()["services"][0]["active_connections"], 20, "lvsd counts it")
+        done = lvsctl_of(first)[1]("switchover")
+        assert done.returncode == 0 and "connections of own can break" in done.stderr, done

@@ -215,8 +215,9 @@ def test_nginx_and_its_checks_get_the_proxy_header(make_cluster, version):
 
 
 @pytest.mark.long
-def test_a_director_waits_for_a_slow_nft_and_recovers_without_one(make_cluster):
+def test_a_director_waits_for_a_slow_nft_and_recovers_without_one(make_cluster, serve):
     cluster = make_cluster(site())
+    serve(cluster["s1"])
     node, config = cluster["d1"], router() + service("web", f"{VIP}:80", "192.0.2.13:7")
     real, gate = shutil.copy("/usr/sbin/nft", node.directory), node.directory / "gate"
     os.mkfifo(gate)
@@ -231,6 +232,12 @@ def test_a_director_waits_for_a_slow_nft_and_recovers_without_one(make_cluster):
         with open(gate, "w"):
             gate.unlink()
         director.wait_routers("master")
+        os.mkfifo(gate)
+        director.accept(config.replace("192.0.2.13", "10.0.0.11"))
+        director.wait_servers("web", {"10.0.0.11:7": "up"})
+        assert seen_from(cluster["c1"], VIP, 80) == "10.0.0.2", "a new server does not wait for nft"
+        with open(gate, "w"):
+            gate.unlink()
         gate.touch()
         director.accept(config.replace(":7", ":8").replace(":80", ":81"))
         wait_for(lambda: "unable" in alerts(director), 20, "nft fails")
@@ -252,7 +259,7 @@ def test_the_directors_are_servers_themselves(make_cluster, serve):
     services = service("own", f"{VIP}:1", "192.0.2.2:7") + service("other", f"{VIP}:2", "192.0.2.3:7")
     for name in ("d1", "d2"):
         serve(cluster[name])
-    master(cluster["d1"], router(priority=150) + services)
+    first = master(cluster["d1"], router(priority=150) + services)
     Director(cluster["d2"], router() + services).start().wait_routers("backup")
     for client in ("c1", "d1", "d2"):
         for port in (1, 2):
@@ -261,3 +268,6 @@ def test_the_directors_are_servers_themselves(make_cluster, serve):
                 wait_for(lambda: source_of(session) and at in cluster["d2"].run(["ipvsadm", "-Lnc"]).stdout, 20,
                          f"the backup knows the connection of {client} to port {port}")
                 assert source_of(session), (client, port)
+    with connect(cluster["c1"], VIP, 2):
+        wait_for(lambda: first.status()["services"][1]["active_connections"] and "standby, ready" in first.screen(), 20, "d2 is ready")
+        assert ("connections of other can break" in lvsctl_of(first)[1]("switchover").stderr) != is_ours()

@@ -112,7 +112,22 @@ def test_attacks():
 @pytest.mark.limit(1200)
 def test_late_binding():
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_late_binding.py"), "-k",
-        "not (loss or different_options or outlive or pass_the_director or cookies or stalled)")
+        "not (loss or different_options or outlive or without_a_gateway or cookies or stalled)")
+    assert not kernel_complaints()
+
+
+@pytest.mark.limit(1800)
+def test_full_nat():
+    """This kernel has no IPsec and no Multipath TCP."""
+    run("-m", "pytest", "-q", "-p", "no:cacheprovider", *sorted(Path(__file__).parent.glob("test_fullnat*.py")), "-k",
+        "not (ipsec or multipath or real_servers)")
+    assert not kernel_complaints()
+
+
+@pytest.mark.limit(900)
+def test_the_fast_path_behind_a_firewall():
+    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_fast_path_firewall.py"), "-k",
+        "ends_a_permit or datagrams or by_netlink")
     assert not kernel_complaints()
 
 

@@ -146,11 +146,12 @@ void ConnSync::reconcile_soon() {
     });
 }
 
-// The services that the other director has, too.
+// Only the services that the other director has, too, have servers here. The others stay, because their connections
+// would otherwise count for a firewall-mark service with the same server.
 ipvs::Table ConnSync::shared_table() const {
     auto table = *desired_.table;
     for (const auto& key : desired_.unsynchronised)
-        table.erase(key);
+        if (const auto found = table.find(key); found != table.end()) found->second.dests.clear();
     return table;
 }
 

@@ -104,9 +104,12 @@ std::vector<std::uint32_t> ProxyProcesses::former() const {
     return out;
 }
 
-void ProxyProcesses::kill_former() {
-    for (const auto& process : std::exchange(former_, {}))
+void ProxyProcesses::kill_former(const std::function<bool(std::uint32_t)>& is_meant) {
+    std::erase_if(former_, [&is_meant](const Process& process) {
+        if (!is_meant(process.pid)) return false;
         if (!has_ended(process)) ::kill(static_cast<pid_t>(process.pid), SIGKILL);
+        return true;
+    });
 }
 
 }  // namespace lvs::director

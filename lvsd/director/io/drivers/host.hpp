@@ -4,6 +4,7 @@
 #pragma once
 
 #include <sys/types.h>
+#include <functional>
 #include <vector>
 
 #include "ipvs/io/sysctls.hpp"
@@ -22,7 +23,7 @@ public:
     void restore(std::vector<Process> former) { former_ = std::move(former); }
     [[nodiscard]] const std::vector<Process>& update(const std::vector<pid_t>& own);  // returns all
     [[nodiscard]] std::vector<std::uint32_t> former() const;                          // their pids
-    void kill_former();
+    void kill_former(const std::function<bool(std::uint32_t pid)>& is_meant);
 
 private:
     std::vector<Process> former_, all_;

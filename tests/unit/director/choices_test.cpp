@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Two directors and the order in which they hear each other. The cluster simulator has the rest.
+#include "lvsd/director/choices.hpp"
+
+#include <gtest/gtest.h>
+
+#include <array>
+
+#include "tests/unit/engine/builder.hpp"
+
+namespace lvs::director {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr const char *kFirst = "10.0.0.1:80", *kSecond = "10.0.0.2:80", *kThird = "10.0.0.3:80";
+
+class TwoDirectors : public testing::Test {
+protected:
+    struct Host {
+        engine::Engine engine;
+        Choices choices;
+    };
+
+    TwoDirectors() {
+        for (auto& host : hosts)
+            configure(host, {kFirst, kSecond});
+        set_master(d1, true);
+        pass(3s);
+    }
+    void configure(Host& host, const std::vector<std::string>& addresses) {
+        auto config = engine::config_of({engine::service("db", engine::kVip, {})});
+        config.routers.emplace_back().name = "r";
+        config.services[0].select = model::Select::one;
+        for (const auto& address : addresses)
+            config.services[0].servers.push_back(engine::server(address));
+        host.engine.configure(now, config, changes);
+        host.choices.configure(config);
+        for (std::size_t i = 0; i < addresses.size(); ++i)
+            says(host, i, true);
+    }
+    void says(Host& host, std::size_t server, bool is_up) {
+        host.engine.on_verdict(now, status(host).servers.at(server).checks.front(), is_up, "why", changes);
+    }
+    void set_master(Host& host, bool is_master) { host.engine.on_role(now, "r", Family::ipv4, is_master, changes); }
+    void update(Host& host, const Host* other) {
+        HeardChoices heard{.is_on = true};
+        if (other != nullptr)
+            for (const auto& choice : other->choices.own())
+                heard.choices.push_back({choice, other == &d1});
+        host.choices.update(now, host.engine, heard, true, changes);
+    }
+    void pass(Duration time) {
+        for (const auto end = now + time; now < end; now += 10ms) {
+            update(d1, &d2);
+            update(d2, &d1);
+        }
+    }
+    void switch_over() {
+        set_master(d1, false);
+        set_master(d2, true);
+        pass(100ms);
+    }
+    static const engine::ServiceStatus& status(const Host& host) { return *host.engine.service("db"); }
+    static std::string choice(const Host& host) { return to_string(status(host).choice.value().server); }
+
+    std::array<Host, 2> hosts;
+    Host &d1 = hosts[0], &d2 = hosts[1];
+    engine::Changes changes;
+    Time now{1h};
+};
+
+TEST_F(TwoDirectors, AMasterThatWakesFromAPauseDoesNotBringItsOldChoiceBack) {
+    set_master(d2, true);
+    says(d2, 0, false);
+    for (const auto end = now + 3s; now < end; now += 100ms)
+        update(d2, nullptr);
+    says(d2, 0, true);
+    pass(100ms);
+    EXPECT_EQ(choice(d2), kSecond);
+    switch_over();
+    EXPECT_EQ(choice(d1), kSecond);
+}
+
+TEST_F(TwoDirectors, TwoLastingMastersAgree) {
+    set_master(d2, true);
+    pass(3s);
+    says(d1, 0, false);
+    pass(100ms);
+    EXPECT_EQ(choice(d2), kSecond);
+}
+
+TEST_F(TwoDirectors, AFormerMasterSpeaksOnlyForTheServerThatHadItsClients) {
+    says(d1, 0, false);
+    pass(100ms);
+    configure(d1, {kThird});
+    pass(3s);
+    switch_over();
+    configure(d1, {kFirst, kSecond});
+    pass(100ms);
+    EXPECT_EQ(choice(d2), kSecond);
+}
+
+TEST_F(TwoDirectors, ANewMasterLeavesAServerThatItsOverrideTakesOut) {
+    d2.engine.set_admin(now, {"db", status(d2).servers[0].address},
+                        engine::AdminOverride{engine::Admin::maintenance, "", {}, {}}, changes);
+    pass(100ms);
+    EXPECT_EQ(choice(d2), kFirst);
+    switch_over();
+    EXPECT_EQ(choice(d2), kSecond);
+    EXPECT_EQ(choice(d1), kSecond);
+}
+
+TEST_F(TwoDirectors, ABackupThatSeesAFailureFirstDoesNotCallTheServiceDown) {
+    says(d2, 0, false);
+    EXPECT_EQ(status(d2).state, engine::ServiceState::degraded);
+    says(d2, 1, false);
+    EXPECT_EQ(status(d2).state, engine::ServiceState::down);
+}
+
+}  // namespace
+}  // namespace lvs::director
