@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "ipvs/resets.hpp"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -94,8 +96,30 @@ void SessionList::add_source(std::string_view line) {
     const auto end_at = [&fields](std::size_t at) {
         return proc::endpoint_of(std::string(fields[at]).append(":").append(fields[at + 1])).value_or(Endpoint{});
     };
-    const auto found = sessions_.find({end_at(1), end_at(3)});
-    if (found != sessions_.end() && found->second.server == end_at(5)) found->second.source = end_at(7);
+    set_source(end_at(1), end_at(3), end_at(5), end_at(7));
+}
+
+// A line has "src=A dst=B sport=C dport=D" twice: for the client's packets, and for the server's.
+void SessionList::add_tracked_source(std::string_view line) {
+    const auto fields = proc::fields_of(line);
+    if (fields.size() < 3 || fields[2] != "tcp") return;
+    const auto value_at = [&fields](std::size_t at) { return fields[at].substr(fields[at].find('=') + 1); };
+    std::vector<Endpoint> ends;
+    for (std::size_t at = 0; at + 3 < fields.size(); ++at) {
+        if (!fields[at].starts_with("src=")) continue;
+        for (const auto field : {at, at + 1}) {
+            const auto address = value_at(field);
+            const auto host = address.contains(':') ? fmt::format("[{}]", address) : std::string(address);
+            if (const auto end = parse_endpoint(fmt::format("{}:{}", host, value_at(field + 2)))) ends.push_back(*end);
+        }
+    }
+    if (ends.size() == 4 && ends[3] != ends[0]) set_source(ends[0], ends[1], ends[2], ends[3]);
+}
+
+void SessionList::set_source(const Endpoint& client, const Endpoint& service, const Endpoint& server,
+                             const Endpoint& source) {
+    const auto found = sessions_.find({client, service});
+    if (found != sessions_.end() && found->second.server == server) found->second.source = source;
 }
 
 std::vector<TcpSession> SessionList::take() {

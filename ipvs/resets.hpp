@@ -34,19 +34,22 @@ struct TcpSession {
     bool is_closed = false;            // the client has sent a reset
 };
 
-// Collects the sessions of departing servers from the lines of /proc/net/ip_vs_conn, and then of ip_vs_conn_fullnat. For a
+// Collects the sessions of departing servers from the lines of /proc/net/ip_vs_conn, and then their sources. For a
 // firewall mark it takes all sessions of the server.
 class SessionList {
 public:
     static constexpr std::size_t kMost = 100'000;
 
     explicit SessionList(Departures departures);
-    [[nodiscard]] bool add(std::string_view line);  // false: the list is full
-    void add_source(std::string_view line);
+    [[nodiscard]] bool add(std::string_view line);   // false: the list is full
+    void add_source(std::string_view line);          // of /proc/net/ip_vs_conn_fullnat, which our module has
+    void add_tracked_source(std::string_view line);  // of /proc/net/nf_conntrack, for the kernel's module
     [[nodiscard]] bool empty() const { return sessions_.empty(); }
     [[nodiscard]] std::vector<TcpSession> take();  // sorted by client
 
 private:
+    void set_source(const Endpoint& client, const Endpoint& service, const Endpoint& server, const Endpoint& source);
+
     Departures departures_;
     std::map<Endpoint, Forward> marked_;  // the servers of services with a firewall mark
     std::map<std::pair<Endpoint, Endpoint>, TcpSession> sessions_;

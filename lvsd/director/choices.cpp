@@ -45,12 +45,14 @@ std::optional<Endpoint> server_with_id(const model::VirtualService& service, std
     return found == service.servers.end() ? std::nullopt : std::optional(found->address);
 }
 
-bool is_choice_taken_out(const engine::ServiceStatus& status) {
-    return status.choice && std::ranges::any_of(status.servers, [&status](const engine::ServerStatus& each) {
-               const auto& overrides = each.overrides;
-               return each.address == status.choice->server &&
-                      (overrides.admin || (overrides.weight && overrides.weight->weight.value() == 0));
-           });
+const engine::ServerStatus* chosen_server(const engine::ServiceStatus& status) {
+    if (!status.choice) return nullptr;
+    const auto found = std::ranges::find(status.servers, status.choice->server, &engine::ServerStatus::address);
+    return found == status.servers.end() ? nullptr : &*found;
+}
+
+bool takes_out(const engine::Overrides& overrides) {
+    return overrides.admin || (overrides.weight && overrides.weight->weight.value() == 0);
 }
 
 }  // namespace
@@ -76,10 +78,12 @@ void Choices::wake_at(Time now, Time time) {
 peers::Rank Choices::update_rank(Time now, Service& service, const engine::ServiceStatus& status, bool holds,
                                  const peers::Choice* other) {
     using enum peers::Rank;
-    const auto choice = status.choice ? link_id(status.choice->server) : 0;
-    const bool works = status.state < engine::ServiceState::sorry;
+    const auto* server = chosen_server(status);
+    const auto choice = server != nullptr ? link_id(server->address) : 0;
+    const bool works =
+        server != nullptr && server->state == engine::ServerState::up && status.state < engine::ServiceState::sorry;
     // A failed check of a new master may be wrong. Its overrides are not, so it need not wait with them.
-    if (holds && (works || is_choice_taken_out(status))) {
+    if (holds && (works || (server != nullptr && takes_out(server->overrides)))) {
         const bool is_confirmed = other != nullptr && other->rank >= former_master && other->server == choice;
         if (!service.serving_since) service.serving_since = now;
         service.is_settled |= is_confirmed || now >= *service.serving_since + kSettleTime;

@@ -43,7 +43,8 @@ void Director::read_kernel(Time now) {
 
 bool Director::is_prepared(const Observed& observed) const {
     const bool has_table = !out_.patch && held_back_.empty() && observed.is_table_settled;
-    if (desired_.kernel.value.is_used && !has_table && observed.ipvs_error.empty()) return false;
+    const bool needs_table = desired_.kernel.value.is_used || !handoff_.owned.empty();  // leftovers would take clients
+    if (needs_table && !has_table && observed.ipvs_error.empty()) return false;
     // The former warden stays until ours can replace it: the next restart may come at once.
     if (start_.has_warden && (observed.is_warden_starting || observed.lacks_checker)) return false;
     if (!start_.resumes && (!choices_.has_listened() || closing_.is_busy())) return false;

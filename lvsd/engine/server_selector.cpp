@@ -402,7 +402,7 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
     if (status.is_leaving) status.reason = "removed from the configuration";
     const bool is_complete = sums.ready + sums.other_role == sums.total && sums.ready != 0 && avoided == 0;
     const bool is_up = !needs_servers(service) || (is_complete && (sums.serving != 0 || !selects_one(service)));
-    const bool can_serve = sums.serving != 0 || (service.follows_as_backup && sums.ready != 0);
+    const bool can_serve = sums.serving != 0 || (service.follows_as_backup && service.mode.quorum);
     const auto to = service.mode.sorry ? ServiceState::sorry
                     : is_up            ? ServiceState::up
                     : can_serve        ? ServiceState::degraded

@@ -5,6 +5,7 @@
 
 #include "conn/conn_table.h"
 #include "conn/context.h"
+#include "table/objects.h"
 
 /* conn_max counts 256 bytes for an entry.  One with LVS_CONN_EXTRA takes up to three times as much. */
 enum { LVS_EXTRA_ROOM = 3 };

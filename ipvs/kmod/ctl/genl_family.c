@@ -3,6 +3,7 @@
  * The two generic netlink families, which every reply names.  genl.c and ext.c add the commands and
  * the policy, and register the families.
  */
+#include <linux/ip_vs.h>
 #include <linux/module.h>
 
 #include "ctl/genl_family.h"

@@ -4,6 +4,7 @@
 #define LVS_SYNC_CONN_RECORD_H
 
 #include "sync/sync.h"
+#include "table/objects.h"
 
 /* With IPv4, only the first word of each address is written. */
 void lvs_record_fill(struct lvs_sync_record *r, const struct lvs_conn *cp);

@@ -29,6 +29,21 @@ TEST(Resets, OnlyTheSessionsOfTheDepartingServerAreListed) {
     EXPECT_EQ(sessions_of("FWM 7 IPv4", "10.0.0.1:0").size(), 3U);
 }
 
+TEST(Resets, ConnectionTrackingNamesTheSourceWithTheKernelsModule) {
+    const auto source_with = [](const std::string& reply) {
+        SessionList list({{{FwmarkKey{Family::ipv4, 7}, *parse_endpoint("10.0.0.1:80")}, Forward::nat}});
+        EXPECT_TRUE(list.add("TCP C6336407 0002 C000020A 0050 0A000001 0050 ESTABLISHED 896"));
+        list.add_tracked_source(
+            "ipv4     2 tcp      6 431999 ESTABLISHED src=198.51.100.7 dst=192.0.2.10 sport=2 dport=80 " + reply);
+        return list.take().at(0).source;
+    };
+    EXPECT_EQ(source_with("packets=2 bytes=112 src=10.0.0.1 dst=10.0.0.254 sport=80 dport=9 [ASSURED] mark=0"),
+              parse_endpoint("10.0.0.254:9"));
+    EXPECT_EQ(source_with("src=10.0.0.1 dst=198.51.100.7 sport=80 dport=2"), std::nullopt);
+    EXPECT_EQ(source_with("src=10.0.0.2 dst=10.0.0.254 sport=80 dport=9"), std::nullopt);
+    EXPECT_EQ(source_with("src=10.0.0.1 dst=10.0.0.254 sport=80"), std::nullopt);
+}
+
 TEST(Resets, TicklesAreRepeatedAndEverythingIsBounded) {
     Resets resets;
     resets.add(sessions_of("TCP 192.0.2.10:80", "10.0.0.1:80"));

@@ -4,6 +4,7 @@ our own module."""
 
 import threading
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
@@ -197,9 +198,11 @@ def test_every_removal_resets_idle_clients(make_site, method):
     wait_closed([bystander], s1)
 
     # With sloppy_tcp, the client's answer reaches the next server, and that sends the reset.
-    if method == "proxy":
+    # A limit in databases.md: nftables takes that answer for a reply to the tickle, and does not replace its source.
+    if method == "proxy" or (method == "fullnat" and not Path("/sys/module/ip_vs/version").exists()):
         return
     s1.passes.add("/synced")
+    wait_states(director, "db", "up")  # the new service shares this check, and would choose s2 for good
     director.accept(director.config.read_text() + site.service("sloppy", 5432, f'select = "one"\ncheck = {CHECK("/synced")}'))
     director.node.sysctl({"net.ipv4.vs.sloppy_tcp": 1})
     idle = site.wait_for_clients(5432, "s1")

@@ -35,14 +35,15 @@ bool each_line_until(Time end, const char* path, Visit visit) {
     return true;
 }
 
-FoundSessions find_sessions(ipvs::Departures departures) {
+FoundSessions find_sessions(ipvs::Departures departures, bool has_source_nat) {
     const auto end = monotonic_now() + kLongestListing;
     ipvs::SessionList list(std::move(departures));
     FoundSessions out;
     out.is_complete = each_line_until(end, "/proc/net/ip_vs_conn", [&](const auto& line) { return list.add(line); });
+    const auto* sources = has_source_nat ? "/proc/net/nf_conntrack" : "/proc/net/ip_vs_conn_fullnat";
     if (!list.empty())
-        out.is_complete &= each_line_until(end, "/proc/net/ip_vs_conn_fullnat", [&](const auto& line) {
-            list.add_source(line);
+        out.is_complete &= each_line_until(end, sources, [&](const auto& line) {
+            has_source_nat ? list.add_tracked_source(line) : list.add_source(line);
             return true;
         });
     out.sessions = list.take();
@@ -83,15 +84,16 @@ SessionResetter::SessionResetter(asio::io_context& loop, std::function<void(even
                                  std::function<void(Input)> handle)
     : loop_(loop), emit_(std::move(emit)), handle_(std::move(handle)), reader_(loop), timer_(loop) {}
 
-void SessionResetter::list(ipvs::Departures departures) {
-    reader_.run([departures = std::move(departures)] { return find_sessions(departures); },
-                [this](FoundSessions found) {
-                    if (!found.is_complete) warn("the kernel has too many connections to list them in time");
-                    for (const auto& [family, ports] : found.ports)
-                        open(family, ports);
-                    resets_.add(std::move(found.sessions));
-                    handle_(SessionsListed{});
-                });
+void SessionResetter::list(ipvs::Departures departures, bool has_source_nat) {
+    reader_.run(
+        [departures = std::move(departures), has_source_nat] { return find_sessions(departures, has_source_nat); },
+        [this](FoundSessions found) {
+            if (!found.is_complete) warn("the kernel has too many connections to list them in time");
+            for (const auto& [family, ports] : found.ports)
+                open(family, ports);
+            resets_.add(std::move(found.sessions));
+            handle_(SessionsListed{});
+        });
 }
 
 void SessionResetter::reset() {

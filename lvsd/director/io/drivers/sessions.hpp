@@ -21,7 +21,8 @@ class SessionResetter {
 public:
     SessionResetter(asio::io_context& loop, std::function<void(events::Event)> emit, std::function<void(Input)> handle);
 
-    void list(ipvs::Departures departures);  // answers with SessionsListed, also after an error
+    // Answers with SessionsListed, also after an error. `has_source_nat`: nftables does the full NAT.
+    void list(ipvs::Departures departures, bool has_source_nat);
     void reset();
 
 private:
