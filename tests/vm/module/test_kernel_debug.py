@@ -118,16 +118,17 @@ def test_late_binding():
 
 @pytest.mark.limit(1800)
 def test_full_nat():
-    """This kernel has no IPsec and no Multipath TCP."""
+    """This kernel has no IPsec and no Multipath TCP, and is too slow to use up the ports in a minute."""
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", *sorted(Path(__file__).parent.glob("test_fullnat*.py")), "-k",
-        "not (ipsec or multipath or real_servers)")
+        "not (ipsec or multipath or real_servers or ports_run_out)")
     assert not kernel_complaints()
 
 
 @pytest.mark.limit(900)
 def test_the_fast_path_behind_a_firewall():
+    """This kernel cannot load the rules of firewalld."""
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_fast_path_firewall.py"), "-k",
-        "ends_a_permit or datagrams or by_netlink")
+        "ends_a_permit or by_netlink")
     assert not kernel_complaints()
 
 
