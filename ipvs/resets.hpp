@@ -42,8 +42,8 @@ public:
 
     explicit SessionList(Departures departures);
     [[nodiscard]] bool add(std::string_view line);   // false: the list is full
-    void add_source(std::string_view line);          // of /proc/net/ip_vs_conn_fullnat, which our module has
-    void add_tracked_source(std::string_view line);  // of /proc/net/nf_conntrack, for the kernel's module
+    void add_source(std::string_view line);          // /proc/net/ip_vs_conn_fullnat, with our module
+    void add_tracked_source(std::string_view line);  // /proc/net/nf_conntrack, with the kernel's module
     [[nodiscard]] bool empty() const { return sessions_.empty(); }
     [[nodiscard]] std::vector<TcpSession> take();  // sorted by client
 
