@@ -22,3 +22,8 @@ def unload() -> bool:
 
 def _rmmod(name: str) -> None:
     subprocess.run(["rmmod", name], stderr=subprocess.DEVNULL, check=False)
+
+
+def is_ours() -> bool:
+    """Whether our module is loaded. The kernel's own module has no version."""
+    return Path("/sys/module/ip_vs/version").exists()

@@ -25,6 +25,7 @@ import threading
 from pathlib import Path
 
 from . import bgp, topology
+from .ipvs_modules import is_ours
 from .paths import BUILD
 from .waiting import wait_for
 
@@ -166,7 +167,7 @@ class Operator:
         self.connections: dict[tuple, socket.socket] = {}  # by slot and server
         self.holders, self.may_move = None, True
         self.true_alerts = {"server-down", "service-down"}
-        if not Path("/sys/module/ip_vs/version").exists():  # the kernel's own module cannot authenticate its sync records
+        if not is_ours():  # the kernel's own module cannot authenticate its sync records
             self.true_alerts.add("sync-exposed")
 
     def run(self, count: int) -> None:

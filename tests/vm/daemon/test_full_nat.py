@@ -8,12 +8,12 @@ import shutil
 import socket
 import threading
 from contextlib import suppress
-from pathlib import Path
 
 import pytest
 
 from labkit.director import Director
 from labkit.health import lvsctl_of
+from labkit.ipvs_modules import is_ours
 from labkit.paths import ROOT
 from labkit.topology import CLIENT, DIRECTOR, SERVER, Link, Node, Topology
 from labkit.waiting import wait_for
@@ -22,10 +22,6 @@ from netns.proxy import test_cases as cases
 LAB = {"timeout": 900}
 
 VIP, VIP6 = "192.0.2.10", "2001:db8::10"
-
-
-def is_ours() -> bool:
-    return Path("/sys/module/ip_vs/version").exists()
 
 
 def lan(number: int) -> Link:

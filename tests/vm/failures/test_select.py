@@ -4,12 +4,12 @@ our own module."""
 
 import threading
 from dataclasses import replace
-from pathlib import Path
 
 import pytest
 
 from labkit import topology
 from labkit.director import Director
+from labkit.ipvs_modules import is_ours
 from labkit.sessions import StandIn, greeted, is_closed, says
 from labkit.waiting import wait_for
 
@@ -198,8 +198,9 @@ def test_every_removal_resets_idle_clients(make_site, method):
     wait_closed([bystander], s1)
 
     # With sloppy_tcp, the client's answer reaches the next server, and that sends the reset.
-    # A limit in databases.md: nftables takes that answer for a reply to the tickle, and does not replace its source.
-    if method == "proxy" or (method == "fullnat" and not Path("/sys/module/ip_vs/version").exists()):
+    # That fails with full NAT on the kernel's module (see databases.md). Conntrack counts the answer as a reply to the
+    # tickle, so nftables does not replace its source.
+    if method == "proxy" or (method == "fullnat" and not is_ours()):
         return
     s1.passes.add("/synced")
     wait_states(director, "db", "up")  # the new service shares this check, and would choose s2 for good

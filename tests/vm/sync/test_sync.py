@@ -19,6 +19,7 @@ from pathlib import Path
 import pytest
 
 from labkit import sync_wire
+from labkit.ipvs_modules import is_ours
 from labkit.sync_wire import TCP, UDP, Record
 from labkit.waiting import wait_for
 
@@ -52,11 +53,6 @@ CONNECTIONS = {
     Record(TCP, (CLIENT, 4000), (VIP, 81), (OTHER, 81)),
 }
 TEMPLATES = {Record(TCP, (CLIENT, 0), (VIP, 81), (OTHER, 81), state=1, flags=sync_wire.TEMPLATE)}
-
-
-def is_ours() -> bool:
-    """The kernel's own module has no version."""
-    return Path("/sys/module/ip_vs/version").exists()
 
 
 class Director:
