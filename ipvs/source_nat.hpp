@@ -16,8 +16,8 @@ inline constexpr std::string_view kSourceNatTable = "inet lvsd_fullnat";
 struct SourceNat {
     // By service and server: the source addresses, at least one, which the connections get in turn.
     std::map<std::pair<ServiceKey, IpAddress>, std::vector<IpAddress>> sources{};
-    // A server of these services that `sources` does not name gets the address of the interface. A reload changes IPVS
-    // and nftables at different moments, and a removed server can get connections while it drains. No port is 0.
+    // These services masquerade if `sources` lacks the server. That happens because a reload changes IPVS and nftables
+    // at different moments, and because a removed server can get connections while it drains. No key has the port 0.
     std::set<AddressKey> for_any_server{};
     friend bool operator==(const SourceNat&, const SourceNat&) = default;
 };

@@ -33,7 +33,7 @@ std::string obstacle_in(const state::Snapshot& snapshot) {
     return {};
 }
 
-// The operator needs a switchover for such services, too. So they are no obstacle.
+// Names the services whose connections can break. A refusal would not help, because no switchover can keep them.
 void warn_of_losses(const state::Snapshot& snapshot) {
     for (const auto& service : snapshot.services) {
         const bool has_limit = service.full_nat.contains("failover"), is_proxied = service.forward == "proxy";

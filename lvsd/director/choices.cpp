@@ -82,7 +82,7 @@ peers::Rank Choices::update_rank(Time now, Service& service, const engine::Servi
     const auto choice = server != nullptr ? link_id(server->address) : 0;
     const bool works =
         server != nullptr && server->state == engine::ServerState::up && status.state < engine::ServiceState::sorry;
-    // A failed check of a new master may be wrong. Its overrides are not, so it need not wait with them.
+    // A new master does not trust its failed checks yet. But its overrides apply at once.
     if (holds && (works || (server != nullptr && takes_out(server->overrides)))) {
         const bool is_confirmed = other != nullptr && other->rank >= former_master && other->server == choice;
         if (!service.serving_since) service.serving_since = now;

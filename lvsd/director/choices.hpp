@@ -3,8 +3,8 @@
 // Makes the directors of a cluster use the same server for each service with `select = "one"`. Pure.
 //
 // Every director sends its choice with a rank on the cluster link. It follows the director with the highest rank, even if
-// its own checks of that server fail. Otherwise its engine chooses. With equal ranks the lower id counts. But a master
-// with a virtual router waits kSettleTime for that, because the other one may have been paused and not know its role yet.
+// its own checks of that server fail. If nobody has a higher rank, its engine chooses. With equal ranks the lower id wins.
+// But if two masters of a virtual router tie, the loser waits kSettleTime: after a pause, the winner may report an old rank.
 //
 //   master         holds the address of the service, and has served it for kSettleTime or with the choice of its predecessor
 //   former_master  was `master` less than kFormerTime ago, and its server is the same and still works

@@ -154,10 +154,10 @@ struct SendConnections {
 struct ListSessions {  // only one runs at a time
     ipvs::Departures departures;
 };
-struct ResetSessions {};    // the listed servers have left the table
-struct KillLostProxies {};  // the processes of former lvsd that this one cannot tell to end a session
+struct ResetSessions {};        // the listed servers have left the table
+struct KillOrphanedProxies {};  // former lvsd-proxy processes that share no memory with this lvsd
 using Effect = std::variant<Emit, EmitChanges, LogWarning, Reply, ReadConfig, LookUp, ReadHost, ReadTable, ReadServices,
-                            RunChecks, Steer, SendConnections, ListSessions, ResetSessions, KillLostProxies>;
+                            RunChecks, Steer, SendConnections, ListSessions, ResetSessions, KillOrphanedProxies>;
 
 struct Outbox {
     std::optional<engine::Patch> patch;  // absent: IPVS is not concerned

@@ -114,7 +114,7 @@ void Director::enter(Time now, Phase phase, const Observed& observed) {
         const auto has_one_writer = [](const auto& each) {
             return each.is_proxied() && each.select == model::Select::one;
         };
-        if (std::ranges::any_of(engine_.config().services, has_one_writer)) add(KillLostProxies{});
+        if (std::ranges::any_of(engine_.config().services, has_one_writer)) add(KillOrphanedProxies{});
     } else if (phase == Phase::serving) {
         has_served_ = true;
         for (const auto& router : engine_.config().routers)

@@ -123,11 +123,12 @@ void Engine::restore_choices(std::vector<KnownChoice> choices) {
 void Engine::follow(Time now, std::string_view service, std::optional<Endpoint> server, bool is_backup, Changes& out) {
     const auto found = impl_->by_name.find(service);
     if (found == impl_->by_name.end()) return;
-    auto held = std::tie(found->second->followed, found->second->follows_as_backup);
-    const auto wanted = std::tuple(server, server && is_backup);
-    if (held == wanted) return;
-    held = wanted;
-    impl_->reselect(now, *found->second, out);
+    auto& follower = *found->second;
+    const bool as_backup = server && is_backup;
+    if (follower.followed == server && follower.follows_as_backup == as_backup) return;
+    follower.followed = server;
+    follower.follows_as_backup = as_backup;
+    impl_->reselect(now, follower, out);
 }
 
 void Engine::defer_choices(Time now, bool defers, Changes& out) {

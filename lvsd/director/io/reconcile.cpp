@@ -189,7 +189,7 @@ void MainLoop::carry_out(Effect& effect) {
     if (auto* list = std::get_if<ListSessions>(&effect))
         sessions_.list(std::move(list->departures), desired().kernel.value.source_nat.has_value());
     if (std::holds_alternative<ResetSessions>(effect)) sessions_.reset();
-    if (std::holds_alternative<KillLostProxies>(effect))
+    if (std::holds_alternative<KillOrphanedProxies>(effect))
         proxy_processes_.kill_former([this](std::uint32_t pid) { return !proxy_.shares_memory_with(pid); });
     if (const auto* send = std::get_if<SendConnections>(&effect)) {
         const auto done = [this, id = send->id](const std::string& obstacle) { handle(ConnectionsSent{id, obstacle}); };

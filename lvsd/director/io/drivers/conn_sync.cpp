@@ -146,8 +146,8 @@ void ConnSync::reconcile_soon() {
     });
 }
 
-// Only the services that the other director has, too, have servers here. The others stay, because their connections
-// would otherwise count for a firewall-mark service with the same server.
+// The table without the servers of unsynchronised services. These services stay in it, because their connections would
+// otherwise count for a firewall-mark service with the same server.
 ipvs::Table ConnSync::shared_table() const {
     auto table = *desired_.table;
     for (const auto& key : desired_.unsynchronised)

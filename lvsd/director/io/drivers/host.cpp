@@ -104,9 +104,9 @@ std::vector<std::uint32_t> ProxyProcesses::former() const {
     return out;
 }
 
-void ProxyProcesses::kill_former(const std::function<bool(std::uint32_t)>& is_meant) {
-    std::erase_if(former_, [&is_meant](const Process& process) {
-        if (!is_meant(process.pid)) return false;
+void ProxyProcesses::kill_former(const std::function<bool(std::uint32_t)>& should_kill) {
+    std::erase_if(former_, [&should_kill](const Process& process) {
+        if (!should_kill(process.pid)) return false;
         if (!has_ended(process)) ::kill(static_cast<pid_t>(process.pid), SIGKILL);
         return true;
     });

@@ -23,7 +23,7 @@ public:
     void restore(std::vector<Process> former) { former_ = std::move(former); }
     [[nodiscard]] const std::vector<Process>& update(const std::vector<pid_t>& own);  // returns all
     [[nodiscard]] std::vector<std::uint32_t> former() const;                          // their pids
-    void kill_former(const std::function<bool(std::uint32_t pid)>& is_meant);
+    void kill_former(const std::function<bool(std::uint32_t pid)>& should_kill);
 
 private:
     std::vector<Process> former_, all_;
