@@ -194,6 +194,17 @@ class Director:
                 seen.append([link, data.hex()])
 
 
+class RetryingDirector(Director):
+    """For tests of retries. The module receives a retried packet through the backlog queue of the CPU.
+
+    While ksoftirqd is runnable, Linux 6.1 leaves that queue to it. The fence can then enter the queue before the retried
+    packet does. A second fence always comes after that packet.
+    """
+
+    def harvest(self) -> list[list[str]]:
+        return super().harvest() + super().harvest()
+
+
 def gso_header(packet: bytes, segment: int) -> bytes:
     """The vnet header that makes an injected TCP packet (built with partial=True) one GSO packet."""
     six = packet[0] >> 4 == 6

@@ -65,7 +65,7 @@ class Field(Case):
     directors: list[stage.Director] = []
 
     def __init__(self, world, six=False, protocol="tcp", scheduler="rr", method=MASQ, **options):
-        super().__init__("chance", stage.Director(world))
+        super().__init__("chance", stage.RetryingDirector(world))
         self.directors.append(self.director)
         self.client, self.vip, self.servers = (CLIENTS6[0], VIP6, SERVERS6[:3]) if six else (CLIENTS[0], VIP, SERVERS[:3])
         self.ip, self.six, self.key = ip6 if six else ip4, six, (protocol, self.vip, 80)
