@@ -335,7 +335,8 @@ def test_a_service_on_all_addresses_does_not_connect_to_itself_for_ever(rig):
     own = D1.address(link=1)
     config = service(servers=(own,), address='address = "*:5432"').replace(CHECK, "")
     director = rig.start(config)
-    assert_reset(rig.connect())
+    with pytest.raises(ConnectionResetError):  # the reset follows the handshake at once, so connect() may report it
+        rig.connect().recv(10)
     wait_for(lambda: director.status()["services"][0]["traffic"]["connections"] == 2, PATIENCE, "the client, and one more")
     assert "is this service itself" in rig.cluster["d1"].run(["lvsd", "--check", "--config", director.config]).stderr
 
