@@ -3,7 +3,7 @@ lvs_library(lvs_base base/time.cpp base/error.cpp base/address.cpp base/host.cpp
 target_link_libraries(lvs_base PUBLIC fmt::fmt)
 
 # Each part adds itself here. tests/lint/includes.py says which part may include which.
-foreach(part model config import engine runtime runner peers proxy state metrics dbus ctl announce preflight firewall
+foreach(part model config import engine runtime runner peers cluster proxy state metrics dbus ctl announce preflight firewall
         warden director)
     add_subdirectory(${part})
 endforeach()

@@ -33,6 +33,11 @@ public:
         number(static_cast<std::uint16_t>(value.size()));
         out_.insert(out_.end(), value.begin(), value.end());
     }
+    void long_text(std::string_view value) {
+        LVS_ASSERT(value.size() <= std::numeric_limits<std::uint32_t>::max());
+        number(static_cast<std::uint32_t>(value.size()));
+        out_.insert(out_.end(), value.begin(), value.end());
+    }
     void address(const IpAddress& value) {
         number(static_cast<std::uint8_t>(value.family()));
         out_.insert(out_.end(), value.bytes().begin(), value.bytes().end());
@@ -76,6 +81,10 @@ public:
     }
     std::string text() {
         const auto bytes = take(number<std::uint16_t>());
+        return {bytes.begin(), bytes.end()};
+    }
+    std::string long_text() {
+        const auto bytes = take(number<std::uint32_t>());
         return {bytes.begin(), bytes.end()};
     }
     IpAddress address() {

@@ -5,7 +5,7 @@ lvs_library(lvs_director certificates.cpp commands.cpp derive.cpp director.cpp f
     choices.cpp closing.cpp status/check_command.cpp status/failed_clients.cpp
     status/cluster_status.cpp status/event_of.cpp status/kernel_status.cpp status/snapshot.cpp status/traffic.cpp)
 target_link_libraries(lvs_director PUBLIC lvs_config lvs_engine lvs_state lvs_metrics lvs_peers lvs_checkers lvs_proxy
-    lvs_vrrp lvs_runner lvs_resolver lvs_announce lvs_preflight lvs_warden lvs_firewall PRIVATE Boost::json)
+    lvs_cluster lvs_vrrp lvs_runner lvs_resolver lvs_announce lvs_preflight lvs_warden lvs_firewall PRIVATE Boost::json)
 lvs_library(lvs_director_io io/change_backlog.cpp io/checker_status.cpp io/config_loader.cpp io/main_loop.cpp
     io/reconcile.cpp io/run.cpp io/status_publisher.cpp io/watchdog.cpp io/drivers/address_conflicts.cpp
     io/drivers/certificates.cpp io/drivers/checks.cpp io/drivers/checks_via_service.cpp
