@@ -34,6 +34,7 @@ Style style_of(ServerState value) {
         case ServerState::down:
             return Style::bad;
         case ServerState::draining:
+        case ServerState::drained:
             return Style::warn;
         case ServerState::maintenance:
             return Style::warn;

@@ -13,10 +13,10 @@
 //                started (kernel_seen): a restart of lvsd never takes a working server out.
 //   up           its checks pass, all or any of them; without checks it is always up. After an outage
 //                it gets its weight in steps over `slow_start`, unless the whole service comes back.
-//   down         its checks fail (weight 0, or out of the table, as on_failure says), or it was disabled or
-//                drained.
+//   down         its checks fail (weight 0, or out of the table, as on_failure says), or it was disabled.
 //   draining     takes no new connections; leaves the table when the old ones are gone or at the deadline.
 //                Servers drain when a reload removes them or their service, or when the operator drains them.
+//   drained      the operator has drained it, and its connections have ended. It counts as `maintenance` does.
 //   maintenance  taken out by the operator; counts neither for nor against its service.
 //   standby      healthy, but not chosen or of a tier that is not needed; or it fails its checks only because it has
 //                another role; or the sorry server while it is not needed.

@@ -171,7 +171,8 @@ bool takes_clients(const ServiceStatus& service, const ServerStatus& server) {
 bool may_have_clients(const ServiceStatus& service, const ServerStatus& server) {
     if (server.is_displaced) return false;
     return takes_clients(service, server) ||
-           (server.state != ServerState::down && server.state != ServerState::maintenance);
+           (server.state != ServerState::down && server.state != ServerState::drained &&
+            server.state != ServerState::maintenance);
 }
 
 std::set<Endpoint> working_servers(const ServiceStatus& service) {

@@ -73,7 +73,7 @@ def offered(shell, director, line):
 
 LINES = {
     "": COMMANDS, "ser": {"services", "servers"}, "config ": {"check", "new"},
-    "servers --state d": {"down", "draining"}, "watch --no-": {"--no-follow", "--no-pager"},
+    "servers --state d": {"down", "draining", "drained"}, "watch --no-": {"--no-follow", "--no-pager"},
     "servers --over": {"--overridden"}, "checks --hi": {"--history"}, "status --": GLOBAL | {"--all", "--help", "--json"},
     "drain ": SERVERS, "weight ": SERVERS, "drain --reason x ": SERVERS, "drain --json ": SERVERS,
     "maintenance shop/": {"shop/127.0.0.1:9", "shop/127.0.0.1:10"}, "drain shop/127.0.0.1:1": {"shop/127.0.0.1:10"},

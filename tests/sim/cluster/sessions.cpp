@@ -77,8 +77,8 @@ void World::check_sessions(Host& host) {
         const auto& servers = status.services.at(static_cast<std::size_t>(service - services.data())).servers;
         const auto& shown = *std::ranges::find(servers, session.server, &state::Server::address);
         const bool is_out = !shown.overrides.empty() && shown.overrides.front().kind != state::OverrideKind::weight;
-        if (shown.state == state::ServerState::down && shown.effective_weight == 0 &&
-            (is_out || service->on_failure == model::OnFailure::remove))
+        const bool has_ended = shown.state == state::ServerState::down || shown.state == state::ServerState::drained;
+        if (has_ended && shown.effective_weight == 0 && (is_out || service->on_failure == model::OnFailure::remove))
             fail(host, "a session outlives its server " + to_string(session.server));
         if (host.daemon->count_requests(service->name, proxy::stats_key(session.server)).active == 0)
             fail(host, "nobody counts a session with " + to_string(session.server));

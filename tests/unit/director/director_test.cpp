@@ -76,6 +76,23 @@ TEST(Director, TheOverridesOfARemovedServerAreShownUntilTheyAreEnded) {
     EXPECT_THAT(rig.director.status({}).daemon.absent_overrides, testing::IsEmpty());
 }
 
+TEST(Director, ADrainedServerIsNoAlertUntilItsServiceHasNoOther) {
+    Rig rig(service("web", 80, "'10.0.0.1:80', '10.0.0.2:80'"));
+    const auto drain = [&rig](const std::string& server) {
+        (void)rig.command({Verb::server, server, "drain", "", true, 0, std::chrono::seconds(1)});
+        rig.wait(std::chrono::seconds(2));
+    };
+    drain("web/10.0.0.1:80");
+    auto status = rig.director.status({});
+    EXPECT_EQ(status.services.at(0).servers.at(0).state, state::ServerState::drained);
+    EXPECT_EQ(status.services.at(0).state, state::ServiceState::up);
+    EXPECT_THAT(status.daemon.alerts, testing::IsEmpty());
+    drain("web/10.0.0.2:80");
+    status = rig.director.status({});
+    EXPECT_EQ(status.services.at(0).state, state::ServiceState::down);
+    EXPECT_THAT(status.daemon.alerts, testing::ElementsAre(testing::Field(&state::Alert::kind, "service-down")));
+}
+
 TEST(Director, AStartingServerKeepsItsWeightUnderAnAddressThatItsServiceGains) {
     const auto second = [](const std::string& addresses) {
         return "[virtual_service.b]\naddresses = [" + addresses +

@@ -423,7 +423,7 @@ TEST(EngineOverride, DrainShowsItsProgressAndEndsOutOfTheTable) {
     EXPECT_EQ(story.server("10.0.0.2:80").reason, "draining, 5 connections left");
     story.wait(30s);
     EXPECT_EQ(story.table(), "10.0.0.1:80=1");
-    EXPECT_EQ(story.server("10.0.0.2:80").state, ServerState::down);
+    EXPECT_EQ(story.server("10.0.0.2:80").state, ServerState::drained);
     story.admin("10.0.0.2:80", std::nullopt);
     EXPECT_EQ(story.table(), "10.0.0.1:80=1 10.0.0.2:80=1");
 }
@@ -571,7 +571,7 @@ TEST(EngineWeightZero, WithDhNoServerHasIt) {
     story.admin("10.0.0.1:80", AdminOverride{Admin::draining, "", {}, {}});
     EXPECT_EQ(story.table(), "10.0.0.2:80=1");
     story.kernel("10.0.0.2:80", 5, 0);
-    EXPECT_EQ(story.server("10.0.0.1:80").state, ServerState::down);
+    EXPECT_EQ(story.server("10.0.0.1:80").state, ServerState::drained);
     of.fallback = false;  // the clients are to be refused
     story.reload({of});
     EXPECT_EQ(story.table(), "10.0.0.2:80=1 10.0.0.3:80=0");
