@@ -52,6 +52,12 @@ std::string find_program(const std::string& name) {
     return LVSD_LIBEXECDIR "/" + name;
 }
 
+std::string node_name() {
+    std::array<char, 256> name{};
+    (void)::gethostname(name.data(), name.size() - 1);
+    return name.data();
+}
+
 lvs::Level parse_level(const std::string& name) {
     if (name == "error") return lvs::Level::error;
     if (name == "warning") return lvs::Level::warning;
@@ -62,6 +68,8 @@ lvs::Level parse_level(const std::string& name) {
 void declare(CLI::App& cli, Arguments& arguments) {
     auto& options = arguments.options;
     cli.add_option("--config", options.config_path, "configuration file")->capture_default_str();
+    cli.add_option("--name", options.name, "the name of this director, for [director.NAME]; default: the host name")
+        ->type_name("NAME");
     auto* check = cli.add_flag("--check", arguments.check, "check the configuration and exit: 0 valid, 1 invalid");
     cli.add_flag("--json", arguments.json, "with --check: print the result as JSON")->needs(check);
     cli.add_flag("--strict", arguments.strict, "with --check: exit with 1 also if there are warnings")->needs(check);
@@ -146,9 +154,7 @@ int print_interface(const std::string& name) {
 
 // Exits with 2 if the imported configuration behaves differently from the original.
 int import_foreign(const Arguments& arguments) {
-    std::array<char, 256> node{};
-    (void)::gethostname(node.data(), node.size() - 1);
-    const std::string host(node.data());
+    const auto host = node_name();
     const auto imported = lvs::import_from::import_file(
         arguments.import, lvs::checkers::kinds(),
         arguments.import_host.empty() ? host.substr(0, host.find('.')) : arguments.import_host);
@@ -175,7 +181,7 @@ int run(const Arguments& arguments) {
     if (!arguments.print_interface.empty()) return print_interface(arguments.print_interface);
     if (arguments.clean_up) return lvs::director::clean_up(arguments.options);
     if (arguments.exabgp != 0) return lvs::announce::run_exabgp(arguments.exabgp);
-    auto loaded = lvs::director::load(arguments.options.config_path);
+    auto loaded = lvs::director::load(arguments.options.config_path, arguments.options.name);
     if (!arguments.run_check.server.empty()) {
         if (loaded.config) return lvs::director::run_check(arguments.options, *loaded.config, arguments.run_check);
         print_diagnostics(loaded);
@@ -231,5 +237,6 @@ int main(int argc, char** argv) {
     } catch (const CLI::ParseError& error) {
         return cli.exit(error) == 0 ? 0 : kUsage;
     }
+    if (arguments.options.name.empty()) arguments.options.name = node_name();
     return run(arguments);
 }

@@ -33,11 +33,12 @@ enum class ValueType {
     durations,  // list of min..max durations, stored as strings
     ranges,     // status ranges: 200, "200-299", or a list of them; always within 100..599
     // Structure, known to lvs_config alone; not for checker kinds:
-    server,   // a host, or a table of section "server"
-    servers,  // list of them
-    check,    // a kind's name, or a table of section "check"
-    checks,   // list of them
-    items,    // list of min..max strings or tables of the section that KeySpec::items names
+    server,           // a host, or a table of section "server"
+    servers,          // list of them
+    server_settings,  // a table of section "server" without an address
+    check,            // a kind's name, or a table of section "check"
+    checks,           // list of them
+    items,            // list of min..max strings or tables of the section that KeySpec::items names
 };
 
 struct KeySpec {

@@ -279,12 +279,34 @@ private:
         short_server_.forward_known = !out.fields.is_wrong("forward");
         if (const auto* sorry = find(*out.fields.table, "sorry_server"))
             out.sorry_server = read_server(sorry->value, out);
+        out.added_servers = read_added_servers(*out.fields.table);
         read_routes(out);
         const auto* list = servers_in(*out.fields.table);
         if (list == nullptr) return;
         out.servers.reserve(list->size());
         for (const auto& item : *list)
             if (auto server = read_server(item, out)) out.servers.push_back(std::move(*server));
+    }
+
+    ServerDraft read_added_servers(const Table& service) {
+        auto out = short_server_;
+        const auto* entry = find(service, "added_servers");
+        if (entry == nullptr) return out;
+        const auto* table = std::get_if<Table>(&entry->value.data);
+        if (table == nullptr || find(*table, "address") != nullptr) {
+            report_.add(
+                entry->value.place,
+                fmt::format("`added_servers` {}, expected {}", table ? "has an address" : "is " + show(entry->value),
+                            expectation(spec_of(model::service_members().keys(), "added_servers"))));
+            return out;
+        }
+        auto server = entry->value;
+        std::get<Table>(server.data).push_back({"address", server.place, {server.place, std::string("0.0.0.0")}});
+        const auto name = fmt::format("server in {}", where_);
+        const auto fields = read_object(&out.server, model::server_members(), server, name, report_);
+        settle(out.server.tunnel);
+        out.checks = checks_.read(fields, name);
+        return out;
     }
 
     // Null: there are none, or no valid list.
@@ -443,7 +465,7 @@ void build_singleton(const Entry& entry, Config& out, Report& report) {
         settle_section(out.*member, fields, report);
     });
     known.insert(known.end(), {"virtual_router", "virtual_service", "sync_group", "tracker", "server_template",
-                               "server_group", "service_defaults", "server_defaults", "include"});
+                               "server_group", "service_defaults", "server_defaults", "include", "director"});
     if (std::ranges::find(known, std::string_view(entry.key)) != known.end()) return;
     auto hint = translate(entry.key);
     if (hint.empty()) hint = fmt::format(", expected one of {}{}", listed(known, '`'), suggest(entry.key, known, '`'));
@@ -525,6 +547,7 @@ VirtualService plain(ServiceDraft&& draft) {
     for (auto& server : draft.servers)
         service.servers.push_back(plain(std::move(server), checks));
     if (draft.sorry_server) service.sorry_server = plain(std::move(*draft.sorry_server), {});
+    set_added_servers(service, plain(std::move(draft.added_servers), checks));
     return std::move(service);
 }
 

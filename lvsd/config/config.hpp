@@ -44,7 +44,8 @@ struct Sources {
     };
     std::vector<File> files;  // the main file first
     std::vector<std::pair<std::string, std::vector<std::string>>>
-        patterns;  // patterns of `include`, with the files they matched
+        patterns;            // patterns of `include`, with the files they matched
+    std::string director{};  // as load() got it
 };
 // True: load() would read the same texts again.
 [[nodiscard]] bool is_current(const Sources& sources);
@@ -60,13 +61,23 @@ struct Loaded {
 using ReadFile = std::function<Result<std::string>(const std::string& path)>;
 
 // `kinds` are the checker kinds a check may name, with their keys. Without `read_file`, a key that names a file
-// is an error.
+// is an error. `director` is the name or the host name of this director, unless the file has `name` in [cluster]. It
+// selects [director.NAME] and `preferred`.
 [[nodiscard]] Loaded parse(std::string_view text, std::string_view file, std::span<const KindSpec> kinds,
-                           const ReadFile& read_file = {});
+                           const ReadFile& read_file = {}, std::string_view director = {});
 
 // Reads the file, the files it includes and the files that its checks name, then does the same as parse(). A file that
 // cannot be read is one error. So is an `include` without wildcards that matches no file.
-[[nodiscard]] Loaded load(const std::string& path, std::span<const KindSpec> kinds);
+[[nodiscard]] Loaded load(const std::string& path, std::span<const KindSpec> kinds, std::string_view director = {});
+
+// Adds the server that the entry "ADDRESS:PORT" in the file would have become, if the file would be valid with it. An
+// error changes nothing, and its context is a sentence for the operator. `route` is a name_of(); empty: all routes
+// with servers, if they have the same ones. With `kinds` it also refuses a server without a port whose check needs one.
+//
+// The server has the settings of VirtualService::added_servers. That is absent if they are those of the service, with
+// the checks that all its servers share. So pass a service with all servers of the file: start from it again to remove one.
+[[nodiscard]] Result<void> add_server(VirtualService& service, const Endpoint& address, std::optional<Weight> weight,
+                                      std::string_view route, std::span<const KindSpec> kinds = {});
 
 // The effective configuration as TOML, every default written out. parse(print_effective(c)) == c.
 [[nodiscard]] std::string print_effective(const Config& config, std::span<const KindSpec> kinds);

@@ -130,12 +130,14 @@ private:
         if (service == nullptr) return;
         merge(*service, of_services);
         add_groups(*service);
+        if (of_servers != nullptr && find(*service, "added_servers") == nullptr)
+            service->push_back({"added_servers", value.place, {value.place, Table{}}});
         for (auto& entry : *service) {
             auto* routes = entry.key == "routes" ? std::get_if<List>(&entry.value.data) : nullptr;
             if (routes != nullptr)
                 for (auto& route : *routes)
                     expand_route(route, of_servers);
-            if (entry.key == "sorry_server") expand_server(entry.value, of_servers);
+            if (entry.key == "sorry_server" || entry.key == "added_servers") expand_server(entry.value, of_servers);
             auto* servers = entry.key == "servers" ? std::get_if<List>(&entry.value.data) : nullptr;
             if (servers != nullptr)
                 for (auto& server : *servers)

@@ -87,14 +87,13 @@ runs wait; lvsd drops any more and logs that. Nothing in lvsd waits for a progra
 )";
 
 constexpr std::string_view kExample = R"(.SH EXAMPLE
-A checked web service with a virtual address; the other director has another
-.BR priority .
+A checked web service with a virtual address. Both directors have this file, and lb\-a is master while it runs.
 .PP
 .nf
 [virtual_router.web]
 interface = "eth0"
 vrid = 51
-priority = 150
+preferred = "lb\-a"
 addresses = ["192.0.2.10/24"]
 
 [virtual_service.web]
@@ -218,6 +217,19 @@ std::string keys_from(const Section& section) {
     return roff(fmt::format("The keys are those of {}{}.", owner, without)) + "\n";
 }
 
+std::string keys_of_director() {
+    std::string out;
+    for (const auto& [name, members, is_named] : local_sections())
+        out += fmt::format(".IP \\(bu 2\n[director.NAME.{}{}]: {}\n", name, is_named ? ".NAME" : "",
+                           roff(names_of(local_keys(*members))));
+    return out;
+}
+
+std::string keys_in(const Section& section) {
+    if (section.name == "director.NAME") return keys_of_director();
+    return section.keys_of.empty() ? entries(section.keys) : keys_from(section);
+}
+
 bool is_same(const KeySpec& a, const KeySpec& b) {
     return a.key == b.key && a.doc == b.doc && default_of(a) == default_of(b) && expectation(a) == expectation(b);
 }
@@ -260,8 +272,7 @@ std::string servers_of(std::span<const KindSpec> kinds) {
 std::string manual(std::span<const KindSpec> kinds) {
     std::string out(kHead);
     for (const auto& section : sections())
-        out += fmt::format(".SH \"{}\"\n{}\n{}", roff(title_of(section.name)), roff(section.doc),
-                           section.keys_of.empty() ? entries(section.keys) : keys_from(section));
+        out += fmt::format(".SH \"{}\"\n{}\n{}", roff(title_of(section.name)), roff(section.doc), keys_in(section));
     out += ".SH \"KINDS OF CHECKS\"\n";
     for (std::size_t i = 0; i < kinds.size(); ++i)
         out += fmt::format(".SS {}\n{}\n{}", roff(kinds[i].kind), roff(kinds[i].doc), keys_of(kinds, i));

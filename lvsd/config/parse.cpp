@@ -110,14 +110,30 @@ std::string_view without_bom(std::string_view text) {
 
 // ---- a text -----------------------------------------------------------------------------------------------
 
-Loaded conclude(std::vector<Value> files, std::span<const KindSpec> kinds, const ReadFile& read_file, Report& report) {
+// Every director reports the errors in the sections of the others. `own` lends them its services.
+void check_other(const OtherDirector& other, Draft& own, std::span<const KindSpec> kinds, const ReadFile& read_file,
+                 Report& report) {
+    report.set_suffix(fmt::format(" (on director {})", other.name));
+    auto draft = build(other.file, kinds, read_file, report);
+    const bool borrows = draft.services.empty();
+    if (borrows) std::swap(draft.services, own.services);
+    find_routers(draft);
+    validate(draft, kinds, report);
+    if (borrows) std::swap(draft.services, own.services);
+}
+
+Loaded conclude(std::vector<Value> files, std::span<const KindSpec> kinds, const ReadFile& read_file,
+                std::string_view director, Report& report) {
     for (auto& file : files)
         use_present_names(file, report);
-    const auto whole = expand(std::move(files), report);
+    auto whole = expand(std::move(files), report);
+    const auto others = choose_director(whole, director, report);
     auto draft = build(whole, kinds, read_file, report);
     find_routers(draft);
     choose_on_failure(draft);
     validate(draft, kinds, report);
+    for (const auto& other : others)
+        check_other(other, draft, kinds, read_file, report);
     Loaded out{std::nullopt, report.take(), report.take_warnings(), {}};
     if (out.diagnostics.empty()) out.config = finish(std::move(draft));
     return out;
@@ -134,7 +150,8 @@ class FileReader {
 public:
     FileReader(const std::string& path, std::span<const KindSpec> kinds) : path_(path), kinds_(kinds), report_(path) {}
 
-    Loaded read() {
+    Loaded read(std::string_view director) {
+        sources_.director = director;
         read_file(path_, 0);
         if (!files_.empty()) follow_includes();
         if (files_.empty()) return {std::nullopt, report_.take(), {}, {}};
@@ -143,7 +160,7 @@ public:
             if (text) sources_.files.push_back({path, *text});
             return text;
         };
-        auto out = conclude(std::move(files_), kinds_, read_named, report_);
+        auto out = conclude(std::move(files_), kinds_, read_named, director, report_);
         out.sources = std::move(sources_);
         return out;
     }
@@ -208,17 +225,18 @@ std::optional<Value> read_toml(std::string_view text, Report& report, std::uint3
     return convert(parsed.table(), file);
 }
 
-Loaded parse(std::string_view text, std::string_view file, std::span<const KindSpec> kinds, const ReadFile& read_file) {
+Loaded parse(std::string_view text, std::string_view file, std::span<const KindSpec> kinds, const ReadFile& read_file,
+             std::string_view director) {
     Report report(file);
     auto root = read_toml(text, report);
     if (!root) return {std::nullopt, report.take(), {}, {}};
     std::vector<Value> files;
     files.push_back(std::move(*root));
-    return conclude(std::move(files), kinds, read_file, report);
+    return conclude(std::move(files), kinds, read_file, director, report);
 }
 
-Loaded load(const std::string& path, std::span<const KindSpec> kinds) {
-    return FileReader(path, kinds).read();
+Loaded load(const std::string& path, std::span<const KindSpec> kinds, std::string_view director) {
+    return FileReader(path, kinds).read(director);
 }
 
 }  // namespace lvs::config

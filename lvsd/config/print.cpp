@@ -168,6 +168,7 @@ std::string list_of_router(const VirtualRouter& router, std::string_view key, St
         if (items.empty() && style == Style::brief) return std::string();
         return toml_list(items, [&](const auto& one) { return print(one, style); });
     };
+    if (key == "preferred") return {};  // it is part of the priority
     if (key == "addresses")
         return toml_list(router.addresses, [&](const auto& one) { return print_address(one, style); });
     if (key == "excluded_addresses") return list(router.excluded, print_address);
@@ -257,6 +258,7 @@ public:
             add_server("server " + written_address(server), server, !shared);
         if (const auto& sorry = service.sorry_server)
             add_server("sorry server " + written_address(*sorry), *sorry, true);
+        if (service.added_servers) add_server("added servers", *service.added_servers, true);
         for (const auto& route : service.routes)
             add_flat(out, "route " + name_of(route), model::http_route_members(), &route, [&](std::string_view key) {
                 return key == "servers" ? toml_list(route.servers, toml_text_of<Endpoint>) : "";
@@ -286,14 +288,18 @@ public:
             each_shared(name, members, object, members.defaults(), plain, take);
         };
         each("global", model::global_members(), &config.global, none);
-        for (const auto& router : config.routers)
+        for (auto router : config.routers) {
+            hide_interface_names(router);
             each("router " + router.name, model::router_members(), &router,
                  [&router](std::string_view key) { return list_of_router(router, key, Style::full); });
+        }
         for (const auto& group : config.sync_groups)
             each("sync group " + group.name, model::sync_group_members(), &group, none);
-        for (const auto& tracker : config.trackers)
+        for (auto tracker : config.trackers) {
+            if (tracker.kind == Tracker::Kind::interface) tracker.target = kSomeInterface;
             each("tracker " + tracker.name, model::tracker_members(), &tracker,
                  [&tracker](std::string_view key) { return target_of(tracker, key); });
+        }
         for (const auto& service : config.services) {
             const auto name = "service " + service.name;
             each(name, model::service_members(), &service, [this, &service](std::string_view key) {
@@ -418,14 +424,18 @@ private:
         if (key == "routes" && service.has_routes()) return routes_of(service);
         if (key == "servers" && !service.has_routes()) return servers_of(service);
         if (key == "sorry_server" && service.sorry_server) return server(service, *service.sorry_server, true);
+        if (key == "added_servers" && service.added_servers && !is_shared_) return added_servers_of(service);
         return {};
     }
 
-    static bool share_checks(const VirtualService& service) {
-        const auto& servers = service.servers;
-        return !servers.empty() && std::ranges::all_of(servers, [&servers](const RealServer& server) {
-            return server.checks == servers.front().checks;
-        });
+    // It has `checks` even if there are none, because the service may have some.
+    std::string added_servers_of(const VirtualService& service) {
+        const auto defaults = inherited_from(service);
+        const auto& checks = service.added_servers->checks;
+        const auto plain = [&](std::string_view key) {
+            return key == "checks" ? toml_list(checks, [this](const Check& check) { return print(check); }) : "";
+        };
+        return inline_table(values_of(model::server_members(), &*service.added_servers, &defaults, plain, style_));
     }
 
     // Each route has its servers in full, as the file must have them.
@@ -437,7 +447,7 @@ private:
         std::string out = "[\n";
         for (const auto& route : service.routes) {
             const auto plain = [&](std::string_view key) -> std::string {
-                if (key != "servers" || route.servers.empty()) return {};
+                if (key != "servers" || !takes_servers(route)) return {};
                 return toml_list(route.servers,
                                  [&](const Endpoint& at) { return server(service, *servers.at(at), !shared); });
             };

@@ -16,7 +16,7 @@ constexpr std::size_t kMaxList = 256;
 
 bool is_structural(ValueType type) {
     return type == ValueType::server || type == ValueType::servers || type == ValueType::check ||
-           type == ValueType::checks || type == ValueType::items;
+           type == ValueType::checks || type == ValueType::items || type == ValueType::server_settings;
 }
 
 bool has_range(const KeySpec& key) {
@@ -106,6 +106,7 @@ std::optional<ParamValue> from_text(const KeySpec& key, const std::string& text)
         case ValueType::ranges:
         case ValueType::server:
         case ValueType::servers:
+        case ValueType::server_settings:
         case ValueType::check:
         case ValueType::checks:
         case ValueType::items:
@@ -344,6 +345,8 @@ std::string expectation(const KeySpec& key) {
             return R"(a status from 100 to 599, a range such as "200-299", or a list of them)";
         case ValueType::server:
             return R"(a server such as "10.0.0.11:80" or a table)";
+        case ValueType::server_settings:
+            return "a table with the keys of a server, without `address`";
         case ValueType::servers:
             return list_of(key, R"(servers such as "10.0.0.11:80" or tables)");
         case ValueType::check:

@@ -120,11 +120,11 @@ void Report::add(Place place, std::string message) {
         ++repeated_;
         return;
     }
-    diagnostics_.push_back({place, std::move(message)});
+    diagnostics_.push_back({place, std::move(message) + suffix_});
 }
 
 void Report::warn(Place place, std::string message) {
-    if (warned_.emplace(place, essence(message)).second) warnings_.push_back({place, std::move(message)});
+    if (warned_.emplace(place, essence(message)).second) warnings_.push_back({place, std::move(message) + suffix_});
 }
 
 std::vector<Diagnostic> Report::sorted(std::vector<Noted>& notes) const {

@@ -103,6 +103,8 @@ std::string type_of(const KeySpec& key) {
             return fmt::format(R"("anyOf": [{}, {{"type": "array", "minItems": 1, "items": {}}}])", kStatus, kStatus);
         case ValueType::server:
             return reference("server");
+        case ValueType::server_settings:
+            return reference("server_settings");
         case ValueType::servers:
             return list_type(key, reference("server"));
         case ValueType::check:
@@ -138,18 +140,22 @@ std::string required(std::span<const KeySpec> keys) {
 }
 
 // The members of an object schema with these keys and no others.
-std::string object(std::string_view doc, std::span<const KeySpec> keys) {
+std::string object(std::string_view doc, std::span<const KeySpec> keys, std::string_view more = {}) {
     return fmt::format(
         "\"type\": \"object\", \"description\": {}, \"additionalProperties\": false, {},\n"
-        "    \"properties\": {{\n      {}\n    }}",
-        text(doc), required(keys), joined(keys, property));
+        "    \"properties\": {{\n      {}{}\n    }}",
+        text(doc), required(keys), joined(keys, property), more);
 }
 
-std::string named(std::string_view doc, std::span<const KeySpec> keys) {
+std::string named(const std::string& each) {
     return fmt::format(
         "{{\"type\": \"object\", \"propertyNames\": {{\"pattern\": \"^[{}]{{1,{}}}$\"}}, "
         "\"additionalProperties\": {{{}}}}}",
-        kNameChars, kMaxName, object(doc, keys));
+        kNameChars, kMaxName, each);
+}
+
+std::string named(std::string_view doc, std::span<const KeySpec> keys) {
+    return named(object(doc, keys));
 }
 
 // The schema of one kind of check: the common keys, with `kind` fixed, and the kind's own keys.
@@ -178,6 +184,23 @@ std::string item_schema(const ItemSpec& spec) {
                        object(doc_of(spec.section), spec.keys()));
 }
 
+std::string director_schema() {
+    auto more =
+        fmt::format(R"(, "interfaces": {{"type": "object", "additionalProperties": {{{}}}, "description": {}}})",
+                    string_type(director_keys().front()), text("Other names for interfaces of this file."));
+    for (const auto& [name, members, is_named] : local_sections()) {
+        const auto table = object("The keys that can differ between directors.", local_keys(*members));
+        more += fmt::format(",\n      {}: {}", text(name), is_named ? named(table) : "{" + table + "}");
+    }
+    return named(object(doc_of("director.NAME"), director_keys(), more));
+}
+
+std::string server_settings_schema() {
+    std::vector<KeySpec> keys(model::server_members().keys().begin(), model::server_members().keys().end());
+    std::erase_if(keys, [](const KeySpec& key) { return key.key == "address"; });
+    return object("The keys of a server, without its address.", keys);
+}
+
 }  // namespace
 
 std::string json_schema(std::span<const KindSpec> kinds) {
@@ -192,8 +215,8 @@ std::string json_schema(std::span<const KindSpec> kinds) {
         "  \"virtual_router\": {},\n  \"virtual_service\": {},\n"
         "  \"server_template\": {},\n  \"server_group\": {},\n"
         "  \"service_defaults\": {{{}}},\n  \"server_defaults\": {{{}}},\n"
-        "  \"sync_group\": {},\n  \"tracker\": {}\n}},\n"
-        "\"$defs\": {{\n{},\n  \"server\": {{\"anyOf\": [{{{}}}, {{{}}}]}},\n"
+        "  \"sync_group\": {},\n  \"tracker\": {},\n  \"director\": {}\n}},\n"
+        "\"$defs\": {{\n{},\n  \"server_settings\": {{{}}},\n  \"server\": {{\"anyOf\": [{{{}}}, {{{}}}]}},\n"
         "  \"check\": {{\"anyOf\": [{{\"enum\": [{}]}},\n{}\n  ]}}\n}}\n}}\n",
         joined(top_keys(), property), singletons, named(doc_of("virtual_router.NAME"), model::router_members().keys()),
         named(doc_of("virtual_service.NAME"), model::service_members().keys()),
@@ -201,8 +224,9 @@ std::string json_schema(std::span<const KindSpec> kinds) {
         object(doc_of("service_defaults"), model::service_members().keys()),
         object(doc_of("server_defaults"), template_keys()),
         named(doc_of("sync_group.NAME"), model::sync_group_members().keys()),
-        named(doc_of("tracker.NAME"), model::tracker_members().keys()), joined(item_specs(), item_schema),
-        pattern(kHostPattern), object(doc_of("server"), model::server_members().keys()),
+        named(doc_of("tracker.NAME"), model::tracker_members().keys()), director_schema(),
+        joined(item_specs(), item_schema), server_settings_schema(), pattern(kHostPattern),
+        object(doc_of("server"), model::server_members().keys()),
         joined(kinds, [](const KindSpec& kind) { return text(kind.kind); }), joined(kinds, check_of));
 }
 

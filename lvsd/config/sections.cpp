@@ -36,6 +36,15 @@ constexpr std::string_view kAnnounceDoc =
     "Addresses of services that a routing daemon such as BIRD or FRR announces: lvsd keeps a route for each in a table "
     "that the daemon reads.";
 
+constexpr std::string_view kDirectorDoc =
+    "The settings of one director, so that all directors can have the same file. NAME is `name` of [cluster], or else "
+    "that of `lvsd --name`, or else the host name, whole or up to its first dot. A director without such a table uses "
+    "the rest of the file as it is. Every director reports the errors in all these tables. "
+    "`interfaces = { eth0 = \"ens3\" }` replaces the name of an interface wherever the rest of the file has it. "
+    "`priority` and the other keys of a virtual router apply to all virtual routers, but `priority` not to those with "
+    "`preferred`. Tables such as [director.NAME.virtual_router.web] and [director.NAME.sync] replace keys of that "
+    "table, and count first.";
+
 constexpr std::array kItems{
     ItemSpec{"address", "address", R"(addresses such as "192.0.2.1/24" or "2001:db8::1/64")",
              "^([0-9]{1,3}(\\\\.[0-9]{1,3}){3}|[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*)(/[0-9]{1,3})?( .*)?$",
@@ -124,6 +133,7 @@ std::span<const Section> sections() {
                 "`interface`, `file`, `process`, `script`, `service` and `router`. The tracker is down until lvsd "
                 "knows its state.",
                 model::tracker_members().keys()},
+        Section{"director.NAME", kDirectorDoc, director_keys()},
         Section{"address",
                 "A virtual address: a string (\"192.0.2.10/24\", \"192.0.2.10/24 dev eth1\"), or a table with "
                 "these keys.",

@@ -425,11 +425,15 @@ void choose_on_failure(Draft& draft) {
     }
 }
 
-void validate(const Draft& draft, std::span<const KindSpec> kinds, Report& report) {
-    validate_routers(draft, report);
+void validate_services(const Draft& draft, std::span<const KindSpec> kinds, Report& report) {
     ServiceRules services(kinds, draft.config.global, report);
     for (const auto& service : draft.services)
         services.check(service);
+}
+
+void validate(const Draft& draft, std::span<const KindSpec> kinds, Report& report) {
+    validate_routers(draft, report);
+    validate_services(draft, kinds, report);
     check_followers(draft, report);
     check_announced(draft, report);
     validate_select(draft, report);

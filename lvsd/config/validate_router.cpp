@@ -190,8 +190,7 @@ private:
         for (std::size_t i = 0; i < router.peers.size(); ++i) {
             const auto& address = router.peers[i].address;
             const auto place = draft.peer_places.at(i);
-            const auto& own = address.is_v4() ? router.source4 : router.source6;
-            if (address.is_unspecified() || address.is_multicast() || address.is_loopback() || own == address)
+            if (address.is_unspecified() || address.is_multicast() || address.is_loopback())
                 report_.add(place, fmt::format("{} cannot be a peer, expected the unicast address of another director",
                                                to_string(address)));
             if (!seen.insert(address).second)

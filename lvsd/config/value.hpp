@@ -66,6 +66,8 @@ public:
     std::uint32_t add_file(std::string_view file);
     // "line 7", or "line 7 of FILE" when `from` is in another file.
     [[nodiscard]] std::string where(Place place, Place from) const;
+    // New messages end with this text. It does not count in the search for duplicates.
+    void set_suffix(std::string suffix) { suffix_ = std::move(suffix); }
     void add(Place place, std::string message);
     void warn(Place place, std::string message);
     [[nodiscard]] std::size_t count() const { return diagnostics_.size() + suppressed_ + repeated_; }
@@ -79,6 +81,7 @@ private:
         std::string message;
     };
     std::vector<std::string> files_;
+    std::string suffix_;
     [[nodiscard]] std::vector<Diagnostic> sorted(std::vector<Noted>& notes) const;
     std::vector<Noted> diagnostics_;
     std::vector<Noted> warnings_;
@@ -175,6 +178,30 @@ void each_singleton(auto visit) {
     visit("announce", model::announce_members(), &Config::announcing);
 }
 
+// ---- [director.NAME] and `preferred` (directors.cpp) ------------------------------------------------------
+
+inline constexpr std::size_t kMaxDirectors = 32;
+// A table of the file that [director.NAME] can have, too. There it has only its local keys (Access::local).
+struct LocalSection {
+    std::string_view name;
+    const Members* members = nullptr;
+    bool is_named = false;  // [name.NAME]
+};
+[[nodiscard]] std::span<const LocalSection> local_sections();
+[[nodiscard]] std::vector<KeySpec> local_keys(const Members& members);  // none of them is required
+[[nodiscard]] std::span<const KeySpec> director_keys();                 // the keys for all virtual routers
+
+// The directors compare their settings without the names of interfaces.
+inline constexpr std::string_view kSomeInterface = "*";
+void hide_interface_names(VirtualRouter& router);
+
+struct OtherDirector {
+    std::string name;
+    Value file;  // as that director reads it; without the services, unless its section changes them
+};
+// Removes [director.NAME] from the result of expand(), and applies the settings of this director. Returns the others.
+[[nodiscard]] std::vector<OtherDirector> choose_director(Value& file, std::string_view name, Report& report);
+
 // ---- all settings as a flat list, for diff.cpp (print.cpp) ------------------------------------------------
 
 enum class Style : std::uint8_t { full, brief };  // brief: without the keys that have their defaults
@@ -214,6 +241,7 @@ struct ServiceDraft {
     std::map<Endpoint, std::size_t> route_servers;  // indices into `servers`
     std::vector<ServerDraft> servers;
     std::optional<ServerDraft> sorry_server;
+    ServerDraft added_servers;  // without an address
 };
 struct RouterDraft {
     VirtualRouter router;
@@ -287,12 +315,16 @@ void check_command(const Fields& fields, std::string_view key, const std::vector
 
 // A server with the settings that it inherits from its service. The thresholds are missing: a service does not keep them.
 [[nodiscard]] RealServer inherited_from(const VirtualService& service);
+// add_server.cpp: sets VirtualService::added_servers, after the servers.
+void set_added_servers(VirtualService& service, RealServer settings);
+[[nodiscard]] bool share_checks(const VirtualService& service);  // it has servers, and all have the same checks
 [[nodiscard]] Draft build(const Value& root, std::span<const KindSpec> kinds, const ReadFile& read_file,
                           Report& report);
 void find_routers(Draft& draft);
 void choose_on_failure(Draft& draft);
 void settle_section(Metrics& out, const Fields& fields, Report& report);  // reads `listen`
 void validate(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
+void validate_services(const Draft& draft, std::span<const KindSpec> kinds, Report& report);  // a part of validate()
 [[nodiscard]] Config finish(Draft&& draft);  // the draft must have no errors
 
 // ---- files that the file names (files.cpp) ----------------------------------------------------------------

@@ -162,7 +162,8 @@ Shown shown_taken_out(const ServerStatus& status, const Server& server) {
         case Admin::disabled:
             return {ServerState::down, reason};
         case Admin::draining:
-            if (server.drained) return {ServerState::drained, "drained" + reason.substr(std::string("draining").size())};
+            if (server.drained)
+                return {ServerState::drained, "drained" + reason.substr(std::string("draining").size())};
             return {ServerState::draining, reason + connections_left(status)};
         case Admin::maintenance:
             return {ServerState::maintenance, reason + (server.drained ? "" : connections_left(status))};

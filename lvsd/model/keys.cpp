@@ -319,6 +319,11 @@ constexpr std::array kService{
          .type = ValueType::server,
          .doc = "It serves while no other server is up, and then loses its connections. It has only its own checks.",
          .example = R"("10.0.0.99:80")"}),
+    plain_key({.key = "added_servers",
+               .type = ValueType::server_settings,
+               .doc = "The settings of servers that `lvsctl server add` adds while lvsd runs. Default: those of a "
+                      "server in `servers` that has only an address.",
+               .example = "{ weight = 2 }"}),
 };
 
 constexpr std::array kServer{

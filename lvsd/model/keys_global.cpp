@@ -109,13 +109,13 @@ constexpr std::array kGlobal{
 };
 
 constexpr std::array kNotify{
-    member<&Notify::command>(
+    local(member<&Notify::command>(
         {.key = "command",
          .min = 1,
          .max = 64,
          .doc = "The program that runs for every event in `events`: its absolute path and its arguments. lvsd uses no "
                 "shell. The environment of the program describes the event, see NOTIFY SCRIPTS.",
-         .example = R"(["/usr/local/bin/tell-the-team", "lvsd"])"}),
+         .example = R"(["/usr/local/bin/tell-the-team", "lvsd"])"})),
     member<&Notify::events>(
         {.key = "events",
          .min = 1,
@@ -140,15 +140,15 @@ constexpr std::array kNotify{
 constexpr std::size_t kMaxSocketPath = 107;  // unix(7)
 
 constexpr std::array kMetrics{
-    plain_key({.key = "listen",
-               .type = ValueType::string,
-               .min = 1,
-               .max = kMaxSocketPath,
-               .doc =
-                   "Where lvsd serves metrics for Prometheus, over HTTP at /metrics: an address with a port, or the "
-                   "absolute path of a unix socket. For a scraper on another machine use an address that stays on this "
-                   "director. Everybody who can connect can read the metrics. Default: off.",
-               .example = R"("127.0.0.1:9107")"}),
+    local(plain_key(
+        {.key = "listen",
+         .type = ValueType::string,
+         .min = 1,
+         .max = kMaxSocketPath,
+         .doc = "Where lvsd serves metrics for Prometheus, over HTTP at /metrics: an address with a port, or the "
+                "absolute path of a unix socket. For a scraper on another machine use an address that stays on this "
+                "director. Everybody who can connect can read the metrics. Default: off.",
+         .example = R"("127.0.0.1:9107")"})),
     at_restart(member<&Metrics::server_traffic>(
         {.key = "server_traffic",
          .doc = "Whether the metrics and the D-Bus objects have the packets, bytes and connections of each real "

@@ -50,6 +50,14 @@ constexpr std::array kRouter{
          .doc = "The running director with the highest priority becomes master. 255 means that this router owns the "
                 "addresses: it always preempts, and its priority never changes.",
          .example = "150"})),
+    plain_key({.key = "preferred",
+               .type = ValueType::string,
+               .min = 1,
+               .max = kMaxName,
+               .doc = "The name of the director that should be master: see [director.NAME]. Its priority is `priority` "
+                      "plus 50, but at most 254. The others have `priority`.",
+               .example = R"("lb-a")",
+               .chars = kNameChars}),
     member<&VirtualRouter::advert_interval>({.key = "advert_interval",
                                              .min = 10 * kMs,
                                              .max = 40'950 * kMs,
@@ -125,7 +133,8 @@ constexpr std::array kRouter{
          .type = ValueType::items,
          .min = 0,
          .max = 64,
-         .doc = "Send adverts to these directors by unicast, and accept adverts only from them. Default: multicast.",
+         .doc = "Send adverts to these directors by unicast, and accept adverts only from them. The list can have "
+                "this director, too. Default: multicast.",
          .example = R"(["10.0.0.3", { address = "10.9.0.3", min_ttl = 250 }])",
          .items = "peer"})),
     member<&VirtualRouter::password>({.key = "password",
@@ -433,22 +442,24 @@ constexpr std::array kCluster{
     member<&Cluster::name>({.key = "name",
                             .min = 1,
                             .max = kMaxName,
-                            .doc = "The name of this director in the status of the others. Default: the host name.",
+                            .doc = "The name of this director, for [director.NAME], `preferred` and the status of the "
+                                   "others. Default: that of `lvsd --name`, or else the host name.",
                             .example = R"("lb-a")",
                             .chars = kNameChars}),
-    member<&Cluster::peers>({.key = "peers",
-                             .min = 1,
-                             .max = 16,
-                             .doc = "Addresses of the other directors. Needed only where multicast does not reach "
-                                    "them: lvsd finds directors on "
-                                    "the networks of its virtual routers by itself.",
-                             .example = R"(["10.0.0.3"])"}),
+    local(member<&Cluster::peers>(
+        {.key = "peers",
+         .min = 1,
+         .max = 16,
+         .doc = "Addresses of the directors; lvsd ignores its own. Needed only where multicast does "
+                "not reach them: lvsd finds directors on the networks of its virtual routers by "
+                "itself.",
+         .example = R"(["10.0.0.3"])"})),
     member<&Cluster::port>({.key = "port",
                             .min = 1,
                             .max = 65535,
                             .doc = "The UDP port of the cluster link, the same on all directors.",
                             .example = "8850"}),
-    member<&Cluster::key_file>(
+    local(member<&Cluster::key_file>(
         {.key = "key_file",
          .min = 1,
          .max = 4096,
@@ -456,7 +467,7 @@ constexpr std::array kCluster{
              "The absolute path of a file with a secret of at least 16 characters, the same on all directors: messages "
              "without it are refused. Make it with `openssl rand -hex 32`. Without a key, lvsd accepts messages only "
              "from the networks of its virtual routers, as VRRP does. A reload reads the file again.",
-         .example = R"("/etc/lvsd/cluster.key")"}),
+         .example = R"("/etc/lvsd/cluster.key")"})),
 };
 
 constexpr std::array kSync{
@@ -468,7 +479,7 @@ constexpr std::array kSync{
              "together with [announce]), without a service with `active = \"always\"`, or while a server has another "
              "IP family than its service.",
          .example = "false"}),
-    member<&Sync::interface>(
+    local(member<&Sync::interface>(
         {.key = "interface",
          .min = 1,
          .max = 15,
@@ -476,7 +487,7 @@ constexpr std::array kSync{
                 "only our kernel module authenticates them, so a network without clients is best. "
                 "Directors with [announce] and without virtual routers need this key, also to find each other. "
                 "Default: that of the virtual router with the lowest `vrid`.",
-         .example = R"("eth1")"}),
+         .example = R"("eth1")"})),
     member<&Sync::id>(
         {.key = "id",
          .min = 1,

@@ -96,6 +96,10 @@ struct HttpRoute {
     return (host.empty() ? "*" : host) + route.path;
 }
 
+[[nodiscard]] inline bool takes_servers(const HttpRoute& route) {
+    return route.redirect == Redirect::none && route.settings.webroot.empty();
+}
+
 struct VirtualService {
     std::string name;
     std::variant<Endpoint, Fwmark> match = Endpoint{};  // the virtual address, or packets with a firewall mark
@@ -135,6 +139,7 @@ struct VirtualService {
     std::vector<HttpRoute> routes;                              // not empty: lvsd-proxy serves it, not IPVS
     std::vector<RealServer> servers;                            // with routes: the servers of all routes, each once
     std::optional<RealServer> sorry_server;                     // serves while the service has no quorum
+    std::optional<RealServer> added_servers;                    // absent: see config::add_server()
     std::vector<std::string> notify;                            // argv of a program run for its events; empty: none
     [[nodiscard]] bool has_routes() const { return !routes.empty(); }
     [[nodiscard]] bool is_proxied() const { return has_routes() || forward == Forward::proxy; }  // lvsd-proxy listens

@@ -17,14 +17,11 @@ enum class ServerState : std::uint8_t {
     standby,      // the sorry server or one of a higher tier, not needed now
     sorry,        // the sorry server, serving because there is no quorum
 };
-inline constexpr std::array kServerStates{Word{ServerState::starting, "starting"},
-                                          Word{ServerState::up, "up"},
-                                          Word{ServerState::down, "down"},
-                                          Word{ServerState::draining, "draining"},
-                                          Word{ServerState::drained, "drained"},
-                                          Word{ServerState::maintenance, "maintenance"},
-                                          Word{ServerState::standby, "standby"},
-                                          Word{ServerState::sorry, "sorry"}};
+inline constexpr std::array kServerStates{
+    Word{ServerState::starting, "starting"}, Word{ServerState::up, "up"},
+    Word{ServerState::down, "down"},         Word{ServerState::draining, "draining"},
+    Word{ServerState::drained, "drained"},   Word{ServerState::maintenance, "maintenance"},
+    Word{ServerState::standby, "standby"},   Word{ServerState::sorry, "sorry"}};
 constexpr auto& words(ServerState) {
     return kServerStates;
 }

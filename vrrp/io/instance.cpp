@@ -441,8 +441,10 @@ void Instance::on(Time now, const SendAdvert& effect) {
     if (policy_.password) advert.password = *policy_.password;
     if (effect.priority == 0) end_heartbeat();  // first, so that no advert of the module follows this one
     int error = policy_.peers.empty() ? transmit(advert, group_address(family_)) : 0;
-    for (const auto& peer : policy_.peers)
+    for (const auto& peer : policy_.peers) {
+        if (peer.address == machine_.source()) continue;  // one file for all directors lists this one, too
         if (const int failed = transmit(advert, peer.address); failed != 0) error = failed;
+    }
     if (error != 0 && !link_lost_ && send_error_ == 0) trouble(now, Trouble::send, error);
     send_error_ = error;
     if (effect.priority != 0) renew_heartbeat(now, advert);

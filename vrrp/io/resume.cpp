@@ -30,7 +30,8 @@ void Instance::renew_heartbeat(Time now, const Advert& advert) {
     };
     if (policy_.peers.empty()) add(group_address(family_));
     for (const auto& peer : policy_.peers)
-        add(peer.address);
+        if (peer.address != machine_.source()) add(peer.address);
+    if (size == 0 && error == 0) return end_heartbeat();
     const auto mac = std::span(mac_).first(router_.virtual_mac ? mac_.size() : 0);
     if (error == 0) error = heartbeat->renew(heartbeat_key(), {packets.data(), size}, mac, advert.interval);
     if (error != 0) end_heartbeat();  // the module must not keep repeating an older advert

@@ -52,7 +52,7 @@ public:
         const auto began = std::chrono::steady_clock::now();
         if (path_.empty()) path_ = facts.earlier ? facts.earlier->daemon.config.path : "/etc/lvsd/lvsd.toml";
         facts.file.path = path_;
-        if (!check_file(facts.file)) return kFailed;
+        if (!check_file(facts.file, facts.earlier ? facts.earlier->cluster.name : "")) return kFailed;
         if (facts.earlier) {
             std::this_thread::sleep_until(began + kBetweenLooks);
             facts.now = read_snapshot(context, facts.unreachable);
@@ -74,8 +74,9 @@ private:
         return std::nullopt;
     }
 
-    static bool check_file(CheckedFile& file) {
-        const auto output = output_of_lvsd({"--check", "--json", "--config", file.path});
+    // An empty `director` is the host name.
+    static bool check_file(CheckedFile& file, const std::string& director) {
+        const auto output = output_of_lvsd({"--check", "--json", "--config", file.path, "--name", director});
         boost::system::error_code error;
         const auto report = json::parse(output, error);
         if (error || !report.is_object()) {

@@ -42,7 +42,7 @@ ConfigLoaded read_all(const std::string& path, const Files& before) {
     if (!sources.files.empty() && sources.files.front().path == path && config::is_current(sources) &&
         read_key(before.cluster))
         return with_fresh_files({{}, true, before});
-    auto loaded = load(path);
+    auto loaded = load(path, sources.director);
     if (!loaded.config) return ConfigLoaded{std::move(loaded)};
     auto out = read_named_files(std::move(loaded), before);
     for (const auto& service : out.loaded.config->services)

@@ -74,7 +74,7 @@ MainLoop::MainLoop(asio::io_context& loop, const Options& options)
       sessions_(loop, emitter(), handler()),
       exports_(loop, emitter()),
       warden_(loop, {.emit = emitter(), .on_lapse = [this] { exports_.repair(); }, .on_ready = observer()}),
-      peer_channel_(loop, options.state_dir, host_name(), {.emit = emitter(), .on_change = observer()}),
+      peer_channel_(loop, options.state_dir, options.name, {.emit = emitter(), .on_change = observer()}),
       config_file_watch_(loop, options.config_path,
                          [this](const OnDisk& found) {
                              readings_.daemon.config.changed = found.changed;

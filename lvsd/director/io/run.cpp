@@ -68,8 +68,8 @@ void locate(std::vector<config::Diagnostic>& warnings, const config::Sources& so
 
 }  // namespace
 
-config::Loaded load(const std::string& path) {
-    auto loaded = config::load(path, checkers::kinds());
+config::Loaded load(const std::string& path, std::string_view director) {
+    auto loaded = config::load(path, checkers::kinds(), director);
     if (!loaded.config) return loaded;
     validate_checks(*loaded.config, path, loaded.diagnostics);
     if (const auto key = read_key(loaded.config->cluster); !key)
@@ -113,7 +113,7 @@ int clean_up(const Options& options) {
     if (call_warden(options.socket_path, std::chrono::seconds(2))) return 0;
     const auto cleared = vrrp::clear_leftovers();
     if (!cleared) log(Level::error, ev::start, to_string(cleared.error()));
-    const auto config = config::load(options.config_path, checkers::kinds()).config;
+    const auto config = config::load(options.config_path, checkers::kinds(), options.name).config;
     if (!config)
         log(Level::warning, ev::start,
             options.config_path + " cannot be loaded, so routes in the table of [announce] are not removed");

@@ -14,6 +14,7 @@ struct Options {
     std::string config_path = "/etc/lvsd/lvsd.toml";
     std::string socket_path = "/run/lvsd/lvsd.sock";
     std::string state_dir = "/var/lib/lvsd";
+    std::string name;  // the director's, unless [cluster] has `name`; main() defaults to the host name
     std::string checker_path;
     std::string runner_path;    // the program that runs scripts
     std::string resolver_path;  // the program that looks up host names
@@ -21,7 +22,7 @@ struct Options {
 };
 
 // Loads and validates the configuration. Both `lvsd --check` and a reload use this function.
-[[nodiscard]] config::Loaded load(const std::string& path);
+[[nodiscard]] config::Loaded load(const std::string& path, std::string_view director);
 
 // Warnings about things outside of the configuration that keep it from working, such as programs that cannot run. For
 // `lvsd --check` only: it reads the file system and the user database, and runs nft(8). `loaded` has a configuration.

@@ -85,14 +85,14 @@ TEST(Errors, UnknownSection) {
               "`cluster`, `sync`, `announce`, `virtual_router`, `virtual_service`, `sync_group`, `tracker`, "
               "`server_template`, "
               "`server_group`, "
-              "`service_defaults`, `server_defaults`, `include`, did you mean `virtual_service`?\n");
+              "`service_defaults`, `server_defaults`, `include`, `director`, did you mean `virtual_service`?\n");
     EXPECT_EQ(errors_of("x = 1\n"),
               "1:1: unknown section or key \"x\", expected one of `global`, `notify`, `metrics`, `cluster`, `sync`, "
               "`announce`, "
               "`virtual_router`, "
               "`virtual_service`, `sync_group`, `tracker`, `server_template`, `server_group`, `service_defaults`, "
               "`server_defaults`, "
-              "`include`\n");
+              "`include`, `director`\n");
 }
 
 TEST(Errors, UnknownKey) {

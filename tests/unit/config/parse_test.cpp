@@ -68,6 +68,7 @@ servers = [{ address = "10.0.0.1:80", check = "tcp" }]
     expected.name = "s";
     expected.match = endpoint("192.0.2.10:80");
     expected.servers = {server};
+    expected.added_servers = RealServer{};  // the check is not the service's
     ASSERT_EQ(config.services.size(), 1U);
     EXPECT_EQ(config.services[0], expected);
 }

@@ -319,6 +319,7 @@ private:
             case ValueType::items:
             case ValueType::server:
             case ValueType::servers:
+            case ValueType::server_settings:
             case ValueType::check:
             case ValueType::checks:
                 break;

@@ -197,8 +197,7 @@ TEST(RouterErrors, Owner) {
 TEST(RouterErrors, Peers) {
     EXPECT_EQ(in_router("peers = ['224.0.0.18']"),
               "5:10: 224.0.0.18 cannot be a peer, expected the unicast address of another director\n");
-    EXPECT_EQ(in_router("source4 = '10.0.0.2'\npeers = ['10.0.0.2']"),
-              "6:10: 10.0.0.2 cannot be a peer, expected the unicast address of another director\n");
+    EXPECT_EQ(in_router("source4 = '10.0.0.2'\npeers = ['10.0.0.2']"), "");
     EXPECT_EQ(in_router("peers = ['10.0.0.2', '10.0.0.2']"), "5:22: peer 10.0.0.2 is listed twice; remove one\n");
     EXPECT_EQ(in_router4("peers = ['fe80::2']"),
               "5:10: peer fe80::2 is IPv6, but `addresses` has no address of that family; add one\n");

@@ -31,12 +31,12 @@ const std::set<std::string> kOfDrivers{"cluster.channel",
                                        "notify.user",
                                        "service.notify"};
 // These act only in other situations: a stop or a leave, a removal, a check through the service, a host name, our module,
-// an address that flaps.
+// an address that flaps, a server that is added while lvsd runs.
 const std::set<std::string> kOfSituations{
     "global.on_stop",        "announce.leave_timeout", "global.max_removed_percent",
     "service.drain_timeout", "global.check_mark",      "server.resolve",
     "service.resolve",       "service.late_binding",   "service.passive_check",
-    "announce.hold_down"};
+    "announce.hold_down",    "service.added_servers"};
 // These cannot change alone: they name other sections, or need other servers.
 const std::set<std::string> kNotAlone{"route.group", "route.redirect", "server.template", "service.family",
                                       "service.groups"};
@@ -76,7 +76,8 @@ std::vector<Section> sections() {
          {service + servers + check + "announce = 'any'\nforward = 'dr'\nscheduler = 'mh'\n[announce]\ntable = 9\n@"}},
         {"router",
          model::router_members(),
-         {"[tracker.other]\ninterface = 'eth1'\n" + router + "@", router + "version = 2\n@", router6 + "@"}},
+         {"cluster.name = 'lb-a'\n[tracker.other]\ninterface = 'eth1'\n" + router + "@", router + "version = 2\n@",
+          router6 + "@"}},
         {"service",
          model::service_members(),
          {with(service + servers + check + "quorum = 10\nsorry_server = '10.0.0.9:80'"),

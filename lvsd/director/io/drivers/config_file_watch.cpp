@@ -33,7 +33,7 @@ bool is_in_force(const std::string& path, const config::Sources& in_force) {
 
 Compared compare_disk(const std::string& path, const config::Sources& in_force) {
     if (is_in_force(path, in_force)) return {};
-    auto loaded = load(path);
+    auto loaded = load(path, in_force.director);
     Compared out;
     if (!loaded.diagnostics.empty()) out.found.error = config::to_string(loaded.diagnostics.front());
     std::int64_t newest = 0;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "lvsd/runtime/route.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::director {
@@ -49,7 +50,7 @@ void PeerChannel::configure(const model::Config& config, std::int64_t changed_ns
     peers::Settings settings{
         .key = *std::move(key), .links = links_of(config), .peers = {}, .ids = cluster_ids_of(config)};
     for (const auto& peer : config_.peers)
-        settings.peers.push_back(*IpAddress::parse(peer));
+        if (const auto address = *IpAddress::parse(peer); !is_local_address(address)) settings.peers.push_back(address);
     is_authenticated_ = !settings.key.empty();
     sync_key_ = is_authenticated_ ? peers::derive_key(settings.key, "connections").substr(0, ipvs::kPeerKeySize) : "";
 
@@ -157,8 +158,9 @@ state::Cluster PeerChannel::status(std::int64_t wall_offset_ns) const {
     }
     if (about.now - started_ > kFirstAnswer)
         for (const auto& address : channel.unanswered())
-            out.warnings.push_back(
-                fmt::format("{} is not reachable on the cluster link (UDP port {})", to_string(address), config_.port));
+            if (!is_local_address(address))  // this director may have got it after configure()
+                out.warnings.push_back(fmt::format("{} is not reachable on the cluster link (UDP port {})",
+                                                   to_string(address), config_.port));
     for (std::size_t i = 0; i < peers::kIgnored; ++i)
         if (const auto count = channel.ignored().at(i); count != 0)
             out.ignored.emplace_back(peers::to_string(static_cast<peers::Ignored>(i)), count);

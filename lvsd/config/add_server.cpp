@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Adds a server to a service of a valid configuration, by the rules of the file.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "lvsd/config/value.hpp"
+
+namespace lvs::config {
+namespace {
+
+auto refuse_server(std::string sentence) {
+    return fail(std::errc::invalid_argument, std::move(sentence));
+}
+
+RealServer usual_server(const VirtualService& service) {
+    auto out = inherited_from(service);
+    if (share_checks(service)) out.checks = service.servers.front().checks;
+    return out;
+}
+
+// Runs the rules of the file on the service with only this server. Other parts of the service have no place here, so
+// the errors that have one concern the server.
+Result<void> validate_added(VirtualService service, const RealServer& server, std::span<const KindSpec> kinds) {
+    constexpr Place kServer{1, 1};
+    Table keys;
+    if (service.has_routes()) keys = {{"routes", {}, {}}, {"late_binding", kServer, {kServer, {}}}};
+    service.servers.clear();
+    service.sorry_server.reset();
+    Draft draft;
+    auto& only = draft.services.emplace_back();
+    only.service = std::move(service);
+    only.fields.table = &keys;
+    only.match_known = true;
+    only.servers.push_back({server, kServer, std::vector<CheckDraft>(), true, true});
+    for (const auto& check : server.checks)
+        only.servers.front().checks->push_back({check, kServer});
+    Report report("");
+    validate_services(draft, kinds, report);
+    validate_full_nat(draft, report);
+    validate_via(draft, kinds, report);
+    for (auto& error : report.take())
+        if (error.line != 0) return refuse_server(std::move(error.message));
+    return {};
+}
+
+Result<std::vector<HttpRoute*>> routes_for(VirtualService& service, std::string_view name) {
+    if (!service.has_routes() && name.empty()) return {};
+    if (!service.has_routes()) return refuse_server(fmt::format("{} has no routes; leave out `--route`", service.name));
+    std::vector<HttpRoute*> out;
+    std::string names;
+    for (auto& route : service.routes) {
+        if (!takes_servers(route)) continue;
+        names += (names.empty() ? "" : ", ") + name_of(route);
+        if (name.empty() || name == name_of(route)) out.push_back(&route);
+    }
+    if (names.empty()) return refuse_server(fmt::format("no route of {} takes servers", service.name));
+    if (out.empty())
+        return refuse_server(
+            fmt::format("{} has no route {} with servers; give `--route` with one of {}", service.name, name, names));
+    const auto is_like_first = [&out](const HttpRoute* route) {
+        return std::ranges::is_permutation(route->servers, out.front()->servers);
+    };
+    if (std::ranges::all_of(out, is_like_first)) return out;
+    return refuse_server(
+        fmt::format("the routes of {} have different servers; give `--route` with one of {}", service.name, names));
+}
+
+// The file has the servers in the order in which the routes first name them.
+void order_by_routes(VirtualService& service) {
+    std::map<Endpoint, std::size_t> places;
+    for (const auto& route : service.routes)
+        for (const auto& server : route.servers)
+            places.emplace(server, places.size());
+    std::ranges::sort(service.servers, {}, [&places](const RealServer& server) { return places.at(server.address); });
+}
+
+}  // namespace
+
+bool share_checks(const VirtualService& service) {
+    const auto& servers = service.servers;
+    return !servers.empty() && std::ranges::all_of(servers, [&servers](const RealServer& server) {
+        return server.checks == servers.front().checks;
+    });
+}
+
+void set_added_servers(VirtualService& service, RealServer settings) {
+    service.added_servers.reset();
+    if (settings != usual_server(service)) service.added_servers = std::move(settings);
+}
+
+Result<void> add_server(VirtualService& service, const Endpoint& address, std::optional<Weight> weight,
+                        std::string_view route, std::span<const KindSpec> kinds) {
+    auto settings = service.added_servers ? *service.added_servers : usual_server(service);
+    auto server = settings;
+    server.address = address;
+    server.weight = weight.value_or(server.weight);
+    const auto routes = routes_for(service, route);
+    if (!routes) return std::unexpected(routes.error());
+
+    const auto is_there = [&address](const RealServer& each) { return each.host.empty() && each.address == address; };
+    const auto known = std::ranges::find_if(service.servers, is_there);
+    const bool is_new = known == service.servers.end();
+    const auto& list_key = *std::ranges::find(model::service_members().keys(), "servers", &KeySpec::key);
+    const auto count = routes->empty() ? service.servers.size() : routes->front()->servers.size();
+    const bool is_listed = routes->empty() ? !is_new : std::ranges::count(routes->front()->servers, address) != 0;
+    if (is_listed || (service.sorry_server && is_there(*service.sorry_server)))
+        return refuse_server(fmt::format("{} already has server {}", service.name, to_string(address)));
+    if (!is_new && *known != server)
+        return refuse_server(
+            fmt::format("another route of {} has server {} with other settings", service.name, to_string(address)));
+    if (count >= static_cast<std::size_t>(list_key.max))
+        return refuse_server(fmt::format("{} has {} servers, and cannot have more", service.name, count));
+    if (service.has_routes() && address.port == 0)
+        return refuse_server("a server of a route cannot have port 0, expected a port from 1 to 65535");
+    if (auto valid = validate_added(service, server, kinds); !valid) return valid;
+
+    if (is_new) service.servers.push_back(std::move(server));
+    for (auto* each : *routes)
+        each->servers.push_back(address);
+    if (service.has_routes()) order_by_routes(service);
+    set_added_servers(service, std::move(settings));
+    return {};
+}
+
+}  // namespace lvs::config

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// add_server() makes the configuration that the file would have made.
+#include <fmt/core.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tests/unit/config/kinds.hpp"
+
+namespace lvs::config {
+namespace {
+
+// `entry` replaces each "@" in `keys`.
+Config with_entry(std::string keys, std::string_view entry) {
+    for (auto at = keys.find('@'); at != std::string::npos; at = keys.find('@'))
+        keys.replace(at, 1, entry);
+    const auto match = keys.starts_with("fwmark") ? "" : "address = '192.0.2.1:80'\n";
+    const auto loaded = parse(fmt::format("[virtual_service.s]\n{}{}", match, keys), "f", test::kKinds);
+    for (const auto& error : loaded.diagnostics)
+        ADD_FAILURE() << to_string(error);
+    const auto config = loaded.config.value();
+    EXPECT_EQ(parse(print_effective(config, test::kKinds), "f", test::kKinds).config, config) << keys;
+    EXPECT_EQ(parse(print_brief(config, test::kKinds), "f", test::kKinds).config, config) << keys;
+    return config;
+}
+
+TEST(AddServer, IsTheSameAsAnEntryInTheFile) {
+    const std::pair<std::string, std::string> cases[] = {
+        {"servers = [@]", ""},
+        {"check = 'http'\nforward = 'dr'\nupper_threshold = 9\nservers = [@]", ""},
+        {"check = 'http'\nservers = ['10.0.0.1:80', @]", ""},
+        {"check = 'http'\nservers = [{ address = '10.0.0.1:80', check = 'tcp' }, @]", ""},
+        {"servers = [{ address = '10.0.0.1:80', check = 'tcp' }, @]", ""},
+        {"check = 'http'\nservers = [@]\n[server_defaults]\nweight = 4\ncheck = 'tcp'", ""},
+        {"forward = 'proxy'\ncheck = 'tcp'\nservers = [@]", ""},
+        {"check = 'tcp'\nroutes = [{ servers = [@] }, { path = '/a', servers = [@] }, { path = '/b', redirect = "
+         "'https' }]",
+         ""},
+        {"routes = [{ host = 'a', servers = [@] }, { servers = ['10.0.0.1:80'] }]", "a"},
+        {"routes = [{ host = 'a', servers = ['10.0.0.7:80'] }, { servers = [@] }]", "*"},
+    };
+    for (const auto& [keys, route] : cases) {
+        auto config = with_entry(keys, "");
+        const auto added = add_server(config.services.at(0), *parse_endpoint("10.0.0.7:80"), std::nullopt, route);
+        ASSERT_TRUE(added) << keys << ": " << added.error().context;
+        EXPECT_EQ(config, with_entry(keys, "'10.0.0.7:80'")) << keys;
+    }
+}
+
+TEST(AddServer, TakesTheWeightAndTheSettingsOfAddedServers) {
+    auto service = with_entry("check = 'tcp'\nservers = ['10.0.0.1:80']\nadded_servers = { weight = 2, tier = 1 }", "")
+                       .services.at(0);
+    ASSERT_TRUE(add_server(service, *parse_endpoint("10.0.0.2:80"), Weight::of(5), ""));
+    ASSERT_TRUE(add_server(service, *parse_endpoint("10.0.0.3:80"), std::nullopt, ""));
+    EXPECT_EQ(service.servers.at(0).weight, Weight::of(1));
+    EXPECT_EQ(service.servers.at(1).weight, Weight::of(5));
+    EXPECT_EQ(service.servers.at(2).weight, Weight::of(2));
+    EXPECT_EQ(service.servers.at(2).tier, 1);
+    EXPECT_EQ(service.servers.at(2).checks, service.servers.at(0).checks);
+}
+
+TEST(AddServer, RefusesWhatTheFileRefuses) {
+    const std::string routes = "routes = [{ host = 'a', servers = ['10.0.0.1:80'] }, { path = '/b/', servers = [] }]";
+    const std::array<std::string, 4> cases[] = {
+        {"servers = ['10.0.0.1:80']", "10.0.0.1:80", "", "s already has server 10.0.0.1:80"},
+        {"sorry_server = '10.0.0.1:80'", "10.0.0.1:80", "", "s already has server 10.0.0.1:80"},
+        {"", "[2001:db8::1]:80", "", "is IPv6, but its service is IPv4"},
+        {"forward = 'dr'", "10.0.0.1:81", "", "cannot change the port to 81"},
+        {"", "10.0.0.1:0", "", "cannot have port 0"},
+        {"", "0.0.0.0:80", "", "expected a unicast address"},
+        {"", "224.0.0.1:80", "", "expected a unicast address"},
+        {"forward = 'proxy'", "192.0.2.1:80", "", "is this service itself"},
+        {"fwmark = 1\ncheck = 'tcp'", "10.0.0.1:0", "", "the check needs a `port`"},
+        {"", "10.0.0.1:80", "a", "s has no routes"},
+        {routes, "10.0.0.2:80", "", "have different servers; give `--route` with one of a, */b/"},
+        {routes, "10.0.0.2:80", "c", "s has no route c"},
+        {routes, "10.0.0.1:80", "a", "s already has server"},
+        {routes, "10.0.0.2:0", "a", "cannot have port 0"},
+    };
+    for (const auto& [keys, address, route, error] : cases) {
+        const auto before = with_entry(keys, "").services.at(0);
+        auto service = before;
+        const auto added = add_server(service, *parse_endpoint(address), std::nullopt, route, test::kKinds);
+        ASSERT_FALSE(added) << keys << " " << address;
+        EXPECT_THAT(added.error().context, testing::HasSubstr(error));
+        EXPECT_EQ(service, before);
+    }
+}
+
+TEST(AddServer, StopsAtTheLimitOfTheFile) {
+    auto service = with_entry("servers = ['10.0.0.1:80']", "").services.at(0);
+    service.servers.resize(16384, service.servers.front());
+    EXPECT_FALSE(add_server(service, *parse_endpoint("10.0.0.2:80"), std::nullopt, ""));
+}
+
+}  // namespace
+}  // namespace lvs::config
