@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-lvs_library(lvs_vrrp machine.cpp packet.cpp policy.cpp sync_group.cpp pacer.cpp tracker.cpp checksum.cpp
+lvs_library(lvs_vrrp machine.cpp packet.cpp policy.cpp unicast.cpp sync_group.cpp pacer.cpp tracker.cpp checksum.cpp
     neighbour.cpp frame.cpp names.cpp describe.cpp)
 target_link_libraries(lvs_vrrp PUBLIC lvs_model)
 if(LVSD_TESTS)

@@ -276,6 +276,11 @@ void Machine::receive_as_master(Time now, const Received& input, Effects& out) {
 // Neighbours may have learned the other master's MAC address, so this master announces its addresses again.
 void Machine::note_contest(Time now) {
     ++counters_.contests;
+    announce_again(now);
+}
+
+void Machine::announce_again(Time now) {
+    if (state_ != State::master) return;
     contested_ = true;
     if (announce_step_ > config_.garp_repeat.count) start_announcing(now, 0);
 }

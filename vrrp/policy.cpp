@@ -20,10 +20,10 @@ std::uint8_t minimum_ttl(const Policy& policy, const IpAddress& source) {
     return peer == nullptr ? kTtl : peer->min_ttl;
 }
 
-std::optional<Discard> refuse(const Policy& policy, const IpHeader& ip_header, const Advert& advert) {
+std::optional<Discard> refuse(const Policy& policy, const IpHeader& ip_header, const Advert& advert, bool may_be_copy) {
     if (policy.peers.empty()) {
-        // RFC 9568 5.1.1.2, 5.1.2.2: adverts go to the group. A unicast one is not meant for this router.
-        if (!ip_header.destination.is_multicast()) return Discard::source;
+        // RFC 9568 5.1.1.2, 5.1.2.2: adverts go to the group. A unicast one is a copy, or not meant for this router.
+        if (!ip_header.destination.is_multicast() && !may_be_copy) return Discard::source;
     } else if (ip_header.destination.is_multicast() || find_peer(policy, ip_header.source) == nullptr) {
         return Discard::source;
     }

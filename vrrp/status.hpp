@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "lvsd/model/unicast_adverts.hpp"
 #include "vrrp/event.hpp"
 #include "vrrp/vrrp.hpp"
 
@@ -47,6 +48,8 @@ struct RouterStatus {
     std::uint64_t late_adverts = 0;  // more than 5 ms late
     std::uint64_t address_list_mismatches = 0;
     Counters counters;
+    std::optional<model::Multicast> multicast;  // absent: the router has `peers`
+    bool sends_copies = false;                  // as master, it sends its adverts by unicast, too
 };
 
 inline constexpr std::size_t kMaxPeers = 16;

@@ -184,8 +184,9 @@ struct Policy {
 };
 // The lowest TTL that parse() shall accept from this source.
 [[nodiscard]] std::uint8_t minimum_ttl(const Policy& policy, const IpAddress& source);
-// Returns the reason to discard the advert, or nothing if the policy accepts it.
-[[nodiscard]] std::optional<Discard> refuse(const Policy& policy, const IpHeader& ip_header, const Advert& advert);
+// Returns the reason to discard the advert, or nothing if the policy accepts it. `may_be_copy`: Unicast::accepts().
+[[nodiscard]] std::optional<Discard> refuse(const Policy& policy, const IpHeader& ip_header, const Advert& advert,
+                                            bool may_be_copy = false);
 
 // ---- neighbour announcements: whole Ethernet frames -------------------------------------------------------
 
@@ -425,6 +426,7 @@ public:
     explicit Machine(const Config& config);
 
     void handle(Time now, const Input& input, Effects& out);
+    void announce_again(Time now);         // there may have been a second master
     void advance(Time now, Effects& out);  // does nothing before deadline()
     // Applies a reload. The state stays. A running timer changes only if its interval changed.
     void configure(Time now, const Config& config, Effects& out);

@@ -120,6 +120,7 @@ void Channel::tick(Time now, Effects& out) {
         compare(now, known, out);
     }
     std::erase_if(candidates_, [now](const Candidate& one) { return now - one.since > kChallengeTimeout; });
+    update_adverts(out);
     send_hellos(now, out);
     send_reports(now, out);
     if (!known_.empty() || !candidates_.empty() || !heard_.empty()) lonely_ticks_ = 0;
@@ -155,10 +156,13 @@ void Channel::receive(Time now, const Arrival& arrival, std::span<const std::uin
     on_member(now, arrival, *message, *from, out);
 }
 
+bool Channel::has_link(const std::string& interface) const {
+    return std::ranges::count(settings_.links, interface, &Link::interface) != 0;
+}
+
 bool Channel::trusts(const Arrival& arrival) const {
-    const auto is_here = [&arrival](const Link& link) { return link.interface == arrival.interface; };
-    return arrival.hops == kHops && (std::ranges::any_of(settings_.links, is_here) ||
-                                     std::ranges::find(settings_.peers, arrival.source) != settings_.peers.end());
+    return arrival.hops == kHops &&
+           (has_link(arrival.interface) || std::ranges::find(settings_.peers, arrival.source) != settings_.peers.end());
 }
 
 // A sender of adverts for one of our virtual routers shares that router, even if it has other addresses. Returns 0 if no
@@ -182,7 +186,7 @@ bool Channel::is_expected(const IpAddress& sender) const {
         return std::ranges::count(known.member.ways, sender, &Way::address) != 0;
     };
     return std::ranges::count(heard_, sender) != 0 || std::ranges::count(settings_.peers, sender) != 0 ||
-           std::ranges::any_of(known_, has_it);
+           std::ranges::count(settings_.members, sender) != 0 || std::ranges::any_of(known_, has_it);
 }
 
 // After a reload on either side, a director may belong to another cluster.
@@ -216,7 +220,9 @@ void Channel::on_stranger(Time now, const Arrival& arrival, const Message& messa
     if (candidate == candidates_.end()) {
         if (candidates_.size() == kMaxCandidates) return ignore(Ignored::full);
         candidate = candidates_.insert(candidate, {message.from, ++last_nonce_, now, {}});
+        send_multicast_hellos(out);  // so that it knows at the end of the handshake whether multicast arrives
     }
+    if (arrival.is_multicast && has_link(arrival.interface)) candidate->hellos[arrival.interface] = now;
     if (candidate->challenged != Time{} && now - candidate->challenged < kHaste) return;
     candidate->challenged = now;
     Message challenge;
@@ -254,6 +260,7 @@ bool Channel::admit(Time now, const Arrival& arrival, const Message& message, Ef
     known->begin(message.from, message.nonce);
     known->common_id = common_id(arrival, message);
     known->foreign_since.reset();
+    known->hellos = std::ranges::find(candidates_, message.from, &Candidate::session)->hellos;
     known->member.state = PeerState::present;
     if (is_new) known->member.since = now;
     (void)known->window.accept(message.counter);
@@ -322,6 +329,10 @@ void Channel::on_member(Time now, const Arrival& arrival, const Message& message
     if (message.kind == Kind::answer) on_answer(now, message, from, out);
     update_contests(now, from, out);
     compare(now, from, out);
+    if (arrival.is_multicast && has_link(arrival.interface)) from.hellos[arrival.interface] = now;
+    if (message.kind != Kind::sources || message.counter != from.window.highest()) return;
+    const bool is_news = from.learn(now, message.sources) || !from.contests.empty();
+    if (is_news && update_adverts(out)) send_reports_soon(now, out);
 }
 
 // ---- two masters ------------------------------------------------------------------------------------------
@@ -430,6 +441,7 @@ void Channel::send_report(Time now, std::uint64_t session, std::uint64_t nonce, 
         done += count;
     } while (done < all.size() && --left > 0);
     send_choices(session, way, parts, out);
+    send_sources(session, way, parts, out);
 }
 
 void Channel::send_choices(std::uint64_t session, const Way& way, std::size_t parts, Effects& out) {
@@ -451,13 +463,21 @@ void Channel::send_reports(Time now, Effects& out) {
             if (known.session != 0) send_report(now, known.session, 0, way, kMaxRoles, out);
 }
 
-void Channel::send_hellos(Time now, Effects& out) {
+void Channel::send_multicast_hellos(Effects& out) {
     Message hello;
     hello.ids = ids_for(0);
     for (const auto& link : settings_.links)
         send(hello, group_of(link.family), link.interface, out);
+}
+
+void Channel::send_hellos(Time now, Effects& out) {
+    send_multicast_hellos(out);
+    Message hello;
+    hello.ids = ids_for(0);
+    for (const auto& known : known_)  // the other directors get reports, which a new session answers, too
+        if (known.session == 0) send(hello, known.best_way().address, known.best_way().interface, out);
     std::vector<IpAddress> targets;
-    for (const auto* list : {&settings_.peers, &heard_})
+    for (const auto* list : {&settings_.peers, &settings_.members, &heard_})
         for (const auto& address : *list)
             add_once(targets, address, kMaxTargets);
     for (const auto& address : targets) {

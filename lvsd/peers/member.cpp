@@ -32,6 +32,7 @@ void Known::begin(std::uint64_t with_session, std::uint64_t with_nonce) {
     window = {};
     roles.clear();
     choices.clear();
+    sources.clear();
     ours = theirs = 0;
 }
 
@@ -78,12 +79,38 @@ bool Known::learn(Time now, std::span<const Choice> heard) {
     return has_changed;
 }
 
+bool Known::learn(Time now, std::span<const AdvertSource> heard) {
+    bool has_changed = false;
+    for (const auto& source : heard) {
+        const auto known = sources.find(source.router);
+        if (known == sources.end() && sources.size() == kMaxRoles) continue;
+        has_changed |= known == sources.end() || known->second.first != source;
+        sources[source.router] = {source, now};
+    }
+    return has_changed;
+}
+
+bool Known::lacks_hellos(const std::string& interface) const {
+    const auto last = hellos.find(interface);
+    return last == hellos.end() || member.heard - std::max(last->second, member.since) > kSilence;
+}
+
+// The last report of a master that has died says "master", too.
+bool Known::is_second_master(std::uint64_t router) const {
+    const auto both = std::ranges::find(contests, router, &Contest::router);
+    if (both == contests.end()) return false;
+    const auto found =
+        std::ranges::lower_bound(roles, router, {}, [](const HeardRole& known) { return known.role.router; });
+    return found != roles.end() && found->heard > both->since;
+}
+
 bool Known::forget_choices(Time now) {
     return std::erase_if(choices, [now](const auto& entry) { return now - entry.second.second > kSilence; }) != 0;
 }
 
 void Known::forget_old(Time now) {
     std::erase_if(roles, [now](const HeardRole& role) { return now - role.heard > kForget; });
+    std::erase_if(sources, [now](const auto& entry) { return now - entry.second.second > kSilence; });
     const auto newest = best_way();
     std::erase_if(member.ways, [&](const Way& way) { return now - way.heard > kForget && way != newest; });
 }

@@ -41,7 +41,9 @@ struct Known {
     std::uint64_t common_id = 0;        // an id from its last report that made it one of this cluster; 0: none
     std::optional<Time> foreign_since;  // since then its reports have shared nothing with this director
     std::vector<HeardRole> roles;       // by router
-    std::map<std::uint64_t, std::pair<Choice, Time>> choices;  // by service, with the time of the last message
+    std::map<std::uint64_t, std::pair<Choice, Time>> choices;        // by service, with the time of the last message
+    std::map<std::uint64_t, std::pair<AdvertSource, Time>> sources;  // by router, likewise
+    std::map<std::string, Time> hellos;  // by our interface: when the last one arrived by multicast
     std::vector<Contest> contests;
     bool is_contested = false;  // both are masters for longer than kContest, and the notice was sent
 
@@ -55,11 +57,14 @@ struct Known {
 
     void begin(std::uint64_t with_session, std::uint64_t with_nonce);  // forgets the previous session's state
     void record_arrival(Time now, const Arrival& arrival, bool is_answer);
-    bool learn(Time now, const Report& report);           // true: the report has changed
-    bool learn(Time now, std::span<const Choice> heard);  // true: one has changed
-    bool forget_choices(Time now);                        // true: one was not repeated for kSilence
+    bool learn(Time now, const Report& report);                 // true: the report has changed
+    bool learn(Time now, std::span<const Choice> heard);        // true: one has changed
+    bool learn(Time now, std::span<const AdvertSource> heard);  // true: one has changed
+    bool forget_choices(Time now);                              // true: one was not repeated for kSilence
     void forget_old(Time now);
-    [[nodiscard]] const Way& best_way() const;  // the way that was heard most recently
+    [[nodiscard]] const Way& best_way() const;                            // the way that was heard most recently
+    [[nodiscard]] bool lacks_hellos(const std::string& interface) const;  // its unicast arrives, but not its multicast
+    [[nodiscard]] bool is_second_master(std::uint64_t router) const;      // it has said so again since both are master
     // Updates `contests`. True: a report has confirmed one of them at least kContest after it began.
     [[nodiscard]] bool contest(Time now, std::span<const std::uint64_t> mastered);
 };
@@ -68,6 +73,7 @@ struct Candidate {
     std::uint64_t session = 0;
     std::uint64_t nonce = 0;
     Time since{}, challenged{};
+    std::map<std::string, Time> hellos{};  // as in Known
 };
 
 }  // namespace lvs::peers

@@ -40,6 +40,7 @@ enum class Field : std::uint8_t {
     announcing = 24,
     announced = 25,
     choices = 26,
+    sources = 27,
 };
 
 using Tag = std::array<std::uint8_t, kTagSize>;
@@ -148,6 +149,18 @@ void write_report(FieldWriter& to, const Report& report) {
     });
 }
 
+void write_sources(FieldWriter& to, const std::vector<AdvertSource>& sources) {
+    to.field(Field::sources, [&](WireWriter& out) {
+        for (const auto& source : sources) {
+            out.number(source.router);
+            out.number(static_cast<std::uint8_t>(source.multicast));
+            out.boolean(source.address.is_v6());
+            for (const auto byte : source.address.bytes())
+                out.number(byte);
+        }
+    });
+}
+
 void write_branch(FieldWriter& to, Branch branch) {
     to.field(Field::branch, [&](WireWriter& out) {
         out.number(branch.number);
@@ -212,6 +225,26 @@ bool read_choices(WireReader& from, std::vector<Choice>& out) {
     return from.ok();
 }
 
+bool read_sources(WireReader& from, std::vector<AdvertSource>& out) {
+    out.clear();
+    while (from.ok() && !from.is_at_end() && out.size() < kSourcesPerMessage) {
+        const auto router = from.number<std::uint64_t>();
+        const auto multicast = std::min(model::Multicast{from.number<std::uint8_t>()}, model::Multicast::dropped);
+        std::array<std::uint8_t, 16> room{};
+        const auto address = std::span(room).first(from.number<std::uint8_t>() != 0 ? 16 : 4);
+        for (auto& byte : address)
+            byte = from.number<std::uint8_t>();
+        out.push_back({router, IpAddress::from_bytes(address), multicast});
+    }
+    return from.ok();
+}
+
+bool read_conn_sync(WireReader& from, Report& out) {
+    out.conn_sync = {true, from.number<std::uint64_t>(), from.number<std::uint64_t>(), from.number<std::uint32_t>()};
+    out.connections = from.number<std::uint64_t>();
+    return from.ok();
+}
+
 bool read_branch(WireReader from, Branch& out) {
     out.number = from.number<std::uint64_t>();
     out.digits = from.number<std::uint8_t>();
@@ -263,10 +296,7 @@ bool read_field(std::uint8_t type, std::span<const std::uint8_t> value, Message&
             out.report.config_time = Duration(std::clamp<std::int64_t>(from.signed_number(), 0, INT64_MAX / 2));
             return from.ok();
         case Field::conn_sync:
-            out.report.conn_sync = {true, from.number<std::uint64_t>(), from.number<std::uint64_t>(),
-                                    from.number<std::uint32_t>()};
-            out.report.connections = from.number<std::uint64_t>();
-            return from.ok();
+            return read_conn_sync(from, out.report);
         case Field::unicast:
             if (value.size() == 4 || value.size() == 16) out.report.unicast = IpAddress::from_bytes(value);
             return true;
@@ -290,6 +320,8 @@ bool read_field(std::uint8_t type, std::span<const std::uint8_t> value, Message&
             return read_roles(value, out.report.roles);
         case Field::choices:
             return read_choices(from, out.choices);
+        case Field::sources:
+            return read_sources(from, out.sources);
         case Field::branch:
             return read_branch(from, out.branch);
         case Field::sums:
@@ -371,6 +403,7 @@ std::vector<std::uint8_t> write(const Message& message, std::string_view key) {
                 to.number(static_cast<std::uint8_t>(choice.rank));
             }
         });
+    if (message.kind == Kind::sources) write_sources(fields, message.sources);
     LVS_ASSERT(out.size() <= kMaxMessage);
     seal(out, key);
     return out;

@@ -34,6 +34,7 @@ inline constexpr std::size_t kMaxMessage = 1232;  // fits into one packet on eve
 inline constexpr std::size_t kRolesPerMessage = 48;
 inline constexpr std::size_t kIdsPerMessage = 8;
 inline constexpr std::size_t kChoicesPerMessage = 60;
+inline constexpr std::size_t kSourcesPerMessage = 44;
 
 enum class Kind : std::uint8_t {
     hello = 1,      // announces the sender
@@ -43,6 +44,7 @@ enum class Kind : std::uint8_t {
     answer = 5,     // the sums of `branch`
     bye = 6,        // the sender's lvsd stops
     choices = 7,    // follows a report, which has no room for them
+    sources = 8,    // likewise
 };
 
 struct Message {
@@ -57,7 +59,8 @@ struct Message {
     std::vector<std::uint64_t> ids;
     Branch branch;
     Sums sums;
-    std::vector<Choice> choices{};  // at most kChoicesPerMessage
+    std::vector<Choice> choices{};        // at most kChoicesPerMessage
+    std::vector<AdvertSource> sources{};  // at most kSourcesPerMessage
     friend bool operator==(const Message&, const Message&) = default;
 };
 

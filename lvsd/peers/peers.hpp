@@ -7,12 +7,15 @@
 //
 // In VRRP a backup is silent, so a master does not know whether anybody would take over. On this channel every director
 // tells its name, version, roles, readiness, servers, and the hash of its configuration: 2.5 times a second, and at once
-// after a change. The channel does not affect the VRRP election. Without it, the status shows less, and the directors
+// after a change. VRRP does not depend on the channel. Without it, the status shows less, and the directors
 // cannot agree on the server of a service with `select = "one"` (Choice).
 //
 // Finding each other. A director sends a hello by multicast on the interfaces of its virtual routers, and by unicast to
-// the configured peers and to the senders of VRRP adverts. All else is unicast, on every network on which two directors
-// hear each other.
+// the configured peers, to Settings::members, to the senders of VRRP adverts and to directors that have stopped. All else
+// is unicast, on every network on which two directors hear each other.
+//
+// Adverts by unicast. For each virtual router a director reports the source address of its adverts, and whether multicast
+// reaches it. From that, adverts.cpp decides which directors need a copy of the adverts.
 //
 // One cluster. Hellos and reports name some of the sender's virtual routers and announced addresses. A director that
 // shares none with this one is ignored. That separates the clusters of one network; it stops no attacker.
@@ -27,7 +30,8 @@
 //   - A director needs memory for at most kMaxMembers others, with kMaxWays addresses and kMaxRoles roles each.
 //
 // Files: channel.cpp (the machine), member.cpp (what is known of one director), message.cpp (its bytes), config_digest.cpp
-// (finds the setting in which two configurations differ), bulk_sync.cpp (a director that joins gets the connections).
+// (finds the setting in which two configurations differ), bulk_sync.cpp (a director that joins gets the connections),
+// adverts.cpp (who needs adverts by unicast).
 // The Channel is pure: no clock, no socket, no thread.
 // io/driver.hpp has the socket and the timer.
 #pragma once
@@ -44,6 +48,7 @@
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/model/states.hpp"
+#include "lvsd/model/unicast_adverts.hpp"
 #include "lvsd/peers/config_digest.hpp"
 
 namespace lvs::peers {
@@ -110,6 +115,21 @@ struct Choice {                             // the server of a service with `sel
 };
 struct HeardChoice : Choice {
     bool wins_ties = false;  // its director has a lower id than this one
+};
+
+struct OwnRouter {         // a running virtual router of this director that has no `peers`, in one family
+    std::uint64_t id = 0;  // router_id()
+    std::string name, interface;
+    IpAddress source;
+    model::Multicast multicast = model::Multicast::unknown;  // by the adverts that it has received
+    std::optional<IpAddress> master{};                       // the source of the adverts that it follows
+    friend bool operator==(const OwnRouter&, const OwnRouter&) = default;
+};
+struct AdvertSource {  // the part of it that the others get
+    std::uint64_t router = 0;
+    IpAddress address;
+    model::Multicast multicast = model::Multicast::unknown;  // also by hellos and by a second master
+    friend bool operator==(const AdvertSource&, const AdvertSource&) = default;
 };
 
 struct Report {            // the state that a director sends to the others
@@ -181,6 +201,7 @@ struct Settings {
     std::vector<IpAddress> peers;  // configured
     // router_id() for every address of every virtual router, and announced_id() for every announced address.
     std::vector<std::uint64_t> ids{};
+    std::vector<IpAddress> members{};  // they get hellos as `peers` do, but are never unanswered()
     friend bool operator==(const Settings&, const Settings&) = default;
 };
 
@@ -218,6 +239,7 @@ struct Arrival {
     IpAddress source;
     std::string interface;
     std::uint8_t hops = 0;  // hop limit or TTL
+    bool is_multicast = false;
 };
 
 struct Message;    // message.hpp
@@ -239,6 +261,7 @@ public:
     void set_report(Time now, Report report, std::vector<IpAddress> heard, Effects& out);
     // Sets this director's choices, at most model::kMaxChoices, and sends them if they have changed.
     void set_choices(Time now, std::vector<Choice> choices, Effects& out);
+    void set_routers(Time now, std::vector<OwnRouter> routers, Effects& out);
     void receive(Time now, const Arrival& arrival, std::span<const std::uint8_t> bytes, Effects& out);
     // Call it at next(), after passing all pending datagrams to receive().
     void tick(Time now, Effects& out);
@@ -249,6 +272,8 @@ public:
     // For each service the choice with the highest rank among the present directors, sorted by service. A change causes
     // the notice `changed`.
     [[nodiscard]] std::vector<HeardChoice> choices() const;
+    // The present directors of each of the routers. A change causes the notice `changed`, without a member.
+    [[nodiscard]] const std::vector<model::AdvertMember>& advert_members() const { return advert_members_; }
     [[nodiscard]] bool has_pending_handshake() const;         // a director is heard, but has not answered our challenge
     [[nodiscard]] std::vector<IpAddress> unanswered() const;  // configured peers that never answered
     [[nodiscard]] const std::array<std::uint64_t, kIgnored>& ignored() const { return ignored_; }
@@ -271,6 +296,9 @@ private:
     void note_answer(const IpAddress& from);
     void compare(Time now, Known& with, Effects& out);
     void update_contests(Time now, Known& known, Effects& out) const;
+    [[nodiscard]] model::Multicast multicast_of(const OwnRouter& router) const;
+    [[nodiscard]] bool has_link(const std::string& interface) const;
+    bool update_adverts(Effects& out);  // true: the others must get `sources_`
     void on_answer(Time now, const Message& message, Known& from, Effects& out);
 
     void send(Message message, const IpAddress& to, const std::string& interface, Effects& out);
@@ -278,8 +306,10 @@ private:
     void send_report(Time now, std::uint64_t session, std::uint64_t nonce, const Way& way, std::size_t parts,
                      Effects& out);
     void send_choices(std::uint64_t session, const Way& way, std::size_t parts, Effects& out);
+    void send_sources(std::uint64_t session, const Way& way, std::size_t parts, Effects& out);
     void send_reports(Time now, Effects& out);
     void send_reports_soon(Time now, Effects& out);
+    void send_multicast_hellos(Effects& out);
     void send_hellos(Time now, Effects& out);
     void ignore(Ignored reason) { ++ignored_.at(static_cast<std::size_t>(reason)); }
 
@@ -290,6 +320,9 @@ private:
     std::shared_ptr<const ConfigDigest> digest_;
     Report report_;
     std::vector<Choice> choices_;
+    std::vector<OwnRouter> routers_;
+    std::vector<AdvertSource> sources_;
+    std::vector<model::AdvertMember> advert_members_;
     Time config_since_{};
     std::vector<std::uint64_t> mastered_;  // routers of which this director is master, sorted
     std::vector<IpAddress> heard_;         // the senders of VRRP adverts

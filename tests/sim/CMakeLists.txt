@@ -30,6 +30,9 @@ lvs_simulator(peers_sim 200 LIBS lvs_peers lvs_vrrp SOURCES peers_sim.cpp)
 lvs_simulator(peers_sim_fast 10000 LIBS sim_fast SOURCES peers_sim.cpp)
 set_tests_properties(peers_sim_fast PROPERTIES LABELS full)
 
+# Adverts by unicast where multicast is dropped.
+lvs_simulator(unicast_sim 300 LIBS sim_fast SOURCES unicast_sim.cpp)
+
 # The addresses that a routing daemon announces.
 lvs_simulator(announce_sim 20000 LIBS sim_fast SOURCES announce_sim.cpp)
 

@@ -161,6 +161,7 @@ void Instance::take_policy(const Router& router) {
     policy_ = {};
     for (const auto& peer : router.peers)
         if (peer.address.family() == family_) policy_.peers.push_back(peer);
+    if (!policy_.peers.empty()) unicast_ = {};
     if (!router.password.empty()) policy_.password = model::password_of(router.password);
     if (router.checksum != model::AdvertChecksum::automatic)
         checksum_ = router.checksum == model::AdvertChecksum::message ? Checksum::message : Checksum::pseudo_header;
@@ -294,18 +295,17 @@ void Instance::stop(Time now, Reason reason) {
 
 // ---- inputs to the machine --------------------------------------------------------------------------------
 
-void Instance::receive(Time now, const Advert& advert, const IpHeader& ip_header) {
-    if (const auto why = vrrp::refuse(policy_, ip_header, advert)) return refuse(now, *why, ip_header.source, &advert);
+void Instance::accept(Time now, const Advert& advert, const IpAddress& source) {
     if (router_.checksum == model::AdvertChecksum::automatic && advert.version == Version::v3)
         checksum_ = advert.checksum;
     check_list(now, advert);
-    note_peer(now, ip_header.source, advert.priority);
+    note_peer(now, source, advert.priority);
     const auto before = machine_.counters().discarded;
-    machine_.handle(now, Received{advert, ip_header.source}, effects_);
+    machine_.handle(now, Received{advert, source}, effects_);
     perform(now);
     for (const auto why : {Discard::version, Discard::interval})
         if (machine_.counters().discarded[static_cast<std::size_t>(why)] != before[static_cast<std::size_t>(why)])
-            emit_discard(now, why, ip_header.source, &advert);
+            emit_discard(now, why, source, &advert);
     if (now >= strays_at_) remove_strays(now);
 }
 
@@ -445,6 +445,7 @@ void Instance::on(Time now, const SendAdvert& effect) {
         if (peer.address == machine_.source()) continue;  // one file for all directors lists this one, too
         if (const int failed = transmit(advert, peer.address); failed != 0) error = failed;
     }
+    send_copies(advert);
     if (error != 0 && !link_lost_ && send_error_ == 0) trouble(now, Trouble::send, error);
     send_error_ = error;
     if (effect.priority != 0) renew_heartbeat(now, advert);
@@ -485,6 +486,7 @@ void Instance::on(Time, const Ready&) {}
 
 void Instance::on(Time now, const StateChanged& effect) {
     other_ = last_peer_advert(now);
+    unicast_.note_state_change();
     since_ = now;
     reason_ = effect.reason;
     list_differs_ = false;
@@ -581,6 +583,8 @@ RouterStatus Instance::status() const {
     status.latest_advert = latest_advert_;
     status.late_adverts = late_adverts_;
     status.counters = machine_.counters();
+    if (policy_.peers.empty()) status.multicast = unicast_.multicast(machine_.state());
+    status.sends_copies = std::ranges::any_of(unicast_.members(), &Unicast::Destination::needs_copies);
     return status;
 }
 

@@ -53,6 +53,7 @@ class Host {
 public:
     virtual ~Host() = default;
     virtual void emit(RawEvent event) = 0;
+    virtual void wake_owner() = 0;  // the status has changed without an event
     // Returns nullptr and sets `error` if the socket cannot be opened.
     virtual AdvertPort* join(Instance& instance, const Link& link, int& error) = 0;
     virtual void leave(Instance& instance, AdvertPort& port) = 0;
@@ -90,6 +91,7 @@ public:
 
     void update(Time now, const Link* link);  // nullptr: there is no such interface
     void receive(Time now, const Advert& advert, const IpHeader& ip_header);
+    void set_member(Time now, const model::AdvertMember& member);
     void advance(Time now);
     void stop(Time now, Reason reason);
     void retire(Time now);  // stops for good
@@ -159,6 +161,8 @@ private:
     [[nodiscard]] Time last_advert(Time now, Time own) const;
     [[nodiscard]] bool resume(Time now, const IpAddress& source);
 
+    void accept(Time now, const Advert& advert, const IpAddress& source);
+    void send_copies(const Advert& advert);
     void note_peer(Time now, const IpAddress& source, std::uint8_t priority);
     [[nodiscard]] std::optional<PeerAdvert> last_peer_advert(Time now) const;
     [[nodiscard]] Waiting missing(const Link* link, IpAddress& source) const;
@@ -214,6 +218,7 @@ private:
     std::vector<IpAddress> sorted_;        // the addresses
     std::vector<std::uint8_t> wire_list_;  // as an advert lists them
     Policy policy_;
+    Unicast unicast_;                              // empty with `peers`
     Checksum checksum_ = Checksum::pseudo_header;  // keepalived and FRR accept no other by default
     Machine machine_;
     Effects effects_;

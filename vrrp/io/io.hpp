@@ -61,6 +61,7 @@
 #include "lvsd/runtime/shared_table.hpp"
 #include "vrrp/event.hpp"
 #include "vrrp/status.hpp"
+#include "vrrp/unicast.hpp"
 #include "vrrp/vrrp.hpp"
 
 namespace lvs::vrrp {
@@ -77,7 +78,7 @@ inline constexpr std::size_t kEventCapacity = 4096;
 
 // One router of one family, for the next process. The VRRP thread writes it after every step.
 struct SavedRole {
-    static constexpr std::uint64_t kFormat = 1;
+    static constexpr std::uint64_t kFormat = 2;
     static constexpr std::size_t kCapacity = 8192;
     std::uint64_t place = 0;
     model::HeartbeatKey key{};
@@ -87,6 +88,7 @@ struct SavedRole {
     std::uint64_t routes = 0;  // a hash of its routes and rules; 0: it has none
     Checksum checksum = Checksum::message;
     bool held = false;
+    Unicast unicast{};
 };
 using Roles = SharedTable<SavedRole>;
 
@@ -130,6 +132,8 @@ public:
     void set_tracker(const std::string& tracker, bool good);
     // Gives every router but an owner a handicap, until this service ends. The next process does not inherit it.
     void lower_priorities();
+    // Members that are not in the list stay as they are. The advert timers do not change: the next advert has the copies.
+    void set_members(const std::vector<model::AdvertMember>& members);
 
     // The operator's commands. Each applies to a router and its sync group. hold(): stay backup until release().
     // failover(): a master steps down and does not preempt the next master until release(). It takes over if that
@@ -138,7 +142,8 @@ public:
     void release(const std::string& router);
     void failover(const std::string& router);
 
-    [[nodiscard]] int event_fd() const;  // readable while there is something to drain
+    [[nodiscard]] int event_fd()
+        const;  // readable while there is something to drain, or RouterStatus::multicast is new
     [[nodiscard]] std::vector<Event> drain();
     // The number of events dropped because the queue was full. Use snapshot() to get the current state.
     [[nodiscard]] std::uint64_t events_lost() const;

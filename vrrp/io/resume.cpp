@@ -25,12 +25,14 @@ void Instance::renew_heartbeat(Time now, const Advert& advert) {
     int error = 0;
     const auto add = [&](const IpAddress& destination) {
         const auto added = encode_packet(advert, {machine_.source(), destination}, std::span(packets).subspan(size));
-        if (added == 0) error = EMSGSIZE;
         size += added;
+        return added != 0;
     };
-    if (policy_.peers.empty()) add(group_address(family_));
+    if (policy_.peers.empty() && !add(group_address(family_))) error = EMSGSIZE;
     for (const auto& peer : policy_.peers)
-        if (peer.address != machine_.source()) add(peer.address);
+        if (peer.address != machine_.source() && !add(peer.address)) error = EMSGSIZE;
+    for (const auto& member : unicast_.members())
+        if (member.needs_copies) add(member.address);  // as far as they fit
     if (size == 0 && error == 0) return end_heartbeat();
     const auto mac = std::span(mac_).first(router_.virtual_mac ? mac_.size() : 0);
     if (error == 0) error = heartbeat->renew(heartbeat_key(), {packets.data(), size}, mac, advert.interval);
@@ -68,7 +70,8 @@ void Instance::save_role() const {
                .verdict = own_verdict,
                .routes = routes_id(),
                .checksum = checksum_,
-               .held = machine_.held()};
+               .held = machine_.held(),
+               .unicast = unicast_};
 }
 
 void Instance::detach(Time now) {
@@ -95,6 +98,7 @@ bool Instance::resume(Time now, const IpAddress& source) {
     auto role = former->role;
     if (role.state == State::master) role.last_sent = last_advert(now, role.last_sent);
     if (router_.checksum == model::AdvertChecksum::automatic) checksum_ = former->checksum;
+    if (policy_.peers.empty()) unicast_ = former->unicast;
     machine_.resume(now, source, role, effects_);
     perform(now);
     if (machine_.state() == role.state) since_ = former->since;

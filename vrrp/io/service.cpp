@@ -177,6 +177,16 @@ void VrrpService::lower_priorities() {
     impl_->send(std::move(command));
 }
 
+void VrrpService::set_members(const std::vector<model::AdvertMember>& members) {
+    if (!impl_->running()) return;
+    auto command = std::make_unique<Command>();
+    command->kind = Command::Kind::members;
+    for (const auto& member : members)
+        if (const auto id = impl_->ids.find(member.router); id != impl_->ids.end())
+            command->members.emplace_back(id->second, member);
+    impl_->send(std::move(command));
+}
+
 void VrrpService::hold(const std::string& router) {
     impl_->steer(router, Command::Kind::hold);
 }

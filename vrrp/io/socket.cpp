@@ -20,8 +20,9 @@ namespace lvs::vrrp::io {
 namespace {
 
 constexpr int kReceiveBuffer = 128 * 1024;
-constexpr int kPriority = 7;         // TC_PRIO_CONTROL
-constexpr int kTrafficClass = 0xc0;  // CS6, network control
+constexpr int kSendBuffer = 4 << 20;  // unicast adverts that wait for ARP or ND must not use it up
+constexpr int kPriority = 7;          // TC_PRIO_CONTROL
+constexpr int kTrafficClass = 0xc0;   // CS6, network control
 constexpr std::size_t kBufferSize = 60 + kMaxAdvertSize + 64;
 
 in_addr to_in(const IpAddress& address) {
@@ -82,6 +83,7 @@ Result<void> AdvertSocket::set_up(const std::string& interface) {
                         set_option(fd, SOL_SOCKET, SO_RCVBUF, kReceiveBuffer) &&
                         set_option(fd, SOL_SOCKET, SO_PRIORITY, kPriority);
     if (!common) return fail_errno(errno, "vrrp: set up the raw socket on " + interface);
+    (void)set_option(fd, SOL_SOCKET, SO_SNDBUFFORCE, kSendBuffer);
     if (!(family_ == Family::ipv4 ? set_up_v4(fd) : set_up_v6(fd)))
         return fail_errno(errno, "vrrp: set up the raw socket on " + interface);
     if (join() != 0) return fail_errno(errno, "vrrp: join " + to_string(group_address(family_)) + " on " + interface);

@@ -388,6 +388,8 @@ void VrrpThread::carry_out(Command& command) {
             return steer(now, command.router, Failover{});
         case Command::Kind::garp_rate:
             return set_garp_rate(command.rate, command.burst);
+        case Command::Kind::members:
+            return set_members(command);
         case Command::Kind::snapshot:
             return command.answer.set_value(snapshot());
         case Command::Kind::detach:
@@ -402,6 +404,15 @@ void VrrpThread::carry_out(Command& command) {
             if (options_.roles != nullptr) options_.roles->clear();
             quit_ = true;
             return;
+    }
+}
+
+void VrrpThread::set_members(const Command& command) {
+    for (const auto& [id, member] : command.members) {
+        const auto found = instances_.find({id, member.address.family()});
+        if (found == instances_.end()) continue;
+        found->second->set_member(now_, member);
+        after(*found->second);
     }
 }
 

@@ -25,20 +25,22 @@ struct Command {
         release,
         failover,
         garp_rate,
+        members,
         snapshot,
         detach,
         stop
     };
     Kind kind = Kind::stop;
-    std::vector<std::pair<std::uint32_t, Router>> routers;  // apply
-    std::vector<model::Tracker> trackers;                   // apply
-    std::set<std::uint32_t> held;                           // apply
-    std::map<std::string, bool> known;                      // apply
-    std::uint32_t router = 0;                               // hold, release, failover
-    std::string tracker;                                    // tracker
-    bool good = false;                                      // tracker
-    std::uint32_t rate = 0, burst = 0;                      // garp_rate
-    std::promise<Snapshot> answer;                          // snapshot
+    std::vector<std::pair<std::uint32_t, Router>> routers;               // apply
+    std::vector<model::Tracker> trackers;                                // apply
+    std::set<std::uint32_t> held;                                        // apply
+    std::map<std::string, bool> known;                                   // apply
+    std::uint32_t router = 0;                                            // hold, release, failover
+    std::string tracker;                                                 // tracker
+    bool good = false;                                                   // tracker
+    std::uint32_t rate = 0, burst = 0;                                   // garp_rate
+    std::vector<std::pair<std::uint32_t, model::AdvertMember>> members;  // members
+    std::promise<Snapshot> answer;                                       // snapshot
     std::unique_ptr<Command> next;
 };
 
@@ -61,6 +63,7 @@ private:
     using Key = std::pair<std::uint32_t, Family>;
 
     void emit(RawEvent event) override;
+    void wake_owner() override { shared_.events_ready.notify(); }
     AdvertPort* join(Instance& instance, const Link& link, int& error) override;
     void leave(Instance& instance, AdvertPort& port) override;
     void post(AddressJob job) override { addresses_.post(std::move(job)); }
@@ -79,6 +82,7 @@ private:
 
     void take_commands();
     void carry_out(Command& command);
+    void set_members(const Command& command);
     void apply(Command& command);
     void drop_missing(const std::vector<std::pair<std::uint32_t, Router>>& routers);
     void apply_one(std::uint32_t id, Family family, const Router& router, bool starts_held);

@@ -32,7 +32,7 @@ public:
             for (const auto& instance : router.instances) {
                 const auto name = fmt::format("virtual router {} ({})", router.name, to_string(instance.family));
                 check_adverts(router, instance, name);
-                check_multicast(router, instance, name);
+                check_adverts_arrive(router, instance, name);
             }
         check_conflicts();
         return std::move(out_);
@@ -110,7 +110,7 @@ private:
     }
 
     // The other master answers by unicast on the router's link, but none of its adverts arrives.
-    void check_multicast(const Router& router, const RouterInstance& instance, const std::string& name) {
+    void check_adverts_arrive(const Router& router, const RouterInstance& instance, const std::string& name) {
         const auto* before = earlier(router, instance.family);
         if (before == nullptr || before->adverts_received != instance.adverts_received ||
             before->ignored != instance.ignored || is_warned("drops adverts of other directors"))
@@ -119,14 +119,14 @@ private:
             for (const auto& way : peer.ways)
                 if (std::ranges::count(peer.contested, router.name) != 0 && way.is_mutual &&
                     way.interface == router.interface)
-                    return add(fmt::format("{} gets no multicast from {}; a cloud network, or a switch with IGMP "
-                                           "snooping and no querier, can drop it",
+                    return add(fmt::format("{} gets no adverts from {}; a firewall or the rules of a cloud network can "
+                                           "drop IP protocol 112",
                                            name, peer.name),
-                               fmt::format("unicast from {} arrives on {}, but no advert does", to_string(way.address),
+                               fmt::format("UDP from {} arrives on {}, but no advert does", to_string(way.address),
                                            way.interface),
-                               fmt::format("add peers = [\"{}\"] to [virtual_router.{}], the same with this address on "
-                                           "{}, then: systemctl reload lvsd",
-                                           to_string(way.address), router.name, peer.name));
+                               fmt::format("timeout 5 tcpdump -ni {} vrrp  # on both; an older lvsd needs `peers` in "
+                                           "[virtual_router.{}] where multicast is dropped",
+                                           way.interface, router.name));
     }
 
     // lvsd repeats the event every ten minutes while the conflict lasts.

@@ -60,16 +60,16 @@ MainLoop::MainLoop(asio::io_context& loop, const Options& options)
               .join_late_binding =
                   [this] { return host_.late.is_known ? ipvs::join_late_binding(host_.late.extension) : Fd(); }}),
       proxy_totals_([this](const std::string& service, std::uint64_t part) { return proxy_.total(service, part); }),
-      routers_(
-          loop, options.runner_path,
-          {.on_event = handler(),
-           .on_events_lost =
-               [this](std::uint64_t count) {
-                   emitter()(router_trouble({std::make_error_code(std::errc::no_buffer_space),
-                                             fmt::format("{} events were lost, reading who is master", count)}));
-                   read_roles();
-               },
-           .on_tracker = [this](const auto& tracker, const auto& result) { emitter()(event_of(tracker, result)); }}),
+      routers_(loop, options.runner_path,
+               {.on_event = handler(),
+                .on_events_lost =
+                    [this](std::uint64_t count) {
+                        emitter()(router_trouble({std::make_error_code(std::errc::no_buffer_space),
+                                                  fmt::format("{} events were lost, reading who is master", count)}));
+                        read_roles();
+                    },
+                .on_tracker = [this](const auto& tracker, const auto& result) { emitter()(event_of(tracker, result)); },
+                .on_change = observer()}),
       conflicts_(loop, emitter()),
       sessions_(loop, emitter(), handler()),
       exports_(loop, emitter()),
@@ -278,17 +278,22 @@ StatusPublisher::Snapshot MainLoop::publish() {
     for (const auto& [tracker, result] : routers_.results())
         readings.faults.emplace(tracker, result.why);
     if (routers_.service() != nullptr && desired().is_serving()) readings.vrrp = routers_.service()->snapshot();
+    auto own_routers =
+        readings.vrrp ? own_routers_of(*desired().config, *readings.vrrp) : std::vector<peers::OwnRouter>();
+    auto unicast = readings.vrrp ? unicast_note(*readings.vrrp) : "";
     readings.unheld = &unheld_;
     readings.check_info = [this](model::CheckId id) { return checks_->workers().find(id); };
     readings.proxy_totals = proxy_totals_;
     readings.has_former_proxy = !proxy_.counts_all_of(proxy_processes_.former());
     stats_.certificates = desired().files->certificates.expiries();
     auto snapshot = std::make_shared<state::Snapshot>(director_->status(std::move(readings)));
+    if (!unicast.empty()) snapshot->daemon.notes.push_back(std::move(unicast));
     recent_rates_.fill(snapshot->daemon.ipvs.counted, snapshot->services);
     if (auto line = status_line(*snapshot); desired().is_serving() && line != status_line_)
         manager_.status(status_line_ = std::move(line));
     bus_->update(snapshot);
     peer_channel_.show(*snapshot, readings_.wall_offset_ns);
+    peer_channel_.set_routers(std::move(own_routers));
     return snapshot;
 }
 

@@ -48,6 +48,7 @@ void MainLoop::reconcile(std::optional<engine::Patch> patch) {
     }
     reconcile_handoff();
     if (wanted.is_serving()) reconcile_routers();
+    if (wanted.is_serving()) routers_.set_members(peer_channel_.advert_members());
     if (wanted.is_ending() && !std::exchange(is_stopped_, true)) stop_drivers();
     if (is_other(applied_.exports, wanted.exports.generation))
         exports_.reconcile(wanted.exports.value, wanted.config->global.reconcile_interval);

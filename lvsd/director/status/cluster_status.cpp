@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <map>
 
 #include "checkers/checkers.hpp"
 #include "lvsd/base/hash.hpp"
@@ -219,6 +220,36 @@ std::vector<IpAddress> advert_senders(const state::Snapshot& snapshot) {
     return out;
 }
 
+std::vector<peers::OwnRouter> own_routers_of(const model::Config& config, const vrrp::Snapshot& vrrp) {
+    std::map<std::pair<std::string_view, Family>, IpAddress> lowest;  // as in id_of()
+    for (const auto& router : config.routers)
+        for (const auto* list : {&router.addresses, &router.excluded})
+            for (const auto& each : *list) {
+                auto& known = lowest.try_emplace({router.name, each.address.family()}, each.address).first->second;
+                known = std::min(known, each.address);
+            }
+    std::vector<peers::OwnRouter> out;
+    for (const auto& router : vrrp.routers)
+        if (router.source && router.multicast)
+            out.push_back({peers::router_id(router.vrid.value(), lowest[{router.name, router.family}]), router.name,
+                           router.interface, *router.source, *router.multicast, router.master});
+    return out;
+}
+
+std::string unicast_note(const vrrp::Snapshot& vrrp) {
+    std::vector<std::string> names, interfaces;
+    for (const auto& router : vrrp.routers) {
+        const bool is_master = router.state == vrrp::State::master;
+        if (is_master ? !router.sends_copies : router.multicast != model::Multicast::dropped) continue;
+        if (names.empty() || names.back() != router.name) names.push_back(router.name);
+        if (std::ranges::count(interfaces, router.interface) == 0) interfaces.push_back(router.interface);
+    }
+    if (names.empty()) return {};
+    return fmt::format("adverts of {}{} go by unicast, because multicast does not arrive on {}", names.front(),
+                       names.size() == 1 ? "" : fmt::format(" and {} more", names.size() - 1),
+                       joined(interfaces, std::identity()));
+}
+
 std::vector<peers::Link> links_of(const model::Config& config) {
     std::vector<peers::Link> out;
     for (const auto& router : config.routers)
@@ -228,7 +259,9 @@ std::vector<peers::Link> links_of(const model::Config& config) {
                 if (std::ranges::find(out, interface, &peers::Link::interface) == out.end())
                     out.push_back({interface, address.address.family()});
             }
-    if (out.empty() && !config.sync.interface.empty()) out.push_back({config.sync.interface, Family::ipv4});
+    const auto& sync = config.sync.interface;
+    if (!sync.empty() && std::ranges::count(out, sync, &peers::Link::interface) == 0)
+        out.push_back({sync, out.empty() ? Family::ipv4 : out.front().family});
     return out;
 }
 

@@ -13,13 +13,17 @@
 #include "lvsd/peers/peers.hpp"
 #include "lvsd/state/events.hpp"
 #include "lvsd/state/state.hpp"
+#include "vrrp/status.hpp"
 
 namespace lvs::director {
 
 // Copies from the snapshot: roles, servers, and why this director could not take over.
 void fill_report(peers::Report& report, const state::Snapshot& snapshot);
 [[nodiscard]] std::vector<IpAddress> advert_senders(const state::Snapshot& snapshot);
-// The interfaces of the routers and of their addresses.
+[[nodiscard]] std::vector<peers::OwnRouter> own_routers_of(const model::Config& config, const vrrp::Snapshot& vrrp);
+// "adverts of web go by unicast, because multicast does not arrive on eth0"; empty: none do.
+[[nodiscard]] std::string unicast_note(const vrrp::Snapshot& vrrp);
+// The interfaces of the routers, of their addresses and of [sync].
 [[nodiscard]] std::vector<peers::Link> links_of(const model::Config& config);
 
 // The settings that all directors must share.

@@ -67,6 +67,19 @@ void Driver::set_choices(std::vector<Choice> choices) {
     arm();
 }
 
+void Driver::set_routers(std::vector<OwnRouter> routers) {
+    if (!is_running_) return;
+    Effects effects;
+    channel_.set_routers(monotonic_now(), std::move(routers), effects);
+    carry_out(effects);
+    arm();
+}
+
+void Driver::set_members(std::vector<IpAddress> members) {
+    settings_.members = std::move(members);
+    channel_.configure(settings_);
+}
+
 void Driver::stop() {
     if (!is_running_) return;
     is_running_ = false;
@@ -107,7 +120,8 @@ void Driver::read(Port& port, std::size_t most) {
         const auto datagram = port.socket.receive();
         if (!datagram) return;
         Effects effects;
-        channel_.receive(monotonic_now(), {datagram->source, name_of(datagram->interface), datagram->hops},
+        channel_.receive(monotonic_now(),
+                         {datagram->source, name_of(datagram->interface), datagram->hops, datagram->is_multicast},
                          datagram->bytes, effects);
         carry_out(effects);
     }

@@ -40,9 +40,16 @@ void read_control(msghdr& message, Socket::Received& out) {
         };
         if (is(IPPROTO_IP, IP_TTL) || is(IPPROTO_IPV6, IPV6_HOPLIMIT))
             out.hops = static_cast<std::uint8_t>(control_value<int>(header));
-        if (is(IPPROTO_IP, IP_PKTINFO))
-            out.interface = static_cast<unsigned>(control_value<in_pktinfo>(header).ipi_ifindex);
-        if (is(IPPROTO_IPV6, IPV6_PKTINFO)) out.interface = control_value<in6_pktinfo>(header).ipi6_ifindex;
+        if (is(IPPROTO_IP, IP_PKTINFO)) {
+            const auto info = control_value<in_pktinfo>(header);
+            out.interface = static_cast<unsigned>(info.ipi_ifindex);
+            out.is_multicast = IpAddress::from_v4(ntohl(info.ipi_addr.s_addr)).is_multicast();
+        }
+        if (is(IPPROTO_IPV6, IPV6_PKTINFO)) {
+            const auto info = control_value<in6_pktinfo>(header);
+            out.interface = info.ipi6_ifindex;
+            out.is_multicast = IpAddress::from_bytes(info.ipi6_addr.s6_addr).is_multicast();
+        }
     }
 }
 

@@ -28,6 +28,7 @@ public:
         unsigned interface = 0;
         std::uint8_t hops = 0;
         std::span<const std::uint8_t> bytes;  // valid until the next call; truncated to kMaxMessage + 1
+        bool is_multicast = false;
     };
     [[nodiscard]] std::optional<Received> receive();  // nullopt: no datagram is waiting
 

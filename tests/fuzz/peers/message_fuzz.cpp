@@ -24,7 +24,7 @@ void deliver(Channel& channel, Time now, std::span<const std::uint8_t> bytes, Ef
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const auto message = read({data, size}, "");
     if (!message || message->report.roles.size() > kRolesPerMessage) return 0;  // this version cannot write that many
-    if (message->kind >= Kind::hello && message->kind <= Kind::choices) {
+    if (message->kind >= Kind::hello && message->kind <= Kind::sources) {
         const auto again = read(write(*message, ""), "");
         LVS_ASSERT(again && again->from == message->from && again->nonce == message->nonce);
         if (message->kind == Kind::report) LVS_ASSERT(again->report == message->report);
@@ -38,6 +38,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     report.id = 1;
     report.roles = {{51, RouterRole::master}};
     channel.set_report(now, report, {}, effects);
+    channel.set_routers(now, {{51, "web", "eth0", IpAddress::from_v4(0x0a000001)}}, effects);
     Message known;
     known.from = kTheirs;
     known.counter = 1;
@@ -54,7 +55,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     hostile.from = kTheirs;
     hostile.to = kOurs;
     hostile.counter = 3;
-    if (hostile.kind >= Kind::hello && hostile.kind <= Kind::choices)
+    if (hostile.kind >= Kind::hello && hostile.kind <= Kind::sources)
         deliver(channel, now, write(hostile, ""), effects);
     channel.tick(now + kInterval, effects);
     return 0;

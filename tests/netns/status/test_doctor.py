@@ -165,16 +165,13 @@ def test_services(cluster, pair):
     find(first, "no virtual router and no interface has 10.77.0.98")
 
 
-def test_a_network_that_drops_multicast(cluster, pair):
+def test_a_network_that_drops_adverts(cluster, pair):
     first, second = pair
-    switch = cluster.namespaces[0]
-    for name in ("d1", "d2"):
-        first.node.run(["bridge", "-n", switch, "link", "set", "dev", f"{name}.0", "mcast_flood", "off"])
-    found = find(first, "gets no multicast from lb-b", f"unicast from {second.node.address()} arrives on eth0")
-    assert f'peers = ["{second.node.address()}"]' in found["command"]
-    first.accept(named("lb-a", 150, extra=f'peers = ["{second.node.address()}"]'))
-    second.accept(named("lb-b", 100, extra=f'peers = ["{first.node.address()}"]'))
-    wait_for(lambda: not findings(first), 30, "unicast has mended it")
+    nft = ["ip", "netns", "exec", cluster.namespaces[0], "nft"]
+    first.node.run([*nft, "table bridge loss { chain c { type filter hook forward priority 0; ip protocol 112 drop; }; }"])
+    find(first, "gets no adverts from lb-b", f"UDP from {second.node.address()} arrives on eth0")
+    first.node.run([*nft, "delete table bridge loss"])
+    wait_for(lambda: not findings(first), 30, "it is mended")
 
 
 def test_a_tunnel_that_is_narrower_than_the_way_of_the_clients(pair):

@@ -86,7 +86,6 @@ MALFORMED = {
     "no-addresses": ([advert(count=0)], {}),
     "interval": ([advert(interval=0)], {}),
     "checksum": ([GOOD[:6] + b"\xde\xad" + GOOD[8:]], {}),
-    "source": ([GOOD], dict(to="10.77.0.2")),
 }
 
 
@@ -99,6 +98,14 @@ def test_a_malformed_advert_is_counted_by_its_reason(cluster, case):
     packets, options = MALFORMED[case]
     send(client, packets * 3, **options)
     assert wait_for(lambda: discarded(d1, process), 10, "it is counted") == {reason: 3}
+
+
+def test_a_master_discards_unicast_adverts_of_a_stranger(cluster):
+    d1, client = cluster["d1"], cluster["c1"]
+    process = speaker(d1)
+    wait_for(lambda: "master master-down" in process.output(), 10, "master")
+    send(client, [advert(priority=254)] * 3, to=d1.address())
+    assert wait_for(lambda: discarded(d1, process), 10, "it is counted") == {"source": 3}
 
 
 @pytest.mark.parametrize("reason,packet", [

@@ -72,6 +72,15 @@ TEST(PeerMessage, ChoicesHaveAMessageOfTheirOwn) {
     EXPECT_EQ(read(write(message, kKey), kKey), message);
 }
 
+TEST(PeerMessage, SourcesOfAdvertsHaveAMessageOfTheirOwn) {
+    Message message;
+    message.kind = Kind::sources;
+    message.sources.assign(kSourcesPerMessage, {UINT64_MAX, *IpAddress::parse("fe80::1"), model::Multicast::dropped});
+    EXPECT_EQ(read(write(message, kKey), kKey), message);
+    message.sources.front() = {1, *IpAddress::parse("10.0.0.1"), model::Multicast::arrives};
+    EXPECT_EQ(read(write(message, kKey), kKey), message);
+}
+
 TEST(PeerMessage, TheLargestReportFits) {
     auto message = sample(Kind::report);
     message.report.name.assign(500, 'n');

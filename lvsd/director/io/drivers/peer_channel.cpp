@@ -47,8 +47,11 @@ void PeerChannel::configure(const model::Config& config, std::int64_t changed_ns
         trouble_ = to_string(key.error());
         return driver_.stop();
     }
-    peers::Settings settings{
-        .key = *std::move(key), .links = links_of(config), .peers = {}, .ids = cluster_ids_of(config)};
+    peers::Settings settings{.key = *std::move(key),
+                             .links = links_of(config),
+                             .peers = {},
+                             .ids = cluster_ids_of(config),
+                             .members = members_};
     for (const auto& peer : config_.peers)
         if (const auto address = *IpAddress::parse(peer); !is_local_address(address)) settings.peers.push_back(address);
     is_authenticated_ = !settings.key.empty();
@@ -78,6 +81,11 @@ void PeerChannel::show(const state::Snapshot& snapshot, std::int64_t wall_offset
     report_.config_time = config_since_.time_since_epoch() + Duration(wall_offset_ns);
     heard_ = advert_senders(snapshot);
     send_report();
+}
+
+void PeerChannel::set_members(std::vector<IpAddress> members) {
+    members_ = std::move(members);
+    driver_.set_members(members_);
 }
 
 void PeerChannel::send_report() {

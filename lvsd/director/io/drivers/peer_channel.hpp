@@ -42,6 +42,12 @@ public:
     void set_spot_check(const peers::SpotCheck& spot_check);  // sends it to the others
     void set_choices(std::vector<peers::Choice> choices) { driver_.set_choices(std::move(choices)); }  // likewise
     [[nodiscard]] HeardChoices choices() const;
+    // More addresses to send hellos to. They stay across configure(), and none is reported as unreachable.
+    void set_members(std::vector<IpAddress> members);
+    void set_routers(std::vector<peers::OwnRouter> routers) { driver_.set_routers(std::move(routers)); }
+    [[nodiscard]] const std::vector<model::AdvertMember>& advert_members() const {
+        return driver_.channel().advert_members();
+    }
     void stop() { driver_.stop(); }
 
 private:
@@ -59,6 +65,7 @@ private:
     peers::Report report_;
     std::vector<state::Router> routers_;  // as last shown
     std::vector<IpAddress> heard_;        // by VRRP, as last shown
+    std::vector<IpAddress> members_;      // from set_members()
     peers::Driver driver_;
     bool is_authenticated_ = false;
 };

@@ -30,6 +30,7 @@ void Routers::watch_events() {
         if (error) return;
         for (const auto& event : vrrp_->drain())
             callbacks_.on_event(event);
+        callbacks_.on_change();
         const auto lost = vrrp_->events_lost();
         if (const auto before = std::exchange(events_lost_, lost); lost != before)
             callbacks_.on_events_lost(lost - before);
@@ -44,6 +45,7 @@ Result<void> Routers::reconcile(const DesiredRouters& desired, const Results& re
     vrrp_->set_garp_rate(config.global.garp_rate, config.global.garp_burst);
     if (auto applied = vrrp_->apply(config, desired.held, {{kBalancing, results.at(kBalancing).good}}); !applied)
         return applied;
+    members_.clear();  // a new router has none
     script_user_ = config.global.checker_user;
     if (!trackers_) make_trackers();
     set_results(desired, results);
@@ -63,6 +65,10 @@ void Routers::steer(const Steer& steer) {
     if (steer.action == Steer::Action::hold) vrrp_->hold(steer.router);
     if (steer.action == Steer::Action::release) vrrp_->release(steer.router);
     if (steer.action == Steer::Action::failover) vrrp_->failover(steer.router);
+}
+
+void Routers::set_members(const std::vector<model::AdvertMember>& members) {
+    if (vrrp_ && members != members_) vrrp_->set_members(members_ = members);
 }
 
 void Routers::detach() {

@@ -26,6 +26,7 @@ public:
         std::function<void(std::uint64_t count)> on_events_lost;  // read the roles from the snapshot
         // A tracker has changed between good and bad.
         std::function<void(const model::Tracker&, const model::TrackerResult&)> on_tracker;
+        std::function<void()> on_change;  // the snapshot may have changed, also without an event
     };
     Routers(asio::io_context& loop, std::string runner_path, Callbacks callbacks);
 
@@ -37,6 +38,7 @@ public:
     [[nodiscard]] Result<void> reconcile(const DesiredRouters& desired, const Results& results);
     void set_results(const DesiredRouters& desired, const Results& results);
     void steer(const Steer& steer);
+    void set_members(const std::vector<model::AdvertMember>& members);  // call it again after reconcile()
     // The last result of each file, process and script.
     [[nodiscard]] Results results() const { return trackers_ ? trackers_->results() : Results(); }
     // The peer takes over now. Events of the stop are reported before this returns.
@@ -60,7 +62,8 @@ private:
     std::optional<TrackerSources> trackers_;
     std::unique_ptr<runner::Runner> runner_;  // made for the first script of a tracker
     std::string script_user_;
-    std::map<std::string, bool> reported_;  // by tracker: good
+    std::vector<model::AdvertMember> members_;  // as the VRRP service has got them
+    std::map<std::string, bool> reported_;      // by tracker: good
 };
 
 }  // namespace lvs::director

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The unicast copies of the adverts of a router without `peers` (lvsd/model/unicast_adverts.hpp). Pure.
+//
+// A master always sends to the multicast group, too, so a wrong decision costs only packets. Only set_member() changes
+// the destinations; no advert does. They stay when the cluster link is lost, and across a restart: the class has no
+// pointers, so it is a part of SavedRole.
+#pragma once
+
+#include <array>
+#include <optional>
+#include <span>
+
+#include "lvsd/model/unicast_adverts.hpp"
+#include "vrrp/vrrp.hpp"
+
+namespace lvs::vrrp {
+
+class Unicast {
+public:
+    static constexpr std::size_t kMaxMembers = 8;
+    static constexpr std::uint8_t kProof =
+        20;  // after a loss, multicast works again when this many adverts have arrived
+    struct Destination {
+        IpAddress address;
+        bool needs_copies = false;
+    };
+
+    // If the list is full, a new member replaces the oldest one without copies, or else the oldest. True: it begins to
+    // get copies.
+    bool set_member(const IpAddress& address, std::optional<bool> needs_copies);
+    [[nodiscard]] std::span<const Destination> members() const { return {members_.data(), count_}; }
+
+    // Whether a unicast advert from `source` counts. After a boot a backup knows no member yet, and must not become a
+    // second master. So it accepts any host on the link, as it does by multicast, until a multicast advert arrives.
+    [[nodiscard]] bool accepts(const IpAddress& source, State state) const;
+    // Whether the same advert has just arrived the other way.
+    [[nodiscard]] bool is_repeat(Time now, const IpHeader& ip_header, const Advert& advert) const;
+    // Call it for each accepted or repeated advert, after the machine has handled it.
+    void note_advert(Time now, const IpHeader& ip_header, const Advert& advert);
+    void note_state_change() { has_multicast_ = false; }
+    [[nodiscard]] model::Multicast multicast(State state) const;
+
+private:
+    struct Last {
+        Time time{};
+        IpAddress source;
+        std::uint8_t priority = 0;
+        bool is_multicast = false;
+    };
+    std::array<Destination, kMaxMembers> members_{};
+    std::size_t count_ = 0;
+    std::optional<Last> last_, last_multicast_;
+    std::uint8_t owed_ = 0;       // multicast adverts that must arrive before multicast counts as working
+    bool has_multicast_ = false;  // one has arrived in the present state
+};
+
+}  // namespace lvs::vrrp
