@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvs_acme: the messages between lvsd and lvsd-acme, which carries out one order (RFC 8555 7.4) with the program uacme.
+// lvsd/director/tls/acme_orders.hpp decides when.
+//
+//   lvsd               lvsd-acme, without privileges
+//             ◄──      Alive, at first and then every second
+//   Order     ──►      runs uacme, whose hook is lvsd-acme again
+//             ◄──      Account, if it has made one
+//             ◄──      Challenge, for http-01
+//   Proceed   ──►      uacme asks the CA to validate
+//             ◄──      Issued or Failed
+//
+// Only lvsd-acme and uacme parse what the CA sends. An attacker may control them, so decode_report() trusts nothing.
+#pragma once
+
+#include <span>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "lvsd/base/base.hpp"
+#include "lvsd/proxy/certificate_info.hpp"
+
+namespace lvs::acme {
+
+inline constexpr std::size_t kMaxMessage = 32768, kMaxAccountKey = 4096, kMaxReason = 400;
+
+struct Order {
+    std::string directory{}, email{}, host{};
+    std::string account_key{};            // PEM; empty: there is no account yet
+    std::vector<std::string> dns_hook{};  // not empty: the challenge is dns-01
+};
+struct Proceed {};  // every director answers the challenge now
+using Command = std::variant<Order, Proceed>;
+
+struct Alive {};
+struct Account {
+    std::string key;
+};
+struct Challenge {
+    std::string token, authorization;
+};
+struct Issued {
+    std::string text;  // the chain and the private key, as PEM
+    proxy::CertificateInfo info;
+};
+struct Failed {
+    std::string reason;
+    bool is_limited = false;  // by a rate limit of the CA
+};
+using Report = std::variant<Alive, Account, Challenge, Issued, Failed>;
+
+[[nodiscard]] std::vector<std::uint8_t> encode(const Command& command);
+[[nodiscard]] std::vector<std::uint8_t> encode(const Report& report);
+[[nodiscard]] Result<Command> decode_command(std::span<const std::uint8_t> bytes);
+[[nodiscard]] Result<Report> decode_report(std::span<const std::uint8_t> bytes);
+
+// Whether the text has only the characters of base64url and dots, as a token and a key authorization do.
+[[nodiscard]] bool is_token(std::string_view text);
+// Printable ASCII of at most kMaxReason bytes.
+[[nodiscard]] std::string plain_text(std::string_view text);
+// Why uacme failed, from its output: the `detail` of the CA's problem document, or else the first error.
+[[nodiscard]] Failed failure_in(std::string_view output);
+
+}  // namespace lvs::acme
