@@ -69,7 +69,7 @@ endif()
 # in three fifths of the time. At that level g++ takes the content of an empty std::optional for a mistake.
 set(LVSD_COLD lvsd lvs_import lvsctl lvs_ctl_new lvs_runtime lvs_sandbox lvs_runner lvs_runner_client
     lvs_runner_jobs lvsd-runner lvs_peers lvs_peers_io lvs_metrics_io lvs_proxy_client lvs_checkers_client
-    lvs_firewall lvs_firewall_io
+    lvs_firewall lvs_firewall_io lvs_cluster lvs_cluster_io lvsd-link lvs_acme lvsd-acme
     lvs_preflight lvs_warden lvs_resolver lvsd-resolver vrrp_node ipvs_keeper dbus_demo check-bench cluster_sim)
 set(LVSD_COLD_OPTIONS -O1 $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 16)
@@ -162,11 +162,11 @@ endif()
 foreach(dir lvsd vrrp checkers ipvs tests)
     add_subdirectory(${dir})
 endforeach()
-lvs_tune(lvsd lvsctl lvsd-checker lvsd-runner lvsd-resolver lvsd-proxy vrrp_node ipvs_keeper dbus_demo check-bench
-    engine_bench)
+lvs_tune(lvsd lvsctl lvsd-checker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link vrrp_node ipvs_keeper dbus_demo
+    check-bench engine_bench lvsd-acme)
 if(LVSD_SANITIZE)
     # No test runs these under the sanitizers. They are built when they are named.
-    set_target_properties(lvsd lvsctl lvs_ctl_new lvsd-proxy lab-load PROPERTIES EXCLUDE_FROM_ALL ON)
+    set_target_properties(lvsd lvsctl lvs_ctl_new lvsd-proxy lvsd-link lvsd-acme lab-load PROPERTIES EXCLUDE_FROM_ALL ON)
 else()
     add_subdirectory(systemd)
 endif()

@@ -3,7 +3,7 @@ lvs_library(lvs_base base/time.cpp base/error.cpp base/address.cpp base/host.cpp
 target_link_libraries(lvs_base PUBLIC fmt::fmt)
 
 # Each part adds itself here. tests/lint/includes.py says which part may include which.
-foreach(part model config import engine runtime runner peers cluster proxy state metrics dbus ctl announce preflight firewall
+foreach(part model config import engine runtime runner peers cluster proxy acme state metrics dbus ctl announce preflight firewall
         warden director)
     add_subdirectory(${part})
 endforeach()
@@ -15,4 +15,4 @@ target_compile_definitions(lvsd PRIVATE LVSD_LIBEXECDIR="${LVSD_LIBEXECDIR}")
 install(TARGETS lvsd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 
 # The targets that the lab and a package need; no tests.
-add_custom_target(lvsd-all DEPENDS lvsd lvsctl lvsd-checker lvsd-runner lvsd-resolver lvsd-proxy)
+add_custom_target(lvsd-all DEPENDS lvsd lvsctl lvsd-checker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link lvsd-acme)

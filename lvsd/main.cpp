@@ -188,7 +188,7 @@ int run(const Arguments& arguments) {
         return kUsage;
     }
     if (loaded.config && arguments.check)
-        for (auto& warning : lvs::director::preflight_warnings(loaded, arguments.options.config_path))
+        for (auto& warning : lvs::director::preflight_warnings(loaded, arguments.options))
             loaded.warnings.push_back(std::move(warning));
     if (arguments.check && arguments.json) {
         print_check(arguments.options.config_path, loaded);
@@ -229,7 +229,9 @@ int main(int argc, char** argv) {
     arguments.options.checker_path = find_program("lvsd-checker");
     arguments.options.runner_path = find_program("lvsd-runner");
     arguments.options.resolver_path = find_program("lvsd-resolver");
+    arguments.options.link_path = find_program("lvsd-link");
     arguments.options.proxy_path = find_program("lvsd-proxy");
+    arguments.options.acme_path = find_program("lvsd-acme");
     CLI::App cli("lvsd: keeps virtual IP addresses available and balances their traffic over healthy real servers");
     declare(cli, arguments);
     try {

@@ -67,7 +67,7 @@ function draw() {
     document.querySelector("main").className = isOld ? "old" : "";
     if (!shown) return;
     const {overview, opened, events} = shown, now = overview.taken_us + age;  // the browser's clock may differ
-    for (const part of ["directors", "concerns", "totals"]) view.update(byId(part), view[part](overview, now));
+    for (const part of ["directors", "concerns", "totals", "history", "members"]) view.update(byId(part), view[part](overview, now));
     view.update(byId("services"), view.services(overview, opened, now));
     view.update(byId("pages"), view.pages(overview, chosen.first, PAGE));
     view.update(byId("events"), view.events(events, now));
@@ -79,14 +79,15 @@ function draw() {
 function confirm({question, details = "", fields = [], label = "", order}) {
     form.reset();
     for (const [id, text] of Object.entries({question, details, refusal: "", confirm: label})) byId(id).textContent = text;
-    for (const id of ["weight", "why"]) byId(id).disabled = !fields.includes(id);
+    for (const each of form.querySelectorAll("fieldset"))
+        each.disabled = !fields.includes(each.id) || (each.id === "where" && !shown.overview.cluster.members.length);
     byId("confirm").hidden = !label;
     form.onsubmit = async event => {
         event.preventDefault();
         try {
-            const {stored} = await order(Object.fromEntries(new FormData(form)));
-            if (stored === false) throw new Error("Done, but lvsd could not store it: it ends when lvsd stops.");
+            const remarks = remarksOn(await order(Object.fromEntries(new FormData(form))));
             dialog.close();
+            if (remarks.length) confirm({question: "Done", details: remarks.join("\n")});
         } catch (error) {
             byId("refusal").textContent = refusal(error);
         }
@@ -94,6 +95,17 @@ function confirm({question, details = "", fields = [], label = "", order}) {
     };
     dialog.showModal();
 }
+
+function remarksOn({stored, directors = [], notes = [], address, token}) {
+    const lacksIt = each => each.arrived === false || (each.result ?? "applied") !== "applied";
+    return [stored === false && "But lvsd could not store it: it ends when lvsd stops.", ...notes,
+        token && `Run this on the new director within 15 minutes. It works once:\nlvsctl cluster join ${address} ${token}`,
+        ...directors.filter(lacksIt).map(each => `${each.name} does not have it yet.`),
+        ...directors.flatMap(each => (each.notes ?? []).map(note => `${each.name}: ${note}`))].filter(Boolean);
+}
+
+// The last arguments of ApplyWith() and Rollback().
+const rollout = async ({scope = "cluster", within}) => [scope, 1e6 * within, (await cockpit.user()).name];
 
 function refusal(error) {
     return /AccessDenied|NotAuthorized/.test(error.name) ? "This needs administrative access, or the group lvsd." : error.message;
@@ -104,10 +116,10 @@ async function planAndApply() {
         const plan = await ask("Plan", "s", "");
         const wordsOf = each => each.lines.join("\n");
         confirm({question: plan.changes ? "Apply the configuration on disk?" : "The configuration on disk changes nothing",
-            details: wordsOf(plan), label: plan.guarded ? "Apply anyway" : "Apply",
-            order: async () => {
+            details: wordsOf(plan), label: plan.guarded ? "Apply anyway" : "Apply", fields: ["where", "lapse"],
+            order: async values => {
                 if (wordsOf(await ask("Plan", "s", "")) !== wordsOf(plan)) throw new Error("The plan has changed. Close this and plan again.");
-                return ask("Apply", "sb", "", plan.guarded);
+                return ask("ApplyWith", "sbsts", "", plan.guarded, ...await rollout(values));
             }});
     } catch (error) {
         confirm({question: "The configuration on disk cannot be applied", details: refusal(error)});
@@ -119,6 +131,18 @@ function choose(change) {
     refresh();
 }
 
+// By action: the fields of the question, and the order.
+const ORDERS = {
+    "rollback": [["where", "lapse"], async (target, values) => ask("Rollback", "usts", Number(target), ...await rollout(values))],
+    "keep": [[], () => ask("Confirm", "")],
+    "add-server": [["address", "route"], (target, {address, route}) => ask("AddServer", "sbus", `${target}/${address}`, false, 0, route)],
+    "remove-server": [[], target => ask("RemoveServer", "s", target)],
+    "invite": [[], () => ask("ClusterInit", "s", "")],
+    "join": [["address", "token"], (_, {address, token}) => ask("ClusterJoin", "ss", address, token)],
+    "remove-member": [[], target => ask("ClusterRemove", "s", target)],
+    "rekey": [[], () => ask("ClusterRekey", "")],
+};
+
 function onButton({action, target}, label) {
     const question = `${label}: ${target}?`;
     if (action === "open") return choose({service: chosen.service === target ? "" : target});
@@ -126,8 +150,10 @@ function onButton({action, target}, label) {
     if (action === "failover" || action === "release")
         return confirm({question, label, order: () => ask("OverrideRouter", "ss", target, action),
             details: shown.overview.cluster.peers.map(peer => peer.summary).join("\n") || "No other director is reachable."});
-    confirm({question, label, fields: {drain: ["why"], maintenance: ["why"], weight: ["weight", "why"]}[action],
-        order: ({weight = 0, seconds = 0, reason = ""}) => ask("OverrideServer", "ssutts", target, action, Number(weight), 0, 1e6 * seconds, reason)});
+    if (action in ORDERS) return confirm({question, label, fields: ORDERS[action][0], order: values => ORDERS[action][1](target, values)});
+    confirm({question, label, fields: ["where", ...{drain: ["why"], maintenance: ["why"], weight: ["weight", "why"]}[action] ?? []],
+        order: ({weight = 0, seconds = 0, reason = "", scope}) =>
+            ask(scope === "local" ? "OverrideServerLocally" : "OverrideServer", "ssutts", target, action, Number(weight), 0, 1e6 * seconds, reason)});
 }
 
 document.querySelector("main").onclick = ({target}) => { if (target.dataset.action) onButton(target.dataset, target.textContent); };

@@ -97,9 +97,10 @@ function serverRow(service, server, now, isOld) {
         : [button("Drain", "drain", target), button("Maintenance", "maintenance", target)];
     orders.push(server.overrides.some(each => each.kind === "weight") ? button("Reset weight", "reset-weight", target)
         : button("Weight", "weight", target));
+    if (server.added) orders.push(button("Remove", "remove-server", target));
     const overrides = server.overrides.map(each => line(toned("warning",
-        [each.kind, each.reason, each.expires_us && `ends in ${span(each.expires_us - now)}`].filter(Boolean).join(", "))));
-    return element("tr", {class: "server"}, cell(server.address), cell(toned("dim", server.reason), ...overrides),
+        [each.kind, each.local && "only on this director", each.reason, each.expires_us && `ends in ${span(each.expires_us - now)}`].filter(Boolean).join(", "))));
+    return element("tr", {class: "server"}, cell(server.address, toned("dim", server.added ? " (added at run time)" : "")), cell(toned("dim", server.reason), ...overrides),
         cell(toned(server.state, server.state)), cell(since(server.since_us, now)), cell(`weight ${server.effective_weight}`),
         ...trafficCells(server, isOld), cell(...orders));
 }
@@ -114,7 +115,8 @@ export function services({services, daemon}, opened, now) {
             cell(service.address ? `${service.protocol} ${service.address}` : `fwmark ${service.fwmark}`),
             cell(toned(service.state, service.state)), cell(since(service.since_us, now)),
             cell(`${service.servers_up}/${service.servers_total} up`), ...trafficCells(service, isOld), cell(curve(service.recent_rates))),
-        ...(isOpen ? opened.servers.map(server => serverRow(service, server, now, isOld)) : [])];
+        ...(isOpen ? [...opened.servers.map(server => serverRow(service, server, now, isOld)),
+            element("tr", {class: "server"}, element("td", {colspan: 10}, button("Add a server", "add-server", service.name)))] : [])];
     });
 }
 
@@ -122,6 +124,24 @@ export function pages({matching}, first, size) {
     if (!first && matching <= size) return [];
     const turn = (label, to) => button(label, "page", to, to < 0 || (to > first && to >= matching) ? {disabled: ""} : {});
     return [line(turn("Previous", first - size), turn("Next", first + size), `${first + 1} to ${Math.min(first + size, matching)} of ${matching}`)];
+}
+
+// The newest first.
+export function history({cluster}, now) {
+    return cluster.history.map(each => {
+        const state = !each.lapses_us ? toned("good", each.current ? "current" : "")
+            : each.current ? toned("warning", `lvsd goes back in ${span(each.lapses_us - now)}`) : toned("dim", "not confirmed");
+        const order = !each.current ? button("Roll back", "rollback", each.number) : each.lapses_us ? button("Confirm", "keep", each.number) : "";
+        return element("tr", {}, cell(each.number), cell(toned("dim", `${since(each.applied_us, now)} ago`)),
+            cell([each.user, each.director].filter(Boolean).join(" on ")), cell(each.summary), cell(state), cell(order));
+    }).reverse();
+}
+
+export function members({cluster}) {
+    const lines = cluster.members.map(each => line(`${each.name} ${each.address} `,
+        each.connected ? toned("good", "connected") : toned("bad", `unreachable: ${each.reason}`), " ", button("Remove", "remove-member", each.address)));
+    return [...lines, line(button("Add a director", "invite", cluster.name), button("Join a cluster", "join", cluster.name),
+        cluster.replicates ? button("Change the key", "rekey", "all members") : "")];
 }
 
 // As ReadEvents() has them, the newest first.

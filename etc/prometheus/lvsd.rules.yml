@@ -232,6 +232,14 @@ groups:
           summary: "a certificate on {{ $labels.instance }} cannot be used or expires within 14 days"
           description: "lvsctl status names the file and the reason. lvsd reads a new file within seconds."
 
+      - alert: LvsdAcmeFailing
+        expr: lvsd_concern{kind="acme"} == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "lvsd on {{ $labels.instance }} cannot get or renew a certificate"
+          description: "lvsctl certificates names the host, the reason and the time of the next attempt."
+
       - alert: LvsdNotifyFailing
         expr: increase(lvsd_notify_dropped_total[15m]) > 0 or increase(lvsd_notify_runs_total{result!="ok"}[15m]) > 3
         labels: { severity: warning }

@@ -39,6 +39,7 @@ inline constexpr EventId notify_lost{"notify-lost", "5c0d2b8bb1a94d0f8f1d5c8e6a3
 inline constexpr EventId metrics_failed{"metrics-failed", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e54"};
 inline constexpr EventId listen_failed{"listen-failed", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e90"};
 inline constexpr EventId certificate_failed{"certificate-failed", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e91"};
+inline constexpr EventId certificate_renewed{"certificate-renewed", "b3f1a6d04c7e4e59a2d8c51f90e6b742"};
 inline constexpr EventId bus_lost{"bus-lost", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e0e"};
 inline constexpr EventId bus_ready{"bus-ready", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e40"};
 inline constexpr EventId service_quorum{"service-quorum", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e60"};
@@ -48,6 +49,7 @@ inline constexpr EventId log_lost{"log-lost", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e70"
 inline constexpr EventId peer_state{"peer-state", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e82"};
 inline constexpr EventId two_masters{"two-masters", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e83"};
 inline constexpr EventId peer_config{"peer-config", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e84"};
+inline constexpr EventId cluster{"cluster", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7ea1"};
 inline constexpr EventId override_lost{"override-lost", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e62"};
 inline constexpr EventId host_name{"host-name", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e81"};
 

@@ -4,6 +4,7 @@
 // that it knows, so a later version may append members to an item or a message.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -29,14 +30,21 @@ using Blob = std::shared_ptr<const Content>;
     return {reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};
 }
 
+// The longest span that the encoding takes.
+inline constexpr Duration kLongestSpan{std::int64_t{1} << 61U};
+[[nodiscard]] inline Duration age_at(Time now, Time then) {
+    return std::clamp(now - then, Duration{}, kLongestSpan);
+}
+
+[[nodiscard]] std::string to_hex(std::string_view bytes);
+[[nodiscard]] std::optional<std::string> from_hex(std::string_view text);
+
 struct Rules {
     using Count = std::uint32_t;
 
     template <class Enum>
-        requires std::is_enum_v<Enum>
-    static bool validate(Enum value) {
-        return value <= Enum::last;
-    }
+    requires std::is_enum_v<Enum>
+    static bool validate(Enum value) { return value <= Enum::last; }
     static void write(WireWriter& out, const std::string& text) { out.long_text(text); }
     static void read(WireReader& in, std::string& text) { text = in.long_text(); }
     static void write(WireWriter& out, const Blob& blob) {

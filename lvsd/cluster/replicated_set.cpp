@@ -11,7 +11,9 @@ bool covers(const Version& version, ItemId id) {
 }
 
 bool covers(const Version& version, const Version& other) {
-    return std::ranges::all_of(other, [&](const auto& each) { return covers(version, ItemId{each.first, each.second}); });
+    return std::ranges::all_of(other, [&](const auto& each) {
+        return covers(version, ItemId{each.first, each.second});
+    });
 }
 
 void ReplicatedSet::note(std::uint8_t kind) {
@@ -37,7 +39,7 @@ SetState ReplicatedSet::state(Time now, const Version& known) const {
     SetState out{seen_, {}};
     for (const auto& [id, entry] : entries_) {
         auto& payload = out.items.emplace_hint(out.items.end(), id, std::nullopt)->second;
-        if (!covers(known, id)) payload = {entry.kind, std::max(now - entry.added, Duration{}), entry.value, entry.blob};
+        if (!covers(known, id)) payload = {entry.kind, age_at(now, entry.added), entry.value, entry.blob};
     }
     return out;
 }

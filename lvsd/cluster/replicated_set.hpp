@@ -46,6 +46,7 @@ enum class Kind : std::uint8_t {
     acme_account,
     acme_order,
     acme_challenge,
+    acme_certificate,
 };
 
 struct Payload {
@@ -89,7 +90,8 @@ public:
         std::vector<Item<T>> out;
         for (const auto& [id, entry] : entries_)
             if (entry.kind == static_cast<std::uint8_t>(T::kKind))
-                if (auto value = decode<T>(entry.value)) out.push_back({id, entry.added, *std::move(value), entry.blob});
+                if (auto value = decode<T>(entry.value))
+                    out.push_back({id, entry.added, *std::move(value), entry.blob});
         return out;
     }
     // Rises when an item of this type comes or goes.

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -41,12 +42,16 @@ struct Diagnostic {
 struct Sources {
     struct File {
         std::string path, text;
+        std::string name{};     // the path as the configuration has it; empty: the main file
+        bool is_named = false;  // a check names it
     };
     std::vector<File> files;  // the main file first
     std::vector<std::pair<std::string, std::vector<std::string>>>
-        patterns;            // patterns of `include`, with the files they matched
-    std::string director{};  // as load() got it
+        patterns;                                 // patterns of `include`, with the files they matched
+    std::string director{};                       // as load() got it
+    std::vector<std::string> written_patterns{};  // the same patterns, as the main file has them
 };
+[[nodiscard]] std::vector<std::string> files_matching(const std::string& pattern);  // sorted
 // True: load() would read the same texts again.
 [[nodiscard]] bool is_current(const Sources& sources);
 
@@ -68,7 +73,10 @@ using ReadFile = std::function<Result<std::string>(const std::string& path)>;
 
 // Reads the file, the files it includes and the files that its checks name, then does the same as parse(). A file that
 // cannot be read is one error. So is an `include` without wildcards that matches no file.
-[[nodiscard]] Loaded load(const std::string& path, std::span<const KindSpec> kinds, std::string_view director = {});
+// With `instead`, these texts take the place of the disk; only a file that a check names may still come from there.
+using Texts = std::map<std::string, std::string>;  // by path
+[[nodiscard]] Loaded load(const std::string& path, std::span<const KindSpec> kinds, std::string_view director = {},
+                          const Texts* instead = nullptr);
 
 // Adds the server that the entry "ADDRESS:PORT" in the file would have become, if the file would be valid with it. An
 // error changes nothing, and its context is a sentence for the operator. `route` is a name_of(); empty: all routes

@@ -148,29 +148,36 @@ std::string unreadable(const Error& error) {
 // Reads the file, the files it includes, and the files that its checks name.
 class FileReader {
 public:
-    FileReader(const std::string& path, std::span<const KindSpec> kinds) : path_(path), kinds_(kinds), report_(path) {}
+    FileReader(const std::string& path, std::span<const KindSpec> kinds, const Texts* instead)
+        : path_(path), kinds_(kinds), instead_(instead), report_(path) {}
 
     Loaded read(std::string_view director) {
         sources_.director = director;
-        read_file(path_, 0);
+        read_file(path_, "", 0);
         if (!files_.empty()) follow_includes();
         if (files_.empty()) return {std::nullopt, report_.take(), {}, {}};
         const auto read_named = [this](const std::string& path) {
-            auto text = read_named_file(path);
-            if (text) sources_.files.push_back({path, *text});
+            auto text = is_given(path) ? instead_->at(path) : read_named_file(path);
+            if (text) sources_.files.push_back({path, *text, path, true});
             return text;
         };
         auto out = conclude(std::move(files_), kinds_, read_named, director, report_);
+        // lvsd-acme reads this file itself, and reports its errors. As a source it gets to the other directors.
+        if (out.config && !out.config->acme.ca_file.empty()) (void)read_named(out.config->acme.ca_file);
         out.sources = std::move(sources_);
         return out;
     }
 
 private:
-    void read_file(const std::string& path, std::uint32_t number) {
-        auto text = read_text(path);
+    [[nodiscard]] bool is_given(const std::string& path) const {
+        return instead_ != nullptr && instead_->contains(path);
+    }
+
+    void read_file(const std::string& path, const std::string& name, std::uint32_t number) {
+        auto text = is_given(path) ? instead_->at(path) : read_text(path);
         if (!text) return report_.add({0, 0, number}, unreadable(text.error()));
         auto value = read_toml(*text, report_, number);
-        sources_.files.push_back({path, std::move(*text)});
+        sources_.files.push_back({path, std::move(*text), name});
         if (!value) return;
         if (const auto* entry = find(std::get<Table>(value->data), "include"); entry != nullptr && number != 0)
             report_.add(entry->place, "an included file cannot include other files; remove `include`");
@@ -189,17 +196,20 @@ private:
         const auto place = entry->value.place;
         for (const auto& written : *patterns) {
             const auto pattern = written.starts_with('/') ? written : folder + written;
-            const auto& found = sources_.patterns.emplace_back(pattern, files_matching(pattern)).second;
+            auto matches = instead_ != nullptr ? texts_matching(pattern, *instead_) : files_matching(pattern);
+            const auto& found = sources_.patterns.emplace_back(pattern, std::move(matches)).second;
+            sources_.written_patterns.push_back(written);
             const bool has_wildcard = pattern.find_first_of("*?[") != std::string::npos;
             if (found.empty() && !has_wildcard)
                 report_.add(place, fmt::format("included file {} does not exist", in_quotes(pattern)));
             for (const auto& path : found)
-                read_file(path, report_.add_file(path));
+                read_file(path, path.substr(pattern.size() - written.size()), report_.add_file(path));
         }
     }
 
     const std::string& path_;
     std::span<const KindSpec> kinds_;
+    const Texts* instead_;
     Report report_;
     std::vector<Value> files_;
     Sources sources_;
@@ -235,8 +245,8 @@ Loaded parse(std::string_view text, std::string_view file, std::span<const KindS
     return conclude(std::move(files), kinds, read_file, director, report);
 }
 
-Loaded load(const std::string& path, std::span<const KindSpec> kinds, std::string_view director) {
-    return FileReader(path, kinds).read(director);
+Loaded load(const std::string& path, std::span<const KindSpec> kinds, std::string_view director, const Texts* instead) {
+    return FileReader(path, kinds, instead).read(director);
 }
 
 }  // namespace lvs::config

@@ -215,6 +215,7 @@ public:
         const Plain listen = [&config](std::string_view /*key*/) { return listen_of(config.metrics); };
         each_singleton([&](std::string_view name, const Members& members, auto member) {
             if (name == "announce" && !config.announcing.table) return;
+            if (name == "acme" && config.acme == model::Acme{}) return;
             section({name, ""}, members, &(config.*member), name == "metrics" ? listen : Plain(none));
         });
         for (const auto& router : config.routers)

@@ -116,6 +116,8 @@ std::span<const Section> sections() {
         Section{"sync", "Connection synchronisation, which lets connections continue after a failover.",
                 model::sync_members().keys()},
         Section{"announce", kAnnounceDoc, model::announce_members().keys()},
+        Section{"acme", "The account at the certificate authority, for services with `acme = true`.",
+                model::acme_members().keys()},
         Section{"server_template.NAME",
                 "Defaults for servers that name this template in `template`. A key of the server itself counts first.",
                 template_keys(), "server"},

@@ -176,6 +176,7 @@ void each_singleton(auto visit) {
     visit("cluster", model::cluster_members(), &Config::cluster);
     visit("sync", model::sync_members(), &Config::sync);
     visit("announce", model::announce_members(), &Config::announcing);
+    visit("acme", model::acme_members(), &Config::acme);
 }
 
 // ---- [director.NAME] and `preferred` (directors.cpp) ------------------------------------------------------
@@ -278,6 +279,9 @@ void validate_via(const Draft& draft, std::span<const KindSpec> kinds, Report& r
 void validate_routes(const ServiceDraft& draft, Report& report);
 // Adds a server to a route, and to the service unless another route has already added it.
 void add_server(ServiceDraft& service, HttpRoute& route, ServerDraft&& server, Report& report);
+// validate_acme.cpp
+void settle_section(model::Acme& out, const Fields& fields, Report& report);
+void validate_acme(const Draft& draft, Report& report);
 // validate_select.cpp
 void validate_select(const Draft& draft, Report& report);
 void validate_check_headers(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
@@ -346,7 +350,7 @@ private:
 
 // Reads a file. If the file is too large, it stops soon after kMaxFileSize bytes.
 [[nodiscard]] Result<std::string> read_text(const std::string& path);
-[[nodiscard]] std::vector<std::string> files_matching(const std::string& pattern);  // sorted
+[[nodiscard]] std::vector<std::string> texts_matching(const std::string& pattern, const Texts& texts);  // their paths
 // The ReadFile that load() uses.
 [[nodiscard]] Result<std::string> read_named_file(const std::string& path);
 

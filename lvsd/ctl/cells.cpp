@@ -131,11 +131,11 @@ std::string override_text(const Override& what, WallTime now) {
     std::string text(to_string(what.kind));
     if (what.kind == OverrideKind::weight) text += fmt::format(" {}", what.weight);
     if (what.expires != WallTime{}) text += fmt::format(", {} left", short_span(what.expires - now));
-    return text;
+    return what.is_local ? text + ", only on this director" : text;
 }
 
 std::string overrides_text(const Server& server, WallTime now) {
-    std::string text;
+    std::string text = server.is_added ? "added at run time" : "";
     for (const auto& what : server.overrides)
         text += (text.empty() ? "" : "; ") + override_text(what, now);
     return text.empty() ? "-" : text;

@@ -1,104 +1,67 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The commands plan and apply, and the commands that set and remove overrides of servers, of routers and of the
-// whole director.
-#include <fmt/core.h>
+// The commands that add and remove servers, and that set and remove overrides of servers, of routers and of the whole
+// director.
+#include "lvsd/ctl/change.hpp"
 
-#include <boost/json.hpp>
-#include <filesystem>
+#include <fmt/core.h>
+#include <unistd.h>
+
+#include <future>
 #include <thread>
 
 #include "lvsd/ctl/cells.hpp"
-#include "lvsd/ctl/command.hpp"
 
 namespace lvs::ctl {
 namespace {
 
 namespace json = boost::json;
 
-constexpr std::uint64_t kLong = 120'000'000;  // microseconds; lvsd needs long to plan a large file
-
-// lvsd reads the file and has another working directory, so it needs an absolute path.
-std::string absolute(const std::string& path) {
-    return path.empty() ? path : std::filesystem::absolute(path).lexically_normal().string();
-}
-
-std::string readable(const json::value& plan) {
-    std::string out;
-    if (const auto& notice = plan.at("notice").as_string(); !notice.empty())
-        out += printable(std::string_view(notice)) + '\n';
-    for (const auto& line : plan.at("lines").as_array())
-        out += printable(json::value_to<std::string>(line)) + '\n';
-    if (const auto* checks = plan.as_object().if_contains("checks"))
-        for (const auto& check : checks->as_array())
-            out += "  " + printable(std::string_view(check.at("text").as_string())) + '\n';
-    return out.empty() ? "Nothing would change.\n" : out;
-}
-
-// ---- plan and apply ---------------------------------------------------------------------------------------
-
-class Plan : public Command {
-public:
-    void declare(CLI::App& app) override {
-        app.add_option("FILE", file_, "configuration file; default: the file lvsd was started with");
-        app.footer("This changes nothing. Exit status: 0 nothing would change, 2 something would change, 1 error.");
-    }
-    int run(const Context& context) override {
-        const auto answer = ask(context.source, {"Plan", {absolute(file_)}, kLong});
-        if (!answer) return report_error(answer.error());
-        const auto plan = json::parse(*answer);
-        const int printed = context.json ? print(*answer + '\n') : print_paged(readable(plan), context.use_pager);
-        if (printed != 0) return kFailed;
-        return plan.at("changes").as_bool() ? 2 : 0;
-    }
-
-private:
-    std::string file_;
-};
-
-class Apply : public Command {
-public:
-    void declare(CLI::App& app) override {
-        app.add_option("FILE", file_, "configuration file; default: the file lvsd was started with");
-        app.add_flag("--force", force_,
-                     "apply it even if it removes many servers, or the last server or certificate of a service");
-        app.footer("If the file has errors, nothing changes. The next reload applies the file lvsd was started with.");
-    }
-    int run(const Context& context) override {
-        const auto answer = ask(context.source, {"Apply", {absolute(file_), force_}, kLong});
-        if (!answer) return report_error(answer.error());
-        if (context.json) return print(*answer + '\n');
-        const auto plan = json::parse(*answer);
-        return print(plan.at("changes").as_bool() ? readable(plan) : "Nothing changed.\n");
-    }
-
-private:
-    std::string file_;
-    bool force_ = false;
-};
-
 // ---- servers ----------------------------------------------------------------------------------------------
-
-std::uint64_t microseconds(const std::string& span) {
-    if (span.empty()) return 0;
-    const auto value = parse_duration(span);
-    return static_cast<std::uint64_t>(value->count()) / 1000;
-}
-
-// On D-Bus a span of 0 means "never", the opposite of what "0s" says.
-CLI::Validator is_not_zero() {
-    return {[](std::string& text) {
-                const bool is_zero = parse_duration(text) && microseconds(text) == 0;
-                return std::string(is_zero ? "expected a duration above 0; omit the option for no limit" : "");
-            },
-            ""};
-}
 
 void warn_unless_stored(const json::value& answer) {
     if (!answer.at("stored").as_bool())
         fmt::print(stderr,
-                   "lvsctl: the override is in force, but lvsd could not store it and will lose it when it stops; "
+                   "lvsctl: the command is in force, but lvsd could not store it and will lose it when it stops; "
                    "its log has the reason\n");
+}
+
+int report_servers(const Context& context, const Result<std::string>& answer, const std::string& action) {
+    if (!answer) return report_error(answer.error());
+    if (context.json) return print(*answer + '\n');
+    const auto whole = json::parse(*answer);
+    std::string out;
+    for (const auto& server : whole.at("servers").as_array())
+        out += fmt::format("{}: {}/{}\n", action, text_of(server.at("service")), text_of(server.at("server")));
+    return print(out + arrival_text(whole));
+}
+
+// Prints a line whenever a count changes. The lvsd of an absent director does not run, or is cut off from this one.
+int wait_until_drained(const Context& context, const std::string& target, bool is_local) {
+    for (std::string shown;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
+        const auto answer = ask(context.source, {"CountConnections", {target, is_local}});
+        if (!answer) return report_error(answer.error());
+        const auto directors = json::parse(*answer).at("directors").as_array();
+        std::string line, absent;
+        for (const auto& each : directors) {
+            const auto name = text_of(each.at("name"));
+            if (each.at("state") == "in-use") {
+                fmt::print(stderr, "lvsctl: {} gets new connections on {}: the drain has ended there\n",
+                           printable(target), name);
+                return kFailed;
+            }
+            if (each.at("state") == "absent") absent += (absent.empty() ? "" : ", ") + name;
+            if (each.at("state") == "unknown") line += fmt::format(", no answer from {}", name);
+            if (each.at("state") == "draining")
+                line += fmt::format(", {} connections on {}", json::serialize(each.at("connections")), name);
+        }
+        if (!line.empty()) {
+            if (std::exchange(shown, line) != line) fmt::print(stderr, "waiting: {}\n", line.substr(2));
+            continue;
+        }
+        if (!absent.empty()) fmt::print(stderr, "lvsctl: {} is away, so its connections are not counted\n", absent);
+        return context.json ? kDone : print("drained: " + printable(target) + '\n');
+    }
 }
 
 class ServerCommand : public Command {
@@ -111,16 +74,20 @@ public:
             ->required();
         if (takes_ == Takes::weight)
             app.add_option("WEIGHT", weight_, "0 to 65535, or `reset` for the configured weight")->required();
+        app.add_flag("--local", is_local_, "only on this director");
         if (takes_ == Takes::nothing) return;
-        app.footer("The override survives reloads and restarts of lvsd. lvsctl status shows it.");
+        app.footer(
+            "The override holds on all members of the cluster, and survives reloads and restarts of lvsd. lvsctl "
+            "status shows it.");
         app.add_option("--reason", reason_, "reason for other operators; lvsctl status shows it")->type_name("TEXT");
         app.add_option("--for", expires_, "end the override after this time; default: never")
             ->check(is_duration())
             ->check(is_not_zero());
-        if (takes_ == Takes::timeout)
-            app.add_option("--timeout", timeout_, "cut connections that are still open after this time; default: never")
-                ->check(is_duration())
-                ->check(is_not_zero());
+        if (takes_ != Takes::timeout) return;
+        app.add_flag("--wait", waits_, "return when the server has no connection on any director");
+        app.add_option("--timeout", timeout_, "cut connections that are still open after this time; default: never")
+            ->check(is_duration())
+            ->check(is_not_zero());
     }
 
     int run(const Context& context) override {
@@ -137,26 +104,52 @@ public:
             weight = static_cast<std::uint32_t>(*number);
         }
         const auto answer =
-            ask(context.source,
-                {"OverrideServer", {target_, action, weight, microseconds(timeout_), microseconds(expires_), reason_}});
-        if (!answer) return report_error(answer.error());
-        return context.json ? print(*answer + '\n') : report(json::parse(*answer), action);
+            ask(context.source, {is_local_ ? "OverrideServerLocally" : "OverrideServer",
+                                 {target_, action, weight, microseconds(timeout_), microseconds(expires_), reason_}});
+        const int status = report_servers(context, answer, action);
+        return status == kDone && waits_ ? wait_until_drained(context, target_, is_local_) : status;
     }
 
 private:
-    static int report(const json::value& answer, const std::string& action) {
-        std::string out;
-        for (const auto& server : answer.at("servers").as_array())
-            out += printable(fmt::format("{}: {}/{}", action, json::value_to<std::string>(server.at("service")),
-                                         json::value_to<std::string>(server.at("server")))) +
-                   '\n';
-        warn_unless_stored(answer);
-        return print(out);
-    }
-
     const char* action_;
     Takes takes_;
     std::string target_, weight_, reason_, expires_, timeout_;
+    bool is_local_ = false, waits_ = false;
+};
+
+class AddServer : public Command {
+public:
+    void declare(CLI::App& app) override {
+        app.add_option("SERVER", target_, "SERVICE/ADDRESS:PORT")->required();
+        app.add_option("--weight", weight_, "0 to 65535; default: as for a server in the file")
+            ->check(CLI::Range(0, 65535).description(""));
+        app.add_option("--route", route_, "in a service with several routes: the one that uses it")
+            ->type_name("HOST/PATH");
+        app.footer(
+            "It gets the checks of its service. All members of the cluster have it, also after reloads and restarts.");
+    }
+    int run(const Context& context) override {
+        const MethodCall call{"AddServer", {target_, weight_.has_value(), weight_.value_or(0), route_}};
+        return report_servers(context, ask(context.source, call), "add");
+    }
+
+private:
+    std::string target_, route_;
+    std::optional<std::uint32_t> weight_;
+};
+
+class RemoveServer : public Command {
+public:
+    void declare(CLI::App& app) override {
+        app.add_option("SERVER", target_, "SERVICE/ADDRESS:PORT")->required();
+        app.footer("Its connections go on for the `drain_timeout` of its service. Its overrides end.");
+    }
+    int run(const Context& context) override {
+        return report_servers(context, ask(context.source, {"RemoveServer", {target_}}), "remove");
+    }
+
+private:
+    std::string target_;
 };
 
 struct Drain : ServerCommand {
@@ -280,8 +273,6 @@ struct Join : Command {
 };
 
 constexpr std::array kChange{
-    CommandRow{"plan", "show what a configuration file would change", make_command<Plan>},
-    CommandRow{"apply", "apply a configuration file", make_command<Apply>},
     CommandRow{"drain", "send no new connections to a server, and remove it when its connections have ended",
                make_command<Drain>},
     CommandRow{"undrain", "end `drain`", make_command<Undrain>},
@@ -294,9 +285,51 @@ constexpr std::array kChange{
     CommandRow{"leave", "hand the traffic to the other active directors, then withdraw", make_command<Leave>},
     CommandRow{"join", "end `leave`", make_command<Join>},
     CommandRow{"weight", "set the weight of a server in place of the configured one", make_command<SetWeight>},
+    CommandRow{"server add", "add a server to a service without changing the configuration file",
+               make_command<AddServer>},
+    CommandRow{"server remove", "drain and remove a server that `server add` has added", make_command<RemoveServer>},
 };
 
 }  // namespace
+
+Result<std::string> ask_patiently(const Source& source, MethodCall question, std::string_view waits_for) {
+    question.deadline_us = kLong;
+    auto answer = std::async(std::launch::async, [&] { return ask(source, question); });
+    if (answer.wait_for(std::chrono::seconds(2)) != std::future_status::ready && ::isatty(STDERR_FILENO) == 1)
+        fmt::print(stderr, "waiting for {}\n", waits_for);
+    return answer.get();
+}
+
+std::uint64_t microseconds(const std::string& span) {
+    if (span.empty()) return 0;
+    const auto value = parse_duration(span);
+    return static_cast<std::uint64_t>(value->count()) / 1000;
+}
+
+CLI::Validator is_not_zero() {
+    return {[](std::string& text) {
+                const bool is_zero = parse_duration(text) && microseconds(text) == 0;
+                return std::string(is_zero ? "expected a duration above 0; omit the option for no limit" : "");
+            },
+            ""};
+}
+
+std::string text_of(const json::value& text) {
+    return printable(std::string_view(text.as_string()));
+}
+
+std::string arrival_text(const json::value& answer) {
+    warn_unless_stored(answer);
+    const auto* directors = answer.as_object().if_contains("directors");
+    if (directors == nullptr || directors->as_array().size() == 1) return {};
+    std::string arrived, missing;
+    for (const auto& each : directors->as_array()) {
+        auto& names = each.at("arrived").as_bool() ? arrived : missing;
+        names += (names.empty() ? "" : ", ") + text_of(each.at("name"));
+    }
+    return fmt::format("in force on {}\n", arrived) +
+           (missing.empty() ? "" : fmt::format("NOT YET on {}: it arrives when the link is back\n", missing));
+}
 
 const CLI::Validator& is_duration() {
     static const CLI::Validator check(

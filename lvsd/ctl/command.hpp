@@ -42,7 +42,7 @@ public:
 };
 
 struct CommandRow {
-    std::string_view name;     // "status"; "config check": a command in a group
+    std::string_view name;     // "status"; "config check": a command in a group, which may be an earlier command
     std::string_view summary;  // empty: a former name, which --help does not list
     std::unique_ptr<Command> (*make)();
 };
@@ -55,6 +55,8 @@ std::unique_ptr<Command> make_command() {
 // The tables, each in the file that implements its commands.
 [[nodiscard]] std::span<const CommandRow> show_commands();        // show.cpp
 [[nodiscard]] std::span<const CommandRow> watch_commands();       // watch.cpp
+[[nodiscard]] std::span<const CommandRow> apply_commands();       // apply.cpp
+[[nodiscard]] std::span<const CommandRow> cluster_commands();     // cluster.cpp
 [[nodiscard]] std::span<const CommandRow> change_commands();      // change.cpp
 [[nodiscard]] std::span<const CommandRow> config_commands();      // config_check.cpp
 [[nodiscard]] std::span<const CommandRow> doctor_commands();      // doctor_command.cpp

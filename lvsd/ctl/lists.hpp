@@ -31,6 +31,7 @@ struct Filter {
 [[nodiscard]] std::string servers_table(const state::Snapshot& snapshot, const Filter& filter, const View& view);
 [[nodiscard]] std::string routers_table(const state::Snapshot& snapshot, const Filter& filter, const View& view);
 [[nodiscard]] std::string checks_table(const state::Snapshot& snapshot, const Filter& filter, const View& view);
+[[nodiscard]] std::string certificates_table(const state::Snapshot& snapshot, const View& view);  // certificates.cpp
 
 [[nodiscard]] std::string services_json(const state::Snapshot& snapshot, const Filter& filter);
 [[nodiscard]] std::string servers_json(const state::Snapshot& snapshot, const Filter& filter);

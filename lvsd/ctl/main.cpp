@@ -13,8 +13,8 @@ using namespace lvs;
 constexpr const char* kDefaultSocket = "/run/lvsd/lvsd.sock";
 
 constexpr std::span<const ctl::CommandRow> (*kTables[])() = {
-    ctl::show_commands,  ctl::top_commands,    ctl::trace_commands,      ctl::doctor_commands,
-    ctl::watch_commands, ctl::change_commands, ctl::switchover_commands, ctl::config_commands};
+    ctl::show_commands,  ctl::top_commands,    ctl::trace_commands,      ctl::doctor_commands,  ctl::watch_commands,
+    ctl::apply_commands, ctl::change_commands, ctl::switchover_commands, ctl::cluster_commands, ctl::config_commands};
 
 struct Frame {
     CLI::App app{
@@ -40,9 +40,9 @@ void declare_common(Frame& frame) {
 // Adds the subcommand `name`. "config check" becomes the subcommand "check" of the group "config".
 CLI::App* place_of(Frame& frame, std::string_view name, std::string_view summary) {
     const auto space = name.find(' ');
-    if (space == std::string_view::npos) return frame.app.add_subcommand(std::string(name), std::string(summary));
     const std::string group(name.substr(0, space));
     auto*& parent = frame.groups[group];
+    if (space == std::string_view::npos) return parent = frame.app.add_subcommand(group, std::string(summary));
     if (parent == nullptr) {
         parent = frame.app.add_subcommand(group, "commands about the " + group);
         parent->require_subcommand(1)->fallthrough();
@@ -58,7 +58,9 @@ void declare_commands(Frame& frame) {
             auto* command = frame.commands.emplace_back(row.make()).get();
             app->add_flag("--json", frame.context.json, "print JSON for programs");
             command->declare(*app);
-            app->final_callback([&frame, command] { frame.chosen = command; });
+            app->final_callback([&frame, command] {
+                if (frame.chosen == nullptr) frame.chosen = command;  // a command comes before its group
+            });
         }
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The commands that show the state: status, services, servers, routers, checks, version.
+// The commands that show the state: status, services, servers, routers, checks, certificates, version.
 #include <fmt/core.h>
 
 #include <array>
@@ -178,6 +178,15 @@ public:
     std::string json(const state::Snapshot& snapshot) const override { return checks_json(snapshot, filter_); }
 };
 
+class Certificates : public Listing {
+public:
+    void declare(CLI::App& /*app*/) override {}
+    std::string table(const state::Snapshot& snapshot, const View& view) const override {
+        return certificates_table(snapshot, view);
+    }
+    std::string json(const state::Snapshot& snapshot) const override { return to_json(snapshot.certificates); }
+};
+
 // Shows lvsctl's version also if lvsd does not answer.
 class Version : public Command {
 public:
@@ -199,6 +208,7 @@ constexpr std::array kShow{
     CommandRow{"servers", "list the real servers", make_command<Servers>},
     CommandRow{"routers", "list the virtual routers", make_command<Routers>},
     CommandRow{"checks", "list the health checks", make_command<Checks>},
+    CommandRow{"certificates", "list the certificates with their expiry and origin", make_command<Certificates>},
     CommandRow{"version", "show the versions of lvsctl and of the running lvsd", make_command<Version>},
 };
 

@@ -58,7 +58,7 @@ void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
                       worker_text(daemon.worker))},
          view.width);
     if (!cluster.peers.empty() && !cluster.authenticated)
-        wrap(out, {"the cluster link is not authenticated: see key_file in lvsd.toml(5)", Style::dim}, view.width);
+        wrap(out, {"the cluster link is not authenticated: see lvsctl cluster init", Style::dim}, view.width);
     for (const auto& note : daemon.notes)
         wrap(out, {note, Style::dim}, view.width);
 }
@@ -204,7 +204,7 @@ void add_server(Table& table, const Server& server, const View& view) {
                number_cell(server.inactive_connections),
                number_cell(server.traffic.connection_rate),
                {rate_text(server.traffic.in_byte_rate), Style::dim},
-               {reason_text(server), Style::dim}});
+               {reason_text(server) + (server.is_added ? " [added at run time]" : ""), Style::dim}});
 }
 
 std::string services_text(const std::vector<Service>& services, const View& view) {
@@ -317,7 +317,7 @@ Table table_of_servers(std::span<const Server> servers, WallTime now) {
         {"SINCE", "CONN/S"});
     for (const auto& server : servers) {
         auto reason = reason_text(server);
-        if (!server.overrides.empty()) reason += " [" + ctl::overrides_text(server, now) + "]";
+        if (!server.overrides.empty() || server.is_added) reason += " [" + ctl::overrides_text(server, now) + "]";
         table.add({{to_string(server.address)},
                    state_cell(server.state),
                    since_cell(server.since, now),

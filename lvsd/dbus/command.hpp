@@ -13,17 +13,29 @@
 namespace lvs::dbus {
 
 struct Command {
-    enum class Verb : std::uint8_t { plan, apply, server, router, member };
+    enum class Verb : std::uint8_t { plan, apply, server, router, member, rollback, confirm, added, count, cluster };
+    // partial: also if members cannot be reached
+    enum class Scope : std::uint8_t { cluster, partial, local };
     Verb verb = Verb::plan;
-    std::string target;  // plan, apply: a file, empty = the one in force; server: SERVICE/SERVER; router: its name
-    std::string
-        action;  // server: "drain", "weight", ...; router: "failover", "hold", "release"; member: "leave", "join"
+    // plan, apply: a file, empty = lvsd's own; server, added, count: SERVICE/SERVER; router: its name; cluster: an address
+    // or the name of a member
+    std::string target;
+    // server: "drain", "weight", ...; router: "failover", "hold", "release"; member: "leave", "join"; added: "add",
+    // "remove"; cluster: "init", "join", "remove", "rekey"
+    std::string action;
     std::string reason;
     bool force = false;  // apply: even if it removes more servers than `max_removed_percent` allows; leave: even alone
-    std::uint32_t weight = 0;   // server, "weight"
-    Duration timeout{};         // server, "drain" and "maintenance": connections left then are cut; 0 = never
-    Duration expires{};         // server: the override ends then; 0 = never
-    bool is_authorized = true;  // plan: false if any user may ask for it; lvsd then runs no new check
+    std::uint32_t weight = 0;      // server, "weight"
+    Duration timeout{};            // server, "drain" and "maintenance": connections left then are cut; 0 = never
+    Duration expires{};            // server: the override ends then; 0 = never
+    bool is_authorized = true;     // plan: false if any user may ask for it; lvsd then runs no new check
+    Scope scope = Scope::cluster;  // apply, rollback, server, count
+    Duration confirm_within{};     // apply, rollback: lvsd goes back then, unless it is confirmed; 0 = never
+    std::uint32_t number = 0;      // rollback: of the history; 0 = the configuration before this one
+    std::string user{};            // apply, rollback: for the history
+    bool has_weight = false;       // added: `weight` counts
+    std::string route{};           // added
+    std::string token{};           // cluster, "join"
 };
 
 struct Answer {

@@ -38,6 +38,14 @@ void Director::run_commands(Time now, const Observed& observed) {
             engine_.is_master(command.target, Family::ipv4) || engine_.is_master(command.target, Family::ipv6);
         if (command.verb == server) {
             override_servers(now, request);
+        } else if (command.verb == added) {
+            command_added_server(now, request);
+        } else if (command.verb == count) {
+            command_count(now, request);
+        } else if (command.verb == dbus::Command::Verb::confirm) {
+            command_confirm(now, request);
+        } else if (command.verb == dbus::Command::Verb::cluster) {
+            command_cluster(now, request);
         } else if (command.verb == member) {
             command_member(now, request, observed);
         } else if (verifies || (command.action == "failover" && is_master)) {
@@ -57,13 +65,15 @@ void Director::override_servers(Time now, const Request& request) {
         return add(Reply{request.id, refuse("NoSuchServer", fmt::format("there is no server {}", command.target))});
     const auto wanted = override_request(now, command);
     if (!wanted) return add(Reply{request.id, wanted.error()});
-    for (const auto& server : servers) {
+    for (const auto& server : servers)
         emit(now, override_event(server, command.action, command.reason));
-        if (!wanted->is_weight) engine_.set_admin(now, server, wanted->admin, changes_);
-        if (wanted->is_weight || (command.action == "enable" && !engine_.has_server(server)))
-            engine_.set_weight(now, server, wanted->weight, changes_);
+    orders_.give(now, command, servers);
+    if (command.action == "enable" && !engine_.has_server(servers.front())) {
+        auto reset = command;
+        reset.action = "reset-weight";
+        orders_.give(now, reset, servers);
     }
-    reply_when_stored(now, request.id, override_answer(servers, true), override_answer(servers, false));
+    reply_when_arrived(now, request, servers);
 }
 
 void Director::command_router(Time now, const Request& request, const Observed& observed) {
@@ -137,6 +147,9 @@ void Director::refuse_all() {
         add(Reply{request.id, refusal});
     for (const auto& [id, request] : std::exchange(sending_, {}))
         add(Reply{id, refusal});
+    for (const auto& each : std::exchange(rollouts_, {}))
+        add(Reply{each.id, each.rollout.is_committed() ? rollout_answer(each.own, each.rollout) : refusal});
+    answer_waiting(Time::max());
 }
 
 }  // namespace lvs::director

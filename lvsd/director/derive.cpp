@@ -65,7 +65,7 @@ void Director::derive(Time now, const Observed& observed) {
     sources_.engine = engine_.generation();
     out_.has_changed |= sources_ != derived_;
     if (desired_.is_running()) derive_from_config();
-    desired_.is_reloading = std::ranges::any_of(reloads_, [](const Reload& reload) { return !reload.id; });
+    desired_.is_reloading = std::ranges::any_of(reloads_, &Reload::is_signal);
     const bool tries = !reloads_.empty() && reloads_.front().stage == Reload::Stage::trying;
     if (tries == desired_.trials.value.empty())
         desired_.trials.replace(tries ? reloads_.front().plan.new_checks : std::vector<engine::CheckWanted>());
@@ -118,7 +118,7 @@ void Director::derive_from_config() {
                              .source_nat = has_table ? std::optional(full_nat_.source_nat) : std::nullopt});
     }
     if (is_reloaded || has_servers || sources_.certificates != derived_.certificates)
-        certificate_obstacle_ = files_.certificates.obstacle(config);
+        certificate_obstacle_ = tls_.files().obstacle(config);
     if (is_reloaded || sources_.roles != derived_.roles) {
         std::set<std::string> masters;
         for (const auto& router : config.routers)
@@ -153,7 +153,8 @@ void Director::derive_table(Time now, const Observed& observed) {
                            sources_.reloads + sources_.certificates;
     // The first value counts even if it is empty: the former lvsd may have left listening sockets.
     const bool has_proxy = has_routes_ || !desired_.proxy.value.empty() || desired_.proxy.generation == 0;
-    if ((has_changed || has_files) && has_proxy) desired_.proxy.replace(proxied_services(engine_, files_.certificates));
+    if ((has_changed || has_files) && has_proxy)
+        desired_.proxy.replace(tls_.complete(proxied_services(engine_, tls_.files()), engine_.config()));
     // A new service waits until the state directory names it. Otherwise a crash could leave it in the kernel for ever.
     const auto& table = engine_.desired();
     auto keys = engine_.take_dirty();
@@ -240,6 +241,14 @@ void Director::derive_handoff(Time now, const Observed& observed) {
             return true;
         });
     }
+    if (const auto& orders = replica_.overrides();
+        std::exchange(handed_off_, orders.generation()) != orders.generation()) {
+        handoff_.orders = cluster::encode(orders.state(now));
+        handoff_.orders_taken = now;
+        store_.orders[handoff_.serial + 1] = orders.version();
+        is_handoff_new_ = true;
+    }
+    set(handoff_.passed_over, orders_.passed_over());
     if (sources_.reloads != 0 && (sources_ != derived_ || is_handoff_new_)) {
         set(handoff_.overrides, engine_.overrides());
         set(handoff_.choices, choices_.known(engine_));

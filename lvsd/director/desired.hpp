@@ -13,6 +13,7 @@
 
 #include "ipvs/resets.hpp"
 #include "lvsd/announce/announcer.hpp"
+#include "lvsd/cluster/store.hpp"
 #include "lvsd/director/input.hpp"
 #include "lvsd/model/tracker_result.hpp"
 #include "lvsd/warden/warden.hpp"
@@ -70,6 +71,15 @@ struct DesiredRouters {
     std::set<std::string> held;  // routers that start as held
 };
 
+struct ClusterSettings {
+    std::string key;  // it can be ahead of Files::key
+    cluster::LinkSettings link;
+    std::set<cluster::DirectorId> removed;
+    std::vector<IpAddress> members{};
+    bool is_applying = false;  // the configuration may differ from that of the others, and from the disk, for a moment
+    friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;
+};
+
 struct Desired {
     Phase phase = Phase::reading;
     Ending ending;                     // from `stopping` on
@@ -81,6 +91,10 @@ struct Desired {
     const model::Config* written = nullptr;
     const model::Config* config = nullptr;  // with addresses in place of host names
     const Files* files = nullptr;
+    std::uint64_t files_written = 0;  // rises when lvsd has written the files of the configuration
+    Versioned<ClusterSettings> cluster;
+    Versioned<cluster::Store> store;  // for the state directory
+    const Tls* tls = nullptr;
 
     const ipvs::Table* table = nullptr;            // Outbox::patch has its changes
     std::map<ipvs::ServiceKey, std::string> vias;  // its entries for checks, with their labels
@@ -90,6 +104,7 @@ struct Desired {
 
     Versioned<std::vector<engine::CheckWanted>> checks, trials;
     Versioned<std::vector<proxy::Service>> proxy;
+    Versioned<std::vector<std::string>> ticket_secrets;
     Versioned<DesiredRouters> routers;                                // from `serving` on
     Versioned<std::map<std::string, model::TrackerResult>> trackers;  // for services and the self-check
     Versioned<std::set<std::string>> masters;                         // routers that are master of IPv4 here
@@ -126,6 +141,15 @@ struct Reply {
 };
 struct ReadConfig {
     std::string path;
+    cluster::Blob files{};  // a cluster::Bundle in place of the disk; null: none
+    // Present: also compare the files with those at lvsd's own path. Texts with these hashes are no edits.
+    std::optional<std::vector<std::uint64_t>> known{};
+};
+struct WriteFiles {
+    cluster::Blob files{};  // a cluster::Bundle for lvsd's own path; null: only the key
+    std::vector<std::uint64_t> known{};
+    std::string key{};       // with `files`: only if its file does not exist
+    std::string key_file{};  // empty: the one in the state directory
 };
 struct LookUp {  // replaces a lookup of this name that still runs
     model::HostKey key;
@@ -157,7 +181,8 @@ struct ListSessions {  // only one runs at a time
 struct ResetSessions {};        // the listed servers have left the table
 struct KillOrphanedProxies {};  // former lvsd-proxy processes that share no memory with this lvsd
 using Effect = std::variant<Emit, EmitChanges, LogWarning, Reply, ReadConfig, LookUp, ReadHost, ReadTable, ReadServices,
-                            RunChecks, Steer, SendConnections, ListSessions, ResetSessions, KillOrphanedProxies>;
+                            RunChecks, Steer, SendConnections, ListSessions, ResetSessions, KillOrphanedProxies,
+                            WriteFiles, cluster::LinkCommand>;
 
 struct Outbox {
     std::optional<engine::Patch> patch;  // absent: IPVS is not concerned

@@ -21,10 +21,12 @@ Director::Director(Time now, Start start)
     : start_(std::move(start)), names_(start_.former.handoff.hosts), handoff_(std::move(start_.former.handoff)) {
     desired_.written = desired_.config = &engine_.config();
     desired_.files = &files_;
+    desired_.tls = &tls_;
     desired_.table = &engine_.desired();
     desired_.handoff = &handoff_;
     desired_.warden.set(warden::warden_config_of(*start_.config.loaded.config));
     names_.configure(now, *start_.config.loaded.config);
+    restore_cluster(now);
     engine_.restore(handoff_.services, handoff_.overrides, handoff_.owned);
     engine_.restore_choices(handoff_.choices);
     engine_.defer_choices(now, true, changes_);
@@ -46,20 +48,25 @@ void Director::handle(Time now, Input input) {
 
 Outbox Director::step(Time now, const Observed& observed) {
     is_due_ = false;
+    last_step_ = now;
     // A stop is decided first, while `observed` still describes all that was desired.
     if (const auto phase = next_phase_to_stop(now, observed)) enter(now, *phase, observed);
     if (desired_.phase == Phase::reading) read_kernel(now);
     if (desired_.is_running()) {
         if (engine_.deadline().value_or(Time::max()) <= now) engine_.advance(now, changes_);
+        update_cluster(now, observed);
         if (has_new_addresses_ && !is_probing()) configure_engine(now, written());
         run_commands(now, observed);
         advance_reloads(now, observed);
+        if (!has_new_addresses_) emit(now, orders_.update(now));
         poll(now, observed);
         derive_choices(now, observed);
+        derive_tls(now, observed);
         derive_table(now, observed);
         derive_closing(now, observed);
     }
     if (const auto phase = next_phase(now, observed); phase != desired_.phase) enter(now, phase, observed);
+    derive_cluster(now);
     derive(now, observed);
     send_replies(now);
     if (!changes_.empty()) out_.effects.emplace_back(EmitChanges{std::exchange(changes_, {})});
@@ -71,6 +78,7 @@ std::optional<Time> Director::deadline() const {
     if (desired_.phase == Phase::exited) return std::nullopt;
     auto due = is_due_ ? Time{} : phase_ends_;
     const auto sooner = [&due](std::optional<Time> time) { due = std::min(due, time.value_or(due)); };
+    sooner(cluster_deadline());
     if (!unstored_.empty()) sooner(unstored_.front().deadline);
     if (store_.answered != handoff_.serial && (store_.trouble.empty() || !held_back_.empty()) && desired_.is_running())
         sooner(store_.since + kStoreTimeout);
@@ -80,6 +88,7 @@ std::optional<Time> Director::deadline() const {
             sooner(time);
         sooner(choices_.deadline());
         sooner(closing_.deadline());
+        sooner(tls_.deadline());
         if (!reloads_.empty()) sooner(reloads_.front().deadline);
         if (!store_.damage.empty()) sooner(store_.damage_ends);
     }
@@ -126,8 +135,9 @@ void Director::poll(Time now, const Observed& observed) {
 
 bool Director::on(Time now, Signal signal) {
     constexpr Duration kWardenStart = std::chrono::seconds(2);  // a restart waits this long for a new warden
-    if (signal == Signal::reload && !desired_.is_ending())
-        queue_reload({.id = std::nullopt, .command = {dbus::Command::Verb::apply, {}, {}, {}}});
+    dbus::Command reload{dbus::Command::Verb::apply, {}, {}, {}};
+    reload.scope = dbus::Command::Scope::local;
+    if (signal == Signal::reload && !desired_.is_ending()) queue_reload({.id = std::nullopt, .command = reload});
     if (signal != Signal::reload && !stop_) stop_ = {signal, now + kWardenStart};
     return true;
 }
@@ -137,7 +147,8 @@ bool Director::on(Time, Request& request) {
     is_due_ = true;
     if (!desired_.is_running())
         add(Reply{request.id, refuse("NotReady", "lvsd is starting or stopping")});
-    else if (request.command.verb == plan || request.command.verb == dbus::Command::Verb::apply)
+    else if (const auto verb = request.command.verb;
+             verb == plan || verb == rollback || verb == dbus::Command::Verb::apply)
         queue_reload({.id = request.id, .command = std::move(request.command)});
     else
         requests_.push_back(std::move(request));
@@ -148,16 +159,6 @@ bool Director::on(Time, ConfigLoaded& loaded) {
     if (!reloads_.empty()) reloads_.front().candidate = std::move(loaded);
     is_due_ = true;
     return false;
-}
-
-bool Director::on(Time now, CertificatesRead& read) {
-    if (!desired_.is_running()) return false;
-    for (const auto& fault : read.news.faults)
-        emit(now, events::daemon_event(ev::certificate_failed, Level::error, fault));
-    const bool differs = read.news.has_changed || read.files.faults() != files_.certificates.faults();
-    files_.certificates = std::move(read.files);
-    if (differs) ++sources_.certificates;
-    return differs;
 }
 
 bool Director::on(Time now, Resolved& resolved) {
@@ -250,6 +251,7 @@ bool Director::on(Time now, vrrp::Event& event) {
     auto told = event_of(event, router == routers.end() ? nullptr : &*router);
     if (router != routers.end()) told.details.emplace_back("priority", fmt::format("{}", router->priority.value()));
     emit(event.time, std::move(told));
+    if (event.kind == vrrp::Event::Kind::state) replica_.redial();  // a cable may be back
     RoleRead role{event.router, event.family, event.to == vrrp::State::master};
     return event.kind != vrrp::Event::Kind::state || event.is_of_removed || on(now, role);
 }
@@ -265,6 +267,8 @@ bool Director::on(Time now, Stored& stored) {
     store_.answered = stored.serial;
     store_.since = now;
     if (stored.error.empty()) store_.written = stored.serial;
+    for (auto& open = store_.orders; !open.empty() && open.begin()->first <= store_.written; open.erase(open.begin()))
+        replica_.on_stored(cluster::Topic::overrides, open.begin()->second);
     store_.retry = stored.error.empty() ? std::nullopt : std::optional(now + kRetry);
     set_store_trouble(now, stored.error);
     is_due_ = true;
@@ -301,8 +305,8 @@ state::Snapshot Director::status(Readings readings) const {
         daemon.ipvs.available = !engine_.config().services.empty();
         if (daemon.ipvs.available) daemon.ipvs.counted = readings.taken;  // the counts of lvsd-proxy are always fresh
     }
-    const auto& faults = files_.certificates.faults();
-    readings.troubles.certificate = faults.empty() ? "" : *faults.begin();
+    tls_.add_troubles(readings.troubles);
+    readings.certificates = tls_.shown();
     readings.troubles.is_resuming = start_.resumes && !has_served_;
     readings.troubles.unstored = store_.trouble;
     readings.troubles.damage = store_.damage;
@@ -316,6 +320,7 @@ state::Snapshot Director::status(Readings readings) const {
     daemon.notes = full_nat_.notes;
     readings.full_nat = &full_nat_.shown;
     readings.failed_clients = &failed_clients_;
+    describe_cluster(readings);
     announcer_.describe(engine_.config(), readings.cluster);
     return build_snapshot(readings, engine_, host_.late, announcer_.shown(engine_, readings.export_trouble));
 }

@@ -9,29 +9,36 @@
 // things is a condition in step(): a new IPVS service waits until the handoff that names it is stored, and the virtual
 // routers wait for the phase `serving`. Only enter() writes the phase. status() changes nothing.
 //
-// A reload goes through these stages, one request after another. A plan ends after `trying`.
+// A reload goes through these stages, one request after another. A plan ends after `trying`. The stages in brackets are
+// those of a rollout, in which the reload waits for the coordinator.
 //
-//   loading ─► resolving (host names) ─► trying (new checks) ─► probing (this machine) ─► commit
+//   loading ─► resolving (host names) ─► trying (new checks) ─► [planned ─► accepted] ─► probing (this machine) ─► commit
+//   ─► [switched]
 //
 // Files: director.cpp (inputs, step), phases.cpp, derive.cpp (Desired), reload.cpp (plan, apply), commands.cpp (overrides,
 // routers, leave and join).
+// cluster.cpp, cluster_commands.cpp, rollouts.cpp and server_orders.cpp connect it with lvsd/cluster.
 // choices.cpp agrees with the other directors on `select = "one"`, and closing.cpp ends the sessions of removed servers.
 // handoff.cpp and old_handoff.cpp have the durable state. host_names.cpp, certificates.cpp, self_check.cpp,
 // full_nat.cpp, named_checks.cpp, proxied_services.cpp and replies.cpp each have one smaller part. status/ makes the events and the
-// snapshot. io/main_loop.hpp runs this machine in lvsd, and tests/sim/cluster runs it in virtual time.
+// snapshot. tls/ has the certificates and ticket keys that the directors share.
+// io/main_loop.hpp runs this machine in lvsd, and tests/sim/cluster runs it in virtual time.
 #pragma once
 
 #include <deque>
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "lvsd/cluster/rollout.hpp"
 #include "lvsd/director/closing.hpp"
 #include "lvsd/director/desired.hpp"
 #include "lvsd/director/host_names.hpp"
 #include "lvsd/director/input.hpp"
 #include "lvsd/director/self_check.hpp"
+#include "lvsd/director/server_orders.hpp"
 #include "lvsd/director/status/failed_clients.hpp"
 #include "lvsd/director/status/snapshot.hpp"
 #include "lvsd/engine/plan.hpp"
@@ -48,6 +55,12 @@ struct Start {
     bool has_warden = false;        // the former lvsd's warden waits for this one
     bool resumes = false;           // and it has roles to resume
     std::vector<RoleRead> roles{};  // the masters among them
+    cluster::DirectorId id = 1;
+    std::string name{};      // unless the configuration has one
+    std::string seed{};      // 32 random bytes
+    std::string tls_seed{};  // 32 others, which Tls takes away
+    cluster::Store store{};
+    std::string store_damage{};  // why `store` is empty; empty: it is whole
 };
 
 class Director {
@@ -68,9 +81,21 @@ public:
 
 private:
     struct Reload {
-        enum class Stage : std::uint8_t { waiting, loading, resolving, trying, probing };
-        std::optional<RequestId> id;  // absent: a signal
+        enum class Stage : std::uint8_t { waiting, loading, resolving, trying, planned, accepted, probing, switched };
+        enum class Role : std::uint8_t { alone, coordinator, participant, follower };  // a follower loads the head
+        struct Part {                                                                  // in a rollout
+            cluster::DirectorId coordinator = 0;
+            std::uint64_t epoch = 0;
+            cluster::RevisionId revision = 0;  // 0: none
+            Time expires{};
+            std::vector<std::uint64_t> former{};  // as in cluster::Prepare
+            bool may_switch = false, is_finished = false;
+        };
+        std::optional<RequestId> id;  // absent: nobody waits for a reply
         dbus::Command command;
+        Role role = Role::alone;
+        cluster::Blob files{};  // null: those on the disk
+        Part part{};
         Stage stage = Stage::waiting;
         std::optional<ConfigLoaded> candidate{};
         std::map<model::HostKey, std::optional<runner::CommandEnd>> answers{};
@@ -79,7 +104,47 @@ private:
         std::optional<ipvs::Table> table{};
         std::optional<Time> deadline{};  // ends this stage
         engine::Plan plan{};
-        [[nodiscard]] bool applies() const { return command.verb == dbus::Command::Verb::apply; }
+        [[nodiscard]] bool applies() const { return command.verb != dbus::Command::Verb::plan; }
+        [[nodiscard]] bool is_signal() const { return !id && role == Role::alone; }
+    };
+    struct Coordinated {
+        cluster::Rollout rollout;
+        RequestId id{};
+        dbus::Answer own{};  // this director's plan or refusal
+    };
+    struct Writing {
+        std::string key;
+        std::optional<cluster::History::Entry> entry;  // absent: only the key
+    };
+    struct Behind {  // the head of the history is not in force, or not on the disk
+        std::string why{};
+        std::optional<Time> retry{};
+    };
+    struct ClusterStore {
+        std::pair<std::uint64_t, std::uint64_t> derived{};  // the generations of the shared set and of the history
+        std::map<std::uint64_t, cluster::Version> open{};   // unanswered generations of Desired::store
+        Time since{};
+        std::optional<Time> retry{};
+        std::string trouble{};
+    };
+    // Replies that wait for other members. `answer` is JSON.
+    struct AwaitArrival {
+        cluster::Topic topic{};
+        cluster::Version version;
+        std::string answer;
+    };
+    struct AwaitCounts {
+        std::map<cluster::DirectorId, cluster::Counted> answers;
+        bool is_local = false;
+    };
+    struct AwaitKey {
+        std::string key, answer;
+    };
+    struct AwaitJoin {};
+    struct Waiting {
+        RequestId id{};
+        Time deadline{};
+        std::variant<AwaitArrival, AwaitCounts, AwaitKey, AwaitJoin> what;
     };
     struct Unstored {  // a reply that waits for the state directory
         RequestId id{};
@@ -93,6 +158,7 @@ private:
         std::optional<Time> retry{};
         std::string trouble{}, damage{};
         Time damage_ends{};
+        std::map<std::uint64_t, cluster::Version> orders{};  // by the serial number of the first handoff that has them
     };
     struct LastReload {
         Time loaded{}, attempted{};
@@ -104,6 +170,7 @@ private:
     bool on(Time now, Request& request);
     bool on(Time now, ConfigLoaded& loaded);
     bool on(Time now, CertificatesRead& read);
+    bool on(Time now, AcmeReported& reported);
     bool on(Time now, Resolved& resolved);
     bool on(Time now, HostFacts& facts);
     bool on(Time now, TableFound& found);
@@ -135,6 +202,10 @@ private:
 
     // reload.cpp
     void queue_reload(Reload reload);
+    [[nodiscard]] bool begin_loading(Time now, Reload& reload);
+    [[nodiscard]] bool advance_plan(Time now, Reload& reload, const Observed& observed);
+    void begin_probing(Reload& reload);
+    [[nodiscard]] std::string changes_text(const Reload& reload) const;
     void advance_reloads(Time now, const Observed& observed);
     [[nodiscard]] bool advance(Time now, Reload& reload, const Observed& observed);  // true: it has ended
     [[nodiscard]] bool begin_lookups(Time now, Reload& reload);
@@ -161,6 +232,55 @@ private:
     void send_replies(Time now);
     void refuse_all();
 
+    // cluster.cpp
+    bool on(Time now, cluster::LinkEvent& event);
+    bool on(Time now, ClusterStored& stored);
+    void restore_cluster(Time now);
+    void configure_replica(Time now);
+    void update_cluster(Time now, const Observed& observed);
+    void update_history(Time now);
+    void update_added_servers();
+    void follow_added_servers();
+    void derive_cluster(Time now);
+    [[nodiscard]] bool is_history_stored(Time now) const;
+    [[nodiscard]] std::optional<Time> cluster_deadline() const;
+    void describe_cluster(Readings& readings) const;
+
+    // cluster_commands.cpp
+    void command_cluster(Time now, const Request& request);
+    void change_key(Time now, const Request& request);
+    void command_confirm(Time now, const Request& request);
+    void command_added_server(Time now, const Request& request);
+    void command_count(Time now, const Request& request);
+    [[nodiscard]] cluster::Counted count_connections(const cluster::CountConnections& question) const;
+    void on_count_letter(const cluster::Letter& letter);
+    void reply_when_arrived(Time now, const Request& request, const std::vector<engine::ServerId>& servers);
+    void answer_waiting(Time now);
+    // Absent: it waits on.
+    [[nodiscard]] std::optional<dbus::Answer> answer_to(Time now, const AwaitArrival& what, bool is_late) const;
+    [[nodiscard]] std::optional<dbus::Answer> answer_to(Time now, const AwaitCounts& what, bool is_late) const;
+    [[nodiscard]] std::optional<dbus::Answer> answer_to(Time now, const AwaitKey& what, bool is_late) const;
+    [[nodiscard]] std::optional<dbus::Answer> answer_to(Time now, const AwaitJoin& what, bool is_late) const;
+
+    // rollouts.cpp
+    bool on(Time now, FilesWritten& written);
+    [[nodiscard]] cluster::Revision revision_of(const Reload& reload, std::string summary);
+    [[nodiscard]] bool choose_files(Time now, Reload& reload);
+    [[nodiscard]] ReadConfig read_request(const Reload& reload) const;
+    [[nodiscard]] bool begin_rollout(Time now, Reload& reload);
+    void advance_rollouts(Time now);
+    void on_prepare(Time now, cluster::DirectorId from, cluster::Prepare& prepare);
+    void on_rollout_letter(Time now, cluster::Letter& letter);
+    [[nodiscard]] bool has_left_rollout(Time now, Reload& reload) const;
+    [[nodiscard]] std::string objection_to(const Reload& reload) const;
+    [[nodiscard]] bool accept(Time now, Reload& reload);  // true: it has ended
+    void vote(const Reload& reload, dbus::Answer answer);
+    [[nodiscard]] bool is_applying() const;  // as in ClusterSettings
+    [[nodiscard]] bool runs_head(Time now) const;
+    [[nodiscard]] bool follow_head(Time now);
+    [[nodiscard]] std::vector<std::uint64_t> known_texts() const;
+    void fall_behind(Time now, std::string why);
+
     // derive.cpp
     void derive(Time now, const Observed& observed);
     void derive_from_config();
@@ -172,6 +292,14 @@ private:
     void derive_handoff(Time now, const Observed& observed);
     void set_store_trouble(Time now, const std::string& trouble);
 
+    // tls/derive.cpp
+    void derive_tls(Time now, const Observed& observed);
+    void offer_certificates(Time now, const ConfigLoaded& candidate);  // before the other directors plan it
+    [[nodiscard]] CertificateFiles certificates_after(const Reload& reload) const;
+
+    [[nodiscard]] const std::string& name_in(const model::Config& config) const {
+        return config.cluster.name.empty() ? start_.name : config.cluster.name;
+    }
     [[nodiscard]] const model::Config& written() const { return written_ ? *written_ : engine_.config(); }
     // The next facts of this machine are for a new configuration.
     [[nodiscard]] bool is_probing() const {
@@ -183,6 +311,7 @@ private:
     Desired desired_;
     Outbox out_;
     bool is_due_ = true;
+    Time last_step_{};
 
     Time phase_ends_ = Time::max();
     std::optional<std::pair<Signal, Time>> stop_;  // the first signal to stop or restart
@@ -190,7 +319,8 @@ private:
     bool has_served_ = false;
 
     Files files_;
-    std::optional<model::Config> written_;  // only if the engine's copy differs: host names, full NAT
+    Tls tls_{std::exchange(start_.tls_seed, {})};
+    std::optional<model::Config> written_;  // only if the engine's copy differs: host names, full NAT, added servers
     HostNames names_;
     FullNat full_nat_;
     bool has_new_addresses_ = false;  // servers have other addresses or sources
@@ -213,6 +343,23 @@ private:
     std::map<RequestId, Request> sending_;  // failovers that wait for SendConnections
     std::vector<ConnectionsSent> sent_;
     std::deque<Unstored> unstored_;
+
+    cluster::Replica replica_{start_.id, start_.seed};
+    std::vector<cluster::MemberStatus> members_;  // as the status shows them
+    ServerOrders orders_{replica_, engine_, changes_};
+    std::vector<cluster::Item<AddedServer>> added_;
+    Additions additions_;
+    cluster::History history_;
+    std::vector<Coordinated> rollouts_;
+    std::optional<Writing> writing_;
+    Behind behind_;
+    std::vector<std::uint64_t> former_texts_;  // the last rollout may replace files with these hashes
+    std::vector<std::string> replaced_;        // the notes of the last write
+    std::vector<Waiting> waiting_;
+    ClusterStore cluster_store_;
+    // The generations that update_history(), update_added_servers() and the handoff have.
+    std::array<std::uint64_t, 5> history_read_{};
+    std::uint64_t added_read_ = 0, handed_off_ = 0;
 
     Handoff handoff_;
     bool is_handoff_new_ = false;

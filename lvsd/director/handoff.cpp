@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lvsd/base/hash.hpp"
+#include "lvsd/cluster/encoding.hpp"
 #include "lvsd/runner/resolver.hpp"
 
 namespace lvs::director {
@@ -14,6 +15,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr int kVersion = 1;
+constexpr std::int64_t kLatest = INT64_MAX / 2000;  // microseconds
 constexpr std::array kModes{engine::Admin::disabled, engine::Admin::draining, engine::Admin::maintenance};
 
 void add_line(std::string& out, const json::object& record) {
@@ -33,7 +35,8 @@ void print_overrides(std::string& out, const engine::ServerId& server, const eng
                        {"weight", weight},
                        {"expires_us", wall_us(one.expires)},
                        {"deadline_us", wall_us(deadline)},
-                       {"reason", one.reason}});
+                       {"reason", one.reason},
+                       {"order", one.order}});
     };
     if (value.admin) add(engine::to_string(value.admin->mode), *value.admin, 0, value.admin->deadline);
     if (value.weight) add("weight", *value.weight, value.weight->weight.value(), std::nullopt);
@@ -59,7 +62,7 @@ public:
     bool read(std::string_view line) {
         try {
             record_ = std::move(json::parse(line).as_object());
-            return read_commands() && read_services() && read_machine();
+            return read_commands() && read_orders() && read_services() && read_machine();
         } catch (const std::exception&) {
             return false;
         }
@@ -92,11 +95,24 @@ private:
                 out_.routers.push_back({std::move(name), {}});
             out_.routers.back().keys.push_back(std::move(election));
         }
-        return !has("override") || add_override(out_,
-                                                {get("service"), get("server"), get("host"), get("override"),
-                                                 get("reason"), get<std::int64_t>("weight"),
-                                                 get<std::int64_t>("expires_us"), get<std::int64_t>("deadline_us")},
-                                                machine_);
+        return !has("override") ||
+               add_override(out_,
+                            {get("service"), get("server"), get("host"), get("override"), get("reason"),
+                             get<std::int64_t>("weight"), get<std::int64_t>("expires_us"),
+                             get<std::int64_t>("deadline_us"), has("order") ? get<std::uint64_t>("order") : 0},
+                            machine_);
+    }
+
+    bool read_orders() {
+        if (!has("orders")) return true;
+        const auto taken = get<std::int64_t>("taken_us");
+        const auto bytes = cluster::from_hex(get("orders")).value();
+        if (taken < 0 || taken > kLatest || hash_of(bytes) != get<std::uint64_t>("hash")) return false;
+        for (const auto& id : record_.at("passed_over").as_array())
+            out_.passed_over.insert(json::value_to<std::uint64_t>(id));
+        out_.orders = bytes;
+        out_.orders_taken = Time(Duration(taken * 1000 - machine_.wall_offset_ns));
+        return true;
     }
 
     bool read_services() {
@@ -146,7 +162,6 @@ private:
 }  // namespace
 
 bool add_override(Handoff& out, const OverrideRecord& record, const Machine& machine) {
-    constexpr std::int64_t kLatest = INT64_MAX / 2000;
     const auto address = parse_endpoint(record.server);
     const auto weight = Weight::make(record.weight);
     const auto* mode = std::ranges::find(kModes, record.kind, [](auto each) { return engine::to_string(each); });
@@ -160,9 +175,9 @@ bool add_override(Handoff& out, const OverrideRecord& record, const Machine& mac
     auto& entry = out.overrides[{record.service, *address}];
     entry.host = record.host;
     if (mode == kModes.end())
-        entry.weight = {*weight, record.reason, time(record.expires_us)};
+        entry.weight = {*weight, record.reason, time(record.expires_us), record.order};
     else
-        entry.admin = {*mode, record.reason, time(record.expires_us), time(record.deadline_us)};
+        entry.admin = {*mode, record.reason, time(record.expires_us), time(record.deadline_us), record.order};
     return true;
 }
 
@@ -178,6 +193,14 @@ std::string print_handoff(const Handoff& handoff, const Machine& machine) {
         add_line(out, {{"hold", router}});
     for (const auto& [server, value] : handoff.overrides)
         print_overrides(out, server, value, machine);
+    // One line has all of the set, because a part of it would erase the rest on the other directors.
+    if (!handoff.orders.empty())
+        add_line(out, {{"orders", cluster::to_hex(handoff.orders)},
+                       {"hash", hash_of(handoff.orders)},
+                       {"taken_us",
+                        std::max<std::int64_t>(
+                            0, (handoff.orders_taken.time_since_epoch().count() + machine.wall_offset_ns) / 1000)},
+                       {"passed_over", json::array(handoff.passed_over.begin(), handoff.passed_over.end())}});
     for (const auto& [service, key, choice] : handoff.choices)
         add_line(out, {{"choice", to_string(choice.server)},
                        {"host", choice.host},

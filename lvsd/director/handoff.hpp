@@ -34,8 +34,12 @@ struct Handoff {
 
     // The operator's commands. They outlive a boot.
     engine::OverrideMap overrides;
-    std::set<std::string> held;  // virtual routers that must not be master here
-    bool has_left = false;       // this director must announce nothing
+    std::string
+        orders;  // the encoded cluster::SetState of the overrides (server_orders.hpp); empty: it has seen nothing
+    Time orders_taken{};
+    std::set<std::uint64_t> passed_over;  // ServerOrders::passed_over()
+    std::set<std::string> held;           // virtual routers that must not be master here
+    bool has_left = false;                // this director must announce nothing
     // The identities of the names above, so that the next lvsd can follow a rename. Empty while nothing needs them.
     std::vector<engine::KnownService> services;
     std::vector<model::RouterIdentity> routers;
@@ -81,6 +85,7 @@ void parse_old_comments(std::string_view text, Handoff& out);
 struct OverrideRecord {
     std::string service, server, host, kind, reason;  // kind: "weight", or an engine::Admin
     std::int64_t weight = 0, expires_us = 0, deadline_us = 0;
+    std::uint64_t order = 0;
 };
 [[nodiscard]] bool add_override(Handoff& out, const OverrideRecord& record, const Machine& machine);  // false: invalid
 

@@ -8,12 +8,14 @@
 #include <variant>
 #include <vector>
 
+#include "lvsd/cluster/replica.hpp"
 #include "lvsd/dbus/command.hpp"
 #include "lvsd/director/certificates.hpp"
 #include "lvsd/director/choices.hpp"
 #include "lvsd/director/full_nat.hpp"
 #include "lvsd/director/handoff.hpp"
 #include "lvsd/director/proxied_services.hpp"
+#include "lvsd/director/tls/tls.hpp"
 #include "lvsd/runner/command.hpp"
 #include "vrrp/event.hpp"
 
@@ -26,27 +28,39 @@ struct Files {
     model::Cluster cluster;       // names the file of `key`
     Result<std::string> key;
     CertificateFiles certificates;
+    cluster::Blob bundle = cluster::make_blob({});  // the sources as a cluster::Bundle
+    std::vector<std::uint64_t> texts{};             // the hashes of its files
 };
 
 enum class RequestId : std::uint64_t {};  // chosen by the caller of the director
 
 enum class Signal : std::uint8_t { reload, stop, restart };
-struct Request {  // gets exactly one Reply
+using OwnAddresses = std::vector<std::pair<IpAddress, std::string>>;  // with their interfaces
+struct Request {                                                      // gets exactly one Reply
     RequestId id{};
     dbus::Command command;
+    OwnAddresses addresses{};  // only for a command to the cluster
 };
 struct ConfigLoaded {  // answers ReadConfig
     config::Loaded loaded;
     bool is_same = false;  // the sources are those in force, so they were not parsed and `loaded` is empty
     Files files{};
-    CertificateFiles::News news{};
     std::set<std::string> interfaces{};  // on this machine; empty: not known
     std::set<Endpoint> occupied{};       // addresses of services with routes on which a program listens, perhaps lvsd
     bool has_ipvs = true;                // its module is loaded
+    cluster::DiskChange disk{};          // only with ReadConfig::known
+};
+struct FilesWritten {                  // answers WriteFiles
+    std::string error;                 // "write /etc/lvsd/lvsd.toml: Read-only file system"; empty: done
+    std::vector<std::string> notes{};  // sentences about replaced files
+};
+struct ClusterStored {  // the state directory has this generation of Desired::store, or refused it
+    std::uint64_t generation = 0;
+    std::string error;
 };
 struct CertificatesRead {
     CertificateFiles files;
-    CertificateFiles::News news;
+    bool has_changed = false;
 };
 struct Resolved {  // answers LookUp
     model::HostKey key;
@@ -100,9 +114,10 @@ struct ConnectionsSent {  // answers SendConnections
     std::string obstacle;  // why a failover would break connections; empty: it would not
 };
 struct SessionsListed {};  // answers ListSessions
-using Input = std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
-                           ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead,
-                           Stored, ConnectionsSent, SessionsListed>;
+using Input =
+    std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
+                 ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead, Stored,
+                 ConnectionsSent, SessionsListed, cluster::LinkEvent, FilesWritten, ClusterStored, AcmeReported>;
 
 // The drivers have seen the Desired of the last step, and may still be working on it.
 struct Observed {
@@ -126,6 +141,8 @@ struct Observed {
     bool has_other_member = true;  // another active director takes traffic, or lvsd cannot know
     HeardChoices choices{};
     const ipvs::Table* sent = nullptr;  // the table of all patches so far; null: no session can be listed
+    std::vector<cluster::Neighbor> neighbors{};
+    std::int64_t wall_seconds = 0;  // since 1970; certificates have dates
 };
 
 }  // namespace lvs::director

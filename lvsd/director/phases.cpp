@@ -48,6 +48,7 @@ bool Director::is_prepared(const Observed& observed) const {
     // The former warden stays until ours can replace it: the next restart may come at once.
     if (start_.has_warden && (observed.is_warden_starting || observed.lacks_checker)) return false;
     if (!start_.resumes && (!choices_.has_listened() || closing_.is_busy())) return false;
+    if (!start_.resumes && (!replica_.is_settled() || !(runs_head(last_step_) || behind_.retry))) return false;
     return patched_ == engine_.generation() && !engine_.is_waiting_for_verdicts() && !names_.is_waiting();
 }
 
@@ -85,9 +86,10 @@ Phase Director::next_phase(Time now, const Observed& observed) const {
             return if_so(!is_due_ && (is_late || !desired_.ending.stops_table || observed.is_table_stopped),
                          Phase::finishing);
         case Phase::finishing:
-            return if_so(is_late || (observed.is_notifier_idle && out_.effects.empty() && unstored_.empty() &&
-                                     (store_.answered == handoff_.serial || is_store_overdue(now))),
-                         Phase::exited);
+            return if_so(
+                is_late || (observed.is_notifier_idle && out_.effects.empty() && unstored_.empty() &&
+                            is_history_stored(now) && (store_.answered == handoff_.serial || is_store_overdue(now))),
+                Phase::exited);
         default:
             return desired_.phase;
     }
@@ -101,7 +103,10 @@ void Director::enter(Time now, Phase phase, const Observed& observed) {
     if (phase == Phase::preparing || phase == Phase::catching_up) phase_ends_ = now + kRouterHold;
     if (phase == Phase::preparing) {
         Reload first{.id = std::nullopt, .command = {}, .candidate = std::move(start_.config)};
-
+        const bool is_first = history_.entries().empty();
+        history_.record_start(now,
+                              revision_of(first, is_first ? "first start" : "the files have changed before a start"),
+                              first.candidate->files.bundle);
         commit(now, first);
         engine_.resume(now, handoff_.timers, changes_);
         emit(now, events::daemon_event(ev::start, Level::notice, "started",

@@ -147,7 +147,7 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
         service.settings.transparent |= service.binds_late && config.forward != model::Forward::fullnat;
         for (const auto& server : status->servers)
             service.parts.insert(proxy::stats_key(server.address));
-        service.is_encrypted = !config.certificates.empty();
+        service.is_encrypted = config.ends_tls();
         service.certificates = certificates.texts(config);
         config.has_routes() ? add_routes(service, *status) : add_servers(service, *status);
     }

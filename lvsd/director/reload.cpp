@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::size_t kMostPlans = 8, kMostReloads = 64, kMostTrials = 1000;
 constexpr Duration kTrialsLast = std::chrono::minutes(1);
+constexpr Duration kMemberWait = std::chrono::seconds(2);
 constexpr Duration kKnownNameWait = std::chrono::seconds(1);
 constexpr Duration kTrialStart = std::chrono::seconds(3);     // for the checker to start on a busy machine
 constexpr Duration kLongestTrial = std::chrono::seconds(10);  // with the lookups, less than callers of D-Bus wait
@@ -54,6 +55,7 @@ const std::string& Director::path_of(const Reload& reload) const {
 }
 
 void Director::reply(const Reload& reload, dbus::Answer answer) {
+    if (reload.part.revision != 0) return vote(reload, std::move(answer));
     if (reload.id) add(Reply{*reload.id, std::move(answer)});
 }
 
@@ -61,7 +63,7 @@ void Director::reply(const Reload& reload, dbus::Answer answer) {
 void Director::queue_reload(Reload reload) {
     if (reloads_.size() >= (reload.applies() ? kMostReloads : kMostPlans))
         return reply(reload, refuse("NotReady", "too many plans and reloads wait for their files; try again"));
-    if (!reload.id) ++desired_.reload_signals;
+    if (reload.is_signal()) ++desired_.reload_signals;
     const auto is_waiting_plan = [](const Reload& each) {
         return !each.applies() && each.stage == Reload::Stage::waiting;
     };
@@ -70,19 +72,56 @@ void Director::queue_reload(Reload reload) {
 }
 
 void Director::advance_reloads(Time now, const Observed& observed) {
-    while (!stop_ && !reloads_.empty() && advance(now, reloads_.front(), observed))
+    while (!stop_) {
+        if ((reloads_.empty() || reloads_.front().stage == Reload::Stage::waiting) && follow_head(now)) {
+            if (!reloads_.empty()) reloads_.front().deadline.reset();
+            break;
+        }
+        if (reloads_.empty() || !advance(now, reloads_.front(), observed)) break;
         reloads_.pop_front();
+    }
     if (stop_ && !reloads_.empty()) reloads_.front().deadline.reset();
 }
 
 bool Director::advance(Time now, Reload& reload, const Observed& observed) {
     using enum Reload::Stage;
-    const auto has_result = [](const auto& trial) { return trial.second.has_value(); };
-    if (reload.stage == waiting) {
-        reload.stage = loading;
-        add(ReadConfig{path_of(reload)});
+    if (has_left_rollout(now, reload)) return true;
+    if (reload.stage == waiting && !begin_loading(now, reload)) return true;
+    if (reload.stage == loading && reload.candidate) {
+        if (!begin_lookups(now, reload)) return true;
+        if (reload.role == Reload::Role::coordinator) {  // the others get the files before this director plans
+            is_due_ = true;
+            return false;
+        }
     }
-    if (reload.stage == loading && reload.candidate && !begin_lookups(now, reload)) return true;
+    if (advance_plan(now, reload, observed)) return true;
+    if (reload.stage == planned && accept(now, reload)) return true;
+    if (reload.stage == accepted && reload.part.may_switch) begin_probing(reload);
+    if (reload.stage != probing || !reload.deadline) return false;
+    apply(now, reload);
+    reload.stage = switched;
+    reload.deadline.reset();
+    return reload.part.revision == 0;
+}
+
+// Returns false if the reload is refused. An apply waits a moment for members that are about to connect.
+bool Director::begin_loading(Time now, Reload& reload) {
+    if (reload.applies() && reload.role == Reload::Role::alone && reload.command.scope != dbus::Command::Scope::local &&
+        replica_.is_catching_up()) {
+        if (!reload.deadline) reload.deadline = now + kMemberWait;
+        if (reload.deadline > now) return true;
+    }
+    reload.deadline.reset();
+    if (!choose_files(now, reload)) return false;
+    reload.stage = Reload::Stage::loading;
+    add(read_request(reload));
+    return true;
+}
+
+// Returns true if the request has ended.
+bool Director::advance_plan(Time now, Reload& reload, const Observed& observed) {
+    using enum Reload::Stage;
+    const auto has_result = [](const auto& trial) { return trial.second.has_value(); };
     if (reload.stage == resolving && has_addresses(now, reload) && (reload.table || !reload.needs_table)) {
         make_plan(now, reload, observed, {});
         if (reload.plan.new_checks.empty() || !reload.command.is_authorized) return decide(now, reload);
@@ -114,21 +153,21 @@ bool Director::advance(Time now, Reload& reload, const Observed& observed) {
         make_plan(now, reload, observed, planned_trials_);
         return decide(now, reload);
     }
-    if (reload.stage != probing || !reload.deadline) return false;
-    apply(now, reload);
-    return true;
+    return false;
 }
 
 // Returns false if the configuration is refused.
 bool Director::begin_lookups(Time now, Reload& reload) {
     auto errors = reload.candidate->loaded.diagnostics;
     if (errors.empty() && !reload.command.force)
-        errors = lost_certificates(engine_.config(), files_.certificates, config_of(reload),
-                                   reload.candidate->files.certificates, path_of(reload));
+        errors = lost_certificates(engine_.config(), tls_.files(), config_of(reload), certificates_after(reload),
+                                   path_of(reload));
     if (!errors.empty()) {
         refuse_reload(now, reload, errors, refuse(errors));
         return false;
     }
+    if (reload.role == Reload::Role::coordinator && !begin_rollout(now, reload)) return false;
+    if (reload.part.revision != 0) history_.propose(reload.candidate->files.bundle->hash);
     for (const auto& [key, resolve] : host_names_in(config_of(reload))) {
         reload.answers[key];
         add(LookUp{key, names_.address_of(key)});
@@ -171,7 +210,7 @@ void Director::make_plan(Time now, Reload& reload, const Observed& observed, std
                             .owned = observed.owned,
                             .interfaces = reload.candidate->interfaces,
                             .trials = std::move(trials),
-                            .uncertified = files_.certificates.names_without(reload.candidate->files.certificates),
+                            .uncertified = tls_.files().names_without(certificates_after(reload)),
                             .kinds = checkers::kinds()};
     auto addresses = names_.known();
     for (const auto& [key, answer] : reload.answers) {
@@ -180,8 +219,10 @@ void Director::make_plan(Time now, Reload& reload, const Observed& observed, std
         if (!addresses.contains(key)) facts.unresolved.push_back(key.first);
     }
     std::optional<model::Config> resolved;
-    if (depends_on_facts(config_of(reload))) {
-        resolved = with_addresses(config_of(reload), addresses);
+    if (depends_on_facts(config_of(reload)) || !added_.empty()) {
+        resolved = config_of(reload);
+        (void)add_servers(*resolved, added_);
+        resolved = with_addresses(*std::move(resolved), addresses);
         (void)resolve_full_nat(*resolved, host_.full_nat, host_.late.own_addresses);
     }
     const auto& next = resolved ? *resolved : config_of(reload);
@@ -195,21 +236,32 @@ bool Director::decide(Time now, Reload& reload) {
         reply(reload, plan_answer(reload.plan));
         return true;
     }
-    if (reload.plan.needs_force() && !reload.command.force) {
-        const auto why = reload.plan.guard + "; to do it anyway: lvsctl apply --force";
+    const auto why = reload.plan.needs_force() && !reload.command.force
+                         ? reload.plan.guard + "; to do it anyway: lvsctl apply --force"
+                     : reload.part.revision != 0 ? objection_to(reload)
+                                                 : "";
+    if (!why.empty()) {
         refuse_reload(now, reload, {{path_of(reload), 0, 0, why}}, refuse("Guarded", why));
         return true;
     }
-    reload.stage = Reload::Stage::probing;
+    reload.stage = Reload::Stage::planned;
     reload.deadline.reset();
-    add(ReadHost{&config_of(reload), engine_.binds_late()});
+    if (reload.part.revision == 0) begin_probing(reload);
     return false;
+}
+
+void Director::begin_probing(Reload& reload) {
+    reload.stage = Reload::Stage::probing;
+    add(ReadHost{&config_of(reload), engine_.binds_late()});
 }
 
 void Director::refuse_reload(Time now, const Reload& reload, const std::vector<config::Diagnostic>& why,
                              dbus::Answer answer) {
-    if (reload.applies()) {
-        if (path_of(reload) == start_.config_path)  // another file says nothing about the next reload or start
+    if (reload.role == Reload::Role::follower) {
+        fall_behind(now, "cannot load the configuration of the history: " + config::to_string(why.front()));
+    } else if (reload.applies()) {
+        if (path_of(reload) == start_.config_path &&
+            !reload.files)  // another file says nothing about the next reload or start
             last_reload_ = {last_reload_.loaded, now, config::to_string(why.front())};
         for (const auto& diagnostic : why)
             emit(now, events::daemon_event(ev::reload_refused, Level::error, config::to_string(diagnostic)));
@@ -220,14 +272,21 @@ void Director::refuse_reload(Time now, const Reload& reload, const std::vector<c
     reply(reload, std::move(answer));
 }
 
+std::string Director::changes_text(const Reload& reload) const {
+    return config::to_string(reload.candidate->is_same ? config::Changes{}
+                                                       : config::diff(written(), config_of(reload)));
+}
+
 void Director::apply(Time now, Reload& reload) {
     for (auto& warning : reload.candidate->loaded.warnings)
         add(LogWarning{std::move(warning)});
     for (const auto& change : reload.plan.settings)
         if (change.needs_restart) add(LogWarning{{path_of(reload), 0, 0, to_string(change)}});
-    const auto changes =
-        config::to_string(reload.candidate->is_same ? config::Changes{} : config::diff(written(), config_of(reload)));
+    const auto changes = changes_text(reload);
+    if (reload.role == Reload::Role::alone)
+        history_.record(now, revision_of(reload, changes), reload.candidate->files.bundle);
     commit(now, reload);
+    follow_added_servers();
     store_.damage.clear();
     emit(now, events::daemon_event(ev::reload, Level::notice, "configuration reloaded",
                                    {{"generation", fmt::format("{}", sources_.reloads)},
@@ -242,9 +301,9 @@ void Director::commit(Time now, Reload& reload) {
     auto& candidate = *reload.candidate;
     const auto& config = config_of(reload);
     std::vector<events::Event> events;
-    for (const auto& fault : candidate.news.faults)
-        events.push_back(events::daemon_event(ev::certificate_failed, Level::error, fault));
     files_ = std::move(candidate.files);
+    configure_replica(now);
+    tls_.on_reload(now);
     if (sources_.reloads != 0) names_.configure(now, config);  // the first lookups have begun already
     bool has_other_addresses = false;
     for (const auto& [key, answer] : reload.answers)
@@ -253,7 +312,7 @@ void Director::commit(Time now, Reload& reload) {
     auto held = follow_routers(handoff_.held, handoff_.routers, identities_of(config.routers));
     is_handoff_new_ |= std::exchange(handoff_.held, held) != held;
     if (!candidate.is_same) {
-        written_ = depends_on_facts(config) ? candidate.loaded.config : std::nullopt;
+        written_ = depends_on_facts(config) || !added_.empty() ? candidate.loaded.config : std::nullopt;
         configure_engine(now, std::move(*candidate.loaded.config));
     } else if (has_other_addresses || has_new_addresses_) {
         configure_engine(now, written());
@@ -279,9 +338,13 @@ void Director::take_trials(Time now, const Reload& reload) {
 }
 
 void Director::configure_engine(Time now, model::Config config) {
+    additions_ = add_servers(config, added_);
     config = with_addresses(std::move(config), names_.known());
     auto before = std::exchange(full_nat_, resolve_full_nat(config, host_.full_nat, host_.late.own_addresses));
+    if (!engine_.overrides().empty())
+        orders_.before_configure(sources_.reloads == 0 ? handoff_.services : engine_.known_services());
     engine_.configure(now, std::move(config), changes_);
+    orders_.after_configure();
     for (const auto& [name, shown] : full_nat_.shown)
         if (before.shown[name] != shown)
             for (const auto& key : engine_.service(name)->keys)

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "lvsd/state/state.hpp"
+
 namespace lvs::director {
 namespace {
 
@@ -161,6 +163,23 @@ Answer refuse(const std::vector<config::Diagnostic>& diagnostics) {
 
 Answer plan_answer(const engine::Plan& plan) {
     return {json_text(plan), "", ""};
+}
+
+Answer rollout_answer(const Answer& plan, const cluster::Rollout& rollout) {
+    using enum cluster::Rollout::Director::Result;
+    auto out = json::parse(state::to_utf8(plan.text)).as_object();
+    json::array directors;
+    for (const auto& [id, name, epoch, result, vote] : rollout.directors())
+        directors.push_back({{"name", name},
+                             {"result", result == absent    ? "absent"
+                                        : result == written ? "applied"
+                                                            : "unwritten"},
+                             {"changes", vote.changes},
+                             {"notes", names(vote.notes)}});
+    out["directors"] = std::move(directors);
+    out["revision"] = rollout.is_committed() ? rollout.revision().number : 0;
+    out["confirm_within_us"] = rollout.revision().confirm_within / std::chrono::microseconds(1);
+    return {json::serialize(out), "", ""};
 }
 
 Answer override_answer(const std::vector<engine::ServerId>& servers, bool is_stored) {

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "lvsd/cluster/rollout.hpp"
 #include "lvsd/config/config.hpp"
 #include "lvsd/dbus/command.hpp"
 #include "lvsd/engine/engine.hpp"
@@ -18,6 +19,8 @@ namespace lvs::director {
 [[nodiscard]] dbus::Answer refuse(std::string name, std::string text);
 [[nodiscard]] dbus::Answer refuse(const std::vector<config::Diagnostic>& diagnostics);
 [[nodiscard]] dbus::Answer plan_answer(const engine::Plan& plan);
+// `plan`: the answer of this director alone.
+[[nodiscard]] dbus::Answer rollout_answer(const dbus::Answer& plan, const cluster::Rollout& rollout);
 [[nodiscard]] dbus::Answer override_answer(const std::vector<engine::ServerId>& servers, bool is_stored);
 [[nodiscard]] dbus::Answer router_answer(const std::string& router, const std::string& action, bool is_stored);
 [[nodiscard]] dbus::Answer member_answer(const std::string& action, bool is_stored);

@@ -131,6 +131,15 @@ void Engine::set_weight(Time now, const ServerId& server, std::optional<WeightOv
     impl_->set_overrides(now, server, std::move(all), out);
 }
 
+bool Engine::awaits_connections(const ServerId& server) const {
+    const auto named = impl_->by_name.find(server.first);
+    if (named == impl_->by_name.end()) return false;
+    const auto& service = *named->second;
+    const auto found = service.index.find(server.second);
+    return found != service.index.end() &&
+           is_draining(service.status.servers[found->second], service.servers[found->second]);
+}
+
 void Engine::advance(Time now, Changes& out) {
     impl_->advance(now, out);
 }

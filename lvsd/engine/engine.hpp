@@ -120,12 +120,14 @@ struct AdminOverride {
     std::string reason;
     std::optional<Time> expires;   // the override ends at this time
     std::optional<Time> deadline;  // draining, maintenance: connections left then are cut
+    std::uint64_t order = 0;       // the cluster's order that it follows; 0: only this director has it
     friend bool operator==(const AdminOverride&, const AdminOverride&) = default;
 };
 struct WeightOverride {
     Weight weight = Weight::of(1);
     std::string reason;
     std::optional<Time> expires;
+    std::uint64_t order = 0;  // as in AdminOverride
     friend bool operator==(const WeightOverride&, const WeightOverride&) = default;
 };
 struct Overrides {
@@ -373,7 +375,8 @@ public:
     // The services with draining servers. The caller should read them from the kernel soon and call on_kernel().
     [[nodiscard]] std::set<ipvs::ServiceKey> draining() const;
     [[nodiscard]] bool has_drains() const;
-    [[nodiscard]] std::vector<CheckWanted> checks() const;  // by id
+    [[nodiscard]] bool awaits_connections(const ServerId& server) const;  // it drains
+    [[nodiscard]] std::vector<CheckWanted> checks() const;                // by id
     [[nodiscard]] const CheckWanted* check(CheckId id) const;
     [[nodiscard]] bool has_verdict(CheckId id) const;
     [[nodiscard]] bool has_check(const CheckWanted& wanted) const;  // with this id and these settings

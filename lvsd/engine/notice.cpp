@@ -197,7 +197,7 @@ std::string_view spoken_protocol(const model::VirtualService& service) {
     if (!service.is_proxied()) return "IPVS";
     if (!service.has_routes()) return service.certificates.empty() ? "proxied TCP" : "proxied TCP with TLS";
     if (!service.routes.front().sni.empty()) return "TLS that is passed through";
-    return service.certificates.empty() ? "HTTP" : "HTTPS";
+    return service.ends_tls() ? "HTTPS" : "HTTP";
 }
 
 std::string route_name(const auto& route) {

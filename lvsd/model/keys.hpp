@@ -251,6 +251,7 @@ template <class S, const auto& Rows>
 [[nodiscard]] const Members& metrics_members();
 [[nodiscard]] const Members& sync_members();
 [[nodiscard]] const Members& announce_members();
+[[nodiscard]] const Members& acme_members();
 [[nodiscard]] const Members& service_members();
 [[nodiscard]] std::span<const Member> proxy_rows();  // the rows of a service that need `routes`
 [[nodiscard]] const Members& server_members();

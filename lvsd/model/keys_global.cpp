@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The keys of [global], [notify] and [metrics].
+// The keys of [global], [notify], [metrics] and [acme].
 #include "lvsd/model/keys.hpp"
 
 namespace lvs::model {
 namespace {
 
-constexpr std::array<std::string_view, 28> kEvents{
-    "start",           "stop",          "reload",        "reload-refused",  "vrrp-state",
-    "vrrp-trouble",    "service-state", "server-state",  "check-state",     "worker-lost",
-    "worker-ready",    "ipvs-applied",  "ipvs-failed",   "ipvs-drift",      "override-changed",
-    "service-quorum",  "service-panic", "ipvs-setting",  "ipvs-full",       "peer-state",
-    "two-masters",     "peer-config",   "tracker-state", "director-unable", "address-conflict",
-    "ipvs-taken-over", "announcement",  "caught-up"};
+constexpr std::array<std::string_view, 30> kEvents{
+    "start",           "stop",          "reload",        "reload-refused",      "vrrp-state",
+    "vrrp-trouble",    "service-state", "server-state",  "check-state",         "worker-lost",
+    "worker-ready",    "ipvs-applied",  "ipvs-failed",   "ipvs-drift",          "override-changed",
+    "service-quorum",  "service-panic", "ipvs-setting",  "ipvs-full",           "peer-state",
+    "two-masters",     "peer-config",   "tracker-state", "director-unable",     "address-conflict",
+    "ipvs-taken-over", "announcement",  "caught-up",     "certificate-renewed", "certificate-failed"};
 
 constexpr std::array kGlobal{
     member<&Global::on_stop>(
@@ -157,8 +157,56 @@ constexpr std::array kMetrics{
          .example = "false"})),
 };
 
+constexpr std::array<std::string_view, 2> kChallenges{"http-01", "dns-01"};
+
+constexpr std::array kAcme{
+    member<&Acme::accept_terms>({.key = "accept_terms",
+                                 .doc = "Whether you accept the terms of service of the certificate authority. A "
+                                        "service with `acme` needs `true`.",
+                                 .example = "true"}),
+    member<&Acme::email>({.key = "email",
+                          .min = 3,
+                          .max = 254,
+                          .doc = "The address at which the certificate authority can reach you.",
+                          .example = R"("admin@example.org")",
+                          .chars = "A-Za-z0-9._@+-"}),
+    member<&Acme::directory>(
+        {.key = "directory",
+         .min = 9,
+         .max = 1024,
+         .doc = "The URL of the ACME directory of the certificate authority. The default is that of Let's Encrypt. "
+                "After a change lvsd orders all certificates again.",
+         .example = R"("https://acme-staging-v02.api.letsencrypt.org/directory")"}),
+    member<&Acme::ca_file>(
+        {.key = "ca_file",
+         .min = 1,
+         .max = 1024,
+         .doc = "For a private certificate authority: the absolute path of a PEM file with the authorities that lvsd "
+                "trusts for the connection to `directory`, in place of the system's. Every director needs the file.",
+         .example = R"("/etc/lvsd/acme-ca.pem")"}),
+    member<&Acme::challenge>(
+        {.key = "challenge",
+         .choices = kChallenges,
+         .doc = "How lvsd proves that a host is yours. With `http-01` lvsd-proxy answers the certificate authority on "
+                "port 80. `dns-01` needs `dns_hook`. A wildcard always uses `dns-01`.",
+         .example = R"("http-01")"}),
+    member<&Acme::dns_hook>(
+        {.key = "dns_hook",
+         .min = 1,
+         .max = 64,
+         .doc =
+             "The program that sets the TXT record for `dns-01`: its absolute path and its arguments. It runs as the "
+             "user lvsd-acme, with five more arguments as in uacme(1): `begin`, `done` or `failed`, then `dns-01`, the "
+             "domain, a token, and the value for _acme-challenge.DOMAIN. After `begin` it must exit with 0, and only "
+             "when all name servers have the record.",
+         .example = R"(["/usr/local/bin/set-acme-record"])"}),
+};
+
 }  // namespace
 
+const Members& acme_members() {
+    return members_of<Acme, kAcme>();
+}
 const Members& global_members() {
     return members_of<Global, kGlobal>();
 }

@@ -25,9 +25,17 @@ constexpr std::array kProxy{
          .doc = "Only with `routes` or `forward = \"proxy\"`: clients speak TLS to lvsd-proxy, and the servers get "
                 "plain HTTP or TCP. Absolute paths of PEM files, which can be patterns. Each file has a certificate, "
                 "the rest of its chain, and the private key. The client's server name chooses the certificate; the "
-                "first one is for clients that match none. lvsd reads a file again when it changes. A reload fails if "
+                "first one is for clients that match none. lvsd reads a file again when it changes. In a cluster "
+                "with a key, one director with the file is enough. A reload fails if "
                 "the service would lose its last usable certificate, or is new and has none.",
          .example = R"(["/etc/lvsd/tls/*.pem"])"})),
+    brief(member<&VirtualService::acme>(
+        {.key = "acme",
+         .doc = "Only with `routes`: clients speak TLS to lvsd-proxy, and lvsd gets and renews a certificate for each "
+                "`host` of the routes that has none in `certificates`. It needs [acme] and the program uacme. Unless "
+                "another service has port 80 of its addresses, lvsd-proxy listens there, answers the certificate "
+                "authority and redirects clients to https.",
+         .example = "true"})),
     brief(member<&VirtualService::late_binding>(
         {.key = "late_binding",
          .doc = "Only with `routes`. With `on`, the first request or the TLS server name chooses the server for the "

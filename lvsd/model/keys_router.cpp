@@ -454,18 +454,20 @@ constexpr std::array kCluster{
                 "not reach them: lvsd finds directors on the networks of its virtual routers by "
                 "itself.",
          .example = R"(["10.0.0.3"])"})),
-    member<&Cluster::port>({.key = "port",
-                            .min = 1,
-                            .max = 65535,
-                            .doc = "The UDP port of the cluster link, the same on all directors.",
-                            .example = "8850"}),
+    member<&Cluster::port>(
+        {.key = "port",
+         .min = 1,
+         .max = 65535,
+         .doc = "The UDP port of the cluster link and the TCP port of the replication link, the same on all directors.",
+         .example = "8850"}),
     local(member<&Cluster::key_file>(
         {.key = "key_file",
          .min = 1,
          .max = 4096,
          .doc =
              "The absolute path of a file with a secret of at least 16 characters, the same on all directors: messages "
-             "without it are refused. Make it with `openssl rand -hex 32`. Without a key, lvsd accepts messages only "
+             "without it are refused. It equals root on all directors. Make it with `openssl rand -hex 32`. Default: "
+             "the key of `lvsctl cluster init`, if there is one. Without a key, lvsd accepts messages only "
              "from the networks of its virtual routers, as VRRP does. A reload reads the file again.",
          .example = R"("/etc/lvsd/cluster.key")"})),
 };

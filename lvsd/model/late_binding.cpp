@@ -24,6 +24,7 @@ bool decides_once(const VirtualService& service) {
 std::string_view late_obstacle(const VirtualService& service) {
     const auto has_limit = [](const RealServer& server) { return server.upper_threshold != 0; };
     if (!service.certificates.empty()) return "`certificates`";
+    if (service.acme) return "`acme`";
     if (service.proxy.proxy_protocol != ProxyProtocol::off) return "`proxy_protocol`";
     if (!service.proxy.proxy_protocol_from.empty()) return "`proxy_protocol_from`";
     if (has_wildcard(service)) return "\"*\" as its address";

@@ -134,6 +134,7 @@ struct VirtualService {
     Duration slow_start{};                             // a server that comes back gets its weight over this time
     Duration drain_timeout = std::chrono::minutes(1);  // for servers that a reload removes; 0 = at once
     std::vector<std::string> certificates;             // files, as patterns; not empty: TLS ends in lvsd-proxy
+    bool acme = false;                                 // the hosts of its routes get certificates by ACME
     LateBindingMode late_binding = LateBindingMode::automatic;  // with routes: late_binding.hpp
     ProxySettings proxy;                                        // with routes
     std::vector<HttpRoute> routes;                              // not empty: lvsd-proxy serves it, not IPVS
@@ -143,6 +144,7 @@ struct VirtualService {
     std::vector<std::string> notify;                            // argv of a program run for its events; empty: none
     [[nodiscard]] bool has_routes() const { return !routes.empty(); }
     [[nodiscard]] bool is_proxied() const { return has_routes() || forward == Forward::proxy; }  // lvsd-proxy listens
+    [[nodiscard]] bool ends_tls() const { return acme || !certificates.empty(); }
     friend bool operator==(const VirtualService&, const VirtualService&) = default;
 };
 
@@ -202,6 +204,17 @@ struct Announcing {
     friend bool operator==(const Announcing&, const Announcing&) = default;
 };
 
+// The account at a certificate authority (RFC 8555), for services with `acme`.
+struct Acme {
+    bool accept_terms = false;
+    std::string email;
+    std::string directory = "https://acme-v02.api.letsencrypt.org/directory";
+    std::string ca_file;                // empty: the authorities of the system
+    std::string challenge = "http-01";  // wildcards always use "dns-01"
+    std::vector<std::string> dns_hook;  // argv; empty: none
+    friend bool operator==(const Acme&, const Acme&) = default;
+};
+
 struct Config {
     Global global;
     Notify notify;
@@ -209,6 +222,7 @@ struct Config {
     Cluster cluster;
     Sync sync;
     Announcing announcing;
+    Acme acme;
     std::vector<VirtualRouter> routers;
     std::vector<SyncGroup> sync_groups;
     std::vector<Tracker> trackers;

@@ -14,6 +14,7 @@ constexpr std::uint8_t kHops = 255;                              // proves that 
 constexpr Duration kHaste = std::chrono::milliseconds(50);       // minimum gap between reports, or between challenges
 constexpr Duration kChallengeTimeout = std::chrono::seconds(5);  // timeout for the answer to a challenge
 constexpr Duration kWrongKeyShown = std::chrono::seconds(10);
+constexpr unsigned kNewKeyTicks = 3;
 constexpr std::size_t kMaxCandidates = 16;
 
 template <class T>
@@ -52,7 +53,11 @@ Channel::Channel(std::uint64_t session) : session_(session) {}
 Channel::~Channel() = default;
 
 void Channel::configure(Settings settings) {
+    if (!settings_.key.empty() && settings.key != settings_.key) new_key_ticks_ = kNewKeyTicks;
+    if (settings.key != settings_.key) wrong_key_.reset();
     settings_ = std::move(settings);
+    std::erase_if(known_,
+                  [this](const Known& known) { return settings_.removed.contains(known.member.last_report.id); });
     std::ranges::sort(settings_.ids);
     std::erase_if(answered_, [this](const IpAddress& address) {
         return std::ranges::find(settings_.peers, address) == settings_.peers.end();
@@ -107,6 +112,7 @@ void Channel::send_reports_soon(Time now, Effects& out) {
 void Channel::tick(Time now, Effects& out) {
     if (now < next_) return;
     remove_foreign(now, out);
+    if (new_key_ticks_ != 0) --new_key_ticks_;
     for (auto& known : known_) {
         auto& member = known.member;
         if (member.state == PeerState::present && now - member.heard > kSilence) {
@@ -144,7 +150,8 @@ void Channel::receive(Time now, const Arrival& arrival, std::span<const std::uin
     if (settings_.key.empty() && !trusts(arrival)) return ignore(Ignored::stranger);
     const auto message = read(bytes, settings_.key);
     if (!message) {
-        if (message.error() == Ignored::authentication && (known_.empty() || is_expected(arrival.source)))
+        if (message.error() == Ignored::authentication && new_key_ticks_ == 0 &&
+            (known_.empty() || is_expected(arrival.source)))
             wrong_key_ = {arrival.source, now};
         return ignore(message.error());
     }
@@ -242,7 +249,7 @@ bool Channel::is_repeated(const Message& challenge) {
 }
 
 bool Channel::admit(Time now, const Arrival& arrival, const Message& message, Effects& out) {
-    if (!is_of_cluster(arrival, message)) {
+    if (!is_of_cluster(arrival, message) || settings_.removed.contains(message.report.id)) {
         ignore(Ignored::cluster);
         return false;
     }

@@ -40,6 +40,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -201,7 +202,8 @@ struct Settings {
     std::vector<IpAddress> peers;  // configured
     // router_id() for every address of every virtual router, and announced_id() for every announced address.
     std::vector<std::uint64_t> ids{};
-    std::vector<IpAddress> members{};  // they get hellos as `peers` do, but are never unanswered()
+    std::vector<IpAddress> members{};   // they get hellos as `peers` do, but are never unanswered()
+    std::set<std::uint64_t> removed{};  // Report::id of directors that an operator has removed from the cluster
     friend bool operator==(const Settings&, const Settings&) = default;
 };
 
@@ -334,6 +336,7 @@ private:
     std::optional<std::pair<IpAddress, Time>> wrong_key_;
     Time next_{}, sent_{};
     std::uint64_t lonely_ticks_ = 0;
+    unsigned new_key_ticks_ = 0;  // for this many more ticks, the others may still use the former key
 };
 
 }  // namespace lvs::peers

@@ -220,6 +220,12 @@ private:
         if (!config_.cluster.channel || config_.routers.empty()) return;
         const auto& interface = config_.routers.front().interface;
         const auto port = config_.cluster.port;
+        if (const auto chain = firewall_.dropping_chain({.protocol = "tcp", .port = port, .interface = interface});
+            chain && !config_.cluster.key_file.empty())
+            add(fmt::format("[cluster]: the firewall drops the replication link on {} (TCP port {}, chain {}), so "
+                            "overrides and configurations may not reach this director",
+                            interface, port, *chain),
+                fmt::format("nft insert rule {} tcp dport {} accept", *chain, port));
         const auto chain = firewall_.dropping_chain({.protocol = "udp", .port = port, .interface = interface});
         if (!chain) return;
         add(fmt::format(

@@ -8,7 +8,7 @@ pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 find_package(Boost 1.81 CONFIG REQUIRED)
 target_link_libraries(lvs_proxy PUBLIC lvs_proxy_router PRIVATE Boost::headers PkgConfig::NGHTTP2)
 find_package(OpenSSL 3 REQUIRED)
-lvs_library(lvs_proxy_tls io/certificate.cpp)
+lvs_library(lvs_proxy_tls io/certificate.cpp io/tickets.cpp)
 target_link_libraries(lvs_proxy_tls PUBLIC lvs_base OpenSSL::SSL)
 
 add_executable(lvsd-proxy io/main.cpp io/worker.cpp io/worker_link.cpp io/worker_servers.cpp io/worker_tunnel.cpp)

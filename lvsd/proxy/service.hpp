@@ -29,6 +29,8 @@ struct Service {
     std::map<std::uint64_t, Time> deadlines;
     Duration drain_timeout{};
     bool is_leaving = false;  // a reload has removed it: nobody listens, and its connections drain
+    Challenges challenges{};
+    bool is_optional = false;  // the director can serve although lvsd cannot listen for this one
 };
 
 }  // namespace lvs::proxy

@@ -4,6 +4,7 @@
 // ServiceConfig that it began with.
 #pragma once
 
+#include <map>
 #include <vector>
 
 #include "lvsd/model/proxy.hpp"
@@ -15,6 +16,9 @@ namespace lvs::proxy {
 
 // tls: lvsd-proxy passes TLS through and does not decrypt it. tcp: `forward = "proxy"`; one route has all servers.
 enum class Mode : std::uint8_t { http, tls, tcp };
+
+// The answers to http-01 challenges of ACME (RFC 8555 8.3), by their path.
+using Challenges = std::map<std::string, std::string, std::less<>>;
 
 struct Route {
     Match match;
@@ -55,6 +59,7 @@ struct ServiceConfig {
     std::vector<PreparedRoute> routes;
     RouteTable route_table;
     std::optional<Scheduler> scheduler;  // for Mode::tcp, instead of the route's Pool
+    Challenges challenges;               // they come before the routes
     bool binds_late = false;  // the service uses late binding, and lvsd has turned `transparent` on for that reason
 };
 

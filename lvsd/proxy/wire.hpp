@@ -25,7 +25,7 @@
 
 namespace lvs::proxy::wire {
 
-inline constexpr std::uint32_t kVersion = 4;
+inline constexpr std::uint32_t kVersion = 5;
 inline constexpr std::size_t kMaxCertificate = 60'000;
 inline constexpr std::size_t kPiece = std::size_t{32} * 1024;
 inline constexpr std::size_t kMaxCommand = std::size_t{64} << 20U;
@@ -40,6 +40,7 @@ struct Put {
     std::vector<std::string> certificates;  // PEM texts; if there are any, the proxy terminates TLS
     std::vector<Route> routes;
     std::vector<Endpoint> late{};  // the addresses of the service, if it uses late binding
+    Challenges challenges{};
     friend bool operator==(const Put&, const Put&) = default;
 };
 struct Drop {
@@ -65,7 +66,11 @@ struct Files {                                               // all files of rou
 struct BindSocket {  // carries the netlink socket of late binding
     friend bool operator==(const BindSocket&, const BindSocket&) = default;
 };
-using Command = std::variant<Put, Drop, Share, Logs, Sockets, Files, BindSocket>;
+struct TicketSecrets {  // for TLS session tickets; the first one encrypts
+    std::vector<std::string> secrets;
+    friend bool operator==(const TicketSecrets&, const TicketSecrets&) = default;
+};
+using Command = std::variant<Put, Drop, Share, Logs, Sockets, Files, BindSocket, TicketSecrets>;
 
 struct Hello {
     std::uint32_t version = kVersion;

@@ -40,9 +40,9 @@ Result<std::string> read_file(const std::string& path) {
     }
 }
 
-Result<void> write_file_atomically(const std::string& path, std::string_view content) {
+Result<void> write_file_atomically(const std::string& path, std::string_view content, unsigned mode) {
     const auto sibling = path + ".new";
-    const Fd fd(::open(sibling.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644));
+    const Fd fd(::open(sibling.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode));
     if (!fd) return fail_errno(errno, fmt::format("create {}", sibling));
     auto outcome = write_all(fd.get(), content, sibling);
     if (outcome && ::fsync(fd.get()) != 0) outcome = fail_errno(errno, fmt::format("sync {}", sibling));

@@ -60,6 +60,7 @@ void use_journal_log();
 // At most `most` bytes, by one read. Empty after an error.
 [[nodiscard]] std::string beginning_of(const Fd& file, std::size_t most);
 // Writes a sibling file, syncs it, renames it over `path`. A full disk leaves the old content.
-[[nodiscard]] Result<void> write_file_atomically(const std::string& path, std::string_view content);
+[[nodiscard]] Result<void> write_file_atomically(const std::string& path, std::string_view content,
+                                                 unsigned mode = 0644);
 
 }  // namespace lvs

@@ -24,7 +24,9 @@ constexpr AlertKind kTwoMasters{"two-masters", true}, kCluster{"cluster", false}
     kListen{"listen", true}, kSync{"sync", false}, kOwnCertificate{"own-certificate", false}, kProxy{"proxy", false},
     kInvalid{"config-invalid", true}, kNotLoaded{"config-not-loaded", false}, kRefused{"reload-refused", false},
     kLeft{"left", false}, kMember{"member", false}, kPending{"takeover-pending", false};
-constexpr AlertKind kSyncExposed{"sync-exposed", false}, kMetrics{"metrics", false};
+constexpr AlertKind kSyncExposed{"sync-exposed", false}, kMetrics{"metrics", false}, kAcme{"acme", false};
+constexpr AlertKind kReplication{"replication", false}, kBehind{"config-behind", true},
+    kUnconfirmed{"config-unconfirmed", false};
 constexpr AlertKind kDrift{"drift", true}, kStateFile{"state-file", false}, kStarting{"starting", false};
 constexpr AlertKind kHeld{"router-held", false, "virtual routers are held or handed over", "lvsctl routers"};
 constexpr AlertKind kWaiting{"router-waiting", true, "virtual routers cannot be master", "lvsctl routers --down"};
@@ -67,6 +69,7 @@ public:
             add(kWaiting, {}, "the virtual routers do not run as they are configured", troubles.routers,
                 "systemctl reload lvsd  # tries again");
         check_cluster(snapshot_.cluster);
+        check_replication(troubles);
         check_unable(snapshot_.daemon);
         if (!troubles.unchecked.empty())
             add(kChecker, {}, "a health check cannot run, so its servers keep their last known health",
@@ -90,6 +93,8 @@ public:
         if (!troubles.certificate.empty())
             add(kOwnCertificate, {}, "a certificate must be replaced", troubles.certificate,
                 "lvsd --check; lvsctl plan");
+        if (!troubles.acme.empty())
+            add(kAcme, {}, "lvsd cannot get a certificate by ACME", troubles.acme, "lvsctl certificates");
         if (!troubles.proxy.empty())
             add(kProxy, {}, "lvsd-proxy lacks a file or a socket", troubles.proxy,
                 "man lvsd.toml  # access_log_file, webroot, transparent");
@@ -142,6 +147,22 @@ private:
                                "lvsctl doctor  # names the setting that differs");
         add(kAlone, {}, kNobody, "no message on the cluster link",
             "systemctl start lvsd  # on the other director; both firewalls must accept the UDP port of [cluster]");
+    }
+
+    void check_replication(const Troubles& troubles) {
+        if (!troubles.replication.empty())
+            add(kReplication, {}, "overrides, configurations and certificates do not reach every director",
+                troubles.replication,
+                "lvsctl cluster  # both firewalls must accept the port of [cluster] for TCP, too");
+        if (!troubles.behind.empty())
+            add(kBehind, {}, "this director does not have the cluster's configuration or key in force and on its disk",
+                troubles.behind, "lvsctl history; journalctl -u lvsd LVSD_EVENT=reload-refused");
+        for (const auto& revision : snapshot_.cluster.history)
+            if (revision.is_current && revision.lapses != WallTime{})
+                add(kUnconfirmed, revision.applied,
+                    fmt::format("configuration {} is not confirmed, so lvsd will go back", revision.number),
+                    fmt::format("it was applied with --confirm {}", lvs::to_string(revision.lapses - revision.applied)),
+                    "lvsctl confirm");
     }
 
     // Whether the peer's adverts still arrive, although its lvsd is silent.
@@ -224,7 +245,7 @@ private:
                 config.changed_error, "lvsd --check --config " + config.path);
         else if (config.changed != WallTime{})
             add(kNotLoaded, config.changed, "the configuration on disk is not loaded", refusal,
-                "lvsctl plan; systemctl reload lvsd");
+                snapshot_.cluster.members.empty() ? "lvsctl plan; systemctl reload lvsd" : "lvsctl plan; lvsctl apply");
         else if (!config.last_ok)
             add(kRefused, config.last_attempt, refusal, "", "systemctl reload lvsd");
     }
@@ -365,8 +386,9 @@ std::string membership_text(std::string_view membership, std::string_view announ
 }
 
 bool is_local(const Alert& alert) {
-    for (const auto* kind : {&kFull, &kChecker, &kRealTime, &kInvalid, &kNotLoaded, &kRefused, &kUnheld, &kListen,
-                             &kSync, &kOwnCertificate, &kProxy, &kDrift, &kStateFile, &kMetrics, &kNoAnswers, &kNoPort})
+    for (const auto* kind :
+         {&kFull, &kChecker, &kRealTime, &kInvalid, &kNotLoaded, &kRefused, &kUnheld, &kListen, &kSync,
+          &kOwnCertificate, &kProxy, &kDrift, &kStateFile, &kMetrics, &kNoAnswers, &kNoPort, &kBehind})
         if (alert.kind == kind->word) return true;
     return false;
 }

@@ -200,6 +200,26 @@ void fields(V& visit, S& s) {
     visit("same_tables", s.same_tables);
 }
 
+template <class V, Either<Member> S>
+void fields(V& visit, S& s) {
+    visit("name", s.name);
+    visit("address", s.address);
+    visit("connected", s.is_connected);
+    visit("reason", s.reason);
+}
+
+template <class V, Either<Revision> S>
+void fields(V& visit, S& s) {
+    visit("number", s.number);
+    visit("applied_us", s.applied);
+    visit("user", s.user);
+    visit("director", s.director);
+    visit("summary", s.summary);
+    visit("local", s.is_local);
+    visit("current", s.is_current);
+    visit("lapses_us", s.lapses);
+}
+
 template <class V, Either<Cluster> S>
 void fields(V& visit, S& s) {
     visit("name", s.name);
@@ -211,6 +231,9 @@ void fields(V& visit, S& s) {
     visit("membership", s.membership);
     visit("membership_reason", s.membership_reason);
     visit("announces", s.announces);
+    visit("replicates", s.replicates);
+    visit("members", s.members);
+    visit("history", s.history);
 }
 
 template <class V, Either<CheckChange> S>
@@ -246,6 +269,7 @@ void fields(V& visit, S& s) {
     visit("reason", s.reason);
     visit("expires_us", s.expires);
     visit("deadline_us", s.deadline);
+    visit("local", s.is_local);
 }
 
 template <class V, Either<Traffic> S>
@@ -282,6 +306,7 @@ void fields(V& visit, S& s) {
     visit("last_no_port_us", s.last_no_port);
     visit("overrides", s.overrides);
     visit("checks", s.checks);
+    visit("added", s.is_added);
 }
 
 template <class V, Either<FastPath> S>
@@ -330,12 +355,24 @@ void fields(V& visit, S& s) {
     visit("servers", s.servers);
 }
 
+template <class V, Either<Certificate> S>
+void fields(V& visit, S& s) {
+    visit("file", s.file);
+    visit("names", s.names);
+    visit("issuer", s.issuer);
+    visit("expires_us", s.expires);
+    visit("director", s.director);
+    visit("next_order_us", s.next_order);
+    visit("error", s.error);
+}
+
 template <class V, Either<Snapshot> S>
 void fields(V& visit, S& s) {
     visit("taken_us", s.taken);
     visit("daemon", s.daemon);
     visit("cluster", s.cluster);
     visit("routers", s.routers);
+    visit("certificates", s.certificates);
     visit("services", s.services);
 }
 

@@ -135,6 +135,9 @@ std::string to_json(const RouterInstance& instance) {
 std::string to_json(const Check& check) {
     return written(check);
 }
+std::string to_json(const std::vector<Certificate>& certificates) {
+    return written(certificates);
+}
 std::string json_text(std::string_view text) {
     return written(std::string(text));
 }

@@ -250,6 +250,25 @@ struct Peer {  // another director of this cluster, as it reports itself on the 
     friend bool operator==(const Peer&, const Peer&) = default;
 };
 
+struct Member {  // another director with the key, as the replication link knows it
+    std::string name;
+    IpAddress address;
+    bool is_connected = false;
+    std::string reason;  // why the last connection failed; empty: none has
+    friend bool operator==(const Member&, const Member&) = default;
+};
+
+struct Revision {  // a configuration in this director's history
+    std::uint32_t number = 0;
+    WallTime applied;
+    std::string user, director;  // the origin of the apply; no user: a signal or a start
+    std::string summary;
+    bool is_local = false;  // it was for this director alone
+    bool is_current = false;
+    WallTime lapses;  // lvsd goes back then, or has done so; zero: it needs no confirmation, or has it
+    friend bool operator==(const Revision&, const Revision&) = default;
+};
+
 struct Cluster {
     std::string name;                   // this director's name, as the others show it
     bool channel = false;               // it is on
@@ -261,6 +280,9 @@ struct Cluster {
     std::string membership;
     std::string membership_reason;  // while leaving and after: "no traffic for 1s"
     std::string announces;          // "192.0.2.10, 192.0.2.11 (low preference)", "nothing"
+    bool replicates = false;        // the replication link is on
+    std::vector<Member> members;
+    std::vector<Revision> history;  // the oldest first
     friend bool operator==(const Cluster&, const Cluster&) = default;
 };
 
@@ -311,8 +333,9 @@ struct Override {  // an operator's override for a server
     OverrideKind kind = OverrideKind::disabled;
     std::uint32_t weight = 0;  // for OverrideKind::weight: replaces the configured weight
     std::string reason;
-    WallTime expires;   // the override ends at this time; zero: never
-    WallTime deadline;  // draining, maintenance: connections left then are cut
+    WallTime expires;       // the override ends at this time; zero: never
+    WallTime deadline;      // draining, maintenance: connections left then are cut
+    bool is_local = false;  // the other members of the cluster do not have it
     friend bool operator==(const Override&, const Override&) = default;
 };
 
@@ -334,6 +357,7 @@ struct Server {
     WallTime last_no_port{};          // when lvsd last saw `no_port` grow
     std::vector<Override> overrides;  // at most one that takes it out, and one of its weight
     std::vector<Check> checks;
+    bool is_added = false;    // at run time; the configuration file does not have it
     bool is_primary = false;  // it tells a check that it is the only server to take writes; not in the JSON
     friend bool operator==(const Server&, const Server&) = default;
 };
@@ -391,6 +415,17 @@ struct Service {
     friend bool operator==(const Service&, const Service&) = default;
 };
 
+struct Certificate {     // one that lvsd-proxy uses, or that lvsd has yet to get by ACME
+    std::string file{};  // empty: by ACME
+    std::vector<std::string> names{};
+    std::string issuer{};
+    WallTime expires{};      // zero: there is no certificate yet
+    std::string director{};  // the director that has read the file, or has ordered the certificate
+    WallTime next_order{};   // by ACME: the renewal or the next attempt; zero: as soon as possible
+    std::string error{};     // why the file is not usable, or why the last order failed
+    friend bool operator==(const Certificate&, const Certificate&) = default;
+};
+
 // ---- the whole --------------------------------------------------------------------------------------------
 
 struct Snapshot {
@@ -400,6 +435,7 @@ struct Snapshot {
     std::vector<Router> routers;    // in the order of the configuration
     std::vector<Service> services;  // in the order of the configuration
     bool server_traffic = true;  // whether metrics and D-Bus objects show the traffic of each server; not in the JSON
+    std::vector<Certificate> certificates{};  // not in an Overview
     friend bool operator==(const Snapshot&, const Snapshot&) = default;
 };
 
@@ -434,7 +470,10 @@ struct Troubles {
     std::string metrics{};                    // lvsd cannot listen for the metrics
     std::string routers{};                    // the virtual routers could not be started or changed
     std::vector<std::string> absent_holds{};  // virtual routers that are held and not in the configuration
+    std::string replication{};                // the replication link does not work, or not to one member
+    std::string behind{};                     // the head of the history is not in force, or not on the disk
     bool is_starting = false;                 // lvsd has no configuration in force yet
+    std::string acme{};                       // lvsd cannot get or renew a certificate
 };
 // Computes `totals` and `alerts` of the daemon.
 void sum_up(Snapshot& snapshot, const Troubles& troubles = {});
@@ -458,6 +497,7 @@ using model::to_string;
 [[nodiscard]] std::string to_json(const Server& server);
 [[nodiscard]] std::string to_json(const RouterInstance& instance);
 [[nodiscard]] std::string to_json(const Check& check);
+[[nodiscard]] std::string to_json(const std::vector<Certificate>& certificates);
 // A text as a JSON string, with its quotes.
 [[nodiscard]] std::string json_text(std::string_view text);
 

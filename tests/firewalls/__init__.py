@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Real firewalls for a director: that of the first guide, and those that record.sh has recorded. They accept
+"""Real firewalls for a director: that of the NAT guide, and those that record.sh has recorded. They accept
 clients at port 80, and the replies of the servers."""
 
 import re
@@ -25,7 +25,7 @@ def load(name: str, outside: str = "eth0", inside: str = "eth1", servers: str = 
         run((TESTS / "firewalls/ufw.ipv6").read_text(), "ip6tables-nft-restore")
         return
     if name == "guide":
-        text = re.search(r"```nft .*?\n(.*?)```", (TESTS.parent / "etc/doc/first-pair.md").read_text(), re.S)[1]
+        text = re.search(r"```nft .*?\n(.*?)```", (TESTS.parent / "etc/doc/nat.md").read_text(), re.S)[1]
         table = re.search(r"^table (\S+ \S+)", text, re.M)[1]
         text, chain = text + f"add rule {table} input udp dport 80 accept\n", f"{table} forward"
     else:

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # One folder per part: its targets, and beside each target the folder of inputs it is also tested with.
-foreach(part config import vrrp checkers ipvs kmod state dbus peers proxy director)
+foreach(part config import vrrp checkers ipvs kmod state dbus peers cluster proxy acme director)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
         add_subdirectory(${part})
     endif()

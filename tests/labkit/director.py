@@ -5,6 +5,7 @@ import json
 import os
 import re
 import select
+import shlex
 import signal
 from pathlib import Path
 
@@ -114,3 +115,47 @@ class Director:
 
 def wardens(node) -> list[int]:
     return sorted(set(node.pids()) & set(map(int, node.run(["pgrep", "-x", "lvsd-warden"], check=False).stdout.split())))
+
+
+class Member(Director):
+    """A director of a cluster with a key. It has the name of its node."""
+
+    def start(self, *options, **files) -> "Member":
+        super().start("--name", self.node.name, *options, **files)
+        wait_for(lambda: self.status().get("cluster", {}).get("history"), 20, f"{self.node.name} takes commands")
+        return self
+
+    def lvsctl(self, *words, check=True):
+        return self.node.run(["lvsctl", "--socket", self.socket, *words], check=check)
+
+    def json(self, *words):
+        return json.loads(self.lvsctl(*words, "--json").stdout)
+
+    def refusal(self, *words) -> str:
+        done = self.lvsctl(*words, check=False)
+        assert done.returncode == 1, done.stdout + done.stderr
+        return done.stderr
+
+    def invitation(self) -> list[str]:
+        """The words after `lvsctl` of the line that `lvsctl cluster init` prints."""
+        return shlex.split(self.lvsctl("cluster", "init").stdout)[1:]
+
+    def connected(self) -> list[str]:
+        return [each["name"] for each in self.json("cluster")["members"] if each["connected"]]
+
+    def alerts(self) -> list[str]:
+        return [f"{each['kind']}: {each['what']}" for each in self.status()["daemon"]["concerns"]]
+
+
+def make_members(nodes, config: str) -> list[Member]:
+    """The first one has `config`; the others start without one, and join it."""
+    members = [Member(node, config if index == 0 else "").start() for index, node in enumerate(nodes)]
+    for member in members[1:]:
+        member.lvsctl(*members[0].invitation())
+    wait_connected(members)
+    return members
+
+
+def wait_connected(members) -> None:
+    for member in members:
+        wait_for(lambda: len(member.connected()) == len(members) - 1, 20, f"{member.node.name} is connected to all")

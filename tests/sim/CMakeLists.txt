@@ -38,3 +38,10 @@ lvs_simulator(announce_sim 20000 LIBS sim_fast SOURCES announce_sim.cpp)
 
 # Active directors, routers and servers that come and go.
 lvs_simulator(members_sim 2000 LIBS sim_fast SOURCES members_sim.cpp)
+
+# Certificates, ACME and ticket keys.
+set(tls_sources lvsd/director/tls/acme_orders.cpp lvsd/director/tls/shared_files.cpp lvsd/director/tls/ticket_keys.cpp
+    lvsd/director/tls/tls.cpp lvsd/director/certificates.cpp lvsd/cluster/replicated_set.cpp lvsd/state/events.cpp
+    lvsd/state/json_write.cpp lvsd/state/names.cpp lvsd/state/utf8.cpp checkers/tls/digests.cpp)
+list(TRANSFORM tls_sources PREPEND ${PROJECT_SOURCE_DIR}/)
+lvs_simulator(tls_sim 200 LIBS sim_fast SOURCES tls_sim.cpp ${tls_sources})

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The main() of a simulator: NAME [--count N] [--first SEED] [--jobs N] [--seed SEED]
+// The main() of a simulator: NAME [--count N] [--first SEED] [--step N] [--jobs N] [--seed SEED]
 //
-// Runs N schedules, one per seed, on that many threads (0: one per CPU). The first that fails is run again with
+// Runs N schedules, with seeds that are --step apart, on that many threads (0: one per CPU). The first that fails is run again with
 // its transcript, and the program ends with 1. --seed runs one schedule and always prints the transcript.
 //
 // A Simulation has the constructor (seed, with_transcript), run(), which returns what failed or "", transcript() and
@@ -32,10 +32,11 @@ int replay(std::uint64_t seed) {
 template <class Simulation>
 class Batch {
 public:
-    Batch(std::uint64_t first, std::uint64_t count) : next_(first), end_(first + count), failed_(end_) {}
+    Batch(std::uint64_t first, std::uint64_t count, std::uint64_t step)
+        : next_(first), step_(step), end_(first + count * step), failed_(end_) {}
     // Until all are done or one fails; then the seeds below it are still done, so that the lowest is found.
     void work() {
-        for (std::uint64_t seed; (seed = next_++) < failed_;) {
+        for (std::uint64_t seed; (seed = next_.fetch_add(step_)) < failed_;) {
             Simulation simulation(seed, false);
             if (!simulation.run().empty()) note_failure(seed);
             steps_ += simulation.steps();
@@ -52,15 +53,15 @@ private:
         }
     }
     std::atomic<std::uint64_t> next_;
-    const std::uint64_t end_;
+    const std::uint64_t step_, end_;
     std::atomic<std::uint64_t> failed_;
     std::atomic<std::uint64_t> steps_{0};
 };
 
 template <class Simulation>
-int run_many(const char* program, std::uint64_t first, std::uint64_t count, unsigned jobs) {
+int run_many(const char* program, std::uint64_t first, std::uint64_t count, std::uint64_t step, unsigned jobs) {
     if (jobs == 0) jobs = std::max(1U, std::thread::hardware_concurrency());
-    Batch<Simulation> batch(first, count);
+    Batch<Simulation> batch(first, count, step);
     std::vector<std::thread> threads;
     for (unsigned i = 1; i < jobs; ++i)
         threads.emplace_back([&batch] { batch.work(); });
@@ -78,15 +79,16 @@ int run_many(const char* program, std::uint64_t first, std::uint64_t count, unsi
 
 template <class Simulation>
 int run_program(int argc, char** argv) {
-    std::uint64_t count = 10'000, first = 1, jobs = 1;
+    std::uint64_t count = 10'000, first = 1, step = 1, jobs = 1;
     for (int i = 1; i + 1 < argc; i += 2) {
         const auto value = std::strtoull(argv[i + 1], nullptr, 10);
         if (std::strcmp(argv[i], "--seed") == 0) return replay<Simulation>(value);
         if (std::strcmp(argv[i], "--count") == 0) count = value;
         if (std::strcmp(argv[i], "--first") == 0) first = value;
+        if (std::strcmp(argv[i], "--step") == 0) step = std::max<std::uint64_t>(value, 1);
         if (std::strcmp(argv[i], "--jobs") == 0) jobs = value;
     }
-    return run_many<Simulation>(argv[0], first, count, static_cast<unsigned>(jobs));
+    return run_many<Simulation>(argv[0], first, count, step, static_cast<unsigned>(jobs));
 }
 
 }  // namespace lvs::sim

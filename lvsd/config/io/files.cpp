@@ -4,6 +4,7 @@
 // files. A reload reads them again.
 #include <fcntl.h>
 #include <fmt/core.h>
+#include <fnmatch.h>
 #include <glob.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -58,6 +59,13 @@ std::vector<std::string> files_matching(const std::string& pattern) {
     if (::glob(pattern.c_str(), 0, nullptr, &found) == 0)  // sorted
         out.assign(found.gl_pathv, found.gl_pathv + found.gl_pathc);
     ::globfree(&found);
+    return out;
+}
+
+std::vector<std::string> texts_matching(const std::string& pattern, const Texts& texts) {
+    std::vector<std::string> out;
+    for (const auto& [path, text] : texts)
+        if (::fnmatch(pattern.c_str(), path.c_str(), FNM_PATHNAME | FNM_PERIOD) == 0) out.push_back(path);
     return out;
 }
 

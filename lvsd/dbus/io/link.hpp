@@ -68,9 +68,10 @@ public:
     [[nodiscard]] Role role() const { return role_; }
     // On the bus, its policy has decided. On the private socket, the client's user and groups decide.
     [[nodiscard]] bool may_change() const { return role_ == Role::bus || may_change_; }
-    void allow_changes(bool allowed) { may_change_ = allowed; }
-    [[nodiscard]] Polkit& polkit() { return polkit_; }  // used only for Role::bus
-    [[nodiscard]] bool subscribe();                     // false: too many already
+    void set_client(uid_t user, bool may_change) { std::tie(user_, may_change_) = std::pair(user, may_change); }
+    [[nodiscard]] std::optional<uid_t> user() const { return user_; }  // absent: the bus
+    [[nodiscard]] Polkit& polkit() { return polkit_; }                 // used only for Role::bus
+    [[nodiscard]] bool subscribe();                                    // false: too many already
     [[nodiscard]] std::uint64_t unsent() const;
     // Keeps `call` until the returned function is called. That function calls `send` if the link is still open.
     // Meanwhile a client's next request waits.
@@ -111,6 +112,7 @@ private:
     std::vector<std::uint8_t> inbox_;  // read from the client, not yet handed over; at most kChunk
     std::uint64_t sent_event_ = 0;     // the last one sent; the rest waits in the stream until the receiver reads
     bool subscribed_ = false;
+    std::optional<uid_t> user_;
     bool may_change_ = false;
     bool reading_ = false;  // a wait is pending
     bool writing_ = false;

@@ -37,7 +37,15 @@ Polkit::Request request_of(const Command& command) {
             return {kMayApply, "plan", command.target};
         case Command::Verb::apply:
             return {kMayApply, "apply", command.target};
+        case Command::Verb::rollback:
+            return {kMayApply, "rollback", std::to_string(command.number)};
+        case Command::Verb::confirm:
+            return {kMayApply, "confirm", ""};
+        case Command::Verb::cluster:
+            return {kMayChangeCluster, command.action, command.target};
         case Command::Verb::server:
+        case Command::Verb::added:
+        case Command::Verb::count:
             return {kMayOverride, command.action, command.target};
         case Command::Verb::router:
         case Command::Verb::member:
@@ -69,12 +77,40 @@ int carry_out(sd_bus_message* m, const Command& command) {
     }
     if (!link.may_change())
         return refuse(m, "NotAuthorized", fmt::format("Only root and members of the group {} may do this", kGroup));
+    if (command.verb == Command::Verb::cluster && link.user().value_or(0) != 0)
+        return refuse(m, "NotAuthorized",
+                      "Only root may do this, because the cluster's key equals root on all directors");
     return link.role() == Link::Role::bus ? ask_polkit(link, m, command) : perform(link, m, command);
 }
 
 Duration from_us(std::uint64_t us) {
     constexpr std::uint64_t kYears = 100ULL * 365 * 86'400 * 1'000'000;  // a longer time means no limit
     return us > kYears ? Duration{} : Duration(std::chrono::microseconds(us));
+}
+
+// The caller names the person, because sudo hides that. lvsd adds what it knows itself.
+std::string user_text(const Link& link, const std::string& claimed) {
+    constexpr std::size_t kLongest = 64;
+    const auto name = claimed.substr(0, kLongest);
+    if (!link.user()) return name.empty() ? "D-Bus" : name;
+    if (link.user() == 0U) return name.empty() ? "root" : name;
+    return name.empty() ? fmt::format("uid {}", *link.user()) : fmt::format("{} (uid {})", name, *link.user());
+}
+
+// Reads the last arguments of ApplyWith() and Rollback().
+int carry_out_with_options(sd_bus_message* m, Command& command) {
+    constexpr std::array<std::string_view, 3> kScopes{"cluster", "partial", "local"};
+    constexpr std::uint64_t kDayUs = 86'400'000'000;
+    const char *scope = nullptr, *user = nullptr;
+    std::uint64_t confirm = 0;
+    if (const int r = sd_bus_message_read(m, "sts", &scope, &confirm, &user); r < 0) return r;
+    const auto* found = std::ranges::find(kScopes, scope);
+    if (found == kScopes.end()) return refuse(m, "InvalidArgument", "the scope is cluster, partial or local");
+    if (confirm > kDayUs) return refuse(m, "InvalidArgument", "the time for a confirmation is at most one day");
+    command.scope = static_cast<Command::Scope>(found - kScopes.begin());
+    command.confirm_within = from_us(confirm);
+    command.user = user_text(link_of(m), user);
+    return carry_out(m, command);
 }
 
 // ---- the manager ------------------------------------------------------------------------------------------
@@ -87,6 +123,7 @@ int plan(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
     return carry_out(m, command);
 }
 
+template <bool has_options>
 int apply(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
     const char* path = nullptr;
     int force = 0;
@@ -95,20 +132,36 @@ int apply(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
     command.verb = Command::Verb::apply;
     command.target = path;
     command.force = force != 0;
-    return carry_out(m, command);
+    command.user = user_text(link_of(m), "");
+    return has_options ? carry_out_with_options(m, command) : carry_out(m, command);
+}
+
+int rollback(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
+    Command command;
+    command.verb = Command::Verb::rollback;
+    if (const int r = sd_bus_message_read(m, "u", &command.number); r < 0) return r;
+    return carry_out_with_options(m, command);
+}
+
+int confirm(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
+    return carry_out(m, {.verb = Command::Verb::confirm, .target = {}, .action = {}, .reason = {}});
 }
 
 int reload(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
     Command command;
     command.verb = Command::Verb::apply;
+    command.scope = Command::Scope::local;
+    command.user = user_text(link_of(m), "");
     return carry_out(m, command);
 }
 
+template <Command::Scope scope>
 int override_server(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
     const char *target = nullptr, *action = nullptr, *reason = nullptr;
     std::uint64_t timeout = 0, expires = 0;
     Command command;
     command.verb = Command::Verb::server;
+    command.scope = scope;
     const int r = sd_bus_message_read(m, "ssutts", &target, &action, &command.weight, &timeout, &expires, &reason);
     if (r < 0) return r;
     command.target = target;
@@ -117,6 +170,34 @@ int override_server(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error
     command.timeout = from_us(timeout);
     command.expires = from_us(expires);
     return carry_out(m, command);
+}
+
+int add_server(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
+    const char *target = nullptr, *route = nullptr;
+    int has_weight = 0;
+    Command command{.verb = Command::Verb::added, .target = {}, .action = "add", .reason = {}};
+    if (const int r = sd_bus_message_read(m, "sbus", &target, &has_weight, &command.weight, &route); r < 0) return r;
+    command.target = target;
+    command.has_weight = has_weight != 0;
+    command.route = route;
+    return carry_out(m, command);
+}
+
+int count_connections(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
+    const char* target = nullptr;
+    int is_local = 0;
+    if (const int r = sd_bus_message_read(m, "sb", &target, &is_local); r < 0) return r;
+    Command command{.verb = Command::Verb::count, .target = target, .action = "drain", .reason = {}};
+    if (is_local != 0) command.scope = Command::Scope::local;
+    return carry_out(m, command);
+}
+
+// A method whose arguments are none, the target, or the target and a token.
+template <Command::Verb verb, const char* const& action>
+int with_texts(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
+    const char *target = "", *token = "";
+    if (const int r = sd_bus_message_read(m, sd_bus_message_get_signature(m, 1), &target, &token); r < 0) return r;
+    return carry_out(m, {.verb = verb, .target = target, .action = action, .reason = {}, .token = token});
 }
 
 int override_router(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
@@ -194,6 +275,10 @@ constexpr const char* kReset = "reset-weight";
 constexpr const char* kFailover = "failover";
 constexpr const char* kHold = "hold";
 constexpr const char* kRelease = "release";
+constexpr const char* kInit = "init";
+constexpr const char* kJoin = "join";
+constexpr const char* kRemove = "remove";
+constexpr const char* kRekey = "rekey";
 
 sd_bus_vtable method(const char* name, const char* takes, const char* names, sd_bus_message_handler_t handler) {
     return method_row(name, takes, "s", names, handler);
@@ -215,11 +300,22 @@ sd_bus_vtable method_row(const char* name, const char* arguments, const char* re
 }
 
 std::vector<sd_bus_vtable> manager_commands() {
+    constexpr const char* kOverrideNames = "target\0action\0weight\0timeout_us\0expires_us\0reason\0json\0";
     return {method("Plan", "s", "path\0json\0", plan),
-            method("Apply", "sb", "path\0force\0json\0", apply),
+            method("Apply", "sb", "path\0force\0json\0", apply<false>),
+            method("ApplyWith", "sbsts", "path\0force\0scope\0confirm_us\0user\0json\0", apply<true>),
+            method("Rollback", "usts", "number\0scope\0confirm_us\0user\0json\0", rollback),
+            method("Confirm", "", "json\0", confirm),
             method("Reload", "", "json\0", reload),
-            method("OverrideServer", "ssutts", "target\0action\0weight\0timeout_us\0expires_us\0reason\0json\0",
-                   override_server),
+            method("OverrideServer", "ssutts", kOverrideNames, override_server<Command::Scope::cluster>),
+            method("OverrideServerLocally", "ssutts", kOverrideNames, override_server<Command::Scope::local>),
+            method("AddServer", "sbus", "target\0has_weight\0weight\0route\0json\0", add_server),
+            method("RemoveServer", "s", "target\0json\0", with_texts<Command::Verb::added, kRemove>),
+            method("CountConnections", "sb", "target\0local\0json\0", count_connections),
+            method("ClusterInit", "s", "address\0json\0", with_texts<Command::Verb::cluster, kInit>),
+            method("ClusterJoin", "ss", "address\0token\0json\0", with_texts<Command::Verb::cluster, kJoin>),
+            method("ClusterRemove", "s", "member\0json\0", with_texts<Command::Verb::cluster, kRemove>),
+            method("ClusterRekey", "", "json\0", with_texts<Command::Verb::cluster, kRekey>),
             method("OverrideRouter", "ss", "router\0action\0json\0", override_router),
             method("Leave", "b", "force\0json\0", leave_cluster),
             method("Join", "", "json\0", join_cluster)};

@@ -157,7 +157,7 @@ void Listener::serve(Fd socket) {
     const auto id = next_id_++;
     const auto link = make_link(std::move(socket), id);
     if (!link) return;
-    (*link)->allow_changes(allowed);
+    (*link)->set_client(*user, allowed);
     clients_.emplace(id, Client{*link, *user});
     if (!(*link)->start()) clients_.erase(id);
 }

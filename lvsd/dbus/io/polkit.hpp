@@ -25,6 +25,7 @@ namespace lvs::dbus {
 inline constexpr const char* kMayApply = "org.linuxvirtualserver.lvsd.apply";
 inline constexpr const char* kMayOverride = "org.linuxvirtualserver.lvsd.override-server";
 inline constexpr const char* kMayFailover = "org.linuxvirtualserver.lvsd.override-router";
+inline constexpr const char* kMayChangeCluster = "org.linuxvirtualserver.lvsd.cluster";
 
 class Polkit {
 public:

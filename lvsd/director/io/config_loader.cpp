@@ -5,8 +5,8 @@
 #include <unistd.h>
 #include <algorithm>
 
+#include "lvsd/cluster/io/bundle_files.hpp"
 #include "lvsd/director/io/drivers/certificates.hpp"
-#include "lvsd/director/io/drivers/peer_channel.hpp"
 #include "lvsd/director/io/run.hpp"
 #include "lvsd/preflight/io/host_facts.hpp"
 #include "lvsd/proxy/io/manager.hpp"
@@ -27,24 +27,33 @@ std::int64_t changed_ns(const config::Sources& sources) {
     return out;
 }
 
-ConfigLoaded with_fresh_files(ConfigLoaded out) {
+ConfigLoaded with_fresh_files(ConfigLoaded out, const Places& places) {
     out.files.changed_ns = changed_ns(*out.files.sources);
-    out.files.key = read_key(out.files.cluster);
-    out.news = CertificateReader::reload(out.files.certificates, wall_clock_ns());
+    out.files.key = read_key(out.files.cluster, places.state_dir);
+    CertificateReader::reload(out.files.certificates, wall_clock_ns());
     out.interfaces = preflight::interface_names();
     return out;
 }
 
 // Skips parsing if the sources are unchanged. The channel's key file is not among the sources, so it is checked
 // separately; load() reports its errors.
-ConfigLoaded read_all(const std::string& path, const Files& before) {
+ConfigLoaded read_all(const ReadConfig& request, const Places& places, const Files& before) {
     const auto& sources = *before.sources;
-    if (!sources.files.empty() && sources.files.front().path == path && config::is_current(sources) &&
-        read_key(before.cluster))
-        return with_fresh_files({{}, true, before});
-    auto loaded = load(path, sources.director);
+    const bool may_be_same = !sources.files.empty() && sources.files.front().path == request.path &&
+                             (!request.files || request.files->hash == before.bundle->hash);
+    if (may_be_same && config::is_current(sources) && read_key(before.cluster, places.state_dir))
+        return with_fresh_files({{}, true, before}, places);
+    const auto bundle = request.files ? cluster::decode<cluster::Bundle>(request.files->text) : std::nullopt;
+    const auto texts = bundle ? cluster::texts_of(*bundle, request.path) : config::Texts();
+    if (request.files && !texts.contains(request.path))
+        return {{.config = {},
+                 .diagnostics = {{request.path, 0, 0, "its text has not arrived"}},
+                 .warnings = {},
+                 .sources = {}}};
+    auto loaded = load(request.path, sources.director, bundle ? &texts : nullptr);
     if (!loaded.config) return ConfigLoaded{std::move(loaded)};
-    auto out = read_named_files(std::move(loaded), before);
+    auto out = read_named_files(std::move(loaded), places, before);
+    if (bundle) out.files.bundle = request.files;
     for (const auto& service : out.loaded.config->services)
         if (service.is_proxied())
             std::ranges::copy_if(addresses_of(service), std::inserter(out.occupied, out.occupied.end()),
@@ -53,25 +62,40 @@ ConfigLoaded read_all(const std::string& path, const Files& before) {
     return out;
 }
 
+ConfigLoaded read_and_compare(const ReadConfig& request, const Places& places, const Files& before) {
+    auto out = read_all(request, places, before);
+    if (request.files && is_missing(out.files.key)) out.files.key = before.key;  // WriteFiles makes the file
+    if (request.known && out.loaded.diagnostics.empty())
+        if (const auto bundle = cluster::decode<cluster::Bundle>(out.files.bundle->text))
+            out.disk = cluster::compare_files(*bundle, places.config, *request.known);
+    return out;
+}
+
 }  // namespace
 
-ConfigLoaded read_named_files(config::Loaded loaded, Files before) {
+ConfigLoaded read_named_files(config::Loaded loaded, const Places& places, Files before) {
+    const auto bundle = cluster::bundle_of(loaded.sources, places.config);
+    before.bundle = cluster::make_blob(cluster::encode(bundle));
+    before.texts.clear();
+    for (const auto& file : bundle.files)
+        before.texts.push_back(hash_of(file.text));
     before.sources = std::make_shared<const config::Sources>(std::move(loaded.sources));
     before.cluster = loaded.config->cluster;
     before.certificates.configure(*loaded.config);
-    return with_fresh_files({std::move(loaded), false, std::move(before)});
+    return with_fresh_files({std::move(loaded), false, std::move(before)}, places);
 }
 
-void ConfigReader::read(const std::string& path, const Files& in_force) {
+void ConfigReader::read(const ReadConfig& request, const Files& in_force) {
     if (!blocking_worker_) blocking_worker_.emplace(loop_);
     if (threads_.use_count() <= kMostHanging)
-        blocking_worker_->run([path, before = in_force, counted = threads_] { return read_all(path, before); },
+        blocking_worker_->run([request, places = places_, before = in_force,
+                               counted = threads_] { return read_and_compare(request, places, before); },
                               [this](ConfigLoaded candidate) {
                                   timer_.expires_at({});
                                   done_(std::move(candidate));
                               });
     timer_.expires_after(kTimeout);
-    timer_.async_wait([this, path, due = timer_.expiry()](error_code error) {
+    timer_.async_wait([this, path = request.path, due = timer_.expiry()](error_code error) {
         if (error || timer_.expiry() != due) return;
         blocking_worker_.reset();  // its thread may hang for ever
         ConfigLoaded late;

@@ -6,25 +6,27 @@
 
 #include <functional>
 
-#include "lvsd/director/input.hpp"
+#include "lvsd/director/io/drivers/cluster_files.hpp"
 #include "lvsd/runtime/blocking_worker.hpp"
 
 namespace lvs::director {
 
 // Reads the other files of a valid configuration. This blocks.
-[[nodiscard]] ConfigLoaded read_named_files(config::Loaded loaded, Files before = {});
+[[nodiscard]] ConfigLoaded read_named_files(config::Loaded loaded, const Places& places, Files before = {});
 
 class ConfigReader {
 public:
     static constexpr Duration kTimeout = std::chrono::seconds(20);  // callers of D-Bus wait 25 s
     using Done = std::function<void(ConfigLoaded)>;
-    ConfigReader(asio::io_context& loop, Done done) : loop_(loop), done_(std::move(done)), timer_(loop) {}
+    ConfigReader(asio::io_context& loop, Places places, Done done)
+        : loop_(loop), places_(std::move(places)), done_(std::move(done)), timer_(loop) {}
 
     // One read at a time. It times out after kTimeout with a diagnostic.
-    void read(const std::string& path, const Files& in_force);
+    void read(const ReadConfig& request, const Files& in_force);
 
 private:
     asio::io_context& loop_;
+    Places places_;
     Done done_;
     asio::steady_timer timer_;
     std::optional<BlockingWorker> blocking_worker_;

@@ -2,6 +2,7 @@
 #include "lvsd/director/io/main_loop.hpp"
 
 #include <fmt/core.h>
+#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <algorithm>
@@ -12,8 +13,10 @@
 #include "ipvs/io/direct.hpp"
 #include "lvsd/base/log.hpp"
 #include "lvsd/base/messages.hpp"
+#include "lvsd/cluster/io/store_files.hpp"
 #include "lvsd/director/io/wall_time.hpp"
 #include "lvsd/director/status/event_of.hpp"
+#include "lvsd/preflight/io/host_facts.hpp"
 
 namespace lvs::director {
 namespace {
@@ -27,6 +30,19 @@ std::string host_name() {
 Result<void> make_folder(const std::string& path, mode_t mode) {
     if (path.empty() || ::mkdir(path.c_str(), mode) == 0 || errno == EEXIST) return {};
     return fail_errno(errno, fmt::format("create {}", path));
+}
+
+std::string random_seed() {
+    std::string out(32, '\0');
+    LVS_ASSERT(TEMP_FAILURE_RETRY(::getrandom(out.data(), out.size(), 0)) == std::ssize(out));
+    return out;
+}
+
+OwnAddresses own_addresses() {
+    OwnAddresses out;
+    for (auto& [prefix, interface] : preflight::read_addresses())
+        out.emplace_back(prefix.address, std::move(interface));
+    return out;
 }
 
 bool has_other_member(const state::Cluster& cluster) {
@@ -45,7 +61,8 @@ MainLoop::MainLoop(asio::io_context& loop, const Options& options)
       signals_(loop),
       watchdog_(loop, manager_, stats_.loop_delay),
       state_file_(loop, options.state_dir, options.socket_path, handler()),
-      config_reader_(loop, handler()),
+      config_reader_(loop, places(), handler()),
+      cluster_files_(loop, places(), handler()),
       certificate_reader_(loop, handler()),
       proxy_(loop, {.program = options.proxy_path, .workers = std::clamp(std::thread::hardware_concurrency(), 1U, 16U)},
              {.on_worker =
@@ -75,6 +92,7 @@ MainLoop::MainLoop(asio::io_context& loop, const Options& options)
       exports_(loop, emitter()),
       warden_(loop, {.emit = emitter(), .on_lapse = [this] { exports_.repair(); }, .on_ready = observer()}),
       peer_channel_(loop, options.state_dir, options.name, {.emit = emitter(), .on_change = observer()}),
+      link_(loop, options.link_path, {.on_event = handler(), .on_change = observer()}),
       config_file_watch_(loop, options.config_path,
                          [this](const OnDisk& found) {
                              readings_.daemon.config.changed = found.changed;
@@ -131,7 +149,7 @@ Result<void> MainLoop::open_bus(const model::Config& config) {
     bus_->on_command([this](const dbus::Command& command, dbus::Reply reply) {
         const RequestId id{++requests_};
         callers_.emplace(id, std::move(reply));
-        handle(Request{id, command});
+        handle(Request{id, command, command.verb == dbus::Command::Verb::cluster ? own_addresses() : OwnAddresses()});
     });
     if (auto listening = bus_->listen(options_.socket_path); !listening) return listening;
     state::Snapshot first;  // a D-Bus connection keeps the set of properties that it started with
@@ -146,10 +164,16 @@ Start MainLoop::recover_start(config::Loaded loaded) {
     Copies copies;
     std::tie(copies.old_comments, copies.warden) = former_.take_texts();
     Start out{.config_path = options_.config_path,
-              .config = read_named_files(std::move(loaded)),
+              .config = read_named_files(std::move(loaded), places()),
               .former = state_file_.recover_with(std::move(copies)),
               .has_warden = former_.is_pending(),
-              .resumes = former_.resumes()};
+              .resumes = former_.resumes(),
+              .id = peer_channel_.id(),
+              .name = options_.name,
+              .seed = random_seed(),
+              .tls_seed = random_seed()};
+    auto store = cluster::read_store(options_.state_dir);
+    store ? void(out.store = *std::move(store)) : void(out.store_damage = to_string(store.error()));
     for (const auto& router : out.config.loaded.config->routers)
         for (const auto family : {Family::ipv4, Family::ipv6})
             if (former_.was_master(router, family)) out.roles.push_back({router.name, family, true});
@@ -208,7 +232,8 @@ void MainLoop::turn() {
     if (!desired().is_running()) reconcile(std::nullopt);
     if (has_changed && desired().is_running()) {
         publisher_.on_change(desired().phase == Phase::preparing && desired().kernel.value.is_used &&
-                             !kernel_->reconciler().is_settled() && kernel_->status().last_error.empty());
+                                 !kernel_->reconciler().is_settled() && kernel_->status().last_error.empty(),
+                             desired().cluster.value.is_applying);
         conn_sync_->reconcile_soon();
     }
     const auto due = director_->deadline();
@@ -241,7 +266,9 @@ Observed MainLoop::observe() {
             .is_notifier_idle = notifier_.is_idle(),
             .has_other_member = callers_.empty() || has_other_member(peer_channel_.status(readings_.wall_offset_ns)),
             .choices = peer_channel_.choices(),
-            .sent = &reconciler.desired()};
+            .sent = &reconciler.desired(),
+            .neighbors = peer_channel_.neighbors(),
+            .wall_seconds = wall_clock_ns() / std::nano::den};
 }
 
 // ---- events and status ------------------------------------------------------------------------------------
@@ -273,6 +300,7 @@ StatusPublisher::Snapshot MainLoop::publish() {
     readings.cluster = peer_channel_.status(readings.wall_offset_ns);
     readings.troubles.sync = conn_sync_->trouble();
     readings.troubles.sync_exposed = conn_sync_->exposure();
+    readings.troubles.replication = link_.trouble();
     readings.troubles.listen = proxy_.refusal();
     readings.export_trouble = exports_.trouble();
     for (const auto& [tracker, result] : routers_.results())
@@ -285,7 +313,7 @@ StatusPublisher::Snapshot MainLoop::publish() {
     readings.check_info = [this](model::CheckId id) { return checks_->workers().find(id); };
     readings.proxy_totals = proxy_totals_;
     readings.has_former_proxy = !proxy_.counts_all_of(proxy_processes_.former());
-    stats_.certificates = desired().files->certificates.expiries();
+    stats_.certificates = desired().tls->expiries();
     auto snapshot = std::make_shared<state::Snapshot>(director_->status(std::move(readings)));
     if (!unicast.empty()) snapshot->daemon.notes.push_back(std::move(unicast));
     recent_rates_.fill(snapshot->daemon.ipvs.counted, snapshot->services);

@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 
+#include "lvsd/cluster/io/link_client.hpp"
 #include "lvsd/dbus/io/dbus.hpp"
 #include "lvsd/director/director.hpp"
 #include "lvsd/director/io/change_backlog.hpp"
@@ -33,6 +34,7 @@
 #include "lvsd/director/io/run.hpp"
 #include "lvsd/director/io/status_publisher.hpp"
 #include "lvsd/director/io/watchdog.hpp"
+#include "lvsd/director/tls/io/acme_client.hpp"
 #include "lvsd/metrics/io/server.hpp"
 #include "lvsd/proxy/io/manager.hpp"
 #include "lvsd/runtime/runtime.hpp"
@@ -50,7 +52,10 @@ private:
     struct Applied {  // the generations of Desired that the drivers have
         Phase phase = Phase::reading;
         std::uint64_t config = 0, kernel = 0, checks = 0, trials = 0, proxy = 0, routers = 0, trackers = 0, masters = 0,
-                      exports = 0, handoff = 0, reload_signals = 0, choices = 0;
+                      exports = 0, handoff = 0, reload_signals = 0, choices = 0, cluster = 0, store = 0,
+                      files_written = 0;
+        std::uint64_t ticket_secrets = 0;
+        cluster::LinkSettings link{};
         bool is_ready = false;
     };
 
@@ -71,6 +76,7 @@ private:
     // reconcile.cpp
     void reconcile(std::optional<engine::Patch> patch);
     void reconcile_config();
+    void reconcile_cluster();
     void reconcile_sync();
     void reconcile_handoff();
     void reconcile_routers();
@@ -81,6 +87,7 @@ private:
     void carry_out(Effect& effect);
     void read_host(const ReadHost& effect);
 
+    [[nodiscard]] Places places() const { return {options_.config_path, options_.state_dir}; }
     [[nodiscard]] const Desired& desired() const { return director_->desired(); }
     [[nodiscard]] std::function<void(events::Event)> emitter() {
         return [this](events::Event event) { emit(std::move(event), monotonic_now()); };
@@ -112,7 +119,9 @@ private:
 
     StateFile state_file_;
     ConfigReader config_reader_;
+    ClusterFiles cluster_files_;
     CertificateReader certificate_reader_;
+    AcmeClient acme_{loop_, options_.acme_path, handler()};
     HostFacts host_;
     preflight::UnheldAddresses unheld_;
     proxy::ProxyManager proxy_;
@@ -126,6 +135,7 @@ private:
     ExportDriver exports_;
     Warden warden_;
     PeerChannel peer_channel_;
+    cluster::LinkClient link_;
     std::optional<ConnSync> conn_sync_;
     ConfigFileWatch config_file_watch_;
 

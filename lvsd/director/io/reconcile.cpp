@@ -30,6 +30,7 @@ void MainLoop::reconcile(std::optional<engine::Patch> patch) {
     if (wanted.is_running()) {
         const bool has_config = is_other(applied_.config, wanted.config_generation);
         const bool has_settings = is_other(applied_.kernel, wanted.kernel.generation);
+        reconcile_cluster();
         if (has_config) reconcile_config();
         if ((has_config || has_settings) && kernel_->reconciler().is_settled()) reconcile_sync();
         if (has_settings) kernel_->on_settings();
@@ -37,6 +38,9 @@ void MainLoop::reconcile(std::optional<engine::Patch> patch) {
             checks_->reconcile_trials(wanted.trials.value, wanted.config->global);
         if (is_other(applied_.checks, wanted.checks.generation))
             checks_->reconcile(wanted.checks.value, wanted.config->global);
+        if (is_other(applied_.ticket_secrets, wanted.ticket_secrets.generation))
+            proxy_.set_ticket_secrets(wanted.ticket_secrets.value);
+        acme_.reconcile(wanted.tls->job());
         if (is_other(applied_.proxy, wanted.proxy.generation)) {
             const auto obstacle = proxy_.obstacle();
             is_warden_due_ |= proxy_.configure(wanted.proxy.value);
@@ -46,6 +50,7 @@ void MainLoop::reconcile(std::optional<engine::Patch> patch) {
         if (is_other(applied_.choices, wanted.choices.generation)) peer_channel_.set_choices(wanted.choices.value);
         if (is_new_phase) conn_sync_->on_phase();
     }
+    if (is_other(applied_.store, wanted.store.generation)) cluster_files_.store(wanted.store);
     reconcile_handoff();
     if (wanted.is_serving()) reconcile_routers();
     if (wanted.is_serving()) routers_.set_members(peer_channel_.advert_members());
@@ -67,11 +72,19 @@ void MainLoop::reconcile_config() {
     notifier_.configure(config);
     unheld_.configure(config);
     conflicts_.configure(config);
-    peer_channel_.configure(*desired().written, files.changed_ns, files.key);
+    peer_channel_.configure(*desired().written, files, desired().cluster.value);
     config_file_watch_.configure(files.sources);
     certificate_reader_.watch(files.certificates);
     kernel_->on_reload();
     is_warden_due_ = true;
+}
+
+void MainLoop::reconcile_cluster() {
+    const auto& wanted = desired();
+    if (is_other(applied_.files_written, wanted.files_written)) config_file_watch_.configure(wanted.files->sources);
+    if (!is_other(applied_.cluster, wanted.cluster.generation)) return;
+    if (is_other(applied_.link, wanted.cluster.value.link)) link_.reconcile(applied_.link);
+    peer_channel_.follow(wanted.cluster.value);
 }
 
 // Call it only while IPVS is loaded: it would load IPVS.
@@ -151,8 +164,10 @@ void MainLoop::stop_drivers() {
     routers_.stop();  // the peer takes over now; the remaining steps are not urgent
     warden_.dismiss();
     peer_channel_.stop();
+    link_.stop();
     config_file_watch_.stop();
     certificate_reader_.stop();
+    acme_.reconcile(nullptr);
     publisher_.stop();
     backlog_.emit_all();
     proxy_.stop();
@@ -179,7 +194,9 @@ void MainLoop::carry_out(Effect& effect) {
     if (auto* one = std::get_if<Emit>(&effect)) emit(std::move(one->event), one->when);
     if (const auto* many = std::get_if<EmitChanges>(&effect)) backlog_.add(monotonic_now(), many->changes);
     if (const auto* line = std::get_if<LogWarning>(&effect)) log(Level::warning, ev::reload, to_string(line->warning));
-    if (const auto* read = std::get_if<ReadConfig>(&effect)) config_reader_.read(read->path, *desired().files);
+    if (const auto* read = std::get_if<ReadConfig>(&effect)) config_reader_.read(*read, *desired().files);
+    if (auto* write = std::get_if<WriteFiles>(&effect)) cluster_files_.write(std::move(*write));
+    if (auto* command = std::get_if<cluster::LinkCommand>(&effect)) link_.carry_out(std::move(*command));
     if (const auto* lookup = std::get_if<LookUp>(&effect)) checks_->resolve(*lookup);
     if (const auto* read = std::get_if<ReadHost>(&effect)) read_host(*read);
     if (std::holds_alternative<ReadTable>(effect)) kernel_->read_table();

@@ -10,7 +10,7 @@
 #include "lvsd/base/log.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/director/io/drivers/certificates.hpp"
-#include "lvsd/director/io/drivers/peer_channel.hpp"
+#include "lvsd/director/io/drivers/cluster_files.hpp"
 #include "lvsd/director/io/main_loop.hpp"
 #include "lvsd/preflight/io/host_facts.hpp"
 #include "lvsd/preflight/io/programs.hpp"
@@ -68,19 +68,20 @@ void locate(std::vector<config::Diagnostic>& warnings, const config::Sources& so
 
 }  // namespace
 
-config::Loaded load(const std::string& path, std::string_view director) {
-    auto loaded = config::load(path, checkers::kinds(), director);
+config::Loaded load(const std::string& path, std::string_view director, const config::Texts* instead) {
+    auto loaded = config::load(path, checkers::kinds(), director, instead);
     if (!loaded.config) return loaded;
     validate_checks(*loaded.config, path, loaded.diagnostics);
-    if (const auto key = read_key(loaded.config->cluster); !key)
+    if (const auto key = read_key(loaded.config->cluster, ""); !key && (instead == nullptr || !is_missing(key)))
         loaded.diagnostics.push_back({path, 0, 0, to_string(key.error())});
     if (!loaded.diagnostics.empty()) loaded.config.reset();
     return loaded;
 }
 
-std::vector<config::Diagnostic> preflight_warnings(const config::Loaded& loaded, const std::string& path) {
+std::vector<config::Diagnostic> preflight_warnings(const config::Loaded& loaded, const Options& options) {
+    const auto& path = options.config_path;
     auto out = preflight::program_warnings(*loaded.config, path);
-    for (auto& warning : certificate_warnings(*loaded.config, path))
+    for (auto& warning : certificate_warnings(*loaded.config, path, options.state_dir))
         out.push_back(std::move(warning));
     for (auto& warning : preflight::host_warnings(*loaded.config, preflight::read_host_facts(*loaded.config), path))
         out.push_back(std::move(warning));

@@ -18,15 +18,19 @@ struct Options {
     std::string checker_path;
     std::string runner_path;    // the program that runs scripts
     std::string resolver_path;  // the program that looks up host names
+    std::string link_path;      // the program that speaks TLS with the other directors
     std::string proxy_path;     // the program that serves services with routes
+    std::string acme_path;      // the program that orders certificates
 };
 
-// Loads and validates the configuration. Both `lvsd --check` and a reload use this function.
-[[nodiscard]] config::Loaded load(const std::string& path, std::string_view director);
+// Loads and validates the configuration. Both `lvsd --check` and a reload use this function. With `instead`, as
+// in config::load(), the key of the cluster need not be in its file yet.
+[[nodiscard]] config::Loaded load(const std::string& path, std::string_view director,
+                                  const config::Texts* instead = nullptr);
 
 // Warnings about things outside of the configuration that keep it from working, such as programs that cannot run. For
 // `lvsd --check` only: it reads the file system and the user database, and runs nft(8). `loaded` has a configuration.
-[[nodiscard]] std::vector<config::Diagnostic> preflight_warnings(const config::Loaded& loaded, const std::string& path);
+[[nodiscard]] std::vector<config::Diagnostic> preflight_warnings(const config::Loaded& loaded, const Options& options);
 
 // Runs until SIGTERM, SIGINT or SIGUSR2. Returns the exit status of the process.
 [[nodiscard]] int run(const Options& options, config::Loaded loaded);  // `loaded` must have a configuration

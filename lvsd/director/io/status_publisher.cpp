@@ -7,11 +7,13 @@
 
 namespace lvs::director {
 
-std::optional<Duration> PublishTimes::on_change(bool waits_for_kernel) {
-    const auto wanted = waits_for_kernel && !has_shown_ ? Planned::first : Planned::soon;
+std::optional<Duration> PublishTimes::on_change(bool waits_for_kernel, bool is_applying) {
+    const auto wanted = waits_for_kernel && !has_shown_ ? Planned::first
+                        : is_applying                   ? Planned::applying
+                                                        : Planned::soon;
     if (planned_ >= wanted) return std::nullopt;
     planned_ = wanted;
-    return wanted == Planned::first ? kFirst : kSoon;
+    return wanted == Planned::first ? kFirst : wanted == Planned::applying ? kApplying : kSoon;
 }
 
 void PublishTimes::on_shown(Time now, Duration took) {
@@ -22,8 +24,8 @@ void PublishTimes::on_shown(Time now, Duration took) {
 
 StatusPublisher::StatusPublisher(asio::io_context& loop, Show show) : timer_(loop), show_(std::move(show)) {}
 
-void StatusPublisher::on_change(bool waits_for_kernel) {
-    const auto after = times_.on_change(waits_for_kernel);
+void StatusPublisher::on_change(bool waits_for_kernel, bool is_applying) {
+    const auto after = times_.on_change(waits_for_kernel, is_applying);
     if (!after) return;
     timer_.expires_after(*after);
     timer_.async_wait([this](error_code error) {

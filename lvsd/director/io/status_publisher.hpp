@@ -19,11 +19,12 @@ class PublishTimes {
 public:
     static constexpr Duration kSoon = std::chrono::milliseconds(20);  // a burst of changes is shown once
     static constexpr Duration kFirst = std::chrono::seconds(5);       // at the start the kernel's table comes first
+    static constexpr Duration kApplying = std::chrono::milliseconds(250);  // other directors wait for this one
     static constexpr Duration kFreshFor = std::chrono::milliseconds(100);  // longest reuse of a snapshot
 
     // Call this after a change. Returns the delay until the next snapshot, or nothing if one is already scheduled.
     // `waits_for_kernel`: the kernel's table is not written yet.
-    [[nodiscard]] std::optional<Duration> on_change(bool waits_for_kernel);
+    [[nodiscard]] std::optional<Duration> on_change(bool waits_for_kernel, bool is_applying = false);
     // A snapshot stays fresh for ten times its build time, but at most kFreshFor. So a small one is rebuilt for almost
     // every caller.
     void on_shown(Time now, Duration took = kFreshFor);
@@ -31,7 +32,7 @@ public:
     void expire() { fresh_until_ = {}; }  // the last snapshot is stale now
 
 private:
-    enum class Planned : std::uint8_t { no, first, soon };
+    enum class Planned : std::uint8_t { no, first, applying, soon };
     Planned planned_ = Planned::no;
     bool has_shown_ = false;
     Time fresh_until_{};
@@ -43,7 +44,7 @@ public:
     using Show = std::function<Snapshot()>;  // builds a snapshot and publishes it
     StatusPublisher(asio::io_context& loop, Show show);
 
-    void on_change(bool waits_for_kernel);
+    void on_change(bool waits_for_kernel, bool is_applying);
     void show();
     void expire() { times_.expire(); }
     [[nodiscard]] bool is_fresh() const;

@@ -132,7 +132,7 @@ Peer peer_of(const peers::Member& member, const ClusterView& view) {
     out.ready = out.state == PeerState::present && said.obstacle.empty();
     out.servers_up = said.servers_up;
     out.servers_total = said.servers_total;
-    out.same_config = said.config == 0 || said.config == view.own.config;  // 0: not reported
+    out.same_config = said.config == 0 || view.own.config == 0 || said.config == view.own.config;  // 0: not reported
     out.membership = to_string(said.announcing.membership);
     out.announces = said.announcing.addresses;
     const auto tables = std::minmax(said.announcing.tables, view.own.announcing.tables);
@@ -311,6 +311,16 @@ ipvs::RemoteDirectors remote_directors_of(const std::vector<peers::Member>& memb
         out.has_multicast |= member.last_report.conn_sync.is_on && !unicast;
         out.is_complete &= member.last_report.conn_sync.is_on;
     }
+    return out;
+}
+
+std::vector<cluster::Neighbor> neighbors_of(const std::vector<peers::Member>& members) {
+    std::vector<cluster::Neighbor> out;
+    for (const auto& member : members)
+        for (const auto& way : member.ways)
+            out.push_back({{member.last_report.id, member.last_report.name, way.address},
+                           way.interface,
+                           member.state == PeerState::present});
     return out;
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "ipvs/sync.hpp"
+#include "lvsd/cluster/replica.hpp"
 #include "lvsd/model/model.hpp"
 #include "lvsd/peers/peers.hpp"
 #include "lvsd/state/events.hpp"
@@ -44,6 +45,7 @@ struct ClusterView {  // local facts for the sentences
     Time config_since{};  // when our files were changed
     const std::vector<state::Router>& routers;
 };
+[[nodiscard]] std::vector<cluster::Neighbor> neighbors_of(const std::vector<peers::Member>& members);
 [[nodiscard]] std::vector<state::Peer> peers_of(const std::vector<peers::Member>& members, const ClusterView& view);
 // "TWO MASTERS: lb-a and lb-b reach each other on eth1 but not on eth0", "lb-b has another configuration ..."
 [[nodiscard]] std::vector<std::string> warnings_of(const std::vector<state::Peer>& peers, const ClusterView& view);

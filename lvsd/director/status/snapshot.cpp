@@ -224,17 +224,18 @@ state::OverrideKind override_kind(engine::Admin value) {
     return state::OverrideKind::disabled;
 }
 
-std::vector<state::Override> overrides(const engine::Overrides& given, Wall wall) {
+std::vector<state::Override> overrides(const engine::Overrides& given, Wall wall, bool has_members) {
     std::vector<state::Override> out;
     if (const auto& admin = given.admin)
         out.push_back({override_kind(admin->mode), 0, admin->reason, wall(admin->expires.value_or(Time{})),
-                       wall(admin->deadline.value_or(Time{}))});
+                       wall(admin->deadline.value_or(Time{})), has_members && admin->order == 0});
     if (const auto& weight = given.weight)
         out.push_back({state::OverrideKind::weight,
                        static_cast<std::uint32_t>(weight->weight.value()),
                        weight->reason,
                        wall(weight->expires.value_or(Time{})),
-                       {}});
+                       {},
+                       has_members && weight->order == 0});
     return out;
 }
 
@@ -306,7 +307,9 @@ private:
         out.weight = static_cast<std::uint32_t>(status.weight);
         out.effective_weight = static_cast<std::uint32_t>(status.effective_weight);
         out.forward = service.forward == "proxy" ? service.forward : std::string(model::to_string(status.forward));
-        out.overrides = overrides(status.overrides, wall_);
+        out.overrides = overrides(status.overrides, wall_, !readings_.cluster.members.empty());
+        out.is_added = readings_.added != nullptr && !readings_.added->empty() && !status.is_sorry &&
+                       readings_.added->contains({service.name, status.address});
         out.is_primary = status.role == engine::Role::primary && !status.is_leaving;
         for (const auto id : status.checks) {
             const auto* info = readings_.check_info ? readings_.check_info(id) : nullptr;
@@ -389,6 +392,7 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
         }
     }
     out.daemon.absent_overrides = absent_overrides(engine);
+    out.certificates = readings.certificates;
     state::sum_up(out, readings.troubles);
     return out;
 }

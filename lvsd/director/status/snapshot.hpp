@@ -26,6 +26,7 @@ struct Readings {
     state::Daemon daemon{};           // the process, the checker, IPVS, and the configuration on disk
     state::Cluster cluster{};
     state::Troubles troubles{};
+    std::vector<state::Certificate> certificates{};
     std::string export_trouble{};                 // why the routes to announce could not be written
     std::map<std::string, std::string> faults{};  // by tracker: the reason of its last result
     std::optional<vrrp::Snapshot> vrrp{};
@@ -35,6 +36,7 @@ struct Readings {
     const MaglevChecksums* maglev = nullptr;
     const FailedClients* failed_clients = nullptr;
     const std::map<std::string, std::string>* full_nat = nullptr;  // FullNat::shown
+    const std::set<engine::ServerId>* added = nullptr;             // at run time
     std::function<const checkers::CheckInfo*(model::CheckId)> check_info{};
     ProxyTotals proxy_totals{};
     bool has_former_proxy = false;

@@ -75,11 +75,6 @@ void Driver::set_routers(std::vector<OwnRouter> routers) {
     arm();
 }
 
-void Driver::set_members(std::vector<IpAddress> members) {
-    settings_.members = std::move(members);
-    channel_.configure(settings_);
-}
-
 void Driver::stop() {
     if (!is_running_) return;
     is_running_ = false;

@@ -27,9 +27,8 @@ public:
     void set_digest(std::shared_ptr<const ConfigDigest> digest) { channel_.set_digest(std::move(digest)); }
     void set_report(Report report, std::vector<IpAddress> heard);
     void set_routers(std::vector<OwnRouter> routers);
-    void set_members(std::vector<IpAddress> members);  // replaces Settings::members
-    void set_choices(std::vector<Choice> choices);     // also while the channel is stopped
-    void stop();                                       // sends a bye; configure() starts the channel again
+    void set_choices(std::vector<Choice> choices);  // also while the channel is stopped
+    void stop();                                    // sends a bye; configure() starts the channel again
 
     [[nodiscard]] bool is_running() const { return is_running_; }
     [[nodiscard]] const Channel& channel() const { return channel_; }

@@ -46,23 +46,6 @@ std::span<const std::uint8_t> bytes_of(const sockaddr* address) {
     return {};
 }
 
-// Each address of this machine, and its interface.
-std::vector<std::pair<Prefix, std::string>> read_addresses() {
-    std::vector<std::pair<Prefix, std::string>> out;
-    ifaddrs* list = nullptr;
-    if (::getifaddrs(&list) != 0) return out;
-    for (const auto* each = list; each != nullptr; each = each->ifa_next) {
-        if (bytes_of(each->ifa_addr).empty()) continue;
-        int length = 0;
-        for (const auto byte : bytes_of(each->ifa_netmask))
-            length += std::popcount(byte);
-        out.emplace_back(Prefix{IpAddress::from_bytes(bytes_of(each->ifa_addr)), static_cast<std::uint8_t>(length)},
-                         each->ifa_name);
-    }
-    ::freeifaddrs(list);
-    return out;
-}
-
 void read_interfaces(HostFacts& out) {
     const Fd any(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
     for (const auto& name : interface_names()) {
@@ -118,6 +101,22 @@ std::optional<IpAddress> own_address(const model::Config& config, const std::str
     for (const auto& [own, name] : read_addresses())
         if (name == interface && !holders.contains(own.address) && (!out || (own.address.is_v4() && out->is_v6())))
             out = own.address;
+    return out;
+}
+
+std::vector<std::pair<Prefix, std::string>> read_addresses() {
+    std::vector<std::pair<Prefix, std::string>> out;
+    ifaddrs* list = nullptr;
+    if (::getifaddrs(&list) != 0) return out;
+    for (const auto* each = list; each != nullptr; each = each->ifa_next) {
+        if (bytes_of(each->ifa_addr).empty()) continue;
+        int length = 0;
+        for (const auto byte : bytes_of(each->ifa_netmask))
+            length += std::popcount(byte);
+        out.emplace_back(Prefix{IpAddress::from_bytes(bytes_of(each->ifa_addr)), static_cast<std::uint8_t>(length)},
+                         each->ifa_name);
+    }
+    ::freeifaddrs(list);
     return out;
 }
 

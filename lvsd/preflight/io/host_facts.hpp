@@ -11,6 +11,8 @@ namespace lvs::preflight {
 // A non-virtual address of the interface. IPv4 is preferred.
 [[nodiscard]] std::optional<IpAddress> own_address(const model::Config& config, const std::string& interface);
 
+// Each address of this machine, and its interface.
+[[nodiscard]] std::vector<std::pair<Prefix, std::string>> read_addresses();
 // The addresses of this host with the lengths of their networks, without those of the loopback device.
 [[nodiscard]] std::vector<Prefix> read_own_addresses();
 

@@ -225,6 +225,10 @@ std::size_t Stream::begin_request(std::string_view bytes, const ServiceConfig& c
     is_http10_ = request.minor == 0;
     keep_alive_ = request.keep_alive && !is_last_;
     request_body_ = http::Body(request);
+    if (const auto found = config.challenges.find(request.path()); found != config.challenges.end()) {
+        respond(200, {}, "application/octet-stream", found->second);
+        return request.size;
+    }
     const auto route = config.route_table.find(request.host, request.path());
     if (route) take_route(*route);
     if (!route || config.routes[*route].redirects) {

@@ -4,7 +4,10 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include <array>
+
 #include "lvsd/base/host.hpp"
+#include "lvsd/proxy/io/tickets.hpp"
 
 namespace lvs::proxy {
 namespace {
@@ -36,6 +39,7 @@ TlsContext new_context() {
     SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
     SSL_CTX_set_read_ahead(context.get(), 1);  // one system call for a record, not two
     SSL_CTX_set_alpn_select_cb(context.get(), choose_protocol, nullptr);
+    Tickets::prepare(context.get());
     static constexpr unsigned char kSession[] = "lvsd";
     SSL_CTX_set_session_id_context(context.get(), kSession, sizeof kSession);
     return context;
@@ -55,17 +59,28 @@ std::vector<std::string> names_of(X509* certificate) {
     return out;
 }
 
-std::int64_t expiry_of(X509* certificate) {
+// The organisation and the common name: "Let's Encrypt R11".
+std::string issuer_of(X509* certificate) {
+    std::string out;
+    for (const int part : {NID_organizationName, NID_commonName}) {
+        std::array<char, 65> text{};
+        if (X509_NAME_get_text_by_NID(X509_get_issuer_name(certificate), part, text.data(), text.size()) > 0)
+            out.append(out.empty() ? "" : " ").append(text.data());
+    }
+    return out;
+}
+
+std::int64_t seconds_of(const ASN1_TIME* time) {
     int days = 0, seconds = 0;
     const std::unique_ptr<ASN1_TIME, Freer<ASN1_TIME_free>> start(ASN1_TIME_set(nullptr, 0));
-    if (ASN1_TIME_diff(&days, &seconds, start.get(), X509_get0_notAfter(certificate)) != 1) return 0;
+    if (ASN1_TIME_diff(&days, &seconds, start.get(), time) != 1) return 0;
     return std::int64_t{days} * 86400 + seconds;
 }
 
 }  // namespace
 
 Result<Certificate> read_certificate(std::string_view text) {
-    Certificate out{new_context(), {}, 0};
+    Certificate out{new_context(), {}};
     auto* context = out.context.get();
     const auto [chain, is_damaged] = pem::read_chain(text);
     if (chain.empty()) return wrong("no certificate in PEM format is in the file");
@@ -78,8 +93,8 @@ Result<Certificate> read_certificate(std::string_view text) {
     if (!key) return wrong("no private key in PEM format is in the file, or it has a passphrase");
     if (!pem::use_key(context, first, key)) return wrong("the private key does not belong to the first certificate");
     ERR_clear_error();
-    out.names = names_of(first.get());
-    out.expires = expiry_of(first.get());
+    out.info = {names_of(first.get()), issuer_of(first.get()), seconds_of(X509_get0_notBefore(first.get())),
+                seconds_of(X509_get0_notAfter(first.get()))};
     return out;
 }
 
@@ -94,7 +109,7 @@ Certificates::Certificates(const std::vector<std::string>& texts) {
     for (const auto& text : texts) {
         auto certificate = read_certificate(text);
         if (!certificate) continue;
-        for (const auto& name : certificate->names)
+        for (const auto& name : certificate->info.names)
             by_name_.try_emplace(name, certificate->context.get());
         all_.push_back(*std::move(certificate));
     }

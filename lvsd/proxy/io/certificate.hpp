@@ -18,13 +18,13 @@
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/pem.hpp"
+#include "lvsd/proxy/certificate_info.hpp"
 
 namespace lvs::proxy {
 
 struct Certificate {
     TlsContext context;
-    std::vector<std::string> names;  // normalised by normalise_pattern()
-    std::int64_t expires = 0;        // seconds since 1970
+    CertificateInfo info;
 };
 // An error says what is wrong with the file.
 [[nodiscard]] Result<Certificate> read_certificate(std::string_view text);

@@ -235,7 +235,8 @@ bool ProxyManager::configure(std::vector<Service> services) {
                                               .settings = service.settings,
                                               .certificates = service.certificates,
                                               .routes = service.routes,
-                                              .late = service.binds_late ? addresses : std::vector<Endpoint>{}});
+                                              .late = service.binds_late ? addresses : std::vector<Endpoint>{},
+                                              .challenges = service.challenges});
         const bool moves = addresses != known.addresses;
         if (!moves && command == known.command) continue;
         known.addresses = std::move(addresses);
@@ -257,8 +258,15 @@ bool ProxyManager::configure(std::vector<Service> services) {
     return closed != 0 || listeners_.size() != before;
 }
 
+void ProxyManager::set_ticket_secrets(std::vector<std::string> secrets) {
+    tickets_.secrets = std::move(secrets);
+    for (const auto& worker : workers_)
+        send_command(*worker, wire::encode(tickets_));
+}
+
 std::string ProxyManager::obstacle() const {
-    if (!refused_.empty()) return "lvsd-proxy cannot " + refusal();
+    for (const auto& [address, error] : refused_)
+        if (!optional_.contains(address)) return "lvsd-proxy cannot " + error;
     const bool is_failing = !services_.empty() && std::ranges::all_of(workers_, &Supervisor::is_failing);
     return is_failing ? "lvsd-proxy cannot start, or ends again and again" : "";
 }
@@ -279,6 +287,7 @@ void ProxyManager::send_all(unsigned number) {
     const auto row = slots_->take_row(static_cast<std::uint32_t>(worker.pid().value_or(0)));
     send_command(worker, wire::encode(wire::Share{row}), std::move(memory));
     send_logs(worker);
+    if (!tickets_.secrets.empty()) send_command(worker, wire::encode(tickets_));
     for (const auto& [name, known] : services_)
         send(worker, known, true);
     send_bind_socket(worker);
@@ -358,7 +367,9 @@ StatsTable::Total ProxyManager::total(const std::string& service, std::uint64_t 
 void ProxyManager::note_needs(const std::vector<Service>& services) {
     const auto logs = std::exchange(log_paths_, {}), folders = std::exchange(folders_, {});
     is_transparent_ = false;
+    optional_.clear();
     for (const auto& service : services) {
+        if (service.is_optional) optional_.insert(service.addresses.begin(), service.addresses.end());
         is_transparent_ |= service.settings.transparent;
         if (!service.settings.access_log_file.empty()) log_paths_.insert(service.settings.access_log_file);
         for (const auto& route : service.routes)

@@ -63,6 +63,7 @@ public:
     // Takes the complete list of services and sends the changes to the workers. The first service starts the workers.
     // Returns whether listeners() has changed.
     bool configure(std::vector<Service> services);
+    void set_ticket_secrets(std::vector<std::string> secrets);
     // Gives each worker a new socket for late binding. Call it when the kernel module has been loaded.
     void join_late_binding() const;
     // The error of an address that cannot be listened on, or empty. configure() tries again.
@@ -119,6 +120,8 @@ private:
     std::map<std::string, Known> services_;
     std::map<Endpoint, Fd> listeners_;
     std::map<Endpoint, std::string> refused_;  // addresses that lvsd cannot listen on, each with its error
+    std::set<Endpoint> optional_;              // the addresses of optional services
+    wire::TicketSecrets tickets_;
     std::uint32_t next_id_ = 1;
     std::map<std::uint32_t, StatsTable> stats_;  // by id
     StatsTable dropped_;                         // the requests of all removed services

@@ -200,6 +200,7 @@ void Worker::accept(Listener& listener) {
         ++clients_;
         if (added.is_tcp()) ++tcp_clients_;
         if (added.certificates) added.tls = added.certificates->accept(added.fd.get(), !added.is_tcp());
+        if (added.tls) tickets_.attach(added.tls.get(), listener.service->name);
         if (added.is_tcp() && listener.service->has_wildcard &&
             is_server_of(*added.config, local_end_of(added.fd.get())))
             reset(added);  // the service has connected to itself, and would do so for ever

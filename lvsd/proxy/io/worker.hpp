@@ -34,6 +34,7 @@
 
 #include "lvsd/proxy/http/h2_server_codec.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
+#include "lvsd/proxy/io/tickets.hpp"
 #include "lvsd/proxy/late_binding.hpp"
 #include "lvsd/proxy/limits.hpp"
 #include "lvsd/proxy/wire.hpp"
@@ -91,6 +92,7 @@ private:
     void handle(wire::Sockets& command);
     void handle(wire::Files& command);
     void handle(wire::BindSocket& command);
+    void handle(wire::TicketSecrets& command) { tickets_.set_secrets(command.secrets); }
     void handle_bind_requests();
     void close_bind_socket();
     void stop_listening(Service& service);
@@ -156,6 +158,7 @@ private:
     std::optional<Time> end_;  // kDrainTimeout after lvsd has gone
     std::optional<Error> error_;
     wire::Reassembler reassembler_;
+    Tickets tickets_;
     std::vector<Fd> sockets_;                                     // descriptors received with the current command
     std::map<std::uint32_t, std::shared_ptr<Service>> services_;  // owners: this map and the connections
     std::vector<std::unique_ptr<Source>> sources_;                // by descriptor

@@ -46,12 +46,13 @@ void Worker::handle(wire::Put& command) {
     auto& service = services_[command.service];
     if (!service) service = std::make_shared<Service>();
     service->name = std::move(command.name);
-    if (command.certificates != service->texts) {  // new Certificates invalidate the resumable TLS sessions
+    if (command.certificates != service->texts) {
         service->texts = std::move(command.certificates);
         service->certificates = service->texts.empty() ? nullptr : std::make_shared<const Certificates>(service->texts);
         ERR_clear_error();
     }
     service->config = std::make_shared<ServiceConfig>(command.mode, command.routes, std::move(command.settings));
+    service->config->challenges = std::move(command.challenges);
     service->config->binds_late = !command.late.empty();
     std::erase_if(late_, [&service](const auto& entry) { return entry.second == service.get(); });
     for (const auto& address : command.late)

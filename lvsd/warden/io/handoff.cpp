@@ -91,10 +91,13 @@ Result<void> HandoffStore::open(const std::string& private_socket) {
     auto handoff = call ? fetch_handoff(call->link) : Descriptors{};
     if (!handoff.empty()) former_ = std::move(call->link);
     handoff.resize(std::max<std::size_t>(handoff.size(), kFirstListener));
+    if (auto first = SharedTable<FirstRole>::open(copy_of(handoff[kRoles])); first && !first->records().empty())
+        first_roles_ = *std::move(first);
     auto roles = vrrp::Roles::open(std::move(handoff[kRoles]));
     auto results = copy_results(std::move(handoff[kResults]));
     if (!roles || !results) return std::unexpected(roles ? results.error() : roles.error());
     roles_ = *std::move(roles);
+    copy_first_roles();
     results_ = *std::move(results);
     control_socket_ = std::move(handoff[kControlSocket]);
     if (control_socket_) (void)::fcntl(control_socket_.get(), F_SETOWN, ::getpid());  // for has_later_lvsd()
@@ -114,6 +117,17 @@ bool HandoffStore::was_master(const model::VirtualRouter& router, Family family)
     const auto records = roles_->records();
     const auto found = std::ranges::find(records, vrrp::place_of(router, family), &vrrp::SavedRole::place);
     return found != records.end() && found->role.state == vrrp::State::master;
+}
+
+void HandoffStore::copy_first_roles() {
+    for (std::size_t i = 0; first_roles_ && i < first_roles_->records().size(); ++i)
+        std::memcpy(static_cast<void*>(roles_->at(i)), &first_roles_->records()[i], sizeof(FirstRole));
+}
+
+void HandoffStore::take_over() {
+    send_to_warden(resumes() ? kYield : kEndLease);
+    copy_first_roles();
+    first_roles_.reset();
 }
 
 // The warden answers by closing the link.

@@ -45,6 +45,13 @@ void send_handoff(const Descriptors& handoff, const std::function<void(std::uint
 // Whether a running lvsd other than `parent` has taken this handoff, from any warden.
 [[nodiscard]] bool has_later_lvsd(const Descriptors& handoff, pid_t parent);
 
+// vrrp::SavedRole before it had `unicast`. An upgrade from that version must resume the roles, too.
+struct FirstRole {
+    static constexpr std::uint64_t kFormat = 1;
+    static constexpr std::size_t kCapacity = vrrp::SavedRole::kCapacity;
+    std::array<std::uint64_t, offsetof(vrrp::SavedRole, unicast) / sizeof(std::uint64_t)> words;
+};
+
 class HandoffStore {
 public:
     // Takes the handoff of the former lvsd, if a warden has one. Otherwise it begins a new one.
@@ -53,7 +60,7 @@ public:
     [[nodiscard]] bool resumes() const { return is_pending() && !roles_->records().empty(); }
     [[nodiscard]] bool was_master(const model::VirtualRouter& router, Family family) const;
     // Both return when that warden's routers have ended. After end_lease() they have sent adverts with priority 0.
-    void take_over() { send_to_warden(resumes() ? kYield : kEndLease); }
+    void take_over();
     void end_lease() { send_to_warden(kEndLease); }
 
     [[nodiscard]] vrrp::Roles& roles() { return *roles_; }
@@ -68,10 +75,12 @@ public:
 
 private:
     void send_to_warden(std::uint8_t message);
+    void copy_first_roles();
 
     std::string private_socket_;
     Fd former_, control_socket_;
     std::optional<vrrp::Roles> roles_;
+    std::optional<SharedTable<FirstRole>> first_roles_;  // the former warden writes them until it yields
     std::optional<checkers::Results> results_;
     std::vector<Fd> listeners_;
     std::string text_;

@@ -204,7 +204,7 @@ def test_the_status_is_a_table_and_complete_json(cluster):
     table = cluster["d1"].run(["lvsctl", "--socket", director.socket, "status"]).stdout
     assert re.search(r"^web +IPv4 +master ", table, re.MULTILINE) and f"{VIP}/24" in table
     described = json.loads(cluster["d1"].run(["lvsctl", "--socket", director.socket, "status", "--json"]).stdout)
-    assert set(described) == {"taken_us", "daemon", "cluster", "routers", "services"}
+    assert set(described) == {"taken_us", "daemon", "cluster", "routers", "certificates", "services"}
     director.stop()
     gone = cluster["d1"].run(["lvsctl", "--socket", director.socket, "status"], check=False)
     assert gone.returncode == 1 and "Is it running?" in gone.stderr

@@ -23,7 +23,7 @@ servers = ["[::1]:9"]
 SERVERS = {"shop/127.0.0.1:9", "shop/127.0.0.1:10", "shop6/[::1]:9"}
 COMMANDS = {"status", "top", "services", "servers", "routers", "checks", "trace", "doctor", "watch", "plan", "apply", "drain",
             "undrain", "enable", "disable", "maintenance", "failover", "hold", "release", "weight", "config", "import", "version",
-            "leave", "join", "switchover"}
+            "leave", "join", "switchover", "certificates", "cluster", "confirm", "history", "rollback", "server"}
 GLOBAL = {"--socket", "--system", "--no-pager"}
 
 BASH = """
@@ -72,7 +72,7 @@ def offered(shell, director, line):
 
 
 LINES = {
-    "": COMMANDS, "ser": {"services", "servers"}, "config ": {"check", "new"},
+    "": COMMANDS, "ser": {"services", "servers", "server"}, "cluster ": {"init", "join", "remove", "rekey"}, "config ": {"check", "new"},
     "servers --state d": {"down", "draining", "drained"}, "watch --no-": {"--no-follow", "--no-pager"},
     "servers --over": {"--overridden"}, "checks --hi": {"--history"}, "status --": GLOBAL | {"--all", "--help", "--json"},
     "drain ": SERVERS, "weight ": SERVERS, "drain --reason x ": SERVERS, "drain --json ": SERVERS,

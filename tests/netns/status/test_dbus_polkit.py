@@ -111,6 +111,8 @@ def test_without_polkit_the_policy_decides(demo):
     assert THROUGH in call(demo, 0, BASE, "Manager", "Reload")
     assert THROUGH in call(demo, MONA, BASE, "Manager", "Reload")
     assert "Access denied" in call(demo, ULF, BASE, "Manager", "Reload")
+    assert THROUGH in call(demo, 0, BASE, "Manager", "ClusterInit", "s", "")
+    assert "Access denied" in call(demo, MONA, BASE, "Manager", "ClusterInit", "s", "")
     assert '"services"' in call(demo, ULF, BASE, "Manager", "Describe").replace("\\", "")
 
 

@@ -2,6 +2,7 @@
 """Every screen tells the same truth: lvsctl status, the metrics, D-Bus, and the Cockpit page in a real browser."""
 
 import json
+import re
 import signal
 import time
 
@@ -166,6 +167,43 @@ def test_the_page_drains_a_server_and_changes_its_weight(pair):
     page.type('[name="weight"]', "7")
     page.click("#confirm")
     wait_for(lambda: first.server()["effective_weight"] == 7, 20, "it has the weight")
+
+
+def test_the_page_makes_a_cluster_applies_on_all_and_goes_back(pair):
+    first, second = pair
+    for director in pair:
+        director.stop()
+        director.config.write_text(re.sub(r"(?s)\[cluster\].*", "", first.good))
+        director.start("--name", director.node.name)
+    first.page.click('[data-action="invite"]')
+    first.page.click("#confirm")
+    first.page.shows("dialog", "lvsctl cluster join")
+    address, token = first.page.of("#details", "innerText").split()[-2:]
+    first.page.click("#cancel")
+    second.page.click('[data-action="join"]')
+    second.page.type('[name="address"]', address)
+    second.page.type('[name="token"]', token)
+    second.page.click("#confirm")
+    first.page.shows("#members", f"d2 {second.node.address()} connected")
+    first.config.write_text(first.config.read_text().replace("10.0.0.2:80", "10.0.0.3:80"))
+    first.page.click("#plan")
+    first.page.shows("dialog", "Apply the configuration on disk?", "all directors")
+    first.page.of('[name="within"]', 'value = "600"')
+    first.page.click("#confirm")
+    second.page.shows("#history", "root on d1", "lvsd goes back in")
+    assert "10.0.0.3:80" in second.servers("www")
+    second.page.click('[data-action="keep"]')
+    second.page.click("#confirm")
+    first.page.shows("#history", "current")
+    first.page.click('[data-action="rollback"]')
+    first.page.click("#confirm")
+    wait_for(lambda: "10.0.0.2:80" in second.servers("www") and not first.page.of("dialog", "open"), 20, "it has gone back")
+    first.page.click('[data-action="open"]')
+    first.page.click('[data-action="add-server"]')
+    first.page.type('[name="address"]', "10.0.0.9:80")
+    first.page.click("#confirm")
+    first.page.shows("#services", "10.0.0.9:80 (added at run time)")
+    wait_for(lambda: "10.0.0.9:80" in second.servers("www"), 20, "the other director has it")
 
 
 def test_a_thousand_services(pair):

@@ -160,6 +160,13 @@ def secure(folder, priority, pattern="{}.pem"):
                                f'certificates = ["{folder}/{pattern.format(priority)}"]\n')
 
 
+def restart_without_state(director):
+    """The state directory would still have the last usable text of each certificate."""
+    assert director.process.stop(signal.SIGUSR2) == 0
+    shutil.rmtree(director.state)
+    director.start()
+
+
 def test_a_director_without_a_certificate_gives_way(cluster, tmp_path):
     good = make_certificate(tmp_path, "www.example.org")
     first, second = pair(cluster, lambda priority: secure(tmp_path, priority))
@@ -182,7 +189,7 @@ def test_a_director_without_a_certificate_gives_way(cluster, tmp_path):
 
     (tmp_path / "150.pem").write_text(good[:700])
     first.accept(secure(tmp_path, 150))  # it still has the text
-    first.restart()
+    restart_without_state(first)
     wait_for(lambda: first.status(), 20, "the next lvsd runs")
     takes_over(second, first)
     assert answers(cluster, "https")
@@ -203,7 +210,7 @@ def test_one_of_two_certificates_is_enough_to_give_way(cluster, tmp_path):
 
     first.accept(secure(tmp_path, 150, "{}-*.pem"))
     (tmp_path / "150-shop.pem").write_text(texts["shop"][:700])
-    first.restart()
+    restart_without_state(first)
     wait_for(lambda: first.status(), 20, "the next lvsd runs")
     takes_over(second, first)
     assert "150-shop.pem" in unable(first)

@@ -19,6 +19,10 @@ constexpr std::array kKindNames{"reload",
                                 "server command",
                                 "router command",
                                 "leave or join",
+                                "add or remove a server",
+                                "rollback",
+                                "confirm",
+                                "change the key",
                                 "a server fails or recovers",
                                 "a name changes",
                                 "the name server fails or recovers",
@@ -38,6 +42,15 @@ static_assert(kKindNames.size() == static_cast<std::size_t>(Action::Kind::count)
 using Kind = Action::Kind;
 using Verb = dbus::Command::Verb;
 
+dbus::Command local_apply(bool force) {
+    return {.verb = Verb::apply,
+            .target = {},
+            .action = {},
+            .reason = {},
+            .force = force,
+            .scope = dbus::Command::Scope::local};
+}
+
 // Each history has a random subset of the kinds. Half of the actions begin while the last one is unfinished.
 std::vector<Action> history_of(std::uint64_t seed) {
     Random random(~seed);
@@ -45,6 +58,7 @@ std::vector<Action> history_of(std::uint64_t seed) {
     if (has_link(seed)) kinds.insert(kinds.end(), {Kind::stop, Kind::server_command, Kind::connect});  // for catch-ups
     if (has_link(seed) && random.chance(50))
         kinds.insert(kinds.end(), {Kind::server_fails, Kind::server_fails, Kind::power_loss});  // for choices
+    if (has_key(seed)) kinds.insert(kinds.end(), {Kind::server_command, Kind::server_command, Kind::partition});
     const auto percent = pick(random, std::array{15, 30, 50});
     for (std::uint8_t kind = 0; kind < static_cast<std::uint8_t>(Kind::count); ++kind)
         if (random.chance(percent)) kinds.push_back(Kind{kind});
@@ -61,6 +75,7 @@ void World::play(const std::vector<Action>& actions) {
     for (auto& host : hosts)
         start(host);
     wait(10s);
+    if (is_replicated && hosts.front().key.empty()) make_cluster();
     for (const auto& action : actions) {
         act(action);
         wait(action.pause);
@@ -75,6 +90,7 @@ void World::run(const std::vector<Action>& actions) {
     heal();
     for (auto& host : hosts)
         check_settled(host);
+    if (is_replicated) check_same_overrides();
     check_masters();
     check_no_failback();
     check_same_choices();
@@ -92,19 +108,29 @@ void World::run(const std::vector<Action>& actions) {
         check_stopped(host);
 }
 
-void World::write_files(Random& random, bool edits) {
-    const bool undoes = edits && random.chance(15);
+cluster::Blob World::edited_files(Random& random) {
+    const bool undoes = random.chance(15);
     auto next = undoes ? former_ : config_;
     if (undoes) say(nullptr, "edit: undo");
-    for (int count = !edits || undoes ? 0 : random.chance(75) ? 1 : 3; count > 0; --count)
+    for (int count = undoes ? 0 : random.chance(75) ? 1 : 3; count > 0; --count)
         say(nullptr, "edit: " + edit(next, random, focus_));
-    if (edits) served_.clear();
-    const auto loaded = edits ? parsed(next) : loaded_;
-    if (edits && loaded.config) former_ = std::exchange(config_, *(loaded_ = loaded).config);
-    if (!loaded.config) say(nullptr, "invalid: " + loaded.diagnostics.front().message);
+    served_.clear();
+    const auto out = add_files(parsed(next));
+    const auto& loaded = files_.at(out->hash);
+    if (loaded.config) {
+        former_ = std::exchange(config_, *loaded.config);
+        valid_ = out;
+    } else {
+        say(nullptr, "invalid: " + loaded.diagnostics.front().message);
+    }
+    return out;
+}
+
+void World::write_files(Random& random, bool edits) {
+    const auto files = edits ? edited_files(random) : valid_;
     for (auto& host : hosts) {
-        host.file = loaded;
-        host.last_valid = config_;
+        host.files = files;
+        host.before_edit.reset();
     }
 }
 
@@ -114,7 +140,7 @@ void World::act(const Action& action) {
     auto* daemon = host.daemon.get();
     const auto kind = action.kind;
     if (kind >= Kind::server_fails) return disturb(kind, host, random);
-    if (kind == Kind::reload || kind == Kind::restart_edited) write_files(random, true);
+    if (!uses_rollouts && (kind == Kind::reload || kind == Kind::restart_edited)) write_files(random, true);
     if (daemon == nullptr) return;
     say(nullptr, fmt::format("{} on d{}", kKindNames.at(static_cast<std::size_t>(kind)), host.number));
     if (kind >= Kind::restart && kind <= Kind::power_loss) {
@@ -122,12 +148,14 @@ void World::act(const Action& action) {
         const auto is_ready = [](const Host& each) { return each.daemon && each.daemon->is_idle(); };
         if (!std::ranges::all_of(hosts, is_ready)) served_.clear();  // perhaps no running lvsd knows the choice
     }
+    if (uses_rollouts && (kind == Kind::reload || kind == Kind::planned_reload)) return apply_everywhere(host, random);
+    if (kind >= Kind::added_server) return command_cluster(kind, host, random);
     if (kind == Kind::reload)
         for (auto& each : hosts) {
             if (!each.daemon || (&each != &host && random.chance(30))) continue;
-            random.chance(30)
-                ? each.daemon->handle(director::Signal::reload)
-                : each.daemon->command({random.chance(10) ? Verb::plan : Verb::apply, "", "", "", random.chance(70)});
+            random.chance(30) ? each.daemon->handle(director::Signal::reload)
+                              : each.daemon->command(random.chance(10) ? dbus::Command{Verb::plan, "", "", ""}
+                                                                       : local_apply(random.chance(70)));
         }
     if (kind == Kind::planned_reload) planned_reload(host, random);
     if (kind == Kind::restart || kind == Kind::restart_edited) daemon->handle(director::Signal::restart);
@@ -138,7 +166,7 @@ void World::act(const Action& action) {
         end(host);
     }
     if (kind == Kind::power_loss) lose_power(host);
-    if (const bool is_for_all = random.chance(50); kind == Kind::server_command)
+    if (const bool is_for_all = random.chance(is_replicated ? 15 : 50); kind == Kind::server_command)
         for (auto& each : hosts)
             if (each.daemon && (is_for_all || &each == &host)) command_server(each, random);
     if (kind == Kind::router_command) command_router(host, random);
@@ -181,7 +209,10 @@ void World::disturb(Kind kind, Host& host, Random& random) {
         host.had_no_module = true;
         host.table.clear();
     }
-    if (kind == Kind::partition) had_partition_ |= is_partitioned = !is_partitioned;
+    if (kind == Kind::partition) {
+        had_partition_ |= is_partitioned = !is_partitioned;
+        on_partition();
+    }
     if (kind == Kind::connection_fails) fail_connection(host, random);
     if (kind == Kind::kernel_refuses) {
         host.refused = host.refused ? std::nullopt : std::optional(server_address(number));
@@ -252,6 +283,8 @@ bool World::takes_connections(const Host& host, const ipvs::ServiceKey& key, con
 
 void World::lose_power(Host& host) {
     ++host.boots;
+    if (is_replicated && delays_.chance(30)) host.clock_error = std::chrono::hours(delays_.between(-48, 48));
+    cut_wires(host, true);
     host.table.clear();
     host.connections.clear();
     host.requests.clear();
@@ -283,7 +316,7 @@ void World::planned_reload(Host& host, Random& random) {
     });
     wait(2s);
     if (*promises) promise_ = offered();
-    host.daemon->command({Verb::apply, "", "", ""}, [this, &host, promises](const dbus::Answer& answer) {
+    host.daemon->command(local_apply(false), [this, &host, promises](const dbus::Answer& answer) {
         if (*promises && !answer.error_name.empty()) fail(host, "a harmless reload is refused: " + answer.error_text);
     });
     wait(8s);
@@ -313,6 +346,8 @@ void World::command_server(Host& host, Random random) {
         if (mode == disabled || command.timeout != Duration{}) cuttable_.insert(address);
     }
     say(nullptr, command.action + " " + command.target);
+    if (is_replicated && random.chance(3)) command.scope = dbus::Command::Scope::local;
+    if (is_replicated) return order_everywhere(host, name, command, mode.has_value() && service.sorry_server != server);
     if (command.action != "weight") host.overrides.erase(name);
     const auto generation = host.daemon->desired().checks.generation;
     const bool lasts = command.expires == Duration{} && host.daemon->is_idle();
@@ -347,6 +382,8 @@ void World::heal() {
     say(nullptr, "heal");
     dead.clear();
     dns_fails = is_partitioned = false;
+    is_healed_ = true;
+    on_partition();
     for (auto& host : hosts) {
         host.disk = Host::Disk::works;
         host.lacks_module = false;
@@ -357,12 +394,14 @@ void World::heal() {
         host.downtime = {};
         if (host.daemon) host.daemon->recheck(1s);
     }
-    wait(45s);
+    wait(uses_rollouts ? 90s : 45s);
+    for (auto& host : hosts)
+        if (!host.daemon || !host.daemon->desired().is_ready()) fail(host, "lvsd does not become ready");
+    check_agreement();
     write_files(delays_, false);
     for (auto& host : hosts) {
-        if (!host.daemon || !host.daemon->desired().is_ready()) fail(host, "lvsd does not become ready");
         check_status(host);
-        host.daemon->command({Verb::apply, "", "", "", true});
+        host.daemon->command(local_apply(true));
     }
     wait(2s);
     for (auto& host : hosts) {

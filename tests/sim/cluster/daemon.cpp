@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/director/status/cluster_status.hpp"
 #include "lvsd/engine/convert.hpp"
 #include "lvsd/runner/resolver.hpp"
 #include "tests/sim/cluster/world.hpp"
@@ -24,7 +25,7 @@ ipvs::Table counted_table(const Host& host, const ipvs::Scope& scope) {
 using namespace director;
 
 Machine Daemon::machine() const {
-    return {fmt::format("boot-{}", host_.boots), 1'700'000'000'000'000'000};
+    return {fmt::format("boot-{}", host_.boots), 1'700'000'000'000'000'000 + host_.clock_error.count()};
 }
 
 Daemon::Daemon(World& world, Host& host)
@@ -33,12 +34,21 @@ Daemon::Daemon(World& world, Host& host)
     copies.file = host.handoff;
     copies.spare = host.spare;
     if (host.warden) copies.warden = host.warden->handoff;
-    Start start{.config_path = "lvsd.toml",
-                .config = {.loaded = host.file},
-                .former = recover(copies, machine()),
-                .has_warden = host.warden.has_value(),
-                .resumes = host.warden && !host.routers.empty()};
-    for (const auto& [name, elections] : identities_of(host.file.config->routers))
+    auto store = read_store();
+    world.before_start(host, store);
+    Start start{
+        .config_path = "lvsd.toml",
+        .config = world.load(host, host.files),
+        .former = recover(copies, machine()),
+        .has_warden = host.warden.has_value(),
+        .resumes = host.warden && !host.routers.empty(),
+        .id = host.number + 1,
+        .name = fmt::format("d{}", host.number),
+        .seed = fmt::format("start {} of d{} at {}", host.starts, host.number, world.now.time_since_epoch().count()),
+        .store = std::move(store)};
+    started_ = world.now;
+    resumes_ = start.resumes;
+    for (const auto& [name, elections] : identities_of(start.config.loaded.config->routers))
         if (const auto found = host.routers.find(elections.front());
             found != host.routers.end() && found->second.machine.state() == vrrp::State::master)
             start.roles.push_back({name, Family::ipv4, true});
@@ -71,7 +81,7 @@ void Daemon::command(dbus::Command command, OnReply on_reply) {
     const RequestId id{++requests_};
     callers_.emplace(id, std::move(on_reply));
     handle(Request{id, std::move(command)});
-    after(100s, [this, id] {
+    after(200s, [this, id] {
         if (callers_.contains(id)) world_.fail(host_, "a command got no reply");
     });
 }
@@ -104,7 +114,9 @@ void Daemon::turn() {
                                 .is_warden_starting = is_warden_starting,
                                 .warden_has_handoff = warden_ && wardens_handoff_ && !is_warden_starting,
                                 .choices = choices_of_peers(),
-                                .sent = &reconcile_->desired()});
+                                .sent = &reconcile_->desired(),
+                                .neighbors = desired().cluster.value.key.empty() ? std::vector<cluster::Neighbor>()
+                                                                                 : neighbors_of(members())});
     reconcile(std::move(out.patch));
     for (auto& effect : out.effects)
         carry_out(effect);
@@ -144,8 +156,11 @@ void Daemon::reconcile(std::optional<engine::Patch> patch) {
     if (!wanted.is_ending()) reconcile_warden();
     if (wanted.is_running()) reconcile_checks();
     if (wanted.is_running()) reconcile_proxy();
-    if (wanted.is_running() && std::exchange(applied_.config, wanted.config_generation) != wanted.config_generation)
-        configure_link();
+    const bool has_config = std::exchange(applied_.config, wanted.config_generation) != wanted.config_generation;
+    const bool has_cluster = std::exchange(applied_.cluster, wanted.cluster.generation) != wanted.cluster.generation;
+    if (wanted.is_running() && (has_config || has_cluster)) configure_link();
+    if (wanted.is_serving() && before < Phase::serving && !resumes_) world_.check_returned(host_, started_);
+    reconcile_store();
     if (wanted.phase == Phase::catching_up) (void)bulk_sync_.begin(world_.now);
     if (wanted.phase == Phase::taking_over) bulk_sync_.end();
     if (wanted.is_running()) update_link();
@@ -262,6 +277,7 @@ void Daemon::stop_drivers() {
     if (ending.is_restart && !ending.detaches && applied_.routers != 0 && warden_ && warden_->lease > Duration{})
         world_.fail(host_, "a restart gives up the addresses");
     if (first_stop_ == Signal::restart && !ending.keeps_table) world_.fail(host_, "a restart becomes a stop");
+    world_.cut_wires(host_, false);
     if (!ending.is_restart) host_.requests.clear();
     if (!ending.detaches) world_.end_sessions(host_, true);
     if (channel_) {
@@ -291,8 +307,9 @@ void Daemon::stop_drivers() {
 
 void Daemon::carry_out(Effect& effect) {
     if (const auto* emit = std::get_if<Emit>(&effect)) world_.say(&host_, emit->event.message);
-    if (std::holds_alternative<ReadConfig>(effect))
-        after(world_.delay(30ms), [this] { handle(ConfigLoaded{.loaded = host_.file}); });
+    if (const auto* read = std::get_if<ReadConfig>(&effect)) read_config(*read);
+    if (const auto* write = std::get_if<WriteFiles>(&effect)) write_files(*write);
+    if (const auto* command = std::get_if<cluster::LinkCommand>(&effect)) world_.use_link(host_, *command);
     if (const auto* lookup = std::get_if<LookUp>(&effect)) resolve(*lookup);
     if (const auto* read = std::get_if<ReadHost>(&effect))
         handle(HostFacts{.full_nat = full_nat_facts(host_, *read->config)});

@@ -119,6 +119,8 @@ void World::on_config(Host& host) {
                engine::service_keys(*service).front() != entry.first.first;
     });
     std::erase_if(host.overrides, [&servers](const auto& entry) { return !servers.contains(entry.first); });
+    if (std::exchange(host.servers, servers) != servers) ++order_count_;
+    std::erase_if(drains_, [&servers](const auto& entry) { return !servers.contains(entry.first); });
     for (const auto& [key, entry] : host.table)
         for (const auto& [at, dest] : entry.dests)
             if (const auto [service, server] = find_server(config, key, at.address);
@@ -311,7 +313,9 @@ void World::check_settled(Host& host) {
     fresh.restore_choices(desired.handoff->choices);
     for (const auto& [election, router] : host.routers)
         fresh.on_role(now, router.name, Family::ipv4, router.machine.state() == vrrp::State::master, changes);
-    auto config = with_addresses(config_, addresses);
+    auto config = config_;
+    (void)director::add_servers(config, added_servers(host));
+    config = with_addresses(std::move(config), addresses);
     const auto full_nat = director::resolve_full_nat(config, full_nat_facts(host, config), {});
     if (desired.kernel.value.source_nat.value_or(ipvs::SourceNat{}) != full_nat.source_nat)
         fail(host, "a fresh start would have other rules for full NAT");

@@ -14,12 +14,14 @@ void Daemon::configure_link() {
         after({}, [this] { tick(); });
     }
     const auto digest = director::digest_of(config);
-    channel_->configure(
-        {.key = {}, .links = director::links_of(config), .peers = {}, .ids = director::cluster_ids_of(config)});
+    channel_->configure({.key = desired().cluster.value.key,
+                         .links = director::links_of(config),
+                         .peers = {},
+                         .ids = director::cluster_ids_of(config)});
     channel_->set_digest(digest);
     report_.id = host_.number + 1;
     report_.name = fmt::format("d{}", host_.number);
-    report_.config = digest->hash();
+    report_.config = desired().cluster.value.is_applying ? 0 : digest->hash();
 }
 
 void Daemon::tick() {

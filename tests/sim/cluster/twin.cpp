@@ -39,7 +39,7 @@ std::vector<std::string> World::run_twin(const std::vector<Action>& actions, boo
     // An lvsd that starts refuses the reload. It then repeats a failed lookup later than a restart would.
     if (had_dns_fault_ && !host.daemon->desired().is_running()) return {};
     write_files(delays_, false);
-    host.daemon->command({dbus::Command::Verb::apply, "", "", "", true});
+    host.daemon->command(local_apply(true));
     wait(4s);  // the checks have reported
     // If the warden wins an election, only the next lvsd can add the services of a master.
     if (std::ranges::count(config_.services, model::Active::master, &model::VirtualService::active) != 0) wait(4s);

@@ -32,11 +32,16 @@ World::World(std::uint64_t seed, bool transcribes) : with_transcript(transcribes
     auto first = first_config(delays_);
     first.cluster.channel = has_link(seed);
     if (delays_.chance(has_link(seed) ? 60 : 15)) first.services.back().select = model::Select::one;
-    loaded_ = parsed(first);
-    former_ = config_ = *loaded_.config;
+    valid_ = add_files(parsed(first));
+    former_ = config_ = *files_.at(valid_->hash).config;
     hosts.resize(delays_.chance(20) ? 3 : 2);
+    is_replicated = has_key(seed);
+    uses_rollouts = is_replicated && delays_.chance(60);
+    is_slow_link_ = is_replicated && delays_.chance(30);
+    const bool has_copied_key = is_replicated && delays_.chance(50);
     for (std::size_t i = 0; i < hosts.size(); ++i) {
         hosts[i].number = i;
+        if (has_copied_key) hosts[i].key = "a key that the operator has copied";
         hosts[i].has_our_module = seed % 3 != 0;
     }
     for (std::int64_t i = 1; i <= kServers; ++i)
@@ -67,7 +72,7 @@ void World::fail(const Host& host, const std::string& what) const {
 
 void World::start(Host& host) {
     if (host.daemon || is_over) return;
-    if (!host.file.config) host.file = {.config = host.last_valid, .diagnostics = {}, .warnings = {}, .sources = {}};
+    if (!files_.at(host.files->hash).config && !host.before_edit) host.files = valid_;
     ++host.starts;
     if (host.warden) host.warden->lease.on_successor(now);
     if (!host.warden) {  // only a warden passes the memory on
@@ -80,6 +85,7 @@ void World::start(Host& host) {
 // systemd starts lvsd again. A warden waits for an lvsd that has taken its handoff.
 void World::end(Host& host) {
     say(&host, "lvsd has ended");
+    cut_wires(host, false);
     host.daemon.reset();
     at(now + host.downtime, [this, &host] { start(host); });
     if (!host.warden) return;

@@ -3,15 +3,17 @@
 // A cluster in virtual time: two or three machines, each with lvsd and its warden.
 //
 // Real: Director, the engine, the plan, ipvs::Reconcile, vrrp::Machine, warden::Lease, peers::Channel, peers::BulkSync,
-// proxy::SlotTable (sessions.cpp), the configuration parser, the handoff's text.
+// proxy::SlotTable (sessions.cpp), the configuration parser, the handoff's text, all of lvsd/cluster.
 // Fake: the main loop and its drivers (daemon.cpp, link.cpp), the kernel's table with its connections, the disk, the name
-// service, the network, servers and clients. One history in eight has the cluster link, because it costs much time.
+// service, the network, servers and clients. One history in four has the cluster link, because it costs much time. Half of
+// these have a key, and so the replication link (replication.cpp).
 //
 // actions.cpp and edits.cpp make the history. invariants.cpp and choices.cpp say what must hold, and twin.cpp that a restart
-// is invisible.
+// is invisible. members.cpp has the actions and the rules of a cluster with a key.
 #pragma once
 
 #include <fmt/format.h>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -47,6 +49,10 @@ struct Action {
         server_command,
         router_command,
         member_command,
+        added_server,
+        rollback,
+        confirm,
+        rekey,
         server_fails,
         dns_changes,
         dns_fails,
@@ -65,9 +71,13 @@ struct Action {
     std::uint64_t seed = 0;  // for its details, so that removing an action does not change the others
     Duration pause{};        // after it
 };
+[[nodiscard]] dbus::Command local_apply(bool force);
 [[nodiscard]] std::vector<Action> history_of(std::uint64_t seed);
 [[nodiscard]] inline bool has_link(std::uint64_t seed) {
-    return seed % 8 == 1;
+    return seed % 4 == 1;
+}
+[[nodiscard]] inline bool has_key(std::uint64_t seed) {
+    return seed % 8 == 5;
 }
 
 // edits.cpp
@@ -143,13 +153,17 @@ struct Host {
     std::optional<Warden> warden;  // the former lvsd's
 
     // The disk.
-    config::Loaded file;  // the configuration
-    model::Config last_valid;
+    cluster::Blob files;  // the configuration; World::load() has its content
+    std::optional<std::pair<cluster::Blob, cluster::Blob>> before_edit;  // the files before and for an open apply
+    std::string key;
+    std::optional<cluster::StoreFiles> store;
+    Duration clock_error{};                     // the wall clock is wrong by this
     std::optional<std::string> handoff, spare;  // the spare copy is in memory
     enum class Disk : std::uint8_t { works, full, slow } disk = Disk::works;
 
     // The memory of the invariants.
     std::map<ServerName, std::optional<engine::Admin>> overrides;  // as the operator has ordered them
+    std::set<ServerName> servers;
     std::map<model::Election, bool> holds;
     std::map<std::vector<ipvs::ServiceKey>, std::string> names;  // the services have had these last
     std::map<ipvs::ServiceKey, Duration> shortest_drain;         // in all configurations so far
@@ -180,6 +194,8 @@ public:
     [[nodiscard]] bool has_routers() const { return applied_.routers != 0 && !desired().is_ending(); }
     [[nodiscard]] bool is_idle() const { return callers_.empty() && desired().is_ready(); }
     [[nodiscard]] state::Snapshot status() const;
+    [[nodiscard]] std::vector<std::string> secrets() const;  // that its replication link accepts
+    [[nodiscard]] Time started() const { return started_; }
     [[nodiscard]] const std::vector<proxy::Service>& proxied() const { return proxied_; }  // with their slots
     [[nodiscard]] proxy::StatsTable::Total count_requests(const std::string& service, std::uint64_t part) const;
 
@@ -201,6 +217,12 @@ private:
     void run_checks(const std::vector<model::CheckId>& ids);
     void reconcile_proxy();  // sessions.cpp
 
+    // replication.cpp
+    void read_config(const director::ReadConfig& read);
+    void write_files(const director::WriteFiles& write);
+    [[nodiscard]] cluster::Store read_store() const;
+    void reconcile_store();
+
     // link.cpp
     void configure_link();
     void tick();
@@ -216,7 +238,7 @@ private:
     std::optional<ipvs::Reconcile> reconcile_;
     struct Applied {
         std::uint64_t config = 0, checks = 0, trials = 0, routers = 0, trackers = 0, exports = 0, handoff = 0;
-        std::uint64_t proxy = 0, choices = 0;
+        std::uint64_t proxy = 0, choices = 0, store = 0, cluster = 0;
         director::Phase phase = director::Phase::reading;
     } applied_;
     std::vector<proxy::Service> proxied_;
@@ -237,7 +259,19 @@ private:
     ipvs::SyncDaemons sync_daemons_;
     ipvs::SysctlValues sysctls_;
     std::string ipvs_error_;
-    bool is_awake_ = false, is_table_stopped_ = false;
+    Time started_{};
+    bool is_awake_ = false, is_table_stopped_ = false, is_storing_ = false, resumes_ = false;
+};
+
+struct Wire {  // a connection of the replication link
+    struct End {
+        Host* host = nullptr;
+        std::uint64_t start = 0;  // Host::starts of the lvsd that has it; 0: it is closed
+        cluster::ConnectionId connection = 0;
+        std::deque<cluster::LinkEvent> arriving{};
+        [[nodiscard]] bool is_open() const { return host != nullptr && host->daemon && host->starts == start; }
+    };
+    std::array<End, 2> ends;  // the first one has dialled
 };
 
 class World {
@@ -274,6 +308,16 @@ public:
     void check_tracker(Host& host, const std::string& name);
     void check_followed(Host& host, const ipvs::Table& desired);
 
+    // replication.cpp
+    void use_link(Host& host, const cluster::LinkCommand& command);
+    void cut_wires(Host& host, bool is_silent);
+    [[nodiscard]] director::ConfigLoaded load(const Host& host, const cluster::Blob& files) const;
+
+    // members.cpp
+    void before_start(Host& host, const cluster::Store& store);
+    void check_returned(Host& host, Time started);
+    void check_written(Host& host, const cluster::Blob& files);
+
     // sessions.cpp
     void open_sessions(Host& host);
     void follow_sessions(Host& host);
@@ -290,6 +334,8 @@ public:
     std::map<std::string, IpAddress> dns;
     bool dns_fails = false, is_partitioned = false, is_over = false;
     bool with_transcript = false;
+    bool is_replicated = false, uses_rollouts = false;  // with rollouts, no operator reloads one director alone
+    std::map<std::string, cluster::Blob> other_files;   // by path
     std::vector<std::string> transcript;
 
 private:
@@ -299,6 +345,7 @@ private:
     void watch_lease(Host& host);
     void disturb(Action::Kind kind, Host& host, Random& random);
     void write_files(Random& random, bool edits);
+    [[nodiscard]] cluster::Blob edited_files(Random& random);
     void planned_reload(Host& host, Random& random);
     void command_server(Host& host, Random random);
     void command_router(Host& host, Random& random);
@@ -316,17 +363,46 @@ private:
     void check_stopped(Host& host);
     [[nodiscard]] std::set<std::string> offered() const;
 
+    // replication.cpp
+    void dial(Host& from, const cluster::Dial& dial);
+    void transmit(const std::shared_ptr<Wire>& wire, std::size_t side, cluster::LinkEvent event);
+    void deliver(const std::shared_ptr<Wire>& wire, std::size_t side);
+    void on_partition();
+    [[nodiscard]] cluster::Blob add_files(config::Loaded loaded);
+
+    // members.cpp
+    void make_cluster();
+    void apply_everywhere(Host& host, Random& random);
+    void interrupt(Random random);
+    static void undo_edit(Host& host);
+    void command_cluster(Action::Kind kind, Host& host, Random& random);
+    void order_everywhere(Host& host, const ServerName& name, dbus::Command command, bool takes_out);
+    void forget_overrides(const std::function<bool(const ServerName&)>& fits);
+    void check_agreement();
+    void check_same_overrides();
+
     Random delays_;
     std::multimap<Time, std::function<void()>> queue_;
     std::int64_t focus_ = delays_.between(0, 99);
-    model::Config config_, former_;  // the last valid one, and the one before
-    config::Loaded loaded_;          // the same, as the parser gives it
-    std::set<IpAddress> disturbed_;  // servers that have failed, moved or had an override
-    std::set<IpAddress> cuttable_;   // servers whose connections the operator has allowed to cut
+    model::Config config_, former_;                  // the last valid one, and the one before
+    cluster::Blob valid_;                            // its files
+    std::map<std::uint64_t, config::Loaded> files_;  // by the hash of their blob
+    std::set<IpAddress> disturbed_;                  // servers that have failed, moved or had an override
+    std::set<IpAddress> cuttable_;                   // servers whose connections the operator has allowed to cut
     bool had_dns_fault_ = false, had_partition_ = false;
     std::map<ipvs::ServiceKey, Endpoint> served_;   // with `select = "one"`: the server that clients got last
     std::optional<std::set<std::string>> promise_;  // a plan has said that all of this stays
+
+    std::vector<std::shared_ptr<Wire>> wires_;
+    cluster::ConnectionId accepted_ = 0;
+    Time partition_changed_{};
+    std::map<ServerName, Time> drains_;             // acknowledged, with the time of the command
+    std::set<std::uint64_t> failed_, unconfirmed_;  // the hashes of files
+    std::uint64_t last_apply_ = 0, open_applies_ = 0, order_count_ = 0;
+    bool is_slow_link_ = false, has_local_overrides_ = false, is_healed_ = false;
 };
+
+[[nodiscard]] std::vector<cluster::Item<director::AddedServer>> added_servers(const Host& host);
 
 [[nodiscard]] IpAddress address_of(const Host& host);
 [[nodiscard]] director::FullNatFacts full_nat_facts(const Host& host, const model::Config& config);

@@ -211,7 +211,10 @@ TEST(Example, OfEveryServiceKey) {
     for (const auto& row : model::proxy_rows())
         company[row.key.key] = "address = '192.0.2.1:443'\nroutes = [{ servers = ['10.0.0.1:80'] }]\n";
     company["access_log_file"] += "access_log = 'text'\n";
-    const auto table = [](std::string_view key) { return key == "announce" ? "[announce]\ntable = 112\n" : ""; };
+    company["acme"] = "address = '192.0.2.1:443'\nroutes = [{ host = 'a.example.org', servers = ['10.0.0.1:80'] }]\n";
+    const auto table = [](std::string_view key) {
+        return key == "announce" ? "[announce]\ntable = 112\n" : "[acme]\naccept_terms = true\n";
+    };
     for (const auto& key : sections()[2].keys) {
         const auto with = company.find(key.key);
         constexpr std::string_view kAround =

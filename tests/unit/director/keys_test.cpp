@@ -86,6 +86,8 @@ std::vector<Section> sections() {
           with(service + servers + "persistence = '1m'"), with(service + servers + "protocol = 'udp'"),
           with(service + servers + "active = 'master'\nrouter = 'r'"),
           with(service + routes + "certificates = ['/a.pem']\naccess_log = 'text'\naccess_log_file = '/var/log/a'"),
+          "[acme]\naccept_terms = true\n" + service +
+              "routes = [{ host = 'a.example.org', servers = ['10.0.0.1:80'] }]\n@",
           with(service + check + "select = 'one'\nservers = [{ address = '10.0.0.1:80', tier = 1 }, '10.0.0.2:80']"),
           with(name + servers + "fwmark = 99"), with(name + servers + "addresses = ['192.0.2.1:80']")}},
         {"server", model::server_members(), {service + checks + server + tunnel + "@"}},

@@ -38,12 +38,12 @@ TEST(StateJson, ReadsAsDocumented) {
         R"("active_connections":0,"connection_rate":0,"in_byte_rate":0,"out_byte_rate":0},"concerns":[],)"
         R"("absent_overrides":[],"notes":[]},)"
         R"("cluster":{"name":"","channel":false,"authenticated":false,"warnings":[],"peers":[],"ignored":{},)"
-        R"("membership":"","membership_reason":"","announces":""},)"
+        R"("membership":"","membership_reason":"","announces":"","replicates":false,"members":[],"history":[]},)"
         R"("routers":[{"name":"web","interface":"eth0","vrid":51,"instances":[{"family":"ipv4",)"
         R"("state":"initialize","reason":"","explanation":"","since_us":0,"priority":0,"effective_priority":0,)"
         R"("advert_interval_us":0,"master_interval_us":0,"master":null,"addresses":[],"transitions":0,)"
         R"("adverts_sent":0,"adverts_received":0,"held":false,"yields":false,"trackers":[],"peers":[],)"
-        R"("late_adverts":0,"worst_lateness_us":0,"stalls":0,"contests":0,"ignored":{}}]}],"services":[]})");
+        R"("late_adverts":0,"worst_lateness_us":0,"stalls":0,"contests":0,"ignored":{}}]}],"certificates":[],"services":[]})");
 }
 
 TEST(StateJson, EveryEnumValueRoundTrips) {

@@ -23,6 +23,7 @@ using namespace std::chrono_literals;
 constexpr Time kBegin{1000s};
 
 struct FakeHost : Host {
+    void wake_owner() override {}
     void emit(RawEvent event) override { events.push_back(event); }
     AdvertPort* join(Instance&, const Link&, int& error) override {
         error = join_error;

@@ -6,10 +6,12 @@ import re
 import shutil
 import subprocess
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
-from labkit.paths import BUILD
+from labkit.loading import load
+from labkit.paths import BUILD, ROOT
 from labkit.waiting import wait_for
 
 LAB = {"systemd": True, "kernels": ["6.1"], "timeout": 900}
@@ -143,6 +145,50 @@ access_log_file = "/var/log/lvsd/site.log"
     assert "here" in run("curl", "-sfi", f"{VIP}:81").stdout
     wait_for(lambda: "from 10.88.0.1:8088" in Path("/var/log/lvsd/site.log").read_text(), 20, "the log has the request")
     assert set(run("ps", "-o", "user:20=", "-C", "lvsd-proxy").stdout.split()) == {"lvsd-proxy"}
+
+
+def test_the_files_of_an_apply_on_another_member_are_written_within_the_unit(service, tmp_path):
+    """The other member has the same network, another port, and no virtual router."""
+    (tmp_path / "lvsd.toml").write_text("cluster.port = 8850\n")
+    other = subprocess.Popen(["lvsd", "--name", "other", "--config", tmp_path / "lvsd.toml", "--state-dir", tmp_path / "state",
+                              "--socket", tmp_path / "sock"])
+    CONFIG.write_text("")
+    try:
+        run("lvsctl", "apply", "--force")
+        lvsctl = ("lvsctl", "--socket", tmp_path / "sock")
+        token = wait_for(lambda: json.loads(run(*lvsctl, "cluster", "init", "--json").stdout)["token"], 30, "the other one runs")
+        run("lvsctl", "cluster", "join", "127.0.0.1:8850", token)
+        (tmp_path / "conf.d").mkdir()
+        (tmp_path / "conf.d/more.toml").write_text("global.garp_rate = 7\n")
+        (tmp_path / "lvsd.toml").write_text('include = ["conf.d/*.toml"]\ncluster.port = 8850\n')
+        run(*lvsctl, "apply")
+        assert (CONFIG.parent / "conf.d/more.toml").read_text() == "global.garp_rate = 7\n"
+        assert run("stat", "-c", "%a", CONFIG, CONFIG.parent / "conf.d").stdout.split() == ["644", "755"]
+        assert "lvsd-link" in run("ps", "-o", "user:20=", "--ppid", show("MainPID")).stdout.split()
+        run("systemctl", "reload", "lvsd")
+    finally:
+        other.terminate()
+        other.wait()
+        run("systemctl", "stop", "lvsd")
+        run("rm", "-rf", "/var/lib/lvsd/cluster.key", "/var/lib/lvsd/cluster", CONFIG.parent / "conf.d")
+
+
+def test_a_certificate_is_ordered_within_the_unit(service):
+    folder = Path("/run/lvsd-pebble")  # the unit has a /tmp of its own
+    folder.mkdir()
+    node = SimpleNamespace(directory=folder, address=lambda: "10.88.0.1", run=lambda words: run(*words),
+                           start=lambda name, words, **more: started.append(subprocess.Popen(words, **more)))
+    started = []
+    try:
+        pebble = load(ROOT / "tests/netns/_tls.py").Pebble(node, VIP)
+        CONFIG.write_text(GOOD.partition("[virtual_service")[0] + f"[acme]\naccept_terms = true\n{pebble.keys()}"
+                          f'[virtual_service.site]\naddress = "{VIP}:443"\nacme = true\n'
+                          'routes = [{ host = "www.example.org", servers = ["10.88.0.1:8088"] }]\n')
+        run("lvsctl", "apply", "--force")
+        wait_for(lambda: "Pebble" in run("lvsctl", "certificates").stdout, 100, "the certificate is there", interval=1)
+    finally:
+        for process in started:
+            process.kill()
 
 
 def test_trackers_see_processes_and_files_of_other_users_within_the_unit(service):

@@ -1,15 +1,16 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """lvsd gives our module its peers and the key, and lets multicast in only for a director that needs it."""
 
+import select
 import socket
 import sys
-from contextlib import closing
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 import pytest
 
 from labkit import topology
-from labkit.director import Director
+from labkit.director import Director, make_members
 from labkit.loading import load
 from labkit.waiting import wait_for
 
@@ -21,6 +22,38 @@ LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 
 plain = load(Path(__file__).with_name("test_sync_lvsd.py"))
 config, concerns = plain.config, plain.concerns
+
+
+def test_connections_survive_a_failover_after_a_new_key_and_a_drain_holds(make_cluster):
+    cluster = make_cluster(topology.dr(directors=2, servers=2))
+    first, second = make_members([cluster["d1"], cluster["d2"]], config(cluster, 100, "[director.d1]\npriority = 150\n[director.d2]\n"))
+    vip = cluster.topology.vip
+    with ExitStack() as stack:
+        listeners = [stack.enter_context(cluster[name].in_namespace(lambda: socket.create_server(("", 80)))) for name in ("s1", "s2")]
+
+        def connect() -> tuple:
+            client = stack.enter_context(cluster["c1"].in_namespace(lambda: socket.create_connection((vip, 80), timeout=20)))
+            listener = select.select(listeners, [], [], 20)[0][0]
+            return client, stack.enter_context(listener.accept()[0]), listeners.index(listener)
+
+        first.wait_routers("master", 60)
+        wait_for(lambda: "authenticated" in first.log() and not first.alerts(), 60, "the pair is healthy")
+        sessions = [connect() for _ in range(4)]
+        rekey = second.node.start("rekey", ["lvsctl", "--socket", second.socket, "cluster", "rekey"])
+        while "new key" not in rekey.output() and len(sessions) < 500:
+            sessions.append(connect())
+        wait_for(lambda: "new key" in rekey.output(), 60, "the key has changed")
+        sessions += [connect() for _ in range(4)]
+        second.lvsctl("drain", cluster["s1"].address())
+        ports = [f" {client.getsockname()[1]:04X} " for client, _, _ in sessions]
+        wait_for(lambda: all(map(cluster["d2"].run(["cat", "/proc/net/ip_vs_conn"]).stdout.__contains__, ports)), 20, "the backup has them")
+        assert first.stop() == 0
+        second.wait_routers("master")
+        for client, end, _ in sessions:
+            client.sendall(b"x")
+            end.settimeout(20)
+            assert end.recv(1) == b"x"
+        assert {connect()[2] for _ in range(4)} == {1}
 
 
 @pytest.mark.short

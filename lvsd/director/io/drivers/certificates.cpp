@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <glob.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <fstream>
@@ -11,6 +12,7 @@
 #include <sstream>
 #include <utility>
 
+#include "lvsd/cluster/io/store_files.hpp"
 #include "lvsd/proxy/io/certificate.hpp"
 #include "lvsd/proxy/wire.hpp"
 #include "lvsd/runtime/runtime.hpp"
@@ -19,8 +21,6 @@ namespace lvs::director {
 namespace {
 
 constexpr std::int64_t kSecond = 1'000'000'000;  // in nanoseconds
-constexpr std::int64_t kDay = 86400;             // in seconds
-constexpr std::int64_t kWarnDays = 14;
 constexpr Duration kCertificatePoll = std::chrono::seconds(5);
 
 std::vector<std::string> matching(const std::string& pattern) {
@@ -29,11 +29,6 @@ std::vector<std::string> matching(const std::string& pattern) {
     if (::glob(pattern.c_str(), 0, nullptr, &found) == 0) out.assign(found.gl_pathv, found.gl_pathv + found.gl_pathc);
     ::globfree(&found);
     return out;
-}
-
-std::string expiry_fault(std::int64_t left) {
-    if (left < 0) return "the certificate has expired; clients warn their users or refuse it";
-    return left < kWarnDays * kDay ? fmt::format("the certificate expires in {} days", left / kDay) : "";
 }
 
 }  // namespace
@@ -47,22 +42,21 @@ void CertificateReader::read(const std::string& path, CertificateFiles::File& fi
     else if (text.view().size() > proxy::wire::kMaxCertificate)
         file.fault = fmt::format("the file has more than {} bytes", proxy::wire::kMaxCertificate);
     else if (const auto certificate = proxy::read_certificate(text.view()))
-        file = {file.changed_ns, text.str(), certificate->expires, certificate->names, {}};
+        file = {file.changed_ns, text.str(), certificate->info};
     else
         file.fault = certificate.error().context;
 }
 
-CertificateFiles::News CertificateReader::reload(CertificateFiles& files, std::int64_t wall_ns) {
+bool CertificateReader::reload(CertificateFiles& files, std::int64_t wall_ns) {
     files.now_ = wall_ns / kSecond;
-    const auto told = std::exchange(files.faults_, {});
+    files.gone_.clear();
     auto found = std::exchange(files.found_, {});
     std::set<std::string> in_use;
-    CertificateFiles::News news;
+    bool has_changed = false;
     for (const auto& pattern : files.patterns_) {
         auto& paths = files.found_[pattern] = matching(pattern);
         if (paths.empty() && found.contains(pattern)) paths = found[pattern];  // all files are gone: keep their texts
-        if (paths.empty()) files.faults_.insert(fmt::format("certificate {}: there is no such file", pattern));
-        news.has_changed |= !found.contains(pattern) || found[pattern] != paths;
+        has_changed |= !found.contains(pattern) || found[pattern] != paths;
         for (const auto& path : paths) {
             in_use.insert(path);
             struct stat about {};
@@ -72,16 +66,12 @@ CertificateFiles::News CertificateReader::reload(CertificateFiles& files, std::i
             if (std::exchange(file.changed_ns, changed) == changed) continue;
             read(path, file);
             if (found.empty()) file.is_lost = file.text.empty();
-            news.has_changed = true;
+            has_changed = true;
         }
     }
     std::erase_if(files.files_, [&in_use](const auto& entry) { return !in_use.contains(entry.first); });
-    for (const auto& [path, file] : files.files_)
-        if (const auto fault = file.fault.empty() ? expiry_fault(file.expires - files.now_) : file.fault;
-            !fault.empty())
-            files.faults_.insert(fmt::format("certificate {}: {}", path, fault));
-    std::ranges::set_difference(files.faults_, told, std::back_inserter(news.faults));
-    return news;
+    files.update_faults();
+    return has_changed;
 }
 
 // Only a reload may take the last certificate from a host name, because it has a plan and a guard.
@@ -92,17 +82,15 @@ void CertificateReader::restore_removed(const CertificateFiles& before, Certific
     for (const auto& [pattern, former] : before.found_)
         for (auto& paths = now.files.found_.at(pattern); const auto& path : former) {
             const auto& file = before.files_.at(path);
-            const auto name = std::ranges::find_if(file.names, is_lost);
-            if (name == file.names.end() || std::ranges::count(paths, path) != 0) continue;
+            const auto name = std::ranges::find_if(file.info.names, is_lost);
+            if (name == file.info.names.end() || std::ranges::count(paths, path) != 0) continue;
             paths.push_back(path);  // last, so that its other names get a newer certificate
             now.files.files_.emplace(path, file);
-            const auto fault = fmt::format(
-                "certificate {}: the file is gone, and {} has no other; lvsd still uses its text", path, *name);
-            if (now.files.faults_.insert(fault).second && !before.faults_.contains(fault))
-                now.news.faults.push_back(fault);
+            now.files.gone_.emplace(path, *name);
         }
+    now.files.update_faults();
     const auto has_same_text = [](const auto& a, const auto& b) { return a.second.text == b.second.text; };
-    now.news.has_changed =
+    now.has_changed =
         now.files.found_ != before.found_ || !std::ranges::equal(now.files.files_, before.files_, has_same_text);
 }
 
@@ -112,8 +100,8 @@ void CertificateReader::watch(const CertificateFiles& files) {
     timer_.async_wait([this, files](error_code error) {
         if (error) return;
         const auto read_copy = [files] {
-            CertificatesRead out{files, {}};
-            out.news = reload(out.files, wall_clock_ns());
+            CertificatesRead out{files};
+            out.has_changed = reload(out.files, wall_clock_ns());
             restore_removed(files, out);
             return out;
         };
@@ -125,13 +113,21 @@ void CertificateReader::watch(const CertificateFiles& files) {
     });
 }
 
-std::vector<config::Diagnostic> certificate_warnings(const model::Config& config, const std::string& path) {
+std::vector<config::Diagnostic> certificate_warnings(const model::Config& config, const std::string& path,
+                                                     const std::string& state_dir) {
     std::vector<config::Diagnostic> out;
     CertificateFiles files;
     files.configure(config);
-    const auto news = CertificateReader::reload(files, wall_clock_ns());
-    for (const auto& fault : news.faults)
+    CertificateReader::reload(files, wall_clock_ns());
+    cluster::ReplicatedSet shared;
+    if (const auto store = cluster::read_store(state_dir); store && shared.merge(store->taken, store->shared))
+        files = SharedFiles().preview(shared, {}, files);
+    for (const auto& fault : files.faults())
         out.push_back({path, 0, 0, fault});
+    if (std::ranges::any_of(config.services, &model::VirtualService::acme) && ::access("/usr/bin/uacme", X_OK) != 0)
+        out.push_back({path, 0, 0, "`acme` needs the program /usr/bin/uacme; install the package uacme"});
+    if (const auto& file = config.acme.ca_file; !file.empty() && ::access(file.c_str(), R_OK) != 0)
+        out.push_back({path, 0, 0, fmt::format("`ca_file` {} cannot be read", file)});
     return out;
 }
 

@@ -12,8 +12,8 @@ namespace lvs::director {
 
 class CertificateReader {
 public:
-    // Finds and reads the files. This blocks.
-    [[nodiscard]] static CertificateFiles::News reload(CertificateFiles& files, std::int64_t wall_ns);
+    // Finds and reads the files. This blocks. Returns whether one has changed.
+    static bool reload(CertificateFiles& files, std::int64_t wall_ns);
 
     CertificateReader(asio::io_context& loop, std::function<void(CertificatesRead)> on_read)
         : on_read_(std::move(on_read)), blocking_worker_(loop), timer_(loop) {}
@@ -30,8 +30,8 @@ private:
     asio::steady_timer timer_;
 };
 
-// The faults of all files, for `lvsd --check`.
-[[nodiscard]] std::vector<config::Diagnostic> certificate_warnings(const model::Config& config,
-                                                                   const std::string& path);
+// The faults of all files, for `lvsd --check`. The certificates in the state directory count, too.
+[[nodiscard]] std::vector<config::Diagnostic> certificate_warnings(const model::Config& config, const std::string& path,
+                                                                   const std::string& state_dir);
 
 }  // namespace lvs::director

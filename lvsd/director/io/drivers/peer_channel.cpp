@@ -11,23 +11,9 @@
 namespace lvs::director {
 namespace {
 
-constexpr std::size_t kShortestKey = 16;
 constexpr Duration kFirstAnswer = std::chrono::seconds(2);  // for the first answer of a configured peer
 
 }  // namespace
-
-Result<std::string> read_key(const model::Cluster& cluster) {
-    if (cluster.key_file.empty()) return {};
-    auto key = read_file(cluster.key_file);
-    if (!key) return fail_in("`key_file` of [cluster]", key.error());
-    key->erase(key->find_last_not_of(" \t\r\n") + 1);
-    if (key->size() < kShortestKey)
-        return fail(std::errc::invalid_argument,
-                    fmt::format("`key_file` of [cluster]: {} has {} characters, expected at least {}; make one with "
-                                "`openssl rand -hex 32`",
-                                cluster.key_file, key->size(), kShortestKey));
-    return key;
-}
 
 PeerChannel::PeerChannel(asio::io_context& loop, std::string place, std::string hostname, Callbacks callbacks)
     : place_(read_file("/etc/machine-id").value_or("") + std::move(place)),
@@ -35,7 +21,7 @@ PeerChannel::PeerChannel(asio::io_context& loop, std::string place, std::string 
       callbacks_(std::move(callbacks)),
       driver_(loop, [this](const peers::Notice& notice) { on_notice(notice); }) {}
 
-void PeerChannel::configure(const model::Config& config, std::int64_t changed_ns, Result<std::string> key) {
+void PeerChannel::configure(const model::Config& config, const Files& files, const ClusterSettings& cluster) {
     config_ = config.cluster;
     report_.name = config_.name.empty() ? hostname_ : config_.name;
     restart_lease_ = config.global.restart_lease;
@@ -43,35 +29,49 @@ void PeerChannel::configure(const model::Config& config, std::int64_t changed_ns
     trouble_.clear();
     const bool knows_others = config.announcing.table && (!config.sync.interface.empty() || !config_.peers.empty());
     if ((config.routers.empty() && !knows_others) || !config_.channel) return driver_.stop();
-    if (!key) {  // without the key it would trust strangers
-        trouble_ = to_string(key.error());
+    if (!files.key) {  // without the key it would trust strangers
+        trouble_ = to_string(files.key.error());
         return driver_.stop();
     }
-    peers::Settings settings{.key = *std::move(key),
-                             .links = links_of(config),
-                             .peers = {},
-                             .ids = cluster_ids_of(config),
-                             .members = members_};
+    settings_ = {.key = {}, .links = links_of(config), .peers = {}, .ids = cluster_ids_of(config)};
     for (const auto& peer : config_.peers)
-        if (const auto address = *IpAddress::parse(peer); !is_local_address(address)) settings.peers.push_back(address);
-    is_authenticated_ = !settings.key.empty();
-    sync_key_ = is_authenticated_ ? peers::derive_key(settings.key, "connections").substr(0, ipvs::kPeerKeySize) : "";
+        if (const auto address = *IpAddress::parse(peer); !is_local_address(address))
+            settings_.peers.push_back(address);
 
     const auto now = monotonic_now();
     const auto digest = digest_of(config);
     if (!driver_.is_running()) started_ = now;
-    config_since_ = now - Duration(std::max<std::int64_t>(wall_clock_ns() - changed_ns, 0));
+    config_since_ = now - Duration(std::max<std::int64_t>(wall_clock_ns() - files.changed_ns, 0));
     report_.config_time = {};
     report_.version = LVSD_VERSION;
-    report_.id = hash_of(place_ + hostname_);
-    report_.config = digest->hash();
+    report_.id = id();
+    digest_ = digest->hash();
     if (config.announcing.table && report_.announcing.membership == peers::Membership::none)
         report_.announcing.membership = peers::Membership::starting;
     if (report_.roles.empty() && !report_.has_connections()) report_.obstacle = "it is starting";
-    driver_.configure(std::move(settings), config_.port);
     driver_.set_digest(digest);
-    report_.config_age = now - config_since_;
-    driver_.set_report(report_, {});
+    heard_.clear();
+    start(cluster);
+}
+
+void PeerChannel::follow(const ClusterSettings& cluster) {
+    if (driver_.is_running()) start(cluster);
+}
+
+// While the directors change their configurations one after the other, they do not compare them.
+void PeerChannel::start(const ClusterSettings& cluster) {
+    settings_.key = cluster.key;
+    settings_.members = cluster.members;
+    settings_.removed = cluster.removed;
+    is_authenticated_ = !cluster.key.empty();
+    sync_key_ = is_authenticated_ ? peers::derive_key(cluster.key, "connections").substr(0, ipvs::kPeerKeySize) : "";
+    report_.config = cluster.is_applying ? 0 : digest_;
+    driver_.configure(settings_, config_.port);
+    send_report();
+}
+
+std::vector<cluster::Neighbor> PeerChannel::neighbors() const {
+    return is_authenticated_ ? neighbors_of(members()) : std::vector<cluster::Neighbor>();
 }
 
 void PeerChannel::show(const state::Snapshot& snapshot, std::int64_t wall_offset_ns) {
@@ -81,11 +81,6 @@ void PeerChannel::show(const state::Snapshot& snapshot, std::int64_t wall_offset
     report_.config_time = config_since_.time_since_epoch() + Duration(wall_offset_ns);
     heard_ = advert_senders(snapshot);
     send_report();
-}
-
-void PeerChannel::set_members(std::vector<IpAddress> members) {
-    members_ = std::move(members);
-    driver_.set_members(members_);
 }
 
 void PeerChannel::send_report() {

@@ -9,15 +9,12 @@
 
 #include "ipvs/sync.hpp"
 #include "lvsd/config/config.hpp"
-#include "lvsd/director/choices.hpp"
+#include "lvsd/director/desired.hpp"
 #include "lvsd/director/status/cluster_status.hpp"
 #include "lvsd/peers/bulk_sync.hpp"
 #include "lvsd/peers/io/driver.hpp"
 
 namespace lvs::director {
-
-// The secret of `key_file`; empty without one. An error says what to do.
-[[nodiscard]] Result<std::string> read_key(const model::Cluster& cluster);
 
 class PeerChannel {
 public:
@@ -28,8 +25,10 @@ public:
     // `place`: the directory of lvsd's state. Two directors on one machine have different ones.
     PeerChannel(asio::io_context& loop, std::string place, std::string hostname, Callbacks callbacks);
 
-    // `changed_ns`: when the files of the configuration were changed, by the wall clock.
-    void configure(const model::Config& config, std::int64_t changed_ns, Result<std::string> key);
+    void configure(const model::Config& config, const Files& files, const ClusterSettings& cluster);
+    void follow(const ClusterSettings& cluster);
+    [[nodiscard]] std::uint64_t id() const { return hash_of(place_ + hostname_); }
+    [[nodiscard]] std::vector<cluster::Neighbor> neighbors() const;
     void show(const state::Snapshot& snapshot, std::int64_t wall_offset_ns);  // to the others
     [[nodiscard]] state::Cluster status(std::int64_t wall_offset_ns) const;
     // Gives `bulk_sync` the reports of the other directors, and sends them its request or answer.
@@ -42,8 +41,6 @@ public:
     void set_spot_check(const peers::SpotCheck& spot_check);  // sends it to the others
     void set_choices(std::vector<peers::Choice> choices) { driver_.set_choices(std::move(choices)); }  // likewise
     [[nodiscard]] HeardChoices choices() const;
-    // More addresses to send hellos to. They stay across configure(), and none is reported as unreachable.
-    void set_members(std::vector<IpAddress> members);
     void set_routers(std::vector<peers::OwnRouter> routers) { driver_.set_routers(std::move(routers)); }
     [[nodiscard]] const std::vector<model::AdvertMember>& advert_members() const {
         return driver_.channel().advert_members();
@@ -51,6 +48,7 @@ public:
     void stop() { driver_.stop(); }
 
 private:
+    void start(const ClusterSettings& cluster);
     void send_report();
     void on_notice(const peers::Notice& notice);
     [[nodiscard]] ClusterView view(std::int64_t wall_offset_ns) const;
@@ -65,7 +63,8 @@ private:
     peers::Report report_;
     std::vector<state::Router> routers_;  // as last shown
     std::vector<IpAddress> heard_;        // by VRRP, as last shown
-    std::vector<IpAddress> members_;      // from set_members()
+    peers::Settings settings_;
+    std::uint64_t digest_ = 0;
     peers::Driver driver_;
     bool is_authenticated_ = false;
 };

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/cluster/encoding.hpp"
+
+namespace lvs::cluster {
+namespace {
+
+constexpr std::string_view kDigits = "0123456789abcdef";
+
+}  // namespace
+
+std::string to_hex(std::string_view bytes) {
+    std::string out;
+    for (const auto byte : bytes_of(bytes))
+        out.append({kDigits[byte / 16U], kDigits[byte % 16U]});
+    return out;
+}
+
+std::optional<std::string> from_hex(std::string_view text) {
+    if (text.size() % 2 != 0 || text.find_first_not_of(kDigits) != std::string_view::npos) return std::nullopt;
+    std::string out;
+    for (std::size_t i = 0; i < text.size(); i += 2)
+        out.push_back(static_cast<char>(kDigits.find(text[i]) * 16 + kDigits.find(text[i + 1])));
+    return out;
+}
+
+}  // namespace lvs::cluster

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/cluster/history.hpp"
+
+#include <algorithm>
+#include <ranges>
+#include <tuple>
+#include <utility>
+
+namespace lvs::cluster {
+namespace {
+
+constexpr std::size_t kMaxConfirmations = 64;
+
+// Both sides of a partition may commit. All directors put the two revisions into this order.
+bool is_older(const Revision& a, const Revision& b) {
+    return std::tie(a.number, a.id) < std::tie(b.number, b.id);
+}
+
+RevisionId id_of(const History::Entry& entry) {
+    return entry.revision.id;
+}
+
+}  // namespace
+
+std::optional<Time> History::Entry::lapses() const {
+    return revision.confirm_within == Duration{} ? std::nullopt : std::optional(applied + revision.confirm_within);
+}
+
+// With nothing to go back to, the oldest one stays.
+const History::Entry* History::head(Time now) const {
+    for (const auto& entry : std::views::reverse(entries_))
+        if (!entry.has_lapsed(now)) return &entry;
+    return entries_.empty() ? nullptr : &entries_.front();
+}
+
+bool History::is_written(Time now) const {
+    return entries_.empty() || head(now)->revision.id == disk_.revision;
+}
+
+std::uint32_t History::last_number() const {
+    std::uint32_t out = 0;
+    for (const auto& entry : entries_)
+        out = std::max(out, entry.revision.number);
+    return out;
+}
+
+const History::Entry* History::find(Time now, std::uint32_t number) const {
+    for (const auto& entry : std::views::reverse(entries_))
+        if (number != 0 ? entry.revision.number == number
+                        : !entry.has_lapsed(now) && entry.files->hash != head(now)->files->hash)
+            return &entry;
+    return nullptr;
+}
+
+std::vector<std::uint64_t> History::distributed() const {
+    std::vector<std::uint64_t> out;
+    for (const auto& entry : entries_)
+        if (!entry.revision.is_local) out.insert(out.end(), entry.revision.texts.begin(), entry.revision.texts.end());
+    return out;
+}
+
+void History::set_disk(Disk disk) {
+    if (std::exchange(disk_, disk) != disk) ++generation_;
+}
+
+void History::propose(std::uint64_t hash) {
+    set_disk({disk_.revision, disk_.written, hash});
+}
+
+void History::on_written(const Entry& entry) {
+    set_disk({entry.revision.id, entry.files->hash, disk_.proposed});
+}
+
+void History::clear() {
+    entries_.clear();
+    disk_ = {};
+    ++generation_;
+}
+
+void History::insert(Entry entry) {
+    const auto is_newer = [&entry](const Entry& each) {
+        return !entry.revision.is_local && !each.revision.is_local && is_older(entry.revision, each.revision);
+    };
+    const auto place = std::ranges::find_if(entries_, is_newer);
+    entries_.insert(place, std::move(entry));
+    const auto is_firm = [](const Entry& each) { return !each.lapses(); };
+    if (entries_.size() > kMaxRevisions)  // the oldest one, unless all others may lapse
+        entries_.erase(entries_.begin() + (std::any_of(entries_.begin() + 1, entries_.end(), is_firm) ? 0 : 1));
+    ++generation_;
+}
+
+void History::record(Time now, Revision revision, const Blob& files) {
+    revision.number = last_number() + 1;
+    if (entries_.empty() || head(now)->files->hash != files->hash) insert({std::move(revision), now, files});
+    on_written(*head(now));
+}
+
+void History::record_start(Time now, Revision revision, const Blob& files) {
+    const bool is_unfinished = !entries_.empty() && head(now)->files->hash != files->hash &&
+                               (files->hash == disk_.written || files->hash == disk_.proposed);
+    if (!is_unfinished) record(now, std::move(revision), files);
+}
+
+void History::update(Time now, ReplicatedSet& set, DirectorId self) {
+    auto revisions = set.all<Revision>();
+    std::ranges::sort(revisions, is_older, &Item<Revision>::value);
+    const auto dues = set.all<DueRevision>();
+    for (const auto& item : revisions) {
+        const auto is_due = [&](const auto& due) {
+            return due.value.revision == item.value.id && due.value.director == self;
+        };
+        if (item.blob && std::ranges::any_of(dues, is_due) && std::ranges::count(entries_, item.value.id, id_of) == 0)
+            insert({item.value, item.added, item.blob});
+    }
+    for (const auto& [id, added, confirmation, blob] : set.all<Confirmation>())
+        if (const auto entry = std::ranges::find(entries_, confirmation.revision, id_of); entry != entries_.end())
+            if (std::exchange(entry->revision.confirm_within, {}) != Duration{}) ++generation_;
+    set.erase_if<DueRevision>([&](const auto& due) {
+        return due.value.director == self && (is_written(now) || head(now)->revision.id != due.value.revision);
+    });
+    const auto open = set.all<DueRevision>();
+    for (const auto& item : revisions)
+        if (std::ranges::none_of(open, [&](const auto& due) { return due.value.revision == item.value.id; }))
+            set.erase(item.id);
+}
+
+void History::offer(Time now, ReplicatedSet& set, DirectorId member) const {
+    for (const auto& entry : std::views::reverse(entries_)) {
+        if (entry.has_lapsed(now)) continue;
+        auto revision = entry.revision;
+        revision.is_local = false;
+        set.add(entry.applied, revision, entry.files);
+        set.add(now, DueRevision{member, revision.id});
+        if (!entry.lapses()) return;
+    }
+}
+
+bool History::confirm(Time now, ReplicatedSet& set) const {
+    if (entries_.empty() || !head(now)->lapses() || head(now)->has_lapsed(now)) return false;
+    if (const auto all = set.all<Confirmation>(); all.size() >= kMaxConfirmations)
+        set.erase(std::ranges::min_element(all, {}, &Item<Confirmation>::added)->id);
+    set.add(now, Confirmation{head(now)->revision.id});
+    return true;
+}
+
+void commit(Time now, ReplicatedSet& set, const Revision& revision, const Blob& files,
+            const std::vector<DirectorId>& directors) {
+    if (revision.confirm_within == Duration{} && !revision.is_local)
+        set.erase_if<DueRevision>(
+            [&](const auto& due) { return std::ranges::count(directors, due.value.director) != 0; });
+    set.add(now, revision, files);
+    for (const auto director : directors)
+        set.add(now, DueRevision{director, revision.id});
+}
+
+}  // namespace lvs::cluster

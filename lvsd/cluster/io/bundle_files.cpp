@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/cluster/io/bundle_files.hpp"
+
+#include <fmt/core.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <filesystem>
+
+#include "lvsd/runtime/runtime.hpp"
+
+namespace lvs::cluster {
+namespace {
+
+namespace fs = std::filesystem;
+
+std::string folder_of(const std::string& main) {
+    return main.substr(0, main.rfind('/') + 1);
+}
+
+std::string path_in(const std::string& main, const std::string& name) {
+    return name.empty() ? main : name.starts_with('/') ? name : folder_of(main) + name;
+}
+
+struct FileChange {
+    std::string path;
+    const Bundle::File* next = nullptr;  // null: the file must go
+    std::optional<std::string> former;
+    [[nodiscard]] bool loses_edit(std::span<const std::uint64_t> known) const {
+        return former && std::ranges::count(known, hash_of(*former)) == 0;
+    }
+};
+
+std::vector<FileChange> changes_of(const Bundle& bundle, const std::string& main) {
+    std::map<std::string, const Bundle::File*> wanted;
+    for (const auto& file : bundle.files)
+        wanted.emplace(path_in(main, file.name), &file);
+    for (const auto& pattern : bundle.patterns)
+        for (auto& path : config::files_matching(path_in(main, pattern)))
+            wanted.emplace(std::move(path), nullptr);
+    std::vector<FileChange> out;
+    for (const auto& [path, file] : wanted) {
+        auto text = read_file(path);
+        if (file == nullptr || !text || *text != file->text)
+            out.push_back({path, file, text ? std::optional(*std::move(text)) : std::nullopt});
+    }
+    return out;
+}
+
+// The new texts in hidden files beside their places. No pattern of `include` matches those.
+class Staging {
+public:
+    Staging() = default;
+    Staging(const Staging&) = delete;
+    Staging& operator=(const Staging&) = delete;
+    ~Staging() {
+        for (const auto& [hidden, place] : files_)
+            ::unlink(hidden.c_str());
+    }
+
+    // A file keeps its mode and group, and a symbolic link stays. A new file gets those of `main`.
+    Result<void> add(const FileChange& change, const std::string& main) {
+        std::error_code ignored;
+        auto place = fs::weakly_canonical(change.path, ignored);
+        if (place.empty()) place = change.path;
+        if (fs::create_directories(place.parent_path(), ignored)) ::chmod(place.parent_path().c_str(), 0755);
+        const auto hidden = place.parent_path() / ("." + place.filename().string() + ".lvsd");
+        files_.emplace_back(hidden, change.next != nullptr ? place : fs::path());
+        if (auto written = write_file_atomically(hidden, change.next != nullptr ? change.next->text : "", 0600);
+            !written)
+            return fail_errno(written.error().code.value(), "write " + change.path);
+        struct stat model {};
+        const bool has_model =
+            ::stat(place.c_str(), &model) == 0 ||
+            (change.next != nullptr && !change.next->is_private && ::stat(main.c_str(), &model) == 0);
+        if (!has_model) return {};
+        const bool has_group = ::chown(hidden.c_str(), static_cast<uid_t>(-1), model.st_gid) == 0;
+        ::chmod(hidden.c_str(), model.st_mode & (has_group || (model.st_mode & S_IROTH) != 0 ? 0777U : 0700U));
+        return {};
+    }
+
+    Result<void> commit() const {
+        for (const auto& [hidden, place] : files_)
+            if (!place.empty() && ::rename(hidden.c_str(), place.c_str()) != 0)
+                return fail_errno(errno, "replace " + place.string());
+        return {};
+    }
+
+private:
+    std::vector<std::pair<fs::path, fs::path>> files_;
+};
+
+Result<std::string> save_copy(const FileChange& change, const std::string& copies) {
+    ::mkdir(copies.c_str(), 0700);
+    const auto copy =
+        fmt::format("{}/{}.{:08x}", copies, fs::path(change.path).filename().string(), hash_of(*change.former) >> 32U);
+    if (auto written = write_file_atomically(copy, *change.former, 0600); !written)
+        return std::unexpected(written.error());
+    return fmt::format("{} had a text of its own, and was {}; a copy is {}", change.path,
+                       change.next != nullptr ? "replaced" : "removed", copy);
+}
+
+}  // namespace
+
+Bundle bundle_of(const config::Sources& sources, const std::string& main) {
+    Bundle out{{}, sources.written_patterns};
+    for (const auto& file : sources.files) {
+        const bool is_near =
+            main.starts_with('/') && fs::path(file.path).lexically_normal().string().starts_with(folder_of(main));
+        if (!file.is_named || is_near) out.files.push_back({file.name, file.text, file.is_named});
+    }
+    return out;
+}
+
+config::Texts texts_of(const Bundle& bundle, const std::string& main) {
+    config::Texts out;
+    for (const auto& file : bundle.files)
+        out.emplace(path_in(main, file.name), file.text);
+    return out;
+}
+
+DiskChange compare_files(const Bundle& bundle, const std::string& main, std::span<const std::uint64_t> known) {
+    DiskChange out;
+    Staging trial;
+    for (const auto& change : changes_of(bundle, main)) {
+        out.differs = true;
+        if (change.loses_edit(known)) out.edited.push_back(change.path);
+        if (const auto added = trial.add(change, main); !added) out.obstacle = to_string(added.error());
+    }
+    return out;
+}
+
+Result<std::vector<std::string>> install_files(const Bundle& bundle, const std::string& main,
+                                               std::span<const std::uint64_t> known, const std::string& copies) {
+    const auto changes = changes_of(bundle, main);
+    std::vector<std::string> notes;
+    Staging staging;
+    for (const auto& change : changes) {
+        if (auto added = staging.add(change, main); !added) return std::unexpected(added.error());
+        if (!change.loses_edit(known)) continue;
+        auto note = save_copy(change, copies);
+        if (!note) return std::unexpected(note.error());
+        notes.push_back(*std::move(note));
+    }
+    if (auto done = staging.commit(); !done) return std::unexpected(done.error());
+    for (const auto& change : changes)
+        if (change.next == nullptr && ::unlink(change.path.c_str()) != 0 && errno != ENOENT)
+            return fail_errno(errno, "remove " + change.path);
+    return notes;
+}
+
+}  // namespace lvs::cluster

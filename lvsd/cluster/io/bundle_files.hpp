@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// A Bundle and the files at the path of this director's configuration, `main`. The functions that take it block.
+#pragma once
+
+#include <span>
+
+#include "lvsd/cluster/history.hpp"
+#include "lvsd/config/config.hpp"
+
+namespace lvs::cluster {
+
+// A file that a check names is part of it only if it is below the directory of `main`.
+[[nodiscard]] Bundle bundle_of(const config::Sources& sources, const std::string& main);
+[[nodiscard]] config::Texts texts_of(const Bundle& bundle, const std::string& main);
+
+// `known`: hashes of texts that may be replaced without a word.
+[[nodiscard]] DiskChange compare_files(const Bundle& bundle, const std::string& main,
+                                       std::span<const std::uint64_t> known);
+// Writes the files that differ, and removes the included ones that the bundle lacks. It first copies each text that is
+// not known to the directory `copies`, and returns a sentence for it. No file changes until all are on the disk.
+[[nodiscard]] Result<std::vector<std::string>> install_files(const Bundle& bundle, const std::string& main,
+                                                             std::span<const std::uint64_t> known,
+                                                             const std::string& copies);
+
+}  // namespace lvs::cluster

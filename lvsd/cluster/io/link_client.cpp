@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/cluster/io/link_client.hpp"
+
+#include <fmt/core.h>
+#include <net/if.h>
+
+#include "lvsd/runtime/fd_link.hpp"
+#include "lvsd/runtime/socket_address.hpp"
+#include "lvsd/runtime/socket_options.hpp"
+
+namespace lvs::cluster {
+namespace {
+
+constexpr std::size_t kLengthSize = sizeof(std::uint32_t);
+
+// One socket for both families, or for IPv4 on a machine without IPv6.
+Result<Fd> listen_on(std::uint16_t port) {
+    constexpr int kFlags = SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK;
+    Fd out(::socket(AF_INET6, kFlags, 0));
+    const auto address = socket_address({out ? *IpAddress::parse("::") : IpAddress(), port});
+    out ? (void)set_option(out.get(), IPPROTO_IPV6, IPV6_V6ONLY, 0) : out.reset(::socket(AF_INET, kFlags, 0));
+    if (!out || !set_option(out.get(), SOL_SOCKET, SO_REUSEADDR, 1) ||
+        ::bind(out.get(), address.get(), address.size) != 0 || ::listen(out.get(), SOMAXCONN) != 0)
+        return fail_errno(errno, fmt::format("listen on TCP port {}", port));
+    return out;
+}
+
+}  // namespace
+
+LinkClient::LinkClient(asio::io_context& loop, std::string program, Callbacks callbacks)
+    : loop_(loop), program_(std::move(program)), callbacks_(std::move(callbacks)), retry_(loop) {}
+
+void LinkClient::start() {
+    if (process_) return;
+    const auto on_ready = [this] {
+        listen();
+        for (const auto& each : std::exchange(waiting_, {}))
+            send(each);
+    };
+    const auto on_bytes = [this](std::span<const std::uint8_t> bytes) { return on_message(bytes); };
+    process_.emplace(loop_,
+                     Supervisor::Program{program_, {"--user", "lvsd-link"}, "link process", std::chrono::seconds(10)},
+                     Supervisor::Callbacks{on_bytes, on_ready, on_bytes, [this](const auto& why) { on_lost(why); }});
+    process_->start();
+}
+
+void LinkClient::stop() {
+    process_.reset();
+    listener_.reset();
+    retry_.cancel();
+    settings_ = {};
+    on_lost("the link is off");
+}
+
+void LinkClient::reconcile(const LinkSettings& settings) {
+    if (settings.port == 0) return stop();
+    if (std::exchange(settings_, settings).port != settings.port) listener_.reset();
+    start();
+    listen();
+}
+
+void LinkClient::listen() {
+    std::string trouble;
+    if (!listener_ && settings_.port != 0) {
+        auto opened = listen_on(settings_.port);
+        opened ? void(listener_ = *std::move(opened)) : void(trouble = to_string(opened.error()));
+    }
+    std::vector<Fd> fds;
+    if (listener_) fds.push_back(copy_of(listener_));
+    send(wire::Accept{settings_.secrets}, std::move(fds));
+    if (!trouble.empty()) {
+        retry_.expires_after(std::chrono::seconds(1));
+        retry_.async_wait([this](error_code error) {
+            if (!error) listen();
+        });
+    }
+    set_trouble(trouble);
+}
+
+void LinkClient::send(const wire::ToLink& message, std::vector<Fd> fds) {
+    const auto bytes = encode(message);
+    if (process_) process_->send({bytes.begin(), bytes.end()}, std::move(fds));
+}
+
+void LinkClient::carry_out(LinkCommand command) {
+    if (auto* dial = std::get_if<Dial>(&command)) {
+        const auto scope = dial->to.address.is_link_local() ? ::if_nametoindex(dial->interface.c_str()) : 0;
+        wire::Connect connect{dial->connection, dial->to, scope, std::move(dial->secret)};
+        connections_[dial->connection];
+        if (process_ && process_->is_ready()) return send(connect);
+        waiting_.push_back(std::move(connect));
+        start();
+    } else if (const auto* close = std::get_if<Close>(&command)) {
+        connections_.erase(close->connection);
+        std::erase_if(waiting_, [close](const auto& each) { return each.connection == close->connection; });
+        send(*close);
+    } else {
+        const auto& [connection, message] = std::get<Send>(command);
+        const auto bytes = encode(message);
+        for (std::size_t done = 0; done < bytes.size(); done += wire::kMaxPiece)
+            send(Send{connection, bytes.substr(done, wire::kMaxPiece)});
+    }
+}
+
+Result<void> LinkClient::on_message(std::span<const std::uint8_t> bytes) {
+    auto message = decode<wire::FromLink>({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
+    const auto* alive = message ? std::get_if<wire::Alive>(&*message) : nullptr;
+    if (!message || (alive != nullptr && alive->version != wire::kVersion))
+        return fail(std::errc::bad_message, "it has another version than lvsd");
+    if (auto* opened = std::get_if<Opened>(&*message)) {
+        if (opened->connection % 2 == 0) connections_[opened->connection];
+        callbacks_.on_event(std::move(*opened));
+    }
+    if (const auto* piece = std::get_if<Received>(&*message)) on_piece(*piece);
+    if (auto* closed = std::get_if<Closed>(&*message); closed != nullptr && connections_.erase(closed->connection) != 0)
+        callbacks_.on_event(std::move(*closed));
+    return {};
+}
+
+void LinkClient::on_piece(const Received& piece) {
+    const auto found = connections_.find(piece.connection);
+    if (found == connections_.end()) return;
+    auto& input = found->second;
+    input += piece.bytes;
+    while (const auto length = decode<std::uint32_t>(input)) {
+        if (*length > kMaxMessage) {
+            carry_out(Close{piece.connection});
+            return callbacks_.on_event(Closed{piece.connection, "its message is too long"});
+        }
+        if (input.size() < kLengthSize + *length) return;
+        callbacks_.on_event(Received{piece.connection, input.substr(kLengthSize, *length)});
+        input = input.substr(kLengthSize + *length);
+    }
+}
+
+void LinkClient::on_lost(const std::string& reason) {
+    waiting_.clear();
+    for (const auto& [id, input] : std::exchange(connections_, {}))
+        callbacks_.on_event(Closed{id, reason});
+    set_trouble(process_ && process_->is_failing() ? reason : "");
+}
+
+void LinkClient::set_trouble(const std::string& trouble) {
+    if (std::exchange(trouble_, trouble) != trouble) callbacks_.on_change();
+}
+
+}  // namespace lvs::cluster

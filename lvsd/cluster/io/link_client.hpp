@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvsd's end of lvsd-link: it runs the process while the link is needed, opens its listening socket, and cuts the byte
+// streams into messages. A message is its length in four bytes and then its bytes. Thread: the loop.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+
+#include "lvsd/cluster/io/link_wire.hpp"
+#include "lvsd/runtime/supervisor.hpp"
+
+namespace lvs::cluster {
+
+class LinkClient {
+public:
+    struct Callbacks {
+        std::function<void(LinkEvent)> on_event;
+        std::function<void()> on_change;  // trouble() has changed
+    };
+    LinkClient(asio::io_context& loop, std::string program, Callbacks callbacks);
+
+    void reconcile(const LinkSettings& settings);
+    void carry_out(LinkCommand command);
+    void stop();
+    [[nodiscard]] const std::string& trouble() const { return trouble_; }  // why nobody can connect; empty: they can
+
+private:
+    void start();
+    void listen();
+    void send(const wire::ToLink& message, std::vector<Fd> fds = {});
+    [[nodiscard]] Result<void> on_message(std::span<const std::uint8_t> bytes);
+    void on_piece(const Received& piece);
+    void on_lost(const std::string& reason);
+    void set_trouble(const std::string& trouble);
+
+    asio::io_context& loop_;
+    std::string program_;
+    Callbacks callbacks_;
+    LinkSettings settings_;
+    Fd listener_;
+    std::optional<Supervisor> process_;
+    std::vector<wire::Connect> waiting_;               // for the process to start
+    std::map<ConnectionId, std::string> connections_;  // with the beginning of the next message
+    asio::steady_timer retry_;
+    std::string trouble_;
+};
+
+}  // namespace lvs::cluster

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The datagrams between lvsd and lvsd-link. Here Send and Received carry pieces of a connection's byte stream; lvsd
+// finds the messages in it.
+#pragma once
+
+#include "lvsd/cluster/encoding.hpp"
+#include "lvsd/cluster/link.hpp"
+
+namespace lvs::cluster::wire {
+
+inline constexpr std::uint32_t kVersion = 1;
+inline constexpr std::size_t kMaxPiece = 60'000;
+inline constexpr std::size_t kMaxDatagram = kMaxPiece + 1024;
+
+struct Accept {  // the listening socket comes with it, unless there is none
+    std::vector<std::string> secrets;
+};
+struct Connect {
+    ConnectionId connection = 0;
+    Endpoint to;
+    std::uint32_t interface = 0;  // its index
+    std::string secret;
+};
+using ToLink = std::variant<Accept, Connect, Send, Close>;
+
+struct Alive {  // the first message, and then once a second
+    std::uint32_t version = kVersion;
+};
+using FromLink = std::variant<Alive, Opened, Received, Closed>;
+
+}  // namespace lvs::cluster::wire

@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Members, tokens and keys.
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/cluster/replica.hpp"
+#include "lvsd/peers/peers.hpp"
+
+namespace lvs::cluster {
+namespace {
+
+constexpr std::size_t kTokenBytes = 16, kKeyBytes = 32, kMaxTokens = 8;
+constexpr Duration kKeyWritten = std::chrono::minutes(1);  // by then every member has a new key in its file
+
+}  // namespace
+
+std::string secret_of(std::string_view key) {
+    return peers::derive_key(key, "replication");
+}
+
+std::string Replica::random_text(std::size_t bytes) {
+    return to_hex(peers::derive_key(seed_, "secret " + std::to_string(++draws_)).substr(0, bytes));
+}
+
+std::uint64_t Replica::random() {
+    return decode<std::uint64_t>(peers::derive_key(seed_, "number " + std::to_string(++draws_))).value_or(0) | 1U;
+}
+
+// ---- members ----------------------------------------------------------------------------------------------
+
+void Replica::read_members() {
+    const auto& set = shared();
+    const auto generation =
+        std::max({set.generation<Member>(), set.generation<RemovedMember>(), set.generation<NextKey>()});
+    if (std::exchange(read_, generation) == generation) return;
+    next_keys_ = set.all<NextKey>();
+    removed_.clear();
+    for (const auto& item : set.all<RemovedMember>())
+        removed_.insert(item.value.id);
+    members_.clear();
+    for (const auto& item : set.all<Member>())
+        if (item.value.id != id_ && !removed_.contains(item.value.id)) members_[item.value.id] = item.value;
+    for (const auto id : removed_)
+        drop(id);
+}
+
+// A director that was installed anew has another id. It takes the place of the absent member at its address.
+void Replica::note_member(Time now, const Member& member) {
+    const auto is_replaced = [&](const Member& each) {
+        return each.id != member.id && each.id != id_ && each.address == member.address && !peers_.contains(each.id);
+    };
+    bool is_known = false;
+    for (const auto& [id, added, each, blob] : shared().all<Member>()) {
+        if (is_replaced(each))
+            shared().erase_if<DueRevision>([&each](const auto& due) { return due.value.director == each.id; });
+        if (each == member)
+            is_known = true;
+        else if (each.id == member.id || is_replaced(each))
+            shared().erase(id);
+    }
+    if (!is_known) shared().add(now, member);
+}
+
+void Replica::remove(Time now, DirectorId member) {
+    shared().erase_if<Member>([member](const auto& item) { return item.value.id == member; });
+    shared().erase_if<DueRevision>([member](const auto& item) { return item.value.director == member; });
+    shared().add(now, RemovedMember{member});
+    tokens_.clear();
+    read_members();
+}
+
+// ---- tokens -----------------------------------------------------------------------------------------------
+
+std::string Replica::invite(Time now) {
+    if (key().empty()) new_key_ = random_text(kKeyBytes);
+    if (tokens_.size() == kMaxTokens)
+        tokens_.erase(std::ranges::min_element(tokens_, {}, [](const auto& token) { return token.second; }));
+    auto token = random_text(kTokenBytes);
+    tokens_.emplace(secret_of(token), now + kTokenLife);
+    return token;
+}
+
+// The first message on a connection that has not used the key.
+void Replica::admit(Time now, ConnectionId id, const Hello& hello) {
+    const auto connection = connections_.extract(id).mapped();
+    if (hello.id == id_ || hello.id == 0 || tokens_.erase(connection.secret) == 0) return close(id);
+    shared().erase_if<RemovedMember>([&hello](const auto& item) { return item.value.id == hello.id; });
+    note_member(now, {hello.id, hello.name, connection.address});
+    newcomers_.push_back(hello.id);
+    commands_.emplace_back(Send{id, encode(Message(Welcome{key()}))});  // the newcomer closes the connection
+}
+
+void Replica::join(const Endpoint& via, const std::string& token) {
+    if (joining_) close(joining_->connection);
+    joining_ = {via, dial(via, "", secret_of(token))};
+}
+
+// The certificates and configurations of this director alone must not replace the cluster's. Its overrides count, unless
+// they are those of another cluster.
+void Replica::on_welcome(const Welcome& welcome) {
+    while (!connections_.empty())
+        close(connections_.begin()->first);
+    peers_.clear();
+    owners_.clear();
+    targets_.clear();
+    tokens_.clear();
+    if (!key().empty() && key() != welcome.key && !members_.empty()) overrides().reset(random());
+    shared().reset(random());
+    stored_ = {};
+    new_key_ = welcome.key;
+    joining_->has_key = true;
+}
+
+// ---- keys -------------------------------------------------------------------------------------------------
+
+std::string Replica::change_key(Time now) {
+    shared().erase_if<NextKey>([](const auto& item) { return !item.value.is_active; });
+    const NextKey next{random_text(kKeyBytes), secret_, false};
+    shared().add(now, next);
+    return next.key;
+}
+
+// Two members cannot activate different keys. Each waits until the other has stored its own, and has the other's by then.
+void Replica::update_key(Time now) {
+    if (next_keys_.empty() || !is_on()) return;
+    use_key();
+    const Item<NextKey>* chosen = nullptr;
+    for (const auto& item : next_keys_) {
+        if (item.value.replaces == secret_ && (chosen == nullptr || !chosen->value.is_active)) chosen = &item;
+        const bool is_over = item.value.replaces != secret_ && is_key_written() && now >= item.added + kKeyWritten;
+        if (is_over && is_stored_by_all(Topic::shared, item.id)) shared().erase(item.id);
+    }
+    if (chosen == nullptr || (!chosen->value.is_active && !is_stored_by_all(Topic::shared, chosen->id))) return;
+    new_key_ = chosen->value.key;
+    if (chosen->value.is_active) return;
+    shared().erase_if<NextKey>([](const auto&) { return true; });
+    shared().add(now, NextKey{new_key_, secret_, true});
+}
+
+// The connections of members stay. One that has not named its director yet may belong to a removed one.
+void Replica::use_key() {
+    if (used_key_ == key()) return;
+    if (!std::exchange(used_key_, key()).empty()) ++key_generation_;
+    const auto former = std::exchange(secret_, key().empty() ? "" : secret_of(key()));
+    std::erase_if(connections_, [&](const auto& entry) {
+        const bool ends = entry.second.peer == 0 && entry.second.secret == former;
+        if (ends) commands_.emplace_back(Close{entry.first});
+        return ends;
+    });
+    targets_.clear();
+}
+
+bool Replica::is_key(const std::string& secret) const {
+    return secret == secret_ || std::ranges::any_of(next_keys_, [&](const auto& item) {
+               return item.value.replaces == secret_ && secret_of(item.value.key) == secret;
+           });
+}
+
+LinkSettings Replica::link() const {
+    if (!is_on()) return {};
+    LinkSettings out{settings_.port, {secret_}};
+    for (const auto& item : next_keys_)
+        if (item.value.replaces == secret_) out.secrets.push_back(secret_of(item.value.key));
+    for (const auto& [secret, expires] : tokens_)
+        out.secrets.push_back(secret);
+    return out;
+}
+
+}  // namespace lvs::cluster

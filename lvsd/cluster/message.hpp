@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The messages of the replication link. A director ignores the types that it does not know, so a later version may
+// append alternatives to Message.
+#pragma once
+
+#include <array>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "lvsd/cluster/history.hpp"
+#include "lvsd/cluster/replicated_set.hpp"
+
+namespace lvs::cluster {
+
+// The handoff stores the first set, together with the overrides that follow from it. store.hpp has the second.
+enum class Topic : std::uint8_t { overrides, shared, last = shared };
+inline constexpr std::array kTopics{Topic::overrides, Topic::shared};
+struct Versions {
+    Version overrides, shared;
+    [[nodiscard]] Version& of(Topic topic) { return topic == Topic::overrides ? overrides : shared; }
+    [[nodiscard]] const Version& of(Topic topic) const { return topic == Topic::overrides ? overrides : shared; }
+    friend bool operator==(const Versions&, const Versions&) = default;
+};
+
+struct Hello {  // the first message of each side
+    DirectorId id = 0;
+    std::uint64_t session = 0;  // differs with every start of lvsd
+    std::string name;
+    Versions seen;
+};
+struct Welcome {  // the only answer on a connection with a token
+    std::string key;
+};
+struct Update {
+    Topic topic = Topic::overrides;
+    SetState state;
+};
+struct Saved {  // the sender's state directory has these changes
+    Versions stored;
+};
+
+// One apply (rollout.hpp).
+struct Prepare {
+    Revision revision;
+    Blob files;
+    bool force = false;
+    std::vector<std::uint64_t> former;  // hashes of the files that the sender runs with
+};
+struct Vote {  // answers Prepare and Switch
+    RevisionId revision = 0;
+    std::string refusal{};             // empty: done
+    std::uint32_t masters = 0;         // routers of which the sender is master
+    std::uint32_t last_number = 0;     // in its history
+    bool has_it = false;               // it runs with these files, and has them on its disk
+    bool changes = false;              // its plan is not empty
+    std::vector<std::string> notes{};  // sentences for the operator
+};
+struct Switch {
+    RevisionId revision = 0;
+};
+struct Finish {  // a committed revision has arrived before this message
+    RevisionId revision = 0;
+};
+
+// For `lvsctl drain --wait`.
+struct CountConnections {
+    std::uint64_t question = 0;
+    std::string target;  // as the operator wrote it
+};
+struct Counted {
+    std::uint64_t question = 0;
+    std::uint64_t connections = 0;
+    bool is_draining = false;  // a server waits for its connections to end
+    bool is_in_use = false;    // a server may still get new connections
+};
+
+using Message = std::variant<Hello, Welcome, Update, Saved, Prepare, Vote, Switch, Finish, CountConnections, Counted>;
+
+[[nodiscard]] inline bool is_known_type(std::string_view bytes) {
+    return bytes.empty() || static_cast<std::uint8_t>(bytes.front()) < std::variant_size_v<Message>;
+}
+
+}  // namespace lvs::cluster

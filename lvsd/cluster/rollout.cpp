@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/cluster/rollout.hpp"
+
+#include <fmt/core.h>
+#include <algorithm>
+
+namespace lvs::cluster {
+namespace {
+
+using Outcome = Rollout::Director::Result;
+constexpr Duration kWriteTimeout = std::chrono::seconds(10);
+
+}  // namespace
+
+Rollout::Rollout(Time now, Replica& replica, Prepare prepare, const std::vector<MemberStatus>& members)
+    : prepare_(std::move(prepare)), deadline_(now + kPlanTimeout) {
+    for (const auto& member : members) {
+        directors_.push_back(
+            {member.id, member.name, replica.epoch(member.id), member.is_connected ? Outcome::asked : Outcome::absent});
+        replica.send(member.id, prepare_);
+    }
+    directors_.push_back({replica.id(), replica.name(), replica.epoch(replica.id()), Outcome::asked});
+}
+
+void Rollout::on_vote(DirectorId from, Vote vote) {
+    const auto director = std::ranges::find(directors_, from, &Director::id);
+    if (vote.revision != revision().id || director == directors_.end() || stage_ > Stage::switching) return;
+    if (!vote.refusal.empty()) {
+        if (failure_.empty()) failure_ = fmt::format("{} refuses: {}", director->name, vote.refusal);
+    } else if (director->result == Outcome::asked) {
+        director->result = Outcome::accepted;
+        director->plan = std::move(vote);
+    } else if (from == switching_) {
+        director->result = Outcome::switched;
+    }
+}
+
+void Rollout::update(Time now, Replica& replica) {
+    if (stage_ <= Stage::switching) check_directors(now, replica);
+    if (stage_ <= Stage::switching && !failure_.empty()) {
+        finish(replica);
+        stage_ = Stage::ended;
+    }
+    if (stage_ == Stage::planning && std::ranges::count(directors_, Outcome::asked, &Director::result) == 0) {
+        std::ranges::stable_sort(directors_, {}, [](const Director& each) { return each.plan.masters; });
+        stage_ = Stage::switching;
+    }
+    if (stage_ == Stage::switching) switch_next(now, replica);
+    if (stage_ == Stage::writing) check_written(now, replica);
+}
+
+void Rollout::check_directors(Time now, const Replica& replica) {
+    for (const auto& each : directors_) {
+        if (!failure_.empty() || each.result == Outcome::absent) continue;
+        const bool is_awaited =
+            each.result == Outcome::asked || (each.result == Outcome::accepted && each.id == switching_);
+        if (replica.epoch(each.id) != each.epoch)
+            failure_ = fmt::format("the connection to {} was lost", each.name);
+        else if (is_awaited && now >= deadline_)
+            failure_ = fmt::format("{} does not answer", each.name);
+    }
+}
+
+void Rollout::switch_next(Time now, Replica& replica) {
+    const auto next = std::ranges::find(directors_, Outcome::accepted, &Director::result);
+    if (next != directors_.end()) {
+        if (std::exchange(switching_, next->id) == next->id) return;
+        replica.send(next->id, Switch{revision().id});
+        deadline_ = now + kSwitchTimeout;
+        return;
+    }
+    std::vector<DirectorId> ids;
+    auto& number = prepare_.revision.number;
+    for (const auto& each : directors_) {
+        ids.push_back(each.id);
+        number = std::max(number, each.plan.last_number + 1);
+    }
+    is_committed_ = !std::ranges::all_of(directors_, [](const Director& each) { return each.plan.has_it; });
+    if (is_committed_) commit(now, replica.shared(), revision(), prepare_.files, ids);
+    finish(replica);
+    stage_ = Stage::writing;
+    deadline_ = now + kWriteTimeout;
+}
+
+void Rollout::check_written(Time now, const Replica& replica) {
+    const auto dues = replica.shared().all<DueRevision>();
+    bool waits = false;
+    for (auto& each : directors_) {
+        const auto is_due = [&](const auto& due) {
+            return due.value.director == each.id && due.value.revision == revision().id;
+        };
+        if (each.result == Outcome::switched && std::ranges::none_of(dues, is_due)) each.result = Outcome::written;
+        waits |= each.result == Outcome::switched && replica.epoch(each.id) == each.epoch;
+    }
+    if (!waits || now >= deadline_) stage_ = Stage::ended;
+}
+
+void Rollout::finish(Replica& replica) const {
+    for (const auto& each : directors_)
+        if (each.result != Outcome::absent) replica.send(each.id, Finish{revision().id});
+}
+
+}  // namespace lvs::cluster

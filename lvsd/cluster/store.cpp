@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/cluster/store.hpp"
+
+#include <algorithm>
+
+namespace lvs::cluster {
+namespace {
+
+constexpr std::string_view kMagic = "lvsd cluster 1\n";
+
+struct IndexRules : Rules {  // a blob is only its hash
+    using Rules::read;
+    using Rules::write;
+    static void write(WireWriter& out, const Blob& blob) { out.number(blob ? blob->hash : std::uint64_t{0}); }
+    static void read(WireReader& in, Blob& blob) {
+        if (const auto hash = in.number<std::uint64_t>(); hash != 0)
+            blob = std::make_shared<Content>(Content{hash, {}});
+    }
+};
+
+struct Index {
+    struct Entry {
+        std::string revision;  // encoded on its own, so that it can grow
+        Duration age{};
+        Blob files;
+    };
+    Duration taken{};  // since 1970
+    SetState shared;
+    std::vector<Entry> history;
+    History::Disk disk;
+};
+
+template <class Visit>
+void each_blob(Index& index, Visit visit) {
+    for (auto& [id, payload] : index.shared.items)
+        if (payload && payload->blob) visit(payload->blob);
+    for (auto& entry : index.history)
+        if (entry.files) visit(entry.files);
+}
+
+}  // namespace
+
+StoreFiles print_store(const Store& store, std::int64_t wall_offset_ns) {
+    const auto wall = store.taken.time_since_epoch() + Duration(wall_offset_ns);
+    Index index{std::clamp(wall, Duration{}, kLongestSpan), store.shared, {}, store.disk};
+    for (const auto& [revision, applied, files] : store.history)
+        index.history.push_back({encode(revision), age_at(store.taken, applied), files});
+    StoreFiles out;
+    each_blob(index, [&out](const Blob& blob) { out.blobs.emplace(blob->hash, blob); });
+    const auto body = encode<Index, IndexRules>(index);
+    out.index = std::string(kMagic) + encode(hash_of(body)) + body;
+    return out;
+}
+
+std::optional<Store> parse_store(std::string_view text, const ReadBlob& read_blob, Time now,
+                                 std::int64_t wall_offset_ns) {
+    constexpr std::size_t kHeader = kMagic.size() + sizeof(std::uint64_t);
+    if (text.size() < kHeader || !text.starts_with(kMagic)) return std::nullopt;
+    if (decode<std::uint64_t>(text.substr(kMagic.size())) != hash_of(text.substr(kHeader))) return std::nullopt;
+    auto index = decode<Index, IndexRules>(text.substr(kHeader));
+    if (!index) return std::nullopt;
+    bool is_whole = true;
+    std::map<std::uint64_t, Blob> blobs;
+    each_blob(*index, [&](Blob& blob) {
+        auto& known = blobs[blob->hash];
+        if (!known) known = make_blob(read_blob(blob->hash));
+        is_whole &= known->hash == blob->hash;
+        blob = known;
+    });
+    Store out{std::min(now, Time(index->taken - Duration(wall_offset_ns))), std::move(index->shared), {}, index->disk};
+    for (const auto& entry : index->history) {
+        auto revision = decode<Revision>(entry.revision);
+        if (!revision || !entry.files) return std::nullopt;
+        out.history.push_back({*std::move(revision), out.taken - entry.age, entry.files});
+    }
+    return is_whole ? std::optional(std::move(out)) : std::nullopt;
+}
+
+}  // namespace lvs::cluster

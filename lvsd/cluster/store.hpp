@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The shared set and the history, as the directory `cluster` of the state directory has them: one index that is replaced
+// at once, and a file for each blob, named by its hash. io/store_files.hpp reads and writes them.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+
+#include "lvsd/cluster/history.hpp"
+
+namespace lvs::cluster {
+
+struct Store {
+    Time taken{};  // the ages in `shared` count from here
+    SetState shared;
+    std::vector<History::Entry> history;
+    History::Disk disk;
+};
+
+struct StoreFiles {
+    std::string index;
+    std::map<std::uint64_t, Blob> blobs;
+};
+// `wall_offset_ns`: the wall clock minus the monotonic clock. Only the time that lvsd does not run depends on it.
+[[nodiscard]] StoreFiles print_store(const Store& store, std::int64_t wall_offset_ns);
+
+// The text of the blob with this hash; empty if there is none.
+using ReadBlob = std::function<std::string(std::uint64_t hash)>;
+// Absent: the index or one of its blobs is damaged. No time in the result is after `now`.
+[[nodiscard]] std::optional<Store> parse_store(std::string_view index, const ReadBlob& read_blob, Time now,
+                                               std::int64_t wall_offset_ns);
+
+}  // namespace lvs::cluster

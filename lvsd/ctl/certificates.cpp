@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The table of `lvsctl certificates`.
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include "lvsd/ctl/lists.hpp"
+
+namespace lvs::ctl {
+namespace {
+
+Cell expiry_cell(state::WallTime expires, state::WallTime now) {
+    if (expires == state::WallTime{}) return {"-", Style::warn};
+    const auto seconds = std::chrono::floor<std::chrono::seconds>(expires.time_since_epoch()).count();
+    const auto date = fmt::format("{:%Y-%m-%d}", fmt::gmtime(static_cast<std::time_t>(seconds)));
+    if (expires < now) return {date + " (expired)", Style::bad};
+    return {fmt::format("{} ({})", date, short_span(expires - now))};
+}
+
+Cell order_cell(const state::Certificate& certificate, state::WallTime now) {
+    const auto when = certificate.next_order > now ? "in " + short_span(certificate.next_order - now) : "is due";
+    if (certificate.error.empty()) return {certificate.file.empty() ? "next order " + when : "", Style::dim};
+    return {printable(certificate.error) + (certificate.file.empty() ? "; next order " + when : ""), Style::bad};
+}
+
+}  // namespace
+
+std::string certificates_table(const state::Snapshot& snapshot, const View& view) {
+    if (snapshot.certificates.empty()) return "no service has `certificates` or `acme`\n";
+    Table table({{"NAMES"}, {"ISSUER"}, {"EXPIRES"}, {"ORIGIN"}, {"REASON"}});
+    for (const auto& each : snapshot.certificates) {
+        const auto origin =
+            (each.file.empty() ? "ACME" : each.file) + (each.director.empty() ? "" : " on " + each.director);
+        table.add({{printable(fmt::format("{}", fmt::join(each.names, " "))), Style::bold},
+                   {each.issuer.empty() ? "-" : printable(each.issuer)},
+                   expiry_cell(each.expires, view.now),
+                   {printable(origin)},
+                   order_cell(each, view.now)});
+    }
+    return table.render(view.color, view.width);
+}
+
+}  // namespace lvs::ctl

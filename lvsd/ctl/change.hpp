@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Shared by the commands that change something. Private to lvsctl.
+#pragma once
+
+#include <boost/json.hpp>
+#include <string>
+
+#include "lvsd/ctl/command.hpp"
+
+namespace lvs::ctl {
+
+inline constexpr std::uint64_t kLong = 120'000'000;  // microseconds; lvsd needs long to plan a large file
+
+// As ask(), with a long deadline. On a terminal it says after two seconds what it waits for.
+[[nodiscard]] Result<std::string> ask_patiently(const Source& source, MethodCall question, std::string_view waits_for);
+
+[[nodiscard]] std::uint64_t microseconds(const std::string& span);  // the span is valid; empty: 0
+[[nodiscard]] CLI::Validator is_not_zero();                         // on D-Bus a span of 0 means "never"
+[[nodiscard]] std::string text_of(const boost::json::value& text);  // printable
+
+// Where a command has arrived, as lines; empty without other members. It warns if lvsd could not store the command.
+[[nodiscard]] std::string arrival_text(const boost::json::value& answer);
+
+}  // namespace lvs::ctl

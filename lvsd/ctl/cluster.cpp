@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The commands that list and change the members of the cluster.
+#include <fmt/core.h>
+
+#include "lvsd/ctl/cells.hpp"
+#include "lvsd/ctl/change.hpp"
+
+namespace lvs::ctl {
+namespace {
+
+namespace json = boost::json;
+
+// The report of a member on the cluster link. Null: there is none.
+const state::Peer* peer_of(const state::Cluster& cluster, const state::Member& member) {
+    for (const auto& peer : cluster.peers)
+        if (std::ranges::count(peer.ways, member.address, &state::PeerWay::address) != 0) return &peer;
+    return nullptr;
+}
+
+struct ListMembers : Command {
+    void declare(CLI::App& /*app*/) override {}
+    int run(const Context& context) override {
+        const auto overview = fetch_overview(context.source, {});
+        if (!overview) return report_error(overview.error());
+        const auto& cluster = overview->cluster;
+        if (context.json) {
+            const auto members = json::parse(state::to_json(*overview)).at("cluster").at("members");
+            return print(json::serialize(json::object{
+                             {"name", cluster.name}, {"replicates", cluster.replicates}, {"members", members}}) +
+                         '\n');
+        }
+        if (!cluster.replicates)
+            return print(printable(cluster.name) + " is in no cluster; make one with lvsctl cluster init\n");
+        const auto view = view_of_terminal();
+        Table table({{"MEMBER"}, {"ADDRESS"}, {"LINK"}, {"REASON"}});
+        table.add(
+            {{cluster.name, Style::bold}, {"-", Style::dim}, {"this director"}, {role_text(*overview), Style::dim}});
+        for (const auto& member : cluster.members) {
+            const auto* peer = peer_of(cluster, member);
+            table.add({{member.name, Style::bold},
+                       {to_string(member.address)},
+                       member.is_connected ? Cell{"connected", Style::good} : Cell{"unreachable", Style::bad},
+                       {!member.is_connected ? member.reason
+                        : peer != nullptr    ? peer->summary
+                                             : "",
+                        Style::dim}});
+        }
+        return print(table.render(view.color, view.width));
+    }
+};
+
+class Init : public Command {
+public:
+    void declare(CLI::App& app) override {
+        app.add_option("--address", address_, "the address of this director that the new one can reach")
+            ->type_name("ADDRESS");
+        app.footer("It makes the cluster's key unless there is one. Run it again for each further director.");
+    }
+    int run(const Context& context) override {
+        const auto answer = ask_patiently(context.source, {"ClusterInit", {address_}}, "the disk");
+        if (!answer) return report_error(answer.error());
+        if (context.json) return print(*answer + '\n');
+        const auto whole = json::parse(*answer);
+        const Duration life = std::chrono::microseconds(whole.at("expires_us").to_number<std::int64_t>());
+        fmt::print(stderr,
+                   "Run this on the other director within {}. It works once, and gives that director the key:\n",
+                   to_string(life));
+        const auto address = text_of(whole.at("address"));
+        return print(fmt::format("lvsctl cluster join {} {}\n",
+                                 address.starts_with('[') ? "'" + address + "'" : address, text_of(whole.at("token"))));
+    }
+
+private:
+    std::string address_;
+};
+
+class JoinCluster : public Command {
+public:
+    void declare(CLI::App& app) override {
+        app.add_option("ADDRESS", address_, "of the director on which lvsctl cluster init has run")->required();
+        app.add_option("TOKEN", token_, "as lvsctl cluster init has printed it")->required();
+        app.footer(
+            "The cluster's configuration replaces that of this director. lvsd keeps a copy of the former files.");
+    }
+    int run(const Context& context) override {
+        const auto answer = ask_patiently(context.source, {"ClusterJoin", {address_, token_}}, "the other director");
+        if (!answer) return report_error(answer.error());
+        if (context.json) return print(*answer + '\n');
+        const auto whole = json::parse(*answer);
+        std::string members, notes;
+        for (const auto& member : whole.at("members").as_array())
+            members += (members.empty() ? "" : ", ") + text_of(member);
+        for (const auto& note : whole.at("notes").as_array())
+            notes += text_of(note) + '\n';
+        return print(fmt::format("joined {}; configuration {} is in force\n{}", members,
+                                 json::serialize(whole.at("revision")), notes));
+    }
+
+private:
+    std::string address_, token_;
+};
+
+class RemoveMember : public Command {
+public:
+    void declare(CLI::App& app) override {
+        app.add_option("MEMBER", member_, "its name or its address")->required();
+        app.footer(
+            "The others get a new key. Stop lvsd on the removed director: VRRP has no key, so it could still become "
+            "master.");
+    }
+    int run(const Context& context) override {
+        const auto answer = ask_patiently(context.source, {"ClusterRemove", {member_}}, "the other members");
+        if (!answer) return report_error(answer.error());
+        if (context.json) return print(*answer + '\n');
+        return print(printable(member_) +
+                     " is removed, and the cluster has a new key. Stop lvsd there, if it still runs.\n");
+    }
+
+private:
+    std::string member_;
+};
+
+struct Rekey : Command {
+    void declare(CLI::App& app) override {
+        app.footer("All members must be reachable. No connection of a client ends.");
+    }
+    int run(const Context& context) override {
+        const auto answer = ask_patiently(context.source, {"ClusterRekey"}, "the other members");
+        if (!answer) return report_error(answer.error());
+        return print(context.json ? *answer + '\n' : "The cluster has a new key.\n");
+    }
+};
+
+constexpr std::array kCluster{
+    CommandRow{"cluster", "list the members of the cluster, or change them", make_command<ListMembers>},
+    CommandRow{"cluster init", "make a cluster, and print the command with which a director joins it",
+               make_command<Init>},
+    CommandRow{"cluster join", "get the key, the configuration, the certificates and the overrides of a cluster",
+               make_command<JoinCluster>},
+    CommandRow{"cluster remove", "remove a member, and change the key", make_command<RemoveMember>},
+    CommandRow{"cluster rekey", "change the key on all members", make_command<Rekey>},
+};
+
+}  // namespace
+
+std::span<const CommandRow> cluster_commands() {
+    return kCluster;
+}
+
+}  // namespace lvs::ctl

@@ -1,0 +1,290 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The operator's commands to the cluster, and the replies that wait for other members (lvsd/dbus/api.md).
+#include <fmt/core.h>
+#include <algorithm>
+#include <boost/json.hpp>
+#include <utility>
+
+#include "checkers/checkers.hpp"
+#include "lvsd/base/messages.hpp"
+#include "lvsd/director/director.hpp"
+#include "lvsd/director/replies.hpp"
+#include "lvsd/director/status/event_of.hpp"
+
+namespace lvs::director {
+namespace {
+
+namespace json = boost::json;
+using namespace std::chrono_literals;
+
+// "192.0.2.2", "192.0.2.2:8849"
+std::optional<Endpoint> with_port(const std::string& text, std::uint16_t port) {
+    const auto address = IpAddress::parse(text);
+    return address ? std::optional(Endpoint{*address, port}) : parse_endpoint(text);
+}
+
+// The address at which a new director probably reaches this one.
+std::optional<IpAddress> best_address(const model::Config& config, const OwnAddresses& all) {
+    const auto rank = [&config](const auto& each) {
+        const auto& [address, interface] = each;
+        const bool has_router = std::ranges::count(config.routers, interface, &model::VirtualRouter::interface) != 0;
+        return std::tuple(interface != config.sync.interface, !has_router, address.family());
+    };
+    auto usable = all;
+    std::erase_if(usable, [&config](const auto& each) {
+        bool is_virtual = false;
+        for (const auto& router : config.routers)
+            for (const auto* list : {&router.addresses, &router.excluded})
+                for (const auto& entry : *list)
+                    is_virtual |= entry.address == each.first;
+        return is_virtual || each.second == "lo" || each.first.is_link_local();
+    });
+    return usable.empty() ? std::nullopt : std::optional(std::ranges::min_element(usable, {}, rank)->first);
+}
+
+std::string absent_names(const std::vector<cluster::MemberStatus>& members) {
+    std::string out;
+    for (const auto& member : members)
+        if (!member.is_connected) out += (out.empty() ? "" : ", ") + member.name;
+    return out;
+}
+
+}  // namespace
+
+void Director::command_cluster(Time now, const Request& request) {
+    const auto& command = request.command;
+    const auto refusal = [&](std::string text) { add(Reply{request.id, refuse("InvalidArgument", std::move(text))}); };
+    const auto port = files_.cluster.port;
+    if (!files_.cluster.channel) return refusal("`channel` of [cluster] is false, so this director is in no cluster");
+    if (command.action == "init") {
+        const auto own = best_address(engine_.config(), request.addresses);
+        const auto via = with_port(command.target.empty() && own ? to_string(*own) : command.target, port);
+        if (!via) return refusal("expected an address of this director that the new one can reach; give --address");
+        const bool is_new = replica_.key().empty();
+        const json::object answer{
+            {"address", via->port == model::Cluster().port ? to_string(via->address) : to_string(*via)},
+            {"token", replica_.invite(now)},
+            {"expires_us", cluster::kTokenLife / 1us},
+            {"new_key", is_new}};
+        waiting_.push_back({request.id, now + 10s, AwaitKey{replica_.key(), json::serialize(answer)}});
+    } else if (command.action == "join") {
+        const auto via = with_port(command.target, model::Cluster().port);
+        if (!via)
+            return refusal(
+                fmt::format("{} is no address; copy the line that lvsctl cluster init has printed", command.target));
+        replica_.join(*via, command.token);
+        waiting_.push_back({request.id, now + 60s, AwaitJoin{}});
+    } else {
+        change_key(now, request);
+    }
+}
+
+// A removed director still has the key, so it gets none of the next.
+void Director::change_key(Time now, const Request& request) {
+    const auto& command = request.command;
+    const auto refusal = [&](std::string name, std::string text) {
+        add(Reply{request.id, refuse(std::move(name), std::move(text))});
+    };
+    if (replica_.key().empty()) return refusal("InvalidArgument", "this director has no key; see lvsctl cluster init");
+    auto members = replica_.members();
+    if (command.action == "remove") {
+        const auto is_named = [&command](const cluster::Member& each) {
+            return each.name == command.target || IpAddress::parse(command.target) == each.address;
+        };
+        if (const auto count = std::ranges::count_if(members, is_named); count != 1)
+            return refusal("InvalidArgument",
+                           count != 0
+                               ? fmt::format("several members are called {}; give the address", command.target)
+                               : fmt::format("no other member is called {}; see lvsctl cluster", command.target));
+        const auto found = std::ranges::find_if(members, is_named);
+        emit(now, events::daemon_event(ev::cluster, Level::notice, found->name + " is removed"));
+        replica_.remove(now, found->id);
+    } else if (const auto absent = absent_names(members); !absent.empty()) {
+        return refusal("Unreachable", absent + " cannot be reached, and would be locked out; nothing was changed");
+    }
+    const json::object answer{{"action", command.action}};
+    waiting_.push_back({request.id, now + 10s, AwaitKey{replica_.change_key(now), json::serialize(answer)}});
+}
+
+void Director::command_confirm(Time now, const Request& request) {
+    if (!history_.confirm(now, replica_.shared()))
+        return add(Reply{request.id,
+                         refuse("InvalidArgument", "no configuration waits for a confirmation; see lvsctl history")});
+    const auto number = history_.head(now)->revision.number;
+    emit(now, events::daemon_event(ev::reload, Level::notice, fmt::format("configuration {} is confirmed", number)));
+    update_history(now);
+    waiting_.push_back({request.id, now + 3s,
+                        AwaitArrival{cluster::Topic::shared, replica_.shared().version(),
+                                     json::serialize(json::object{{"revision", number}})}});
+}
+
+// ---- servers ----------------------------------------------------------------------------------------------
+
+void Director::command_added_server(Time now, const Request& request) {
+    const auto& command = request.command;
+    const auto refusal = [&](std::string name, std::string text) {
+        add(Reply{request.id, refuse(std::move(name), std::move(text))});
+    };
+    const auto slash = command.target.rfind('/');
+    const auto address = slash == std::string::npos ? std::nullopt : parse_endpoint(command.target.substr(slash + 1));
+    if (!address) return refusal("InvalidArgument", "expected SERVICE/ADDRESS:PORT, such as web/10.0.0.13:80");
+    const engine::ServerId server{command.target.substr(0, slash), *address};
+    const auto is_it = [&](const cluster::Item<AddedServer>& item) {
+        const auto* service = service_of(engine_.config(), item.value.target);
+        return item.value.target.server == *address &&
+               (service != nullptr ? service->name : item.value.target.service) == server.first;
+    };
+    const bool is_in_file = engine_.has_server(server) && !additions_.servers.contains(server);
+    const bool was_added = std::ranges::any_of(added_, is_it), adds = command.action == "add";
+    if (is_in_file && (adds || !was_added))
+        return refusal("InvalidArgument", command.target + " is in the configuration file; change it there");
+    if (!adds && !was_added) return refusal("NoSuchServer", "there is no server " + command.target);
+    if (adds) {
+        const auto& services = written().services;
+        const auto found = std::ranges::find(services, server.first, &model::VirtualService::name);
+        if (found == services.end()) return refusal("NoSuchServer", "there is no service " + server.first);
+        auto trial = *found;
+        const auto weight = command.has_weight ? Weight::make(command.weight) : std::nullopt;
+        if (command.has_weight && !weight) return refusal("InvalidArgument", "a weight is from 0 to 65535");
+        if (const auto fits = config::add_server(trial, *address, weight, command.route, checkers::kinds()); !fits)
+            return refusal("InvalidArgument", fits.error().context);
+    }
+    replica_.overrides().erase_if<AddedServer>(is_it);
+    if (adds)
+        replica_.overrides().add(
+            now, AddedServer{ref_of(engine_, server), command.has_weight ? std::optional(command.weight) : std::nullopt,
+                             command.route});
+    emit(now, override_event(server, command.action, ""));
+    update_added_servers();
+    if (has_new_addresses_) configure_engine(now, written());
+    for (const auto* action : {"enable", "reset-weight"})  // the next server with this address is another one
+        if (!adds && !is_in_file) orders_.give(now, {dbus::Command::Verb::server, "", action, ""}, {server});
+    reply_when_arrived(now, request, {server});
+}
+
+cluster::Counted Director::count_connections(const cluster::CountConnections& question) const {
+    cluster::Counted out{question.question};
+    for (const auto& server : servers_named(engine_, question.target)) {
+        const auto* service = engine_.service(server.first);
+        if (service == nullptr) continue;
+        const auto status = std::ranges::find(service->servers, server.second, &engine::ServerStatus::address);
+        if (status == service->servers.end()) continue;
+        out.is_in_use |= !status->overrides.admin && !status->is_leaving;
+        if (!engine_.awaits_connections(server)) continue;
+        out.is_draining = true;
+        out.connections += status->drain->connections.value_or(0);
+    }
+    return out;
+}
+
+void Director::command_count(Time now, const Request& request) {
+    const cluster::CountConnections question{static_cast<std::uint64_t>(request.id), request.command.target};
+    AwaitCounts counts{{{replica_.id(), count_connections(question)}},
+                       request.command.scope == dbus::Command::Scope::local};
+    for (const auto member : counts.is_local ? std::vector<cluster::DirectorId>() : replica_.connected())
+        replica_.send(member, question);
+    waiting_.push_back({request.id, now + 3s, std::move(counts)});
+}
+
+void Director::on_count_letter(const cluster::Letter& letter) {
+    if (const auto* question = std::get_if<cluster::CountConnections>(&letter.message))
+        replica_.send(letter.from, count_connections(*question));
+    const auto* counted = std::get_if<cluster::Counted>(&letter.message);
+    for (auto& each : waiting_)
+        if (auto* counts = std::get_if<AwaitCounts>(&each.what);
+            counts != nullptr && counted != nullptr && each.id == RequestId{counted->question})
+            counts->answers.emplace(letter.from, *counted);
+}
+
+// ---- replies that wait ------------------------------------------------------------------------------------
+
+void Director::reply_when_arrived(Time now, const Request& request, const std::vector<engine::ServerId>& servers) {
+    if (request.command.scope == dbus::Command::Scope::local || replica_.members().empty())
+        return reply_when_stored(now, request.id, override_answer(servers, true), override_answer(servers, false));
+    ++sources_.commands;
+    waiting_.push_back(
+        {request.id, now + 1s,
+         AwaitArrival{cluster::Topic::overrides, replica_.overrides().version(), override_answer(servers, true).text}});
+}
+
+void Director::answer_waiting(Time now) {
+    std::erase_if(waiting_, [&](const Waiting& each) {
+        const auto answer =
+            std::visit([&](const auto& what) { return answer_to(last_step_, what, now >= each.deadline); }, each.what);
+        if (answer) add(Reply{each.id, *answer});
+        return answer.has_value();
+    });
+}
+
+std::optional<dbus::Answer> Director::answer_to(Time, const AwaitArrival& what, bool is_late) const {
+    const auto has_stored = [&](cluster::DirectorId id) { return replica_.has_stored(id, what.topic, what.version); };
+    if (!is_late && !(has_stored(replica_.id()) && std::ranges::all_of(replica_.connected(), has_stored)))
+        return std::nullopt;
+    auto out = json::parse(state::to_utf8(what.answer)).as_object();
+    json::array directors{{{"name", replica_.name()}, {"arrived", true}}};
+    for (const auto& member : replica_.members())
+        directors.push_back(
+            {{"name", member.name}, {"arrived", replica_.has_seen(member.id, what.topic, what.version)}});
+    out["stored"] = has_stored(replica_.id());
+    out["directors"] = std::move(directors);
+    return dbus::Answer{json::serialize(out), "", ""};
+}
+
+std::optional<dbus::Answer> Director::answer_to(Time, const AwaitCounts& what, bool is_late) const {
+    const auto has_answered = [&what](cluster::DirectorId id) { return what.answers.contains(id); };
+    if (!is_late && !what.is_local && !std::ranges::all_of(replica_.connected(), has_answered)) return std::nullopt;
+    auto members = what.is_local ? std::vector<cluster::MemberStatus>() : replica_.members();
+    members.insert(members.begin(), {{replica_.id(), replica_.name(), {}}, true});
+    json::array directors;
+    for (const auto& member : members) {
+        const auto counted = has_answered(member.id) ? what.answers.at(member.id) : cluster::Counted{};
+        const auto* state = !has_answered(member.id) ? (member.is_connected || member.is_heard ? "unknown" : "absent")
+                            : counted.is_in_use      ? "in-use"
+                            : counted.is_draining    ? "draining"
+                                                     : "drained";
+        directors.push_back({{"name", member.name}, {"state", state}, {"connections", counted.connections}});
+    }
+    return dbus::Answer{json::serialize(json::object{{"directors", std::move(directors)}}), "", ""};
+}
+
+std::optional<dbus::Answer> Director::answer_to(Time, const AwaitKey& what, bool is_late) const {
+    const auto absent = absent_names(replica_.members());
+    if (replica_.key() == what.key && replica_.is_key_written() && (replica_.is_shared_everywhere() || is_late))
+        return dbus::Answer{what.answer, "", ""};
+    if (replica_.key() == what.key && !behind_.why.empty()) return refuse("Refused", behind_.why);
+    if (replica_.key() != what.key && !absent.empty())
+        return refuse("Unreachable", "the key changes once " + absent + " is back, or is removed, too");
+    if (!is_late) return std::nullopt;
+    return refuse("Refused", "the key has not changed: a member cannot store it, or another change came between");
+}
+
+std::optional<dbus::Answer> Director::answer_to(Time now, const AwaitJoin&, bool is_late) const {
+    const auto& [via, connection, has_key, failure] = *replica_.joining();
+    if (failure == cluster::kWrongSecret)
+        return refuse("Refused", to_string(via) +
+                                     " does not take this token. A token works once and expires; run lvsctl "
+                                     "cluster init there for a new one");
+    if (!failure.empty())
+        return refuse("Unreachable",
+                      fmt::format("{}: {}; lvsd must run there with the key that lvsctl cluster init makes, "
+                                  "and its firewall must accept this TCP port",
+                                  to_string(via), failure));
+    if (has_key && !behind_.why.empty()) return refuse("Refused", "this director has the key, but " + behind_.why);
+    if (has_key && history_.head(now) != nullptr && runs_head(now) && history_.is_written(now) &&
+        is_history_stored(now)) {
+        json::array members;
+        for (const auto& member : replica_.members())
+            if (member.is_connected) members.emplace_back(member.name);
+        const json::object out{{"members", std::move(members)},
+                               {"revision", history_.head(now)->revision.number},
+                               {"notes", json::array(replaced_.begin(), replaced_.end())}};
+        return dbus::Answer{json::serialize(out), "", ""};
+    }
+    if (!is_late) return std::nullopt;
+    return refuse("Unreachable",
+                  has_key ? "this director has the key, but the configuration has not arrived; see lvsctl cluster"
+                          : to_string(via) + " does not answer");
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/io/drivers/cluster_files.hpp"
+
+#include <fmt/core.h>
+#include <unistd.h>
+
+#include "lvsd/cluster/io/bundle_files.hpp"
+#include "lvsd/cluster/io/store_files.hpp"
+#include "lvsd/runtime/runtime.hpp"
+
+namespace lvs::director {
+namespace {
+
+constexpr std::size_t kShortestKey = 16;
+
+std::string own_key_file(const std::string& state_dir) {
+    return state_dir + "/cluster.key";
+}
+
+// A new key also goes to the state directory: the cluster's configuration may name no `key_file`.
+Result<void> write_key(const WriteFiles& wanted, const Places& places) {
+    const auto own = own_key_file(places.state_dir), path = wanted.key_file.empty() ? own : wanted.key_file;
+    if (wanted.key.empty() || (wanted.files && ::access(path.c_str(), F_OK) == 0)) return {};
+    if (!wanted.files && path != own)
+        if (auto written = write_file_atomically(own, wanted.key + '\n', 0600); !written) return written;
+    return write_file_atomically(path, wanted.key + '\n', 0600);
+}
+
+FilesWritten write_files(const WriteFiles& wanted, const Places& places) {
+    if (const auto written = write_key(wanted, places); !written) return {to_string(written.error())};
+    const auto bundle = wanted.files ? cluster::decode<cluster::Bundle>(wanted.files->text) : std::nullopt;
+    if (!bundle) return {};
+    auto notes = cluster::install_files(*bundle, places.config, wanted.known, places.state_dir + "/replaced");
+    return notes ? FilesWritten{"", *std::move(notes)} : FilesWritten{to_string(notes.error())};
+}
+
+}  // namespace
+
+bool is_missing(const Result<std::string>& key) {
+    return key ? key->empty() : key.error().code == std::errc::no_such_file_or_directory;
+}
+
+Result<std::string> read_key(const model::Cluster& cluster, const std::string& state_dir) {
+    const auto path = cluster.key_file.empty() ? own_key_file(state_dir) : cluster.key_file;
+    if (cluster.key_file.empty() && (state_dir.empty() || ::access(path.c_str(), F_OK) != 0)) return {};
+    const auto* where = cluster.key_file.empty() ? "the cluster's key" : "`key_file` of [cluster]";
+    auto key = read_file(path);
+    if (!key) return fail_in(where, key.error());
+    key->erase(key->find_last_not_of(" \t\r\n") + 1);
+    if (key->size() < kShortestKey)
+        return fail(std::errc::invalid_argument,
+                    fmt::format("{}: {} has {} characters, expected at least {}; make one with `openssl rand -hex 32`",
+                                where, path, key->size(), kShortestKey));
+    return key;
+}
+
+void ClusterFiles::write(WriteFiles files) {
+    config_worker_.run([files = std::move(files), places = places_] { return write_files(files, places); }, on_done_);
+}
+
+void ClusterFiles::store(const Versioned<cluster::Store>& next) {
+    if (std::exchange(is_storing_, true)) {
+        waiting_ = next;
+        return;
+    }
+    store_worker_.run(
+        [store = next.value, directory = places_.state_dir] { return cluster::write_store(directory, store); },
+        [this, generation = next.generation](const Result<void>& written) {
+            is_storing_ = false;
+            if (waiting_) store(*std::exchange(waiting_, {}));
+            on_done_(ClusterStored{generation, written ? "" : to_string(written.error())});
+        });
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,290 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The director's part in rollouts (lvsd/cluster/rollout.hpp), and how it follows the head of its history.
+#include <fmt/format.h>
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/base/messages.hpp"
+#include "lvsd/director/director.hpp"
+#include "lvsd/director/replies.hpp"
+
+namespace lvs::director {
+namespace {
+
+using Scope = dbus::Command::Scope;
+
+constexpr Duration kFollowAgain = std::chrono::seconds(10);
+constexpr Duration kLongestRollout = std::chrono::minutes(3);  // for a coordinator that hangs
+constexpr std::size_t kLongestSummary = 200;
+
+std::string absentees_text(const std::vector<cluster::MemberStatus>& members) {
+    std::string out;
+    for (const auto& member : members)
+        if (!member.is_connected)
+            out += fmt::format("{} cannot be reached{}{}; ", member.name, member.why.empty() ? "" : ": ", member.why);
+    return out;
+}
+
+}  // namespace
+
+cluster::Revision Director::revision_of(const Reload& reload, std::string summary) {
+    if (summary.size() > kLongestSummary) summary.replace(kLongestSummary, std::string::npos, "...");
+    return {.id = replica_.random(),
+            .user = reload.command.user,
+            .director = sources_.reloads == 0 ? name_in(*reload.candidate->loaded.config) : replica_.name(),
+            .summary = std::move(summary),
+            .confirm_within = reload.command.confirm_within,
+            .texts = reload.candidate->files.texts};
+}
+
+// ---- before a reload reads its files ----------------------------------------------------------------------
+
+// False: it is refused.
+bool Director::choose_files(Time now, Reload& reload) {
+    const auto& command = reload.command;
+    if (reload.role != Reload::Role::alone || !reload.applies()) return true;
+    if (command.verb == dbus::Command::Verb::rollback) {
+        const auto* entry = history_.find(now, command.number);
+        if (entry == nullptr) {
+            reply(reload,
+                  refuse("InvalidArgument",
+                         command.number == 0
+                             ? "the history has no other configuration"
+                             : fmt::format("the history has no configuration {}; see lvsctl history", command.number)));
+            return false;
+        }
+        reload.files = entry->files;
+        reload.command.number = entry->revision.number;
+        reload.command.force = true;
+        // Files that came from one director's disk may be right only there.
+        if (history_.head(now)->revision.is_local && entry->revision.is_local) reload.command.scope = Scope::local;
+    }
+    if (replica_.members().empty()) reload.command.scope = Scope::local;
+    if (command.scope != Scope::local || reload.files || command.confirm_within != Duration{})
+        reload.role = Reload::Role::coordinator;
+    return true;
+}
+
+ReadConfig Director::read_request(const Reload& reload) const {
+    ReadConfig out{path_of(reload), reload.files, std::nullopt};
+    if (reload.role != Reload::Role::coordinator && reload.role != Reload::Role::participant) return out;
+    out.known = history_.distributed();
+    const auto& former = reload.role == Reload::Role::coordinator ? files_.texts : reload.part.former;
+    out.known->insert(out.known->end(), former.begin(), former.end());
+    return out;
+}
+
+// ---- the coordinator --------------------------------------------------------------------------------------
+
+// False: it is refused.
+bool Director::begin_rollout(Time now, Reload& reload) {
+    const auto& command = reload.command;
+    const auto members = command.scope == Scope::local ? std::vector<cluster::MemberStatus>() : replica_.members();
+    if (const auto absent = absentees_text(members); !absent.empty() && command.scope != Scope::partial) {
+        reply(reload, refuse("Unreachable", absent + "nothing was changed. With --partial lvsd goes on, and a member "
+                                                     "catches up when it returns; --local changes only this director"));
+        return false;
+    }
+    auto revision = revision_of(reload, command.verb == dbus::Command::Verb::rollback
+                                            ? fmt::format("rollback to {}", command.number)
+                                            : changes_text(reload));
+    revision.is_local = members.empty();
+    offer_certificates(now, *reload.candidate);
+    reload.part = {replica_.id(), replica_.epoch(replica_.id()), revision.id, now + kLongestRollout};
+    cluster::Prepare prepare{std::move(revision), reload.candidate->files.bundle, command.force, files_.texts};
+    rollouts_.push_back({cluster::Rollout(now, replica_, std::move(prepare), members), *reload.id});
+    reload.id.reset();
+    return true;
+}
+
+// After a failure the reply waits until this director has gone back.
+void Director::advance_rollouts(Time now) {
+    std::erase_if(rollouts_, [&](Coordinated& each) {
+        each.rollout.update(now, replica_);
+        const bool is_open = std::ranges::any_of(reloads_, [&each](const Reload& reload) {
+            return reload.role == Reload::Role::follower || reload.part.revision == each.rollout.revision().id;
+        });
+        if (!each.rollout.has_ended() || is_open) return false;
+        const auto& failure = each.rollout.failure();
+        if (failure.empty()) {
+            add(Reply{each.id, rollout_answer(each.own, each.rollout)});
+        } else if (!each.own.error_name.empty()) {
+            add(Reply{each.id, std::move(each.own)});
+        } else {
+            const auto text = failure + "; all directors keep the former configuration";
+            emit(now, events::daemon_event(ev::reload_refused, Level::error, text));
+            add(Reply{each.id, refuse("Refused", text)});
+        }
+        return true;
+    });
+}
+
+// ---- every director of a rollout --------------------------------------------------------------------------
+
+void Director::on_prepare(Time now, cluster::DirectorId from, cluster::Prepare& prepare) {
+    const auto is_open = [](const Reload& each) { return each.part.revision != 0 && !each.part.is_finished; };
+    Reload reload{
+        .id = std::nullopt,
+        .command = {dbus::Command::Verb::apply, {}, {}, {}, prepare.force},
+        .role = Reload::Role::participant,
+        .files = prepare.files,
+        .part = {from, replica_.epoch(from), prepare.revision.id, now + kLongestRollout, std::move(prepare.former)}};
+    reload.command.confirm_within = prepare.revision.confirm_within;
+    if (stop_ || !prepare.files)
+        reply(reload, refuse("NotReady", "lvsd is stopping"));
+    else if (std::ranges::any_of(reloads_, is_open))
+        reply(reload, refuse("NotReady", "another apply is under way; try again"));
+    else
+        queue_reload(std::move(reload));
+}
+
+void Director::on_rollout_letter(Time now, cluster::Letter& letter) {
+    if (auto* prepare = std::get_if<cluster::Prepare>(&letter.message)) on_prepare(now, letter.from, *prepare);
+    if (const auto* vote = std::get_if<cluster::Vote>(&letter.message))
+        for (auto& each : rollouts_)
+            each.rollout.on_vote(letter.from, *vote);
+    const auto* go = std::get_if<cluster::Switch>(&letter.message);
+    const auto* finish = std::get_if<cluster::Finish>(&letter.message);
+    for (auto& reload : reloads_) {
+        reload.part.may_switch |= go != nullptr && go->revision == reload.part.revision;
+        reload.part.is_finished |= finish != nullptr && finish->revision == reload.part.revision;
+    }
+}
+
+// A reload that waits for its files, or for the facts of this machine, must take that answer first.
+bool Director::has_left_rollout(Time now, Reload& reload) const {
+    auto& part = reload.part;
+    if (part.revision == 0) return false;
+    part.is_finished |= replica_.epoch(part.coordinator) != part.epoch || now >= part.expires;
+    return part.is_finished && reload.stage != Reload::Stage::probing &&
+           (reload.stage != Reload::Stage::loading || reload.candidate);
+}
+
+// Why this director refuses the files of a rollout, although they are valid. Empty: it does not.
+std::string Director::objection_to(const Reload& reload) const {
+    const auto& disk = reload.candidate->disk;
+    const auto& name = config_of(reload).cluster.name;
+    if (!disk.obstacle.empty()) return "cannot " + disk.obstacle + "; `systemctl reload lvsd` writes no file";
+    if (reload.role == Reload::Role::participant && !name.empty() && name != replica_.name())
+        return fmt::format("`name` of [cluster] is \"{}\", but all directors get this file; remove that line", name);
+    if (disk.edited.empty() || reload.command.force) return {};
+    return fmt::format(
+        "{} was edited by hand there, and the apply would replace it; put what differs into [director.NAME]. To "
+        "replace "
+        "it anyway, with a copy in the state directory: lvsctl apply --force",
+        fmt::join(disk.edited, ", "));
+}
+
+// The state directory must first know that the files may be on the disk without being committed.
+bool Director::accept(Time now, Reload& reload) {
+    if (!is_history_stored(now)) return false;
+    if (reload.command.confirm_within != Duration{} && !cluster_store_.trouble.empty()) {
+        reply(reload, refuse("NotReady", cluster_store_.trouble + ", so --confirm would not outlive a restart"));
+        return true;
+    }
+    const auto* head = history_.head(now);
+    cluster::Vote vote{.revision = reload.part.revision,
+                       .last_number = history_.last_number(),
+                       .has_it = head != nullptr && head->files->hash == reload.candidate->files.bundle->hash &&
+                                 !head->lapses() && !reload.candidate->disk.differs &&
+                                 reload.command.confirm_within == Duration{},
+                       .changes = !reload.plan.empty()};
+    for (const auto& router : engine_.config().routers)
+        vote.masters += engine_.is_master(router.name, Family::ipv4) || engine_.is_master(router.name, Family::ipv6);
+    for (const auto& path : reload.candidate->disk.edited)
+        vote.notes.push_back(path +
+                             " was edited by hand, and is replaced; `replaced` in the state directory has a copy");
+    replica_.send(reload.part.coordinator, std::move(vote));
+    former_texts_ = reload.role == Reload::Role::coordinator ? files_.texts : reload.part.former;
+    reload.stage = Reload::Stage::accepted;
+    return false;
+}
+
+void Director::vote(const Reload& reload, dbus::Answer answer) {
+    replica_.send(reload.part.coordinator, cluster::Vote{reload.part.revision, answer.error_text});
+    for (auto& each : rollouts_)
+        if (each.rollout.revision().id == reload.part.revision) each.own = std::move(answer);
+}
+
+// ---- the head of the history ------------------------------------------------------------------------------
+
+bool Director::is_applying() const {
+    const bool waits_to_write = !history_.is_written(last_step_) && behind_.why.empty();
+    return writing_ || waits_to_write ||
+           std::ranges::any_of(reloads_, [](const Reload& each) { return each.role != Reload::Role::alone; });
+}
+
+bool Director::runs_head(Time now) const {
+    const auto* head = history_.head(now);
+    return head == nullptr || head->files->hash == files_.bundle->hash;
+}
+
+// Runs between two reloads, because a reload must not read files that are about to change. True: reloads must wait.
+bool Director::follow_head(Time now) {
+    const bool is_written = history_.is_written(now) && replica_.is_key_written();
+    if (runs_head(now) && is_written) {
+        history_.propose(0);
+        behind_ = {};
+    }
+    if (writing_ || (runs_head(now) && is_written) || behind_.retry > now) return writing_.has_value();
+    const auto* head = history_.head(now);
+    if (!replica_.is_key_written()) {
+        add(WriteFiles{.key = replica_.key(), .key_file = files_.cluster.key_file});
+        writing_ = {.key = replica_.key(), .entry = {}};
+    } else if (!runs_head(now)) {
+        const auto& last = history_.entries().back();
+        if (last.has_lapsed(now) && last.files->hash == files_.bundle->hash && behind_.why.empty())
+            emit(now, events::daemon_event(ev::reload, Level::warning,
+                                           fmt::format("configuration {} was not confirmed within {}; going back to {}",
+                                                       last.revision.number, to_string(last.revision.confirm_within),
+                                                       head->revision.number)));
+        reloads_.push_front({.id = std::nullopt,
+                             .command = {dbus::Command::Verb::apply, {}, {}, {}, true},
+                             .role = Reload::Role::follower,
+                             .files = head->files});
+        return false;
+    } else if (is_history_stored(now)) {  // otherwise a restart would take the files for the operator's
+        add(WriteFiles{head->files, known_texts(), replica_.key(), files_.cluster.key_file});
+        writing_ = {.key = {}, .entry = *head};
+    }
+    return true;
+}
+
+// Replacing a file with one of these texts needs no warning.
+std::vector<std::uint64_t> Director::known_texts() const {
+    auto out = history_.distributed();
+    out.insert(out.end(), former_texts_.begin(), former_texts_.end());
+    return out;
+}
+
+void Director::fall_behind(Time now, std::string why) {
+    if (why != behind_.why) emit(now, events::daemon_event(ev::reload_refused, Level::error, why + "; trying again"));
+    behind_ = {std::move(why), now + kFollowAgain};
+}
+
+bool Director::on(Time now, FilesWritten& written) {
+    const auto writing = std::exchange(writing_, std::nullopt);
+    replaced_ = std::move(written.notes);
+    for (const auto& note : replaced_)
+        emit(now, events::daemon_event(ev::reload, Level::warning, note));
+    // An operator who has edited such a file waits for its reload, which would read the other text.
+    std::erase_if(reloads_, [this](const Reload& reload) {
+        const bool is_void = !replaced_.empty() && reload.id && reload.command.verb == dbus::Command::Verb::apply &&
+                             path_of(reload) == start_.config_path;
+        if (is_void) reply(reload, refuse("Refused", "another apply came first: " + replaced_.front()));
+        return is_void;
+    });
+    if (!written.error.empty()) {
+        fall_behind(now, "cannot " + written.error);
+    } else if (writing && writing->entry) {
+        history_.on_written(*writing->entry);
+        ++desired_.files_written;
+    } else if (writing) {
+        files_.key = writing->key;
+        configure_replica(now);
+    }
+    return true;
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The operator's commands to servers, as items of the replicated set of overrides. The engine's overrides follow from
+// them and from the configuration, so directors with the same items and the same configuration have the same overrides.
+//
+// A server has two slots: one for drain, disable and maintenance, and one for the weight. An order erases the orders that
+// its director knows for the slot. If two directors give orders without hearing each other, the one that takes more
+// traffic from the server wins. So no drain is lost. A local override stays until the next order for its slot.
+//
+// Pure. Owner: the director.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "lvsd/cluster/replica.hpp"
+#include "lvsd/dbus/command.hpp"
+#include "lvsd/engine/engine.hpp"
+#include "lvsd/state/events.hpp"
+
+namespace lvs::director {
+
+// Directors take a new configuration one after the other. So a service is known by its address, too.
+struct ServerRef {
+    std::string service;
+    std::string address;  // ipvs::to_string() of its first key; empty: it is not configured
+    Endpoint server;
+    std::string host;  // the server's host name; empty: it has none
+    friend bool operator==(const ServerRef&, const ServerRef&) = default;
+};
+
+struct ServerOrder {
+    static constexpr cluster::Kind kKind = cluster::Kind::server_order;
+    std::uint64_t id = 0;  // random; it stays when the item is written again for a new name of its server
+    ServerRef target;
+    std::string action, reason;  // as in dbus::Command
+    std::uint32_t weight = 0;
+    Duration timeout{}, expires{};  // they count from the time at which the item was added
+    std::string director;           // where it was given
+    std::vector<std::uint64_t> replaces{};
+    ServerRef former{};  // the target before its last change, for the directors that still have that configuration
+};
+
+struct AddedServer {  // `lvsctl server add`
+    static constexpr cluster::Kind kKind = cluster::Kind::added_server;
+    ServerRef target;
+    std::optional<std::uint32_t> weight;
+    std::string route;
+    friend bool operator==(const AddedServer&, const AddedServer&) = default;
+};
+
+struct Additions {
+    std::set<engine::ServerId> servers;
+    std::vector<std::string> notes;  // sentences about the ones that `config` has no place for
+};
+// Gives `config` the servers that it does not have already.
+Additions add_servers(model::Config& config, const std::vector<cluster::Item<AddedServer>>& added);
+// The service for which a server was added. Null: there is none.
+[[nodiscard]] const model::VirtualService* service_of(const model::Config& config, const ServerRef& target);
+[[nodiscard]] ServerRef ref_of(const engine::Engine& engine, const engine::ServerId& server,
+                               const std::string& host = {});
+
+class ServerOrders {
+public:
+    ServerOrders(cluster::Replica& replica, engine::Engine& engine, engine::Changes& changes)
+        : replica_(replica), engine_(engine), changes_(changes) {}
+
+    // An override whose order is lost becomes a local one.
+    void restore(engine::OverrideMap& overrides, std::set<std::uint64_t> passed_over);
+    // Carries out a command that override_request() accepts.
+    void give(Time now, const dbus::Command& command, const std::vector<engine::ServerId>& servers);
+    // Call it in every step. Returns the events of the orders of other directors.
+    [[nodiscard]] std::vector<events::Event> update(Time now);
+    // Call these around Engine::configure(). The items then follow their servers to new names.
+    void before_configure(const std::vector<engine::KnownService>& services);  // as the engine has them now
+    void after_configure();
+
+    [[nodiscard]] std::optional<Time> deadline() const { return expiry_; }
+    // The orders that a local command has replaced on this director.
+    [[nodiscard]] const std::set<std::uint64_t>& passed_over() const { return passed_over_; }
+
+private:
+    using Order = cluster::Item<ServerOrder>;
+    using Slot = std::pair<engine::ServerId, bool>;  // true: the weight
+    [[nodiscard]] std::multimap<Slot, Order> placed() const;
+    [[nodiscard]] std::map<Slot, std::uint64_t> in_engine() const;  // with their orders; 0: local
+    void erase_obsolete(Time now);
+    void set(Time now, const Slot& slot, const Order* order, std::uint64_t id);
+
+    cluster::Replica& replica_;
+    engine::Engine& engine_;
+    engine::Changes& changes_;
+    std::set<std::uint64_t> passed_over_;
+    std::set<std::uint64_t> followed_;   // during a configure(): the orders that name their servers as the engine does
+    std::vector<cluster::ItemId> ends_;  // orders that end an override; they go once every member has them
+    std::optional<std::uint64_t> read_;  // the generation of the orders at the last update; absent: update again
+    std::optional<Time> expiry_;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The facts that the parts of tls.hpp share.
+#pragma once
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "lvsd/base/base.hpp"
+
+namespace lvs::director {
+
+struct TlsFacts {
+    std::uint64_t id = 0;  // this director
+    std::string name{};
+    std::vector<std::uint64_t> connected{};  // the other members
+    bool is_settled = true;                  // the members that can be reached have sent their state
+    bool is_shared = true;                   // the connected members have all items
+    bool is_serving = true;
+    bool is_master = true;             // it is master of a virtual router, or there is none
+    std::uint64_t key_generation = 0;  // rises when the key of the cluster changes or a member is removed
+
+    [[nodiscard]] bool reaches(std::uint64_t director) const { return std::ranges::count(connected, director) != 0; }
+    friend bool operator==(const TlsFacts&, const TlsFacts&) = default;
+};
+
+}  // namespace lvs::director

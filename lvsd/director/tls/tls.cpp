@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/tls/tls.hpp"
+
+#include <fmt/format.h>
+#include <utility>
+
+#include "lvsd/base/host.hpp"
+#include "lvsd/base/messages.hpp"
+#include "lvsd/model/acme.hpp"
+#include "lvsd/model/tcp_proxy.hpp"
+
+namespace lvs::director {
+namespace {
+
+constexpr Duration kTlsPoll = std::chrono::minutes(1);  // for ages and dates
+constexpr std::uint16_t kHttpsPort = 443;
+
+std::uint64_t tls_generation(const cluster::ReplicatedSet& set) {
+    return std::max({set.generation<SharedFile>(), set.generation<TicketKey>(), set.generation<AcmeAttempt>(),
+                     set.generation<AcmeChallenge>(), set.generation<AcmeCertificate>()});
+}
+
+// The hosts that need ACME because no file of their service covers them.
+std::vector<std::string> hosts_to_order(const model::Acme& acme, const model::VirtualService& service,
+                                        const CertificateFiles& files) {
+    auto out = model::acme_hosts(acme, service);
+    const auto names = out.empty() ? std::set<std::string>() : files.names(service);
+    std::erase_if(out,
+                  [&names](const auto& host) { return names.contains(host) || names.contains(wildcard_of(host)); });
+    return out;
+}
+
+// Listens on port 80 where no service of the configuration does. It redirects the hosts that have port 443.
+proxy::Service challenge_service(const model::Config& config) {
+    proxy::Service out;
+    out.name = "port 80";  // no service of the configuration has a space in its name
+    out.is_optional = true;
+    std::vector<Endpoint> taken;
+    for (const auto& service : config.services)
+        for (const auto& address : addresses_of(service))
+            if (address.port == model::kChallengePort && service.protocol == model::Protocol::tcp)
+                taken.push_back(address);
+    std::set<std::string> hosts;
+    for (const auto& service : config.services) {
+        for (const auto& address : model::challenge_addresses(config.acme, service)) {
+            const auto covers = [&address](const Endpoint& each) {
+                return model::overlap(each, address) && (each == address || each.address.is_unspecified());
+            };
+            if (std::ranges::any_of(taken, covers)) continue;
+            taken.push_back(address);
+            out.addresses.push_back(address);
+        }
+        if (service.acme && std::ranges::count(addresses_of(service), kHttpsPort, &Endpoint::port) != 0)
+            for (const auto& route : service.routes)
+                hosts.insert(route.host);
+    }
+    for (const auto& host : hosts)
+        out.routes.push_back({.match = {host, ""}, .redirects = true, .servers = {}});
+    return out;
+}
+
+events::Event renewal_event(const state::Certificate& certificate, bool is_first) {
+    const auto names = fmt::format("{}", fmt::join(certificate.names, " "));
+    const auto origin = certificate.file.empty() ? "ACME" : certificate.file;
+    const auto expires = std::chrono::floor<std::chrono::seconds>(certificate.expires.time_since_epoch()).count();
+    return events::daemon_event(ev::certificate_renewed, Level::notice,
+                                fmt::format("{} certificate for {}, from {} on {}", is_first ? "a" : "a new", names,
+                                            origin, certificate.director),
+                                {{"names", names},
+                                 {"origin", origin},
+                                 {"issuer", certificate.issuer},
+                                 {"expires", fmt::format("{}", expires)}});
+}
+
+}  // namespace
+
+void Tls::on_reload(Time now) {
+    files_.on_reload();
+    if (std::exchange(has_config_, true)) orders_.on_reload(now);
+    deadline_ = Time{};
+}
+
+void Tls::on_report(AcmeReported reported) {
+    orders_.on_report(std::move(reported));
+    deadline_ = Time{};
+}
+
+void Tls::offer(Time now, cluster::ReplicatedSet& set, const CertificateFiles& candidate) {
+    files_.offer(now, set, facts_, candidate);
+    deadline_ = Time{};
+}
+
+bool Tls::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, TlsFacts facts, const model::Config& config,
+                 const CertificateFiles& local, std::vector<events::Event>& events) {
+    const bool has_facts = std::exchange(facts_, std::move(facts)) != facts_;
+    if (now < deadline_ && seen_ == tls_generation(set) && !(has_facts && is_used_)) return false;
+    const auto before = set.generation();
+    const bool ends_tls = std::ranges::any_of(config.services, &model::VirtualService::ends_tls);
+    files_.update(now, wall, set, facts_, local);
+    std::set<std::string> hosts;
+    for (const auto& service : config.services)
+        for (auto& host : hosts_to_order(config.acme, service, files()))
+            hosts.insert(std::move(host));
+    orders_.configure(config.acme, std::move(hosts));
+    orders_.update(now, wall, set, facts_, events);
+    tickets_.update(now, set, facts_, ends_tls);
+    describe(events);
+    seen_ = tls_generation(set);
+    const bool was_used = std::exchange(is_used_, ends_tls || seen_ != 0);
+    deadline_ = is_used_ ? std::min(orders_.deadline(), now + kTlsPoll) : Time::max();
+    // The facts of the next update say whether the new items have arrived.
+    if (set.generation() != before) deadline_ = now;
+    return is_used_ || was_used;
+}
+
+void Tls::describe(std::vector<events::Event>& events) {
+    std::vector<state::Certificate> shown;
+    std::map<std::string, std::string> texts;
+    for (const auto& [path, file] : files().files()) {
+        shown.push_back(
+            {path, file.info.names, file.info.issuer, wall_time_of(file.info.expires), file.director, {}, file.fault});
+        texts.emplace(path, file.text);
+        if (const auto former = texts_.find(path);
+            former != texts_.end() && former->second != file.text && !file.text.empty())
+            events.push_back(renewal_event(shown.back(), former->second.empty()));
+    }
+    for (const auto& each : orders_.shown()) {
+        shown.push_back(each);
+        const auto blob = orders_.text_of(each.names.front());
+        texts.emplace(each.names.front(), blob ? blob->text : "");
+        if (const auto former = texts_.find(each.names.front());
+            former != texts_.end() && blob && former->second != blob->text)
+            events.push_back(renewal_event(each, former->second.empty()));
+    }
+    // A file that is missing here may be about to arrive.
+    const auto& faults = facts_.is_settled ? files().faults() : faults_;
+    for (const auto& fault : faults)
+        if (!faults_.contains(fault))
+            events.push_back(events::daemon_event(ev::certificate_failed, Level::error, fault));
+    if (texts != texts_ || faults != faults_ || challenges_ != orders_.challenges()) ++generation_;
+    faults_ = faults;
+    texts_ = std::move(texts);
+    challenges_ = orders_.challenges();
+    shown_ = std::move(shown);
+}
+
+std::map<std::string, state::WallTime> Tls::expiries() const {
+    std::map<std::string, state::WallTime> out;
+    for (const auto& each : shown_)
+        if (!each.file.empty() || each.expires != state::WallTime{})
+            out.emplace(each.file.empty() ? "acme:" + each.names.front() : each.file, each.expires);
+    return out;
+}
+
+void Tls::add_troubles(state::Troubles& out) const {
+    out.certificate = faults_.empty() ? "" : *faults_.begin();
+    out.acme = orders_.trouble();
+}
+
+std::vector<proxy::Service> Tls::complete(std::vector<proxy::Service> services, const model::Config& config) const {
+    if (std::ranges::none_of(config.services, &model::VirtualService::acme)) return services;
+    for (const auto& each : config.services) {
+        const auto service = each.acme ? std::ranges::find(services, each.name, &proxy::Service::name) : services.end();
+        if (service == services.end()) continue;
+        for (const auto& host : hosts_to_order(config.acme, each, files()))
+            if (const auto text = orders_.text_of(host)) service->certificates.push_back(text->text);
+    }
+    if (auto own = challenge_service(config); !own.addresses.empty()) services.push_back(std::move(own));
+    for (auto& service : services)
+        if (service.mode == proxy::Mode::http && !service.is_encrypted) service.challenges = challenges_;
+    return services;
+}
+
+}  // namespace lvs::director

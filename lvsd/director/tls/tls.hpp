@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The secrets with which lvsd-proxy ends TLS. They are items of the cluster's replicated set, so all directors have them,
+// and they outlive a restart.
+//
+//   shared_files.hpp   the files of `certificates` on all directors
+//   acme_orders.hpp    certificates by ACME, and the answers to challenges
+//   ticket_keys.hpp    the keys of session tickets
+//
+// Pure. Owner: the director. tests/sim/tls_sim.cpp runs several of them in virtual time.
+#pragma once
+
+#include "lvsd/director/tls/acme_orders.hpp"
+#include "lvsd/director/tls/shared_files.hpp"
+#include "lvsd/director/tls/ticket_keys.hpp"
+#include "lvsd/proxy/service.hpp"
+
+namespace lvs::director {
+
+class Tls {
+public:
+    explicit Tls(std::string seed) : tickets_(std::move(seed)) {}  // secret random bytes
+
+    void on_reload(Time now);                // also for the first configuration
+    void on_files() { deadline_ = Time{}; }  // the local files have changed
+    void on_report(AcmeReported reported);
+    // Shares the files of a configuration before the other directors plan it.
+    void offer(Time now, cluster::ReplicatedSet& set, const CertificateFiles& candidate);
+    // Cheap unless something has changed. Returns whether the status may be different now.
+    bool update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, TlsFacts facts, const model::Config& config,
+                const CertificateFiles& local, std::vector<events::Event>& events);
+    [[nodiscard]] Time deadline() const { return deadline_; }
+
+    [[nodiscard]] const CertificateFiles& files() const { return files_.in_use(); }
+    [[nodiscard]] CertificateFiles preview(const cluster::ReplicatedSet& set, const CertificateFiles& candidate) const {
+        return files_.preview(set, facts_, candidate);
+    }
+    // Adds certificates and challenges to the services, and a service for port 80 if the CA needs one.
+    [[nodiscard]] std::vector<proxy::Service> complete(std::vector<proxy::Service> services,
+                                                       const model::Config& config) const;
+    [[nodiscard]] std::uint64_t generation() const { return generation_; }  // rises when files() or complete() change
+    [[nodiscard]] const std::vector<std::string>& ticket_secrets() const { return tickets_.secrets(); }
+    [[nodiscard]] const AcmeJob* job() const { return orders_.job(); }
+    [[nodiscard]] const std::vector<state::Certificate>& shown() const { return shown_; }
+    [[nodiscard]] std::map<std::string, state::WallTime> expiries() const;  // by file, or by "acme:HOST"
+    void add_troubles(state::Troubles& out) const;
+
+private:
+    void describe(std::vector<events::Event>& events);
+
+    SharedFiles files_;
+    AcmeOrders orders_;
+    TicketKeys tickets_;
+    TlsFacts facts_;
+    Time deadline_{};
+    bool has_config_ = false, is_used_ = false;
+    std::uint64_t seen_ = 0, generation_ = 0;   // `seen_`: the generation of our items in the set
+    std::map<std::string, std::string> texts_;  // in use, by path or host
+    proxy::Challenges challenges_;
+    std::set<std::string> faults_;  // events have reported them
+    std::vector<state::Certificate> shown_;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The hosts for which a service with `acme` gets certificates.
+#pragma once
+
+#include <set>
+
+#include "lvsd/model/model.hpp"
+
+namespace lvs::model {
+
+inline constexpr std::uint16_t kChallengePort = 80;  // for http-01, RFC 8555 8.3
+
+[[nodiscard]] inline bool uses_dns_challenge(const Acme& acme, std::string_view host) {
+    return host.starts_with("*.") || acme.challenge == "dns-01";
+}
+
+// Whether lvsd can order a certificate for this `host` of a route.
+[[nodiscard]] inline bool can_order(const Acme& acme, const std::string& host) {
+    return host.contains('.') && !host.starts_with('[') && !IpAddress::parse(host) &&
+           (!acme.dns_hook.empty() || !uses_dns_challenge(acme, host));
+}
+
+// In the order of the routes, each once.
+[[nodiscard]] inline std::vector<std::string> acme_hosts(const Acme& acme, const VirtualService& service) {
+    std::vector<std::string> out;
+    std::set<std::string_view> seen;
+    if (service.acme)
+        for (const auto& route : service.routes)
+            if (can_order(acme, route.host) && seen.insert(route.host).second) out.push_back(route.host);
+    return out;
+}
+
+// The addresses that the CA connects to for the hosts of this service.
+[[nodiscard]] inline std::vector<Endpoint> challenge_addresses(const Acme& acme, const VirtualService& service) {
+    if (!service.acme || acme.challenge == "dns-01") return {};
+    auto out = addresses_of(service);
+    for (auto& each : out)
+        each.port = kChallengePort;
+    return out;
+}
+
+}  // namespace lvs::model

@@ -1,0 +1,213 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Certificates and TLS sessions on a pair of directors: shared files, ticket keys, and ACME with Pebble."""
+
+import json
+import os
+import signal
+import ssl
+import tempfile
+import time
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+import pytest
+
+from _tls import Client, Pebble, self_signed
+from labkit import routers
+from labkit.director import Director, make_members
+from labkit.health import assert_healthy
+from labkit.loading import load
+from labkit.paths import ROOT
+from labkit.routers import VIP, wait_master
+from labkit.topology import DIRECTOR
+from labkit.waiting import wait_for
+
+LAB = {"size": "full"}
+WWW, SHOP = "www.example.org", "shop.example.org"
+
+
+@pytest.fixture
+def cluster(make_cluster, tmp_path):
+    cluster = make_cluster(routers.DIRECTORS)
+    cluster.key = tmp_path / "cluster.key"
+    cluster.key.write_text("k" * 32)
+    return cluster
+
+
+def service(keys, hosts=(WWW,), name="site", port=443):
+    routes = ", ".join(f'{{ host = "{host}", redirect = "https" }}' for host in hosts)
+    return f'[virtual_service.{name}]\naddress = "{VIP}:{port}"\n{keys}\nroutes = [{routes}]\n'
+
+
+def acme(pebble, hosts=(WWW,), keys=""):
+    return f'[acme]\naccept_terms = true\nemail = "admin@example.org"\n{pebble.keys()}{keys}\n' + service("acme = true", hosts)
+
+
+def start(cluster, name, text):
+    """In `text`, the folder "tls" is each director's own, because lvsd runs in the directory of its node."""
+    (cluster[name].directory / "tls").mkdir(exist_ok=True)
+    own = f'[cluster]\nname = "{name}"\nkey_file = "{cluster.key}"\n'
+    return Director(cluster[name], routers.config(150 if name == "d1" else 100, more=own + text)).start()
+
+
+def start_pair(cluster, text):
+    first, second = start(cluster, "d1", text), start(cluster, "d2", text)
+    wait_master(first.node, second.node)
+    return first, second
+
+
+def listed(director):
+    return {each["names"][0]: each for each in director.status().get("certificates", []) if each["names"]}
+
+
+def alerts(director):
+    return {each["kind"]: each["evidence"] for each in director.status()["daemon"]["concerns"]}
+
+
+def fail_over(first, second):
+    assert first.stop() == 0
+    wait_master(second.node, first.node)
+
+
+# ---- files and sessions
+
+OWN_FILES = 'certificates = ["/proc/self/cwd/tls/*.pem"]'
+
+
+def put_file(node, host, days=30):
+    """Returns the certificate as DER."""
+    (node.directory / "tls").mkdir(exist_ok=True)
+    text = self_signed(node.directory / "tls" / f"{host}.pem", f"DNS:{host}", days).read_text()
+    return ssl.PEM_cert_to_DER_cert(text[text.index("-----BEGIN CERTIFICATE"):])
+
+
+@pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3], ids=["1.2", "1.3"])
+def test_all_sessions_resume_after_a_renewal_a_restart_and_a_failover(cluster, version):
+    put_file(cluster["d1"], SHOP)
+    put_file(cluster["d1"], WWW)  # not the first certificate, so the server name chooses it
+    first, second = start_pair(cluster, service(OWN_FILES) + service(OWN_FILES, name="other", port=8443))
+    client = Client(cluster["c1"], VIP, version)
+    wait_for(lambda: client.certificate(WWW) and listed(second), 20, "both have the certificates")
+    batches = [client.sessions(WWW, count) for count in (5, 20, 100)]
+    assert client.resumed(WWW, batches[0], port=8443) == 0
+    renewed = put_file(cluster["d1"], WWW)
+    first.accept(first.config.read_text())
+    wait_for(lambda: client.certificate(WWW) == renewed, 20, "the new certificate is in use")
+    first.restart()
+    routers.wait_resumed(first)
+    assert client.resumed(WWW, batches[1]) == 20
+    fail_over(first, second)
+    assert client.resumed(WWW, batches[2]) == 100
+
+
+def test_the_last_file_on_any_director_counts_on_both(cluster):
+    www = put_file(cluster["d2"], WWW, days=90)
+    first, second = start_pair(cluster, service(OWN_FILES))
+    client = Client(cluster["c1"], VIP)
+    wait_for(lambda: client.certificate(WWW) == www, 20, "the master uses the file of the backup")
+    assert not {"own-certificate", "unable"} & set(alerts(first)) and listed(first)[WWW]["director"] == "d2"
+    shorter = put_file(cluster["d1"], WWW, days=30)
+    first.accept(first.config.read_text())
+    wait_for(lambda: f"certificate-renewed: a new certificate for {WWW}" in second.log(), 20, "the backup has the new file")
+    fail_over(first, second)
+    second.restart()
+    wait_for(lambda: listed(second), 20, "the next lvsd runs")
+    assert client.certificate(WWW) == shorter
+
+
+def test_an_apply_needs_the_file_only_where_it_runs(cluster):
+    first, second = make_members([cluster["d1"], cluster["d2"]], "")
+    put_file(first.node, WWW)
+    first.config.write_text(service(OWN_FILES))
+    first.lvsctl("apply")
+    assert listed(second)[WWW]["director"] == "d1" and not {"own-certificate", "unable"} & set(alerts(second))
+    check = ["lvsd", "--check", "--config", second.config, "--state-dir", second.state]
+    wait_for(lambda: "no such file" not in second.node.run(check).stderr, 10, "lvsd --check knows the stored certificate")
+    assert "no such file" in second.node.run([*check[:-1], second.node.directory]).stderr
+
+
+# ---- ACME
+
+
+@pytest.mark.parametrize("guide, hosts", [("first-pair", 1), pytest.param("certificates", 2, marks=pytest.mark.long)])
+def test_the_guide_works(make_cluster, guide, hosts):
+    guides = load(ROOT / "tests/vm/docs/test_guides.py")
+    cluster = make_cluster(guides.TOPOLOGIES["dr"])
+    person, pebble = guides.Reader(cluster), Pebble(cluster["c1"], "192.0.2.10")
+    (root := cluster["c1"].directory / "root.pem").write_text(pebble.root())
+    for name in ("d1", "d2"):
+        person.write(name, "/etc/lvsd/lvsd.toml", "")
+    for name in ("s1", "s2"):
+        cluster[name].serve("web", "0.0.0.0:80")
+    for block in guides.blocks(guides.GUIDES[guide]):
+        if block.path:  # only the directors that get the file by hand get the CA's, too
+            for name in block.nodes:
+                person.write(name, "/etc/lvsd/ca.pem", pebble.ca_file.read_text())
+        keys = pebble.keys().replace(str(pebble.ca_file), "/etc/lvsd/ca.pem")
+        text = block.text.replace("[acme]\n", "[acme]\n" + keys).replace("curl ", f"curl --cacert {root} ")
+        person.follow(replace(block, text=text))
+    directors = cluster.with_role(DIRECTOR)
+    assert person.at(cluster["d2"], "/etc/lvsd/ca.pem").exists()
+    shown = [json.loads(person.lvsctl(node.name, "certificates", "--json").stdout) for node in directors]
+    assert [each["expires_us"] for each in shown[0]] == [each["expires_us"] for each in shown[1]]
+    assert (pebble.count("POST /order-plz"), pebble.process.output().count("accounts in memory")) == (hosts, 1)
+    assert_healthy({node: (person.at(node, "/etc/lvsd/lvsd.toml"), partial(person.lvsctl, node.name)) for node in directors})
+
+
+def test_an_order_outlives_its_director_and_a_refused_host_blocks_no_other(cluster):
+    pebble, refused = Pebble(cluster["c1"], VIP), "a_b.example.org"
+    client = Client(cluster["c1"], VIP, root=pebble.root())
+    hold = ["INPUT", "-p", "tcp", "--dport", "80", "-j", "DROP"]
+    cluster["d1"].run(["iptables", "-A", *hold])
+    first, second = start_pair(cluster, acme(pebble, (refused, WWW)))
+    wait_for(lambda: "Attempting to validate w/ HTTP" in pebble.process.output(), 30, "the CA tries to validate")
+    (process,) = first.children("lvsd-acme")
+    status = Path(f"/proc/{process}/status").read_text()
+    assert "Uid:\t0" not in status and "CapEff:\t0000000000000000" in status and "NoNewPrivs:\t1" in status
+    folder = Path(os.readlink(f"/proc/{process}/cwd"))
+    first.die()
+    cluster.unplug("d1")
+    wait_for(lambda: not folder.exists(), 10, "the keys of the order are removed")
+    wait_for(lambda: client.certificate(WWW), 60, "the other director has finished the order")
+    assert listed(second)[WWW]["director"] == "d2" and pebble.process.output().count("accounts in memory") == 1
+    assert f"{refused}: the CA says:" in alerts(second)["acme"] and "unable" not in alerts(second)
+
+
+@pytest.mark.long
+def test_a_certificate_is_renewed_before_it_expires(cluster):
+    pebble = Pebble(cluster["c1"], VIP, life_seconds=30)
+    client = Client(cluster["c1"], VIP, root=pebble.root())
+    first, second = start_pair(cluster, acme(pebble))
+    former = wait_for(lambda: client.certificate(WWW), 30, "the first certificate")
+    fail_over(first, second)
+    seen = []
+    wait_for(lambda: seen.append(client.certificate(WWW)) or seen[-1] != former, 40, "another certificate", interval=0.5)
+    assert None not in seen and f"a new certificate for {WWW}, from ACME on d2" in second.log()
+
+
+def test_a_reload_gets_a_wildcard_by_the_hook(cluster):
+    pebble = Pebble(cluster["c1"], VIP)
+    director = start(cluster, "d1", "")
+    director.wait_routers("master")
+    with tempfile.TemporaryDirectory(prefix="lvsd-hook.") as folder:
+        os.chmod(folder, 0o755)
+        hook = Path(folder) / "hook"
+        hook.write_text('#!/bin/sh\n[ "$2" = begin ] || exit 0\n'
+                        'exec curl -sf -d "{\\"host\\":\\"_acme-challenge.$4.\\",\\"value\\":\\"$6\\"}" "$1/set-txt"\n')
+        hook.chmod(0o755)
+        director.accept(director.config.read_text() + acme(pebble, ("*.example.org",), f'dns_hook = ["{hook}", "{pebble.dns_api}"]'))
+        client = Client(cluster["c1"], VIP, root=pebble.root())
+        wait_for(lambda: client.certificate(SHOP), 30, "the wildcard is in use")
+
+
+@pytest.mark.long
+def test_a_ca_that_is_down_is_an_alert_and_a_restart_does_not_ask_again(cluster):
+    pebble = Pebble(cluster["c1"], VIP)
+    pebble.process.stop(signal.SIGKILL)
+    first, second = start_pair(cluster, acme(pebble))
+    wait_for(lambda: pebble.directory in alerts(second).get("acme", ""), 40, "the backup has the alert")
+    assert "unable" not in alerts(first) and first.log().count("certificate-failed") == 1
+    first.restart()
+    routers.wait_resumed(first)
+    assert 30 < listed(first)[WWW]["next_order_us"] / 1e6 - time.time() < 62 and not first.children("lvsd-acme")

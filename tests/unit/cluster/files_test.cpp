@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <filesystem>
+
+#include "lvsd/cluster/io/bundle_files.hpp"
+#include "lvsd/cluster/io/store_files.hpp"
+#include "lvsd/runtime/runtime.hpp"
+
+namespace lvs::cluster {
+namespace {
+
+namespace fs = std::filesystem;
+
+class FilesTest : public ::testing::Test {
+protected:
+    FilesTest() { fs::create_directories(folder / "conf.d"); }
+    ~FilesTest() override { fs::remove_all(folder); }
+    void write(const std::string& name, std::string_view text) const {
+        ASSERT_TRUE(write_file_atomically(folder / name, text));
+    }
+    [[nodiscard]] std::string read(const std::string& name) const {
+        return read_file(folder / name).value_or("(none)");
+    }
+
+    const fs::path folder = fs::temp_directory_path() / ("lvsd-cluster-" + std::to_string(::getpid()));
+    const std::string main = folder / "lvsd.toml";
+};
+
+TEST_F(FilesTest, ABundleLoadsWithoutItsFilesAndIgnoresThoseOnTheDisk) {
+    write("lvsd.toml", "include = [\"conf.d/*.toml\"]\n");
+    write("conf.d/a.toml", "global.garp_rate = 7\n");
+    const auto bundle = bundle_of(config::load(main, {}).sources, main);
+    fs::remove(folder / "conf.d/a.toml");
+    write("conf.d/b.toml", "not valid");
+    const auto texts = texts_of(bundle, main);
+    const auto loaded = config::load(main, {}, "", &texts);
+    EXPECT_EQ(loaded.config.value().global.garp_rate, 7U);
+    EXPECT_EQ(encode(bundle_of(loaded.sources, main)), encode(bundle));
+}
+
+TEST_F(FilesTest, AnInstallKeepsLinksAndCopiesOfEditsAndHidesPasswords) {
+    write("real.toml", "known");
+    fs::create_symlink("real.toml", main);
+    write("conf.d/own.toml", "by hand");
+    const Bundle bundle{{{"", "new"}, {"conf.d/more.toml", "more"}, {folder / "password", "secret", true}},
+                        {"conf.d/*"}};
+    const std::array known{hash_of("known")};
+    const auto change = compare_files(bundle, main, known);
+    EXPECT_EQ(change.edited, std::vector<std::string>{folder / "conf.d/own.toml"});
+    EXPECT_EQ(std::distance(fs::directory_iterator(folder / "conf.d"), {}), 1);
+    EXPECT_EQ(install_files(bundle, main, known, folder / "copies").value().size(), 1U);
+    EXPECT_EQ(read("real.toml") + read("conf.d/more.toml") + read("conf.d/own.toml"), "newmore(none)");
+    EXPECT_EQ(read_file(fs::directory_iterator(folder / "copies")->path()), "by hand");
+    EXPECT_EQ(fs::status(folder / "password").permissions(), fs::perms::owner_read | fs::perms::owner_write);
+    EXPECT_FALSE(compare_files(bundle, main, known).differs);
+}
+
+TEST_F(FilesTest, IfOneFileCannotBeWrittenNoneChanges) {
+    write("lvsd.toml", "old");
+    write("plain", "no directory");
+    const Bundle bundle{{{"", "new"}, {"plain/x.toml", "x"}}, {}};
+    const std::array known{hash_of("old")};
+    EXPECT_NE(compare_files(bundle, main, known).obstacle.find("plain/x.toml"), std::string::npos);
+    EXPECT_FALSE(install_files(bundle, main, known, folder / "copies"));
+    EXPECT_EQ(read("lvsd.toml"), "old");
+}
+
+TEST_F(FilesTest, TheStoreHasOnlyItsOwnBlobsAndWritesADamagedOneAgain) {
+    Store store{monotonic_now(), {}, {{{.id = 1}, {}, make_blob("former")}}, {}};
+    ASSERT_TRUE(write_store(folder, store));
+    store.history.front().files = make_blob("text");
+    ASSERT_TRUE(write_store(folder, store));
+    EXPECT_EQ(std::distance(fs::directory_iterator(folder / "cluster"), {}), 2);
+    EXPECT_EQ(fs::status(folder / "cluster").permissions(), fs::perms::owner_all);
+    for (const auto& entry : fs::directory_iterator(folder / "cluster"))
+        if (entry.path().filename() != "index") fs::resize_file(entry, 2);
+    EXPECT_FALSE(read_store(folder));
+    ASSERT_TRUE(write_store(folder, store));
+    EXPECT_EQ(read_store(folder).value().history.at(0).files->text, "text");
+}
+
+}  // namespace
+}  // namespace lvs::cluster

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/acme/acme.hpp"
+
+#include <gmock/gmock.h>
+
+#include "checkers/checkers.hpp"
+#include "lvsd/config/config.hpp"
+
+namespace lvs::acme {
+namespace {
+
+TEST(FailureOfUacme, IsTheDetailOfTheProblemDocument) {
+    const auto failed = failure_in(
+        "uacme: failed to create new order\n{\n    \"type\": \"urn:ietf:params:acme:error:rateLimited\",\n"
+        "    \"detail\": \"too many \x1b[2Jorders\",\n    \"status\": 429\n}\n");
+    EXPECT_EQ(failed.reason, "the CA says: too many ?[2Jorders");
+    EXPECT_TRUE(failed.is_limited);
+}
+
+TEST(FailureOfUacme, IsOtherwiseItsFirstError) {
+    const auto failed = failure_in("uacme: terms at x autoaccepted (-y)\nuacme: curl_get: GET failed\nuacme: more\n");
+    EXPECT_EQ(failed.reason, "GET failed");
+    EXPECT_FALSE(failed.is_limited);
+    EXPECT_EQ(failure_in("").reason, "uacme failed without a message");
+}
+
+TEST(ReportOfTheClient, IsRefusedUnlessItIsPlain) {
+    EXPECT_TRUE(decode_report(encode(Report(Challenge{"a-b_", "a-b_.c"}))));
+    for (const auto& report :
+         std::vector<Report>{Challenge{"../a", "b"}, Challenge{"a", "b\r\n"}, Failed{"a\nb"}, Account{},
+                             Issued{"", {{"a.example.org"}, "", 5, INT64_MAX}}, Issued{"", {{"a b"}, "", 1, 2}}})
+        EXPECT_FALSE(decode_report(encode(report))) << report.index();
+}
+
+std::string complaints(const std::string& account, const std::string& host, const std::string& more = "") {
+    const auto loaded = config::parse("[acme]\n" + account +
+                                          "\n[virtual_service.s]\naddress = '192.0.2.1:443'\nacme = true\n"
+                                          "routes = [{ host = '" +
+                                          host + "', servers = ['10.0.0.1:80'] }]\n" + more,
+                                      "f", checkers::kinds());
+    std::string out;
+    for (const auto* list : {&loaded.diagnostics, &loaded.warnings})
+        for (const auto& each : *list)
+            out += each.message;
+    return out;
+}
+
+TEST(AcmeKeys, NeedTheTermsAHostAndAWayToAnswer) {
+    using testing::HasSubstr;
+    const std::string terms = "accept_terms = true\n";
+    EXPECT_EQ(complaints(terms, "a.example.org"), "");
+    EXPECT_EQ(complaints(terms + "dns_hook = ['/bin/x']", "*.example.org"), "");
+    EXPECT_THAT(complaints("", "a.example.org"), HasSubstr("accept_terms"));
+    for (const auto* host : {"*.example.org", "192.0.2.1", "localhost"})
+        EXPECT_THAT(complaints(terms, host), HasSubstr("needs a route with a `host`"));
+    EXPECT_THAT(complaints(terms + "directory = 'http://ca.example.org'", "a.example.org"), HasSubstr("https://"));
+    EXPECT_THAT(
+        complaints(terms, "a.example.org", "[virtual_service.t]\naddress = '192.0.2.1:80'\nservers = ['10.0.0.1']"),
+        HasSubstr("cannot answer the certificate authority"));
+}
+
+}  // namespace
+}  // namespace lvs::acme

@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Two directors whose sets are merged by hand. sim/tls_sim.cpp has the faults.
+#include "lvsd/director/tls/tls.hpp"
+
+#include <gmock/gmock.h>
+
+namespace lvs::director {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+using Disk = std::map<std::string, CertificateFiles::File>;
+
+constexpr std::int64_t kWall = 1'800'000'000, kOneDay = 86400;
+
+CertificateFiles::File file(const std::string& text, const std::string& name = "a.example.org", std::int64_t days = 0) {
+    return {.text = text, .info = {{name}, "CA", kWall + days * kOneDay, kWall + (90 + days) * kOneDay}};
+}
+
+model::Config site(std::vector<std::string> patterns) {
+    model::Config out;
+    auto& service = out.services.emplace_back();
+    service.name = "site";
+    service.match = *parse_endpoint("192.0.2.1:443");
+    service.acme = patterns.empty();
+    service.certificates = std::move(patterns);
+    service.routes.emplace_back().host = "a.example.org";
+    return out;
+}
+
+struct Side {
+    TlsFacts facts;
+    cluster::ReplicatedSet set{facts.id};
+    Tls tls{std::to_string(facts.id)};
+    model::Config config = site({"/tls/*.pem"});
+    Disk disk{};
+    [[nodiscard]] std::vector<std::string> texts() const { return tls.files().texts(config.services.front()); }
+    [[nodiscard]] state::Troubles troubles() const {
+        state::Troubles out;
+        tls.add_troubles(out);
+        return out;
+    }
+};
+
+class Pair : public testing::Test {
+protected:
+    void update(Side& side) {
+        side.tls.on_files();
+        side.tls.update(now_, wall(), side.set, side.facts, side.config, CertificateFiles(side.config, side.disk),
+                        events_);
+    }
+    void settle(Duration later = 1s) {
+        for (int round = 0; round < 3; ++round, now_ += later / 3 + 1ns)
+            for (auto [side, other] : {std::pair(&a_, &b_), {&b_, &a_}}) {
+                ASSERT_TRUE(side->set.merge(now_, other->set.state(now_)));
+                update(*side);
+            }
+    }
+    void restart(Side& side) {
+        side.tls = Tls("another seed");
+        side.tls.on_reload(now_);
+        settle();
+    }
+    [[nodiscard]] std::int64_t wall() const { return kWall + now_.time_since_epoch() / 1s; }
+    void report(Side& side, acme::Report report) {
+        ASSERT_NE(side.tls.job(), nullptr);
+        side.tls.on_report({side.tls.job()->serial, std::move(report)});
+        update(side);
+    }
+    // How long it takes until a director orders.
+    Duration until_order(Duration step) {
+        const auto begin = now_;
+        while (a_.tls.job() == nullptr && b_.tls.job() == nullptr && now_ - begin < 2400h)
+            settle(step);
+        return now_ - begin;
+    }
+
+    Time now_ = Time(1h);
+    Side a_{{.id = 1, .name = "a", .connected = {2}}}, b_{{.id = 2, .name = "b", .connected = {1}, .is_master = false}};
+    std::vector<events::Event> events_;
+};
+
+TEST_F(Pair, AReplacedFileCountsOnBothAlthoughItIsOlder) {
+    a_.disk = b_.disk = {{"/tls/a.pem", file("first")}};
+    settle();
+    b_.disk = {{"/tls/a.pem", file("second", "a.example.org", -9)}};
+    settle();
+    restart(a_);
+    restart(b_);
+    EXPECT_THAT(a_.texts(), ElementsAre("second"));
+    EXPECT_EQ(a_.tls.shown().at(0).director, "b");
+    b_.disk = a_.disk;
+    settle();
+    EXPECT_THAT(a_.texts(), ElementsAre("first"));
+}
+
+TEST_F(Pair, TheStaleFileOfADirectorThatJoinsDoesNotCount) {
+    a_.disk = {{"/tls/a.pem", file("new")}};
+    b_.disk = {{"/tls/a.pem", file("stale", "a.example.org", -9)}};
+    update(a_);
+    update(b_);
+    b_.set.reset(7);
+    settle();
+    EXPECT_THAT(b_.texts(), ElementsAre("new"));
+}
+
+TEST_F(Pair, ARemovedFileGoesUnlessAHostNeedsIt) {
+    a_.disk = {{"/tls/1.pem", file("1")}, {"/tls/2.pem", file("2")}, {"/tls/3.pem", file("3", "b.example.org")}};
+    settle();
+    EXPECT_THAT(b_.texts(), ElementsAre("1", "2", "3"));
+    EXPECT_EQ(b_.troubles().certificate, "");
+    EXPECT_EQ(b_.tls.files().obstacle(b_.config), "");
+    a_.disk.erase("/tls/1.pem");
+    a_.disk.erase("/tls/3.pem");
+    restart(a_);
+    EXPECT_THAT(b_.texts(), ElementsAre("2", "3"));
+    EXPECT_THAT(a_.troubles().certificate, HasSubstr("the file is gone, and b.example.org has no other"));
+    EXPECT_THAT(a_.tls.files().names_without(a_.tls.preview(a_.set, {a_.config, a_.disk})),
+                ElementsAre("b.example.org"));
+    a_.tls.on_reload(now_);
+    settle();
+    EXPECT_THAT(b_.texts(), ElementsAre("2"));
+}
+
+TEST_F(Pair, TheFileOfACandidateLetsTheOtherAcceptItAndGoesIfUnused) {
+    settle();
+    const auto next = site({"/new/a.pem"});
+    const auto errors = [&] {
+        return lost_certificates({}, b_.tls.files(), next, b_.tls.preview(b_.set, {next, {}}), "f");
+    };
+    EXPECT_FALSE(errors().empty());
+    a_.tls.offer(now_, a_.set, {next, {{"/new/a.pem", file("new")}}});
+    settle(30min);
+    EXPECT_TRUE(errors().empty());
+    settle(2h);
+    EXPECT_THAT(b_.set.all<SharedFile>(), IsEmpty());
+}
+
+TEST_F(Pair, ATicketKeyEncryptsOnlyWhenSharedAndIsErasedLater) {
+    settle();
+    const auto first = a_.tls.ticket_secrets().at(0);
+    now_ += 1h;
+    update(a_);
+    EXPECT_THAT(a_.tls.ticket_secrets(), ElementsAre(first, testing::Ne(first)));
+    settle();
+    EXPECT_THAT(b_.tls.ticket_secrets(), ElementsAre(testing::Ne(first), first));
+    now_ += 3h;
+    settle();
+    EXPECT_THAT(b_.tls.ticket_secrets(), testing::Not(testing::Contains(first)));
+}
+
+TEST_F(Pair, ANewClusterKeyRevokesTheTicketKeys) {
+    settle();
+    const auto first = a_.tls.ticket_secrets().at(0);
+    a_.facts.key_generation = b_.facts.key_generation = 1;
+    settle();
+    EXPECT_THAT(a_.tls.ticket_secrets(), ElementsAre(testing::Ne(first)));
+    EXPECT_EQ(a_.tls.ticket_secrets(), b_.tls.ticket_secrets());
+}
+
+TEST_F(Pair, FailedOrdersWaitLongerAlsoAfterARestartAndTakeTurns) {
+    a_.config = b_.config = site({});
+    EXPECT_LT(until_order(1s), 3s);
+    auto* side = &a_;
+    for (const Duration pause : {1min, 4min, 16min, 64min}) {
+        report(*side, acme::Failed{"refused"});
+        restart(a_);
+        EXPECT_EQ(b_.troubles().acme, "a.example.org: refused");
+        const auto waited = until_order(10s);
+        EXPECT_TRUE(waited > pause - 2s && waited < pause + 2min) << waited / 1s;
+        side = side == &a_ ? &b_ : &a_;
+    }
+}
+
+TEST_F(Pair, ARateLimitPausesForHoursEvenAfterAReload) {
+    a_.config = b_.config = site({});
+    restart(a_);
+    until_order(1s);
+    report(a_, acme::Failed{"too many", true});
+    a_.tls.on_reload(now_ + 1s);
+    EXPECT_GE(until_order(5min), 3h);
+}
+
+TEST_F(Pair, ACertificateIsRenewedAfterTwoThirdsWithTheSameAccount) {
+    a_.config = b_.config = site({});
+    until_order(1s);
+    report(a_, acme::Account{"key"});
+    report(a_, acme::Issued{"text", {{"a.example.org"}, "CA", wall(), wall() + 90 * kOneDay}});
+    a_.facts.is_master = false;
+    b_.facts.is_master = true;
+    a_.facts.is_serving = false;
+    now_ += 59 * 24h;
+    EXPECT_EQ(until_order(12min) / 1h, 24);
+    ASSERT_NE(b_.tls.job(), nullptr);
+    EXPECT_EQ(b_.tls.job()->order.account_key, "key");
+    report(b_, acme::Issued{"other", {{"evil.example.org"}, "CA", wall(), wall() + 90 * kOneDay}});
+    EXPECT_THAT(b_.tls.shown().at(0).error, HasSubstr("another host"));
+    EXPECT_EQ(b_.troubles().acme, "");  // there is time for more attempts
+}
+
+}  // namespace
+}  // namespace lvs::director
