@@ -48,6 +48,7 @@ esac
 lvsd --check
 setsid lvsd --config /etc/lvsd/lvsd.toml >>/var/lib/lvsd/journal 2>&1 &
 echo $! > /run/lvsd/pid
+until lvsctl history --json 2>/dev/null | grep -q number; do read -rt 0.05 <> <(:) || :; done
 """
 SCP = '#!/bin/sh\ncp -p "$2" "$(dirname "$0")/../../${3%%:*}/own${3#*:}"\n'  # scp -p FILE NODE:FOLDER
 JOURNALCTL = "#!/bin/sh\ncat /var/lib/lvsd/journal\n"
@@ -108,6 +109,7 @@ class Reader:
 
     def __init__(self, cluster):
         self.cluster = cluster
+        self.token = ""  # as `lvsctl cluster init` has printed it last
         for node in cluster.nodes.values():
             for place in PRIVATE:
                 self.at(node, place).mkdir(parents=True)
@@ -134,8 +136,11 @@ class Reader:
         binds = "\n".join(f"mkdir -p {place}; mount --bind {shlex.quote(str(self.at(node, place)))} {place}"
                           for place in PRIVATE)
         lines = "\n".join(line for line in text.splitlines() if line not in ELSEWHERE)
-        script = f"set -e\nexport PATH={node.directory}/bin:$PATH\n{binds}\n{lines}\n"
-        return node.run(["unshare", "-m", "--propagation", "private", "bash", "-c", script], check=check)
+        script = f"set -e\nexport PATH={node.directory}/bin:$PATH\nhostname {name}\n{binds}\n{lines}\n"
+        done = node.run(["unshare", "-mu", "--propagation", "private", "bash", "-c", script.replace("TOKEN", self.token)], check=check)
+        if printed := re.search(r"^lvsctl cluster join \S+ (\w+)$", done.stdout, re.MULTILINE):
+            self.token = printed[1]
+        return done
 
     def lvsctl(self, name: str, *words):
         return self.type(name, shlex.join(["lvsctl", *words]), check=False)
@@ -193,7 +198,9 @@ def test_the_guide_points_to_files_that_exist(name):
 
 
 # Their commands are carried out by another test.
-RUN_ELSEWHERE = {"from-keepalived": "netns/config/test_import.py", "databases": "netns/checks/test_database_guide.py"}
+RUN_ELSEWHERE = {"certificates": "netns/proxy/test_certificates.py", "first-pair": "netns/proxy/test_certificates.py",
+                 "cluster": "netns/daemon/test_cluster.py",
+                 "from-keepalived": "netns/config/test_import.py", "databases": "netns/checks/test_database_guide.py"}
 
 
 def test_no_guide_without_a_cluster_has_commands():
