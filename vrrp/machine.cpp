@@ -262,10 +262,14 @@ void Machine::follow(Time now, const Received& input) {
 // (6.4.3)
 void Machine::receive_as_master(Time now, const Received& input, Effects& out) {
     const auto& advert = input.advert;
+    if (advert.priority == 0) announce_again(now);  // its sender was master, too
     if (advert.priority == 0) return send(now, priority_.value(), out);
     const bool higher = advert.priority > priority_.value();
     const bool equal = advert.priority == priority_.value();
     if (higher || (equal && input.source > source_)) {
+        // The winner may never have heard this master. This advert makes it announce its addresses again.
+        // Backups would learn a shorter interval from it, and take over too early.
+        if (!config_.virtual_mac && config_.interval >= advert.interval) send(now, priority_.value(), out);
         become_backup(now, higher ? Reason::higher_priority : Reason::higher_address, Duration(0), out);
         return follow(now, input);
     }

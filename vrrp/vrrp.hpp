@@ -26,7 +26,7 @@
 //       taking over:    SendAdvert, AddAddresses, Announce, StateChanged. The advert goes first, so that the
 //                       old master removes the addresses before the neighbours learn the new location.
 //       stepping down:  RemoveAddresses, StateChanged. If the operator or the sync group caused it, a SendAdvert
-//                       with priority 0 comes first.
+//                       with priority 0 comes first. If another master has won, a last ordinary SendAdvert does.
 //       stopping:       SendAdvert of priority 0, RemoveAddresses, StateChanged. The next master starts
 //                       meanwhile.
 //   - StateChanged is the only source for logs, D-Bus, scripts and metrics about states.
@@ -34,6 +34,9 @@
 //     time, as after an advert of priority 0. RFC 9568 6.4.2 would discard such adverts, so the backup would wait
 //     for the master-down interval. The old master serves until then. A backup with a preempt delay, or without
 //     preemption, waits as configured.
+//   - After a partition, neighbours may have the MAC address of the master that loses. So the loser sends a last advert,
+//     which RFC 9568 6.4.3 does not have, and a master announces its addresses again when it hears another one. With
+//     a virtual MAC there is no last advert: it would draw that address to the loser's port of the switch.
 //   - A master with a handicap cannot serve, so a backup without one replaces it even without preemption, and without
 //     a preempt delay. The backup knows a handicap by a priority that falls to kHandicapped or below. With
 //     Config::expects_handicaps every such priority counts, except after Failover.
@@ -322,6 +325,7 @@ struct Config {
     Duration refresh_interval = std::chrono::seconds(60);  // between a master's periodic announcements; 0 = none
     bool grouped = false;            // in a sync group: reports Ready and waits for Promote instead of taking over
     bool expects_handicaps = false;  // this router can get a handicap, so the other directors can, too
+    bool virtual_mac = false;
     friend bool operator==(const Config&, const Config&) = default;
 };
 

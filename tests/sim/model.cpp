@@ -172,7 +172,10 @@ std::string Model::check_order(const Machine& machine, State before, const Effec
     if (after == State::master) {
         if (same(effects, {speak, AddAddresses{}, Announce{}, *change})) return {};
     } else if (before == State::master && after == State::backup) {
-        if (same(effects, {RemoveAddresses{}, *change})) return {};
+        const bool has_lost = change->reason == Reason::higher_priority || change->reason == Reason::higher_address;
+        const bool speaks = has_lost && machine.master_interval() <= config_.interval;
+        if (speaks && same(effects, {speak, RemoveAddresses{}, *change})) return {};
+        if (!speaks && same(effects, {RemoveAddresses{}, *change})) return {};
         if (config_.grouped && same(effects, {SendAdvert{0}, RemoveAddresses{}, *change})) return {};
     } else if (before == State::master) {
         if (same(effects, {SendAdvert{0}, RemoveAddresses{}, *change})) return {};

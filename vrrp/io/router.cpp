@@ -109,7 +109,8 @@ Config machine_config(const Router& router) {
                .garp_repeat = {.at = {}, .count = std::min(router.garp_repeat.size(), Repeats::kMax)},
                .refresh_interval = router.garp_refresh,
                .grouped = !router.group.empty(),
-               .expects_handicaps = router.expects_handicaps};
+               .expects_handicaps = router.expects_handicaps,
+               .virtual_mac = router.virtual_mac};
     std::copy_n(router.garp_repeat.begin(), out.garp_repeat.count, out.garp_repeat.at.begin());
     return out;
 }

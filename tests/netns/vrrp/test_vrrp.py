@@ -261,9 +261,10 @@ def isolate(cluster, yes):
         port(cluster, name, "isolated", "on" if yes else "off")
 
 
-def test_after_two_masters_the_one_that_stays_announces_again(cluster):
+@pytest.mark.parametrize("first", ("winner", "loser"))
+def test_after_two_masters_the_one_that_stays_announces_again(cluster, first):
     """Hosts that learned the other's MAC meanwhile must unlearn it. When two masters meet again, chance decides who
-    hears whom first; the higher one can know only what it hears, so here the lower one is deaf a little longer."""
+    hears whom first. Here the lower one is deaf a little longer, or sends so seldom that it hears first."""
     d1, d2, client = cluster["d1"], cluster["d2"], cluster["c1"]
     tap = sniff(client, "arp")
     mac = json.loads(d1.run(["ip", "-j", "link", "show", "dev", "eth0"]).stdout)[0]["address"]
@@ -272,16 +273,15 @@ def test_after_two_masters_the_one_that_stays_announces_again(cluster):
         return len(re.findall(rf"{mac} > .*Request who-has {VIP} .*tell {VIP}", tap.output()))
 
     speaker(d1, 150)
-    speaker(d2, 100)
-    wait_master(d1, d2)
+    speaker(d2, 100, interval="50ms" if first == "winner" else "20s")
     wait_for(lambda: announcements() >= 4, 20, "at 0, 100 ms, 1 s and 5 s")
     isolate(cluster, True)
     wait_for(lambda: holds(d1) and holds(d2), 20, "two masters")
     before = announcements()
-    port(cluster, "d2.0", "mcast_flood", "off")
+    port(cluster, "d2.0", "mcast_flood", "off" if first == "winner" else "on")
     isolate(cluster, False)
     wait_for(lambda: announcements() > before, 10, "again, long before the slow refresh")
-    assert holds(d2), "deaf, or this proves less than it says"
+    assert first == "loser" or holds(d2), "deaf, or this proves less than it says"
     port(cluster, "d2.0", "mcast_flood", "on")
     wait_master(d1, d2)
 

@@ -163,7 +163,8 @@ TEST(Rfc9568_6_4_3, PriorityZeroIsAnsweredAtOnceAndRestartsTheTimer) {
     bench.pass(1s);
     bench.pass(bench.left() / 2);
     EXPECT_EQ(bench.receive(0, bench.higher), (EffectList{SendAdvert{128}}));
-    EXPECT_EQ(bench.left(), 1s);
+    EXPECT_EQ(count_adverts(bench.pass(1s - 1ns)), 0);
+    EXPECT_EQ(count_adverts(bench.pass(1ns)), 1);
     EXPECT_EQ(bench.state(), State::master);
 }
 
@@ -180,7 +181,29 @@ TEST(Rfc9568_6_4_3, AnEqualPriorityWithAHigherAddressIsYieldedTo) {
     Bench bench(slow(128, 1s));
     bench.make_master();
     EXPECT_EQ(bench.receive(128, bench.higher),
-              (EffectList{RemoveAddresses{}, StateChanged{State::master, State::backup, Reason::higher_address}}));
+              (EffectList{SendAdvert{128}, RemoveAddresses{},
+                          StateChanged{State::master, State::backup, Reason::higher_address}}));
+}
+
+TEST(Rfc9568_6_4_3, AVirtualMacYieldsWithoutALastAdvert) {
+    auto config = slow(128, 1s);
+    config.virtual_mac = true;
+    Bench bench(config);
+    bench.make_master();
+    EXPECT_EQ(count_adverts(bench.receive(129, bench.lower)), 0);
+    EXPECT_EQ(bench.state(), State::backup);
+}
+
+// The other routers of the loser's sync group step down with priority 0.
+TEST(Rfc9568_6_4_3, TheLastAdvertOfAnotherMasterCausesAnAnnouncement) {
+    for (const int priority : {127, 0}) {
+        auto config = slow(128, 1s);
+        config.refresh_interval = {};
+        Bench bench(config);
+        bench.make_master();
+        bench.receive(priority, bench.higher);
+        EXPECT_EQ(bench.pass(1ms), EffectList{Announce{}}) << priority;
+    }
 }
 
 TEST(Rfc9568_6_4_3, AnEqualPriorityWithALowerAddressIsNot) {
