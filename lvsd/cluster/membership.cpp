@@ -133,21 +133,23 @@ void Replica::update_key(Time now) {
     }
     if (chosen == nullptr || (!chosen->value.is_active && !is_stored_by_all(Topic::shared, chosen->id))) return;
     new_key_ = chosen->value.key;
+    for (auto& [id, connection] : connections_)  // the connected members get this key, so their connections stay
+        if (connection.peer != 0) connection.secret = secret_of(new_key_);
     if (chosen->value.is_active) return;
     shared().erase_if<NextKey>([](const auto&) { return true; });
     shared().add(now, NextKey{new_key_, secret_, true});
 }
 
-// The connections of members stay. One that has not named its director yet may belong to a removed one.
+// Ends the connections of the former key. One that has not named its director yet may belong to a removed one.
 void Replica::use_key() {
     if (used_key_ == key()) return;
     if (!std::exchange(used_key_, key()).empty()) ++key_generation_;
-    const auto former = std::exchange(secret_, key().empty() ? "" : secret_of(key()));
-    std::erase_if(connections_, [&](const auto& entry) {
-        const bool ends = entry.second.peer == 0 && entry.second.secret == former;
-        if (ends) commands_.emplace_back(Close{entry.first});
-        return ends;
-    });
+    secret_ = key().empty() ? "" : secret_of(key());
+    for (const auto& [id, connection] : std::map(connections_)) {
+        const bool has_token = tokens_.contains(connection.secret) || (joining_ && joining_->connection == id);
+        if (has_token || is_key(connection.secret)) continue;
+        connection.peer != 0 ? drop(connection.peer) : close(id);
+    }
     targets_.clear();
 }
 

@@ -22,6 +22,9 @@ void Replica::restore(Topic topic, Time taken, const SetState& state) {
 }
 
 void Replica::configure(Time now, Settings settings) {
+    // The operator has changed the file, perhaps back to the key that a NextKey replaces.
+    if (started_ && new_key_.empty() && settings.key != settings_.key)
+        shared().erase_if<NextKey>([](const auto&) { return true; });
     if (settings.key == new_key_) new_key_.clear();
     settings_ = std::move(settings);
     if (!started_) started_ = now;

@@ -12,7 +12,8 @@
 // connection, and no quorum. Without a key there is no link, and the sets belong to this director alone.
 //
 // A new director connects once with a token in place of the key, and gets the key. A new key is first stored by all
-// members, which then accept both; only after that does anybody use it. So a crash locks nobody out.
+// members, which then accept both; only after that does anybody use it. So a crash locks nobody out. A key that the
+// operator puts into the file counts at once, and ends the connections of the former one.
 //
 // Files: replica.cpp (connections and states), membership.cpp (members, tokens, keys), replicated_set.cpp, history.cpp,
 // rollout.cpp, store.cpp (the state directory), encoding.cpp and message.hpp (the bytes).

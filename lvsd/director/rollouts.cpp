@@ -18,6 +18,10 @@ constexpr Duration kFollowAgain = std::chrono::seconds(10);
 constexpr Duration kLongestRollout = std::chrono::minutes(3);  // for a coordinator that hangs
 constexpr std::size_t kLongestSummary = 200;
 
+std::string key_place(const model::Cluster& cluster) {
+    return cluster.key_file.empty() ? "cluster.key in the state directory" : cluster.key_file;
+}
+
 std::string absentees_text(const std::vector<cluster::MemberStatus>& members) {
     std::string out;
     for (const auto& member : members)
@@ -164,15 +168,23 @@ bool Director::has_left_rollout(Time now, Reload& reload) const {
 // Why this director refuses the files of a rollout, although they are valid. Empty: it does not.
 std::string Director::objection_to(const Reload& reload) const {
     const auto& disk = reload.candidate->disk;
-    const auto& name = config_of(reload).cluster.name;
+    const auto& next = config_of(reload).cluster;
+    const auto& name = next.name;
     if (!disk.obstacle.empty()) return "cannot " + disk.obstacle + "; `systemctl reload lvsd` writes no file";
     if (reload.role == Reload::Role::participant && !name.empty() && name != replica_.name())
         return fmt::format("`name` of [cluster] is \"{}\", but all directors get this file; remove that line", name);
+    const bool has_others = reload.command.scope != Scope::local;
+    if (has_others && !next.channel)
+        return "`channel = false` ends the link that this apply needs; run lvsctl apply --local on each director";
+    if (has_others && reload.candidate->files.key.value_or("") != files_.key.value_or(""))
+        return fmt::format(
+            "{} does not have the cluster's key, and an apply cannot change the key; copy the key there from {}, or "
+            "put the new key on all directors and run `systemctl reload lvsd` on each",
+            key_place(next), next.key_file == files_.cluster.key_file ? "another member" : key_place(files_.cluster));
     if (disk.edited.empty() || reload.command.force) return {};
     return fmt::format(
         "{} was edited by hand there, and the apply would replace it; put what differs into [director.NAME]. To "
-        "replace "
-        "it anyway, with a copy in the state directory: lvsctl apply --force",
+        "replace it anyway, with a copy in the state directory: lvsctl apply --force",
         fmt::join(disk.edited, ", "));
 }
 

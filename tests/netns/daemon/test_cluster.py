@@ -162,6 +162,33 @@ def test_a_copied_key_gives_the_same_cluster(rig):
     assert weights(first, second) == [7, 7] and "weight = 7" in first.config.read_text()
 
 
+def test_a_new_key_in_the_files_locks_the_former_one_out(rig):
+    keys = [rig.cluster[name].directory / "key" for name in ("d1", "d2", "d3")]
+    for key in keys:
+        key.write_text("a key that has been stolen\n")
+    first, second, third = (Member(rig.cluster[f"d{n + 1}"], config(top=f'cluster.key_file = "{key}"')).start() for n, key in enumerate(keys))
+    wait_connected([first, second, third])
+    for member, key in zip((first, second), keys):
+        key.write_text("a key that only two directors have\n")
+        member.accept(member.config.read_text())
+    wait_for(lambda: [each.connected() for each in (first, second, third)] == [["d2"], ["d1"], []], 20, "d3 is locked out")
+    assert "NOT YET on d1, d2" in third.lvsctl("disable", f"web/{S1}").stdout
+    assert overrides(first) == overrides(second) == []
+
+
+def test_an_apply_cannot_split_the_cluster(rig):
+    first, second = rig.members()
+    key = first.node.directory / "key"
+    key.write_text("a key that the cluster does not have\n")
+    first.config.write_text(config(top=f'cluster.key_file = "{key}"'))
+    assert f"{key} does not have the cluster's key" in first.refusal("apply", "--force")
+    key.write_text((first.state / "cluster.key").read_text())
+    first.lvsctl("apply")
+    first.config.write_text(config(top=f'cluster = {{ key_file = "{key}", channel = false }}'))
+    assert "run lvsctl apply --local on each director" in first.refusal("apply")
+    assert (first.connected(), second.connected()) == (["d2"], ["d1"])
+
+
 def test_a_removed_member_is_locked_out_and_no_session_ends(rig):
     first, second, third = rig.members(3)
     _, client, end = rig.session()

@@ -84,7 +84,30 @@ TEST_F(ReplicaTest, ANewKeyIsUsedOnlyWhenAllHaveStoredIt) {
     EXPECT_EQ(replica.link().secrets, (std::vector{secret_of("the key"), secret_of(next)}));
     ASSERT_TRUE(say(Saved{{{}, replica.shared().version()}}));
     EXPECT_EQ(replica.key(), next);
+    EXPECT_EQ(replica.connected(), std::vector<DirectorId>{2});
     EXPECT_FALSE(greet("the key", 3));
+}
+
+TEST_F(ReplicaTest, AKeyFromTheFileEndsTheConnectionsOfTheFormerOne) {
+    ASSERT_TRUE(greet("the key"));
+    ASSERT_TRUE(say(Update{Topic::shared, {}}));
+    replica.configure(now, {.name = "a", .key = "another key", .port = 8849});
+    EXPECT_FALSE(say(Saved{}));
+    EXPECT_TRUE(replica.connected().empty());
+}
+
+TEST_F(ReplicaTest, TheOperatorCanPutTheFormerKeyBack) {
+    now += 1min;
+    const auto next = replica.change_key(now);
+    replica.on_stored(Topic::shared, replica.shared().version());
+    step();
+    step();
+    ASSERT_EQ(replica.key(), next);
+    for (const auto& key : {next, std::string("the key")}) {
+        replica.configure(now, {.name = "a", .key = key, .port = 8849});
+        step();
+        EXPECT_EQ(replica.key(), key);
+    }
 }
 
 TEST_F(ReplicaTest, ARemovedMemberDoesNotGetTheNextKey) {
