@@ -30,6 +30,8 @@ struct Revision {  // its blob is the encoded Bundle
     Duration confirm_within{};           // 0: it needs no confirmation, or has it
     bool is_local = true;                // only one director has it
     std::vector<std::uint64_t> texts{};  // hashes of its files
+    // The hashes of the files that not everybody could read. A Bundle has no modes, because they differ among directors.
+    std::vector<std::uint64_t> restricted{};
 };
 struct DueRevision {
     static constexpr Kind kKind = Kind::due_revision;

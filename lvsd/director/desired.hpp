@@ -148,8 +148,9 @@ struct ReadConfig {
 struct WriteFiles {
     cluster::Blob files{};  // a cluster::Bundle for lvsd's own path; null: only the key
     std::vector<std::uint64_t> known{};
-    std::string key{};       // with `files`: only if its file does not exist
-    std::string key_file{};  // empty: the one in the state directory
+    std::string key{};                        // with `files`: only if its file does not exist
+    std::string key_file{};                   // empty: the one in the state directory
+    std::vector<std::uint64_t> restricted{};  // as in cluster::Revision
 };
 struct LookUp {  // replaces a lookup of this name that still runs
     model::HostKey key;

@@ -30,6 +30,7 @@ struct Files {
     CertificateFiles certificates;
     cluster::Blob bundle = cluster::make_blob({});  // the sources as a cluster::Bundle
     std::vector<std::uint64_t> texts{};             // the hashes of its files
+    std::vector<std::uint64_t> restricted{};        // as in cluster::Revision
 };
 
 enum class RequestId : std::uint64_t {};  // chosen by the caller of the director

@@ -34,12 +34,16 @@ std::string absentees_text(const std::vector<cluster::MemberStatus>& members) {
 
 cluster::Revision Director::revision_of(const Reload& reload, std::string summary) {
     if (summary.size() > kLongestSummary) summary.replace(kLongestSummary, std::string::npos, "...");
+    auto restricted = reload.candidate->files.restricted;
+    for (const auto& entry : history_.entries())  // the files of a rollback are not on the disk
+        if (entry.files == reload.files) restricted = entry.revision.restricted;
     return {.id = replica_.random(),
             .user = reload.command.user,
             .director = sources_.reloads == 0 ? name_in(*reload.candidate->loaded.config) : replica_.name(),
             .summary = std::move(summary),
             .confirm_within = reload.command.confirm_within,
-            .texts = reload.candidate->files.texts};
+            .texts = reload.candidate->files.texts,
+            .restricted = std::move(restricted)};
 }
 
 // ---- before a reload reads its files ----------------------------------------------------------------------
@@ -257,7 +261,7 @@ bool Director::follow_head(Time now) {
                              .files = head->files});
         return false;
     } else if (is_history_stored(now)) {  // otherwise a restart would take the files for the operator's
-        add(WriteFiles{head->files, known_texts(), replica_.key(), files_.cluster.key_file});
+        add(WriteFiles{head->files, known_texts(), replica_.key(), files_.cluster.key_file, head->revision.restricted});
         writing_ = {.key = {}, .entry = *head};
     }
     return true;

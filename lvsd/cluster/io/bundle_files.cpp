@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <ranges>
 
 #include "lvsd/runtime/runtime.hpp"
 
@@ -20,6 +21,17 @@ std::string folder_of(const std::string& main) {
 
 std::string path_in(const std::string& main, const std::string& name) {
     return name.empty() ? main : name.starts_with('/') ? name : folder_of(main) + name;
+}
+
+// The file exists, and its mode or that of a folder above it denies other users.
+bool is_restricted(const fs::path& file) {
+    std::error_code error;
+    auto path = fs::canonical(file, error);
+    for (auto needed = fs::perms::others_read; path.has_relative_path(); needed = fs::perms::others_exec) {
+        if ((fs::status(path, error).permissions() & needed) == fs::perms::none) return true;
+        path = path.parent_path();
+    }
+    return false;
 }
 
 struct FileChange {
@@ -56,19 +68,23 @@ public:
     ~Staging() {
         for (const auto& [hidden, place] : files_)
             ::unlink(hidden.c_str());
+        for (const auto& folder : std::views::reverse(folders_))
+            ::rmdir(folder.c_str());  // fails if it has got a file
     }
 
-    // A file keeps its mode and group, and a symbolic link stays. A new file gets those of `main`.
-    Result<void> add(const FileChange& change, const std::string& main) {
+    // A file keeps its mode and group, and a symbolic link stays. A new file gets those of `main`. A secret is only
+    // for the owner, unless it replaces a restricted file.
+    Result<void> add(const FileChange& change, const std::string& main, bool is_secret = false) {
         std::error_code ignored;
         auto place = fs::weakly_canonical(change.path, ignored);
         if (place.empty()) place = change.path;
-        if (fs::create_directories(place.parent_path(), ignored)) ::chmod(place.parent_path().c_str(), 0755);
+        make_folder(place.parent_path(), is_secret ? 0700 : 0755);
         const auto hidden = place.parent_path() / ("." + place.filename().string() + ".lvsd");
         files_.emplace_back(hidden, change.next != nullptr ? place : fs::path());
         if (auto written = write_file_atomically(hidden, change.next != nullptr ? change.next->text : "", 0600);
             !written)
             return fail_errno(written.error().code.value(), "write " + change.path);
+        if (is_secret && !is_restricted(place)) return {};
         struct stat model {};
         const bool has_model =
             ::stat(place.c_str(), &model) == 0 ||
@@ -87,7 +103,16 @@ public:
     }
 
 private:
+    void make_folder(const fs::path& path, mode_t mode) {
+        if (!path.has_relative_path() || ::access(path.c_str(), F_OK) == 0) return;
+        make_folder(path.parent_path(), mode);
+        if (::mkdir(path.c_str(), mode) != 0) return;
+        ::chmod(path.c_str(), mode);
+        folders_.push_back(path);
+    }
+
     std::vector<std::pair<fs::path, fs::path>> files_;
+    std::vector<fs::path> folders_;  // the new ones
 };
 
 Result<std::string> save_copy(const FileChange& change, const std::string& copies) {
@@ -119,6 +144,13 @@ config::Texts texts_of(const Bundle& bundle, const std::string& main) {
     return out;
 }
 
+std::vector<std::uint64_t> restricted_texts(const config::Sources& sources) {
+    std::vector<std::uint64_t> out;
+    for (const auto& file : sources.files)
+        if (is_restricted(file.path)) out.push_back(hash_of(file.text));
+    return out;
+}
+
 DiskChange compare_files(const Bundle& bundle, const std::string& main, std::span<const std::uint64_t> known) {
     DiskChange out;
     Staging trial;
@@ -131,12 +163,15 @@ DiskChange compare_files(const Bundle& bundle, const std::string& main, std::spa
 }
 
 Result<std::vector<std::string>> install_files(const Bundle& bundle, const std::string& main,
-                                               std::span<const std::uint64_t> known, const std::string& copies) {
+                                               std::span<const std::uint64_t> known, const std::string& copies,
+                                               std::span<const std::uint64_t> restricted) {
     const auto changes = changes_of(bundle, main);
     std::vector<std::string> notes;
     Staging staging;
     for (const auto& change : changes) {
-        if (auto added = staging.add(change, main); !added) return std::unexpected(added.error());
+        const bool is_secret =
+            change.next != nullptr && std::ranges::count(restricted, hash_of(change.next->text)) != 0;
+        if (auto added = staging.add(change, main, is_secret); !added) return std::unexpected(added.error());
         if (!change.loses_edit(known)) continue;
         auto note = save_copy(change, copies);
         if (!note) return std::unexpected(note.error());

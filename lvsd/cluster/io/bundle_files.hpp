@@ -13,14 +13,18 @@ namespace lvs::cluster {
 // A file that a check names is part of it only if it is below the directory of `main`.
 [[nodiscard]] Bundle bundle_of(const config::Sources& sources, const std::string& main);
 [[nodiscard]] config::Texts texts_of(const Bundle& bundle, const std::string& main);
+// As in Revision::restricted.
+[[nodiscard]] std::vector<std::uint64_t> restricted_texts(const config::Sources& sources);
 
 // `known`: hashes of texts that may be replaced without a word.
 [[nodiscard]] DiskChange compare_files(const Bundle& bundle, const std::string& main,
                                        std::span<const std::uint64_t> known);
 // Writes the files that differ, and removes the included ones that the bundle lacks. It first copies each text that is
 // not known to the directory `copies`, and returns a sentence for it. No file changes until all are on the disk.
+// No text of `restricted` becomes readable by everybody.
 [[nodiscard]] Result<std::vector<std::string>> install_files(const Bundle& bundle, const std::string& main,
                                                              std::span<const std::uint64_t> known,
-                                                             const std::string& copies);
+                                                             const std::string& copies,
+                                                             std::span<const std::uint64_t> restricted = {});
 
 }  // namespace lvs::cluster

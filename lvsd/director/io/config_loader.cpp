@@ -29,6 +29,7 @@ std::int64_t changed_ns(const config::Sources& sources) {
 
 ConfigLoaded with_fresh_files(ConfigLoaded out, const Places& places) {
     out.files.changed_ns = changed_ns(*out.files.sources);
+    out.files.restricted = cluster::restricted_texts(*out.files.sources);
     out.files.key = read_key(out.files.cluster, places.state_dir);
     CertificateReader::reload(out.files.certificates, wall_clock_ns());
     out.interfaces = preflight::interface_names();

@@ -366,6 +366,21 @@ def test_an_apply_takes_the_backup_first_and_writes_and_removes_included_files(r
     assert end.recv(100) == b"still here"
 
 
+def test_an_apply_and_a_rollback_show_a_secret_to_nobody(rig):
+    first, second = rig.members()
+    secrets = [member.config.parent / "conf.d/secret.toml" for member in (first, second)]
+    secrets[0].parent.mkdir()
+    secrets[0].touch(0o600)
+    secrets[0].write_text("# a password\n")
+    first.config.write_text(config(top='include = ["conf.d/*.toml"]'))
+    first.lvsctl("apply")
+    assert [each.stat().st_mode & 0o777 for each in (secrets[1], secrets[1].parent)] == [0o600, 0o700]
+    secrets[0].unlink()
+    first.lvsctl("apply")
+    second.lvsctl("rollback")
+    assert [each.stat().st_mode & 0o777 for each in secrets] == [0o600, 0o600]
+
+
 def test_nothing_changes_unless_all_accept(rig):
     first, second = rig.members()
     second.config.write_text(config(top="# edited by hand"))

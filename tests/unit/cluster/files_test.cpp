@@ -57,6 +57,21 @@ TEST_F(FilesTest, AnInstallKeepsLinksAndCopiesOfEditsAndHidesPasswords) {
     EXPECT_FALSE(compare_files(bundle, main, known).differs);
 }
 
+TEST_F(FilesTest, ARestrictedFileStaysRestrictedOnAnotherDirector) {
+    const auto mode = [this](const char* name) { return static_cast<int>(fs::status(folder / name).permissions()); };
+    write("lvsd.toml", "include = [\"conf.d/*.toml\"]\n");
+    write("conf.d/a.toml", "# secret\n");
+    fs::permissions(folder / "conf.d", fs::perms::owner_all);
+    fs::permissions(main, fs::perms::owner_read);
+    const auto sources = config::load(main, {}).sources;
+    const auto restricted = restricted_texts(sources);
+    fs::remove_all(folder / "conf.d");
+    write("lvsd.toml", "everybody can read this");
+    EXPECT_TRUE(compare_files(bundle_of(sources, main), main, {}).differs);
+    ASSERT_TRUE(install_files(bundle_of(sources, main), main, {}, folder / "copies", restricted));
+    EXPECT_EQ((std::array{mode("lvsd.toml"), mode("conf.d"), mode("conf.d/a.toml")}), (std::array{0600, 0700, 0600}));
+}
+
 TEST_F(FilesTest, IfOneFileCannotBeWrittenNoneChanges) {
     write("lvsd.toml", "old");
     write("plain", "no directory");
