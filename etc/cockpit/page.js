@@ -138,7 +138,7 @@ const ORDERS = {
     "add-server": [["address", "route"], (target, {address, route}) => ask("AddServer", "sbus", `${target}/${address}`, false, 0, route)],
     "remove-server": [[], target => ask("RemoveServer", "s", target)],
     "invite": [[], () => ask("ClusterInit", "s", "")],
-    "join": [["address", "token"], (_, {address, token}) => ask("ClusterJoin", "ss", address, token)],
+    "join": [["address", "token"], (_, {address, token}) => ask("ClusterJoin", "ssb", address, token, false)],
     "remove-member": [[], target => ask("ClusterRemove", "s", target)],
     "rekey": [[], () => ask("ClusterRekey", "")],
 };

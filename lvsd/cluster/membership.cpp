@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Members, tokens and keys.
+#include <fmt/core.h>
 #include <algorithm>
 #include <utility>
 
@@ -81,19 +82,41 @@ std::string Replica::invite(Time now) {
     return token;
 }
 
+// Empty: it may join. A director that was installed anew has the name of an absent member.
+std::string Replica::objection_to(const Hello& newcomer) const {
+    const auto has_name = [&newcomer](const MemberStatus& each) {
+        return each.is_connected && each.name == newcomer.name && each.id != newcomer.id;
+    };
+    if (newcomer.id == id_ || newcomer.name == name() || std::ranges::any_of(members(), has_name))
+        return fmt::format(
+            "the cluster has a member called {} already; give this director another host name, and "
+            "restart lvsd",
+            newcomer.name);
+    for (const auto& address : newcomer.needs)
+        if (!addresses_.contains(address))
+            return fmt::format(
+                "this director would lose {}, because it would get the configuration of {}. To keep it, run "
+                "lvsctl cluster init here and the join there; to join anyway, add --force",
+                address, name());
+    return {};
+}
+
 // The first message on a connection that has not used the key.
 void Replica::admit(Time now, ConnectionId id, const Hello& hello) {
     const auto connection = connections_.extract(id).mapped();
-    if (hello.id == id_ || hello.id == 0 || tokens_.erase(connection.secret) == 0) return close(id);
+    if (hello.id == 0 || !tokens_.contains(connection.secret)) return close(id);
+    if (auto refusal = objection_to(hello); !refusal.empty())
+        return commands_.push_back(Send{id, encode(Message(Welcome{"", std::move(refusal)}))});
+    tokens_.erase(connection.secret);
     shared().erase_if<RemovedMember>([&hello](const auto& item) { return item.value.id == hello.id; });
     note_member(now, {hello.id, hello.name, connection.address});
     newcomers_.push_back(hello.id);
     commands_.emplace_back(Send{id, encode(Message(Welcome{key()}))});  // the newcomer closes the connection
 }
 
-void Replica::join(const Endpoint& via, const std::string& token) {
+void Replica::join(const Endpoint& via, const std::string& token, bool force) {
     if (joining_) close(joining_->connection);
-    joining_ = {via, dial(via, "", secret_of(token))};
+    joining_ = {via, dial(via, "", secret_of(token)), force};
 }
 
 // The certificates and configurations of this director alone must not replace the cluster's. Its overrides count, unless

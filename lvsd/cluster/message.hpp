@@ -29,9 +29,11 @@ struct Hello {  // the first message of each side
     std::uint64_t session = 0;  // differs with every start of lvsd
     std::string name;
     Versions seen;
+    std::vector<std::string> needs{};  // with a token: addresses that the cluster's configuration must have
 };
-struct Welcome {  // the only answer on a connection with a token
-    std::string key;
+struct Welcome {            // the only answer on a connection with a token
+    std::string key;        // empty: the director is refused, and the token stays valid
+    std::string refusal{};  // a sentence for its operator
 };
 struct Update {
     Topic topic = Topic::overrides;

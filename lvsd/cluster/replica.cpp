@@ -57,7 +57,9 @@ void Replica::on(Time, const Opened& opened) {
     connections_[opened.connection] = {opened.address, opened.secret};
     if (!is_dialled && std::ranges::count(link().secrets, opened.secret) == 0) return close(opened.connection);
     if (!is_dialled && tokens_.contains(opened.secret)) return;
-    const Hello hello{id_, session_, settings_.name, {overrides().version(), shared().version()}};
+    Hello hello{id_, session_, settings_.name, {overrides().version(), shared().version()}};
+    if (joining_ && joining_->connection == opened.connection && !joining_->force)
+        hello.needs.assign(addresses_.begin(), addresses_.end());
     commands_.emplace_back(Send{opened.connection, encode(Message(hello))});
 }
 
@@ -70,6 +72,7 @@ void Replica::on(Time now, const Received& received) {
     const auto* welcome = message ? std::get_if<Welcome>(&*message) : nullptr;
     if (joining_ && joining_->connection == received.connection) {
         if (welcome != nullptr && !welcome->key.empty()) return on_welcome(*welcome);
+        if (welcome != nullptr) joining_->refusal = welcome->refusal;
     } else if (from == 0 && hello != nullptr) {
         return on_hello(now, received.connection, *hello);
     } else if (from != 0 && message && on_message(now, from, *std::move(message))) {
@@ -97,7 +100,7 @@ void Replica::on_hello(Time now, ConnectionId id, const Hello& hello) {
     owners_[address] = hello.id;
     if (hello.id == id_ || hello.id == 0 || removed_.contains(hello.id)) {
         commands_.emplace_back(Close{id});
-        return on(now, Closed{id, "it is no other member"});
+        return on(now, Closed{id, hello.id == id_ && hello.session != session_ ? kSameName : "it is no other member"});
     }
     if (const auto former = peers_.find(hello.id); former != peers_.end() && former->second.session != hello.session)
         drop(hello.id);

@@ -34,6 +34,7 @@
 namespace lvs::cluster {
 
 inline constexpr Duration kTokenLife = std::chrono::minutes(15);
+inline constexpr const char* kSameName = "it has the name and the machine ID of this director";  // a MemberStatus::why
 
 // The secret with which the link proves a key or a token. It reveals nothing about them.
 [[nodiscard]] std::string secret_of(std::string_view key);
@@ -132,10 +133,13 @@ public:
     struct Joining {
         Endpoint via;
         ConnectionId connection = 0;
+        bool force = false;  // also if this director loses addresses
         bool has_key = false;
-        std::string failure{};
+        std::string failure{}, refusal{};  // why the connection has ended, and as in Welcome
     };
-    void join(const Endpoint& via, const std::string& token);
+    void join(const Endpoint& via, const std::string& token, bool force);
+    // The addresses of the virtual routers and services in force.
+    void set_addresses(std::set<std::string> addresses) { addresses_ = std::move(addresses); }
     [[nodiscard]] const std::optional<Joining>& joining() const { return joining_; }
     [[nodiscard]] std::string change_key(
         Time now);  // returns the new one; key() has it once all members have stored it
@@ -182,6 +186,7 @@ private:
     void read_members();
     void note_member(Time now, const Member& member);
     void admit(Time now, ConnectionId id, const Hello& hello);
+    [[nodiscard]] std::string objection_to(const Hello& newcomer) const;
     void on_welcome(const Welcome& welcome);
     void update_key(Time now);
     void use_key();
@@ -216,6 +221,7 @@ private:
     std::uint64_t key_generation_ = 0;
     std::map<std::string, Time> tokens_;  // their secrets, and when they expire
     std::vector<DirectorId> newcomers_;
+    std::set<std::string> addresses_;
     std::optional<Joining> joining_;
 };
 

@@ -80,11 +80,13 @@ public:
     void declare(CLI::App& app) override {
         app.add_option("ADDRESS", address_, "of the director on which lvsctl cluster init has run")->required();
         app.add_option("TOKEN", token_, "as lvsctl cluster init has printed it")->required();
+        app.add_flag("--force", force_, "join even if this director loses virtual addresses or services");
         app.footer(
             "The cluster's configuration replaces that of this director. lvsd keeps a copy of the former files.");
     }
     int run(const Context& context) override {
-        const auto answer = ask_patiently(context.source, {"ClusterJoin", {address_, token_}}, "the other director");
+        const auto answer =
+            ask_patiently(context.source, {"ClusterJoin", {address_, token_, force_}}, "the other director");
         if (!answer) return report_error(answer.error());
         if (context.json) return print(*answer + '\n');
         const auto whole = json::parse(*answer);
@@ -99,6 +101,7 @@ public:
 
 private:
     std::string address_, token_;
+    bool force_ = false;
 };
 
 class RemoveMember : public Command {

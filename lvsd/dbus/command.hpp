@@ -24,11 +24,11 @@ struct Command {
     // "remove"; cluster: "init", "join", "remove", "rekey"
     std::string action;
     std::string reason;
-    bool force = false;  // apply: even if it removes more servers than `max_removed_percent` allows; leave: even alone
-    std::uint32_t weight = 0;      // server, "weight"
-    Duration timeout{};            // server, "drain" and "maintenance": connections left then are cut; 0 = never
-    Duration expires{};            // server: the override ends then; 0 = never
-    bool is_authorized = true;     // plan: false if any user may ask for it; lvsd then runs no new check
+    bool force = false;         // apply: despite the guard of the plan; leave: even alone; join: even if addresses go
+    std::uint32_t weight = 0;   // server, "weight"
+    Duration timeout{};         // server, "drain" and "maintenance": connections left then are cut; 0 = never
+    Duration expires{};         // server: the override ends then; 0 = never
+    bool is_authorized = true;  // plan: false if any user may ask for it; lvsd then runs no new check
     Scope scope = Scope::cluster;  // apply, rollback, server, count
     Duration confirm_within{};     // apply, rollback: lvsd goes back then, unless it is confirmed; 0 = never
     std::uint32_t number = 0;      // rollback: of the history; 0 = the configuration before this one

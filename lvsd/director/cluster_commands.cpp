@@ -73,7 +73,7 @@ void Director::command_cluster(Time now, const Request& request) {
         if (!via)
             return refusal(
                 fmt::format("{} is no address; copy the line that lvsctl cluster init has printed", command.target));
-        replica_.join(*via, command.token);
+        replica_.join(*via, command.token, command.force);
         waiting_.push_back({request.id, now + 60s, AwaitJoin{}});
     } else {
         change_key(now, request);
@@ -260,7 +260,8 @@ std::optional<dbus::Answer> Director::answer_to(Time, const AwaitKey& what, bool
 }
 
 std::optional<dbus::Answer> Director::answer_to(Time now, const AwaitJoin&, bool is_late) const {
-    const auto& [via, connection, has_key, failure] = *replica_.joining();
+    const auto& [via, connection, force, has_key, failure, refusal] = *replica_.joining();
+    if (!refusal.empty()) return refuse("Guarded", refusal);
     if (failure == cluster::kWrongSecret)
         return refuse("Refused", to_string(via) +
                                      " does not take this token. A token works once and expires; run lvsctl "

@@ -9,6 +9,7 @@
 #include "lvsd/base/messages.hpp"
 #include "lvsd/director/director.hpp"
 #include "lvsd/director/replies.hpp"
+#include "lvsd/engine/convert.hpp"
 #include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::director {
@@ -36,6 +37,18 @@ std::set<std::string> follow_routers(const std::set<std::string>& held,
         waiting.erase(after[i].name);
     }
     out.merge(waiting);
+    return out;
+}
+
+std::set<std::string> addresses_in(const model::Config& config) {
+    std::set<std::string> out;
+    for (const auto& router : config.routers)
+        for (const auto* list : {&router.addresses, &router.excluded})
+            for (const auto& entry : *list)
+                out.insert(to_string(entry.address));
+    for (const auto& service : config.services)
+        for (const auto& key : engine::service_keys(service))
+            out.insert(ipvs::to_string(key));
     return out;
 }
 
@@ -312,6 +325,7 @@ void Director::commit(Time now, Reload& reload) {
     auto held = follow_routers(handoff_.held, handoff_.routers, identities_of(config.routers));
     is_handoff_new_ |= std::exchange(handoff_.held, held) != held;
     if (!candidate.is_same) {
+        replica_.set_addresses(addresses_in(config));
         written_ = depends_on_facts(config) || !added_.empty() ? candidate.loaded.config : std::nullopt;
         configure_engine(now, std::move(*candidate.loaded.config));
     } else if (has_other_addresses || has_new_addresses_) {

@@ -51,6 +51,11 @@ std::string_view command_for_unable(std::string_view why) {
     return why.starts_with("lvsd-proxy") ? "journalctl -u lvsd -p warning -n 20" : "lvsctl doctor";
 }
 
+std::string_view command_for_replication(std::string_view why) {
+    if (why.contains("the name")) return "hostnamectl hostname NAME; systemctl restart lvsd  # on one of the two";
+    return "lvsctl cluster  # both firewalls must accept the port of [cluster] for TCP, too";
+}
+
 class Search {
 public:
     explicit Search(const Snapshot& snapshot) : snapshot_(snapshot) {}
@@ -152,8 +157,7 @@ private:
     void check_replication(const Troubles& troubles) {
         if (!troubles.replication.empty())
             add(kReplication, {}, "overrides, configurations and certificates do not reach every director",
-                troubles.replication,
-                "lvsctl cluster  # both firewalls must accept the port of [cluster] for TCP, too");
+                troubles.replication, command_for_replication(troubles.replication));
         if (!troubles.behind.empty())
             add(kBehind, {}, "this director does not have the cluster's configuration or key in force and on its disk",
                 troubles.behind, "lvsctl history; journalctl -u lvsd LVSD_EVENT=reload-refused");

@@ -192,12 +192,15 @@ int count_connections(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*err
     return carry_out(m, command);
 }
 
-// A method whose arguments are none, the target, or the target and a token.
+// A method whose arguments are none, the target, or the target, a token and `force`.
 template <Command::Verb verb, const char* const& action>
 int with_texts(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
     const char *target = "", *token = "";
-    if (const int r = sd_bus_message_read(m, sd_bus_message_get_signature(m, 1), &target, &token); r < 0) return r;
-    return carry_out(m, {.verb = verb, .target = target, .action = action, .reason = {}, .token = token});
+    int force = 0;
+    if (const int r = sd_bus_message_read(m, sd_bus_message_get_signature(m, 1), &target, &token, &force); r < 0)
+        return r;
+    return carry_out(
+        m, {.verb = verb, .target = target, .action = action, .reason = {}, .force = force != 0, .token = token});
 }
 
 int override_router(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
@@ -313,7 +316,7 @@ std::vector<sd_bus_vtable> manager_commands() {
             method("RemoveServer", "s", "target\0json\0", with_texts<Command::Verb::added, kRemove>),
             method("CountConnections", "sb", "target\0local\0json\0", count_connections),
             method("ClusterInit", "s", "address\0json\0", with_texts<Command::Verb::cluster, kInit>),
-            method("ClusterJoin", "ss", "address\0token\0json\0", with_texts<Command::Verb::cluster, kJoin>),
+            method("ClusterJoin", "ssb", "address\0token\0force\0json\0", with_texts<Command::Verb::cluster, kJoin>),
             method("ClusterRemove", "s", "member\0json\0", with_texts<Command::Verb::cluster, kRemove>),
             method("ClusterRekey", "", "json\0", with_texts<Command::Verb::cluster, kRekey>),
             method("OverrideRouter", "ss", "router\0action\0json\0", override_router),

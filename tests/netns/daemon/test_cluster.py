@@ -150,6 +150,18 @@ def test_a_token_gives_the_key_the_files_and_the_overrides_once(rig):
     assert re.search(r"d2 +\S+ +connected +d2 standby, ready", first.lvsctl("cluster").stdout)
 
 
+def test_a_join_takes_no_address_away_and_no_name_twice(rig):
+    serving, fresh = Member(rig.cluster["d1"], config()).start(), Member(rig.cluster["d2"], "").start()
+    invitation = fresh.invitation()
+    twin = Member(rig.cluster["d3"], 'cluster.name = "d2"').start()
+    assert "has a member called d2 already" in twin.refusal(*invitation, "--force")
+    assert f"this director would lose {VIP}" in serving.refusal(*invitation)
+    assert serving.config.read_text() == config() and not (serving.state / "cluster.key").exists()
+    assert fresh.json("cluster")["members"] == []
+    serving.lvsctl(*invitation, "--force")
+    assert serving.config.read_text() == ""
+
+
 def test_a_copied_key_gives_the_same_cluster(rig):
     key = rig.cluster["d1"].directory / "key"
     key.write_text("a key that the operator has copied\n")

@@ -65,6 +65,16 @@ TEST_F(ReplicaTest, ItsOwnHelloIsNoMember) {
     EXPECT_TRUE(replica.members().empty());
 }
 
+TEST_F(ReplicaTest, AMemberThatComesBackWithThisDirectorsIdIsNamed) {
+    ASSERT_TRUE(greet("the key"));
+    replica.on_event(now, Closed{connection, "closed"});
+    now += 1s;
+    connection = std::get<Dial>(step().at(0)).connection;
+    replica.on_event(now, Opened{connection, IpAddress::from_v4(2), secret_of("the key")});
+    EXPECT_FALSE(say(Hello{1, 7, "a", {}}));
+    EXPECT_EQ(replica.members().at(0).why, kSameName);
+}
+
 TEST_F(ReplicaTest, AMessageOfALaterVersionIsIgnoredAndAnInvalidOneEndsTheConnection) {
     ASSERT_TRUE(greet("the key"));
     replica.on_event(now, Received{connection, "\xf0 later"});
