@@ -93,15 +93,15 @@ void set_added_servers(VirtualService& service, RealServer settings) {
 Result<void> add_server(VirtualService& service, const Endpoint& address, std::optional<Weight> weight,
                         std::string_view route, std::span<const KindSpec> kinds) {
     auto settings = service.added_servers ? *service.added_servers : usual_server(service);
-    auto server = settings;
-    server.address = address;
-    server.weight = weight.value_or(server.weight);
     const auto routes = routes_for(service, route);
     if (!routes) return std::unexpected(routes.error());
 
     const auto is_there = [&address](const RealServer& each) { return each.host.empty() && each.address == address; };
     const auto known = std::ranges::find_if(service.servers, is_there);
     const bool is_new = known == service.servers.end();
+    auto server = is_new ? settings : *known;
+    server.address = address;
+    server.weight = weight.value_or(server.weight);
     const auto& list_key = *std::ranges::find(model::service_members().keys(), "servers", &KeySpec::key);
     const auto count = routes->empty() ? service.servers.size() : routes->front()->servers.size();
     const bool is_listed = routes->empty() ? !is_new : std::ranges::count(routes->front()->servers, address) != 0;
@@ -109,7 +109,7 @@ Result<void> add_server(VirtualService& service, const Endpoint& address, std::o
         return refuse_server(fmt::format("{} already has server {}", service.name, to_string(address)));
     if (!is_new && *known != server)
         return refuse_server(
-            fmt::format("another route of {} has server {} with other settings", service.name, to_string(address)));
+            fmt::format("another route of {} has server {} with another weight", service.name, to_string(address)));
     if (count >= static_cast<std::size_t>(list_key.max))
         return refuse_server(fmt::format("{} has {} servers, and cannot have more", service.name, count));
     if (service.has_routes() && address.port == 0)

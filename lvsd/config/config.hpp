@@ -84,6 +84,7 @@ using Texts = std::map<std::string, std::string>;  // by path
 //
 // The server has the settings of VirtualService::added_servers. That is absent if they are those of the service, with
 // the checks that all its servers share. So pass a service with all servers of the file: start from it again to remove one.
+// A server that another route has keeps its settings.
 [[nodiscard]] Result<void> add_server(VirtualService& service, const Endpoint& address, std::optional<Weight> weight,
                                       std::string_view route, std::span<const KindSpec> kinds = {});
 

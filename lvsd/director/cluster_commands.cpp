@@ -137,20 +137,29 @@ void Director::command_added_server(Time now, const Request& request) {
     };
     const bool is_in_file = engine_.has_server(server) && !additions_.servers.contains(server);
     const bool was_added = std::ranges::any_of(added_, is_it), adds = command.action == "add";
-    if (is_in_file && (adds || !was_added))
+    const auto is_replaced = [&](const cluster::Item<AddedServer>& item) {
+        return is_it(item) && (command.route.empty() || item.value.route == command.route);
+    };
+    if (is_in_file && (adds ? command.route.empty() : !was_added))
         return refusal("InvalidArgument", command.target + " is in the configuration file; change it there");
     if (!adds && !was_added) return refusal("NoSuchServer", "there is no server " + command.target);
     if (adds) {
         const auto& services = written().services;
         const auto found = std::ranges::find(services, server.first, &model::VirtualService::name);
         if (found == services.end()) return refusal("NoSuchServer", "there is no service " + server.first);
-        auto trial = *found;
+        model::Config trial;
+        trial.services = {*found};
+        auto others = added_;
+        std::erase_if(others, [&](const auto& item) { return !is_it(item) || is_replaced(item); });
+        (void)add_servers(trial, std::move(others));
         const auto weight = command.has_weight ? Weight::make(command.weight) : std::nullopt;
         if (command.has_weight && !weight) return refusal("InvalidArgument", "a weight is from 0 to 65535");
-        if (const auto fits = config::add_server(trial, *address, weight, command.route, checkers::kinds()); !fits)
+        if (const auto fits =
+                config::add_server(trial.services.front(), *address, weight, command.route, checkers::kinds());
+            !fits)
             return refusal("InvalidArgument", fits.error().context);
     }
-    replica_.overrides().erase_if<AddedServer>(is_it);
+    replica_.overrides().erase_if<AddedServer>(is_replaced);
     if (adds)
         replica_.overrides().add(
             now, AddedServer{ref_of(engine_, server), command.has_weight ? std::optional(command.weight) : std::nullopt,

@@ -91,22 +91,27 @@ ServerRef ref_of(const engine::Engine& engine, const engine::ServerId& server, c
     return out;
 }
 
-Additions add_servers(model::Config& config, const std::vector<cluster::Item<AddedServer>>& added) {
+Additions add_servers(model::Config& config, std::vector<cluster::Item<AddedServer>> added) {
     Additions out;
+    // A server without a route needs routes that still have the same servers.
+    std::ranges::stable_partition(added, [](const auto& item) { return item.value.route.empty(); });
     for (const auto& item : added) {
         const auto& [target, weight, route] = item.value;
         const auto* found = service_of(config, target);
-        if (found != nullptr && std::ranges::count(found->servers, target.server, &model::RealServer::address) != 0)
-            continue;
+        const bool is_known =
+            found != nullptr && std::ranges::count(found->servers, target.server, &model::RealServer::address) != 0;
+        const auto has_it = [&item](const model::HttpRoute& each) {
+            return name_of(each) == item.value.route && std::ranges::count(each.servers, item.value.target.server) != 0;
+        };
+        if (is_known && (route.empty() || std::ranges::any_of(found->routes, has_it))) continue;
         auto* service =
             found == nullptr ? nullptr : &config.services[static_cast<std::size_t>(found - config.services.data())];
         const auto done =
             service == nullptr
                 ? Result<void>(fail(std::errc::invalid_argument, "its service is not configured"))
                 : config::add_server(*service, target.server, weight ? Weight::make(*weight) : std::nullopt, route);
-        if (done)
-            out.servers.emplace(service->name, target.server);
-        else
+        if (done && !is_known) out.servers.emplace(service->name, target.server);
+        if (!done)
             out.notes.push_back(fmt::format("{}/{} was added at run time, and is not used: {}", target.service,
                                             to_string(target.server), done.error().context));
     }

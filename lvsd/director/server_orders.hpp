@@ -43,7 +43,7 @@ struct ServerOrder {
     ServerRef former{};  // the target before its last change, for the directors that still have that configuration
 };
 
-struct AddedServer {  // `lvsctl server add`
+struct AddedServer {  // `lvsctl server add`; a server has one for each route
     static constexpr cluster::Kind kKind = cluster::Kind::added_server;
     ServerRef target;
     std::optional<std::uint32_t> weight;
@@ -56,7 +56,7 @@ struct Additions {
     std::vector<std::string> notes;  // sentences about the ones that `config` has no place for
 };
 // Gives `config` the servers that it does not have already.
-Additions add_servers(model::Config& config, const std::vector<cluster::Item<AddedServer>>& added);
+Additions add_servers(model::Config& config, std::vector<cluster::Item<AddedServer>> added);
 // The service for which a server was added. Null: there is none.
 [[nodiscard]] const model::VirtualService* service_of(const model::Config& config, const ServerRef& target);
 [[nodiscard]] ServerRef ref_of(const engine::Engine& engine, const engine::ServerId& server,

@@ -354,6 +354,21 @@ def test_an_added_server_is_checked_and_outlives_reloads_and_restarts(rig):
     assert second.status()["daemon"]["absent_overrides"] == first.status()["daemon"]["absent_overrides"] == []
 
 
+def test_a_server_can_be_added_to_several_routes(rig):
+    routes = f'{{ host = "a.test", servers = [{{ address = "{S1}", weight = 3 }}] }}, {{ host = "b.test", servers = ["{S2}"] }}'
+    alone = Member(rig.cluster["d1"], f'[virtual_service.web]\naddress = "{rig.cluster["d1"].address()}:80"\nroutes = [{routes}]\n').start()
+    in_routes = lambda: [set(route["servers"]) for route in alone.status()["services"][0]["routes"]]
+    for address, route in ((S3, "a.test"), (S3, "b.test"), (S3, "b.test"), (S1, "b.test")):
+        alone.lvsctl("server", "add", f"web/{address}", "--route", route)
+    assert in_routes() == [{S1, S3}, {S1, S2, S3}]
+    assert [server(alone, each)["added"] for each in (S1, S3)] == [False, True] and weights(alone) == [3]
+    assert "already has server" in alone.refusal("server", "add", f"web/{S2}", "--route", "b.test")
+    assert "with another weight" in alone.refusal("server", "add", f"web/{S2}", "--route", "a.test", "--weight", "9")
+    for address in (S1, S3):
+        alone.lvsctl("server", "remove", f"web/{address}")
+    assert in_routes() == [{S1}, {S2}]
+
+
 # ---- apply ------------------------------------------------------------------------------------------------
 
 def test_an_apply_takes_the_backup_first_and_writes_and_removes_included_files(rig):
