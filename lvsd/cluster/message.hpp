@@ -76,6 +76,7 @@ struct Counted {
     std::uint64_t connections = 0;
     bool is_draining = false;  // a server waits for its connections to end
     bool is_in_use = false;    // a server may still get new connections
+    bool is_counting = false;  // `connections` lacks those of a server
 };
 
 using Message = std::variant<Hello, Welcome, Update, Saved, Prepare, Vote, Switch, Finish, CountConnections, Counted>;

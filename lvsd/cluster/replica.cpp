@@ -147,7 +147,7 @@ std::map<IpAddress, std::string> Replica::unreached() const {
             (!address.is_link_local() || !interface.empty()))
             out.emplace(address, interface);
     };
-    for (const auto& [member, interface, is_present] : neighbors_)
+    for (const auto& [member, interface, is_present, is_stopped] : neighbors_)
         add(member.id, member.address, interface);
     for (const auto& [id, member] : members_)
         add(id, member.address, "");
@@ -262,11 +262,12 @@ std::vector<MemberStatus> Replica::members() const {
     for (const auto& [id, member] : all) {
         auto& status = out.emplace_back(MemberStatus{member, epoch(id) != 0});
         const auto neighbor = std::ranges::find(neighbors_, id, [](const Neighbor& each) { return each.member.id; });
-        status.is_heard = neighbor != neighbors_.end() && neighbor->is_present;
+        status.is_stopped = neighbor != neighbors_.end() && neighbor->is_stopped;
         const auto target = targets_.find(member.address);
         if (target == targets_.end() || peers_.contains(id)) continue;
         status.why = target->second.why;
-        status.is_cut_off = target->second.pause >= kLongestPause && (status.is_heard || neighbor == neighbors_.end());
+        status.is_cut_off =
+            target->second.pause >= kLongestPause && (neighbor == neighbors_.end() || neighbor->is_present);
     }
     std::ranges::stable_sort(out, {}, &Member::name);
     return out;

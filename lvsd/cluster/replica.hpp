@@ -61,13 +61,14 @@ struct Neighbor {  // a director that lvsd/peers has heard with the same key
     Member member;
     std::string interface;
     bool is_present = false;
+    bool is_stopped = false;  // not for a restart, so it has no connections
     friend bool operator==(const Neighbor&, const Neighbor&) = default;
 };
 
 struct MemberStatus : Member {
     bool is_connected = false;  // and its state has arrived
     std::string why{};          // the last connection failed; empty: none has
-    bool is_heard = false;      // lvsd/peers hears it, so its lvsd runs
+    bool is_stopped = false;    // as in Neighbor
     bool is_cut_off = false;    // several connections have failed, and lvsd/peers does not know that it is away
     friend bool operator==(const MemberStatus&, const MemberStatus&) = default;
 };

@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "lvsd/ctl/cells.hpp"
+#include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::ctl {
 namespace {
@@ -36,31 +37,45 @@ int report_servers(const Context& context, const Result<std::string>& answer, co
     return print(out + arrival_text(whole));
 }
 
-// Prints a line whenever a count changes. The lvsd of an absent director does not run, or is cut off from this one.
-int wait_until_drained(const Context& context, const std::string& target, bool is_local) {
+// The names of the directors in this state of CountConnections().
+std::string names_in(const json::array& directors, std::string_view state) {
+    std::string out;
+    for (const auto& each : directors)
+        if (each.at("state").as_string() == state) out += (out.empty() ? "" : ", ") + text_of(each.at("name"));
+    return out;
+}
+
+// Prints a line whenever a count changes. A silent director may be restarting or cut off, and can have connections.
+int wait_until_drained(const Context& context, const std::string& target, bool is_local, Duration timeout) {
+    constexpr Duration kLongestSilence = std::chrono::seconds(30);
+    const auto cut = timeout == Duration{} ? Time::max() : monotonic_now() + timeout;
+    auto all_answered = monotonic_now();
     for (std::string shown;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
         const auto answer = ask(context.source, {"CountConnections", {target, is_local}});
         if (!answer) return report_error(answer.error());
         const auto directors = json::parse(*answer).at("directors").as_array();
-        std::string line, absent;
-        for (const auto& each : directors) {
-            const auto name = text_of(each.at("name"));
-            if (each.at("state") == "in-use") {
-                fmt::print(stderr, "lvsctl: {} gets new connections on {}: the drain has ended there\n",
-                           printable(target), name);
-                return kFailed;
-            }
-            if (each.at("state") == "absent") absent += (absent.empty() ? "" : ", ") + name;
-            if (each.at("state") == "unknown") line += fmt::format(", no answer from {}", name);
+        if (const auto names = names_in(directors, "in-use"); !names.empty()) {
+            fmt::print(stderr, "lvsctl: {} gets new connections on {}: the drain has ended there\n", printable(target),
+                       names);
+            return kFailed;
+        }
+        std::string line;
+        for (const auto& each : directors)
             if (each.at("state") == "draining")
-                line += fmt::format(", {} connections on {}", json::serialize(each.at("connections")), name);
+                line += fmt::format(", {} connections on {}", json::serialize(each.at("connections")),
+                                    text_of(each.at("name")));
+        if (const auto names = names_in(directors, "counting"); !names.empty()) line += ", no count yet on " + names;
+        const auto silent = names_in(directors, "unknown");
+        if (silent.empty()) all_answered = monotonic_now();
+        if (!silent.empty() && line.empty() && monotonic_now() >= std::min(cut, all_answered + kLongestSilence)) {
+            fmt::print(stderr,
+                       "lvsctl: no answer from {}, so {} may still have connections there; see lvsctl cluster\n",
+                       silent, printable(target));
+            return kFailed;
         }
-        if (!line.empty()) {
-            if (std::exchange(shown, line) != line) fmt::print(stderr, "waiting: {}\n", line.substr(2));
-            continue;
-        }
-        if (!absent.empty()) fmt::print(stderr, "lvsctl: {} is away, so its connections are not counted\n", absent);
-        return context.json ? kDone : print("drained: " + printable(target) + '\n');
+        if (!silent.empty()) line += ", no answer from " + silent;
+        if (line.empty()) return context.json ? kDone : print("drained: " + printable(target) + '\n');
+        if (std::exchange(shown, line) != line) fmt::print(stderr, "waiting: {}\n", line.substr(2));
     }
 }
 
@@ -107,7 +122,8 @@ public:
             ask(context.source, {is_local_ ? "OverrideServerLocally" : "OverrideServer",
                                  {target_, action, weight, microseconds(timeout_), microseconds(expires_), reason_}});
         const int status = report_servers(context, answer, action);
-        return status == kDone && waits_ ? wait_until_drained(context, target_, is_local_) : status;
+        if (status != kDone || !waits_) return status;
+        return wait_until_drained(context, target_, is_local_, std::chrono::microseconds(microseconds(timeout_)));
     }
 
 private:

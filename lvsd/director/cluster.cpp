@@ -58,7 +58,7 @@ void Director::update_cluster(Time now, const Observed& observed) {
     update_added_servers();
     for (auto& letter : replica_.take_letters()) {
         on_rollout_letter(now, letter);
-        on_count_letter(letter);
+        on_count_letter(now, letter);
     }
 }
 

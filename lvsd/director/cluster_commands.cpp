@@ -182,6 +182,7 @@ cluster::Counted Director::count_connections(const cluster::CountConnections& qu
         out.is_in_use |= !status->overrides.admin && !status->is_leaving;
         if (!engine_.awaits_connections(server)) continue;
         out.is_draining = true;
+        out.is_counting |= !status->drain->connections;
         out.connections += status->drain->connections.value_or(0);
     }
     return out;
@@ -196,9 +197,11 @@ void Director::command_count(Time now, const Request& request) {
     waiting_.push_back({request.id, now + 3s, std::move(counts)});
 }
 
-void Director::on_count_letter(const cluster::Letter& letter) {
-    if (const auto* question = std::get_if<cluster::CountConnections>(&letter.message))
+void Director::on_count_letter(Time now, const cluster::Letter& letter) {
+    if (const auto* question = std::get_if<cluster::CountConnections>(&letter.message)) {
+        if (!has_new_addresses_) emit(now, orders_.update(now));  // the drain may have come in this step
         replica_.send(letter.from, count_connections(*question));
+    }
     const auto* counted = std::get_if<cluster::Counted>(&letter.message);
     for (auto& each : waiting_)
         if (auto* counts = std::get_if<AwaitCounts>(&each.what);
@@ -248,10 +251,12 @@ std::optional<dbus::Answer> Director::answer_to(Time, const AwaitCounts& what, b
     json::array directors;
     for (const auto& member : members) {
         const auto counted = has_answered(member.id) ? what.answers.at(member.id) : cluster::Counted{};
-        const auto* state = !has_answered(member.id) ? (member.is_connected || member.is_heard ? "unknown" : "absent")
-                            : counted.is_in_use      ? "in-use"
-                            : counted.is_draining    ? "draining"
-                                                     : "drained";
+        const auto* state = !has_answered(member.id)
+                                ? (member.is_stopped && !member.is_connected ? "stopped" : "unknown")
+                            : counted.is_in_use   ? "in-use"
+                            : counted.is_counting ? "counting"
+                            : counted.is_draining ? "draining"
+                                                  : "drained";
         directors.push_back({{"name", member.name}, {"state", state}, {"connections", counted.connections}});
     }
     return dbus::Answer{json::serialize(json::object{{"directors", std::move(directors)}}), "", ""};

@@ -253,7 +253,7 @@ private:
     void command_added_server(Time now, const Request& request);
     void command_count(Time now, const Request& request);
     [[nodiscard]] cluster::Counted count_connections(const cluster::CountConnections& question) const;
-    void on_count_letter(const cluster::Letter& letter);
+    void on_count_letter(Time now, const cluster::Letter& letter);
     void reply_when_arrived(Time now, const Request& request, const std::vector<engine::ServerId>& servers);
     void answer_waiting(Time now);
     // Absent: it waits on.

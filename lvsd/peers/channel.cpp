@@ -133,8 +133,9 @@ void Channel::tick(Time now, Effects& out) {
     next_ = now + (++lonely_ticks_ > kEagerTicks ? kLonelyInterval : kInterval);
 }
 
-void Channel::leave(Time /*now*/, Effects& out) {
+void Channel::leave(Time /*now*/, Effects& out, bool is_final) {
     Message bye;
+    bye.is_final = is_final;
     bye.kind = Kind::bye;
     for (const auto& known : known_) {
         bye.to = known.session;
@@ -316,6 +317,7 @@ void Channel::on_member(Time now, const Arrival& arrival, const Message& message
     if (message.kind == Kind::bye) {
         from.session = 0;
         member.state = PeerState::stopped;
+        member.is_final = message.is_final;
         member.since = now;
         out.notices.push_back({Notice::Kind::stopped, member});
     } else if (member.state != PeerState::present) {

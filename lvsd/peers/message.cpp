@@ -41,6 +41,7 @@ enum class Field : std::uint8_t {
     announced = 25,
     choices = 26,
     sources = 27,
+    is_final = 28,
 };
 
 using Tag = std::array<std::uint8_t, kTagSize>;
@@ -338,6 +339,8 @@ bool read_field(std::uint8_t type, std::span<const std::uint8_t> value, Message&
         case Field::hears:
             out.hears = from.number<std::uint8_t>() != 0;
             return from.ok();
+        case Field::is_final:
+            return out.is_final = true;
     }
     return true;  // an unknown field from a later version
 }
@@ -404,6 +407,7 @@ std::vector<std::uint8_t> write(const Message& message, std::string_view key) {
             }
         });
     if (message.kind == Kind::sources) write_sources(fields, message.sources);
+    if (message.is_final) fields.field(Field::is_final, [](WireWriter&) {});
     LVS_ASSERT(out.size() <= kMaxMessage);
     seal(out, key);
     return out;

@@ -61,6 +61,7 @@ struct Message {
     Sums sums;
     std::vector<Choice> choices{};        // at most kChoicesPerMessage
     std::vector<AdvertSource> sources{};  // at most kSourcesPerMessage
+    bool is_final = false;                // in a bye: this is no restart, so the sender's connections end
     friend bool operator==(const Message&, const Message&) = default;
 };
 

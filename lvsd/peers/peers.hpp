@@ -174,6 +174,7 @@ struct Member {  // another director
     std::vector<Way> ways;
     std::vector<std::uint64_t> contested;  // routers of which both are master, for longer than kContest
     std::optional<Difference> difference;  // between the configurations; absent: none, or not found yet
+    bool is_final = false;                 // with `stopped`: it was no restart, so its connections have ended
 };
 
 // Why a datagram was not used.
@@ -268,7 +269,7 @@ public:
     // Call it at next(), after passing all pending datagrams to receive().
     void tick(Time now, Effects& out);
     [[nodiscard]] Time next() const { return next_; }
-    void leave(Time now, Effects& out);
+    void leave(Time now, Effects& out, bool is_final = false);  // as Member::is_final
 
     [[nodiscard]] std::vector<Member> members() const;
     // For each service the choice with the highest rank among the present directors, sorted by service. A change causes

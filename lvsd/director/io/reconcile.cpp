@@ -163,7 +163,7 @@ void MainLoop::stop_drivers() {
     }
     routers_.stop();  // the peer takes over now; the remaining steps are not urgent
     warden_.dismiss();
-    peer_channel_.stop();
+    peer_channel_.stop(!ending.is_restart && !ending.detaches);
     link_.stop();
     config_file_watch_.stop();
     certificate_reader_.stop();

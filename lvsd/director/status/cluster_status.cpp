@@ -320,7 +320,8 @@ std::vector<cluster::Neighbor> neighbors_of(const std::vector<peers::Member>& me
         for (const auto& way : member.ways)
             out.push_back({{member.last_report.id, member.last_report.name, way.address},
                            way.interface,
-                           member.state == PeerState::present});
+                           member.state == PeerState::present,
+                           member.state == PeerState::stopped && member.is_final});
     return out;
 }
 

@@ -75,11 +75,11 @@ void Driver::set_routers(std::vector<OwnRouter> routers) {
     arm();
 }
 
-void Driver::stop() {
+void Driver::stop(bool is_final) {
     if (!is_running_) return;
     is_running_ = false;
     Effects effects;
-    channel_.leave(monotonic_now(), effects);
+    channel_.leave(monotonic_now(), effects, is_final);
     carry_out(effects);
     timer_.cancel();
     ports_.clear();

@@ -28,7 +28,7 @@ public:
     void set_report(Report report, std::vector<IpAddress> heard);
     void set_routers(std::vector<OwnRouter> routers);
     void set_choices(std::vector<Choice> choices);  // also while the channel is stopped
-    void stop();                                    // sends a bye; configure() starts the channel again
+    void stop(bool is_final = false);               // sends a bye; configure() starts the channel again
 
     [[nodiscard]] bool is_running() const { return is_running_; }
     [[nodiscard]] const Channel& channel() const { return channel_; }

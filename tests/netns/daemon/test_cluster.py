@@ -295,6 +295,25 @@ def test_a_drain_holds_after_a_failover_and_wait_returns_when_it_is_done(rig):
     assert rig.servers_in_use() == {S1, S2} - {address}
 
 
+def test_wait_claims_nothing_about_a_silent_director(rig):
+    first, second = rig.members()
+    address, client, end = rig.session()
+    waiting = second.node.start("wait", ["lvsctl", "--socket", second.socket, "drain", f"web/{address}", "--wait"])
+    wait_for(lambda: "waiting: 1 connections on d1\n" in waiting.output(), 20, "only the master's connection is left")
+    assert first.process.stop(signal.SIGUSR2) == 0
+    wait_for(lambda: "no answer from d1" in waiting.output() and "was stopped" in second.screen(), 20, "d2 knows that d1 is away")
+    first.start()
+    wait_for(lambda: waiting.output().endswith("waiting: 1 connections on d1\n"), 20, "d1 counts again")
+    assert "drained:" not in waiting.output() and "0 connections" not in waiting.output()
+    client.close()
+    end.close()
+    wait_for(lambda: "drained:" in waiting.output(), 20, "it returns")
+    cut(second)
+    assert "no answer from d1, so" in second.refusal("drain", f"web/{address}", "--wait", "--timeout", "1s")
+    assert first.stop() == 0
+    assert "drained:" in second.lvsctl("drain", f"web/{address}", "--wait").stdout
+
+
 def test_a_director_that_was_away_has_the_drain_before_it_is_master(rig):
     first, second = rig.members()
     assert first.stop() == 0

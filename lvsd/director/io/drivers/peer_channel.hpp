@@ -45,7 +45,7 @@ public:
     [[nodiscard]] const std::vector<model::AdvertMember>& advert_members() const {
         return driver_.channel().advert_members();
     }
-    void stop() { driver_.stop(); }
+    void stop(bool is_final) { driver_.stop(is_final); }
 
 private:
     void start(const ClusterSettings& cluster);
