@@ -11,6 +11,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -50,7 +51,10 @@ struct Sources {
         patterns;                                 // patterns of `include`, with the files they matched
     std::string director{};                       // as load() got it
     std::vector<std::string> written_patterns{};  // the same patterns, as the main file has them
+    std::set<std::string> named_directors{};      // by `preferred` and [director.NAME]
 };
+// Whether a name in `preferred` or [director.NAME] means the director with this name or host name.
+[[nodiscard]] bool names_director(std::string_view written, std::string_view director);
 [[nodiscard]] std::vector<std::string> files_matching(const std::string& pattern);  // sorted
 // True: load() would read the same texts again.
 [[nodiscard]] bool is_current(const Sources& sources);
@@ -59,7 +63,7 @@ struct Loaded {
     std::optional<Config> config;         // absent exactly when there are diagnostics
     std::vector<Diagnostic> diagnostics;  // by line, then column
     std::vector<Diagnostic> warnings;     // settings that are valid but should be changed
-    Sources sources;                      // set only by load()
+    Sources sources;                      // parse() sets only `named_directors`
 };
 
 // Reads a file that the configuration names, such as a certificate. The error's context says why it cannot be read.

@@ -46,10 +46,6 @@ bool has_key(std::span<const KeySpec> keys, std::string_view key) {
     return std::ranges::find(keys, key, &KeySpec::key) != keys.end();
 }
 
-bool names_director(std::string_view written, std::string_view director) {
-    return !written.empty() && (written == director || written == director.substr(0, director.find('.')));
-}
-
 // ---- `interfaces` -----------------------------------------------------------------------------------------
 
 // The value of `key`, with the director's name of the interface.
@@ -241,6 +237,20 @@ OtherDirector other_director(const Entry& section, const Value& file, Report& re
 }
 
 }  // namespace
+
+bool names_director(std::string_view written, std::string_view director) {
+    return !written.empty() && (written == director || written == director.substr(0, director.find('.')));
+}
+
+std::set<std::string> named_directors(const Value& file) {
+    std::set<std::string> out;
+    for (const auto& section : entries_in(value_in(file, "director")))
+        out.emplace(section.key);
+    for (const auto& router : entries_in(value_in(file, "virtual_router")))
+        out.emplace(text_in(value_in(router.value, "preferred")));
+    out.erase("");
+    return out;
+}
 
 std::span<const LocalSection> local_sections() {
     static const std::array kSections{LocalSection{"virtual_router", &model::router_members(), true},

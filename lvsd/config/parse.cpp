@@ -127,6 +127,7 @@ Loaded conclude(std::vector<Value> files, std::span<const KindSpec> kinds, const
     for (auto& file : files)
         use_present_names(file, report);
     auto whole = expand(std::move(files), report);
+    auto named = named_directors(whole);
     const auto others = choose_director(whole, director, report);
     auto draft = build(whole, kinds, read_file, report);
     find_routers(draft);
@@ -135,6 +136,7 @@ Loaded conclude(std::vector<Value> files, std::span<const KindSpec> kinds, const
     for (const auto& other : others)
         check_other(other, draft, kinds, read_file, report);
     Loaded out{std::nullopt, report.take(), report.take_warnings(), {}};
+    out.sources.named_directors = std::move(named);
     if (out.diagnostics.empty()) out.config = finish(std::move(draft));
     return out;
 }
@@ -164,6 +166,7 @@ public:
         auto out = conclude(std::move(files_), kinds_, read_named, director, report_);
         // lvsd-acme reads this file itself, and reports its errors. As a source it gets to the other directors.
         if (out.config && !out.config->acme.ca_file.empty()) (void)read_named(out.config->acme.ca_file);
+        sources_.named_directors = std::move(out.sources.named_directors);
         out.sources = std::move(sources_);
         return out;
     }

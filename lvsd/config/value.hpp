@@ -200,6 +200,7 @@ struct OtherDirector {
     std::string name;
     Value file;  // as that director reads it; without the services, unless its section changes them
 };
+[[nodiscard]] std::set<std::string> named_directors(const Value& file);  // as in Sources
 // Removes [director.NAME] from the result of expand(), and applies the settings of this director. Returns the others.
 [[nodiscard]] std::vector<OtherDirector> choose_director(Value& file, std::string_view name, Report& report);
 

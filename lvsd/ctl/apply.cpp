@@ -110,7 +110,7 @@ public:
         app.add_option("FILE", file_, "configuration file; default: the file lvsd was started with");
         app.add_flag("--force", force_,
                      "apply it even if it removes many servers, or the last server or certificate of a service, or "
-                     "replaces a file that was edited on another director");
+                     "replaces a file that was edited on another director, or a member could not balance traffic");
         declare_rollout(app);
         app.footer(
             "Every member of the cluster plans it, and nothing changes unless all accept. The backups apply it first. "

@@ -167,6 +167,17 @@ std::optional<Time> Director::cluster_deadline() const {
     return due == Time::max() ? std::nullopt : std::optional(due);
 }
 
+std::vector<std::string> Director::unknown_directors(const Files& files) const {
+    std::vector<std::string> out;
+    for (const auto& name : files.sources->named_directors) {
+        const auto is_meant = [&name](const std::string& each) { return config::names_director(name, each); };
+        if (!members_.empty() && !is_meant(replica_.name()) &&
+            std::ranges::none_of(members_, is_meant, &cluster::Member::name))
+            out.push_back(fmt::format("`preferred` or [director.NAME] names {}, but no member has that name", name));
+    }
+    return out;
+}
+
 void Director::describe_cluster(Readings& readings) const {
     const auto wall = [&readings](Time time) {
         return state::WallTime(time.time_since_epoch() + Duration(readings.wall_offset_ns));
@@ -195,6 +206,7 @@ void Director::describe_cluster(Readings& readings) const {
     }
     readings.added = &additions_.servers;
     std::ranges::copy(additions_.notes, std::back_inserter(readings.daemon.notes));
+    std::ranges::move(unknown_directors(files_), std::back_inserter(readings.daemon.notes));
 }
 
 }  // namespace lvs::director

@@ -104,6 +104,7 @@ private:
         std::optional<ipvs::Table> table{};
         std::optional<Time> deadline{};  // ends this stage
         engine::Plan plan{};
+        std::string obstacle{};  // as in `plan`, but without guesses
         [[nodiscard]] bool applies() const { return command.verb != dbus::Command::Verb::plan; }
         [[nodiscard]] bool is_signal() const { return !id && role == Role::alone; }
     };
@@ -211,7 +212,7 @@ private:
     [[nodiscard]] bool begin_lookups(Time now, Reload& reload);
     [[nodiscard]] bool has_addresses(Time now, Reload& reload) const;
     [[nodiscard]] std::string obstacle_of(Time now, const Reload& reload, const model::Config& next,
-                                          const Observed& observed) const;
+                                          const Observed& observed, bool guesses) const;
     void make_plan(Time now, Reload& reload, const Observed& observed, std::vector<engine::Trial> trials) const;
     [[nodiscard]] bool decide(Time now, Reload& reload);
     void apply(Time now, Reload& reload);
@@ -245,6 +246,7 @@ private:
     [[nodiscard]] bool is_history_stored(Time now) const;
     [[nodiscard]] std::optional<Time> cluster_deadline() const;
     void describe_cluster(Readings& readings) const;
+    [[nodiscard]] std::vector<std::string> unknown_directors(const Files& files) const;  // sentences
 
     // cluster_commands.cpp
     void command_cluster(Time now, const Request& request);

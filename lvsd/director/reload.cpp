@@ -202,11 +202,11 @@ bool Director::has_addresses(Time now, Reload& reload) const {
 }
 
 // Why the self-check would fail with the new configuration. Empty: it would pass, or it fails already.
-std::string Director::obstacle_of(Time now, const Reload& reload, const model::Config& next,
-                                  const Observed& observed) const {
+std::string Director::obstacle_of(Time now, const Reload& reload, const model::Config& next, const Observed& observed,
+                                  bool guesses) const {
     if (!self_check_.why().empty()) return {};
     SelfCheck::Inputs inputs{observed.ipvs_error, true, host_.forwards4, host_.forwards6};
-    if (!needs_ipvs_ && !reload.candidate->has_ipvs) inputs.ipvs_error = "its module may be missing";
+    if (guesses && !needs_ipvs_ && !reload.candidate->has_ipvs) inputs.ipvs_error = "its module may be missing";
     auto occupied = reload.candidate->occupied;
     for (const auto& service : desired_.proxy.value)
         for (const auto& own : service.addresses)
@@ -239,7 +239,8 @@ void Director::make_plan(Time now, Reload& reload, const Observed& observed, std
         (void)resolve_full_nat(*resolved, host_.full_nat, host_.late.own_addresses);
     }
     const auto& next = resolved ? *resolved : config_of(reload);
-    facts.obstacle = obstacle_of(now, reload, next, observed);
+    facts.obstacle = obstacle_of(now, reload, next, observed, true);
+    reload.obstacle = facts.obstacle.empty() ? "" : obstacle_of(now, reload, next, observed, false);
     reload.plan = engine::make_plan(now, engine_, next, facts);
 }
 

@@ -169,13 +169,15 @@ Answer rollout_answer(const Answer& plan, const cluster::Rollout& rollout) {
     using enum cluster::Rollout::Director::Result;
     auto out = json::parse(state::to_utf8(plan.text)).as_object();
     json::array directors;
-    for (const auto& [id, name, epoch, result, vote] : rollout.directors())
+    for (auto [id, name, epoch, result, vote] : rollout.directors()) {
+        std::erase(vote.notes, std::string_view(out.at("notice").as_string()));  // this director has the same one
         directors.push_back({{"name", name},
                              {"result", result == absent    ? "absent"
                                         : result == written ? "applied"
                                                             : "unwritten"},
                              {"changes", vote.changes},
                              {"notes", names(vote.notes)}});
+    }
     out["directors"] = std::move(directors);
     out["revision"] = rollout.is_committed() ? rollout.revision().number : 0;
     out["confirm_within_us"] = rollout.revision().confirm_within / std::chrono::microseconds(1);

@@ -185,11 +185,17 @@ std::string Director::objection_to(const Reload& reload) const {
             "{} does not have the cluster's key, and an apply cannot change the key; copy the key there from {}, or "
             "put the new key on all directors and run `systemctl reload lvsd` on each",
             key_place(next), next.key_file == files_.cluster.key_file ? "another member" : key_place(files_.cluster));
-    if (disk.edited.empty() || reload.command.force) return {};
+    if (reload.command.force) return {};
+    if (has_others && !reload.obstacle.empty())
+        return fmt::format("{} could not balance traffic afterwards: {}; to do it anyway: lvsctl apply --force",
+                           replica_.name(), reload.obstacle);
+    if (disk.edited.empty()) return {};
+    const bool is_here = reload.role == Reload::Role::coordinator;
     return fmt::format(
-        "{} was edited by hand there, and the apply would replace it; put what differs into [director.NAME]. To "
-        "replace it anyway, with a copy in the state directory: lvsctl apply --force",
-        fmt::join(disk.edited, ", "));
+        "{} {}. To replace it anyway, with a copy in the state directory: lvsctl apply --force",
+        fmt::join(disk.edited, ", "),
+        is_here ? "has changes that are not in force, and the apply would replace it"
+                : "was edited by hand there, and the apply would replace it; put what differs into [director.NAME]");
 }
 
 // The state directory must first know that the files may be on the disk without being committed.
@@ -208,6 +214,10 @@ bool Director::accept(Time now, Reload& reload) {
                        .changes = !reload.plan.empty()};
     for (const auto& router : engine_.config().routers)
         vote.masters += engine_.is_master(router.name, Family::ipv4) || engine_.is_master(router.name, Family::ipv6);
+    if (reload.role == Reload::Role::coordinator)
+        vote.notes = unknown_directors(reload.candidate->files);
+    else
+        vote.notes = engine::warnings(reload.plan);
     for (const auto& path : reload.candidate->disk.edited)
         vote.notes.push_back(path +
                              " was edited by hand, and is replaced; `replaced` in the state directory has a copy");

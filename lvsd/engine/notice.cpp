@@ -31,7 +31,7 @@ public:
     void may(const std::string& pattern, std::string name) { add(possible_, pattern, std::move(name)); }
 
     [[nodiscard]] std::string sentence() const {
-        if (certain_.empty() && possible_.empty()) return "Clients would notice nothing.";
+        if (certain_.empty() && possible_.empty()) return kNoNotice;
         std::vector<std::string> parts;
         for (const auto* clauses : {&certain_, &possible_})
             for (auto [pattern, names] : *clauses)

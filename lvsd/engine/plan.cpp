@@ -167,6 +167,16 @@ std::string to_string(const TrialSummary& summary) {
                        untried == 0 ? "" : fmt::format("; {} were not tried", untried));
 }
 
+std::vector<std::string> warnings(const Plan& plan) {
+    std::vector<std::string> out;
+    if (!plan.notice.empty() && plan.notice != kNoNotice) out.push_back(plan.notice);
+    for (const auto& sum : plan.trials)
+        if (!sum.reason.empty()) out.push_back(to_string(sum));
+    for (const auto& name : plan.unresolved)
+        out.push_back(name + " has no address, so its server is not used");
+    return out;
+}
+
 std::vector<std::string> lines(const Plan& plan) {
     std::vector<std::string> out;
     std::set<std::pair<std::string, std::string>> listed;  // the servers that get a line of their own

@@ -35,6 +35,8 @@ struct TrialSummary {  // the servers of one service that have new or changed ch
     std::string reason{};  // why the first server failed
 };
 
+inline constexpr const char* kNoNotice = "Clients would notice nothing.";
+
 struct Plan {
     std::vector<ipvs::Command> kernel;                     // in the order in which they would be carried out
     std::map<ipvs::ServiceKey, std::string> vias;          // the names of the via entries in `kernel`
@@ -81,6 +83,8 @@ inline constexpr std::size_t kFreeRemovals = 3;  // removing up to this many nev
 
 // One line per change: "+ add server ...".
 [[nodiscard]] std::vector<std::string> lines(const Plan& plan);
+// The notice unless it is kNoNotice, and the lines about servers that would not be used.
+[[nodiscard]] std::vector<std::string> warnings(const Plan& plan);
 // "web: with the new checks 0 of 3 servers pass (tcp: connection refused)".
 [[nodiscard]] std::string to_string(const TrialSummary& summary);
 

@@ -441,6 +441,25 @@ def test_nothing_changes_unless_all_accept(rig):
     assert weights(first, second) == [2, 2] and holds(first.node, VIP)
 
 
+def test_an_apply_shows_what_only_another_director_knows(rig):
+    first, second = rig.members()
+    rig.listen("d1", 81)
+    second.config.write_text(config(more=f'[virtual_service.more]\naddress = "{VIP}:81"\nforward = "proxy"\nservers = ["{S1}"]\n'))
+    assert f"d1 could not balance traffic afterwards: another program listens on {VIP}:81" in second.refusal("apply")
+    assert holds(first.node, VIP) and len(first.status()["services"]) == 1
+    assert re.search(r"\nd1: Clients may notice: this director gives way", second.lvsctl("apply", "--force").stdout)
+
+
+def test_an_apply_warns_of_unknown_names_and_of_an_edit_that_it_would_replace(rig):
+    first, second = rig.members()
+    other = first.node.directory / "other.toml"
+    other.write_text(config(more="[director.d1]\n[director.d9]\n").replace('"d1"', '"dl"'))
+    first.config.write_text(config(top="# not applied"))
+    assert "lvsd.toml has changes that are not in force" in first.refusal("apply", other)
+    for shown in (first.lvsctl("apply", other, "--force").stdout, second.screen()):
+        assert re.findall(r"names (\w+), but no member has that name", shown) == ["d9", "dl"]
+
+
 def test_a_member_that_is_away_stops_an_apply_and_catches_up_after_partial(rig):
     first, second = rig.members()
     assert second.stop() == 0
