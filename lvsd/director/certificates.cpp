@@ -82,6 +82,10 @@ std::vector<std::string> CertificateFiles::texts(const model::VirtualService& se
     return out;
 }
 
+bool CertificateFiles::is_removed(const std::string& path) const {
+    return files_.contains(path) && (files_.at(path).is_missing || gone_.contains(path));
+}
+
 bool CertificateFiles::has_valid_file(const std::string& pattern) const {
     const auto found = found_.find(pattern);
     return found != found_.end() && std::ranges::any_of(found->second, [this](const std::string& path) {

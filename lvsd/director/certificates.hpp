@@ -26,6 +26,7 @@ public:
         std::string fault{};            // why the file is not usable now
         bool is_lost = false;           // it has been unusable since the first read
         std::string director{};         // the director that has read `text`; only SharedFiles sets it
+        bool is_missing = false;        // the file was removed
     };
     CertificateFiles() = default;
     // As if these files had been read.
@@ -57,6 +58,7 @@ private:
     friend class SharedFiles;
     [[nodiscard]] std::vector<std::string> patterns_of(const std::string& path) const;
     void update_faults();
+    [[nodiscard]] bool is_removed(const std::string& path) const;  // but it is still in files()
     [[nodiscard]] bool has_valid_file(const std::string& pattern) const;
 
     std::int64_t now_ = 0;  // the time of the last read, in seconds since 1970

@@ -43,12 +43,14 @@ std::optional<SharedFile> SharedFiles::missing_item(const Items& items, const Tl
     if (file.text.empty()) return std::nullopt;
     const auto is_known = [this](const std::string& pattern) { return known_patterns_.contains(pattern); };
     bool is_new = !known_paths_.contains(path) && std::ranges::any_of(local.patterns_of(path), is_known);
+    SharedFile out{path, facts.id, facts.name, 0, file.info, local.is_removed(path)};
     for (const auto& item : items) {
         if (item.value.owner != facts.id) continue;
-        if (item.blob->text == file.text) return std::nullopt;
+        out.rank = item.value.rank;
+        if (item.blob->text == file.text)
+            return item.value.is_removed == out.is_removed ? std::nullopt : std::optional(out);
         is_new = true;
     }
-    SharedFile out{path, facts.id, facts.name, 0, file.info};
     for (const auto& item : items)
         out.rank = std::max(out.rank, item.value.rank + (is_new ? 1 : 0));
     return out;
@@ -93,7 +95,16 @@ CertificateFiles SharedFiles::merged(Paths paths, const TlsFacts& facts, const C
             if (items.size() == 1 && (!has_begun_ || in_use_.files_.contains(path))) removed.push_back(*own);
             items.erase(own);
         }
-        if (!items.empty()) use(out, std::ranges::max(items, {}, precedence_of));
+        if (items.empty()) continue;
+        const auto best = std::ranges::max(items, {}, precedence_of);
+        const auto copy = std::ranges::find_if(items, [&](const auto& item) {
+            return item.value.owner != facts.id && !item.value.is_removed && item.blob->hash == best.blob->hash;
+        });
+        const bool has_copy = local.is_removed(path) && copy != items.end();
+        use(out, has_copy ? *copy : best);
+        if (!has_copy) continue;
+        out.files_.at(path).fault.clear();
+        out.gone_.erase(path);
     }
     // The same guards as in CertificateReader, for files that were removed while lvsd did not run.
     const auto has_no_file = [&local](const std::string& pattern) {

@@ -8,7 +8,8 @@
 // as after a join, the certificate that was issued later counts.
 //
 // The item of a removed file is erased, unless a host name has no other certificate; then it stays until a reload. An item
-// that the configuration does not name stays for an hour, because other directors may reload earlier or later.
+// that the configuration does not name stays for an hour, because other directors may reload earlier or later. A removed
+// file is no fault while another director has the text in use on its disk.
 #pragma once
 
 #include "lvsd/cluster/replicated_set.hpp"
@@ -24,6 +25,7 @@ struct SharedFile {  // its blob has the text
     std::string owner_name;
     std::uint64_t rank = 0;
     proxy::CertificateInfo info;
+    bool is_removed = false;  // its owner has only the text
 };
 
 class SharedFiles {

@@ -125,6 +125,19 @@ TEST_F(Pair, ARemovedFileGoesUnlessAHostNeedsIt) {
     EXPECT_THAT(b_.texts(), ElementsAre("2"));
 }
 
+TEST_F(Pair, ARemovedFileIsAFaultOnlyIfNoDirectorHasIt) {
+    a_.disk = b_.disk = {{"/tls/a.pem", file("1")}};
+    settle();
+    for (auto* side : {&a_, &b_}) {
+        side->disk.at("/tls/a.pem").fault = "the file cannot be read";
+        side->disk.at("/tls/a.pem").is_missing = true;
+        settle();
+        EXPECT_THAT(a_.texts(), ElementsAre("1"));
+        EXPECT_EQ(a_.troubles().certificate.empty(), side == &a_);
+        EXPECT_EQ(b_.troubles().certificate.empty(), side == &a_);
+    }
+}
+
 TEST_F(Pair, TheFileOfACandidateLetsTheOtherAcceptItAndGoesIfUnused) {
     settle();
     const auto next = site({"/new/a.pem"});

@@ -66,6 +66,7 @@ bool CertificateReader::reload(CertificateFiles& files, std::int64_t wall_ns) {
             if (std::exchange(file.changed_ns, changed) == changed) continue;
             read(path, file);
             if (found.empty()) file.is_lost = file.text.empty();
+            file.is_missing = ::access(path.c_str(), F_OK) != 0;
             has_changed = true;
         }
     }
