@@ -271,6 +271,7 @@ std::string servers_of(std::span<const KindSpec> kinds) {
 
 std::string manual(std::span<const KindSpec> kinds) {
     std::string out(kHead);
+    out += ".SH \"KEYS BEFORE THE FIRST TABLE\"\n" + entries(top_keys());
     for (const auto& section : sections())
         out += fmt::format(".SH \"{}\"\n{}\n{}", roff(title_of(section.name)), roff(section.doc), keys_in(section));
     out += ".SH \"KINDS OF CHECKS\"\n";

@@ -88,6 +88,7 @@ void Director::change_key(Time now, const Request& request) {
     };
     if (replica_.key().empty()) return refusal("InvalidArgument", "this director has no key; see lvsctl cluster init");
     auto members = replica_.members();
+    std::string done;
     if (command.action == "remove") {
         const auto is_named = [&command](const cluster::Member& each) {
             return each.name == command.target || IpAddress::parse(command.target) == each.address;
@@ -100,11 +101,12 @@ void Director::change_key(Time now, const Request& request) {
         const auto found = std::ranges::find_if(members, is_named);
         emit(now, events::daemon_event(ev::cluster, Level::notice, found->name + " is removed"));
         replica_.remove(now, found->id);
+        done = found->name + " is removed, but ";
     } else if (const auto absent = absent_names(members); !absent.empty()) {
         return refusal("Unreachable", absent + " cannot be reached, and would be locked out; nothing was changed");
     }
     const json::object answer{{"action", command.action}};
-    waiting_.push_back({request.id, now + 10s, AwaitKey{replica_.change_key(now), json::serialize(answer)}});
+    waiting_.push_back({request.id, now + 10s, AwaitKey{replica_.change_key(now), json::serialize(answer), done}});
 }
 
 void Director::command_confirm(Time now, const Request& request) {
@@ -266,11 +268,13 @@ std::optional<dbus::Answer> Director::answer_to(Time, const AwaitKey& what, bool
     const auto absent = absent_names(replica_.members());
     if (replica_.key() == what.key && replica_.is_key_written() && (replica_.is_shared_everywhere() || is_late))
         return dbus::Answer{what.answer, "", ""};
-    if (replica_.key() == what.key && !behind_.why.empty()) return refuse("Refused", behind_.why);
+    if (replica_.key() == what.key && !behind_.why.empty()) return refuse("Refused", what.done + behind_.why);
     if (replica_.key() != what.key && !absent.empty())
-        return refuse("Unreachable", "the key changes once " + absent + " is back, or is removed, too");
+        return refuse("Unreachable",
+                      what.done + "the key changes only when " + absent + " is back, or is removed, too");
     if (!is_late) return std::nullopt;
-    return refuse("Refused", "the key has not changed: a member cannot store it, or another change came between");
+    return refuse("Refused",
+                  what.done + "the key has not changed: a member cannot store it, or another change came between");
 }
 
 std::optional<dbus::Answer> Director::answer_to(Time now, const AwaitJoin&, bool is_late) const {

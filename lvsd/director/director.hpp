@@ -140,6 +140,7 @@ private:
     };
     struct AwaitKey {
         std::string key, answer;
+        std::string done{};  // begins a refusal: "lb-c is removed, but "
     };
     struct AwaitJoin {};
     struct Waiting {

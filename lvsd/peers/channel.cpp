@@ -156,6 +156,7 @@ void Channel::receive(Time now, const Arrival& arrival, std::span<const std::uin
             wrong_key_ = {arrival.source, now};
         return ignore(message.error());
     }
+    if (wrong_key_ && wrong_key_->first == arrival.source) wrong_key_.reset();
     if (message->from == session_ || message->from == 0) return;  // our own hello
     const auto from = std::ranges::find(known_, message->from, &Known::session);
     if (from == known_.end()) return on_stranger(now, arrival, *message, out);

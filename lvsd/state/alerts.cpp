@@ -51,7 +51,11 @@ std::string_view command_for_unable(std::string_view why) {
     return why.starts_with("lvsd-proxy") ? "journalctl -u lvsd -p warning -n 20" : "lvsctl doctor";
 }
 
+constexpr std::string_view kSameKey =
+    "lvsctl cluster init  # and join the other director again; or compare `key_file` of [cluster]";
+
 std::string_view command_for_replication(std::string_view why) {
+    if (why.contains("another key")) return kSameKey;
     if (why.contains("the name")) return "hostnamectl hostname NAME; systemctl restart lvsd  # on one of the two";
     return "lvsctl cluster  # both firewalls must accept the port of [cluster] for TCP, too";
 }
@@ -136,8 +140,13 @@ private:
             else if (warning.contains("Maglev"))
                 add(kCluster, {}, warning, "",
                     "lvsctl status --all  # on both: do the same servers have the same weights?");
+            else if (warning.contains("another key"))
+                add(kCluster, {}, warning, "", kSameKey);
             else
-                add(kCluster, {}, warning, "", "lvsd --print-effective  # compare both, then: systemctl reload lvsd");
+                add(kCluster, {}, warning, "",
+                    cluster.members.empty()
+                        ? "lvsd --print-effective  # compare both, then: systemctl reload lvsd"
+                        : "lvsd --print-effective  # compare both, then on the right one: lvsctl apply");
         for (const auto& peer : cluster.peers)
             check_peer(peer);
         if (cluster.membership == "left")

@@ -159,8 +159,11 @@ std::string two_masters(const Peer& peer, const ClusterView& view) {
             std::ranges::find(hear, router.interface) == hear.end() &&
             std::ranges::find(deaf, router.interface) == deaf.end())
             deaf.push_back(router.interface);
-    const auto begin = fmt::format("TWO MASTERS: {} and {} reach each other on {}", view.own.name, peer.name,
-                                   hear.empty() ? "no network" : joined(hear, same));
+    if (hear.empty())
+        return fmt::format("TWO MASTERS: {} hears {}, but {} does not hear {}", view.own.name, peer.name, peer.name,
+                           view.own.name);
+    const auto begin =
+        fmt::format("TWO MASTERS: {} and {} reach each other on {}", view.own.name, peer.name, joined(hear, same));
     if (!deaf.empty()) return fmt::format("{} but not on {}", begin, joined(deaf, same));
     return fmt::format("{} but get no adverts of {} (does a firewall drop VRRP, IP protocol 112?)", begin,
                        joined(peer.contested, same));

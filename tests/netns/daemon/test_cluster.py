@@ -220,9 +220,18 @@ def test_a_removed_member_is_locked_out_and_no_session_ends(rig):
     wait_for(lambda: {each["reason"] for each in third.json("cluster")["members"]} == {"it has another key"}, 20, "it is refused")
     third.lvsctl("disable", f"web/{S1}")
     assert overrides(first) == []
+    wait_for(lambda: "lvsctl cluster init" in third.screen(), 20, "its status names the cure")
     third.lvsctl(*second.invitation())
     wait_connected([first, second, third])
     assert overrides(first) == overrides(third) == []
+
+
+def test_a_removal_says_what_is_left_to_do(rig):
+    first, second, third = rig.members(3)
+    assert third.stop() == 0
+    wait_for(lambda: first.connected() == ["d2"], 20, "d3 is away")
+    assert "d2 is removed, but the key changes only when d3 is back" in first.refusal("cluster", "remove", "d2")
+    assert [each["name"] for each in first.json("cluster")["members"]] == ["d3"]
 
 
 def test_a_stranger_reads_and_changes_nothing(rig):
@@ -515,6 +524,7 @@ def test_local_reloads_stay_local(rig):
     second.restart()
     wait_connected([first, second])
     assert weights(first, second) == [3, 1] and second.config.read_text() == config()
+    wait_for(lambda: "on the right one: lvsctl apply" in first.screen(), 20, "the status names the cure")
     first.lvsctl("rollback")
     assert weights(first, second) == [2, 1] and first.config.read_text() == config(2)
 

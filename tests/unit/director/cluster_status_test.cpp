@@ -96,6 +96,9 @@ TEST_F(ClusterStatus, TwoMastersAreExplainedByTheNetworks) {
     const auto event = event_of(NoticeKind::contested, peer(), view());
     EXPECT_EQ(event->level, Level::error);
     EXPECT_EQ(event->id->name, ev::two_masters.name);
+    for (auto& way : member.ways)
+        way.answered = {};
+    EXPECT_THAT(warnings(), ElementsAre("TWO MASTERS: lb-a hears lb-b, but lb-b does not hear lb-a"));
 }
 
 TEST_F(ClusterStatus, DirectorsWithOneNameAreToldApart) {

@@ -239,6 +239,18 @@ TEST_F(Peers, AnotherKeyIsTold) {
     EXPECT_EQ(a.channel->wrong_key(now_), std::nullopt);
 }
 
+TEST_F(Peers, TheRightKeyEndsTheWarningAtOnce) {
+    auto& a = add("lb-a", "key");
+    auto& b = add("lb-b", "key");
+    run(kSecond);
+    auto forged = b.sent.back();
+    seal(forged, "other");
+    deliver(a, {b.address, "eth0", 255}, forged);
+    EXPECT_EQ(a.channel->wrong_key(now_), b.address);
+    run(kSecond);
+    EXPECT_EQ(a.channel->wrong_key(now_), std::nullopt);
+}
+
 TEST_F(Peers, AMessageWithAWrongKeyRemovesNoMember) {
     auto& a = add("lb-a", "key");
     auto& b = add("lb-b", "key");

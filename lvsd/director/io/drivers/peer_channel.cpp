@@ -149,9 +149,7 @@ state::Cluster PeerChannel::status(std::int64_t wall_offset_ns) const {
     if (!driver_.trouble().empty()) out.warnings.push_back("the cluster link does not work: " + driver_.trouble());
     if (const auto address = channel.wrong_key(about.now)) {
         out.warnings.push_back(fmt::format(
-            "{} has another key for the cluster link, so a failover may break connections: compare `key_file` of "
-            "[cluster]",
-            to_string(*address)));
+            "{} has another key for the cluster link, so a failover may break connections", to_string(*address)));
         // The director at this address may still run, so the status does not call it gone. The channel keeps it as a
         // member, because anybody can send a message with a wrong key.
         std::erase_if(out.peers, [&address](const state::Peer& peer) {
