@@ -67,7 +67,7 @@ function draw() {
     document.querySelector("main").className = isOld ? "old" : "";
     if (!shown) return;
     const {overview, opened, events} = shown, now = overview.taken_us + age;  // the browser's clock may differ
-    for (const part of ["directors", "concerns", "totals", "history", "members"]) view.update(byId(part), view[part](overview, now));
+    for (const part of ["directors", "concerns", "totals", "certificates", "history", "members"]) view.update(byId(part), view[part](overview, now));
     view.update(byId("services"), view.services(overview, opened, now));
     view.update(byId("pages"), view.pages(overview, chosen.first, PAGE));
     view.update(byId("events"), view.events(events, now));

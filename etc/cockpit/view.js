@@ -126,6 +126,13 @@ export function pages({matching}, first, size) {
     return [line(turn("Previous", first - size), turn("Next", first + size), `${first + 1} to ${Math.min(first + size, matching)} of ${matching}`)];
 }
 
+export function certificates({certificates}, now) {
+    if (!certificates.length) return [element("tr", {}, cell(toned("dim", "No service has a certificate.")))];
+    return certificates.map(each => element("tr", {}, cell(each.names.join(" ")), cell(each.issuer),
+        cell(each.expires_us > now ? `expires in ${span(each.expires_us - now)}` : toned("bad", each.expires_us ? "expired" : "none yet")),
+        cell(toned("dim", [each.file || "ACME", each.director].filter(Boolean).join(" on "))), cell(toned("bad", each.error))));
+}
+
 // The newest first.
 export function history({cluster}, now) {
     return cluster.history.map(each => {

@@ -53,6 +53,9 @@ Overview overview_of(const Snapshot& snapshot, const Selection& selection) {
                           return std::pair(rank_of(*b, order), a) < std::pair(rank_of(*a, order), b);
                       });
     Overview out{{snapshot.taken, snapshot.daemon, snapshot.cluster, snapshot.routers, {}}, found.size()};
+    out.certificates.resize(std::min(snapshot.certificates.size(), kOverviewCertificates));
+    const auto urgency = [](const Certificate& each) { return std::pair(each.error.empty(), each.expires); };
+    std::ranges::partial_sort_copy(snapshot.certificates, out.certificates, {}, urgency, urgency);
     for (std::size_t i = selection.first; i < end; ++i) {
         out.services.push_back(*found[i]);
         if (!selection.with_servers) out.services.back().servers.clear();

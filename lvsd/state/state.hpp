@@ -435,7 +435,7 @@ struct Snapshot {
     std::vector<Router> routers;    // in the order of the configuration
     std::vector<Service> services;  // in the order of the configuration
     bool server_traffic = true;  // whether metrics and D-Bus objects show the traffic of each server; not in the JSON
-    std::vector<Certificate> certificates{};  // not in an Overview
+    std::vector<Certificate> certificates{};
     friend bool operator==(const Snapshot&, const Snapshot&) = default;
 };
 
@@ -448,8 +448,9 @@ struct Selection {
     bool with_servers = false;
     friend bool operator==(const Selection&, const Selection&) = default;
 };
-struct Overview : Snapshot {     // `services` has the selected ones
-    std::uint64_t matching = 0;  // services that match the pattern
+inline constexpr std::size_t kOverviewCertificates = 10;  // certificates with errors come first, then by expiry
+struct Overview : Snapshot {                              // `services` has the selected ones
+    std::uint64_t matching = 0;                           // services that match the pattern
 };
 [[nodiscard]] Overview overview_of(const Snapshot& snapshot, const Selection& selection);
 

@@ -169,6 +169,16 @@ def test_the_page_drains_a_server_and_changes_its_weight(pair):
     wait_for(lambda: first.server()["effective_weight"] == 7, 20, "it has the weight")
 
 
+def test_the_page_lists_the_certificates(pair):
+    first = pair[0]
+    first.page.shows("#certificates", "No service has a certificate.")
+    pem = first.node.directory / "site.pem"
+    first.node.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-days", "30", "-subj", "/CN=site",
+                    "-addext", "subjectAltName=DNS:www.example.org", "-keyout", pem, "-out", pem])
+    first.accept(first.good + proxied("tls", f"{VIP}:443") + f'certificates = ["{pem}"]\n')
+    first.page.shows("#certificates", "www.example.org", "expires in 29 d", f"{pem} on lb-a")
+
+
 def test_the_page_makes_a_cluster_applies_on_all_and_goes_back(pair):
     first, second = pair
     for director in pair:
