@@ -24,8 +24,10 @@ std::string Replica::random_text(std::size_t bytes) {
     return to_hex(peers::derive_key(seed_, "secret " + std::to_string(++draws_)).substr(0, bytes));
 }
 
+// These numbers are no secrets, and reveal 64 bits of the seed at most. An HMAC would make every lvsd initialise OpenSSL,
+// which takes 2 MB.
 std::uint64_t Replica::random() {
-    return decode<std::uint64_t>(peers::derive_key(seed_, "number " + std::to_string(++draws_))).value_or(0) | 1U;
+    return mixed(hash_of(seed_) + ++draws_) | 1U;
 }
 
 // ---- members ----------------------------------------------------------------------------------------------
