@@ -227,8 +227,10 @@ void Channel::on_stranger(Time now, const Arrival& arrival, const Message& messa
     if (message.kind == Kind::challenge && is_for_us && !is_repeated(message))
         send_report(now, message.from, message.nonce, {arrival.source, arrival.interface, now, {}}, 1, out);
     if (candidate == candidates_.end()) {
+        if (candidates_.size() == kMaxCandidates && now - candidates_.front().since > kSilence)
+            candidates_.erase(candidates_.begin());  // its session has probably ended
         if (candidates_.size() == kMaxCandidates) return ignore(Ignored::full);
-        candidate = candidates_.insert(candidate, {message.from, ++last_nonce_, now, {}});
+        candidate = candidates_.insert(candidates_.end(), {message.from, ++last_nonce_, now, {}});
         send_multicast_hellos(out);  // so that it knows at the end of the handshake whether multicast arrives
     }
     if (arrival.is_multicast && has_link(arrival.interface)) candidate->hellos[arrival.interface] = now;

@@ -227,6 +227,15 @@ TEST_F(Peers, AMessageCountsOnce) {
     EXPECT_EQ(ignored(a, Ignored::replay), before + 1);
 }
 
+TEST_F(Peers, SessionsThatNeverAnswerMakeRoom) {
+    auto& a = add("lb-a");
+    for (Message hello; ++hello.from <= 100;)
+        deliver(a, {IpAddress::from_v4(9), "eth0", 255}, write(hello, ""));
+    add("lb-b");
+    run(2 * kSilence);
+    EXPECT_EQ(a.channel->members().size(), 1U);
+}
+
 TEST_F(Peers, AnotherKeyIsTold) {
     auto& a = add("lb-a", "key");
     auto& b = add("lb-b", "other");
