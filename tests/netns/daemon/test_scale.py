@@ -128,7 +128,7 @@ def test_top_finds_a_server_among_ten_thousand_and_drains_it(director):
         top.shows("d drain")
         assert set(director.servers("s1234").values()) == {"up"}
         top.type("dy")
-        wait_for(lambda: director.servers("s1234")["10.4.234.2:80"] == "down", 60, "it has no connections, so its drain ends")
+        wait_for(lambda: director.servers("s1234")["10.4.234.2:80"] == "drained", 60, "it has no connections, so its drain ends")
         assert [server for server, state in director.servers("s1234").items() if state != "up"] == ["10.4.234.2:80"]
         top.resize(120, 40)
         top.shows("drained: by lvsctl top")

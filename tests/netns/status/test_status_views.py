@@ -37,8 +37,12 @@ class Watched(Director):
         self.page = browser
         self.bus = Bus(node.directory)
         self.bus.start()
-        monkeypatch.setenv("DBUS_SYSTEM_BUS_ADDRESS", self.bus.address)
+        self.monkeypatch = monkeypatch
         self.start()
+
+    def start(self, *options) -> "Watched":
+        self.monkeypatch.setenv("DBUS_SYSTEM_BUS_ADDRESS", self.bus.address)
+        return super().start(*options)
 
     def tells(self, kind: str, words: str, command: str, deadline: float) -> None:
         def everywhere():
@@ -185,6 +189,7 @@ def test_the_page_makes_a_cluster_applies_on_all_and_goes_back(pair):
         director.stop()
         director.config.write_text(re.sub(r"(?s)\[cluster\].*", "", first.good))
         director.start("--name", director.node.name)
+        director.page.shows("#directors", f"{director.node.name} (this director)")
     first.page.click('[data-action="invite"]')
     first.page.click("#confirm")
     first.page.shows("dialog", "lvsctl cluster join")
