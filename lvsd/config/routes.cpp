@@ -156,8 +156,10 @@ private:
             return key == "fast_path" || key == "drain_timeout" || key == "on_failure" ||
                    (key == "forward" && draft_.service.forward == Forward::fullnat);
         };
+        const bool is_sticky = std::ranges::any_of(
+            draft_.service.routes, [](const HttpRoute& route) { return !route.settings.sticky_cookie.empty(); });
         for (const auto key : kOfIpvs)
-            if (fields.given(key) && !(is_late && is_of_late(key)))
+            if (fields.given(key) && !(is_late && is_of_late(key)) && !(is_sticky && key == "drain_timeout"))
                 report_.warn(fields.place_of(key),
                              fmt::format("`{}` has no effect on a service with `routes`; remove it", key));
         check_tls();

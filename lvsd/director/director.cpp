@@ -126,7 +126,8 @@ void Director::poll(Time now, const Observed& observed) {
     if (!std::exchange(next_count_, now + kPollInterval)) return;
     if (!handoff_.owned.empty()) add(ReadServices{engine_.draining()});
     const auto requests = [&observed](const std::string& service, const Endpoint& server) {
-        return static_cast<std::uint32_t>(observed.proxy_totals(service, proxy::stats_key(server)).active);
+        const auto total = observed.proxy_totals(service, proxy::stats_key(server));
+        return engine::Engine::RequestCount{static_cast<std::uint32_t>(total.active), total.flow.opened};
     };
     if (!observed.has_former_proxy) (void)engine_.on_proxy(now, requests, changes_);
 }

@@ -10,16 +10,12 @@
 namespace lvs::director {
 namespace {
 
-using Weights = std::map<Endpoint, proxy::Member>;
+using Servers = std::map<Endpoint, std::size_t>;  // positions in the status and in the configuration
 
-Weights weights_of(const engine::ServiceStatus& status) {
-    Weights out;
-    for (const auto& server : status.servers)
-        if (!server.is_sorry && !server.is_leaving)
-            out.emplace(server.address,
-                        proxy::Member{server.address, static_cast<std::uint32_t>(server.effective_weight)});
-    for (const auto& server : status.config->servers)
-        out.at(server.address).limit = server.upper_threshold;
+Servers servers_of(const engine::ServiceStatus& status) {
+    Servers out;
+    for (std::size_t i = 0; i < status.config->servers.size(); ++i)
+        out.emplace(status.servers[i].address, i);
     return out;
 }
 
@@ -57,25 +53,34 @@ state::HttpRoute shown_route(const model::HttpRoute& route, const proxy::Counts&
     return out;
 }
 
-proxy::Route route_of(const model::HttpRoute& route, const Weights& weights, const Endpoint* sorry) {
+proxy::Route route_of(const engine::ServiceStatus& status, std::size_t index, const Servers& servers,
+                      const Endpoint* sorry) {
+    const auto& route = status.config->routes[index];
     proxy::Route out;
     out.match = match_of(route);
     out.settings = route.settings;
     out.redirects = route.redirect == model::Redirect::https;
-    for (const auto& address : route.servers)
-        if (const auto& server = weights.at(address); server.weight != 0) out.servers.push_back(server);
-    if (out.servers.empty() && !out.redirects && sorry != nullptr) out.servers.push_back({*sorry, 1});
+    bool is_served = out.redirects;
+    for (const auto& address : route.servers) {
+        const auto position = servers.at(address);
+        const auto& server = status.servers[position];
+        const auto weight = status.uses_tier(index, server.tier) ? server.effective_weight : 0;
+        if (weight != 0 || (server.has_sessions && !route.settings.sticky_cookie.empty()))
+            out.servers.push_back(
+                {address, static_cast<std::uint32_t>(weight), status.config->servers[position].upper_threshold});
+        is_served |= weight != 0;
+    }
+    if (!is_served && sorry != nullptr) out.servers.push_back({*sorry, 1});
     return out;
 }
 
 void add_routes(proxy::Service& out, const engine::ServiceStatus& status) {
     const auto& config = *status.config;
     out.mode = config.routes.front().sni.empty() ? proxy::Mode::http : proxy::Mode::tls;
-    const auto weights = weights_of(status);
-    for (const auto& route : config.routes) {
-        out.parts.insert(proxy::stats_key(match_of(route)));
-        out.routes.push_back(route_of(route, weights, sorry_of(status)));
-    }
+    const auto servers = servers_of(status);
+    const auto* sorry = sorry_of(status);
+    for (std::size_t i = 0; i < config.routes.size(); ++i)
+        out.parts.insert(proxy::stats_key(out.routes.emplace_back(route_of(status, i, servers, sorry)).match));
     for (const auto& server : config.servers)
         if (server.upper_threshold != 0) out.deadlines.emplace(proxy::stats_key(server.address), Time::max());
 }
@@ -154,7 +159,8 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
     return out;
 }
 
-void show_routes(const model::VirtualService& config, const ProxyTotals& total_of, state::Service& out) {
+void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_of, state::Service& out) {
+    const auto& config = *status.config;
     const auto whole = total_of(config.name, proxy::kWholeService);
     add_traffic(out.traffic, whole);
     if (config.has_routes()) out.active_connections += whole.active;
@@ -166,8 +172,17 @@ void show_routes(const model::VirtualService& config, const ProxyTotals& total_o
     }
     for (std::size_t i = 0; i < config.servers.size() && !config.has_routes(); ++i)
         out.servers.at(i).upper_threshold = config.servers[i].upper_threshold;
-    for (const auto& route : config.routes)
-        out.routes.push_back(shown_route(route, total_of(config.name, proxy::stats_key(match_of(route)))));
+    const auto servers = servers_of(status);
+    for (std::size_t i = 0; i < config.routes.size(); ++i) {
+        const auto& route = config.routes[i];
+        auto& shown =
+            out.routes.emplace_back(shown_route(route, total_of(config.name, proxy::stats_key(match_of(route)))));
+        if (status.is_leaving) continue;
+        for (const auto& address : route.servers)
+            if (const auto& server = status.servers[servers.at(address)];
+                server.effective_weight != 0 && !status.uses_tier(i, server.tier))
+                shown.standby.push_back(address);
+    }
 }
 
 engine::LateBindingSupport LateBinding::support(Family family) const {

@@ -19,7 +19,7 @@ namespace lvs::director {
 // Looks up the counters of a service, or of one of its routes or servers (proxy::stats_key()).
 using ProxyTotals = std::function<proxy::StatsTable::Total(const std::string& service, std::uint64_t part)>;
 // Fills in the routes and the traffic of such a service.
-void show_routes(const model::VirtualService& config, const ProxyTotals& total_of, state::Service& out);
+void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_of, state::Service& out);
 
 // Whether the kernel can bind connections late.
 struct LateBinding {

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "lvsd/engine/impl.hpp"
 
@@ -57,6 +58,7 @@ ipvs::DestKey dest_key(const ipvs::ServiceKey& key, const ServerStatus& server) 
 
 void begin_drain(Time now, ServerStatus& status, Server& server, std::optional<Time> deadline) {
     status.drain = DrainStatus{now, deadline, std::nullopt};
+    server.sessions = {.last_request = now};
     server.drained = false;
     server.quiet_since.reset();
 }
@@ -71,9 +73,21 @@ bool is_draining(const ServerStatus& status, const Server& server) {
     return status.drain && !server.drained;
 }
 
-bool drain_is_over(Time now, const ServerStatus& status, const Server& server) {
+bool has_sessions(const Service& service, std::size_t index) {
+    const auto& server = service.servers[index];
+    if (!is_draining(service.status.servers[index], server)) return false;
+    if (server.sessions.have_ended || server.health == Health::down) return false;
+    return std::ranges::any_of(routes_of(service, index), [&service](std::size_t route) {
+        return !service.status.config->routes[route].settings.sticky_cookie.empty();
+    });
+}
+
+bool drain_is_over(Time now, const Service& service, std::size_t index) {
+    const auto& status = service.status.servers[index];
+    const auto& server = service.servers[index];
     if (!is_draining(status, server)) return false;
     if (status.drain->deadline && now >= *status.drain->deadline) return true;
+    if (has_sessions(service, index)) return false;  // a session has no request while its user reads a page
     if (status.drain->connections == 0U) return true;
     return server.quiet_since && now - *server.quiet_since >= kQuietTime;
 }
@@ -102,7 +116,7 @@ std::optional<Time> next_due(Time now, const Service& service) {
         const auto& server = service.servers[i];
         if (is_draining(status, server)) {
             if (status.drain->deadline) sooner(due, *status.drain->deadline);
-            if (server.quiet_since) sooner(due, *server.quiet_since + kQuietTime);
+            if (server.quiet_since && !has_sessions(service, i)) sooner(due, *server.quiet_since + kQuietTime);
         }
         if (!server.ramp_since) continue;
         const auto over = service.status.config->slow_start;
@@ -147,7 +161,12 @@ bool Engine::on_proxy(Time now, const Requests& requests, Changes& out) {
             auto& status = service->status.servers[i];
             auto& server = service->servers[i];
             if (!is_draining(status, server)) continue;
-            server.proxied = requests(service->status.config->name, status.address);
+            const auto [active, total] = requests(service->status.config->name, status.address);
+            server.proxied = active;
+            auto& sessions = server.sessions;
+            if (std::exchange(sessions.requests, total) != total || active != 0) sessions.last_request = now;
+            sessions.have_ended |=
+                !status.drain->deadline && now - sessions.last_request >= service->status.config->drain_timeout;
             if (!service->status.uses_ipvs() && now - status.drain->since >= kReported)
                 status.drain->connections = server.proxied;
         }
@@ -234,7 +253,7 @@ void Engine::Impl::reselect(Time now, Service& service, Changes& out) {
 void Engine::Impl::finish_drains(Time now, Service& service, Changes& out) {
     auto& statuses = service.status.servers;
     for (std::size_t i = service.servers.size(); i-- > 0;) {
-        if (!drain_is_over(now, statuses[i], service.servers[i])) continue;
+        if (!drain_is_over(now, service, i)) continue;
         service.servers[i].drained = true;
         if (!statuses[i].is_leaving) continue;
         out.emplace_back(ServerChanged{service.status.config->name, statuses[i].address, false, ServerState::draining,

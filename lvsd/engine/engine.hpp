@@ -39,6 +39,10 @@
 // binding, the entry stays for the existing connections. A service with `forward = "proxy"` has no entry either. Its
 // servers drain and lose their connections as they would in the table: see ServerStatus::may_have_connections.
 //
+// Each route has its own quorum and tiers, and a server serves if one of its routes needs it. The quorum of the service
+// still counts all servers, so one failed route moves no address. A draining server of a route with `sticky_cookie`
+// has sessions until the deadline of the drain; without a deadline, until it has had no request for `drain_timeout`.
+//
 // A check with `via = "service"` has a via entry in desired(): an IPVS service for a firewall mark, with only the
 // checked server and the forwarding method of that server (via.hpp). Via entries also exist while the service is not
 // active, so a backup knows the health of the servers when it takes over.
@@ -62,7 +66,7 @@
 // that it no longer has), preview.cpp, plan.cpp and notice.cpp (the changes that a reload would make), via.cpp (via
 // entries), server_selector.cpp (chooses the servers of one service), drain_and_slow_start.cpp (drains, slow start,
 // timers), overrides.cpp (overrides by the operator), ejection.cpp (failed connections), convert.cpp (IPVS keys and
-// settings), choice.cpp (`select = "one"`).
+// settings), choice.cpp (`select = "one"`), routes.cpp (quorum and tiers of routes).
 //
 // Owner: the director.
 #pragma once
@@ -248,6 +252,7 @@ struct ServerStatus {
     std::optional<std::uint16_t> asked_percent;  // the percentage of its weight that its checks request
     Role role = Role::unknown;
     bool is_displaced = false;  // its service selects one server, and this is another: it must have no connections
+    bool has_sessions = false;  // it drains, and still gets the requests that have its sticky cookie
     std::optional<DrainStatus> drain;
     Overrides overrides;
 };
@@ -257,6 +262,11 @@ enum class Late : std::uint8_t { no, open, closed };  // closed: lvsd-proxy gets
 // The kernel's support for late binding. none: no support. keeps: it only keeps bound connections. when_asked: it binds
 // for services with `late_binding = "on"`. all: it binds for every service that allows it.
 enum class LateBindingSupport : std::uint8_t { none, existing_only, when_asked, all };
+struct RouteStatus {
+    bool has_quorum = false;
+    std::uint8_t last_tier = 0;  // it needs the tiers up to this one
+    friend bool operator==(const RouteStatus&, const RouteStatus&) = default;
+};
 struct ServiceStatus {
     const model::VirtualService* config = nullptr;  // valid until the next configure()
     std::vector<ipvs::ServiceKey> keys;             // one for each of its addresses
@@ -272,7 +282,13 @@ struct ServiceStatus {
     std::uint32_t servers_up = 0;       // with the standbys
     std::optional<Choice> choice;       // it stays while no server can serve
     std::vector<ServerStatus> servers;  // in file order, then the sorry server, then removed servers that drain
+    std::vector<RouteStatus> routes;    // parallel to config->routes
+    bool has_sorry_routes = false;      // the sorry server takes the routes without a quorum
     [[nodiscard]] bool uses_ipvs() const { return !config->is_proxied() || late != Late::no; }
+    // Whether a route uses those of its servers that have this tier and a weight.
+    [[nodiscard]] bool uses_tier(std::size_t route, std::uint8_t tier) const {
+        return panics || (tier <= routes[route].last_tier && (routes[route].has_quorum || !has_sorry_routes));
+    }
 };
 
 // Whether connections may drain on an address that the service has lost. With `select = "one"` they would not follow the
@@ -335,9 +351,13 @@ public:
     // Takes the connection counts of draining servers from the kernel's table. `fresh`: the services that were just
     // read; absent: all. The counts of other services can be older than the drain.
     void on_kernel(Time now, const ipvs::Table& table, Changes& out, const ipvs::Scope& fresh = std::nullopt);
-    // The same for services with routes. `requests` counts a server's requests in progress, and may be a second old.
-    // Returns false if no server of such a service drains.
-    using Requests = std::function<std::uint32_t(const std::string& service, const Endpoint& server)>;
+    // The same for services with routes. The counts may be a second old. Returns false if no server of such a service
+    // drains.
+    struct RequestCount {
+        std::uint32_t active = 0;
+        std::uint64_t total = 0;  // all that have ever begun
+    };
+    using Requests = std::function<RequestCount(const std::string& service, const Endpoint& server)>;
     bool on_proxy(Time now, const Requests& requests, Changes& out);
     // Unknown ids are ignored: a verdict can arrive after a reload has removed its check.
     void on_verdict(Time now, CheckId id, const Verdict& verdict, Changes& out);

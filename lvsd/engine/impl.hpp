@@ -9,6 +9,7 @@
 #pragma once
 
 #include <array>
+#include <span>
 #include <tuple>
 
 #include "lvsd/engine/engine.hpp"
@@ -50,6 +51,12 @@ struct Failures {  // failed connections, as our kernel module reports them
     std::optional<Time> disproved;  // when a check disproved a report
 };
 
+struct Sessions {                // the sticky sessions of a draining server
+    std::uint64_t requests = 0;  // Engine::RequestCount::total at `last_request`
+    Time last_request{};
+    bool have_ended = false;
+};
+
 struct Server {
     ipvs::DestSettings dest;  // all but the weight
     bool needs_any = false;   // one passing check is enough; false: all must pass
@@ -65,6 +72,7 @@ struct Server {
     std::optional<Time> quiet_since;  // draining, and no established connections
     std::optional<Time> ramp_since;
     std::uint32_t proxied = 0;  // draining, with late binding: its requests in lvsd-proxy
+    Sessions sessions;
     Failures failures;
 };
 
@@ -83,9 +91,16 @@ struct Mode {
     bool quorum = false;
     bool panic = false;
     bool sorry = false;
+    bool sorry_routes = false;  // ServiceStatus::has_sorry_routes
     std::size_t last_tier = 0;
     bool avoids_ejected = false;  // a server that is not ejected can serve
     friend bool operator==(const Mode&, const Mode&) = default;
+};
+
+struct RouteIndex {
+    std::vector<std::vector<std::size_t>> servers_of;  // by route: positions in Service::servers
+    std::vector<std::vector<std::size_t>> routes_of;   // by configured server; empty in a service without routes
+    std::size_t without_quorum = 0;                    // the number of such routes
 };
 
 struct Service {
@@ -96,6 +111,7 @@ struct Service {
     std::size_t configured = 0;  // servers[0, configured) are the configured ones, without the sorry server
     Sums sums;
     Mode mode;
+    RouteIndex routes;
     bool is_evaluated = false;
     std::optional<Endpoint> followed;  // see Engine::follow()
     bool follows_as_backup = false;
@@ -169,17 +185,31 @@ private:
 void begin_drain(Time now, ServerStatus& status, Server& server, std::optional<Time> deadline);
 void end_drain(ServerStatus& status, Server& server);
 [[nodiscard]] bool is_draining(const ServerStatus& status, const Server& server);
-[[nodiscard]] bool drain_is_over(Time now, const ServerStatus& status, const Server& server);
+[[nodiscard]] bool has_sessions(const Service& service, std::size_t index);
+[[nodiscard]] bool drain_is_over(Time now, const Service& service, std::size_t index);
 [[nodiscard]] std::int32_t ramped(Time now, const Server& server, Duration over, std::int32_t weight);
 [[nodiscard]] std::optional<Time> next_due(Time now, const Service& service);
 [[nodiscard]] std::string connections_left(const ServerStatus& status);  // ", 3 connections left" or nothing
 // The weight of the operator's override, or else the configured weight.
 [[nodiscard]] std::int32_t wanted_weight(const ServerStatus& status);
 
+// server_selector.cpp
+// The weight that the ready servers need for a quorum. The hysteresis depends on whether they have it now.
+[[nodiscard]] std::int64_t weight_for_quorum(const model::VirtualService& config, bool has_it);
+// The last tier that is needed to reach the quorum.
+[[nodiscard]] std::uint8_t last_tier_of(const model::VirtualService& config,
+                                        const std::array<std::int64_t, kTiers>& ready_weight);
+
 // choice.cpp
 [[nodiscard]] bool selects_one(const Service& service);  // false for a removed service
 [[nodiscard]] std::optional<Choice> next_choice(const Service& service);
 [[nodiscard]] bool is_choice(const Service& service, std::size_t index);
+
+// routes.cpp
+void index_routes(Service& service, const Service* before);
+[[nodiscard]] std::span<const std::size_t> routes_of(const Service& service, std::size_t index);
+// Updates the routes of this server, or all. Returns the servers of the routes that have changed.
+std::set<std::size_t> update_routes(Service& service, std::optional<std::size_t> only);
 
 // leaving.cpp
 // Whether a removed server stays in the table until it has drained.

@@ -92,8 +92,8 @@ void add_settings(Notice& out, const Plan& plan) {
             continue;
         }
         if (is_one_of(change.part, {"notify", "metrics", "cluster"}) || key.starts_with("garp_") ||
-            is_one_of(key,
-                      {"on_stop", "reconcile_interval", "checker_workers", "max_removed_percent", "restart_lease"}))
+            is_one_of(key, {"on_stop", "reconcile_interval", "checker_workers", "workers", "max_removed_percent",
+                            "restart_lease"}))
             continue;
         if (change.part.starts_with("tracker ") || change.part.starts_with("sync group "))
             out.may("addresses may move because of {}", change.part);
@@ -213,10 +213,18 @@ bool includes(const model::HttpRoute& wide, const model::HttpRoute& narrow) {
                         (wide.path.ends_with('/') && narrow.path.starts_with(wide.path)));
 }
 
+using RoutesByName = std::map<std::string, const model::HttpRoute*>;
+
+RoutesByName routes_by_name(const model::VirtualService& service) {
+    RoutesByName out;
+    for (const auto& route : service.routes)
+        out.emplace(name_of(route), &route);
+    return out;
+}
+
 // Whether `route`, which is new in `next`, gets requests that `former` has got.
-bool takes_requests(const model::VirtualService& next, const model::HttpRoute& route, const model::HttpRoute& former) {
-    return includes(former, route) ||
-           (includes(route, former) && std::ranges::count(next.routes, name_of(former), &model::name_of) == 0);
+bool takes_requests(const RoutesByName& next, const model::HttpRoute& route, const model::HttpRoute& former) {
+    return includes(former, route) || (includes(route, former) && !next.contains(name_of(former)));
 }
 
 // Keys whose effect the comparison of the two engines shows, or that clients cannot see.
@@ -385,15 +393,16 @@ private:
     }
 
     void compare_routes(const model::VirtualService& former, const model::VirtualService& next) {
+        const auto routes = routes_by_name(next);
         for (const auto& route : former.routes) {
-            const auto same = std::ranges::find(next.routes, name_of(route), &model::name_of);
+            const auto same = routes.find(name_of(route));
             const auto has_moved = [&](const Endpoint& server) {
-                return std::ranges::count(same->servers, server) == 0 &&
+                return std::ranges::count(same->second->servers, server) == 0 &&
                        std::ranges::count(next.servers, server, &model::RealServer::address) != 0;
             };
-            if (same == next.routes.end())
+            if (same == routes.end())
                 notice_.will("{} is no longer served as before", route_name(route));
-            else if (same->servers != route.servers && std::ranges::any_of(route.servers, has_moved))
+            else if (same->second->servers != route.servers && std::ranges::any_of(route.servers, has_moved))
                 notice_.will("requests for {} reach other servers", route_name(route));
         }
     }
@@ -449,38 +458,38 @@ private:
             hopes.erase(server.address);
         }
         // A route for new requests that has no server shows in the notice, but needs no force.
-        const auto judge = [&](const auto& servers, const std::string& name, bool is_loss) {
+        const auto judge = [&](const auto& servers, const std::string& name, const auto& is_loss) {
             const auto in = [&servers](const std::set<Endpoint>& set) {
                 return std::ranges::any_of(servers, [&set](const Endpoint& each) { return set.contains(each); });
             };
             if (in(has)) return;
             if (in(hopes)) {
-                plan_.depends_on_trials |= is_loss;
+                plan_.depends_on_trials = plan_.depends_on_trials || is_loss();
                 return notice_.may("the new checks of {} were not tried", next.config->name);
             }
-            if (is_loss) plan_.unserved.push_back(name + " would have no server for its clients");
+            if (is_loss()) plan_.unserved.push_back(name + " would have no server for its clients");
             notice_.will("no server for {}", name);
         };
         const auto before = plan_.unserved.size();
         bool needs_servers = !next.config->has_routes();
+        const auto routes = routes_by_name(*former.config), next_routes = routes_by_name(*next.config);
         for (const auto& route : next.config->routes) {
             if (route.redirect != model::Redirect::none || !route.settings.webroot.empty()) continue;
             needs_servers = true;
-            const auto& routes = former.config->routes;
-            const auto was = std::ranges::find(routes, name_of(route), &model::name_of);
+            const auto was = routes.find(name_of(route));
             const auto worked = [&had](const model::HttpRoute& each) {
                 return each.servers.empty() || std::ranges::any_of(each.servers, [&had](const Endpoint& server) {
                            return had.contains(server);
                        });
             };
             const auto loses = [&](const auto& each) {
-                return worked(each) && takes_requests(*next.config, route, each);
+                return worked(each) && takes_requests(next_routes, route, each);
             };
-            if (was == routes.end() || worked(*was))
+            if (was == routes.end() || worked(*was->second))
                 judge(route.servers, fmt::format("{} of {}", route_name(route), next.config->name),
-                      was != routes.end() || std::ranges::any_of(routes, loses));
+                      [&] { return was != routes.end() || std::ranges::any_of(former.config->routes, loses); });
         }
-        if (needs_servers && plan_.unserved.size() == before) judge(hopes, next.config->name, true);
+        if (needs_servers && plan_.unserved.size() == before) judge(hopes, next.config->name, [] { return true; });
     }
 
     Plan& plan_;

@@ -136,6 +136,7 @@ std::unique_ptr<Service> Engine::Impl::build(Time now, const model::VirtualServi
     for (const auto& server : of.servers)
         add_server(now, *service, server, false);
     if (of.sorry_server) add_server(now, *service, *of.sorry_server, true);
+    index_routes(*service, before);
     if (before != nullptr) take_over(now, *service, *before);
     drain_remains(now, *service, before);
     inherit_choice(*service, before);

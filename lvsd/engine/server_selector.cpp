@@ -71,10 +71,25 @@ bool needs_servers(const Service& service) {
 
 bool has_quorum(const Service& service) {
     if (!needs_servers(service)) return true;
-    const auto& config = *service.status.config;
-    const auto hysteresis = std::int64_t{config.quorum_hysteresis};
-    const auto needed = quorum_of(config) + (service.mode.quorum ? -hysteresis : hysteresis);
-    return weight_of(service.sums) >= needed;
+    return weight_of(service.sums) >= weight_for_quorum(*service.status.config, service.mode.quorum);
+}
+
+// Whether the service, or one of the server's routes, needs the tier of this server.
+bool is_tier_needed(const Service& service, const Mode& mode, std::size_t index) {
+    const auto tier = service.status.servers[index].tier;
+    const auto routes = routes_of(service, index);
+    if (routes.empty()) return tier <= mode.last_tier;
+    return std::ranges::any_of(routes,
+                               [&](std::size_t route) { return service.status.routes[route].last_tier >= tier; });
+}
+
+// Whether the sorry server has taken all requests that this server would get.
+bool yields_to_sorry_routes(const Service& service, const Mode& mode, std::size_t index) {
+    const auto routes = routes_of(service, index);
+    return mode.sorry_routes && !routes.empty() && std::ranges::none_of(routes, [&](std::size_t each) {
+               const auto& route = service.status.routes[each];
+               return route.has_quorum && route.last_tier >= service.status.servers[index].tier;
+           });
 }
 
 // Whether `mode` selects this server. Ignores whether the server is ejected.
@@ -82,10 +97,11 @@ bool is_chosen(const Service& service, const Mode& mode, std::size_t index) {
     const auto& status = service.status.servers[index];
     const auto eligibility = service.servers[index].eligibility;
     if (eligibility == Eligibility::out) return false;
-    if (status.is_sorry) return mode.sorry && eligibility != Eligibility::down;
+    if (status.is_sorry) return (mode.sorry || mode.sorry_routes) && eligibility != Eligibility::down;
     if (selects_one(service)) return eligibility == Eligibility::ready && !mode.sorry && is_choice(service, index);
     if (mode.panic) return status.role != Role::other;
-    return eligibility == Eligibility::ready && !mode.sorry && status.tier <= mode.last_tier;
+    return eligibility == Eligibility::ready && !mode.sorry && is_tier_needed(service, mode, index) &&
+           !yields_to_sorry_routes(service, mode, index);
 }
 
 bool has_others(const Service& service, const Mode& mode) {
@@ -105,11 +121,8 @@ Mode mode_of(const Service& service) {
     const auto wanted = sums.total - sums.other_role;
     out.panic = sums.unknown == 0 && wanted != 0 && sums.ready * 100 < config.panic_threshold * wanted;
     out.sorry = !out.quorum && !out.panic && is_sorry_ready(service);
-    std::int64_t weight = 0;
-    for (out.last_tier = 0; out.last_tier + 1 < kTiers; ++out.last_tier) {
-        weight += sums.ready_weight.at(out.last_tier);
-        if (weight >= quorum_of(config)) break;
-    }
+    out.sorry_routes = service.routes.without_quorum != 0 && !out.panic && is_sorry_ready(service);
+    out.last_tier = last_tier_of(config, sums.ready_weight);
     out.avoids_ejected = sums.ejected != 0 && !out.panic && has_others(service, out);
     return out;
 }
@@ -175,6 +188,7 @@ Shown shown_sorry(const Service& service, const Server& server) {
     if (server.eligibility == Eligibility::down) return {ServerState::down, server.reason};
     if (service.mode.sorry)
         return {ServerState::sorry, service.sums.ready == 0 ? "no other server is up" : "no quorum"};
+    if (service.mode.sorry_routes) return {ServerState::sorry, "a route has no quorum"};
     return {ServerState::standby, "not needed"};
 }
 
@@ -198,6 +212,8 @@ Shown shown_plain(const Service& service, std::size_t index) {
     if (!server.serves && service.mode.sorry) return {ServerState::up, server.reason + "; no quorum"};
     if (!server.serves && selects_one(service))
         return {ServerState::standby, server.reason + "; " + choice_text(service)};
+    if (!server.serves && is_tier_needed(service, service.mode, index))
+        return {ServerState::up, server.reason + "; its route has no quorum"};
     if (!server.serves)
         return {ServerState::standby, fmt::format("{}; tier {} is not needed", server.reason, status.tier)};
     return {ServerState::up, server.reason};
@@ -205,6 +221,7 @@ Shown shown_plain(const Service& service, std::size_t index) {
 
 Shown shown(const Service& service, std::size_t index) {
     auto out = shown_plain(service, index);
+    if (has_sessions(service, index)) out.reason += "; sticky sessions still reach it";
     if (const auto& weight = service.status.servers[index].overrides.weight)
         out.reason += fmt::format("; weight set to {}{}{}", weight->weight.value(), weight->reason.empty() ? "" : ": ",
                                   weight->reason);
@@ -212,6 +229,18 @@ Shown shown(const Service& service, std::size_t index) {
 }
 
 }  // namespace
+
+std::int64_t weight_for_quorum(const model::VirtualService& config, bool has_it) {
+    const auto hysteresis = std::int64_t{config.quorum_hysteresis};
+    return quorum_of(config) + (has_it ? -hysteresis : hysteresis);
+}
+
+std::uint8_t last_tier_of(const model::VirtualService& config, const std::array<std::int64_t, kTiers>& ready_weight) {
+    std::uint8_t tier = 0;
+    for (auto weight = ready_weight[0]; weight < quorum_of(config) && tier + 1U < kTiers;)
+        weight += ready_weight.at(++tier);
+    return tier;
+}
 
 // ---- one server -------------------------------------------------------------------------------------------
 
@@ -321,6 +350,7 @@ void ServerSelector::update(Time now, Service& service, std::size_t index, bool 
     status.effective_weight = ramped(now, server, config.slow_start, limited);
     status.may_have_connections = model::is_tcp_proxy(config) && service.status.is_active &&
                                   (status.effective_weight != 0 || stays(service, index));
+    status.has_sessions = has_sessions(service, index);
     show_server(now, service, index, out);
 }
 
@@ -355,12 +385,16 @@ void ServerSelector::set_ejection(Time now, Service& service, std::size_t index,
 void ServerSelector::update_service(Time now, Service& service, std::optional<std::size_t> only, Changes& out) {
     const auto before = service.mode;
     const auto former_choice = std::exchange(service.status.choice, next_choice(service));
+    auto affected = update_routes(service, only);
     service.mode = mode_of(service);
     if (service.mode != before || service.status.choice != former_choice || service.has_leaving()) only.reset();
     const bool others = service.sums.serving != 0;
     if (only) {
-        update(now, service, *only, others, out);
-        write(service, *only);
+        affected.insert(*only);
+        for (const auto index : affected) {
+            update(now, service, index, others, out);
+            write(service, index);
+        }
     } else {
         for (std::size_t i = 0; i < service.servers.size(); ++i)
             update(now, service, i, others, out);
@@ -388,12 +422,15 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
     const auto& sums = service.sums;
     status.has_quorum = service.mode.quorum;
     status.panics = service.mode.panic;
+    status.has_sorry_routes = service.mode.sorry_routes;
     const auto avoided = service.mode.avoids_ejected ? sums.ejected : 0;
     status.servers_up = static_cast<std::uint32_t>(sums.up + sums.other_role - std::min(sums.up, avoided));
     status.reason = needs_servers(service) ? fmt::format("{} of {} servers up", status.servers_up, sums.total)
                                            : "its routes need no server";
     if (!service.mode.quorum && sums.ready != 0)
         status.reason += fmt::format(", no quorum: weight {} of {}", weight_of(sums), quorum_of(*status.config));
+    if (const auto routes = service.routes.without_quorum; service.mode.quorum && routes != 0)
+        status.reason += fmt::format(", no quorum in {} of {} routes", routes, status.routes.size());
     if (sums.other_role != 0 && sums.ready == 0)
         status.reason += ", but none has the role";
     else if (selects_one(service) && sums.ready != 0)

@@ -234,7 +234,8 @@ constexpr std::array kService{
          .max = 0x7fffffff,
          .doc = "The service has its quorum when the weights of the servers that are up add up to this value. Without "
                 "a quorum lvsd uses the next tier, then the sorry server. A virtual router can track the quorum. "
-                "0 means 1, as in keepalived.",
+                "0 means 1, as in keepalived. With `routes`, each route also needs this weight, or all of its servers, "
+                "and uses its own next tier or the sorry server without it.",
          .example = "3"}),
     member<&VirtualService::quorum_hysteresis>({.key = "quorum_hysteresis",
                                                 .min = 0,
@@ -262,7 +263,8 @@ constexpr std::array kService{
          .min = 0,
          .max = 31 * kDay,
          .doc = "When a reload removes a server or a service, its connections can go on for at most this time. The "
-                "removed servers get no new connections. With \"0s\" lvsd removes them at once.",
+                "removed servers get no new connections. With \"0s\" lvsd removes them at once. With `sticky_cookie`, "
+                "a drain without a timeout ends when the server has had no request for this time.",
          .example = R"("10m")"}),
     member<&VirtualService::require>({.key = "require",
                                       .doc = "For servers with several checks: with `all` a server is up while all "
@@ -295,7 +297,7 @@ constexpr std::array kService{
         {.key = "routes",
          .type = ValueType::items,
          .min = 1,
-         .max = 4096,
+         .max = 1'000'000,
          .doc = "Which servers get which requests. lvsd-proxy, a process of lvsd, serves a service with routes: it "
                 "reads HTTP, or the first message of TLS. The most specific route counts, whatever their order. "
                 "Health, weights and overrides are those of the service, which has the servers of all its routes.",
@@ -353,7 +355,8 @@ constexpr std::array kServer{
         {.key = "tier",
          .min = 0,
          .max = 15,
-         .doc = "Servers of tier 1 are used while those of tier 0 do not reach the quorum, and so on.",
+         .doc = "Servers of tier 1 are used while those of tier 0 do not reach the quorum, and so on. With "
+                "`routes`, each route counts its own servers.",
          .example = "1"})),
     brief(inherited("the setting of the service", member<&RealServer::tunnel, &Tunnel::type>(kTunnel))),
     brief(inherited("the setting of the service", member<&RealServer::tunnel, &Tunnel::port>(kTunnelPort))),

@@ -2,37 +2,52 @@
 #include "lvsd/proxy/route_table.hpp"
 
 #include <algorithm>
-#include <tuple>
 
 #include "lvsd/base/hash.hpp"
 
 namespace lvs::proxy {
 namespace {
 
-bool is_beginning(std::string_view path) {
-    return path.ends_with('/');
+// Removes the first segment from the path, with its slash if it has one.
+std::string_view take_segment(std::string_view& path) {
+    const auto slash = path.find('/');
+    const auto out = slash == path.npos ? path : path.substr(0, slash + 1);
+    path.remove_prefix(out.size());
+    return out;
 }
 
 }  // namespace
 
 RouteTable::RouteTable(const std::vector<Match>& routes) {
-    for (std::uint32_t i = 0; i < routes.size(); ++i)
-        hosts_[routes[i].host].push_back({routes[i].path, i});
-    const auto rank = [](const Entry& entry) { return std::tuple(is_beginning(entry.path), -std::ssize(entry.path)); };
-    for (auto& [host, entries] : hosts_)
-        std::ranges::stable_sort(entries, [&](const Entry& a, const Entry& b) {
-            if (a.path.empty() != b.path.empty()) return b.path.empty();
-            return rank(a) < rank(b);
-        });
+    for (std::uint32_t i = 0; i < routes.size(); ++i) {
+        auto node = add_child(0, routes[i].host);
+        for (std::string_view rest = routes[i].path; !rest.empty();)
+            node = add_child(node, take_segment(rest));
+        if (!nodes_[node].route) nodes_[node].route = i;
+    }
 }
 
+std::uint32_t RouteTable::add_child(std::uint32_t parent, std::string_view name) {
+    const auto next = static_cast<std::uint32_t>(nodes_.size());
+    const auto out = nodes_[parent].children.try_emplace(std::string(name), next).first->second;
+    if (out == next) nodes_.emplace_back();
+    return out;
+}
+
+const RouteTable::Node* RouteTable::child(const Node& parent, std::string_view name) const {
+    if (parent.children.empty()) return nullptr;
+    const auto found = parent.children.find(name);
+    return found == parent.children.end() ? nullptr : &nodes_[found->second];
+}
+
+// Only the last segment of a path can lack the slash, so a route without a final slash matches only the whole path.
 std::optional<std::uint32_t> RouteTable::find_path(std::string_view pattern, std::string_view path) const {
-    const auto found = hosts_.find(pattern);
-    if (found == hosts_.end()) return std::nullopt;
-    for (const auto& entry : found->second)
-        if (entry.path.empty() || (is_beginning(entry.path) ? path.starts_with(entry.path) : path == entry.path))
-            return entry.route;
-    return std::nullopt;
+    std::optional<std::uint32_t> out;
+    for (const auto* node = child(nodes_.front(), pattern); node != nullptr; node = child(*node, take_segment(path))) {
+        if (node->route) out = node->route;
+        if (path.empty()) break;
+    }
+    return out;
 }
 
 std::optional<std::uint32_t> RouteTable::find(std::string_view host, std::string_view path) const {
@@ -61,10 +76,7 @@ const Member* Pool::find(std::uint64_t part) const {
     return nullptr;
 }
 
-Pool::Pool(std::vector<Member> members) : members_(std::move(members)) {
-    std::erase_if(members_, [](const Member& member) { return member.weight == 0; });
-    credit_.assign(members_.size(), 0);
-}
+Pool::Pool(std::vector<Member> members) : members_(std::move(members)), credit_(members_.size()) {}
 
 // Smooth weighted round robin. Each server gains its weight as credit. The server with the most credit is chosen and
 // loses the sum of the weights.
@@ -72,6 +84,7 @@ const Member* Pool::choose(const std::vector<Endpoint>& avoided) {
     std::optional<std::size_t> best;
     std::int64_t total = 0;
     for (std::size_t i = 0; i < members_.size(); ++i) {
+        if (members_[i].weight == 0) continue;
         if (!avoided.empty() && std::ranges::find(avoided, members_[i].address) != avoided.end()) continue;
         total += members_[i].weight;
         credit_[i] += members_[i].weight;

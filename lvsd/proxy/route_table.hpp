@@ -7,7 +7,8 @@
 //          longest prefix, then a route without a path
 //
 // If no route of a host matches the path, the next less specific host is tried. Paths are not normalised or decoded.
-// In a service that passes TLS through, only the name counts.
+// In a service that passes TLS through, only the name counts. The cost of a search does not depend on the number of
+// routes.
 //
 // A Pool chooses one of the servers of a route. In any series of choices, each server gets its share by weight.
 //
@@ -39,21 +40,23 @@ public:
     [[nodiscard]] std::optional<std::uint32_t> find(std::string_view host, std::string_view path) const;
 
 private:
+    // A trie. Its first level has the hosts, and the others have the segments of paths, each with its final slash.
     struct Hash : std::hash<std::string_view> {
         using is_transparent = void;
     };
-    struct Entry {
-        std::string path;
-        std::uint32_t route;
+    struct Node {
+        std::optional<std::uint32_t> route;
+        std::unordered_map<std::string, std::uint32_t, Hash, std::equal_to<>> children;  // positions in `nodes_`
     };
-    using Entries = std::vector<Entry>;  // the routes of one host, the most specific first
+    [[nodiscard]] std::uint32_t add_child(std::uint32_t parent, std::string_view name);
+    [[nodiscard]] const Node* child(const Node& parent, std::string_view name) const;
     [[nodiscard]] std::optional<std::uint32_t> find_path(std::string_view pattern, std::string_view path) const;
-    std::unordered_map<std::string, Entries, Hash, std::equal_to<>> hosts_;
+    std::vector<Node> nodes_ = std::vector<Node>(1);  // the root comes first
 };
 
 struct Member {
     Endpoint address;
-    std::uint32_t weight = 1;   // 0: no new requests
+    std::uint32_t weight = 1;   // 0: it drains, and gets only the requests of its sessions
     std::uint32_t limit = 0;    // requests or connections at a time; 0: any number
     std::uint16_t slot = 0;     // in the SharedMemory; 0: nobody counts its requests
     bool follows_port = false;  // gets a TCP connection on the port that the client has connected to
@@ -70,10 +73,11 @@ public:
     explicit Pool(std::vector<Member> members);
     // `avoided`: servers that failed for this request. Returns null if no server is left.
     [[nodiscard]] const Member* choose(const std::vector<Endpoint>& avoided = {});
-    [[nodiscard]] const Member* find(std::uint64_t part) const;  // null: no such server takes requests
+    [[nodiscard]] const Member* find(
+        std::uint64_t part) const;  // also one that drains; null: no such server takes requests
 
 private:
-    std::vector<Member> members_;  // only servers with a weight above 0
+    std::vector<Member> members_;
     std::vector<std::int64_t> credit_;
 };
 

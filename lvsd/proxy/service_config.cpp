@@ -25,6 +25,7 @@ bool Rewrite::has(const std::vector<std::string>& names, std::string_view name) 
 ServiceConfig::ServiceConfig(Mode how, const std::vector<Route>& all, model::ProxySettings with)
     : mode(how), settings(std::move(with)) {
     std::vector<Match> matches;
+    routes.reserve(all.size());
     for (const auto& route : all) {
         matches.push_back(route.match);
         routes.push_back({route, stats_key(route.match), Pool(route.servers), Rewrite(route.settings.request),

@@ -4,6 +4,7 @@
 // ServiceConfig that it began with.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <vector>
 

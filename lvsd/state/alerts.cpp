@@ -321,7 +321,7 @@ private:
             if (has_weight(server)) serving.insert(server.address);
         const auto serves = [&serving](const Endpoint& server) { return serving.contains(server); };
         for (const auto& route : service.routes)
-            if (!route.servers.empty() && std::ranges::none_of(route.servers, serves))
+            if (!route.servers.empty() && std::ranges::count_if(route.servers, serves) == std::ssize(route.standby))
                 add_unserved(service, " of " + route.name(), "no server of this route is in use");
     }
 

@@ -323,6 +323,7 @@ void fields(V& visit, S& s) {
     visit("action", s.action);
     visit("sticky_cookie", s.sticky_cookie);
     visit("servers", s.servers);
+    visit("standby", s.standby);
     visit("requests", s.requests);
 }
 

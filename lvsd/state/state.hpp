@@ -376,8 +376,9 @@ struct HttpRoute {
     std::string action;      // "http", "tls" (passed through), "redirect", "folder"
     std::string sticky_cookie{};
     std::vector<Endpoint> servers{};
-    NamedCounters requests{};  // by the class of their status: "2xx", or "none"
-    Histogram duration{};      // not in the JSON
+    std::vector<Endpoint> standby{};  // these `servers` get requests only from other routes
+    NamedCounters requests{};         // by the class of their status: "2xx", or "none"
+    Histogram duration{};             // not in the JSON
     [[nodiscard]] std::string name() const { return (host.empty() ? "*" : host) + path; }
     friend bool operator==(const HttpRoute&, const HttpRoute&) = default;
 };

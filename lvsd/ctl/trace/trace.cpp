@@ -187,14 +187,21 @@ void share_out(Traced& out, const HttpRoute& route, const Service& service) {
     const Server* sorry = nullptr;
     std::vector<const Server*> servers;
     std::uint64_t sum = 0;
+    const auto is_standby = [&route](const Server& each) {
+        return std::ranges::count(route.standby, each.address) != 0;
+    };
     for (const auto& server : service.servers) {
         if (server.is_sorry && (server.state == ServerState::sorry || server.state == ServerState::standby))
             sorry = &server;
         if (server.is_sorry || std::ranges::count(route.servers, server.address) == 0) continue;
         servers.push_back(&server);
-        sum += server.effective_weight;
+        if (!is_standby(server)) sum += server.effective_weight;
     }
     for (const auto* server : servers) {
+        if (is_standby(*server)) {
+            out.others.emplace_back(server->address, "standby in this route");
+            continue;
+        }
         const auto weight = server->effective_weight;
         if (weight != 0 && weight == sum) out.server = server->address;
         out.others.emplace_back(server->address,
@@ -202,14 +209,19 @@ void share_out(Traced& out, const HttpRoute& route, const Service& service) {
     }
     if (sum == 0 && sorry != nullptr) out.server = sorry->address;
     if (out.server)
-        out.why += fmt::format("\nIt goes to {}{}.", sum == 0 ? "the sorry server " : "", to_string(*out.server));
+        out.why += fmt::format("\nIt goes to {}{}", sum == 0 ? "the sorry server " : "", to_string(*out.server));
     else if (sum == 0)
-        out.why += route.action == "tls" ? "\nNo server is left: the connection is closed."
-                                         : "\nNo server is left: the response is 503.";
+        out.why += route.action == "tls" ? "\nNo server is left: the connection is closed"
+                                         : "\nNo server is left: the response is 503";
     else
-        out.why +=
-            fmt::format("\nThe servers take turns by weight{}.",
-                        route.sticky_cookie.empty() ? "" : ", unless the cookie " + route.sticky_cookie + " names one");
+        out.why += "\nThe servers take turns by weight";
+    const bool has_drain = std::ranges::any_of(servers, [](const Server* each) {
+        return each->state == ServerState::draining || each->state == ServerState::maintenance;
+    });
+    if (!route.sticky_cookie.empty() && (has_drain || (!out.server && sum != 0)))
+        out.why += ", unless the cookie " + route.sticky_cookie +
+                   (has_drain ? " names one that is up or drains" : " names one");
+    out.why += '.';
 }
 
 }  // namespace

@@ -376,7 +376,7 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
     for (const auto* status : engine.service_list()) {
         auto& service = out.services.emplace_back(build(*status));
         const auto& config = *status->config;
-        if (readings.proxy_totals && config.is_proxied()) show_routes(config, readings.proxy_totals, service);
+        if (readings.proxy_totals && config.is_proxied()) show_routes(*status, readings.proxy_totals, service);
         if (readings.unheld != nullptr) service.unheld = readings.unheld->of(config);
         if (readings.fast_shares != nullptr) service.fast_path = readings.fast_shares->of(status->keys);
         if (readings.maglev != nullptr) service.maglev = readings.maglev->of(status->keys);

@@ -82,7 +82,12 @@ std::string change_key(void* object, const model::Members& members, Random& rand
     }
 }
 
-std::string edit_routes(std::vector<model::HttpRoute>& routes) {
+std::string edit_routes(model::VirtualService& service, Random& random) {
+    auto& routes = service.routes;
+    if (!service.servers.empty() && random.chance(30)) {
+        pick(random, service.servers).tier ^= 1U;
+        return "tier of a server of a route";
+    }
     if (routes.size() == 2) {
         std::swap(routes.front().servers, routes.back().servers);
         return "swap the servers of the routes";
@@ -95,7 +100,7 @@ std::string edit_routes(std::vector<model::HttpRoute>& routes) {
 
 std::string edit_servers(model::VirtualService& service, Random& random) {
     auto& servers = service.servers;
-    if (service.has_routes()) return edit_routes(service.routes);
+    if (service.has_routes()) return edit_routes(service, random);
     const auto choice = servers.empty() ? 0 : random.between(0, 5);
     const auto position = servers.begin() + (servers.empty() ? 0 : random.between(0, std::ssize(servers) - 1));
     if (choice == 0) servers.push_back(new_server(random));
@@ -142,6 +147,12 @@ std::string edit_service(model::Config& config, model::VirtualService& service, 
     } else if (choice == 3 && std::ranges::all_of(service.servers, &std::string::empty, &model::RealServer::host)) {
         for (auto& route = service.routes.emplace_back(); const auto& server : service.servers)
             route.servers.push_back(server.address);
+        if (random.chance(50)) service.routes.back().settings.sticky_cookie = "to";
+        if (service.servers.size() > 1 && random.chance(50)) {  // a route with only a backup server
+            service.servers.back().tier = 1;
+            service.routes.emplace_back().path = "/api/";
+            service.routes.back().servers = {service.servers.back().address};
+        }
     }
     if (choice == 4) pick(random, config.services).more.push_back(std::get<Endpoint>(service.match));
     if (choice >= 4) config.services.erase(config.services.begin() + (&service - config.services.data()));

@@ -38,11 +38,35 @@ bool is_plain(const model::VirtualService& service, const model::RealServer& ser
 void add_route(std::set<std::string>& out, const Host& host, const Endpoint& address, const proxy::Route& route) {
     const auto name = fmt::format("HTTP {}{} on d{}", to_string(address), route.match.path, host.number);
     for (const auto& member : route.servers) {
+        if (member.weight == 0) continue;  // it drains
         out.insert(name);
         const auto [service, server] =
             find_server(*host.daemon->desired().config, ipvs::AddressKey{ipvs::Protocol::tcp, address}, member.address);
         if (server != nullptr && !is_sorry(*service, *server)) out.insert(name + " by " + to_string(member.address));
     }
+}
+
+// With a quorum of 1, a route sends new clients to its healthy servers of the lowest tier, whatever other routes have.
+// Only a route with a cookie has a server without weight, and only while that server drains.
+bool has_right_servers(const model::VirtualService& service, const state::Service& shown, const proxy::Route& route,
+                       const std::vector<Endpoint>& servers) {
+    std::map<std::uint8_t, std::set<Endpoint>> healthy;  // by tier
+    for (const auto& address : servers) {
+        const auto& server = *std::ranges::find(shown.servers, address, &state::Server::address);
+        const auto member = std::ranges::find(route.servers, address, &proxy::Member::address);
+        const bool has_sessions = member != route.servers.end() && member->weight == 0;
+        if (has_sessions != (server.reason.contains("sticky sessions") && !route.settings.sticky_cookie.empty()))
+            return false;
+        if (server.state != model::ServerState::up && server.state != model::ServerState::standby) continue;
+        if (!server.overrides.empty()) return true;  // it has another weight
+        const auto& given = *std::ranges::find(service.servers, address, &model::RealServer::address);
+        if (given.weight.value() > 0) healthy[given.tier].insert(address);
+    }
+    std::set<Endpoint> used;
+    for (const auto& member : route.servers)
+        if (member.weight != 0) used.insert(member.address);
+    if (service.quorum > 1 || service.panic_threshold != 0 || service.active != model::Active::always) return true;
+    return healthy.empty() || used == healthy.begin()->second;
 }
 
 }  // namespace
@@ -301,6 +325,19 @@ void World::check_promise() {
 
 // ---- after the faults have ended --------------------------------------------------------------------------
 
+void World::check_routes(Host& host) {
+    const auto& desired = host.daemon->desired();
+    const auto status = host.daemon->status();
+    for (std::size_t i = 0; i < desired.config->services.size(); ++i) {
+        const auto& service = desired.config->services[i];
+        const auto proxied = std::ranges::find(desired.proxy.value, service.name, &proxy::Service::name);
+        for (std::size_t k = 0; k < service.routes.size(); ++k)
+            if (!has_right_servers(service, status.services[i], proxied->routes[k], service.routes[k].servers))
+                fail(host, fmt::format("route {} of {} has the wrong servers", model::name_of(service.routes[k]),
+                                       service.name));
+    }
+}
+
 // The kernel has the table of a fresh start with this file and these overrides. So every drain and slow start has ended.
 void World::check_settled(Host& host) {
     const auto& desired = host.daemon->desired();
@@ -335,6 +372,7 @@ void World::check_settled(Host& host) {
         all.insert(key);
     if (const auto rest = ipvs::diff(fresh.desired(), table, all); !rest.empty())
         fail(host, "a fresh start would " + to_string(rest.front()));
+    check_routes(host);
     const auto stored = director::parse_handoff(host.handoff.value_or(""), {});
     if (stored.handoff.serial != desired.handoff->serial) fail(host, "the state directory has an old handoff");
     const auto agrees = [](const peers::Member& each) {

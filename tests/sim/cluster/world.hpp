@@ -354,6 +354,7 @@ private:
     void lose_power(Host& host);
     void perform(Host& host, const model::Election& election, const vrrp::Effects& effects);
     void heal();
+    void check_routes(Host& host);
     void check_settled(Host& host);
     [[nodiscard]] bool works(const model::RealServer& server, const Endpoint& address) const;
     [[nodiscard]] bool takes_connections(const Host& host, const ipvs::ServiceKey& key, const Endpoint& address) const;

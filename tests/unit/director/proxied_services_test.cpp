@@ -76,6 +76,118 @@ TEST_F(Proxied, GiveARouteWithoutServersTheSorryServer) {
     EXPECT_EQ(service_config().routes[1].servers, (Members{{kTwo, 1}}));
 }
 
+// Route 0 has kOne and the backup kSpare. Route 1 has kTwo and the same backup.
+struct ProxiedRoutes : Proxied {
+    ProxiedRoutes() {
+        site().servers = {server("10.0.0.1:80"), server("10.0.0.2:80"), server("10.0.0.3:80")};
+        site().servers[2].tier = 1;
+        site().routes = {route("a.org", {kOne, kSpare}), route("b.org", {kTwo, kSpare})};
+        site().routes[0].settings.sticky_cookie = "to";
+        reload();
+        for (const auto& each : {kOne, kTwo, kSpare})
+            say(each, true);
+    }
+    model::VirtualService& site() { return config_.services[0]; }
+    void reload() { engine_.configure(now_, config_, changes_); }
+    Members members(std::size_t route) { return service_config().routes.at(route).servers; }
+    engine::ServerState state(std::size_t server) { return engine_.service("site")->servers.at(server).state; }
+    void take_out(const Endpoint& server, engine::Admin mode, std::optional<Time> deadline = {}) {
+        engine_.set_admin(now_, {"site", server}, engine::AdminOverride{mode, "", {}, deadline}, changes_);
+    }
+    // `total`: the requests that the server has ever had. None is in progress.
+    void wait(int seconds, std::uint64_t total = 0) {
+        for (int i = 0; i < seconds; ++i) {
+            engine_.advance(now_ += std::chrono::seconds(1), changes_);
+            engine_.on_proxy(
+                now_,
+                [total](const std::string&, const Endpoint&) {
+                    return engine::Engine::RequestCount{0, total};
+                },
+                changes_);
+        }
+    }
+    const Endpoint kSpare = *parse_endpoint("10.0.0.3:80");
+    model::Config config_ = engine_.config();
+};
+
+TEST_F(ProxiedRoutes, only_the_route_that_needs_the_backup_uses_it) {
+    EXPECT_EQ(state(2), engine::ServerState::standby);
+    say(kOne, false);
+    EXPECT_EQ(members(0), (Members{{kSpare, 1}}));
+    EXPECT_EQ(members(1), (Members{{kTwo, 1}}));
+    EXPECT_EQ(state(2), engine::ServerState::up);
+    state::Service shown;
+    show_routes(
+        *engine_.service("site"), [](const std::string&, std::uint64_t) { return proxy::StatsTable::Total{}; }, shown);
+    EXPECT_THAT(shown.routes.at(0).standby, testing::IsEmpty());
+    EXPECT_THAT(shown.routes.at(1).standby, testing::ElementsAre(kSpare));
+    say(kOne, true);
+    EXPECT_EQ(members(0), (Members{{kOne, 1}}));
+    EXPECT_EQ(state(2), engine::ServerState::standby);
+}
+
+TEST_F(ProxiedRoutes, each_route_needs_the_quorum_or_all_its_servers) {
+    site().quorum = 2;
+    site().routes[1].servers = {kTwo};
+    reload();
+    EXPECT_EQ(members(0), (Members{{kOne, 1}, {kSpare, 1}}));
+    EXPECT_EQ(members(1), (Members{{kTwo, 1}}));
+    say(kOne, false);
+    EXPECT_EQ(members(0), (Members{{kSorry, 1}}));
+    EXPECT_EQ(members(1), (Members{{kTwo, 1}}));
+    EXPECT_EQ(state(3), engine::ServerState::sorry);
+    EXPECT_TRUE(engine_.service("site")->has_quorum);
+    EXPECT_EQ(engine_.service("site")->reason, "2 of 3 servers up, no quorum in 1 of 2 routes");
+    take_out(kSorry, engine::Admin::disabled);
+    EXPECT_EQ(members(0), (Members{{kSpare, 1}})) << "better than nothing";
+}
+
+TEST_F(ProxiedRoutes, a_route_keeps_its_hysteresis_across_a_reload) {
+    site().quorum = 2;
+    site().quorum_hysteresis = 1;
+    reload();
+    say(kOne, false);
+    std::swap(site().routes[0], site().routes[1]);
+    reload();
+    EXPECT_EQ(members(1), (Members{{kSpare, 1}}));
+    say(kSpare, false);
+    say(kSpare, true);
+    EXPECT_EQ(members(1), (Members{{kSorry, 1}}));
+}
+
+TEST_F(ProxiedRoutes, a_drain_has_sessions_until_its_deadline) {
+    for (const auto& each : {kOne, kTwo})
+        take_out(each, engine::Admin::draining, now_ + std::chrono::seconds(300));
+    wait(299);
+    EXPECT_EQ(members(0), (Members{{kOne, 0}, {kSpare, 1}}));
+    EXPECT_EQ(state(0), engine::ServerState::draining);
+    EXPECT_EQ(state(1), engine::ServerState::drained) << "its route has no cookie";
+    wait(1);
+    EXPECT_EQ(members(0), (Members{{kSpare, 1}}));
+    EXPECT_EQ(state(0), engine::ServerState::drained);
+}
+
+TEST_F(ProxiedRoutes, a_drain_without_a_deadline_ends_when_its_sessions_are_silent) {
+    take_out(kOne, engine::Admin::draining);
+    wait(50);
+    wait(55, 1);
+    EXPECT_EQ(members(0), (Members{{kOne, 0}, {kSpare, 1}}));
+    wait(10, 1);
+    EXPECT_EQ(members(0), (Members{{kSpare, 1}}));
+    EXPECT_EQ(state(0), engine::ServerState::drained);
+}
+
+TEST_F(ProxiedRoutes, sessions_end_when_the_server_fails_or_is_disabled) {
+    say(kSpare, false);
+    take_out(kOne, engine::Admin::draining);
+    EXPECT_EQ(members(0), (Members{{kOne, 0}, {kSorry, 1}}));
+    say(kOne, false);
+    EXPECT_EQ(members(0), (Members{{kSorry, 1}}));
+    say(kOne, true);
+    take_out(kOne, engine::Admin::disabled);
+    EXPECT_EQ(members(0), (Members{{kSorry, 1}}));
+}
+
 TEST_F(Proxied, AreNotInTheTableOfTheKernel) {
     say(kOne, true);
     EXPECT_EQ(engine::dests(engine_, engine::kVip), "absent");
@@ -103,7 +215,7 @@ TEST_F(Proxied, RequestsDoNotHoldUpADrainAfterTheRoutesHaveGone) {
     say(kOne, true);
     say(kTwo, true);
     engine_.set_admin(now_, {"site", kTwo}, engine::AdminOverride{engine::Admin::draining, "", {}, {}}, changes_);
-    const auto requests = [](const std::string&, const Endpoint&) { return 5U; };
+    const auto requests = [](const std::string&, const Endpoint&) { return engine::Engine::RequestCount{5, 5}; };
     EXPECT_TRUE(engine_.on_proxy(now_, requests, changes_));
     auto config = engine_.config();
     config.services[0].routes.clear();

@@ -42,6 +42,25 @@ TEST(RouteTable, says_when_nothing_matches) {
     EXPECT_EQ(RouteTable().find("a.org", "/"), std::nullopt);
 }
 
+TEST(RouteTable, matches_whole_segments) {
+    const RouteTable route_table(std::vector<Match>{{"", "/a/b/c/"}, {"", "/a"}, {"", "//"}});
+    for (const auto* path : {"", "*", "/", "/a/", "/ab", "/a/b/", "/a/b/c", "/a//b/c/"})
+        EXPECT_EQ(route_table.find("", path), std::nullopt) << path;
+    EXPECT_EQ(route_table.find("", "/a/b/c//"), 0U);
+    EXPECT_EQ(route_table.find("", "/a"), 1U);
+    EXPECT_EQ(route_table.find("", std::string(60'000, '/')), 2U);
+}
+
+// A linear search would need minutes.
+TEST(RouteTable, finds_each_of_many_routes_at_once) {
+    std::vector<Match> routes;
+    for (int i = 0; i < 200'000; ++i)
+        routes.push_back({"a.org", "/app" + std::to_string(i) + "/"});
+    const RouteTable route_table(routes);
+    for (std::uint32_t i = 0; i < routes.size(); ++i)
+        ASSERT_EQ(route_table.find("a.org", routes[i].path + "x/y"), i);
+}
+
 Endpoint at(std::uint16_t port) {
     return {IpAddress::from_v4(0x0a000001), port};
 }
@@ -58,6 +77,13 @@ TEST(Pool, gives_each_server_its_share_without_bursts) {
         EXPECT_LE(in_a_row, 3);
     }
     EXPECT_EQ(count, (std::map<int, int>{{1, 50}, {2, 10}, {4, 20}}));
+}
+
+TEST(Pool, finds_a_draining_server_but_never_chooses_it) {
+    Pool pool({{at(1), 0}, {at(2), 1}});
+    EXPECT_NE(pool.find(stats_key(at(1))), nullptr);
+    EXPECT_EQ(pool.choose()->address, at(2));
+    EXPECT_EQ(pool.choose({at(2)}), nullptr);
 }
 
 TEST(Pool, avoids_servers_that_failed) {

@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Many routes, tiers and drains within a route, the number of workers, and a log that blocks."""
+
+import os
+import pty
+import re
+import select
+import tty
+
+from labkit.director import Director
+from labkit.waiting import wait_for
+from netns.proxy.test_proxy import S1, S2, VIP, cluster, curl, get, service  # noqa: F401
+from netns.proxy.test_proxy_settings import lvsctl, start
+
+LAB = {"size": "short"}
+
+ONE, TWO = f'"{S1}:80"', f'"{S2}:80"'
+
+
+def test_a_route_uses_its_backup_while_another_route_has_a_server(cluster):
+    backup = f'{{ address = {TWO}, tier = 1 }}'
+    director = start(cluster, service([f'{{ host = "a", servers = ["{S1}:82", {backup}] }}', f"{{ servers = [{ONE}, {backup}] }}"]))
+    lvsctl(director, "disable", f"site/{S1}:82")
+    wait_for(lambda: get(cluster, "a").startswith("s2 "), 10, "the backup serves its route")
+    assert {get(cluster, "b")[:2] for _ in range(4)} == {"s1"}
+    assert director.servers("site")[f"{S2}:80"] == "up"
+    assert f"It goes to {S2}:80." in lvsctl(director, "trace", "http://a/")
+    assert lvsctl(director, "trace", "http://b/").splitlines()[2:] == [
+        f"It goes to {S1}:80.", f"  {S2}:80: standby in this route", f"  {S1}:80: gets 1 of 1"]
+
+
+def test_a_drain_keeps_sticky_sessions_until_it_ends(cluster):
+    director = start(cluster, service([f'{{ servers = [{ONE}, {TWO}], sticky_cookie = "to" }}'], more='drain_timeout = "4s"'))
+    jar = cluster.folder / "jar"
+
+    def names(*options):
+        return {line[:2] for line in curl(cluster, *options, f"http://{VIP}/[1-4]").stdout.splitlines()}
+
+    (own,) = names("-b", jar, "-c", jar)
+    server, other = (f"{S1}:80", "s2") if own == "s1" else (f"{S2}:80", "s1")
+    lvsctl(director, "drain", f"site/{server}", "--timeout", "10m")
+    wait_for(lambda: "0 connections left" in lvsctl(director, "trace", "http://a/"), 10, "the drain has counted the requests")
+    assert (names(), names("-b", jar), director.servers("site")[server]) == ({other}, {own}, "draining")
+    assert "unless the cookie to names one that is up or drains" in lvsctl(director, "trace", "http://a/")
+    lvsctl(director, "drain", f"site/{server}", "--wait")
+    wait_for(lambda: names("-b", jar) == {other}, 10, "the session has moved")
+
+
+def test_twenty_thousand_routes(cluster):
+    def routes(server):
+        return service([f'{{ path = "/app{i}/", servers = [{server if i == 19999 else (ONE, TWO)[i % 2]}] }}' for i in range(20000)])
+
+    director = start(cluster, routes(ONE))
+    wait_for(lambda: get(cluster, "a", "/app19999/x").startswith("s1 "), 30, "the last route works")
+    director.accept(routes(TWO))
+    wait_for(lambda: get(cluster, "a", "/app19999/x").startswith("s2 "), 30, "the last route has changed")
+    assert len(director.status()["services"][0]["routes"]) == 20000
+    assert f"It goes to {S1}:80." in lvsctl(director, "trace", "http://a/app19998/")
