@@ -191,6 +191,10 @@ private:
             report_.add(place,
                         "`certificates` and routes with `sni` cannot be used together: either TLS ends here, or it is "
                         "passed through; remove one of them");
+        for (const auto key : {"tls_min_version", "ciphers"})
+            if (draft_.fields.given(key) && !service.ends_tls())
+                report_.warn(draft_.fields.place_of(key),
+                             fmt::format("`{}` has no effect without `certificates` or `acme`; remove it", key));
         for (const auto& file : service.certificates)
             if (!file.starts_with('/'))
                 report_.add(place,

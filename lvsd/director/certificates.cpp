@@ -17,7 +17,34 @@ std::string expiry_fault(std::int64_t seconds_left) {
     return days < kWarnDays ? fmt::format("the certificate expires in {} days", days) : "";
 }
 
+std::string folder_of(const std::string& path) {  // with its slash
+    return path.substr(0, path.rfind('/') + 1);
+}
+
+bool is_key_file(const std::string& path) {
+    return path.ends_with(".key") || path.ends_with("/privkey.pem");
+}
+
 }  // namespace
+
+std::vector<std::string> key_files_of(const std::string& path) {
+    std::vector out{path + ".key"};
+    const auto folder = folder_of(path);
+    if (const auto dot = path.rfind('.'); dot != path.npos && dot > folder.size())
+        out.push_back(path.substr(0, dot) + ".key");
+    if (path.ends_with("/fullchain.pem") || path.ends_with("/cert.pem")) out.push_back(folder + "privkey.pem");
+    return out;
+}
+
+std::vector<std::string> without_key_files(const std::vector<std::string>& paths) {
+    std::vector<std::string> out;
+    for (const auto& path : paths) {
+        const bool is_part = (path.ends_with("/cert.pem") || path.ends_with("/chain.pem")) &&
+                             std::ranges::count(paths, folder_of(path) + "fullchain.pem") != 0;
+        if (!is_part && !is_key_file(path)) out.push_back(path);
+    }
+    return out;
+}
 
 // WallTime ends in the year 2262, certificates in 9999.
 state::WallTime wall_time_of(std::int64_t seconds) {
@@ -39,7 +66,9 @@ CertificateFiles::CertificateFiles(const model::Config& config, std::map<std::st
 void CertificateFiles::configure(const model::Config& config) {
     patterns_.clear();
     for (const auto& service : config.services)
-        patterns_.insert(service.certificates.begin(), service.certificates.end());
+        for (const auto& pattern : service.certificates)
+            if (!is_key_file(pattern) || std::ranges::all_of(service.certificates, is_key_file))
+                patterns_.insert(pattern);
 }
 
 std::vector<std::string> CertificateFiles::patterns_of(const std::string& path) const {
@@ -55,7 +84,9 @@ void CertificateFiles::update_faults() {
         if (!fault.empty()) faults_.insert(fmt::format("certificate {}: {}", path, fault));
     };
     for (const auto& [pattern, paths] : found_)
-        if (paths.empty()) add(pattern, "there is no such file; one director of a cluster must have it");
+        if (paths.empty())
+            add(pattern, is_key_file(pattern) ? "this is the name of a key; name the file of the certificate"
+                                              : "there is no such file; one director of a cluster must have it");
     for (const auto& [path, file] : files_)
         add(path, file.fault.empty() ? expiry_fault(file.info.expires - now_) : file.fault);
     for (const auto& [path, name] : gone_)
@@ -71,13 +102,50 @@ std::set<std::string> CertificateFiles::names(const model::VirtualService& servi
     return out;
 }
 
-std::vector<std::string> CertificateFiles::texts(const model::VirtualService& service) const {
+std::vector<std::string> CertificateFiles::usable_paths(const model::VirtualService& service) const {
     std::vector<std::string> out;
-    for (const auto& pattern : service.certificates) {
-        const auto found = found_.find(pattern);
-        if (found == found_.end()) continue;
-        for (const auto& path : found->second)
-            if (const auto& text = files_.at(path).text; !text.empty()) out.push_back(text);
+    std::set<std::string_view> seen;
+    for (const auto& pattern : service.certificates)
+        if (const auto found = found_.find(pattern); found != found_.end())
+            for (const auto& path : found->second)
+                if (!files_.at(path).text.empty() && seen.insert(path).second) out.push_back(path);
+    return out;
+}
+
+std::vector<proxy::CertificateText> CertificateFiles::texts(const model::VirtualService& service) const {
+    std::vector<proxy::CertificateText> out;
+    for (const auto& path : usable_paths(service)) {
+        const auto& file = files_.at(path);
+        out.push_back({file.text, file.info.names});
+    }
+    return out;
+}
+
+// This follows the choice of lvsd-proxy (proxy/io/certificate.hpp). The name "" stands for the default certificates.
+std::set<std::string> CertificateFiles::shadowed(const model::Config& config) const {
+    std::set<std::string> out;
+    for (const auto& service : config.services) {
+        const auto paths = usable_paths(service);
+        std::map<std::string, std::size_t> counts;
+        std::map<std::pair<std::string, int>, std::string> firsts;  // by name and type of key
+        for (const auto& path : paths) {
+            const auto& file = files_.at(path);
+            auto names = file.info.names;
+            if (std::ranges::is_permutation(names, files_.at(paths.front()).info.names)) names.emplace_back();
+            std::string why = "it has no host name, and is not the first file";
+            bool is_used = file.info.expires < now_;  // it has a fault of its own then
+            for (const auto& name : names) {
+                if (++counts[name] > proxy::kCertificatesPerName) {
+                    why = fmt::format("{} files with the same names come first", proxy::kCertificatesPerName);
+                } else if (file.info.expires >= now_) {
+                    const auto [first, is_new] = firsts.try_emplace({name, file.key_type}, path);
+                    is_used |= is_new;
+                    why = first->second + " comes first, and has the same name and type of key";
+                }
+            }
+            if (!is_used)
+                out.insert(fmt::format("certificate {}: no client of {} gets it: {}", path, service.name, why));
+        }
     }
     return out;
 }

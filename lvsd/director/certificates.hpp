@@ -17,16 +17,22 @@ namespace lvs::director {
 
 [[nodiscard]] state::WallTime wall_time_of(std::int64_t seconds);  // since 1970
 
+// Where the private key is if the file of the certificate has none, in the order of the search.
+[[nodiscard]] std::vector<std::string> key_files_of(const std::string& path);
+// Removes the key files from the matches of a pattern, and certbot's parts of a fullchain.pem.
+[[nodiscard]] std::vector<std::string> without_key_files(const std::vector<std::string>& paths);
+
 class CertificateFiles {
 public:
     struct File {
-        std::int64_t changed_ns = 0;    // the file's ctime at the last read
-        std::string text{};             // the last usable content
+        std::uint64_t stamp = 0;        // a hash of the ctimes of the file and its key files, at the last read
+        std::string text{};             // the last usable content, with the key
         proxy::CertificateInfo info{};  // describes `text`
         std::string fault{};            // why the file is not usable now
         bool is_lost = false;           // it has been unusable since the first read
         std::string director{};         // the director that has read `text`; only SharedFiles sets it
         bool is_missing = false;        // the file was removed
+        int key_type = 0;               // OpenSSL's number for RSA, ECDSA and so on; only CertificateReader sets it
     };
     CertificateFiles() = default;
     // As if these files had been read.
@@ -36,7 +42,7 @@ public:
     void configure(const model::Config& config);
     [[nodiscard]] bool is_empty() const { return patterns_.empty(); }
     // The usable texts of a service, in the order of its patterns and then by name.
-    [[nodiscard]] std::vector<std::string> texts(const model::VirtualService& service) const;
+    [[nodiscard]] std::vector<proxy::CertificateText> texts(const model::VirtualService& service) const;
     [[nodiscard]] std::set<std::string> names(const model::VirtualService& service) const;  // the host names in them
     [[nodiscard]] const std::map<std::string, File>& files() const { return files_; }       // by path
     // The names of the services that end TLS and had no certificate, or only expired ones, at the last read. A service
@@ -44,6 +50,8 @@ public:
     [[nodiscard]] std::set<std::string> services_without(const model::Config& config) const;
     // The host names that have a certificate here, and none in `next`.
     [[nodiscard]] std::vector<std::string> names_without(const CertificateFiles& next) const;
+    // "certificate PATH: ..." for each file that no client would get, because other files come first.
+    [[nodiscard]] std::set<std::string> shadowed(const model::Config& config) const;
     // The files that exist, but have never had a usable text.
     [[nodiscard]] std::set<std::string> unusable() const;
     // Why another director may serve TLS better, or empty: a service has no certificate, or a file has been unusable since
@@ -57,6 +65,7 @@ private:
     friend class CertificateReader;
     friend class SharedFiles;
     [[nodiscard]] std::vector<std::string> patterns_of(const std::string& path) const;
+    [[nodiscard]] std::vector<std::string> usable_paths(const model::VirtualService& service) const;  // as texts()
     void update_faults();
     [[nodiscard]] bool is_removed(const std::string& path) const;  // but it is still in files()
     [[nodiscard]] bool has_valid_file(const std::string& pattern) const;

@@ -153,7 +153,7 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
         for (const auto& server : status->servers)
             service.parts.insert(proxy::stats_key(server.address));
         service.is_encrypted = config.ends_tls();
-        service.certificates = certificates.texts(config);
+        service.tls = {config.tls, certificates.texts(config)};
         config.has_routes() ? add_routes(service, *status) : add_servers(service, *status);
     }
     return out;

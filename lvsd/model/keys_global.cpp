@@ -41,6 +41,14 @@ constexpr std::array kGlobal{
                 "processes use more processors, and if one fails, only its own checks are affected. Changing the "
                 "number restarts the processes; servers keep their state.",
          .example = "2"}),
+    local(at_restart(brief(member<&Global::workers>(
+        {.key = "workers",
+         .min = 0,
+         .max = 64,
+         .doc = "The number of processes of lvsd-proxy. With 0, lvsd starts one for each processor that its CPU "
+                "affinity and the CPU quota of its cgroup allow, but at most 16. A new value takes effect at the next "
+                "restart of lvsd, after which the old processes finish their connections.",
+         .example = "4"})))),
     member<&Global::check_mark>(
         {.key = "check_mark",
          .min = 1,

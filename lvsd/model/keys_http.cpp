@@ -24,8 +24,10 @@ constexpr std::array kProxy{
          .max = 64,
          .doc = "Only with `routes` or `forward = \"proxy\"`: clients speak TLS to lvsd-proxy, and the servers get "
                 "plain HTTP or TCP. Absolute paths of PEM files, which can be patterns. Each file has a certificate, "
-                "the rest of its chain, and the private key. The client's server name chooses the certificate; the "
-                "first one is for clients that match none. lvsd reads a file again when it changes. In a cluster "
+                "the rest of its chain, and the private key. The key of a.pem can also be in a.pem.key or a.key, and "
+                "that of fullchain.pem in privkey.pem. The client's server name chooses the certificate, ECDSA before "
+                "RSA if the client can use both; the first one is for clients that match none. lvsd reads a file again "
+                "when it changes. In a cluster "
                 "with a key, one director with the file is enough. A reload fails if "
                 "the service would lose its last usable certificate, or is new and has none.",
          .example = R"(["/etc/lvsd/tls/*.pem"])"})),
@@ -36,6 +38,18 @@ constexpr std::array kProxy{
                 "another service has port 80 of its addresses, lvsd-proxy listens there, answers the certificate "
                 "authority and redirects clients to https.",
          .example = "true"})),
+    brief(member<&VirtualService::tls, &TlsSettings::min_version>(
+        {.key = "tls_min_version",
+         .doc = "Only with `certificates` or `acme`: the oldest version of TLS that clients may use.",
+         .example = R"("1.3")"})),
+    brief(member<&VirtualService::tls, &TlsSettings::ciphers>(
+        {.key = "ciphers",
+         .min = 1,
+         .max = 4096,
+         .doc = "Only with `certificates` or `acme`: the ciphers of TLS 1.2, as a list of openssl-ciphers(1). The "
+                "client gets the first one that it supports. The default has only ciphers with forward secrecy and "
+                "authenticated encryption, as TLS 1.3 always has.",
+         .example = R"("ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AES")"})),
     brief(member<&VirtualService::late_binding>(
         {.key = "late_binding",
          .doc = "Only with `routes`. With `on`, the first request or the TLS server name chooses the server for the "
@@ -187,7 +201,8 @@ constexpr std::array kHttpRoute{
          .min = 1,
          .max = kMaxName,
          .doc =
-             "The name of a cookie that keeps a browser with its server, for as long as that server gets new requests. "
+             "The name of a cookie that keeps a browser with its server, for as long as that server gets new requests "
+             "or drains. "
              "All directors understand the same cookie. Routes with different servers need different names.",
          .example = R"("server")",
          .chars = kNameChars}),

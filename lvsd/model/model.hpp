@@ -135,6 +135,7 @@ struct VirtualService {
     Duration drain_timeout = std::chrono::minutes(1);  // for servers that a reload removes; 0 = at once
     std::vector<std::string> certificates;             // files, as patterns; not empty: TLS ends in lvsd-proxy
     bool acme = false;                                 // the hosts of its routes get certificates by ACME
+    TlsSettings tls;                                   // with `certificates` or `acme`
     LateBindingMode late_binding = LateBindingMode::automatic;  // with routes: late_binding.hpp
     ProxySettings proxy;                                        // with routes
     std::vector<HttpRoute> routes;                              // not empty: lvsd-proxy serves it, not IPVS
@@ -164,6 +165,7 @@ struct Global {
     Duration reconcile_interval = std::chrono::seconds(10);  // how often the kernel's table is compared
     std::string checker_user = "lvsd-check";                 // the worker drops to this user; nobody if absent
     std::uint32_t checker_workers = 1;                       // processes that share the checks
+    std::uint32_t workers = 0;                               // processes of lvsd-proxy; 0 = one for each processor
     std::uint32_t garp_rate = 200'000;      // gratuitous ARPs and neighbour adverts per second and interface
     std::uint32_t garp_burst = 2'000;       // the most of these packets in one burst
     std::uint32_t check_mark = 0x1000000;   // the first firewall mark of checks through services

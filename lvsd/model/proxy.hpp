@@ -27,6 +27,12 @@ struct RouteSettings {
     friend bool operator==(const RouteSettings&, const RouteSettings&) = default;
 };
 
+struct TlsSettings {
+    TlsVersion min_version = TlsVersion::v1_2;
+    std::string ciphers = "ECDHE+AESGCM:ECDHE+CHACHA20";  // for TLS 1.2, as in openssl-ciphers(1)
+    friend bool operator==(const TlsSettings&, const TlsSettings&) = default;
+};
+
 struct ProxySettings {
     AccessLog access_log = AccessLog::off;
     std::string access_log_file;  // empty: lvsd's own log

@@ -70,6 +70,12 @@ constexpr auto& words(ServerProtocol) {
     return kServerProtocols;
 }
 
+enum class TlsVersion : std::uint8_t { v1_2, v1_3 };
+inline constexpr std::array kTlsVersions{Word{TlsVersion::v1_2, "1.2"}, Word{TlsVersion::v1_3, "1.3"}};
+constexpr auto& words(TlsVersion) {
+    return kTlsVersions;
+}
+
 // How lvsd-proxy writes requests to the log.
 enum class AccessLog : std::uint8_t { off, text, json };
 inline constexpr std::array kAccessLogs{Word{AccessLog::off, "off"}, Word{AccessLog::text, "text"},

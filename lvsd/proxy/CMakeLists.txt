@@ -10,9 +10,11 @@ target_link_libraries(lvs_proxy PUBLIC lvs_proxy_router PRIVATE Boost::headers P
 find_package(OpenSSL 3 REQUIRED)
 lvs_library(lvs_proxy_tls io/certificate.cpp io/tickets.cpp)
 target_link_libraries(lvs_proxy_tls PUBLIC lvs_base OpenSSL::SSL)
+lvs_library(lvs_proxy_log io/log_writer.cpp)
+target_link_libraries(lvs_proxy_log PUBLIC lvs_base Threads::Threads)
 
 add_executable(lvsd-proxy io/main.cpp io/worker.cpp io/worker_link.cpp io/worker_servers.cpp io/worker_tunnel.cpp)
-target_link_libraries(lvsd-proxy PRIVATE lvs_proxy lvs_proxy_tls lvs_sandbox)
+target_link_libraries(lvsd-proxy PRIVATE lvs_proxy lvs_proxy_log lvs_proxy_tls lvs_sandbox)
 install(TARGETS lvsd-proxy DESTINATION ${LVSD_LIBEXECDIR})
 
 lvs_library(lvs_proxy_client io/files.cpp io/manager.cpp)

@@ -16,4 +16,13 @@ struct CertificateInfo {
     friend bool operator==(const CertificateInfo&, const CertificateInfo&) = default;
 };
 
+struct CertificateText {
+    std::string pem;  // the certificate, its chain and its key
+    std::vector<std::string> names{};
+    friend bool operator==(const CertificateText&, const CertificateText&) = default;
+};
+
+// lvsd-proxy considers only so many certificates with the same name, in their order.
+inline constexpr std::size_t kCertificatesPerName = 8;
+
 }  // namespace lvs::proxy

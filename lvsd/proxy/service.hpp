@@ -21,7 +21,7 @@ struct Service {
     std::set<std::uint64_t> parts{
         kWholeService};         // counter keys: also stats_key() of each route and server, up or down
     bool is_encrypted = false;  // terminates TLS; lvsd listens only if there is a certificate
-    std::vector<std::string> certificates;
+    wire::Tls tls;
     std::vector<Route> routes;
     bool is_starting = false;  // no server is up, but a first check still runs: new clients wait
     bool binds_late = false;

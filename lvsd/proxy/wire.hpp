@@ -19,29 +19,40 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/proxy/certificate_info.hpp"
 #include "lvsd/proxy/proxy_protocol.hpp"
 #include "lvsd/proxy/service_config.hpp"
 #include "lvsd/proxy/stats.hpp"
 
 namespace lvs::proxy::wire {
 
-inline constexpr std::uint32_t kVersion = 5;
+inline constexpr std::uint32_t kVersion = 6;
 inline constexpr std::size_t kMaxCertificate = 60'000;
 inline constexpr std::size_t kPiece = std::size_t{32} * 1024;
-inline constexpr std::size_t kMaxCommand = std::size_t{64} << 20U;
+inline constexpr std::size_t kMaxCommand = std::size_t{1} << 30U;
 
 using Bytes = std::vector<std::uint8_t>;
 
+struct Tls {
+    model::TlsSettings settings{};
+    std::vector<CertificateText> certificates{};  // if there are any, the proxy terminates TLS
+    friend bool operator==(const Tls&, const Tls&) = default;
+};
 struct Put {
     std::uint32_t service = 0;
     std::string name;
     Mode mode = Mode::http;
     model::ProxySettings settings;
-    std::vector<std::string> certificates;  // PEM texts; if there are any, the proxy terminates TLS
+    std::optional<Tls> tls{};  // absent: it has not changed. It can have many megabytes
     std::vector<Route> routes;
     std::vector<Endpoint> late{};  // the addresses of the service, if it uses late binding
     Challenges challenges{};
     friend bool operator==(const Put&, const Put&) = default;
+};
+struct Renew {  // instead of a Put in which only `tls` has changed
+    std::uint32_t service = 0;
+    Tls tls;
+    friend bool operator==(const Renew&, const Renew&) = default;
 };
 struct Drop {
     std::uint32_t service = 0;
@@ -70,7 +81,7 @@ struct TicketSecrets {  // for TLS session tickets; the first one encrypts
     std::vector<std::string> secrets;
     friend bool operator==(const TicketSecrets&, const TicketSecrets&) = default;
 };
-using Command = std::variant<Put, Drop, Share, Logs, Sockets, Files, BindSocket, TicketSecrets>;
+using Command = std::variant<Put, Drop, Share, Logs, Sockets, Files, BindSocket, TicketSecrets, Renew>;
 
 struct Hello {
     std::uint32_t version = kVersion;
@@ -85,6 +96,7 @@ struct Counted {  // since the last report of this part
 inline constexpr std::size_t kMaxCounted = 256;
 struct Alive {  // the worker sends several if the counts do not fit into one
     std::vector<Counted> counted;
+    std::uint64_t dropped_lines = 0;  // in access logs, since the last report
     friend bool operator==(const Alive&, const Alive&) = default;
 };
 struct WantSockets {  // lvsd answers with Sockets

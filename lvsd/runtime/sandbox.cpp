@@ -140,6 +140,8 @@ Result<void> install_seccomp(bool accepts) {
     if (const int error = add_rules(filter.get(), accepts); error != 0)
         return fail(std::errc::invalid_argument, "sandbox: seccomp rules");
     static_cast<void>(seccomp_attr_set(filter.get(), SCMP_FLTATR_CTL_OPTIMIZE, 2));  // a tree, not a list
+    if (const int error = seccomp_attr_set(filter.get(), SCMP_FLTATR_CTL_TSYNC, 1); error != 0)
+        return fail_errno(-error, "sandbox: one filter for all threads");
     if (const int error = seccomp_load(filter.get()); error != 0) return fail_errno(-error, "sandbox: seccomp_load");
     return {};
 }

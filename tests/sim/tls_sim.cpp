@@ -107,7 +107,7 @@ private:
         std::vector<proxy::Service> out(1);
         out.front().name = "site";
         out.front().is_encrypted = true;
-        out.front().certificates = node.tls->files().texts(config_.services.front());
+        out.front().tls.certificates = node.tls->files().texts(config_.services.front());
         return node.tls->complete(out, config_);
     }
     [[nodiscard]] bool answers(const Node& node, const std::string& token) const {
@@ -270,10 +270,10 @@ private:
     void check_end() {
         const auto& first = nodes_.front();
         for (const auto& node : nodes_) {
-            const auto texts = services_of(node).front().certificates;
-            expect(texts.size() == 3 && texts == services_of(first).front().certificates, node,
+            const auto texts = services_of(node).front().tls.certificates;
+            expect(texts.size() == 3 && texts == services_of(first).front().tls.certificates, node,
                    "has other certificates");
-            expect(last_file_.empty() || texts.front() == last_file_, node, "uses a stale file");
+            expect(last_file_.empty() || texts.front().pem == last_file_, node, "uses a stale file");
             expect(node.tls->ticket_secrets() == first.tls->ticket_secrets(), node, "has other ticket keys");
             expect(node.tls->ticket_secrets().size() <= 8, node, "does not erase ticket keys");
             for (const auto& each : node.tls->shown())

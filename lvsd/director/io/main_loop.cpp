@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <csignal>
 #include <filesystem>
-#include <thread>
 
 #include "ipvs/io/direct.hpp"
 #include "lvsd/base/log.hpp"
@@ -64,7 +63,7 @@ MainLoop::MainLoop(asio::io_context& loop, const Options& options)
       config_reader_(loop, places(), handler()),
       cluster_files_(loop, places(), handler()),
       certificate_reader_(loop, handler()),
-      proxy_(loop, {.program = options.proxy_path, .workers = std::clamp(std::thread::hardware_concurrency(), 1U, 16U)},
+      proxy_(loop, {.program = options.proxy_path},
              {.on_worker =
                   [this](bool up, const std::string& reason) {
                       if (!desired().is_ending()) emitter()(proxy_event(up, reason));
@@ -154,6 +153,7 @@ Result<void> MainLoop::open_bus(const model::Config& config) {
     if (auto listening = bus_->listen(options_.socket_path); !listening) return listening;
     state::Snapshot first;  // a D-Bus connection keeps the set of properties that it started with
     first.server_traffic = readings_.server_traffic = config.metrics.server_traffic;
+    proxy_.set_workers(config.global.workers);
     first.daemon.hostname = readings_.daemon.hostname;
     state::sum_up(first, {.listen = {}, .sync = {}, .is_starting = true});
     bus_->update(std::make_shared<const state::Snapshot>(std::move(first)));

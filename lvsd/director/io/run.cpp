@@ -15,6 +15,7 @@
 #include "lvsd/preflight/io/host_facts.hpp"
 #include "lvsd/preflight/io/programs.hpp"
 #include "lvsd/preflight/preflight.hpp"
+#include "lvsd/proxy/io/certificate.hpp"
 #include "lvsd/runtime/fd_link.hpp"
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/runtime/warden_link.hpp"
@@ -66,12 +67,28 @@ void locate(std::vector<config::Diagnostic>& warnings, const config::Sources& so
     }
 }
 
+// Only OpenSSL knows the names of ciphers.
+void validate_ciphers(config::Loaded& loaded, const std::string& path) {
+    std::vector<config::Diagnostic> errors;
+    for (const auto& service : loaded.config->services) {
+        if (service.tls.ciphers == model::TlsSettings{}.ciphers) continue;
+        if (const auto fault = proxy::cipher_fault(service.tls.ciphers); !fault.empty())
+            errors.push_back({path, 0, 0,
+                              fmt::format("[virtual_service.{}] has a wrong value of `ciphers`: {}; "
+                                          "`openssl ciphers -s -tls1_2` lists the names",
+                                          service.name, fault)});
+    }
+    locate(errors, loaded.sources);
+    loaded.diagnostics.insert(loaded.diagnostics.end(), errors.begin(), errors.end());
+}
+
 }  // namespace
 
 config::Loaded load(const std::string& path, std::string_view director, const config::Texts* instead) {
     auto loaded = config::load(path, checkers::kinds(), director, instead);
     if (!loaded.config) return loaded;
     validate_checks(*loaded.config, path, loaded.diagnostics);
+    validate_ciphers(loaded, path);
     if (const auto key = read_key(loaded.config->cluster, ""); !key && (instead == nullptr || !is_missing(key)))
         loaded.diagnostics.push_back({path, 0, 0, to_string(key.error())});
     if (!loaded.diagnostics.empty()) loaded.config.reset();

@@ -72,14 +72,14 @@ void SharedFiles::use(CertificateFiles& out, const cluster::Item<SharedFile>& it
     const auto& path = item.value.path;
     for (const auto& pattern : out.patterns_of(path)) {
         auto& paths = out.found_[pattern];
-        if (std::ranges::count(paths, path) == 0)
+        if (!std::ranges::binary_search(paths, path) && std::ranges::count(paths, path) == 0)  // mostly sorted
             paths.insert(std::ranges::find_if(paths, [&path](const std::string& each) { return each > path; }), path);
         out.files_[path];
     }
     const auto found = out.files_.find(path);
     if (found == out.files_.end()) return;
     auto& file = found->second;
-    file = {file.changed_ns, item.blob->text, item.value.info, file.fault, false, item.value.owner_name};
+    file = {file.stamp, item.blob->text, item.value.info, file.fault, false, item.value.owner_name};
 }
 
 CertificateFiles SharedFiles::merged(Paths paths, const TlsFacts& facts, const CertificateFiles& local,

@@ -163,7 +163,7 @@ std::vector<proxy::Service> Tls::complete(std::vector<proxy::Service> services, 
         const auto service = each.acme ? std::ranges::find(services, each.name, &proxy::Service::name) : services.end();
         if (service == services.end()) continue;
         for (const auto& host : hosts_to_order(config.acme, each, files()))
-            if (const auto text = orders_.text_of(host)) service->certificates.push_back(text->text);
+            if (const auto text = orders_.text_of(host)) service->tls.certificates.push_back({text->text, {host}});
     }
     if (auto own = challenge_service(config); !own.addresses.empty()) services.push_back(std::move(own));
     for (auto& service : services)

@@ -1,10 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/proxy/io/certificate.hpp"
 
+#include <openssl/decoder.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <array>
+#include <ctime>
+#include <sstream>
+#include <utility>
 
 #include "lvsd/base/host.hpp"
 #include "lvsd/proxy/io/tickets.hpp"
@@ -28,6 +33,10 @@ int choose_protocol(SSL* connection, const unsigned char** chosen, unsigned char
     return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
 }
 
+int acknowledge_name(SSL* /*connection*/, int* /*alert*/, void* /*data*/) {
+    return SSL_TLSEXT_ERR_OK;
+}
+
 TlsContext new_context() {
     // Do not load OpenSSL's configuration file: a process in the sandbox cannot open files.
     static const bool is_ready = OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr) == 1;
@@ -36,7 +45,12 @@ TlsContext new_context() {
     SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
     SSL_CTX_set_mode(context.get(),
                      SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-    SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
+    SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF |
+                                           SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
+    SSL_CTX_set_ciphersuites(context.get(),
+                             "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256");
+    SSL_CTX_set_dh_auto(context.get(), 1);  // `ciphers` may have DHE
+    SSL_CTX_set_tlsext_servername_callback(context.get(), acknowledge_name);
     SSL_CTX_set_read_ahead(context.get(), 1);  // one system call for a record, not two
     SSL_CTX_set_alpn_select_cb(context.get(), choose_protocol, nullptr);
     Tickets::prepare(context.get());
@@ -45,6 +59,12 @@ TlsContext new_context() {
     return context;
 }
 
+std::string text_of(const X509_NAME* name, int part) {
+    std::array<char, kMaxHost + 1> text{};
+    return X509_NAME_get_text_by_NID(name, part, text.data(), text.size()) > 0 ? text.data() : "";
+}
+
+// The DNS names, or the common name if there is none (RFC 6125 6.4.4).
 std::vector<std::string> names_of(X509* certificate) {
     std::vector<std::string> out;
     const NamesPtr names(
@@ -56,17 +76,18 @@ std::vector<std::string> names_of(X509* certificate) {
         if (auto plain = normalise_pattern({text, static_cast<std::size_t>(ASN1_STRING_length(name->d.dNSName))}))
             out.push_back(*std::move(plain));
     }
+    if (!out.empty()) return out;
+    auto common = normalise_pattern(text_of(X509_get_subject_name(certificate), NID_commonName));
+    if (common && !common->empty()) out.push_back(*std::move(common));
     return out;
 }
 
 // The organisation and the common name: "Let's Encrypt R11".
 std::string issuer_of(X509* certificate) {
     std::string out;
-    for (const int part : {NID_organizationName, NID_commonName}) {
-        std::array<char, 65> text{};
-        if (X509_NAME_get_text_by_NID(X509_get_issuer_name(certificate), part, text.data(), text.size()) > 0)
-            out.append(out.empty() ? "" : " ").append(text.data());
-    }
+    for (const int part : {NID_organizationName, NID_commonName})
+        if (const auto text = text_of(X509_get_issuer_name(certificate), part); !text.empty())
+            out.append(out.empty() ? "" : " ").append(text, 0, 64);
     return out;
 }
 
@@ -77,25 +98,98 @@ std::int64_t seconds_of(const ASN1_TIME* time) {
     return std::int64_t{days} * 86400 + seconds;
 }
 
+// OpenSSL 3.0 needs fifteen times as long to set up a decoder as to decode a key, so each thread keeps one.
+TlsKey key_for(const X509* certificate, std::string_view text) {
+    thread_local EVP_PKEY* decoded = nullptr;
+    thread_local const std::unique_ptr<OSSL_DECODER_CTX, Freer<OSSL_DECODER_CTX_free>> decoder(
+        OSSL_DECODER_CTX_new_for_pkey(&decoded, "DER", nullptr, nullptr, EVP_PKEY_KEYPAIR, nullptr, nullptr));
+    unsigned char* der = nullptr;
+    long size = 0;
+    if (decoder && PEM_bytes_read_bio(&der, &size, nullptr, PEM_STRING_EVP_PKEY, pem::memory(text).get(),
+                                      pem::no_passphrase, nullptr) == 1) {
+        const unsigned char* next = der;
+        auto left = static_cast<std::size_t>(size);
+        OSSL_DECODER_from_data(decoder.get(), &next, &left);
+        OPENSSL_clear_free(der, static_cast<std::size_t>(size));
+    }
+    TlsKey out(std::exchange(decoded, nullptr));
+    // This decoder does not see the PEM label, so it may have guessed the wrong type.
+    return out && X509_check_private_key(certificate, out.get()) == 1 ? std::move(out) : pem::read_key(text);
+}
+
+// Returns what OpenSSL refuses, or null.
+const char* use(SSL* connection, const Certificate& certificate) {
+    if (SSL_use_certificate(connection, certificate.first.get()) != 1) return "the certificate cannot be used";
+    SSL_clear_chain_certs(connection);  // a handshake can have two ClientHellos
+    for (const auto& each : certificate.chain)
+        if (SSL_add1_chain_cert(connection, each.get()) != 1) return "the chain cannot be used";
+    return SSL_use_PrivateKey(connection, certificate.key.get()) == 1 ? nullptr : "the private key cannot be used";
+}
+
+bool is_rsa(const Certificate& certificate) {
+    return certificate.key_type() == EVP_PKEY_RSA || certificate.key_type() == EVP_PKEY_RSA_PSS;
+}
+
+// In TLS 1.2 the cipher names the type of the key.
+bool has_cipher_for(const SSL* connection, const Certificate& certificate) {
+    const auto* ours = SSL_get_ciphers(connection);
+    const auto* offered = SSL_get_client_ciphers(connection);
+    for (int i = 0; i < sk_SSL_CIPHER_num(ours); ++i) {
+        const auto* cipher = sk_SSL_CIPHER_value(ours, i);
+        if (SSL_CIPHER_get_auth_nid(cipher) != (is_rsa(certificate) ? NID_auth_rsa : NID_auth_ecdsa)) continue;
+        for (int k = 0; k < sk_SSL_CIPHER_num(offered); ++k)
+            if (SSL_CIPHER_get_id(sk_SSL_CIPHER_value(offered, k)) == SSL_CIPHER_get_id(cipher)) return true;
+    }
+    return false;
+}
+
+bool client_can_use(SSL* connection, const Certificate& certificate) {
+    const int flags = SSL_check_chain(connection, certificate.first.get(), certificate.key.get(), nullptr);
+    if (SSL_version(connection) >= TLS1_3_VERSION) return (flags & CERT_PKEY_EE_SIGNATURE) != 0;
+    return (flags & CERT_PKEY_SIGN) != 0 && (flags & CERT_PKEY_EE_PARAM) != 0 &&
+           has_cipher_for(connection, certificate);
+}
+
 }  // namespace
 
 Result<Certificate> read_certificate(std::string_view text) {
-    Certificate out{new_context(), {}};
-    auto* context = out.context.get();
-    const auto [chain, is_damaged] = pem::read_chain(text);
+    static SSL_CTX* const context = new_context().release();  // never freed: a thread may use it while lvsd exits
+    auto [chain, is_damaged] = pem::read_chain(text);
     if (chain.empty()) return wrong("no certificate in PEM format is in the file");
-    const auto& first = chain.front();
-    if (SSL_CTX_use_certificate(context, first.get()) != 1) return wrong("the certificate cannot be used");
-    for (std::size_t i = 1; i < chain.size(); ++i)
-        if (SSL_CTX_add1_chain_cert(context, chain[i].get()) != 1) return wrong("the chain cannot be used");
     if (is_damaged) return wrong("a certificate of the chain is damaged");
-    const auto key = pem::read_key(text);
-    if (!key) return wrong("no private key in PEM format is in the file, or it has a passphrase");
-    if (!pem::use_key(context, first, key)) return wrong("the private key does not belong to the first certificate");
+    auto* first = chain.front().get();
+    Certificate out{std::move(chain.front()),
+                    {},
+                    key_for(first, text),
+                    {names_of(first), issuer_of(first), seconds_of(X509_get0_notBefore(first)),
+                     seconds_of(X509_get0_notAfter(first))}};
+    chain.erase(chain.begin());
+    out.chain = std::move(chain);
+    if (!out.key) return wrong("no private key in PEM format is in the file, or it has a passphrase");
+    if (X509_check_private_key(first, out.key.get()) != 1)
+        return wrong("the private key does not belong to the first certificate");
+    const TlsConnection trial(SSL_new(context));
+    if (const auto* fault = trial ? use(trial.get(), out) : "there is no memory") return wrong(fault);
     ERR_clear_error();
-    out.info = {names_of(first.get()), issuer_of(first.get()), seconds_of(X509_get0_notBefore(first.get())),
-                seconds_of(X509_get0_notAfter(first.get()))};
     return out;
+}
+
+// OpenSSL ignores a word that it does not know, so each word is tried alone, too.
+std::string cipher_fault(const std::string& ciphers) {
+    const auto context = new_context();
+    const auto selects = [&context](const std::string& list) {
+        const bool out = SSL_CTX_set_cipher_list(context.get(), list.c_str()) == 1;
+        ERR_clear_error();
+        return out;
+    };
+    auto spaced = ciphers;
+    std::ranges::replace_if(
+        spaced, [](char c) { return c == ':' || c == ',' || c == ';'; }, ' ');
+    std::istringstream words(spaced);
+    for (std::string word; words >> word;)
+        if (!std::string_view("!-+@").contains(word.front()) && !selects(word))
+            return "\"" + word + "\" names no cipher of TLS 1.2";
+    return selects(ciphers) ? "" : "it leaves no cipher of TLS 1.2";
 }
 
 bool speaks_http2(const SSL* connection) {
@@ -105,33 +199,73 @@ bool speaks_http2(const SSL* connection) {
     return std::string_view(reinterpret_cast<const char*>(name), size) == "h2";
 }
 
-Certificates::Certificates(const std::vector<std::string>& texts) {
-    for (const auto& text : texts) {
-        auto certificate = read_certificate(text);
-        if (!certificate) continue;
-        for (const auto& name : certificate->info.names)
-            by_name_.try_emplace(name, certificate->context.get());
-        all_.push_back(*std::move(certificate));
+Certificates::Certificates(const model::TlsSettings& settings, std::vector<CertificateText> texts,
+                           const Certificates* former)
+    : context_(new_context()) {
+    if (settings.min_version == model::TlsVersion::v1_3) SSL_CTX_set_min_proto_version(context_.get(), TLS1_3_VERSION);
+    SSL_CTX_set_cipher_list(context_.get(), settings.ciphers.c_str());
+    SSL_CTX_set_cert_cb(context_.get(), on_client_hello, this);
+    ERR_clear_error();
+    std::unordered_map<std::string_view, const Entry*> decoded;
+    if (former != nullptr)
+        for (const auto& entry : former->all_)
+            if (entry.decoded) decoded.emplace(entry.text.pem, &entry);
+    all_.reserve(texts.size());
+    for (auto& text : texts) {
+        const auto& entry = all_.emplace_back(Entry{std::move(text)});
+        if (const auto found = decoded.find(entry.text.pem); found != decoded.end())
+            entry.decoded = found->second->decoded;
+        const auto join = [&entry](Group& group) {
+            if (group.size() < kCertificatesPerName) group.push_back(&entry);
+        };
+        for (const auto& name : entry.text.names)
+            join(by_name_[name]);
+        if (std::ranges::is_permutation(entry.text.names, all_.front().text.names)) join(defaults_);
     }
 }
 
-int Certificates::choose(SSL* connection, int* /*alert*/, void* self) {
-    const auto& names = static_cast<const Certificates*>(self)->by_name_;
-    const char* text = SSL_get_servername(connection, TLSEXT_NAMETYPE_host_name);
-    const auto name = normalise_host(text == nullptr ? "" : text);
-    if (!name || name->empty()) return SSL_TLSEXT_ERR_OK;
-    auto found = names.find(*name);
-    if (found == names.end()) found = names.find(wildcard_of(*name));
-    if (found != names.end()) SSL_set_SSL_CTX(connection, found->second);
-    return SSL_TLSEXT_ERR_OK;
+const Certificates::Group& Certificates::group_of(std::string_view name) const {
+    static const Group none;
+    const auto found = by_name_.find(name);
+    return found == by_name_.end() ? none : found->second;
+}
+
+// The best one first.
+std::vector<const Certificate*> Certificates::candidates(const char* server_name) const {
+    const auto name = normalise_host(server_name == nullptr ? "" : server_name).value_or("");
+    std::array groups{&group_of(name), &group_of(wildcard_of(name))};
+    if (const auto& names = all_.front().text.names; groups[0]->empty() && groups[1]->empty())
+        groups = {&defaults_, names.empty() ? &defaults_ : &group_of(names.front())};
+    const auto rank = [now = std::time(nullptr)](const Certificate* each) {
+        return std::pair(each->info.expires < now, is_rsa(*each));
+    };
+    std::vector<const Certificate*> out;
+    for (const auto* group : groups) {
+        const auto begin = std::ssize(out);
+        for (const auto* entry : *group) {
+            if (!entry->decoded)
+                if (auto read = read_certificate(entry->text.pem))
+                    entry->decoded = std::make_shared<const Certificate>(*std::move(read));
+            if (entry->decoded) out.push_back(entry->decoded.get());
+        }
+        std::ranges::stable_sort(out.begin() + begin, out.end(), {}, rank);
+    }
+    return out;
+}
+
+// If the client can use none, OpenSSL sends it the alert that says why.
+int Certificates::on_client_hello(SSL* connection, void* self) {
+    const auto all =
+        static_cast<const Certificates*>(self)->candidates(SSL_get_servername(connection, TLSEXT_NAMETYPE_host_name));
+    if (all.empty()) return 0;
+    const auto is_usable = [connection](const Certificate* each) { return client_can_use(connection, *each); };
+    const auto* fault = use(connection, **std::find_if(all.begin(), all.end() - 1, is_usable));
+    ERR_clear_error();
+    return fault == nullptr ? 1 : 0;
 }
 
 TlsConnection Certificates::accept(int socket, bool offers_http) const {
-    if (all_.empty()) return nullptr;
-    auto* context = all_.front().context.get();
-    SSL_CTX_set_tlsext_servername_callback(context, &Certificates::choose);
-    SSL_CTX_set_tlsext_servername_arg(context, const_cast<Certificates*>(this));
-    TlsConnection out(SSL_new(context));
+    TlsConnection out(SSL_new(context_.get()));
     if (!out || SSL_set_fd(out.get(), socket) != 1) return nullptr;
     if (offers_http) SSL_set_app_data(out.get(), out.get());  // any pointer will do for choose_protocol()
     SSL_set_accept_state(out.get());

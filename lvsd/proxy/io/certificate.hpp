@@ -2,46 +2,69 @@
 //
 // Certificates with their private keys, and TLS termination for clients. Uses OpenSSL.
 //
-// A file has the certificate, the rest of the chain, and the private key, all as PEM. lvsd reads the files and checks them;
-// lvsd-proxy gets the texts.
+// lvsd reads and checks the files on a thread of its own. lvsd-proxy gets each text with its names, and decodes a text
+// in the first handshake that needs it. That costs less than the handshake, so no number of certificates stops the loop.
+//
+// A client gets the first certificate that it can use: of those with its server name, then of those with the wildcard
+// of that name. Within each group, valid ones come before expired ones, and then ECDSA comes before RSA. If no
+// certificate has the name, the groups are the certificates with the same names as the first one, and those with its
+// first name.
 //
 // Owner: the worker; lvsd uses it to validate a file. Only OpenSSL has global state.
 #pragma once
 
 #include <openssl/ssl.h>
 
-#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/pem.hpp"
+#include "lvsd/model/proxy.hpp"
 #include "lvsd/proxy/certificate_info.hpp"
 
 namespace lvs::proxy {
 
 struct Certificate {
-    TlsContext context;
+    TlsCertificate first;
+    std::vector<TlsCertificate> chain;  // the other certificates
+    TlsKey key;
     CertificateInfo info;
+    [[nodiscard]] int key_type() const { return EVP_PKEY_get_base_id(key.get()); }
 };
-// An error says what is wrong with the file.
+// An error says what is wrong with the text.
 [[nodiscard]] Result<Certificate> read_certificate(std::string_view text);
+
+// The error in this value of `ciphers`; empty: it is valid.
+[[nodiscard]] std::string cipher_fault(const std::string& ciphers);
 
 class Certificates {
 public:
-    // Skips unusable texts; lvsd has already reported them.
-    explicit Certificates(const std::vector<std::string>& texts);
-    [[nodiscard]] bool empty() const { return all_.empty(); }
+    // `texts` must not be empty. The texts that `former` has decoded are not decoded again.
+    Certificates(const model::TlsSettings& settings, std::vector<CertificateText> texts, const Certificates* former);
+    Certificates(const Certificates&) = delete;
+    Certificates& operator=(const Certificates&) = delete;
     // The caller still owns the socket. This object must live until the handshake is done. Without
     // `offers_http` the handshake chooses no protocol (ALPN), because only the server knows which ones it speaks.
     [[nodiscard]] TlsConnection accept(int socket, bool offers_http = true) const;
 
 private:
-    static int choose(SSL* connection, int* alert, void* self);
-    std::vector<Certificate> all_;
-    std::map<std::string, SSL_CTX*, std::less<>> by_name_;
+    struct Entry {
+        CertificateText text;
+        mutable std::shared_ptr<const Certificate> decoded{};
+    };
+    using Group = std::vector<const Entry*>;
+    static int on_client_hello(SSL* connection, void* self);
+    [[nodiscard]] const Group& group_of(std::string_view name) const;
+    [[nodiscard]] std::vector<const Certificate*> candidates(const char* server_name) const;
+
+    TlsContext context_;
+    std::vector<Entry> all_;
+    std::unordered_map<std::string_view, Group> by_name_;  // points into `all_`
+    Group defaults_;
 };
 
 // After the handshake: whether both sides chose HTTP/2 (ALPN).

@@ -15,6 +15,7 @@
 #include "lvsd/model/tcp_proxy.hpp"
 #include "lvsd/runtime/clock.hpp"
 #include "lvsd/runtime/fd_link.hpp"
+#include "lvsd/runtime/processors.hpp"
 #include "lvsd/runtime/socket_address.hpp"
 #include "lvsd/runtime/socket_options.hpp"
 
@@ -22,6 +23,8 @@ namespace lvs::proxy {
 namespace {
 
 constexpr int kBacklog = 4096;
+constexpr unsigned kMostDefaultWorkers = 16;
+constexpr Duration kDropAlert = std::chrono::minutes(10);  // how long the alert for dropped log lines lasts
 
 Supervisor::Program program_of(const ProxyManager::Options& options) {
     return {.path = options.program,
@@ -78,6 +81,10 @@ ProxyManager::ProxyManager(asio::io_context& io, Options options, Callbacks call
     : io_(io), options_(std::move(options)), callbacks_(std::move(callbacks)) {}
 ProxyManager::~ProxyManager() = default;
 
+void ProxyManager::set_workers(unsigned count) {
+    worker_count_ = count != 0 ? count : std::min(usable_processors(), kMostDefaultWorkers);
+}
+
 void ProxyManager::open_memory() {
     Fd file(memfd_create("lvsd-proxy", MFD_CLOEXEC));
     if (file && ftruncate(file.get(), sizeof(SharedMemory)) == 0) memory_ = map_memory(file.get());
@@ -92,7 +99,7 @@ void ProxyManager::start() {
     if (!memory_) open_memory();
     if (!memory_) return;
     const auto program = program_of(options_);
-    for (unsigned i = 0; i < options_.workers; ++i) {
+    for (unsigned i = 0; i < worker_count_; ++i) {
         Supervisor::Callbacks callbacks{
             .on_hello = check_hello,
             .on_ready =
@@ -207,6 +214,32 @@ std::vector<pid_t> ProxyManager::pids() const {
     return out;
 }
 
+wire::Bytes ProxyManager::Known::command(bool with_tls) const {
+    auto out = *put;
+    if (with_tls) out.tls = tls;
+    return wire::encode(std::move(out));
+}
+
+// Sends a Put if anything has changed.
+void ProxyManager::update(Known& known, Service service, std::vector<Endpoint> addresses) const {
+    wire::Put put{.service = known.id,
+                  .name = std::move(service.name),
+                  .mode = service.mode,
+                  .settings = std::move(service.settings),
+                  .routes = std::move(service.routes),
+                  .late = service.binds_late ? addresses : std::vector<Endpoint>{},
+                  .challenges = std::move(service.challenges)};
+    const bool moves = addresses != known.addresses, has_new_tls = service.tls != known.tls;
+    const bool is_same = !moves && put == known.put;
+    if (is_same && !has_new_tls) return;
+    known.addresses = std::move(addresses);
+    known.put = std::move(put);
+    known.tls = std::move(service.tls);
+    const auto command = is_same ? wire::encode(wire::Renew{known.id, known.tls}) : known.command(has_new_tls);
+    for (const auto& worker : workers_)
+        send(*worker, command, moves ? known.addresses : std::vector<Endpoint>{});
+}
+
 bool ProxyManager::configure(std::vector<Service> services) {
     const auto before = listeners_.size();
     if (workers_.empty() && !services.empty()) start();
@@ -216,8 +249,8 @@ bool ProxyManager::configure(std::vector<Service> services) {
     note_needs(services);
     std::set<std::string> names;
     std::set<Endpoint> in_use, wanted;
-    for (const auto& service : services) {
-        if (service.is_encrypted && service.certificates.empty()) continue;
+    for (auto& service : services) {
+        if (service.is_encrypted && service.tls.certificates.empty()) continue;
         wanted.insert(service.addresses.begin(), service.addresses.end());
         std::vector<Endpoint> addresses;
         listen(service, addresses);
@@ -228,21 +261,7 @@ bool ProxyManager::configure(std::vector<Service> services) {
         known.mode = service.mode;
         stats_[known.id].retain(monotonic_now(), service.parts);
         in_use.insert(addresses.begin(), addresses.end());
-        if (service.is_starting && known.command.empty()) continue;
-        auto command = wire::encode(wire::Put{.service = known.id,
-                                              .name = service.name,
-                                              .mode = service.mode,
-                                              .settings = service.settings,
-                                              .certificates = service.certificates,
-                                              .routes = service.routes,
-                                              .late = service.binds_late ? addresses : std::vector<Endpoint>{},
-                                              .challenges = service.challenges});
-        const bool moves = addresses != known.addresses;
-        if (!moves && command == known.command) continue;
-        known.addresses = std::move(addresses);
-        known.command = std::move(command);
-        for (const auto& worker : workers_)
-            send(*worker, known, moves);
+        if (!service.is_starting || known.put) update(known, std::move(service), std::move(addresses));
     }
     std::erase_if(services_, [&](const auto& entry) {
         if (names.contains(entry.first)) return false;
@@ -271,13 +290,12 @@ std::string ProxyManager::obstacle() const {
     return is_failing ? "lvsd-proxy cannot start, or ends again and again" : "";
 }
 
-void ProxyManager::send(Supervisor& worker, const Known& known, bool with_sockets) const {
-    if (!worker.is_ready() || known.command.empty()) return;  // send_all() runs when the worker becomes ready
-    std::vector<Fd> sockets;
-    if (with_sockets)
-        for (const auto& address : known.addresses)
-            sockets.push_back(copy_of(listeners_.at(address)));
-    send_command(worker, known.command, std::move(sockets));
+void ProxyManager::send(Supervisor& worker, const wire::Bytes& put, std::span<const Endpoint> sockets) const {
+    if (!worker.is_ready()) return;  // send_all() runs when the worker becomes ready
+    std::vector<Fd> copies;
+    for (const auto& address : sockets)
+        copies.push_back(copy_of(listeners_.at(address)));
+    send_command(worker, put, std::move(copies));
 }
 
 void ProxyManager::send_all(unsigned number) {
@@ -289,7 +307,7 @@ void ProxyManager::send_all(unsigned number) {
     send_logs(worker);
     if (!tickets_.secrets.empty()) send_command(worker, wire::encode(tickets_));
     for (const auto& [name, known] : services_)
-        send(worker, known, true);
+        if (known.put) send(worker, known.command(true), known.addresses);
     send_bind_socket(worker);
 }
 
@@ -311,11 +329,14 @@ void ProxyManager::join_late_binding() const {
 Result<void> ProxyManager::on_report(unsigned worker, std::span<const std::uint8_t> bytes) {
     const auto report = wire::decode_report(bytes);
     if (!report) return std::unexpected(report.error());
-    if (const auto* alive = std::get_if<wire::Alive>(&*report))
+    if (const auto* alive = std::get_if<wire::Alive>(&*report)) {
+        dropped_lines_ += alive->dropped_lines;
+        if (alive->dropped_lines != 0) last_drop_ = monotonic_now();
         for (const auto& [service, part, counts] : alive->counted) {
             const auto found = stats_.find(service);
             (found == stats_.end() ? dropped_ : found->second).add(monotonic_now(), worker, part, counts);
         }
+    }
     if (const auto* wish = std::get_if<wire::WantSockets>(&*report)) give_sockets(*workers_[worker], wish->is_v6);
     if (std::holds_alternative<wire::WantFiles>(*report)) give_files(worker);
     return {};
@@ -383,6 +404,9 @@ void ProxyManager::note_needs(const std::vector<Service>& services) {
 std::string ProxyManager::trouble() const {
     for (const auto* error : {&socket_error_, &folder_error_, &log_error_})
         if (!error->empty()) return "cannot " + *error;
+    if (dropped_lines_ != 0 && monotonic_now() - last_drop_ < kDropAlert)
+        return "cannot write the access log fast enough; " + std::to_string(dropped_lines_) +
+               " lines were dropped since lvsd started";
     return lacks_slots_ ? "cannot count or end the connections of more than 65535 servers" : "";
 }
 

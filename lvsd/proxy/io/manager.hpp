@@ -46,7 +46,6 @@ public:
     struct Options {
         std::string program = "/usr/libexec/lvsd/lvsd-proxy";
         std::string user = "lvsd-proxy";  // falls back to the user "nobody" if this user does not exist
-        unsigned workers = 1;
     };
     struct Callbacks {
         std::function<void(bool up, const std::string& reason)> on_worker;
@@ -60,6 +59,8 @@ public:
     ProxyManager(const ProxyManager&) = delete;
     ProxyManager& operator=(const ProxyManager&) = delete;
 
+    // Call it before the first configure(). 0: one for each processor that this process may use.
+    void set_workers(unsigned count);
     // Takes the complete list of services and sends the changes to the workers. The first service starts the workers.
     // Returns whether listeners() has changed.
     bool configure(std::vector<Service> services);
@@ -95,7 +96,9 @@ private:
         std::uint32_t id = 0;
         Mode mode = Mode::http;
         std::vector<Endpoint> addresses;  // the addresses that have a listening socket
-        wire::Bytes command;              // the last wire::Put that was sent to the workers
+        std::optional<wire::Put> put;     // the last one that was sent to the workers, but without `tls`
+        wire::Tls tls;
+        [[nodiscard]] wire::Bytes command(bool with_tls) const;
     };
     void open_memory();
     void retain_rows();
@@ -103,7 +106,8 @@ private:
     void start();
     void follow_renames(const std::vector<Service>& services);
     void listen(const Service& service, std::vector<Endpoint>& out);
-    void send(Supervisor& worker, const Known& known, bool with_sockets) const;
+    void update(Known& known, Service service, std::vector<Endpoint> addresses) const;
+    void send(Supervisor& worker, const wire::Bytes& put, std::span<const Endpoint> sockets) const;
     void send_all(unsigned number);
     void send_bind_socket(Supervisor& worker) const;
     void send_logs(Supervisor& worker) const;
@@ -116,6 +120,7 @@ private:
     asio::io_context& io_;
     Options options_;
     Callbacks callbacks_;
+    unsigned worker_count_ = 1;
     std::vector<std::unique_ptr<Supervisor>> workers_;
     std::map<std::string, Known> services_;
     std::map<Endpoint, Fd> listeners_;
@@ -133,6 +138,8 @@ private:
     std::map<std::string, LogFile> logs_;
     std::set<unsigned> reading_;  // workers that wait for files
     bool is_transparent_ = false, opens_logs_ = false, lacks_slots_ = false;
+    std::uint64_t dropped_lines_ = 0;  // in access logs
+    Time last_drop_{};
     std::string log_error_, folder_error_, socket_error_;
     BlockingWorker blocking_worker_{io_};
 };

@@ -43,7 +43,7 @@ ssize_t tls_result(const SSL* connection, int result) {
 
 }  // namespace
 
-Worker::Worker(Fd link) : link_(std::move(link)) {}
+Worker::Worker(Fd link, LogWriter& log) : link_(std::move(link)), log_(log) {}
 Worker::~Worker() = default;
 
 // ---- the loop -----------------------------------------------------------------------------------------------
@@ -119,7 +119,6 @@ void Worker::poll() {
         if (client->fd) work(*client);
     if (now_ >= next_second_) on_second(now_);
     work_queue();
-    write_log();
 }
 
 void Worker::on_second(Time now) {

@@ -33,6 +33,7 @@
 #include <vector>
 
 #include "lvsd/proxy/http/h2_server_codec.hpp"
+#include "lvsd/proxy/io/log_writer.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
 #include "lvsd/proxy/io/tickets.hpp"
 #include "lvsd/proxy/late_binding.hpp"
@@ -46,7 +47,7 @@ class Worker {
 public:
     static constexpr Duration kDrainTimeout = std::chrono::hours(1);
 
-    explicit Worker(Fd link);
+    Worker(Fd link, LogWriter& log);
     ~Worker();
     Worker(const Worker&) = delete;
     Worker& operator=(const Worker&) = delete;
@@ -63,10 +64,6 @@ private:
     struct Client;
     struct Server;
     using Idle = std::vector<Server*>;
-    struct Log {
-        Fd file;
-        std::string lines{};  // written at the end of this turn
-    };
     struct SocketPool {  // spare sockets for `transparent`
         std::vector<Fd> sockets;
         bool is_requested = false;
@@ -86,6 +83,7 @@ private:
     void on_link();
     void begin_drain();
     void handle(wire::Put& command);
+    void handle(wire::Renew& command);
     void handle(wire::Drop& command);
     void handle(wire::Share& command);
     void handle(wire::Logs& command);
@@ -134,7 +132,6 @@ private:
     void shut(Client& client);
     void note(Exchange& exchange);
     void log(const Service& service, const ServiceConfig& config, std::string_view client, const Access& access);
-    void write_log();
     void close(Server& server);
 
     // worker_tunnel.cpp
@@ -147,6 +144,7 @@ private:
     void apply_deadlines();
 
     Fd link_;
+    LogWriter& log_;
     Fd epoll_;
     Time now_{};
     Time next_second_{};
@@ -181,9 +179,9 @@ private:
     bool lacks_pipes_ = false;                // the kernel has refused one in this second
     std::array<SocketPool, 2> socket_pools_;  // IPv4 and IPv6
     std::map<std::string, std::string> files_;
-    Time files_time_{}, files_requested_{};  // the request times of `files_` and of the next Files
-    std::map<std::string, Log> logs_;        // by path
-    std::string log_;                        // for standard error
+    Time files_time_{}, files_requested_{};        // the request times of `files_` and of the next Files
+    std::map<std::string, LogWriter::File> logs_;  // by path
+    std::uint64_t reported_drops_ = 0;             // lines of `log_`
     std::array<char, 65536> buffer_;
 };
 

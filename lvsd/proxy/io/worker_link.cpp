@@ -1,12 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // A Worker's commands from lvsd, bind requests from the kernel, reports to lvsd, and access logs.
-#include <openssl/err.h>
-
 #include "lvsd/proxy/io/worker_sources.hpp"
 #include "lvsd/runtime/fd_link.hpp"
 
 namespace lvs::proxy {
+namespace {
+
+std::shared_ptr<const Certificates> certificates_of(wire::Tls& tls, const Certificates* former) {
+    if (tls.certificates.empty()) return nullptr;
+    return std::make_shared<const Certificates>(tls.settings, std::move(tls.certificates), former);
+}
+
+}  // namespace
 
 // ---- commands -----------------------------------------------------------------------------------------------
 
@@ -46,11 +52,7 @@ void Worker::handle(wire::Put& command) {
     auto& service = services_[command.service];
     if (!service) service = std::make_shared<Service>();
     service->name = std::move(command.name);
-    if (command.certificates != service->texts) {
-        service->texts = std::move(command.certificates);
-        service->certificates = service->texts.empty() ? nullptr : std::make_shared<const Certificates>(service->texts);
-        ERR_clear_error();
-    }
+    if (command.tls) service->certificates = certificates_of(*command.tls, service->certificates.get());
     service->config = std::make_shared<ServiceConfig>(command.mode, command.routes, std::move(command.settings));
     service->config->challenges = std::move(command.challenges);
     service->config->binds_late = !command.late.empty();
@@ -67,6 +69,13 @@ void Worker::handle(wire::Put& command) {
         service->listeners.push_back(&listener);
         if (const auto watched = watch(listener, kAccept); !watched) error_ = watched.error();
     }
+}
+
+void Worker::handle(wire::Renew& command) {
+    const auto found = services_.find(command.service);
+    if (found == services_.end()) return;
+    auto& certificates = found->second->certificates;
+    certificates = certificates_of(command.tls, certificates.get());
 }
 
 // report() removes the service after its last connection.
@@ -88,10 +97,10 @@ void Worker::handle(wire::Share& command) {
 
 void Worker::handle(wire::Logs& command) {
     if (sockets_.size() != command.paths.size()) return;  // this process had no descriptors left
-    write_log();
-    logs_.clear();
+    for (auto& [path, file] : std::exchange(logs_, {}))
+        log_.close(std::move(file));
     for (std::size_t i = 0; i < sockets_.size(); ++i)
-        logs_.emplace(command.paths[i], Log{std::move(sockets_[i])});
+        logs_.emplace(command.paths[i], std::make_shared<const Fd>(std::move(sockets_[i])));
 }
 
 void Worker::handle(wire::Sockets& command) {
@@ -167,7 +176,9 @@ void Worker::report() {
     });
     do {
         const auto some = std::span(unreported_).last(std::min(unreported_.size(), wire::kMaxCounted));
-        if (!send_report(wire::Alive{{some.begin(), some.end()}})) return;
+        const auto drops = log_.dropped() - reported_drops_;
+        if (!send_report(wire::Alive{{some.begin(), some.end()}, drops})) return;
+        reported_drops_ += drops;
         unreported_.resize(unreported_.size() - some.size());
     } while (!unreported_.empty());
 }
@@ -192,23 +203,8 @@ void Worker::note(Exchange& exchange) {
 
 void Worker::log(const Service& service, const ServiceConfig& config, std::string_view client, const Access& access) {
     const auto file = logs_.find(config.settings.access_log_file);
-    auto& lines = file == logs_.end() ? log_ : file->second.lines;
-    lines += access_line(config.settings.access_log, service.name, client, access, now_);
-    if (lines.size() > buffer_.size()) write_log();
-}
-
-// Standard error is the journal's socket, or a file. It also gets the lines that could not be written to their log
-// file. If the journal is too slow, lines are dropped, so that clients never wait for it.
-void Worker::write_log() {
-    for (auto& [path, log] : logs_) {
-        if (log.lines.empty()) continue;
-        if (::write(log.file.get(), log.lines.data(), log.lines.size()) != std::ssize(log.lines)) log_ += log.lines;
-        log.lines.clear();
-    }
-    if (log_.empty()) return;
-    auto written = ::send(STDERR_FILENO, log_.data(), log_.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-    if (written < 0 && errno == ENOTSOCK) written = ::write(STDERR_FILENO, log_.data(), log_.size());
-    log_.clear();
+    log_.add(file == logs_.end() ? nullptr : file->second,
+             access_line(config.settings.access_log, service.name, client, access, now_));
 }
 
 }  // namespace lvs::proxy

@@ -40,7 +40,6 @@ inline Endpoint local_end_of(int socket) {
 struct Worker::Service {
     std::string name;
     std::unordered_map<std::uint64_t, Counts> counts;  // by part; not yet reported
-    std::vector<std::string> texts;                    // the PEM texts of `certificates`
     std::shared_ptr<const Certificates> certificates;  // owners: this service and handshakes; null: no TLS ends here
     std::shared_ptr<ServiceConfig> config;             // owners: this service and requests under way
     std::vector<Listener*> listeners;

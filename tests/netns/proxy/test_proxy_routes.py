@@ -56,3 +56,38 @@ def test_twenty_thousand_routes(cluster):
     wait_for(lambda: get(cluster, "a", "/app19999/x").startswith("s2 "), 30, "the last route has changed")
     assert len(director.status()["services"][0]["routes"]) == 20000
     assert f"It goes to {S1}:80." in lvsctl(director, "trace", "http://a/app19998/")
+
+
+def test_the_number_of_workers_follows_the_affinity_or_the_key(cluster):
+    site, allowed = service([f"{{ servers = [{ONE}] }}"]), os.sched_getaffinity(0)
+    os.sched_setaffinity(0, {min(allowed)})
+    try:
+        director = start(cluster, site)
+    finally:
+        os.sched_setaffinity(0, allowed)
+    wait_for(lambda: get(cluster, "a").startswith("s1 "), 20, "the service works")
+    (worker,) = director.children("lvsd-proxy")
+    director.accept("[global]\nworkers = 3\n" + site)
+    assert director.children("lvsd-proxy") == [worker] and "only after a restart" in director.log()
+    director.restart()
+    wait_for(lambda: len(director.children("lvsd-proxy")) == 3, 20, "the next lvsd has three workers")
+
+
+def test_a_log_that_blocks_delays_no_client_and_counts_its_losses(cluster):
+    """A terminal that nobody reads blocks each write, as a slow disk does."""
+    reader, terminal = pty.openpty()
+    tty.setraw(terminal)
+    director = Director(cluster["d1"], service(['{ redirect = "https" }'], more='access_log = "text"'))
+    cluster["d1"].start("lvsd", ["sh", "-c", f"exec taskset -c {min(os.sched_getaffinity(0))} lvsd --config {director.config} "
+                                             f"--socket {director.socket} --state-dir {director.state} 2>{os.ttyname(terminal)}"])
+    wait_for(lambda: get(cluster, "a").startswith("301 "), 30, "the service answers")
+    seen, count = bytearray(), 20000
+    assert curl(cluster, f"http://{VIP}/{'long' * 200}[1-{count}]").stdout.count("301 ") == count
+    wait_for(lambda: "lines were dropped" in director.screen(), 20, "an alert counts the lines")
+
+    def lines():
+        while select.select([reader], [], [], 0.1)[0]:
+            seen.extend(os.read(reader, 65536))
+        return seen.count(b"/long") + sum(map(int, re.findall(rb"(\d+) lines of the access log were dropped", seen)))
+
+    wait_for(lambda: lines() == count, 30, "each request has a line or is counted")

@@ -100,8 +100,8 @@ TEST(Errors, UnknownKey) {
               "2:1: [global] has an unknown key `on_stopp`, did you mean `on_stop`?\n");
     EXPECT_EQ(errors_of("[global]\nquestion = 42\n"),
               "2:1: [global] has an unknown key `question`, expected one of `on_stop`, `reconcile_interval`, "
-              "`checker_user`, `checker_workers`, `check_mark`, `max_removed_percent`, `garp_rate`, `garp_burst`, "
-              "`track_self_check`, `expire_nodest_conn`, `expire_quiescent_template`, `restart_lease`\n");
+              "`checker_user`, `checker_workers`, `workers`, `check_mark`, `max_removed_percent`, `garp_rate`, "
+              "`garp_burst`, `track_self_check`, `expire_nodest_conn`, `expire_quiescent_template`, `restart_lease`\n");
     EXPECT_EQ(in_service("fwmark = 1\nservers = [{ address = '10.0.0.1', wieght = 2 }]"),
               "3:36: server in [virtual_service.s] has an unknown key `wieght`, did you mean `weight`?\n");
     EXPECT_EQ(in_check("{ kind = 'http', pth = '/' }"),

@@ -132,7 +132,7 @@ auto derived(const Desired& desired) {
                                                                .name = each.name,
                                                                .mode = each.mode,
                                                                .settings = each.settings,
-                                                               .certificates = each.certificates,
+                                                               .tls = each.tls,
                                                                .routes = each.routes,
                                                                .late = each.addresses}));
     std::vector<std::tuple<ipvs::ServiceKey, ipvs::ServiceSettings, ipvs::DestKey, ipvs::DestSettings>> table;

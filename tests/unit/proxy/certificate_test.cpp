@@ -32,5 +32,22 @@ TEST(CertificateFile, IsRefusedIfALineOfItsChainIsMissing) {
     EXPECT_THAT(refusal_of(key + chain), testing::HasSubstr("a certificate of the chain is damaged"));
 }
 
+TEST(CertificateFile, HasItsCommonNameOnlyIfItHasNoDnsName) {
+    const auto names_of = [](const checkers::Pem& pem) {
+        return read_certificate(pem.certificate + pem.key)->info.names;
+    };
+    EXPECT_THAT(names_of(checkers::make_certificate(-1, 30)), testing::ElementsAre("www.example.org"));
+    EXPECT_THAT(names_of(checkers::make_authority("A.example.org", 30)), testing::ElementsAre("a.example.org"));
+    EXPECT_THAT(names_of(checkers::make_authority("no host", 30)), testing::IsEmpty());
+}
+
+TEST(Ciphers, EachWordMustNameOne) {
+    EXPECT_EQ(cipher_fault(model::TlsSettings{}.ciphers), "");
+    EXPECT_EQ(cipher_fault("HIGH:!aNULL:!RC4:@STRENGTH"), "");
+    EXPECT_THAT(cipher_fault("ECDHE+AESGCM:ECDHE-RSA-AES129-SHA"), testing::HasSubstr("AES129"));
+    EXPECT_THAT(cipher_fault("ECDHE:TLS_AES_128_GCM_SHA256"), testing::HasSubstr("TLS_AES_128_GCM_SHA256"));
+    EXPECT_THAT(cipher_fault("ECDHE:!ECDHE"), testing::HasSubstr("leaves no cipher"));
+}
+
 }  // namespace
 }  // namespace lvs::proxy

@@ -27,7 +27,7 @@ const wire::Put kPut{
                  Duration(4),
                  Duration(5),
                  "page"},
-    .certificates = {"one", "two"},
+    .tls = wire::Tls{{model::TlsVersion::v1_3, "ECDHE"}, {{"one", {"a.org"}}, {"two"}}},
     .routes = {{{"*.example.org", "/a/"}, false, {{*parse_endpoint("10.0.0.1:80"), 3}}}, {{"", ""}, true, {}}}};
 
 TEST(ProxyWire, ReadsWhatItWrites) {

@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <thread>
 
+#include "lvsd/runtime/processors.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs {
@@ -30,6 +31,19 @@ public:
 private:
     std::filesystem::path path_;
 };
+
+TEST(Processors, FollowTheQuotaOfEachCgroupAbove) {
+    const TempDir root;
+    const auto put = [&root](const char* name, std::string_view text) {
+        std::filesystem::create_directories(std::filesystem::path(root.file(name)).parent_path());
+        EXPECT_TRUE(write_file_atomically(root.file(name), text));
+        return usable_processors(root.file(""));
+    };
+    const auto all = put("proc/self/cgroup", "1:name=systemd:/x\n0::/a.slice/lvsd.service\n");
+    EXPECT_EQ(put("sys/fs/cgroup/a.slice/lvsd.service/cpu.max", "max 100000\n"), all);
+    EXPECT_EQ(put("sys/fs/cgroup/a.slice/cpu.max", "150000 100000\n"), std::min(all, 2U));
+    EXPECT_EQ(put("sys/fs/cgroup/cpu.max", "20000 100000\n"), 1U);
+}
 
 TEST(Clock, WallClockOfAMomentAgoIsBehindNow) {
     const auto now = wall_clock_ns();

@@ -37,7 +37,12 @@ struct Side {
     Tls tls{std::to_string(facts.id)};
     model::Config config = site({"/tls/*.pem"});
     Disk disk{};
-    [[nodiscard]] std::vector<std::string> texts() const { return tls.files().texts(config.services.front()); }
+    [[nodiscard]] std::vector<std::string> texts() const {
+        std::vector<std::string> out;
+        for (const auto& each : tls.files().texts(config.services.front()))
+            out.push_back(each.pem);
+        return out;
+    }
     [[nodiscard]] state::Troubles troubles() const {
         state::Troubles out;
         tls.add_troubles(out);

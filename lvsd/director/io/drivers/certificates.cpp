@@ -7,11 +7,10 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <fstream>
 #include <set>
-#include <sstream>
 #include <utility>
 
+#include "lvsd/base/hash.hpp"
 #include "lvsd/cluster/io/store_files.hpp"
 #include "lvsd/proxy/io/certificate.hpp"
 #include "lvsd/proxy/wire.hpp"
@@ -28,21 +27,46 @@ std::vector<std::string> matching(const std::string& pattern) {
     std::vector<std::string> out;
     if (::glob(pattern.c_str(), 0, nullptr, &found) == 0) out.assign(found.gl_pathv, found.gl_pathv + found.gl_pathc);
     ::globfree(&found);
+    return without_key_files(out);
+}
+
+std::uint64_t stamp_of(const std::string& path) {
+    auto paths = key_files_of(path);
+    paths.push_back(path);
+    std::uint64_t out = 1;
+    for (const auto& each : paths)
+        if (struct stat about{}; ::stat(each.c_str(), &about) == 0)
+            out = mixed(out + static_cast<std::uint64_t>(about.st_ctim.tv_sec * kSecond + about.st_ctim.tv_nsec));
     return out;
+}
+
+// The file, followed by its key file if it has a certificate and no key.
+Result<std::string> text_with_key(const std::string& path) {
+    const auto text = read_file(path);
+    if (!text) return fail(std::errc::io_error, "the file cannot be read");
+    if (text->contains("PRIVATE KEY-----") || !text->contains("CERTIFICATE-----")) return text;
+    const auto key_files = key_files_of(path);
+    for (const auto& key_file : key_files) {
+        const auto key = read_file(key_file);
+        if (key) return *text + '\n' + *key;
+        if (key.error().code != std::errc::no_such_file_or_directory)
+            return fail(std::errc::io_error, fmt::format("its key {} cannot be read", key_file));
+    }
+    return fail(
+        std::errc::invalid_argument,
+        fmt::format("no private key in PEM format is in the file, and there is no {}", fmt::join(key_files, " or ")));
 }
 
 }  // namespace
 
 void CertificateReader::read(const std::string& path, CertificateFiles::File& file) {
-    std::ifstream in(path);
-    std::stringstream text;
-    text << in.rdbuf();
-    if (!in)
-        file.fault = "the file cannot be read";
-    else if (text.view().size() > proxy::wire::kMaxCertificate)
+    const auto text = text_with_key(path);
+    if (!text)
+        file.fault = text.error().context;
+    else if (text->size() > proxy::wire::kMaxCertificate)
         file.fault = fmt::format("the file has more than {} bytes", proxy::wire::kMaxCertificate);
-    else if (const auto certificate = proxy::read_certificate(text.view()))
-        file = {file.changed_ns, text.str(), certificate->info};
+    else if (const auto certificate = proxy::read_certificate(*text))
+        file = {.stamp = file.stamp, .text = *text, .info = certificate->info, .key_type = certificate->key_type()};
     else
         file.fault = certificate.error().context;
 }
@@ -59,11 +83,8 @@ bool CertificateReader::reload(CertificateFiles& files, std::int64_t wall_ns) {
         has_changed |= !found.contains(pattern) || found[pattern] != paths;
         for (const auto& path : paths) {
             in_use.insert(path);
-            struct stat about {};
             auto& file = files.files_[path];
-            const auto changed =
-                ::stat(path.c_str(), &about) == 0 ? about.st_ctim.tv_sec * kSecond + about.st_ctim.tv_nsec : 1;
-            if (std::exchange(file.changed_ns, changed) == changed) continue;
+            if (const auto stamp = stamp_of(path); std::exchange(file.stamp, stamp) == stamp) continue;
             read(path, file);
             if (found.empty()) file.is_lost = file.text.empty();
             file.is_missing = ::access(path.c_str(), F_OK) != 0;
@@ -120,6 +141,8 @@ std::vector<config::Diagnostic> certificate_warnings(const model::Config& config
     CertificateFiles files;
     files.configure(config);
     CertificateReader::reload(files, wall_clock_ns());
+    for (const auto& fault : files.shadowed(config))
+        out.push_back({path, 0, 0, fault});
     cluster::ReplicatedSet shared;
     if (const auto store = cluster::read_store(state_dir); store && shared.merge(store->taken, store->shared))
         files = SharedFiles().preview(shared, {}, files);

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Writes the access logs on a thread of its own, so that a slow disk or journal delays no client.
+//
+// If kMostBytes wait, further lines are dropped and counted. Standard error gets their number when the thread can write
+// again, and it gets the lines that a file refuses.
+//
+// Owner: the worker. Create it before install_seccomp(), which forbids new threads.
+#pragma once
+
+#include <condition_variable>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "lvsd/base/base.hpp"
+#include "lvsd/runtime/fd.hpp"
+
+namespace lvs::proxy {
+
+class LogWriter {
+public:
+    static constexpr std::size_t kMostBytes = std::size_t{8} << 20U;
+    using File = std::shared_ptr<const Fd>;  // null: standard error
+
+    explicit LogWriter(int standard_error = 2);
+    ~LogWriter();  // waits for all lines
+    LogWriter(const LogWriter&) = delete;
+    LogWriter& operator=(const LogWriter&) = delete;
+
+    void add(const File& file, std::string_view line);  // it ends with a newline
+    void close(File file);                              // after its lines; close(2) can block, too
+    [[nodiscard]] std::uint64_t dropped() const;        // lines, since the start
+    bool flush(Duration timeout);                       // true: no line waits
+
+private:
+    struct Batch {
+        File file;
+        std::string lines{};
+    };
+    void run();
+    [[nodiscard]] std::uint64_t write(const Batch& batch) const;  // returns the number of lines that are lost
+
+    int standard_error_;
+    mutable std::mutex mutex_;
+    std::condition_variable changed_;
+    std::vector<Batch> batches_;  // one for each file
+    std::size_t bytes_ = 0;       // with those that the thread is writing
+    std::uint64_t dropped_ = 0;
+    bool is_idle_ = false, must_end_ = false;
+    std::thread thread_;
+};
+
+}  // namespace lvs::proxy
