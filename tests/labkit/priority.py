@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The priority of work that tests do not wait for."""
+"""The priority of work that tests do not wait for, and the processor that a program gets."""
 
 import os
 from contextlib import contextmanager, suppress
@@ -59,3 +59,14 @@ def kept():
             os.sched_setscheduler(0, scheduler, os.sched_param(0))
             if nice:
                 _group("self").write_text(nice)
+
+
+@contextmanager
+def on_processor(index: int):
+    """The programs that start meanwhile get one processor, so lvsd gets one worker. The index wraps around."""
+    allowed = os.sched_getaffinity(0)
+    os.sched_setaffinity(0, {sorted(allowed)[index % len(allowed)]})
+    try:
+        yield
+    finally:
+        os.sched_setaffinity(0, allowed)
