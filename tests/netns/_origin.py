@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Servers behind lvsd-proxy: `_origin.py http|login|grpc|websocket NAME`.
-Clients: `_origin.py call ADDRESS [CERTIFICATE]` speaks gRPC, and `_origin.py crowd HOST COUNT TEXT` stays connected."""
+Clients: `_origin.py call ADDRESS [CERTIFICATE]` speaks gRPC, and so does `outcomes`. `_origin.py crowd HOST COUNT TEXT` stays connected."""
 
 import asyncio
 import http.server
@@ -10,6 +10,7 @@ import resource
 import signal
 import socket
 import sys
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -94,25 +95,57 @@ def serve_grpc(name):
     def once(request, context):
         if request == b"fail":
             context.abort(grpc.StatusCode.NOT_FOUND, "no such thing")
+        if request == b"details":
+            context.send_initial_metadata([])  # so that the error comes in trailers
+            context.set_trailing_metadata([("details-bin", bytes(range(250)) * 36)])
+            context.abort(grpc.StatusCode.INVALID_ARGUMENT, "see the details")
+        if request == b"cancel":
+            context.cancel()
+        if request == b"has it ended?":
+            return b"yes" if has_ended.wait(20) else b"no"
         context.set_trailing_metadata([("served-by", name)])
         return request
 
     def each(requests, _):
         yield from requests
 
-    methods = {"Once": grpc.unary_unary_rpc_method_handler(once), "Each": grpc.stream_stream_rpc_method_handler(each)}
+    def endless(request, context):
+        context.add_callback(has_ended.set)
+        yield request
+        has_ended.wait()
+
+    has_ended = threading.Event()
+    methods = {"Once": grpc.unary_unary_rpc_method_handler(once), "Each": grpc.stream_stream_rpc_method_handler(each),
+               "Endless": grpc.unary_stream_rpc_method_handler(endless)}
     server = grpc.server(ThreadPoolExecutor(4), [grpc.method_handlers_generic_handler("Echo", methods)])
     server.add_insecure_port("0.0.0.0:50051")
     server.start()
     server.wait_for_termination()
 
 
-def call(address, certificate=""):
+def open_channel(address, certificate, *options):
     import grpc
 
-    options = [("grpc.ssl_target_name_override", "www.example.org"), ("grpc.enable_http_proxy", 0)]
-    channel = grpc.secure_channel(address, grpc.ssl_channel_credentials(Path(certificate).read_bytes()), options) if certificate else \
+    options = [("grpc.enable_http_proxy", 0), *options]
+    return grpc.secure_channel(address, grpc.ssl_channel_credentials(Path(certificate).read_bytes()), options) if certificate else \
         grpc.insecure_channel(address, options)
+
+
+def outcomes(address, certificate=""):
+    channel = open_channel(address, certificate, ("grpc.max_metadata_size", 65536))
+    once = channel.unary_unary("/Echo/Once")
+    streamed = sum(map(len, channel.stream_stream("/Echo/Each")(iter([bytes(100_000)] * 50), timeout=20)))
+    failed = once.future(b"details", timeout=20)
+    endless = channel.unary_stream("/Echo/Endless")(b"first")
+    next(endless)
+    endless.cancel()
+    print(json.dumps({"streamed": streamed, "error": [failed.code().name, len(dict(failed.trailing_metadata()).get("details-bin", b""))],
+                      "cancelled": endless.code().name, "server saw the cancel": once(b"has it ended?", timeout=30) == b"yes",
+                      "cancelled by the server": once.future(b"cancel", timeout=20).code().name}))
+
+
+def call(address, certificate=""):
+    channel = open_channel(address, certificate, ("grpc.ssl_target_name_override", "www.example.org"))
     once, servers = channel.unary_unary("/Echo/Once"), set()
     for size in (0, 1, 3 << 20, *range(100)):
         answer, about = once.with_call(b"x" * size, timeout=20)
@@ -140,4 +173,4 @@ def crowd(host, count, text):
 
 if __name__ == "__main__":
     {"http": serve_http, "login": lambda name: serve_http(name, Login), "websocket": serve_websocket, "grpc": serve_grpc,
-     "call": call, "crowd": crowd}[sys.argv[1]](*sys.argv[2:])
+     "call": call, "outcomes": outcomes, "crowd": crowd}[sys.argv[1]](*sys.argv[2:])
