@@ -1,18 +1,26 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""`tests/lab bench layer7`: the instructions that a director adds to a small request on an open connection.
+"""`tests/lab bench layer7`: lvsd-proxy beside HAProxy and nginx of Debian 12 and 13. The ratio is that to the best peer.
 
-Client (h2load), director and server (nginx) share one machine that counts instructions. "Added" is the cost beyond plain
-routing through the director. Where TLS ends at the director, it includes the client's share of TLS and of HTTP/2, for both
-proxies alike.
+LVSD_BENCH_ONLY is a regular expression that chooses rows by name, such as "browser|gRPC" or "late". LVSD_BENCH_SCALE=4 divides
+the numbers of requests, rounds and certificates.
+
+The workloads of _layer7_loads.py run against all peers; _layer7_peers.py says how these are tuned. The rows "browser" are the
+instructions in the proxy's processes, kernel included. The others are measured on this machine. "certificates" has 2,000 of
+them, and renews one.
+
+The other rows are in this file, and have only this machine's HAProxy as their peer.
+
+"small" are the instructions that a director adds to a small request on an open connection. Client (h2load), director and server
+(nginx) share one machine that counts instructions. "Added" is the cost beyond plain routing through the director. Where TLS ends
+at the director, it includes the client's share of TLS and of HTTP/2, for both proxies alike.
 
 The rows "late" compare late binding with HAProxy in TCP mode, which splices the large answer. Their requests (ab) are HTTP, so that
 the handshakes of TLS do not hide the difference. The row of bytes is the kernel's memory for each idle connection, and for
 HAProxy also that of its process.
 
-The last row is the 99th percentile of the latency in microseconds, while 64 clients ask at half of HAProxy's greatest rate. It
-is measured on this machine, as the median of rounds that alternate between the proxies. Each proxy has one processor, and
-client and server share another. LVSD_BENCH_SCALE=4 divides the number of requests, and
-LVSD_BENCH_ONLY=late leaves the other rows out.
+"p99" is the 99th percentile of the latency, while 64 clients ask at half of HAProxy's greatest rate. It is measured on this
+machine, as the median of rounds that alternate between the proxies. Each proxy has one processor, and client and server share
+another.
 """
 
 import json
@@ -22,17 +30,24 @@ import socket
 import statistics
 import subprocess
 import sys
-from contextlib import ExitStack, contextmanager
+import tempfile
+from contextlib import ExitStack
 from pathlib import Path
 
-from labkit import packages, topology
+from labkit import packages, releases, topology, workshop
 from labkit.cluster import Cluster
 from labkit.director import Director
 from labkit.late import slab_bytes
-from labkit.paths import bin_dir
+from labkit.priority import on_processor
+from labkit.say import LabError
 from labkit.waiting import wait_for
 
-HELP = "instructions for a request through lvsd-proxy, beside HAProxy"
+sys.path.insert(0, str(Path(__file__).parent))
+
+import _layer7_loads as loads  # noqa: E402
+from _layer7_peers import RELEASES  # noqa: E402
+
+HELP = "instructions, time and memory of lvsd-proxy, beside HAProxy and nginx"
 NAT = topology.nat(directors=1, servers=1, clients=1)
 DIRECTOR, SERVER = NAT.named("d1").address(), NAT.named("s1").address()
 SCALE = int(os.environ.get("LVSD_BENCH_SCALE", "1"))
@@ -93,6 +108,7 @@ routes = [{{ host = "{HOST}", servers = ["{SERVER}:{port}"] }}]
 # The server's port, the path, the number of requests, and our aim.
 LATE_CASES = {"late: a request on an open connection": (80, "", 4000, 0.1), "late: a connection with one request": (81, "", 2000, 0.3),
               "late: an answer of 1 MB": (82, "large", 400, 0.2)}
+LATE_BYTES = "late: an idle connection"
 IDLE = 1000
 
 # The arguments of h2load, the director's port, the scheme of the same request by plain routing, and our aim.
@@ -126,8 +142,9 @@ def prepare(cluster):
     return (lambda: node.start("haproxy", ["haproxy", "-f", folder / "haproxy.cfg"]), lambda: Director(node, LVSD.format(**names)).start())
 
 
-def row(name: str, theirs: float, ours: float, aim) -> dict:
-    return {"request": name, "HAProxy": round(theirs), "lvsd": round(ours), "ratio": round(ours / theirs, 3), "at most": aim}
+def row(name: str, theirs: float, ours: float, aim, unit: str = "instructions") -> dict:
+    number = next(number for number, release in RELEASES.items() if release == releases.here())
+    return loads.row(name, unit, {"lvsd": ours, f"HAProxy/{number}": theirs}, str(aim))
 
 
 def measure(cluster) -> list[dict]:
@@ -140,7 +157,7 @@ def measure(cluster) -> list[dict]:
         return out
 
     theirs, ours = (added(start()) for start in proxies)
-    return [row(name, theirs[name], ours[name], case[3]) for name, case in CASES.items()]
+    return [row(f"small: {name}", theirs[name], ours[name], case[3]) for name, case in CASES.items()]
 
 
 def idle_bytes(cluster, used) -> float:
@@ -188,53 +205,62 @@ def measure_late(cluster) -> list[dict]:
     served = cluster["d1"].run(["cat", "/proc/net/ip_vs_conn"]).stdout.count(" 00000000 ")
     assert served <= 9 * 8, f"lvsd-proxy has served {served}; each run of ab opens up to 8 connections that it does not use"
     return [*(row(name, theirs[name] - routed[name], ours[name] - routed[name], case[3]) for name, case in LATE_CASES.items()),
-            row("late: bytes of an idle connection", their_bytes, our_bytes, "200 bytes")]
-
-
-@contextmanager
-def on_processor(number: int):
-    """For the programs that start meanwhile."""
-    allowed = os.sched_getaffinity(0)
-    os.sched_setaffinity(0, {number})
-    try:
-        yield
-    finally:
-        os.sched_setaffinity(0, allowed)
+            row(LATE_BYTES, their_bytes, our_bytes, "200 bytes", "bytes")]
 
 
 def latency(cluster) -> dict:
-    processors, log = sorted(os.sched_getaffinity(0)), cluster.directory / "times"
+    log = cluster.directory / "times"
 
     def load(start, *options) -> list[int]:
         """The microseconds of each request in two seconds."""
-        with on_processor(processors[-1]):
+        with on_processor(-1):
             proxy = start()
         wait_for(lambda: cluster["c1"].run(["curl", "-sf", DIRECTOR]), 20, "the proxy answers")
         log.unlink(missing_ok=True)
-        cluster["c1"].run(["h2load", "--h1", "-c64", "-D2", "--warm-up-time=300ms", f"--log-file={log}", *options, f"http://{DIRECTOR}/"])
+        with on_processor(0):
+            cluster["c1"].run(["h2load", "--h1", "-c64", "-D2", "--warm-up-time=300ms", f"--log-file={log}", *options, f"http://{DIRECTOR}/"])
         proxy.stop()
         return [int(line.split()[2]) for line in log.read_text().splitlines() if line.split()[1] == "200"]
 
-    with on_processor(processors[0]):
+    with on_processor(0):
         proxies = prepare(cluster)
-        greatest = len(load(proxies[0])) / 2
-        rounds = [[statistics.quantiles(load(start, f"--rps={greatest / 2 / 64:.0f}"), n=100)[-1] for start in proxies]
-                  for _ in range(max(1, 7 // SCALE))]
-    return row(f"p99 in us at {greatest / 2:.0f}/s", *map(statistics.median, zip(*rounds)), 1.0)
+    greatest = len(load(proxies[0])) / 2
+    rounds = [[statistics.quantiles(load(start, f"--rps={greatest / 2 / 64:.0f}"), n=100)[-1] for start in proxies]
+              for _ in range(max(1, 7 // SCALE))]
+    return row(f"p99 at {greatest / 2:.0f}/s", *map(statistics.median, zip(*rounds)), 1.0, "us")
 
 
 def run(ctx) -> list[dict]:
-    def counted(what: str, ipvs: str) -> list[dict]:
-        return json.loads(ctx.vm(["env", f"PYTHONPATH={ctx.root}/tests", "/usr/bin/python3", __file__, what], "--icount", "--ipvs", ipvs,
-                                 "--timeout", "1200"))
+    def counted(program: str, argument: str, ipvs: str) -> list[dict]:
+        return json.loads(ctx.vm(["env", f"PYTHONPATH={ctx.root}/tests", "/usr/bin/python3", program, argument], "--icount", "--ipvs", ipvs,
+                                 "--timeout", "3600"))
 
+    def prefixes() -> dict:
+        return {number: workshop.command(release, ("peers",), shared=(Path(tempfile.gettempdir()),)) for number, release in RELEASES.items()}
+
+    def on_this_machine() -> list[dict]:
+        with Cluster(NAT) as cluster:
+            return [latency(cluster)]
+
+    def names(is_counted: bool) -> list[str]:
+        return [name for load in loads.chosen("", is_counted) for name in load.rows]
+
+    only = os.environ.get("LVSD_BENCH_ONLY", "")
+    parts = [("browsers' requests, in a virtual machine", names(True), lambda: counted(loads.__file__, json.dumps([prefixes(), only, True]), "none")),
+             ("time and memory", names(False), lambda: loads.measure(prefixes(), only, False)),
+             ("small requests, in a virtual machine", [f"small: {name}" for name in CASES], lambda: counted(__file__, "proxy", "none")),
+             ("late binding, in a virtual machine", [*LATE_CASES, LATE_BYTES], lambda: counted(__file__, "late", "bundled")),
+             ("latency", ["p99"], on_this_machine)]
+    parts = [(title, part) for title, rows, part in parts if any(re.search(only, name) for name in rows)]
+    if not parts:
+        raise LabError(f"no row of this benchmark matches LVSD_BENCH_ONLY={only}")
     packages.ensure("test", "compare")
-    if os.environ.get("LVSD_BENCH_ONLY") == "late":
-        return counted("late", "bundled")
-    rows = [*counted("proxy", "none"), *counted("late", "bundled")]
-    os.environ["PATH"] = f"{bin_dir()}:{os.environ['PATH']}"
-    with Cluster(NAT) as cluster:
-        return [*rows, latency(cluster)]
+    os.environ["PATH"] = f"{ctx.bin}:{os.environ['PATH']}"
+    rows = []
+    for number, (title, part) in enumerate(parts, 1):
+        ctx.say(f"part {number} of {len(parts)}: {title}")
+        rows += part()
+    return rows
 
 
 if __name__ == "__main__":

@@ -34,7 +34,8 @@ GROUPS = {
     "root": ("mmdebstrap",),
     "package": ("file", "dpkg-dev", "fakeroot"),
     "check-package": ("lintian", "mandoc"),
-    "compare": ("keepalived", "apache2-utils"),
+    "compare": ("keepalived", "apache2-utils", "nghttp2-server", "python3-cryptography"),
+    "peers": ("haproxy", "nginx-light"),  # bench/layer7.py needs them in each release
     "browser": ("chromium", "cockpit-bridge", "cockpit-ws", "python3-websocket"),
     "clients": ("chromium", "firefox-esr", "default-jre-headless", "prometheus", "curl"),  # TLS clients, for vm/module/test_late_binding_clients.py
     "xdp": ("clang", "libbpf-dev"),
