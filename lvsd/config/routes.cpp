@@ -26,8 +26,8 @@ constexpr std::array<std::string_view, 20> kOfIpvs{
 constexpr std::array<std::string_view, 8> kNotOfTcpProxy{"fallback",        "passive_check",     "fast_path",
                                                          "tunnel",          "tunnel_port",       "tunnel_checksum",
                                                          "lower_threshold", "persistence_engine"};
-constexpr std::array<std::string_view, 5> kOnlyOfRoutes{"acme", "late_binding", "forwarded", "idle_timeout",
-                                                        "maintenance_page"};
+constexpr std::array<std::string_view, 7> kOnlyOfRoutes{
+    "acme", "late_binding", "forwarded", "idle_timeout", "maintenance_page", "max_header_size", "max_headers"};
 constexpr std::array<std::string_view, 6> kSchedulersOfProxy{"rr", "wrr", "lc", "wlc", "sh", "mh"};
 
 std::string_view hint_without_routes(std::string_view key) {

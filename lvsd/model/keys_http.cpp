@@ -97,6 +97,20 @@ constexpr std::array kProxy{
                 "address. The servers must send their responses to the director, and it must deliver them locally; the "
                 "guide layer7.md shows how.",
          .example = "true"}),
+    of_proxy<&ProxySettings::max_header_size>(
+        {.key = "max_header_size",
+         .min = 1024,
+         .max = 65536,
+         .doc = "Only with `routes`: the maximum size of all headers of a request together, in bytes. A larger request "
+                "gets status 431. A response may always have 65536 bytes of headers.",
+         .example = "32768"}),
+    of_proxy<&ProxySettings::max_headers>(
+        {.key = "max_headers",
+         .min = 10,
+         .max = 1000,
+         .doc = "Only with `routes`: the maximum number of headers of a request. A request with more gets status 431. "
+                "A response may always have 1000.",
+         .example = "200"}),
     of_proxy<&ProxySettings::header_timeout>(
         {.key = "header_timeout",
          .min = kSecond,

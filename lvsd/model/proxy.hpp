@@ -40,6 +40,8 @@ struct ProxySettings {
     std::vector<Prefix> proxy_protocol_from;
     bool forwarded = false;
     bool transparent = false;
+    std::uint32_t max_header_size = 16384;  // bytes
+    std::uint32_t max_headers = 100;
     Duration header_timeout = std::chrono::seconds(30);
     Duration idle_timeout = std::chrono::minutes(1);
     Duration connect_timeout = std::chrono::seconds(3);

@@ -2,8 +2,9 @@
 # The pure libraries, the lvsd-proxy executable, and the library with which lvsd controls it.
 lvs_library(lvs_proxy_router route_table.cpp)  # lvsctl trace needs only this
 target_link_libraries(lvs_proxy_router PUBLIC lvs_base)
-lvs_library(lvs_proxy access_log.cpp stats.cpp client_hello.cpp http/http1.cpp http/h2_server_codec.cpp late_binding.cpp proxy_protocol.cpp http/stream.cpp service_config.cpp
-    http/h2_client_codec.cpp scheduler.cpp slot_table.cpp wire.cpp)
+lvs_library(lvs_proxy access_log.cpp balancer.cpp balancer_servers.cpp client_hello.cpp http/http1_codec.cpp http/http1_parser.cpp
+    http/http2_codec.cpp http/message.cpp http/stream.cpp http/tunnel_codec.cpp late_binding.cpp proxy_protocol.cpp scheduler.cpp
+    service_config.cpp slot_table.cpp stats.cpp wire.cpp)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 find_package(Boost 1.81 CONFIG REQUIRED)
 target_link_libraries(lvs_proxy PUBLIC lvs_proxy_router PRIVATE Boost::headers PkgConfig::NGHTTP2)
@@ -13,7 +14,7 @@ target_link_libraries(lvs_proxy_tls PUBLIC lvs_base OpenSSL::SSL)
 lvs_library(lvs_proxy_log io/log_writer.cpp)
 target_link_libraries(lvs_proxy_log PUBLIC lvs_base Threads::Threads)
 
-add_executable(lvsd-proxy io/main.cpp io/worker.cpp io/worker_link.cpp io/worker_servers.cpp io/worker_tunnel.cpp)
+add_executable(lvsd-proxy io/main.cpp io/worker.cpp io/worker_link.cpp io/worker_sockets.cpp)
 target_link_libraries(lvsd-proxy PRIVATE lvs_proxy lvs_proxy_log lvs_proxy_tls lvs_sandbox)
 install(TARGETS lvsd-proxy DESTINATION ${LVSD_LIBEXECDIR})
 

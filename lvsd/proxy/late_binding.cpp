@@ -10,7 +10,7 @@
 
 #include "ipvs/kmod/uapi/lvsd_ipvs.h"
 #include "lvsd/proxy/client_hello.hpp"
-#include "lvsd/proxy/http/http1.hpp"
+#include "lvsd/proxy/http/http1_parser.hpp"
 
 namespace lvs::proxy {
 namespace {
@@ -55,8 +55,9 @@ FirstBytes read_first_hello(const ServiceConfig& config, std::string_view bytes,
 }
 
 FirstBytes read_first_request(const ServiceConfig& config, std::string_view bytes, Access& access) {
-    static thread_local http::Request request;
-    if (const int status = http::read_request(bytes, request); status != 200) return {.is_whole = status != 0};
+    const auto message = http::Http1Parser(http::Http1Parser::Reads::requests, config.request_limits()).next(bytes);
+    if (!message || http::head_of(*message) == nullptr) return {.is_whole = message.has_value()};
+    const auto& request = *http::head_of(*message);
     if (config.settings.access_log != AccessLog::off) {
         access.method = request.method;
         access.host = request.host;

@@ -73,8 +73,8 @@ public:
     explicit Pool(std::vector<Member> members);
     // `avoided`: servers that failed for this request. Returns null if no server is left.
     [[nodiscard]] const Member* choose(const std::vector<Endpoint>& avoided = {});
-    [[nodiscard]] const Member* find(
-        std::uint64_t part) const;  // also one that drains; null: no such server takes requests
+    // Also finds a server that drains. Null: no such server takes requests.
+    [[nodiscard]] const Member* find(std::uint64_t part) const;
 
 private:
     std::vector<Member> members_;

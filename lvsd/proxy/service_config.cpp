@@ -3,19 +3,27 @@
 
 #include <algorithm>
 
-#include "lvsd/proxy/http/http1.hpp"
-
 namespace lvs::proxy {
 
 Rewrite::Rewrite(const model::HeaderRules& rules) : removed_(rules.remove) {
     for (const auto& line : rules.set)
         set_.push_back(line.substr(0, line.find(':')));
     for (const auto* list : {&rules.set, &rules.add})
-        for (const std::string_view line : *list) {
-            lines_.append(line).append("\r\n");
-            const auto colon = line.find(':');
-            logs_in_ = logs_in_ || http::authenticates_connection({line.substr(0, colon), line.substr(colon + 1)});
-        }
+        for (const std::string_view line : *list)
+            http::add_leniently(added_, line.substr(0, line.find(':')), line.substr(line.find(':') + 1));
+}
+
+void Rewrite::remove(http::Fields& fields) const {
+    if (set_.empty() && removed_.empty()) return;
+    fields.erase_if([this](const http::Field& field) { return has(set_, field.name) || has(removed_, field.name); });
+}
+
+void Rewrite::add(http::Head& head) const {
+    for (const auto& field : added_.all())
+        if (field.known == http::Known::host && head.status == 0)
+            head.authority = field.value;
+        else
+            head.fields.add_valid(field);
 }
 
 bool Rewrite::has(const std::vector<std::string>& names, std::string_view name) {

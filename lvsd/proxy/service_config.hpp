@@ -10,6 +10,7 @@
 
 #include "lvsd/model/proxy.hpp"
 #include "lvsd/proxy/access_log.hpp"
+#include "lvsd/proxy/http/message.hpp"
 #include "lvsd/proxy/route_table.hpp"
 #include "lvsd/proxy/scheduler.hpp"
 
@@ -35,17 +36,14 @@ class Rewrite {
 public:
     explicit Rewrite(const model::HeaderRules& rules);
     [[nodiscard]] bool sets(std::string_view name) const { return !set_.empty() && has(set_, name); }
-    [[nodiscard]] bool drops(std::string_view name) const {
-        return sets(name) || (!removed_.empty() && has(removed_, name));
-    }
-    [[nodiscard]] const std::string& lines() const { return lines_; }  // the header lines to set or add, each with CRLF
-    [[nodiscard]] bool logs_in() const { return logs_in_; }            // one of them authenticates the connection
+    void remove(http::Fields& fields) const;  // the fields that are removed or set
+    void add(http::Head& head) const;         // the fields that are set or added
+    [[nodiscard]] bool logs_in() const { return http::authenticates_connection(added_); }
 
 private:
     [[nodiscard]] static bool has(const std::vector<std::string>& names, std::string_view name);
     std::vector<std::string> set_, removed_;
-    std::string lines_;
-    bool logs_in_ = false;
+    http::Fields added_;
 };
 
 struct ServiceConfig {
@@ -55,6 +53,7 @@ struct ServiceConfig {
         Rewrite request, response;
     };
     ServiceConfig(Mode how, const std::vector<Route>& all, model::ProxySettings with = {});
+    [[nodiscard]] http::HeadLimits request_limits() const { return {settings.max_header_size, settings.max_headers}; }
     Mode mode;
     model::ProxySettings settings;
     std::vector<PreparedRoute> routes;

@@ -7,6 +7,7 @@
 #include <linux/sockios.h>
 #include <pwd.h>
 #include <seccomp.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -114,8 +115,9 @@ int add_proxy_rules(scmp_filter_ctx filter) {
         failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 0);
     failed |=
         seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(fcntl), 1, scmp_arg_cmp{1, SCMP_CMP_EQ, F_SETPIPE_SZ, 0});
-    failed |=
-        seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(ioctl), 1, scmp_arg_cmp{1, SCMP_CMP_EQ, SIOCOUTQNSD, 0});
+    for (const auto request : std::array<scmp_datum_t, 2>{SIOCOUTQ, SIOCOUTQNSD})
+        failed |=
+            seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(ioctl), 1, scmp_arg_cmp{1, SCMP_CMP_EQ, request, 0});
     return failed;
 }
 

@@ -39,6 +39,9 @@ lvs_simulator(announce_sim 20000 LIBS sim_fast SOURCES announce_sim.cpp)
 # Active directors, routers and servers that come and go.
 lvs_simulator(members_sim 2000 LIBS sim_fast SOURCES members_sim.cpp)
 
+# Requests through lvsd-proxy, with both versions of HTTP on both sides.
+lvs_simulator(proxy_sim 300 LIBS lvs_proxy SOURCES proxy_sim.cpp)
+
 # Certificates, ACME and ticket keys.
 set(tls_sources lvsd/director/tls/acme_orders.cpp lvsd/director/tls/shared_files.cpp lvsd/director/tls/ticket_keys.cpp
     lvsd/director/tls/tls.cpp lvsd/director/certificates.cpp lvsd/cluster/replicated_set.cpp lvsd/state/events.cpp

@@ -30,6 +30,9 @@ Result<void> serve(const WorkerArguments& arguments) {
     if (auto dropped = drop_privileges(arguments.identity, arguments.parent); !dropped) return dropped;
     static_cast<void>(prctl(PR_SET_PDEATHSIG, 0));  // the connections outlive lvsd
     std::signal(SIGPIPE, SIG_IGN);                  // OpenSSL writes to sockets without MSG_NOSIGNAL
+    // Buffers come and go with each read. The allocator must not give their memory to the kernel in between.
+    mallopt(M_MMAP_THRESHOLD, 4 << 20);
+    mallopt(M_TRIM_THRESHOLD, 16 << 20);
     mallopt(M_ARENA_MAX, 1);  // the C library opens a file when it shrinks the heap of another thread
     static proxy::LogWriter log_writer;
     static proxy::Worker worker{Fd(kLink), log_writer};

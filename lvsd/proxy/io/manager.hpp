@@ -5,9 +5,9 @@
 //
 //   lvsd (this class)      opens the listening sockets, and sends the servers and their weights to the workers
 //         │  wire.hpp
-//   lvsd-proxy × CPUs      worker.cpp: sockets. stream.cpp: one connection. http1.cpp, client_hello.cpp: untrusted input.
-//                          route_table.cpp: which route, which server. h2_server_codec.cpp: streams as requests.
-//                          h2_client_codec.cpp: HTTP/2 to servers. late_binding.cpp: the choice for late binding
+//   lvsd-proxy × CPUs      worker.cpp: sockets. balancer.cpp: connections. stream.cpp: one request.
+//                          codec.hpp, client_hello.cpp: untrusted input. route_table.cpp: which route, which server.
+//                          late_binding.cpp: the choice for late binding
 //                          scheduler.cpp: the server of a TCP connection. shared_memory.hpp: the state of all workers
 //
 // Rules

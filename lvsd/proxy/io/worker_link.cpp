@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // A Worker's commands from lvsd, bind requests from the kernel, reports to lvsd, and access logs.
+#include <fmt/core.h>
+
 #include "lvsd/proxy/io/worker_sources.hpp"
 #include "lvsd/runtime/fd_link.hpp"
 
@@ -32,7 +34,8 @@ void Worker::on_link() {
 }
 
 void Worker::begin_drain() {
-    end_ = now_ + kDrainTimeout;
+    is_draining_ = true;
+    if (balancer_) balancer_->drain(now_ + kDrainTimeout);
     link_.reset();
     close_bind_socket();
     for (auto& [id, service] : services_)
@@ -61,14 +64,15 @@ void Worker::handle(wire::Put& command) {
         late_[address] = service.get();
     if (!sockets_.empty()) {
         stop_listening(*service);
-        service->has_wildcard = false;
+        service->addresses.clear();
     }
     for (auto& socket : sockets_) {
-        service->has_wildcard |= local_end_of(socket.get()).address.is_unspecified();
         auto& listener = add_source(std::make_unique<Listener>(std::move(socket), service));
         service->listeners.push_back(&listener);
+        service->addresses.push_back(listener.address);
         if (const auto watched = watch(listener, kAccept); !watched) error_ = watched.error();
     }
+    std::ranges::sort(service->addresses);
 }
 
 void Worker::handle(wire::Renew& command) {
@@ -83,7 +87,7 @@ void Worker::handle(wire::Drop& command) {
     const auto found = services_.find(command.service);
     if (found == services_.end()) return;
     auto& service = *found->second;
-    service.is_dropped = true;
+    service.addresses.clear();
     stop_listening(service);
     std::erase_if(late_, [&service](const auto& entry) { return entry.second == &service; });
 }
@@ -92,7 +96,7 @@ void Worker::handle(wire::Share& command) {
     memory_ = map_memory(sockets_.at(0).get());
     LVS_ASSERT(memory_);
     row_ = command.row;
-    limits_ = Limits(*memory_, row_);
+    balancer_.emplace(*memory_, row_, max_clients_);
 }
 
 void Worker::handle(wire::Logs& command) {
@@ -110,8 +114,7 @@ void Worker::handle(wire::Sockets& command) {
 }
 
 void Worker::handle(wire::Files& command) {
-    files_ = {command.texts.begin(), command.texts.end()};
-    files_time_ = files_requested_;
+    balancer_->on_files({command.texts.begin(), command.texts.end()});
 }
 
 // ---- late binding -------------------------------------------------------------------------------------------
@@ -145,7 +148,7 @@ void Worker::handle_bind_requests() {
         auto& service = *found->second;
         if (bind_request->failed.empty()) ++service.counts[verdict->access.route].responses[0];
         if (service.config->settings.access_log == AccessLog::off) continue;
-        verdict->access.server = to_string(*verdict->server);
+        verdict->access.server = verdict->server;
         log(service, *service.config, to_string(bind_request->client.address), verdict->access);
     }
 }
@@ -156,15 +159,6 @@ bool Worker::send_report(const wire::Report& report) {
     return send_message(link_.get(), wire::encode(report)) >= 0;  // on_link() sees the end of the link
 }
 
-void Worker::count(Client& client) {
-    if (client.flow != Flow{}) client.service->counts[kWholeService].flow.add(std::exchange(client.flow, {}));
-}
-
-void Worker::count(Server& server) {
-    if (server.flow != Flow{})
-        server.exchange->owner.service->counts[server.part].flow.add(std::exchange(server.flow, {}));
-}
-
 // If the link is full, the remaining counts wait for the next report and are sent before newer counts.
 void Worker::report() {
     if (unreported_.empty())
@@ -172,7 +166,7 @@ void Worker::report() {
             for (const auto& [part, counts] : std::exchange(service->counts, {}))
                 unreported_.push_back({id, part, counts});
     std::erase_if(services_, [](const auto& entry) {
-        return entry.second->is_dropped && entry.second.use_count() == 1 && entry.second->counts.empty();
+        return entry.second->addresses.empty() && entry.second.use_count() == 1 && entry.second->counts.empty();
     });
     do {
         const auto some = std::span(unreported_).last(std::min(unreported_.size(), wire::kMaxCounted));
@@ -185,23 +179,22 @@ void Worker::report() {
 
 // ---- the log ------------------------------------------------------------------------------------------------
 
-void Worker::note(Exchange& exchange) {
-    auto access = exchange.stream.take_access();
-    if (!access) return;
-    auto& service = *exchange.owner.service;
-    if (access->route != 0) {
-        auto& counts = service.counts[access->route];
-        ++counts.responses.at(static_cast<std::size_t>(access->status / 100));
-        counts.duration.observe(now_ - access->since);
-    }
-    if (exchange.config->settings.access_log == AccessLog::off) return;
-    if (exchange.server != nullptr) access->server = to_string(exchange.server->address);
-    if (exchange.reached) access->server = to_string(*exchange.reached);
-    if (exchange.owner.is_tcp() || service.has_wildcard) access->to = to_string(exchange.owner.destination());
-    log(service, *exchange.config, exchange.stream.client(), *access);
+// Without an access log, the errors of the proxy still get a line, but clients cannot flood the journal with them.
+void Worker::log_records() {
+    constexpr std::size_t kErrorsPerSecond = 100;
+    for (const auto& [service, config, client, access] : balancer_->take_records())
+        if (config->settings.access_log != AccessLog::off)
+            log(*service, *config, client, access);
+        else if (++errors_ <= kErrorsPerSecond)
+            log_.add(nullptr, access_line(AccessLog::text, service->name, client, access, now_));
+    if (now_ < next_second_) return;
+    if (const auto all = std::exchange(errors_, 0); all > kErrorsPerSecond)
+        log_.add(nullptr, fmt::format("{} more requests failed in this second; `access_log` lists all\n",
+                                      all - kErrorsPerSecond));
 }
 
-void Worker::log(const Service& service, const ServiceConfig& config, std::string_view client, const Access& access) {
+void Worker::log(const ServiceState& service, const ServiceConfig& config, std::string_view client,
+                 const Access& access) {
     const auto file = logs_.find(config.settings.access_log_file);
     log_.add(file == logs_.end() ? nullptr : file->second,
              access_line(config.settings.access_log, service.name, client, access, now_));

@@ -1,27 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Any frames of a client. A stream never becomes more than one request.
-#include "lvsd/proxy/http/h2_server_codec.hpp"
+#include "tests/fuzz/proxy/requests.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace lvs::proxy;
-    H2ServerCodec http2({}, {});
-    http2.on_client({}, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
-    http2.on_client({}, {reinterpret_cast<const char*>(data), size});
-    for (const auto id : http2.take_opened()) {
-        if (!http2.is_open(id)) continue;
-        const auto bytes = http2.take_request(id);
-        static http::Request request;
-        const int status = http::read_request(bytes, request);
-        LVS_ASSERT(status != 0);
-        if (status == 200)
-            LVS_ASSERT(!request.keep_alive &&
-                       request.size + http::Body(request).take(std::string_view(bytes).substr(request.size)) ==
-                           bytes.size());
-        http2.on_response(id, "HTTP/1.1 200 OK\r\n\r\nbody");
-        http2.on_response_end(id);
+    Rig rig(ServiceConfig(Mode::http, {{{"", ""}, false, {{{lvs::IpAddress(), 80}, 1}}}}));
+    auto& client = rig.connect();
+    const std::string_view bytes(reinterpret_cast<const char*>(data), size);
+    rig.send(client, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
+    for (const auto half : {bytes.substr(0, size / 2), bytes.substr(size / 2)}) {
+        rig.send(client, half);
+        if (!rig.servers.empty()) rig.send(*rig.servers.back(), "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nbody");
     }
-    while (http2.write({}))
-        http2.to_client.clear();
+    check_requests(rig);
     return 0;
 }

@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Any frames of a server. A connection that is used again has ended the request before it.
-#include "lvsd/proxy/http/h2_client_codec.hpp"
+// Any frames of a server. The client gets one valid response at most.
+#include "lvsd/proxy/http/http1_parser.hpp"
+#include "tests/unit/proxy/rig.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace lvs::proxy;
-    static const ServiceConfig config(Mode::http, {Route{}});
-    Stream stream(config, lvs::IpAddress(), false, {});
-    stream.on_client({}, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nx", config);
-    stream.on_server_chosen();
-    H2ClientCodec upstream;
-    Output frames;
-    upstream.on_request(stream.to_server.rest());
-    upstream.write(frames);
-    stream.on_server({}, upstream.on_server({reinterpret_cast<const char*>(data), size}));
-    upstream.write(frames);
-    LVS_ASSERT(!upstream.begin_next() || stream.server() != Stream::Use::busy);
+    Route route{{"", ""}, false, {{{lvs::IpAddress(), 80}, 1}}};
+    route.settings.server_protocol = lvs::model::ServerProtocol::http2;
+    Rig rig(ServiceConfig(Mode::http, {route}));
+    auto& client = rig.connect();
+    rig.send(client, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nx");
+    rig.send(*rig.servers.at(0), {reinterpret_cast<const char*>(data), size});
+    http::Http1Parser parser(http::Http1Parser::Reads::responses, {1U << 20U, 2000});
+    for (std::string_view bytes = client.received; const auto message = parser.next(bytes);) {
+        LVS_ASSERT(!std::holds_alternative<http::Reset>(*message) && !parser.is_doubtful());
+        LVS_ASSERT(!std::holds_alternative<http::End>(*message) || bytes.empty());
+    }
     return 0;
 }

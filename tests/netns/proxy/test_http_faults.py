@@ -520,9 +520,10 @@ def test_the_limits_of_a_head(site, version, name):
     exchange = client.request(fields=allowed)
     assert allowed.items() <= service.server.next().answer(fields=allowed).fields.items()
     assert allowed.items() <= exchange.result().fields.items()
-    exchange = client.request()
-    service.server.next().answer(fields=excessive)
-    assert exchange.result().status == 502
+    for fields, status in ((large_head(60000), 200), (large_head(66000), 502), (many_fields(1001), 502)):  # whatever the keys say
+        exchange = service.client(version).request()
+        service.server.next().answer(fields=fields)
+        assert exchange.result().status == status
     assert service.client(version).request(fields=excessive).result().status == 431
 
 

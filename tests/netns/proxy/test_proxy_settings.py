@@ -260,7 +260,7 @@ def test_a_request_without_an_answer_tries_only_one_idle_connection(cluster):
                 got += part
 
         ask(b"".join(get_frame(stream, b"/slow/0.2") for stream in range(1, 17, 2)), b"at_once", 8)
-        ask(get_frame(17, b"/drop"), b"503 Service Unavailable", 1)
+        ask(get_frame(17, b"/drop"), b"502 Bad Gateway", 1)
     assert mirror(cluster)["dropped"] <= 2
 
 

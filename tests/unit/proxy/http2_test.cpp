@@ -1,152 +1,218 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/proxy/http/h2_server_codec.hpp"
-
+//
+// Frames of an HTTP/2 client and of an HTTP/2 server, through a Balancer.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
+
+#include "lvsd/proxy/http/http2_codec.hpp"
+#include "tests/unit/proxy/rig.hpp"
 
 namespace lvs::proxy {
 namespace {
 
-class Streams : public testing::Test {
+class Http2Proxy : public testing::Test, public Rig {
 protected:
     enum Type : char { kData = 0, kHeaders = 1, kReset = 3, kSettings = 4, kPing = 6, kGoAway = 7, kWindow = 8 };
-    static constexpr Duration kPatience = std::chrono::seconds(60);
+    using Fields = std::vector<std::pair<std::string, std::string>>;
     static constexpr char kEnd = 1, kWhole = 4;
+    static constexpr std::string_view kPreface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-    Streams() {
-        http2_.on_client({}, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
-        send(kSettings, 0, 0, "");
-        got(kSettings);
-        send(kSettings, 1, 0, "");
+    // The server of /full takes one request at a time, and that of /h2 speaks HTTP/2.
+    static ServiceConfig config() {
+        const Endpoint address{IpAddress::from_v4(1), 80};
+        std::vector<Route> routes{{{"", ""}, false, {{address}}},
+                                  {{"", "/full"}, false, {{address, 1, 1, 1}}},
+                                  {{"", "/h2"}, false, {{address}}}};
+        routes[2].settings.server_protocol = model::ServerProtocol::http2;
+        return {Mode::http, routes};
     }
-    void send(Type type, char flags, int id, const std::string& payload, Time now = {}) {
-        const auto size = payload.size();
-        http2_.on_client(
-            now, std::string{0, char(size >> 8U), char(size), type, flags, 0, 0, char(id >> 8), char(id)} + payload);
+    Http2Proxy() : Rig(config()) {
+        memory->used_rows = 1;
+        send(client_, std::string(kPreface) + frame(kSettings, 0, 0, ""));
+        send(client_, frame(kSettings, 1, 0, ""));
+        client_.take();
+    }
+    static std::string number(std::uint32_t value) {
+        return {char(value >> 24U), char(value >> 16U), char(value >> 8U), char(value)};
+    }
+    static std::string frame(Type type, char flags, std::uint32_t id, const std::string& payload) {
+        return number(std::uint32_t(payload.size())).substr(1) + char(type) + flags + number(id) + payload;
     }
     // Fields as literals without an index (RFC 7541 6.2.2).
-    void open(int id, char flags, std::vector<std::pair<std::string, std::string>> fields = {}) {
-        fields.insert(fields.begin(),
-                      {{":method", "POST"}, {":scheme", "https"}, {":path", "/x"}, {":authority", "a"}});
+    static std::string headers(std::uint32_t id, char flags, const Fields& fields) {
         std::string block;
         for (const auto& [name, value] : fields)
             block += std::string{0, char(name.size())} + name + char(value.size()) + value;
-        send(kHeaders, flags | kWhole, id, block);
+        return frame(kHeaders, flags | kWhole, id, block);
+    }
+    static std::string post(std::uint32_t id, char flags, Fields fields = {}, const std::string& path = "/x") {
+        fields.insert(fields.begin(),
+                      {{":method", "POST"}, {":scheme", "https"}, {":path", path}, {":authority", "a"}});
+        return headers(id, flags, fields);
     }
     // The payloads of the frames of this type since the last call.
-    std::string got(Type type) {
-        http2_.write({});
+    std::string got(Type type, std::optional<std::uint32_t> id = {}) {
         std::string out;
-        for (auto rest = http2_.to_client.rest(); !rest.empty();) {
+        const auto all = client_.take();
+        for (std::string_view rest = all; !rest.empty();) {
             const std::size_t size = std::uint8_t(rest[1]) * 256U + std::uint8_t(rest[2]);
-            if (rest[3] == type) out += rest.substr(9, size);
+            if (rest[3] == type && (!id || rest.substr(5, 4) == number(*id))) out += rest.substr(9, size);
             rest.remove_prefix(9 + size);
         }
-        http2_.to_client.clear();
         return out;
     }
+    Peer& server() { return *servers.back(); }
 
-    H2ServerCodec http2_{Time{}, kPatience};
+    Peer& client_ = connect();
 };
 
-TEST_F(Streams, BecomeRequestsAndBack) {
-    open(1, 0, {{"cookie", "a=1"}, {"accept", "*/*"}, {"cookie", "b=2"}});
-    send(kData, 0, 1, "");
-    send(kData, kEnd, 1, "hello");
-    ASSERT_EQ(http2_.take_opened(), std::vector{1});
-    EXPECT_EQ(http2_.take_request(1),
-              "POST /x HTTP/1.1\r\nHost: a\r\nConnection: close\r\naccept: */*\r\ncookie: a=1; b=2\r\n"
-              "Transfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\n\r\n");
-    http2_.on_response(1, "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nab");
-    EXPECT_FALSE(http2_.wants_response(1));
+TEST_F(Http2Proxy, StreamsBecomeRequestsAndBack) {
+    send(client_, post(1, 0, {{"cookie", "a=1"}, {"accept", "*/*"}, {"cookie", "b=2"}}) + frame(kData, 0, 1, "") +
+                      frame(kData, 0, 1, "hello") + headers(1, kEnd, {{"sum", "5"}}));
+    EXPECT_EQ(server().take(),
+              "POST /x HTTP/1.1\r\nHost: a\r\naccept: */*\r\ncookie: a=1; b=2\r\nX-Forwarded-For: 192.0.2.7\r\n"
+              "X-Forwarded-Proto: http\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\nsum: 5\r\n\r\n");
+    send(server(), "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nab");
     EXPECT_EQ(got(kData), "ab");
-    http2_.on_response(1, "c\r\n0\r\n\r\n");
-    EXPECT_EQ(got(kData), "c");
-    EXPECT_FALSE(http2_.is_open(1));
+    send(server(), "c\r\n0\r\n\r\n");
+    EXPECT_EQ(client_.take(), frame(kData, kEnd, 1, "c"));
 }
 
-TEST_F(Streams, AnAnswerThatWasCutDoesNotLookWhole) {
-    open(1, kEnd);
-    http2_.on_response(1, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n");
-    http2_.on_response_end(1);
-    EXPECT_EQ(got(kReset), std::string("\0\0\0\2", 4));
+TEST_F(Http2Proxy, AResponseThatWasCutDoesNotLookWhole) {
+    send(client_, post(1, kEnd));
+    send(server(), "HTTP/1.1 200 OK\r\n\r\na");
+    reset(server());
+    EXPECT_EQ(got(kReset), number(2));
 }
 
-TEST_F(Streams, NorDoesOneWithoutALength) {
-    open(1, kEnd);
-    http2_.on_response(1, "HTTP/1.1 200 OK\r\n\r\na");
-    http2_.on_response_end(1, true);
-    EXPECT_EQ(got(kReset), std::string("\0\0\0\2", 4));
-}
-
-TEST_F(Streams, MalformedOnesBecomeNoRequest) {
-    open(1, kEnd, {{"note", "two\nlines"}});
-    open(3, kEnd, {{"connection", "close"}});
-    open(5, kEnd, {{"content-length", "1"}});
-    EXPECT_TRUE(http2_.take_opened().empty());
-}
-
-TEST_F(Streams, ABodyWaitsForItsServer) {
-    open(1, 0);
-    for (int i = 0; i < 16; ++i)
-        send(kData, 0, 1, std::string(16384, 'x'));
-    EXPECT_EQ(got(kWindow), "");
-    EXPECT_GT(http2_.take_request(1).size(), 16U * 16384);
-    EXPECT_NE(got(kWindow), "");
-}
-
-TEST_F(Streams, TooManyAreNotOpened) {
-    for (int id = 1; id < 400; id += 2)
-        open(id, kEnd);
-    EXPECT_EQ(http2_.take_opened().size(), H2ServerCodec::kMaxStreams);
-}
-
-TEST_F(Streams, TooManyWithoutAnAnswerEndTheConnection) {
-    for (int n = 0; n <= int{H2ServerCodec::kMaxUnanswered}; ++n) {
-        ASSERT_FALSE(http2_.is_over());
-        open(2 * n + 1, kEnd);
-        if (http2_.is_open(2 * n + 1)) http2_.on_response_end(2 * n + 1);
-        got(kReset);
+TEST_F(Http2Proxy, MalformedStreamsReachNoServer) {
+    std::uint32_t id = 1;
+    for (const auto& field : Fields{{"note", "two\nlines"},
+                                    {"note", " a"},
+                                    {"Note", "a"},
+                                    {"a b", "c"},
+                                    {"a:b", "c"},
+                                    {"cookie", "a\r\nb: c"},
+                                    {"connection", "close"},
+                                    {"transfer-encoding", "chunked"},
+                                    {"te", "gzip"},
+                                    {":path", "/y"},
+                                    {":status", "200"},
+                                    {"content-length", "1"}}) {
+        send(client_, post(id += 2, kEnd, {field}));
+        EXPECT_EQ(got(kReset), number(1)) << field.first;
     }
-    EXPECT_TRUE(http2_.is_over());
+    for (const auto& [name, value] :
+         Fields{{"host", "b"}, {"content-length", "+0"}, {"", "/x HTTP/1.1"}, {"", "/x\r\n"}}) {
+        send(client_, name.empty() ? post(id += 2, kEnd, {}, value) : post(id += 2, kEnd, {{name, value}}));
+        EXPECT_EQ(got(kData), "400 Bad Request\n") << value;
+    }
+    EXPECT_TRUE(servers.empty());
 }
 
-TEST_F(Streams, OneThatIsRefusedLeavesTheConnectionOpen) {
-    open(1, kEnd);
-    http2_.refuse(1);
-    EXPECT_EQ(got(kReset), std::string("\0\0\0\7", 4));
-    EXPECT_FALSE(http2_.is_open(1) || http2_.is_over());
+TEST_F(Http2Proxy, ABodyMustHaveItsLength) {
+    for (const std::uint32_t id : {1U, 3U}) {
+        send(client_, post(id, 0, {{"content-length", "2"}}));
+        server().take();
+        send(client_, frame(kData, kEnd, id, std::string(id, 'x')));
+        EXPECT_EQ(got(kReset), number(1));
+        EXPECT_LT(server().take().size(), 2U);
+        EXPECT_EQ(server().connection, nullptr);
+    }
 }
 
-TEST_F(Streams, NoneIsOpenedWhileTheGoAwayWaits) {
-    open(1, kEnd);
-    http2_.drain();
-    open(3, kEnd);
-    EXPECT_EQ(http2_.take_opened(), std::vector{1});
-    EXPECT_EQ(got(kGoAway), std::string("\0\0\0\1\0\0\0\0", 8));
-    http2_.on_response(1, "HTTP/1.1 204 No Content\r\n\r\n");
-    EXPECT_NE(got(kHeaders), "");
-    EXPECT_TRUE(http2_.is_over());
+TEST_F(Http2Proxy, AWaitingUploadStallsNoOther) {
+    const auto upload = [this](std::uint32_t id) {
+        for (int i = 0; i < 3; ++i)
+            send(client_, frame(kData, 0, id, std::string(16384, 'x')));
+        return got(kWindow, id);
+    };
+    send(client_, post(1, 0, {}, "/full") + post(3, 0, {}, "/full"));
+    EXPECT_EQ(upload(3), "");
+    EXPECT_NE(upload(1), "");
+    reset(server());
+    balancer.serve_queue();
+    run();
+    EXPECT_NE(got(kWindow, 3), "");
+    EXPECT_GT(server().take().size(), 3U * 16384);
 }
 
-TEST_F(Streams, TheConnectionLingersAfterTheLastOne) {
-    open(1, kEnd);
-    http2_.drain();
-    http2_.on_response(1, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok");
-    EXPECT_EQ(got(kData), "ok");
-    send(kPing, 0, 0, "12345678");
-    EXPECT_EQ(got(kPing), "");
-    EXPECT_TRUE(http2_.is_over() && http2_.lingers());
-    http2_.on_time(Time(kPatience));
-    EXPECT_FALSE(http2_.lingers());
+TEST_F(Http2Proxy, TooManyStreamsAreNotOpened) {
+    for (std::uint32_t id = 1; id < 400; id += 2)
+        send(client_, post(id, kEnd));
+    EXPECT_EQ(servers.size(), http::Http2Codec::kMaxStreams);
 }
 
-TEST_F(Streams, PingsKeepNoConnectionOpen) {
-    send(kPing, 0, 0, "12345678", Time(kPatience / 2));
-    http2_.on_time(Time(kPatience / 2));
+TEST_F(Http2Proxy, CancelledStreamsReachNoServerAndTooManyEndTheConnection) {
+    for (std::uint32_t n = 0; n <= http::Http2Codec::kMaxUnanswered; ++n) {
+        ASSERT_EQ(client_.ending, Connection::Ending::none);
+        send(client_, post(2 * n + 1, kEnd) + (n == 1000 ? "" : frame(kReset, 0, 2 * n + 1, number(8))));
+    }
+    EXPECT_NE(client_.ending, Connection::Ending::none);
+    EXPECT_TRUE(servers.empty());
+}
+
+TEST_F(Http2Proxy, OnlyAPostThatTheServerLeftUnreadIsRefused) {
+    std::uint32_t id = 1;
+    for (const bool is_read : {false, true}) {
+        send(client_, post(id += 2, kEnd));
+        send(server(), "HTTP/1.1 204 \r\n\r\n");
+        send(client_, post(id += 2, kEnd));
+        is_read ? close(server()) : reset(server());
+        EXPECT_EQ(got(kReset), number(is_read ? 2 : 7));
+    }
+}
+
+TEST_F(Http2Proxy, StreamsShareAServerConnectionAndKeepTheirResetCode) {
+    send(client_, post(1, kEnd, {}, "/h2") + post(3, kEnd, {}, "/h2") + post(5, kEnd, {}, "/h2"));
+    send(server(), frame(kSettings, 0, 0, ""));
+    balancer.serve_queue();
+    run();
+    ASSERT_EQ(servers.size(), 1U);
+    send(server(), headers(3, 0, {{":status", "200"}}) + frame(kData, 0, 3, "ab") + frame(kReset, 0, 3, number(8)));
+    EXPECT_THAT(client_.take(), testing::EndsWith(frame(kData, 0, 3, "ab") + frame(kReset, 0, 3, number(8))));
+    send(server(), frame(kReset, 0, 5, number(7)));
+    ASSERT_EQ(servers.size(), 2U) << "a refused stream is repeated";
+    send(server(), frame(kSettings, 0, 0, "") + headers(1, 0, {{":status", "200"}}) + frame(kData, kEnd, 1, "cd"));
+    EXPECT_EQ(got(kData, 5), "cd");
+}
+
+TEST_F(Http2Proxy, AServerConnectionThatMayBeStuckGetsNoMoreStreams) {
+    send(client_, post(1, 0, {}, "/h2"));
+    send(server(), frame(kSettings, 0, 0, ""));
+    for (int i = 0; i < 5; ++i)
+        send(client_, frame(kData, 0, 1, std::string(16384, 'x')));
+    send(client_, post(3, kEnd, {}, "/h2"));
+    ASSERT_EQ(servers.size(), 2U) << "the window of the first one is used up";
+    send(server(), frame(kSettings, 0, 0, ""));
+    pass(std::chrono::seconds(30));
+    send(client_, post(5, kEnd, {}, "/h2"));
+    pass(std::chrono::seconds(30));
+    send(client_, post(7, kEnd, {}, "/h2"));
+    EXPECT_EQ(servers.size(), 3U) << "a stream of the second one has timed out";
+}
+
+TEST_F(Http2Proxy, ADrainOpensNoStreamAndLingersAfterTheLastOne) {
+    send(client_, post(1, kEnd));
+    balancer.drain(Time::max());
+    client_.is_stalled = true;
+    pass(std::chrono::seconds(1));
+    client_.is_stalled = false;
+    send(client_, post(3, kEnd));
+    ASSERT_EQ(servers.size(), 1U);
+    send(server(), "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok");
+    EXPECT_THAT(client_.take(), testing::AllOf(testing::StartsWith(frame(kGoAway, 0, 0, number(1) + number(0))),
+                                               testing::EndsWith("ok")));
+    EXPECT_EQ(client_.ending, Connection::Ending::shut_down);
+}
+
+TEST_F(Http2Proxy, PingsKeepNoConnectionOpen) {
+    pass(std::chrono::seconds(30));
+    send(client_, frame(kPing, 0, 0, "12345678"));
     EXPECT_EQ(got(kPing), "12345678");
-    http2_.on_time(Time(kPatience));
+    pass(std::chrono::seconds(30));
     EXPECT_NE(got(kGoAway), "");
-    EXPECT_TRUE(http2_.is_over());
+    EXPECT_EQ(client_.ending, Connection::Ending::close);
 }
 
 }  // namespace

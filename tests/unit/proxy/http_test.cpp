@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Heads and bodies of HTTP/1.1, and the requests that other parsers read in two ways.
-#include "lvsd/proxy/http/http1.hpp"
+#include "lvsd/proxy/http/http1_parser.hpp"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -10,11 +10,33 @@
 namespace lvs::proxy::http {
 namespace {
 
-using namespace std::string_literals;
+constexpr std::size_t kMaxHead = 16384;
+using Reads = Http1Parser::Reads;
+
+// Returns 0 if the head is incomplete, 200 if `out` holds it, and otherwise the status of the error.
+int read_head(Reads reads, std::string_view text, Head& out, bool answers_head = false) {
+    Http1Parser parser(reads, {kMaxHead, 100});
+    parser.set_answers_head(answers_head);
+    auto message = parser.next(text);
+    if (!message) return 0;
+    if (const auto* reset = std::get_if<Reset>(&*message)) return reset->status;
+    out = *head_of(*message);
+    return 200;
+}
+
+int read_request(std::string_view text, Head& out) {
+    return read_head(Reads::requests, text, out);
+}
 
 int status_of(std::string_view text) {
-    Request request;
+    Head request;
     return read_request(text, request);
+}
+
+std::string lines_in(const Fields& fields) {
+    std::string out;
+    fields.append_lines(out);
+    return out;
 }
 
 // A request with these lines after `Host`.
@@ -25,28 +47,22 @@ std::string with(std::string_view lines) {
 TEST(Http, reads_a_request) {
     const std::string text =
         "GET /a/b?c=/d HTTP/1.1\r\nHost: WWW.Example.org:8080\r\nAccept:  text/html \r\nEmpty:\r\nConnection: "
-        "keep-alive, X-One\r\n\r\nrest";
-    Request request;
+        "keep-alive, X-One\r\nx-one: 1\r\n\r\nrest";
+    Head request;
     ASSERT_EQ(read_request(text, request), 200);
     EXPECT_EQ(request.method, "GET");
     EXPECT_EQ(request.target, "/a/b?c=/d");
     EXPECT_EQ(request.path(), "/a/b");
     EXPECT_EQ(request.host, "www.example.org");
     EXPECT_EQ(request.authority, "WWW.Example.org:8080");
-    EXPECT_EQ(request.size, text.size() - 4);
-    EXPECT_EQ(request.framing, Framing::none);
-    EXPECT_TRUE(request.keep_alive);
-    ASSERT_EQ(request.count, 4U);
-    EXPECT_EQ(request.all[1].value, "text/html");
-    EXPECT_EQ(request.all[2].value, "");
-    EXPECT_TRUE(is_hop_by_hop(request, "x-one"));
-    EXPECT_FALSE(is_hop_by_hop(request, "Accept"));
-    for (std::size_t size = 0; size < request.size; ++size)
+    EXPECT_FALSE(request.has_body || request.closes);
+    EXPECT_EQ(lines_in(request.fields), "Accept: text/html\r\nEmpty: \r\n");
+    for (std::size_t size = 0; size < text.size() - 4; ++size)
         ASSERT_EQ(status_of(std::string_view(text).substr(0, size)), 0) << size;
 }
 
 TEST(Http, reads_other_forms_of_the_target) {
-    Request request;
+    Head request;
     ASSERT_EQ(read_request("GET http://B.org?x HTTP/1.1\r\nHost: a\r\n\r\n", request), 400);
     ASSERT_EQ(read_request("GET http://B.org/x HTTP/1.1\r\nHost: a\r\n\r\n", request), 200);
     EXPECT_EQ(request.host, "b.org") << "the target counts, not the field";
@@ -61,9 +77,9 @@ TEST(Http, reads_other_forms_of_the_target) {
 
 TEST(Http, knows_when_a_client_goes_on) {
     const auto is_keep_alive = [](std::string_view line, std::string_view field) {
-        Request request;
+        Head request;
         EXPECT_EQ(read_request(fmt::format("GET / {}\r\nHost: a\r\n{}\r\n", line, field), request), 200);
-        return request.keep_alive;
+        return !request.closes;
     };
     EXPECT_TRUE(is_keep_alive("HTTP/1.1", ""));
     EXPECT_FALSE(is_keep_alive("HTTP/1.1", "Connection: Close\r\n"));
@@ -73,12 +89,11 @@ TEST(Http, knows_when_a_client_goes_on) {
 }
 
 TEST(Http, finds_the_length) {
-    Request request;
+    Head request;
     ASSERT_EQ(read_request(with("Content-Length: 12\r\n"), request), 200);
-    EXPECT_EQ(request.framing, Framing::length);
     EXPECT_EQ(request.length, 12U);
     ASSERT_EQ(read_request(with("transfer-encoding: Chunked\r\n"), request), 200);
-    EXPECT_EQ(request.framing, Framing::chunked);
+    EXPECT_TRUE(request.has_body && !request.length);
 }
 
 // Each of these is read in two ways by programs in use.
@@ -113,7 +128,12 @@ TEST(Http, refuses_requests_that_can_smuggle_others) {
              "X: \x7f\r\n",
          })
         EXPECT_EQ(status_of(with(lines)), 400) << lines;
-    EXPECT_EQ(status_of(with("X: a\0b\r\n"s)), 400);
+    for (std::size_t at = 0; at < 50; ++at) {
+        const auto value = [at](char c) { return "X: a" + std::string(50, '\xe4').replace(at, 1, 1, c) + "a\r\n"; };
+        EXPECT_EQ(status_of(with(value('\t'))), 200) << at;
+        for (const char c : "\r\x1f\x7f")  // and NUL
+            EXPECT_EQ(status_of(with(value(c))), 400) << at;
+    }
     for (const auto* coding :
          {"identity", "gzip, chunked", "chunked, identity", "xchunked", "chunked;q=1", "\"chunked\"", ""})
         EXPECT_EQ(status_of(with(fmt::format("Transfer-Encoding: {}\r\n", coding))), 501) << coding;
@@ -144,73 +164,98 @@ TEST(Http, limits_heads) {
     EXPECT_EQ(status_of("GET /" + std::string(kMaxHead, 'a')), 414);
 }
 
+// The messages as text: the fields of a head, Data, <trailers>, $ for End, and ! for a Reset.
+std::string read_all(Reads reads, std::string_view text, std::size_t step = 100'000, bool* is_doubtful = nullptr) {
+    Http1Parser parser(reads, {kMaxHead, 100});
+    std::string out;
+    for (std::size_t at = 0; at < text.size(); at += step)
+        for (auto bytes = text.substr(at, step); const auto message = parser.next(bytes);) {
+            if (const auto* head = head_of(*message)) out += lines_in(head->fields);
+            if (const auto* data = std::get_if<Data>(&*message)) out += data->bytes;
+            if (const auto* trailers = std::get_if<Trailers>(&*message)) out += "<" + lines_in(trailers->fields) + ">";
+            if (std::holds_alternative<End>(*message)) out += "$";
+            if (std::holds_alternative<Reset>(*message)) out += "!";
+        }
+    if (is_doubtful != nullptr) *is_doubtful = parser.is_doubtful();
+    return parser.on_close() ? out + "$" : out;
+}
+
 TEST(Http, reads_responses) {
-    Response response;
-    const auto read = [&response](std::string_view text, std::string_view method = "GET") {
-        return read_response(text, method, response);
-    };
-    ASSERT_EQ(read("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nabc"), 200);
+    Head response;
+    ASSERT_EQ(read_head(Reads::responses, "HTTP/1.1 200 All OK\r\nContent-Length: 3\r\n\r\nabc", response), 200);
     EXPECT_EQ(response.status, 200);
-    EXPECT_EQ(response.reason, "OK");
-    EXPECT_EQ(response.framing, Framing::length);
-    ASSERT_EQ(read("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n", "HEAD"), 200);
-    EXPECT_EQ(response.framing, Framing::none);
-    ASSERT_EQ(read("HTTP/1.1 304 Not Modified\r\nContent-Length: 3\r\n\r\n"), 200);
-    EXPECT_EQ(response.framing, Framing::none);
-    ASSERT_EQ(read("HTTP/1.0 200\r\n\r\n"), 200);
-    EXPECT_EQ(response.framing, Framing::until_close);
-    EXPECT_FALSE(response.keep_alive);
-    EXPECT_EQ(read("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n"), 0);
-    for (const auto* bad :
-         {"HTTP/1.1 20 OK\r\n\r\n", "HTTP/1.1 2000 OK\r\n\r\n", "HTTP/1.1 099 OK\r\n\r\n", "SSH-2.0-x\r\n",
-          "HTTP/1.1 200 OK\n\n", "HTTP/1.1 200 OK\r\nContent-Length: 3\r\nTransfer-Encoding: chunked\r\n\r\n", "\r\n"})
-        EXPECT_EQ(read(bad), 502) << bad;
+    EXPECT_EQ(response.reason, "All OK");
+    EXPECT_TRUE(response.has_body && response.length == 3U && !response.closes);
+    ASSERT_EQ(read_head(Reads::responses, "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n", response, true), 200);
+    EXPECT_TRUE(!response.has_body && response.length == 3U);
+    EXPECT_EQ(read_all(Reads::responses, "HTTP/1.1 304 Not Modified\r\nContent-Length: 3\r\n\r\n"), "$");
+    EXPECT_EQ(read_all(Reads::responses, "HTTP/1.0 200\r\n\r\nabc"), "abc$");
+    EXPECT_EQ(read_all(Reads::responses, "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nab"), "ab");
+    for (const auto* bad : {"HTTP/1.1 20 OK\r\n\r\n", "HTTP/1.1 2000 OK\r\n\r\n", "HTTP/1.1 099 OK\r\n\r\n",
+                            "SSH-2.0-x\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 3\r\nContent-Length: 4\r\n\r\n",
+                            "HTTP/1.1 200 OK\r\nContent-Length: -3\r\n\r\n",
+                            "HTTP/1.1 200 OK\r\nTransfer-Encoding: gzip, chunked\r\n\r\n"})
+        EXPECT_EQ(read_head(Reads::responses, bad, response), 502) << bad;
+}
+
+TEST(Http, accepts_sloppy_responses_but_doubts_their_connection) {
+    const std::string ok = "HTTP/1.1 200 OK\r\n", chunked = "Transfer-Encoding: chunked\r\n";
+    const std::string chunks = "\r\n2\r\nok\r\n0\r\n\r\n", two = "Content-Length: 2\r\n";
+    const std::pair<std::string, std::string> cases[] = {
+        {"HTTP/1.1 200 OK\nA: 1\n\nok", "A: 1\r\nok$"},
+        {ok + two + two + "\r\nok", "ok$"},
+        {ok + "Content-Length: 2, 2\r\n\r\nok", "ok$"},
+        {ok + "Content-Length: 7\r\n" + chunked + chunks, "ok$"},
+        {ok + chunked + chunked + chunks, "ok$"},
+        {"HTTP/1.0 200 OK\r\n" + chunked + chunks, "ok$"},
+        {ok + chunked + "\r\n2 \r\nok\n0\r\n\r\n", "ok$"},
+        {ok + "A : 1\r\n\t2\r\nB: \x01x\ry\r\nno colon\r\n(C): 3\r\n" + two + "\r\nok", "A: 1 2\r\nB: x y\r\nok$"},
+    };
+    for (const auto& [text, messages] : cases) {
+        bool is_doubtful = false;
+        EXPECT_EQ(read_all(Reads::responses, text, 3, &is_doubtful), messages) << text;
+        EXPECT_TRUE(is_doubtful) << text;
+    }
 }
 
 // ---- bodies -------------------------------------------------------------------------------------------------
 
-Body chunked() {
-    Head head;
-    head.framing = Framing::chunked;
-    return Body(head);
-}
+const std::string kChunked = with("Transfer-Encoding: chunked\r\n");
 
 TEST(Body, ends_after_the_last_chunk) {
-    const std::string text = "5\r\nabcde\r\n00A;x=\"y\"\r\n0123456789\r\n0\r\nTrailer: 1\r\n\r\n";
-    for (std::size_t step = 1; step <= text.size() + 4; ++step) {
-        auto body = chunked();
-        std::size_t taken = 0;
-        const auto all = text + "GET ";
-        for (std::size_t at = 0; at < all.size(); at += step)
-            taken += body.take(std::string_view(all).substr(at, step));
-        EXPECT_TRUE(body.is_done());
-        EXPECT_EQ(taken, text.size()) << step;
-    }
+    const auto text =
+        kChunked + "5\r\nabcde\r\n00A;x=\"y\"\r\n0123456789\r\n0\r\nTrailer: 1\r\nContent-Length: 1\r\n\r\nGET ";
+    for (std::size_t step = 1; step <= text.size(); ++step)
+        EXPECT_EQ(read_all(Reads::requests, text, step), "abcde0123456789<Trailer: 1\r\n>$") << step;
 }
 
 TEST(Body, refuses_chunks_that_can_smuggle_requests) {
-    for (const auto* text : {"\r\n", "+5\r\n", "-5\r\n", "0x5\r\n", " 5\r\n", "5 \r\n", "5\n", "5\rX", "5;a\n",
-                             "5;\x01\r\n", "00000000000000005\r\n", "1\r\nab", "1\r\na\n", "1\r\na\rX", "0\r\n\n",
-                             "0\r\n X: 1\r\n", "0\r\nX: 1\n", "0\r\nX: 1\rX", "0\r\n\rX"}) {
-        auto body = chunked();
-        body.take(text);
-        EXPECT_TRUE(body.is_bad()) << text;
-        EXPECT_FALSE(body.is_done()) << text;
-    }
-    auto body = chunked();
-    body.take("5;" + std::string(10000, 'a'));
-    EXPECT_TRUE(body.is_bad());
+    for (const auto* text : {"\r\n",
+                             "+5\r\n",
+                             "-5\r\n",
+                             "0x5\r\n",
+                             " 5\r\n",
+                             "5 \r\n",
+                             "5\n",
+                             "5\rX",
+                             "5;a\n",
+                             "5;\x01\r\n",
+                             "00000000000000005\r\n",
+                             "1\r\nab",
+                             "1\r\na\n",
+                             "1\r\na\rX",
+                             "0\r\n\n",
+                             "0\r\n X: 1\r\n",
+                             "0\r\nX: 1\n",
+                             "0\r\nX: 1\rX",
+                             "0\r\n\rX",
+                             "5;a\rb\r\n"})
+        EXPECT_THAT(read_all(Reads::requests, kChunked + text + "\r\n0\r\n\r\n"), testing::AnyOf("!", "a!")) << text;
+    EXPECT_EQ(read_all(Reads::requests, kChunked + "5;" + std::string(10000, 'a')), "!");
 }
 
 TEST(Body, ends_after_its_length) {
-    Head head;
-    head.framing = Framing::length;
-    head.length = 5;
-    Body body(head);
-    EXPECT_EQ(body.take("abc"), 3U);
-    EXPECT_FALSE(body.is_done());
-    EXPECT_EQ(body.take("defg"), 2U);
-    EXPECT_TRUE(body.is_done());
+    EXPECT_EQ(read_all(Reads::requests, with("Content-Length: 5\r\n") + "abcdefg", 3), "abcde$");
 }
 
 }  // namespace

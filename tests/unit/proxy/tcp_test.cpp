@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// `forward = "proxy"`: the choice of a server, the slots of servers, and the stream of a connection.
+// `forward = "proxy"`: the choice of a server, and the slots of servers.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lvsd/proxy/http/stream.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
 #include "lvsd/proxy/limits.hpp"
 #include "lvsd/proxy/slot_table.hpp"
@@ -137,32 +136,6 @@ TEST_F(TcpProxy, AServerThatFlapsUsesFewSlots) {
         EXPECT_LT(update(table, {service("a", 100)}), 15);
         update(table, {service("a", 100, Time{})});
     }
-}
-
-TEST_F(TcpProxy, AStreamWaitsAsLongAsItsEndsDo) {
-    model::ProxySettings settings;
-    settings.stream_timeout = {};
-    const ServiceConfig config(Mode::tcp, {Route{}}, settings);
-    Stream stream(config, host(99).address, false, now);
-    stream.on_open(now);
-    stream.on_client(now, "early", config);
-    ASSERT_TRUE(stream.needs_server() && stream.can_retry());
-    stream.on_server_chosen();
-    EXPECT_FALSE(stream.can_retry());
-    EXPECT_EQ(stream.to_server.rest(), "early");
-    stream.to_server.on_sent(5);
-    stream.on_spliced(now, stream.to_client, 100'000);
-    EXPECT_TRUE(stream.wants_client() && !stream.wants_server()) << "a client may write before it reads";
-    stream.on_client_took(now, 100'000);
-    stream.on_client_end(now);
-    stream.on_time(now += 24h * 400);
-    EXPECT_TRUE(stream.ends_server() && stream.wants_server() && !stream.is_over());
-    stream.on_server(now, "error");
-    stream.on_server_lost(now);
-    EXPECT_TRUE(stream.is_aborted() && !stream.is_over() && !stream.ends_client());
-    stream.on_client_took(now, 5);
-    EXPECT_TRUE(stream.is_over());
-    EXPECT_EQ(stream.take_access()->bytes, 100'005U);
 }
 
 }  // namespace

@@ -21,6 +21,8 @@ const wire::Put kPut{
                  {*parse_prefix("10.0.0.0/8")},
                  true,
                  true,
+                 2000,
+                 50,
                  Duration(1),
                  Duration(2),
                  Duration(3),
@@ -66,7 +68,7 @@ TEST(AccessLine, IsForPeopleOrPrograms) {
                         .status = 200,
                         .bytes = 512,
                         .since = Time{},
-                        .server = "10.0.0.1:80"};
+                        .server = Endpoint{IpAddress::from_v4(0x0a000001), 80}};
     const auto later = Time{} + std::chrono::microseconds(3210);
     EXPECT_EQ(access_line(AccessLog::text, "site", "192.0.2.7", access, later),
               "site: 192.0.2.7 \"GET a.org/x\\\"y\" 200 512 bytes in 3.2 ms from 10.0.0.1:80\n");

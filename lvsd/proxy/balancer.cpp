@@ -1,0 +1,490 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/proxy/balancer.hpp"
+
+#include <algorithm>
+#include <ranges>
+
+#include "lvsd/proxy/http/http1_codec.hpp"
+#include "lvsd/proxy/http/http2_codec.hpp"
+#include "lvsd/proxy/http/tunnel_codec.hpp"
+
+namespace lvs::proxy {
+namespace {
+
+using std::chrono::seconds;
+using State = http::Codec::State;
+
+constexpr std::size_t kMaxStreamsOfAll = 10000;
+constexpr Duration kMinLinger = seconds(30);  // a client may send all of a refused upload before it reads
+constexpr Duration kIdleAfterRemoval = seconds(1);
+constexpr Duration kNoSuccessor = std::chrono::hours(1);  // no lvsd has renewed the SharedMemory for so long
+
+std::unique_ptr<http::Codec> client_codec(const ServiceConfig& config) {
+    using enum http::TunnelCodec::Peer;
+    if (config.mode == Mode::http) return std::make_unique<http::Http1ServerCodec>(config.request_limits());
+    return std::make_unique<http::TunnelCodec>(config.mode == Mode::tcp ? tcp_client : tls_client);
+}
+
+// The stream of a connection that is not multiplexed; null: it has none.
+Exchange* only_stream(const Connection& connection) {
+    if (connection.codec->is_multiplexed()) return nullptr;
+    if (connection.is_client) {
+        auto& streams = const_cast<ClientConnection&>(static_cast<const ClientConnection&>(connection)).streams;
+        return streams.empty() ? nullptr : &streams.begin()->second;
+    }
+    const auto& streams = static_cast<const ServerConnection&>(connection).streams;
+    return streams.empty() ? nullptr : streams.begin()->second;
+}
+
+bool has_streams(const Connection& connection) {
+    return connection.is_client ? !static_cast<const ClientConnection&>(connection).streams.empty()
+                                : !static_cast<const ServerConnection&>(connection).streams.empty();
+}
+
+// A copy, because each stream may end while it is handled.
+std::vector<Exchange*> streams_of(Connection& connection) {
+    std::vector<Exchange*> out;
+    if (connection.is_client)
+        for (auto& [id, exchange] : static_cast<ClientConnection&>(connection).streams)
+            out.push_back(&exchange);
+    else
+        for (auto& [id, exchange] : static_cast<ServerConnection&>(connection).streams)
+            out.push_back(exchange);
+    return out;
+}
+
+// Null: the stream has no server.
+Connection* other_side(const Exchange& exchange, const Connection& side) {
+    return side.is_client ? static_cast<Connection*>(exchange.server) : &exchange.client;
+}
+
+// Whether the connection `to` can take more Data of this stream.
+bool has_room(const Exchange& exchange, const Connection* to) {
+    if (to == nullptr || !to->is_open) return false;
+    return to->codec->has_room(to->is_client ? exchange.stream.client().id : exchange.server_stream);
+}
+
+std::size_t size_of(const http::Message& message) {
+    if (const auto* head = http::head_of(message)) return head->fields.bytes();
+    const auto* data = std::get_if<http::Data>(&message);
+    return data == nullptr ? 0 : data->size();
+}
+
+}  // namespace
+
+Balancer::Balancer(SharedMemory& memory, std::size_t row, std::size_t max_clients)
+    : memory_(&memory), limits_(memory, row), max_clients_(max_clients) {}
+
+// ---- connections --------------------------------------------------------------------------------------------
+
+ClientConnection& Balancer::accept(std::shared_ptr<ServiceState> service, const Endpoint& from, const Endpoint& local,
+                                   const Endpoint& listener, bool is_encrypted) {
+    auto& client = add(std::make_unique<ClientConnection>(true, client_codec(*service->config)));
+    client.config = service->config;
+    client.service = std::move(service);
+    client.local = local;
+    client.listener = listener;
+    client.origin.is_encrypted = is_encrypted;
+    on_proxy_header(client, from, local);
+    client.flow.opened = 1;
+    ++clients_;
+    if (client.is_tcp()) ++tcp_clients_;
+    return client;
+}
+
+void Balancer::on_proxy_header(ClientConnection& client, const Endpoint& from, const Endpoint& to) {
+    client.from = from;
+    client.origin.address = to_string(from.address);
+    client.origin.destination = to;
+}
+
+void Balancer::on_open(ClientConnection& client, bool speaks_http2) {
+    client.is_open = true;
+    if (speaks_http2)
+        client.codec =
+            std::make_unique<http::Http2Codec>(http::Http2Codec::Role::server, client.config->request_limits());
+    if (speaks_http2) wake(client);
+    if (client.is_tcp()) decode_unread(client);  // its stream begins without a byte
+}
+
+void Balancer::on_received(Connection& connection, std::string_view bytes) {
+    if (connection.is_client) {
+        auto& client = static_cast<ClientConnection&>(connection);
+        client.flow.in_bytes += bytes.size();
+        if (!std::exchange(client.has_spoken, true) && client.config->mode == Mode::http &&
+            !client.origin.is_encrypted && bytes.starts_with("PRI * HTTP/2.0"))
+            on_open(client, true);
+        renew_config(client);
+    } else if (auto& server = static_cast<ServerConnection&>(connection); server.was_idle) {
+        if (server.output().total_sent() == server.sent_before && !server.codec->is_multiplexed())
+            return lose(server, {Loss::Read::nothing, true, "the server sent bytes before the request"});
+        server.was_idle = false;
+    }
+    if (connection.unread.empty()) decode(connection, bytes);
+    connection.unread.append(bytes);
+    update(connection);
+    wake(connection);
+}
+
+void Balancer::on_input_end(Connection& connection, std::size_t unacknowledged) {
+    connection.has_input_ended = true;
+    decode_unread(connection);
+    if (!connection.is_client && connection.codec->state() == State::closed) {
+        const auto& server = static_cast<ServerConnection&>(connection);
+        const auto sent = server.output().total_sent() - server.sent_before;
+        const bool is_partial = (unacknowledged != 0 || !server.output().is_empty()) && !server.was_shared;
+        using enum Loss::Read;
+        const auto read = unacknowledged >= sent ? nothing : is_partial ? not_all : perhaps_all;
+        if (const auto* only = only_stream(server); only == nullptr || !only->stream.is_flushing())
+            lose(connection, {read, server.was_idle, "the server closed the connection"});
+    }
+    update(connection);
+    wake(connection);
+}
+
+void Balancer::on_failed(Connection& connection, std::string_view reason, bool is_reset) {
+    Loss loss{is_reset ? Loss::Read::not_all : Loss::Read::perhaps_all, false, reason};
+    if (!connection.is_client) {
+        const auto& server = static_cast<ServerConnection&>(connection);
+        loss.was_idle = server.was_idle;
+        if (server.was_shared) loss.read = Loss::Read::perhaps_all;
+        if (server.output().total_sent() == server.sent_before) loss.read = Loss::Read::nothing;
+    }
+    lose(connection, loss);
+}
+
+void Balancer::on_sent(Connection& connection, std::size_t size) {
+    connection.output().on_sent(size);
+    if (connection.is_client) static_cast<ClientConnection&>(connection).flow.out_bytes += size;
+    if (connection.output().size() >= http::Codec::kRoom) return;
+    advance(connection);
+    if (!connection.output().is_empty()) wake(connection);
+}
+
+// Ends the streams of a connection, and then the connection.
+void Balancer::lose(Connection& connection, const Loss& loss) {
+    force(connection,
+          connection.is_client && static_cast<ClientConnection&>(connection).is_tcp() ? Ending::reset : Ending::close);
+    for (auto* exchange : streams_of(connection)) {
+        connection.is_client ? exchange->stream.on_client_lost() : exchange->stream.on_server_lost(loss);
+        update(*exchange);
+    }
+}
+
+void Balancer::force(Connection& connection, Ending ending) {
+    connection.forced = std::max(connection.forced, ending);
+    if (!connection.is_client) unlist(static_cast<ServerConnection&>(connection));
+    wake(connection);
+}
+
+void Balancer::remove(Connection& connection) {
+    LVS_ASSERT(!has_streams(connection));
+    if (connection.is_client) {
+        auto& client = static_cast<ClientConnection&>(connection);
+        while (!client.servers.empty())
+            force(*client.servers.back(), Ending::close);
+        client.flow.closed = 1;
+        client.service->counts[kWholeService].flow.add(client.flow);
+        --clients_;
+        if (client.is_tcp()) --tcp_clients_;
+    }
+    if (connection.is_ready) std::erase(ready_, &connection);
+    const auto index = connection.index;
+    all_.back()->index = index;
+    std::swap(all_[index], all_.back());
+    all_.pop_back();
+}
+
+// ---- what to do ---------------------------------------------------------------------------------------------
+
+Connection* Balancer::next_ready() {
+    if (ready_.empty()) return nullptr;
+    auto* out = ready_.front();
+    ready_.pop_front();
+    out->is_ready = false;
+    return out;
+}
+
+void Balancer::wake(Connection& connection) {
+    if (!std::exchange(connection.is_ready, true)) ready_.push_back(&connection);
+}
+
+void Balancer::advance(Connection& connection) {
+    if (connection.forced != Ending::none) return;
+    if (!connection.unread.empty() || connection.has_input_ended || connection.codec->is_multiplexed()) {
+        connection.codec->flush();
+        decode_unread(connection);
+    }
+    update(connection);
+}
+
+bool Balancer::wants_input(Connection& connection) {
+    if (connection.forced != Ending::none || connection.has_input_ended || !connection.unread.empty()) return false;
+    auto* exchange = only_stream(connection);
+    if (exchange == nullptr) return connection.codec->wants_input();
+    if (connection.is_client && !exchange->stream.expects_request()) return true;
+    // The end of a reused connection should be seen before the request is written.
+    if (!connection.is_client && exchange->server->was_idle) return true;
+    auto* to = other_side(*exchange, connection);
+    if (has_room(*exchange, to)) return true;
+    if (to != nullptr) block(*exchange, *to);
+    return false;
+}
+
+Balancer::Ending Balancer::ending(const Connection& connection) {
+    if (connection.forced != Ending::none) return connection.forced;
+    const auto state = connection.codec->state();
+    if (state == State::open || !connection.is_open || !connection.output().is_empty()) return Ending::none;
+    if (state < State::closed || has_streams(connection)) return Ending::shut_down;
+    return state == State::closed ? Ending::close : Ending::reset;
+}
+
+Connection* Balancer::splice_target(const Connection& from, std::uint64_t& size) {
+    auto* exchange = only_stream(from);
+    size = from.codec->raw_bytes();
+    if (exchange == nullptr || exchange->server == nullptr || size == 0 || exchange->client.origin.is_encrypted)
+        return nullptr;
+    auto* to = other_side(*exchange, from);
+    return to->codec->sends_raw() ? to : nullptr;
+}
+
+void Balancer::await_target(Connection& from) {
+    auto& exchange = *only_stream(from);
+    block(exchange, *other_side(exchange, from));
+}
+
+void Balancer::on_spliced(Connection& from, std::size_t size) {
+    auto& exchange = *only_stream(from);
+    from.codec->skip(size);
+    if (from.is_client) {
+        exchange.client.flow.in_bytes += size;
+        on_event(exchange.client, {exchange.stream.client().id, http::Data{{}, size}});
+    } else {
+        on_event(*exchange.server, {exchange.server_stream, http::Data{{}, size}});
+    }
+    decode_unread(from);
+    update(from);
+}
+
+// ---- messages -----------------------------------------------------------------------------------------------
+
+void Balancer::decode(Connection& connection, std::string_view& bytes) {
+    while (connection.is_open && connection.forced == Ending::none) {
+        if (const auto* only = only_stream(connection); connection.is_client && only && only->stream.is_flushing())
+            return;
+        auto event = connection.codec->decode(bytes, connection.has_input_ended);
+        if (!event) return;
+        connection.is_client ? on_event(static_cast<ClientConnection&>(connection), *std::move(event))
+                             : on_event(static_cast<ServerConnection&>(connection), *std::move(event));
+    }
+}
+
+void Balancer::decode_unread(Connection& connection) {
+    std::string_view rest = connection.unread;
+    decode(connection, rest);
+    if (rest.size() == connection.unread.size()) return;
+    std::string(rest).swap(connection.unread);
+    if (connection.unread.empty()) wake(connection);
+}
+
+void Balancer::on_event(ClientConnection& client, http::Event&& event) {
+    auto found = client.streams.find(event.stream);
+    const bool is_multiplexed = client.codec->is_multiplexed();
+    if (found == client.streams.end()) {
+        const auto* reset = std::get_if<http::Reset>(&event.message);
+        const bool opens = reset != nullptr ? reset->status != 0 : http::head_of(event.message) != nullptr;
+        if (!opens || event.stream <= client.last_stream) return;
+        const bool is_first = std::exchange(client.last_stream, event.stream) == 0;
+        // Each stream may need a socket to a server. `max_clients_` reserves only one such socket for two clients.
+        if (!client.streams.empty() && streams_ >= std::min(max_clients_ - clients_, kMaxStreamsOfAll))
+            return client.codec->send(event.stream, http::Reset{http::ErrorCode::refused_stream});
+        renew_config(client);
+        found = client.streams
+                    .try_emplace(event.stream, client, client.config, client.origin,
+                                 Stream::Side{client.codec.get(), event.stream}, is_first, now_)
+                    .first;
+        if (is_multiplexed) ++streams_;
+        client.was_in_head = false;
+    }
+    auto& exchange = found->second;
+    const bool is_data = std::holds_alternative<http::Data>(event.message);
+    exchange.flow.in_bytes += size_of(event.message);
+    exchange.stream.on_request(now_, std::move(event.message));
+    if (is_data && is_multiplexed && exchange.server != nullptr) {
+        if (!has_room(exchange, exchange.server)) exchange.server->codec->flush();
+        has_room(exchange, exchange.server) ? client.codec->grant(event.stream) : block(exchange, *exchange.server);
+    }
+    update(exchange);
+}
+
+void Balancer::on_event(ServerConnection& server, http::Event&& event) {
+    const auto found = server.streams.find(event.stream);
+    if (found == server.streams.end()) return;
+    auto& exchange = *found->second;
+    const bool is_data = std::holds_alternative<http::Data>(event.message);
+    exchange.flow.out_bytes += size_of(event.message);
+    exchange.stream.on_response(now_, std::move(event.message));
+    // A large body is framed at once, so that has_room() sees it. A small one may share its frame with the End.
+    if (is_data && !has_room(exchange, &exchange.client)) exchange.client.codec->flush();
+    if (is_data && server.codec->is_multiplexed())
+        has_room(exchange, &exchange.client) ? server.codec->grant(event.stream) : block(exchange, exchange.client);
+    update(exchange);
+}
+
+// Draws the consequences from the state of a stream.
+void Balancer::update(Exchange& exchange) {
+    auto& stream = exchange.stream;
+    if (exchange.server != nullptr && stream.server().codec == nullptr) detach(exchange);
+    if (stream.needs_server()) find_server(exchange);
+    if (exchange.server != nullptr) wake(*exchange.server);
+    wake(exchange.client);
+    if (stream.is_over()) return finish(exchange);
+    if (!stream.is_flushing()) return;
+    block(exchange, *exchange.server);
+    block(exchange, exchange.client);
+}
+
+// Draws the consequences from the state of a codec.
+void Balancer::update(Connection& connection) {
+    if (connection.forced != Ending::none) return;
+    connection.codec->flush();
+    if (connection.codec->state() >= State::lingering)
+        for (auto* exchange : streams_of(connection)) {
+            auto& stream = exchange->stream;
+            if (stream.is_flushing() || stream.is_over()) continue;
+            connection.is_client ? stream.on_client_lost()
+                                 : stream.on_server_lost({.reason = "the server ended the connection"});
+            update(*exchange);
+        }
+    unblock(connection);
+    if (!connection.is_client) return relist(static_cast<ServerConnection&>(connection));
+    auto& client = static_cast<ClientConnection&>(connection);
+    if (client.codec->is_in_head() && !std::exchange(client.was_in_head, true)) client.since = now_;
+}
+
+void Balancer::finish(Exchange& exchange) {
+    auto& client = exchange.client;
+    if (exchange.server != nullptr) detach(exchange);
+    if (exchange.queued) std::erase(queue_, &exchange);
+    if (exchange.awaits_client) std::erase(client.blocked, &exchange);
+    record(exchange);
+    if (client.codec->is_multiplexed()) --streams_;
+    client.since = now_;
+    client.streams.erase(exchange.stream.client().id);
+}
+
+void Balancer::record(const Exchange& exchange) {
+    const auto& client = exchange.client;
+    const auto& stream = exchange.stream;
+    const auto& access = stream.access();
+    if (access.route != 0) {
+        auto& counts = client.service->counts[access.route];
+        ++counts.responses[std::min(static_cast<std::size_t>(access.status / 100), counts.responses.size() - 1)];
+        counts.duration.observe(now_ - access.since);
+    }
+    const bool is_on = client.config->settings.access_log != AccessLog::off;
+    const bool is_own_error = access.status >= 502 && access.status <= 504 && !access.reason.empty();
+    if (!is_on && !is_own_error) return;
+    auto& out = records_.emplace_back(client.service, client.config, client.origin.address, access).access;
+    out.method = stream.request().method;
+    out.host = stream.request().host;
+    out.target = is_on ? stream.request().target : stream.request().path();  // a query can hold secrets
+    if (client.is_tcp() || client.listener != client.local) out.to = to_string(client.origin.destination);
+}
+
+// ---- flow control -------------------------------------------------------------------------------------------
+
+void Balancer::block(Exchange& exchange, Connection& on) {
+    if (!std::exchange(on.is_client ? exchange.awaits_client : exchange.awaits_server, true))
+        on.blocked.push_back(&exchange);
+}
+
+// The sources go to the front of the ready list. So they read before the streams that have just filled the connection.
+void Balancer::unblock(Connection& connection) {
+    if (connection.blocked.empty()) return;
+    const auto blocked = std::exchange(connection.blocked, {});
+    for (auto* exchange : blocked | std::views::reverse) {
+        if (!exchange->stream.is_over() && (exchange->stream.is_flushing() || !has_room(*exchange, &connection))) {
+            connection.blocked.push_back(exchange);
+            continue;
+        }
+        (connection.is_client ? exchange->awaits_client : exchange->awaits_server) = false;
+        auto* source = other_side(*exchange, connection);
+        if (exchange->stream.is_over()) {
+            update(*exchange);
+        } else if (source != nullptr) {
+            source->codec->grant(connection.is_client ? exchange->server_stream : exchange->stream.client().id);
+            if (!std::exchange(source->is_ready, true)) ready_.push_front(source);
+        }
+    }
+    std::ranges::reverse(connection.blocked);
+}
+
+// ---- time ---------------------------------------------------------------------------------------------------
+
+void Balancer::renew_config(ClientConnection& client) {
+    const auto& latest = client.service->config;
+    if (latest == client.config || latest->mode != client.config->mode) return;
+    client.config = latest;
+    client.codec->set_limits(latest->request_limits());
+    if (client.is_tcp() && !client.streams.empty()) client.streams.begin()->second.stream.set_config(latest);
+}
+
+void Balancer::on_second() {
+    for (std::size_t i = 0; i < all_.size(); ++i) {
+        auto& connection = *all_[i];
+        if (connection.forced != Ending::none) continue;
+        on_progress(connection);
+        connection.is_client ? on_second(static_cast<ClientConnection&>(connection))
+                             : on_second(static_cast<ServerConnection&>(connection));
+    }
+}
+
+// A peer that takes bytes is slow but alive.
+void Balancer::on_progress(Connection& connection) {
+    const auto progress = connection.codec->progress();
+    if (std::exchange(connection.seen_progress, progress) == progress) return;
+    if (connection.is_client && !static_cast<ClientConnection&>(connection).was_in_head) connection.since = now_;
+    for (auto* exchange : connection.blocked)
+        exchange->stream.on_progress(now_);
+    if (auto* only = only_stream(connection); only != nullptr && !connection.output().is_empty())
+        only->stream.on_progress(now_);
+}
+
+void Balancer::on_second(ClientConnection& client) {
+    if (end_ && now_ >= *end_ && (!client.is_tcp() || now_ - kNoSuccessor >= memory_->renewed.load()))
+        return lose(client, {});
+    renew_config(client);
+    auto& service = *client.service;
+    if (client.flow != Flow{}) service.counts[kWholeService].flow.add(std::exchange(client.flow, {}));
+    for (auto* exchange : streams_of(client)) {
+        count(*exchange);
+        if (client.is_tcp() && exchange->server != nullptr && exchange->server->is_open)
+            client.config->scheduler->renew(*memory_, now_, client.from.address, exchange->slot);
+        exchange->stream.on_time(now_);
+        if (!exchange->stream.is_over()) continue;
+        if (exchange->server != nullptr) exchange->server->codec->drain();  // a shared connection may be dead
+        update(*exchange);
+    }
+    const bool is_removed = !client.is_tcp() && !std::ranges::binary_search(service.addresses, client.listener);
+    const bool drains = end_ || is_removed || service.config != client.config;
+    if (drains) client.codec->drain();
+    const auto state = client.codec->state();
+    if ((drains && client.codec->is_multiplexed()) || state == State::aborted) wake(client);
+    if (!client.streams.empty()) return;
+    const auto& settings = client.config->settings;
+    const bool is_idle = state == State::open && !client.was_in_head && client.output().is_empty();
+    auto timeout = client.last_stream == 0 || client.was_in_head ? settings.header_timeout : settings.idle_timeout;
+    if (client.last_stream == 0 && client.codec->is_multiplexed()) timeout = settings.idle_timeout;
+    if (state != State::open) timeout = std::max(settings.idle_timeout, kMinLinger);
+    if (is_removed && is_idle && !client.codec->is_multiplexed()) timeout = kIdleAfterRemoval;
+    if (now_ - client.since < timeout) return;
+    if (state == State::aborted) return force(client, Ending::reset);
+    if (state != State::open || !client.is_open || !client.output().is_empty()) return lose(client, {});
+    client.codec->time_out();
+    client.since = now_;
+    decode_unread(client);
+    wake(client);
+}
+
+}  // namespace lvs::proxy

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The deciding part of a worker: it joins the connections of clients and servers. Bytes and time go in, and bytes come
+// out; it has no socket and no clock. The driver (io/worker.hpp) serves the connections that next_ready() returns.
+//
+//   client ── Codec ──┬─ Stream ─┬── Codec ── server        a codec for each connection (http/codec.hpp),
+//                     └─ Stream ─┘                          a Stream for each request (http/stream.hpp)
+//
+// Servers. Clients share the connections to servers, except for those that carry something of one client: a login, a
+// PROXY protocol header, its address, or leftovers. An idle connection closes by age only, so a burst finds its
+// connections again. An HTTP/2 server gets as many streams on one connection as it allows. A request waits in one queue
+// if its servers are at their limit, or if it needs a file from lvsd.
+//
+// Flow control. A side is read only while the other side has room. Streams that wait for room get it in turn.
+//
+// Reloads. A stream keeps the ServiceConfig that it began with. If its service changes the mode, a connection keeps the
+// old ServiceConfig and closes after its next response. If its address is removed, it also closes when it is idle.
+#pragma once
+
+#include <deque>
+#include <utility>
+
+#include "lvsd/proxy/connection.hpp"
+#include "lvsd/proxy/limits.hpp"
+
+namespace lvs::proxy {
+
+class Balancer {
+public:
+    using Ending = Connection::Ending;
+    // An ended stream that belongs into a log.
+    struct Record {
+        std::shared_ptr<ServiceState> service;
+        std::shared_ptr<ServiceConfig> config;
+        std::string client;
+        Access access;
+    };
+
+    // `max_clients`: clients, and further streams of HTTP/2, need descriptors for servers. `row`: see SharedMemory.
+    Balancer(SharedMemory& memory, std::size_t row, std::size_t max_clients);
+    void set_time(Time now) { now_ = now; }  // for the following calls
+
+    // ---- connections; each one exists until remove()
+    [[nodiscard]] bool has_room_for_client() const { return clients_ + tcp_clients_ / 3 < max_clients_; }
+    ClientConnection& accept(std::shared_ptr<ServiceState> service, const Endpoint& from, const Endpoint& local,
+                             const Endpoint& listener, bool is_encrypted);
+    static void on_proxy_header(ClientConnection& client, const Endpoint& from, const Endpoint& to);
+    void on_open(ClientConnection& client, bool speaks_http2);  // after the PROXY header and the TLS handshake
+    void on_connected(ServerConnection& server);
+    void on_received(Connection& connection, std::string_view bytes);
+    // The peer has closed its side. It had not acknowledged the last `unacknowledged` bytes by then; 0 if unknown.
+    void on_input_end(Connection& connection, std::size_t unacknowledged);
+    // `is_reset`: the peer sent a TCP reset, as a server does that closes with unread bytes. `reason` is static text.
+    void on_failed(Connection& connection, std::string_view reason, bool is_reset);
+    void on_sent(Connection& connection, std::size_t size);
+    void remove(Connection& connection);  // after Ending::close or Ending::reset
+
+    // ---- what to do
+    // A connection that may have something to read, to write or to end; null: none. A server without a socket needs one.
+    [[nodiscard]] Connection* next_ready();
+    [[nodiscard]] std::size_t ready_count() const { return ready_.size(); }
+    void wake(Connection& connection);
+    void advance(Connection& connection);  // call it before the following three, and before writing the output
+    [[nodiscard]] bool wants_input(Connection& connection);
+    [[nodiscard]] static Ending ending(const Connection& connection);
+    // The connection that takes the next `size` input bytes of `from` unchanged; null: none.
+    [[nodiscard]] static Connection* splice_target(const Connection& from, std::uint64_t& size);
+    static void await_target(Connection& from);           // wakes `from` when the target has sent some of its output
+    void on_spliced(Connection& from, std::size_t size);  // they are now Output::piped of the target
+    [[nodiscard]] std::vector<Record> take_records() { return std::exchange(records_, {}); }
+
+    // ---- time
+    void on_second();        // timeouts, counters, and the effects of reloads on open connections
+    void apply_deadlines();  // call it before the events of each turn, so no byte reaches a server after its deadline
+    // Call it every millisecond while requests wait, because other workers do not signal that a server has room again.
+    void serve_queue();
+    [[nodiscard]] bool has_queue() const { return !queue_.empty(); }
+    // Each connection closes after its next response. At `end`, the rest is cut; Mode::tcp only if no lvsd follows.
+    void drain(Time end) { end_ = end; }
+    void close_idle_servers();
+
+    // ---- the files of routes with `webroot`
+    [[nodiscard]] bool wants_files() const;
+    void on_files_requested() { files_requested_ = now_; }
+    void on_files(std::map<std::string, std::string> files);
+
+    [[nodiscard]] std::size_t clients() const { return clients_; }
+    [[nodiscard]] std::size_t tcp_clients() const { return tcp_clients_; }
+    [[nodiscard]] const std::vector<std::unique_ptr<Connection>>& connections() const { return all_; }
+
+private:
+    template <class T>
+    T& add(std::unique_ptr<T> connection);
+    void decode(Connection& connection, std::string_view& bytes);
+    void decode_unread(Connection& connection);
+    void on_event(ClientConnection& client, http::Event&& event);
+    void on_event(ServerConnection& server, http::Event&& event);
+    void update(Connection& connection);
+    void update(Exchange& exchange);
+    void finish(Exchange& exchange);
+    void record(const Exchange& exchange);
+    static void block(Exchange& exchange, Connection& on);
+    void unblock(Connection& connection);
+    void lose(Connection& connection, const Loss& loss);
+    void force(Connection& connection, Ending ending);
+    static void renew_config(ClientConnection& client);
+    void on_second(ClientConnection& client);
+    void on_progress(Connection& connection);
+
+    // balancer_servers.cpp
+    void find_server(Exchange& exchange);
+    [[nodiscard]] bool serve(Exchange& exchange);
+    [[nodiscard]] const Member* pinned_server(const Exchange& exchange, Scheduler::Avoided avoided) const;
+    [[nodiscard]] bool take_place(const Exchange& exchange, const Member& server);
+    [[nodiscard]] ServerConnection* connection_for(Exchange& exchange, const Member& member);
+    ServerConnection& connect(const Exchange& exchange, const Member& member, ServerList* home);
+    void attach(Exchange& exchange, ServerConnection& server);
+    void detach(Exchange& exchange);
+    void relist(ServerConnection& server);
+    static void unlist(ServerConnection& server);
+    static void count(Exchange& exchange);
+    void on_second(ServerConnection& server);
+
+    SharedMemory* memory_;
+    Limits limits_;
+    Time now_{};
+    std::optional<Time> end_;
+    std::size_t max_clients_, clients_ = 0;
+    std::size_t tcp_clients_ = 0;  // the part of `clients_` with Mode::tcp
+    std::size_t streams_ = 0;      // the streams of all multiplexed clients
+    std::vector<std::unique_ptr<Connection>> all_;
+    std::deque<Connection*> ready_;
+    std::unordered_map<std::uint64_t, ServerList> shared_;  // by stats_key() of the server, and its protocol
+    std::vector<Exchange*> queue_;                          // the oldest first
+    std::vector<Record> records_;
+    std::uint64_t seen_cuts_ = 0;
+    Time next_deadline_ = Time::max();  // the earliest one of the slots in use
+    std::map<std::string, std::string> files_;
+    Time files_time_{}, files_requested_{};  // the request times of `files_` and of the next ones
+    bool needs_files_ = false;
+};
+
+template <class T>
+T& Balancer::add(std::unique_ptr<T> connection) {
+    connection->index = all_.size();
+    connection->since = now_;
+    return static_cast<T&>(*all_.emplace_back(std::move(connection)));
+}
+
+}  // namespace lvs::proxy

@@ -1,0 +1,294 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The Balancer's choice of a server, and its connections to servers.
+#include <algorithm>
+#include <ranges>
+
+#include "lvsd/proxy/balancer.hpp"
+#include "lvsd/proxy/http/http1_codec.hpp"
+#include "lvsd/proxy/http/http2_codec.hpp"
+#include "lvsd/proxy/http/tunnel_codec.hpp"
+#include "lvsd/proxy/proxy_protocol.hpp"
+
+namespace lvs::proxy {
+namespace {
+
+using Capacity = http::Codec::Capacity;
+
+constexpr Duration kIdleServer = std::chrono::seconds(4);
+constexpr std::ptrdiff_t kLoginsPerClient = 4;  // idle connections with a login have no timeout of their own
+constexpr std::size_t kMaxTries = 3;            // servers for one request
+constexpr std::size_t kMaxQueue = 2048;
+constexpr Duration kFilesPause = std::chrono::milliseconds(100);  // rate limit for asking lvsd to read files
+
+bool speaks_http2(const Stream& stream) {
+    return stream.route().settings.server_protocol == model::ServerProtocol::http2;
+}
+
+std::unique_ptr<http::Codec> server_codec(const Stream& stream) {
+    if (stream.is_tunnel()) return std::make_unique<http::TunnelCodec>(http::TunnelCodec::Peer::server);
+    if (!speaks_http2(stream)) return std::make_unique<http::Http1ClientCodec>();
+    return std::make_unique<http::Http2Codec>(http::Http2Codec::Role::client, http::kResponseLimits);
+}
+
+}  // namespace
+
+// ---- the choice of a server ---------------------------------------------------------------------------------
+
+void Balancer::find_server(Exchange& exchange) {
+    if (exchange.queued || serve(exchange)) return;
+    // Requests for files are queued only while the queue is less than half full.
+    if (queue_.size() >= (exchange.stream.file().empty() ? kMaxQueue : kMaxQueue / 2))
+        return exchange.stream.on_no_server("the queue is full");
+    exchange.queued = now_;
+    queue_.push_back(&exchange);
+}
+
+void Balancer::serve_queue() {
+    limits_.forget_waiting();
+    needs_files_ = false;
+    const ServiceConfig::PreparedRoute* full = nullptr;  // later requests of this route need not try
+    for (auto* each : std::exchange(queue_, {})) {
+        auto& stream = each->stream;
+        renew_config(each->client);
+        if (&stream.route() == full || !serve(*each)) {
+            if (pinned_server(*each, {}) == nullptr && stream.failed().empty()) full = &stream.route();
+            needs_files_ |= !stream.route().settings.webroot.empty();
+            if (now_ - *each->queued < stream.config().settings.queue_timeout) {
+                queue_.push_back(each);
+                continue;
+            }
+            stream.on_no_server("no server had room within queue_timeout");
+        }
+        each->queued.reset();
+        update(*each);
+    }
+}
+
+bool Balancer::wants_files() const {
+    return needs_files_ && files_requested_ == files_time_ && now_ - files_time_ >= kFilesPause;
+}
+
+void Balancer::on_files(std::map<std::string, std::string> files) {
+    files_ = std::move(files);
+    files_time_ = files_requested_;
+}
+
+// The server of a persistent client, of the client's cookie or of its latest login; null: any will do. The cookie comes
+// first, so that all connections of a browser end up at one server. But the steps of a login stay together.
+const Member* Balancer::pinned_server(const Exchange& exchange, Scheduler::Avoided avoided) const {
+    const auto& stream = exchange.stream;
+    if (const auto& scheduler = stream.config().scheduler)
+        return scheduler->pinned(*memory_, now_, exchange.client.from.address, avoided);
+    if (!avoided.empty()) return nullptr;
+    const auto& pool = stream.route().pool;
+    const auto* sticky = stream.sticky() != 0 ? pool.find(stream.sticky()) : nullptr;
+    if (sticky != nullptr && !stream.logs_in()) return sticky;
+    for (const auto* each : exchange.client.servers | std::views::reverse)
+        if (const auto* member = each->has_login ? pool.find(stats_key(each->address)) : nullptr) return member;
+    return sticky;
+}
+
+// False: the server is at its limit, or lvsd has taken it out and the Put with its successor is on the way.
+bool Balancer::take_place(const Exchange& exchange, const Member& server) {
+    if (exchange.client.is_tcp()) {
+        const Time deadline = memory_->slots[server.slot].deadline;
+        if (deadline <= now_) return false;
+        next_deadline_ = std::min(next_deadline_, deadline);
+    }
+    return limits_.take(server, exchange.queued.value_or(now_));
+}
+
+// Gives the request a server or a response. False: it must wait.
+bool Balancer::serve(Exchange& exchange) {
+    auto& stream = exchange.stream;
+    const auto since = exchange.queued.value_or(now_);
+    if (const auto file = stream.file(); !file.empty()) {
+        if (files_time_ < since) return false;  // the file may be newer than the list
+        const auto found = files_.find(file);
+        stream.on_file(found == files_.end() ? nullptr : &found->second);
+        return true;
+    }
+    auto& client = exchange.client;
+    renew_config(client);
+    auto& route = stream.route();
+    const auto& scheduler = stream.config().scheduler;
+    auto avoided = stream.failed();
+    std::vector<std::uint16_t> full;
+    while (stream.failed().size() < (route.scheduling.retries ? kMaxTries : 1)) {
+        const auto* pinned = pinned_server(exchange, avoided);
+        const auto* chosen = pinned;
+        if (chosen == nullptr)
+            chosen = scheduler ? scheduler->choose(*memory_, client.from, avoided) : route.pool.choose(avoided);
+        if (chosen == nullptr) break;
+        if (!take_place(exchange, *chosen)) {
+            full.push_back(chosen->slot);
+            if (pinned != nullptr) break;
+            avoided.push_back(chosen->address);
+        } else if (scheduler && !scheduler->pin(*memory_, now_, client.from.address, *chosen, avoided)) {
+            limits_.give_back(chosen->slot);
+        } else if (auto* server = connection_for(exchange, *chosen)) {
+            exchange.slot = chosen->slot;
+            attach(exchange, *server);
+            return true;
+        } else {
+            limits_.give_back(chosen->slot);
+            return false;
+        }
+    }
+    for (const auto slot : full)
+        limits_.wait(slot, since);
+    if (full.empty()) stream.on_no_server("no server is up");
+    return full.empty();
+}
+
+// ---- the choice of a connection -----------------------------------------------------------------------------
+
+// Null: the request must wait for a new HTTP/2 connection, which will probably have room for it.
+ServerConnection* Balancer::connection_for(Exchange& exchange, const Member& member) {
+    const auto& stream = exchange.stream;
+    if (stream.is_tunnel()) return &connect(exchange, member, nullptr);
+    const bool is_http2 = speaks_http2(stream);
+    const auto latest_of = [&](const ServerList& list, bool needs_login) {
+        const auto found = std::find_if(list.rbegin(), list.rend(), [&](const ServerConnection* each) {
+            return (each->has_login || !needs_login) && each->address == member.address &&
+                   each->codec->is_multiplexed() == is_http2;
+        });
+        return found == list.rend() ? nullptr : *found;
+    };
+    const auto& settings = stream.config().settings;
+    const bool is_private = stream.logs_in() || settings.transparent || settings.proxy_protocol != ProxyProtocol::off;
+    auto& own = exchange.client.servers;
+    auto& home = is_private ? own : shared_[stats_key(member.address) + (is_http2 ? 1 : 0)];
+    auto* found = latest_of(own, true);
+    if (found == nullptr) found = latest_of(own, false);
+    if (found == nullptr) found = latest_of(home, false);
+    if (found == nullptr) return &connect(exchange, member, &home);
+    if (is_http2) return found->codec->capacity() == Capacity::unknown ? nullptr : found;
+    if (found->has_login || stream.logs_in() ? !stream.has_lost_idle() : stream.may_reuse(now_ - found->since))
+        return found;
+    // The new connection replaces an idle one. A TCP reset leaves no port in TIME_WAIT, however often that happens.
+    if (!found->has_login) force(found->is_private ? *found : *home.front(), Ending::reset);
+    return &connect(exchange, member, &home);
+}
+
+ServerConnection& Balancer::connect(const Exchange& exchange, const Member& member, ServerList* home) {
+    const auto& client = exchange.client;
+    const auto& config = exchange.stream.config();
+    auto& server = add(std::make_unique<ServerConnection>(false, server_codec(exchange.stream)));
+    server.address = member.address;
+    server.to = {member.address.address, member.follows_port ? client.local.port : member.address.port};
+    // A loopback server cannot answer a client's address. The module binds no connection to it either.
+    if (config.settings.transparent && !(config.binds_late && server.to.address.is_loopback()))
+        server.from = client.from.address;
+    server.home = home;
+    server.is_private = home == &client.servers;
+    server.output().bytes = proxy_header(config.settings.proxy_protocol, client.from, client.origin.destination);
+    return server;
+}
+
+void Balancer::attach(Exchange& exchange, ServerConnection& server) {
+    if (server.is_open && server.streams.empty()) {
+        server.was_idle = true;
+        server.sent_before = server.output().total_sent();
+    }
+    server.was_shared = !server.streams.empty();
+    server.has_login |= exchange.stream.logs_in();
+    exchange.server = &server;
+    exchange.server_stream = server.codec->open_stream();
+    exchange.flow.opened = 1;
+    server.streams.emplace(exchange.server_stream, &exchange);
+    exchange.stream.attach({server.codec.get(), exchange.server_stream}, server.address, server.to.port);
+    if (server.is_open) exchange.stream.on_connected();
+    if (exchange.stream.expects_request() && exchange.client.codec->is_multiplexed())
+        block(exchange, server);  // for the Data that came while it had no server
+    relist(server);
+}
+
+void Balancer::on_connected(ServerConnection& server) {
+    server.is_open = true;
+    for (auto& [id, exchange] : server.streams)
+        exchange->stream.on_connected();
+}
+
+void Balancer::detach(Exchange& exchange) {
+    auto& server = *exchange.server;
+    limits_.give_back(std::exchange(exchange.slot, SharedMemory::kNoSlot));
+    exchange.flow.closed = 1;
+    count(exchange);
+    if (std::exchange(exchange.awaits_server, false)) std::erase(server.blocked, &exchange);
+    server.streams.erase(exchange.server_stream);
+    exchange.server = nullptr;
+    if (server.is_open) server.since = now_;
+    if (server.codec->capacity() == Capacity::client) {
+        server.home = &exchange.client.servers;
+        server.is_private = true;
+    }
+    wake(server);
+    relist(server);
+    auto& own = exchange.client.servers;
+    const auto is_idle_login = [](const ServerConnection* each) { return each->has_login && each->streams.empty(); };
+    if (std::ranges::count_if(own, is_idle_login) > kLoginsPerClient)
+        force(**std::ranges::find_if(own, is_idle_login), Ending::close);
+}
+
+// A connection is listed while it can take a stream. If it cannot and has none, it ends.
+void Balancer::relist(ServerConnection& server) {
+    if (server.forced != Ending::none) return;
+    if (server.home != nullptr && server.codec->capacity() != Capacity::none) {
+        if (!std::exchange(server.is_listed, true)) server.home->push_back(&server);
+    } else if (server.streams.empty()) {
+        force(server, server.codec->state() == http::Codec::State::aborted ? Ending::reset : Ending::close);
+    } else {
+        unlist(server);
+    }
+}
+
+void Balancer::unlist(ServerConnection& server) {
+    if (!std::exchange(server.is_listed, false)) return;
+    server.home->erase(std::prev(std::find(server.home->rbegin(), server.home->rend(), &server).base()));
+}
+
+void Balancer::count(Exchange& exchange) {
+    if (exchange.server == nullptr || exchange.flow == Flow{}) return;
+    exchange.client.service->counts[stats_key(exchange.server->address)].flow.add(std::exchange(exchange.flow, {}));
+}
+
+// ---- time ---------------------------------------------------------------------------------------------------
+
+void Balancer::on_second(ServerConnection& server) {
+    if (server.streams.empty()) {
+        if (!server.has_login && now_ - server.since >= kIdleServer) force(server, Ending::close);
+    } else if (!server.is_open) {
+        if (now_ - server.since >= server.streams.begin()->second->stream.config().settings.connect_timeout)
+            lose(server, {Loss::Read::nothing, false, "no connection within connect_timeout"});
+    }
+}
+
+void Balancer::close_idle_servers() {
+    for (auto& [key, list] : shared_)
+        for (auto* server : ServerList(list))
+            if (server->streams.empty()) force(*server, Ending::close);
+}
+
+void Balancer::apply_deadlines() {
+    if (tcp_clients_ == 0 || (memory_->cuts == seen_cuts_ && now_ < next_deadline_)) return;
+    seen_cuts_ = memory_->cuts;
+    next_deadline_ = Time::max();
+    for (std::size_t i = 0; i < all_.size(); ++i) {
+        if (!all_[i]->is_client) continue;
+        auto& client = static_cast<ClientConnection&>(*all_[i]);
+        if (!client.is_tcp() || client.streams.empty()) continue;
+        const auto& exchange = client.streams.begin()->second;
+        if (exchange.server == nullptr) continue;
+        const Time deadline = memory_->slots[exchange.slot].deadline;
+        if (deadline > now_)
+            next_deadline_ = std::min(next_deadline_, deadline);
+        else if (exchange.server->is_open)
+            lose(client, {});
+        else
+            lose(*exchange.server, {Loss::Read::nothing, false, "the server was taken out"});
+    }
+}
+
+}  // namespace lvs::proxy

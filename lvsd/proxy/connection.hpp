@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The connections and streams of a Balancer. The driver reads them; only the Balancer changes them.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <unordered_map>
+#include <vector>
+
+#include "lvsd/proxy/http/stream.hpp"
+#include "lvsd/proxy/shared_memory.hpp"
+#include "lvsd/proxy/stats.hpp"
+
+namespace lvs::proxy {
+
+// A virtual service in one worker. Owners: the driver and the connections of its clients.
+struct ServiceState {
+    std::string name;
+    std::shared_ptr<ServiceConfig> config;             // for new streams
+    std::vector<Endpoint> addresses;                   // it listens on them, sorted; empty: a reload has removed it
+    std::unordered_map<std::uint64_t, Counts> counts;  // by part; not yet reported
+};
+
+struct ClientConnection;
+struct ServerConnection;
+using ServerList = std::vector<ServerConnection*>;  // the latest last
+
+// A Stream, and its place in the Balancer.
+struct Exchange {
+    template <class... Arguments>
+    explicit Exchange(ClientConnection& of, Arguments&&... arguments)
+        : stream(std::forward<Arguments>(arguments)...), client(of) {}
+    Stream stream;
+    ClientConnection& client;
+    ServerConnection* server = nullptr;
+    http::StreamId server_stream = 0;
+    std::uint16_t slot = SharedMemory::kNoSlot;         // counts the request
+    std::optional<Time> queued;                         // when it began to wait for a server
+    bool awaits_client = false, awaits_server = false;  // it is in `blocked` of that connection
+    Flow flow;                                          // not yet in the counts of the server
+};
+
+struct Connection {
+    // The driver's next step with the socket.
+    enum class Ending : std::uint8_t { none, shut_down, close, reset };
+
+    Connection(bool of_client, std::unique_ptr<http::Codec> with) : codec(std::move(with)), is_client(of_client) {}
+    Connection(const Connection&) = delete;
+    Connection& operator=(const Connection&) = delete;
+    virtual ~Connection() = default;
+    [[nodiscard]] http::Output& output() const { return codec->output; }
+
+    std::unique_ptr<http::Codec> codec;
+    std::string unread;              // received, but the codec has not taken it yet
+    std::vector<Exchange*> blocked;  // they wait until the codec has room or has sent everything; the oldest first
+    Time since;                      // the latest event that counts for its timeout
+    std::uint64_t seen_progress = 0;
+    std::size_t index = 0;  // in the list of all
+    int socket = -1;        // for the driver
+    bool is_client;
+    bool is_ready = false;  // it is in the list for next_ready()
+    bool is_open = false;   // a client's handshakes are done, or a server has accepted the connection
+    bool has_input_ended = false;
+    Ending forced = Ending::none;  // close or reset at once, whatever the output holds
+};
+
+struct ClientConnection : Connection {
+    using Connection::Connection;
+    [[nodiscard]] bool is_tcp() const { return config->mode == Mode::tcp; }
+
+    std::shared_ptr<ServiceState> service;
+    std::shared_ptr<ServiceConfig> config;  // the latest one with the mode that the connection began with
+    Endpoint from;
+    Endpoint local, listener;  // they differ if the service listens on all addresses
+    Origin origin;             // with the PROXY protocol, its addresses and `from` are those of the header
+    std::map<http::StreamId, Exchange> streams;
+    http::StreamId last_stream = 0;
+    ServerList servers;  // only this client may use them
+    Flow flow;           // not yet in the counts of the service
+    bool has_spoken = false, was_in_head = false;
+};
+
+struct ServerConnection : Connection {
+    using Connection::Connection;
+
+    Endpoint address;               // as configured
+    Endpoint to;                    // the driver connects to it
+    std::optional<IpAddress> from;  // with `transparent`: the driver binds to it
+    std::map<http::StreamId, Exchange*> streams;
+    ServerList* home = nullptr;     // holds the connection while it can take a stream; null for a tunnel
+    std::uint64_t sent_before = 0;  // Output::total_sent() when it was last idle
+    bool is_listed = false;
+    bool is_private = false;  // `home` belongs to a client
+    bool has_login = false;   // the server knows its user
+    bool was_idle = false;    // as in Loss
+    bool was_shared = false;  // since it was idle; then unread bytes may belong to another stream
+};
+
+}  // namespace lvs::proxy

@@ -1,0 +1,334 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The system calls of a Worker for clients and servers.
+#include <fcntl.h>
+#include <linux/sockios.h>
+#include <netinet/tcp.h>
+#include <openssl/err.h>
+#include <sys/ioctl.h>
+
+#include <algorithm>
+#include <cstring>
+
+#include "lvsd/proxy/io/worker_sources.hpp"
+#include "lvsd/runtime/socket_options.hpp"
+
+namespace lvs::proxy {
+namespace {
+
+using Ending = Connection::Ending;
+
+constexpr int kAcceptsPerTurn = 64;
+constexpr std::size_t kFewSockets = 32;
+constexpr std::size_t kTlsRecord = 16384;
+// Linux gives one user 64 MiB of pipes. A socket without a pipe copies its bytes.
+constexpr int kPipeSize = 1024 * 1024;
+constexpr std::size_t kMaxPipes = 32;
+constexpr std::uint64_t kMinSplice = 32 * 1024;  // bytes that are left of a body
+
+// Converts the result of SSL_read() or SSL_write() to that of a system call. SSL_get_error() needs an empty error
+// queue, so the worker clears the queue after every OpenSSL call that can fail.
+ssize_t tls_result(const SSL* connection, int result) {
+    if (result > 0) return result;
+    const int error = SSL_get_error(connection, result);
+    ERR_clear_error();
+    errno = error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE ? EAGAIN : ECONNRESET;
+    return error == SSL_ERROR_ZERO_RETURN ? 0 : -1;
+}
+
+// SIOCOUTQ: the bytes that are not acknowledged. SIOCOUTQNSD: the bytes that are not sent.
+std::size_t queued_bytes(int socket, unsigned long request) {
+    int size = 0;
+    return ::ioctl(socket, request, &size) == 0 ? static_cast<std::size_t>(size) : 0;
+}
+
+// Unlike strerror(), this reads no locale, and its text is static.
+std::string_view text_of(int error) {
+    const char* text = strerrordesc_np(error);
+    return text == nullptr ? "Unknown error" : text;
+}
+
+}  // namespace
+
+// ---- new connections ----------------------------------------------------------------------------------------
+
+void Worker::accept(Listener& listener) {
+    auto& service = *listener.service;
+    if (!balancer_->has_room_for_client()) return pause(listener);
+    for (int i = 0; i < kAcceptsPerTurn && balancer_->has_room_for_client(); ++i) {
+        sockaddr_storage from{};
+        socklen_t size = sizeof from;
+        Fd fd(accept4(listener.fd.get(), reinterpret_cast<sockaddr*>(&from), &size, SOCK_NONBLOCK | SOCK_CLOEXEC));
+        if (!fd) {
+            if (is_shortage(errno)) pause(listener);
+            return;
+        }
+        set_option(fd.get(), IPPROTO_TCP, TCP_NODELAY, 1);
+        const bool is_wildcard = listener.address.address.is_unspecified();
+        auto& client = balancer_->accept(listener.service, endpoint_of(from),
+                                         is_wildcard ? local_end_of(fd.get()) : listener.address, listener.address,
+                                         service.certificates != nullptr);
+        auto& socket = add_source(std::make_unique<Socket>(std::move(fd), client));
+        for (const auto& network : client.config->settings.proxy_protocol_from)
+            socket.owes_header |= contains(network, client.from.address);
+        socket.certificates = service.certificates;
+        if (socket.certificates) socket.tls = socket.certificates->accept(socket.fd.get(), !client.is_tcp());
+        if (socket.tls) tickets_.attach(socket.tls.get(), service.name);
+        // A service that has connected to itself would do so for ever.
+        const bool is_loop = client.is_tcp() && is_wildcard && is_server_of(*client.config, client.local);
+        if (is_loop || (socket.certificates && !socket.tls) || !watch(socket, kStream))
+            balancer_->on_failed(client, {}, false);
+        else if (!socket.owes_header && !socket.tls)
+            balancer_->on_open(client, false);
+    }
+}
+
+// New clients wait in the accept queue. on_second() resumes the listener.
+void Worker::pause(Listener& listener) {
+    static_cast<void>(epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, listener.fd.get(), nullptr));
+    paused_.push_back(&listener);
+    balancer_->close_idle_servers();
+}
+
+Fd Worker::take_transparent_socket(bool is_v6) {
+    auto& [sockets, is_requested] = socket_pools_[is_v6 ? 1 : 0];
+    if (sockets.size() < kFewSockets && !is_requested) is_requested = send_report(wire::WantSockets{is_v6});
+    if (sockets.empty()) return {};
+    auto out = std::move(sockets.back());
+    sockets.pop_back();
+    return out;
+}
+
+void Worker::dial(ServerConnection& server) {
+    const auto fail = [&](int error) { balancer_->on_failed(server, text_of(error), false); };
+    if (server.from && server.from->is_unspecified())
+        return fail(EADDRNOTAVAIL);  // bind() would choose our own address
+    const bool is_v6 = !server.to.address.is_v4();
+    auto fd = server.from ? take_transparent_socket(is_v6)
+                          : Fd(::socket(is_v6 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    if (!fd && !server.from && !is_shortage(errno)) return fail(errno);
+    if (!fd) {
+        if (!server.from) balancer_->close_idle_servers();
+        return undialled_.push_back(&server);
+    }
+    if (server.from) {
+        const auto from = socket_address({*server.from, 0});
+        if (::bind(fd.get(), from.get(), from.size) != 0) return fail(errno);
+    }
+    // Our module refuses at once if it forwards a connection with the same ports. The next socket gets another port.
+    const auto to = socket_address(server.to);
+    if (::connect(fd.get(), to.get(), to.size) != 0 && errno != EINPROGRESS)
+        return errno == ECONNREFUSED && server.from ? undialled_.push_back(&server) : fail(errno);
+    set_option(fd.get(), IPPROTO_TCP, TCP_NODELAY, 1);
+    if (!watch(add_source(std::make_unique<Socket>(std::move(fd), server)), kStream)) fail(ENOMEM);
+}
+
+void Worker::finish_connect(Socket& socket) {
+    int error = 0;
+    socklen_t size = sizeof error;
+    if (socket.has_failed && getsockopt(socket.fd.get(), SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
+    if (error != 0)
+        balancer_->on_failed(socket.connection, text_of(error), false);
+    else if (socket.can_write)
+        balancer_->on_connected(static_cast<ServerConnection&>(socket.connection));
+}
+
+// ---- one step of a connection -------------------------------------------------------------------------------
+
+void Worker::serve(Connection& connection) {
+    auto& balancer = *balancer_;
+    if (connection.socket < 0) {
+        std::erase(undialled_, &connection);
+        return connection.forced != Ending::none ? balancer.remove(connection)
+                                                 : dial(static_cast<ServerConnection&>(connection));
+    }
+    auto& socket = socket_of(connection);
+    if (!connection.is_client && !connection.is_open && connection.forced == Ending::none) finish_connect(socket);
+    balancer.advance(connection);
+    const bool reads = socket.can_read && balancer.wants_input(connection);
+    if (reads) read(socket);
+    if (socket.can_write && socket.error == 0 && connection.forced == Ending::none) write(socket);
+    // After an error the socket may still hold bytes, such as a server's response to an upload that it refuses.
+    if (socket.has_failed && connection.forced == Ending::none) {
+        if (connection.has_input_ended || (connection.is_client && !reads))
+            balancer.on_failed(connection, text_of(socket.error == 0 ? ECONNRESET : socket.error), true);
+        else if (socket.can_read && balancer.wants_input(connection))
+            balancer.wake(connection);
+    }
+    end(socket);
+}
+
+void Worker::read(Socket& socket) {
+    auto& connection = socket.connection;
+    if (socket.owes_header) return read_proxy_header(socket);
+    if (splice_in(socket)) return;
+    const auto size = socket.tls ? receive_tls(socket) : ::recv(socket.fd.get(), buffer_.data(), buffer_.size(), 0);
+    if (size > 0) {
+        // After a short read the socket is empty, and epoll tells when it has more.
+        if (!socket.tls) socket.can_read = size == std::ssize(buffer_) || socket.has_ended || socket.has_urgent;
+        socket.on_read(size);
+        return balancer_->on_received(connection, {buffer_.data(), static_cast<std::size_t>(size)});
+    }
+    if (size < 0 && !would_block()) socket.on_error(errno);
+    socket.can_read = false;
+    if (size < 0 && socket.error == 0) return;
+    // EPIPE means that the peer had closed in order before it refused our bytes. That is a failure only for a tunnel.
+    const bool is_http_server = !connection.is_client && static_cast<ServerConnection&>(connection).home != nullptr;
+    const bool has_failed = is_http_server ? socket.error != 0 && socket.error != EPIPE : socket.has_failed;
+    if (has_failed || !connection.is_open)
+        balancer_->on_failed(connection, text_of(socket.error == 0 ? ECONNRESET : socket.error),
+                             socket.error == ECONNRESET);
+    else
+        balancer_->on_input_end(connection, is_http_server ? queued_bytes(socket.fd.get(), SIOCOUTQ) : 0);
+}
+
+// Consumes only the PROXY protocol header, because OpenSSL reads the rest from the socket itself.
+void Worker::read_proxy_header(Socket& socket) {
+    auto& client = static_cast<ClientConnection&>(socket.connection);
+    const auto size = std::max<ssize_t>(::recv(socket.fd.get(), buffer_.data(), kMaxProxyHeader, MSG_PEEK), 0);
+    const auto header = proxy::read_proxy_header({buffer_.data(), static_cast<std::size_t>(size)});
+    if (header.state != ProxyHeader::State::done) {
+        socket.can_read = false;
+        if (header.state == ProxyHeader::State::refused || socket.has_ended) balancer_->on_failed(client, {}, false);
+        return;
+    }
+    static_cast<void>(::recv(socket.fd.get(), buffer_.data(), header.size, 0));
+    socket.owes_header = false;
+    if (header.ends) Balancer::on_proxy_header(client, header.ends->first, header.ends->second);
+    if (!socket.tls) balancer_->on_open(client, false);
+    balancer_->wake(client);
+}
+
+// As recv(2).
+ssize_t Worker::receive_tls(Socket& socket) {
+    constexpr std::int64_t kShort = 4096;  // OpenSSL asks the socket for 16 KiB
+    auto* tls = socket.tls.get();
+    const auto before = BIO_number_read(SSL_get_rbio(tls));
+    const auto size = tls_result(tls, SSL_read(tls, buffer_.data(), static_cast<int>(buffer_.size())));
+    const auto taken = static_cast<std::int64_t>(BIO_number_read(SSL_get_rbio(tls)) - before);
+    socket.can_read = taken <= size || taken > kShort || SSL_has_pending(tls) == 1 || socket.has_ended;
+    if (!socket.connection.is_open && SSL_is_init_finished(tls) == 1) {
+        const int error = errno;
+        ERR_clear_error();  // a handshake can succeed and leave errors
+        balancer_->on_open(static_cast<ClientConnection&>(socket.connection), speaks_http2(tls));
+        errno = error;
+    }
+    return size;
+}
+
+// Moves the received bytes into a pipe for the other side. False: the caller must read from the socket. It also learns
+// of the end and of errors that way.
+bool Worker::splice_in(Socket& from) {
+    std::uint64_t left = 0;
+    if (from.splices == 0 || from.has_urgent || from.has_failed) return false;
+    auto* target = Balancer::splice_target(from.connection, left);
+    if (target == nullptr || left < kMinSplice) return false;
+    if (!target->output().is_empty()) {  // the copied bytes go first
+        Balancer::await_target(from.connection);
+        return true;
+    }
+    auto pipe = take_pipe();
+    if (!pipe.in) return false;
+    const auto size = ::splice(from.fd.get(), nullptr, pipe.in.get(), nullptr, std::min<std::uint64_t>(left, kPipeSize),
+                               SPLICE_F_NONBLOCK);
+    if (size > 0) {
+        from.on_read(size);
+        socket_of(*target).pipe = std::move(pipe);
+        balancer_->on_spliced(from.connection, static_cast<std::size_t>(size));
+        return true;
+    }
+    if (size < 0 && !would_block()) from.on_error(errno);
+    spare_pipes_.push_back(std::move(pipe));
+    from.can_read = size == 0 || from.has_ended;
+    return !from.can_read;
+}
+
+Worker::Pipe Worker::take_pipe() {
+    Pipe out;
+    if (!spare_pipes_.empty()) {
+        out = std::move(spare_pipes_.back());
+        spare_pipes_.pop_back();
+        return out;
+    }
+    std::array<int, 2> ends{};
+    if (pipes_ >= kMaxPipes || lacks_pipes_ || ::pipe2(ends.data(), O_NONBLOCK | O_CLOEXEC) != 0) return out;
+    out = {Fd(ends[0]), Fd(ends[1])};
+    lacks_pipes_ = ::fcntl(ends[1], F_SETPIPE_SZ, kPipeSize) < 0;
+    if (lacks_pipes_) return {};
+    ++pipes_;
+    return out;
+}
+
+void Worker::write(Socket& socket) {
+    if (!socket.connection.is_open || socket.connection.output().is_empty()) return;
+    const auto size = send(socket);
+    if (size > 0) return balancer_->on_sent(socket.connection, static_cast<std::size_t>(size));
+    if (!would_block()) socket.on_error(errno);
+}
+
+// As send(2), for the output of the connection. After a short write, epoll tells when the socket has room.
+ssize_t Worker::send(Socket& socket) {
+    const auto& output = socket.connection.output();
+    const auto bytes = output.rest();
+    ssize_t sent = 0;
+    if (output.piped != 0) {
+        sent = ::splice(socket.pipe.out.get(), nullptr, socket.fd.get(), nullptr, output.piped, SPLICE_F_NONBLOCK);
+        socket.can_write = sent == static_cast<ssize_t>(output.piped);
+        if (socket.can_write) spare_pipes_.push_back(std::move(socket.pipe));
+        return sent;
+    }
+    if (!socket.tls) {
+        sent = ::send(socket.fd.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    } else {
+        // OpenSSL writes each record by itself. The cork lets the kernel send them in few segments.
+        const bool corks = bytes.size() > 2 * kTlsRecord;
+        if (corks) set_option(socket.fd.get(), IPPROTO_TCP, TCP_CORK, 1);
+        for (ssize_t size = 1; size > 0 && sent < std::ssize(bytes); sent += std::max<ssize_t>(size, 0))
+            size = tls_result(socket.tls.get(), SSL_write(socket.tls.get(), bytes.data() + sent,
+                                                          static_cast<int>(std::ssize(bytes) - sent)));
+        if (corks) set_option(socket.fd.get(), IPPROTO_TCP, TCP_CORK, 0);
+    }
+    socket.can_write = sent == std::ssize(bytes);
+    return sent;
+}
+
+void Worker::end(Socket& socket) {
+    auto& connection = socket.connection;
+    const auto ending = Balancer::ending(connection);
+    if (ending == Ending::none) return;
+    const int fd = socket.fd.get();
+    if (ending == Ending::reset) {
+        // A server's last words, such as an error message, reach the client before the reset.
+        if (connection.forced == Ending::none && queued_bytes(fd, SIOCOUTQNSD) != 0) return;
+        set_option(fd, SOL_SOCKET, SO_LINGER, linger{.l_onoff = 1, .l_linger = 0});
+    } else if (!std::exchange(socket.is_shut, true)) {
+        if (socket.tls && connection.is_open && socket.error == 0) {
+            static_cast<void>(SSL_shutdown(socket.tls.get()));
+            ERR_clear_error();
+        }
+        if (ending == Ending::shut_down) ::shutdown(fd, SHUT_WR);
+    }
+    if (ending == Ending::shut_down) return;
+    if (socket.pipe.in) --pipes_;
+    release(socket);
+    balancer_->remove(connection);
+}
+
+// A peer of a TCP connection that has vanished is noticed after two minutes. Most connections end before they need that.
+void Worker::start_keepalives() {
+    for (const auto& connection : balancer_->connections()) {
+        if (!connection->is_client) continue;
+        const auto& client = static_cast<const ClientConnection&>(*connection);
+        const auto* server =
+            client.is_tcp() && !client.streams.empty() ? client.streams.begin()->second.server : nullptr;
+        if (server == nullptr || !server->is_open || std::exchange(socket_of(client).has_keepalive, true)) continue;
+        for (const int fd : {client.socket, server->socket}) {
+            set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, 60);
+            set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, 10);
+            set_option(fd, IPPROTO_TCP, TCP_KEEPCNT, 6);
+            set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+        }
+    }
+}
+
+}  // namespace lvs::proxy
