@@ -110,6 +110,7 @@ vrrp_script alive {{
 """ + instance(100, f"""track_script {{
         alive
     }}
+    higher_prio_send_advert true  # lvsd always sends this last advert
     notify {script}
     notify_master "{script} 'master of' {VIP}"
     notify_stop "{script} bye" """)
