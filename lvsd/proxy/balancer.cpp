@@ -16,6 +16,7 @@ using State = http::Codec::State;
 
 constexpr std::size_t kMaxStreamsOfAll = 10000;
 constexpr Duration kMinLinger = seconds(30);  // a client may send all of a refused upload before it reads
+constexpr Duration kCloseRace = std::chrono::milliseconds(250);  // from a request to the reset that refuses it unread
 constexpr Duration kIdleAfterRemoval = seconds(1);
 constexpr Duration kNoSuccessor = std::chrono::hours(1);  // no lvsd has renewed the SharedMemory for so long
 
@@ -115,12 +116,17 @@ void Balancer::on_received(Connection& connection, std::string_view bytes) {
             !client.origin.is_encrypted && bytes.starts_with("PRI * HTTP/2.0"))
             on_open(client, true);
         renew_config(client);
-    } else if (auto& server = static_cast<ServerConnection&>(connection); server.was_idle) {
-        if (server.output().total_sent() == server.sent_before && !server.codec->is_multiplexed())
+    } else {
+        auto& server = static_cast<ServerConnection&>(connection);
+        if (server.was_idle && server.output().total_sent() == server.sent_before && !server.codec->is_multiplexed())
             return lose(server, {Loss::Read::nothing, true, "the server sent bytes before the request"});
         server.was_idle = false;
+        server.silent_since.reset();
     }
+    const auto limit = connection.codec->stream_limit();
     if (connection.unread.empty()) decode(connection, bytes);
+    if (!connection.is_client && connection.codec->stream_limit() != limit)
+        stream_limits_[static_cast<ServerConnection&>(connection).address] = connection.codec->stream_limit();
     connection.unread.append(bytes);
     update(connection);
     wake(connection);
@@ -147,7 +153,9 @@ void Balancer::on_failed(Connection& connection, std::string_view reason, bool i
     if (!connection.is_client) {
         const auto& server = static_cast<ServerConnection&>(connection);
         loss.was_idle = server.was_idle;
-        if (server.was_shared) loss.read = Loss::Read::perhaps_all;
+        // A server that has had time to work on the request has crashed, perhaps after it had read all.
+        if (server.was_shared || !server.silent_since || now_ - *server.silent_since > kCloseRace)
+            loss.read = Loss::Read::perhaps_all;
         if (server.output().total_sent() == server.sent_before) loss.read = Loss::Read::nothing;
     }
     lose(connection, loss);
@@ -352,8 +360,9 @@ void Balancer::update(Connection& connection) {
         for (auto* exchange : streams_of(connection)) {
             auto& stream = exchange->stream;
             if (stream.is_flushing() || stream.is_over()) continue;
-            connection.is_client ? stream.on_client_lost()
-                                 : stream.on_server_lost({.reason = "the server ended the connection"});
+            connection.is_client
+                ? stream.on_client_lost()
+                : stream.on_server_lost({.reason = "the connection to the server was closed or broken"});
             update(*exchange);
         }
     unblock(connection);
@@ -462,9 +471,7 @@ void Balancer::on_second(ClientConnection& client) {
         if (client.is_tcp() && exchange->server != nullptr && exchange->server->is_open)
             client.config->scheduler->renew(*memory_, now_, client.from.address, exchange->slot);
         exchange->stream.on_time(now_);
-        if (!exchange->stream.is_over()) continue;
-        if (exchange->server != nullptr) exchange->server->codec->drain();  // a shared connection may be dead
-        update(*exchange);
+        if (exchange->stream.is_over()) update(*exchange);
     }
     const bool is_removed = !client.is_tcp() && !std::ranges::binary_search(service.addresses, client.listener);
     const bool drains = end_ || is_removed || service.config != client.config;

@@ -131,6 +131,7 @@ private:
     std::vector<std::unique_ptr<Connection>> all_;
     std::deque<Connection*> ready_;
     std::unordered_map<std::uint64_t, ServerList> shared_;  // by stats_key() of the server, and its protocol
+    std::map<Endpoint, std::uint32_t> stream_limits_;       // the latest one of each HTTP/2 server
     std::vector<Exchange*> queue_;                          // the oldest first
     std::vector<Record> records_;
     std::uint64_t seen_cuts_ = 0;

@@ -16,6 +16,7 @@ namespace {
 using Capacity = http::Codec::Capacity;
 
 constexpr Duration kIdleServer = std::chrono::seconds(4);
+constexpr Duration kSilentServer = std::chrono::seconds(3);  // then a shared connection gets no more streams
 constexpr std::ptrdiff_t kLoginsPerClient = 4;  // idle connections with a login have no timeout of their own
 constexpr std::size_t kMaxTries = 3;            // servers for one request
 constexpr std::size_t kMaxQueue = 2048;
@@ -25,10 +26,18 @@ bool speaks_http2(const Stream& stream) {
     return stream.route().settings.server_protocol == model::ServerProtocol::http2;
 }
 
-std::unique_ptr<http::Codec> server_codec(const Stream& stream) {
+// By default, gRPC and nginx end a whole HTTP/2 connection for a head of 8 KiB. That must not hit other clients.
+bool is_large(const http::Head& head) {
+    constexpr std::size_t kPerField = 32;  // RFC 9113 6.5.2
+    return head.fields.bytes() + head.fields.size() * kPerField + head.method.size() + head.target.size() +
+               head.authority.size() >
+           7500;
+}
+
+std::unique_ptr<http::Codec> server_codec(const Stream& stream, std::uint32_t stream_limit) {
     if (stream.is_tunnel()) return std::make_unique<http::TunnelCodec>(http::TunnelCodec::Peer::server);
     if (!speaks_http2(stream)) return std::make_unique<http::Http1ClientCodec>();
-    return std::make_unique<http::Http2Codec>(http::Http2Codec::Role::client, http::kResponseLimits);
+    return std::make_unique<http::Http2Codec>(http::Http2Codec::Role::client, http::kResponseLimits, stream_limit);
 }
 
 }  // namespace
@@ -37,8 +46,10 @@ std::unique_ptr<http::Codec> server_codec(const Stream& stream) {
 
 void Balancer::find_server(Exchange& exchange) {
     if (exchange.queued || serve(exchange)) return;
-    // Requests for files are queued only while the queue is less than half full.
-    if (queue_.size() >= (exchange.stream.file().empty() ? kMaxQueue : kMaxQueue / 2))
+    // Requests for files are queued only while the queue is less than half full. All requests for a new HTTP/2 server wait
+    // for its settings, however many they are.
+    const auto most = exchange.stream.file().empty() ? kMaxQueue : kMaxQueue / 2;
+    if (queue_.size() >= most && !speaks_http2(exchange.stream))
         return exchange.stream.on_no_server("the queue is full");
     exchange.queued = now_;
     queue_.push_back(&exchange);
@@ -144,7 +155,7 @@ bool Balancer::serve(Exchange& exchange) {
 
 // ---- the choice of a connection -----------------------------------------------------------------------------
 
-// Null: the request must wait for a new HTTP/2 connection, which will probably have room for it.
+// Null: the request must wait until the first HTTP/2 connection to this server knows how many streams it can take.
 ServerConnection* Balancer::connection_for(Exchange& exchange, const Member& member) {
     const auto& stream = exchange.stream;
     if (stream.is_tunnel()) return &connect(exchange, member, nullptr);
@@ -157,7 +168,8 @@ ServerConnection* Balancer::connection_for(Exchange& exchange, const Member& mem
         return found == list.rend() ? nullptr : *found;
     };
     const auto& settings = stream.config().settings;
-    const bool is_private = stream.logs_in() || settings.transparent || settings.proxy_protocol != ProxyProtocol::off;
+    const bool is_private = stream.logs_in() || (is_http2 && is_large(stream.request())) || settings.transparent ||
+                            settings.proxy_protocol != ProxyProtocol::off;
     auto& own = exchange.client.servers;
     auto& home = is_private ? own : shared_[stats_key(member.address) + (is_http2 ? 1 : 0)];
     auto* found = latest_of(own, true);
@@ -175,7 +187,9 @@ ServerConnection* Balancer::connection_for(Exchange& exchange, const Member& mem
 ServerConnection& Balancer::connect(const Exchange& exchange, const Member& member, ServerList* home) {
     const auto& client = exchange.client;
     const auto& config = exchange.stream.config();
-    auto& server = add(std::make_unique<ServerConnection>(false, server_codec(exchange.stream)));
+    const auto limit = stream_limits_.find(member.address);
+    auto& server = add(std::make_unique<ServerConnection>(
+        false, server_codec(exchange.stream, limit == stream_limits_.end() ? 0 : limit->second)));
     server.address = member.address;
     server.to = {member.address.address, member.follows_port ? client.local.port : member.address.port};
     // A loopback server cannot answer a client's address. The module binds no connection to it either.
@@ -192,6 +206,7 @@ void Balancer::attach(Exchange& exchange, ServerConnection& server) {
         server.was_idle = true;
         server.sent_before = server.output().total_sent();
     }
+    if (!server.silent_since) server.silent_since = now_;
     server.was_shared = !server.streams.empty();
     server.has_login |= exchange.stream.logs_in();
     exchange.server = &server;
@@ -257,6 +272,11 @@ void Balancer::count(Exchange& exchange) {
 // ---- time ---------------------------------------------------------------------------------------------------
 
 void Balancer::on_second(ServerConnection& server) {
+    // A firewall may have forgotten the connection. PING could tell, but gRPC servers punish it.
+    if (server.codec->is_multiplexed() && server.silent_since && now_ - *server.silent_since >= kSilentServer) {
+        server.codec->drain();
+        relist(server);
+    }
     if (server.streams.empty()) {
         if (!server.has_login && now_ - server.since >= kIdleServer) force(server, Ending::close);
     } else if (!server.is_open) {

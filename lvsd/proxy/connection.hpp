@@ -88,8 +88,9 @@ struct ServerConnection : Connection {
     Endpoint to;                    // the driver connects to it
     std::optional<IpAddress> from;  // with `transparent`: the driver binds to it
     std::map<http::StreamId, Exchange*> streams;
-    ServerList* home = nullptr;     // holds the connection while it can take a stream; null for a tunnel
-    std::uint64_t sent_before = 0;  // Output::total_sent() when it was last idle
+    ServerList* home = nullptr;        // holds the connection while it can take a stream; null for a tunnel
+    std::uint64_t sent_before = 0;     // Output::total_sent() when it was last idle
+    std::optional<Time> silent_since;  // it got a request then, and has received nothing since
     bool is_listed = false;
     bool is_private = false;  // `home` belongs to a client
     bool has_login = false;   // the server knows its user

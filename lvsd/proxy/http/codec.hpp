@@ -115,6 +115,7 @@ public:
         any,
     };
     [[nodiscard]] virtual Capacity capacity() const { return Capacity::none; }
+    [[nodiscard]] virtual std::uint32_t stream_limit() const { return 1; }  // at a time; 0: unknown
 
 protected:
     State state_ = State::open;

@@ -23,7 +23,7 @@ constexpr std::size_t kUploadWindow = 65535, kMaxUploadWindow = 4 << 20U, kUploa
 constexpr std::size_t kDownloadWindow = 128 * 1024;
 constexpr std::int32_t kConnectionWindow = 16 << 20U;
 constexpr std::size_t kMaxWaitingFrames = 400;
-constexpr std::size_t kMaxServerStreams = 1000;
+constexpr std::uint32_t kMaxServerStreams = 1000;
 
 std::string_view as_text(const std::uint8_t* bytes, std::size_t size) {
     return {reinterpret_cast<const char*>(bytes), size};
@@ -113,10 +113,14 @@ struct Http2Codec::Callbacks {
         return 0;
     }
 
-    static int on_frame(nghttp2_session* /*session*/, const nghttp2_frame* frame, void* self) {
+    static int on_frame(nghttp2_session* session, const nghttp2_frame* frame, void* self) {
         auto& codec = of(self);
         const StreamId stream = frame->hd.stream_id;
-        codec.has_settings_ |= frame->hd.type == NGHTTP2_SETTINGS;
+        if (frame->hd.type == NGHTTP2_SETTINGS) {
+            const auto most = nghttp2_session_get_remote_settings(session, NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS);
+            codec.stream_limit_ = std::min(most, kMaxServerStreams);
+            codec.is_draining_ |= most == 0 && !codec.is_server_;
+        }
         auto* state = codec.find(stream);
         if (state == nullptr) return 0;
         if (frame->hd.type == NGHTTP2_RST_STREAM) {
@@ -200,7 +204,8 @@ struct Http2Codec::Callbacks {
 
 // ---- the connection -----------------------------------------------------------------------------------------
 
-Http2Codec::Http2Codec(Role role, HeadLimits limits) : limits_(limits), is_server_(role == Role::server) {
+Http2Codec::Http2Codec(Role role, HeadLimits limits, std::uint32_t expected_streams)
+    : limits_(limits), stream_limit_(expected_streams), is_server_(role == Role::server) {
     is_multiplexed_ = true;
     nghttp2_session_callbacks* callbacks = nullptr;
     nghttp2_option* options = nullptr;
@@ -278,7 +283,7 @@ void Http2Codec::drain() {
 void Http2Codec::time_out() {
     nghttp2_session_terminate_session(session_, NGHTTP2_NO_ERROR);
     flush();
-    state_ = State::closed;
+    state_ = State::lingering;  // the end of a download may still wait in the socket
 }
 
 StreamId Http2Codec::open_stream() {
@@ -290,10 +295,9 @@ StreamId Http2Codec::open_stream() {
 Codec::Capacity Http2Codec::capacity() const {
     if (state_ != State::open || is_draining_ || nghttp2_session_check_request_allowed(session_) == 0)
         return Capacity::none;
-    if (!has_settings_) return streams_.empty() ? Capacity::none : Capacity::unknown;
+    if (stream_limit_ == 0) return streams_.empty() ? Capacity::none : Capacity::unknown;
     if (nghttp2_session_get_remote_window_size(session_) == 0) return Capacity::none;  // uploads that it does not read
-    const std::size_t most = nghttp2_session_get_remote_settings(session_, NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS);
-    return streams_.size() < std::min(most, kMaxServerStreams) ? Capacity::any : Capacity::none;
+    return streams_.size() < stream_limit_ ? Capacity::any : Capacity::none;
 }
 
 // ---- from the peer ------------------------------------------------------------------------------------------

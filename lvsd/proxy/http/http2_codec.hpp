@@ -27,7 +27,8 @@ public:
     static constexpr std::uint32_t kMaxStreams = 100, kMaxUnanswered = 1000;
     enum class Role : std::uint8_t { server, client };  // the proxy's role
 
-    Http2Codec(Role role, HeadLimits limits);
+    // `expected_streams`: the stream_limit() of an earlier connection to this server, until its settings arrive.
+    Http2Codec(Role role, HeadLimits limits, std::uint32_t expected_streams = 0);
     ~Http2Codec() override;
 
     [[nodiscard]] std::optional<Event> decode(std::string_view& bytes, bool is_last) override;
@@ -47,6 +48,7 @@ public:
     void time_out() override;
     [[nodiscard]] StreamId open_stream() override;
     [[nodiscard]] Capacity capacity() const override;
+    [[nodiscard]] std::uint32_t stream_limit() const override { return stream_limit_; }
 
 private:
     struct StreamState {
@@ -83,8 +85,8 @@ private:
     std::uint64_t progress_ = 0;
     std::size_t grown_ = 0;  // the sum by which the windows have grown
     std::uint32_t unanswered_ = 0;
+    std::uint32_t stream_limit_;
     bool is_server_;
-    bool has_settings_ = false;
     bool is_draining_ = false;  // no more streams
 };
 

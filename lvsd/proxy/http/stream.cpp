@@ -16,6 +16,8 @@ using http::Known;
 
 constexpr std::size_t kMaxRetained = 64 * 1024;  // bytes of a body
 constexpr std::uint8_t kMaxRepeats = 3;          // for a request whose server has not failed
+constexpr std::uint8_t kMaxRefusals = 100;
+constexpr std::size_t kMaxSharedTrailers = 4096;  // bytes; larger ones could end a connection that clients share
 // Servers close idle connections after 2 seconds or more. A younger one closes only if its server reloads or stops.
 constexpr Duration kYoung = std::chrono::seconds(1);
 constexpr Duration kForever = std::chrono::years(100);
@@ -75,6 +77,9 @@ void Stream::on_request(Time now, http::Message&& message) {
     if (const auto* data = std::get_if<http::Data>(&message)) return on_request_data(*data);
     auto* trailers = std::get_if<http::Trailers>(&message);
     if (trailers == nullptr) return on_request_end();
+    const auto size = trailers->fields.bytes() + 32 * trailers->fields.size();  // RFC 9113 6.5.2
+    if (route().settings.server_protocol == model::ServerProtocol::http2 && size > kMaxSharedTrailers)
+        return fail(http::invalid(431, "the trailers are too large"));
     route().request.remove(trailers->fields);
     trailers_ = std::move(*trailers);
 }
@@ -104,6 +109,8 @@ void Stream::begin() {
         std::from_chars(value.begin(), value.end(), sticky_, 16);
     }
     is_idempotent_ = !head_->has_body && is_idempotent(head_->method);
+    const auto is_expect = [](const http::Field& field) { return http::is_same(field.name, "expect"); };
+    awaits_continue_ = head_->has_body && std::ranges::any_of(head_->fields.all(), is_expect);
     rewrite_request();
 }
 
@@ -131,6 +138,7 @@ void Stream::rewrite_request() {
 
 void Stream::on_request_data(const http::Data& data) {
     request_size_ += data.size();
+    awaits_continue_ = false;
     if (!is_upload_tunnel_) {
         if (head_->length && request_size_ > *head_->length)
             return abort({ErrorCode::protocol, 0, "the request is longer than its Content-Length"});
@@ -242,6 +250,7 @@ void Stream::on_response(Time now, http::Message&& message) {
 
 void Stream::on_response_head(http::Head& head) {
     release_request();
+    awaits_continue_ = false;
     if (head.status < 200 || head.status == 204) head.length.reset();  // RFC 9110 8.6
     route().response.remove(head.fields);
     if (head.status < 200 && head.status != 101) return client_.send(head);
@@ -275,10 +284,12 @@ void Stream::on_response_end() {
 
 void Stream::on_response_reset(const http::Reset& reset) {
     if (reset.code == ErrorCode::refused_stream && is_retained_) {  // RFC 9113 8.7
+        // A server that ends each connection after a few streams refuses the others again and again.
+        const bool was_first = server_.id == 1;
         server_ = {};
         is_connected_ = false;
         access_.reason = "the server refused the stream";
-        if (++repeats_ >= kMaxRepeats) failed_.push_back(address_);
+        if (++refusals_ >= kMaxRefusals || (was_first && ++repeats_ >= kMaxRepeats)) failed_.push_back(address_);
     } else if (reset.status == 0 && reset.code != ErrorCode::no_error && client_.codec->is_multiplexed()) {
         abort(reset);
     } else {
@@ -297,7 +308,8 @@ Duration Stream::timeout() const {
 
 void Stream::on_time(Time now) {
     if (now - active_ < timeout()) return;
-    const bool awaits_client = request_ != Phase::done && is_connected_ && server_.codec->has_room(server_.id);
+    const bool awaits_client =
+        request_ != Phase::done && !awaits_continue_ && is_connected_ && server_.codec->has_room(server_.id);
     if (awaits_client || response_ != Phase::head)
         fail({ErrorCode::internal, 408, "both sides were silent for too long"});
     else

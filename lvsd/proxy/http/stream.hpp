@@ -120,7 +120,7 @@ private:
     Endpoint address_;                              // the latest server
     std::vector<Endpoint> failed_;
     std::uint64_t sticky_ = 0;
-    std::uint8_t repeats_ = 0;
+    std::uint8_t repeats_ = 0, refusals_ = 0;
     int failure_status_ = 503;
 
     bool is_first_;
@@ -128,7 +128,8 @@ private:
     bool is_idempotent_ = false;  // and without a body
     bool logs_in_ = false, has_lost_idle_ = false;
     bool is_tunnel_ = false, is_upload_tunnel_ = false;
-    bool wants_upload_ = true;  // also after the response
+    bool awaits_continue_ = false;  // the client may hold its body back until status 100
+    bool wants_upload_ = true;      // also after the response
     Access access_;
     Time active_;
 };

@@ -398,6 +398,15 @@ TEST_F(Http1Proxy, does_not_wait_for_ever) {
     EXPECT_EQ(client->take(), "") << "an idle connection ends without a word";
 }
 
+TEST_F(Http1Proxy, blames_the_side_whose_turn_it_is) {
+    for (const std::string expect : {"", "Expect: 100-continue\r\n"}) {
+        client = &connect();
+        request("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n" + expect + "\r\n");
+        pass(60s);
+        EXPECT_THAT(client->take(), StartsWith(expect.empty() ? "HTTP/1.1 408 " : "HTTP/1.1 504 "));
+    }
+}
+
 TEST_F(Http1Proxy, lets_a_slow_client_read_its_response) {
     request(kGet);
     client->is_stalled = true;

@@ -187,9 +187,58 @@ TEST_F(Http2Proxy, AServerConnectionThatMayBeStuckGetsNoMoreStreams) {
     send(server(), frame(kSettings, 0, 0, ""));
     pass(std::chrono::seconds(30));
     send(client_, post(5, kEnd, {}, "/h2"));
-    pass(std::chrono::seconds(30));
+    EXPECT_EQ(servers.size(), 2U) << "it has answered since its last request";
+    send(client_, frame(kReset, 0, 5, number(8)));
+    pass(std::chrono::seconds(3));
     send(client_, post(7, kEnd, {}, "/h2"));
-    EXPECT_EQ(servers.size(), 3U) << "a stream of the second one has timed out";
+    EXPECT_EQ(servers.size(), 3U) << "the second one is silent";
+}
+
+TEST_F(Http2Proxy, OnlyTheFirstServerConnectionWaitsForItsLimit) {
+    for (std::uint32_t id = 1; id < 20; id += 2)
+        send(client_, post(id, kEnd, {}, "/h2"));
+    ASSERT_EQ(servers.size(), 1U);
+    send(server(), frame(kSettings, 0, 0, std::string{0, 3} + number(2)));
+    balancer.serve_queue();
+    run();
+    EXPECT_EQ(servers.size(), 5U);
+    EXPECT_FALSE(balancer.has_queue());
+}
+
+TEST_F(Http2Proxy, AServerThatTakesOneStreamOfEachConnectionServesAll) {
+    for (std::uint32_t id = 1; id < 20; id += 2)
+        send(client_, post(id, kEnd, {}, "/h2"));
+    for (std::size_t i = 0; i < servers.size(); ++i) {
+        send(*servers[i], frame(kSettings, 0, 0, ""));
+        balancer.serve_queue();
+        run();
+        send(*servers[i], headers(1, 0, {{":status", "200"}}) + frame(kData, kEnd, 1, "x") +
+                              frame(kGoAway, 0, 0, number(1) + number(0)));
+    }
+    EXPECT_EQ(got(kData), "xxxxxxxxxx");
+}
+
+TEST_F(Http2Proxy, ALargeHeadSharesNoConnectionWithOtherClients) {
+    send(client_, post(1, kEnd, {}, "/h2"));
+    send(server(), frame(kSettings, 0, 0, ""));
+    send(connect(), "GET /h2 HTTP/1.1\r\nHost: a\r\nA: " + std::string(8000, 'a') + "\r\n\r\n");
+    ASSERT_EQ(servers.size(), 2U);
+    send(server(), frame(kSettings, 0, 0, ""));
+    server().take();
+    auto& other = connect();
+    send(other, "POST /h2 HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nA: " + std::string(8000, 'a') +
+                    "\r\n\r\n");
+    EXPECT_THAT(other.take(), testing::StartsWith("HTTP/1.1 431 "));
+    EXPECT_EQ(server().take(), "");
+}
+
+TEST_F(Http2Proxy, ALateResetDoesNotSayThatThePostIsUnread) {
+    send(client_, post(1, kEnd));
+    send(server(), "HTTP/1.1 204 \r\n\r\n");
+    send(client_, post(3, kEnd));
+    pass(std::chrono::seconds(1));
+    reset(server());
+    EXPECT_EQ(got(kReset), number(2));
 }
 
 TEST_F(Http2Proxy, ADrainOpensNoStreamAndLingersAfterTheLastOne) {
@@ -212,6 +261,8 @@ TEST_F(Http2Proxy, PingsKeepNoConnectionOpen) {
     EXPECT_EQ(got(kPing), "12345678");
     pass(std::chrono::seconds(30));
     EXPECT_NE(got(kGoAway), "");
+    EXPECT_EQ(client_.ending, Connection::Ending::shut_down);
+    pass(std::chrono::seconds(60));
     EXPECT_EQ(client_.ending, Connection::Ending::close);
 }
 
