@@ -209,7 +209,7 @@ def test_the_page_makes_a_cluster_applies_on_all_and_goes_back(pair):
     assert "10.0.0.3:80" in second.servers("www")
     second.page.click('[data-action="keep"]')
     second.page.click("#confirm")
-    first.page.shows("#history", "current")
+    first.page.shows("#history", "root on d1", "current")  # a page from before the apply would go back one entry too far
     first.page.click('[data-action="rollback"]')
     first.page.click("#confirm")
     wait_for(lambda: "10.0.0.2:80" in second.servers("www") and not first.page.of("dialog", "open"), 20, "it has gone back")
