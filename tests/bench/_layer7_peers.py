@@ -10,6 +10,7 @@ A proxy runs with one of these profiles, tuned as its users would tune it:
     certificates  a certificate and a route for each of many hosts
 """
 
+import os
 import re
 import signal
 import socket
@@ -69,6 +70,9 @@ class Proxy:
         if not self.process.alive():
             raise LabError(f"{self.node.name} has ended:\n{self.process.output()[-2000:]}")
         self.pids = self.node.pids()
+        for pid in self.pids:  # lvsd starts its workers with SCHED_OTHER; the peers inherit the policy of the benchmark
+            if os.sched_getscheduler(pid) == os.SCHED_OTHER:
+                os.sched_setscheduler(pid, os.sched_getscheduler(0), os.sched_param(0))
 
     def stop(self) -> None:
         if self.profile:
