@@ -147,20 +147,22 @@ access_log_file = "/var/log/lvsd/site.log"
     assert set(run("ps", "-o", "user:20=", "-C", "lvsd-proxy").stdout.split()) == {"lvsd-proxy"}
 
 
-def test_the_files_of_an_apply_on_another_member_are_written_within_the_unit(service, tmp_path):
+def test_the_files_of_an_apply_on_another_member_are_written_within_the_unit(service):
     """The other member has the same network, another port, and no virtual router."""
-    (tmp_path / "lvsd.toml").write_text("cluster.port = 8850\n")
-    other = subprocess.Popen(["lvsd", "--name", "other", "--config", tmp_path / "lvsd.toml", "--state-dir", tmp_path / "state",
-                              "--socket", tmp_path / "sock"])
+    folder = Path("/run/lvsd-other")  # everybody can read it; a text from a private folder would get mode 0600
+    folder.mkdir()
+    (folder / "lvsd.toml").write_text("cluster.port = 8850\n")
+    other = subprocess.Popen(["lvsd", "--name", "other", "--config", folder / "lvsd.toml", "--state-dir", folder / "state",
+                              "--socket", folder / "sock"])
     CONFIG.write_text("")
     try:
         run("lvsctl", "apply", "--force")
-        lvsctl = ("lvsctl", "--socket", tmp_path / "sock")
+        lvsctl = ("lvsctl", "--socket", folder / "sock")
         token = wait_for(lambda: json.loads(run(*lvsctl, "cluster", "init", "--json").stdout)["token"], 30, "the other one runs")
         run("lvsctl", "cluster", "join", "127.0.0.1:8850", token)
-        (tmp_path / "conf.d").mkdir()
-        (tmp_path / "conf.d/more.toml").write_text("global.garp_rate = 7\n")
-        (tmp_path / "lvsd.toml").write_text('include = ["conf.d/*.toml"]\ncluster.port = 8850\n')
+        (folder / "conf.d").mkdir()
+        (folder / "conf.d/more.toml").write_text("global.garp_rate = 7\n")
+        (folder / "lvsd.toml").write_text('include = ["conf.d/*.toml"]\ncluster.port = 8850\n')
         run(*lvsctl, "apply")
         assert (CONFIG.parent / "conf.d/more.toml").read_text() == "global.garp_rate = 7\n"
         assert run("stat", "-c", "%a", CONFIG, CONFIG.parent / "conf.d").stdout.split() == ["644", "755"]
@@ -170,7 +172,7 @@ def test_the_files_of_an_apply_on_another_member_are_written_within_the_unit(ser
         other.terminate()
         other.wait()
         run("systemctl", "stop", "lvsd")
-        run("rm", "-rf", "/var/lib/lvsd/cluster.key", "/var/lib/lvsd/cluster", CONFIG.parent / "conf.d")
+        run("rm", "-rf", "/var/lib/lvsd/cluster.key", "/var/lib/lvsd/cluster", CONFIG.parent / "conf.d", folder)
 
 
 def test_a_certificate_is_ordered_within_the_unit(service):
