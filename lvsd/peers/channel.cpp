@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include <algorithm>
+#include <utility>
 
 #include "lvsd/peers/member.hpp"
 
@@ -370,11 +371,12 @@ void Channel::compare(Time now, Known& with, Effects& out) {
         with.searched = now;
         with.member.difference.reset();
         with.is_searching = ours != theirs;
-        if (ours == theirs && with.is_reported) out.notices.push_back({Notice::Kind::agrees, with.member});
-        if (ours == theirs) with.is_reported = false;
+        if (ours == theirs && std::exchange(with.member.differs, false))
+            out.notices.push_back({Notice::Kind::agrees, with.member});
     }
-    if (with.is_searching && !with.is_reported && now - with.searched > kSilence) {  // the peer may be unable to answer
-        with.is_reported = true;
+    // The peer may be unable to answer.
+    if (with.is_searching && !with.member.differs && now - with.searched > kSilence) {
+        with.member.differs = true;
         out.notices.push_back({Notice::Kind::differs, with.member});
     }
     if (!with.is_searching || !digest_ || digest_->hash() != ours || now - with.asked < kInterval) return;
@@ -401,7 +403,7 @@ void Channel::on_answer(Time now, const Message& message, Known& from, Effects& 
         return;
     }
     from.is_searching = false;
-    from.is_reported = true;
+    from.member.differs = true;
     from.member.difference = *found;
     out.notices.push_back({Notice::Kind::differs, from.member});
 }

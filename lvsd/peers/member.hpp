@@ -53,7 +53,6 @@ struct Known {
     Branch branch;
     Time asked{}, searched{};
     bool is_searching = false;
-    bool is_reported = false;  // the notice `differs` was sent
 
     void begin(std::uint64_t with_session, std::uint64_t with_nonce);  // forgets the previous session's state
     void record_arrival(Time now, const Arrival& arrival, bool is_answer);

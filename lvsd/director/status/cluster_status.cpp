@@ -132,7 +132,8 @@ Peer peer_of(const peers::Member& member, const ClusterView& view) {
     out.ready = out.state == PeerState::present && said.obstacle.empty();
     out.servers_up = said.servers_up;
     out.servers_total = said.servers_total;
-    out.same_config = said.config == 0 || view.own.config == 0 || said.config == view.own.config;  // 0: not reported
+    // A hash of 0 is not reported.
+    out.same_config = !member.differs || said.config == 0 || view.own.config == 0 || said.config == view.own.config;
     out.membership = to_string(said.announcing.membership);
     out.announces = said.announcing.addresses;
     const auto tables = std::minmax(said.announcing.tables, view.own.announcing.tables);

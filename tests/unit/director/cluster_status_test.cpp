@@ -72,6 +72,8 @@ TEST_F(ClusterStatus, WhatIsDifferentIsSaid) {
 
 TEST_F(ClusterStatus, AnotherConfigurationIsNamed) {
     member.last_report.config = 8;
+    EXPECT_THAT(warnings(), IsEmpty()) << "the report may be from before an apply of both";
+    member.differs = true;
     member.config_since = kNow - 8min;
     EXPECT_THAT(warnings(), ElementsAre("lb-b has another configuration (12 minutes newer)"));
     member.difference = {{"service www", "weight"}, peers::Difference::Where::both};
