@@ -172,6 +172,7 @@ void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_o
     }
     for (std::size_t i = 0; i < config.servers.size() && !config.has_routes(); ++i)
         out.servers.at(i).upper_threshold = config.servers[i].upper_threshold;
+    if (!config.has_routes()) return;
     const auto servers = servers_of(status);
     for (std::size_t i = 0; i < config.routes.size(); ++i) {
         const auto& route = config.routes[i];

@@ -174,7 +174,7 @@ struct Member {  // another director
     std::vector<Way> ways;
     std::vector<std::uint64_t> contested;  // routers of which both are master, for longer than kContest
     std::optional<Difference> difference;  // between the configurations; absent: none, or not found yet
-    bool differs = false;                  // its configuration does, and not only a report that is out of date
+    bool differs = false;                  // it has another configuration; one old report does not set this
     bool is_final = false;                 // with `stopped`: it was no restart, so its connections have ended
 };
 

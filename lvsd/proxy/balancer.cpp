@@ -101,10 +101,11 @@ void Balancer::on_proxy_header(ClientConnection& client, const Endpoint& from, c
 
 void Balancer::on_open(ClientConnection& client, bool speaks_http2) {
     client.is_open = true;
-    if (speaks_http2)
+    if (speaks_http2) {
         client.codec =
             std::make_unique<http::Http2Codec>(http::Http2Codec::Role::server, client.config->request_limits());
-    if (speaks_http2) wake(client);
+        wake(client);
+    }
     if (client.is_tcp()) decode_unread(client);  // its stream begins without a byte
 }
 

@@ -23,6 +23,7 @@ from pathlib import Path
 import h2.config
 import h2.connection
 import h2.events
+import pytest
 from h2.settings import SettingCodes, Settings
 
 from labkit import topology
@@ -395,3 +396,15 @@ def one_test(site: Site):
     with site.opened:
         yield site
     sys.stderr.write(site.director.log()[start:])
+
+
+@pytest.fixture(scope="module")
+def shared_site():
+    with running_site() as made:
+        yield made
+
+
+@pytest.fixture
+def site(shared_site):
+    with one_test(shared_site):
+        yield shared_site

@@ -132,7 +132,7 @@ Peer peer_of(const peers::Member& member, const ClusterView& view) {
     out.ready = out.state == PeerState::present && said.obstacle.empty();
     out.servers_up = said.servers_up;
     out.servers_total = said.servers_total;
-    // A hash of 0 is not reported.
+    // The hash is 0 while a director reports none, as during an apply.
     out.same_config = !member.differs || said.config == 0 || view.own.config == 0 || said.config == view.own.config;
     out.membership = to_string(said.announcing.membership);
     out.announces = said.announcing.addresses;

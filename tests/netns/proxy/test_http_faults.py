@@ -11,7 +11,7 @@ import pytest
 from h2.errors import ErrorCodes
 
 from labkit.waiting import wait_for
-from _scripted import FRONT, chunk, one_test, running_site, soon
+from _scripted import FRONT, chunk, one_test, running_site, shared_site, site, soon  # noqa: F401 (fixtures)
 
 LAB = {"size": "short"}
 
@@ -19,18 +19,6 @@ VERSIONS = ("http1", "http2")
 every_client = pytest.mark.parametrize("version", VERSIONS)
 MB = 1 << 20
 MOST_MEMORY = 40 * MB  # that one client may hold in a worker
-
-
-@pytest.fixture(scope="module")
-def shared_site():
-    with running_site() as made:
-        yield made
-
-
-@pytest.fixture
-def site(shared_site):
-    with one_test(shared_site):
-        yield shared_site
 
 
 def wait_until_still(progress) -> None:

@@ -18,7 +18,7 @@ import pytest
 
 from labkit.waiting import wait_for
 from _browser import Browser
-from _scripted import BACK, FRONT, PATIENCE, one_test, running_site, soon
+from _scripted import BACK, FRONT, PATIENCE, shared_site, site, soon  # noqa: F401 (fixtures)
 
 LAB = {"size": "full"}
 
@@ -37,16 +37,9 @@ http {{
 """
 
 
-@pytest.fixture(scope="module")
-def shared_site():
-    with running_site() as made:
-        yield made
-
-
-@pytest.fixture
-def site(shared_site):
-    with one_test(shared_site):
-        yield shared_site
+@pytest.fixture(autouse=True)
+def end_programs(shared_site):
+    yield
     for name in ("c1", "s1"):
         shared_site.cluster[name].kill_all()
 
