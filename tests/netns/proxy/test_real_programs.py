@@ -78,6 +78,10 @@ def test_git_pushes_and_clones(site, tmp_path, version):
         return site.cluster["c1"].run(["git", *(word for each in settings for word in ("-c", each)), *words], cwd=tmp_path,
                                       env={"PATH": os.environ["PATH"], "GIT_SSL_CAINFO": str(site.certificate)}).stdout
 
+    # libcurl 7.88 repeats bytes of an HTTP/2 upload when its socket is full, also with HAProxy. This buffer holds the whole push.
+    client, buffers = site.cluster["c1"], "net.ipv4.tcp_wmem"
+    site.opened.callback(client.sysctl, {buffers: " ".join(client.run(["sysctl", "-n", buffers]).stdout.split())})
+    client.sysctl({buffers: f"4096 {32 << 20} {32 << 20}"})
     start_gunicorn(site, tmp_path)
     url, content = f"{site.service(routes=route_to(8000), is_tls=True).url}/git/shared.git", random.Random(1).randbytes(8 << 20)
     git("init", "--bare", "-b", "main", "shared.git")
