@@ -6,7 +6,6 @@ machine. Times are those of the whole command `lvsctl`, which returns when the o
 changes every service.
 """
 
-import os
 import statistics
 import time
 
@@ -32,7 +31,6 @@ def milliseconds(member, *words) -> float:
 
 
 def run(ctx) -> list[dict]:
-    os.environ["PATH"] = f"{ctx.bin}:{os.environ['PATH']}"
     rows = []
     for count in (10, 1000):
         with Cluster(DIRECTORS) as cluster:

@@ -255,7 +255,6 @@ def run(ctx) -> list[dict]:
     if not parts:
         raise LabError(f"no row of this benchmark matches LVSD_BENCH_ONLY={only}")
     packages.ensure("test", "compare")
-    os.environ["PATH"] = f"{ctx.bin}:{os.environ['PATH']}"
     rows = []
     for number, (title, part) in enumerate(parts, 1):
         ctx.say(f"part {number} of {len(parts)}: {title}")

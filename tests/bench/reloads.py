@@ -65,7 +65,6 @@ def grown(ctx, reloads: int) -> dict:
 
 
 def run(ctx) -> list[dict]:
-    os.environ["PATH"] = f"{ctx.bin}:{os.environ['PATH']}"
     reloads = int(os.environ.get("LVSD_RELOADS", "1000"))
     text = ctx.vm(["/usr/bin/python3", HERE / "_reloads_guest.py", reloads], "--kernel", "6.1", "--cpus", "2", "--timeout",
                   "1800", "--ipvs", "stock")

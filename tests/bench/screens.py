@@ -34,7 +34,6 @@ def first_screen(director, command: str, last_words: str) -> tuple[float, float]
 
 
 def run(ctx) -> list[dict]:
-    os.environ["PATH"] = f"{ctx.bin}:{os.environ['PATH']}"
     rows = []
     for count in (1000, 10_000):
         services = "".join(f'[virtual_service.s{n}]\naddress = "{VIP}:{1000 + n}"\n'

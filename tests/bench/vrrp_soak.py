@@ -89,5 +89,4 @@ def soak(seconds: float, interval: str, hogs: int) -> dict:
 
 
 def run(ctx) -> list[dict]:
-    os.environ["PATH"] = f"{ctx.bin}:{os.environ['PATH']}"
     return [soak(float(os.environ.get("LVSD_SOAK_SECONDS", "600")), "10ms", HOGS)]

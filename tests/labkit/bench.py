@@ -59,6 +59,7 @@ def run(name: str | None, as_json: bool) -> int:
     if build.has_sources():
         build.build("release", *build.WHAT_RUNS)
     context = Context(ROOT, bin_dir())
+    os.environ["PATH"] = f"{context.bin}:{os.environ['PATH']}"
     results = {}
     for each in known if name == "all" else [name]:
         say(f"bench {each}: {load(known[each]).HELP}")
