@@ -3,17 +3,16 @@ find_package(Boost 1.81 CONFIG REQUIRED)
 find_package(OpenSSL 3 REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
-pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)
 
 lvs_library(lvs_checkers health.cpp schedule.cpp reason.cpp probe.cpp kinds.cpp kinds/tcp.cpp
-    http/http.cpp http/http_request.cpp http/http1.cpp http/http2.cpp http/regex.cpp http/grpc.cpp http/grpc_message.cpp
+    http/http.cpp http/http_request.cpp http/http1.cpp http/http2.cpp http/grpc.cpp http/grpc_message.cpp
     kinds/udp.cpp kinds/icmp.cpp kinds/icmp_message.cpp kinds/dns.cpp kinds/dns_message.cpp kinds/smtp.cpp
     kinds/dialog.cpp kinds/dialog_messages.cpp kinds/dialog_kinds.cpp kinds/agent.cpp kinds/agent_reply.cpp kinds/script.cpp kinds/file.cpp
     kinds/database.cpp kinds/mysql.cpp kinds/postgres.cpp kinds/redis.cpp tls/digests.cpp
     tls/tls.cpp tls/tls_chains.cpp tls/tls_context.cpp tls/tls_sessions.cpp tls/tls_kinds.cpp
     wire.cpp wire_spec.cpp)
-target_link_libraries(lvs_checkers PUBLIC lvs_model lvs_runner PRIVATE Boost::headers OpenSSL::SSL
-    PkgConfig::NGHTTP2 PkgConfig::PCRE2)
+target_link_libraries(lvs_checkers PUBLIC lvs_model lvs_regex lvs_runner PRIVATE Boost::headers OpenSSL::SSL
+    PkgConfig::NGHTTP2)
 
 lvs_library(lvs_checkers_io io/run.cpp io/driver.cpp io/worker.cpp)
 target_link_libraries(lvs_checkers_io PUBLIC lvs_checkers)

@@ -75,7 +75,7 @@ namespace lvs::checkers::wire {
 
 inline constexpr std::size_t kMaxMessage = std::size_t{96} * 1024;
 inline constexpr std::uint32_t kMaxChecks = 1'000'000;
-inline constexpr std::uint32_t kVersion = 6;
+inline constexpr std::uint32_t kVersion = 7;
 inline constexpr std::size_t kMaxAsks = 1024;    // in one message
 inline constexpr std::size_t kMaxSockets = 250;  // in one message; the kernel takes 253
 

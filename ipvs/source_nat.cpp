@@ -52,14 +52,12 @@ std::string reroute_chain(const SourceNat& desired) {
 
 }  // namespace
 
-std::string nft_script(const std::optional<SourceNat>& desired) {
-    auto out = fmt::format("add table {0}\ndelete table {0}\n", kSourceNatTable);
-    if (!desired) return out;
-    out += fmt::format("table {} {{\n", kSourceNatTable);
+std::string nft_table(const SourceNat& desired) {
+    std::string out;
     std::map<std::vector<IpAddress>, std::size_t> chains;
     // In this order, a rule for one port comes before the rule for all ports of that address.
     std::map<std::string, std::vector<std::string>> rules;
-    for (const auto& [pair, sources] : desired->sources) {
+    for (const auto& [pair, sources] : desired.sources) {
         const auto& [service, server] = pair;
         const auto [chain, is_new] = chains.try_emplace(sources, chains.size());
         // A backup balances its own connections, too, and the answers to a virtual address would go to the master.
@@ -72,7 +70,7 @@ std::string nft_script(const std::optional<SourceNat>& desired) {
             fmt::format("{} . {} : goto source_{}", values, to_string(server), chain->second));
     }
     std::map<std::string, std::vector<std::string>> last_rules;
-    for (const auto& service : desired->for_any_server) {
+    for (const auto& service : desired.for_any_server) {
         const auto [fields, values] = match_of(service);
         last_rules[fields].push_back(values);
     }
@@ -80,11 +78,11 @@ std::string nft_script(const std::optional<SourceNat>& desired) {
     out += "chain postrouting {\ntype nat hook postrouting priority 90;\nct direction reply return\noif lo return\n";
     for (const auto& [fields, elements] : rules)
         out += fmt::format("{} daddr vmap {{ {} }}\n", fields, fmt::join(elements, ", "));
-    for (const auto& [family, list] : addresses_of(*desired))  // a backup may route packets to the master
+    for (const auto& [family, list] : addresses_of(desired))  // a backup may route packets to the master
         out += fmt::format("{} daddr {{ {} }} return\n", family, fmt::join(list, ", "));
     for (const auto& [fields, elements] : last_rules)
         out += fmt::format("{} {{ {} }} masquerade fully-random\n", fields, fmt::join(elements, ", "));
-    return out + "}\n" + reroute_chain(*desired) + "}\n";
+    return out + "}\n" + reroute_chain(desired);
 }
 
 }  // namespace lvs::ipvs

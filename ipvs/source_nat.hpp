@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Full NAT with the kernel's own IPVS module. That module replaces only the destination address. With
-// net.ipv4.vs.conntrack, a table of lvsd's own in nftables can replace the source address. io/source_nat_table.hpp
+// net.ipv4.vs.conntrack, a table of lvsd's own in nftables can replace the source address. io/nft_table.hpp
 // keeps that table as desired.
 #pragma once
 
@@ -22,7 +22,7 @@ struct SourceNat {
     friend bool operator==(const SourceNat&, const SourceNat&) = default;
 };
 
-// The input for `nft -f` that replaces the table in one transaction. Without `desired` it removes the table.
-[[nodiscard]] std::string nft_script(const std::optional<SourceNat>& desired);
+// The content of the table, as nft(8) reads it.
+[[nodiscard]] std::string nft_table(const SourceNat& desired);
 
 }  // namespace lvs::ipvs

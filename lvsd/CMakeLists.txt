@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-lvs_library(lvs_base base/time.cpp base/error.cpp base/address.cpp base/host.cpp base/log.cpp)
+lvs_library(lvs_base base/time.cpp base/error.cpp base/address.cpp base/host.cpp base/log.cpp base/path.cpp)
 target_link_libraries(lvs_base PUBLIC fmt::fmt)
+pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)
+lvs_library(lvs_regex base/regex.cpp)
+target_link_libraries(lvs_regex PUBLIC lvs_base PRIVATE PkgConfig::PCRE2)
 
 # Each part adds itself here. tests/lint/includes.py says which part may include which.
 foreach(part model config import engine runtime runner peers cluster proxy acme state metrics dbus ctl announce preflight firewall

@@ -37,7 +37,7 @@ struct Arguments {
     bool clean_up = false;
     std::uint32_t exabgp = 0;
     std::string print_interface;
-    std::string import;
+    std::vector<std::string> import;
     std::string import_host;
     bool json = false;
     std::string log_level = "info";
@@ -87,9 +87,9 @@ void declare(CLI::App& cli, Arguments& arguments) {
     cli.add_option("--print-dbus-interface", arguments.print_interface,
                    "print the introspection XML of this D-Bus interface of lvsd and exit")
         ->type_name("NAME");
-    cli.add_option(
-           "--import", arguments.import,
-           "print this keepalived.conf, ldirectord.cf or output of ipvsadm -S as lvsd.toml and exit: see lvsctl import")
+    cli.add_option("--import", arguments.import,
+                   "print this keepalived.conf, haproxy.cfg, ldirectord.cf or output of ipvsadm -S as lvsd.toml and "
+                   "exit: see lvsctl import")
         ->type_name("FILE");
     cli.add_option("--import-host", arguments.import_host, "with --import: keep the lines for this host (@HOST)")
         ->type_name("HOST");
@@ -155,7 +155,7 @@ int print_interface(const std::string& name) {
 // Exits with 2 if the imported configuration behaves differently from the original.
 int import_foreign(const Arguments& arguments) {
     const auto host = node_name();
-    const auto imported = lvs::import_from::import_file(
+    const auto imported = lvs::import_from::import_files(
         arguments.import, lvs::checkers::kinds(),
         arguments.import_host.empty() ? host.substr(0, host.find('.')) : arguments.import_host);
     if (!imported) {

@@ -8,9 +8,9 @@
 
 #include "checkers/http/http_exchange.hpp"
 #include "checkers/http/http_request.hpp"
-#include "checkers/http/regex.hpp"
 #include "checkers/kinds/database.hpp"
 #include "checkers/reason.hpp"
+#include "lvsd/base/regex.hpp"
 
 namespace lvs::checkers {
 

@@ -91,6 +91,19 @@ function trafficCells({active_connections, traffic}, isOld) {
         .map(text => element("td", {class: isOld ? "number old" : "number"}, text));
 }
 
+// The requests through routes: all of them, and how the recent ones have ended.
+function responsesText({requests, recent_requests, recent_errors, recent_time_us}) {
+    if (!recent_requests) return requests ? `${requests} requests` : "";
+    const time = recent_time_us < 1e6 ? `${(recent_time_us / 1e3).toFixed(1)} ms` : `${(recent_time_us / 1e6).toFixed(2)} s`;
+    return `${requests} requests, ${Math.ceil(100 * recent_errors / recent_requests)} % 5xx, ${time}`;
+}
+
+function routeRow(route) {
+    const to = {respond: `status ${route.respond}`, redirect: "redirect", folder: "webroot"}[route.action] ?? route.servers.join(" ");
+    return element("tr", {class: "server route"}, cell(`route ${route.name}`), element("td", {colspan: 4}, toned("dim", to)),
+        element("td", {colspan: 5}, responsesText(route.responses)));
+}
+
 function serverRow(service, server, now, isOld) {
     const target = `${service.name}/${server.address}`;
     const orders = server.overrides.some(each => each.kind !== "weight") ? [button("Enable", "enable", target)]
@@ -100,7 +113,9 @@ function serverRow(service, server, now, isOld) {
     if (server.added) orders.push(button("Remove", "remove-server", target));
     const overrides = server.overrides.map(each => line(toned("warning",
         [each.kind, each.local && "only on this director", each.reason, each.expires_us && `ends in ${span(each.expires_us - now)}`].filter(Boolean).join(", "))));
-    return element("tr", {class: "server"}, cell(server.address, toned("dim", server.added ? " (added at run time)" : "")), cell(toned("dim", server.reason), ...overrides),
+    return element("tr", {class: "server"}, cell(server.name ? `${server.name} ` : "", server.address, toned("dim", server.added ? " (added at run time)" : "")),
+        cell(toned(server.routes.some(each => each.outlier || each.down) ? "warning" : "dim", server.reason),
+            server.responses.requests ? line(responsesText(server.responses)) : "", ...overrides),
         cell(toned(server.state, server.state)), cell(since(server.since_us, now)), cell(`weight ${server.effective_weight}`),
         ...trafficCells(server, isOld), cell(...orders));
 }
@@ -115,7 +130,7 @@ export function services({services, daemon}, opened, now) {
             cell(service.address ? `${service.protocol} ${service.address}` : `fwmark ${service.fwmark}`),
             cell(toned(service.state, service.state)), cell(since(service.since_us, now)),
             cell(`${service.servers_up}/${service.servers_total} up`), ...trafficCells(service, isOld), cell(curve(service.recent_rates))),
-        ...(isOpen ? [...opened.servers.map(server => serverRow(service, server, now, isOld)),
+        ...(isOpen ? [...opened.servers.map(server => serverRow(service, server, now, isOld)), ...opened.routes.map(routeRow),
             element("tr", {class: "server"}, element("td", {colspan: 10}, button("Add a server", "add-server", service.name)))] : [])];
     });
 }

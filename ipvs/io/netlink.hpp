@@ -13,7 +13,7 @@
 // sysctls of IPVS, ftp_helper.cpp its FTP helper, sync_commands.cpp and sync_daemons.cpp its synchronisation daemons, and
 // sync_peers.cpp their peers. bulk_sync.cpp sends all connections to other directors, modprobe.cpp loads modules,
 // heartbeat.cpp gives our module the VRRP adverts, and direct.cpp sends synchronous requests to our module.
-// source_nat_table.cpp keeps the table in nftables for full NAT.
+// nft_table.cpp keeps the tables in nftables for full NAT, `allow` and `deny`.
 //
 // Finding IPVS: a request for the netlink family by name makes the kernel load the module. If autoloading is off, lvsd
 // runs `modprobe ip_vs` once. A reloaded module gets a new family number, so after ENOENT the next operation resolves

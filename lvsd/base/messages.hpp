@@ -51,6 +51,7 @@ inline constexpr EventId two_masters{"two-masters", "5c0d2b8bb1a94d0f8f1d5c8e6a3
 inline constexpr EventId peer_config{"peer-config", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e84"};
 inline constexpr EventId cluster{"cluster", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7ea1"};
 inline constexpr EventId override_lost{"override-lost", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e62"};
+inline constexpr EventId server_outlier{"server-outlier", "3e9a41c7d5b2489f9c60a7f21b84de53"};
 inline constexpr EventId host_name{"host-name", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e81"};
 
 }  // namespace lvs::ev

@@ -65,6 +65,7 @@ struct KeySpec {
     bool compare_as_former = true;
     // For keys of checks: the default is the value of the service's key with the same name, if it is in `choices`.
     bool follows_service = false;
+    bool may_be_single = false;  // strings: one string can stand for a list with only this item
 
     [[nodiscard]] constexpr std::string_view compared_name() const {
         return compare_as_former && !former.empty() ? former : key;

@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "lvsd/config/value.hpp"
 
@@ -59,8 +60,9 @@ Result<std::vector<HttpRoute*>> routes_for(VirtualService& service, std::string_
     if (out.empty())
         return refuse_server(
             fmt::format("{} has no route {} with servers; give `--route` with one of {}", service.name, name, names));
-    const auto is_like_first = [&out](const HttpRoute* route) {
-        return std::ranges::is_permutation(route->servers, out.front()->servers);
+    const auto reference = [](const RouteServer& each) { return ServerReference(each.host, each); };
+    const auto is_like_first = [&](const HttpRoute* route) {
+        return std::ranges::is_permutation(route->servers, out.front()->servers, {}, reference, reference);
     };
     if (std::ranges::all_of(out, is_like_first)) return out;
     return refuse_server(
@@ -69,20 +71,47 @@ Result<std::vector<HttpRoute*>> routes_for(VirtualService& service, std::string_
 
 // The file has the servers in the order in which the routes first name them.
 void order_by_routes(VirtualService& service) {
-    std::map<Endpoint, std::size_t> places;
+    std::map<ServerReference, std::size_t> places;
     for (const auto& route : service.routes)
         for (const auto& server : route.servers)
-            places.emplace(server, places.size());
-    std::ranges::sort(service.servers, {}, [&places](const RealServer& server) { return places.at(server.address); });
+            places.emplace(ServerReference{server.host, server}, places.size());
+    std::ranges::sort(service.servers, {}, [&places](const RealServer& server) {
+        return places.at({server.host, server.address});
+    });
+}
+
+// The server is in VirtualService::servers already. It then has the checks of all its routes, as if the file had it.
+void join_routes(VirtualService& service, std::span<HttpRoute* const> routes, const Endpoint& address) {
+    const auto is_it = [&address](const auto& host, const Endpoint& at) { return host.empty() && at == address; };
+    auto& server =
+        *std::ranges::find_if(service.servers, [&](const auto& each) { return is_it(each.host, each.address); });
+    const auto former = std::exchange(server.checks, {});
+    std::vector<RouteServer*> uses;
+    for (auto& route : service.routes) {
+        if (std::ranges::count(routes, &route) != 0) route.servers.emplace_back(address).checks = route.checks;
+        for (auto& each : route.servers)
+            if (is_it(each.host, each)) uses.push_back(&each);
+    }
+    for (auto* use : uses) {
+        if (!use->checks) use->checks = former;
+        for (const auto& check : *use->checks)
+            if (std::ranges::count(server.checks, check) == 0) server.checks.push_back(check);
+    }
+    for (auto* use : uses)
+        if (use->checks == server.checks) use->checks.reset();
+    order_by_routes(service);
 }
 
 }  // namespace
 
 bool share_checks(const VirtualService& service) {
     const auto& servers = service.servers;
-    return !servers.empty() && std::ranges::all_of(servers, [&servers](const RealServer& server) {
-        return server.checks == servers.front().checks;
-    });
+    const auto checks_apart = [](const HttpRoute& route) {
+        return std::ranges::any_of(route.servers, [](const RouteServer& each) { return each.checks.has_value(); });
+    };
+    return !servers.empty() && std::ranges::none_of(service.routes, checks_apart) &&
+           std::ranges::all_of(
+               servers, [&servers](const RealServer& server) { return server.checks == servers.front().checks; });
 }
 
 void set_added_servers(VirtualService& service, RealServer settings) {
@@ -104,7 +133,8 @@ Result<void> add_server(VirtualService& service, const Endpoint& address, std::o
     server.weight = weight.value_or(server.weight);
     const auto& list_key = *std::ranges::find(model::service_members().keys(), "servers", &KeySpec::key);
     const auto count = routes->empty() ? service.servers.size() : routes->front()->servers.size();
-    const bool is_listed = routes->empty() ? !is_new : std::ranges::count(routes->front()->servers, address) != 0;
+    const bool is_listed =
+        routes->empty() ? !is_new : std::ranges::count(routes->front()->servers, address, &RouteServer::endpoint) != 0;
     if (is_listed || (service.sorry_server && is_there(*service.sorry_server)))
         return refuse_server(fmt::format("{} already has server {}", service.name, to_string(address)));
     if (!is_new && *known != server)
@@ -117,9 +147,7 @@ Result<void> add_server(VirtualService& service, const Endpoint& address, std::o
     if (auto valid = validate_added(service, server, kinds); !valid) return valid;
 
     if (is_new) service.servers.push_back(std::move(server));
-    for (auto* each : *routes)
-        each->servers.push_back(address);
-    if (service.has_routes()) order_by_routes(service);
+    if (service.has_routes()) join_routes(service, *routes, address);
     set_added_servers(service, std::move(settings));
     return {};
 }

@@ -6,176 +6,18 @@
 
 #include <algorithm>
 
-#include "lvsd/base/host.hpp"
-#include "lvsd/config/value.hpp"
+#include "lvsd/config/build_check.hpp"
 #include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::config {
 namespace {
-
-const KeySpec& spec_of(std::span<const KeySpec> keys, std::string_view name) {
-    return *std::ranges::find(keys, name, &KeySpec::key);
-}
-
-// ---- checks -----------------------------------------------------------------------------------------------
-
-class CheckBuilder {
-public:
-    CheckBuilder(std::span<const KindSpec> kinds, const ReadFile& read_file, Report& report)
-        : kinds_(kinds), files_(read_file), report_(report) {
-        for (const auto& kind : kinds) {
-            names_.push_back(kind.kind);
-            defaults_.push_back(defaults_of(kind.keys));
-        }
-    }
-
-    // The protocol of the service whose checks are read next; empty: it has none.
-    void follow(std::string_view protocol) { protocol_ = protocol; }
-
-    // From `check` or `checks`; nullopt when neither is there.
-    std::optional<std::vector<CheckDraft>> read(const Fields& owner, std::string_view where) {
-        const auto* one = owner.table ? find(*owner.table, "check") : nullptr;
-        const auto* many = owner.table ? find(*owner.table, "checks") : nullptr;
-        if (one && many)
-            report_.add(std::max(one->place, many->place),
-                        "`check` and `checks` cannot be used together; remove one of them");
-        if (many) return read_list(many->value, where);
-        if (!one) return std::nullopt;
-        std::vector<CheckDraft> out;
-        add(one->value, where, out);
-        return out;
-    }
-
-private:
-    std::vector<CheckDraft> read_list(const Value& value, std::string_view where) {
-        std::vector<CheckDraft> out;
-        const auto& spec = spec_of(model::service_members().keys(), "checks");
-        const auto* list = std::get_if<List>(&value.data);
-        if (!list || list->size() > static_cast<std::size_t>(spec.max)) {
-            report_.add(value.place, fmt::format("`checks` {}, expected {}",
-                                                 list ? "has too many items" : "is " + show(value), expectation(spec)));
-            return out;
-        }
-        for (const auto& item : *list)
-            add(item, where, out);
-        return out;
-    }
-
-    void add(const Value& value, std::string_view where, std::vector<CheckDraft>& out) {
-        auto draft = build_one(value, where);
-        if (!draft) return;
-        const auto same = std::ranges::find(out, draft->check, &CheckDraft::check);
-        if (same != out.end()) report_.add(value.place, "this check is listed twice; remove one");
-        out.push_back(std::move(*draft));
-    }
-
-    std::optional<CheckDraft> build_one(const Value& value, std::string_view where) {
-        if (std::holds_alternative<std::string>(value.data))  // the short form: only the kind
-            return from_table({value.place, Table{{"kind", value.place, value}}}, where);
-        if (std::holds_alternative<Table>(value.data)) return from_table(value, where);
-        report_.add(value.place, fmt::format("a check is {}, expected {}", show(value),
-                                             expectation(spec_of(model::service_members().keys(), "check"))));
-        return std::nullopt;
-    }
-
-    std::optional<CheckDraft> from_table(const Value& value, std::string_view where) {
-        const auto name = fmt::format("check in {}", where);
-        const auto kind = find_kind(value);
-        if (!kind) {  // only the keys that every kind has can be checked
-            (void)read_fields(common_part(value), name, model::check_members().keys(), report_);
-            return std::nullopt;
-        }
-        const auto errors_before = report_.count();
-        const auto& spec = kinds_[*kind];
-        CheckDraft out{{}, value.place};
-        auto fields =
-            read_object(&out.check, model::check_members(), value, name, report_, {spec.keys, &defaults_[*kind]});
-        files_.read(fields, report_);
-        const bool complete = report_.count() == errors_before;
-        check_times(out.check, fields);
-        if (!spec.has_socket) check_no_socket(fields, spec);
-        out.check.params = std::exchange(fields.values, {});
-        follow_service(spec.keys, out.check.params);
-        if (complete && spec.validate)
-            if (const auto valid = spec.validate(out.check.params); !valid)
-                report_.add(place_of_fault(fields, valid.error().context),
-                            fmt::format("{}: {}", name, valid.error().context));
-        return out;
-    }
-
-    void follow_service(std::span<const KeySpec> keys, Params& params) const {
-        for (const auto& key : keys)
-            if (key.follows_service && std::ranges::find(key.choices, protocol_) != key.choices.end())
-                params.try_emplace(std::string(key.key), std::string(protocol_));
-    }
-
-    // The error from KindSpec::validate begins with the name of the key.
-    static Place place_of_fault(const Fields& fields, std::string_view complaint) {
-        const auto word = complaint.substr(0, complaint.find_first_not_of("abcdefghijklmnopqrstuvwxyz_"));
-        return fields.given(word) ? fields.place_of(word) : fields.place;
-    }
-
-    std::optional<std::size_t> find_kind(const Value& value) {
-        const auto* entry = find(std::get<Table>(value.data), "kind");
-        const auto* text = entry ? std::get_if<std::string>(&entry->value.data) : nullptr;
-        if (!text) return std::nullopt;  // read_fields() reports the error
-        const auto found = std::ranges::find(names_, *text);
-        if (found != names_.end()) return static_cast<std::size_t>(found - names_.begin());
-        report_.add(entry->value.place, fmt::format("unknown kind of check {}, expected one of {}{}", in_quotes(*text),
-                                                    listed(names_, '"'), suggest(*text, names_, '"')));
-        return std::nullopt;
-    }
-
-    static Value common_part(const Value& value) {
-        const auto keys = model::check_members().keys();
-        Table out;
-        for (const auto& entry : std::get<Table>(value.data)) {
-            const bool common = std::ranges::find(keys, entry.key, &KeySpec::key) != keys.end();
-            const bool reported = entry.key == "kind" && std::holds_alternative<std::string>(entry.value.data);
-            if (reported)
-                out.push_back({entry.key, entry.place, {entry.value.place, std::string("known")}});
-            else if (common)
-                out.push_back(entry);
-        }
-        return {value.place, std::move(out)};
-    }
-
-    void check_times(const Check& check, const Fields& fields) {
-        if (fields.is_wrong("interval")) return;
-        const auto at_most = [&](std::string_view key, Duration value, Duration most, std::string_view what) {
-            if (fields.is_wrong(key) || value <= most) return;
-            const bool given = fields.given(key);
-            report_.add(fields.place_of(given ? key : "interval"),
-                        fmt::format("`{}` is {}{}, expected at most {}", key, to_string(value),
-                                    given ? "" : " by default", fmt::format(fmt::runtime(what), to_string(most))));
-        };
-        at_most("fast_interval", check.fast_interval, check.interval, "the `interval` of {}");
-        at_most("jitter", check.jitter, check.interval / 4, "{}, which is a quarter of the `interval`");
-    }
-
-    void check_no_socket(const Fields& fields, const KindSpec& kind) {
-        for (const auto key : kSocketKeys)
-            if (fields.given(key))
-                report_.add(
-                    fields.place_of(key),
-                    fmt::format("`{}` has no effect on a check of kind \"{}\", which sends no packets; remove it", key,
-                                kind.kind));
-    }
-
-    std::span<const KindSpec> kinds_;
-    NamedFiles files_;
-    Report& report_;
-    std::vector<std::string_view> names_;
-    std::vector<Params> defaults_;  // the defaults of each kind's own keys
-    std::string_view protocol_;
-};
 
 // ---- services ---------------------------------------------------------------------------------------------
 
 class ServiceBuilder {
 public:
     ServiceBuilder(std::span<const KindSpec> kinds, const ReadFile& read_file, Report& report)
-        : checks_(kinds, read_file, report), report_(report) {}
+        : files_(read_file), checks_(kinds, files_, report), report_(report) {}
 
     ServiceDraft build(const std::string& name, const Value& value) {
         where_ = fmt::format("[virtual_service.{}]", name);
@@ -189,6 +31,8 @@ public:
         settle(out.service.tunnel);
         if (model::is_tcp_proxy(out.service) && !out.fields.given("routes") && !out.fields.given("stream_timeout"))
             out.service.proxy.stream_timeout = {};
+        if (out.fields.given("routes") && !out.fields.given("scheduler")) out.service.scheduler = HttpRoute().scheduler;
+        RouteValues(out.fields, files_, report_).read(out.service);
         const bool has_address = std::holds_alternative<Endpoint>(out.service.match);
         checks_.follow(has_address ? to_string(out.service.protocol) : "");
         out.checks = checks_.read(out.fields, where_).value_or(std::vector<CheckDraft>{});
@@ -279,6 +123,9 @@ private:
         short_server_.forward_known = !out.fields.is_wrong("forward");
         if (const auto* sorry = find(*out.fields.table, "sorry_server"))
             out.sorry_server = read_server(sorry->value, out);
+        if (out.sorry_server && out.sorry_server->server.is_srv)
+            report_.add(out.sorry_server->place,
+                        "`sorry_server` is one server, so it cannot have `srv`; write `address`");
         out.added_servers = read_added_servers(*out.fields.table);
         read_routes(out);
         const auto* list = servers_in(*out.fields.table);
@@ -293,7 +140,7 @@ private:
         const auto* entry = find(service, "added_servers");
         if (entry == nullptr) return out;
         const auto* table = std::get_if<Table>(&entry->value.data);
-        if (table == nullptr || find(*table, "address") != nullptr) {
+        if (table == nullptr || find(*table, "address") != nullptr || find(*table, "srv") != nullptr) {
             report_.add(
                 entry->value.place,
                 fmt::format("`added_servers` {}, expected {}", table ? "has an address" : "is " + show(entry->value),
@@ -324,35 +171,28 @@ private:
 
     void read_routes(ServiceDraft& out) {
         const auto& spec = spec_of(model::service_members().keys(), "routes");
-        each_item(out.fields, spec, where_, report_, [&](const Value& table, std::string_view where) {
-            HttpRoute route;
-            const auto fields = read_object(&route, model::http_route_members(), table, where, report_);
-            read_pattern(fields, "host", route.host);
-            read_pattern(fields, "sni", route.sni);
-            if (!route.path.empty() && !route.path.starts_with('/'))
-                report_.add(fields.place_of("path"),
-                            fmt::format("`path` is {}, expected a path that begins with \"/\"", in_quotes(route.path)));
-            const auto* list = servers_in(*fields.table);
-            if (list != nullptr)
-                for (const auto& item : *list)
-                    if (auto server = read_server(item, out)) add_server(out, route, std::move(*server), report_);
+        each_item(out.fields, spec, where_, report_, [&](const Value& given, std::string_view where) {
+            const auto& table = *out.route_tables.emplace_back(std::make_shared<const Value>(given));
+            auto route = default_route(out.service);
+            auto fields = read_object(&route, model::http_route_members(), table, where, report_);
+            RouteValues(fields, files_, report_).read(route);
+            const auto checks = checks_.read(fields, where);
+            if (checks) route.checks = checks_in(*checks);
+            const List none, *list = servers_in(*fields.table);
+            for (const auto& item : list != nullptr ? *list : none)
+                if (auto server = read_server(item, out)) {
+                    if (!server->checks) server->checks = checks;
+                    add_server(out, route, std::move(*server), report_);
+                }
             out.service.routes.push_back(std::move(route));
-            out.routes.push_back({fields.place, find(*fields.table, "servers") != nullptr});
+            out.routes.push_back(std::move(fields));
         });
-    }
-
-    void read_pattern(const Fields& fields, std::string_view key, std::string& name) {
-        if (name.empty() || (key == "sni" && name == "*")) return;
-        if (auto plain = normalise_pattern(name))
-            name = *std::move(plain);
-        else
-            report_.add(fields.place_of(key), fmt::format("`{}` is {}, expected a host such as \"www.example.org\" or "
-                                                          "\"*.example.org\", without a port",
-                                                          key, in_quotes(name)));
     }
 
     std::optional<ServerDraft> read_server(const Value& value, const ServiceDraft& service) {
         ServerDraft out;
+        if (const auto* table = std::get_if<Table>(&value.data); table != nullptr && find(*table, "srv") != nullptr)
+            return read_srv(value, service);
         if (const auto* named = name_in(value, service.service.resolve)) return read_named(value, *named, service);
         if (std::holds_alternative<std::string>(value.data)) {  // the short form: only the address
             out = short_server_;
@@ -404,6 +244,33 @@ private:
         return out;
     }
 
+    // Reads a server that has `srv`, with port 1 in place of those of the records.
+    std::optional<ServerDraft> read_srv(Value value, const ServiceDraft& service) {
+        auto& table = std::get<Table>(value.data);
+        auto& entry = *std::ranges::find(table, "srv", &Entry::key);
+        const auto name = read_value(spec_of(model::server_members().keys(), "srv"), entry.value, report_);
+        if (!name) return std::nullopt;
+        for (const auto key : {"address", "weight", "cookie"})
+            if (const auto* other = find(table, key)) {
+                report_.add(other->place,
+                            fmt::format("`srv` and `{}` cannot be used together; remove one of them", key));
+                return std::nullopt;
+            }
+        entry.key = "address";
+        entry.value.data = std::string(service.service.family == Family::ipv4 ? "0.0.0.0:1" : "[::]:1");
+        auto out = read_server(value, service);
+        auto& server = out.value().server;
+        server.host = std::get<std::string>(*name);
+        server.is_srv = true;
+        if (server.resolve == Resolve::never) server.resolve = Resolve::follow;
+        if (is_nat(server.forward) || service.service.is_proxied() || service.fields.given("routes")) return out;
+        report_.add(
+            out->place,
+            fmt::format("`srv` gives ports, but forward \"{}\" cannot change the port; use `address` with `resolve`",
+                        to_string(server.forward)));
+        return std::nullopt;
+    }
+
     static void fill_address(ServerDraft& out, const std::optional<ParamValue>& address, const ServiceDraft& service) {
         const auto* with_port = address ? std::get_if<Endpoint>(&*address) : nullptr;
         const auto* without = address ? std::get_if<IpAddress>(&*address) : nullptr;
@@ -420,6 +287,7 @@ private:
                std::ranges::any_of(service.more, [first](const Endpoint& other) { return other.port != first->port; });
     }
 
+    NamedFiles files_;
     CheckBuilder checks_;
     Report& report_;
     ServerDraft short_server_;  // a server of this service for which the file gives only the address
@@ -527,26 +395,19 @@ Draft build(const Value& root, std::span<const KindSpec> kinds, const ReadFile& 
 
 namespace {
 
-std::vector<Check> plain(std::vector<CheckDraft>&& drafts) {
-    std::vector<Check> out;
-    out.reserve(drafts.size());
-    for (auto& draft : drafts)
-        out.push_back(std::move(draft.check));
-    return out;
-}
-
 RealServer plain(ServerDraft&& draft, const std::vector<Check>& of_service) {
-    draft.server.checks = draft.checks ? plain(std::move(*draft.checks)) : of_service;
+    draft.server.checks = draft.checks ? checks_in(*draft.checks) : of_service;
     return std::move(draft.server);
 }
 
 VirtualService plain(ServiceDraft&& draft) {
-    const auto checks = plain(std::move(draft.checks));
+    const auto checks = checks_in(draft.checks);
     auto& service = draft.service;
     service.servers.reserve(draft.servers.size());
     for (auto& server : draft.servers)
         service.servers.push_back(plain(std::move(server), checks));
     if (draft.sorry_server) service.sorry_server = plain(std::move(*draft.sorry_server), {});
+    settle_route_checks(service, checks);
     set_added_servers(service, plain(std::move(draft.added_servers), checks));
     return std::move(service);
 }

@@ -108,6 +108,48 @@ std::vector<KeyChange> compare_flat(const T* old_object, const T& new_object, st
     return out;
 }
 
+// Finds the keys that name the same files as before, with another content.
+struct FileChanges {
+    void compare(std::string key, const FileText& before, const FileText& after) {
+        if (before.path == after.path && before != after) add(std::move(key));
+    }
+    void compare(std::string key, const Networks& before, const Networks& after) {
+        if (before.written == after.written && before != after) add(std::move(key));
+    }
+    void compare(const Rules& before, const Rules& after) {
+        compare("allow", before.allow, after.allow);
+        compare("deny", before.deny, after.deny);
+        compare("rate_limit_except", before.rate_limit.except, after.rate_limit.except);
+        if (before.error_pages == after.error_pages && before.pages != after.pages) add("error_pages");
+    }
+    void compare(const ServerTls& before, const ServerTls& after) {
+        compare("server_ca", before.ca, after.ca);
+        compare("server_client_certificate", before.certificate, after.certificate);
+        compare("server_client_key", before.key, after.key);
+    }
+    void compare(const VirtualService& before, const VirtualService& after) {
+        compare("client_ca", before.tls.client_ca, after.tls.client_ca);
+        compare("trusted_proxies", before.proxy.trusted_proxies, after.proxy.trusted_proxies);
+        compare(before.proxy.rules, after.proxy.rules);
+        compare(before.route_settings.tls, after.route_settings.tls);
+        std::map<std::string, const HttpRoute*> former;
+        for (const auto& route : before.routes)
+            former.emplace("route " + name_of(route), &route);
+        for (const auto& route : after.routes) {
+            const auto found = former.find(part = "route " + name_of(route));
+            if (found == former.end()) continue;
+            compare("client", found->second->match.clients, route.match.clients);
+            compare(found->second->rules, route.rules);
+            if (route.settings.tls != after.route_settings.tls)
+                compare(found->second->settings.tls, route.settings.tls);
+        }
+    }
+    void add(std::string key) { out.push_back({part, std::move(key), "the former file", "the changed file"}); }
+
+    std::vector<KeyChange>& out;
+    std::string part{};
+};
+
 }  // namespace
 
 std::vector<KeyChange> changed_keys(const VirtualRouter* before, const VirtualRouter& after,
@@ -116,7 +158,9 @@ std::vector<KeyChange> changed_keys(const VirtualRouter* before, const VirtualRo
 }
 std::vector<KeyChange> changed_keys(const VirtualService* before, const VirtualService& after,
                                     std::span<const KindSpec> kinds) {
-    return compare_flat(before, after, kinds);
+    auto out = compare_flat(before, after, kinds);
+    if (before != nullptr) FileChanges{out}.compare(*before, after);
+    return out;
 }
 std::vector<KeyChange> changed_keys(const Config& before, const Config& after) {
     if (has_same_singletons(before, after) && before.sync_groups == after.sync_groups &&

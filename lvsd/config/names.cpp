@@ -86,8 +86,9 @@ std::optional<HostName> parse_host_name(std::string_view text) {
 
 std::string written_address(const RealServer& server) {
     if (server.host.empty()) return server.follows_port ? to_string(server.address.address) : to_string(server.address);
-    return server.follows_port || server.address.port == 0 ? server.host
-                                                           : fmt::format("{}:{}", server.host, server.address.port);
+    return server.follows_port || server.is_srv || server.address.port == 0
+               ? server.host
+               : fmt::format("{}:{}", server.host, server.address.port);
 }
 
 }  // namespace lvs::config

@@ -83,7 +83,10 @@ Settings values_of(const Members& members, const void* object, const void* defau
         if (!value || is_absent(key, *value)) continue;
         const bool is_brief = access.brief || (style == Style::brief && !key.required);
         if (is_brief && value == access.get(defaults)) continue;
-        if (is_shared)
+        const auto* list = key.may_be_single ? std::get_if<std::vector<std::string>>(&*value) : nullptr;
+        if (list != nullptr && list->size() == 1)
+            out.emplace_back(key.key, toml_text(list->front()));
+        else if (is_shared)
             out.emplace_back(key.compared_name(), compared_text(key, *value));
         else
             out.emplace_back(key.key, std::visit(ValuePrinter{}, *value));
@@ -260,10 +263,20 @@ public:
         if (const auto& sorry = service.sorry_server)
             add_server("sorry server " + written_address(*sorry), *sorry, true);
         if (service.added_servers) add_server("added servers", *service.added_servers, true);
-        for (const auto& route : service.routes)
-            add_flat(out, "route " + name_of(route), model::http_route_members(), &route, [&](std::string_view key) {
-                return key == "servers" ? toml_list(route.servers, toml_text_of<Endpoint>) : "";
-            });
+        const auto servers = servers_by_reference(service);
+        const auto usual = default_route(service);
+        for (const auto& route : service.routes) {
+            const auto part = "route " + name_of(route);
+            const auto written = [&](const RouteServer& each) {
+                return toml_text(each.host.empty() ? to_string(each) : written_address(*servers.at({each.host, each})));
+            };
+            const auto plain = [&](std::string_view key) {
+                if (key == "checks" && route.checks && route.checks->empty()) return std::string("[]");
+                return key == "servers" ? toml_list(route.servers, written) : "";
+            };
+            add_flat(out, part, model::http_route_members(), &route, plain, &usual);
+            if (route.checks) add_flat(out, " of " + part, *route.checks);
+        }
         return out;
     }
 
@@ -303,9 +316,13 @@ public:
         }
         for (const auto& service : config.services) {
             const auto name = "service " + service.name;
-            each(name, model::service_members(), &service, [this, &service](std::string_view key) {
+            const auto plain = [this, &service](std::string_view key) {
                 return key == "servers" ? std::string() : part_of_service(service, key);
-            });
+            };
+            VirtualService defaults;
+            defaults.scheduler = defaults_for(service).scheduler;
+            take(name, "", "");
+            each_shared(name, model::service_members(), &service, &defaults, plain, take);
             each_server(name, service, take);
         }
     }
@@ -344,7 +361,7 @@ private:
             each_shared(
                 name, model::server_members(), &server, &defaults,
                 [&](std::string_view key) {
-                    return key == "checks" && !shared ? checks_of(server, key) : std::string();
+                    return key == "checks" && !shared ? checks_of(server.checks, key) : std::string();
                 },
                 [&](std::string_view object, std::string_view key, std::string_view text) {
                     take(object, key, fmt::format("{} {}", address, text));
@@ -398,6 +415,7 @@ private:
         defaults.persistence_prefix = service.family == Family::ipv4 ? 32 : 128;
         defaults.on_failure = model::usual_on_failure(service, templates_expire_);
         if (model::is_tcp_proxy(service)) defaults.proxy.stream_timeout = {};
+        if (service.has_routes()) defaults.scheduler = HttpRoute().scheduler;
         return defaults;
     }
 
@@ -421,10 +439,11 @@ private:
             return toml_text_of(std::get<Endpoint>(service.match));
         if (key == "addresses" && !service.more.empty())
             return toml_list(addresses_of(service), toml_text_of<Endpoint>);
-        if (key.starts_with("check") && share_checks(service)) return checks_of(service.servers.front(), key);
+        if (key.starts_with("check") && share_checks(service)) return checks_of(service.servers.front().checks, key);
         if (key == "routes" && service.has_routes()) return routes_of(service);
         if (key == "servers" && !service.has_routes()) return servers_of(service);
-        if (key == "sorry_server" && service.sorry_server) return server(service, *service.sorry_server, true);
+        if (key == "sorry_server" && service.sorry_server)
+            return server(service, *service.sorry_server, &service.sorry_server->checks);
         if (key == "added_servers" && service.added_servers && !is_shared_) return added_servers_of(service);
         return {};
     }
@@ -442,18 +461,21 @@ private:
     // Each route has its servers in full, as the file must have them.
     std::string routes_of(const VirtualService& service) {
         const bool shared = share_checks(service);
-        std::map<Endpoint, const RealServer*> servers;
-        for (const auto& one : service.servers)
-            servers.emplace(one.address, &one);
+        const auto servers = servers_by_reference(service);
+        const auto defaults = default_route(service);
         std::string out = "[\n";
         for (const auto& route : service.routes) {
-            const auto plain = [&](std::string_view key) -> std::string {
-                if (key != "servers" || !takes_servers(route)) return {};
-                return toml_list(route.servers,
-                                 [&](const Endpoint& at) { return server(service, *servers.at(at), !shared); });
+            const auto print = [&](const RouteServer& each) {
+                const auto& whole = *servers.at({each.host, each});
+                const auto& checks = each.checks ? *each.checks : whole.checks;
+                return server(service, whole, (route.checks ? checks != *route.checks : !shared) ? &checks : nullptr,
+                              route.checks.has_value());
             };
-            const auto& members = model::http_route_members();
-            const auto values = values_of(members, &route, members.defaults(), plain, style_, is_shared_);
+            const auto plain = [&](std::string_view key) -> std::string {
+                if (key.starts_with("check")) return route.checks ? checks_of(*route.checks, key, true) : "";
+                return key == "servers" && takes_servers(route) ? toml_list(route.servers, print) : "";
+            };
+            const auto values = values_of(model::http_route_members(), &route, &defaults, plain, style_, is_shared_);
             out += fmt::format("    {},\n", inline_table(values));
         }
         return out + "]";
@@ -461,7 +483,7 @@ private:
 
     std::string servers_of(const VirtualService& service) {
         const bool shared = share_checks(service);
-        const auto print = [&](const RealServer& one) { return server(service, one, !shared); };
+        const auto print = [&](const RealServer& one) { return server(service, one, shared ? nullptr : &one.checks); };
         if (is_brief())
             if (auto line = toml_list(service.servers, print); line.size() < kWidth) return line;
         std::string out = "[\n";
@@ -470,24 +492,26 @@ private:
         return out + "]";
     }
 
-    std::string server(const VirtualService& service, const RealServer& server, bool with_checks) {
+    // `checks` is null if the server inherits them. `overrides`: it would inherit others.
+    std::string server(const VirtualService& service, const RealServer& server, const std::vector<Check>* checks,
+                       bool overrides = false) {
         const auto defaults = inherited_from(service);
         const auto plain = [&](std::string_view key) -> std::string {
             if (key == "address" && is_brief() && server.address.port == 0 && server.host.empty())
                 return toml_text_of(server.address.address);
-            if (key == "address") return toml_text(written_address(server));
-            return key.starts_with("check") && with_checks ? checks_of(server, key) : "";
+            if (key == (server.is_srv ? "srv" : "address")) return toml_text(written_address(server));
+            return key.starts_with("check") && checks != nullptr ? checks_of(*checks, key, overrides) : "";
         };
-        const auto values = values_of(model::server_members(), &server, &defaults, plain, style_);
-        return is_brief() && values.size() == 1 ? values.front().second : inline_table(values);
+        auto values = values_of(model::server_members(), &server, &defaults, plain, style_);
+        std::erase_if(values, [&server](const auto& each) { return server.is_srv && each.first == "weight"; });
+        return is_brief() && values.size() == 1 && !server.is_srv ? values.front().second : inline_table(values);
     }
 
     // In brief, one check is the value of `check`. Otherwise `checks` has all of them.
-    std::string checks_of(const RealServer& server, std::string_view key) {
-        const auto& checks = server.checks;
+    std::string checks_of(const std::vector<Check>& checks, std::string_view key, bool overrides = false) {
         const bool is_single = is_brief() && checks.size() == 1;
         if (key == "check") return is_single ? print(checks.front()) : "";
-        if (key != "checks" || is_single || (is_brief() && checks.empty())) return {};
+        if (key != "checks" || is_single || (is_brief() && checks.empty() && !overrides)) return {};
         auto line = toml_list(checks, [this](const Check& check) { return print(check); });
         if (!is_brief() || line.size() < kWidth) return line;
         std::string out = "[\n";

@@ -175,6 +175,8 @@ std::optional<ParamValue> read_list(const KeySpec& key, Count count, const Value
 }
 
 std::optional<ParamValue> read_strings(const KeySpec& key, const Value& value, Report& report) {
+    if (key.may_be_single && std::holds_alternative<std::string>(value.data))
+        return read_strings(key, {value.place, List{value}}, report);
     std::vector<std::string_view> seen;
     return read_list<std::string>(key, count_of(key), value, report,
                                   [&](const Value& item) -> std::optional<std::string> {
@@ -335,6 +337,7 @@ std::string expectation(const KeySpec& key) {
         case ValueType::choice:
             return "one of " + listed(key.choices, '"');
         case ValueType::strings:
+            if (key.may_be_single) return "a string, or " + list_of(key, "strings");
             return key.choices.empty() ? list_of(key, "strings")
                                        : list_of(key, "different strings from ") + listed(key.choices, '"');
         case ValueType::prefixes:

@@ -94,6 +94,8 @@ std::string type_of(const KeySpec& key) {
         case ValueType::choice:
             return choices(key);
         case ValueType::strings:
+            if (key.may_be_single)
+                return fmt::format(R"("anyOf": [{{"type": "string"}}, {{{}}}])", list_type(key, R"("type": "string")"));
             return list_type(key, key.choices.empty() ? R"("type": "string")" : choices(key));
         case ValueType::prefixes:
             return list_type(key, pattern(kPrefixPattern));
@@ -133,6 +135,8 @@ std::string property(const KeySpec& key) {
 }
 
 std::string required(std::span<const KeySpec> keys) {
+    if (std::ranges::count(keys, "srv", &KeySpec::key) != 0)
+        return R"("oneOf": [{"required": ["address"]}, {"required": ["srv"]}])";
     std::string out;
     for (const auto& key : keys)
         if (key.required) out += fmt::format("{}{}", out.empty() ? "" : ", ", text(key.key));
@@ -197,7 +201,7 @@ std::string director_schema() {
 
 std::string server_settings_schema() {
     std::vector<KeySpec> keys(model::server_members().keys().begin(), model::server_members().keys().end());
-    std::erase_if(keys, [](const KeySpec& key) { return key.key == "address"; });
+    std::erase_if(keys, [](const KeySpec& key) { return key.key == "address" || key.key == "srv"; });
     return object("The keys of a server, without its address.", keys);
 }
 

@@ -67,7 +67,8 @@ std::span<const KeySpec> template_keys() {
     static const auto keys = [] {
         const auto all = model::server_members().keys();
         std::vector<KeySpec> out(all.begin(), all.end());
-        std::erase_if(out, [](const KeySpec& key) { return key.key == "address" || key.key == "template"; });
+        std::erase_if(
+            out, [](const KeySpec& key) { return key.key == "address" || key.key == "srv" || key.key == "template"; });
         return out;
     }();
     return keys;
@@ -155,7 +156,7 @@ std::span<const Section> sections() {
                 "table with these keys.",
                 model::track_members().keys()},
         Section{"http_route",
-                "A route, in `routes` of a virtual service: a table with these keys. It has servers or `redirect`.",
+                "A route, in `routes` of a virtual service. It has servers, `redirect`, `respond` or `webroot`.",
                 model::http_route_members().keys()},
     };
     return kSections;

@@ -20,11 +20,12 @@ void check_acme_hosts(const model::Acme& acme, const ServiceDraft& draft, Report
                           "`acme` needs a route with a `host` such as \"www.example.org\", or with a wildcard "
                           "and `dns_hook` in [acme]");
     for (std::size_t i = 0; i < draft.routes.size() && service.certificates.empty(); ++i)
-        if (const auto& host = service.routes[i].host; !host.empty() && !model::can_order(acme, host))
-            report.warn(draft.routes[i].place,
-                        fmt::format("{} gets no certificate; {}", in_quotes(host),
-                                    host.starts_with("*.") ? "a wildcard needs `dns_hook` in [acme]"
-                                                           : "`acme` needs a name with a domain"));
+        for (const auto& host : host_patterns(service.routes[i].match))
+            if (!host.empty() && !model::can_order(acme, host))
+                report.warn(draft.routes[i].place,
+                            fmt::format("{} gets no certificate; {}", in_quotes(host),
+                                        host.starts_with("*.") ? "a wildcard needs `dns_hook` in [acme]"
+                                                               : "`acme` needs a name with a domain"));
 }
 
 // Only lvsd-proxy can answer a challenge, and only if it reads every request.
@@ -35,7 +36,7 @@ void check_challenge_port(const Draft& draft, const ServiceDraft& own, Report& r
     };
     for (const auto& each : draft.services) {
         const auto& other = each.service;
-        const bool answers = other.has_routes() && other.routes.front().sni.empty() && !other.ends_tls() &&
+        const bool answers = other.has_routes() && !other.passes_tls() && !other.ends_tls() &&
                              other.late_binding != model::LateBindingMode::on;
         if (!answers && other.protocol == Protocol::tcp && std::ranges::any_of(addresses_of(other), is_wanted))
             report.warn(own.fields.place_of("acme"),

@@ -230,17 +230,16 @@ struct ServerDraft {
     bool address_known = false;                     // false: it could not be read, so no rule uses it
     bool forward_known = false;
 };
-struct RoutePlace {
-    Place place;
-    bool has_servers = false;  // true also for an empty list
-};
+using ServerReference = std::pair<std::string, Endpoint>;  // the host name and the address, as in RouteServer
 struct ServiceDraft {
     VirtualService service;  // without servers
     Fields fields;
     bool match_known = false;
-    std::vector<CheckDraft> checks;                 // for servers without their own
-    std::vector<RoutePlace> routes;                 // parallel to service.routes
-    std::map<Endpoint, std::size_t> route_servers;  // indices into `servers`
+    std::vector<CheckDraft> checks;  // for servers without their own
+    std::vector<Fields> routes;      // parallel to service.routes
+    std::vector<std::shared_ptr<const Value>>
+        route_tables;                                      // `routes` point here; a route in words has none in the file
+    std::map<ServerReference, std::size_t> route_servers;  // indices into `servers`
     std::vector<ServerDraft> servers;
     std::optional<ServerDraft> sorry_server;
     ServerDraft added_servers;  // without an address
@@ -278,8 +277,14 @@ void validate_routers(const Draft& draft, Report& report);
 void validate_via(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
 // routes.cpp: the rules for a service with routes
 void validate_routes(const ServiceDraft& draft, Report& report);
-// Adds a server to a route, and to the service unless another route has already added it.
+// validate_route.cpp
+void validate_route_keys(const ServiceDraft& draft, Report& report);
+// build_route.cpp. Adds a server to a route, and to the service unless another route has already added it.
 void add_server(ServiceDraft& service, HttpRoute& route, ServerDraft&& server, Report& report);
+// Leaves RouteServer::checks only where they differ from those of the server. Call it when the servers are complete.
+void settle_route_checks(VirtualService& service, const std::vector<Check>& of_service);
+[[nodiscard]] std::vector<Check> checks_in(const std::vector<CheckDraft>& drafts);
+[[nodiscard]] std::map<ServerReference, const RealServer*> servers_by_reference(const VirtualService& service);
 // validate_acme.cpp
 void settle_section(model::Acme& out, const Fields& fields, Report& report);
 void validate_acme(const Draft& draft, Report& report);
@@ -341,12 +346,36 @@ class NamedFiles {
 public:
     explicit NamedFiles(const ReadFile& read_file) : read_file_(read_file) {}
     void read(Fields& fields, Report& report);
+    using Text = std::shared_ptr<const std::string>;  // shared by the FileText values
+    // Null after it has reported an error about `key`. `most` is in bytes.
+    [[nodiscard]] Text read(std::string_view key, const std::string& path, Place place, Report& report,
+                            std::size_t most = kMaxNamedFile);
 
 private:
-    using Text = std::shared_ptr<const std::string>;  // shared by the FileText values
     [[nodiscard]] Result<Text> load(const std::string& path);
     const ReadFile& read_file_;
     std::map<std::string, Result<Text>> known_;
+};
+
+// Completes a route or a service after read_object() has read these `fields` (build_route.cpp).
+class RouteValues {
+public:
+    RouteValues(const Fields& fields, NamedFiles& files, Report& report)
+        : fields_(fields), files_(files), report_(report) {}
+    void read(HttpRoute& route);
+    void read(VirtualService& service);
+
+private:
+    static constexpr int kAnyStatus = -1;
+    [[nodiscard]] Place place_of(std::string_view key, std::size_t item) const;
+    void read(std::string_view key, FileText& file);
+    void read(std::string_view key, Networks& networks);
+    void read(Rules& rules, RouteSettings& settings, int also);  // `also`: the status of `respond`
+    void read_page(std::size_t item, Rules& rules, int also);
+    void read_hosts(std::string_view key, std::vector<std::string>& hosts, bool may_have_port);
+    const Fields& fields_;
+    NamedFiles& files_;
+    Report& report_;
 };
 
 // Reads a file. If the file is too large, it stops soon after kMaxFileSize bytes.

@@ -43,8 +43,8 @@ std::string applied_text(const json::value& answer) {
         const auto result = each.at("result") == "absent" ? "cannot be reached, and catches up when it returns"
                             : each.at("result") == "unwritten"
                                 ? "applied, but its files are not written yet; see lvsctl status there"
-                            : is_new ? "applied"
-                                     : "has it already";
+                            : is_new || each.at("changes") == true ? "applied"
+                                                                   : "has it already";
         if (directors.size() > 1 || each.at("result") != "applied") out += fmt::format("{}: {}\n", name, result);
         for (const auto& note : each.at("notes").as_array())
             out += fmt::format("{}: {}\n", name, text_of(note));

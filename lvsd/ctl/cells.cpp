@@ -120,6 +120,17 @@ std::string weight_text(const Server& server) {
     return fmt::format("{} ({})", server.effective_weight, server.weight);
 }
 
+std::array<Cell, 3> response_cells(const state::Responses& responses) {
+    const auto [requests, errors, recent, recent_errors, time] = responses;
+    if (recent == 0) return {number_cell(requests), Cell{"-", Style::dim}, Cell{"-", Style::dim}};
+    const auto percent = (100 * recent_errors + recent - 1) / recent;
+    return {number_cell(requests),
+            Cell{fmt::format("{}%", percent), percent == 0   ? Style::dim
+                                              : percent < 20 ? Style::warn
+                                                             : Style::bad},
+            Cell{latency_text(time)}};
+}
+
 std::string latency_text(Duration latency) {
     const auto us = std::chrono::duration_cast<std::chrono::microseconds>(latency).count();
     if (us < 1000) return fmt::format("{}us", us);

@@ -47,6 +47,13 @@ template <class E>
 [[nodiscard]] std::string totals_text(const state::Totals& totals);
 [[nodiscard]] std::string traffic_text(const state::Daemon& daemon, state::WallTime now);  // with its age, if it is old
 [[nodiscard]] std::string service_text(const state::Service& service, state::WallTime now);
-[[nodiscard]] Table table_of_servers(std::span<const state::Server> servers, state::WallTime now);
+[[nodiscard]] Table table_of_servers(std::span<const state::Server> servers, state::WallTime now,
+                                     bool has_routes = false);
+[[nodiscard]] Table table_of_routes(const state::Service& service);
+[[nodiscard]] inline bool reads_http(const state::Service& service) {
+    return !service.routes.empty() && service.routes.front().action != "tls";
+}
+// All requests, and the share of errors and the mean time of the recent ones.
+[[nodiscard]] std::array<Cell, 3> response_cells(const state::Responses& responses);
 
 }  // namespace lvs::ctl

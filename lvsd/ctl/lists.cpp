@@ -71,7 +71,9 @@ template <class F>
 void each_server(const Snapshot& snapshot, const Filter& filter, F visit) {
     each_service(snapshot, filter, [&](const Service& service) {
         for (const auto& server : service.servers)
-            if (matches(filter.servers, to_string(server.address))) visit(service, server);
+            if (matches(filter.servers, to_string(server.address)) ||
+                (!server.name.empty() && matches(filter.servers, server.name)))
+                visit(service, server);
     });
 }
 
@@ -222,7 +224,7 @@ std::string servers_table(const Snapshot& snapshot, const Filter& filter, const 
                 {"INACTIVE", "METHOD", "OUT", "IN", "CONN/S", "SINCE"});
     const auto tail = for_servers(snapshot, filter, [&](const Service& service, const Server& server) {
         table.add({{service.name, Style::bold},
-                   {to_string(server.address) + (server.is_sorry ? " (sorry)" : "")},
+                   {server.title() + (server.is_sorry ? " (sorry)" : "")},
                    state_cell(server.state),
                    since_cell(server.since, view.now),
                    {weight_text(server)},
@@ -367,7 +369,7 @@ std::string checks_table(const Snapshot& snapshot, const Filter& filter, const V
     const auto tail =
         for_checks(snapshot, filter, [&](const Service& service, const Server& server, const Check& check) {
             table.add({{service.name, Style::bold},
-                       {to_string(server.address)},
+                       {server.title()},
                        {check.kind},
                        {check.target},
                        state_cell(check.state),

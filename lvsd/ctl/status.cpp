@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
+#include <map>
+
 #include <fmt/format.h>
 
 #include "lvsd/ctl/cells.hpp"
@@ -195,7 +197,7 @@ std::string reason_text(const Server& server) {
 
 void add_server(Table& table, const Server& server, const View& view) {
     table.add({{server.is_sorry ? "  sorry" : "  server", Style::dim},
-               {to_string(server.address)},
+               {server.title()},
                state_cell(server.state),
                since_cell(server.since, view.now),
                {weight_text(server)},
@@ -311,20 +313,53 @@ std::string service_text(const Service& service, WallTime now) {
                        service.reason.empty() ? "" : ": ", service.reason);
 }
 
-Table table_of_servers(std::span<const Server> servers, WallTime now) {
-    Table table(
-        {{"SERVER"}, {"STATE"}, {"SINCE", true}, {"WEIGHT", true}, {"ACTIVE", true}, {"CONN/S", true}, {"REASON"}},
-        {"SINCE", "CONN/S"});
+Table table_of_servers(std::span<const Server> servers, WallTime now, bool has_routes) {
+    std::vector<Column> columns{{"SERVER"},       {"STATE"},        {"SINCE", true},
+                                {"WEIGHT", true}, {"ACTIVE", true}, {has_routes ? "REQ/S" : "CONN/S", true}};
+    if (has_routes) columns.insert(columns.end(), {{"REQUESTS", true}, {"5XX", true}, {"TIME", true}});
+    columns.push_back({"REASON"});
+    Table table(columns, has_routes ? std::vector<std::string_view>{"SINCE", "REQUESTS", "WEIGHT"}
+                                    : std::vector<std::string_view>{"SINCE", "CONN/S"});
     for (const auto& server : servers) {
         auto reason = reason_text(server);
         if (!server.overrides.empty() || server.is_added) reason += " [" + ctl::overrides_text(server, now) + "]";
-        table.add({{to_string(server.address)},
-                   state_cell(server.state),
-                   since_cell(server.since, now),
-                   {weight_text(server)},
-                   number_cell(server.active_connections),
-                   number_cell(server.traffic.connection_rate),
-                   {reason, Style::dim}});
+        std::vector<Cell> row{{server.title()},
+                              state_cell(server.state),
+                              since_cell(server.since, now),
+                              {weight_text(server)},
+                              number_cell(server.active_connections),
+                              number_cell(server.traffic.connection_rate)};
+        const bool is_outlier =
+            std::ranges::any_of(server.routes, [](const auto& each) { return !each.outlier.empty(); });
+        if (has_routes) std::ranges::move(response_cells(server.responses), std::back_inserter(row));
+        row.push_back({reason, is_outlier ? Style::warn : Style::dim});
+        table.add(std::move(row));
+    }
+    return table;
+}
+
+// A server has a row of its own under a route that has several.
+Table table_of_routes(const Service& service) {
+    Table table({{"ROUTE"}, {"TO"}, {"REQUESTS", true}, {"5XX", true}, {"TIME", true}, {"REASON"}}, {"REQUESTS"});
+    std::map<std::string_view, std::vector<std::pair<const Server*, const ServerInRoute*>>> by_route;
+    for (const auto& server : service.servers)
+        for (const auto& each : server.routes)
+            by_route[each.route].emplace_back(&server, &each);
+    for (const auto& route : service.routes) {
+        const auto to = route.action == "respond"    ? fmt::format("status {}", route.respond)
+                        : route.action == "redirect" ? "redirect"
+                        : route.action == "folder"
+                            ? "webroot"
+                            : fmt::format("{} server{}", route.servers.size(), route.servers.size() == 1 ? "" : "s");
+        const auto [requests, errors, time] = response_cells(route.responses);
+        table.add({{route.name, Style::bold}, {to}, requests, errors, time, {}});
+        for (const auto& [server, each] : by_route[route.name]) {
+            const auto cells = response_cells(each->responses);
+            const auto note =
+                !each->down.empty() ? "down: " + each->down : (each->is_ejected ? "ejected: " : "") + each->outlier;
+            if (route.servers.size() > 1 || !note.empty())
+                table.add({{}, {server->title()}, cells[0], cells[1], cells[2], {note, Style::warn}});
+        }
     }
     return table;
 }
@@ -348,7 +383,8 @@ std::string render_service(const Service& service, const View& view) {
     if (service.fast_path) wrap(head, {fast_path_text(*service.fast_path)}, view.width);
     if (service.maglev) wrap(head, {fmt::format("Maglev table: checksum {}", *service.maglev)}, view.width);
     return to_text(head, view.color) + '\n' +
-           table_of_servers(service.servers, view.now).render(view.color, view.width);
+           table_of_servers(service.servers, view.now, reads_http(service)).render(view.color, view.width) +
+           (reads_http(service) ? '\n' + table_of_routes(service).render(view.color, view.width) : "");
 }
 
 std::string render_status(const Snapshot& snapshot, const View& view) {

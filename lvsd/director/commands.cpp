@@ -60,11 +60,13 @@ void Director::run_commands(Time now, const Observed& observed) {
 
 void Director::override_servers(Time now, const Request& request) {
     const auto& command = request.command;
-    const auto servers = servers_named(engine_, command.target);
+    auto servers = servers_named(engine_, command.target);
     if (servers.empty())
         return add(Reply{request.id, refuse("NoSuchServer", fmt::format("there is no server {}", command.target))});
     const auto wanted = override_request(now, command);
     if (!wanted) return add(Reply{request.id, wanted.error()});
+    if (!wanted->admin && !wanted->weight)
+        std::ranges::copy(former_addresses(engine_, command.target), std::back_inserter(servers));
     for (const auto& server : servers)
         emit(now, override_event(server, command.action, command.reason));
     orders_.give(now, command, servers);

@@ -43,6 +43,28 @@ void list_special_entries(const engine::Engine& engine, Desired& out) {
             out.unsynchronised.insert(service->keys.begin(), service->keys.end());
 }
 
+std::vector<ipvs::ClientFilter> client_filters(const engine::Engine& engine) {
+    const auto all = engine.service_list();
+    const auto filters = [](const engine::ServiceStatus* each) {
+        return !each->config->is_proxied() && each->config->proxy.rules.filters_clients();
+    };
+    std::set<IpAddress> with_all_ports;
+    for (const auto* service : all)
+        for (const auto& each : filters(service) ? addresses_of(*service->config) : std::vector<Endpoint>())
+            if (each.port == 0) with_all_ports.insert(each.address);
+    const auto is_beside = [&with_all_ports](const Endpoint& each) { return with_all_ports.contains(each.address); };
+    std::vector<ipvs::ClientFilter> out;
+    for (const auto* service : all) {
+        const auto& config = *service->config;
+        if (filters(service) && !service->keys.empty())
+            out.push_back({service->keys, config.proxy.rules.allow, config.proxy.rules.deny});
+        else if (!with_all_ports.empty() && !config.is_proxied() &&
+                 std::ranges::any_of(addresses_of(config), is_beside))
+            out.push_back({service->keys});
+    }
+    return out;
+}
+
 // The bytes that clients have sent to announced services. Adds their IPVS entries to `keys`.
 std::uint64_t announced_bytes(const engine::Engine& engine, const Observed& observed,
                               std::set<ipvs::ServiceKey>& keys) {
@@ -106,16 +128,18 @@ void Director::derive_from_config() {
         // Open connections need the table of nftables even after a reload has removed their rules.
         const bool has_table = !full_nat_.source_nat.sources.empty() ||
                                (host_.full_nat.is_stock() && handoff_.sysctls.contains(ipvs::kConntrack));
-        desired_.kernel.set({.is_used = needs_ipvs_ || binds_late,
-                             .sysctls = {.expire_nodest_conn = config.global.expire_nodest_conn,
-                                         .expire_quiescent_template = config.global.expire_quiescent_template,
-                                         .sloppy_tcp = announce::adopts_connections(config),
-                                         .conntrack = has_table},
-                             .sync_daemons = ipvs::desired_sync(config, binds_late),
-                             .helper_ports = helper_ports(config),
-                             .has_persistence = std::ranges::any_of(
-                                 config.services, [](const auto& each) { return each.persistence.has_value(); }),
-                             .source_nat = has_table ? std::optional(full_nat_.source_nat) : std::nullopt});
+        desired_.kernel.set(
+            {.is_used = needs_ipvs_ || binds_late,
+             .sysctls = {.expire_nodest_conn = config.global.expire_nodest_conn,
+                         .expire_quiescent_template = config.global.expire_quiescent_template,
+                         .sloppy_tcp = announce::adopts_connections(config),
+                         .conntrack = has_table},
+             .sync_daemons = ipvs::desired_sync(config, binds_late),
+             .helper_ports = helper_ports(config),
+             .has_persistence =
+                 std::ranges::any_of(config.services, [](const auto& each) { return each.persistence.has_value(); }),
+             .source_nat = has_table ? std::optional(full_nat_.source_nat) : std::nullopt,
+             .client_filters = has_servers ? client_filters(engine_) : desired_.kernel.value.client_filters});
     }
     if (is_reloaded || has_servers || sources_.certificates != derived_.certificates)
         certificate_obstacle_ = tls_.files().obstacle(config);
@@ -149,12 +173,13 @@ void Director::derive_table(Time now, const Observed& observed) {
         return;
     }
     const bool has_changed = std::exchange(patched_, engine_.generation()) != engine_.generation();
+    const bool has_ejections = std::exchange(has_new_ejections_, false);
     const bool has_files = std::exchange(proxied_files_, sources_.reloads + sources_.certificates) !=
                            sources_.reloads + sources_.certificates;
     // The first value counts even if it is empty: the former lvsd may have left listening sockets.
     const bool has_proxy = has_routes_ || !desired_.proxy.value.empty() || desired_.proxy.generation == 0;
-    if ((has_changed || has_files) && has_proxy)
-        desired_.proxy.replace(tls_.complete(proxied_services(engine_, tls_.files()), engine_.config()));
+    if ((has_changed || has_files || has_ejections) && has_proxy)
+        desired_.proxy.replace(tls_.complete(proxied_services(engine_, tls_.files(), outliers_), engine_.config()));
     // A new service waits until the state directory names it. Otherwise a crash could leave it in the kernel for ever.
     const auto& table = engine_.desired();
     auto keys = engine_.take_dirty();
@@ -263,6 +288,7 @@ void Director::derive_handoff(Time now, const Observed& observed) {
     // Not at every start of a slow start: that would cost a verdict the whole text of the handoff.
     if (sources_.servers != derived_.servers || (desired_.phase == Phase::stopping && sources_.reloads != 0))
         set(handoff_.timers, engine_.timers());
+    if (sources_.reloads != 0) set(handoff_.filters_clients, !desired_.kernel.value.client_filters.empty());
     set(handoff_.sync_daemons, observed.sync_daemons);
     set(handoff_.sysctls, observed.sysctls);
     set(handoff_.proxies, observed.proxies);

@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "ipvs/client_filter.hpp"
 #include "ipvs/resets.hpp"
 #include "lvsd/announce/announcer.hpp"
 #include "lvsd/cluster/store.hpp"
@@ -62,7 +63,8 @@ struct KernelSettings {
     ipvs::SyncDaemons sync_daemons{};
     std::optional<std::vector<std::uint16_t>> helper_ports{};  // absent: no service needs the FTP helper
     bool has_persistence = false;
-    std::optional<ipvs::SourceNat> source_nat{};  // absent: no table in nftables
+    std::optional<ipvs::SourceNat> source_nat{};       // absent: no table in nftables
+    std::vector<ipvs::ClientFilter> client_filters{};  // empty: no table in nftables
     friend bool operator==(const KernelSettings&, const KernelSettings&) = default;
 };
 
@@ -154,7 +156,6 @@ struct WriteFiles {
 };
 struct LookUp {  // replaces a lookup of this name that still runs
     model::HostKey key;
-    std::optional<IpAddress> current;
 };
 struct ReadHost {
     const model::Config* config = nullptr;  // valid until the next step

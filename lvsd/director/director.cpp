@@ -25,7 +25,7 @@ Director::Director(Time now, Start start)
     desired_.table = &engine_.desired();
     desired_.handoff = &handoff_;
     desired_.warden.set(warden::warden_config_of(*start_.config.loaded.config));
-    names_.configure(now, *start_.config.loaded.config);
+    names_.configure(*start_.config.loaded.config);
     restore_cluster(now);
     engine_.restore(handoff_.services, handoff_.overrides, handoff_.owned);
     engine_.restore_choices(handoff_.choices);
@@ -115,10 +115,13 @@ void Director::read_host() {
 // Asks for the facts that nobody reports: addresses of host names, sysctls, and the connections of draining servers.
 void Director::poll(Time now, const Observed& observed) {
     for (auto& key : names_.take_due(now))
-        add(LookUp{key, names_.address_of(key)});
+        add(LookUp{key});
     if (next_poll_ <= now && next_poll_) {
         next_poll_ = engine_.config().services.empty() ? std::nullopt : std::optional(now + kPollInterval);
         read_host();
+        std::vector<events::Event> events;
+        has_new_ejections_ |= has_routes_ && outliers_.update(now, engine_, observed.proxy_totals, events);
+        emit(now, std::move(events));
     }
     // Until this director has caught up, a drain would miss the connections that the master is about to send.
     if (!engine_.has_drains() || !desired_.is_serving()) return next_count_.reset();
@@ -168,7 +171,7 @@ bool Director::on(Time now, Resolved& resolved) {
         if (const auto found = reloads_.front().answers.find(resolved.key); found != reloads_.front().answers.end())
             found->second = resolved.answer;
     std::vector<events::Event> events;
-    has_new_addresses_ |= names_.on_answer(resolved.key, resolved.answer, events);
+    has_new_addresses_ |= names_.on_answer(now, resolved.key, resolved.answer, events);
     emit(now, std::move(events));
     is_due_ = true;
     return false;
@@ -311,6 +314,9 @@ state::Snapshot Director::status(Readings readings) const {
     readings.troubles.is_resuming = start_.resumes && !has_served_;
     readings.troubles.unstored = store_.trouble;
     readings.troubles.damage = store_.damage;
+    readings.troubles.host_names = names_.failures();
+    readings.troubles.name_conflicts = name_conflicts_;
+    readings.outliers = &outliers_;
     readings.troubles.unchecked = skipped_.trouble();
     for (const auto& router : handoff_.held)
         if (std::ranges::count(engine_.config().routers, router, &model::VirtualRouter::name) == 0)

@@ -20,8 +20,8 @@
 // cluster.cpp, cluster_commands.cpp, rollouts.cpp and server_orders.cpp connect it with lvsd/cluster.
 // choices.cpp agrees with the other directors on `select = "one"`, and closing.cpp ends the sessions of removed servers.
 // handoff.cpp and old_handoff.cpp have the durable state. host_names.cpp, certificates.cpp, self_check.cpp,
-// full_nat.cpp, named_checks.cpp, proxied_services.cpp and replies.cpp each have one smaller part. status/ makes the events and the
-// snapshot. tls/ has the certificates and ticket keys that the directors share.
+// full_nat.cpp, named_checks.cpp and replies.cpp each have one smaller part. proxy/ derives the routes of lvsd-proxy and judges
+// their servers. status/ makes the events and the snapshot. tls/ has the certificates and ticket keys that the directors share.
 // io/main_loop.hpp runs this machine in lvsd, and tests/sim/cluster runs it in virtual time.
 #pragma once
 
@@ -37,6 +37,7 @@
 #include "lvsd/director/desired.hpp"
 #include "lvsd/director/host_names.hpp"
 #include "lvsd/director/input.hpp"
+#include "lvsd/director/proxy/outliers.hpp"
 #include "lvsd/director/self_check.hpp"
 #include "lvsd/director/server_orders.hpp"
 #include "lvsd/director/status/failed_clients.hpp"
@@ -325,7 +326,10 @@ private:
     Tls tls_{std::exchange(start_.tls_seed, {})};
     std::optional<model::Config> written_;  // only if the engine's copy differs: host names, full NAT, added servers
     HostNames names_;
+    Outliers outliers_;
+    bool has_new_ejections_ = false;
     FullNat full_nat_;
+    std::vector<std::string> name_conflicts_;
     bool has_new_addresses_ = false;  // servers have other addresses or sources
     engine::Engine engine_;
     engine::Changes changes_;

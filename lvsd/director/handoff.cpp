@@ -147,10 +147,18 @@ private:
         if (has("sysctl") && get("sysctl").contains('/')) return false;
         if (has("sysctl")) out_.sysctls.emplace(get("sysctl"), get("was"));
         if (has("proxy")) out_.proxies.push_back({get<std::uint32_t>("proxy"), get<std::uint64_t>("started")});
-        if (!has("host_name")) return true;
+        out_.filters_clients |= has("client_filter");
+        const bool is_srv = has("srv_name");
+        if (!has("host_name") && !is_srv) return true;
         const auto address = IpAddress::parse(get("address"));
         if (!address || !runner::is_server_address(*address)) return false;
-        out_.hosts.emplace(model::HostKey{get("host_name"), address->family()}, *address);
+        const auto field = [this](const char* key) {
+            return static_cast<std::uint16_t>(parse_number(get(key)).value_or(0));
+        };
+        model::HostRecord record{*address};
+        if (is_srv) record = {*address, field("port"), field("priority"), field("weight"), get("target")};
+        if (is_srv && record.port == 0) return false;
+        out_.hosts[{get(is_srv ? "srv_name" : "host_name"), address->family(), is_srv}].push_back(record);
         return true;
     }
 
@@ -158,6 +166,16 @@ private:
     const Machine& machine_;
     json::object record_;
 };
+
+json::object record_of(const model::HostKey& key, const model::HostRecord& record) {
+    if (!key.is_srv) return {{"host_name", key.name}, {"address", to_string(record.address)}};
+    return {{"srv_name", key.name},
+            {"address", to_string(record.address)},
+            {"port", std::to_string(record.port)},
+            {"priority", std::to_string(record.priority)},
+            {"weight", std::to_string(record.weight)},
+            {"target", record.target}};
+}
 
 }  // namespace
 
@@ -218,8 +236,10 @@ std::string print_handoff(const Handoff& handoff, const Machine& machine) {
         add_line(out, {{"sysctl", name}, {"was", value}});
     for (const auto& [pid, started] : handoff.proxies)
         add_line(out, {{"proxy", pid}, {"started", started}});
-    for (const auto& [key, address] : handoff.hosts)
-        add_line(out, {{"host_name", key.first}, {"address", to_string(address)}});
+    if (handoff.filters_clients) add_line(out, {{"client_filter", true}});
+    for (const auto& [key, records] : handoff.hosts)
+        for (const auto& each : records)
+            add_line(out, record_of(key, each));
     for (const auto& [service, server, is_drain, time] : handoff.timers)
         add_line(out, {{"timer", is_drain ? "drain" : "slow_start"},
                        {"address", ipvs::to_string(service)},

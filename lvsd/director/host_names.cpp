@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/director/host_names.hpp"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -11,34 +12,46 @@
 namespace lvs::director {
 namespace {
 
-constexpr Duration kAskAgain = std::chrono::seconds(30);
+using std::chrono::seconds;
 
-std::optional<runner::AddressChoice> choice_in(const runner::CommandEnd& answer, Family family) {
-    return answer.is_success() ? runner::parse_choice(answer.output, family) : std::nullopt;
+constexpr Duration kShortestPause = seconds(2), kLongestPause = seconds(30), kAfterFailure = seconds(5);
+constexpr Duration kPausePerName = std::chrono::milliseconds(30);  // each lookup starts a process
+
+std::optional<runner::Answer> answer_in(const runner::CommandEnd& end, const model::HostKey& key) {
+    return end.is_success() ? runner::parse_answer(end.output, key) : std::nullopt;
+}
+
+std::string describe(const std::vector<model::HostRecord>& records) {
+    constexpr std::size_t kShown = 5;
+    std::vector<std::string> shown;
+    for (const auto& each : std::span(records).first(std::min(records.size(), kShown)))
+        shown.push_back(each.port == 0 ? to_string(each.address) : to_string(Endpoint{each.address, each.port}));
+    return fmt::format("{}{}", fmt::join(shown, ", "),
+                       records.size() > kShown ? fmt::format(" and {} more", records.size() - kShown) : "");
 }
 
 std::string describe_failed_lookup(const model::HostKey& key, const runner::CommandEnd& end,
-                                   const std::optional<IpAddress>& current) {
+                                   const std::string& result) {
+    using enum runner::LookupStatus;
     const auto ended_with = [&end](runner::LookupStatus status) {
         return end.how == runner::CommandEnd::How::exited && end.number == static_cast<int>(status);
     };
-    const auto result = current ? "keeping " + to_string(*current) : "the server is not used";
-    if (ended_with(runner::LookupStatus::no_address))
-        return fmt::format("{} has no {} address; {}", key.first, to_string(key.second), result);
-    const auto why = ended_with(runner::LookupStatus::no_name)     ? "the name does not exist"
-                     : ended_with(runner::LookupStatus::no_answer) ? "no name server gave a response"
-                                                                   : "lvsd-resolver " + to_string(end);
-    return fmt::format("{} cannot be looked up, {}: {}", key.first, result, why);
+    if (ended_with(no_address)) return fmt::format("{} has no {} address; {}", key.name, to_string(key.family), result);
+    const auto why = ended_with(no_name)     ? "the name does not exist"
+                     : ended_with(no_answer) ? "no name server gave a response"
+                     : ended_with(too_many)  ? "it has too many addresses"
+                     : answer_in(end, key)   ? "the name server no longer answers by TCP"
+                                             : "lvsd-resolver " + to_string(end);
+    return fmt::format("{} cannot be looked up, {}: {}", key.name, result, why);
 }
 
 }  // namespace
 
-std::optional<IpAddress> address_in(const runner::CommandEnd& answer, Family family) {
-    const auto choice = choice_in(answer, family);
-    return choice ? std::optional(choice->address) : std::nullopt;
+std::vector<model::HostRecord> records_in(const runner::CommandEnd& answer, const model::HostKey& key) {
+    return answer_in(answer, key).value_or(runner::Answer{}).records;
 }
 
-void HostNames::configure(Time now, const model::Config& config) {
+void HostNames::configure(const model::Config& config) {
     const auto wanted = host_names_in(config);
     std::erase_if(names_, [&wanted](const auto& entry) { return !wanted.contains(entry.first); });
     std::erase_if(known_, [&wanted](const auto& entry) { return !wanted.contains(entry.first); });
@@ -47,14 +60,11 @@ void HostNames::configure(Time now, const model::Config& config) {
         auto& name = names_[key];
         name.resolve = resolve;
         name.is_asked = true;
+        name.needs_tcp = false;
+        name.due = Time::max();
         waiting_ += name.was_answered ? 0 : 1;
     }
-    due_ = now + kAskAgain;
-}
-
-std::optional<IpAddress> HostNames::address_of(const model::HostKey& key) const {
-    const auto found = known_.find(key);
-    return found == known_.end() ? std::nullopt : std::optional(found->second);
+    due_ = Time::max();
 }
 
 bool HostNames::is_waiting_for_address() const {
@@ -62,38 +72,56 @@ bool HostNames::is_waiting_for_address() const {
         names_, [this](const auto& entry) { return !entry.second.was_answered && !known_.contains(entry.first); });
 }
 
-bool HostNames::on_answer(const model::HostKey& key, const runner::CommandEnd& answer,
+bool HostNames::on_answer(Time now, const model::HostKey& key, const runner::CommandEnd& end,
                           std::vector<events::Event>& out) {
+    using Transport = runner::Answer::Transport;
     const auto found = names_.find(key);
     if (found == names_.end() || !std::exchange(found->second.is_asked, false)) return false;
     auto& name = found->second;
     if (!std::exchange(name.was_answered, true)) --waiting_;
-    const auto current = address_of(key);
-    const auto choice = choice_in(answer, key.second);
+    auto answer = answer_in(end, key);
+    if (answer && name.needs_tcp && answer->transport == Transport::tcp_failed) answer.reset();
+    const auto shortest = std::max(kShortestPause, std::ssize(names_) * kPausePerName);
+    const Duration pause = answer ? std::min<Duration>(seconds(answer->ttl), kLongestPause) : kAfterFailure;
+    if (!answer || name.resolve == model::Resolve::follow) name.due = now + std::max(pause, shortest);
+    due_ = std::min(due_, name.due);
     const auto emit = [&](Level level, std::string message) {
-        out.push_back(events::daemon_event(ev::host_name, level, std::move(message), {{"host", key.first}}));
+        out.push_back(events::daemon_event(ev::host_name, level, std::move(message), {{"host", key.name}}));
     };
-    if (!std::exchange(name.has_failed, !choice) && !choice)
-        emit(Level::warning, describe_failed_lookup(key, answer, current));
-    if (!choice) return false;
-    known_.insert_or_assign(key, choice->address);
-    if (choice->address != current) emit(Level::notice, fmt::format("{} is {}", key.first, to_string(choice->address)));
-    if (!std::exchange(name.has_several, choice->count > 1) && choice->count > 1)
-        emit(Level::warning, fmt::format("{} has {} addresses, but a name is one server: lvsd uses only {}, even if it "
-                                         "is down; write one server for each address",
-                                         key.first, choice->count, to_string(choice->address)));
-    return choice->address != current;
+    const auto current = known_.find(key);
+    if (!answer) {
+        const auto result = current != known_.end() ? "keeping " + describe(current->second) : "the server is not used";
+        if (std::exchange(name.failure, describe_failed_lookup(key, end, result)).empty())
+            emit(Level::warning, name.failure);
+        return false;
+    }
+    name.needs_tcp = answer->transport == Transport::tcp;
+    const bool is_new = current == known_.end() || current->second != answer->records;
+    if (!std::exchange(name.failure, {}).empty() || is_new)
+        emit(Level::notice, fmt::format("{} is {}", key.name, describe(answer->records)));
+    known_.insert_or_assign(key, std::move(answer->records));
+    return is_new;
 }
 
 std::vector<model::HostKey> HostNames::take_due(Time now) {
     std::vector<model::HostKey> out;
     if (now < due_) return out;
-    due_ = now + kAskAgain;
-    for (auto& [key, name] : names_)
-        if (name.resolve == model::Resolve::follow || name.has_failed || !known_.contains(key)) {
+    due_ = Time::max();
+    for (auto& [key, name] : names_) {
+        if (name.due <= now) {
             name.is_asked = true;
+            name.due = Time::max();
             out.push_back(key);
         }
+        due_ = std::min(due_, name.due);
+    }
+    return out;
+}
+
+std::vector<std::string> HostNames::failures() const {
+    std::vector<std::string> out;
+    for (const auto& [key, name] : names_)
+        if (!name.failure.empty()) out.push_back(name.failure);
     return out;
 }
 

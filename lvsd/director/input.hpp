@@ -14,7 +14,7 @@
 #include "lvsd/director/choices.hpp"
 #include "lvsd/director/full_nat.hpp"
 #include "lvsd/director/handoff.hpp"
-#include "lvsd/director/proxied_services.hpp"
+#include "lvsd/director/proxy/proxied_services.hpp"
 #include "lvsd/director/tls/tls.hpp"
 #include "lvsd/runner/command.hpp"
 #include "vrrp/event.hpp"

@@ -57,7 +57,7 @@ void parse_old_comments(std::string_view text, Handoff& out) {
         const auto words = fields_of(line, ' ');
         if (words.size() == 4 && words[0] == "#" && words[1] == "host")
             if (const auto address = IpAddress::parse(words[3]); address && runner::is_server_address(*address))
-                out.hosts.emplace(model::HostKey{words[2], address->family()}, *address);
+                out.hosts[{words[2], address->family()}] = {{*address}};
         if (words.size() == 5 && words[0] == "#" && words[1] == "sync" && old_number(words[3]) >= 0)
             out.sync_daemons[words[2] == "master" ? ipvs::SyncRole::master : ipvs::SyncRole::backup] = {
                 .interface = words[4], .id = static_cast<std::uint32_t>(old_number(words[3]))};

@@ -29,7 +29,7 @@ void Director::read_kernel(Time now) {
         if (!handoff_.owned.empty()) phase_ends_ = now + kFirstLookups;  // otherwise there is no server to lose
         add(ReadHost{&config, false});
         for (const auto& [key, resolve] : host_names_in(config))
-            add(LookUp{key, names_.address_of(key)});
+            add(LookUp{key});
     } else if (reading_ == Reading::has_host) {
         if (!handoff_.owned.empty() && now < phase_ends_ && names_.is_waiting_for_address()) return;
         phase_ends_ = Time::max();

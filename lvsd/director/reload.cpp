@@ -183,7 +183,7 @@ bool Director::begin_lookups(Time now, Reload& reload) {
     if (reload.part.revision != 0) history_.propose(reload.candidate->files.bundle->hash);
     for (const auto& [key, resolve] : host_names_in(config_of(reload))) {
         reload.answers[key];
-        add(LookUp{key, names_.address_of(key)});
+        add(LookUp{key});
     }
     reload.needs_table = !desired_.kernel.value.is_used && reload.candidate->has_ipvs && config_of(reload).needs_ipvs();
     if (reload.needs_table) add(ReadTable{});
@@ -195,7 +195,7 @@ bool Director::begin_lookups(Time now, Reload& reload) {
 // A name server that is down delays a reload only briefly if every name has an address already.
 bool Director::has_addresses(Time now, Reload& reload) const {
     const auto is_open = [](const auto& entry) { return !entry.second; };
-    const auto is_new = [this](const auto& entry) { return !entry.second && !names_.address_of(entry.first); };
+    const auto is_new = [this](const auto& entry) { return !entry.second && !names_.known().contains(entry.first); };
     if (std::ranges::any_of(reload.answers, is_open) && reload.deadline > now) return false;
     reload.deadline.reset();  // every lookup ends within kLookupTimeout
     return std::ranges::none_of(reload.answers, is_new);
@@ -227,9 +227,9 @@ void Director::make_plan(Time now, Reload& reload, const Observed& observed, std
                             .kinds = checkers::kinds()};
     auto addresses = names_.known();
     for (const auto& [key, answer] : reload.answers) {
-        if (const auto address = answer ? address_in(*answer, key.second) : std::nullopt)
-            addresses.insert_or_assign(key, *address);
-        if (!addresses.contains(key)) facts.unresolved.push_back(key.first);
+        if (auto records = records_in(answer.value_or(runner::CommandEnd{}), key); !records.empty())
+            addresses.insert_or_assign(key, std::move(records));
+        if (!addresses.contains(key)) facts.unresolved.push_back(key.name);
     }
     std::optional<model::Config> resolved;
     if (depends_on_facts(config_of(reload)) || !added_.empty()) {
@@ -318,10 +318,10 @@ void Director::commit(Time now, Reload& reload) {
     files_ = std::move(candidate.files);
     configure_replica(now);
     tls_.on_reload(now);
-    if (sources_.reloads != 0) names_.configure(now, config);  // the first lookups have begun already
+    if (sources_.reloads != 0) names_.configure(config);  // the first lookups have begun already
     bool has_other_addresses = false;
     for (const auto& [key, answer] : reload.answers)
-        if (answer) has_other_addresses |= names_.on_answer(key, *answer, events);
+        if (answer) has_other_addresses |= names_.on_answer(now, key, *answer, events);
     emit(now, std::move(events));
     auto held = follow_routers(handoff_.held, handoff_.routers, identities_of(config.routers));
     is_handoff_new_ |= std::exchange(handoff_.held, held) != held;
@@ -354,7 +354,8 @@ void Director::take_trials(Time now, const Reload& reload) {
 
 void Director::configure_engine(Time now, model::Config config) {
     additions_ = add_servers(config, added_);
-    config = with_addresses(std::move(config), names_.known());
+    name_conflicts_.clear();
+    config = with_addresses(std::move(config), names_.known(), &name_conflicts_);
     auto before = std::exchange(full_nat_, resolve_full_nat(config, host_.full_nat, host_.late.own_addresses));
     if (!engine_.overrides().empty())
         orders_.before_configure(sources_.reloads == 0 ? handoff_.services : engine_.known_services());

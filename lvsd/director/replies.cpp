@@ -202,7 +202,8 @@ std::vector<engine::ServerId> servers_named(const engine::Engine& engine, const 
     for (const auto& service : engine.config().services) {
         if (!wanted.service.empty() && service.name != wanted.service) continue;
         const auto add = [&](const model::RealServer& server) {
-            if (wanted.names(server.address, server.host)) out.emplace_back(service.name, server.address);
+            if (wanted.names(server.address, server.host) || wanted.names(server.address, server.name))
+                out.emplace_back(service.name, server.address);
         };
         std::ranges::for_each(service.servers, add);
         if (service.sorry_server) add(*service.sorry_server);
@@ -210,6 +211,22 @@ std::vector<engine::ServerId> servers_named(const engine::Engine& engine, const 
     for (const auto& [server, value] : engine.overrides())
         if (out.empty() && server.first == wanted.service && wanted.has_port(server.second, value.host))
             out.push_back(server);
+    return out;
+}
+
+std::vector<engine::ServerId> former_addresses(const engine::Engine& engine, const std::string& target) {
+    std::vector<engine::ServerId> out;
+    const Target wanted(target);
+    for (const auto& [id, value] : engine.overrides()) {
+        const auto* service = engine.service(id.first);
+        const auto had_it = [&, port = id.second.port](const model::RealServer& each) {
+            return !each.host.empty() && each.address.port == port && !wanted.address && !wanted.endpoint &&
+                   (wanted.names(each.address, each.host) || wanted.names(each.address, each.name));
+        };
+        if (service != nullptr && (wanted.service.empty() || wanted.service == id.first) && value.host.empty() &&
+            !engine.has_server(id) && std::ranges::any_of(service->config->servers, had_it))
+            out.push_back(id);
+    }
     return out;
 }
 

@@ -28,6 +28,8 @@ namespace lvs::director {
 // `target` is "SERVICE/SERVER", or "SERVER" for that server in every service. SERVER is an address or a host name.
 // Without a port, every port matches. A removed server that still has an override is found too, so that the override can be dropped.
 [[nodiscard]] std::vector<engine::ServerId> servers_named(const engine::Engine& engine, const std::string& target);
+// The servers with an override that are gone, and that the host name in `target` may have had.
+[[nodiscard]] std::vector<engine::ServerId> former_addresses(const engine::Engine& engine, const std::string& target);
 
 // The change that an action on a server asks for.
 struct OverrideRequest {

@@ -37,8 +37,8 @@ std::optional<Endpoint> server_in(const model::VirtualService& service, const Se
     std::optional<Endpoint> named, same;
     const auto compare = [&](const model::RealServer& each) {
         if (each.address == target.server) same = each.address;
-        if (!named && !target.host.empty() && each.host == target.host && each.address.port == target.server.port &&
-            each.address.address.family() == target.server.address.family())
+        if (!named && !target.host.empty() && each.own_host() == target.host &&
+            each.address.port == target.server.port && each.address.address.family() == target.server.address.family())
             named = each.address;
     };
     std::ranges::for_each(service.servers, compare);
@@ -85,9 +85,9 @@ ServerRef ref_of(const engine::Engine& engine, const engine::ServerId& server, c
     ServerRef out{server.first, service == nullptr ? "" : ipvs::to_string(service->key), server.second, host};
     if (service == nullptr) return out;
     for (const auto& each : service->config->servers)
-        if (each.address == server.second) out.host = each.host;
+        if (each.address == server.second) out.host = each.own_host();
     if (const auto& sorry = service->config->sorry_server; sorry && sorry->address == server.second && out.host.empty())
-        out.host = sorry->host;
+        out.host = sorry->own_host();
     return out;
 }
 
@@ -101,7 +101,8 @@ Additions add_servers(model::Config& config, std::vector<cluster::Item<AddedServ
         const bool is_known =
             found != nullptr && std::ranges::count(found->servers, target.server, &model::RealServer::address) != 0;
         const auto has_it = [&item](const model::HttpRoute& each) {
-            return name_of(each) == item.value.route && std::ranges::count(each.servers, item.value.target.server) != 0;
+            return name_of(each) == item.value.route &&
+                   std::ranges::count(each.servers, item.value.target.server, &model::RouteServer::endpoint) != 0;
         };
         if (is_known && (route.empty() || std::ranges::any_of(found->routes, has_it))) continue;
         auto* service =

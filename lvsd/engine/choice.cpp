@@ -33,7 +33,7 @@ std::optional<std::size_t> position_of(const Service& service, const Endpoint& s
 
 Choice choice_of(const Service& service, std::size_t index) {
     const auto& server = service.status.config->servers[index];
-    return {server.address, server.host};
+    return {server.address, server.own_host()};
 }
 
 bool can_be_chosen(const Service& service, std::size_t index) {
@@ -56,8 +56,8 @@ bool has_passed(const Server& server) {
 // The server of `choice` in a new configuration: that of its host name, or else that of its address.
 Choice in_configuration(const Service& service, const Choice& choice) {
     for (const auto& server : service.status.config->servers)
-        if (!choice.host.empty() && server.host == choice.host && server.address.port == choice.server.port)
-            return {server.address, server.host};
+        if (!choice.host.empty() && server.own_host() == choice.host && server.address.port == choice.server.port)
+            return {server.address, server.own_host()};
     const auto same = position_of(service, choice.server);
     return same ? choice_of(service, *same) : choice;
 }

@@ -78,7 +78,7 @@ bool has_sessions(const Service& service, std::size_t index) {
     if (!is_draining(service.status.servers[index], server)) return false;
     if (server.sessions.have_ended || server.health == Health::down) return false;
     return std::ranges::any_of(routes_of(service, index), [&service](std::size_t route) {
-        return !service.status.config->routes[route].settings.sticky_cookie.empty();
+        return !service.status.config->routes[route].action.sticky_cookie.empty();
     });
 }
 

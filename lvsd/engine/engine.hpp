@@ -39,7 +39,8 @@
 // binding, the entry stays for the existing connections. A service with `forward = "proxy"` has no entry either. Its
 // servers drain and lose their connections as they would in the table: see ServerStatus::may_have_connections.
 //
-// Each route has its own quorum and tiers, and a server serves if one of its routes needs it. The quorum of the service
+// Each route has its own quorum and tiers, and can have its own checks. A server is up if it passes the checks of one of
+// its routes, and serves if one of its routes needs it. The quorum of the service
 // still counts all servers, so one failed route moves no address. A draining server of a route with `sticky_cookie`
 // has sessions until the deadline of the drain; without a deadline, until it has had no request for `drain_timeout`.
 //
@@ -235,6 +236,10 @@ struct DrainStatus {
     std::optional<Time> deadline;
     std::optional<std::uint32_t> connections;  // remaining connections, as last counted
 };
+struct RouteFault {
+    Health health = Health::down;  // or unknown
+    std::string reason;
+};
 struct ServerStatus {
     Endpoint address;
     bool is_sorry = false;
@@ -249,7 +254,8 @@ struct ServerStatus {
     bool follows_port = false;          // uses the port that the client connected to
     bool may_have_connections = false;  // only with `forward = "proxy"`: IPVS would have it in the table
     std::vector<CheckId> checks;
-    std::optional<std::uint16_t> asked_percent;  // the percentage of its weight that its checks request
+    std::map<std::size_t, RouteFault> failed_routes;  // it is up, but the checks of these routes do not pass
+    std::optional<std::uint16_t> asked_percent;       // the percentage of its weight that its checks request
     Role role = Role::unknown;
     bool is_displaced = false;  // its service selects one server, and this is another: it must have no connections
     bool has_sessions = false;  // it drains, and still gets the requests that have its sticky cookie
@@ -285,9 +291,10 @@ struct ServiceStatus {
     std::vector<RouteStatus> routes;    // parallel to config->routes
     bool has_sorry_routes = false;      // the sorry server takes the routes without a quorum
     [[nodiscard]] bool uses_ipvs() const { return !config->is_proxied() || late != Late::no; }
-    // Whether a route uses those of its servers that have this tier and a weight.
-    [[nodiscard]] bool uses_tier(std::size_t route, std::uint8_t tier) const {
-        return panics || (tier <= routes[route].last_tier && (routes[route].has_quorum || !has_sorry_routes));
+    // Whether a route uses this one of its servers, if the server has a weight.
+    [[nodiscard]] bool uses(std::size_t route, const ServerStatus& server) const {
+        return panics || (server.tier <= routes[route].last_tier && (routes[route].has_quorum || !has_sorry_routes) &&
+                          !server.failed_routes.contains(route));
     }
 };
 

@@ -57,6 +57,11 @@ struct Sessions {                // the sticky sessions of a draining server
     bool have_ended = false;
 };
 
+struct RouteChecks {
+    std::vector<CheckId> ids;
+    Health health = Health::unknown;
+};
+
 struct Server {
     ipvs::DestSettings dest;  // all but the weight
     bool needs_any = false;   // one passing check is enough; false: all must pass
@@ -73,6 +78,7 @@ struct Server {
     std::optional<Time> ramp_since;
     std::uint32_t proxied = 0;  // draining, with late binding: its requests in lvsd-proxy
     Sessions sessions;
+    std::map<std::size_t, RouteChecks> route_checks;  // by route; empty unless its routes check it differently
     Failures failures;
 };
 
@@ -82,6 +88,7 @@ struct Sums {
     std::size_t ready = 0;
     std::size_t up = 0;  // passed their checks
     std::size_t other_role = 0;
+    std::size_t partly_down = 0;  // ready, but down in some of their routes
     std::size_t serving = 0;
     std::size_t ejected = 0;  // ready servers that are ejected
     std::array<std::int64_t, kTiers> ready_weight{};
@@ -163,7 +170,8 @@ public:
 
 private:
     void update_eligibility(Service& service, std::size_t index);
-    void update_health(ServerStatus& status, Server& server) const;
+    void update_health(Service& service, std::size_t index) const;
+    void update_health(std::span<const CheckId> checks, ServerStatus& status, Server& server) const;
     void update_service(Time now, Service& service, std::optional<std::size_t> only, Changes& out);
     void update(Time now, Service& service, std::size_t index, bool others, Changes& out);
     void emit_changes(const Service& service, const Mode& before, Changes& out) const;
@@ -207,6 +215,7 @@ void end_drain(ServerStatus& status, Server& server);
 
 // routes.cpp
 void index_routes(Service& service, const Service* before);
+void index_route_checks(Service& service, const Service* before);  // after the checks have got their ids
 [[nodiscard]] std::span<const std::size_t> routes_of(const Service& service, std::size_t index);
 // Updates the routes of this server, or all. Returns the servers of the routes that have changed.
 std::set<std::size_t> update_routes(Service& service, std::optional<std::size_t> only);
@@ -285,7 +294,7 @@ struct Engine::Impl : EngineState {
     void name_leaving();
     void move_roles(const std::vector<model::VirtualRouter>& before);
     void leave_all(Time now, const Services& gone, const Keys& live, Changes& out);
-    void replace(Time now, std::unique_ptr<Service> service, Changes& out);
+    void replace(Time now, std::unique_ptr<Service> service, const Service* before, Changes& out);
     [[nodiscard]] bool is_active(const model::VirtualService& config) const;
     [[nodiscard]] Late late_of(const model::VirtualService& of, Late before) const;
     void update_late_binding(Time now, Changes& out);

@@ -196,21 +196,13 @@ bool starts_as(const model::RealServer& server, Health health) {
 std::string_view spoken_protocol(const model::VirtualService& service) {
     if (!service.is_proxied()) return "IPVS";
     if (!service.has_routes()) return service.certificates.empty() ? "proxied TCP" : "proxied TCP with TLS";
-    if (!service.routes.front().sni.empty()) return "TLS that is passed through";
+    if (service.passes_tls()) return "TLS that is passed through";
     return service.ends_tls() ? "HTTPS" : "HTTP";
 }
 
 std::string route_name(const auto& route) {
     const auto name = name_of(route);
     return name == "*" ? "the default route" : name;
-}
-
-// Whether `wide` matches every request that `narrow` matches.
-bool includes(const model::HttpRoute& wide, const model::HttpRoute& narrow) {
-    const auto host = wide.host + wide.sni, other = narrow.host + narrow.sni;
-    const bool has_host = host.empty() || host == other || (host.starts_with('*') && other.ends_with(host.substr(1)));
-    return has_host && (wide.path.empty() || wide.path == narrow.path ||
-                        (wide.path.ends_with('/') && narrow.path.starts_with(wide.path)));
 }
 
 using RoutesByName = std::map<std::string, const model::HttpRoute*>;
@@ -224,7 +216,8 @@ RoutesByName routes_by_name(const model::VirtualService& service) {
 
 // Whether `route`, which is new in `next`, gets requests that `former` has got.
 bool takes_requests(const RoutesByName& next, const model::HttpRoute& route, const model::HttpRoute& former) {
-    return includes(former, route) || (includes(route, former) && !next.contains(name_of(former)));
+    return includes(former.match, route.match) ||
+           (includes(route.match, former.match) && !next.contains(name_of(former)));
 }
 
 // Keys whose effect the comparison of the two engines shows, or that clients cannot see.
@@ -397,7 +390,7 @@ private:
         for (const auto& route : former.routes) {
             const auto same = routes.find(name_of(route));
             const auto has_moved = [&](const Endpoint& server) {
-                return std::ranges::count(same->second->servers, server) == 0 &&
+                return std::ranges::count(same->second->servers, server, &model::RouteServer::endpoint) == 0 &&
                        std::ranges::count(next.servers, server, &model::RealServer::address) != 0;
             };
             if (same == routes.end())
@@ -474,7 +467,7 @@ private:
         bool needs_servers = !next.config->has_routes();
         const auto routes = routes_by_name(*former.config), next_routes = routes_by_name(*next.config);
         for (const auto& route : next.config->routes) {
-            if (route.redirect != model::Redirect::none || !route.settings.webroot.empty()) continue;
+            if (!takes_servers(route)) continue;
             needs_servers = true;
             const auto was = routes.find(name_of(route));
             const auto worked = [&had](const model::HttpRoute& each) {

@@ -24,12 +24,12 @@ bool has_address(const model::VirtualService& service, const Endpoint& address) 
 // Updates the host name in `value`.
 Endpoint follow_host(const model::VirtualService& service, const Endpoint& address, Overrides& value) {
     const auto* named = find_real_server(service, [&](const model::RealServer& server) {
-        return !value.host.empty() && server.host == value.host && server.address.port == address.port &&
+        return !value.host.empty() && server.own_host() == value.host && server.address.port == address.port &&
                server.address.address.family() == address.address.family();
     });
     if (named != nullptr) return named->address;
     const auto* same = find_real_server(service, [&](const auto& server) { return server.address == address; });
-    if (same != nullptr) value.host = same->host;
+    if (same != nullptr) value.host = same->own_host();
     return address;
 }
 

@@ -152,9 +152,9 @@ Plan make_plan(Time now, const Engine& engine, const model::Config& next, const 
     add_notice(out, engine, next, preview, facts.trials);
     for (const auto& service : next.services)
         for (const auto& route : service.routes)
-            if (!service.certificates.empty() && !service.acme &&
-                std::ranges::binary_search(out.uncertified, route.host))
-                out.unserved.push_back(fmt::format("{} of {} would have no certificate", route.host, service.name));
+            for (const auto& host : host_patterns(route.match))
+                if (!service.certificates.empty() && !service.acme && std::ranges::binary_search(out.uncertified, host))
+                    out.unserved.push_back(fmt::format("{} of {} would have no certificate", host, service.name));
     out.guard = reason_to_force(before.global.max_removed_percent, out);
     return out;
 }

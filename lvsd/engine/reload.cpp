@@ -266,9 +266,10 @@ void Engine::Impl::purge_checks(const Keys& live) {
 
 // ---- the reload -------------------------------------------------------------------------------------------
 
-void Engine::Impl::replace(Time now, std::unique_ptr<Service> service, Changes& out) {
+void Engine::Impl::replace(Time now, std::unique_ptr<Service> service, const Service* before, Changes& out) {
     service->serial = next_serial++;
     intern_checks(*service);
+    index_route_checks(*service, before);
     ServerSelector(slots, desired, &dirty).update_all(now, *service, out);
     settle(now, *service);
     services.push_back(std::move(service));
@@ -299,7 +300,7 @@ void Engine::Impl::configure(Time now, model::Config next, Changes& out) {
             status->config = &of;
             services.push_back(std::move(old[*predecessors[i]]));
         } else {
-            replace(now, build(now, of, predecessor), out);
+            replace(now, build(now, of, predecessor), predecessor, out);
         }
     }
     std::erase(old, nullptr);

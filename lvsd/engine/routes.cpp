@@ -18,11 +18,24 @@ RouteStatus next_status(const Service& service, std::size_t route) {
     for (const auto index : service.routes.servers_of[route]) {
         const auto& status = service.status.servers[index];
         all += wanted_weight(status);
-        if (service.servers[index].eligibility == Eligibility::ready) ready.at(status.tier) += wanted_weight(status);
+        if (service.servers[index].eligibility == Eligibility::ready && !status.failed_routes.contains(route))
+            ready.at(status.tier) += wanted_weight(status);
     }
     const auto needed = std::min(weight_for_quorum(config, service.status.routes[route].has_quorum), all);
     const auto weight = std::accumulate(ready.begin(), ready.end(), std::int64_t{0});
     return {weight > 0 && weight >= needed, last_tier_of(config, ready)};
+}
+
+// By the name of the route.
+std::map<std::string, Health> health_in_routes(const Service* service, const Endpoint& address) {
+    std::map<std::string, Health> out;
+    if (service == nullptr || !service->index.contains(address)) return out;
+    const auto index = service->index.at(address);
+    const auto& server = service->servers[index];
+    for (const auto route : routes_of(*service, index))
+        out[name_of(service->status.config->routes[route])] =
+            server.route_checks.empty() ? server.health : server.route_checks.at(route).health;
+    return out;
 }
 
 }  // namespace
@@ -40,6 +53,32 @@ void index_routes(Service& service, const Service* before) {
         if (!status.has_quorum) ++service.routes.without_quorum;
         for (auto& servers = service.routes.servers_of.emplace_back(); const auto& address : routes[i].servers)
             service.routes.routes_of.at(servers.emplace_back(service.index.at(address))).push_back(i);
+    }
+}
+
+// Until new checks have results, a route goes on with the health that the server had in it. In a new route the server
+// waits for them.
+void index_route_checks(Service& service, const Service* before) {
+    const auto& config = *service.status.config;
+    std::set<std::size_t> apart;
+    for (const auto& route : config.routes)
+        for (const auto& each : route.servers)
+            if (each.checks) apart.insert(service.index.at(each));
+    for (auto& server : service.servers)
+        server.route_checks.clear();
+    for (const auto index : apart) {
+        const auto& server = config.servers[index];
+        const auto former = health_in_routes(before, server.address);
+        for (const auto route : routes_of(service, index)) {
+            const auto& use =
+                *std::ranges::find(config.routes[route].servers, server.address, &model::RouteServer::endpoint);
+            auto& own = service.servers[index].route_checks[route];
+            for (const auto& check : use.checks.value_or(server.checks))
+                own.ids.push_back(service.status.servers[index].checks.at(
+                    static_cast<std::size_t>(std::ranges::find(server.checks, check) - server.checks.begin())));
+            if (const auto found = former.find(name_of(config.routes[route])); found != former.end())
+                own.health = found->second;
+        }
     }
 }
 

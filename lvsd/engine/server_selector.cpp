@@ -39,6 +39,9 @@ void count(Service& service, std::size_t index, bool in) {
     add(sums.ready, ready);
     add(sums.up, ready && server.health == Health::up);
     add(sums.other_role, status.role == Role::other);
+    add(sums.partly_down, ready && std::ranges::any_of(status.failed_routes, [](const auto& each) {
+                              return each.second.health == Health::down;
+                          }));
     add(sums.ejected, ready && is_ejected(service, index));
     if (ready) sums.ready_weight.at(status.tier) += in ? wanted_weight(status) : -wanted_weight(status);
 }
@@ -61,12 +64,10 @@ std::int64_t quorum_of(const model::VirtualService& config) {
     return std::max<std::int64_t>(config.quorum, 1);
 }
 
-// False if every route redirects or serves a folder.
+// False if every route responds by itself.
 bool needs_servers(const Service& service) {
     const auto& routes = service.status.config->routes;
-    return routes.empty() || service.status.is_leaving || std::ranges::any_of(routes, [](const auto& route) {
-               return route.redirect == model::Redirect::none && route.settings.webroot.empty();
-           });
+    return routes.empty() || service.status.is_leaving || std::ranges::any_of(routes, model::takes_servers);
 }
 
 bool has_quorum(const Service& service) {
@@ -221,6 +222,10 @@ Shown shown_plain(const Service& service, std::size_t index) {
 
 Shown shown(const Service& service, std::size_t index) {
     auto out = shown_plain(service, index);
+    for (const auto& [route, fault] : service.status.servers[index].failed_routes)
+        if (out.state == ServerState::up && !service.status.servers[index].is_leaving)
+            out.reason +=
+                fmt::format("; not in route {}: {}", name_of(service.status.config->routes[route]), fault.reason);
     if (has_sessions(service, index)) out.reason += "; sticky sessions still reach it";
     if (const auto& weight = service.status.servers[index].overrides.weight)
         out.reason += fmt::format("; weight set to {}{}{}", weight->weight.value(), weight->reason.empty() ? "" : ": ",
@@ -253,13 +258,13 @@ Eligibility eligibility_of(const ServerStatus& status, const Server& server) {
 
 // A server keeps its health until its checks have results. If all checks must pass, one failed check decides at once.
 // If any check is enough, one passed check decides at once.
-void ServerSelector::update_health(ServerStatus& status, Server& server) const {
+void ServerSelector::update_health(std::span<const CheckId> checks, ServerStatus& status, Server& server) const {
     bool waiting = false;
     const CheckSlot* passing = nullptr;
     const CheckSlot* failing = nullptr;
     bool is_primary = false;
     status.asked_percent.reset();
-    for (const auto id : status.checks) {
+    for (const auto id : checks) {
         const auto found = slots_.find(id);
         const bool is_known = found != slots_.end() && found->second.state != Health::unknown;
         // A server that was in use stays in use until its checks have results. One that is back keeps its connections.
@@ -294,10 +299,42 @@ void ServerSelector::update_health(ServerStatus& status, Server& server) const {
     server.is_back = false;
 }
 
+// A server whose routes check it differently has the health of its best route.
+void ServerSelector::update_health(Service& service, std::size_t index) const {
+    auto& status = service.status.servers[index];
+    auto& server = service.servers[index];
+    status.failed_routes.clear();
+    if (server.route_checks.empty()) return update_health(status.checks, status, server);
+    std::optional<std::pair<ServerStatus, Server>> best;
+    const auto rank = [](Health health) { return health == Health::up ? 2 : health == Health::unknown ? 1 : 0; };
+    std::map<std::size_t, RouteFault> faults;
+    for (const auto& [route, checks] : server.route_checks) {
+        std::pair<ServerStatus, Server> view;
+        view.second.needs_any = server.needs_any;
+        view.second.in_use = server.in_use;
+        view.second.health = checks.health;
+        view.second.reason = "no verdict yet";
+        update_health(checks.ids, view.first, view.second);
+        server.route_checks[route].health = view.second.health;
+        if (view.second.health != Health::up) faults[route] = {view.second.health, view.second.reason};
+        if (!best || rank(view.second.health) > rank(best->second.health)) best = std::move(view);
+    }
+    if (best->second.health == Health::unknown) {  // it keeps its health, and serves the routes that wait for a result
+        std::erase_if(faults, [](const auto& each) { return each.second.health == Health::unknown; });
+        status.failed_routes = std::move(faults);
+        return;
+    }
+    std::tie(status.asked_percent, status.role) = std::tie(best->first.asked_percent, best->first.role);
+    std::tie(server.health, server.reason) = std::tie(best->second.health, best->second.reason);
+    server.is_assumed = best->second.is_assumed;
+    server.in_use = server.is_back = false;
+    if (server.health == Health::up) status.failed_routes = std::move(faults);
+}
+
 void ServerSelector::update_eligibility(Service& service, std::size_t index) {
     auto& status = service.status.servers[index];
     auto& server = service.servers[index];
-    if (!status.is_leaving) update_health(status, server);
+    if (!status.is_leaving) update_health(service, index);
     if (server.health == Health::down) server.failures.ejection.reset();
     server.eligibility = eligibility_of(status, server);
 }
@@ -305,7 +342,7 @@ void ServerSelector::update_eligibility(Service& service, std::size_t index) {
 void ServerSelector::explain(Service& service, std::size_t index) {
     auto& status = service.status.servers[index];
     if (status.is_leaving) return;
-    update_health(status, service.servers[index]);
+    update_health(service, index);
     status.reason = shown(service, index).reason;
 }
 
@@ -427,6 +464,7 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
     status.servers_up = static_cast<std::uint32_t>(sums.up + sums.other_role - std::min(sums.up, avoided));
     status.reason = needs_servers(service) ? fmt::format("{} of {} servers up", status.servers_up, sums.total)
                                            : "its routes need no server";
+    if (sums.partly_down != 0) status.reason += fmt::format(", {} not in all their routes", sums.partly_down);
     if (!service.mode.quorum && sums.ready != 0)
         status.reason += fmt::format(", no quorum: weight {} of {}", weight_of(sums), quorum_of(*status.config));
     if (const auto routes = service.routes.without_quorum; service.mode.quorum && routes != 0)
@@ -438,7 +476,8 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
     if (service.mode.panic) status.reason += ", all are used";
     if (!status.is_active) status.reason += fmt::format(", not in the kernel: not master of {}", status.config->router);
     if (status.is_leaving) status.reason = "removed from the configuration";
-    const bool is_complete = sums.ready + sums.other_role == sums.total && sums.ready != 0 && avoided == 0;
+    const bool is_complete =
+        sums.ready + sums.other_role == sums.total && sums.ready != 0 && avoided == 0 && sums.partly_down == 0;
     const bool is_up = !needs_servers(service) || (is_complete && (sums.serving != 0 || !selects_one(service)));
     const bool can_serve = sums.serving != 0 || (service.follows_as_backup && service.mode.quorum);
     const auto to = service.mode.sorry ? ServiceState::sorry

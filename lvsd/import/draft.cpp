@@ -12,7 +12,9 @@ namespace {
 
 constexpr std::size_t kMaxRemarks = 2000;
 
-std::string valid_name(std::string_view wanted) {
+}  // namespace
+
+std::string Draft::valid_name(std::string_view wanted) {
     constexpr std::size_t kLongest = 56;  // leaves room for a number
     std::string out;
     for (const char c : wanted.substr(0, kLongest)) {
@@ -22,8 +24,6 @@ std::string valid_name(std::string_view wanted) {
     }
     return out.empty() ? "unnamed" : out;
 }
-
-}  // namespace
 
 std::uint32_t Draft::add_file(const std::string& path) {
     files_.push_back(as_utf8(path));

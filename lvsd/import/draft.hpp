@@ -39,6 +39,7 @@ public:
     // Adds a remark that the result behaves differently from the original, or lacks a feature.
     void warn(Place place, const Target& target, std::string text) { add(place, target, true, std::move(text)); }
 
+    [[nodiscard]] static std::string valid_name(std::string_view wanted);
     // A valid name like `wanted` that no other object of the section has.
     [[nodiscard]] std::string name(std::string_view section, std::string_view wanted);
     [[nodiscard]] std::string service_name(const model::VirtualService& service);  // named after its port

@@ -15,6 +15,7 @@ namespace lvs::import_from {
 [[nodiscard]] std::vector<Statement> import_keepalived(const SourceFile& file, const Options& options, Draft& draft);
 [[nodiscard]] std::vector<Statement> import_ldirectord(const SourceFile& file, Draft& draft);
 [[nodiscard]] std::vector<Statement> import_ipvsadm(const SourceFile& file, Draft& draft);
+[[nodiscard]] std::vector<Statement> import_haproxy(const SourceFile& source, const Options& options, Draft& draft);
 
 // Parses "192.0.2.1:80". The port may be a service name. A missing port becomes 0.
 [[nodiscard]] std::optional<Endpoint> endpoint_in(std::string_view text);

@@ -22,6 +22,12 @@ void add_complaints(const std::vector<config::Diagnostic>& diagnostics, Imported
     out.toml.insert(0, head);
 }
 
+std::vector<Statement> translate(Format format, const SourceFile& file, const Options& options, Draft& draft) {
+    if (format == Format::keepalived) return import_keepalived(file, options, draft);
+    if (format == Format::haproxy) return import_haproxy(file, options, draft);
+    return format == Format::ldirectord ? import_ldirectord(file, draft) : import_ipvsadm(file, draft);
+}
+
 }  // namespace
 
 Format recognise(std::string_view text) {
@@ -29,7 +35,8 @@ Format recognise(std::string_view text) {
         const auto content = trim(line);
         if (content.empty() || content.starts_with('#')) continue;
         if (content.starts_with('-')) return Format::ipvsadm;
-        const auto word = lower(content.substr(0, content.find_first_of(" \t={")));
+        const auto word = lower(content.substr(0, content.find_first_of(" \t={#")));
+        if (is_among(word, "global defaults frontend backend listen resolvers peers userlist")) return Format::haproxy;
         const bool is_assignment = trim(content.substr(word.size())).starts_with('=');
         if (is_assignment && !word.starts_with('$')) return Format::ldirectord;
         return Format::keepalived;
@@ -47,25 +54,29 @@ bool Imported::needs_review() const {
 }
 
 Imported import_text(Format format, const SourceFile& file, std::span<const KindSpec> kinds, const Options& options) {
+    return import_texts({{format, file}}, kinds, options);
+}
+
+Imported import_texts(const std::vector<std::pair<Format, SourceFile>>& files, std::span<const KindSpec> kinds,
+                      Options options) {
     Draft draft;
-    std::vector<Statement> statements;
-    switch (format) {
-        case Format::keepalived:
-            statements = import_keepalived(file, options, draft);
-            break;
-        case Format::ldirectord:
-            statements = import_ldirectord(file, draft);
-            break;
-        case Format::ipvsadm:
-            statements = import_ipvsadm(file, draft);
-            break;
+    bool is_recognised = true;
+    options.replaces_haproxy =
+        std::ranges::count(files, Format::haproxy, [](const auto& each) { return each.first; }) != 0;
+    for (const auto& [format, file] : files) {
+        report_untaken(translate(format, file, options, draft), draft);
+        is_recognised = is_recognised && draft.is_recognised;
     }
-    report_untaken(statements, draft);
+    const auto read_file = [&options](const std::string& path) -> Result<std::string> {
+        auto found = options.read_files ? options.read_files(path) : std::vector<SourceFile>();
+        if (found.size() != 1) return fail(std::errc::no_such_file_or_directory, "");
+        return std::move(found.front().text);
+    };
     Imported out{as_utf8(config::print_brief(draft.config, kinds, draft.comments())), draft.remarks()};
-    const auto read = config::parse(out.toml, "lvsd.toml", kinds);
-    out.is_valid = read.config.has_value();
-    out.is_recognised = draft.is_recognised;
-    add_complaints(read.diagnostics, out);
+    const auto parsed = config::parse(out.toml, "lvsd.toml", kinds, read_file);
+    out.is_valid = parsed.config.has_value();
+    out.is_recognised = is_recognised;
+    add_complaints(parsed.diagnostics, out);
     return out;
 }
 

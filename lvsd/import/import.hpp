@@ -4,7 +4,8 @@
 //
 //   keepalived.conf  --block.cpp-------.                --keepalived.hpp--.
 //   ldirectord.cf    --ldirectord.cpp--+--> Statements  --ldirectord.cpp--+--> Draft --> lvsd.toml
-//   ipvsadm -S       --ipvsadm.cpp-----'                --ipvsadm.cpp-----'   (Config, remarks)
+//   ipvsadm -S       --ipvsadm.cpp-----+                --ipvsadm.cpp-----+   (Config, remarks)
+//   haproxy.cfg      --haproxy/--------'                --haproxy/--------'
 //
 // No word of the input vanishes: it is translated, or a remark explains it. statement.hpp has the account.
 //
@@ -34,7 +35,7 @@ inline constexpr std::size_t kMaxStatements = 200'000;
 inline constexpr std::size_t kMaxNesting = 16;
 inline constexpr std::size_t kMaxFiles = 1000;
 
-enum class Format { keepalived, ldirectord, ipvsadm };
+enum class Format { keepalived, ldirectord, ipvsadm, haproxy };
 [[nodiscard]] Format recognise(std::string_view text);
 
 struct SourceFile {
@@ -56,6 +57,8 @@ struct Options {
     std::function<ProgramState(const std::string& program)> program_state = {};  // a path, or a name in PATH
     std::function<bool(const std::string& name)> has_user = {};
     std::function<bool(const IpAddress& address)> has_address = {};
+    std::string directory = {};     // the working directory, for relative paths in haproxy.cfg
+    bool replaces_haproxy = false;  // so keepalived's trackers of that process are left out
 };
 
 struct Remark {
@@ -77,8 +80,13 @@ struct Imported {
 
 [[nodiscard]] Imported import_text(Format format, const SourceFile& file, std::span<const KindSpec> kinds,
                                    const Options& options);
+// Makes one configuration of several files, such as keepalived.conf and haproxy.cfg.
+[[nodiscard]] Imported import_texts(const std::vector<std::pair<Format, SourceFile>>& files,
+                                    std::span<const KindSpec> kinds, Options options);
 
-// Reads and imports the file and the files that it includes. Fails if the file cannot be read or has none of the formats.
-[[nodiscard]] Result<Imported> import_file(const std::string& path, std::span<const KindSpec> kinds, std::string host);
+// Reads and imports the files and the files that they include. Fails if a file cannot be read or has none of the formats,
+// or if two have the same one.
+[[nodiscard]] Result<Imported> import_files(const std::vector<std::string>& paths, std::span<const KindSpec> kinds,
+                                            std::string host);
 
 }  // namespace lvs::import_from

@@ -137,6 +137,8 @@ public:
     // Reads track_script or the like, with lines "NAME [weight N [reverse]]". It knows only the definitions so far.
     void read_uses(const Statement& statement, std::vector<Use>& uses, const Scope& scope);
     [[nodiscard]] Known& interface(const std::string& name);
+    // True, with a remark, for a tracker of HAProxy if lvsd replaces that, too.
+    [[nodiscard]] bool leaves_out(const Use& use, const Scope& scope) const;
     [[nodiscard]] model::Track track(const Use& use, const Scope& scope);  // adds the tracker to the draft
     void note_unused() const;
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Private to lvs_import: the words of the input, and the account of their use. All three formats become Statements.
+// Private to lvs_import: the words of the input, and the account of their use. All formats become Statements.
 //
 // A word leaves the account in two ways only. A translation takes it, or a Scope drops its statement, which always adds
 // a remark. report_untaken() turns every other word into a LOOK. So a translation that does not know an argument, or

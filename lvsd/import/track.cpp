@@ -224,6 +224,21 @@ void Trackers::read_uses(const Statement& statement, std::vector<Use>& uses, con
 }
 
 // "weight 10 reverse" is the weight -10 of the opposite condition.
+bool Trackers::leaves_out(const Use& use, const Scope& scope) const {
+    auto& known = *use.known;
+    const auto command = shell_command(known.argv);
+    const bool is_process = known.tracker.kind == TrackerKind::process && known.tracker.target == "haproxy";
+    if (!globals_.options->replaces_haproxy || (!is_process && !command.contains("haproxy"))) return false;
+    known.names[false] = known.tracker.name;
+    const auto text =
+        fmt::format("`{}` watched HAProxy, and is left out: a director gives way by itself if lvsd-proxy fails",
+                    known.tracker.name);
+    const bool is_plain = is_process || command.contains("systemctl") || command.contains("service ");
+    is_plain ? scope.note(use.line->place, text)
+             : scope.warn(use.line->place, text + "; the script may check more than that");
+    return true;
+}
+
 model::Track Trackers::track(const Use& use, const Scope& scope) {
     auto& known = *use.known;
     const auto weight = use.weight.is_reverse ? -use.weight.value : use.weight.value;

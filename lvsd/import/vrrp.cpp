@@ -351,7 +351,11 @@ private:
     void finish(Instance& instance) {
         auto& router = instance.router;
         for (const auto& use : instance.uses)
-            router.track.push_back(trackers_.track(use, instance.scope.at("track")));
+            if (!trackers_.leaves_out(use, instance.scope))
+                router.track.push_back(trackers_.track(use, instance.scope.at("track")));
+            else if (use.weight.value > 0 && !use.weight.is_reverse &&
+                     router.priority.value() < 254)  // as while HAProxy ran
+                router.priority = Priority::make(std::min(router.priority.value() + use.weight.value, 254)).value();
         auto script = router_script(instance.programs, {"INSTANCE", instance.statement.peek()}, globals_);
         script += (script.empty() || instance.group_script.empty() ? "" : "; ") + instance.group_script;
         if (!script.empty()) {

@@ -99,6 +99,7 @@ std::string service_labels(const ServiceRow& row) {
 }
 std::string server_labels(const ServerRow& row) {
     return label("service", row.service.name) + "," + label("server", to_string(row.server.address)) +
+           (row.server.name.empty() ? "" : "," + label("name", row.server.name)) +
            (row.server.is_sorry ? ",sorry=\"true\"" : "");
 }
 std::string check_labels(const CheckRow& row) {

@@ -309,13 +309,13 @@ constexpr std::array kService{
                        [](Samples& out, const ServiceRow& row) {
                            for (const auto& route : row.service.routes)
                                for (const auto& [status, count] : route.requests)
-                                   out.add(count, label("route", route.name()) + "," + label("status", status));
+                                   out.add(count, label("route", route.name) + "," + label("status", status));
                        }},
     Family<ServiceRow>{"lvsd_route_duration_seconds", kHistogram,
                        "From the first byte of a request to the last of its response.",
                        [](Samples& out, const ServiceRow& row) {
                            for (const auto& route : row.service.routes)
-                               out.add(route.duration, label("route", route.name()));
+                               out.add(route.duration, label("route", route.name));
                        }},
 };
 
@@ -363,6 +363,26 @@ constexpr std::array kServer{
                       [](Samples& out, const ServerRow& row) { out.add(row.server.traffic.in_byte_rate); }, true},
     Family<ServerRow>{"lvsd_server_out_byte_rate", kGauge, "Bytes per second to clients.",
                       [](Samples& out, const ServerRow& row) { out.add(row.server.traffic.out_byte_rate); }, true},
+    Family<ServerRow>{"lvsd_server_responses", kCounter,
+                      "Its responses in each route, by the class of their status; none: it failed to respond.",
+                      [](Samples& out, const ServerRow& row) {
+                          for (const auto& each : row.server.routes)
+                              for (const auto& [status, count] : each.by_status)
+                                  out.add(count, label("route", each.route) + "," + label("status", status));
+                      },
+                      true},
+    Family<ServerRow>{"lvsd_server_response_seconds", kHistogram,
+                      "How long the requests of each route wait for the head of its response.",
+                      [](Samples& out, const ServerRow& row) {
+                          for (const auto& each : row.server.routes)
+                              out.add(each.duration, label("route", each.route));
+                      },
+                      true},
+    Family<ServerRow>{"lvsd_server_outlier", kGauge, "1 if it serves a route far worse than its neighbours do.",
+                      [](Samples& out, const ServerRow& row) {
+                          for (const auto& each : row.server.routes)
+                              out.add(each.outlier.empty() ? 0 : 1, label("route", each.route));
+                      }},
     Family<ServerRow>{"lvsd_server_overridden", kGauge, "Overrides set by operators, as a label; always 1.",
                       [](Samples& out, const ServerRow& row) {
                           for (const auto& what : row.server.overrides)

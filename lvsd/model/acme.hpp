@@ -24,10 +24,11 @@ inline constexpr std::uint16_t kChallengePort = 80;  // for http-01, RFC 8555 8.
 // In the order of the routes, each once.
 [[nodiscard]] inline std::vector<std::string> acme_hosts(const Acme& acme, const VirtualService& service) {
     std::vector<std::string> out;
-    std::set<std::string_view> seen;
+    std::set<std::string> seen;
     if (service.acme)
         for (const auto& route : service.routes)
-            if (can_order(acme, route.host) && seen.insert(route.host).second) out.push_back(route.host);
+            for (const auto& host : host_patterns(route.match))
+                if (can_order(acme, host) && seen.insert(host).second) out.push_back(host);
     return out;
 }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/model/host_addresses.hpp"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -8,48 +10,100 @@
 namespace lvs::model {
 namespace {
 
-template <class Do>
-void each_server(auto& config, Do&& act) {
-    for (auto& service : config.services) {
-        for (auto& server : service.servers)
-            act(server);
-        if (service.sorry_server) act(*service.sorry_server);
-    }
-}
+constexpr std::ptrdiff_t kLastTier = 15;
 
 HostKey key_of(const RealServer& server) {
-    return {server.host, server.address.address.family()};
+    return {server.host, server.address.address.family(), server.is_srv};
+}
+
+// In SRV records, weight 0 means "rarely", and the priorities need not be consecutive.
+std::vector<RealServer> servers_of(const RealServer& written, const HostAddresses& known) {
+    if (written.host.empty()) return {written};
+    const auto found = known.find(key_of(written));
+    if (found == known.end()) return {};
+    std::set<std::uint16_t> priorities;
+    for (const auto& record : found->second)
+        priorities.insert(record.priority);
+    std::vector<RealServer> out;
+    for (const auto& record : found->second) {
+        auto& server = out.emplace_back(written);
+        server.address.address = record.address;
+        server.has_siblings = written.is_srv || found->second.size() > 1;
+        if (server.has_siblings) server.cookie.clear();
+        if (!std::exchange(server.is_srv, false)) continue;
+        server.address.port = record.port;
+        server.host = record.target;
+        server.weight = Weight::make(std::max<std::int64_t>(record.weight, 1)).value();
+        const auto rank = std::distance(priorities.begin(), priorities.find(record.priority));
+        server.tier = static_cast<std::uint8_t>(std::min(written.tier + rank, kLastTier));
+    }
+    return out;
+}
+
+void resolve(VirtualService& service, const HostAddresses& known, std::vector<std::string>* conflicts) {
+    std::map<Endpoint, std::size_t> places;
+    std::set<Endpoint> fixed;
+    for (const auto& server : service.servers)
+        if (server.host.empty()) fixed.insert(server.address);
+    std::map<std::pair<std::string, Endpoint>, std::vector<RealServer>> expanded;
+    for (const auto& written : std::exchange(service.servers, {}))
+        for (const auto& server : expanded[{written.host, written.address}] = servers_of(written, known))
+            if ((server.host.empty() || !fixed.contains(server.address)) &&
+                places.emplace(server.address, service.servers.size()).second)
+                service.servers.push_back(server);
+    for (auto& route : service.routes) {
+        std::set<Endpoint> taken;
+        const auto entries = std::exchange(route.servers, {});
+        const auto is_overridden = [&entries](const RealServer& server) {  // the route also has it by its address
+            return std::ranges::count(entries, RouteServer(server.address)) != 0;
+        };
+        for (const auto& written : entries)
+            for (const auto& server : expanded.at({written.host, written})) {
+                if (!taken.insert(server.address).second) continue;
+                auto& whole = service.servers[places.at(server.address)];
+                if (conflicts != nullptr && !server.host.empty() && !is_overridden(server) &&
+                    (whole.weight != server.weight || whole.tier != server.tier))
+                    conflicts->push_back(
+                        fmt::format("{} of {} is in several routes, but has one weight and tier: {} and {}, not {} and "
+                                    "{} as {} has it",
+                                    to_string(server.address), service.name, whole.weight.value(), whole.tier,
+                                    server.weight.value(), server.tier, written.host));
+                const auto& checks = route.servers.emplace_back(server.address, whole.host).checks =
+                    written.checks.value_or(server.checks);
+                for (const auto& check : *checks)
+                    if (std::ranges::count(whole.checks, check) == 0) whole.checks.push_back(check);
+            }
+    }
+    for (auto& route : service.routes)
+        for (auto& each : route.servers)
+            if (each.checks == service.servers[places.at(each)].checks) each.checks.reset();
+    if (auto& sorry = service.sorry_server) {
+        const auto all = servers_of(*sorry, known);
+        sorry = all.empty() || places.contains(all.front().address) ? std::nullopt : std::optional(all.front());
+        if (sorry) sorry->has_siblings = false;
+    }
 }
 
 }  // namespace
 
-Config with_addresses(Config config, const HostAddresses& known) {
-    for (auto& service : config.services) {
-        std::set<Endpoint> taken;
-        for (const auto& server : service.servers)
-            if (server.host.empty()) taken.insert(server.address);
-        const auto is_unusable = [&](RealServer& server) {
-            if (server.host.empty()) return false;
-            const auto found = known.find(key_of(server));
-            if (found == known.end()) return true;
-            server.address.address = found->second;
-            return !taken.insert(server.address).second;
-        };
-        for (auto& server : std::exchange(service.servers, {}))
-            if (!is_unusable(server)) service.servers.push_back(std::move(server));
-        auto& sorry = service.sorry_server;
-        if (sorry && (sorry->host.empty() ? taken.contains(sorry->address) : is_unusable(*sorry))) sorry.reset();
-    }
+Config with_addresses(Config config, const HostAddresses& known, std::vector<std::string>* conflicts) {
+    const auto has_name = [](const RealServer& server) { return !server.host.empty(); };
+    for (auto& service : config.services)
+        if (std::ranges::any_of(service.servers, has_name) || service.sorry_server) resolve(service, known, conflicts);
     return config;
 }
 
 std::map<HostKey, Resolve> host_names_in(const Config& config) {
     std::map<HostKey, Resolve> out;
-    each_server(config, [&out](const RealServer& server) {
+    const auto add = [&out](const RealServer& server) {
         if (server.host.empty()) return;
         auto& resolve = out.try_emplace(key_of(server), server.resolve).first->second;
         resolve = std::max(resolve, server.resolve);
-    });
+    };
+    for (const auto& service : config.services) {
+        std::ranges::for_each(service.servers, add);
+        if (service.sorry_server) add(*service.sorry_server);
+    }
     return out;
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The addresses of servers that the configuration names by host names.
+// The servers that the configuration names by host names or by SRV records.
 #pragma once
 
 #include <map>
@@ -10,12 +10,26 @@
 
 namespace lvs::model {
 
-using HostKey = std::pair<std::string, Family>;
-using HostAddresses = std::map<HostKey, IpAddress>;
+struct HostKey {
+    std::string name;
+    Family family = Family::ipv4;
+    bool is_srv = false;
+    friend auto operator<=>(const HostKey&, const HostKey&) = default;
+};
 
-// The configuration with addresses instead of names. A server whose name has none is left out, and so is one that has
-// the address of another server.
-[[nodiscard]] Config with_addresses(Config config, const HostAddresses& known);
+struct HostRecord {
+    IpAddress address;
+    std::uint16_t port = 0, priority = 0, weight = 0;  // these and the target come from an SRV record (RFC 2782)
+    std::string target{};
+    friend auto operator<=>(const HostRecord&, const HostRecord&) = default;
+};
+using HostAddresses = std::map<HostKey, std::vector<HostRecord>>;  // each list is sorted and not empty
+
+// The configuration with one server for each address of a name. A name without addresses gives none. If two entries
+// have the same address and port, the one without a name counts, or else the first. A sorry server takes the lowest
+// address. `conflicts` gets a sentence for each server that a route wants with another weight or tier.
+[[nodiscard]] Config with_addresses(Config config, const HostAddresses& known,
+                                    std::vector<std::string>* conflicts = nullptr);
 // The host names, each with the highest `resolve` setting among its servers.
 [[nodiscard]] std::map<HostKey, Resolve> host_names_in(const Config& config);
 

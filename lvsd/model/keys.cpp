@@ -33,10 +33,11 @@ constexpr KeySpec kTunnelChecksum{
 constexpr KeySpec kResolve{
     .key = "resolve",
     .doc =
-        "Whether `address` of a server can be a host name, as in \"web-1.example.org:80\". `start`: lvsd looks the "
-        "name up when it reads the configuration. `follow`: also every 30 seconds; without a response the last "
-        "address stays. A server is not used before its name has an address. Of several addresses lvsd takes the "
-        "lowest, keeps it even if it is down, and warns. lvsd asks /etc/hosts and then DNS, but no other source.",
+        "Whether `address` of a server can be a host name, as in \"web.example.org:80\". Each address of the name is "
+        "then a server. `start`: lvsd looks the name up when it reads the configuration. `follow`: also when its TTL "
+        "has passed, but every 2 to 30 seconds. An address that goes away drains. After an error or an empty answer "
+        "the last addresses stay, and lvsd raises an alert. lvsd asks /etc/hosts and then DNS, but no other source, "
+        "for addresses of the service's IP version.",
     .example = R"("start")"};
 constexpr KeySpec kUpper{
     .key = "upper_threshold",
@@ -98,7 +99,8 @@ constexpr std::array kService{
          .type = ValueType::choice,
          .choices = kSchedulers,
          .doc = "The scheduler, which chooses a server for each new connection. The names are those of ipvsadm(8). "
-                "`forward = \"proxy\"` has `rr`, `wrr`, `lc`, `wlc`, `sh` and `mh`.",
+                "`forward = \"proxy\"` has `rr`, `wrr`, `lc`, `wlc`, `sh` and `mh`. So has a service with `routes`; "
+                "there it is the default of the routes, and is `wrr` unless it is given.",
          .example = R"("mh")"}),
     member<&VirtualService::scheduler_flags>(
         {.key = "scheduler_flags",
@@ -162,10 +164,13 @@ constexpr std::array kService{
                                     .example = "false"}),
     member<&VirtualService::passive_check>(
         {.key = "passive_check",
-         .doc = "Only with lvsd's IPVS module, which reports servers that fail connections. lvsd then checks the "
-                "server at once. With `true`, a server that refuses a connection or cannot be reached gets no new "
-                "connections until a check has passed, unless no other server is up. If that would move persistent "
-                "clients or UDP flows, one run of a check must fail first.",
+         .doc =
+             "With `routes`, a server that fails or delays far more requests than its neighbours is ejected from the "
+             "route for a while. Without them it needs lvsd's IPVS module, which reports servers that fail "
+             "connections. lvsd then checks the "
+             "server at once. With `true`, a server that refuses a connection or cannot be reached gets no new "
+             "connections until a check has passed, unless no other server is up. If that would move persistent "
+             "clients or UDP flows, one run of a check must fail first.",
          .example = "true",
          .former = "passive"}),
     member<&VirtualService::fast_path>(
@@ -299,7 +304,8 @@ constexpr std::array kService{
          .min = 1,
          .max = 1'000'000,
          .doc = "Which servers get which requests. lvsd-proxy, a process of lvsd, serves a service with routes: it "
-                "reads HTTP, or the first message of TLS. The most specific route counts, whatever their order. "
+                "reads HTTP, or the first message of TLS. The most specific route counts; the guide routes.md has "
+                "the order of precedence. "
                 "Health, weights and overrides are those of the service, which has the servers of all its routes.",
          .example =
              R"([{ host = "www.example.org", path = "/api/", servers = ["10.0.0.21:8080"] }, { servers = ["10.0.0.22:8080"] }])",
@@ -336,6 +342,29 @@ constexpr std::array kServer{
          .doc = "The address of the server. Without a port it uses the port of the service. The server and the "
                 "service must have the same address family, except with `forward` \"tun\", \"fullnat\" and \"proxy\".",
          .example = R"("10.0.0.12:80")"}),
+    plain_key({.key = "srv",
+               .type = ValueType::string,
+               .min = 1,
+               .max = 253,
+               .doc = "Instead of `address`: the name of SRV records. Each address of their targets is a server, with "
+                      "the port and the weight of its record. Weight 0 counts as 1, and each further priority is a "
+                      "further `tier`. lvsd follows the records, unless `resolve` is `start`.",
+               .example = R"("_http._tcp.app.example.org")",
+               .chars = kNameChars}),
+    brief(member<&RealServer::name>({.key = "name",
+                                     .min = 1,
+                                     .max = kMaxName,
+                                     .doc = "A name for screens, metrics and commands.",
+                                     .example = R"("web-1")",
+                                     .chars = kNameChars})),
+    brief(member<&RealServer::cookie>(
+        {.key = "cookie",
+         .min = 1,
+         .max = kMaxName,
+         .doc = "The value of `sticky_cookie` for this server. Set it to keep the sessions that another balancer has "
+                "begun. Default: a hash of the address.",
+         .example = R"("a")",
+         .chars = kNameChars})),
     member<&RealServer::weight>(
         {.key = "weight",
          .min = 0,

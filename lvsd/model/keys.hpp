@@ -57,6 +57,16 @@ template <>
 struct Written<std::vector<std::string>> : WrittenAsIs<std::vector<std::string>, ValueType::strings> {};
 template <>
 struct Written<std::vector<Prefix>> : WrittenAsIs<std::vector<Prefix>, ValueType::prefixes> {};
+template <>
+struct Written<FileText> : WrittenAsIs<FileText, ValueType::file> {};  // lvsd/config reads the text
+template <>
+struct Written<Networks> {  // lvsd/config fills Networks::sorted
+    static constexpr ValueType kType = ValueType::strings;
+    static ParamValue get(const Networks& value) { return value.written; }
+    static void set(Networks& member, const ParamValue& value) {
+        member = {std::get<std::vector<std::string>>(value), {}};
+    }
+};
 
 template <std::integral T>
 struct Written<T> {
@@ -253,7 +263,8 @@ template <class S, const auto& Rows>
 [[nodiscard]] const Members& announce_members();
 [[nodiscard]] const Members& acme_members();
 [[nodiscard]] const Members& service_members();
-[[nodiscard]] std::span<const Member> proxy_rows();  // the rows of a service that need `routes`
+[[nodiscard]] std::span<const Member> proxy_rows();          // the rows of a service for lvsd-proxy
+[[nodiscard]] std::vector<Member> service_rows_of_routes();  // the rows that a route has, too
 [[nodiscard]] const Members& server_members();
 [[nodiscard]] const Members& http_route_members();
 [[nodiscard]] const Members& check_members();

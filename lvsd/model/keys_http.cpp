@@ -1,15 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The keys of a route, and the keys of a virtual service that lvsd-proxy serves.
+// The keys of a virtual service that lvsd-proxy serves.
 #include "lvsd/model/keys.hpp"
 
 namespace lvs::model {
 namespace {
 
-template <auto... Path>
-constexpr Member of_route(KeySpec key) {
-    return brief(member<&HttpRoute::settings, Path...>(key));
-}
 template <auto Setting>
 constexpr Member of_proxy(KeySpec key) {
     return brief(member<&VirtualService::proxy, Setting>(key));
@@ -50,6 +46,17 @@ constexpr std::array kProxy{
                 "client gets the first one that it supports. The default has only ciphers with forward secrecy and "
                 "authenticated encryption, as TLS 1.3 always has.",
          .example = R"("ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AES")"})),
+    brief(member<&VirtualService::tls, &TlsSettings::client_ca>(
+        {.key = "client_ca",
+         .doc = "Only with `certificates` or `acme`: clients need a certificate from an authority in this PEM file. If "
+                "the file also has revocation lists, the issuer of the certificate needs a valid one. lvsd reads the "
+                "file at each reload.",
+         .example = R"("/etc/lvsd/clients-ca.pem")"})),
+    brief(member<&VirtualService::tls, &TlsSettings::client_certificate>(
+        {.key = "client_certificate",
+         .doc = "Only with `client_ca`. With `optional`, a client may send no certificate, but still no invalid one. "
+                "A route can then have `require_client_certificate`.",
+         .example = R"("optional")"})),
     brief(member<&VirtualService::late_binding>(
         {.key = "late_binding",
          .doc = "Only with `routes`. With `on`, the first request or the TLS server name chooses the server for the "
@@ -89,8 +96,39 @@ constexpr std::array kProxy{
          .example = R"(["192.0.2.128/28"])"}),
     of_proxy<&ProxySettings::forwarded>({.key = "forwarded",
                                          .doc = "Only with `routes`: requests also get the header `Forwarded` (RFC "
-                                                "7239). They always get `X-Forwarded-For` and `X-Forwarded-Proto`.",
+                                                "7239).",
                                          .example = "true"}),
+    of_proxy<&ProxySettings::x_forwarded>(
+        {.key = "x_forwarded",
+         .doc =
+             "Only with `routes`: requests get `X-Forwarded-For` and `X-Forwarded-Proto`, and lose every "
+             "`X-Forwarded-*` and `Forwarded` that does not come from `trusted_proxies`. With `false`, these headers "
+             "reach the servers as any client has written them.",
+         .example = "false"}),
+    of_proxy<&ProxySettings::trusted_proxies>(
+        {.key = "trusted_proxies",
+         .min = 1,
+         .max = 4096,
+         .doc =
+             "Only with `routes`: the proxies in front of lvsd, written as in `allow`. Their `X-Forwarded-*` headers "
+             "stay. The last address in `X-Forwarded-For` that is no such proxy counts as the client: in the log, "
+             "for `client`, `allow` and `deny`, and for limits and hashes.",
+         .example = R"(["192.0.2.128/28"])",
+         .may_be_single = true}),
+    of_proxy<&ProxySettings::merges_slashes>(
+        {.key = "merge_slashes",
+         .doc =
+             "Only with `routes`: repeated slashes in a path become one. Turn it off for servers whose paths contain "
+             "URLs or the keys of objects. The rules of the route for the merged path still apply.",
+         .example = "false"}),
+    of_proxy<&ProxySettings::max_client_connections>(
+        {.key = "max_client_connections",
+         .min = 0,
+         .max = 1'000'000,
+         .doc = "Only with `routes` or `forward = \"proxy\"`: how many connections one client may have at a time. "
+                "Further ones get a reset. An IPv6 client is a /64. `trusted_proxies` and `rate_limit_except` have no "
+                "limit. 0 means no limit.",
+         .example = "100"}),
     of_proxy<&ProxySettings::transparent>(
         {.key = "transparent",
          .doc = "Only with `routes` or `forward = \"proxy\"`: connections to servers come from the client's own "
@@ -157,128 +195,15 @@ constexpr std::array kProxy{
                                                 .example = R"("<h1>We will be back soon</h1>")"}),
 };
 
-constexpr std::array kHttpRoute{
-    member<&HttpRoute::host>(
-        {.key = "host",
-         .min = 1,
-         .max = 253,
-         .doc = "The host that the client names. `*.example.org` is every host below example.org. Default: any host.",
-         .example = R"("www.example.org")"}),
-    member<&HttpRoute::path>({.key = "path",
-                              .min = 1,
-                              .max = 4096,
-                              .doc = "The path of the URL. A path that ends with a slash is a prefix: it matches every "
-                                     "path below it. Any other "
-                                     "path must match exactly. Default: any path.",
-                              .example = R"("/api/")"}),
-    member<&HttpRoute::sni>(
-        {.key = "sni",
-         .min = 1,
-         .max = 253,
-         .doc = "Instead of `host`: lvsd-proxy passes TLS through to the servers, which have the certificate. It reads "
-                "only the name in the first message. All routes of the service must then have `sni`. The route with "
-                "`*` gets every other name, and clients that send none.",
-         .example = R"("www.example.org")"}),
-    brief(member<&HttpRoute::redirect>(
-        {.key = "redirect",
-         .doc = "With `https`, the response sends the client to the same URL with https. Such a route has no servers.",
-         .example = R"("https")"})),
-    of_route<&RouteSettings::webroot>(
-        {.key = "webroot",
-         .min = 1,
-         .max = 1024,
-         .doc =
-             "Instead of servers: the response is the file at this directory plus the path of the request, as `certbot "
-             "--webroot` writes it. `path` must end with a slash. lvsd serves up to 256 files directly below it. "
-             "Each must be readable by everybody and have at most 4096 bytes, and no part of its path may be a "
-             "symbolic link.",
-         .example = R"("/var/lib/acme")",
-         .former = "folder"}),
-    of_route<&RouteSettings::server_protocol>(
-        {.key = "server_protocol",
-         .doc = "The version of HTTP that the servers speak, without TLS. gRPC needs `http2`.",
-         .example = R"("http2")"}),
-    of_route<&RouteSettings::timeout>({.key = "timeout",
-                                       .min = kSecond,
-                                       .max = kDay,
-                                       .doc = "How long client and server may both be silent during a request. Then "
-                                              "the client gets status 504, or 408 if its request is not complete.",
-                                       .example = R"("10m")"}),
-    of_route<&RouteSettings::max_body>(
-        {.key = "max_body",
-         .min = 0,
-         .max = std::int64_t{1} << 50U,
-         .doc = "The maximum size of the body of a request, in bytes. A larger one gets status 413. 0 means no limit.",
-         .example = "1048576"}),
-    of_route<&RouteSettings::sticky_cookie>(
-        {.key = "sticky_cookie",
-         .min = 1,
-         .max = kMaxName,
-         .doc =
-             "The name of a cookie that keeps a browser with its server, for as long as that server gets new requests "
-             "or drains. "
-             "All directors understand the same cookie. Routes with different servers need different names.",
-         .example = R"("server")",
-         .chars = kNameChars}),
-    of_route<&RouteSettings::request, &HeaderRules::set>(
-        {.key = "set_headers",
-         .min = 1,
-         .max = 16,
-         .doc = "Headers for each request, as `Name: value`. They replace headers of the same name.",
-         .example = R"(["X-Site: shop"])"}),
-    of_route<&RouteSettings::request, &HeaderRules::add>(
-        {.key = "add_headers",
-         .min = 1,
-         .max = 16,
-         .doc = "Headers for each request, as `Name: value`. Headers of the same name stay.",
-         .example = R"(["Via: 1.1 lvsd"])"}),
-    of_route<&RouteSettings::request, &HeaderRules::remove>(
-        {.key = "remove_headers",
-         .min = 1,
-         .max = 16,
-         .doc = "The names of headers that are removed from each request.",
-         .example = R"(["X-Debug"])"}),
-    of_route<&RouteSettings::response, &HeaderRules::set>(
-        {.key = "set_response_headers",
-         .min = 1,
-         .max = 16,
-         .doc = "Headers for each response of a server, as `Name: value`. They replace headers of the same name.",
-         .example = R"(["Strict-Transport-Security: max-age=31536000"])"}),
-    of_route<&RouteSettings::response, &HeaderRules::add>(
-        {.key = "add_response_headers",
-         .min = 1,
-         .max = 16,
-         .doc = "Headers for each response of a server, as `Name: value`. Headers of the same name stay.",
-         .example = R"(["Vary: Origin"])"}),
-    of_route<&RouteSettings::response, &HeaderRules::remove>(
-        {.key = "remove_response_headers",
-         .min = 1,
-         .max = 16,
-         .doc = "The names of headers that are removed from each response of a server.",
-         .example = R"(["Server"])"}),
-    plain_key({.key = "group",
-               .type = ValueType::string,
-               .min = 1,
-               .max = kMaxName,
-               .doc = "The name of a server group. Its servers are added to `servers`.",
-               .example = R"("web")",
-               .chars = kNameChars}),
-    plain_key({.key = "servers",
-               .type = ValueType::servers,
-               .min = 0,
-               .max = 16384,
-               .doc = "The servers of this route. A server can be in several routes if it is written the same in each.",
-               .example = R"(["10.0.0.21:8080", { address = "10.0.0.22:8080", weight = 2 }])"}),
-};
-
 }  // namespace
 
 std::span<const Member> proxy_rows() {
-    return kProxy;
-}
-
-const Members& http_route_members() {
-    return members_of<HttpRoute, kHttpRoute>();
+    static const auto rows = [] {
+        std::vector<Member> all(kProxy.begin(), kProxy.end());
+        std::ranges::copy(service_rows_of_routes(), std::back_inserter(all));
+        return all;
+    }();
+    return rows;
 }
 
 }  // namespace lvs::model

@@ -13,11 +13,18 @@ bool has_nat_servers(const VirtualService& service) {
     return std::ranges::all_of(service.servers, fits) && (!service.sorry_server || fits(*service.sorry_server));
 }
 
+// Later requests of a bound connection would get past the rules. The address of a TLS client never changes.
+std::string_view obstacle_in(const VirtualService& service, const Rules& rules) {
+    if (!rules.rate_limit.rate.empty()) return "`rate_limit`";
+    const bool is_per_request = !service.passes_tls() && &rules != &service.proxy.rules;
+    return rules.filters_clients() && is_per_request ? "`allow` or `deny` in a route" : "";
+}
+
 }  // namespace
 
 bool decides_once(const VirtualService& service) {
     if (!service.has_routes()) return false;
-    return service.late_binding == LateBindingMode::automatic ? !service.routes.front().sni.empty()
+    return service.late_binding == LateBindingMode::automatic ? service.passes_tls()
                                                               : service.late_binding == LateBindingMode::on;
 }
 
@@ -31,6 +38,15 @@ std::string_view late_obstacle(const VirtualService& service) {
     if (service.proxy.forwarded) return "`forwarded`";
     if (service.proxy.transparent) return "`transparent`";
     if (std::ranges::any_of(service.servers, has_limit)) return "`upper_threshold`";
+    if (service.proxy.max_client_connections != 0) return "`max_client_connections`";
+    if (service.proxy.trusted_proxies.is_given()) return "`trusted_proxies`";
+    if (service.persistence) return "`persistence`";
+    if (const auto key = obstacle_in(service, service.proxy.rules); !key.empty()) return key;
+    for (const auto& route : service.routes) {
+        if (const auto key = obstacle_in(service, route.rules); !key.empty()) return key;
+        if (route.action.respond >= 400) return "`respond`";
+        if (route.scheduler.ends_with("lc")) return "a `scheduler` that counts connections";
+    }
     return has_nat_servers(service) ? "" : "a server without NAT or of another IP version";
 }
 

@@ -18,6 +18,7 @@
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/schema.hpp"
 #include "lvsd/model/proxy.hpp"
+#include "lvsd/model/route_match.hpp"
 #include "lvsd/model/router.hpp"
 #include "lvsd/model/words.hpp"
 
@@ -62,8 +63,12 @@ struct Tunnel {  // the encapsulation, with forward "tun"
 };
 
 struct RealServer {
-    Endpoint address;  // with `host`: 0.0.0.0 or :: until the name was looked up, and the port
-    std::string host;  // the host name, if the file has one instead of an address
+    Endpoint address;           // with `host`: 0.0.0.0 or :: until the name was looked up, and the port
+    std::string host;           // the host name, if the file has one instead of an address
+    bool is_srv = false;        // `host` names SRV records, which also give the port, the weight and the tier
+    bool has_siblings = false;  // after with_addresses(): the same entry of the file may give other servers, too
+    std::string name;           // for screens, metrics and commands; empty: none
+    std::string cookie;         // its value of `sticky_cookie`; empty: a hash of its address
     Resolve resolve = Resolve::never;
     Weight weight = Weight::of(1);
     Forward forward = Forward::nat;
@@ -76,28 +81,42 @@ struct RealServer {
     bool follows_port = false;          // uses the port that the client connected to
     std::vector<Check> checks;          // empty = always up
     Require require = Require::all;     // how many of them must pass
+    // Overrides and choices follow this host name to another address. Empty: they stay with the address.
+    [[nodiscard]] std::string own_host() const { return has_siblings ? "" : host; }
     friend bool operator==(const RealServer&, const RealServer&) = default;
+};
+
+// A server as one route has it. The address and `host` are those of an entry in VirtualService::servers.
+struct RouteServer : Endpoint {
+    RouteServer(const Endpoint& at, std::string name = {}) : Endpoint(at), host(std::move(name)) {}
+    std::string host;
+    // Routes may check a server differently. That entry then has all their checks, and these count for this route.
+    std::optional<std::vector<Check>> checks;
+    [[nodiscard]] const Endpoint& endpoint() const { return *this; }
+    friend bool operator==(const RouteServer&, const RouteServer&) = default;
+    friend bool operator==(const RouteServer& a, const Endpoint& b) { return a.endpoint() == b; }
 };
 
 // Which requests of a service go to which of its servers.
 struct HttpRoute {
-    std::string host;  // normalised by normalise_pattern(); empty: any
-    std::string path;  // a prefix if it ends with a slash; empty: any
-    std::string sni;   // the same as `host`, for TLS that is passed through
-    Redirect redirect = Redirect::none;
-    RouteSettings settings;
-    std::vector<Endpoint> servers;  // each is also in VirtualService::servers
+    std::string name{};  // empty: see name_of()
+    RouteMatch match{};
+    RouteAction action{};
+    Rules rules{};
+    RouteSettings settings{};
+    std::string scheduler = "wrr";
+    std::optional<std::vector<Check>> checks{};  // default of its servers; absent: that of the service
+    std::vector<RouteServer> servers{};
     friend bool operator==(const HttpRoute&, const HttpRoute&) = default;
 };
 
-// "example.org/api/". A route for every host begins with "*".
+// No two routes of a service have the same one.
 [[nodiscard]] inline std::string name_of(const HttpRoute& route) {
-    const auto& host = route.sni.empty() ? route.host : route.sni;
-    return (host.empty() ? "*" : host) + route.path;
+    return route.name.empty() ? name_of(route.match) : route.name;
 }
 
 [[nodiscard]] inline bool takes_servers(const HttpRoute& route) {
-    return route.redirect == Redirect::none && route.settings.webroot.empty();
+    return route.action.takes_servers();
 }
 
 struct VirtualService {
@@ -138,6 +157,7 @@ struct VirtualService {
     TlsSettings tls;                                   // with `certificates` or `acme`
     LateBindingMode late_binding = LateBindingMode::automatic;  // with routes: late_binding.hpp
     ProxySettings proxy;                                        // with routes
+    RouteSettings route_settings;                               // default of its routes
     std::vector<HttpRoute> routes;                              // not empty: lvsd-proxy serves it, not IPVS
     std::vector<RealServer> servers;                            // with routes: the servers of all routes, each once
     std::optional<RealServer> sorry_server;                     // serves while the service has no quorum
@@ -145,9 +165,15 @@ struct VirtualService {
     std::vector<std::string> notify;                            // argv of a program run for its events; empty: none
     [[nodiscard]] bool has_routes() const { return !routes.empty(); }
     [[nodiscard]] bool is_proxied() const { return has_routes() || forward == Forward::proxy; }  // lvsd-proxy listens
+    [[nodiscard]] bool passes_tls() const { return has_routes() && routes.front().match.passes_tls(); }
     [[nodiscard]] bool ends_tls() const { return acme || !certificates.empty(); }
     friend bool operator==(const VirtualService&, const VirtualService&) = default;
 };
+
+// A route with the settings that it inherits from its service.
+[[nodiscard]] inline HttpRoute default_route(const VirtualService& service) {
+    return {.settings = service.route_settings, .scheduler = service.scheduler};
+}
 
 // In the order of the file. Empty for a service with a firewall mark.
 [[nodiscard]] inline std::vector<Endpoint> addresses_of(const VirtualService& service) {

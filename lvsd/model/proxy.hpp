@@ -1,35 +1,99 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The settings that lvsd hands to lvsd-proxy as they are. keys_http.cpp describes each one.
+// The settings that lvsd hands to lvsd-proxy as they are. keys_http.cpp and keys_route.cpp describe each one, and
+// proxy_values.hpp parses those that are texts with a syntax.
 #pragma once
 
 #include <string>
 #include <vector>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/base/schema.hpp"
+#include "lvsd/model/networks.hpp"
 #include "lvsd/model/words.hpp"
 
 namespace lvs::model {
 
 struct HeaderRules {
-    std::vector<std::string> set, add;  // "Name: value"
-    std::vector<std::string> remove;    // "Name"
+    std::vector<std::string> set{}, add{};  // "Name: value"; the value is a Template
+    std::vector<std::string> remove{};      // "Name"
     friend bool operator==(const HeaderRules&, const HeaderRules&) = default;
 };
 
+struct RateLimit {
+    std::string rate{};  // "100/10s"; empty: no limit
+    std::string by = "client";
+    std::string zone{};  // empty: the service or the route has a count of its own
+    Networks except{};
+    friend bool operator==(const RateLimit&, const RateLimit&) = default;
+};
+
+struct ErrorPage {
+    int error = 0;                       // it replaces the response with this status
+    int status = 0;                      // the same, unless its file has a status line
+    std::vector<std::string> headers{};  // "Name: value"
+    std::string body{};
+    friend bool operator==(const ErrorPage&, const ErrorPage&) = default;
+};
+
+// A service and a route can both have these, and then both apply.
+struct Rules {
+    Networks allow{}, deny{};
+    RateLimit rate_limit{};
+    bool needs_client_certificate = false;
+    HeaderRules request{}, response{};
+    std::vector<std::string> error_pages{};  // "503: /etc/lvsd/503.html"
+    std::vector<ErrorPage> pages{};          // `error_pages`, read
+
+    [[nodiscard]] bool filters_clients() const { return allow.is_given() || deny.is_given(); }
+    [[nodiscard]] bool admits(const IpAddress& client) const {
+        return (!allow.is_given() || allow.contains(client)) && !deny.contains(client);
+    }
+    [[nodiscard]] bool may_refuse() const {
+        return filters_clients() || !rate_limit.rate.empty() || needs_client_certificate;
+    }
+    friend bool operator==(const Rules&, const Rules&) = default;
+};
+
+struct ServerTls {
+    bool is_on = false;
+    Verify verify = Verify::full;
+    std::string name{};  // a Template; empty: the server's host name, or else its address
+    FileText ca{};       // without a path: the authorities of the system
+    FileText certificate{}, key{};
+    friend bool operator==(const ServerTls&, const ServerTls&) = default;
+};
+
+// A route inherits these from its service.
 struct RouteSettings {
     ServerProtocol server_protocol = ServerProtocol::http1;
     Duration timeout = std::chrono::minutes(1);
     std::uint64_t max_body = 0;  // bytes; 0: no limit
-    std::string sticky_cookie;   // its name; empty: none
-    std::string webroot;         // not empty: the route has files instead of servers
-    HeaderRules request, response;
+    std::string hash_by = "client";
+    ServerTls tls{};
     friend bool operator==(const RouteSettings&, const RouteSettings&) = default;
+};
+
+// The keys that only a route has, besides its match and its servers.
+struct RouteAction {
+    std::string redirect{};             // "https", or a Template; empty: none
+    std::uint16_t redirect_status = 0;  // 0: it depends on `redirect` and on the method
+    std::uint16_t respond = 0;          // a status; 0: none
+    std::string body{};
+    std::string webroot{};  // not empty: the route has files instead of servers
+    bool strips_prefix = false;
+    std::string rewrite{};        // a Template; empty: none
+    std::string sticky_cookie{};  // its name; empty: none
+
+    [[nodiscard]] bool takes_servers() const { return redirect.empty() && respond == 0 && webroot.empty(); }
+    friend bool operator==(const RouteAction&, const RouteAction&) = default;
 };
 
 struct TlsSettings {
     TlsVersion min_version = TlsVersion::v1_2;
     std::string ciphers = "ECDHE+AESGCM:ECDHE+CHACHA20";  // for TLS 1.2, as in openssl-ciphers(1)
+    FileText client_ca{};                                 // without a path: clients are not asked for a certificate
+    ClientCertificate client_certificate = ClientCertificate::required;
     friend bool operator==(const TlsSettings&, const TlsSettings&) = default;
 };
 
@@ -48,6 +112,11 @@ struct ProxySettings {
     Duration queue_timeout = std::chrono::seconds(5);
     Duration stream_timeout = std::chrono::hours(1);
     std::string maintenance_page;
+    Networks trusted_proxies{};
+    bool x_forwarded = true;
+    bool merges_slashes = true;
+    std::uint32_t max_client_connections = 0;  // 0: no limit
+    Rules rules{};                             // `allow` and `deny` also count for a service in IPVS
     friend bool operator==(const ProxySettings&, const ProxySettings&) = default;
 };
 

@@ -55,11 +55,18 @@ constexpr auto& words(Protocol) {
     return kProtocols;
 }
 
-// The redirect with which a route answers requests itself, without a server.
-enum class Redirect : std::uint8_t { none, https };
-inline constexpr std::array kRedirects{Word{Redirect::none, "none"}, Word{Redirect::https, "https"}};
-constexpr auto& words(Redirect) {
-    return kRedirects;
+// How much of a server's certificate lvsd-proxy verifies: its authority and its name, only the authority, or nothing.
+enum class Verify : std::uint8_t { full, ca, none };
+inline constexpr std::array kVerifies{Word{Verify::full, "full"}, Word{Verify::ca, "ca"}, Word{Verify::none, "none"}};
+constexpr auto& words(Verify) {
+    return kVerifies;
+}
+
+enum class ClientCertificate : std::uint8_t { required, optional };
+inline constexpr std::array kClientCertificates{Word{ClientCertificate::required, "required"},
+                                                Word{ClientCertificate::optional, "optional"}};
+constexpr auto& words(ClientCertificate) {
+    return kClientCertificates;
 }
 
 // The version of HTTP between lvsd-proxy and the servers of a route.

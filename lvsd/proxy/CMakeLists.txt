@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # The pure libraries, the lvsd-proxy executable, and the library with which lvsd controls it.
-lvs_library(lvs_proxy_router route_table.cpp)  # lvsctl trace needs only this
-target_link_libraries(lvs_proxy_router PUBLIC lvs_base)
+lvs_library(lvs_proxy_router http/forwarded.cpp http/message.cpp route_table.cpp variables.cpp)  # lvsctl trace needs only this
+target_link_libraries(lvs_proxy_router PUBLIC lvs_model lvs_regex)
 lvs_library(lvs_proxy access_log.cpp balancer.cpp balancer_servers.cpp client_hello.cpp http/http1_codec.cpp http/http1_parser.cpp
-    http/http2_codec.cpp http/message.cpp http/stream.cpp http/tunnel_codec.cpp late_binding.cpp proxy_protocol.cpp scheduler.cpp
+    http/http2_codec.cpp client_limits.cpp pool.cpp http/stream.cpp http/stream_route.cpp http/tunnel_codec.cpp late_binding.cpp proxy_protocol.cpp scheduler.cpp
     service_config.cpp slot_table.cpp stats.cpp wire.cpp)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 find_package(Boost 1.81 CONFIG REQUIRED)
 target_link_libraries(lvs_proxy PUBLIC lvs_proxy_router PRIVATE Boost::headers PkgConfig::NGHTTP2)
 find_package(OpenSSL 3 REQUIRED)
-lvs_library(lvs_proxy_tls io/certificate.cpp io/tickets.cpp)
+lvs_library(lvs_proxy_tls io/certificate.cpp io/server_tls.cpp io/tickets.cpp)
 target_link_libraries(lvs_proxy_tls PUBLIC lvs_base OpenSSL::SSL)
 lvs_library(lvs_proxy_log io/log_writer.cpp)
 target_link_libraries(lvs_proxy_log PUBLIC lvs_base Threads::Threads)

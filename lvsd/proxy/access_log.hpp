@@ -14,14 +14,15 @@ namespace lvs::proxy {
 using model::AccessLog;
 
 struct Access {
-    std::string method, host, target;  // empty if the log is off or the request was unreadable
-    int status = 0;                    // 0: the client got no answer, or TLS was passed through
-    std::uint64_t bytes = 0;           // sent to the client, without the response head
+    std::string method{}, host{}, target{};  // empty if the log is off or the request was unreadable
+    int status = 0;                          // 0: the client got no answer, or TLS was passed through
+    std::uint64_t bytes = 0;                 // sent to the client, without the response head
     Time since{};
-    std::optional<Endpoint> server;  // the last one that was tried
-    std::string_view reason{};       // static text: why lvsd-proxy answered with an error, or ended the stream
-    std::uint64_t route = 0;         // stats_key() of the route; 0: no route matched
-    std::string to{};                // the address that the client has connected to; only for TCP and for "*:443"
+    std::optional<Endpoint> server{};  // the last one that was tried
+    std::string_view reason{};         // static text: why lvsd-proxy answered with an error, or ended the stream
+    std::uint64_t route = 0;           // stats_key() of the route; 0: no route matched
+    std::string to{};                  // the address that the client has connected to; only for TCP and for "*:443"
+    std::string id{};                  // ${request_id}, if a header of the route has it
 };
 
 // The result ends with a newline.

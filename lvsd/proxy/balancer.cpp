@@ -73,8 +73,8 @@ std::size_t size_of(const http::Message& message) {
 
 }  // namespace
 
-Balancer::Balancer(SharedMemory& memory, std::size_t row, std::size_t max_clients)
-    : memory_(&memory), limits_(memory, row), max_clients_(max_clients) {}
+Balancer::Balancer(SharedMemory& memory, std::size_t row, std::size_t max_clients, std::uint64_t random)
+    : memory_(&memory), row_(row), last_request_(random), limits_(memory, row), max_clients_(max_clients) {}
 
 // ---- connections --------------------------------------------------------------------------------------------
 
@@ -94,13 +94,35 @@ ClientConnection& Balancer::accept(std::shared_ptr<ServiceState> service, const 
 }
 
 void Balancer::on_proxy_header(ClientConnection& client, const Endpoint& from, const Endpoint& to) {
-    client.from = from;
-    client.origin.address = to_string(from.address);
-    client.origin.destination = to;
+    client.origin.source = {unmapped(from.address), from.port};
+    client.origin.address = to_string(client.origin.source.address);
+    client.origin.destination = {unmapped(to.address), to.port};
 }
 
-void Balancer::on_open(ClientConnection& client, bool speaks_http2) {
+// A client of HTTP gets a status instead, because it may be a proxy for others.
+bool Balancer::admit(ClientConnection& client) {
+    const auto& config = *client.config;
+    const auto& settings = config.settings;
+    const auto& address = client.origin.source.address;
+    const bool is_counted = settings.max_client_connections != 0 && !settings.trusted_proxies.contains(address) &&
+                            !settings.rules.rate_limit.except.contains(address);
+    Access access{.since = now_};
+    if (config.mode != Mode::http && !settings.rules.admits(address))
+        access.reason = "the client is not allowed";
+    else if (is_counted &&
+             !client.counted.take(*memory_, row_, client_key(address, config.key), settings.max_client_connections))
+        access.reason = "the client exceeds max_client_connections";
+    else
+        return true;
+    if (settings.access_log != AccessLog::off)
+        records_.emplace_back(client.service, client.config, client.origin.address, std::move(access));
+    force(client, Ending::reset);
+    return false;
+}
+
+void Balancer::on_open(ClientConnection& client, bool speaks_http2, std::optional<std::string> subject) {
     client.is_open = true;
+    if (subject) client.origin.client_subject = std::move(subject);
     if (speaks_http2) {
         client.codec =
             std::make_unique<http::Http2Codec>(http::Http2Codec::Role::server, client.config->request_limits());
@@ -251,7 +273,8 @@ Balancer::Ending Balancer::ending(const Connection& connection) {
 Connection* Balancer::splice_target(const Connection& from, std::uint64_t& size) {
     auto* exchange = only_stream(from);
     size = from.codec->raw_bytes();
-    if (exchange == nullptr || exchange->server == nullptr || size == 0 || exchange->client.origin.is_encrypted)
+    if (exchange == nullptr || exchange->server == nullptr || size == 0 || exchange->client.origin.is_encrypted ||
+        exchange->server->tls)
         return nullptr;
     auto* to = other_side(*exchange, from);
     return to->codec->sends_raw() ? to : nullptr;
@@ -309,8 +332,9 @@ void Balancer::on_event(ClientConnection& client, http::Event&& event) {
             return client.codec->send(event.stream, http::Reset{http::ErrorCode::refused_stream});
         renew_config(client);
         found = client.streams
-                    .try_emplace(event.stream, client, client.config, client.origin,
-                                 Stream::Side{client.codec.get(), event.stream}, is_first, now_)
+                    .try_emplace(event.stream, client, client.config, client.origin, *memory_,
+                                 Stream::Side{client.codec.get(), event.stream},
+                                 Stream::Start{now_, is_first, ++last_request_})
                     .first;
         if (is_multiplexed) ++streams_;
         client.was_in_head = false;
@@ -318,6 +342,7 @@ void Balancer::on_event(ClientConnection& client, http::Event&& event) {
     auto& exchange = found->second;
     const bool is_data = std::holds_alternative<http::Data>(event.message);
     exchange.flow.in_bytes += size_of(event.message);
+    if (exchange.asked && is_data) exchange.asked = now_;  // the time of an upload is not the server's
     exchange.stream.on_request(now_, std::move(event.message));
     if (is_data && is_multiplexed && exchange.server != nullptr) {
         if (!has_room(exchange, exchange.server)) exchange.server->codec->flush();
@@ -332,6 +357,9 @@ void Balancer::on_event(ServerConnection& server, http::Event&& event) {
     auto& exchange = *found->second;
     const bool is_data = std::holds_alternative<http::Data>(event.message);
     exchange.flow.out_bytes += size_of(event.message);
+    if (const auto* head = http::head_of(event.message);
+        head != nullptr && (head->status >= 200 || head->status == 101))
+        count_response(exchange, head->status);
     exchange.stream.on_response(now_, std::move(event.message));
     // A large body is framed at once, so that has_room() sees it. A small one may share its frame with the End.
     if (is_data && !has_room(exchange, &exchange.client)) exchange.client.codec->flush();
@@ -395,10 +423,12 @@ void Balancer::record(const Exchange& exchange) {
     const bool is_on = client.config->settings.access_log != AccessLog::off;
     const bool is_own_error = access.status >= 502 && access.status <= 504 && !access.reason.empty();
     if (!is_on && !is_own_error) return;
-    auto& out = records_.emplace_back(client.service, client.config, client.origin.address, access).access;
+    auto& out = records_.emplace_back(client.service, client.config, stream.client_text(), access).access;
     out.method = stream.request().method;
     out.host = stream.request().host;
-    out.target = is_on ? stream.request().target : stream.request().path();  // a query can hold secrets
+    const auto target = stream.written_target();
+    out.target = is_on ? target : target.substr(0, target.find('?'));  // a query can hold secrets
+    if (access.route != 0 && stream.route().has_request_id) out.id = request_id(stream.number());
     if (client.is_tcp() || client.listener != client.local) out.to = to_string(client.origin.destination);
 }
 
@@ -469,12 +499,14 @@ void Balancer::on_second(ClientConnection& client) {
     if (client.flow != Flow{}) service.counts[kWholeService].flow.add(std::exchange(client.flow, {}));
     for (auto* exchange : streams_of(client)) {
         count(*exchange);
-        if (client.is_tcp() && exchange->server != nullptr && exchange->server->is_open)
-            client.config->scheduler->renew(*memory_, now_, client.from.address, exchange->slot);
+        if (exchange->server != nullptr && exchange->server->is_open)
+            if (const auto& scheduler = exchange->stream.route().scheduler)
+                scheduler->renew(*memory_, now_, exchange->stream.client_address(), exchange->slot);
         exchange->stream.on_time(now_);
         if (exchange->stream.is_over()) update(*exchange);
     }
-    const bool is_removed = !client.is_tcp() && !std::ranges::binary_search(service.addresses, client.listener);
+    const bool is_removed = !client.is_tcp() && (!std::ranges::binary_search(service.addresses, client.listener) ||
+                                                 client.tls_policy != service.tls_policy);
     const bool drains = end_ || is_removed || service.config != client.config;
     if (drains) client.codec->drain();
     const auto state = client.codec->state();

@@ -37,7 +37,8 @@ public:
     };
 
     // `max_clients`: clients, and further streams of HTTP/2, need descriptors for servers. `row`: see SharedMemory.
-    Balancer(SharedMemory& memory, std::size_t row, std::size_t max_clients);
+    // `random` makes the ids of its requests differ from those of other workers.
+    Balancer(SharedMemory& memory, std::size_t row, std::size_t max_clients, std::uint64_t random = 0);
     void set_time(Time now) { now_ = now; }  // for the following calls
 
     // ---- connections; each one exists until remove()
@@ -45,7 +46,10 @@ public:
     ClientConnection& accept(std::shared_ptr<ServiceState> service, const Endpoint& from, const Endpoint& local,
                              const Endpoint& listener, bool is_encrypted);
     static void on_proxy_header(ClientConnection& client, const Endpoint& from, const Endpoint& to);
-    void on_open(ClientConnection& client, bool speaks_http2);  // after the PROXY header and the TLS handshake
+    // Call it when the client's address is known, before TLS begins. False: the connection ends.
+    [[nodiscard]] bool admit(ClientConnection& client);
+    // After the PROXY header and the TLS handshake. `subject` is that of the client's certificate.
+    void on_open(ClientConnection& client, bool speaks_http2, std::optional<std::string> subject = {});
     void on_connected(ServerConnection& server);
     void on_received(Connection& connection, std::string_view bytes);
     // The peer has closed its side. It had not acknowledged the last `unacknowledged` bytes by then; 0 if unknown.
@@ -119,9 +123,12 @@ private:
     void relist(ServerConnection& server);
     static void unlist(ServerConnection& server);
     static void count(Exchange& exchange);
+    void count_response(Exchange& exchange, std::optional<int> status);
     void on_second(ServerConnection& server);
 
     SharedMemory* memory_;
+    std::size_t row_;
+    std::uint64_t last_request_;
     Limits limits_;
     Time now_{};
     std::optional<Time> end_;
@@ -130,7 +137,7 @@ private:
     std::size_t streams_ = 0;      // the streams of all multiplexed clients
     std::vector<std::unique_ptr<Connection>> all_;
     std::deque<Connection*> ready_;
-    std::unordered_map<std::uint64_t, ServerList> shared_;  // by stats_key() of the server, and its protocol
+    std::unordered_map<std::uint64_t, ServerList> shared_;  // by stats_key() of the server, its protocol and its TLS
     std::map<Endpoint, std::uint32_t> stream_limits_;       // the latest one of each HTTP/2 server
     std::vector<Exchange*> queue_;                          // the oldest first
     std::vector<Record> records_;

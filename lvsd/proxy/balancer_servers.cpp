@@ -40,6 +40,13 @@ std::unique_ptr<http::Codec> server_codec(const Stream& stream, std::uint32_t st
     return std::make_unique<http::Http2Codec>(http::Http2Codec::Role::client, http::kResponseLimits, stream_limit);
 }
 
+// The name that the server's certificate must have.
+std::string tls_name(const Stream& stream, const Member& server) {
+    const auto& name = stream.route().settings.tls.name;
+    const auto& given = name == "${host}" ? stream.request().host : name;
+    return !given.empty() ? given : !server.host.empty() ? server.host : to_string(server.address.address);
+}
+
 }  // namespace
 
 // ---- the choice of a server ---------------------------------------------------------------------------------
@@ -64,7 +71,7 @@ void Balancer::serve_queue() {
         renew_config(each->client);
         if (&stream.route() == full || !serve(*each)) {
             if (pinned_server(*each, {}) == nullptr && stream.failed().empty()) full = &stream.route();
-            needs_files_ |= !stream.route().settings.webroot.empty();
+            needs_files_ |= !stream.route().action.webroot.empty();
             if (now_ - *each->queued < stream.config().settings.queue_timeout) {
                 queue_.push_back(each);
                 continue;
@@ -89,15 +96,15 @@ void Balancer::on_files(std::map<std::string, std::string> files) {
 // first, so that all connections of a browser end up at one server. But the steps of a login stay together.
 const Member* Balancer::pinned_server(const Exchange& exchange, Scheduler::Avoided avoided) const {
     const auto& stream = exchange.stream;
-    if (const auto& scheduler = stream.config().scheduler)
-        return scheduler->pinned(*memory_, now_, exchange.client.from.address, avoided);
-    if (!avoided.empty()) return nullptr;
+    const auto& scheduler = stream.route().scheduler;
+    const auto* persistent = scheduler ? scheduler->pinned(*memory_, now_, stream.client_address(), avoided) : nullptr;
+    if (!avoided.empty()) return persistent;
     const auto& pool = stream.route().pool;
     const auto* sticky = stream.sticky() != 0 ? pool.find(stream.sticky()) : nullptr;
     if (sticky != nullptr && !stream.logs_in()) return sticky;
     for (const auto* each : exchange.client.servers | std::views::reverse)
         if (const auto* member = each->has_login ? pool.find(stats_key(each->address)) : nullptr) return member;
-    return sticky;
+    return sticky != nullptr ? sticky : persistent;
 }
 
 // False: the server is at its limit, or lvsd has taken it out and the Put with its successor is on the way.
@@ -123,20 +130,21 @@ bool Balancer::serve(Exchange& exchange) {
     auto& client = exchange.client;
     renew_config(client);
     auto& route = stream.route();
-    const auto& scheduler = stream.config().scheduler;
+    const auto& scheduler = route.scheduler;
+    const Endpoint from{stream.client_address(), client.origin.source.port};
     auto avoided = stream.failed();
     std::vector<std::uint16_t> full;
     while (stream.failed().size() < (route.scheduling.retries ? kMaxTries : 1)) {
         const auto* pinned = pinned_server(exchange, avoided);
         const auto* chosen = pinned;
         if (chosen == nullptr)
-            chosen = scheduler ? scheduler->choose(*memory_, client.from, avoided) : route.pool.choose(avoided);
+            chosen = scheduler ? scheduler->choose(*memory_, from, avoided, stream.hash()) : route.pool.choose(avoided);
         if (chosen == nullptr) break;
         if (!take_place(exchange, *chosen)) {
             full.push_back(chosen->slot);
             if (pinned != nullptr) break;
             avoided.push_back(chosen->address);
-        } else if (scheduler && !scheduler->pin(*memory_, now_, client.from.address, *chosen, avoided)) {
+        } else if (scheduler && !scheduler->pin(*memory_, now_, from.address, *chosen, avoided) && pinned == nullptr) {
             limits_.give_back(chosen->slot);
         } else if (auto* server = connection_for(exchange, *chosen)) {
             exchange.slot = chosen->slot;
@@ -160,10 +168,13 @@ ServerConnection* Balancer::connection_for(Exchange& exchange, const Member& mem
     const auto& stream = exchange.stream;
     if (stream.is_tunnel()) return &connect(exchange, member, nullptr);
     const bool is_http2 = speaks_http2(stream);
+    const auto tls_key = stream.route().tls_key;
+    const auto name = tls_key != 0 ? tls_name(stream, member) : std::string();
     const auto latest_of = [&](const ServerList& list, bool needs_login) {
         const auto found = std::find_if(list.rbegin(), list.rend(), [&](const ServerConnection* each) {
             return (each->has_login || !needs_login) && each->address == member.address &&
-                   each->codec->is_multiplexed() == is_http2;
+                   each->codec->is_multiplexed() == is_http2 &&
+                   (each->tls ? each->tls->key == tls_key && each->tls->name == name : tls_key == 0);
         });
         return found == list.rend() ? nullptr : *found;
     };
@@ -171,7 +182,7 @@ ServerConnection* Balancer::connection_for(Exchange& exchange, const Member& mem
     const bool is_private = stream.logs_in() || (is_http2 && is_large(stream.request())) || settings.transparent ||
                             settings.proxy_protocol != ProxyProtocol::off;
     auto& own = exchange.client.servers;
-    auto& home = is_private ? own : shared_[stats_key(member.address) + (is_http2 ? 1 : 0)];
+    auto& home = is_private ? own : shared_[stats_key(member.address) + (is_http2 ? 1 : 0) + 2 * tls_key];
     auto* found = latest_of(own, true);
     if (found == nullptr) found = latest_of(own, false);
     if (found == nullptr) found = latest_of(home, false);
@@ -191,13 +202,19 @@ ServerConnection& Balancer::connect(const Exchange& exchange, const Member& memb
     auto& server = add(std::make_unique<ServerConnection>(
         false, server_codec(exchange.stream, limit == stream_limits_.end() ? 0 : limit->second)));
     server.address = member.address;
+    server.key = stats_key(member.address);
     server.to = {member.address.address, member.follows_port ? client.local.port : member.address.port};
     // A loopback server cannot answer a client's address. The module binds no connection to it either.
     if (config.settings.transparent && !(config.binds_late && server.to.address.is_loopback()))
-        server.from = client.from.address;
+        server.from = client.origin.source.address;
     server.home = home;
     server.is_private = home == &client.servers;
-    server.output().bytes = proxy_header(config.settings.proxy_protocol, client.from, client.origin.destination);
+    auto header = proxy_header(config.settings.proxy_protocol, client.origin.source, client.origin.destination);
+    if (const auto& route = exchange.stream.route(); route.tls_key != 0)
+        server.tls = std::make_unique<const TlsToServer>(
+            TlsToServer{route.settings.tls, route.tls_key, tls_name(exchange.stream, member), std::move(header)});
+    else
+        server.output().bytes = std::move(header);
     return server;
 }
 
@@ -212,6 +229,7 @@ void Balancer::attach(Exchange& exchange, ServerConnection& server) {
     exchange.server = &server;
     exchange.server_stream = server.codec->open_stream();
     exchange.flow.opened = 1;
+    if (!exchange.stream.is_tunnel()) exchange.asked = now_;
     server.streams.emplace(exchange.server_stream, &exchange);
     exchange.stream.attach({server.codec.get(), exchange.server_stream}, server.address, server.to.port);
     if (server.is_open) exchange.stream.on_connected();
@@ -231,6 +249,7 @@ void Balancer::detach(Exchange& exchange) {
     limits_.give_back(std::exchange(exchange.slot, SharedMemory::kNoSlot));
     exchange.flow.closed = 1;
     count(exchange);
+    count_response(exchange, exchange.stream.blames_server() ? std::optional(0) : std::nullopt);
     if (std::exchange(exchange.awaits_server, false)) std::erase(server.blocked, &exchange);
     server.streams.erase(exchange.server_stream);
     exchange.server = nullptr;
@@ -266,7 +285,15 @@ void Balancer::unlist(ServerConnection& server) {
 
 void Balancer::count(Exchange& exchange) {
     if (exchange.server == nullptr || exchange.flow == Flow{}) return;
-    exchange.client.service->counts[stats_key(exchange.server->address)].flow.add(std::exchange(exchange.flow, {}));
+    exchange.client.service->counts[exchange.server->key].flow.add(std::exchange(exchange.flow, {}));
+}
+
+// `status` is 0 if the server has failed, and absent if the client has left.
+void Balancer::count_response(Exchange& exchange, std::optional<int> status) {
+    if (!exchange.asked) return;
+    auto& counts = exchange.client.service->counts[stats_key(exchange.stream.route().part, exchange.server->key)];
+    counts.duration.observe(now_ - *std::exchange(exchange.asked, std::nullopt));
+    if (status) ++counts.responses[std::min(static_cast<std::size_t>(*status / 100), counts.responses.size() - 1)];
 }
 
 // ---- time ---------------------------------------------------------------------------------------------------

@@ -8,6 +8,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "lvsd/proxy/client_limits.hpp"
 #include "lvsd/proxy/http/stream.hpp"
 #include "lvsd/proxy/shared_memory.hpp"
 #include "lvsd/proxy/stats.hpp"
@@ -20,6 +21,7 @@ struct ServiceState {
     std::shared_ptr<ServiceConfig> config;             // for new streams
     std::vector<Endpoint> addresses;                   // it listens on them, sorted; empty: a reload has removed it
     std::unordered_map<std::uint64_t, Counts> counts;  // by part; not yet reported
+    std::uint64_t tls_policy = 0;                      // it changes with `client_ca`
 };
 
 struct ClientConnection;
@@ -37,6 +39,7 @@ struct Exchange {
     http::StreamId server_stream = 0;
     std::uint16_t slot = SharedMemory::kNoSlot;         // counts the request
     std::optional<Time> queued;                         // when it began to wait for a server
+    std::optional<Time> asked;                          // since then its server owes the head of a response
     bool awaits_client = false, awaits_server = false;  // it is in `blocked` of that connection
     Flow flow;                                          // not yet in the counts of the server
 };
@@ -71,22 +74,33 @@ struct ClientConnection : Connection {
 
     std::shared_ptr<ServiceState> service;
     std::shared_ptr<ServiceConfig> config;  // the latest one with the mode that the connection began with
-    Endpoint from;
-    Endpoint local, listener;  // they differ if the service listens on all addresses
-    Origin origin;             // with the PROXY protocol, its addresses and `from` are those of the header
+    Endpoint local, listener;               // they differ if the service listens on all addresses
+    Origin origin;                          // with the PROXY protocol, its addresses are those of the header
     std::map<http::StreamId, Exchange> streams;
     http::StreamId last_stream = 0;
     ServerList servers;  // only this client may use them
     Flow flow;           // not yet in the counts of the service
+    CountedConnection counted;
+    std::uint64_t tls_policy = 0;  // that of its handshake
     bool has_spoken = false, was_in_head = false;
+};
+
+// How the driver begins TLS with a server.
+struct TlsToServer {
+    model::ServerTls settings;
+    std::uint64_t key = 0;  // ServiceConfig::PreparedRoute::tls_key
+    std::string name;
+    std::string proxy_header;  // it comes before the handshake
 };
 
 struct ServerConnection : Connection {
     using Connection::Connection;
 
-    Endpoint address;               // as configured
-    Endpoint to;                    // the driver connects to it
-    std::optional<IpAddress> from;  // with `transparent`: the driver binds to it
+    Endpoint address;                        // as configured
+    std::uint64_t key = 0;                   // its stats_key()
+    Endpoint to;                             // the driver connects to it
+    std::optional<IpAddress> from;           // with `transparent`: the driver binds to it
+    std::unique_ptr<const TlsToServer> tls;  // null: none
     std::map<http::StreamId, Exchange*> streams;
     ServerList* home = nullptr;        // holds the connection while it can take a stream; null for a tunnel
     std::uint64_t sent_before = 0;     // Output::total_sent() when it was last idle

@@ -9,6 +9,7 @@
 #include <cstring>
 
 #include "ipvs/kmod/uapi/lvsd_ipvs.h"
+#include "lvsd/base/path.hpp"
 #include "lvsd/proxy/client_hello.hpp"
 #include "lvsd/proxy/http/http1_parser.hpp"
 
@@ -46,15 +47,18 @@ struct FirstBytes {
     std::optional<std::uint32_t> route{};  // absent: the bytes are invalid, or no route matches
 };
 
-FirstBytes read_first_hello(const ServiceConfig& config, std::string_view bytes, Access& access) {
+FirstBytes read_first_hello(const ServiceConfig& config, const BindRequest& bind_request, Access& access) {
+    const auto bytes = bind_request.bytes;
     auto hello = read_hello({reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size()});
     if (hello.state == Hello::State::more || hello.state == Hello::State::refused)
         return {.is_whole = hello.state == Hello::State::refused};
-    access.host = std::move(hello.name);
-    return {.route = config.route_table.find(access.host, "")};
+    http::Head head;
+    access.host = head.host = std::move(hello.name);
+    return {.route = config.route_table.find({head, "", bind_request.client.address}).route};
 }
 
-FirstBytes read_first_request(const ServiceConfig& config, std::string_view bytes, Access& access) {
+FirstBytes read_first_request(const ServiceConfig& config, const BindRequest& bind_request, Access& access) {
+    auto bytes = bind_request.bytes;
     const auto message = http::Http1Parser(http::Http1Parser::Reads::requests, config.request_limits()).next(bytes);
     if (!message || http::head_of(*message) == nullptr) return {.is_whole = message.has_value()};
     const auto& request = *http::head_of(*message);
@@ -63,16 +67,18 @@ FirstBytes read_first_request(const ServiceConfig& config, std::string_view byte
         access.host = request.host;
         access.target = request.target;
     }
-    return {.route = config.route_table.find(request.host, request.path())};
+    if (!is_plain_path(request.path()) && normalise_path(request.path()) != request.path()) return {};
+    return {.route = config.route_table.find({request, request.path(), bind_request.client.address}).route};
 }
 
-// True if the route only forwards requests, so that its connections can bypass lvsd-proxy.
-bool is_plain(const Route& route) {
-    return !route.redirects && route.settings == model::RouteSettings{.timeout = route.settings.timeout,
-                                                                      .sticky_cookie = {},
-                                                                      .webroot = {},
-                                                                      .request = {},
-                                                                      .response = {}};
+// True if the route only forwards the requests of this client, so that its connections can bypass lvsd-proxy.
+bool is_plain(const ServiceConfig& config, const ServiceConfig::PreparedRoute& route, const IpAddress& client) {
+    const auto is_idle = [&client](const model::Rules& rules) {
+        return rules.admits(client) && rules.request == model::HeaderRules{} && rules.response == model::HeaderRules{};
+    };
+    return route.action == model::RouteAction{} &&
+           route.settings == model::RouteSettings{.timeout = route.settings.timeout} &&
+           is_idle(config.settings.rules) && is_idle(route.rules);
 }
 
 }  // namespace
@@ -124,11 +130,15 @@ std::optional<LateBinder::Verdict> LateBinder::decide(Time now, ServiceConfig& c
         return Verdict{.server = given.server, .is_repeated = true};
     Verdict out;
     const auto first =
-        (config.mode == Mode::tls ? read_first_hello : read_first_request)(config, bind_request.bytes, out.access);
+        (config.mode == Mode::tls ? read_first_hello : read_first_request)(config, bind_request, out.access);
     if (!first.is_whole) return std::nullopt;
-    if (!first.route || !is_plain(config.routes[*first.route])) return out;
+    if (!first.route || !is_plain(config, config.routes[*first.route], bind_request.client.address)) return out;
     auto& route = config.routes[*first.route];
-    if (const auto* server = route.pool.choose(bind_request.failed)) out.server = server->address;
+    // model::late_obstacle() leaves only a hash of the client as a scheduler.
+    const auto* server = route.scheduler ? route.scheduler->by_hash(stats_key(Endpoint{bind_request.client.address, 0}),
+                                                                    bind_request.failed)
+                                         : route.pool.choose(bind_request.failed);
+    if (server != nullptr) out.server = server->address;
     given = {bind_request.serial, bind_request.client, out.server};
     out.access.route = route.part;
     out.access.since = now;

@@ -9,7 +9,7 @@
 
 #include <vector>
 
-#include "lvsd/proxy/route_table.hpp"
+#include "lvsd/proxy/pool.hpp"
 #include "lvsd/proxy/shared_memory.hpp"
 
 namespace lvs::proxy {

@@ -1,16 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A RouteTable finds the most specific route that matches a request. The order of the routes does not matter.
+// A RouteTable finds the route of a request: of those that match, the one with the greatest model::Precedence. In a
+// service that passes TLS through, the server name counts as the host.
 //
-//   host   an exact name wins, then "*.example.org", then "*.org", then a route without a host
-//   path   "/login" matches only this path; "/api/" matches every path with this prefix. An exact path wins, then the
-//          longest prefix, then a route without a path
-//
-// If no route of a host matches the path, the next less specific host is tried. Paths are not normalised or decoded.
-// In a service that passes TLS through, only the name counts. The cost of a search does not depend on the number of
-// routes.
-//
-// A Pool chooses one of the servers of a route. In any series of choices, each server gets its share by weight.
+// A search looks only at the routes for the request's host and for a beginning of its path.
 //
 // Pure. Owner: the worker.
 #pragma once
@@ -22,63 +15,75 @@
 #include <unordered_map>
 #include <vector>
 
-#include "lvsd/base/base.hpp"
+#include "lvsd/base/regex.hpp"
+#include "lvsd/model/route_match.hpp"
+#include "lvsd/proxy/http/message.hpp"
 
 namespace lvs::proxy {
 
-struct Match {
-    std::string host;  // normalised by normalise_pattern(); empty: any
-    std::string path;  // empty: any
-    friend bool operator==(const Match&, const Match&) = default;
-};
-
 class RouteTable {
 public:
+    struct Request {
+        const http::Head& head;
+        std::string_view path;  // normalised; it counts instead of the path in `head`
+        IpAddress client{};
+    };
+    struct Found {
+        std::optional<std::uint32_t> route{};  // its position; absent: none matches
+        std::size_t matched = 0;               // the bytes of the path that its prefix or its exact path covers
+        bool is_too_costly = false;            // a regular expression has hit its limits, so nothing is known
+    };
+    struct Judgement {
+        std::string_view obstacle{};  // the key that the request does not meet; empty: the route matches
+        model::Precedence precedence{};
+    };
+
     RouteTable() = default;
-    explicit RouteTable(const std::vector<Match>& routes);
-    // Returns the index of the route, or nullopt if none matches. `host` must be normalised by normalise_host().
-    [[nodiscard]] std::optional<std::uint32_t> find(std::string_view host, std::string_view path) const;
+    explicit RouteTable(std::vector<model::RouteMatch> routes);  // they have passed the rules of the file
+    [[nodiscard]] Found find(const Request& request) const;
+    [[nodiscard]] Regex::Groups groups(std::uint32_t route, std::string_view path) const;  // by its `path_regex`
+    // One for each route whose host matches, by position. It is slow.
+    [[nodiscard]] std::vector<std::pair<std::uint32_t, Judgement>> explain(const Request& request) const;
 
 private:
-    // A trie. Its first level has the hosts, and the others have the segments of paths, each with its final slash.
+    struct Test {
+        model::Condition condition;
+        std::optional<Regex> regex;
+    };
+    struct Route {
+        model::RouteMatch match;
+        std::optional<Regex> regex{};
+        std::vector<Test> headers{}, query{};
+    };
+    struct Entry {  // one host and one path of a route
+        std::uint32_t route;
+        model::PathPattern path;
+        model::Precedence precedence;
+        std::uint32_t rank = 0;  // the lowest wins
+    };
+    struct Node {
+        std::string path;                   // in lower case
+        std::optional<std::size_t> parent;  // the node with the longest path that begins this one
+        std::vector<Entry> entries;         // by rank
+    };
+    using Paths = std::vector<Node>;  // for one host, sorted
     struct Hash : std::hash<std::string_view> {
         using is_transparent = void;
     };
-    struct Node {
-        std::optional<std::uint32_t> route;
-        std::unordered_map<std::string, std::uint32_t, Hash, std::equal_to<>> children;  // positions in `nodes_`
-    };
-    [[nodiscard]] std::uint32_t add_child(std::uint32_t parent, std::string_view name);
-    [[nodiscard]] const Node* child(const Node& parent, std::string_view name) const;
-    [[nodiscard]] std::optional<std::uint32_t> find_path(std::string_view pattern, std::string_view path) const;
-    std::vector<Node> nodes_ = std::vector<Node>(1);  // the root comes first
+    template <class Visit>
+    void each_host(std::string_view host, Visit visit) const;
+    [[nodiscard]] bool has_path(const Entry& entry, std::string_view path) const;
+    [[nodiscard]] std::string_view obstacle(const Route& route, const Request& request, bool& is_too_costly) const;
+
+    std::vector<Route> routes_;
+    std::unordered_map<std::string, Paths, Hash, std::equal_to<>> hosts_;
+    Paths any_host_;
+    bool has_wildcards_ = false;
 };
 
-struct Member {
-    Endpoint address;
-    std::uint32_t weight = 1;   // 0: it drains, and gets only the requests of its sessions
-    std::uint32_t limit = 0;    // requests or connections at a time; 0: any number
-    std::uint16_t slot = 0;     // in the SharedMemory; 0: nobody counts its requests
-    bool follows_port = false;  // gets a TCP connection on the port that the client has connected to
-    friend bool operator==(const Member&, const Member&) = default;
-};
-
-// A hash that identifies a route or a server in counters and sticky cookies. It is the same on every director.
-[[nodiscard]] std::uint64_t stats_key(const Match& route);
-[[nodiscard]] std::uint64_t stats_key(const Endpoint& server);
-
-class Pool {
-public:
-    Pool() = default;
-    explicit Pool(std::vector<Member> members);
-    // `avoided`: servers that failed for this request. Returns null if no server is left.
-    [[nodiscard]] const Member* choose(const std::vector<Endpoint>& avoided = {});
-    // Also finds a server that drains. Null: no such server takes requests.
-    [[nodiscard]] const Member* find(std::uint64_t part) const;
-
-private:
-    std::vector<Member> members_;
-    std::vector<std::int64_t> credit_;
-};
+// The decoded values of the parameters with this name in a query, which has no "?".
+[[nodiscard]] std::vector<std::string> values_in_query(std::string_view query, std::string_view name);
+// The values of the fields with this name, also of Host, Upgrade and Content-Length.
+[[nodiscard]] std::vector<std::string> values_of_field(const http::Head& head, std::string_view name);
 
 }  // namespace lvs::proxy

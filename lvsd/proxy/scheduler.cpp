@@ -5,6 +5,7 @@
 #include <numeric>
 
 #include "lvsd/base/hash.hpp"
+#include "lvsd/model/networks.hpp"
 #include "lvsd/proxy/shared_memory.hpp"
 
 namespace lvs::proxy {
@@ -14,15 +15,6 @@ bool is_avoided(const Member& server, Scheduler::Avoided avoided) {
     return std::ranges::find(avoided, server.address) != avoided.end();
 }
 
-IpAddress network_of(const IpAddress& address, std::size_t length) {
-    std::array<std::uint8_t, 16> bytes{};
-    const auto size = address.bytes().size();
-    for (std::size_t i = 0; i < size && i * 8 < length; ++i)
-        bytes[i] =
-            static_cast<std::uint8_t>(address.bytes()[i] & (0xff00U >> std::min<std::size_t>(length - i * 8, 8)));
-    return IpAddress::from_bytes(std::span(bytes).first(size));
-}
-
 // The entry of a persistent client. It is one word, so that workers need no lock: 28 bits for the second in which it
 // expires, 20 bits of the client's hash, and the slot.
 class Pin {
@@ -30,8 +22,9 @@ public:
     // Finds the client's entry, or else the one to replace.
     Pin(SharedMemory& memory, const Scheduling& of, Time now, const IpAddress& client) {
         const auto& [address, length] = of.persistence_key;
-        const auto network = client.family() == address.family() ? network_of(client, length) : client;
-        const auto service = mixed(memory.seed ^ stats_key(Endpoint{address, of.persistence_port}));
+        const auto network = client.family() == address.family() ? model::network_of(client, length) : client;
+        const auto service =
+            mixed(memory.seed ^ of.persistence_route ^ stats_key(Endpoint{address, of.persistence_port}));
         const auto hash = mixed(service ^ stats_key(Endpoint{network, 0}));
         const auto tag = hash >> 44U;
         renewed_ = second_of(now + of.persistence) << 36U | tag << 16U;
@@ -60,6 +53,7 @@ private:
 
 Scheduler::Scheduler(const Scheduling& scheduling, std::vector<Member> members)
     : scheduling_(scheduling), members_(std::move(members)) {
+    std::erase_if(members_, [](const Member& member) { return member.weight == 0; });
     std::uint32_t divisor = 0;
     for (auto& member : members_) {
         if (scheduling.method == Scheduling::Method::rr || scheduling.method == Scheduling::Method::lc)
@@ -77,15 +71,19 @@ Scheduler::Scheduler(const Scheduling& scheduling, std::vector<Member> members)
         ++stride_;
 }
 
-const Member* Scheduler::choose(SharedMemory& memory, const Endpoint& client, Avoided avoided) const {
+const Member* Scheduler::choose(SharedMemory& memory, const Endpoint& client, Avoided avoided,
+                                std::optional<std::uint64_t> key) const {
     using enum Scheduling::Method;
     if (members_.empty()) return nullptr;
     const auto method = scheduling_.method;
     if (method == hash)
-        return by_hash({client.address, scheduling_.hashes_port ? client.port : std::uint16_t{0}}, avoided);
+        return by_hash(
+            key.value_or(stats_key(Endpoint{client.address, scheduling_.hashes_port ? client.port : std::uint16_t{0}})),
+            avoided);
     auto& turns = memory.slots[members_.front().slot].turns;
     if (method == lc || method == wlc) return least_used(memory, avoided.empty() ? turns++ : turns.load(), avoided);
-    return avoided.empty() ? in_turn(turns++) : by_hash(client, avoided);  // a second try takes nobody's turn
+    return avoided.empty() ? in_turn(turns++)
+                           : by_hash(stats_key(client), avoided);  // a second try takes nobody's turn
 }
 
 const Member* Scheduler::in_turn(std::uint64_t turn) const {
@@ -106,8 +104,7 @@ const Member* Scheduler::least_used(const SharedMemory& memory, std::uint64_t tu
     return best;
 }
 
-const Member* Scheduler::by_hash(const Endpoint& client, Avoided avoided) const {
-    const auto key = stats_key(client);
+const Member* Scheduler::by_hash(std::uint64_t key, Avoided avoided) const {
     const Member* best = nullptr;
     double highest = 0;
     for (std::size_t i = 0; i < members_.size(); ++i) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Chooses the server of a connection with `forward = "proxy"`. All its state is in the SharedMemory, so the workers act
+// Chooses the server of a connection with `forward = "proxy"`, or of a request for which a Pool will not do. All its state is in the SharedMemory, so the workers act
 // as one, and a reload or a restart changes nothing. Pure.
 //
 //   rr, wrr   in turn. In each round a server of wrr gets as many turns as its weight says, spread over the round.
@@ -12,9 +12,10 @@
 // replaces the one of its bucket that expires first.
 #pragma once
 
+#include <optional>
 #include <span>
 
-#include "lvsd/proxy/route_table.hpp"
+#include "lvsd/proxy/pool.hpp"
 
 namespace lvs::proxy {
 
@@ -29,6 +30,7 @@ struct Scheduling {
     // The service's first address. The length applies to clients of its family: those of one network count as one.
     Prefix persistence_key{};
     std::uint16_t persistence_port = 0;
+    std::uint64_t persistence_route = 0;  // a client has a server for each value
     friend bool operator==(const Scheduling&, const Scheduling&) = default;
 };
 
@@ -36,10 +38,12 @@ class Scheduler {
 public:
     using Avoided = std::span<const Endpoint>;  // servers that have failed for this connection, or are full
 
-    // `members` have weights above 0.
+    // Ignores the members with weight 0.
     Scheduler(const Scheduling& scheduling, std::vector<Member> members);
-    // Ignores persistence. Null: no server is left.
-    [[nodiscard]] const Member* choose(SharedMemory& memory, const Endpoint& client, Avoided avoided) const;
+    // Ignores persistence. Null: no server is left. `key` is hashed instead of the client.
+    [[nodiscard]] const Member* choose(SharedMemory& memory, const Endpoint& client, Avoided avoided,
+                                       std::optional<std::uint64_t> key = {}) const;
+    [[nodiscard]] const Member* by_hash(std::uint64_t key, Avoided avoided) const;
 
     // The server of a persistent client. Null: it has none that it can use.
     [[nodiscard]] const Member* pinned(SharedMemory& memory, Time now, const IpAddress& client, Avoided avoided) const;
@@ -52,7 +56,6 @@ public:
 private:
     [[nodiscard]] const Member* in_turn(std::uint64_t turn) const;
     [[nodiscard]] const Member* least_used(const SharedMemory& memory, std::uint64_t turn, Avoided avoided) const;
-    [[nodiscard]] const Member* by_hash(const Endpoint& client, Avoided avoided) const;
     [[nodiscard]] const Member* usable(std::uint16_t slot, Avoided avoided) const;
 
     Scheduling scheduling_;

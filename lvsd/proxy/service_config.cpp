@@ -2,15 +2,46 @@
 #include "lvsd/proxy/service_config.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace lvs::proxy {
+namespace {
 
-Rewrite::Rewrite(const model::HeaderRules& rules) : removed_(rules.remove) {
-    for (const auto& line : rules.set)
-        set_.push_back(line.substr(0, line.find(':')));
-    for (const auto* list : {&rules.set, &rules.add})
-        for (const std::string_view line : *list)
-            http::add_leniently(added_, line.substr(0, line.find(':')), line.substr(line.find(':') + 1));
+model::Template template_of(std::string_view text) {
+    return model::parse_template(text).value_or(model::Template{{{std::string(text)}}});
+}
+
+std::optional<Limit> limit_of(const model::RateLimit& limit, std::uint64_t own_zone) {
+    const auto rate = model::parse_rate(limit.rate);
+    if (!rate) return std::nullopt;
+    return Limit{*rate, model::parse_request_key(limit.by).value_or(model::RequestKey{}),
+                 limit.zone.empty() ? own_zone : ~hash_of(limit.zone)};
+}
+
+std::uint64_t key_of(const model::ServerTls& tls) {
+    auto out = static_cast<std::uint64_t>(tls.verify);
+    for (const auto* file : {&tls.ca, &tls.certificate, &tls.key})
+        out = mixed(out + hash_of(file->text ? std::string_view(*file->text) : ""));
+    return tls.is_on ? out | 1U : 0;
+}
+
+}  // namespace
+
+Rewrite::Rewrite(const model::HeaderRules& of_service, const model::HeaderRules& of_route) {
+    for (const auto* rules : {&of_service, &of_route}) {
+        auto replaced = rules->remove;
+        for (const auto& line : rules->set)
+            replaced.push_back(set_.emplace_back(line.substr(0, line.find(':'))));
+        std::erase_if(added_, [&replaced](const Added& each) { return has(replaced, each.name); });
+        removed_.insert(removed_.end(), rules->remove.begin(), rules->remove.end());
+        http::Fields fields;
+        for (const auto* list : {&rules->set, &rules->add})
+            for (const std::string_view line : *list)
+                http::add_leniently(fields, line.substr(0, line.find(':')), line.substr(line.find(':') + 1));
+        for (const auto& [name, value, known] : fields.all())
+            added_.push_back({std::string(name), known, template_of(value)});
+        logs_in_ |= http::authenticates_connection(fields);
+    }
 }
 
 void Rewrite::remove(http::Fields& fields) const {
@@ -18,29 +49,56 @@ void Rewrite::remove(http::Fields& fields) const {
     fields.erase_if([this](const http::Field& field) { return has(set_, field.name) || has(removed_, field.name); });
 }
 
-void Rewrite::add(http::Head& head) const {
-    for (const auto& field : added_.all())
-        if (field.known == http::Known::host && head.status == 0)
-            head.authority = field.value;
+void Rewrite::add(http::Head& head, const Variables& variables) const {
+    std::string computed;
+    std::optional<std::string> authority;  // the variables point to the present one
+    for (const auto& [name, known, value] : added_) {
+        computed.clear();
+        if (!value.is_fixed()) expand(computed, value, variables);
+        if (!value.is_fixed() && computed.empty()) continue;
+        const auto text = value.is_fixed() ? std::string_view(value.parts.front().text) : http::trimmed(computed);
+        if (known == http::Known::host && head.status == 0)
+            authority = text;
         else
-            head.fields.add_valid(field);
+            head.fields.add_valid({name, text, known});
+    }
+    if (authority) head.authority = *std::move(authority);
+}
+
+bool Rewrite::uses(model::Variable variable) const {
+    return std::ranges::any_of(added_, [variable](const Added& each) { return each.value.has(variable); });
 }
 
 bool Rewrite::has(const std::vector<std::string>& names, std::string_view name) {
-    return std::ranges::any_of(names, [name](const std::string& each) { return http::is_same(each, name); });
+    for (const auto& each : names)
+        if (each.size() == name.size() && http::is_alike(each, name)) return true;
+    return false;
 }
 
-ServiceConfig::ServiceConfig(Mode how, const std::vector<Route>& all, model::ProxySettings with)
-    : mode(how), settings(std::move(with)) {
-    std::vector<Match> matches;
+ServiceConfig::PreparedRoute::PreparedRoute(const Route& route, const ServiceConfig& service)
+    : Route(route),
+      part(key()),
+      pool(servers, scheduling.method != Scheduling::Method::rr),
+      hash_by(model::parse_request_key(settings.hash_by).value_or(model::RequestKey{})),
+      request(service.settings.rules.request, rules.request),
+      response(service.settings.rules.response, rules.response),
+      limit(limit_of(rules.rate_limit, mixed(service.key + part))),
+      location(template_of(action.redirect == "https" ? "https://${host}${path}${query}" : action.redirect)),
+      tls_key(key_of(settings.tls)),
+      has_request_id(request.uses(model::Variable::request_id) || response.uses(model::Variable::request_id)) {
+    const bool takes_turns = scheduling.method <= Scheduling::Method::wrr && scheduling.persistence == Duration{};
+    if (service.mode == Mode::tcp || !takes_turns) scheduler.emplace(scheduling, servers);
+    if (action.strips_prefix || !action.rewrite.empty()) rewrite.emplace(action, !match.regex.empty());
+}
+
+// The matches move to the table.
+ServiceConfig::ServiceConfig(Mode how, const std::vector<Route>& all, model::ProxySettings with, std::string_view name)
+    : mode(how), settings(std::move(with)), key(hash_of(name)), limit(limit_of(settings.rules.rate_limit, key)) {
+    std::vector<model::RouteMatch> matches;
     routes.reserve(all.size());
-    for (const auto& route : all) {
-        matches.push_back(route.match);
-        routes.push_back({route, stats_key(route.match), Pool(route.servers), Rewrite(route.settings.request),
-                          Rewrite(route.settings.response)});
-    }
-    route_table = RouteTable(matches);
-    if (mode == Mode::tcp) scheduler.emplace(all.at(0).scheduling, all.at(0).servers);
+    for (const auto& route : all)
+        matches.push_back(std::exchange(routes.emplace_back(route, *this).match, {}));
+    route_table = RouteTable(std::move(matches));
 }
 
 }  // namespace lvs::proxy

@@ -8,11 +8,11 @@
 #include <map>
 #include <vector>
 
-#include "lvsd/model/proxy.hpp"
+#include "lvsd/model/proxy_values.hpp"
 #include "lvsd/proxy/access_log.hpp"
-#include "lvsd/proxy/http/message.hpp"
 #include "lvsd/proxy/route_table.hpp"
 #include "lvsd/proxy/scheduler.hpp"
+#include "lvsd/proxy/variables.hpp"
 
 namespace lvs::proxy {
 
@@ -23,43 +23,72 @@ enum class Mode : std::uint8_t { http, tls, tcp };
 using Challenges = std::map<std::string, std::string, std::less<>>;
 
 struct Route {
-    Match match;
-    bool redirects = false;  // answers with a redirect to https
-    std::vector<Member> servers;
+    model::RouteMatch match{};
+    std::vector<Member> servers{};
+    model::RouteAction action{};
+    model::Rules rules{};
     model::RouteSettings settings{};
-    Scheduling scheduling{};  // for Mode::tcp
+    Scheduling scheduling{.method = Scheduling::Method::wrr};
+    std::string name{};  // empty: that of its match
+    [[nodiscard]] std::uint64_t key() const { return stats_key(name.empty() ? name_of(match) : name); }
     friend bool operator==(const Route&, const Route&) = default;
 };
 
-// The header rules of a route for one direction.
+// The header rules of a service and then of its route, for one direction.
 class Rewrite {
 public:
-    explicit Rewrite(const model::HeaderRules& rules);
+    Rewrite(const model::HeaderRules& of_service, const model::HeaderRules& of_route);
     [[nodiscard]] bool sets(std::string_view name) const { return !set_.empty() && has(set_, name); }
+    [[nodiscard]] bool removes(std::string_view name) const { return !removed_.empty() && has(removed_, name); }
+    [[nodiscard]] bool adds() const { return !added_.empty(); }
     void remove(http::Fields& fields) const;  // the fields that are removed or set
-    void add(http::Head& head) const;         // the fields that are set or added
-    [[nodiscard]] bool logs_in() const { return http::authenticates_connection(added_); }
+    // The fields that are set or added. One whose variables leave it empty is left out.
+    void add(http::Head& head, const Variables& variables) const;
+    [[nodiscard]] bool logs_in() const { return logs_in_; }
+    [[nodiscard]] bool uses(model::Variable variable) const;
 
 private:
+    struct Added {
+        std::string name;
+        http::Known known;
+        model::Template value;
+    };
     [[nodiscard]] static bool has(const std::vector<std::string>& names, std::string_view name);
     std::vector<std::string> set_, removed_;
-    http::Fields added_;
+    std::vector<Added> added_;
+    bool logs_in_ = false;
+};
+
+struct Limit {  // `rate_limit`, parsed
+    model::Rate rate;
+    model::RequestKey by;
+    std::uint64_t zone = 0;
 };
 
 struct ServiceConfig {
     struct PreparedRoute : Route {  // a route, prepared for requests
-        std::uint64_t part;         // the route's key in the counters: stats_key(match)
+        PreparedRoute(const Route& route, const ServiceConfig& service);
+        std::uint64_t part;  // the route's key in the counters
         Pool pool;
+        std::optional<Scheduler> scheduler;  // it chooses instead of `pool`
+        model::RequestKey hash_by;
         Rewrite request, response;
+        std::optional<Limit> limit;
+        std::optional<PathRewrite> rewrite;
+        model::Template location;   // for a redirect
+        std::uint64_t tls_key = 0;  // a hash of its settings for TLS to servers; 0: it speaks none
+        bool has_request_id = false;
     };
-    ServiceConfig(Mode how, const std::vector<Route>& all, model::ProxySettings with = {});
+    // `name` keeps the limits of its clients apart from those of other services.
+    ServiceConfig(Mode how, const std::vector<Route>& all, model::ProxySettings with = {}, std::string_view name = {});
     [[nodiscard]] http::HeadLimits request_limits() const { return {settings.max_header_size, settings.max_headers}; }
     Mode mode;
     model::ProxySettings settings;
+    std::uint64_t key;  // a hash of its name
+    std::optional<Limit> limit;
     std::vector<PreparedRoute> routes;
     RouteTable route_table;
-    std::optional<Scheduler> scheduler;  // for Mode::tcp, instead of the route's Pool
-    Challenges challenges;               // they come before the routes
+    Challenges challenges;    // they come before the routes
     bool binds_late = false;  // the service uses late binding, and lvsd has turned `transparent` on for that reason
 };
 

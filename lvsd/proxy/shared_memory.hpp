@@ -8,6 +8,7 @@
 //   rows      one for each process. A process writes only its own row of `cells`, so lvsd can clear the row of one that
 //             has died (limits.hpp).
 //   clients   the servers of persistent clients (scheduler.hpp).
+//   rates, connections   the counts of each client (client_limits.hpp).
 //
 // An attacker may control a worker, so lvsd uses no number from here as an index without a bound.
 #pragma once
@@ -21,8 +22,8 @@
 namespace lvs::proxy {
 
 struct SharedMemory {
-    static constexpr std::uint64_t kFormat = 1;  // changes with the layout
-    static constexpr std::size_t kSlots = 65536, kRows = 128, kBuckets = 65536;
+    static constexpr std::uint64_t kFormat = 1;  // changes with the layout, unless members are only appended
+    static constexpr std::size_t kSlots = 65536, kRows = 128, kBuckets = 65536, kClientBuckets = 32768;
     static constexpr std::uint16_t kNoSlot = 0;
 
     struct Slot {
@@ -41,6 +42,13 @@ struct SharedMemory {
         std::atomic<Time> waiting;           // arrival time of the oldest waiting request; zero: none waits
     };
     using Bucket = std::array<std::atomic<std::uint64_t>, 8>;
+    struct RateEntry {
+        std::atomic<std::uint64_t> owner, counts;
+    };
+    struct Connections {                     // for one row
+        std::atomic<std::uint64_t> is_used;  // 0: nobody needs to read or clear the buckets
+        std::array<Bucket, kClientBuckets> buckets;
+    };
 
     [[nodiscard]] std::size_t row_count() const { return std::min<std::size_t>(used_rows, kRows); }
     // The requests or connections that all processes have with this slot's server.
@@ -61,6 +69,8 @@ struct SharedMemory {
     std::array<Slot, kSlots> slots;
     std::array<std::array<Cell, kSlots>, kRows> cells;
     std::array<Bucket, kBuckets> clients;
+    std::array<std::array<RateEntry, 8>, kClientBuckets> rates;
+    std::array<Connections, kRows> connections;
 };
 static_assert(std::atomic<Time>::is_always_lock_free);
 

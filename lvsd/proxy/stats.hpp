@@ -19,13 +19,17 @@ struct Flow {
 };
 
 struct Counts {
-    Flow flow;                                 // for a service or a server
-    std::array<std::uint64_t, 6> responses{};  // for a route, by the first digit of the status; 0: no status
-    Histogram duration{};                      // for a route: first request byte to last response byte
+    Flow flow;  // for a service or a server
+    // For a route: by the first digit of the status that the client has got; 0: it got none.
+    // For a server in a route: by the first digit of the server's status; 0: the server has failed to respond.
+    std::array<std::uint64_t, 6> responses{};
+    // For a route: from the first byte of the request to the last byte of the response.
+    // For a server in a route: how long the request has waited for the head of the response, even in vain.
+    Histogram duration{};
     friend bool operator==(const Counts&, const Counts&) = default;
 };
 
-inline constexpr std::uint64_t kWholeService = 0;  // the key of a route or a server is its stats_key()
+inline constexpr std::uint64_t kWholeService = 0;  // the other parts have a stats_key()
 
 // The sums of one service.
 class StatsTable {

@@ -13,6 +13,14 @@ struct Rules {
     using Count = std::uint32_t;
     static bool validate(Mode mode) { return mode <= Mode::tcp; }
     static bool validate(Scheduling::Method method) { return method <= Scheduling::Method::hash; }
+    static void write(WireWriter& out, const FileText& file) {
+        out.text(file.path);
+        if (!file.path.empty()) out.long_text(*file.text);
+    }
+    static void read(WireReader& in, FileText& file) {
+        file.path = in.text();
+        if (!file.path.empty()) file.text = std::make_shared<const std::string>(in.long_text());
+    }
     template <model::Worded Enum>
     static bool validate(Enum value) {
         return std::ranges::any_of(words(value), [value](const auto& word) { return word.value == value; });

@@ -17,6 +17,7 @@ struct Command {
     // up in the program's own process, because a name service can take long.
     std::string user{};
     Duration timeout = std::chrono::seconds(10);  // then the whole process group is killed
+    std::uint16_t max_output = 0;  // bytes of its standard output that are kept, if more than CommandEnd::kMaxTail
     friend bool operator==(const Command&, const Command&) = default;
 };
 [[nodiscard]] Result<void> validate(const Command& command);

@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <array>
 
+#include "lvsd/base/host.hpp"
+
 namespace lvs::runner {
 
 namespace {
@@ -41,25 +43,44 @@ std::set<IpAddress> addresses_in_hosts(std::string_view hosts, std::string_view 
     return out;
 }
 
-std::optional<AddressChoice> choose_address(std::set<IpAddress> addresses, Family family,
-                                            const std::optional<IpAddress>& current) {
-    std::erase_if(addresses,
-                  [family](const auto& each) { return each.family() != family || !is_server_address(each); });
-    if (addresses.empty()) return std::nullopt;
-    return AddressChoice{current && addresses.contains(*current) ? *current : *addresses.begin(), addresses.size()};
+void tidy(std::vector<model::HostRecord>& records, Family family) {
+    std::erase_if(records, [family](const auto& each) {
+        return each.address.family() != family || !is_server_address(each.address);
+    });
+    std::ranges::sort(records);
+    const auto repeated = std::ranges::unique(records, {}, [](const auto& each) {
+        return Endpoint{each.address, each.port};
+    });
+    records.erase(repeated.begin(), repeated.end());
 }
 
-std::string print_choice(const AddressChoice& choice) {
-    return fmt::format("{} {}\n", to_string(choice.address), choice.count);
+std::string print_answer(const Answer& answer) {
+    std::string out;
+    for (const auto& [address, port, priority, weight, target] : answer.records)
+        out += port == 0 ? to_string(address) + '\n'
+                         : fmt::format("{} {} {} {} {}\n", to_string(address), port, priority, weight, target);
+    return out + fmt::format("ttl {} {}\n", answer.ttl, static_cast<int>(answer.transport));
 }
 
-std::optional<AddressChoice> parse_choice(std::string_view output, Family family) {
-    const auto space = output.find(' ');
-    if (space == std::string_view::npos || !output.ends_with('\n')) return std::nullopt;
-    const auto address = IpAddress::parse(output.substr(0, space));
-    const auto count = parse_number(output.substr(space + 1, output.size() - space - 2)).value_or(0);
-    if (!address || address->family() != family || !is_server_address(*address) || count == 0) return std::nullopt;
-    return AddressChoice{*address, count};
+// An answer counts only if it prints as the same text again.
+std::optional<Answer> parse_answer(std::string_view output, const model::HostKey& key) {
+    Answer out;
+    for (auto line : lines_of(output)) {
+        const auto first = take_word(line);
+        const auto number = [&line] { return parse_number(take_word(line)).value_or(0); };
+        if (first == "ttl") {
+            out.ttl = static_cast<std::uint32_t>(number());
+            out.transport = static_cast<Answer::Transport>(number() % 3);
+        } else if (const auto address = IpAddress::parse(first)) {
+            auto& record = out.records.emplace_back(*address);
+            for (auto* field : {&record.port, &record.priority, &record.weight})
+                *field = static_cast<std::uint16_t>(number());
+            record.target = normalise_host(take_word(line)).value_or("");
+            if (key.is_srv != (record.port != 0 && !record.target.empty())) return std::nullopt;
+        }
+    }
+    tidy(out.records, key.family);
+    return !out.records.empty() && print_answer(out) == output ? std::optional(std::move(out)) : std::nullopt;
 }
 
 }  // namespace lvs::runner

@@ -34,6 +34,8 @@ constexpr AlertKind kUnheld{"address-unheld", true, "services have an address th
 constexpr AlertKind kServiceDown{"service-down", true, "services have no server", "lvsctl services --down"};
 constexpr AlertKind kTwoPrimaries{"two-primaries", true, "services have several primaries", "lvsctl servers"};
 constexpr AlertKind kServerDown{"server-down", false, "servers are down", "lvsctl servers --down"};
+constexpr AlertKind kOutlier{"server-outlier", false, "servers are far worse than their neighbours", "lvsctl servers"};
+constexpr AlertKind kHostName{"host-name", false, "host names cannot be looked up", "journalctl -u lvsd -p warning"};
 constexpr AlertKind kNoAnswers{"no-answers", true, "services get no answers through this director", "lvsctl servers"};
 constexpr AlertKind kNoPort{"no-port", true, "servers have had no source port left", "lvsctl servers"};
 constexpr AlertKind kCertificate{"certificate", false, "certificates expire soon", "lvsctl status --all"};
@@ -90,6 +92,12 @@ public:
                 check_router(router, instance);
         for (const auto& service : snapshot_.services)
             if (!service.is_leaving) check_service(service);
+        for (const auto& failure : troubles.host_names)
+            if (count(kHostName))
+                add(kHostName, {}, "the servers of a name may be out of date", failure, "cat /etc/resolv.conf");
+        for (const auto& conflict : troubles.name_conflicts)
+            if (count(kHostName))
+                add(kHostName, {}, "a route does not get the weights or tiers of its name", conflict, "lvsctl servers");
         for (const auto& [kind, count] : counts_)
             if (count > kMaxAlertsPerKind)
                 add(*kind, {}, fmt::format("{} more {}", count - kMaxAlertsPerKind, kind->rest), "", kind->list);
@@ -322,7 +330,7 @@ private:
         const auto serves = [&serving](const Endpoint& server) { return serving.contains(server); };
         for (const auto& route : service.routes)
             if (!route.servers.empty() && std::ranges::count_if(route.servers, serves) == std::ssize(route.standby))
-                add_unserved(service, " of " + route.name(), "no server of this route is in use");
+                add_unserved(service, " of " + route.name, "no server of this route is in use");
     }
 
     void add_unserved(const Service& service, const std::string& route, const std::string& why) {
@@ -335,13 +343,23 @@ private:
 
     void check_server(const Service& service, const Server& server) {
         constexpr std::int32_t kSoon = 14;  // days
-        const auto name = [&] { return fmt::format("{} of {}", to_string(server.address), service.name); };
+        const auto name = [&] { return fmt::format("{} of {}", server.title(), service.name); };
         const bool is_taken_out = !server.overrides.empty() && server.overrides.front().kind != OverrideKind::weight;
         if (server.state == ServerState::down && count(kServerDown))
             add(kServerDown, server.since, fmt::format("server {} is {}", name(), is_taken_out ? "taken out" : "down"),
                 server.reason,
                 is_taken_out ? fmt::format("lvsctl enable '{}/{}'", service.name, to_string(server.address))
                              : command_to_try(server));
+        for (const auto& each : server.routes) {
+            if (!each.down.empty() && count(kServerDown))
+                add(kServerDown, {}, fmt::format("server {} is down in route {}", name(), each.route), each.down,
+                    command_to_try(server));
+            if (!each.outlier.empty() && count(kOutlier))
+                add(kOutlier, {},
+                    fmt::format("server {} is {} route {}", name(),
+                                each.is_ejected ? "ejected from" : "far worse than its neighbours in", each.route),
+                    each.outlier, "lvsctl status " + service.name);
+        }
         auto days = kSoon;
         for (const auto& check : server.checks)
             days = std::min(days, check.certificate_days.value_or(kSoon));

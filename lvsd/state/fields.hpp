@@ -286,6 +286,24 @@ void fields(V& visit, S& s) {
     visit("out_byte_rate", s.out_byte_rate);
 }
 
+template <class V, Either<Responses> S>
+void fields(V& visit, S& s) {
+    visit("requests", s.requests);
+    visit("errors", s.errors);
+    visit("recent_requests", s.recent_requests);
+    visit("recent_errors", s.recent_errors);
+    visit("recent_time_us", s.recent_time);
+}
+
+template <class V, Either<ServerInRoute> S>
+void fields(V& visit, S& s) {
+    visit("route", s.route);
+    visit("responses", s.responses);
+    visit("down", s.down);
+    visit("outlier", s.outlier);
+    visit("ejected", s.is_ejected);
+}
+
 template <class V, Either<Server> S>
 void fields(V& visit, S& s) {
     visit("address", s.address);
@@ -307,6 +325,9 @@ void fields(V& visit, S& s) {
     visit("overrides", s.overrides);
     visit("checks", s.checks);
     visit("added", s.is_added);
+    visit("name", s.name);
+    visit("responses", s.responses);
+    visit("routes", s.routes);
 }
 
 template <class V, Either<FastPath> S>
@@ -316,8 +337,17 @@ void fields(V& visit, S& s) {
     visit("skips_counters", s.skips_counters);
 }
 
+template <class V, Either<Guard> S>
+void fields(V& visit, S& s) {
+    visit("allow", s.allow);
+    visit("deny", s.deny);
+    visit("rate_limit", s.rate_limit);
+    visit("require_client_certificate", s.needs_client_certificate);
+}
+
 template <class V, Either<HttpRoute> S>
 void fields(V& visit, S& s) {
+    visit("name", s.name);
     visit("host", s.host);
     visit("path", s.path);
     visit("action", s.action);
@@ -325,6 +355,27 @@ void fields(V& visit, S& s) {
     visit("servers", s.servers);
     visit("standby", s.standby);
     visit("requests", s.requests);
+    visit("hosts", s.match.hosts);
+    visit("exact_host", s.match.exact_host);
+    visit("snis", s.match.snis);
+    visit("paths", s.match.paths);
+    visit("path_exact", s.match.exact_paths);
+    visit("path_prefix", s.match.prefixes);
+    visit("path_suffix", s.match.suffixes);
+    visit("path_regex", s.match.regex);
+    visit("ignore_case", s.match.ignores_case);
+    visit("method", s.match.methods);
+    visit("header", s.match.headers);
+    visit("query", s.match.query);
+    visit("client", s.match.clients.written);
+    visit("priority", s.match.priority);
+    visit("guard", s.guard);
+    visit("scheduler", s.scheduler);
+    visit("redirect", s.redirect);
+    visit("respond", s.respond);
+    visit("strip_prefix", s.strips_prefix);
+    visit("rewrite", s.rewrite);
+    visit("responses", s.responses);
 }
 
 template <class V, Either<Service> S>
@@ -353,6 +404,9 @@ void fields(V& visit, S& s) {
     visit("full_nat", s.full_nat);
     visit("leaving", s.is_leaving);
     visit("routes", s.routes);
+    visit("merge_slashes", s.merges_slashes);
+    visit("trusted_proxies", s.trusted_proxies);
+    visit("guard", s.guard);
     visit("servers", s.servers);
 }
 

@@ -24,6 +24,8 @@
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/histogram.hpp"
+#include "lvsd/model/proxy.hpp"
+#include "lvsd/model/route_match.hpp"
 #include "lvsd/model/states.hpp"
 
 namespace lvs::state {
@@ -339,6 +341,33 @@ struct Override {  // an operator's override for a server
     friend bool operator==(const Override&, const Override&) = default;
 };
 
+// Requests through routes. An error is a status 5xx, or a server's failure to respond.
+struct Responses {
+    std::uint64_t requests = 0, errors = 0;                // since lvsd has started
+    std::uint64_t recent_requests = 0, recent_errors = 0;  // in the last 10 to 60 seconds
+    Duration recent_time{};  // the mean: of a server until its head, of a route until the end
+    void add(const Responses& more) {
+        const auto all = recent_requests + more.recent_requests;
+        if (all != 0)
+            recent_time +=
+                (more.recent_time - recent_time) * static_cast<std::int64_t>(1000 * more.recent_requests / all) / 1000;
+        *this = {requests + more.requests, errors + more.errors, all, recent_errors + more.recent_errors,
+                 std::chrono::floor<std::chrono::microseconds>(recent_time)};
+    }
+    friend bool operator==(const Responses&, const Responses&) = default;
+};
+
+struct ServerInRoute {
+    std::string route;  // its name
+    Responses responses{};
+    std::string down{};     // why it fails the checks of this route, although it is up; empty: it does not
+    std::string outlier{};  // how it is far worse than its neighbours; empty: it is not
+    bool is_ejected = false;
+    NamedCounters by_status{};  // as HttpRoute::requests; not in the JSON
+    Histogram duration{};       // not in the JSON
+    friend bool operator==(const ServerInRoute&, const ServerInRoute&) = default;
+};
+
 struct Server {
     Endpoint address;
     bool is_sorry = false;  // the service's sorry server; at most one, and its address may also be a plain server
@@ -357,8 +386,13 @@ struct Server {
     WallTime last_no_port{};          // when lvsd last saw `no_port` grow
     std::vector<Override> overrides;  // at most one that takes it out, and one of its weight
     std::vector<Check> checks;
-    bool is_added = false;    // at run time; the configuration file does not have it
-    bool is_primary = false;  // it tells a check that it is the only server to take writes; not in the JSON
+    bool is_added = false;                // at run time; the configuration file does not have it
+    bool is_primary = false;              // it tells a check that it is the only server to take writes; not in the JSON
+    std::string name{};                   // from the configuration, or else its host name; empty: it has neither
+    Responses responses{};                // the sum over `routes`
+    std::vector<ServerInRoute> routes{};  // only those that have sent it a request, or in which it is down
+    // "web-1 10.0.0.11:80"
+    [[nodiscard]] std::string title() const { return (name.empty() ? "" : name + ' ') + to_string(address); }
     friend bool operator==(const Server&, const Server&) = default;
 };
 
@@ -371,15 +405,31 @@ struct FastPath {                          // the fast path of our kernel module
     friend bool operator==(const FastPath&, const FastPath&) = default;
 };
 
+struct Guard {  // the rules of a service or a route that can refuse a client, as the configuration has them
+    std::vector<std::string> allow{}, deny{};
+    std::string rate_limit{};
+    bool needs_client_certificate = false;
+    friend bool operator==(const Guard&, const Guard&) = default;
+};
+[[nodiscard]] inline Guard guard_of(const model::Rules& rules) {
+    return {rules.allow.written, rules.deny.written, rules.rate_limit.rate, rules.needs_client_certificate};
+}
+
 struct HttpRoute {
-    std::string host, path;  // as in the configuration; `host` is also its `sni`
-    std::string action;      // "http", "tls" (passed through), "redirect", "folder"
+    std::string name;        // unique in its service
+    std::string host, path;  // the first ones of the configuration; `host` is also its `sni`
+    std::string action;      // "http", "tls" (passed through), "redirect", "respond", "folder"
     std::string sticky_cookie{};
     std::vector<Endpoint> servers{};
     std::vector<Endpoint> standby{};  // these `servers` get requests only from other routes
     NamedCounters requests{};         // by the class of their status: "2xx", or "none"
     Histogram duration{};             // not in the JSON
-    [[nodiscard]] std::string name() const { return (host.empty() ? "*" : host) + path; }
+    model::RouteMatch match{};        // its clients are only in Networks::written
+    Guard guard{};
+    std::string scheduler{}, redirect{}, rewrite{};  // these and the following are as in the configuration
+    bool strips_prefix = false;
+    std::uint16_t respond = 0;
+    Responses responses{};
     friend bool operator==(const HttpRoute&, const HttpRoute&) = default;
 };
 
@@ -412,6 +462,9 @@ struct Service {
     bool is_leaving = false;                  // a reload has removed it, and its servers drain
     bool is_active = true;  // false: it exists only on the master, which this director is not; not in the JSON
     std::vector<HttpRoute> routes;
+    bool merges_slashes = true;
+    std::vector<std::string> trusted_proxies{};
+    Guard guard{};
     std::vector<Server> servers;
     friend bool operator==(const Service&, const Service&) = default;
 };
@@ -466,16 +519,18 @@ struct Troubles {
     std::string kube_proxy{};   // with `drift`, if kube-proxy runs in IPVS mode: the flag that stops it
     // Why connections are synchronised without authentication on the network of the clients.
     std::string sync_exposed{};
-    std::string unstored{};                   // the state directory does not take the handoff
-    std::string damage{};                     // the handoff that lvsd found there was damaged
-    std::string unchecked{};                  // a check cannot run on this machine
-    std::string metrics{};                    // lvsd cannot listen for the metrics
-    std::string routers{};                    // the virtual routers could not be started or changed
-    std::vector<std::string> absent_holds{};  // virtual routers that are held and not in the configuration
-    std::string replication{};                // the replication link does not work, or not to one member
-    std::string behind{};                     // the head of the history is not in force, or not on the disk
-    bool is_starting = false;                 // lvsd has no configuration in force yet
-    std::string acme{};                       // lvsd cannot get or renew a certificate
+    std::string unstored{};                     // the state directory does not take the handoff
+    std::string damage{};                       // the handoff that lvsd found there was damaged
+    std::string unchecked{};                    // a check cannot run on this machine
+    std::string metrics{};                      // lvsd cannot listen for the metrics
+    std::string routers{};                      // the virtual routers could not be started or changed
+    std::vector<std::string> absent_holds{};    // virtual routers that are held and not in the configuration
+    std::string replication{};                  // the replication link does not work, or not to one member
+    std::string behind{};                       // the head of the history is not in force, or not on the disk
+    bool is_starting = false;                   // lvsd has no configuration in force yet
+    std::string acme{};                         // lvsd cannot get or renew a certificate
+    std::vector<std::string> host_names{};      // their lookups fail
+    std::vector<std::string> name_conflicts{};  // routes want other weights or tiers for an address of a name
 };
 // Computes `totals` and `alerts` of the daemon.
 void sum_up(Snapshot& snapshot, const Troubles& troubles = {});

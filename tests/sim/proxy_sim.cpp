@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The Balancer of lvsd-proxy between random clients and servers. Both speak HTTP/1.1 or HTTP/2. They stall, close, reset,
-// refuse and answer early, while reloads change the servers and the worker drains. Then all calm down. It checks:
+// refuse and answer early, while reloads change the servers, schedulers, limits and rules and the worker drains. Then all calm down. It checks:
 //   - Every request gets one response or a visible failure, and needs no timeout for that.
 //   - Every byte reaches the client or the server of its request, and an incomplete message never looks complete.
 //   - A server reads no POST twice, and a client is not told that a POST was refused if a server has read it.
@@ -125,15 +125,26 @@ private:
     }
 
     void reload() {
-        std::vector<Route> routes{{{"", "/1/"}, false, {}}, {{"", "/2/"}, false, {}}};
+        std::vector<Route> routes{{{.paths = {"/1/"}}, {}}, {{.paths = {"/2/"}}, {}}};
         routes[1].settings.server_protocol = model::ServerProtocol::http2;
         for (auto& route : routes) {
+            route.scheduling.method = static_cast<Scheduling::Method>(pick(5));
+            route.scheduling.persistence = pick(4) == 0 ? 10s : 0s;
+            route.settings.hash_by = pick(2) == 0 ? "path" : "client";
+            route.settings.tls.is_on = pick(4) == 0;  // the driver would encrypt; here it only parts the connections
+            route.settings.tls.name = pick(2) == 0 ? "${host}" : "";
+            if (pick(3) == 0) route.action.rewrite = "${path}";
+            if (pick(3) == 0) route.rules.request.set = route.rules.response.set = {"X-Id: ${request_id}"};
+            if (fault(8)) route.rules.rate_limit.rate = "5/s";
+            if (fault(20)) route.rules.allow.written = {"/nobody"};
             route.settings.max_body = fault(8) ? 50'000 : 0;
             for (std::uint16_t i = 1; i <= kServers; ++i)
                 if (i == 1 ? !fault(10) : pick(2) == 0)
                     route.servers.push_back({{IpAddress::from_v4(0x0a000000U + i), 80}, 1, pick(3) == 0 ? 2U : 0U, i});
         }
-        configs_.push_back(service_->config = std::make_shared<ServiceConfig>(Mode::http, routes));
+        model::ProxySettings settings;
+        settings.max_client_connections = fault(8) ? 3 : 1000;
+        configs_.push_back(service_->config = std::make_shared<ServiceConfig>(Mode::http, routes, settings));
         service_->addresses.assign(fault(10) ? 0 : 1, kListener);
         say("reload");
     }
@@ -170,6 +181,8 @@ private:
         require(balancer_.connections().empty() && !balancer_.has_queue(), "connections are left");
         for (std::uint16_t slot = 1; slot <= kServers; ++slot)
             require(memory_->cells[0][slot].requests == 0, "a place at a server is still taken", slot);
+        require(CountedConnection().take(*memory_, 0, client_key(IpAddress::from_v4(1), service_->config->key), 1),
+                "a connection still counts");
         service_.reset();
         static_cast<void>(balancer_.take_records());
         require(std::ranges::all_of(configs_, [](auto& each) { return each.expired(); }), "a configuration is left");
@@ -209,7 +222,7 @@ private:
 
     void serve(Link& link) {
         auto& connection = *link.connection;
-        if (!connection.is_open && link.is_connected)
+        if (!connection.is_open && link.is_connected && !link.is_client)
             balancer_.on_connected(static_cast<ServerConnection&>(connection));
         if (!link.is_connected && link.of_peer != Link::End::none) balancer_.on_failed(connection, "refused", false);
         balancer_.advance(connection);
@@ -266,7 +279,7 @@ private:
 
     void add_client() {
         auto& client = balancer_.accept(service_, {IpAddress::from_v4(1), 1}, kListener, kListener, false);
-        balancer_.on_open(client, false);
+        if (balancer_.admit(client)) balancer_.on_open(client, false);
         if (pick(2) == 0)
             add_link(client, std::make_unique<http::Http1ClientCodec>());
         else

@@ -30,7 +30,7 @@ model::Config make_config() {
     service.acme = true;
     service.certificates = {"/tls/*.pem"};
     for (const auto* host : {"bad.example.org", "shop.example.org", "www.example.org"})
-        service.routes.emplace_back().host = host;
+        service.routes.emplace_back().match.hosts = {host};
     return out;
 }
 

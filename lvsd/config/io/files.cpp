@@ -31,8 +31,8 @@ Result<std::string> read_regular(int file) {
     for (ssize_t size = 0; (size = ::read(file, chunk.data(), chunk.size())) != 0;) {
         if (size < 0) return fail_errno(errno, "");
         text.append(chunk.data(), static_cast<std::size_t>(size));
-        if (text.size() > kMaxNamedFile)
-            return fail(std::errc::file_too_large, fmt::format("it has more than {} bytes", kMaxNamedFile));
+        if (text.size() > kMaxFileSize)
+            return fail(std::errc::file_too_large, fmt::format("it has more than {} bytes", kMaxFileSize));
     }
     return text;
 }
@@ -94,25 +94,23 @@ Result<NamedFiles::Text> NamedFiles::load(const std::string& path) {
     return std::make_shared<const std::string>(*std::move(text));
 }
 
+NamedFiles::Text NamedFiles::read(std::string_view key, const std::string& path, Place place, Report& report,
+                                  std::size_t most) {
+    const auto found = known_.find(path);
+    const auto& text = found != known_.end() ? found->second : known_.emplace(path, load(path)).first->second;
+    if (text && (*text)->size() <= most) return *text;
+    const auto why = text                           ? fmt::format("it has more than {} bytes", most)
+                     : text.error().context.empty() ? text.error().code.message()
+                                                    : text.error().context;
+    report.add(place, fmt::format("`{}` is {}, which cannot be read: {}", key, in_quotes(path), why));
+    return nullptr;
+}
+
 void NamedFiles::read(Fields& fields, Report& report) {
     for (auto value = fields.values.begin(); value != fields.values.end();) {
         auto* file = std::get_if<FileText>(&value->second);
-        if (!file) {
-            ++value;
-            continue;
-        }
-        const auto found = known_.find(file->path);
-        const auto& text =
-            found != known_.end() ? found->second : known_.emplace(file->path, load(file->path)).first->second;
-        if (text) {
-            file->text = *text;
-            ++value;
-            continue;
-        }
-        const auto why = text.error().context.empty() ? text.error().code.message() : text.error().context;
-        report.add(fields.place_of(value->first),
-                   fmt::format("`{}` is {}, which cannot be read: {}", value->first, in_quotes(file->path), why));
-        value = fields.values.erase(value);
+        if (file != nullptr) file->text = read(value->first, file->path, fields.place_of(value->first), report);
+        value = file != nullptr && !file->text ? fields.values.erase(value) : std::next(value);
     }
 }
 

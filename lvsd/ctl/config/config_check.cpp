@@ -33,7 +33,9 @@ private:
 class Import : public Command {
 public:
     void declare(CLI::App& app) override {
-        app.add_option("FILE", file_, "a keepalived.conf, an ldirectord.cf or the output of ipvsadm -S")->required();
+        app.add_option("FILE", files_,
+                       "a keepalived.conf, a haproxy.cfg, both, an ldirectord.cf or the output of ipvsadm -S")
+            ->required();
         app.add_option("--host", host_, "keep the lines for this host (@HOST); default: this machine's name")
             ->type_name("HOST");
         app.footer(
@@ -43,19 +45,22 @@ public:
             "usage.");
     }
     int run(const Context& /*context*/) override {
-        std::vector<std::string> arguments{"--import", file_};
+        std::vector<std::string> arguments;
+        for (const auto& file : files_)
+            arguments.insert(arguments.end(), {"--import", file});
         if (!host_.empty()) arguments.insert(arguments.end(), {"--import-host", host_});
         return become_lvsd(std::move(arguments));
     }
 
 private:
-    std::string file_, host_;
+    std::vector<std::string> files_;
+    std::string host_;
 };
 
 constexpr std::array kConfig{
     CommandRow{"config check", "check a configuration file and print every error in it", make_command<ConfigCheck>},
     CommandRow{"config new", "ask five questions and write a configuration file", make_command<ConfigNew>},
-    CommandRow{"import", "print the configuration of keepalived, ldirectord or ipvsadm as lvsd.toml",
+    CommandRow{"import", "print the configuration of keepalived, HAProxy, ldirectord or ipvsadm as lvsd.toml",
                make_command<Import>},
 };
 

@@ -136,7 +136,7 @@ std::vector<Cell> Top::head(state::WallTime now) const {
 Table Top::table(state::WallTime now) const {
     if (const auto* service = opened()) {
         const auto rest = std::span(service->servers).subspan(cursor_.first);
-        return table_of_servers(rest.first(std::min(page(), rest.size())), now);
+        return table_of_servers(rest.first(std::min(page(), rest.size())), now, reads_http(*service));
     }
     Table out({{"SERVICE"},
                {"ADDRESS"},
@@ -176,6 +176,10 @@ Top::Screen Top::screen(state::WallTime now) const {
     for (const auto& cell : head(now))
         out.lines.push_back(line_of(cell));
     std::ranges::move(table(now).lines(width_, true), std::back_inserter(out.lines));
+    if (const auto* service = opened(); service != nullptr && reads_http(*service)) {  // as far as there is room
+        out.lines.emplace_back();
+        std::ranges::move(table_of_routes(*service).lines(width_, true), std::back_inserter(out.lines));
+    }
     if (!failure_.empty()) {
         for (auto& line : out.lines)
             for (auto& piece : line)

@@ -8,9 +8,7 @@
 #include <array>
 #include <bit>
 
-#include "lvsd/base/host.hpp"
 #include "lvsd/ctl/cells.hpp"
-#include "lvsd/proxy/route_table.hpp"
 
 namespace lvs::ctl {
 namespace {
@@ -120,11 +118,6 @@ std::string load_text(const Entry::Server& server) {
                        server.weight);
 }
 
-std::string why_not(const Server& server) {
-    if (server.state == ServerState::up) return "weight 0";
-    return fmt::format("{}{}{}", to_string(server.state), server.reason.empty() ? "" : ": ", server.reason);
-}
-
 // Between its thresholds a server stays full if it was full, and the kernel does not show that.
 enum class Vacancy : std::uint8_t { some, unknown, none };
 
@@ -169,59 +162,6 @@ void schedule(Traced& out, const Service& service, const Entry& entry) {
         out.why += ", unless it has reached its `upper_threshold` and waits for the lower one";
     for (const auto* server : ready)
         if (server->address != out.server) out.others.emplace_back(server->address, load_text(*server));
-}
-
-// ---- routes -----------------------------------------------------------------------------------------------
-
-std::string route_text(const HttpRoute& route) {
-    const auto* host = route.host.empty()            ? "no route with a host matches"
-                       : route.host.starts_with('*') ? "its wildcard is the closest to the host"
-                                                     : "it names the host";
-    const auto* path = route.path.empty()          ? ""
-                       : route.path.ends_with('/') ? ", and it has the longest beginning of the path"
-                                                   : ", and it has the whole path";
-    return fmt::format("Route {}: {}{}.", route.name(), host, path);
-}
-
-void share_out(Traced& out, const HttpRoute& route, const Service& service) {
-    const Server* sorry = nullptr;
-    std::vector<const Server*> servers;
-    std::uint64_t sum = 0;
-    const auto is_standby = [&route](const Server& each) {
-        return std::ranges::count(route.standby, each.address) != 0;
-    };
-    for (const auto& server : service.servers) {
-        if (server.is_sorry && (server.state == ServerState::sorry || server.state == ServerState::standby))
-            sorry = &server;
-        if (server.is_sorry || std::ranges::count(route.servers, server.address) == 0) continue;
-        servers.push_back(&server);
-        if (!is_standby(server)) sum += server.effective_weight;
-    }
-    for (const auto* server : servers) {
-        if (is_standby(*server)) {
-            out.others.emplace_back(server->address, "standby in this route");
-            continue;
-        }
-        const auto weight = server->effective_weight;
-        if (weight != 0 && weight == sum) out.server = server->address;
-        out.others.emplace_back(server->address,
-                                weight == 0 ? why_not(*server) : fmt::format("gets {} of {}", weight, sum));
-    }
-    if (sum == 0 && sorry != nullptr) out.server = sorry->address;
-    if (out.server)
-        out.why += fmt::format("\nIt goes to {}{}", sum == 0 ? "the sorry server " : "", to_string(*out.server));
-    else if (sum == 0)
-        out.why += route.action == "tls" ? "\nNo server is left: the connection is closed"
-                                         : "\nNo server is left: the response is 503";
-    else
-        out.why += "\nThe servers take turns by weight";
-    const bool has_drain = std::ranges::any_of(servers, [](const Server* each) {
-        return each->state == ServerState::draining || each->state == ServerState::maintenance;
-    });
-    if (!route.sticky_cookie.empty() && (has_drain || (!out.server && sum != 0)))
-        out.why += ", unless the cookie " + route.sticky_cookie +
-                   (has_drain ? " names one that is up or drains" : " names one");
-    out.why += '.';
 }
 
 }  // namespace
@@ -318,47 +258,9 @@ std::string trace_text(const Client& client, const Service& service, const Trace
     return out;
 }
 
-std::optional<Url> parse_url(std::string_view text) {
-    const bool is_encrypted = text.starts_with("https://");
-    if (!is_encrypted && !text.starts_with("http://")) return std::nullopt;
-    text.remove_prefix(text.find('/') + 2);
-    text = text.substr(0, text.find_first_of("?#"));
-    const auto authority = text.substr(0, text.find('/')), path = text.substr(authority.size());
-    const auto host = normalise_host(authority);
-    const bool has_port = authority.contains(':') && !authority.ends_with(']');
-    const auto port = parse_number(has_port ? authority.substr(authority.rfind(':') + 1) : is_encrypted ? "443" : "80");
-    if (!host || host->empty() || !port || *port > 0xffff) return std::nullopt;
-    return Url{*host, std::string(path.empty() ? "/" : path), static_cast<std::uint16_t>(*port)};
-}
-
-Traced trace(const Url& url, const Service& service) {
-    std::vector<proxy::Match> matches;
-    for (const auto& route : service.routes)
-        matches.push_back({route.host, route.path});
-    Traced out;
-    const auto found = proxy::RouteTable(matches).find(url.host, url.path);
-    if (!found) {
-        out.why = service.routes.at(0).action == "tls" ? "No route matches: the client gets a TLS alert."
-                                                       : "No route matches: the response is 404.";
-        return out;
-    }
-    const auto& route = service.routes[*found];
-    out.why = printable(route_text(route));
-    if (route.action == "redirect")
-        out.why += "\nThe response is a redirect to https.";
-    else if (route.action == "folder")
-        out.why += "\nThe response is a file in its `webroot`.";
-    else
-        share_out(out, route, service);
-    return out;
-}
-
-std::string trace_text(const Url& url, const Service& service, const Traced& traced) {
-    auto out = fmt::format("{}{} at {} ({})\n{}\n", url.host, printable(url.path), printable(service.name),
-                           match_text(service), traced.why);
-    for (const auto& [server, why] : traced.others)
-        out += fmt::format("  {}: {}\n", to_string(server), printable(why));
-    return out;
+std::string why_not(const Server& server) {
+    if (server.state == ServerState::up) return "weight 0";
+    return fmt::format("{}{}{}", to_string(server.state), server.reason.empty() ? "" : ": ", server.reason);
 }
 
 std::string trace_json(const Traced& traced) {

@@ -6,6 +6,7 @@
 // The kernel decides in this order: an existing connection with the client's port, persistence, the scheduler.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -44,26 +45,35 @@ struct Client {
 [[nodiscard]] std::optional<Client> parse_client(std::string_view text);  // "192.0.2.7", "192.0.2.7:40000"
 
 struct Traced {
-    std::vector<ConnectionRow> open;  // connections of this client to the service
-    bool is_open = false;             // the client's port has a connection; the members below describe it
-    std::optional<Endpoint> server;   // absent: none, or the kernel decides when the connection comes
-    std::string why;
-    std::vector<std::pair<Endpoint, std::string>> others;  // servers that were not chosen, and why
+    std::vector<ConnectionRow> open{};  // connections of this client to the service
+    bool is_open = false;               // the client's port has a connection; the members below describe it
+    std::optional<Endpoint> server{};   // absent: none, or the kernel decides when the connection comes
+    std::string why{};
+    std::vector<std::pair<Endpoint, std::string>> others{};  // servers that were not chosen, and why
 };
 [[nodiscard]] Traced trace(const Client& client, const state::Service& service, const Tables& tables);
 
 [[nodiscard]] std::string trace_text(const Client& client, const state::Service& service, const Traced& traced);
 [[nodiscard]] std::string trace_json(const Traced& traced);
+[[nodiscard]] std::string why_not(const state::Server& server);  // it gets no new connections
 
 // ---- requests to services with routes
 
 struct Url {
-    std::string host, path;
+    std::string host, target;
     std::uint16_t port = 0;
+    std::string authority{};
+    bool is_encrypted = false;
+    // The rest of the request:
+    std::string method = "GET";
+    std::vector<std::string> headers{};  // "Name: value"
+    std::optional<IpAddress> client{};
 };
 [[nodiscard]] std::optional<Url> parse_url(std::string_view text);  // "https://www.example.org/api/x?y"
 // `others` has all servers of the route, each with its share or with the reason why it has none.
-[[nodiscard]] Traced trace(const Url& url, const state::Service& service);
+// `read` gives the texts of files with networks.
+using ReadText = std::function<std::optional<std::string>(const std::string& path)>;
+[[nodiscard]] Traced trace(const Url& url, const state::Service& service, const ReadText& read = {});
 [[nodiscard]] std::string trace_text(const Url& url, const state::Service& service, const Traced& traced);
 
 }  // namespace lvs::ctl

@@ -30,6 +30,12 @@ public:
             ->check(CLI::Range(1U, 3600U))
             ->capture_default_str()
             ->needs(watch);
+        app.add_option("--method", method_, "with a URL: the method of the request")->capture_default_str();
+        app.add_option("--header", headers_, "with a URL: a header of the request, as \"Name: value\"; can be repeated")
+            ->allow_extra_args(false);
+        app.add_option("--from", from_, "with a URL: the address of the client")->check([](const std::string& text) {
+            return IpAddress::parse(text) ? "" : "expected an address such as 203.0.113.7";
+        });
         app.footer("Run this as root on the master, because only its kernel has the connections. It changes nothing.");
     }
 
@@ -63,7 +69,14 @@ public:
 
 private:
     // Without the name of a service, it shows each one that has the URL's port: only DNS knows the address.
-    int follow_url(const Context& context, const Url& url) const {
+    int follow_url(const Context& context, Url url) const {
+        url.method = method_;
+        url.headers = headers_;
+        url.client = IpAddress::parse(from_);
+        const auto read = [](const std::string& path) {
+            std::ifstream file(path);
+            return file ? std::optional(std::string{std::istreambuf_iterator<char>(file), {}}) : std::nullopt;
+        };
         const auto snapshot = fetch_snapshot(context);
         if (!snapshot) return kFailed;
         std::string out;
@@ -71,7 +84,7 @@ private:
             if (service.routes.empty() ||
                 (service_.empty() ? service.address->port != url.port : service.name != service_))
                 continue;
-            const auto traced = trace(url, service);
+            const auto traced = trace(url, service, read);
             out += context.json ? trace_json(traced) : trace_text(url, service, traced);
         }
         if (!out.empty()) return print(out);
@@ -135,6 +148,8 @@ private:
     }
 
     std::string client_, service_;
+    std::string method_ = "GET", from_;
+    std::vector<std::string> headers_;
     bool watch_ = false;
     unsigned seconds_ = 10;
 };

@@ -2,6 +2,7 @@
 #include "lvsd/director/io/run.hpp"
 
 #include <fmt/core.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstdlib>
@@ -16,6 +17,7 @@
 #include "lvsd/preflight/io/programs.hpp"
 #include "lvsd/preflight/preflight.hpp"
 #include "lvsd/proxy/io/certificate.hpp"
+#include "lvsd/proxy/io/server_tls.hpp"
 #include "lvsd/runtime/fd_link.hpp"
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/runtime/warden_link.hpp"
@@ -31,7 +33,9 @@ void validate_checks(const model::Config& config, const std::string& path, std::
     engine::Changes changes;
     model::HostAddresses some;  // placeholders: host names are looked up later
     for (const auto& [key, resolve] : host_names_in(config))
-        some.emplace(key, *IpAddress::parse(key.second == Family::ipv4 ? "192.0.2.1" : "2001:db8::1"));
+        some.emplace(
+            key, std::vector{model::HostRecord{
+                     *IpAddress::parse(key.family == Family::ipv4 ? "192.0.2.1" : "2001:db8::1"), 1, 0, 0, key.name}});
     engine.configure(Time{}, with_addresses(config, some), changes);
     for (const auto& wanted : engine.checks())
         if (const auto valid = checkers::validate_settings(check_spec(wanted)); !valid)
@@ -67,16 +71,31 @@ void locate(std::vector<config::Diagnostic>& warnings, const config::Sources& so
     }
 }
 
-// Only OpenSSL knows the names of ciphers.
-void validate_ciphers(config::Loaded& loaded, const std::string& path) {
+// Only OpenSSL knows the names of ciphers, and can read certificates. Without nft, IPVS would serve every client.
+void validate_needs(config::Loaded& loaded, const std::string& path) {
     std::vector<config::Diagnostic> errors;
+    std::set<std::array<std::string, 3>> seen;  // the files of TLS to servers
     for (const auto& service : loaded.config->services) {
-        if (service.tls.ciphers == model::TlsSettings{}.ciphers) continue;
-        if (const auto fault = proxy::cipher_fault(service.tls.ciphers); !fault.empty())
-            errors.push_back({path, 0, 0,
-                              fmt::format("[virtual_service.{}] has a wrong value of `ciphers`: {}; "
-                                          "`openssl ciphers -s -tls1_2` lists the names",
-                                          service.name, fault)});
+        const auto refuse = [&](const std::string& fault) {
+            if (!fault.empty())
+                errors.push_back({path, 0, 0, fmt::format("[virtual_service.{}] {}", service.name, fault)});
+        };
+        const auto check = [&](const model::ServerTls& tls) {
+            if (!tls.is_on || !seen.insert({tls.ca.path, tls.certificate.path, tls.key.path}).second) return;
+            if (const auto fault = proxy::tls_fault(tls); !fault.empty()) refuse("has a wrong file: " + fault);
+        };
+        if (service.tls.ciphers != model::TlsSettings{}.ciphers)
+            if (const auto fault = proxy::cipher_fault(service.tls.ciphers); !fault.empty())
+                refuse(fmt::format("has a wrong value of `ciphers`: {}; `openssl ciphers -s -tls1_2` lists the names",
+                                   fault));
+        if (const auto& [file, text] = service.tls.client_ca; text)
+            if (const auto read = proxy::add_authorities(proxy::TrustStore(X509_STORE_new()).get(), *text); !read)
+                refuse(fmt::format("has a wrong file: `client_ca` is \"{}\", but {}", file, read.error().context));
+        if (!service.is_proxied() && service.proxy.rules.filters_clients() && ::access("/usr/sbin/nft", X_OK) != 0)
+            refuse("has `allow` or `deny`, which need nft(8) with IPVS; install the package nftables");
+        check(service.route_settings.tls);
+        for (const auto& route : service.routes)
+            check(route.settings.tls);
     }
     locate(errors, loaded.sources);
     loaded.diagnostics.insert(loaded.diagnostics.end(), errors.begin(), errors.end());
@@ -88,7 +107,7 @@ config::Loaded load(const std::string& path, std::string_view director, const co
     auto loaded = config::load(path, checkers::kinds(), director, instead);
     if (!loaded.config) return loaded;
     validate_checks(*loaded.config, path, loaded.diagnostics);
-    validate_ciphers(loaded, path);
+    validate_needs(loaded, path);
     if (const auto key = read_key(loaded.config->cluster, ""); !key && (instead == nullptr || !is_missing(key)))
         loaded.diagnostics.push_back({path, 0, 0, to_string(key.error())});
     if (!loaded.diagnostics.empty()) loaded.config.reset();

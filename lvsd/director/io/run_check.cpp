@@ -44,7 +44,8 @@ int run_check(const Options& options, model::Config config, const CheckToRun& wh
         const auto* resolved = std::get_if<Resolved>(&input);
         if (resolved == nullptr) return;
         --lookups;
-        if (const auto found = address_in(resolved->answer, resolved->key.second)) addresses[resolved->key] = *found;
+        if (const auto found = records_in(resolved->answer, resolved->key); !found.empty())
+            addresses[resolved->key] = found;
     };
     Checks checks(loop, options, table, stats, {[](const events::Event&) {}, handle, [] {}});
     const auto run_until = [&loop](const auto& is_done, Duration patience) {
@@ -55,7 +56,7 @@ int run_check(const Options& options, model::Config config, const CheckToRun& wh
     };
     for (const auto& [key, resolve] : host_names_in(config)) {
         ++lookups;
-        checks.resolve({key, key.second == server.address.family() ? std::optional(server.address) : std::nullopt});
+        checks.resolve({key});
     }
     run_until([&lookups] { return lookups == 0; }, kLookupTimeout);
 

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 
-#include "ipvs/source_nat.hpp"
 #include "lvsd/base/messages.hpp"
 #include "vrrp/describe.hpp"
 
@@ -233,9 +232,9 @@ Event helper_event(const std::string& trouble) {
     return table_event(ev::ipvs_setting, Level::warning, trouble);
 }
 
-Event source_nat_event(const std::string& error, bool is_repair) {
+Event nft_table_event(std::string_view name, const std::string& error, bool is_repair) {
     if (!error.empty()) return table_event(ev::ipvs_failed, Level::error, error);
-    const auto table = fmt::format("the table {} of nftables", ipvs::kSourceNatTable);
+    const auto table = fmt::format("the table {} of nftables", name);
     if (!is_repair) return table_event(ev::ipvs_setting, Level::notice, table + " is as it should be again");
     return table_event(ev::ipvs_drift, Level::warning,
                        "another program has changed " + table + "; lvsd has repaired it");

@@ -39,7 +39,7 @@ using ViaLabel = std::function<const std::string*(const ipvs::ServiceKey&)>;
 [[nodiscard]] std::vector<events::Event> events_of(const ipvs::Adopted& taken);
 [[nodiscard]] events::Event event_of(const ipvs::SysctlChange& kept);
 [[nodiscard]] events::Event helper_event(const std::string& trouble);
-[[nodiscard]] events::Event source_nat_event(const std::string& error, bool is_repair);
+[[nodiscard]] events::Event nft_table_event(std::string_view name, const std::string& error, bool is_repair);
 // An empty `trouble` means that synchronisation works again.
 [[nodiscard]] events::Event sync_event(const std::string& trouble);
 // `count` new connections were refused.

@@ -280,6 +280,10 @@ public:
         out.servers.reserve(status.servers.size());
         for (const auto& server : status.servers)
             add_server(out, server, entries);
+        for (std::size_t i = 0; i < out.servers.size() && !status.servers[i].is_leaving; ++i) {
+            const auto& server = status.servers[i].is_sorry ? *config.sorry_server : config.servers.at(i);
+            out.servers[i].name = server.name.empty() ? server.host : server.name;
+        }
         return out;
     }
 
@@ -371,12 +375,16 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
     for (const auto& router : vrrp.routers)
         if (out.daemon.unable.empty() && !router.missing_device.empty())
             out.daemon.unable = fmt::format("virtual router {}: {}", router.name, device_fault(router));
+    const Outliers no_outliers;
     const ServiceBuilder build(engine, readings);
     out.services.reserve(engine.config().services.size());
     for (const auto* status : engine.service_list()) {
         auto& service = out.services.emplace_back(build(*status));
         const auto& config = *status->config;
-        if (readings.proxy_totals && config.is_proxied()) show_routes(*status, readings.proxy_totals, service);
+        service.guard = state::guard_of(config.proxy.rules);
+        if (readings.proxy_totals && config.is_proxied())
+            show_routes(*status, readings.proxy_totals, service,
+                        readings.outliers != nullptr ? *readings.outliers : no_outliers);
         if (readings.unheld != nullptr) service.unheld = readings.unheld->of(config);
         if (readings.fast_shares != nullptr) service.fast_path = readings.fast_shares->of(status->keys);
         if (readings.maglev != nullptr) service.maglev = readings.maglev->of(status->keys);
@@ -384,7 +392,7 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
             (!config.has_routes() || status->late == engine::Late::open))
             service.full_nat = readings.full_nat->at(config.name);
         service.late_binding = late.shown(*status);
-        if (config.passive_check && out.daemon.ipvs.module == "stock")
+        if (config.passive_check && !config.has_routes() && out.daemon.ipvs.module == "stock")
             service.reason += "; `passive_check` needs lvsd's IPVS module";
         if (const auto found = announced.find(config.name); found != announced.end()) {
             service.announced = found->second;

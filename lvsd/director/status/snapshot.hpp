@@ -8,7 +8,7 @@
 #include <string>
 
 #include "checkers/wire.hpp"
-#include "lvsd/director/proxied_services.hpp"
+#include "lvsd/director/proxy/proxied_services.hpp"
 #include "lvsd/director/status/failed_clients.hpp"
 #include "lvsd/director/status/traffic.hpp"
 #include "lvsd/engine/engine.hpp"
@@ -39,6 +39,7 @@ struct Readings {
     const std::set<engine::ServerId>* added = nullptr;             // at run time
     std::function<const checkers::CheckInfo*(model::CheckId)> check_info{};
     ProxyTotals proxy_totals{};
+    const Outliers* outliers = nullptr;
     bool has_former_proxy = false;
     bool lacks_ipvs = false;  // the cause of daemon.ipvs.last_error
 };

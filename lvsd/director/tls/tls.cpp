@@ -52,10 +52,12 @@ proxy::Service challenge_service(const model::Config& config) {
         }
         if (service.acme && std::ranges::count(addresses_of(service), kHttpsPort, &Endpoint::port) != 0)
             for (const auto& route : service.routes)
-                hosts.insert(route.host);
+                for (auto& host : host_patterns(route.match))
+                    hosts.insert(std::move(host));
     }
     for (const auto& host : hosts)
-        out.routes.push_back({.match = {host, ""}, .redirects = true, .servers = {}});
+        out.routes.push_back({.match = {host.empty() ? std::vector<std::string>() : std::vector{host}},
+                              .action = {.redirect = "https"}});
     return out;
 }
 

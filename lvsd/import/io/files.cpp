@@ -90,14 +90,27 @@ bool has_address(const IpAddress& address) {
 
 }  // namespace
 
-Result<Imported> import_file(const std::string& path, std::span<const KindSpec> kinds, std::string host) {
-    const auto text = read(path);
-    if (!text) return std::unexpected(text.error());
-    auto out = import_text(recognise(*text), {path, *text}, kinds,
-                           {std::move(host), read_matching, program_state, has_user, has_address});
+Result<Imported> import_files(const std::vector<std::string>& paths, std::span<const KindSpec> kinds,
+                              std::string host) {
+    std::vector<std::pair<Format, SourceFile>> files;
+    std::error_code ignored;
+    const Options options{std::move(host), read_matching, program_state,
+                          has_user,        has_address,   std::filesystem::current_path(ignored)};
+    for (const auto& path : paths) {
+        const auto text = read(path);
+        if (!text) return std::unexpected(text.error());
+        const auto format = recognise(*text);
+        if (std::ranges::any_of(files, [format](const auto& each) { return each.first == format; }))
+            return fail(std::errc::invalid_argument,
+                        "import " + path + ": an earlier file has the same format; join the two with cat");
+        files.push_back({format, {path, *text}});
+    }
+    std::ranges::sort(files, {}, [](const auto& each) { return each.first; });
+    auto out = import_texts(files, kinds, options);
     if (!out.is_recognised)
         return fail(std::errc::invalid_argument,
-                    "import " + path + ": expected a keepalived.conf, an ldirectord.cf or the output of ipvsadm -S");
+                    "import " + files.front().second.path +
+                        ": expected a keepalived.conf, a haproxy.cfg, an ldirectord.cf or the output of ipvsadm -S");
     return out;
 }
 

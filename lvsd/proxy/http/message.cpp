@@ -71,6 +71,7 @@ inline Known known_of(std::string_view name) {
         {"host", host},
         {"cookie", cookie},
         {"upgrade", upgrade},
+        {"forwarded", forwarded},
         {"connection", connection},
         {"keep-alive", keep_alive},
         {"authorization", authentication},
@@ -83,17 +84,19 @@ inline Known known_of(std::string_view name) {
         {"proxy-authenticate", authentication},
         {"proxy-authorization", authentication},
     };
+    static constexpr std::string_view kFamily = "x-forwarded-";
     // For each first letter, a bit for each size. Most names need no comparison.
     static constexpr auto kSizes = [] {
         std::array<std::uint32_t, 32> out{};
         for (const auto& [text, known] : kNames)
             out[text[0] & 31] |= 1U << text.size();
+        out['x' & 31] |= ~0U << kFamily.size();
         return out;
     }();
-    if (name.size() > 31 || (kSizes[name[0] & 31] >> name.size() & 1U) == 0) return other;
+    if ((kSizes[name[0] & 31] >> std::min<std::size_t>(name.size(), 31) & 1U) == 0) return other;
     for (const auto& [text, known] : kNames)
         if (text.size() == name.size() && is_same(text, name)) return known;
-    return other;
+    return is_alike(name.substr(0, kFamily.size()), kFamily) ? forwarded : other;
 }
 
 // Calls `take` for each member of a list.
@@ -322,6 +325,11 @@ void finish_trailers(Fields& fields) {
 bool is_same(std::string_view a, std::string_view b) {
     return a.size() == b.size() &&
            std::equal(a.begin(), a.end(), b.begin(), [](char x, char y) { return x == y || lower(x) == lower(y); });
+}
+
+bool is_alike(std::string_view a, std::string_view b) {
+    const auto plain = [](char c) { return c == '_' ? '-' : lower(c); };
+    return std::ranges::equal(a, b, {}, plain, plain);
 }
 
 bool is_text(std::string_view text) {

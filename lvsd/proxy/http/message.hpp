@@ -35,6 +35,7 @@ enum class Known : std::uint8_t {
     authentication,  // credentials or a challenge
     x_forwarded_for,
     x_forwarded_proto,
+    forwarded,  // Forwarded, or another X-Forwarded-*
     // A finished head has none of the following fields.
     host,
     content_length,
@@ -116,6 +117,9 @@ struct Head {
     bool closes = false;                  // the sender reads nothing more after the response
     bool accepts_trailers = false;        // `TE: trailers`
     [[nodiscard]] std::string_view path() const { return std::string_view(target).substr(0, target.find('?')); }
+    [[nodiscard]] std::string_view query() const {  // without the "?"
+        return std::string_view(target).substr(std::min(path().size() + 1, target.size()));
+    }
 };
 
 struct Data {
@@ -173,7 +177,9 @@ void finish_trailers(Fields& fields);
 // ---- text ---------------------------------------------------------------------------------------------------
 
 [[nodiscard]] bool is_same(std::string_view a, std::string_view b);  // ignores case
-[[nodiscard]] bool is_text(std::string_view text);                   // no control character but the tab
+// Also takes "_" for "-". CGI, PHP and WSGI do that with the names of fields, so a rule for one name must catch both.
+[[nodiscard]] bool is_alike(std::string_view a, std::string_view b);
+[[nodiscard]] bool is_text(std::string_view text);  // no control character but the tab
 // Without spaces and tabs at the ends.
 [[nodiscard]] inline std::string_view trimmed(std::string_view text) {
     while (!text.empty() && (text.front() == ' ' || text.front() == '\t'))

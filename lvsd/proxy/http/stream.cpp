@@ -4,15 +4,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
-#include <charconv>
+#include <boost/beast/http/status.hpp>
 #include <utility>
 
 namespace lvs::proxy {
 namespace {
 
 using http::ErrorCode;
-using http::Known;
 
 constexpr std::size_t kMaxRetained = 64 * 1024;  // bytes of a body
 constexpr std::uint8_t kMaxRepeats = 3;          // for a request whose server has not failed
@@ -23,38 +21,25 @@ constexpr Duration kYoung = std::chrono::seconds(1);
 constexpr Duration kForever = std::chrono::years(100);
 
 std::string_view reason_of(int status) {
-    static constexpr std::pair<int, std::string_view> kReasons[] = {
-        {200, "OK"},
-        {301, "Moved Permanently"},
-        {308, "Permanent Redirect"},
-        {400, "Bad Request"},
-        {404, "Not Found"},
-        {408, "Request Timeout"},
-        {413, "Content Too Large"},
-        {414, "URI Too Long"},
-        {431, "Request Header Fields Too Large"},
-        {501, "Not Implemented"},
-        {502, "Bad Gateway"},
-        {503, "Service Unavailable"},
-        {504, "Gateway Timeout"},
-        {505, "HTTP Version Not Supported"},
-    };
-    for (const auto& [number, text] : kReasons)
-        if (number == status) return text;
-    return "Error";
-}
-
-// RFC 9110 9.2.2
-bool is_idempotent(std::string_view method) {
-    static constexpr std::array<std::string_view, 6> kMethods{"GET", "HEAD", "OPTIONS", "PUT", "DELETE", "TRACE"};
-    return std::ranges::find(kMethods, method) != kMethods.end();
+    if (status == 413) return "Content Too Large";  // RFC 9110 has renamed it
+    const auto known = boost::beast::http::int_to_status(static_cast<unsigned>(status));
+    return known == boost::beast::http::status::unknown ? "Status" : boost::beast::http::obsolete_reason(known);
 }
 
 }  // namespace
 
-Stream::Stream(std::shared_ptr<ServiceConfig> config, const Origin& origin, Side client, bool is_first, Time now)
-    : config_(std::move(config)), origin_(&origin), client_(client), is_first_(is_first), active_(now) {
-    access_.since = now;
+Stream::Stream(std::shared_ptr<ServiceConfig> config, const Origin& origin, SharedMemory& memory, Side client,
+               Start start)
+    : config_(std::move(config)),
+      origin_(&origin),
+      memory_(&memory),
+      client_(client),
+      client_address_(origin.source.address),
+      number_(start.number),
+      is_first_(start.is_first),
+      is_https_(origin.is_encrypted),
+      active_(start.now) {
+    access_.since = start.now;
 }
 
 bool Stream::is_flushing() const {
@@ -82,58 +67,6 @@ void Stream::on_request(Time now, http::Message&& message) {
         return fail(http::invalid(431, "the trailers are too large"));
     route().request.remove(trailers->fields);
     trailers_ = std::move(*trailers);
-}
-
-void Stream::begin() {
-    request_ = head_->has_body ? Phase::body : Phase::done;
-    const auto path = head_->path();
-    if (const auto found = config_->challenges.find(path); found != config_->challenges.end())
-        return respond(200, "application/octet-stream", found->second);
-    route_ = config_->mode == Mode::tcp ? std::optional(0U) : config_->route_table.find(head_->host, path);
-    if (!route_) return respond(404);
-    access_.route = route().part;
-    if (config_->mode != Mode::http) {
-        is_tunnel_ = is_upload_tunnel_ = true;
-        return;
-    }
-    if (route().redirects) {
-        if (head_->host.empty()) return respond(400);
-        const bool is_get = head_->method == "GET" || head_->method == "HEAD";
-        return respond(is_get ? 301 : 308, {}, {},
-                       fmt::format("https://{}{}", head_->host, head_->target == "*" ? "/" : head_->target));
-    }
-    const auto& settings = route().settings;
-    if (settings.max_body != 0 && head_->length.value_or(0) > settings.max_body) return respond(413);
-    if (!settings.sticky_cookie.empty()) {
-        const auto value = http::cookie_of(head_->fields, settings.sticky_cookie);
-        std::from_chars(value.begin(), value.end(), sticky_, 16);
-    }
-    is_idempotent_ = !head_->has_body && is_idempotent(head_->method);
-    const auto is_expect = [](const http::Field& field) { return http::is_same(field.name, "expect"); };
-    awaits_continue_ = head_->has_body && std::ranges::any_of(head_->fields.all(), is_expect);
-    rewrite_request();
-}
-
-void Stream::rewrite_request() {
-    const auto& rules = route().request;
-    auto& fields = head_->fields;
-    if (head_->authority.empty()) head_->authority = to_string(origin_->destination);
-    logs_in_ = http::authenticates_connection(fields) || rules.logs_in();
-    rules.remove(fields);
-    std::string chain;  // the addresses that the client itself has sent
-    fields.erase_known_if([&chain](const http::Field& field) {
-        if (field.known == Known::x_forwarded_for) http::append(chain, {field.value, ", "});
-        return field.known == Known::x_forwarded_for || field.known == Known::x_forwarded_proto;
-    });
-    const std::string_view scheme = origin_->is_encrypted ? "https" : "http";
-    const auto& client = origin_->address;
-    if (!rules.sets("x-forwarded-for")) fields.add_valid({"X-Forwarded-For", chain.append(client)});
-    if (!rules.sets("x-forwarded-proto")) fields.add_valid({"X-Forwarded-Proto", scheme});
-    if (config_->settings.forwarded && !rules.sets("forwarded"))
-        fields.add_valid({"Forwarded", fmt::format("for={};host=\"{}\";proto={}",
-                                                   client.contains(':') ? "\"[" + client + "]\"" : client,
-                                                   head_->authority, scheme)});
-    rules.add(*head_);
 }
 
 void Stream::on_request_data(const http::Data& data) {
@@ -180,6 +113,7 @@ bool Stream::may_reuse(Duration idle) const {
 void Stream::attach(Side server, const Endpoint& address, std::uint16_t port) {
     server_ = server;
     address_ = address;
+    blames_server_ = false;
     access_.server = {address.address, port};
     server_.send(*head_);
     if (!body_.empty()) server_.send(http::Data{body_});
@@ -199,6 +133,7 @@ void Stream::on_connected() {
 void Stream::on_server_lost(const Loss& loss) {
     server_ = {};
     is_connected_ = false;
+    blames_server_ = !loss.was_idle;
     const bool is_unread = loss.read == Loss::Read::nothing;
     if (is_retained_ && (is_unread || is_idempotent_)) {
         access_.reason = loss.reason;
@@ -215,11 +150,12 @@ void Stream::on_server_lost(const Loss& loss) {
 void Stream::on_no_server(std::string_view reason) {
     const auto& page = config_->settings.maintenance_page;
     if (failed_.empty()) access_.reason = reason;
-    failure_status_ == 503 && !page.empty() ? respond(503, "text/html; charset=utf-8", page) : respond(failure_status_);
+    failure_status_ == 503 && !page.empty() && page_for(503) == nullptr ? respond(503, "text/html; charset=utf-8", page)
+                                                                        : respond(failure_status_);
 }
 
 std::string Stream::file() const {
-    const auto& webroot = route().settings.webroot;
+    const auto& webroot = route().action.webroot;
     return webroot.empty() ? "" : webroot + std::string(head_->path());
 }
 
@@ -265,15 +201,6 @@ void Stream::on_response_head(http::Head& head) {
     begin_upload_tunnel();
 }
 
-void Stream::rewrite_response(http::Head& head) const {
-    route().response.add(head);
-    const auto& name = route().settings.sticky_cookie;
-    if (name.empty() || stats_key(address_) == sticky_) return;
-    head.fields.add_valid({"Set-Cookie", fmt::format("{}={:x}; Path=/; HttpOnly{}", name, stats_key(address_),
-                                                     origin_->is_encrypted ? "; Secure" : "")});
-    head.fields.add_valid({"Cache-Control", "private"});  // a shared cache must not give this cookie to everybody
-}
-
 void Stream::on_response_end() {
     if (response_length_ && access_.bytes != *response_length_)
         return abort({ErrorCode::internal, 0, "the response is shorter than its Content-Length"});
@@ -291,8 +218,10 @@ void Stream::on_response_reset(const http::Reset& reset) {
         access_.reason = "the server refused the stream";
         if (++refusals_ >= kMaxRefusals || (was_first && ++repeats_ >= kMaxRepeats)) failed_.push_back(address_);
     } else if (reset.status == 0 && reset.code != ErrorCode::no_error && client_.codec->is_multiplexed()) {
+        blames_server_ = true;
         abort(reset);
     } else {
+        blames_server_ = true;
         fail({ErrorCode::internal, 502, reset.reason});
     }
 }
@@ -310,6 +239,7 @@ void Stream::on_time(Time now) {
     if (now - active_ < timeout()) return;
     const bool awaits_client =
         request_ != Phase::done && !awaits_continue_ && is_connected_ && server_.codec->has_room(server_.id);
+    blames_server_ = !awaits_client;
     if (awaits_client || response_ != Phase::head)
         fail({ErrorCode::internal, 408, "both sides were silent for too long"});
     else
@@ -343,16 +273,65 @@ void Stream::abort(const http::Reset& reset) {
     on_client_lost();
 }
 
-void Stream::respond(int status, std::string_view type, std::string_view text, std::string_view location) {
+const model::ErrorPage* Stream::page_for(int status) const {
+    for (const auto* rules : {route_ ? &route().rules : nullptr, &config_->settings.rules}) {
+        if (rules == nullptr) continue;
+        const auto found = std::ranges::find(rules->pages, status, &model::ErrorPage::error);
+        if (found != rules->pages.end()) return &*found;
+    }
+    return nullptr;
+}
+
+// Gives the head the fields of the page for its status, and returns the body.
+std::string Stream::describe(http::Head& head) const {
+    const auto* page = page_for(head.status);
+    if (page == nullptr) {
+        head.fields.add_valid({"Content-Type", "text/plain"});
+        return fmt::format("{} {}\n", head.status, reason_of(head.status));
+    }
+    head.status = page->status;
+    for (const std::string_view line : page->headers)
+        http::add_leniently(head.fields, line.substr(0, line.find(':')), line.substr(line.find(':') + 1));
+    return page->body;
+}
+
+void Stream::respond(int status) {
     if (config_->mode != Mode::http) return abort({ErrorCode::internal, status, access_.reason});
     http::Head head;
-    head.status = access_.status = status;
-    head.reason = reason_of(status);
-    const auto plain = type.empty() ? fmt::format("{} {}\n", status, head.reason) : "";
-    if (type.empty()) text = plain;
-    head.fields.add_valid({"Content-Type", type.empty() ? "text/plain" : type});
+    head.status = status;
+    const auto body = describe(head);
+    if (retry_after_ != Duration{})
+        head.fields.add_valid(
+            {"Retry-After", std::to_string(std::chrono::ceil<std::chrono::seconds>(retry_after_).count())});
+    send_own(head, body);
+}
+
+void Stream::respond(int status, std::string_view type, std::string_view text) {
+    if (config_->mode != Mode::http) return respond(status);
+    http::Head head;
+    head.status = status;
+    head.fields.add_valid({"Content-Type", type});
+    send_own(head, text);
+}
+
+void Stream::answer(int status, std::string_view location) {
+    http::Head head;
+    head.status = status;
+    auto body = route().action.body;
+    if (!body.empty())
+        head.fields.add_valid({"Content-Type", "text/plain"});
+    else if (status >= 400 || !location.empty())
+        body = describe(head);
     if (!location.empty()) head.fields.add_valid({"Location", location});
-    head.length = text.size();
+    route().response.remove(head.fields);
+    rewrite_response(head);
+    send_own(head, body);
+}
+
+void Stream::send_own(http::Head& head, std::string_view text) {
+    access_.status = head.status;
+    head.reason = reason_of(head.status);
+    if (http::may_have_body(head.status, false)) head.length = text.size();
     head.has_body = head_->method != "HEAD" && !text.empty();
     head.closes = request_ != Phase::done;
     client_.send(head);

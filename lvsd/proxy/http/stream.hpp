@@ -15,15 +15,18 @@
 #include <memory>
 
 #include "lvsd/proxy/http/codec.hpp"
+#include "lvsd/proxy/http/forwarded.hpp"
 #include "lvsd/proxy/service_config.hpp"
 
 namespace lvs::proxy {
 
 // The client connection of a stream.
 struct Origin {
-    std::string address;   // the client's
+    Endpoint source;
+    std::string address;   // the address of `source`, as text
     Endpoint destination;  // it has connected to this address
     bool is_encrypted = false;
+    std::optional<std::string> client_subject{};  // from its verified certificate (RFC 4514); absent: it has none
 };
 
 // How the connection to a server has failed.
@@ -45,8 +48,14 @@ public:
         }
     };
 
-    // `origin` and the client's codec outlive the stream. `is_first`: the client connection has had no stream before.
-    Stream(std::shared_ptr<ServiceConfig> config, const Origin& origin, Side client, bool is_first, Time now);
+    struct Start {
+        Time now;
+        bool is_first = false;     // the client connection has had no stream before
+        std::uint64_t number = 0;  // for ${request_id}
+    };
+
+    // `origin`, `memory` and the client's codec outlive the stream.
+    Stream(std::shared_ptr<ServiceConfig> config, const Origin& origin, SharedMemory& memory, Side client, Start start);
 
     // ---- what happened
     void on_request(Time now, http::Message&& message);
@@ -72,6 +81,8 @@ public:
     // Whether the request should take the risk of a connection that has been idle for this long.
     [[nodiscard]] bool may_reuse(Duration idle) const;
     [[nodiscard]] bool has_lost_idle() const { return has_lost_idle_; }
+    [[nodiscard]] std::optional<std::uint64_t> hash() const { return hash_; }  // by `hash_by`; absent: by the client
+    [[nodiscard]] bool blames_server() const { return blames_server_; }        // the latest one has failed to respond
 
     // ---- the state
     [[nodiscard]] const Side& client() const { return client_; }
@@ -84,14 +95,29 @@ public:
     [[nodiscard]] bool is_over() const { return has_ended() && !is_flushing(); }
     [[nodiscard]] const Access& access() const { return access_; }  // without the texts of the request
     [[nodiscard]] const http::Head& request() const { return *head_; }
+    [[nodiscard]] std::string_view written_target() const {
+        return written_target_.empty() ? head_->target : written_target_;
+    }
+    [[nodiscard]] std::uint64_t number() const { return number_; }
+    // Behind `trusted_proxies`, the client is the one that they name.
+    [[nodiscard]] const IpAddress& client_address() const { return client_address_; }
+    [[nodiscard]] const std::string& client_text() const { return is_relayed_ ? relayed_client_ : origin_->address; }
 
 private:
     enum class Phase : std::uint8_t { head, body, done };
 
     [[nodiscard]] bool has_ended() const { return request_ == Phase::done && response_ == Phase::done; }
+    // stream_route.cpp
     void begin();
+    void find_client();
+    [[nodiscard]] std::optional<std::size_t> find_route();
+    [[nodiscard]] bool passes(const model::Rules& rules, const std::optional<Limit>& limit);
+    [[nodiscard]] std::optional<std::uint64_t> key_of(const model::RequestKey& key) const;
+    [[nodiscard]] Variables variables() const;
+    void rewrite_path(std::size_t matched);
     void rewrite_request();
     void rewrite_response(http::Head& head) const;
+
     void on_request_data(const http::Data& data);
     void on_request_end();
     void on_response_head(http::Head& head);
@@ -102,17 +128,29 @@ private:
     void fail(const http::Reset& reset);
     void abort(const http::Reset& reset);
     void drop_server();
-    void respond(int status, std::string_view type = {}, std::string_view text = {}, std::string_view location = {});
+    [[nodiscard]] const model::ErrorPage* page_for(int status) const;
+    [[nodiscard]] std::string describe(http::Head& head) const;
+    void respond(int status);  // with the error page
+    void respond(int status, std::string_view type, std::string_view text);
+    void answer(int status, std::string_view location);  // for `respond` and `redirect`
+    void send_own(http::Head& head, std::string_view body);
     [[nodiscard]] Duration timeout() const;
 
     std::shared_ptr<ServiceConfig> config_;  // owners: the service, and the streams that began with it
     const Origin* origin_;
+    SharedMemory* memory_;
     Side client_, server_;
     std::optional<std::uint32_t> route_;
     Phase request_ = Phase::head, response_ = Phase::head;
 
     // The request. Its fields and its body exist while `is_retained_`.
     std::unique_ptr<http::Head> head_;
+    std::string written_target_;  // empty: the target has not changed
+    IpAddress client_address_;
+    std::string relayed_client_;  // as text, if `is_relayed_`
+    std::uint64_t number_;
+    std::optional<std::uint64_t> hash_;
+    Duration retry_after_{};
     std::string body_;
     http::Trailers trailers_;
     std::uint64_t request_size_ = 0;                // bytes of Data
@@ -124,6 +162,9 @@ private:
     int failure_status_ = 503;
 
     bool is_first_;
+    bool is_https_;            // the client has used TLS, perhaps only to a trusted proxy
+    bool is_relayed_ = false;  // it comes from one of `trusted_proxies`
+    bool blames_server_ = false;
     bool is_retained_ = true, is_connected_ = false;
     bool is_idempotent_ = false;  // and without a body
     bool logs_in_ = false, has_lost_idle_ = false;

@@ -11,6 +11,7 @@
 #include <sstream>
 #include <utility>
 
+#include "lvsd/base/hash.hpp"
 #include "lvsd/base/host.hpp"
 #include "lvsd/proxy/io/tickets.hpp"
 
@@ -199,12 +200,54 @@ bool speaks_http2(const SSL* connection) {
     return std::string_view(reinterpret_cast<const char*>(name), size) == "h2";
 }
 
+Result<std::optional<std::string>> client_subject(const SSL* connection) {
+    const auto* certificate = SSL_get0_peer_certificate(connection);
+    if (certificate == nullptr) return std::nullopt;
+    if (X509_cmp_current_time(X509_get0_notAfter(certificate)) <= 0) return wrong("the certificate has expired");
+    const std::unique_ptr<BIO, Freer<BIO_free_all>> out(BIO_new(BIO_s_mem()));
+    if (!out || X509_NAME_print_ex(out.get(), X509_get_subject_name(certificate), 0, XN_FLAG_RFC2253) < 0)
+        return wrong("the subject cannot be read");
+    char* text = nullptr;
+    const auto size = static_cast<std::size_t>(BIO_get_mem_data(out.get(), &text));
+    return size == 0 ? std::string() : std::string(text, size);
+}
+
+// An intermediate authority is enough; its root need not be in the text.
+Result<void> add_authorities(X509_STORE* store, std::string_view text) {
+    const auto [certificates, is_damaged] = pem::read_chain(text);
+    if (certificates.empty()) return wrong("no certificate in PEM format is in the file");
+    for (const auto& each : certificates)
+        X509_STORE_add_cert(store, each.get());
+    X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+    const auto lists = pem::memory(text);
+    while (auto* list = PEM_read_bio_X509_CRL(lists.get(), nullptr, pem::no_passphrase, nullptr)) {
+        X509_STORE_add_crl(store, list);
+        X509_CRL_free(list);
+        X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
+    }
+    if (is_damaged || ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
+        return wrong("a certificate or a revocation list in the file is damaged");
+    ERR_clear_error();
+    return {};
+}
+
 Certificates::Certificates(const model::TlsSettings& settings, std::vector<CertificateText> texts,
                            const Certificates* former)
     : context_(new_context()) {
     if (settings.min_version == model::TlsVersion::v1_3) SSL_CTX_set_min_proto_version(context_.get(), TLS1_3_VERSION);
     SSL_CTX_set_cipher_list(context_.get(), settings.ciphers.c_str());
     SSL_CTX_set_cert_cb(context_.get(), on_client_hello, this);
+    if (const auto& authorities = settings.client_ca.text) {
+        const bool is_required = settings.client_certificate == model::ClientCertificate::required;
+        SSL_CTX_set_verify(context_.get(), SSL_VERIFY_PEER | (is_required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
+                           nullptr);
+        // Without a valid file no client is trusted. The store must not add to the chain of our own certificate.
+        static_cast<void>(add_authorities(SSL_CTX_get_cert_store(context_.get()), *authorities));
+        SSL_CTX_set_mode(context_.get(), SSL_MODE_NO_AUTO_CHAIN);
+        for (const auto& each : pem::read_chain(*authorities).certificates)
+            SSL_CTX_add_client_CA(context_.get(), each.get());
+        policy_ = hash_of(*authorities) + (is_required ? 1 : 0);
+    }
     ERR_clear_error();
     std::unordered_map<std::string_view, const Entry*> decoded;
     if (former != nullptr)

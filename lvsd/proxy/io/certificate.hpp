@@ -41,6 +41,10 @@ struct Certificate {
 // The error in this value of `ciphers`; empty: it is valid.
 [[nodiscard]] std::string cipher_fault(const std::string& ciphers);
 
+using TrustStore = std::unique_ptr<X509_STORE, Freer<X509_STORE_free>>;
+// Trusts the certificates in a PEM text, and obeys its revocation lists. An error says what is wrong with the text.
+[[nodiscard]] Result<void> add_authorities(X509_STORE* store, std::string_view text);
+
 class Certificates {
 public:
     // `texts` must not be empty. The texts that `former` has decoded are not decoded again.
@@ -50,6 +54,8 @@ public:
     // The caller still owns the socket. This object must live until the handshake is done. Without
     // `offers_http` the handshake chooses no protocol (ALPN), because only the server knows which ones it speaks.
     [[nodiscard]] TlsConnection accept(int socket, bool offers_http = true) const;
+    // It changes with `client_ca`. A session from before such a change must not be resumed.
+    [[nodiscard]] std::uint64_t policy() const { return policy_; }
 
 private:
     struct Entry {
@@ -65,9 +71,13 @@ private:
     std::vector<Entry> all_;
     std::unordered_map<std::string_view, Group> by_name_;  // points into `all_`
     Group defaults_;
+    std::uint64_t policy_ = 0;
 };
 
 // After the handshake: whether both sides chose HTTP/2 (ALPN).
 [[nodiscard]] bool speaks_http2(const SSL* connection);
+// After the handshake: the subject of the client's certificate; absent: it has none. Fails if the certificate has
+// expired, as that of a resumed session can.
+[[nodiscard]] Result<std::optional<std::string>> client_subject(const SSL* connection);
 
 }  // namespace lvs::proxy

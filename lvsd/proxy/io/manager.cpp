@@ -126,7 +126,10 @@ void ProxyManager::adopt(Fd descriptor) {
         return;
     }
     struct stat about {};
-    if (::fstat(descriptor.get(), &about) != 0 || about.st_size != sizeof(SharedMemory)) return;
+    if (::fstat(descriptor.get(), &about) != 0 || about.st_size > std::int64_t{sizeof(SharedMemory)}) return;
+    const bool has_slots =
+        about.st_size >= std::int64_t{offsetof(SharedMemory, rates)};  // that of an older lvsd is shorter
+    if (!has_slots || ::ftruncate(descriptor.get(), sizeof(SharedMemory)) != 0) return;
     auto memory = map_memory(descriptor.get());
     if (!memory || memory->format != SharedMemory::kFormat) return;
     memory_ = std::move(memory);
@@ -394,7 +397,7 @@ void ProxyManager::note_needs(const std::vector<Service>& services) {
         is_transparent_ |= service.settings.transparent;
         if (!service.settings.access_log_file.empty()) log_paths_.insert(service.settings.access_log_file);
         for (const auto& route : service.routes)
-            if (!route.settings.webroot.empty()) folders_.insert(route.settings.webroot + route.match.path);
+            if (!route.action.webroot.empty()) folders_.insert(route.action.webroot + route.match.paths.at(0));
     }
     if (folders != folders_) folder_error_.clear();
     if (!is_transparent_) socket_error_.clear();

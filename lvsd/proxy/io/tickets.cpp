@@ -45,8 +45,8 @@ void Tickets::set_secrets(const std::vector<std::string>& secrets) {
         keys_.push_back({derive(secret, 1), derive(secret, 2), derive(secret, 3)});
 }
 
-void Tickets::attach(SSL* connection, const std::string& service) const {
-    const auto context = std::bit_cast<std::array<unsigned char, 8>>(hash_of(service));
+void Tickets::attach(SSL* connection, const std::string& service, std::uint64_t policy) const {
+    const auto context = std::bit_cast<std::array<unsigned char, 8>>(hash_of(service) + policy);
     SSL_set_session_id_context(connection, context.data(), context.size());
     SSL_set_ex_data(connection, tickets_index(), const_cast<Tickets*>(this));
     if (keys_.empty()) SSL_set_options(connection, SSL_OP_NO_TICKET);

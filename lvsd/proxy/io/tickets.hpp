@@ -19,7 +19,7 @@ public:
     // The first secret encrypts, and all decrypt. An empty list changes nothing: a handshake may be under way.
     void set_secrets(const std::vector<std::string>& secrets);
     // Call it before the handshake. A session resumes only in a service of the same name.
-    void attach(SSL* connection, const std::string& service) const;
+    void attach(SSL* connection, const std::string& service, std::uint64_t policy = 0) const;
 
 private:
     using Digest = std::array<unsigned char, 32>;

@@ -26,6 +26,7 @@ Result<void> Worker::open(std::uint32_t max_files) {
     if (!epoll_) return fail_errno(errno, "proxy: epoll_create1");
     epoll_event event{.events = EPOLLIN, .data = {.ptr = nullptr}};
     if (epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, link_.get(), &event) != 0) return fail_errno(errno, "proxy: epoll_ctl");
+    server_tls_.read_system_authorities();
     send_report(wire::Hello{});
     return {};
 }
@@ -93,6 +94,7 @@ void Worker::on_second(Time now) {
         pool.is_requested = false;  // ask again if lvsd could not create sockets
     for (auto* listener : std::exchange(paused_, {}))
         if (const auto watched = watch(*listener, kAccept); !watched) error_ = watched.error();
+    server_tls_.expire(now);
     start_keepalives();
     report();
 }

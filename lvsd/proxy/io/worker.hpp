@@ -22,6 +22,7 @@
 #include "lvsd/proxy/balancer.hpp"
 #include "lvsd/proxy/io/log_writer.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
+#include "lvsd/proxy/io/server_tls.hpp"
 #include "lvsd/proxy/io/tickets.hpp"
 #include "lvsd/proxy/late_binding.hpp"
 #include "lvsd/proxy/wire.hpp"
@@ -88,6 +89,8 @@ private:
     [[nodiscard]] Fd take_transparent_socket(bool is_v6);  // without a descriptor if lvsd must send more first
     void serve(Connection& connection);
     void finish_connect(Socket& socket);
+    void shake_hands(Socket& socket);
+    [[nodiscard]] std::size_t unacknowledged(const Socket& socket) const;
     void read(Socket& socket);
     void read_proxy_header(Socket& socket);
     [[nodiscard]] ssize_t receive_tls(Socket& socket);
@@ -110,6 +113,7 @@ private:
     std::optional<Error> error_;
     wire::Reassembler reassembler_;
     Tickets tickets_;
+    ServerTlsContexts server_tls_;
     std::vector<Fd> sockets_;                                     // descriptors received with the current command
     std::map<std::uint32_t, std::shared_ptr<Service>> services_;  // owners: this map and the connections
     std::vector<std::unique_ptr<Source>> sources_;                // by descriptor

@@ -2,19 +2,19 @@
 //
 // A Worker's commands from lvsd, bind requests from the kernel, reports to lvsd, and access logs.
 #include <fmt/core.h>
+#include <sys/random.h>
 
 #include "lvsd/proxy/io/worker_sources.hpp"
 #include "lvsd/runtime/fd_link.hpp"
 
 namespace lvs::proxy {
-namespace {
 
-std::shared_ptr<const Certificates> certificates_of(wire::Tls& tls, const Certificates* former) {
-    if (tls.certificates.empty()) return nullptr;
-    return std::make_shared<const Certificates>(tls.settings, std::move(tls.certificates), former);
+void Worker::Service::take(wire::Tls& tls) {
+    certificates = tls.certificates.empty() ? nullptr
+                                            : std::make_shared<const Certificates>(
+                                                  tls.settings, std::move(tls.certificates), certificates.get());
+    tls_policy = certificates ? certificates->policy() : 0;
 }
-
-}  // namespace
 
 // ---- commands -----------------------------------------------------------------------------------------------
 
@@ -55,8 +55,9 @@ void Worker::handle(wire::Put& command) {
     auto& service = services_[command.service];
     if (!service) service = std::make_shared<Service>();
     service->name = std::move(command.name);
-    if (command.tls) service->certificates = certificates_of(*command.tls, service->certificates.get());
-    service->config = std::make_shared<ServiceConfig>(command.mode, command.routes, std::move(command.settings));
+    if (command.tls) service->take(*command.tls);
+    service->config =
+        std::make_shared<ServiceConfig>(command.mode, command.routes, std::move(command.settings), service->name);
     service->config->challenges = std::move(command.challenges);
     service->config->binds_late = !command.late.empty();
     std::erase_if(late_, [&service](const auto& entry) { return entry.second == service.get(); });
@@ -77,9 +78,7 @@ void Worker::handle(wire::Put& command) {
 
 void Worker::handle(wire::Renew& command) {
     const auto found = services_.find(command.service);
-    if (found == services_.end()) return;
-    auto& certificates = found->second->certificates;
-    certificates = certificates_of(command.tls, certificates.get());
+    if (found != services_.end()) found->second->take(command.tls);
 }
 
 // report() removes the service after its last connection.
@@ -96,7 +95,9 @@ void Worker::handle(wire::Share& command) {
     memory_ = map_memory(sockets_.at(0).get());
     LVS_ASSERT(memory_);
     row_ = command.row;
-    balancer_.emplace(*memory_, row_, max_clients_);
+    std::uint64_t random = 0;
+    static_cast<void>(!getrandom(&random, sizeof random, 0));
+    balancer_.emplace(*memory_, row_, max_clients_, random);
 }
 
 void Worker::handle(wire::Logs& command) {

@@ -70,10 +70,12 @@ void Worker::accept(Listener& listener) {
                                          service.certificates != nullptr);
         auto& socket = add_source(std::make_unique<Socket>(std::move(fd), client));
         for (const auto& network : client.config->settings.proxy_protocol_from)
-            socket.owes_header |= contains(network, client.from.address);
+            socket.owes_header |= contains(network, client.origin.source.address);
+        if (!socket.owes_header && !balancer_->admit(client)) continue;
         socket.certificates = service.certificates;
+        client.tls_policy = service.tls_policy;
         if (socket.certificates) socket.tls = socket.certificates->accept(socket.fd.get(), !client.is_tcp());
-        if (socket.tls) tickets_.attach(socket.tls.get(), service.name);
+        if (socket.tls) tickets_.attach(socket.tls.get(), service.name, socket.certificates->policy());
         // A service that has connected to itself would do so for ever.
         const bool is_loop = client.is_tcp() && is_wildcard && is_server_of(*client.config, client.local);
         if (is_loop || (socket.certificates && !socket.tls) || !watch(socket, kStream))
@@ -129,8 +131,41 @@ void Worker::finish_connect(Socket& socket) {
     if (socket.has_failed && getsockopt(socket.fd.get(), SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
     if (error != 0)
         balancer_->on_failed(socket.connection, text_of(error), false);
-    else if (socket.can_write)
-        balancer_->on_connected(static_cast<ServerConnection&>(socket.connection));
+    else if (auto& server = static_cast<ServerConnection&>(socket.connection); socket.can_write)
+        server.tls ? shake_hands(socket) : balancer_->on_connected(server);
+}
+
+// One step of the TLS handshake with a server.
+void Worker::shake_hands(Socket& socket) {
+    auto& server = static_cast<ServerConnection&>(socket.connection);
+    const auto fail = [&](std::string_view reason) { balancer_->on_failed(server, reason, false); };
+    const auto& [settings, key, name, header] = *server.tls;
+    const bool is_http2 = server.codec->is_multiplexed();
+    if (!socket.tls) {
+        if (!header.empty() &&
+            ::send(socket.fd.get(), header.data(), header.size(), MSG_NOSIGNAL) != std::ssize(header))
+            return fail(text_of(errno));
+        socket.tls = server_tls_.connect(now_, socket.fd.get(),
+                                         {settings, key, server.to, name, server.home != nullptr, is_http2});
+        if (!socket.tls) return fail("TLS cannot begin with these settings and this name");
+    }
+    const int result = SSL_do_handshake(socket.tls.get());
+    if (result != 1) {
+        const int error = SSL_get_error(socket.tls.get(), result);
+        if (error != SSL_ERROR_WANT_READ && error != SSL_ERROR_WANT_WRITE) fail(handshake_fault(socket.tls.get()));
+        return;
+    }
+    ERR_clear_error();
+    if (is_http2 && !speaks_http2(socket.tls.get())) return fail("the server does not offer HTTP/2");
+    socket.can_read = true;  // OpenSSL may have read ahead
+    balancer_->on_connected(server);
+}
+
+// For Balancer::on_input_end(). Encrypted bytes only tell whether all, some or none of the request is missing.
+std::size_t Worker::unacknowledged(const Socket& socket) const {
+    const auto size = queued_bytes(socket.fd.get(), SIOCOUTQ);
+    if (!socket.tls || size == 0) return size;
+    return size >= BIO_number_written(SSL_get_wbio(socket.tls.get())) - socket.written_before ? SIZE_MAX : 1;
 }
 
 // ---- one step of a connection -------------------------------------------------------------------------------
@@ -144,6 +179,7 @@ void Worker::serve(Connection& connection) {
     }
     auto& socket = socket_of(connection);
     if (!connection.is_client && !connection.is_open && connection.forced == Ending::none) finish_connect(socket);
+    if (!connection.is_client && !connection.is_open) return end(socket);
     balancer.advance(connection);
     const bool reads = socket.can_read && balancer.wants_input(connection);
     if (reads) read(socket);
@@ -179,7 +215,7 @@ void Worker::read(Socket& socket) {
         balancer_->on_failed(connection, text_of(socket.error == 0 ? ECONNRESET : socket.error),
                              socket.error == ECONNRESET);
     else
-        balancer_->on_input_end(connection, is_http_server ? queued_bytes(socket.fd.get(), SIOCOUTQ) : 0);
+        balancer_->on_input_end(connection, is_http_server ? unacknowledged(socket) : 0);
 }
 
 // Consumes only the PROXY protocol header, because OpenSSL reads the rest from the socket itself.
@@ -195,6 +231,7 @@ void Worker::read_proxy_header(Socket& socket) {
     static_cast<void>(::recv(socket.fd.get(), buffer_.data(), header.size, 0));
     socket.owes_header = false;
     if (header.ends) Balancer::on_proxy_header(client, header.ends->first, header.ends->second);
+    if (!balancer_->admit(client)) return;
     if (!socket.tls) balancer_->on_open(client, false);
     balancer_->wake(client);
 }
@@ -210,7 +247,10 @@ ssize_t Worker::receive_tls(Socket& socket) {
     if (!socket.connection.is_open && SSL_is_init_finished(tls) == 1) {
         const int error = errno;
         ERR_clear_error();  // a handshake can succeed and leave errors
-        balancer_->on_open(static_cast<ClientConnection&>(socket.connection), speaks_http2(tls));
+        auto subject = client_subject(tls);
+        errno = subject ? error : ECONNRESET;
+        if (!subject) return -1;
+        balancer_->on_open(static_cast<ClientConnection&>(socket.connection), speaks_http2(tls), *std::move(subject));
         errno = error;
     }
     return size;
@@ -280,6 +320,9 @@ ssize_t Worker::send(Socket& socket) {
     if (!socket.tls) {
         sent = ::send(socket.fd.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
     } else {
+        if (!socket.connection.is_client &&
+            output.total_sent() == static_cast<ServerConnection&>(socket.connection).sent_before)
+            socket.written_before = BIO_number_written(SSL_get_wbio(socket.tls.get()));
         // OpenSSL writes each record by itself. The cork lets the kernel send them in few segments.
         const bool corks = bytes.size() > 2 * kTlsRecord;
         if (corks) set_option(socket.fd.get(), IPPROTO_TCP, TCP_CORK, 1);

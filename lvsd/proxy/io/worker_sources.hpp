@@ -29,6 +29,7 @@ inline Endpoint local_end_of(int socket) {
 }
 
 struct Worker::Service : ServiceState {
+    void take(wire::Tls& tls);
     std::shared_ptr<const Certificates> certificates;  // owners: this service and handshakes; null: no TLS ends here
     std::vector<Listener*> listeners;
 };
@@ -74,7 +75,8 @@ struct Worker::Socket : Source {
     Connection& connection;
     std::shared_ptr<const Certificates> certificates;
     TlsConnection tls;
-    Pipe pipe;  // holds the bytes to send while Output::piped is not 0
+    Pipe pipe;                         // holds the bytes to send while Output::piped is not 0
+    std::uint64_t written_before = 0;  // with TLS to a server: the encrypted bytes before the latest request
     int error = 0;
     bool can_read = false, can_write = false;
     bool has_ended = false;    // the other side sends nothing more

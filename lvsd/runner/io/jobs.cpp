@@ -103,9 +103,9 @@ bool prepare(const Command& command, const ChildFiles& files, pid_t runner) {
 }
 
 // Keeps the first line, too: a check script gives its weight there.
-void append_tail(std::string& tail, std::string_view more) {
+void append_tail(std::string& tail, std::string_view more, std::size_t most) {
     tail += more;
-    if (tail.size() <= CommandEnd::kMaxTail) return;
+    if (tail.size() <= std::max(most, CommandEnd::kMaxTail)) return;
     constexpr auto kHalf = CommandEnd::kMaxTail / 2;
     const auto first_line = tail.find('\n');
     auto kept = tail.substr(0, first_line <= kHalf ? first_line : kHalf - CommandEnd::kCut.size());
@@ -114,19 +114,20 @@ void append_tail(std::string& tail, std::string_view more) {
     tail.replace(0, tail.size() - (CommandEnd::kMaxTail - kept.size()), kept);
 }
 
-void read_tail(Fd& fd, std::string& tail) {
+void read_tail(Fd& fd, std::string& tail, std::size_t most = 0) {
     std::array<char, 4096> buffer;
     for (int reads = 0; fd && reads < kMaxReads; ++reads) {
         const auto size = read(fd.get(), buffer.data(), buffer.size());
         if (size < 0 && errno == EAGAIN) return;
         if (size <= 0) return fd.reset();
-        append_tail(tail, {buffer.data(), static_cast<std::size_t>(size)});
+        append_tail(tail, {buffer.data(), static_cast<std::size_t>(size)}, most);
     }
 }
 
 }  // namespace
 
 struct Jobs::Job {
+    std::size_t max_output = 0;
     std::uint32_t id = 0;
     pid_t pid = 0;
     Fd output{};
@@ -154,6 +155,7 @@ void Jobs::start(std::uint32_t id, const Command& command, Time now) {
     job->id = id;
     job->started = now;
     job->deadline = now + command.timeout;
+    job->max_output = command.max_output;
     if (const auto launched = launch(*job, command); !launched) {
         const int error = launched.error().code.value();
         if (job->pid > 0) {  // it runs, but cannot be watched
@@ -200,7 +202,7 @@ void Jobs::kill(std::uint32_t id) {
 }
 
 void Jobs::read_outputs(Job& job) const {
-    read_tail(job.output, job.end.output);
+    read_tail(job.output, job.end.output, job.max_output);
     read_tail(job.errors, job.end.errors);
 }
 

@@ -16,9 +16,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                               return std::vector<SourceFile>{{path, text.substr(text.size() / 2)}};
                           }};
     (void)recognise(text);
-    for (const auto format : {Format::keepalived, Format::ldirectord, Format::ipvsadm}) {
+    for (const auto format : {Format::keepalived, Format::ldirectord, Format::ipvsadm, Format::haproxy}) {
         const auto imported = import_text(format, {"dir/file", text}, lvs::checkers::kinds(), options);
-        const auto loaded = lvs::config::parse(imported.toml, "f", lvs::checkers::kinds());
+        const auto loaded = lvs::config::parse(imported.toml, "f", lvs::checkers::kinds(),
+                                               [&options](const std::string& path) -> lvs::Result<std::string> {
+                                                   return options.read_files(path).front().text;
+                                               });
         LVS_ASSERT(loaded.config.has_value() == imported.is_valid);
         LVS_ASSERT(imported.is_valid || imported.needs_review());
     }

@@ -6,7 +6,7 @@
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace lvs::proxy;
-    Route route{{"", ""}, false, {{{lvs::IpAddress(), 80}, 1}}};
+    Route route{{}, {{{lvs::IpAddress(), 80}, 1}}};
     route.settings.server_protocol = lvs::model::ServerProtocol::http2;
     Rig rig(ServiceConfig(Mode::http, {route}));
     auto& client = rig.connect();

@@ -84,7 +84,7 @@ def test_the_manual_describes_each_key_once():
     for section in ("[server_template.NAME]", "[service_defaults]", "[server_defaults]"):
         (part,) = re.findall(rf'^\.SH "{re.escape(section)}"\n(.*?)^\.SH', page.replace("\\-", "-"), re.MULTILINE | re.DOTALL)
         assert "The keys are those of " in part and ".TP" not in part
-    assert "The keys are those of a server, without \\fBaddress\\fR and \\fBtemplate\\fR." in page
+    assert "The keys are those of a server, without \\fBaddress\\fR, \\fBsrv\\fR and \\fBtemplate\\fR." in page
     kinds = page.partition(".SH \"KINDS OF CHECKS\"")[2].partition("\n.SH ")[0]
     described = re.findall(r"^\.TP\n\.B (\S+)\n(.*)$", kinds, re.MULTILINE)
     assert len(described) > 30 and len(described) == len(set(described))

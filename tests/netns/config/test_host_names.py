@@ -60,47 +60,35 @@ def wait_log(director, text):
     wait_for(lambda: text in director.log(), 30, f"lvsd logs: {text}")
 
 
-def addresses_of(director, name):
-    """Every address that lvsd has taken for the name, in order."""
-    return re.findall(rf" {re.escape(name)} is ([0-9a-f.:]+)", director.log())
+def answers_for(director, name):
+    """Every answer that lvsd has taken for the name, in order."""
+    return re.findall(rf" {re.escape(name)} is (\d.*) sequence=", director.log())
 
 
-def test_many_lines_of_hosts_give_the_lowest_address_and_a_warning(node):
+def wait_addresses(director, name, addresses):
+    wait_for(lambda: set(director.servers(name)) == {f"{each}:80" for each in addresses}, 30, f"{name} has its {len(addresses)} servers")
+
+
+def test_each_line_of_hosts_gives_a_server(node):
     hosts = "".join(f"192.0.2.{n} pool1.example.org web{n}\n" for n in range(11, 25))
     director = Director(node, service("s", "pool1.example.org", "web20")).start(hosts=hosts)
-    wait_for(lambda: len(director.servers("s")) == 2, 20, "both names have an address")
-    assert set(director.servers("s")) == {"192.0.2.11:80", "192.0.2.20:80"}
-    wait_log(director, "pool1.example.org has 14 addresses, but a name is one server: lvsd uses only 192.0.2.11")
-    assert "web20 has" not in director.log()
+    wait_addresses(director, "s", [f"192.0.2.{n}" for n in range(11, 25)])
 
 
-def test_hundreds_of_rotating_records_give_one_server_that_stays(node):
+def test_hundreds_of_rotating_records_give_servers_that_stay(node):
     """The responses do not fit into a datagram. `short` changes with each reload, which shows that the lookups have ended."""
-    start_unbound(node, [f"pool.example.org. A 10.1.{n // 250}.{n % 250 + 1}" for n in range(600)]
-                  + [f"pool.example.org. AAAA 2001:db8::{n:x}" for n in range(1, 301)])
+    four, six = [f"10.1.{n // 250}.{n % 250 + 1}" for n in range(600)], [f"2001:db8::{n:x}" for n in range(0x1001, 0x1001 + 300)]
+    start_unbound(node, [f"pool.example.org. A {each}" for each in four] + [f"pool.example.org. AAAA {each}" for each in six])
     text = service("s", "pool.example.org", "short") + service("six", "pool.example.org", address=f"[{DIRECTOR.vip6}]:80")
     director = Director(node, text).start(hosts="", resolv_conf="nameserver 127.0.0.1\nsearch none.example one.example\n")
-    wait_for(lambda: len(addresses_of(director, "pool.example.org")) == 2, 30, "both families have an address")
-    assert sorted(addresses_of(director, "pool.example.org")) == ["10.1.0.1", "2001:db8::1"]
-    wait_log(director, "pool.example.org has 600 addresses")
-    wait_log(director, "short is 192.0.2.1")
+    wait_addresses(director, "s", [*four, "192.0.2.1"])
+    wait_addresses(director, "six", [f"[{each}]" for each in six])
     for domain, address in (("two", "192.0.2.2"), ("one", "192.0.2.1"), ("two", "192.0.2.2")):
         director.resolv_conf.write_text(f"nameserver 127.0.0.1\nsearch {domain}.example\n")
         director.accept(text)
-        wait_for(lambda: addresses_of(director, "short")[-1] == address, 20, "the new resolv.conf counts")
+        wait_for(lambda: answers_for(director, "short")[-1] == address, 20, "the new resolv.conf counts")
         wait_for(lambda: not resolvers(node), 20, "all lookups have ended")
-    assert len(addresses_of(director, "pool.example.org")) == 2
-    assert director.log().count("has 600 addresses") == 1
-
-
-def test_the_current_address_stays_when_a_lower_one_appears(node):
-    text = service("s", "web")
-    director = Director(node, text).start(hosts="192.0.2.9 web\n")
-    wait_log(director, "web is 192.0.2.9")
-    director.hosts.write_text("192.0.2.3 web\n192.0.2.9 web\n")
-    director.accept(text)
-    wait_log(director, "web has 2 addresses")
-    assert set(director.servers("s")) == {"192.0.2.9:80"}
+    assert len(answers_for(director, "pool.example.org")) == 2
 
 
 def test_an_ipv6_service_takes_no_ipv4_server(node):
@@ -136,7 +124,7 @@ def test_a_silent_name_server_is_passed_over_by_a_process_without_privileges(nod
         assert (int(status["CapPrm"], 16), int(status["NoNewPrivs"])) == (0, 1)
         query, sender = second.recvfrom(512)
         second.sendto(answer(query, [8, 7]), sender)  # this server has no TCP
-        wait_log(director, "web.example.org is 192.0.2.7")
+        wait_addresses(director, "s", ["192.0.2.7", "192.0.2.8"])
 
 
 @pytest.mark.full  # lvsd waits for only 3 s
@@ -161,7 +149,7 @@ def test_a_server_that_sends_a_few_addresses_by_udp_is_asked_by_tcp(node):
     with udp_socket(node, "127.0.0.1") as udp, node.in_namespace(lambda: socket.create_server(("127.0.0.1", 53))) as tcp:
         threading.Thread(target=serve, args=(udp, tcp), daemon=True).start()
         director = Director(node, service("s", "web.example.org")).start(hosts="", resolv_conf="nameserver 127.0.0.1\n")
-        assert wait_for(lambda: addresses_of(director, "web.example.org"), 20, "the name has an address") == ["192.0.2.1"]
+        wait_addresses(director, "s", [f"192.0.2.{n}" for n in range(1, 51)])
 
 
 @pytest.mark.long

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Imported configurations beside Debian's keepalived: the same master, the same priorities, the same programs with the
-same arguments; and the move of a pair as etc/doc/from-keepalived.md describes it."""
+same arguments; and the move of a pair as etc/doc/from-keepalived.md and from-haproxy.md describe it."""
 
 import os
 import re
@@ -23,7 +23,6 @@ LAB = {"size": "short"}
 
 DIRECTORS = topology.dr(directors=2, servers=0, clients=1)
 VIP = DIRECTORS.vip
-GUIDE = ROOT / "etc/doc/from-keepalived.md"
 BLOCK = re.compile(r"^```sh +(\S+)( until)?\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 
@@ -212,6 +211,7 @@ here={directory}
 ended() {{ while readlink /proc/$1/exe >/dev/null; do read -rt 0.02 <> <(:) || :; done; }}  # also as a zombie
 case "$*" in
 "disable --now keepalived") pid=$(cat $here/k.pid); kill $pid; ended $pid ;;
+"disable --now haproxy") pid=$(cat $here/haproxy.pid); kill $pid; ended $pid ;;
 "enable --now lvsd")
     setsid lvsd --config $here/lvsd.toml --socket $here/lvsd.sock --state-dir $here/state >> $here/lvsd.log 2>&1 & ;;
 *) echo "this stand-in does not know: systemctl $*" >&2; exit 1 ;;
@@ -239,7 +239,7 @@ class Holder:
         return spans
 
 
-def follow_the_guide(cluster):
+def follow_the_guide(cluster, guide):
     for name in ("d1", "d2"):
         node = cluster[name]
         tools = node.directory / "bin"
@@ -249,11 +249,11 @@ def follow_the_guide(cluster):
                                       f'exec lvsctl --socket {node.directory}/lvsd.sock "$@"\n')):
             (tools / tool).write_text(text)
             (tools / tool).chmod(0o755)
-    steps = BLOCK.findall(GUIDE.read_text())
+    steps = BLOCK.findall((ROOT / f"etc/doc/{guide}.md").read_text())
     assert [step[0] for step in steps] == ["d2", "d2", "d1", "d1"]
     for name, until, text in steps:
         node = cluster[name]
-        text = text.replace("/etc/keepalived/", f"{node.directory}/").replace("/etc/lvsd/", f"{node.directory}/")
+        text = re.sub("/etc/(keepalived|haproxy|lvsd)/", f"{node.directory}/", text)
         text = text.replace("lvsd --check", f"lvsd --check --config {node.directory}/lvsd.toml")
         command = ["bash", "-c", f"set -e\nexport PATH={node.directory}/bin:$PATH\n{text}"]
         if until:
@@ -276,7 +276,7 @@ def test_a_pair_moves_without_losing_the_address(cluster):
     wait_for(lambda: "Entering BACKUP STATE" in (d2.directory / "keepalived.log").read_text(), 20, "d2 is backup")
     wait_for(lambda: c1.run(["ping", "-c1", "-W1", VIP], check=False).returncode == 0, 20, "the client reaches the address")
     pings = c1.start("ping", ["ping", "-D", "-n", "-i", "0.02", VIP])
-    follow_the_guide(cluster)
+    follow_the_guide(cluster, "from-keepalived")
     replies = [float(time) for time in re.findall(r"^\[([\d.]+)\] 64 bytes", pings.output(), re.MULTILINE)]
     longest = max(later - earlier for earlier, later in zip(replies, replies[1:]))
     spans = sorted(span for holder in holders for span in holder.times())
@@ -286,3 +286,25 @@ def test_a_pair_moves_without_losing_the_address(cluster):
     # A new master sends its advert before it takes the address, and the old one lets go when it hears that.
     assert all(before[1] - after[0] < 0.1 for before, after in zip(spans, spans[1:]))
     assert_healthy({node: (node.directory / "lvsd.toml", partial(lvsctl, node)) for node in (d1, d2)})
+
+
+@pytest.mark.full
+def test_a_pair_with_haproxy_moves_under_traffic(make_cluster):
+    cluster = make_cluster(topology.dr(directors=2, servers=1, clients=1))
+    directors, server = (cluster["d1"], cluster["d2"]), cluster["s1"]
+    server.run(["ip", "address", "flush", "dev", "lo", "scope", "global"])
+    server.serve("web", "0.0.0.0:80")
+    for node, priority in zip(directors, (101, 100)):
+        (node.directory / "haproxy.cfg").write_text("defaults\n mode http\n timeout connect 5s\n timeout client 30s\n timeout server 30s\n"
+                                                    f"listen web\n bind :80\n option httpchk GET /healthz\n server one {server.address()}:80 check\n")
+        node.run(["haproxy", "-D", "-p", node.directory / "haproxy.pid", "-f", node.directory / "haproxy.cfg"])
+        Keepalived(node, "vrrp_track_process proxy {\n process haproxy\n weight 2\n}\n" + instance(priority, "track_process {\n proxy\n }")).start()
+    wait_for(lambda: [VIP in node.addresses() for node in directors] == [True, False], 20, "d1 is master")
+    requests = cluster["c1"].start("requests", ["bash", "-c", f"while :; do curl -sf -o /dev/null -m 0.2 http://{VIP}/ && echo $EPOCHREALTIME; sleep 0.02; done"])
+    wait_for(requests.output, 20, "HAProxy serves the client")
+    follow_the_guide(cluster, "from-haproxy")
+    served = len(requests.output().split())
+    wait_for(lambda: len(requests.output().split()) > served + 10, 20, "lvsd serves the client")
+    times = [float(each) for each in requests.output().split()]
+    assert max(later - earlier for earlier, later in zip(times, times[1:])) <= 1
+    assert_healthy({node: (node.directory / "lvsd.toml", partial(lvsctl, node)) for node in directors})

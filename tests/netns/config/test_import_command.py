@@ -39,7 +39,7 @@ def test_the_exit_status_says_whether_something_needs_a_look(tmp_path):
 
 def test_the_file_of_another_program_is_refused(tmp_path):
     source = tmp_path / "other.cfg"
-    for text in ("global\n  daemon\nlisten web\n  bind :80\n", "http {\n  server {\n  }\n}\n", "PATH=/bin\n", "-P INPUT DROP\n"):
+    for text in ("http {\n  server {\n  }\n}\n", "PATH=/bin\n", "-P INPUT DROP\n"):
         source.write_text(text)
         done = run("lvsctl", "import", source)
         assert (done.returncode, done.stdout) == (1, "") and "expected a keepalived.conf" in done.stderr, text

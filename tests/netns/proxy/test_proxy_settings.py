@@ -346,7 +346,7 @@ def test_metrics_status_trace_and_log(cluster):
     expiry = float(re.search(r"^lvsd_certificate_expiry_timestamp_seconds\S+ (\S+)", metrics(director), re.MULTILINE)[1])
     assert round((expiry - time.time()) / 86400) == 10
     assert lvsctl(director, "trace", "https://WWW.example.org./api/x?y").splitlines()[1:] == [
-        "Route *.org/api/: its wildcard is the closest to the host, and it has the longest beginning of the path.",
+        "Route *.org/api/: its wildcard has the host, and it has a beginning of the path.", "  not *: it matches, but its host is less specific",
         f"It goes to {S2}:80.", f"  {S2}:80: gets 1 of 1"]
     assert f"{S1}:80: gets 1 of 2" in lvsctl(director, "trace", "http://a.org/api")
 

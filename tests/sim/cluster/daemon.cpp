@@ -354,9 +354,10 @@ void Daemon::resolve(const LookUp& lookup) {
     const auto delay = world_.dns_fails ? world_.delay(kLookupTimeout) : world_.delay(100ms);
     after(delay, [this, key = lookup.key, number = ++lookups_[lookup.key]] {
         if (lookups_[key] != number) return;
-        const auto found = world_.dns.find(key.first);
+        const auto found = world_.dns.find(key.name);
         runner::CommandEnd end{.number = static_cast<int>(runner::LookupStatus::no_answer)};
-        if (!world_.dns_fails && found != world_.dns.end()) end = {.output = runner::print_choice({found->second})};
+        if (!world_.dns_fails && found != world_.dns.end())
+            end = {.output = runner::print_answer({{{found->second}}, 30})};
         handle(Resolved{key, end});
     });
 }

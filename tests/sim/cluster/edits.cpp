@@ -88,12 +88,19 @@ std::string edit_routes(model::VirtualService& service, Random& random) {
         pick(random, service.servers).tier ^= 1U;
         return "tier of a server of a route";
     }
+    if (random.chance(30)) {
+        auto& route = pick(random, routes);
+        route.scheduler = random.chance(50) ? "wlc" : "mh";
+        route.rules.rate_limit.rate = random.chance(50) ? "5/s" : "";
+        service.passive_check = random.chance(50);
+        return "rules of a route";
+    }
     if (routes.size() == 2) {
         std::swap(routes.front().servers, routes.back().servers);
         return "swap the servers of the routes";
     }
     if (routes.front().servers.empty()) return "nothing";
-    routes.emplace_back().path = "/api/";
+    routes.emplace_back().match.paths = {"/api/"};
     routes.back().servers = {routes.front().servers.back()};
     return "add a route";
 }
@@ -142,16 +149,17 @@ std::string edit_service(model::Config& config, model::VirtualService& service, 
             service.more.empty() ? std::vector{virtual_address(random.between(0, 5))} : std::vector<Endpoint>();
     if (choice == 3 && service.has_routes()) {
         service.routes.clear();
+        service.passive_check = false;
     } else if (choice == 3 && random.chance(30)) {
         service.forward = service.is_proxied() ? model::Forward::nat : model::Forward::proxy;
-    } else if (choice == 3 && std::ranges::all_of(service.servers, &std::string::empty, &model::RealServer::host)) {
+    } else if (choice == 3) {
         for (auto& route = service.routes.emplace_back(); const auto& server : service.servers)
-            route.servers.push_back(server.address);
-        if (random.chance(50)) service.routes.back().settings.sticky_cookie = "to";
+            route.servers.emplace_back(server.address, server.host);
+        if (random.chance(50)) service.routes.back().action.sticky_cookie = "to";
         if (service.servers.size() > 1 && random.chance(50)) {  // a route with only a backup server
             service.servers.back().tier = 1;
-            service.routes.emplace_back().path = "/api/";
-            service.routes.back().servers = {service.servers.back().address};
+            service.routes.emplace_back().match.paths = {"/api/"};
+            service.routes.back().servers = {service.routes.front().servers.back()};
         }
     }
     if (choice == 4) pick(random, config.services).more.push_back(std::get<Endpoint>(service.match));

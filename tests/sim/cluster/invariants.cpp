@@ -36,7 +36,7 @@ bool is_plain(const model::VirtualService& service, const model::RealServer& ser
 
 // A real server may take the place of the sorry server.
 void add_route(std::set<std::string>& out, const Host& host, const Endpoint& address, const proxy::Route& route) {
-    const auto name = fmt::format("HTTP {}{} on d{}", to_string(address), route.match.path, host.number);
+    const auto name = fmt::format("HTTP {}{} on d{}", to_string(address), name_of(route.match), host.number);
     for (const auto& member : route.servers) {
         if (member.weight == 0) continue;  // it drains
         out.insert(name);
@@ -49,13 +49,13 @@ void add_route(std::set<std::string>& out, const Host& host, const Endpoint& add
 // With a quorum of 1, a route sends new clients to its healthy servers of the lowest tier, whatever other routes have.
 // Only a route with a cookie has a server without weight, and only while that server drains.
 bool has_right_servers(const model::VirtualService& service, const state::Service& shown, const proxy::Route& route,
-                       const std::vector<Endpoint>& servers) {
+                       const std::vector<model::RouteServer>& servers) {
     std::map<std::uint8_t, std::set<Endpoint>> healthy;  // by tier
-    for (const auto& address : servers) {
+    for (const Endpoint& address : servers) {
         const auto& server = *std::ranges::find(shown.servers, address, &state::Server::address);
         const auto member = std::ranges::find(route.servers, address, &proxy::Member::address);
         const bool has_sessions = member != route.servers.end() && member->weight == 0;
-        if (has_sessions != (server.reason.contains("sticky sessions") && !route.settings.sticky_cookie.empty()))
+        if (has_sessions != (server.reason.contains("sticky sessions") && !route.action.sticky_cookie.empty()))
             return false;
         if (server.state != model::ServerState::up && server.state != model::ServerState::standby) continue;
         if (!server.overrides.empty()) return true;  // it has another weight
@@ -343,7 +343,7 @@ void World::check_settled(Host& host) {
     const auto& desired = host.daemon->desired();
     model::HostAddresses addresses;
     for (const auto& [name, address] : dns)
-        addresses.emplace(model::HostKey{name, Family::ipv4}, address);
+        addresses[{name, Family::ipv4}] = {{address}};
     engine::Engine fresh;
     engine::Changes changes;
     fresh.restore({}, desired.handoff->overrides, {});

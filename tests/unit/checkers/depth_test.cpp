@@ -6,9 +6,9 @@
 
 #include <cerrno>
 
-#include "checkers/http/regex.hpp"
 #include "checkers/kinds/icmp_message.hpp"
 #include "checkers/tls/tls_sessions.hpp"
+#include "lvsd/base/regex.hpp"
 #include "probe_helper.hpp"
 #include "tls_server.hpp"
 

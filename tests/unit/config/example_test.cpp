@@ -27,11 +27,15 @@ bool is_switched_off(const std::string& line) {
     return line.size() > 1 && line[0] == '#' && line[1] != ' ';
 }
 
+Result<std::string> any_text(const std::string& /*path*/) {
+    return "text";
+}
+
 Loaded parse_lines(const std::vector<std::string>& lines) {
     std::string text;
     for (const auto& line : lines)
         text += line + '\n';
-    auto loaded = parse(text, "etc/lvsd.toml", test::kKinds);
+    auto loaded = parse(text, "etc/lvsd.toml", test::kKinds, any_text);
     for (const auto& diagnostic : loaded.diagnostics)
         ADD_FAILURE() << to_string(diagnostic);
     return loaded;
@@ -50,7 +54,7 @@ TEST(Example, ParsesWithEverySettingOn) {
         if (is_switched_off(line)) line.erase(0, 1);
     const auto loaded = parse_lines(lines);
     ASSERT_TRUE(loaded.config);
-    EXPECT_EQ(loaded.config->services.size(), 12U);
+    EXPECT_EQ(loaded.config->services.size(), 13U);
 }
 
 TEST(Example, ParsesWithEachSettingOn) {
@@ -113,7 +117,7 @@ TEST(Example, OfEveryKeyInTheTables) {
         tried("virtual_router", key, text);
     }
     for (const auto& key : sections()[3].keys) {
-        const std::string address = key.key == "address" ? "" : "address = '10.0.0.1:80', ";
+        const std::string address = key.key == "address" || key.key == "srv" ? "" : "address = '10.0.0.1:80', ";
         tried("server", key,
               fmt::format("[virtual_service.s]\naddress = '192.0.2.1:80'\nservers = [{{ {}{} = {} }}]\n", address,
                           key.key,
@@ -159,16 +163,31 @@ TEST(Example, OfEveryItemOfARouter) {
         }
 }
 
+// The keys that a key of a route needs, in a route or in its service.
+std::string_view needed_by(std::string_view key) {
+    if (key == "server_client_key") return "server_tls = true\nserver_client_certificate = '/a'\n";
+    if (key.starts_with("server_") && key != "server_tls" && key != "server_protocol") return "server_tls = true\n";
+    return key.starts_with("rate_limit_") ? "rate_limit = '1/s'\n" : key == "hash_by" ? "scheduler = 'mh'\n" : "";
+}
+
 TEST(Example, OfEveryKeyOfARouteOfAService) {
+    const std::string servers = "servers = ['10.0.0.1:80']\n";
+    const std::map<std::string_view, std::string> company{{"redirect", ""},
+                                                          {"respond", ""},
+                                                          {"group", ""},
+                                                          {"servers", ""},
+                                                          {"webroot", "path = '/a/'\n"},
+                                                          {"body", "respond = 200\n"},
+                                                          {"redirect_status", "redirect = '/'\n"},
+                                                          {"strip_prefix", servers + "path = '/a/'\n"},
+                                                          {"exact_host", servers + "host = 'a'\n"}};
     for (const auto& key : model::http_route_members().keys()) {
-        auto company =
-            key.key == "redirect" || key.key == "group" || key.key == "servers" ? "" : ", servers = ['10.0.0.1:80']";
-        if (key.key == "webroot") company = ", path = '/a/'";
         const auto text = fmt::format(
-            "[virtual_service.s]\naddress = '192.0.2.1:80'\nroutes = [{{ {} = {}{} }}]\n[server_group.web]\nservers = "
-            "['10.0.0.2:80']\n",
-            key.key, key.example, company);
-        for (const auto& diagnostic : parse(text, "example", test::kKinds).diagnostics)
+            "[server_group.web]\nservers = ['10.0.0.2:80']\n[virtual_service.s]\naddress = "
+            "'192.0.2.1:80'\n{}[[virtual_service.s.routes]]\n{} = {}\n{}{}",
+            key.key == "require_client_certificate" ? "certificates = ['/a']\nclient_ca = '/b'\n" : "", key.key,
+            key.example, company.contains(key.key) ? company.at(key.key) : servers, needed_by(key.key));
+        for (const auto& diagnostic : parse(text, "example", test::kKinds, any_text).diagnostics)
             ADD_FAILURE() << to_string(diagnostic) << "\n" << text;
     }
 }
@@ -209,7 +228,11 @@ TEST(Example, OfEveryServiceKey) {
         {"one_packet", "address = '192.0.2.1:53'\nprotocol = 'udp'\n"},
     };
     for (const auto& row : model::proxy_rows())
-        company[row.key.key] = "address = '192.0.2.1:443'\nroutes = [{ servers = ['10.0.0.1:80'] }]\n";
+        company[row.key.key] = "address = '192.0.2.1:443'\nroutes = [{ servers = ['10.0.0.1:80'] }]\n" +
+                               std::string(needed_by(row.key.key));
+    company["client_ca"] += "certificates = ['/a']\n";
+    for (const auto key : {"client_certificate", "require_client_certificate"})
+        company[key] += "certificates = ['/a']\nclient_ca = '/b'\n";
     company["access_log_file"] += "access_log = 'text'\n";
     company["acme"] = "address = '192.0.2.1:443'\nroutes = [{ host = 'a.example.org', servers = ['10.0.0.1:80'] }]\n";
     const auto table = [](std::string_view key) {
@@ -225,7 +248,7 @@ TEST(Example, OfEveryServiceKey) {
             fmt::format("{}[virtual_service.s]\n{}{} = {}\n", table(key.key),
                         with == company.end() ? "address = '192.0.2.1:80'\n" : with->second, key.key, key.example) +
             fmt::format(kAround, name);
-        for (const auto& diagnostic : parse(text, "example", test::kKinds).diagnostics)
+        for (const auto& diagnostic : parse(text, "example", test::kKinds, any_text).diagnostics)
             ADD_FAILURE() << to_string(diagnostic) << "\n" << text;
     }
 }

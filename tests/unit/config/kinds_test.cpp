@@ -95,9 +95,9 @@ TEST(Kinds, TheExampleFileUsesThem) {
     for (std::string line; std::getline(in, line);)
         text += (line.size() > 1 && line[0] == '#' && line[1] != ' ' ? line.substr(1) : line) + "\n";
     EXPECT_EQ(errors_of(text), "");
-    const auto config = parse(text, "f", checkers::kinds()).config;
+    const auto config = parse(text, "f", checkers::kinds(), read_any).config;
     ASSERT_TRUE(config);
-    EXPECT_EQ(parse(print_effective(*config, checkers::kinds()), "f", checkers::kinds()).config, config);
+    EXPECT_EQ(parse(print_effective(*config, checkers::kinds()), "f", checkers::kinds(), read_any).config, config);
 }
 
 TEST(Kinds, CommonKeysReachTheCheck) {

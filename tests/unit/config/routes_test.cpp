@@ -5,6 +5,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <map>
+
 #include "lvsd/config/value.hpp"
 #include "tests/unit/config/kinds.hpp"
 
@@ -53,10 +55,10 @@ TEST(Routes, AreReadAndPrinted) {
     const auto& service = loaded.config->services.front();
     EXPECT_TRUE(service.is_proxied());
     ASSERT_EQ(service.routes.size(), 3U);
-    EXPECT_EQ(service.routes[0].host, "www.example.org");
+    EXPECT_THAT(service.routes[0].match.hosts, ElementsAre("www.example.org"));
     EXPECT_THAT(service.routes[0].servers, ElementsAre(at("10.0.0.1:80"), at("10.0.0.2:8080")));
     EXPECT_THAT(service.routes[1].servers, ElementsAre(at("10.0.0.1:80"), at("10.0.0.3:80"), at("10.0.0.4:80")));
-    EXPECT_EQ(service.routes[2].redirect, Redirect::https);
+    EXPECT_EQ(service.routes[2].action.redirect, "https");
     ASSERT_EQ(service.servers.size(), 4U) << "each server once";
     EXPECT_EQ(service.servers[3].weight, Weight::of(7));
     EXPECT_EQ(service.servers[0].checks.size(), 1U);
@@ -81,9 +83,11 @@ TEST(Routes, HaveClearErrors) {
     refused("{ host = 'a.org:80', servers = ['10.0.0.1:80'] }", "without a port");
     refused("{ path = 'api', servers = ['10.0.0.1:80'] }",
             "5:20: `path` is \"api\", expected a path that begins with \"/\"");
-    refused("{ host = 'a.org' }", "5:11: this route needs one of `servers`, `group`, `redirect` and `webroot`");
+    refused("{ host = 'a.org' }",
+            "5:11: this route needs one of `servers`, `group`, `redirect`, `respond` and `webroot`");
     refused("{ host = 'a.org', group = 'nobody' }", "there is no [server_group.nobody]");
-    refused("{ redirect = 'https', servers = ['10.0.0.1:80'] }", "`redirect` and servers cannot be used together");
+    refused("{ redirect = 'https', servers = ['10.0.0.1:80'] }",
+            "only one of servers, `redirect`, `respond` and `webroot`");
     refused(one + ", " + one, "the route on line 5 is for the same requests");
     refused("{ servers = ['10.0.0.1:80', '10.0.0.1:80'] }", "server 10.0.0.1:80 is twice in this route");
     refused(one + ", { host = 'a', servers = [{ address = '10.0.0.1:80', weight = 2 }] }",
@@ -98,8 +102,11 @@ TEST(Routes, HaveClearErrors) {
     refused("{ servers = ['[2001:db8::1]:80'] }", "`transparent` needs servers of the service's IP version",
             "transparent = true");
     refused("{ webroot = '/a' }", "`webroot` needs a `path` that ends with a slash");
-    refused("{ path = '/', webroot = '/a', group = 'web' }", "`webroot` cannot be used together with servers");
-    refused("{ sni = 'a.org', group = 'web', sticky_cookie = 'a' }", "this route passes no HTTP to servers");
+    refused("{ path = '/', webroot = '/a', group = 'web' }",
+            "only one of servers, `redirect`, `respond` and `webroot`");
+    refused("{ sni = 'a.org', group = 'web', sticky_cookie = 'a' }",
+            "`sni` cannot be used together with `sticky_cookie`");
+    refused("{ respond = 200, timeout = '1s' }", "this route passes no HTTP to servers");
     refused("{ group = 'web', set_headers = ['X-A'] }", "`set_headers` contains \"X-A\", expected \"Name: value\"");
     refused("{ group = 'web', add_headers = [\"X-A: 1\\n\"] }", "expected one line");
     refused("{ group = 'web', remove_headers = ['Host'] }", "writes this header itself");
@@ -110,6 +117,102 @@ TEST(Routes, HaveClearErrors) {
                 HasSubstr("3:14: `access_log` needs `routes`"));
     EXPECT_THAT(errors_of("[virtual_service.s]\nfwmark = 7\nroutes = [{ servers = ['10.0.0.1:80'] }]\n"),
                 HasSubstr("`routes` needs `address` instead of `fwmark`"));
+}
+
+TEST(Routes, RefuseWrongValuesOfTheirRules) {
+    for (const auto& [keys, why] : std::map<std::string, std::string>{
+             {"path_regex = '(a'", "is not a valid regular expression"},
+             {"header = 'A B'", "`header` has \"A B\", expected"},
+             {"method = 'get'", "expected a method in capitals"},
+             {"allow = ['10.0.0.0/8', 'office']", "5:51: `allow` contains \"office\", expected an address"},
+             {"rate_limit = '100'", "such as \"100/10s\""},
+             {"rate_limit_by = 'path'", "`rate_limit_by` needs `rate_limit`"},
+             {"set_headers = ['A: ${ip}']", "expected one of the variables ${client}"},
+             {"path_regex = '/(a)', rewrite = '/$1'", "write ${1} for a group"},
+             {"path_regex = '/(a)', rewrite = '/${2}'", "with that many groups"},
+             {"strip_prefix = true", "`strip_prefix` needs `path` or `path_prefix`"},
+             {"server_name = 'a'", "`server_name` needs `server_tls = true`"},
+             {"hash_by = 'path'", "`hash_by` needs `scheduler = \"mh\"`"},
+             {"require_client_certificate = true", "needs `client_ca` in the service"},
+             {"error_pages = ['/503.html']", "expected a status from 400 to 599 and its page"}}) {
+        const auto told = errors_of(with("{ group = 'web', " + keys + " }"));
+        EXPECT_THAT(told, HasSubstr(why));
+        EXPECT_EQ(std::ranges::count(told, '\n'), 1) << told;
+    }
+    EXPECT_THAT(errors_of(with("{ group = 'web', deny = '10.0.0.1' }", "late_binding = 'on'")),
+                HasSubstr("does not work with `allow` or `deny` in a route"));
+    EXPECT_THAT(errors_of(with("{ servers = [{ srv = '_a._tcp.b', weight = 2 }] }")),
+                HasSubstr("`srv` and `weight` cannot be used together"));
+}
+
+TEST(Routes, WarnIfTheyCanNeverMatch) {
+    const auto warnings = [](const std::string& routes) {
+        std::string out;
+        const auto loaded = parse(with(routes, "check = 'tcp'"), "f", test::kKinds);
+        EXPECT_TRUE(loaded.config) << errors_of(with(routes));
+        for (const auto& each : loaded.warnings)
+            out += each.message + '\n';
+        return out;
+    };
+    const auto both = [&](const std::string& first, const std::string& second) {
+        return warnings("{ respond = 200, " + first + " }, { respond = 200, " + second + " }");
+    };
+    EXPECT_THAT(both("path = '/v2/*'", "path = '/b'"),
+                HasSubstr("* is no wildcard here; write `path_prefix = \"/v2/\"`"));
+    EXPECT_THAT(both("path = '/a//%62/'", "path = '/b'"), HasSubstr("paths are normalised; write \"/a/b/\""));
+    EXPECT_THAT(both("path = '/a?b'", "path = '/b'"), HasSubstr("can never match"));
+    EXPECT_THAT(both("path = '/a/', priority = 1", "host = 'x.a.org', path = '/a/b'"),
+                HasSubstr("the route on line 5 gets all its requests"));
+    EXPECT_THAT(both("method = ['GET', 'PUT']", "method = 'GET'"), HasSubstr("gets all its requests"));
+    EXPECT_THAT(both("host = ['a', 'b']", "host = 'b'"), HasSubstr("gets all its requests"));
+    EXPECT_EQ(both("method = 'GET'", "method = ['GET', 'PUT']"), "");
+    const std::string detour =
+        "{ path = '/admin/', allow = '10.0.0.1', group = 'web' }, { path = '/api/', group = 'web', ";
+    EXPECT_THAT(warnings(detour + "strip_prefix = true }"), HasSubstr("takes /api/admin/ to /admin/ of its servers"));
+    EXPECT_EQ(warnings(detour + "strip_prefix = true }, { path = '/api/admin/', respond = 404 }"), "");
+    EXPECT_EQ(warnings(detour + "rewrite = '/v2/' }"), "");
+    EXPECT_EQ(both("path_prefix = '/.'", "path = '/.git/'"), "");
+    EXPECT_EQ(both("path = '/a/'", "path = '/a/', client = '10.0.0.0/8'"), "");
+}
+
+TEST(Routes, InheritFromTheirServiceAndArePrintedAsTheyWereRead) {
+    const ReadFile read = [](const std::string& path) -> Result<std::string> {
+        return path == "/office" ? "# ours\n10.1.2.3/8\r\n2001:db8::1\n" : "text";
+    };
+    const auto text = with(
+        "{ host = ['a.org', '*.b.org'], path_prefix = '/a', client = '/office', timeout = '1m', scheduler = 'wrr', "
+        "server_tls = false, group = 'web', check = 'http' },"
+        "{ name = 'rest', servers = ['10.0.0.3:80', { address = 'web:80', resolve = 'follow', checks = [] }, { srv = "
+        "'_a._tcp.b' }], error_pages = ['503: /a.json'] },"
+        "{ path = '/b', checks = [], group = 'web' }",
+        "timeout = '5s'\nscheduler = 'mh'\nserver_tls = true\nserver_ca = '/ca'\ncheck = 'tcp'\nallow = ['/office', "
+        "'10.9.0.0/16']");
+    const auto loaded = parse(text, "f", test::kKinds, read);
+    ASSERT_TRUE(loaded.config) << to_string(loaded.diagnostics.at(0));
+    const auto& service = loaded.config->services.at(0);
+    EXPECT_THAT(service.proxy.rules.allow.sorted,
+                ElementsAre(*parse_prefix("10.0.0.0/8"), *parse_prefix("2001:db8::1")));
+    EXPECT_EQ(service.routes[0].settings.timeout, std::chrono::minutes(1));
+    EXPECT_EQ(service.routes[1].settings, service.route_settings);
+    EXPECT_EQ(service.routes[1].scheduler, "mh");
+    EXPECT_EQ(service.servers.at(0).checks.size(), 2U) << "it has those of all its routes";
+    EXPECT_EQ(service.routes[1].servers.at(0).checks.value().at(0).kind, "tcp");
+    for (const auto& printed :
+         {print_effective(*loaded.config, test::kKinds), print_brief(*loaded.config, test::kKinds, {})})
+        EXPECT_EQ(parse(printed, "printed", test::kKinds, read).config, loaded.config) << printed;
+}
+
+TEST(Routes, NameTheKeysWhoseFilesHaveChanged) {
+    const auto service_with = [](std::string content) {
+        const ReadFile read = [&content](const std::string& /*path*/) -> Result<std::string> { return content; };
+        return parse(with("{ group = 'web', deny = '/blocked' }"), "f", test::kKinds, read)
+            .config.value()
+            .services.at(0);
+    };
+    const auto before = service_with("10.0.0.1");
+    EXPECT_EQ(to_string(changed_keys(&before, service_with("10.0.0.2"), test::kKinds).at(0)),
+              "route *: deny: the former file -> the changed file");
+    EXPECT_TRUE(changed_keys(&before, service_with("10.0.0.1 # a comment"), test::kKinds).empty());
 }
 
 TEST(TcpProxy, IsReadAndPrinted) {
@@ -164,11 +267,11 @@ TEST(TcpProxy, HasClearErrors) {
 }
 
 TEST(Routes, WarnOfSettingsOfIpvs) {
-    const auto loaded = parse(with("{ servers = ['10.0.0.1:80'] }", "scheduler = 'rr'"), "f", test::kKinds);
+    const auto loaded = parse(with("{ servers = ['10.0.0.1:80'] }", "tunnel = 'gre'"), "f", test::kKinds);
     ASSERT_TRUE(loaded.config);
     ASSERT_EQ(loaded.warnings.size(), 1U);
     EXPECT_THAT(to_string(loaded.warnings.front()),
-                HasSubstr("6:13: `scheduler` has no effect on a service with `routes`"));
+                HasSubstr("6:10: `tunnel` has no effect on a service with `routes`"));
 }
 
 }  // namespace

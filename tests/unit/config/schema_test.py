@@ -30,6 +30,7 @@ class Validator:
             case "type": return is_type(value, argument)
             case "enum": return value in argument
             case "anyOf": return any(self.check(one, value) for one in argument)
+            case "oneOf": return sum(self.check(one, value) for one in argument) == 1
             case "pattern": return not isinstance(value, str) or re.search(argument, value) is not None
             case "minLength": return not isinstance(value, str) or len(value) >= argument
             case "maxLength": return not isinstance(value, str) or len(value) <= argument

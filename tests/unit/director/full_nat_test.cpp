@@ -75,9 +75,9 @@ TEST_F(FullNatTest, TheKernelsModuleGetsRulesOrLeavesItToTheProxy) {
     facts_.module = Module::stock;
     EXPECT_THAT(resolve(file(kVip, "", "192.0.2.11")), testing::HasSubstr("nftables"));
     EXPECT_THAT(config_.services[0].servers[0].sources, testing::IsEmpty());
-    EXPECT_THAT(ipvs::nft_script(result_.source_nat),
+    EXPECT_THAT(ipvs::nft_table(result_.source_nat),
                 testing::HasSubstr("192.0.2.10 . 80 . 192.0.2.11 : goto source_0"));
-    EXPECT_THAT(ipvs::nft_script(result_.source_nat), testing::HasSubstr("{ 192.0.2.10 . 80 } masquerade"));
+    EXPECT_THAT(ipvs::nft_table(result_.source_nat), testing::HasSubstr("{ 192.0.2.10 . 80 } masquerade"));
     EXPECT_THAT(resolve(file(kVip, "proxy_protocol = 'v2'")), testing::StartsWith("lvsd-proxy serves it"));
     EXPECT_TRUE(config_.services[0].is_proxied());
     facts_.module = Module::ours;

@@ -27,7 +27,9 @@ Handoff full_handoff() {
     out.sync_daemons[ipvs::SyncRole::backup] = {.interface = "eth1", .id = 51};
     out.sysctls["sloppy_tcp"] = "0";
     out.proxies = {{1234, 99}};
-    out.hosts.emplace(model::HostKey{"s1.example", Family::ipv4}, kServer.second.address);
+    out.hosts[{"s1.example", Family::ipv4}] = {{kServer.second.address}, {*IpAddress::parse("10.9.9.9")}};
+    out.hosts[{"_http._tcp.example", Family::ipv4, true}] = {{kServer.second.address, 8080, 10, 5, "s1.example"}};
+    out.filters_clients = true;
     return out;
 }
 

@@ -38,7 +38,7 @@ const std::set<std::string> kOfSituations{
     "service.resolve",       "service.late_binding",   "service.passive_check",
     "announce.hold_down",    "service.added_servers"};
 // These cannot change alone: they name other sections, or need other servers.
-const std::set<std::string> kNotAlone{"route.group", "route.redirect", "server.template", "service.family",
+const std::set<std::string> kNotAlone{"route.group", "server.srv", "server.template", "service.family",
                                       "service.groups"};
 
 struct Section {
@@ -62,6 +62,9 @@ std::vector<Section> sections() {
         "'10.0.0.1:80'\n";
     const std::string tunnel = "forward = 'tun'\ntunnel = 'gue'\ntunnel_port = 9\nupper_threshold = 5000\n";
     const auto all = router + service + servers + check, route = service + "[[virtual_service.s.routes]]\n";
+    const std::string clients = "certificates = ['/a.pem']\nclient_ca = '/ca.pem'\n";
+    const std::string rules =
+        "scheduler = 'mh'\nrate_limit = '1/s'\nserver_tls = true\nserver_client_certificate = '/a.pem'\n";
     const auto with = [&](const std::string& keys) {
         return router + second + "[announce]\ntable = 9\n" + keys + "\n@";
     };
@@ -84,18 +87,24 @@ std::vector<Section> sections() {
           with(service + servers + tunnel + check), with(service + servers + checks), with(service + routes + check),
           with(service + servers + "scheduler = 'mh'"), with(service + servers + "forward = 'fullnat'"),
           with(service + servers + "persistence = '1m'"), with(service + servers + "protocol = 'udp'"),
-          with(service + servers + "active = 'master'\nrouter = 'r'"),
+          with(service + servers + "active = 'master'\nrouter = 'r'"), with(service + routes + clients + rules),
           with(service + routes + "certificates = ['/a.pem']\naccess_log = 'text'\naccess_log_file = '/var/log/a'"),
           "[acme]\naccept_terms = true\n" + service +
               "routes = [{ host = 'a.example.org', servers = ['10.0.0.1:80'] }]\n@",
           with(service + check + "select = 'one'\nservers = [{ address = '10.0.0.1:80', tier = 1 }, '10.0.0.2:80']"),
           with(name + servers + "fwmark = 99"), with(name + servers + "addresses = ['192.0.2.1:80']")}},
-        {"server", model::server_members(), {service + checks + server + tunnel + "@"}},
+        {"server",
+         model::server_members(),
+         {service + checks + server + tunnel + "@",
+          route + "sticky_cookie = 's'\n[[virtual_service.s.routes.servers]]\naddress = '10.0.0.1:80'\n@"}},
         {"check", model::check_members(), {service + servers + "[virtual_service.s.check]\nkind = 'tcp'\n@"}},
         {"route",
          model::http_route_members(),
          {route + "servers = ['10.0.0.1:80']\n@", route + "path = '/a/'\nredirect = 'https'\n@",
-          route + "path = '/a/'\nwebroot = '/www'\n@"}}};
+          route + "path = '/a/'\nwebroot = '/www'\n@", route + "respond = 200\n@",
+          route + "host = 'a'\npath = '/a/'\nservers = ['10.0.0.1:80']\n" + rules + "@",
+          service + clients + "[[virtual_service.s.routes]]\nrespond = 200\n@",
+          service + check + "[[virtual_service.s.routes]]\nservers = ['10.0.0.1:80']\n@"}}};
 }
 
 // The text with this value of the key, in place of another one.

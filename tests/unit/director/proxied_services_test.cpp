@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/director/proxied_services.hpp"
+#include "lvsd/director/proxy/proxied_services.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -14,9 +14,9 @@ using engine::server;
 const Endpoint kOne = *parse_endpoint("10.0.0.1:80"), kTwo = *parse_endpoint("10.0.0.2:80"),
                kSorry = *parse_endpoint("10.0.0.9:80");
 
-model::HttpRoute route(const std::string& host, std::vector<Endpoint> servers) {
+model::HttpRoute route(const std::string& host, std::vector<model::RouteServer> servers) {
     model::HttpRoute out;
-    out.host = host;
+    if (!host.empty()) out.match.hosts = {host};
     out.servers = std::move(servers);
     return out;
 }
@@ -25,7 +25,7 @@ struct Proxied : testing::Test {
     Proxied() {
         auto service_config = engine::service("site", engine::kVip, {server("10.0.0.1:80", 3), server("10.0.0.2:80")});
         service_config.routes = {route("a.org", {kOne}), route("", {kOne, kTwo}), route("b.org", {})};
-        service_config.routes[2].redirect = model::Redirect::https;
+        service_config.routes[2].action.redirect = "https";
         service_config.sorry_server = server("10.0.0.9:80", 1, {});
         engine_.configure(
             now_,
@@ -62,10 +62,10 @@ TEST_F(Proxied, HaveTheWeightsOfTheEngine) {
     EXPECT_FALSE(all.is_starting);
     EXPECT_EQ(all.addresses, std::vector{*parse_endpoint(engine::kVip)});
     ASSERT_EQ(all.routes.size(), 3U);
-    EXPECT_EQ(all.routes[0].match.host, "a.org");
+    EXPECT_EQ(all.routes[0].match.hosts, std::vector<std::string>{"a.org"});
     EXPECT_EQ(all.routes[0].servers, (Members{{kOne, 3}}));
     EXPECT_EQ(all.routes[1].servers, (Members{{kOne, 3}, {kTwo, 1}}));
-    EXPECT_TRUE(all.routes[2].redirects);
+    EXPECT_EQ(all.routes[2].action.redirect, "https");
     EXPECT_TRUE(all.routes[2].servers.empty());
 }
 
@@ -82,7 +82,7 @@ struct ProxiedRoutes : Proxied {
         site().servers = {server("10.0.0.1:80"), server("10.0.0.2:80"), server("10.0.0.3:80")};
         site().servers[2].tier = 1;
         site().routes = {route("a.org", {kOne, kSpare}), route("b.org", {kTwo, kSpare})};
-        site().routes[0].settings.sticky_cookie = "to";
+        site().routes[0].action.sticky_cookie = "to";
         reload();
         for (const auto& each : {kOne, kTwo, kSpare})
             say(each, true);
@@ -287,7 +287,7 @@ TEST_F(Proxied, TcpConnectionsEndWhenIpvsWouldLoseThem) {
 struct ProxiedLate : Proxied {
     ProxiedLate() {
         config_.services[0].routes = {route("", {kOne, kTwo})};
-        config_.services[0].routes[0].sni = "a.org";
+        config_.services[0].routes[0].match.snis = {"a.org"};
         engine_.on_late_binding(now_, Family::ipv4, engine::LateBindingSupport::all, changes_);
         engine_.on_own_addresses(now_, {Prefix{kSorry.address, 24}}, changes_);
     }

@@ -12,7 +12,8 @@
 namespace lvs::director {
 
 inline config::Loaded parsed(const std::string& text) {
-    return config::parse(text, "lvsd.toml", checkers::kinds());
+    return config::parse(text, "lvsd.toml", checkers::kinds(),
+                         [](const std::string&) { return Result<std::string>("text"); });
 }
 
 class Rig {
@@ -82,8 +83,8 @@ private:
         if (std::holds_alternative<ReadHost>(effect)) director.handle(now, host);
         if (std::holds_alternative<ReadTable>(effect)) director.handle(now, TableFound{foreign});
         if (const auto* lookup = std::get_if<LookUp>(&effect))
-            director.handle(now,
-                            Resolved{lookup->key, {.output = runner::print_choice({*IpAddress::parse("10.0.0.1")})}});
+            director.handle(
+                now, Resolved{lookup->key, {.output = runner::print_answer({{{*IpAddress::parse("10.0.0.1")}}, 30})}});
         if (const auto* line = std::get_if<LogWarning>(&effect)) warnings.push_back(line->warning.message);
         if (const auto* reply = std::get_if<Reply>(&effect)) answer_ = reply->answer;
     }

@@ -258,7 +258,7 @@ TEST_F(PlanTest, TheLastCertificateNeedsForce) {
 TEST_F(PlanTest, TheCertificateOfARouteNeedsForce) {
     auto site = web({server("10.0.0.1:80")});
     site.routes.emplace_back().servers = {site.servers.front().address};
-    site.routes.back().host = "shop.test";
+    site.routes.back().match.hosts = {"shop.test"};
     site.certificates = {"/etc/lvsd/site.pem"};
     start(config_of({site}));
     const auto guard = [&](const char* lost) {
@@ -314,7 +314,7 @@ TEST_F(PlanTest, AServerThatLeavesOneOfItsRoutesIsNoticed) {
     site.routes.resize(2);
     site.routes[0].servers = {site.servers[0].address, site.servers[1].address};
     site.routes[1].servers = {site.servers[1].address};
-    site.routes[1].path = "/api/";
+    site.routes[1].match.paths = {"/api/"};
     start(config_of({site}));
     std::swap(site.routes[0].servers, site.routes[1].servers);
     EXPECT_EQ(make_plan(now, engine, config_of({site}), {kernel, owned}).notice,

@@ -126,11 +126,11 @@ TEST(ImportText, ReadsTheWholeFile) {
     std::filesystem::create_directories(folder / "d");
     std::ofstream(folder / "main") << "include d/*.conf\n";
     std::ofstream(folder / "d/1.conf") << test::instance("");
-    const auto imported = import_file(folder / "main", checkers::kinds(), "x");
+    const auto imported = import_files({folder / "main"}, checkers::kinds(), "x");
     ASSERT_TRUE(imported.has_value());
     EXPECT_EQ(config_of(*imported).routers.size(), 1U);
-    EXPECT_FALSE(import_file(folder / "none", checkers::kinds(), "x").has_value());
-    EXPECT_FALSE(import_file(folder, checkers::kinds(), "x").has_value());
+    EXPECT_FALSE(import_files({folder / "none"}, checkers::kinds(), "x").has_value());
+    EXPECT_FALSE(import_files({folder}, checkers::kinds(), "x").has_value());
     std::filesystem::remove_all(folder);
 }
 

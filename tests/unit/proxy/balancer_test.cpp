@@ -19,19 +19,16 @@ using testing::StartsWith;
 using Ending = Connection::Ending;
 
 const Endpoint kServer{IpAddress::from_v4(0x0a000001), 80}, kSecondServer{IpAddress::from_v4(0x0a000002), 80};
-const ServiceConfig kConfig(Mode::http,
-                            {{{"", ""}, false, {{kServer, 1}}},
-                             {{"old.org", ""}, true, {}},
-                             {{"two.org", ""}, false, {{kServer, 1}, {kSecondServer, 1}}},
-                             {{"rules.org", ""},
-                              false,
-                              {{kServer, 1}},
-                              {.timeout = 5s,
-                               .max_body = 4,
-                               .sticky_cookie = "to",
-                               .webroot = "",
-                               .request = {{"Host: in", "X-Forwarded-Proto: https"}, {"A: 2"}, {"x-forwarded-for"}},
-                               .response = {{"B: 2"}, {}, {"Server"}}}}});
+const std::vector<Route> kRoutes{
+    {.servers = {{kServer, 1}}},
+    {.match = {.hosts = {"old.org"}}, .action = {.redirect = "https"}},
+    {.match = {.hosts = {"two.org"}}, .servers = {{kServer, 1}, {kSecondServer, 1}}},
+    {.match = {.hosts = {"rules.org"}},
+     .servers = {{kServer, 1}},
+     .action = {.sticky_cookie = "to"},
+     .rules = {.request = {{"Host: in", "X-Forwarded-Proto: https"}, {"A: 2"}, {"x-forwarded-for"}},
+               .response = {{"B: 2"}, {}, {"Server"}}},
+     .settings = {.timeout = 5s, .max_body = 4}}};
 const std::string kGet = "GET /a HTTP/1.1\r\nHost: b.org\r\n\r\n";
 const std::string kPost = "POST /a HTTP/1.1\r\nHost: b.org\r\nContent-Length: 2\r\n\r\nab";
 const std::string kOk = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
@@ -39,7 +36,7 @@ const std::string kUpgrade = "Connection: upgrade\r\nUpgrade: websocket\r\n\r\n"
 const std::string kSwitch = "HTTP/1.1 101 Switching Protocols\r\n" + kUpgrade;
 
 struct Http1Proxy : testing::Test, Rig {
-    Http1Proxy() : Rig(kConfig) {}
+    Http1Proxy() : Rig({Mode::http, kRoutes}) {}
     // Returns what a server has got, which becomes `server`.
     std::string served() {
         for (auto* each : servers)
@@ -166,7 +163,7 @@ TEST_F(Http1Proxy, keeps_fields_of_the_connection_to_itself) {
     EXPECT_EQ(request("GET / HTTP/1.1\r\nHost: B.org:80\r\nConnection: x-secret, keep-alive\r\nX-Secret: 1\r\n"
                       "Keep-Alive: 5\r\nTE: gzip, trailers\r\nUpgrade: h2c\r\nX-Forwarded-For: 1.1.1.1\r\n"
                       "x-forwarded-for: 2.2.2.2\r\nX-Forwarded-Proto: https\r\nAccept: a\r\n\r\n"),
-              "GET / HTTP/1.1\r\nHost: B.org:80\r\nAccept: a\r\nX-Forwarded-For: 1.1.1.1, 2.2.2.2, 192.0.2.7\r\n"
+              "GET / HTTP/1.1\r\nHost: B.org:80\r\nAccept: a\r\nX-Forwarded-For: 192.0.2.7\r\n"
               "X-Forwarded-Proto: http\r\nTE: trailers\r\nConnection: TE\r\n\r\n");
     EXPECT_EQ(respond("HTTP/1.1 204 No Content\r\nConnection: close\r\nContent-Length: 0\r\nA: b\r\n\r\n"),
               "HTTP/1.1 204 No Content\r\nA: b\r\n\r\n");
@@ -443,7 +440,7 @@ TEST_F(Http1Proxy, closes_the_connections_of_a_removed_address_when_they_are_idl
 // ---- tunnels ------------------------------------------------------------------------------------------------
 
 TEST(TlsTunnel, passes_every_byte_on) {
-    Rig rig(ServiceConfig(Mode::tls, {{{"www.example.org", ""}, false, {{kServer, 1}}}}));
+    Rig rig(ServiceConfig(Mode::tls, {{{.hosts = {"www.example.org"}}, {{kServer, 1}}}}));
     const auto hello = "\x16\x03\x01\x00\x47\x01\x00\x00\x43\x03\x03"s + std::string(32, 'r') +
                        "\x00\x00\x02\x13\x01\x01\x00"s + "\x00\x18\x00\x00\x00\x14\x00\x12\x00\x00\x0f"s +
                        "www.example.org";
@@ -473,7 +470,7 @@ TEST(TcpTunnel, waits_as_long_as_its_ends_do) {
     model::ProxySettings settings;
     settings.stream_timeout = {};
     settings.access_log = AccessLog::text;
-    Rig rig(ServiceConfig(Mode::tcp, {{{}, false, {{kServer, 1, 0, 1}}}}, settings));
+    Rig rig(ServiceConfig(Mode::tcp, {{{}, {{kServer, 1, 0, 1}}}}, settings));
     rig.memory->slots[1].deadline = Time::max();
     auto& client = rig.connect();
     auto& server = *rig.servers.at(0);

@@ -20,9 +20,8 @@ protected:
     // The server of /full takes one request at a time, and that of /h2 speaks HTTP/2.
     static ServiceConfig config() {
         const Endpoint address{IpAddress::from_v4(1), 80};
-        std::vector<Route> routes{{{"", ""}, false, {{address}}},
-                                  {{"", "/full"}, false, {{address, 1, 1, 1}}},
-                                  {{"", "/h2"}, false, {{address}}}};
+        std::vector<Route> routes{
+            {{}, {{address}}}, {{.paths = {"/full"}}, {{address, 1, 1, 1}}}, {{.paths = {"/h2"}}, {{address}}}};
         routes[2].settings.server_protocol = model::ServerProtocol::http2;
         return {Mode::http, routes};
     }

@@ -15,7 +15,7 @@ TEST(LateDefault, TakesOtherNamesAndNone) {
     using namespace std::string_literals;
     const auto named = *parse_endpoint("10.0.0.1:443"), rest = *parse_endpoint("10.0.0.2:443");
     ServiceConfig config(Mode::tls,
-                         {{.match = {"a.org", ""}, .servers = {{named}}}, {.match = {}, .servers = {{rest}}}});
+                         {{.match = {.hosts = {"a.org"}}, .servers = {{named}}}, {.match = {}, .servers = {{rest}}}});
     const auto body = "\x03\x03"s + std::string(32, 'r') + "\x00\x00\x02\x13\x01\x01\x00"s;
     const auto with_name =
         "\x16\x03\x01\x00\x3d\x01\x00\x00\x39"s + body + "\x00\x0e\x00\x00\x00\x0a\x00\x08\x00\x00\x05"s;
@@ -30,9 +30,9 @@ TEST(LateDefault, TakesOtherNamesAndNone) {
 
 struct LateChoice : testing::Test {
     static ServiceConfig config_of(const Endpoint& one, const Endpoint& two) {
-        Route sticky{.match = {"", "/shop/"}, .servers = {{one}}};
-        sticky.settings.sticky_cookie = "server";
-        return {Mode::http, {{.match = {"", "/"}, .servers = {{one}, {two}}}, sticky}};
+        Route sticky{.match = {.paths = {"/shop/"}}, .servers = {{one}}};
+        sticky.action.sticky_cookie = "server";
+        return {Mode::http, {{.match = {.paths = {"/"}}, .servers = {{one}, {two}}}, sticky}};
     }
     // "more", "mine" or the server.
     std::string verdict(std::string_view bytes, std::vector<Endpoint> failed = {}) {

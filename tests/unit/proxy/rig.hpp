@@ -21,15 +21,15 @@ public:
     };
     inline static const Endpoint kListener{IpAddress::from_v4(0xc000020a), 80};
 
-    explicit Rig(const ServiceConfig& config) {
+    explicit Rig(ServiceConfig config) {
         service->addresses = {kListener};
-        service->config = std::make_shared<ServiceConfig>(config);
+        service->config = std::make_shared<ServiceConfig>(std::move(config));
         balancer.set_time(now);
     }
-    Peer& connect() {
-        auto& client = balancer.accept(service, {IpAddress::from_v4(0xc0000207), 1000}, kListener, kListener, false);
+    Peer& connect(const IpAddress& from = IpAddress::from_v4(0xc0000207)) {
+        auto& client = balancer.accept(service, {from, 1000}, kListener, kListener, false);
         auto& peer = add(client);
-        balancer.on_open(client, false);
+        if (balancer.admit(client)) balancer.on_open(client, false);
         run();
         return peer;
     }

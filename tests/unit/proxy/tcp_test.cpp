@@ -33,7 +33,7 @@ struct TcpProxy : testing::Test {
         Service out;
         out.name = name;
         out.addresses = {host(address)};
-        out.routes = {{{}, false, {{host(1), 1}}}};
+        out.routes = {{{}, {{host(1), 1}}}};
         out.deadlines[stats_key(host(1))] = deadline;
         out.drain_timeout = 20s;
         return out;

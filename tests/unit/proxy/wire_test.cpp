@@ -11,26 +11,26 @@ namespace {
 
 using namespace std::string_literals;
 
-const wire::Put kPut{
-    .service = 7,
-    .name = "site",
-    .mode = Mode::tls,
-    .settings = {AccessLog::json,
-                 "/log",
-                 ProxyProtocol::v2,
-                 {*parse_prefix("10.0.0.0/8")},
-                 true,
-                 true,
-                 2000,
-                 50,
-                 Duration(1),
-                 Duration(2),
-                 Duration(3),
-                 Duration(4),
-                 Duration(5),
-                 "page"},
-    .tls = wire::Tls{{model::TlsVersion::v1_3, "ECDHE"}, {{"one", {"a.org"}}, {"two"}}},
-    .routes = {{{"*.example.org", "/a/"}, false, {{*parse_endpoint("10.0.0.1:80"), 3}}}, {{"", ""}, true, {}}}};
+const wire::Put kPut{.service = 7,
+                     .name = "site",
+                     .mode = Mode::tls,
+                     .settings = {AccessLog::json,
+                                  "/log",
+                                  ProxyProtocol::v2,
+                                  {*parse_prefix("10.0.0.0/8")},
+                                  true,
+                                  true,
+                                  2000,
+                                  50,
+                                  Duration(1),
+                                  Duration(2),
+                                  Duration(3),
+                                  Duration(4),
+                                  Duration(5),
+                                  "page"},
+                     .tls = wire::Tls{{model::TlsVersion::v1_3, "ECDHE"}, {{"one", {"a.org"}}, {"two"}}},
+                     .routes = {{{.hosts = {"*.example.org"}, .paths = {"/a/"}}, {{*parse_endpoint("10.0.0.1:80"), 3}}},
+                                {{}, {}, {.redirect = "https"}}}};
 
 TEST(ProxyWire, ReadsWhatItWrites) {
     for (const wire::Command& command : {wire::Command(kPut), wire::Command(wire::Drop{9})}) {

@@ -19,29 +19,32 @@ TEST(Resolver, TakesOnlyTheLinesOfHostsThatHaveTheName) {
     EXPECT_TRUE(addresses_in_hosts(hosts, "we").empty());
 }
 
-TEST(Resolver, KeepsTheCurrentAddressWhileTheAnswerHasIt) {
-    const std::set answer{ip("10.0.0.10"), ip("10.0.0.9"), ip("2001:db8::1")};
-    EXPECT_EQ(choose_address(answer, Family::ipv4, ip("10.0.0.10")), (AddressChoice{ip("10.0.0.10"), 2}));
-    EXPECT_EQ(choose_address(answer, Family::ipv4, ip("10.0.0.4")), (AddressChoice{ip("10.0.0.9"), 2}));
-    EXPECT_EQ(choose_address(answer, Family::ipv6, std::nullopt), (AddressChoice{ip("2001:db8::1"), 1}));
-    EXPECT_EQ(choose_address({}, Family::ipv4, ip("10.0.0.9")), std::nullopt);
+TEST(Resolver, SortsTheAddressesAndDropsThoseThatNoServerCanHave) {
+    std::vector<model::HostRecord> records;
+    for (const auto* each :
+         {"10.0.0.10", "0.0.0.0", "224.0.0.1", "10.0.0.9", "10.0.0.10", "::", "::ffff:192.0.2.99", "ff02::1"})
+        records.push_back({ip(each)});
+    auto v6 = records;
+    tidy(records, Family::ipv4);
+    EXPECT_EQ(records, (std::vector<model::HostRecord>{{ip("10.0.0.9")}, {ip("10.0.0.10")}}));
+    tidy(v6, Family::ipv6);
+    EXPECT_TRUE(v6.empty());
 }
 
-TEST(Resolver, ChoosesNoAddressThatNoServerCanHave) {
-    const std::set answer{ip("0.0.0.0"), ip("224.0.0.1"), ip("::"), ip("::ffff:192.0.2.99"), ip("ff02::1")};
-    EXPECT_EQ(choose_address(answer, Family::ipv4, std::nullopt), std::nullopt);
-    EXPECT_EQ(choose_address(answer, Family::ipv6, ip("::ffff:192.0.2.99")), std::nullopt);
-}
-
-TEST(Resolver, OnlyAWholeLineIsAChoice) {
-    const AddressChoice choice{ip("192.0.2.11"), 14};
-    const auto line = print_choice(choice);
-    EXPECT_EQ(parse_choice(line, Family::ipv4), choice);
-    EXPECT_EQ(parse_choice(line, Family::ipv6), std::nullopt);
-    for (std::size_t size = 0; size < line.size(); ++size)
-        EXPECT_EQ(parse_choice(line.substr(0, size), Family::ipv4), std::nullopt) << size;
-    for (const auto& bad : {line + line, std::string("192.0.2.11 0\n"), std::string("0.0.0.0 1\n"), std::string(" \n")})
-        EXPECT_EQ(parse_choice(bad, Family::ipv4), std::nullopt) << bad;
+TEST(Resolver, OnlyAWholeTextIsAnAnswer) {
+    const Answer answer{{{ip("192.0.2.11"), 80, 1, 0, "a.example"}, {ip("192.0.2.11"), 81, 2, 5, "b.example"}},
+                        14,
+                        Answer::Transport::tcp};
+    const model::HostKey key{"_http._tcp.example", Family::ipv4, true};
+    const auto text = print_answer(answer);
+    EXPECT_EQ(parse_answer(text, key), answer);
+    EXPECT_EQ(parse_answer(text, {key.name, Family::ipv6, true}), std::nullopt);
+    EXPECT_EQ(parse_answer(text, {key.name, Family::ipv4, false}), std::nullopt);
+    for (std::size_t size = 0; size < text.size(); ++size)
+        EXPECT_EQ(parse_answer(text.substr(0, size), key), std::nullopt) << size;
+    for (const auto* bad :
+         {"ttl 1 0\n", "0.0.0.0\nttl 1 0\n", "10.0.0.1\n[...]\nttl 1 0\n", "10.0.0.1\n10.0.0.1\nttl 1 0\n"})
+        EXPECT_EQ(parse_answer(bad, {"a"}), std::nullopt) << bad;
 }
 
 }  // namespace

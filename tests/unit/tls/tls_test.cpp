@@ -27,7 +27,7 @@ model::Config site(std::vector<std::string> patterns) {
     service.match = *parse_endpoint("192.0.2.1:443");
     service.acme = patterns.empty();
     service.certificates = std::move(patterns);
-    service.routes.emplace_back().host = "a.example.org";
+    service.routes.emplace_back().match.hosts = {"a.example.org"};
     return out;
 }
 

@@ -6,6 +6,7 @@
 #include "lvsd/director/host_names.hpp"
 #include "lvsd/director/io/wall_time.hpp"
 #include "lvsd/director/status/event_of.hpp"
+#include "lvsd/runner/resolver.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::director {
@@ -80,12 +81,13 @@ void Checks::reconcile_trials(const std::vector<engine::CheckWanted>& trials, co
 }
 
 void Checks::resolve(const LookUp& lookup) {
-    const auto& [name, family] = lookup.key;
+    const auto& [name, family, is_srv] = lookup.key;
     const auto* version = family == Family::ipv4 ? "4" : "6";
-    const auto task = fmt::format("host/{}/{}", version, name);
+    const auto task = fmt::format("{}/{}/{}", is_srv ? "srv" : "host", version, name);
     // lvsd-resolver drops its privileges itself.
-    runner::Command command{.argv = {options_.resolver_path, name, version}, .timeout = kLookupTimeout};
-    if (lookup.current) command.argv.push_back(to_string(*lookup.current));
+    runner::Command command{
+        .argv = {options_.resolver_path, name, version}, .timeout = kLookupTimeout, .max_output = runner::kMaxAnswer};
+    if (is_srv) command.argv.emplace_back("srv");
     runner_.cancel(task);
     runner_.run(task, std::move(command), [this, key = lookup.key](const runner::CommandEnd& end) {
         callbacks_.handle(Resolved{key, end});

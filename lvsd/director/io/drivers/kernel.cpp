@@ -20,8 +20,10 @@ KernelDriver::KernelDriver(asio::io_context& loop, const Desired& desired, metri
       helper_(loop),
       permits_(loop, {.paths = [this] { return firewall::paths_of(reconciler_.table(), reconciler_.owned()); },
                       .on_judged = [this](firewall::Judgements judgements) { on_judged(std::move(judgements)); }}),
-      source_nat_(loop, desired.handoff->sysctls.contains(ipvs::kConntrack),
-                  [this](ipvs::SourceNatTable::News news) { on_source_nat(news); }) {
+      source_nat_(loop, {ipvs::kSourceNatTable, "full NAT"}, desired.handoff->sysctls.contains(ipvs::kConntrack),
+                  [this](ipvs::NftTable::News news) { on_nft_table(source_nat_, news); }),
+      client_filter_(loop, {ipvs::kClientFilterTable, "`allow` or `deny`"}, desired.handoff->filters_clients,
+                     [this](ipvs::NftTable::News news) { on_nft_table(client_filter_, news); }) {
     settings_.inherit(desired.handoff->sysctls);
     reconciler_.on_table([this](const ipvs::Scope& scope) {
         callbacks_.handle(KernelRead{&reconciler_.table(), scope});
@@ -42,7 +44,11 @@ void KernelDriver::on_reload() {
 // on_event() sets the sysctls once IPVS has answered.
 void KernelDriver::on_settings() {
     const auto& wanted = desired_.kernel.value;
-    source_nat_.reconcile(wanted.source_nat);
+    constexpr Duration kFilterFirst = std::chrono::seconds(1);  // a new service must not be open to everybody
+    const auto& [nat, filters] = std::tie(wanted.source_nat, wanted.client_filters);
+    source_nat_.reconcile(nat ? std::optional(nft_table(*nat)) : std::nullopt, nat && !nat->sources.empty());
+    client_filter_.reconcile(filters.empty() ? std::nullopt : std::optional(nft_table(filters)), !filters.empty(),
+                             kFilterFirst);
     if (wanted.sysctls.conntrack && wanted.is_used) reconcile_settings();  // before the first packet of a new service
     if (std::exchange(last_sysctls_, wanted.sysctls) != wanted.sysctls && wanted.is_used &&
         desired_.config_generation > 1)
@@ -56,6 +62,7 @@ void KernelDriver::stop() {
     }
     if (!desired_.ending.stops_table) return;
     reconciler_.stop(desired_.ending.keeps_table ? model::OnStop::keep : model::OnStop::remove, [this] {
+        if (!desired_.ending.keeps_table) client_filter_.remove();
         is_stopped_ = true;
         callbacks_.on_change();
     });
@@ -84,9 +91,9 @@ void KernelDriver::add_readings(Readings& out) const {
     out.maglev = &maglev_;
 }
 
-void KernelDriver::on_source_nat(ipvs::SourceNatTable::News news) {
-    using enum ipvs::SourceNatTable::News;
-    if (news != written) callbacks_.emit(source_nat_event(source_nat_.error(), news == repaired));
+void KernelDriver::on_nft_table(const ipvs::NftTable& table, ipvs::NftTable::News news) {
+    using enum ipvs::NftTable::News;
+    if (news != written) callbacks_.emit(nft_table_event(table.name(), table.error(), news == repaired));
     callbacks_.on_change();
 }
 

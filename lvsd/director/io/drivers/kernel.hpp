@@ -12,8 +12,8 @@
 
 #include "ipvs/io/ftp_helper.hpp"
 #include "ipvs/io/netlink.hpp"
+#include "ipvs/io/nft_table.hpp"
 #include "ipvs/io/reconciler.hpp"
-#include "ipvs/io/source_nat_table.hpp"
 #include "ipvs/io/sysctls.hpp"
 #include "lvsd/director/desired.hpp"
 #include "lvsd/director/status/kernel_status.hpp"
@@ -47,10 +47,14 @@ public:
     [[nodiscard]] bool is_stopped() const { return is_stopped_; }
     [[nodiscard]] std::string repeated_drift() const { return drift_.last_repair(monotonic_now()); }
     [[nodiscard]] const state::IpvsStatus& status() const { return status_.status(); }
-    [[nodiscard]] bool is_settled() const { return reconciler_.is_settled() && source_nat_.is_settled(); }
+    [[nodiscard]] bool is_settled() const {
+        return reconciler_.is_settled() && source_nat_.is_settled() && client_filter_.is_settled();
+    }
     // Why the kernel is not as desired. Empty: it is.
     [[nodiscard]] const std::string& error() const {
-        return status_.has_failed() ? status().last_error : source_nat_.error();
+        return status_.has_failed()           ? status().last_error
+               : !source_nat_.error().empty() ? source_nat_.error()
+                                              : client_filter_.error();
     }
     [[nodiscard]] ipvs::Sysctls& sysctls() { return settings_; }
     [[nodiscard]] ipvs::Kernel& kernel() { return kernel_; }
@@ -58,7 +62,7 @@ public:
 
 private:
     void on_event(const ipvs::ReconcileEvent& event);
-    void on_source_nat(ipvs::SourceNatTable::News news);
+    void on_nft_table(const ipvs::NftTable& table, ipvs::NftTable::News news);
     void reconcile_settings();
     void read_version();
     void warn_of_passive();
@@ -76,7 +80,7 @@ private:
     ipvs::DesiredSysctls last_sysctls_;
     ipvs::FtpHelper helper_;
     firewall::Permits permits_;
-    ipvs::SourceNatTable source_nat_;
+    ipvs::NftTable source_nat_, client_filter_;
     KernelStatus status_;
     RepeatedDrift drift_;
     FastShares fast_shares_;

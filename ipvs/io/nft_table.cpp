@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "ipvs/io/source_nat_table.hpp"
+#include "ipvs/io/nft_table.hpp"
 
 #include <fcntl.h>
+#include <fmt/core.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <utility>
 
@@ -20,51 +21,65 @@ Result<std::string> nft(const std::string& script) {
 
 }  // namespace
 
-SourceNatTable::SourceNatTable(asio::io_context& loop, bool may_exist, Report report)
-    : report_(std::move(report)), worker_(loop), readable_(loop), pause_(loop), may_exist_(may_exist) {}
+NftTable::NftTable(asio::io_context& loop, Identity identity, bool may_exist, Report report)
+    : identity_(identity),
+      report_(std::move(report)),
+      worker_(loop),
+      readable_(loop),
+      pause_(loop),
+      may_exist_(may_exist) {}
 
-void SourceNatTable::reconcile(const std::optional<SourceNat>& desired) {
-    may_exist_ |= desired.has_value();
+std::string NftTable::removal() const {
+    return fmt::format("add table {0}\ndelete table {0}\n", name());
+}
+
+// One transaction replaces the table.
+void NftTable::reconcile(const std::optional<std::string>& content, bool has_rules, Duration patience) {
+    may_exist_ |= content.has_value();
     if (!may_exist_) return;
-    has_rules_ = desired && !desired->sources.empty();
-    if (desired && !changes_.is_open() &&
+    has_rules_ = has_rules;
+    if (content && !changes_.is_open() &&
         changes_.open({.protocol = NETLINK_NETFILTER, .groups = {NFNLGRP_NFTABLES}})) {
         error_code ignored;
         readable_.assign(::fcntl(changes_.fd(), F_DUPFD_CLOEXEC, 0), ignored);
         watch();
     }
-    if (auto script = nft_script(desired); script != script_) {
+    if (auto script = removal() + (content ? fmt::format("table {} {{\n{}}}\n", name(), *content) : "");
+        script != script_) {
         script_ = std::move(script);
         listing_.reset();
         if (!is_busy_) run();
+        if (has_rules && patience != Duration{}) (void)worker_.wait(patience);
     }
 }
 
-void SourceNatTable::remove() {
+void NftTable::remove() {
     if (!std::exchange(may_exist_, false)) return;
-    worker_.run([] { return nft(nft_script(std::nullopt)); }, [](const Result<std::string>&) {});
+    worker_.run([script = removal()] { return nft(script); }, [](const Result<std::string>&) {});
     (void)worker_.wait(std::chrono::seconds(2));
 }
 
-void SourceNatTable::run() {
+void NftTable::run() {
     if (!may_exist_) return;
     is_busy_ = true;
     worker_.run(
-        [script = script_, known = listing_]() -> Outcome {
-            const auto list = "list table " + std::string(kSourceNatTable) + "\n";
+        [script = script_, known = listing_, removes = script_ == removal(),
+         list = fmt::format("list table {}\n", name())]() -> Outcome {
             if (known && nft(list) == *known) return {script, *known, false};
             const auto written = nft(script);
-            return {script, !written || script == nft_script(std::nullopt) ? written : nft(list), known.has_value()};
+            return {script, !written || removes ? written : nft(list), known.has_value()};
         },
         [this](Outcome outcome) { on_done(std::move(outcome)); });
 }
 
-void SourceNatTable::on_done(Outcome outcome) {
+void NftTable::on_done(Outcome outcome) {
     is_busy_ = false;
     if (outcome.script != script_) return run();
-    if (script_ == nft_script(std::nullopt)) may_exist_ = false;
+    if (script_ == removal()) may_exist_ = false;
     const auto& listing = outcome.listing;
-    const auto error = listing || !has_rules_ ? "" : "full NAT needs nftables: " + to_string(listing.error());
+    const auto error = listing || !has_rules_
+                           ? ""
+                           : fmt::format("{} needs nftables: {}", identity_.purpose, to_string(listing.error()));
     const bool was_settled = is_settled();
     listing_ = listing ? std::optional(*listing) : std::nullopt;
     if (std::exchange(error_, error) != error)
@@ -74,7 +89,7 @@ void SourceNatTable::on_done(Outcome outcome) {
     if (!error.empty()) run_soon(kRetry);
 }
 
-void SourceNatTable::run_soon(Duration pause) {
+void NftTable::run_soon(Duration pause) {
     if (std::exchange(is_pausing_, true)) return;
     pause_.expires_after(pause);
     pause_.async_wait([this](error_code error) {
@@ -85,7 +100,7 @@ void SourceNatTable::run_soon(Duration pause) {
 }
 
 // The content of a notification does not matter, and neither does a lost one.
-void SourceNatTable::watch() {
+void NftTable::watch() {
     constexpr int kAtOnce = 64;
     readable_.async_wait(asio::posix::stream_descriptor::wait_read, [this](error_code error) {
         if (error) return;

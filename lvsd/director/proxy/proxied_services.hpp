@@ -4,22 +4,22 @@
 #pragma once
 
 #include <array>
-#include <functional>
 #include <vector>
 
 #include "lvsd/director/certificates.hpp"
+#include "lvsd/director/proxy/outliers.hpp"
 #include "lvsd/engine/engine.hpp"
 #include "lvsd/proxy/service.hpp"
 
 namespace lvs::director {
 
 [[nodiscard]] std::vector<proxy::Service> proxied_services(const engine::Engine& engine,
-                                                           const CertificateFiles& certificates);
+                                                           const CertificateFiles& certificates,
+                                                           const Outliers& outliers = {});
 
-// Looks up the counters of a service, or of one of its routes or servers (proxy::stats_key()).
-using ProxyTotals = std::function<proxy::StatsTable::Total(const std::string& service, std::uint64_t part)>;
 // Fills in the routes and the traffic of such a service.
-void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_of, state::Service& out);
+void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_of, state::Service& out,
+                 const Outliers& outliers = {});
 
 // Whether the kernel can bind connections late.
 struct LateBinding {

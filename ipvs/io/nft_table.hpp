@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Keeps lvsd's table in nftables as desired (ipvs/source_nat.hpp). It runs nft(8) on a thread of its own. After every
+// Keeps one of lvsd's tables in nftables as desired. It runs nft(8) on a thread of its own. After every
 // change of the ruleset it reads the table back, and writes it again if it differs. Part of lvs_ipvs_io.
 //
 // Owner: the kernel driver. Thread: the loop.
@@ -8,21 +8,26 @@
 
 #include <functional>
 
-#include "ipvs/source_nat.hpp"
 #include "lvsd/runtime/blocking_worker.hpp"
 #include "lvsd/runtime/netlink.hpp"
 
 namespace lvs::ipvs {
 
-class SourceNatTable {
+class NftTable {
 public:
     enum class News : std::uint8_t { written, repaired, other_error };  // other_error: error() has changed
     using Report = std::function<void(News)>;
+    struct Identity {
+        std::string_view name;     // with its family; static text
+        std::string_view purpose;  // the subject of "needs nftables"; static text
+    };
     // `may_exist`: a former lvsd may have left the table.
-    SourceNatTable(asio::io_context& loop, bool may_exist, Report report);
+    NftTable(asio::io_context& loop, Identity identity, bool may_exist, Report report);
 
-    // Absent: no table. While there never was one, this does nothing and needs no nft.
-    void reconcile(const std::optional<SourceNat>& desired);
+    // `content` is absent for no table. While there never was one, this does nothing and needs no nft.
+    // `has_rules`: clients depend on it. The call waits up to `patience` for a change to be written.
+    void reconcile(const std::optional<std::string>& content, bool has_rules, Duration patience = {});
+    [[nodiscard]] std::string_view name() const { return identity_.name; }
     void remove();  // for a stop; waits up to two seconds
     [[nodiscard]] bool is_settled() const { return !has_rules_ || listing_.has_value(); }
     // Why the table is not as desired. Empty: it is, or nft still runs.
@@ -39,6 +44,9 @@ private:
     void run_soon(Duration pause);
     void watch();
 
+    [[nodiscard]] std::string removal() const;  // a script
+
+    Identity identity_;
     Report report_;
     BlockingWorker worker_;
     netlink::Socket changes_;

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "ipvs/client_filter.hpp"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace lvs::ipvs {
+namespace {
+
+std::string_view word_of(Family family) {
+    return family == Family::ipv4 ? "ip" : "ip6";
+}
+
+// Empty: no network is of this family.
+std::string set_of(const model::Networks& networks, Family family) {
+    std::string out;
+    for (const auto& each : networks.sorted)
+        if (each.address.family() == family) out += (out.empty() ? "{ " : ", ") + to_string(each);
+    return out.empty() ? out : out + " }";
+}
+
+std::string chain_of(const ClientFilter& service, std::size_t number) {
+    const auto family = family_of(service.keys.front());
+    const auto denied = set_of(service.deny, family), allowed = set_of(service.allow, family);
+    auto out = fmt::format("chain service_{} {{\n", number);
+    if (!denied.empty()) out += fmt::format("{} saddr {} drop\n", word_of(family), denied);
+    if (!allowed.empty()) out += fmt::format("{} saddr {} accept\n", word_of(family), allowed);
+    return out + (service.allow.is_given() ? "drop\n}\n" : "accept\n}\n");
+}
+
+}  // namespace
+
+std::string nft_table(const std::vector<ClientFilter>& services) {
+    std::string out;
+    std::array<std::string, 3> rules;  // in the order in which IPVS looks for a service: mark, port, all ports
+    for (std::size_t i = 0; i < services.size(); ++i) {
+        out += chain_of(services[i], i);
+        for (const auto& key : services[i].keys) {
+            const auto family = family_of(key);
+            if (const auto* mark = std::get_if<FwmarkKey>(&key)) {
+                rules[0] += fmt::format("meta nfproto {} meta mark {} goto service_{}\n",
+                                        family == Family::ipv4 ? "ipv4" : "ipv6", mark->mark, i);
+                continue;
+            }
+            const auto& [protocol, at] = std::get<AddressKey>(key);
+            rules[at.port != 0 ? 1 : 2] +=
+                fmt::format("{} daddr {} meta l4proto {} {}goto service_{}\n", word_of(family), to_string(at.address),
+                            std::to_underlying(protocol), at.port != 0 ? fmt::format("th dport {} ", at.port) : "", i);
+        }
+    }
+    return fmt::format(
+        "{}chain input {{\ntype filter hook input priority 90;\ntcp flags & (syn | ack) != syn accept\n{}}}\n", out,
+        fmt::join(rules, ""));
+}
+
+}  // namespace lvs::ipvs

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// `allow` and `deny` for services in IPVS. A table of lvsd's own in nftables drops the packets of other clients just
+// before IPVS would get them, so it works with both modules and every forwarding method. With TCP it drops only the
+// SYN: a reload ends no connection. io/nft_table.hpp keeps the table as desired.
+#pragma once
+
+#include "ipvs/ipvs.hpp"
+#include "lvsd/model/networks.hpp"
+
+namespace lvs::ipvs {
+
+inline constexpr std::string_view kClientFilterTable = "inet lvsd_clients";
+
+struct ClientFilter {
+    std::vector<ServiceKey> keys{};  // all belong to one service, so they have one family
+    model::Networks allow{}, deny{};
+    friend bool operator==(const ClientFilter&, const ClientFilter&) = default;
+};
+
+// The content of the table, as nft(8) reads it. A service that filters nothing matters only beside one for all ports.
+[[nodiscard]] std::string nft_table(const std::vector<ClientFilter>& services);
+
+}  // namespace lvs::ipvs

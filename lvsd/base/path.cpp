@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/base/path.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstdint>
+
+namespace lvs {
+namespace {
+
+// The byte of the escape with which `text` begins.
+std::optional<char> escaped_byte(std::string_view text) {
+    std::uint8_t out = 0;
+    if (text.size() < 3 || text[0] != '%') return std::nullopt;
+    const auto* end = text.data() + 3;
+    return std::from_chars(text.data() + 1, end, out, 16).ptr == end ? std::optional(static_cast<char>(out))
+                                                                     : std::nullopt;
+}
+
+bool is_unreserved(char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+           std::string_view("-._~").contains(c);
+}
+
+// Removes the first slash and the segment after it from the path, and returns the segment.
+std::string_view take_segment(std::string_view& path) {
+    const auto out = path.substr(1, path.find('/', 1) - 1);
+    path.remove_prefix(out.size() + 1);
+    return out;
+}
+
+std::string without_dots(std::string_view path, bool merges_slashes) {
+    std::string out;
+    while (!path.empty()) {
+        const auto segment = take_segment(path);
+        if (segment == ".." && !out.empty()) out.erase(out.rfind('/'));
+        const bool vanishes = segment == "." || segment == ".." || (segment.empty() && (merges_slashes || out.empty()));
+        if (!vanishes || path.empty()) out.append(1, '/').append(vanishes ? "" : segment);
+    }
+    return out;
+}
+
+// Decodes every character that a client could have written as it is. Other escapes get capital letters.
+std::string fully_decoded(std::string_view path) {
+    const auto upper = [](char c) { return c >= 'a' ? static_cast<char>(c - 'a' + 'A') : c; };
+    std::string out;
+    for (std::size_t i = 0; i < path.size(); ++i) {
+        const auto byte = escaped_byte(path.substr(i));
+        const char c = byte.value_or(path[i]);
+        if (byte && (c <= ' ' || c > '~' || c == '%' || c == '?' || c == '#'))
+            out.append({'%', upper(path[i + 1]), upper(path[i + 2])});
+        else if (c != '/' && c != '\\')
+            out += c;
+        else if (!out.ends_with('/'))
+            out += '/';
+        if (byte) i += 2;
+    }
+    return out;
+}
+
+std::string without_parameters(std::string_view path) {
+    std::string out;
+    while (!path.empty()) {
+        const auto segment = take_segment(path);
+        out.append(out.ends_with('/') ? "" : "/").append(segment.substr(0, segment.find(';')));
+    }
+    return out;
+}
+
+}  // namespace
+
+bool is_plain_path(std::string_view path) {
+    constexpr unsigned kOdd = 1, kOddAfterSlash = 2, kSlash = 4;
+    static constexpr auto kKinds = [] {
+        std::array<std::uint8_t, 256> out{};
+        out['%'] = out['\\'] = out[';'] = kOdd;
+        out['.'] = kOddAfterSlash;
+        out['/'] = kOddAfterSlash | kSlash;
+        return out;
+    }();
+    unsigned odd = kOdd;
+    for (const char c : path) {
+        const unsigned kind = kKinds[static_cast<std::uint8_t>(c)];
+        if ((kind & odd) != 0) return false;
+        odd = kOdd | kind / (kSlash / kOddAfterSlash);
+    }
+    return true;
+}
+
+std::optional<std::string> normalise_path(std::string_view path, bool merges_slashes) {
+    std::string decoded;
+    for (std::size_t i = 0; i < path.size(); ++i) {
+        const auto byte = escaped_byte(path.substr(i));
+        if (path[i] == '%' && byte.value_or('\0') == '\0') return std::nullopt;
+        const bool decodes = byte && is_unreserved(*byte);
+        decoded += decodes ? *byte : path[i];
+        if (decodes) i += 2;
+    }
+    auto out = without_dots(decoded, merges_slashes);
+    if (out.starts_with("/\\") || std::ranges::any_of(other_readings(out), has_dot_segment)) return std::nullopt;
+    return out;
+}
+
+std::vector<std::string> other_readings(std::string_view path) {
+    std::vector<std::string> out;
+    const auto decoded = fully_decoded(path);
+    for (const auto& each : {decoded, without_parameters(decoded), fully_decoded(without_parameters(path))})
+        if (each != path && std::ranges::count(out, each) == 0) out.push_back(each);
+    return out;
+}
+
+bool has_dot_segment(std::string_view path) {
+    while (!path.empty())
+        if (const auto segment = take_segment(path); segment == "." || segment == "..") return true;
+    return false;
+}
+
+std::string decode_query(std::string_view text) {
+    std::string out;
+    for (std::size_t i = 0; i < text.size(); ++i) {
+        const auto byte = escaped_byte(text.substr(i));
+        out += byte.value_or(text[i] == '+' ? ' ' : text[i]);
+        if (byte) i += 2;
+    }
+    return out;
+}
+
+}  // namespace lvs

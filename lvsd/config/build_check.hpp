@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Private to build.cpp: reads `check` and `checks`.
+#pragma once
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/config/value.hpp"
+
+namespace lvs::config {
+
+inline const KeySpec& spec_of(std::span<const KeySpec> keys, std::string_view name) {
+    return *std::ranges::find(keys, name, &KeySpec::key);
+}
+
+class CheckBuilder {
+public:
+    CheckBuilder(std::span<const KindSpec> kinds, NamedFiles& files, Report& report)
+        : kinds_(kinds), files_(files), report_(report) {
+        for (const auto& kind : kinds) {
+            names_.push_back(kind.kind);
+            defaults_.push_back(defaults_of(kind.keys));
+        }
+    }
+
+    // The protocol of the service whose checks are read next; empty: it has none.
+    void follow(std::string_view protocol) { protocol_ = protocol; }
+
+    // From `check` or `checks`; nullopt when neither is there.
+    std::optional<std::vector<CheckDraft>> read(const Fields& owner, std::string_view where) {
+        const auto* one = owner.table ? find(*owner.table, "check") : nullptr;
+        const auto* many = owner.table ? find(*owner.table, "checks") : nullptr;
+        if (one && many)
+            report_.add(std::max(one->place, many->place),
+                        "`check` and `checks` cannot be used together; remove one of them");
+        if (many) return read_list(many->value, where);
+        if (!one) return std::nullopt;
+        std::vector<CheckDraft> out;
+        add(one->value, where, out);
+        return out;
+    }
+
+private:
+    std::vector<CheckDraft> read_list(const Value& value, std::string_view where) {
+        std::vector<CheckDraft> out;
+        const auto& spec = spec_of(model::service_members().keys(), "checks");
+        const auto* list = std::get_if<List>(&value.data);
+        if (!list || list->size() > static_cast<std::size_t>(spec.max)) {
+            report_.add(value.place, fmt::format("`checks` {}, expected {}",
+                                                 list ? "has too many items" : "is " + show(value), expectation(spec)));
+            return out;
+        }
+        for (const auto& item : *list)
+            add(item, where, out);
+        return out;
+    }
+
+    void add(const Value& value, std::string_view where, std::vector<CheckDraft>& out) {
+        auto draft = build_one(value, where);
+        if (!draft) return;
+        const auto same = std::ranges::find(out, draft->check, &CheckDraft::check);
+        if (same != out.end()) report_.add(value.place, "this check is listed twice; remove one");
+        out.push_back(std::move(*draft));
+    }
+
+    std::optional<CheckDraft> build_one(const Value& value, std::string_view where) {
+        if (std::holds_alternative<std::string>(value.data))  // the short form: only the kind
+            return from_table({value.place, Table{{"kind", value.place, value}}}, where);
+        if (std::holds_alternative<Table>(value.data)) return from_table(value, where);
+        report_.add(value.place, fmt::format("a check is {}, expected {}", show(value),
+                                             expectation(spec_of(model::service_members().keys(), "check"))));
+        return std::nullopt;
+    }
+
+    std::optional<CheckDraft> from_table(const Value& value, std::string_view where) {
+        const auto name = fmt::format("check in {}", where);
+        const auto kind = find_kind(value);
+        if (!kind) {  // only the keys that every kind has can be checked
+            (void)read_fields(common_part(value), name, model::check_members().keys(), report_);
+            return std::nullopt;
+        }
+        const auto errors_before = report_.count();
+        const auto& spec = kinds_[*kind];
+        CheckDraft out{{}, value.place};
+        auto fields =
+            read_object(&out.check, model::check_members(), value, name, report_, {spec.keys, &defaults_[*kind]});
+        files_.read(fields, report_);
+        const bool complete = report_.count() == errors_before;
+        check_times(out.check, fields);
+        if (!spec.has_socket) check_no_socket(fields, spec);
+        out.check.params = std::exchange(fields.values, {});
+        follow_service(spec.keys, out.check.params);
+        if (complete && spec.validate)
+            if (const auto valid = spec.validate(out.check.params); !valid)
+                report_.add(place_of_fault(fields, valid.error().context),
+                            fmt::format("{}: {}", name, valid.error().context));
+        return out;
+    }
+
+    void follow_service(std::span<const KeySpec> keys, Params& params) const {
+        for (const auto& key : keys)
+            if (key.follows_service && std::ranges::find(key.choices, protocol_) != key.choices.end())
+                params.try_emplace(std::string(key.key), std::string(protocol_));
+    }
+
+    // The error from KindSpec::validate begins with the name of the key.
+    static Place place_of_fault(const Fields& fields, std::string_view complaint) {
+        const auto word = complaint.substr(0, complaint.find_first_not_of("abcdefghijklmnopqrstuvwxyz_"));
+        return fields.given(word) ? fields.place_of(word) : fields.place;
+    }
+
+    std::optional<std::size_t> find_kind(const Value& value) {
+        const auto* entry = find(std::get<Table>(value.data), "kind");
+        const auto* text = entry ? std::get_if<std::string>(&entry->value.data) : nullptr;
+        if (!text) return std::nullopt;  // read_fields() reports the error
+        const auto found = std::ranges::find(names_, *text);
+        if (found != names_.end()) return static_cast<std::size_t>(found - names_.begin());
+        report_.add(entry->value.place, fmt::format("unknown kind of check {}, expected one of {}{}", in_quotes(*text),
+                                                    listed(names_, '"'), suggest(*text, names_, '"')));
+        return std::nullopt;
+    }
+
+    static Value common_part(const Value& value) {
+        const auto keys = model::check_members().keys();
+        Table out;
+        for (const auto& entry : std::get<Table>(value.data)) {
+            const bool common = std::ranges::find(keys, entry.key, &KeySpec::key) != keys.end();
+            const bool reported = entry.key == "kind" && std::holds_alternative<std::string>(entry.value.data);
+            if (reported)
+                out.push_back({entry.key, entry.place, {entry.value.place, std::string("known")}});
+            else if (common)
+                out.push_back(entry);
+        }
+        return {value.place, std::move(out)};
+    }
+
+    void check_times(const Check& check, const Fields& fields) {
+        if (fields.is_wrong("interval")) return;
+        const auto at_most = [&](std::string_view key, Duration value, Duration most, std::string_view what) {
+            if (fields.is_wrong(key) || value <= most) return;
+            const bool given = fields.given(key);
+            report_.add(fields.place_of(given ? key : "interval"),
+                        fmt::format("`{}` is {}{}, expected at most {}", key, to_string(value),
+                                    given ? "" : " by default", fmt::format(fmt::runtime(what), to_string(most))));
+        };
+        at_most("fast_interval", check.fast_interval, check.interval, "the `interval` of {}");
+        at_most("jitter", check.jitter, check.interval / 4, "{}, which is a quarter of the `interval`");
+    }
+
+    void check_no_socket(const Fields& fields, const KindSpec& kind) {
+        for (const auto key : kSocketKeys)
+            if (fields.given(key))
+                report_.add(
+                    fields.place_of(key),
+                    fmt::format("`{}` has no effect on a check of kind \"{}\", which sends no packets; remove it", key,
+                                kind.kind));
+    }
+
+    std::span<const KindSpec> kinds_;
+    NamedFiles& files_;
+    Report& report_;
+    std::vector<std::string_view> names_;
+    std::vector<Params> defaults_;  // the defaults of each kind's own keys
+    std::string_view protocol_;
+};
+
+}  // namespace lvs::config

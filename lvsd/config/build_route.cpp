@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Completes the values of a route, and those that a service shares with its routes: normalises hosts, and reads the
+// files that they name.
+#include <fmt/core.h>
+
+#include "lvsd/base/host.hpp"
+#include "lvsd/config/value.hpp"
+#include "lvsd/model/proxy_values.hpp"
+
+namespace lvs::config {
+namespace {
+
+constexpr std::size_t kMaxPemFile = 1U << 20U;  // bytes
+constexpr std::array kOwnErrors{400, 403, 404, 408, 413, 414, 429, 431, 501, 502, 503, 504, 505};
+
+// With `exact_host`, a port stays.
+std::optional<std::string> host_pattern(std::string_view text, bool may_have_port) {
+    const auto colon = may_have_port && !text.ends_with(']') ? text.rfind(':') : text.npos;
+    if (colon == text.npos) return normalise_pattern(text);
+    const auto name = normalise_pattern(text.substr(0, colon));
+    const bool is_port = parse_number(text.substr(colon + 1)).value_or(65536) <= 65535;
+    return name && is_port ? std::optional(*name + std::string(text.substr(colon))) : std::nullopt;
+}
+
+}  // namespace
+
+Place RouteValues::place_of(std::string_view key, std::size_t item) const {
+    const auto* entry = find(*fields_.table, key);
+    const auto* list = entry != nullptr ? std::get_if<List>(&entry->value.data) : nullptr;
+    return list != nullptr && item < list->size() ? (*list)[item].place : fields_.place_of(key);
+}
+
+void RouteValues::read(std::string_view key, FileText& file) {
+    if (!file.path.empty() && fields_.given(key))
+        file.text = files_.read(key, file.path, fields_.place_of(key), report_, kMaxPemFile);
+}
+
+void RouteValues::read(std::string_view key, Networks& networks) {
+    std::vector<Prefix> all;
+    for (std::size_t i = 0; i < networks.written.size(); ++i) {
+        const auto& item = networks.written[i];
+        const auto place = place_of(key, i);
+        if (const auto network = parse_prefix(item)) {
+            all.push_back(*network);
+        } else if (!item.starts_with('/')) {
+            report_.add(place, fmt::format("`{}` contains {}, expected an address, a network such as \"192.0.2.0/24\", "
+                                           "or the absolute path of a file",
+                                           key, in_quotes(item)));
+        } else if (const auto text = files_.read(key, item, place, report_, kMaxFileSize)) {
+            if (const auto more = parse_networks(*text))
+                all.insert(all.end(), more->begin(), more->end());
+            else
+                report_.add(place, fmt::format("`{}` names {}, whose {}", key, in_quotes(item), more.error().context));
+        }
+    }
+    networks.add(std::move(all));
+}
+
+void RouteValues::read_page(std::size_t item, Rules& rules, int also) {
+    constexpr std::string_view kKey = "error_pages";
+    const auto place = place_of(kKey, item);
+    const auto [number, test, source] = parse_condition(rules.error_pages[item], ':');
+    const auto status = static_cast<int>(std::min<std::uint64_t>(parse_number(number).value_or(0), 1000));
+    if (test != Condition::Test::equals || status < 400 || status > 599)
+        return report_.add(place, fmt::format("`{}` contains {}, expected a status from 400 to 599 and its page, such "
+                                              "as \"503: /etc/lvsd/503.html\"",
+                                              kKey, in_quotes(rules.error_pages[item])));
+    if (std::ranges::count(rules.pages, status, &ErrorPage::error) != 0)
+        return report_.add(place, fmt::format("`{}` has status {} twice; remove one", kKey, status));
+    if (also != kAnyStatus && status != also && std::ranges::count(kOwnErrors, status) == 0)
+        report_.warn(place, fmt::format("lvsd-proxy never responds with status {} here, and does not replace the "
+                                        "responses of servers; remove this page",
+                                        status));
+    const bool is_file = source.starts_with('/');
+    const auto text = is_file ? files_.read(kKey, source, place, report_) : std::make_shared<const std::string>(source);
+    if (!text) return;
+    if (auto page = parse_error_page(status, is_file ? source : "", *text))
+        rules.pages.push_back(*std::move(page));
+    else
+        report_.add(place, fmt::format("`{}` names {}, but {}", kKey, in_quotes(source), page.error().context));
+}
+
+void RouteValues::read(Rules& rules, RouteSettings& settings, int also) {
+    read("allow", rules.allow);
+    read("deny", rules.deny);
+    read("rate_limit_except", rules.rate_limit.except);
+    for (std::size_t i = 0; i < rules.error_pages.size(); ++i)
+        read_page(i, rules, also);
+    read("server_ca", settings.tls.ca);
+    read("server_client_certificate", settings.tls.certificate);
+    read("server_client_key", settings.tls.key);
+}
+
+void RouteValues::read_hosts(std::string_view key, std::vector<std::string>& hosts, bool may_have_port) {
+    for (std::size_t i = 0; i < hosts.size(); ++i) {
+        if (key == "sni" && hosts[i] == "*") continue;
+        if (auto plain = host_pattern(hosts[i], may_have_port))
+            hosts[i] = *std::move(plain);
+        else
+            report_.add(place_of(key, i), fmt::format("`{}` is {}, expected a host such as \"www.example.org\" or "
+                                                      "\"*.example.org\", without a port",
+                                                      key, in_quotes(hosts[i])));
+    }
+}
+
+void RouteValues::read(HttpRoute& route) {
+    read_hosts("host", route.match.hosts, route.match.exact_host);
+    read_hosts("sni", route.match.snis, false);
+    read("client", route.match.clients);
+    read(route.rules, route.settings, route.action.respond);
+    if (route.action.redirect == "none") route.action.redirect.clear();  // the default of earlier versions
+}
+
+void RouteValues::read(VirtualService& service) {
+    read("client_ca", service.tls.client_ca);
+    read("trusted_proxies", service.proxy.trusted_proxies);
+    read(service.proxy.rules, service.route_settings, kAnyStatus);
+}
+
+// ---- the servers of routes --------------------------------------------------------------------------------
+
+std::vector<Check> checks_in(const std::vector<CheckDraft>& drafts) {
+    std::vector<Check> out;
+    out.reserve(drafts.size());
+    for (const auto& draft : drafts)
+        out.push_back(draft.check);
+    return out;
+}
+
+void add_server(ServiceDraft& service, HttpRoute& route, ServerDraft&& server, Report& report) {
+    RouteServer own(server.server.address, server.server.host);
+    const auto address = written_address(server.server);
+    if (server.address_known && own.port == 0)
+        return report.add(server.place,
+                          "a server of a route cannot have port 0, expected a port from 1 to 65535 or none");
+    if (server.checks) own.checks = checks_in(*server.checks);
+    const auto [at, is_new] = service.route_servers.try_emplace({own.host, own}, service.servers.size());
+    if (is_new) {
+        service.servers.push_back(std::move(server));
+        return route.servers.push_back(std::move(own));
+    }
+    auto& known = service.servers[at->second];
+    if (std::ranges::any_of(route.servers,
+                            [&](const auto& each) { return each.endpoint() == own && each.host == own.host; }))
+        return report.add(server.place, fmt::format("server {} is twice in this route; remove one", address));
+    if (known.server != server.server)
+        return report.add(server.place,
+                          fmt::format("server {} has other settings on {}; write it the same in every route", address,
+                                      report.where(known.place, server.place)));
+    if (known.checks || server.checks) {
+        if (!known.checks) known.checks = service.checks;
+        for (const auto& each : server.checks.value_or(service.checks))
+            if (std::ranges::count(*known.checks, each.check, &CheckDraft::check) == 0) known.checks->push_back(each);
+    }
+    route.servers.push_back(std::move(own));
+}
+
+void settle_route_checks(VirtualService& service, const std::vector<Check>& of_service) {
+    const auto servers = servers_by_reference(service);
+    for (auto& route : service.routes)
+        for (auto& each : route.servers) {
+            const auto& all = servers.at({each.host, each})->checks;
+            if ((each.checks ? *each.checks : of_service) == all)
+                each.checks.reset();
+            else if (!each.checks)
+                each.checks = of_service;
+        }
+}
+
+std::map<ServerReference, const RealServer*> servers_by_reference(const VirtualService& service) {
+    std::map<ServerReference, const RealServer*> out;
+    for (const auto& server : service.servers)
+        if (service.has_routes()) out.emplace(ServerReference{server.host, server.address}, &server);
+    return out;
+}
+
+}  // namespace lvs::config

@@ -1,0 +1,266 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Follows a request through the routes of a service, with the code that lvsd-proxy uses.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "lvsd/base/host.hpp"
+#include "lvsd/base/path.hpp"
+#include "lvsd/ctl/cells.hpp"
+#include "lvsd/ctl/trace/trace.hpp"
+#include "lvsd/proxy/http/forwarded.hpp"
+#include "lvsd/proxy/route_table.hpp"
+#include "lvsd/proxy/variables.hpp"
+
+namespace lvs::ctl {
+namespace {
+
+using namespace state;
+
+void share_out(Traced& out, const HttpRoute& route, const Service& service) {
+    const Server* sorry = nullptr;
+    std::vector<const Server*> servers;
+    std::uint64_t sum = 0;
+    const auto is_standby = [&route](const Server& each) {
+        return std::ranges::count(route.standby, each.address) != 0;
+    };
+    for (const auto& server : service.servers) {
+        if (server.is_sorry && (server.state == ServerState::sorry || server.state == ServerState::standby))
+            sorry = &server;
+        if (server.is_sorry || std::ranges::count(route.servers, server.address) == 0) continue;
+        servers.push_back(&server);
+        if (!is_standby(server)) sum += server.effective_weight;
+    }
+    for (const auto* server : servers) {
+        if (is_standby(*server)) {
+            const auto own = std::ranges::find(server->routes, route.name, &ServerInRoute::route);
+            const bool is_known = own != server->routes.end();
+            out.others.emplace_back(server->address, is_known && !own->down.empty() ? "down in this route: " + own->down
+                                                     : is_known && own->is_ejected  ? "ejected: " + own->outlier
+                                                                                    : "standby in this route");
+            continue;
+        }
+        const auto weight = server->effective_weight;
+        if (weight != 0 && weight == sum) out.server = server->address;
+        out.others.emplace_back(server->address,
+                                weight == 0 ? why_not(*server)
+                                : route.scheduler == "wrr"
+                                    ? fmt::format("gets {} of {}", weight, sum)
+                                    : fmt::format("has weight {} in scheduler {}", weight, route.scheduler));
+    }
+    if (sum == 0 && sorry != nullptr) out.server = sorry->address;
+    if (out.server)
+        out.why += fmt::format("\nIt goes to {}{}", sum == 0 ? "the sorry server " : "", to_string(*out.server));
+    else if (sum == 0)
+        out.why += route.action == "tls" ? "\nNo server is left: the connection is closed"
+                                         : "\nNo server is left: the response is 503";
+    else
+        out.why += "\nThe servers take turns by weight";
+    const bool has_drain = std::ranges::any_of(servers, [](const Server* each) {
+        return each->state == ServerState::draining || each->state == ServerState::maintenance;
+    });
+    if (!route.sticky_cookie.empty() && (has_drain || (!out.server && sum != 0)))
+        out.why += ", unless the cookie " + route.sticky_cookie +
+                   (has_drain ? " names one that is up or drains" : " names one");
+    out.why += '.';
+}
+
+std::string_view why_wins(const model::Precedence& winner, const model::Precedence& other) {
+    if (winner.priority != other.priority) return "its `priority` is lower";
+    if (winner.host != other.host) return "its host is less specific";
+    if (winner.is_exact != other.is_exact) return "its path is only a prefix";
+    if (winner.path != other.path || (winner.conditions == other.conditions && winner.names_path != other.names_path))
+        return "its path is shorter";
+    return winner.conditions != other.conditions ? "it has fewer conditions" : "it comes later in the file";
+}
+
+std::string route_text(const HttpRoute& route, const model::Precedence& precedence) {
+    const auto* host = precedence.host == 0              ? "it is for every host"
+                       : precedence.host <= kMaxHost + 2 ? "its wildcard has the host"
+                                                         : "it names the host";
+    const auto* path = precedence.is_exact    ? ", and it has the whole path"
+                       : precedence.path == 0 ? ""
+                                              : ", and it has a beginning of the path";
+    return fmt::format("Route {}: {}{}{}.", route.name, host, path,
+                       precedence.conditions == 0 ? "" : ", and its conditions hold");
+}
+
+class UrlTrace {
+public:
+    UrlTrace(const Url& url, const Service& service, const ReadText& read)
+        : url_(url), service_(service), read_(read) {}
+
+    Traced run() {
+        const bool is_passed = service_.routes.at(0).action == "tls";
+        const auto written = std::string_view(url_.target).substr(0, url_.target.find('?'));
+        const auto path = is_passed ? "" : normalise_path(written, service_.merges_slashes);
+        if (!path) return {.why = "Servers could read the path in different ways: the response is 400."};
+        if (!is_passed && *path != written) say("The path is normalised to " + *path);
+        head_.method = url_.method;
+        head_.host = url_.host;
+        head_.authority = url_.authority;
+        head_.target = *path + url_.target.substr(written.size());
+        for (const std::string_view line : url_.headers)
+            proxy::http::add_leniently(head_.fields, line.substr(0, line.find(':')), line.substr(line.find(':') + 1));
+        find_client();
+        std::vector<model::RouteMatch> matches;
+        for (const auto& route : service_.routes)
+            matches.emplace_back(route.match).clients = networks(route.match.clients.written);
+        table_ = proxy::RouteTable(std::move(matches));
+        if (!passes(service_.guard, "the service")) return std::move(out_);
+        const proxy::RouteTable::Request request{head_, *path, url_.client.value_or(IpAddress())};
+        const auto found = table_.find(request);
+        if (!found.route)
+            say(found.is_too_costly ? "A regular expression is too costly: the response is 400."
+                : is_passed         ? "No route matches: the client gets a TLS alert."
+                                    : "No route matches: the response is 404.");
+        explain(request, found.route);
+        if (found.route && passes(service_.routes[*found.route].guard, "the route") &&
+            has_one_reading(request, *found.route))
+            act(*found.route, found.matched);
+        return std::move(out_);
+    }
+
+private:
+    void say(std::string_view line) { out_.why += (out_.why.empty() ? "" : "\n") + printable(line); }
+
+    model::Networks networks(const std::vector<std::string>& written) {
+        model::Networks out{written, {}};
+        std::vector<Prefix> all;
+        for (const auto& item : written) {
+            const auto text = item.starts_with('/') && read_ ? read_(item) : std::optional(item);
+            if (const auto more = text ? model::parse_networks(*text) : Result<std::vector<Prefix>>(); more && text)
+                all.insert(all.end(), more->begin(), more->end());
+            else
+                say(fmt::format("{} cannot be read now, so its addresses are missing here.", item));
+        }
+        out.add(std::move(all));
+        return out;
+    }
+
+    void find_client() {
+        const auto peer = url_.client;
+        const auto relayed =
+            peer ? proxy::relayed_by(networks(service_.trusted_proxies), *peer, head_.fields) : std::nullopt;
+        if (!relayed) return;
+        say(fmt::format("{} is a trusted proxy, and the client is {}.", to_string(*peer), to_string(relayed->client)));
+        url_.client = relayed->client;
+        url_.is_encrypted = relayed->is_https.value_or(url_.is_encrypted);
+    }
+
+    bool passes(const Guard& guard, std::string_view whose) {
+        const model::Rules rules{networks(guard.allow), networks(guard.deny)};
+        if (rules.filters_clients() && !url_.client)
+            say(fmt::format("Only some clients may use {}; give one with --from.", whose));
+        if (url_.client && !rules.admits(*url_.client)) {
+            say(fmt::format(
+                "{} is {} of {}: {}.", to_string(*url_.client),
+                rules.deny.contains(*url_.client) ? "in `deny`" : "not in `allow`", whose,
+                service_.routes.at(0).action == "tls" ? "the connection is closed" : "the response is 403"));
+            return false;
+        }
+        if (guard.needs_client_certificate) say(fmt::format("A client without a certificate gets 403 from {}.", whose));
+        if (!guard.rate_limit.empty()) say(fmt::format("The `rate_limit` of {} is {}.", whose, guard.rate_limit));
+        return true;
+    }
+
+    // Names the routes that match too, and those that fail only by a condition.
+    void explain(const proxy::RouteTable::Request& request, std::optional<std::uint32_t> chosen) {
+        const auto all = table_.explain(request);
+        const auto own = std::ranges::find(all, chosen, [](const auto& each) { return each.first; });
+        if (chosen) say(route_text(service_.routes[*chosen], own->second.precedence));
+        for (const auto& [index, judgement] : all) {
+            const auto& name = service_.routes[index].name;
+            if (judgement.obstacle == "client" && !url_.client)
+                say(fmt::format("  not {}: it is only for some clients; give one with --from", name));
+            else if (!judgement.obstacle.empty() && judgement.obstacle != "path")
+                say(fmt::format("  not {}: the request does not meet its `{}`", name, judgement.obstacle));
+            else if (judgement.obstacle.empty() && chosen && index != chosen)
+                say(fmt::format("  not {}: it matches, but {}", name,
+                                why_wins(own->second.precedence, judgement.precedence)));
+        }
+    }
+
+    bool has_one_reading(const proxy::RouteTable::Request& request, std::uint32_t chosen) {
+        if (service_.routes[chosen].action != "http") return true;
+        return std::ranges::all_of(other_readings(request.path), [&](const std::string& reading) {
+            const auto other = table_.find({request.head, reading, request.client}).route;
+            if (other == chosen) return true;
+            const auto* route = other ? &service_.routes[*other] : nullptr;
+            const bool blocks = !other || route->respond >= 400 || (route->action == "http" && route->servers.empty());
+            say(fmt::format("A server could take the path for {}, of {}{}", reading,
+                            other ? "route " + route->name : "no route", blocks ? ": the response is 400." : "."));
+            return !blocks && passes(route->guard, "that route");
+        });
+    }
+
+    void act(std::uint32_t index, std::size_t matched) {
+        const auto& route = service_.routes[index];
+        const auto groups = table_.groups(index, head_.path());
+        const auto client = url_.client ? to_string(*url_.client) : "CLIENT";
+        proxy::Variables values{.client = client,
+                                .scheme = url_.is_encrypted ? "https" : "http",
+                                .host = head_.host,
+                                .authority = head_.authority,
+                                .target = head_.target,
+                                .port = url_.port,
+                                .groups = &groups};
+        std::optional target = head_.target;
+        if (route.strips_prefix || !route.rewrite.empty()) {
+            const proxy::PathRewrite rewrite({.strips_prefix = route.strips_prefix, .rewrite = route.rewrite},
+                                             !route.match.regex.empty());
+            target = rewrite.apply(values, matched, service_.merges_slashes);
+            if (!target) return say("The rewritten path would leave its directory: the response is 400.");
+            say("The path becomes " + *target);
+        }
+        values.target = *target;
+        std::string location;
+        if (const auto text = model::parse_template(route.redirect)) proxy::expand(location, *text, values);
+        if (route.action == "redirect")
+            say(fmt::format("The response is a redirect to {}{}", location, location == "https" ? "." : ""));
+        else if (route.action == "respond")
+            say(fmt::format("The response is {}.", route.respond));
+        else if (route.action == "folder")
+            say("The response is a file in its `webroot`.");
+        else
+            share_out(out_, route, service_);
+    }
+
+    Url url_;  // with the client that counts
+    const Service& service_;
+    const ReadText& read_;
+    proxy::http::Head head_;
+    proxy::RouteTable table_;
+    Traced out_;
+};
+
+}  // namespace
+
+std::optional<Url> parse_url(std::string_view text) {
+    const bool is_encrypted = text.starts_with("https://");
+    if (!is_encrypted && !text.starts_with("http://")) return std::nullopt;
+    text.remove_prefix(text.find('/') + 2);
+    text = text.substr(0, text.find('#'));
+    const auto authority = text.substr(0, text.find_first_of("/?")), target = text.substr(authority.size());
+    const auto host = normalise_host(authority);
+    const bool has_port = authority.contains(':') && !authority.ends_with(']');
+    const auto port = parse_number(has_port ? authority.substr(authority.rfind(':') + 1) : is_encrypted ? "443" : "80");
+    if (!host || host->empty() || !port || *port > 0xffff) return std::nullopt;
+    return Url{*host, (target.starts_with('/') ? "" : "/") + std::string(target), static_cast<std::uint16_t>(*port),
+               std::string(authority), is_encrypted};
+}
+
+Traced trace(const Url& url, const Service& service, const ReadText& read) {
+    return UrlTrace(url, service, read).run();
+}
+
+std::string trace_text(const Url& url, const Service& service, const Traced& traced) {
+    auto out = fmt::format("{}{} at {} ({})\n{}\n", url.host, printable(url.target), printable(service.name),
+                           match_text(service), traced.why);
+    for (const auto& [server, why] : traced.others)
+        out += fmt::format("  {}: {}\n", to_string(server), printable(why));
+    return out;
+}
+
+}  // namespace lvs::ctl

@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/proxy/outliers.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/base/messages.hpp"
+#include "lvsd/proxy/pool.hpp"
+
+namespace lvs::director {
+namespace {
+
+using std::chrono::seconds;
+
+constexpr Duration kShortWindow = seconds(10), kLongWindow = seconds(60);
+constexpr std::uint64_t kWanted = 20, kFewest = 5;  // requests
+constexpr double kLeastShare = 0.2, kShareFactor = 5;
+constexpr double kLeastSeconds = 0.25, kTimeFactor = 4;
+constexpr Duration kEjectionStep = seconds(30), kLongestEjection = std::chrono::minutes(5);
+
+proxy::Counts sum_of(const Outliers::Part& part) {
+    proxy::Counts out;
+    for (const auto& [time, counts] : part.recent) {
+        out.duration.add(counts.duration);
+        std::ranges::transform(out.responses, counts.responses, out.responses.begin(), std::plus());
+    }
+    return out;
+}
+
+// The counters begin again if the service or the server has been away.
+void take_sample(Time now, Outliers::Part& part, const proxy::Counts& total) {
+    const auto before = std::exchange(part.seen, total);
+    if (total.duration.count() > before.duration.count() && !part.ejected_until) {
+        auto& counts = part.recent.emplace_back(now, total).second;
+        const auto minus = [](std::uint64_t a, std::uint64_t b) { return a - std::min(a, b); };
+        std::ranges::transform(total.responses, before.responses, counts.responses.begin(), minus);
+        std::ranges::transform(total.duration.buckets, before.duration.buckets, counts.duration.buckets.begin(), minus);
+        counts.duration.seconds -= before.duration.seconds;
+    }
+    for (auto left = sum_of(part).duration.count(); !part.recent.empty(); part.recent.pop_front()) {
+        const auto age = now - part.recent.front().first;
+        left -= part.recent.front().second.duration.count();
+        if (age < kShortWindow || (age < kLongWindow && left < kWanted)) break;
+    }
+}
+
+// The recent requests of one server.
+struct Sample {
+    explicit Sample(const Outliers::Part& of) {
+        const auto sum = sum_of(of);
+        requests = sum.duration.count();
+        errors = sum.responses[0] + sum.responses[5];
+        share = static_cast<double>(errors) / static_cast<double>(std::max<std::uint64_t>(requests, 1));
+        while (median < Histogram::kBounds.size() && 2 * sum.duration.at_most(median) < requests)
+            ++median;
+    }
+    std::uint64_t requests, errors;
+    double share;
+    std::size_t median = 0;  // its bucket
+};
+
+// The lower median of a sorted list without one item that is equal to `own`.
+template <class T>
+std::optional<T> median_of_others(const std::vector<T>& sorted, std::optional<T> own) {
+    const auto others = sorted.size() - (own ? 1 : 0);
+    if (others == 0) return std::nullopt;
+    const auto middle = (others - 1) / 2;
+    return sorted[own && *own <= sorted[middle] ? middle + 1 : middle];
+}
+
+std::string time_text(double bound) {
+    return bound < 1 ? fmt::format("{:g} ms", 1000 * bound) : fmt::format("{:g} s", bound);
+}
+
+// The samples of the servers of one route that have enough requests.
+struct Neighbourhood {
+    std::vector<double> shares;
+    std::vector<std::size_t> medians;  // without the servers that mostly fail, because errors come fast
+
+    // Absent: there is nobody to compare with. Empty: it is no outlier.
+    [[nodiscard]] std::optional<std::string> fault_of(const Sample& own) const {
+        const auto share = median_of_others(shares, std::optional(own.share));
+        if (!share) return std::nullopt;
+        if (own.errors >= kFewest && own.share >= kLeastShare && own.share >= kShareFactor * *share)
+            return fmt::format("{:.0f} % of its requests fail, and {:.0f} % of its neighbours'", 100 * own.share,
+                               100 * *share);
+        const auto median = median_of_others(medians, own.share < 0.5 ? std::optional(own.median) : std::nullopt);
+        if (!median || own.median <= *median) return "";
+        const double least = Histogram::kBounds.at(own.median - 1), theirs = Histogram::kBounds.at(*median);
+        if (least < kLeastSeconds || least < kTimeFactor * theirs) return "";
+        return fmt::format("most of its responses take more than {}, and most of its neighbours' less than {}",
+                           time_text(least), time_text(theirs));
+    }
+};
+
+}  // namespace
+
+// One update of one service.
+struct Outliers::Step {
+    Time now;
+    const engine::ServiceStatus& status;
+    const ProxyTotals& total_of;
+    std::map<std::uint64_t, Part>& parts;
+    std::map<std::uint64_t, Part> former;
+    std::vector<events::Event>& out;
+    bool has_changed = false;
+
+    Part* sample(std::uint64_t key) {
+        const auto total = total_of(status.config->name, key);
+        auto node = former.extract(key);
+        if (node.empty() && total.duration.count() == 0) return nullptr;
+        auto& part = parts[key] = node.empty() ? Part() : std::move(node.mapped());
+        take_sample(now, part, total);
+        return &part;
+    }
+
+    void set_fault(Part& part, const Endpoint& server, const std::string& route, std::string fault) {
+        const bool ejects = !fault.empty() && status.config->passive_check;
+        if (ejects) {
+            if (now - part.last_ejected > 2 * kLongestEjection) part.ejections = 0;
+            part.ejected_until = now + std::min(++part.ejections * kEjectionStep, kLongestEjection);
+            part.last_ejected = now;
+        }
+        const bool was_well = std::exchange(part.fault, std::move(fault)).empty();
+        if (!ejects && was_well == part.fault.empty()) return;
+        has_changed = true;
+        const auto what = part.fault.empty() ? "is no outlier any more in"
+                          : ejects ? fmt::format("is ejected for {} from", to_string(*part.ejected_until - now))
+                                   : "is an outlier in";
+        out.push_back(
+            events::daemon_event(ev::server_outlier, part.fault.empty() ? Level::notice : Level::warning,
+                                 fmt::format("server {} {} route {} of {}{}{}", to_string(server), what, route,
+                                             status.config->name, part.fault.empty() ? "" : ": ", part.fault),
+                                 {{"service", status.config->name}, {"server", to_string(server)}, {"route", route}}));
+    }
+
+    void update_route(const model::HttpRoute& route, const std::set<Endpoint>& serving) {
+        const auto name = name_of(route);
+        const auto key = proxy::stats_key(name);
+        if (sample(key) == nullptr) return;
+        std::vector<std::tuple<Endpoint, Part*, Sample>> judged;
+        Neighbourhood all;
+        for (const auto& server : route.servers) {
+            auto* part = sample(proxy::stats_key(key, proxy::stats_key(server)));
+            if (part == nullptr) continue;
+            if (part->ejected_until && (now >= *part->ejected_until || !status.config->passive_check)) {
+                part->ejected_until.reset();
+                part->recent.clear();
+                part->judged = now;
+                has_changed = true;
+            }
+            if (!serving.contains(server)) {  // its checks or the operator have taken over
+                has_changed |= std::exchange(part->ejected_until, std::nullopt).has_value();
+                part->recent.clear();
+                part->judged = {};
+            }
+            if (part->ejected_until) continue;
+            if (now - part->judged >= kLongWindow || !serving.contains(server)) set_fault(*part, server, name, "");
+            const Sample own(*part);
+            if (own.requests < kFewest) continue;
+            judged.emplace_back(server, part, own);
+            all.shares.push_back(own.share);
+            if (own.share < 0.5) all.medians.push_back(own.median);
+        }
+        std::ranges::sort(all.shares);
+        std::ranges::sort(all.medians);
+        for (const auto& [server, part, own] : judged)
+            if (auto fault = all.fault_of(own)) {
+                part->judged = now;
+                set_fault(*part, server, name, *std::move(fault));
+            }
+    }
+};
+
+bool Outliers::update(Time now, const engine::Engine& engine, const ProxyTotals& total_of,
+                      std::vector<events::Event>& out) {
+    bool has_changed = false;
+    auto former = std::exchange(services_, {});
+    for (const auto* status : engine.service_list()) {
+        const auto& config = *status->config;
+        if (!config.has_routes() || config.passes_tls() || status->is_leaving) continue;
+        std::set<Endpoint> serving;
+        for (const auto& server : status->servers)
+            if (server.effective_weight != 0) serving.insert(server.address);
+        Step step{now, *status, total_of, services_[config.name], std::move(former[config.name]), out};
+        for (const auto& route : config.routes)
+            step.update_route(route, serving);
+        has_changed |= step.has_changed;
+    }
+    return has_changed;
+}
+
+const Outliers::Part* Outliers::find(const std::string& service, std::uint64_t part) const {
+    const auto parts = services_.find(service);
+    if (parts == services_.end()) return nullptr;
+    const auto found = parts->second.find(part);
+    return found == parts->second.end() ? nullptr : &found->second;
+}
+
+bool Outliers::is_ejected(const std::string& service, std::uint64_t part) const {
+    const auto* found = find(service, part);
+    return found != nullptr && found->ejected_until;
+}
+
+// In a route, a request without a status is one that its client has given up.
+state::Responses Outliers::responses(const std::string& service, std::uint64_t part, const proxy::Counts& total,
+                                     bool is_route) const {
+    const auto errors_in = [is_route](const proxy::Counts& counts) {
+        return counts.responses[5] + (is_route ? 0 : counts.responses[0]);
+    };
+    const auto* found = find(service, part);
+    const auto recent = found == nullptr ? proxy::Counts() : sum_of(*found);
+    const auto count = recent.duration.count();
+    const std::chrono::duration<double> mean(count == 0 ? 0 : recent.duration.seconds / static_cast<double>(count));
+    return {total.duration.count(), errors_in(total), count, errors_in(recent),
+            std::chrono::duration_cast<std::chrono::microseconds>(
+                std::clamp<std::chrono::duration<double>>(mean, {}, std::chrono::days(1)))};
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Finds the servers that serve a route far worse than its other servers do, although they pass their checks. It reads
+// the counters of lvsd-proxy once a second. Pure.
+//
+// The recent requests of a server are those of the last 10 seconds, or of up to a minute until there are 20. It is judged
+// if it and a neighbour have 5, and compared with the lower median of its neighbours. It is an outlier if
+//   - at least 5 and at least 20 % of its requests end with 5xx or without a response, and that is 5 times their share, or
+//   - most of its responses take more than 250 ms, and more than 4 times as long as most of theirs.
+//
+// With `passive_check` an outlier is ejected from the route for 30 seconds, and each further time for 30 more, up to 5
+// minutes. The best server of a route is never an outlier, and an ejection counts only while another server can serve.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+
+#include "lvsd/engine/engine.hpp"
+#include "lvsd/proxy/stats.hpp"
+#include "lvsd/state/events.hpp"
+#include "lvsd/state/state.hpp"
+
+namespace lvs::director {
+
+// Looks up the counters of a service, or of one of its routes or servers (proxy::stats_key()).
+using ProxyTotals = std::function<proxy::StatsTable::Total(const std::string& service, std::uint64_t part)>;
+
+class Outliers {
+public:
+    struct Part {            // a route, or one server in a route
+        proxy::Counts seen;  // the totals at the last update
+        std::deque<std::pair<Time, proxy::Counts>> recent;
+        std::string fault;  // how it is worse than its neighbours; empty: it is not
+        Time judged{};
+        std::optional<Time> ejected_until;
+        unsigned ejections = 0;
+        Time last_ejected{};
+    };
+
+    // Returns true if a fault or an ejection has begun or ended.
+    bool update(Time now, const engine::Engine& engine, const ProxyTotals& total_of, std::vector<events::Event>& out);
+    [[nodiscard]] const Part* find(const std::string& service,
+                                   std::uint64_t part) const;  // null: it has had no request
+    [[nodiscard]] bool is_ejected(const std::string& service, std::uint64_t part) const;
+    [[nodiscard]] state::Responses responses(const std::string& service, std::uint64_t part, const proxy::Counts& total,
+                                             bool is_route) const;
+
+private:
+    struct Step;
+    std::map<std::string, std::map<std::uint64_t, Part>> services_;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Private to lvs_import: haproxy.cfg, of versions 1.8 to 3.
+//
+//   text --read.cpp--> Statements --read.cpp, servers.cpp, rules.cpp, acl.cpp--> Proxies --services.cpp--> Draft
+//                                                                                      routes.cpp, request_set.hpp
+//
+// HAProxy runs its rules in order, and lvsd takes the most specific route. So routes.cpp runs the rules on sets of
+// requests instead of on one request: each condition splits the set. That gives a list of routes of which the first
+// match counts. A route gets a `priority` only where lvsd would otherwise prefer a later one.
+//
+// Reading takes the words of the statements (statement.hpp). The later steps only add remarks.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "lvsd/import/haproxy/request_set.hpp"
+#include "lvsd/import/statement.hpp"
+
+namespace lvs::import_from::haproxy {
+
+// ---- conditions
+
+// One line of an ACL.
+struct Test {
+    enum class Kind : std::uint8_t {
+        requests,  // it holds for `set`
+        never,
+        encrypted,     // the client uses TLS
+        port,          // the client has connected to one of `ports`
+        speaks,        // the client has sent a ClientHello or a request; the rule only waits for that
+        request_rate,  // the counter is above `above`
+        connection_rate,
+        connections,
+        unknown,
+    };
+    Kind kind = Kind::unknown;
+    RequestSet set{};
+    bool is_inverted = false;
+    std::vector<std::pair<std::uint16_t, std::uint16_t>> ports{};
+    std::int64_t above = 0;
+    std::string counter{};  // "0" for sc0; empty: the client's address
+    std::string table{};
+    std::string header{};  // in lower case, if it reads one
+    bool reads_path = false, reads_http = false;
+    bool reads_host_name = false;  // neither the port nor the case of the header Host counts
+    std::string doubt{};           // how lvsd differs, or why it cannot follow; empty: it has the same meaning
+};
+struct Literal {
+    Test test;
+    bool is_negated = false;
+};
+using Term = std::vector<Literal>;    // all must hold
+using Condition = std::vector<Term>;  // one must hold
+inline const Condition kAlways{Term{}};
+
+// ---- rules
+
+struct Rule {
+    enum class Kind : std::uint8_t {
+        accept,  // skips the other rules of its list
+        answer,
+        use_backend,
+        set_header,
+        add_header,
+        del_header,
+        rewrite,
+        track,
+    };
+    Kind kind = Kind::accept;
+    const Statement* source = nullptr;
+    Condition condition = kAlways;
+    std::string name{};   // the header, the backend or the counter
+    std::string value{};  // a model::Template; for `track`, a value of `rate_limit_by`
+    std::string regex{};  // `rewrite`: the path must match it; empty: the value replaces every path
+    std::string table{};
+    model::RouteAction answer{};
+    std::vector<std::string> answer_headers{};
+};
+
+// ---- proxies
+
+struct Bind {
+    const Statement* source = nullptr;
+    std::vector<Endpoint> addresses{};
+    bool is_encrypted = false, accepts_proxy = false;
+    std::vector<std::string> certificates{};
+    model::TlsSettings tls{};
+    std::string alpn{};
+};
+
+// The options of `server` and `default-server`.
+struct Server {
+    const Statement* source = nullptr;
+    model::RealServer server{};
+    bool is_checked = false, is_backup = false, closes_sessions = false;
+    model::Check check{.interval = std::chrono::seconds(2), .rise = 2, .fall = 3};  // its times and its target
+    std::optional<bool> checks_tls{};
+    std::string check_name{};  // for TLS
+    std::optional<std::uint16_t> agent_port{};
+    bool has_agent = false, checks_proxy = false, speaks_http2 = false;
+    Duration agent_interval = std::chrono::seconds(2);
+    Duration slow_start{};
+    model::ServerTls tls{};
+    std::string sni{};
+    model::ProxyProtocol proxy_protocol = model::ProxyProtocol::off;
+};
+
+struct StickTable {
+    Duration expire{}, request_period{}, connection_period{};
+};
+
+// A section `defaults`, `frontend`, `backend` or `listen`.
+struct Proxy {
+    const Statement* head = nullptr;
+    std::string name{};
+    bool is_frontend = false, is_backend = false, is_http = false, is_disabled = false;
+    bool is_for_operators = false;  // it has a page of statistics or metrics
+    std::map<std::string, Duration> timeouts{};
+    std::vector<Bind> binds{};
+
+    std::map<std::string, std::vector<const Statement*>> acls{};
+    std::vector<Rule> connection_rules{}, content_rules{};  // tcp-request
+    std::vector<Rule> monitor{}, request_rules{}, late_rules{}, switches{}, response_rules{};
+    std::optional<Rule> forwarded_for{};
+    std::string default_backend{};
+    bool inspects = false, takes_forwarded_client = false;
+    std::map<int, std::string> error_files{};
+    StickTable table{};
+
+    Server default_server{};
+    std::vector<Server> servers{};
+    model::Check check{.kind = "tcp"};         // its kind and the keys of the kind
+    Params check_steps{};                      // the keys from `http-check`
+    std::vector<const Statement*> dialogue{};  // `tcp-check`
+    std::optional<std::uint16_t> check_port{};
+    bool checks_tls = false;
+    std::string scheduler = "wrr", hash_by = "client", cookie{};
+    bool sticks_to_client = false, uses_all_backups = false, is_transparent = false, retries = true;
+};
+
+struct File {
+    File(const Options& with, Draft& into) : options(with), draft(into), scope(into) {}
+    const Options& options;
+    Draft& draft;
+    Scope scope;
+    std::string directory;  // it has the file
+    std::string crt_base, ca_base;
+    model::TlsSettings tls;
+    std::map<std::string, std::string> variables;  // "txn.host", and the expression that set-var gives it
+    std::vector<Proxy> proxies;
+
+    // A relative path counts from `base`, or else from the working directory if the file is there, or else from `directory`.
+    [[nodiscard]] std::string path_of(const std::string& written, const std::string& base = {}) const;
+    // The lines without comments. Absent: it cannot be read.
+    [[nodiscard]] std::optional<Words> lines_in(const std::string& written) const;
+    [[nodiscard]] const Proxy* backend(std::string_view name) const;
+};
+
+// read.cpp
+[[nodiscard]] std::vector<Statement> read_lines(const SourceFile& source, Draft& draft);
+void read_proxies(const std::vector<Statement>& statements, File& file);
+[[nodiscard]] std::optional<Duration> parse_time(std::string_view text);  // milliseconds without a unit
+void take_from(const Statement& statement, std::size_t first);            // all words from there on
+
+// servers.cpp. The functions that return a bool say whether they know the statement.
+void read_bind(const Statement& statement, Proxy& proxy, File& file);
+[[nodiscard]] bool read_tls_option(const Statement& statement, std::size_t& at, model::TlsSettings& tls, File& file);
+void read_server(const Statement& statement, Proxy& proxy, File& file);
+[[nodiscard]] bool read_check(const Statement& statement, Proxy& proxy, File& file);
+[[nodiscard]] std::vector<model::Check> checks_of(const Server& server, const Proxy& backend, const Scope& scope);
+
+// acl.cpp
+// Reads "if ..." or "unless ..." from word `at` on. Without more words the condition always holds.
+[[nodiscard]] std::optional<Condition> read_condition(const Statement& statement, std::size_t at, const Proxy& proxy,
+                                                      const File& file);
+[[nodiscard]] Test read_test(const Words& words, const File& file);  // as after the name of an ACL
+// Turns a log format into a model::Template. It keeps "${tls}" and "${backend}" for routes.cpp. Absent: a part is unknown.
+[[nodiscard]] std::optional<std::string> read_format(std::string_view text, const File& file);
+
+// rules.cpp
+[[nodiscard]] bool read_rule(const Statement& statement, Proxy& proxy, File& file);
+
+// routes.cpp
+struct Outcome {  // a route, and the backend that has its servers
+    RequestSet set{};
+    model::HttpRoute route{};
+    const Proxy* backend = nullptr;
+};
+// The routes for the clients of one `bind`, with their matches and priorities. `reads_http`: the frontend is no TCP proxy.
+[[nodiscard]] std::vector<Outcome> routes_of(const Proxy& frontend, const Bind& bind, bool reads_http, const File& file,
+                                             const Scope& scope);
+// Translates the rules of `tcp-request` into keys of the service.
+void read_admission(const Proxy& frontend, bool reads_http, const File& file, const Scope& scope,
+                    model::ProxySettings& out);
+
+}  // namespace lvs::import_from::haproxy

@@ -1,0 +1,385 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Makes the virtual services: one for each `bind` of a frontend, unless several differ only in their addresses.
+#include <fmt/format.h>
+
+#include <set>
+#include <utility>
+
+#include "lvsd/import/formats.hpp"
+#include "lvsd/import/haproxy/haproxy.hpp"
+#include "lvsd/model/tcp_proxy.hpp"
+
+namespace lvs::import_from::haproxy {
+namespace {
+
+using std::chrono::days;
+using std::chrono::seconds;
+
+constexpr std::array kOwnStatuses{400, 403, 404, 408, 413, 429, 502, 503, 504};
+
+// The first of these timeouts that the proxy has. HAProxy takes 0 for none.
+std::optional<Duration> timeout_of(const Proxy& proxy, std::initializer_list<const char*> names) {
+    for (const auto* name : names)
+        if (const auto found = proxy.timeouts.find(name); found != proxy.timeouts.end() && found->second != Duration{})
+            return found->second;
+    return std::nullopt;
+}
+
+Duration within_limits(std::optional<Duration> time) {
+    return std::clamp<Duration>(time.value_or(days(1)), seconds(1), days(1));
+}
+
+// The value that all items have.
+template <class Items, class Get>
+auto common(const Items& items, Get get) -> std::optional<std::remove_cvref_t<decltype(get(*items.begin()))>> {
+    const auto is_like_first = [&](const auto& each) { return get(each) == get(*items.begin()); };
+    if (items.begin() == items.end() || !std::ranges::all_of(items, is_like_first)) return std::nullopt;
+    return get(*items.begin());
+}
+
+void add_pages(const std::map<int, std::string>& files, const std::map<int, std::string>& known, model::Rules& out) {
+    for (const auto& [status, path] : files) {
+        const auto has_it = [prefix = fmt::format("{}:", status)](const std::string& each) {
+            return each.starts_with(prefix);
+        };
+        const auto same = known.find(status);
+        if (std::ranges::count(kOwnStatuses, status) != 0 && path != "/dev/null" &&
+            std::ranges::none_of(out.error_pages, has_it) && (same == known.end() || same->second != path))
+            out.error_pages.push_back(fmt::format("{}: {}", status, path));
+    }
+}
+
+class ServiceMaker {
+public:
+    ServiceMaker(const Proxy& frontend, const Bind& bind, const File& file, const std::string& name)
+        : frontend_(frontend), bind_(bind), file_(file), scope_(file.draft, {"virtual_service." + name, ""}) {
+        out_.name = name;
+    }
+
+    // Absent: no client would be served.
+    std::optional<model::VirtualService> make() {
+        const auto* usual = file_.backend(frontend_.default_backend);
+        const bool reads_http = frontend_.is_http || (usual != nullptr && usual->is_http);
+        auto outcomes = routes_of(frontend_, bind_, reads_http, file_, scope_);
+        for (const auto& each : outcomes)
+            if (each.backend != nullptr && !each.backend->servers.empty()) backends_.insert(each.backend);
+        const auto answers = [](const Outcome& each) {
+            return each.backend == nullptr && each.route.action.respond != 503;
+        };
+        if (backends_.empty() && (frontend_.is_for_operators || std::ranges::none_of(outcomes, answers))) {
+            scope_.note(bind_.source->place, fmt::format("`{}` has no servers, and is left out", frontend_.name));
+            return std::nullopt;
+        }
+        out_.match = bind_.addresses.front();
+        out_.more.assign(bind_.addresses.begin() + 1, bind_.addresses.end());
+        out_.family = bind_.addresses.front().address.family();
+        out_.certificates = bind_.certificates;
+        out_.tls = bind_.tls;
+        if (bind_.accepts_proxy) out_.proxy.proxy_protocol_from = {*parse_prefix("0.0.0.0/0"), *parse_prefix("::/0")};
+        read_admission(frontend_, reads_http, file_, scope_, out_.proxy);
+        const bool by_name =
+            std::ranges::any_of(outcomes, [](const Outcome& each) { return each.set.match.passes_tls(); });
+        reads_http ? make_http(outcomes) : by_name ? make_passed(outcomes) : make_tcp(outcomes);
+        settle_backends(reads_http);
+        return std::move(out_);
+    }
+
+private:
+    void warn(const Proxy& proxy, std::string_view text) const {
+        scope_.warn(proxy.head->place, fmt::format("{}: {}", proxy.head->text(), text));
+    }
+
+    void make_tcp(const std::vector<Outcome>& outcomes) {
+        if (outcomes.size() > 1)
+            warn(frontend_, "a TCP service of lvsd has one list of servers, so only one backend is used");
+        const auto& backend =
+            backends_.contains(outcomes.back().backend) ? *outcomes.back().backend : **backends_.begin();
+        backends_ = {&backend};
+        out_.forward = model::Forward::proxy;
+        out_.scheduler = backend.scheduler;
+        out_.retry = backend.retries;
+        out_.route_settings.tls = tls_of(backend);
+        if (backend.hash_by != "client") warn(backend, "without HTTP, lvsd hashes the address of the client");
+        if (!bind_.alpn.empty()) warn(frontend_, "without HTTP, lvsd offers no protocol by ALPN");
+        if (std::ranges::any_of(backend.servers, &Server::closes_sessions)) out_.on_failure = model::OnFailure::remove;
+        static_cast<void>(add_servers(backend));
+    }
+
+    void make_passed(std::vector<Outcome>& outcomes) {
+        out_.late_binding = model::LateBindingMode::off;  // the servers go on seeing the director's address
+        out_.scheduler = model::HttpRoute().scheduler;
+        for (auto& [set, route, backend] : outcomes) {
+            if (!route.match.passes_tls()) route.match.snis = {"*"};
+            if (backend == nullptr && &route == &outcomes.back().route) continue;
+            route.action = {};
+            if (backend != nullptr) add_backend(route, *backend);
+            out_.routes.push_back(std::move(route));
+        }
+    }
+
+    void make_http(std::vector<Outcome>& outcomes) {
+        auto& proxy = out_.proxy;
+        out_.scheduler = model::HttpRoute().scheduler;
+        proxy.x_forwarded = false;
+        proxy.header_timeout =
+            within_limits(timeout_of(frontend_, {"http-request", "client"}).value_or(proxy.header_timeout));
+        proxy.idle_timeout = within_limits(
+            timeout_of(frontend_, {"http-keep-alive", "http-request", "client"}).value_or(proxy.idle_timeout));
+        if (frontend_.takes_forwarded_client) proxy.trusted_proxies.written = {"0.0.0.0/0", "::/0"};
+        add_pages(frontend_.error_files, {}, proxy.rules);
+        if (!proxy.rules.error_pages.empty())
+            scope_.at("error_pages").note({}, "copy these files elsewhere before you purge HAProxy");
+        scope_.at("x_forwarded")
+            .note({},
+                  "as in HAProxy, clients can send X-Forwarded-For and the like to the servers; remove this key to "
+                  "stop that");
+        scope_.at("routes").note(
+            {}, "unlike HAProxy, lvsd normalises a path before it compares it: //a/../%61dmin is /admin");
+        for (auto& [set, route, backend] : outcomes) {
+            if (backend != nullptr) {
+                add_backend(route, *backend);
+                add_pages(backend->error_files, frontend_.error_files, route.rules);
+                route.action.sticky_cookie = backend->cookie;
+                route.settings = {speaks_http2(*backend) ? model::ServerProtocol::http2 : model::ServerProtocol::http1,
+                                  within_limits(timeout_of(*backend, {"server"})), 0, backend->hash_by,
+                                  tls_of(*backend)};
+            }
+            out_.routes.push_back(std::move(route));
+        }
+        lift_common_keys();
+    }
+
+    // Keys that every route has go into the service.
+    void lift_common_keys() {
+        std::vector<model::HttpRoute*> all, served;
+        for (auto& route : out_.routes)
+            for (auto* list : {&all, takes_servers(route) ? &served : nullptr})
+                if (list != nullptr) list->push_back(&route);
+        const auto lift = [this](const std::vector<model::HttpRoute*>& routes, auto member) {
+            auto& own = out_.proxy.rules.*member;
+            const auto value = common(routes, [member](const model::HttpRoute* each) { return each->rules.*member; });
+            if (!value || own != std::remove_cvref_t<decltype(own)>{}) return;
+            own = *value;
+            for (auto* route : routes)
+                route->rules.*member = {};
+        };
+        lift(served, &model::Rules::request);
+        lift(all, &model::Rules::response);
+        lift(all, &model::Rules::allow);
+        lift(all, &model::Rules::deny);
+        lift(all, &model::Rules::rate_limit);
+        if (!served.empty()) out_.route_settings.timeout = served.back()->settings.timeout;
+        for (auto* route : all)
+            if (!takes_servers(*route)) route->settings = out_.route_settings;
+    }
+
+    bool speaks_http2(const Proxy& backend) const {
+        const auto out = common(backend.servers, [](const Server& each) { return each.speaks_http2; });
+        if (!out && !backend.servers.empty())
+            warn(backend, "all servers of a route of lvsd speak the same version of HTTP");
+        return out.value_or(false);
+    }
+
+    // HAProxy verifies the name only if it knows one.
+    model::ServerTls tls_of(const Proxy& backend) const {
+        const auto of_server = [](const Server& server) {
+            auto tls = server.tls.is_on ? server.tls : model::ServerTls{};
+            if (tls.is_on && !server.sni.empty()) tls.name = server.sni;
+            if (tls.is_on && tls.name.empty() && tls.verify == model::Verify::full) tls.verify = model::Verify::ca;
+            if (tls.verify == model::Verify::none) tls.ca = {};
+            if (tls.name == server.server.host) tls.name.clear();
+            return tls;
+        };
+        const auto out = common(backend.servers, of_server);
+        if (!out && !backend.servers.empty())
+            warn(backend,
+                 "all servers of a route of lvsd have the same settings for TLS; these are those of the first");
+        return backend.servers.empty() ? model::ServerTls{} : of_server(backend.servers.front());
+    }
+
+    void add_backend(model::HttpRoute& route, const Proxy& backend) {
+        route.name = Draft::valid_name(backend.name);
+        for (int number = 2; !route_names_.insert(route.name).second; ++number)
+            route.name = fmt::format("{}-{}", Draft::valid_name(backend.name), number);
+        route.scheduler = backend.scheduler;
+        route.servers = add_servers(backend);
+    }
+
+    // Without `option allbackups`, HAProxy uses only the first backup that is up.
+    std::vector<model::RouteServer> add_servers(const Proxy& backend) {
+        std::vector<model::RouteServer> out;
+        const bool has_ports = !common(bind_.addresses, [](const Endpoint& each) { return each.port; });
+        int backups = 0;
+        for (const auto& each : backend.servers) {
+            auto server = each.server;
+            server.forward = out_.forward;
+            if (each.is_backup)
+                server.tier = static_cast<std::uint8_t>(backend.uses_all_backups ? 1 : std::min(++backups, 15));
+            if (backend.cookie.empty() || !backend.is_http) server.cookie.clear();
+            server.follows_port = server.address.port == 0 && has_ports && out_.forward == model::Forward::proxy;
+            if (server.address.port == 0 && has_ports && !server.follows_port)
+                warn(backend, "a server of a route of lvsd has one port");
+            if (server.address.port == 0) server.address.port = bind_.addresses.front().port;
+            if (!server.host.empty() && out_.family == Family::ipv6) server.address.address = *IpAddress::parse("::");
+            const auto is_same = [&server](const auto& host, const Endpoint& at) {
+                return host == server.host && at == server.address;
+            };
+            if (std::ranges::any_of(out, [&](const model::RouteServer& other) { return is_same(other.host, other); })) {
+                scope_.note(each.source->place, "a server that is listed twice counts once");
+                continue;
+            }
+            server.checks = *(out.emplace_back(server.address, server.host).checks = checks_of(each, backend, scope_));
+            const auto known = std::ranges::find_if(
+                out_.servers, [&](const auto& other) { return is_same(other.host, other.address); });
+            known == out_.servers.end() ? out_.servers.push_back(std::move(server)) : merge(*known, server, each);
+        }
+        return out;
+    }
+
+    void merge(model::RealServer& known, const model::RealServer& server, const Server& source) const {
+        if (known.cookie.empty()) known.cookie = server.cookie;
+        for (const auto& check : server.checks)
+            if (std::ranges::count(known.checks, check) == 0) known.checks.push_back(check);
+        if (std::tie(known.weight, known.tier, known.upper_threshold) !=
+                std::tie(server.weight, server.tier, server.upper_threshold) ||
+            (!server.cookie.empty() && server.cookie != known.cookie))
+            scope_.warn(source.source->place,
+                        "another backend has this server, too; in lvsd it has one weight, tier, limit and cookie");
+        if (known.upper_threshold != 0)
+            known.upper_threshold =
+                server.upper_threshold == 0 ? 0 : std::max(known.upper_threshold, server.upper_threshold);
+    }
+
+    void settle_checks() {
+        const bool is_shared = common(out_.servers, [](const auto& each) { return each.checks; }).has_value();
+        for (auto& route : out_.routes) {
+            const auto own = common(route.servers, [](const model::RouteServer& each) { return *each.checks; });
+            for (auto& each : route.servers)
+                for (const auto& whole : out_.servers)
+                    if (whole.host == each.host && whole.address == each.endpoint() && whole.checks == each.checks)
+                        each.checks.reset();
+            if (!is_shared ||
+                std::ranges::any_of(route.servers, [](const auto& each) { return each.checks.has_value(); }))
+                route.checks = own;
+        }
+    }
+
+    // HAProxy has these settings for each backend, and lvsd for each service.
+    void settle_backends(bool reads_http) {
+        settle_checks();
+        auto& proxy = out_.proxy;
+        std::set<model::ProxyProtocol> protocols;
+        Duration connect{}, queue{}, stream{};
+        for (const auto* backend : backends_) {
+            connect = std::max(connect, timeout_of(*backend, {"connect"}).value_or(proxy.connect_timeout));
+            queue = std::max(queue, timeout_of(*backend, {"queue", "connect"}).value_or(proxy.queue_timeout));
+            const auto either = std::min(timeout_of(frontend_, {"client"}).value_or(days(2)),
+                                         timeout_of(*backend, {"server"}).value_or(days(2)));
+            stream = std::max(stream, timeout_of(*backend, {"tunnel"}).value_or(either));
+            proxy.transparent |= backend->is_transparent;
+            if (backend->sticks_to_client)
+                out_.persistence = std::chrono::ceil<seconds>(std::clamp<Duration>(
+                    backend->table.expire == Duration{} ? days(31) : backend->table.expire, seconds(1), days(31)));
+            if (backend->is_http != reads_http) warn(*backend, "its mode differs from that of the other backends");
+            if (backend != &frontend_ && !backend->content_rules.empty())
+                warn(*backend, "the rules of `tcp-request` in a backend are left out");
+            for (const auto& server : backend->servers) {
+                protocols.insert(server.proxy_protocol);
+                out_.slow_start = std::max(out_.slow_start, server.slow_start);
+                if (server.closes_sessions && out_.has_routes())
+                    scope_.note(server.source->place, "lvsd lets the requests on a failed server finish");
+            }
+        }
+        if (protocols.size() > 1)
+            warn(frontend_,
+                 "in a service of lvsd, all servers get the same version of the PROXY protocol, or none does");
+        if (!protocols.empty()) proxy.proxy_protocol = *protocols.begin();
+        if (out_.persistence && out_.family == Family::ipv6) out_.persistence_prefix = 128;
+        if (std::ranges::any_of(out_.servers, [](const auto& each) { return !each.host.empty(); }))
+            scope_.note({}, "each address of a host name is a server");
+        if (backends_.empty()) return;
+        proxy.connect_timeout = within_limits(connect);
+        proxy.stream_timeout = stream > days(1) ? Duration{} : within_limits(stream);
+        if (std::ranges::any_of(out_.servers, [](const auto& each) { return each.upper_threshold != 0; }))
+            proxy.queue_timeout = within_limits(queue);
+    }
+
+    const Proxy& frontend_;
+    const Bind& bind_;
+    const File& file_;
+    Scope scope_;
+    model::VirtualService out_;
+    std::set<const Proxy*> backends_;  // they point into one list, so their order is that of the file
+    std::set<std::string> route_names_;
+};
+
+bool reads_port(const Proxy& proxy) {
+    const auto has_port = [](const Term& term) {
+        return std::ranges::count(term, Test::Kind::port, [](const Literal& each) { return each.test.kind; }) != 0;
+    };
+    for (const auto* rules : {&proxy.request_rules, &proxy.late_rules, &proxy.switches, &proxy.response_rules})
+        for (const auto& rule : *rules)
+            if (std::ranges::any_of(rule.condition, has_port)) return true;
+    return false;
+}
+
+// A service has addresses of one family, or "*" for both. Binds with the same options share one.
+std::vector<Bind> services_of(const Proxy& frontend, bool splits_ports) {
+    std::vector<Bind> out;
+    std::set<Endpoint> all, taken;
+    for (const auto& bind : frontend.binds)
+        all.insert(bind.addresses.begin(), bind.addresses.end());
+    const auto is_star = [&all](const Endpoint& at) {
+        return at.address.is_unspecified() &&
+               std::ranges::all_of(model::wildcards(at.port),
+                                   [&all](const Endpoint& each) { return all.contains(each); });
+    };
+    for (const auto& bind : frontend.binds)
+        for (const auto& address : bind.addresses) {
+            if (taken.contains(address)) continue;
+            const auto fits = [&](const Bind& other) {
+                const auto& first = other.addresses.front();
+                return std::tie(other.is_encrypted, other.accepts_proxy, other.certificates, other.tls) ==
+                           std::tie(bind.is_encrypted, bind.accepts_proxy, bind.certificates, bind.tls) &&
+                       !is_star(first) && !is_star(address) && first.address.family() == address.address.family() &&
+                       (!splits_ports || first.port == address.port);
+            };
+            auto found = std::ranges::find_if(out, fits);
+            if (found == out.end()) (found = out.insert(out.end(), bind))->addresses.clear();
+            for (const auto& each : is_star(address) ? model::wildcards(address.port) : std::vector{address}) {
+                found->addresses.push_back(each);
+                taken.insert(each);
+            }
+        }
+    return out;
+}
+
+}  // namespace
+}  // namespace lvs::import_from::haproxy
+
+namespace lvs::import_from {
+
+std::vector<Statement> import_haproxy(const SourceFile& source, const Options& options, Draft& draft) {
+    auto statements = haproxy::read_lines(source, draft);
+    haproxy::File file(options, draft);
+    const auto path = source.path.starts_with('/') ? source.path : options.directory + '/' + source.path;
+    file.directory = path.substr(0, path.rfind('/'));
+    read_proxies(statements, file);
+    const bool splits_ports = std::ranges::any_of(file.proxies, haproxy::reads_port);
+    for (const auto& frontend : file.proxies) {
+        if (frontend.is_disabled)
+            draft.note(frontend.head->place, {}, fmt::format("`{}` is disabled, and is left out", frontend.name));
+        const auto binds =
+            frontend.is_disabled ? std::vector<haproxy::Bind>() : haproxy::services_of(frontend, splits_ports);
+        for (const auto& bind : binds) {
+            const auto port = binds.size() > 1 ? fmt::format("-{}", bind.addresses.front().port) : "";
+            const auto name = draft.name("virtual_service", frontend.name + port);
+            if (auto service = haproxy::ServiceMaker(frontend, bind, file, name).make())
+                draft.config.services.push_back(*std::move(service));
+        }
+    }
+    return statements;
+}
+
+}  // namespace lvs::import_from

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/proxy/http/forwarded.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace lvs::proxy {
+namespace {
+
+// Removes the last member from a list, and returns it.
+std::string_view take_last(std::string_view& list) {
+    const auto comma = list.rfind(',');
+    const auto out = http::trimmed(list.substr(comma + 1));  // npos + 1 is 0
+    list = list.substr(0, comma == list.npos ? 0 : comma);
+    return out;
+}
+
+// Some proxies add a port.
+std::optional<IpAddress> forwarded_address(std::string_view text) {
+    if (const auto endpoint = parse_endpoint(text)) return unmapped(endpoint->address);
+    const auto address = IpAddress::parse(text);
+    return address ? std::optional(unmapped(*address)) : std::nullopt;
+}
+
+}  // namespace
+
+IpAddress unmapped(const IpAddress& address) {
+    constexpr std::array<std::uint8_t, 12> kMapped{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};  // RFC 4291 2.5.5.2
+    const bool is_mapped = address.is_v6() && std::ranges::equal(address.bytes().first(kMapped.size()), kMapped);
+    return is_mapped ? IpAddress::from_bytes(address.bytes().last(4)) : address;
+}
+
+// Each trusted proxy has appended the address of its own client. Anything before that may be made up.
+std::optional<Relayed> relayed_by(const model::Networks& trusted, const IpAddress& peer, const http::Fields& fields) {
+    if (!trusted.contains(peer)) return std::nullopt;
+    Relayed out{peer, {}};
+    std::string chain;
+    fields.each_known([&](const http::Field& field) {
+        if (field.known == http::Known::x_forwarded_for) http::append(chain, {chain.empty() ? "" : ",", field.value});
+        if (auto schemes = field.value; field.known == http::Known::x_forwarded_proto)
+            out.is_https = http::is_same(take_last(schemes), "https");
+    });
+    for (std::string_view rest = chain; !rest.empty() && trusted.contains(out.client);) {
+        const auto address = forwarded_address(take_last(rest));
+        if (!address) break;
+        out.client = *address;
+    }
+    return out;
+}
+
+}  // namespace lvs::proxy

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Finds the client of a request that comes through other proxies. Pure.
+#pragma once
+
+#include <optional>
+
+#include "lvsd/model/networks.hpp"
+#include "lvsd/proxy/http/message.hpp"
+
+namespace lvs::proxy {
+
+// The IPv4 address in an IPv4-mapped IPv6 address, or else the address itself.
+[[nodiscard]] IpAddress unmapped(const IpAddress& address);
+
+struct Relayed {
+    IpAddress client;
+    std::optional<bool> is_https;  // absent: the proxies do not say
+};
+// Reads X-Forwarded-For and X-Forwarded-Proto. Absent: `peer` is no trusted proxy.
+[[nodiscard]] std::optional<Relayed> relayed_by(const model::Networks& trusted, const IpAddress& peer,
+                                                const http::Fields& fields);
+
+}  // namespace lvs::proxy

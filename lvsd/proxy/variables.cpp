@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/proxy/variables.hpp"
+
+#include <bit>
+
+#include "lvsd/base/hash.hpp"
+#include "lvsd/base/path.hpp"
+
+namespace lvs::proxy {
+
+std::string request_id(std::uint64_t request) {
+    std::string out(32, '0');
+    for (auto next = out.begin(); auto word : {mixed(request), mixed(~request)})
+        for (int i = 0; i < 16; ++i)
+            *next++ = "0123456789abcdef"[(word = std::rotl(word, 4)) & 15U];
+    return out;
+}
+
+void expand(std::string& out, const model::Template& text, const Variables& variables) {
+    using enum model::Variable;
+    const auto path_size = [&variables] { return std::min(variables.target.find('?'), variables.target.size()); };
+    for (const auto& part : text.parts) {
+        if (!part.text.empty()) out += part.text;
+        // clang-format off
+        switch (part.variable) {
+            case client: out += variables.client; break;
+            case client_port: out += std::to_string(variables.client_port); break;
+            case client_subject: out += variables.client_subject; break;
+            case scheme: out += variables.scheme; break;
+            case host: out += variables.host; break;
+            case authority: out += variables.authority; break;
+            case port: out += std::to_string(variables.port); break;
+            case path: out += variables.target.substr(0, path_size()); break;
+            case query: out += variables.target.substr(path_size()); break;
+            case request_id: out += proxy::request_id(variables.request); break;
+            case server: out += variables.server; break;
+            case group: if (variables.groups != nullptr) out += variables.groups->at(part.group); break;
+            case none: break;
+        }
+        // clang-format on
+    }
+}
+
+PathRewrite::PathRewrite(const model::RouteAction& action, bool has_regex)
+    : text_(model::parse_template(action.strips_prefix ? "/" : action.rewrite).value_or(model::Template{})),
+      replaces_all_(!action.strips_prefix && (has_regex || text_.has(model::Variable::path))) {}
+
+std::optional<std::string> PathRewrite::apply(const Variables& variables, std::size_t matched,
+                                              bool merges_slashes) const {
+    const auto path = variables.target.substr(0, variables.target.find('?'));
+    auto query = variables.target.substr(path.size());
+    if (!path.starts_with('/')) return std::string(variables.target);
+    std::string out, own_query;
+    out.reserve(variables.target.size() + 32);
+    expand(out, text_, variables);
+    if (const auto mark = out.find('?'); mark != out.npos) {
+        own_query = out.substr(mark) + (query.size() > 1 ? "&" : "");
+        query.remove_prefix(query.empty() ? 0 : 1);
+        out.resize(mark);
+    }
+    if (!replaces_all_) {
+        const auto rest = path.substr(std::max<std::size_t>(matched, 1));  // every path has matched the prefix "/"
+        out += rest.substr(out.ends_with('/') && rest.starts_with('/') ? 1 : 0);
+    }
+    if (!out.starts_with('/')) out.insert(0, 1, '/');
+    if (!is_plain_path(out)) {
+        auto normal = has_dot_segment(out) ? std::nullopt : normalise_path(out, merges_slashes);
+        if (!normal) return std::nullopt;
+        out = *std::move(normal);
+    }
+    out.append(own_query).append(query);
+    if (out.contains(' ') || out.contains('#')) return std::nullopt;  // from the subject of a certificate
+    return out;
+}
+
+}  // namespace lvs::proxy

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The variables of a request in headers, redirects and rewritten paths. Pure.
+#pragma once
+
+#include "lvsd/base/regex.hpp"
+#include "lvsd/model/proxy_values.hpp"
+
+namespace lvs::proxy {
+
+// Each text is valid in a header.
+struct Variables {
+    std::string_view client{}, client_subject{}, scheme{}, host{}, authority{};
+    std::string_view target{};  // the path and the query
+    std::string_view server{};
+    std::uint16_t client_port = 0, port = 0;
+    std::uint64_t request = 0;  // see request_id()
+    const Regex::Groups* groups = nullptr;
+};
+
+[[nodiscard]] std::string request_id(std::uint64_t request);  // 32 hexadecimal digits
+void expand(std::string& out, const model::Template& text, const Variables& variables);
+
+// `strip_prefix` or `rewrite` of a route.
+class PathRewrite {
+public:
+    PathRewrite(const model::RouteAction& action, bool has_regex);
+    // The new target. `matched` is as in RouteTable::Found. Absent: the new path would have a dot segment, or
+    // normalise_path() refuses it.
+    [[nodiscard]] std::optional<std::string> apply(const Variables& variables, std::size_t matched,
+                                                   bool merges_slashes) const;
+
+private:
+    model::Template text_;
+    bool replaces_all_;
+};
+
+}  // namespace lvs::proxy

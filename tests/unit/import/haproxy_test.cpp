@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The import of haproxy.cfg: what it writes, and what it confesses. tests/netns/proxy/test_from_haproxy.py compares the
+// results with HAProxy itself.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "checkers/checkers.hpp"
+#include "lvsd/import/import.hpp"
+
+namespace lvs::import_from {
+namespace {
+
+const Options kHaproxyOptions{
+    .host = "", .read_files = [](const std::string& path) {
+        const std::map<std::string, std::string> files{{"/hosts.map", "# hosts\na.org one\nb.org two\n"},
+                                                       {"/blocked", "10.0.0.0/8\n"}};
+        return files.contains(path) ? std::vector<SourceFile>{{path, files.at(path)}} : std::vector<SourceFile>();
+    }};
+
+Imported from_haproxy(const std::string& rules, const std::string& mode = "http") {
+    const auto text = "defaults\n mode " + mode + "\nfrontend f\n bind :80\n default_backend one\n" + rules +
+                      "\nbackend one\n server a 10.0.0.1:80\nbackend two\n server b 10.0.0.2:80\n";
+    EXPECT_EQ(recognise(text), Format::haproxy);
+    return import_text(Format::haproxy, {"/haproxy.cfg", text}, checkers::kinds(), kHaproxyOptions);
+}
+
+std::string warnings_of(const Imported& imported) {
+    std::string out;
+    for (const auto& remark : imported.remarks)
+        if (remark.matters) out += to_string(remark) + '\n';
+    return out;
+}
+
+TEST(Haproxy, RulesBecomePlainKeys) {
+    for (const auto& [rules, keys] : std::map<std::string, std::string>{
+             {"use_backend two if { path_beg -i /a /b/ }", "path = \"/b/\", path_prefix = \"/a\", ignore_case = true"},
+             {"acl h hdr(host) -i a.org\nacl h hdr(host) -i B.org\nuse_backend two if h",
+              "host = [\"a.org\", \"b.org\"], exact_host = true"},
+             {"use_backend %[req.hdr(host),lower,map(/hosts.map)]",
+              "{ name = \"two\", host = \"b.org\", exact_host = true"},
+             {"use_backend two if { path_end .php }\nhttp-request deny if { path_beg /a/ } { path_end .x }",
+              "{ path = \"/a/\", path_suffix = \".x\", respond = 403 }"},
+             {"use_backend two if { path_end .php }\nuse_backend one if { path_beg /a/ }\nhttp-request set-header A b "
+              "if { path_beg /a/ }",
+              "path = \"/a/\", path_suffix = \".php\""},
+             {"http-request deny if { src -f /blocked }", "\ndeny = \"/blocked\"\n"},
+             {"http-request deny unless { src 10.0.0.0/255.0.0.0 } || { src ::1 }",
+              "\nallow = [\"10.0.0.0/8\", \"::1\"]"},
+             {"tcp-request connection accept if { src 10.0.0.1 }\ntcp-request connection reject",
+              "\nallow = \"10.0.0.1\"\n"},
+             {"http-request set-header X-Real-IP \"%[src] 100%%\"", "set_headers = [\"X-Real-IP: ${client} 100%\"]"},
+             {"http-request set-path /app%[path]", "rewrite = \"/app${path}\""},
+             {"stick-table type string size 1k store http_req_rate(1m)\nhttp-request track-sc1 hdr(Key)\nhttp-request "
+              "deny deny_status 429 if { sc1_http_req_rate ge 11 }",
+              "rate_limit = \"10/1m\"\nrate_limit_by = \"header Key\""}}) {
+        const auto imported = from_haproxy(rules);
+        EXPECT_THAT(imported.toml, testing::HasSubstr(keys)) << rules;
+        EXPECT_EQ(warnings_of(imported), "") << rules;
+    }
+}
+
+TEST(Haproxy, EveryLossHasARemarkWithItsLine) {
+    for (const auto* rule :
+         {"compression algo gzip", "use_backend two if { nbsrv(one) lt 1 }", "http-request set-header A %[date]",
+          "http-request lua.x", "http-response set-header A b if { status 200 }", "bind :81 ssl crt /a.pem strict-sni",
+          "bind /run/socket", "use_backend two if { hdr(host) -f /missing }",
+          "http-request auth unless { http_auth(users) }", "bind \":${PORT}\"", "use_backend two if nobody",
+          "http-request tarpit", ".if defined(X)"}) {
+        const auto imported = from_haproxy(rule);
+        EXPECT_THAT(warnings_of(imported), testing::StartsWith("/haproxy.cfg:6: ")) << rule;
+        EXPECT_TRUE(imported.is_valid) << imported.toml;
+    }
+    EXPECT_THAT(from_haproxy("http-request auth unless { http_auth(users) }").toml,
+                testing::HasSubstr("{ respond = 403 }"))
+        << "it must not open the site";
+    EXPECT_THAT(warnings_of(from_haproxy("http-request set-path /b\nuse_backend two if { path /b }")),
+                testing::HasSubstr("an earlier rule changes the request"));
+    EXPECT_THAT(warnings_of(from_haproxy("http-request deny if { urlp(v) 2 }")), testing::HasSubstr("decodes a query"));
+    const auto limited = [](const std::string& tracked) {
+        return warnings_of(
+            from_haproxy("stick-table type ip size 1k store http_req_rate(10s)\nhttp-request track-sc0 src" + tracked +
+                         "\nhttp-request deny deny_status 429 if { path_beg /a } { sc_http_req_rate(0) gt 3 }"));
+    };
+    EXPECT_THAT(limited(""), testing::HasSubstr("HAProxy counted others"));
+    EXPECT_EQ(limited(" if { path_beg /a }"), "");
+    EXPECT_THAT(warnings_of(from_haproxy("use_backend two if { src 10.0.0.1 }", "tcp")),
+                testing::HasSubstr("only one backend is used"));
+}
+
+TEST(Haproxy, ManyRulesStayFewRoutesOrSayThatTheyDoNot) {
+    std::string hosts, headers;
+    for (int i = 0; i < 300; ++i) {
+        hosts += "use_backend two if { hdr(host) -i h" + std::to_string(i) + " } { path_beg /a }\n";
+        if (i < 30)
+            headers += "http-request set-header A" + std::to_string(i) + " b if { hdr(B" + std::to_string(i) +
+                       ") -m found }\n";
+    }
+    EXPECT_EQ(warnings_of(from_haproxy(hosts)), "");
+    EXPECT_THAT(warnings_of(from_haproxy(headers)), testing::HasSubstr("too many routes"));
+}
+
+TEST(Haproxy, WithKeepalivedTheTrackerOfItsProcessGoes) {
+    const SourceFile keepalived{
+        "k",
+        "vrrp_script up {\n script \"/usr/bin/killall -0 haproxy\"\n weight 2\n}\nvrrp_instance web {\n interface "
+        "eth0\n"
+        " virtual_router_id 1\n priority 101\n virtual_ipaddress {\n 192.0.2.10/24\n }\n track_script {\n up\n }\n}\n"};
+    const SourceFile haproxy{"h", "listen db\n bind 192.0.2.10:5432\n server a 10.0.0.1:5432\n"};
+    const auto pair =
+        import_texts({{Format::keepalived, keepalived}, {Format::haproxy, haproxy}}, checkers::kinds(), {});
+    EXPECT_EQ(warnings_of(pair), "");
+    EXPECT_THAT(pair.toml,
+                testing::AllOf(testing::HasSubstr("priority = 103"), testing::HasSubstr("[virtual_service.db]"),
+                               testing::Not(testing::HasSubstr("[tracker"))));
+    EXPECT_THAT(import_text(Format::keepalived, keepalived, checkers::kinds(), {}).toml,
+                testing::HasSubstr("process = \"haproxy\""));
+}
+
+}  // namespace
+}  // namespace lvs::import_from

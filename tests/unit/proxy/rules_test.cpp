@@ -1,0 +1,312 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The rules of routes: paths, answers, headers, clients and their limits, and schedulers.
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <random>
+#include <set>
+#include <thread>
+
+#include "lvsd/base/path.hpp"
+#include "tests/unit/proxy/rig.hpp"
+
+namespace lvs::proxy {
+namespace {
+
+using namespace std::chrono_literals;
+
+model::Networks networks(const std::string& text) {
+    model::Networks out{{text}, {}};
+    out.add(model::parse_networks(text).value());
+    return out;
+}
+
+Member member(std::uint16_t number) {
+    return {.address = {IpAddress::from_v4(0x0a000000U + number), 80}, .slot = number};
+}
+
+struct Site : Rig {
+    explicit Site(std::vector<Route> routes, model::ProxySettings settings = {})
+        : Rig(config_of(std::move(routes), std::move(settings))) {}
+    static ServiceConfig config_of(std::vector<Route> routes, model::ProxySettings settings) {
+        for (auto& route : routes)
+            if (route.servers.empty() && route.action.takes_servers()) route.servers = {member(1)};
+        return {Mode::http, routes, std::move(settings)};
+    }
+    // Returns the status. `seen` is the head that a server got, and `got` the response.
+    int get(const std::string& target, const std::string& fields = "", const char* from = "192.0.2.7",
+            bool responds = true) {
+        auto& client = connect(*IpAddress::parse(from));
+        send(client, fmt::format("GET {} HTTP/1.1\r\nHost: A.org:81\r\n{}\r\n", target, fields));
+        seen.clear();
+        for (auto* each : servers)
+            if (!each->received.empty()) {
+                seen = each->take();
+                server = static_cast<ServerConnection*>(each->connection)->address;
+                if (responds) send(*each, "HTTP/1.1 200 OK\r\nServer: s\r\nContent-Length: 0\r\n\r\n");
+            }
+        got = client.take();
+        if (responds && client.connection != nullptr) close(client);
+        return got.empty() ? 0 : std::stoi(got.substr(9));
+    }
+    std::string target_for(const std::string& target) {
+        return get(target) == 200 ? seen.substr(4, seen.find(" HTTP") - 4) : got.substr(9, 3);
+    }
+    std::string seen, got;
+    Endpoint server;
+};
+
+TEST(Paths, reach_the_server_as_they_were_matched) {
+    Site site({{}});
+    for (const auto& [written, normal] :
+         std::map<std::string, std::string>{{"//a//b/", "/a/b/"},
+                                            {"/%61%7e/%2D", "/a~/-"},
+                                            {"/x/../a/./b/..", "/a/"},
+                                            {"/../%2e%2E/a", "/a"},
+                                            {"/a%2Fb/%2f%20", "/a%2Fb/%2f%20"},
+                                            {"/a/.git/..b?x=//../%zz", "/a/.git/..b?x=//../%zz"},
+                                            {"/a;v=1/b", "/a;v=1/b"},
+                                            {"/%zz", "400"},
+                                            {"/a%", "400"},
+                                            {"/%00", "400"},
+                                            {"/a%2F..%2Fb", "400"},
+                                            {"/a/..;/b", "400"},
+                                            {"/a\\..\\b", "400"},
+                                            {"/\\b", "400"}})
+        EXPECT_EQ(site.target_for(written), normal) << written;
+    model::ProxySettings settings;
+    settings.merges_slashes = false;
+    EXPECT_EQ(Site({{}}, settings).target_for("//a//b/./"), "/a//b/");
+}
+
+TEST(Paths, stay_as_they_are_when_normalised_again) {
+    const std::array<std::string_view, 12> parts{"/", "/", ".", "a", "%2e", "%2F", "%25", "%", "2", ";", "\\", "%61"};
+    std::mt19937 random(1);
+    for (int i = 0; i < 50'000; ++i) {
+        std::string path = "/";
+        for (auto left = random() % 8; left != 0; --left)
+            path += parts[random() % parts.size()];
+        const auto normal = normalise_path(path, i % 2 == 0);
+        if (is_plain_path(path)) {
+            ASSERT_TRUE(normal == path && other_readings(path).empty()) << path;
+        }
+        if (normal) {
+            ASSERT_TRUE(normalise_path(*normal, i % 2 == 0) == normal && !has_dot_segment(*normal)) << path;
+        }
+    }
+}
+
+TEST(Paths, meet_the_rules_of_every_route_that_a_server_could_take_them_for) {
+    Site site({{},
+               {.match = {.paths = {"/admin/"}}, .rules = {.allow = networks("10.0.0.0/8")}},
+               {.match = {.paths = {"/off/"}}, .action = {.respond = 404}}});
+    for (const auto* path : {"/admin/", "//admin/", "/%61dmin/", "/x/../admin/", "/admin%2Fx", "/admin;a/x"}) {
+        EXPECT_EQ(site.get(path), 403) << path;
+        EXPECT_EQ(site.get(path, "", "10.1.1.1"), 200) << path;
+    }
+    EXPECT_EQ(site.get("/off%2Fx"), 400);
+    EXPECT_EQ(site.get("/other%2Fx"), 200);
+}
+
+TEST(Actions, strip_and_rewrite_the_path_and_keep_the_query) {
+    Site site(
+        {{.match = {.paths = {"/s/"}, .prefixes = {"/p"}}, .action = {.strips_prefix = true}},
+         {.match = {.paths = {"/old/"}}, .action = {.rewrite = "/new/"}},
+         {.match = {.paths = {"/u/"}, .regex = "^/u/([0-9]+)(/.*)?$"}, .action = {.rewrite = "/user${2}?id=${1}"}},
+         {.action = {.rewrite = "/${host}${path}"}}});
+    for (const auto& [written, rewritten] : std::map<std::string, std::string>{{"/s/a?q", "/a?q"},
+                                                                               {"/s/", "/"},
+                                                                               {"/p", "/"},
+                                                                               {"/p/a", "/a"},
+                                                                               {"/pa", "/a"},
+                                                                               {"/p../a", "400"},
+                                                                               {"/old/a/", "/new/a/"},
+                                                                               {"/u/7", "/user?id=7"},
+                                                                               {"/u/7/x?a=b", "/user/x?id=7&a=b"},
+                                                                               {"/z", "/a.org/z"}})
+        EXPECT_EQ(site.target_for(written), rewritten) << written;
+}
+
+TEST(Actions, answer_without_a_server) {
+    model::ProxySettings settings;
+    settings.rules.response.set = {"A: service"};
+    settings.rules.pages = {model::parse_error_page(404, "", "<p>gone").value(),
+                            model::parse_error_page(403, "", "no").value()};
+    Site site({{.match = {.paths = {"/r/"}},
+                .action = {.redirect = "https://b.org${path}${query}", .redirect_status = 307, .strips_prefix = true}},
+               {.match = {.paths = {"/ok"}},
+                .action = {.respond = 200, .body = "{}"},
+                .rules = {.response = {{"Content-Type: application/json"}}}},
+               {.match = {.paths = {"/empty"}}, .action = {.respond = 204}},
+               {.match = {.paths = {"/own"}},
+                .action = {.respond = 403},
+                .rules = {.pages = {model::parse_error_page(403, "/f",
+                                                            "HTTP/1.0 410 Gone\r\nConnection: close\r\nB: 1\r\n\r\nx")
+                                        .value()}}}},
+              settings);
+    EXPECT_EQ(site.get("/r/a?b"), 307);
+    EXPECT_THAT(site.got, testing::HasSubstr("Location: https://b.org/a?b\r\nA: service\r\n"));
+    site.get("/ok");
+    EXPECT_EQ(site.got,
+              "HTTP/1.1 200 OK\r\nA: service\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n{}");
+    site.get("/empty");
+    EXPECT_EQ(site.got, "HTTP/1.1 204 No Content\r\nA: service\r\n\r\n");
+    site.get("/own");
+    EXPECT_EQ(site.got, "HTTP/1.1 410 Gone\r\nB: 1\r\nA: service\r\nContent-Length: 1\r\n\r\nx");
+    EXPECT_EQ(site.get("/none"), 404);
+    EXPECT_THAT(site.got, testing::AllOf(testing::HasSubstr("text/html"), testing::EndsWith("<p>gone")));
+    EXPECT_TRUE(site.servers.empty());
+}
+
+TEST(Headers, have_variables_and_the_route_has_the_last_word) {
+    model::ProxySettings settings;
+    settings.rules.request.set = {"X-Real-IP: ${client}", "A: service", "B: service", "Who: ${client_subject}"};
+    auto server = member(1);
+    server.name = "web-1";
+    Site site(
+        {{.servers = {server},
+          .rules = {.request = {{"A: ${scheme} ${host} ${authority} ${port} $${x}", "Id: ${request_id}"}, {}, {"B"}},
+                    .response = {{"Id: ${request_id}", "By: ${server}"}}}}},
+        settings);
+    site.get("/", "X_Real_IP: 1\r\nWho: me\r\n");
+    const auto id = site.seen.substr(site.seen.find("Id: "), 38);
+    EXPECT_THAT(site.seen,
+                testing::EndsWith("X-Real-IP: 192.0.2.7\r\nA: http a.org A.org:81 80 ${x}\r\n" + id + "\r\n"));
+    EXPECT_THAT(site.seen, testing::Not(testing::AnyOf(testing::HasSubstr("X_"), testing::HasSubstr("Who"))));
+    EXPECT_THAT(site.got, testing::HasSubstr(id + "By: web-1\r\n"));
+    site.get("/");
+    EXPECT_THAT(site.seen, testing::Not(testing::HasSubstr(id)));
+}
+
+TEST(Clients, are_named_only_by_trusted_proxies) {
+    model::ProxySettings settings;
+    settings.trusted_proxies = networks("172.16.0.0/12");
+    settings.rules.deny = networks("203.0.113.0/24");
+    settings.rules.request.set = {"Who: ${client} ${scheme}"};
+    Site site({{}}, settings);
+    const std::string fields =
+        "X-Forwarded-For: 203.0.113.1, [::ffff:198.51.100.2]:5\r\nX-Forwarded-For: 172.16.0.9\r\nX-Forwarded-Proto: "
+        "https\r\n"
+        "X-Forwarded-Host: b\r\nX_Forwarded_Port: 1\r\nForwarded: for=c\r\n";
+    EXPECT_EQ(site.get("/", fields), 200);
+    EXPECT_THAT(site.seen,
+                testing::EndsWith(
+                    "81\r\nX-Forwarded-For: 192.0.2.7\r\nX-Forwarded-Proto: http\r\nWho: 192.0.2.7 http\r\n\r\n"));
+    EXPECT_EQ(site.get("/", fields, "172.16.0.1"), 200);
+    EXPECT_THAT(site.seen, testing::EndsWith("X-Forwarded-Host: b\r\nForwarded: for=c\r\nX-Forwarded-For: 203.0.113.1, "
+                                             "[::ffff:198.51.100.2]:5, 172.16.0.9, 172.16.0.1\r\n"
+                                             "X-Forwarded-Proto: https\r\nWho: 198.51.100.2 https\r\n\r\n"));
+    EXPECT_EQ(site.get("/", "X-Forwarded-For: 1.1.1.1, 203.0.113.1\r\n", "172.16.0.1"), 403);
+    EXPECT_EQ(site.get("/", "X-Forwarded-For: 1.1.1.1\r\n", "203.0.113.1"), 403);
+}
+
+TEST(RateLimit, counts_a_network_of_ipv6_or_a_header_and_says_when_to_retry) {
+    Site site({{.rules = {.rate_limit = {.rate = "2/10s", .except = networks("10.0.0.0/8")}}},
+               {.match = {.paths = {"/key"}}, .rules = {.rate_limit = {"1/10s", "header Key"}}}});
+    EXPECT_EQ(
+        site.get("/", "", "2001:db8::1") + site.get("/", "", "2001:db8::2") + site.get("/", "", "2001:db8:0:1::1"),
+        600);
+    EXPECT_EQ(site.get("/", "", "2001:db8::3"), 429);
+    const auto wait = std::chrono::seconds(std::stoi(site.got.substr(site.got.find("Retry-After: ") + 13)));
+    site.pass(wait - 2s);
+    EXPECT_EQ(site.get("/", "", "2001:db8::3"), 429);
+    site.pass(2s);
+    EXPECT_EQ(site.get("/", "", "2001:db8::3"), 200);
+    for (int i = 0; i < 5; ++i)
+        EXPECT_EQ(site.get("/", "", "10.0.0.9"), 200);
+    EXPECT_EQ(site.get("/key", "Key: a\r\n") + site.get("/key", "Key: b\r\n") + site.get("/key"), 600);
+    EXPECT_EQ(site.get("/key", "Key: a\r\n", "192.0.2.99"), 429);
+    EXPECT_EQ(site.get("/key"), 429) << "without the header the address counts";
+}
+
+TEST(RateLimit, lets_a_steady_client_through_at_about_its_rate) {
+    for (const std::uint32_t requests : {1U, 7U, 100U}) {
+        const auto memory = map_memory();
+        unsigned passed = 0;
+        for (auto now = Time(1h); now < Time(1h + 100s); now += 1ms)
+            if (!take_request(*memory, now, 1, {requests, 1s})) ++passed;
+        EXPECT_LE(passed, 101 * requests);
+        EXPECT_GE(passed, 85 * requests);
+    }
+}
+
+TEST(RateLimit, holds_a_heavy_client_among_a_million_others) {
+    const auto memory = map_memory();
+    const model::Rate rate{100, 60s};
+    unsigned heavy = 0, refused = 0;
+    for (std::uint32_t i = 0; i < 1'000'000; ++i) {
+        const auto now = Time(1h) + i * 10us;
+        if (take_request(*memory, now, client_key(IpAddress::from_v4(0x0b000000 + i), 0), rate)) ++refused;
+        // It begins when the table is full.
+        if (i > 500'000 && i % 1000 == 0 && !take_request(*memory, now, client_key(IpAddress::from_v4(1), 0), rate))
+            ++heavy;
+    }
+    EXPECT_EQ(heavy, 100U);
+    EXPECT_EQ(refused, 0U);
+}
+
+TEST(RateLimit, has_one_count_for_all_workers) {
+    const auto memory = map_memory();
+    std::atomic<unsigned> passed = 0;
+    const auto work = [&] {
+        for (int i = 0; i < 100'000; ++i)
+            if (!take_request(*memory, Time(1h), 1, {50'000, 1s})) ++passed;
+    };
+    ASSERT_FALSE(take_request(*memory, Time(1h), 1, {50'000, 1s}));
+    { const std::jthread one(work), other(work); }
+    EXPECT_EQ(passed, 49'999U);
+}
+
+TEST(ConnectionLimit, counts_over_all_workers_and_forgets_closed_connections) {
+    model::ProxySettings settings;
+    settings.max_client_connections = 2;
+    Site site({{}}, settings);
+    site.memory->used_rows = 2;
+    auto elsewhere = std::make_unique<CountedConnection>();
+    ASSERT_TRUE(
+        elsewhere->take(*site.memory, 1, client_key(*IpAddress::parse("192.0.2.7"), site.service->config->key), 2));
+    EXPECT_NE(site.connect().connection, nullptr);
+    EXPECT_EQ(site.connect().ending, Connection::Ending::reset);
+    EXPECT_EQ(site.get("/", "", "192.0.2.8"), 200);
+    elsewhere.reset();
+    EXPECT_EQ(site.get("/") + site.get("/"), 400);
+}
+
+TEST(Schedulers, hash_a_part_of_the_request_or_take_the_least_busy_server) {
+    const std::vector all{member(1), member(2), member(3)};
+    Site site({{.servers = all, .settings = {.hash_by = "cookie s"}, .scheduling = {Scheduling::Method::hash}},
+               {.match = {.paths = {"/lc"}}, .servers = all, .scheduling = {Scheduling::Method::wlc}}});
+    site.memory->used_rows = 1;
+    std::set<Endpoint> used;
+    for (int i = 0; i < 30; ++i) {
+        const auto cookie = fmt::format("Cookie: a={}; s={}\r\n", i, i);
+        site.get("/", cookie);
+        const auto first = *used.insert(site.server).first;
+        site.get("/other", cookie, "192.0.2.99");
+        EXPECT_EQ(site.server, first);
+    }
+    EXPECT_EQ(used.size(), 3U);
+    site.get("/lc", "", "192.0.2.7", false);
+    const auto busy = site.server;
+    for (int i = 0; i < 6; ++i) {
+        site.get("/lc");
+        EXPECT_NE(site.server, busy);
+    }
+}
+
+TEST(Counts, tell_the_responses_and_failures_of_each_server_in_a_route) {
+    Site site({{.name = "r"}});
+    site.get("/", "", "192.0.2.7", false);
+    site.pass(2s);
+    site.send(*site.servers.back(), "HTTP/1.1 500 Oops\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
+    site.refuses = true;
+    EXPECT_EQ(site.get("/"), 503);
+    const auto& counts = site.service->counts[stats_key(stats_key("r"), stats_key(member(1).address))];
+    EXPECT_EQ(counts.responses, (std::array<std::uint64_t, 6>{1, 0, 0, 0, 0, 1}));
+    EXPECT_EQ(counts.duration.seconds, 2);
+}
+
+}  // namespace
+}  // namespace lvs::proxy
