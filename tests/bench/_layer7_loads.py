@@ -276,8 +276,8 @@ class Load:
     is_counted: bool = False
 
 
-def counted(name: str, target: str, *arguments, **more) -> Load:
-    return Load({name: ("instructions", target)}, cost(*arguments, unit=1, **more), rounds=1, is_counted=True)
+def counted(name: str, target: str, *arguments, profile: str = "requests", **more) -> Load:
+    return Load({name: ("instructions", target)}, cost(*arguments, unit=1, **more), profile, rounds=1, is_counted=True)
 
 
 LOADS = [
@@ -285,6 +285,7 @@ LOADS = [
     counted("browser: HTTP/1.1 with TLS", "0.65", "https:/1k", 1000, "--h1", clients=8),
     counted("browser: HTTP/2, 1 stream", "0.80", "https:/1k", 1000, clients=8),
     counted("browser: HTTP/2, 100 streams", "0.85", "https:/1k", 1000, streams=100),
+    counted("browser: HTTP/1.1 through rules", "0.70", "http:/api/1k", 1000, "--h1", clients=8, profile="rules"),
     Load({"gRPC: 100 calls at once": ("CPU us", "0.9")}, cost("https:/grpc/call.grpc", 3000, "-dgrpc/call.grpc", streams=100, fields=GRPC)),
     Load({"gRPC: server connections": ("connections", "2 connections")}, grpc_connections, rounds=1, is_fresh=True),
     Load({"bulk: 10 MB down, no TLS": ("CPU us", "1.0")}, cost("http:/10m", 16, "--h1", clients=4), "bulk"),

@@ -5,6 +5,7 @@ the clients and servers.
 A proxy runs with one of these profiles, tuned as its users would tune it:
 
     requests      small requests; connections to the servers stay open
+    rules         the same, and /api/ has a list of clients, a rate limit, a prefix that is stripped, and two computed headers
     bulk          large bodies: HAProxy splices, nginx uses no temporary files, and both have buffers of 64 KB
     far           uploads over a distance: HAProxy has a large window, and nginx buffers the request
     certificates  a certificate and a route for each of many hosts
@@ -25,6 +26,7 @@ HOST = "www.example.org"
 SERVER = "10.80.0.1"
 PORTS = {"files": 80, "sink": 81, "grpc": 82}  # the first server is the default; the others have the path /NAME/
 FAR = "10.82.0.2"  # every proxy has this second address
+ALLOWED = ("10.0.0.0/8", "192.168.0.0/16", "2001:db8::/32")
 COLUMNS = ("lvsd", "HAProxy/12", "nginx/12", "HAProxy/13", "nginx/13")
 RELEASES = {"12": "bookworm", "13": "trixie"}
 
@@ -114,6 +116,9 @@ class Lvsd(Proxy):
         routes = [f'{{ host = "{host}", servers = ["{SERVER}:80"] }}' for host in hosts]
         routes += [f'{{ host = "{HOST}", path = "/sink/", servers = ["{SERVER}:{PORTS["sink"]}"] }}',
                    f'{{ host = "{HOST}", path = "/grpc/", servers = ["{SERVER}:{PORTS["grpc"]}"], server_protocol = "http2" }}']
+        if profile == "rules":
+            routes.append(f'{{ host = "{HOST}", path = "/api/", servers = ["{SERVER}:80"], allow = {list(ALLOWED)}, rate_limit = "100000/10s", '
+                          'strip_prefix = true, set_headers = ["X-Real-IP: ${client}", "X-Origin: ${scheme}://${host}"] }')
         listed, is_many = f'routes = [{", ".join(routes)}]\n', profile == "certificates"
         return (f'[virtual_service.tls]\naddresses = ["{self.address}:443", "{FAR}:443"]\nidle_timeout = "10m"\n'
                 f'certificates = ["{self.certificates}/{"*" if is_many else HOST}.pem"]\n{listed}' +
@@ -131,7 +136,7 @@ class HAProxy(Proxy):
         (self.folder / "hosts.map").write_text("".join(f"{host} files\n" for host in hosts))
         is_many = profile == "certificates"
         routes = (f"use_backend %[req.hdr(host),lower,map({self.folder}/hosts.map)]" if is_many else
-                  "".join(f"use_backend {name} if {{ path_beg /{name}/ }} {{ hdr(host) -i {HOST} }}\n    " for name in ("sink", "grpc")) +
+                  "".join(f"use_backend {name} if {{ path_beg /{name}/ }} {{ hdr(host) -i {HOST} }}\n    " for name in ("api", "sink", "grpc")[profile != "rules":]) +
                   "default_backend files")
         splicing = "option splice-request\n    option splice-response" if profile == "bulk" else ""
         return f"""global
@@ -154,11 +159,21 @@ frontend tls
     bind :443 ssl crt {self.certificates if is_many else self.certificates / f"{HOST}.pem"} alpn h2,http/1.1
     http-request set-header X-Forwarded-Proto https
     {routes}
+backend api
+    stick-table type ipv6 size 256k expire 20s store http_req_rate(10s)
+    http-request deny unless {{ src {" ".join(ALLOWED)} }}
+    http-request track-sc0 src
+    http-request deny deny_status 429 if {{ sc_http_req_rate(0) gt 100000 }}
+    http-request set-path %[path,bytes(4)]
+    http-request set-header X-Real-IP %[src]
+    http-request set-header X-Origin %[ssl_fc,iif(https,http)]://%[req.hdr(host),field(1,:)]
+    server one {SERVER}:80
 """ + "".join(f"backend {name}\n    server one {SERVER}:{port}{' proto h2' * (name == 'grpc')}\n" for name, port in PORTS.items())
 
 
 class Nginx(Proxy):
     TUNING = {"bulk": "proxy_buffering off; proxy_request_buffering off; proxy_buffer_size 64k; proxy_buffers 4 64k; client_body_buffer_size 64k;",
+              "rules": "limit_req_zone $binary_remote_addr zone=api:32m rate=10000r/s;",
               "certificates": "server_names_hash_max_size 16384; server_names_hash_bucket_size 128;"}
 
     def command(self) -> list:
@@ -168,6 +183,10 @@ class Nginx(Proxy):
         def server(host: str) -> str:
             listen = "listen 80 backlog=4096; listen 443 ssl http2 backlog=4096;" if host == HOST else "listen 443 ssl;"
             more = "location /sink/ { proxy_pass http://sink; } location /grpc/ { grpc_pass grpc://grpc; }" if host == HOST else ""
+            if profile == "rules":
+                more += (f" location /api/ {{ {''.join(f'allow {each}; ' for each in ALLOWED)}deny all; limit_req zone=api burst=100000 nodelay; "
+                         f'proxy_pass http://files/; proxy_set_header Connection ""; proxy_set_header Host $host; {forwarding}'
+                         "proxy_set_header X-Real-IP $remote_addr; proxy_set_header X-Origin $scheme://$host; }")
             return (f"server {{ {listen} server_name {host}; ssl_certificate {self.certificates}/{host}.pem; "
                     f"ssl_certificate_key {self.certificates}/{host}.pem; location / {{ proxy_pass http://files; }} {more} }}\n")
 
